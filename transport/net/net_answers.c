@@ -1,0 +1,142 @@
+// net_answers - what a net actor answers by itself: hello, slow, report, and refusals.
+
+#include <string.h>
+
+#include "base/dt_error.h"
+#include "transport/net/net_internal.h"
+#include "transport/protocol/protocol_admin.h"
+#include "transport/protocol/protocol_explain.h"
+
+enum { TOLD_MAX = 4096 }; // refusals of a frame that say why: a reason is longer than a request
+
+void net_refuse (net_t *self, const net_client_t *client, uint64_t id, int code, const char *text)
+{
+    net_count (&self->counters.refused, 1);
+    text = text ? text : dt_error_text (code);
+    protocol_reply_t reply = {.id = id, .code = (uint32_t) (code < 0 ? -code : code)};
+    if (self->told++ < TOLD_MAX) {
+        reply.message = (msgpack_slice_t){(const uint8_t *) text, strlen (text)};
+    }
+    net_reply (self, client, &reply);
+}
+
+void net_refuse_body (net_t *self, const net_client_t *client, const protocol_request_t *request,
+                      int code, const char *text)
+{
+    dt_buffer_t why = {0};
+    bool explained = code != DT_ERR_UNKNOWN_OPERATION &&
+                     protocol_explain_body (&why, request->operation, request->body);
+    net_refuse (self, client, request->id, code, explained ? (const char *) why.data : text);
+    dt_buffer_deinit (&why);
+}
+
+void net_refuse_request (net_t *self, const net_client_t *client, const protocol_frame_t *frame,
+                         uint64_t id)
+{
+    dt_buffer_t why = {0};
+    protocol_explain_request (&why, frame);
+    net_count (&self->counters.malformed, 1);
+    net_refuse (self, client, id, DT_ERR_MALFORMED, (const char *) why.data);
+    dt_buffer_deinit (&why);
+}
+
+// By which a client is known as a writer: his principal's number, or one that nobody else has.
+static uint64_t s_client_id (const net_t *self, uint64_t who)
+{
+    const net_guard_t *guard = &self->options.guard;
+    uint64_t number = who && guard->number ? guard->number (guard->argument, who) : 0;
+    return number ? number : self->env->entropy (self->env) >> 1 | 1;
+}
+
+static protocol_limits_t s_limits (const net_t *self)
+{
+    protocol_limits_t limits = self->options.limits;
+    limits.in_flight_max = net_common_in_flight_max (self->common);
+    const net_served_t *group = net_find_group (self, 0);
+    if (group && group->group.limits) {
+        group->group.limits (group->group.check_argument, &limits);
+    }
+    return limits;
+}
+
+void net_hello (net_t *self, const net_client_t *client, const protocol_request_t *request)
+{
+    protocol_hello_request_t hello;
+    if (protocol_hello_request_read (request->body, &hello) != 0) {
+        net_refuse_body (self, client, request, DT_ERR_MALFORMED, NULL);
+        return;
+    }
+    if (hello.version != PROTOCOL_VERSION) {
+        net_refuse (self, client, request->id, DT_ERR_PROTOCOL_VERSION,
+                    "this node speaks protocol version 1 only");
+        return;
+    }
+    dt_log_debug (self->env, "net", "hello from a client named '%.*s'",
+                  (int) (hello.client_name.bytes < 100 ? hello.client_name.bytes : 100),
+                  hello.client_name.data ? (const char *) hello.client_name.data : "");
+    const char *version = self->options.server_version;
+    protocol_hello_reply_t reply = {
+        .version = PROTOCOL_VERSION,
+        .cluster_id = self->options.cluster_id,
+        .node_id = self->options.node_id,
+        .client_id = s_client_id (self, client->who),
+        .limits = s_limits (self),
+        .groups = self->ids,
+        .group_count = (uint32_t) self->groups_count,
+        .server_version = {(const uint8_t *) version, strlen (version)},
+    };
+    dt_buffer_t body = {0};
+    protocol_hello_reply_write (&body, &reply);
+    net_reply (self, client,
+               &(protocol_reply_t){.id = request->id, .body = {body.data, body.bytes}});
+    dt_buffer_deinit (&body);
+}
+
+// What is about nodes and groups never reaches a state machine. It is rare, and an argument that
+// nobody reads would be dear: its form is looked at here.
+bool net_may (net_t *self, const net_client_t *client, const protocol_request_t *request)
+{
+    const net_guard_t *guard = &self->options.guard;
+    dt_buffer_t why = {0};
+    int rc =
+        guard->judge ? guard->judge (guard->argument, client->who, request->operation, &why) : 0;
+    if (rc != 0) {
+        net_refuse (self, client, request->id, rc, why.bytes ? (const char *) why.data : NULL);
+    }
+    dt_buffer_clear (&why);
+    if (rc == 0 && protocol_explain_body (&why, request->operation, request->body)) {
+        rc = DT_ERR_MALFORMED;
+        net_refuse (self, client, request->id, rc, (const char *) why.data);
+    }
+    dt_buffer_deinit (&why);
+    return rc == 0;
+}
+
+void net_tell_slow (net_t *self, const net_client_t *client, const protocol_request_t *request)
+{
+    uint64_t items_max = 0;
+    if (!net_may (self, client, request)) {
+        return;
+    }
+    if (protocol_number_read (request->body, &items_max) != 0) {
+        net_refuse (self, client, request->id, DT_ERR_MALFORMED, "slow takes [ items-max ? ]");
+        return;
+    }
+    dt_buffer_t body = {0};
+    net_common_write_slow (self->common, items_max ? items_max : UINT64_MAX, &body);
+    net_reply (self, client,
+               &(protocol_reply_t){.id = request->id, .body = {body.data, body.bytes}});
+    dt_buffer_deinit (&body);
+}
+
+void net_tell_report (net_t *self, const net_client_t *client, const protocol_request_t *request)
+{
+    if (!net_may (self, client, request)) {
+        return;
+    }
+    dt_buffer_t body = {0}; // empty: nil
+    net_common_report (self->common, &body);
+    net_reply (self, client,
+               &(protocol_reply_t){.id = request->id, .body = {body.data, body.bytes}});
+    dt_buffer_deinit (&body);
+}

@@ -1,0 +1,124 @@
+// net_internal - the state of a net actor, shared by net_actor.c, net_answers.c, net_groups.c and
+// nobody else. What every request passes through is inline.
+
+#ifndef NET_INTERNAL_H
+#define NET_INTERNAL_H
+
+#include <stdatomic.h>
+
+#include "transport/net/net_actor.h"
+#include "transport/net/net_batch.h"
+#include "transport/net/net_crowd.h"
+
+enum { NET_KINDS = 3 }; // NET_WRITE, NET_READ, NET_ADMIN
+
+// A group, as the actor knows it.
+typedef struct net_served net_served_t;
+
+struct net_served {
+    net_group_t group;
+    uint32_t life;                  // of all that were ever added, this one's number
+    bool closing;                   // new requests are refused
+    size_t in_flight;               // accepted and not yet answered
+    net_writer_t writer;            // its writes that are on their way
+    net_batch_t batches[NET_KINDS]; // by kind
+    bool filling;                   // in the list of those whose batches may be sent
+    net_served_t *next_filling;     //
+};
+
+// As net_counters_t.
+typedef struct {
+    atomic_uint_least64_t frames, requests, refused, busy, malformed, replies_lost;
+} net_tally_t;
+
+struct net {
+    actor_t *actor;          // owned by its host
+    actor_host_t *host;      // borrowed
+    const dt_env_t *env;     // borrowed
+    net_options_t options;   // port is owned
+    net_served_t **groups;   // owned, ascending by id
+    uint32_t *ids;           // of each of them: what is looked through for every request
+    size_t groups_count;     //
+    net_served_t *filling;   // those whose batches may be sent
+    uint32_t filling_count;  // of them
+    net_served_t keeper;     // answers requests about the groups; actor NULL: there is none
+    uint32_t lives;          // groups ever added
+    net_crowd_t crowd;       // of groups that write
+    net_common_t *common;    // borrowed: what is counted for the node
+    size_t told_in_flight;   // there
+    size_t others_in_flight; // as they have told at the begin of the round
+    net_replies_t *replies;  // replies to be sent in this round; NULL: none
+    uint32_t told;           // refusals of the frame that is being read
+    net_tally_t counters;    // written by the actor's thread only
+    atomic_size_t in_flight; // accepted and not yet answered; written by the actor's thread only
+    atomic_bool draining;    // new requests are refused
+};
+
+static inline void net_count (atomic_uint_least64_t *counter, uint64_t more)
+{
+    uint64_t before = atomic_load_explicit (counter, memory_order_relaxed);
+    atomic_store_explicit (counter, before + more, memory_order_relaxed);
+}
+
+static inline void net_count_in_flight (net_t *self, net_served_t *group, int64_t more)
+{
+    group->in_flight += (size_t) more;
+    size_t before = atomic_load_explicit (&self->in_flight, memory_order_relaxed);
+    atomic_store_explicit (&self->in_flight, before + (size_t) more, memory_order_relaxed);
+}
+
+// Where a group stands, or would.
+static inline size_t net_group_place (const net_t *self, uint32_t group_id)
+{
+    size_t low = 0, high = self->groups_count;
+    while (low < high) {
+        size_t middle = (low + high) / 2;
+        if (self->ids[middle] < group_id) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
+static inline net_served_t *net_find_group (const net_t *self, uint32_t group_id)
+{
+    group_id = group_id ? group_id : self->options.default_group;
+    size_t place = net_group_place (self, group_id);
+    bool found = place < self->groups_count && self->ids[place] == group_id;
+    return found ? self->groups[place] : NULL;
+}
+
+static inline void net_reply (net_t *self, const net_client_t *client,
+                              const protocol_reply_t *reply)
+{
+    if (!self->replies) {
+        self->replies = net_replies_new ();
+    }
+    protocol_reply_write (net_replies_frame (self->replies, client), reply);
+}
+
+// Answer a request with an error. `text` NULL: the code's own.
+void net_refuse (net_t *self, const net_client_t *client, uint64_t id, int code, const char *text);
+
+// Refuse what has not the form it should have; `text` says what is wrong with anything else.
+void net_refuse_body (net_t *self, const net_client_t *client, const protocol_request_t *request,
+                      int code, const char *text);
+
+// Refuse what could not be read as a request where the frame stands.
+void net_refuse_request (net_t *self, const net_client_t *client, const protocol_frame_t *frame,
+                         uint64_t id);
+
+// Judge the right to a request about nodes and groups, and its form. False: it was refused.
+bool net_may (net_t *self, const net_client_t *client, const protocol_request_t *request);
+
+// Answer, or refuse, the operations hello, slow and report.
+void net_hello (net_t *self, const net_client_t *client, const protocol_request_t *request);
+void net_tell_slow (net_t *self, const net_client_t *client, const protocol_request_t *request);
+void net_tell_report (net_t *self, const net_client_t *client, const protocol_request_t *request);
+
+// Free all groups, with the requests that have gathered for them.
+void net_free_groups (net_t *self);
+
+#endif // NET_INTERNAL_H
