@@ -7,133 +7,18 @@
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "raft/machine/raft_machine_internal.h"
 #include "transport/protocol/msgpack_writer.h"
 
 enum {
-    WAITING_MAX = 1000,               // queries that wait for a change
-    AHEAD = 16,                       // requests the machine is told of before they come
-    REPLIES_BYTES = 512 * 1024,       // replies are sent once they are more
-    SNAPSHOT_CHUNK_BYTES = 64 * 1024, // one step of a snapshot: what a write may have to wait for
-    TRAIL_MS = 1,                     // between looks at a trail that is behind
-    MARK_MS = 1000,                   // of cluster time: the state's digest is told so often
-    REST_MS = 250,                    // and once no entry has come for so long
+    WAITING_MAX = 1000,         // queries that wait for a change
+    AHEAD = 16,                 // requests the machine is told of before they come
+    REPLIES_BYTES = 512 * 1024, // replies are sent once they are more
+    TRAIL_MS = 1,               // between looks at a trail that is behind
+    MARK_MS = 1000,             // of cluster time: the state's digest is told so often
 };
-
-struct raft_machine_host {
-    actor_t *actor;                  // owned by its host
-    const dt_env_t *env;             // borrowed
-    dt_machine_t *machine;           // owned
-    raft_machine_talk_t talk;        // with it
-    raft_trail_t trail;              // that it leaves
-    uint32_t group_id;               //
-    uint64_t trail_mark;             // of the snapshot being read
-    machine_chunk_t *last_chunk;     // of it, kept back until the trail is safe; NULL: none
-    actor_t *group, *snapshot, *net; // whom it talks to
-    dt_machine_snapshot_t *reading;  // the snapshot being read; NULL: none
-    actor_t **nets;                  // owned: those that opened streams, by number of their doors
-    size_t nets_count;               //
-    net_replies_t *replies;          // not sent yet; NULL: none
-    const net_passed_t *passed;      // of the requests being answered; NULL: nobody knows
-    uint64_t applied;                // last entry applied
-    uint64_t applied_told;           // the group knows
-    bool stopped;                    // the machine cannot go on behind `applied`
-    uint64_t mark_span;              // of cluster time, in which the last entry was; 0: not known
-    uint64_t mark_index;             // entry after which the digest was taken last,
-    uint64_t mark_digest;            // and what it was
-    bool mark_told;                  // the group knows
-    int64_t rest_ns;                 // when the machine rests, if nothing comes
-    int64_t push_at_ns;              // when streams want to be looked at
-    bool push_more;                  // now
-    bool ending;                     // streams are to end
-    net_requests_t **waiting;        // owned: one query each, for which it was too early
-    size_t waiting_count;            //
-    uint64_t asked_at;               // entry after which they were asked last
-    dt_buffer_t body;                // reused: body of one reply
-};
-
-static size_t s_message_bytes (uint16_t type)
-{
-    switch (type) {
-    case MACHINE_APPLY:
-        return sizeof (machine_apply_t);
-    case MACHINE_STATUS:
-        return sizeof (machine_status_t);
-    case MACHINE_LED:
-        return sizeof (machine_led_t);
-    case MACHINE_SETTINGS:
-        return sizeof (machine_settings_t);
-    case MACHINE_SNAPSHOT:
-    case MACHINE_SNAPSHOT_BEGUN:
-        return sizeof (machine_snapshot_t);
-    case MACHINE_SNAPSHOT_NEXT:
-    case MACHINE_SNAPSHOT_END:
-        return sizeof (actor_message_t);
-    case MACHINE_RESTORE:
-        return sizeof (machine_restore_t);
-    case MACHINE_APPLIED:
-        return sizeof (machine_applied_t);
-    case MACHINE_SNAPSHOT_CHUNK:
-        return sizeof (machine_chunk_t);
-    case MACHINE_RESTORED:
-        return sizeof (machine_restored_t);
-    default:
-        dt_unreachable ();
-    }
-}
-
-static void s_message_free (actor_message_t *message)
-{
-    switch (message->type) {
-    case MACHINE_APPLY:
-        log_batch_unref (&((machine_apply_t *) message)->batch);
-        break;
-    case MACHINE_STATUS:
-        if (((machine_status_t *) message)->requests) {
-            net_requests_free (((machine_status_t *) message)->requests);
-        }
-        dt_buffer_deinit (&((machine_status_t *) message)->pairs);
-        break;
-    case MACHINE_SNAPSHOT_CHUNK:
-        dt_buffer_deinit (&((machine_chunk_t *) message)->bytes);
-        break;
-    case MACHINE_RESTORE:
-        dt_buffer_deinit (&((machine_restore_t *) message)->bytes);
-        break;
-    default:
-        break;
-    }
-    free (message);
-}
-
-void *raft_machine_message_new (uint16_t type)
-{
-    actor_message_t *message = dt_zalloc (1, s_message_bytes (type));
-    message->type = type;
-    message->free_fn = s_message_free;
-    return message;
-}
 
 // --- replies -------------------------------------------------------------------------------------
-
-static void s_send_replies (raft_machine_host_t *self)
-{
-    if (self->replies) {
-        net_replies_send (&self->replies, self->actor, self->net);
-    }
-}
-
-// The replies to what a net actor sent; others go first.
-static net_replies_t *s_replies_to (raft_machine_host_t *self, actor_t *net)
-{
-    if (self->replies && self->replies->net != net) {
-        s_send_replies (self);
-    }
-    if (!self->replies) {
-        self->replies = net_replies_new ();
-        self->replies->net = net;
-    }
-    return self->replies;
-}
 
 static void s_reply (raft_machine_host_t *self, const net_requests_t *requests, uint32_t at,
                      int code, uint64_t index)
@@ -154,7 +39,7 @@ static void s_reply (raft_machine_host_t *self, const net_requests_t *requests, 
         answer.passed = self->passed;
         answer.now_ns = self->env->now_ns (self->env);
     }
-    net_replies_add (s_replies_to (self, requests->net), requests, at, &answer);
+    net_replies_add (raft_machine_replies_to (self, requests->net), requests, at, &answer);
 }
 
 // Of a batch that is being answered. They went together, so one is named: that with the longest
@@ -178,7 +63,8 @@ static void s_tell_slow (raft_machine_host_t *self, const net_requests_t *reques
     int64_t now_ns = count > 0 ? self->env->now_ns (self->env) : 0;
     if (count > 0 && net_requests_are_slow (requests, now_ns)) {
         const net_end_t end = {heaviest->at, count, heaviest->code, self->passed};
-        net_replies_tell_slow (s_replies_to (self, requests->net), requests, &end, now_ns);
+        net_replies_tell_slow (raft_machine_replies_to (self, requests->net), requests, &end,
+                               now_ns);
     }
 }
 
@@ -207,11 +93,6 @@ static void s_pass_time (raft_machine_host_t *self, const log_entry_t *entry)
     }
 }
 
-static void s_begin_rest (raft_machine_host_t *self)
-{
-    self->rest_ns = self->env->now_ns (self->env) + REST_MS * INT64_C (1000000);
-}
-
 static void s_rest (raft_machine_host_t *self)
 {
     if (self->rest_ns != FIBER_FOREVER && self->env->now_ns (self->env) >= self->rest_ns) {
@@ -228,7 +109,7 @@ static void s_tell_applied (raft_machine_host_t *self, bool stopped)
         return;
     }
     if (self->applied != self->applied_told) {
-        s_begin_rest (self);
+        raft_machine_begin_rest (self);
     }
     self->applied_told = self->applied;
     machine_applied_t *applied = raft_machine_message_new (MACHINE_APPLIED);
@@ -246,105 +127,8 @@ static void s_tell_applied (raft_machine_host_t *self, bool stopped)
 static void s_bound_replies (raft_machine_host_t *self)
 {
     if (self->replies && self->replies->bytes > REPLIES_BYTES) {
-        s_send_replies (self);
+        raft_machine_send_replies (self);
         fiber_yield ();
-    }
-}
-
-// --- streams -------------------------------------------------------------------------------------
-
-// How a client is named to the machine: its route, the door it came by, and whether it sends a
-// delimiter.
-enum { NAME_TAIL = 2 };
-
-typedef struct {
-    size_t bytes;
-    uint8_t data[TRANSPORT_ROUTE_BYTES_MAX + NAME_TAIL];
-} s_client_name_t;
-
-static void s_name_client (s_client_name_t *name, const net_client_t *client)
-{
-    memcpy (name->data, client->route.data, client->route.bytes);
-    name->data[client->route.bytes] = client->route.door;
-    name->data[client->route.bytes + 1] = client->delimiter;
-    name->bytes = (size_t) client->route.bytes + NAME_TAIL;
-}
-
-static void s_send_of_stream (void *context, const uint8_t *name, size_t name_bytes,
-                              uint64_t request_id, int code, uint64_t index, const uint8_t *body,
-                              size_t bytes)
-{
-    raft_machine_host_t *self = context;
-    dt_assert (name_bytes >= NAME_TAIL);
-    net_client_t client = {.delimiter = name[name_bytes - 1]};
-    client.route.door = name[name_bytes - NAME_TAIL];
-    client.route.bytes = (uint8_t) (name_bytes - NAME_TAIL);
-    memcpy (client.route.data, name, name_bytes - NAME_TAIL);
-    net_replies_t *replies =
-        s_replies_to (self, self->nets[client.route.door / TRANSPORT_DOORS_MAX]);
-    // Not counted as a reply: the request was answered when the stream was opened.
-    dt_buffer_t *frame = net_replies_frame (replies, &client);
-    size_t before = frame->bytes;
-    protocol_reply_write_plain (frame, request_id, (uint32_t) (code < 0 ? -code : code), index,
-                                body, bytes);
-    replies->bytes += frame->bytes - before;
-}
-
-static uint64_t s_now_ms (const raft_machine_host_t *self)
-{
-    return (uint64_t) (self->env->now_ns (self->env) / 1000000);
-}
-
-// Machines know clients by bytes, which say at which door: it is noted whose that is.
-static void s_note_net (raft_machine_host_t *self, uint8_t door, actor_t *net)
-{
-    size_t number = door / TRANSPORT_DOORS_MAX;
-    if (number >= self->nets_count) {
-        self->nets = dt_realloc (self->nets, (number + 1) * sizeof *self->nets);
-        memset (&self->nets[self->nets_count], 0,
-                (number + 1 - self->nets_count) * sizeof *self->nets);
-        self->nets_count = number + 1;
-    }
-    self->nets[number] = net;
-}
-
-static int s_stream_request (raft_machine_host_t *self, const net_requests_t *requests,
-                             const net_request_t *request)
-{
-    s_client_name_t name;
-    const net_client_t *client = &requests->clients[request->client];
-    s_name_client (&name, client);
-    s_note_net (self, client->route.door, requests->net);
-    return self->machine->ops->stream_request (self->machine, name.data, name.bytes, request->id,
-                                               request->operation, request->body,
-                                               request->body_bytes, s_now_ms (self), &self->body);
-}
-
-// Behind the replies, which are on their way already.
-static void s_push (raft_machine_host_t *self)
-{
-    uint64_t deadline_ms = UINT64_MAX;
-    if (self->machine->ops->stream_push) {
-        self->push_more = self->machine->ops->stream_push (self->machine, s_now_ms (self),
-                                                           s_send_of_stream, self, &deadline_ms);
-        s_send_replies (self);
-    }
-    self->push_at_ns =
-        deadline_ms == UINT64_MAX ? FIBER_FOREVER : (int64_t) deadline_ms * INT64_C (1000000);
-}
-
-static void s_tell_led (raft_machine_host_t *self, bool led)
-{
-    if (self->machine->ops->stream_led) {
-        self->machine->ops->stream_led (self->machine, led);
-    }
-}
-
-static void s_end_streams (raft_machine_host_t *self)
-{
-    if (self->machine->ops->stream_end) {
-        self->machine->ops->stream_end (self->machine, DT_ERR_STOPPING, s_send_of_stream, self);
-        s_send_replies (self);
     }
 }
 
@@ -400,7 +184,7 @@ static void s_ask_waiting (raft_machine_host_t *self)
             net_requests_free (requests);
         }
     }
-    s_send_replies (self);
+    raft_machine_send_replies (self);
 }
 
 // When streams and those who wait want to be looked at.
@@ -476,7 +260,7 @@ static void s_foresee_entries (raft_machine_host_t *self, const machine_apply_t 
 static void s_await_room (raft_machine_host_t *self)
 {
     while (self->trail.has_room && !self->trail.has_room (self->trail.context)) {
-        s_send_replies (self);
+        raft_machine_send_replies (self);
         if (fiber_sleep_until (self->env->now_ns (self->env) + TRAIL_MS * INT64_C (1000000)) != 0) {
             return; // the node stops
         }
@@ -554,7 +338,7 @@ static void s_read (raft_machine_host_t *self, const net_requests_t *requests)
         dt_buffer_clear (&self->body);
         s_tell_who (self, request);
         int code = ops->is_stream && ops->is_stream (self->machine, request->operation)
-                       ? s_stream_request (self, requests, request)
+                       ? raft_machine_stream_request (self, requests, request)
                        : ops->query (self->machine, request->operation, request->body,
                                      request->body_bytes, &self->body);
         if (code == DT_MACHINE_LATER) {
@@ -584,87 +368,6 @@ static void s_status (raft_machine_host_t *self, const machine_status_t *status)
     s_reply (self, status->requests, 0, 0, status->index);
 }
 
-// --- snapshots -----------------------------------------------------------------------------------
-
-static void s_snapshot_begin (raft_machine_host_t *self, machine_snapshot_t *snapshot)
-{
-    if (self->stopped) {
-        actor_message_t *message = &snapshot->message; // the group hears that it has failed
-        actor_message_free (&message);
-        return;
-    }
-    dt_assert (!self->reading);
-    dt_assert (self->machine->ops->applied (self->machine) == snapshot->meta.index);
-    self->reading = self->machine->ops->snapshot_begin (self->machine);
-    if (self->trail.mark) {
-        self->trail_mark =
-            self->trail.mark (self->trail.context, self->group_id, snapshot->meta.index);
-    }
-    snapshot->digest = self->machine->ops->digest (self->machine);
-    snapshot->message.type = MACHINE_SNAPSHOT_BEGUN;
-    actor_answer (self->actor, self->snapshot, &snapshot->message);
-}
-
-// Once the snapshot is whole the log may forget what it stands for: no sooner than the trail of that
-// is on the disk, since nobody could leave it again.
-static void s_finish_snapshot (raft_machine_host_t *self)
-{
-    if (self->last_chunk &&
-        (!self->trail.is_safe || self->trail.is_safe (self->trail.context, self->trail_mark))) {
-        actor_message_t *message = &self->last_chunk->message;
-        self->last_chunk = NULL;
-        actor_answer (self->actor, self->snapshot, message);
-    }
-}
-
-static void s_snapshot_next (raft_machine_host_t *self)
-{
-    dt_assert (self->reading);
-    machine_chunk_t *chunk = raft_machine_message_new (MACHINE_SNAPSHOT_CHUNK);
-    self->machine->ops->snapshot_next (self->reading, SNAPSHOT_CHUNK_BYTES, &chunk->bytes,
-                                       &chunk->done);
-    if (chunk->done) {
-        self->last_chunk = chunk;
-        s_finish_snapshot (self);
-    } else {
-        actor_answer (self->actor, self->snapshot, &chunk->message);
-    }
-}
-
-static void s_snapshot_end (raft_machine_host_t *self)
-{
-    self->machine->ops->snapshot_end (&self->reading);
-    if (self->last_chunk) {
-        actor_message_t *message = &self->last_chunk->message;
-        self->last_chunk = NULL;
-        actor_message_free (&message);
-    }
-}
-
-static void s_restore (raft_machine_host_t *self, const machine_restore_t *restore)
-{
-    const dt_machine_ops_t *ops = self->machine->ops;
-    machine_restored_t *restored = raft_machine_message_new (MACHINE_RESTORED);
-    if (restore->first) {
-        restored->rc = ops->restore_begin (self->machine);
-    }
-    if (restored->rc == 0) {
-        restored->rc = ops->restore_feed (self->machine, restore->bytes.data, restore->bytes.bytes);
-    }
-    if (restored->rc == 0 && restore->last) {
-        restored->rc = ops->restore_finish (self->machine);
-    }
-    if (restored->rc == 0 && restore->last) {
-        restored->digest = ops->digest (self->machine);
-        self->applied = ops->applied (self->machine);
-        self->applied_told = self->applied;
-        self->mark_span = 0;
-        self->mark_index = 0;
-        s_begin_rest (self);
-    }
-    actor_answer (self->actor, self->snapshot, &restored->message);
-}
-
 // --- the fiber -----------------------------------------------------------------------------------
 
 static void s_handle (raft_machine_host_t *self, actor_message_t *message)
@@ -680,7 +383,7 @@ static void s_handle (raft_machine_host_t *self, actor_message_t *message)
         s_status (self, (machine_status_t *) message);
         break;
     case MACHINE_LED:
-        s_tell_led (self, ((machine_led_t *) message)->led);
+        raft_machine_tell_led (self, ((machine_led_t *) message)->led);
         break;
     case MACHINE_SETTINGS:
         if (self->talk.tell_settings) {
@@ -688,16 +391,16 @@ static void s_handle (raft_machine_host_t *self, actor_message_t *message)
         }
         break;
     case MACHINE_SNAPSHOT:
-        s_snapshot_begin (self, (machine_snapshot_t *) message);
+        raft_machine_snapshot_begin (self, (machine_snapshot_t *) message);
         return;
     case MACHINE_SNAPSHOT_NEXT:
-        s_snapshot_next (self);
+        raft_machine_snapshot_next (self);
         break;
     case MACHINE_SNAPSHOT_END:
-        s_snapshot_end (self);
+        raft_machine_snapshot_end (self);
         break;
     case MACHINE_RESTORE:
-        s_restore (self, (machine_restore_t *) message);
+        raft_machine_restore (self, (machine_restore_t *) message);
         break;
     default:
         dt_unreachable ();
@@ -718,7 +421,7 @@ static void s_let_others_go_first (const actor_message_t *message)
 static void s_run (void *argument)
 {
     raft_machine_host_t *self = argument;
-    s_tell_led (self, false);
+    raft_machine_tell_led (self, false);
     for (;;) {
         actor_message_t *message;
         int rc;
@@ -738,17 +441,17 @@ static void s_run (void *argument)
             s_handle (self, message);
             rc = actor_try_receive (self->actor, &message);
         }
-        s_send_replies (self);
+        raft_machine_send_replies (self);
         s_rest (self);
         s_tell_applied (self, false);
         s_ask_waiting (self);
-        s_finish_snapshot (self);
+        raft_machine_finish_snapshot (self);
         if (self->ending) {
-            s_end_streams (self);
+            raft_machine_end_streams (self);
         }
-        s_push (self);
+        raft_machine_push (self);
     }
-    s_end_streams (self);
+    raft_machine_end_streams (self);
 }
 
 raft_machine_host_t *raft_machine_host_new (actor_host_t *host,
@@ -785,7 +488,7 @@ void raft_machine_host_destroy (raft_machine_host_t **self_p)
     *self_p = NULL;
     if (self) {
         if (self->reading) {
-            s_snapshot_end (self);
+            raft_machine_snapshot_end (self);
         }
         for (size_t i = 0; i < self->waiting_count; i++) {
             net_requests_free (self->waiting[i]);

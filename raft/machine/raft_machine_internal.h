@@ -1,0 +1,99 @@
+// raft_machine_internal - the state of a machine's actor, shared by raft_machine_*.c and nobody else.
+// What every reply passes through is inline.
+
+#ifndef RAFT_MACHINE_INTERNAL_H
+#define RAFT_MACHINE_INTERNAL_H
+
+#include "raft/machine/raft_machine_actor.h"
+
+enum {
+    RAFT_MACHINE_REST_MS = 250
+}; // the state's digest is told once no entry has come for so long
+
+struct raft_machine_host {
+    actor_t *actor;                  // owned by its host
+    const dt_env_t *env;             // borrowed
+    dt_machine_t *machine;           // owned
+    raft_machine_talk_t talk;        // with it
+    raft_trail_t trail;              // that it leaves
+    uint32_t group_id;               //
+    uint64_t trail_mark;             // of the snapshot being read
+    machine_chunk_t *last_chunk;     // of it, kept back until the trail is safe; NULL: none
+    actor_t *group, *snapshot, *net; // whom it talks to
+    dt_machine_snapshot_t *reading;  // the snapshot being read; NULL: none
+    actor_t **nets;                  // owned: those that opened streams, by number of their doors
+    size_t nets_count;               //
+    net_replies_t *replies;          // not sent yet; NULL: none
+    const net_passed_t *passed;      // of the requests being answered; NULL: nobody knows
+    uint64_t applied;                // last entry applied
+    uint64_t applied_told;           // the group knows
+    bool stopped;                    // the machine cannot go on behind `applied`
+    uint64_t mark_span;              // of cluster time, in which the last entry was; 0: not known
+    uint64_t mark_index;             // entry after which the digest was taken last,
+    uint64_t mark_digest;            // and what it was
+    bool mark_told;                  // the group knows
+    int64_t rest_ns;                 // when the machine rests, if nothing comes
+    int64_t push_at_ns;              // when streams want to be looked at
+    bool push_more;                  // now
+    bool ending;                     // streams are to end
+    net_requests_t **waiting;        // owned: one query each, for which it was too early
+    size_t waiting_count;            //
+    uint64_t asked_at;               // entry after which they were asked last
+    dt_buffer_t body;                // reused: body of one reply
+};
+
+static inline void raft_machine_send_replies (raft_machine_host_t *self)
+{
+    if (self->replies) {
+        net_replies_send (&self->replies, self->actor, self->net);
+    }
+}
+
+// The replies to what a net actor sent; others go first.
+static inline net_replies_t *raft_machine_replies_to (raft_machine_host_t *self, actor_t *net)
+{
+    if (self->replies && self->replies->net != net) {
+        raft_machine_send_replies (self);
+    }
+    if (!self->replies) {
+        self->replies = net_replies_new ();
+        self->replies->net = net;
+    }
+    return self->replies;
+}
+
+static inline void raft_machine_begin_rest (raft_machine_host_t *self)
+{
+    self->rest_ns = self->env->now_ns (self->env) + RAFT_MACHINE_REST_MS * INT64_C (1000000);
+}
+
+// Hand the machine a request that opens a stream or steers one. Returns its code; the body of the
+// reply is in self->body.
+int raft_machine_stream_request (raft_machine_host_t *self, const net_requests_t *requests,
+                                 const net_request_t *request);
+
+// Send what streams have to say, and note when they want their next turn.
+void raft_machine_push (raft_machine_host_t *self);
+
+// Tell streams whether this node hears a leader.
+void raft_machine_tell_led (raft_machine_host_t *self, bool led);
+
+// End all streams with STOPPING.
+void raft_machine_end_streams (raft_machine_host_t *self);
+
+// Begin to read a snapshot of the state as it is. Takes the message.
+void raft_machine_snapshot_begin (raft_machine_host_t *self, machine_snapshot_t *snapshot);
+
+// Hand the snapshot actor the next chunk. The last one is kept back until the trail is safe.
+void raft_machine_snapshot_next (raft_machine_host_t *self);
+
+// Hand over a last chunk that was kept back, if the trail is safe by now.
+void raft_machine_finish_snapshot (raft_machine_host_t *self);
+
+// Stop reading the snapshot, whole or not.
+void raft_machine_snapshot_end (raft_machine_host_t *self);
+
+// Feed the machine a piece of a snapshot, and tell the snapshot actor how that went.
+void raft_machine_restore (raft_machine_host_t *self, const machine_restore_t *restore);
+
+#endif // RAFT_MACHINE_INTERNAL_H

@@ -1,0 +1,86 @@
+// raft_machine_snapshots - a machine's state to the snapshot actor, chunk by chunk, and back.
+
+#include "base/dt_assert.h"
+#include "raft/machine/raft_machine_internal.h"
+
+// One step of a snapshot: what a write may have to wait for.
+enum { SNAPSHOT_CHUNK_BYTES = 64 * 1024 };
+
+void raft_machine_snapshot_begin (raft_machine_host_t *self, machine_snapshot_t *snapshot)
+{
+    if (self->stopped) {
+        actor_message_t *message = &snapshot->message; // the group hears that it has failed
+        actor_message_free (&message);
+        return;
+    }
+    dt_assert (!self->reading);
+    dt_assert (self->machine->ops->applied (self->machine) == snapshot->meta.index);
+    self->reading = self->machine->ops->snapshot_begin (self->machine);
+    if (self->trail.mark) {
+        self->trail_mark =
+            self->trail.mark (self->trail.context, self->group_id, snapshot->meta.index);
+    }
+    snapshot->digest = self->machine->ops->digest (self->machine);
+    snapshot->message.type = MACHINE_SNAPSHOT_BEGUN;
+    actor_answer (self->actor, self->snapshot, &snapshot->message);
+}
+
+// Once the snapshot is whole the log may forget what it stands for: no sooner than the trail of that
+// is on the disk, since nobody could leave it again.
+void raft_machine_finish_snapshot (raft_machine_host_t *self)
+{
+    if (self->last_chunk &&
+        (!self->trail.is_safe || self->trail.is_safe (self->trail.context, self->trail_mark))) {
+        actor_message_t *message = &self->last_chunk->message;
+        self->last_chunk = NULL;
+        actor_answer (self->actor, self->snapshot, message);
+    }
+}
+
+void raft_machine_snapshot_next (raft_machine_host_t *self)
+{
+    dt_assert (self->reading);
+    machine_chunk_t *chunk = raft_machine_message_new (MACHINE_SNAPSHOT_CHUNK);
+    self->machine->ops->snapshot_next (self->reading, SNAPSHOT_CHUNK_BYTES, &chunk->bytes,
+                                       &chunk->done);
+    if (chunk->done) {
+        self->last_chunk = chunk;
+        raft_machine_finish_snapshot (self);
+    } else {
+        actor_answer (self->actor, self->snapshot, &chunk->message);
+    }
+}
+
+void raft_machine_snapshot_end (raft_machine_host_t *self)
+{
+    self->machine->ops->snapshot_end (&self->reading);
+    if (self->last_chunk) {
+        actor_message_t *message = &self->last_chunk->message;
+        self->last_chunk = NULL;
+        actor_message_free (&message);
+    }
+}
+
+void raft_machine_restore (raft_machine_host_t *self, const machine_restore_t *restore)
+{
+    const dt_machine_ops_t *ops = self->machine->ops;
+    machine_restored_t *restored = raft_machine_message_new (MACHINE_RESTORED);
+    if (restore->first) {
+        restored->rc = ops->restore_begin (self->machine);
+    }
+    if (restored->rc == 0) {
+        restored->rc = ops->restore_feed (self->machine, restore->bytes.data, restore->bytes.bytes);
+    }
+    if (restored->rc == 0 && restore->last) {
+        restored->rc = ops->restore_finish (self->machine);
+    }
+    if (restored->rc == 0 && restore->last) {
+        restored->digest = ops->digest (self->machine);
+        self->applied = ops->applied (self->machine);
+        self->applied_told = self->applied;
+        self->mark_span = 0;
+        self->mark_index = 0;
+        raft_machine_begin_rest (self);
+    }
+    actor_answer (self->actor, self->snapshot, &restored->message);
+}
