@@ -1,340 +1,11 @@
-// dtctl_commands - the table of commands: names, flags, help.
+// dtctl_commands - the table of commands: names, arguments, help.
 
 #include <string.h>
 
 #include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/dtctl_flags.h"
 #include "dtkv/cli/dtctl_nodes.h"
 #include "transport/protocol/protocol_settings.h"
-
-const dtctl_flag_t dtctl_global_flags[] = {
-    {"endpoint", 'e', "ADDRESS", "node to ask: HOST:PORT, HOST or tcp://HOST:PORT (127.0.0.1:9332)",
-     true},
-    {"key", 0, "FILE",
-     "key for nodes that encrypt, or none (~/.config/dongting/key where a node wants one)", false},
-    {"group", 'g', "NUMBER", "raft group (the node's first)", false},
-    {"timeout", 't', "DURATION", "how long to wait: 500ms, 5s, 2m (5s)", false},
-    {"output", 'o', "FORMAT", "simple, table or json (simple)", false},
-    {"hex", 0, NULL, "show names and values as hexadecimal digits", false},
-    {"consistency", 0, "MODE", "of reads: linearizable, readindex or stale (linearizable)", false},
-    {"max-age", 0, "DURATION", "stale reads, of a state that old at most", false},
-    {"min-index", 0, "INDEX", "a read waits until this index is applied", false},
-    {"guard", 0, "LOCK=TOKEN", "writes happen only while this grant of a lock lasts", true},
-    {"session", 0, "ID", "writes are on behalf of this session, which may own what they touch",
-     false},
-    {"no-color", 0, NULL, "no colours on a terminal", false},
-    {"help", 'h', NULL, "show help", false},
-    {0},
-};
-
-#define S_FLAG_PARENTS                                                                             \
-    {                                                                                              \
-        "parents", 'p', NULL, "create missing directories above", false                            \
-    }
-#define S_FLAG_PREVIOUS                                                                            \
-    {                                                                                              \
-        "previous", 0, NULL, "show the value that was there before", false                         \
-    }
-#define S_FLAG_TRACE                                                                               \
-    {                                                                                              \
-        "trace", 0, NULL, "show where the time went: queue, disk, quorum, apply", false            \
-    }
-#define S_FLAG_TABS                                                                                \
-    {                                                                                              \
-        "tabs", 0, NULL, "the lines are rows of a table with tabs", false                          \
-    }
-#define S_FLAG_FILE                                                                                \
-    {                                                                                              \
-        "file", 'f', "FILE", "take the value from a file", false                                   \
-    }
-#define S_FLAG_RECURSIVE(text)                                                                     \
-    {                                                                                              \
-        "recursive", 'R', NULL, text, false                                                        \
-    }
-#define S_FLAG_LONG                                                                                \
-    {                                                                                              \
-        "long", 'l', NULL, "show meta data: size, version, index, time", false                     \
-    }
-#define S_FLAG_SKIP_OK                                                                             \
-    {                                                                                              \
-        "skip-ok", 0, NULL, "skipped files are no failure (exit code 0)", false                    \
-    }
-
-#define S_FLAG_TTL                                                                                 \
-    {                                                                                              \
-        "ttl", 0, "DURATION", "it goes by itself after that time: 500ms, 30s, 5m", false           \
-    }
-
-#define S_FLAG_OWNED                                                                               \
-    {                                                                                              \
-        "owned", 0, NULL, "it goes with the session that --session names", false                   \
-    }
-#define S_FLAG_CONVERT                                                                             \
-    {                                                                                              \
-        "convert", 0, NULL, "make a permanent one temporary (--ttl, --owned), or the reverse",     \
-            false                                                                                  \
-    }
-#define S_FLAG_PREFIX(text)                                                                        \
-    {                                                                                              \
-        "prefix", 0, "TEXT", text, false                                                           \
-    }
-#define S_FLAG_FROM_NAME                                                                           \
-    {                                                                                              \
-        "from", 0, "NAME", "only children from this name on", false                                \
-    }
-#define S_FLAG_TO_NAME                                                                             \
-    {                                                                                              \
-        "to", 0, "NAME", "only children before this name", false                                   \
-    }
-
-static const dtctl_flag_t s_put_flags[] = {
-    S_FLAG_FILE,
-    S_FLAG_PARENTS,
-    S_FLAG_PREVIOUS,
-    S_FLAG_TTL,
-    S_FLAG_OWNED,
-    S_FLAG_CONVERT,
-    {"keep-ttl", 0, NULL, "of a temporary key replace the value only", false},
-    {"attach", 0, "ID", "it goes with that session, but is everybody's to change", false},
-    {"sequential", 's', NULL, "append a rising number of 20 digits to the key", false},
-    S_FLAG_TRACE,
-    {0},
-};
-static const dtctl_flag_t s_parents_flags[] = {S_FLAG_PARENTS, {0}};
-static const dtctl_flag_t s_member_flags[] = {
-    {"peer", 0, "ENDPOINT", "of a new node, for other nodes: tcp://HOST:9331", false},
-    {"service", 0, "ENDPOINT", "of a new node, for clients: tcp://HOST:9332", false},
-    {"observer", 0, NULL, "add: it stays an observer, without a vote", false},
-    {"force", 0, NULL, "even if it has not caught up, or no quorum would be alive", false},
-    {"prepare", 0, NULL, "only begin: config commit goes on, config abort goes back", false},
-    {"dry-run", 'n', NULL, "only show the configurations before and after", false},
-    {0},
-};
-static const dtctl_flag_t s_snapshot_flags[] = {
-    {"all", 0, NULL, "save: every group of the node", false},
-    {"to", 0, "PATH", "restore: to another place", false},
-    {"dry-run", 'n', NULL, "restore: only show what would change", false},
-    {"keep-new", 0, NULL, "restore: what is not in the backup stays", false},
-    {"yes", 'y', NULL, "restore: do not ask", false},
-    {0},
-};
-const dtctl_flag_t dtctl_group_flags[] = {
-    {"voters", 0, "IDS", "add: its voters, like 1,2,3 (those of the group of --group)", false},
-    {"observers", 0, "IDS", "add: its observers", false},
-    {"waiting", 0, "IDS", "add: nodes that get it and wait for `member add`", false},
-    {"node", 0, "NODE", "where another node is: 4=tcp://HOST:9331,tcp://HOST:9332", true},
-    {"snapshot", 0, NULL, "rm: make it read-only and have each node take a snapshot before", false},
-    {"on", 0, "IDS",
-     "restart: on these nodes (where it has failed); rm: only what is left over there", false},
-    {"dry-run", 'n', NULL, "only show what would be done on which node", false},
-    {0},
-};
-static const dtctl_flag_t s_config_flags[] = {
-    {"dry-run", 'n', NULL, "only show the members before and after", false},
-    {0},
-};
-static const dtctl_flag_t s_lock_flags[] = {
-    {"shared", 0, NULL, "together with others that ask for it so", false},
-    {"semaphore", 0, "NUMBER", "so many may hold it; all must name the same", false},
-    {"wait", 'w', "DURATION", "wait at most so long in the queue; 0ms: do not (for ever)", false},
-    {"lease", 0, "DURATION", "others may have it that long after this program is gone (10s)",
-     false},
-    {"value", 0, "TEXT", "readable by others, while waiting and holding", false},
-    {"list", 0, NULL, "only show who holds the lock and who waits", false},
-    S_FLAG_PARENTS,
-    {0},
-};
-static const dtctl_flag_t s_elect_flags[] = {
-    {"value", 0, "TEXT", "who this candidate is", false},
-    {"observe", 0, NULL, "print who leads, now and whenever it is another one", false},
-    {"wait", 'w', "DURATION", "give up if it does not lead by then (never)", false},
-    {"lease", 0, "DURATION", "others may lead that long after this program is gone (10s)", false},
-    S_FLAG_PARENTS,
-    {0},
-};
-static const dtctl_flag_t s_session_flags[] = {
-    {"ttl", 0, "DURATION", "open: it ends when it was not kept alive for so long (60s)", false},
-    {"id", 0, "NUMBER", "open: with an id made of it, which no other session may have", false},
-    {"long", 'l', NULL, "ls: show the keys that each session owns", false},
-    {"limit", 0, "NUMBER", "ls: at most so many sessions", false},
-    {0},
-};
-static const dtctl_flag_t s_key_flags[] = {
-    {"cluster", 0, "FILE", "new: the cluster's file, or its public key", false},
-    {"name", 0, "TEXT", "new: whose key it is", false},
-    {"force", 0, NULL, "new, new-cluster: replace a file that is there; its key is lost", false},
-    {"finish", 0, NULL, "rotate: take the old pair out", false},
-    {0},
-};
-static const dtctl_flag_t s_access_flags[] = {
-    {"role", 0, NULL, "NAME is a role, which principals are given", false},
-    {"open", 0, NULL, "init: whoever is no principal goes on as before", false},
-    {"name", 0, "TEXT", "init: of the administrator (admin)", false},
-    {"cluster", 0, "FILE|KEY", "init: the cluster's key, for a new key file", false},
-    {"force", 0, NULL, "init: a new key in the place of that in the file, which is lost", false},
-    {0},
-};
-static const dtctl_flag_t s_quota_flags[] = {
-    {"keys", 0, "NUMBER", "set: so many keys and directories at most (any number)", false},
-    {"bytes", 0, "SIZE", "set: so much of names and values at most, as 64MiB (any)", false},
-    {"warn", 0, "PERCENT", "set: from which part on it is near (80)", false},
-    {"near", 0, NULL, "show: only what is near, or full", false},
-    {0},
-};
-static const dtctl_flag_t s_watch_flags[] = {
-    {"initial", 'i', NULL, "what is there first, its end marked, then the changes", false},
-    {"from", 0, "INDEX", "changes after this index, as far as the nodes remember (from now on)",
-     false},
-    {"depth", 0, "WHAT", "subtree, children or node (subtree)", false},
-    S_FLAG_PREFIX ("only children whose names begin with it, with what is below them"),
-    {"only", 0, "CHANGE", "put or remove", false},
-    {"keys-only", 'k', NULL, "names only, without values", false},
-    {"previous", 0, NULL, "show the value that was there before", false},
-    {"latest", 0, NULL, "leave out a change if a newer one of the same key is known", false},
-    {"restart", 0, NULL, "begin anew with what is there when changes were missed", false},
-    {"progress", 0, NULL, "say every second up to which index nothing happened", false},
-    {"count", 'n', "NUMBER", "end after so many changes, the last one's entry whole", false},
-    {"wait", 'w', "DURATION", "end after that time; exit code 4 if --count was not reached", false},
-    {"together", 0, NULL, "run the command once for all that has piled up", false},
-    {"list", 0, NULL, "only show who watches at this node, and how far behind they are", false},
-    {0},
-};
-static const dtctl_flag_t s_unlock_flags[] = {
-    {"force", 0, NULL, "end the grant of whoever holds it", false},
-    {"token", 0, "NUMBER", "only if it is this grant", false},
-    {0},
-};
-static const dtctl_flag_t s_get_flags[] = {
-    S_FLAG_LONG,
-    {"at", 0, "INDEX", "as it was at this index, as far as the node's history reaches", false},
-    S_FLAG_TRACE,
-    {0},
-};
-static const dtctl_flag_t s_audit_flags[] = {
-    {"file", 'f', "FILE", "an audit file of a node (its setting audit-file)", false},
-    {"since", 0, "WHEN", "from then on: 2h, 3d, or a moment in UTC, 2026-01-31T23:59", false},
-    {"until", 0, "WHEN", "up to then", false},
-    {"who", 0, "WHO", "what this principal did: a name or a number", false},
-    {"operation", 0, "NAME", "only this: put, remove, ...", false},
-    {0},
-};
-static const dtctl_flag_t s_diff_flags[] = {
-    {"keys-only", 'k', NULL, "names only, without values", false},
-    {0},
-};
-static const dtctl_flag_t s_revert_flags[] = {
-    {"dry-run", 'n', NULL, "only show what would be done", false},
-    {0},
-};
-static const dtctl_flag_t s_mkdir_flags[] = {S_FLAG_PARENTS, S_FLAG_PREVIOUS, S_FLAG_TTL,
-                                             S_FLAG_OWNED,   S_FLAG_CONVERT,  {0}};
-static const dtctl_flag_t s_remove_flags[] = {
-    {"recursive", 'r', NULL, "remove a directory with all that is below it", false},
-    {"yes", 'y', NULL, "do not ask", false},
-    {"dry-run", 'n', NULL, "only count what would be removed", false},
-    S_FLAG_PREFIX ("only children whose names begin with it"),
-    S_FLAG_FROM_NAME,
-    S_FLAG_TO_NAME,
-    {0},
-};
-static const dtctl_flag_t s_list_flags[] = {
-    S_FLAG_RECURSIVE ("everything below, not only direct children"),
-    S_FLAG_LONG,
-    {"values", 'v', NULL, "show values, escaped to stay on one line", false},
-    {"keys-only", 'k', NULL, "names only: least work for the node, no mark for directories", false},
-    {"count-only", 'c', NULL, "only how many there are", false},
-    {"limit", 0, "NUMBER", "at most so many", false},
-    S_FLAG_PREFIX ("only children whose names begin with it"),
-    S_FLAG_FROM_NAME,
-    S_FLAG_TO_NAME,
-    {"reverse", 0, NULL, "the last one first", false},
-    {"at", 0, "INDEX", "as it was at this index, as far as the node's history reaches", false},
-    {0},
-};
-static const dtctl_flag_t s_tree_flags[] = {
-    {"depth", 'L', "NUMBER", "at most so many levels", false},
-    {0},
-};
-static const dtctl_flag_t s_mount_flags[] = {
-    S_FLAG_PARENTS,
-    {"replace", 0, NULL, "a directory that is not empty goes, with all below it", false},
-    {0},
-};
-static const dtctl_flag_t s_unmount_flags[] = {
-    {"remove", 0, NULL, "remove what is in it", false},
-    {"force", 0, NULL, "do not ask its group, which is gone", false},
-    {0},
-};
-static const dtctl_flag_t s_cas_flags[] = {
-    {"value", 0, "VALUE", "if the value is this", false},
-    {"version", 0, "NUMBER", "if the version is this", false},
-    {"index", 0, "NUMBER", "if it was changed last at this index", false},
-    {"absent", 0, NULL, "if there is no such key", false},
-    {"remove", 0, NULL, "remove the key instead of setting it", false},
-    S_FLAG_FILE,
-    S_FLAG_PARENTS,
-    S_FLAG_PREVIOUS,
-    {0},
-};
-static const dtctl_flag_t s_batch_flags[] = {
-    {"atomic", 0, NULL, "all or nothing; puts only or removals only", false},
-    S_FLAG_TABS,
-    S_FLAG_PARENTS,
-    {0},
-};
-static const dtctl_flag_t s_transaction_flags[] = {
-    {"file", 'f', "FILE", "read the transaction from a file", false},
-    {"dry-run", 'n', NULL, "only read it, and print it as it was understood", false},
-    S_FLAG_TABS,
-    {0},
-};
-static const dtctl_flag_t s_import_flags[] = {
-    {"to", 0, "PATH", "directory of the tree to import into", false},
-    {"links", 0, "HOW", "symbolic links: keep, follow or skip (keep)", false},
-    {"max-file-size", 0, "SIZE", "skip larger files, e.g. 64KiB (the node's limit)", false},
-    {"acked-log", 0, "FILE", "append each acknowledged key to a file", false},
-    S_FLAG_SKIP_OK,
-    {0},
-};
-static const dtctl_flag_t s_import_etcd_flags[] = {
-    {"to", 0, "ENDPOINT", "where it goes (http://127.0.0.1:2379)", false},
-    {"replace", 0, NULL, "there may be keys already: what FROM has not is removed", false},
-    {"once", 0, NULL, "end when both are equal", false},
-    {"ca", 0, "FILE", "certificates that vouch for the servers (the system's)", false},
-    {"cert", 0, "FILE", "own certificate, for servers that want one", false},
-    {"cert-key", 0, "FILE", "its private key (in the same file)", false},
-    {0},
-};
-static const dtctl_flag_t s_export_flags[] = {
-    {"links", 0, "HOW", "symbolic links: keep or skip (keep)", false},
-    S_FLAG_SKIP_OK,
-    {0},
-};
-static const dtctl_flag_t s_debug_flags[] = {
-    {"node", 0, "NODE", "ask another node, too: 4=tcp://HOST:9331,tcp://HOST:9332", true},
-    {0},
-};
-static const dtctl_flag_t s_node_flags[] = {
-    {"all", 0, NULL, "every node of the group, not only the one that --endpoint names", false},
-    {"keep", 0, NULL, "set: over restarts, too", false},
-    {"node", 0, "NODE", "with --all another node, too: 4=tcp://HOST:9331,tcp://HOST:9332", true},
-    {0},
-};
-static const dtctl_flag_t s_slow_flags[] = {
-    {"count", 'c', "NUMBER", "so many at most (20)", false},
-    {"node", 0, "NODE", "ask another node, too: 4=tcp://HOST:9331,tcp://HOST:9332", true},
-    {0},
-};
-static const dtctl_flag_t s_ping_flags[] = {
-    {"count", 'c', "NUMBER", "so many times, one each second (1)", false},
-    {0},
-};
-
-static const dtctl_flag_t s_complete_flags[] = {
-    {"raw", 0, NULL, "names with blanks and quotes, too: the shell writes them as it must", false},
-    {"line", 0, "LINE", "what bash has up to the cursor; prints what it is to put there", false},
-    {"breaks", 0, "CHARACTERS", "with --line: where bash ends words, COMP_WORDBREAKS", false},
-    {0},
-};
 
 static const char s_keys[] = "Keys";
 static const char s_many[] = "Many keys at once";
@@ -353,7 +24,7 @@ const dtctl_command_t dtctl_commands[] = {
      "  date | dtctl put app.started -\n"
      "  dtctl put -s queue.job- work       creates queue.job-00000000000000000042, prints it\n"
      "  dtctl put --ttl 30s services.web.10-0-0-7 up\n",
-     s_put_flags, 1, 2, dtctl_put},
+     dtctl_put_flags, 1, 2, dtctl_put},
     {"ttl", s_keys, "KEY [DURATION]",
      "how long a temporary key still lives; or let it live so long",
      "Without a DURATION it prints how long the key or directory lives if nobody renews it. With\n"
@@ -380,14 +51,14 @@ const dtctl_command_t dtctl_commands[] = {
      "  dtctl lock jobs.nightly --wait 0ms --lease 30s -- ./backup.sh --all\n"
      "  dtctl lock gpu --semaphore 4 --value $(hostname) -- ./train\n"
      "  dtctl lock --list jobs.nightly\n",
-     s_lock_flags, 1, DTCTL_ARGUMENTS_MAX, dtctl_lock},
+     dtctl_lock_flags, 1, DTCTL_ARGUMENTS_MAX, dtctl_lock},
     {"elect", s_keys, "PATH [-- COMMAND...]", "stand for election, and run a command while leading",
      "As dtctl lock, with the candidate's name for others to read. --observe prints the token and\n"
      "value of the leader and of each new one, token 0 for none.\n"
      "\n"
      "  dtctl elect scheduler --value $(hostname) -- ./scheduler\n"
      "  dtctl elect scheduler --observe -o json\n",
-     s_elect_flags, 1, DTCTL_ARGUMENTS_MAX, dtctl_elect},
+     dtctl_elect_flags, 1, DTCTL_ARGUMENTS_MAX, dtctl_elect},
     {"session", s_keys, "open|ls|keepalive|close [ID]", "sessions, as other programs use them",
      "open prints the id of a new session. It ends when neither a keepalive nor a write of it "
      "came\n"
@@ -405,13 +76,13 @@ const dtctl_command_t dtctl_commands[] = {
      "  dtctl session close $id\n"
      "  id=$(dtctl session open --id 4711 --ttl 720h)   the same $id again, once it has ended\n"
      "  dtctl put --attach $id app.banner 'all is well'\n",
-     s_session_flags, 1, 2, dtctl_session},
+     dtctl_session_flags, 1, 2, dtctl_session},
     {"unlock", s_keys, "PATH", "end the grant of whoever holds a lock",
      "Whoever runs under it is told at its next renewal; its guarded writes are refused at once.\n"
      "\n"
      "  dtctl unlock jobs.nightly --force\n"
      "  dtctl unlock jobs.nightly --force --token 1234\n",
-     s_unlock_flags, 1, 1, dtctl_unlock},
+     dtctl_unlock_flags, 1, 1, dtctl_unlock},
     {"get", s_keys, "KEY", "print a value",
      "Writes the bytes of the value and nothing else. On a terminal control characters are\n"
      "escaped and a newline is added.\n"
@@ -421,7 +92,7 @@ const dtctl_command_t dtctl_commands[] = {
      "  dtctl get -o json app.db.url\n"
      "  dtctl get -l app.db.url            its size, version, index, time\n"
      "  dtctl get --at 1234 app.db.url     what it was\n",
-     s_get_flags, 1, 1, dtctl_get},
+     dtctl_get_flags, 1, 1, dtctl_get},
     {"rm", s_keys, "KEY", "remove a value or a directory",
      "A directory that is not empty needs -r, and -y or an answer on the terminal. A subtree\n"
      "larger than the node's batch_items_max goes in several steps. With --prefix, --from or --to\n"
@@ -431,7 +102,7 @@ const dtctl_command_t dtctl_commands[] = {
      "  dtctl rm -rn app                   how many would go?\n"
      "  dtctl rm -ry app\n"
      "  dtctl rm app.jobs --to 2026-01-01 -y\n",
-     s_remove_flags, 1, 1, dtctl_remove},
+     dtctl_remove_flags, 1, 1, dtctl_remove},
     {"incr", s_keys, "KEY [NUMBER]", "add to a number",
      "The value is a decimal number; NUMBER (1) may be negative. A missing key counts as 0.\n"
      "Prints the sum. Exit code 4 if the value is no number, or the sum would be out of range.\n"
@@ -439,7 +110,7 @@ const dtctl_command_t dtctl_commands[] = {
      "  dtctl incr app.visits\n"
      "  dtctl incr -p app.stock.bolts 500\n"
      "  dtctl incr app.stock.bolts -12\n",
-     s_parents_flags, 1, 2, dtctl_increment},
+     dtctl_parents_flags, 1, 2, dtctl_increment},
     {"mv", s_keys, "KEY NEW-KEY", "move a value or a directory with all that is below it",
      "At once, whatever reads meanwhile. NEW-KEY must be free (exit code 4), and not below KEY. At "
      "most\n"
@@ -447,12 +118,12 @@ const dtctl_command_t dtctl_commands[] = {
      "\n"
      "  dtctl mv app.next app.current\n"
      "  dtctl mv -p app archive.2026.app\n",
-     s_parents_flags, 2, 2, dtctl_move},
+     dtctl_parents_flags, 2, 2, dtctl_move},
     {"mkdir", s_keys, "PATH", "create a directory",
      "With -p the directories above it too, and it is fine if it is there.\n"
      "\n"
      "  dtctl mkdir -p app.db\n",
-     s_mkdir_flags, 1, 1, dtctl_mkdir},
+     dtctl_mkdir_flags, 1, 1, dtctl_mkdir},
     {"ls", s_keys, "[PATH]", "list a directory",
      "Names in byte order, directories with a dot behind. Control characters and bytes that\n"
      "are no UTF-8 are escaped. Without PATH the root.\n"
@@ -464,11 +135,11 @@ const dtctl_command_t dtctl_commands[] = {
      "  dtctl ls -o json app | jq -r .name.text\n"
      "  dtctl ls app.users --prefix adm\n"
      "  dtctl ls app.jobs --from 2026-01-31 --to 2026-02 --reverse --limit 10\n",
-     s_list_flags, 0, 1, dtctl_list},
+     dtctl_list_flags, 0, 1, dtctl_list},
     {"tree", s_keys, "[PATH]", "draw a directory",
      "  dtctl tree app\n"
      "  dtctl tree -L 2\n",
-     s_tree_flags, 0, 1, dtctl_tree},
+     dtctl_tree_flags, 0, 1, dtctl_tree},
     {"mount", s_keys, "PATH GROUP", "let a subtree live in another raft group",
      "Its keys keep their names; clients find them. PATH must be free or an empty directory, "
      "unless\n"
@@ -478,13 +149,13 @@ const dtctl_command_t dtctl_commands[] = {
      "\n"
      "  dtctl mount sensors 102\n"
      "  dtctl mount -p eu.orders 103\n",
-     s_mount_flags, 2, 2, dtctl_mount},
+     dtctl_mount_flags, 2, 2, dtctl_mount},
     {"unmount", s_keys, "PATH", "let a subtree live in the group of its parent again",
      "It must be empty, unless --remove is given, and is an empty directory afterwards.\n"
      "\n"
      "  dtctl export sensors /tmp/sensors && dtctl unmount --remove sensors\n"
      "  dtctl import /tmp/sensors --to sensors\n",
-     s_unmount_flags, 1, 1, dtctl_unmount},
+     dtctl_unmount_flags, 1, 1, dtctl_unmount},
     {"mounts", s_keys, "", "which subtrees live in which groups",
      "A line for each: path, tab, group. Group 0: the subtree has left the group that --group "
      "names.\n"
@@ -504,7 +175,7 @@ const dtctl_command_t dtctl_commands[] = {
      "  dtctl quota set . --bytes 2GiB --warn 70\n"
      "  dtctl quota show --near\n"
      "  dtctl quota rm app.billing\n",
-     s_quota_flags, 1, 2, dtctl_quota},
+     dtctl_quota_flags, 1, 2, dtctl_quota},
     {"watch", s_keys, "PATH [-- COMMAND...]", "follow changes as they happen",
      "A line for each: index, put or remove, path (a directory with a dot behind), value. Nothing\n"
      "need be at PATH. It goes on over restarts and changes of nodes, each change once; give the\n"
@@ -521,7 +192,7 @@ const dtctl_command_t dtctl_commands[] = {
      "  dtctl watch app.flag -n 1 -w 30s             wait for a change\n"
      "  dtctl watch -i services.web --together -- ./reload.sh\n"
      "  dtctl watch --list -o table\n",
-     s_watch_flags, 0, DTCTL_ARGUMENTS_MAX, dtctl_watch},
+     dtctl_watch_flags, 0, DTCTL_ARGUMENTS_MAX, dtctl_watch},
     {"diff", s_keys, "PATH FROM [TO]", "what changed below a path between two indexes",
      "A line for each node that is not as it was: + created, - removed, ~ changed, its path (a\n"
      "directory with a dot behind), the values before and after. Without TO up to now. What was\n"
@@ -529,7 +200,7 @@ const dtctl_command_t dtctl_commands[] = {
      "\n"
      "  dtctl diff app 1234\n"
      "  dtctl diff -o json . 1234 2000\n",
-     s_diff_flags, 2, 3, dtctl_diff},
+     dtctl_diff_flags, 2, 3, dtctl_diff},
     {"forget", s_keys, "INDEX", "drop what nodes remember of the time up to an index",
      "On all nodes of the group. get --at, diff and watches that ask for an older state are told\n"
      "that it is gone. What is there now stays, of course.\n"
@@ -548,7 +219,7 @@ const dtctl_command_t dtctl_commands[] = {
      "  dtctl audit app.db.url --file /var/log/dongting/audit.log*\n"
      "  dtctl audit app --since 2h --who alice audit.log\n"
      "  dtctl audit . --operation remove -o json audit.log audit.log.1\n",
-     s_audit_flags, 1, DTCTL_ARGUMENTS_MAX, dtctl_audit},
+     dtctl_audit_flags, 1, DTCTL_ARGUMENTS_MAX, dtctl_audit},
     {"revert", s_keys, "PATH INDEX", "bring a subtree back to what it was at an index",
      "All of it at once, unless something below PATH changes meanwhile: then nothing happens "
      "(exit\n"
@@ -558,7 +229,7 @@ const dtctl_command_t dtctl_commands[] = {
      "\n"
      "  dtctl revert -n app 1234           what would be done?\n"
      "  dtctl revert app 1234\n",
-     s_revert_flags, 2, 2, dtctl_revert},
+     dtctl_revert_flags, 2, 2, dtctl_revert},
     {"cas", s_keys, "KEY CONDITION NEW | --remove", "set or remove a key if a condition holds",
      "One CONDITION: --value V, --version N, --index N or --absent. Exit code 4 if it does not\n"
      "hold; nothing is changed then.\n"
@@ -566,7 +237,7 @@ const dtctl_command_t dtctl_commands[] = {
      "  dtctl cas app.leader --absent node-1\n"
      "  dtctl cas app.leader --value node-1 node-2\n"
      "  dtctl cas app.leader --version 7 --remove\n",
-     s_cas_flags, 1, 2, dtctl_cas},
+     dtctl_cas_flags, 1, 2, dtctl_cas},
     {"batch", s_many, "FILE | -", "carry out puts, removals and reads from a file",
      "A line is `put KEY VALUE`, `rm KEY` or `get KEY`; # begins a comment. Words with blanks\n"
      "stand in quotes: '...' as it is, \"...\" with \\\\ \\\" \\n \\r \\t \\0 \\xNN.\n"
@@ -576,7 +247,7 @@ const dtctl_command_t dtctl_commands[] = {
      "\n"
      "  printf 'put app.a 1\\nput app.b \"two words\"\\nget app.a\\n' | dtctl batch -p -\n"
      "  dtctl batch --atomic changes.txt\n",
-     s_batch_flags, 1, 1, dtctl_batch},
+     dtctl_batch_flags, 1, 1, dtctl_batch},
     {"txn", s_many, "LINE... | -", "conditions, then or else: all of it at once, or nothing",
      "Lines: `if CONDITION`, `then OPERATION`, `else OPERATION`; further ones of the same kind "
      "need\n"
@@ -596,7 +267,7 @@ const dtctl_command_t dtctl_commands[] = {
      "  dtctl txn 'if version --children app.jobs < 2' 'then put app.state new'\n"
      "  dtctl txn -f change.txt\n"
      "  dtctl txn -o json - < change.json\n",
-     s_transaction_flags, 0, DTCTL_ARGUMENTS_MAX, dtctl_transaction},
+     dtctl_transaction_flags, 0, DTCTL_ARGUMENTS_MAX, dtctl_transaction},
     {"import", s_many, "DIR --to PATH", "store the files of a directory",
      "Files become values, directories directories. In a name `.` becomes %2E and `%` %25. A\n"
      "symbolic link becomes a value that holds its target, under its name and %@; a relative\n"
@@ -610,7 +281,7 @@ const dtctl_command_t dtctl_commands[] = {
      "\n"
      "  dtctl import /etc --to etc\n"
      "  dtctl import conf --to app.conf --links follow --max-file-size 64KiB\n",
-     s_import_flags, 1, 1, dtctl_import},
+     dtctl_import_flags, 1, 1, dtctl_import},
     {"import-etcd", s_many, "FROM [--to ENDPOINT]",
      "copy a running etcd, and follow it until you switch over",
      "Keys, values and leases of FROM go to the gateway dtetcd, or to whatever speaks etcd's v3\n"
@@ -621,7 +292,7 @@ const dtctl_command_t dtctl_commands[] = {
      "\n"
      "  dtctl import-etcd old1:2379,old2:2379 --to http://127.0.0.1:2379\n"
      "  dtctl import-etcd 127.0.0.1:2379 --to old1:2379 --replace       back again\n",
-     s_import_etcd_flags, 1, 1, dtctl_import_etcd},
+     dtctl_import_etcd_flags, 1, 1, dtctl_import_etcd},
     {"export", s_many, "PATH DIR", "write a subtree into files",
      "The reverse of import, for every key. DIR is created if missing; files there are replaced\n"
      "and keep their rights, others stay. New ones are for you only: values may be secrets.\n"
@@ -630,11 +301,11 @@ const dtctl_command_t dtctl_commands[] = {
      "Skipped, with a message: keys in whose place is a directory, pipe or device.\n"
      "\n"
      "  dtctl export etc /tmp/etc-copy && diff -r /etc /tmp/etc-copy\n",
-     s_export_flags, 2, 2, dtctl_export},
+     dtctl_export_flags, 2, 2, dtctl_export},
     {"ping", s_node, "", "measure the way to a node and back",
      "  dtctl ping\n"
      "  dtctl -e db1:9332 ping -c 5\n",
-     s_ping_flags, 0, 0, dtctl_ping},
+     dtctl_ping_flags, 0, 0, dtctl_ping},
     {"status", s_node, "", "what a node says of itself",
      "  dtctl status\n"
      "  dtctl status -o json\n",
@@ -650,7 +321,7 @@ const dtctl_command_t dtctl_commands[] = {
      "\n"
      "  dtctl slow\n"
      "  dtctl slow -o json | jq 'select(.took_us > 100000)'\n",
-     s_slow_flags, 0, 0, dtctl_slow},
+     dtctl_slow_flags, 0, 0, dtctl_slow},
     {"info", s_node, "", "version, cluster, groups and limits of a node",
      "  dtctl info\n"
      "  dtctl info -o json | jq .value_bytes_max\n",
@@ -665,7 +336,7 @@ const dtctl_command_t dtctl_commands[] = {
      "  dtctl node set log-level debug slow-request 20ms\n"
      "  dtctl node set --all --keep client-writes-max 5000\n"
      "  dtctl node set log-level default\n",
-     s_node_flags, 1, DTCTL_ARGUMENTS_MAX, dtctl_node},
+     dtctl_node_flags, 1, DTCTL_ARGUMENTS_MAX, dtctl_node},
     {"members", s_node, "", "the nodes of the group, who leads, how far each is",
      "A leader's view if one answers; without one, who belongs to the group.\n"
      "\n"
@@ -688,7 +359,7 @@ const dtctl_command_t dtctl_commands[] = {
      "  dtctl member add 4 --peer tcp://10.0.0.4:9331 --service tcp://10.0.0.4:9332 -t 5m\n"
      "  dtctl member replace 2 4 --peer tcp://10.0.0.4:9331 --service tcp://10.0.0.4:9332 -t 5m\n"
      "  dtctl member remove 2 --dry-run\n",
-     s_member_flags, 1, 3, dtctl_member},
+     dtctl_member_flags, 1, 3, dtctl_member},
     {"group", s_node,
      "ls | rm|status|restart|show ID | add ID [KEY=VALUE...] | set ID KEY=VALUE...",
      "raft groups that come and go while nodes run",
@@ -734,7 +405,7 @@ const dtctl_command_t dtctl_commands[] = {
      "  dtctl member remove 3 --prepare\n"
      "  dtctl config commit --dry-run\n"
      "  dtctl config abort\n",
-     s_config_flags, 1, 1, dtctl_config},
+     dtctl_config_flags, 1, 1, dtctl_config},
     {"transfer-leader", s_node, "[ID]", "have another node lead: ID, or whoever is fit",
      "  dtctl transfer-leader 2\n", NULL, 0, 1, dtctl_transfer},
     {"snapshot", s_node, "take | save FILE | save --all DIR | status FILE | restore FILE PATH",
@@ -754,7 +425,7 @@ const dtctl_command_t dtctl_commands[] = {
      "  dtctl snapshot status monday.snapshot\n"
      "  dtctl snapshot restore monday.snapshot app.db --dry-run\n"
      "  dtctl snapshot restore monday.snapshot app.db --to old.db\n",
-     s_snapshot_flags, 1, 3, dtctl_snapshot},
+     dtctl_snapshot_flags, 1, 3, dtctl_snapshot},
     {"debug", s_node, "bundle [FILE]", "what a maintainer needs to know of every node, in a text",
      "Status, members, settings, measurements, slow requests and the last lines of the log of "
      "each\n"
@@ -766,7 +437,7 @@ const dtctl_command_t dtctl_commands[] = {
      "\n"
      "  dtctl debug bundle\n"
      "  dtctl debug bundle - | less\n",
-     s_debug_flags, 1, 2, dtctl_debug},
+     dtctl_debug_flags, 1, 2, dtctl_debug},
     {"key", s_node, "new-cluster|new|show|trust|rotate [FILE...]", "keys for encrypted connections",
      "Works with files and asks no node. It shows public keys only; the secret ones stay in files\n"
      "that nobody but their owner can read.\n"
@@ -783,7 +454,7 @@ const dtctl_command_t dtctl_commands[] = {
      "  dtctl key new-cluster cluster.key\n"
      "  dtctl key new alice.key --name alice --cluster cluster.key -e db1,db2,db3\n"
      "  dtctl --key alice.key ls\n",
-     s_key_flags, 1, 3, dtctl_key},
+     dtctl_key_flags, 1, 3, dtctl_key},
     {"access", s_node, "init|add|grant|revoke|show|rm|check [NAME] [VERB PATH]", "who may do what",
      "A principal has keys, roles and grants. A grant is a verb for a subtree: list, read, watch,\n"
      "write, lock, all (of these), admin; . is everything. operate, without a path, is about "
@@ -803,7 +474,7 @@ const dtctl_command_t dtctl_commands[] = {
      "  dtctl access init --cluster /etc/dongting/cluster.key\n"
      "  dtctl access add alice alice.key && dtctl access grant alice all app.billing\n"
      "  dtctl access grant anyone read app.common\n",
-     s_access_flags, 1, 4, dtctl_access},
+     dtctl_access_flags, 1, 4, dtctl_access},
     {"help", s_self, "[COMMAND]", "show help",
      "  dtctl help\n"
      "  dtctl help import\n",
@@ -839,7 +510,7 @@ const dtctl_command_t dtctl_commands[] = {
      "the one begun, perhaps ''.\n"
      "\n"
      "  dtctl complete -- get app.\n",
-     s_complete_flags, 0, DTCTL_ARGUMENTS_MAX, dtctl_complete},
+     dtctl_complete_flags, 0, DTCTL_ARGUMENTS_MAX, dtctl_complete},
     {0},
 };
 
