@@ -5,7 +5,7 @@
 
 // Of what a condition holds, where the body, the list and the item are arrays already and the
 // request is one around them; and of what its operand holds.
-enum { ITEM_DEPTH = MSGPACK_DEPTH_MAX - 4, OPERAND_DEPTH = ITEM_DEPTH - 1 };
+enum { ITEM_DEPTH = MSGPACK_REQUEST_DEPTH_MAX - 4, OPERAND_DEPTH = ITEM_DEPTH - 1 };
 
 // --- reading -------------------------------------------------------------------------------------
 

@@ -13,7 +13,7 @@
 
 // Elements that are not known may hold arrays and maps: how deep, where the request and the body
 // are arrays already.
-enum { DTKV_INNER_DEPTH = MSGPACK_DEPTH_MAX - 2 };
+enum { DTKV_INNER_DEPTH = MSGPACK_REQUEST_DEPTH_MAX - 2 };
 
 typedef struct {
     msgpack_cursor_t cursor;

@@ -11,7 +11,7 @@
 #include "transport/protocol/protocol_operation.h"
 #include "transport/protocol/protocol_quota.h"
 
-enum { INNER_DEPTH = MSGPACK_DEPTH_MAX - 2 };
+enum { INNER_DEPTH = MSGPACK_REQUEST_DEPTH_MAX - 2 };
 
 // The flags of a body in which they are the second element.
 static uint32_t s_level_by_flags (msgpack_cursor_t *cursor)

@@ -108,7 +108,7 @@ static int s_run_branches (s_run_t *self, msgpack_cursor_t cursor, uint32_t *cou
 {
     dt_buffer_t *body = self->context->body;
     const bool hold = self->hold.data[self->turn++];
-    msgpack_cursor_skip (&cursor, MSGPACK_DEPTH_MAX - 2);
+    msgpack_cursor_skip (&cursor, MSGPACK_REQUEST_DEPTH_MAX - 2);
     *count = dtkv_transaction_choose (&cursor, hold);
     msgpack_write_array (body, 2);
     msgpack_write_bool (body, hold);

@@ -8,7 +8,7 @@
 
 // Of what an operation holds, where the body, the list and the item are arrays already and the
 // request is one around them.
-enum { ITEM_DEPTH = MSGPACK_DEPTH_MAX - 4 };
+enum { ITEM_DEPTH = MSGPACK_REQUEST_DEPTH_MAX - 4 };
 
 // Read the header of an array and how many elements there are behind the first `required`.
 static uint32_t s_open (msgpack_cursor_t *cursor, uint32_t required)
@@ -202,7 +202,7 @@ static uint32_t s_highest (const void *body, size_t bytes, s_measure_fn *measure
     msgpack_cursor_t cursor;
     msgpack_cursor_init (&cursor, body, bytes);
     uint32_t branches = s_open (&cursor, 1);
-    msgpack_cursor_skip (&cursor, MSGPACK_DEPTH_MAX - 2);
+    msgpack_cursor_skip (&cursor, MSGPACK_REQUEST_DEPTH_MAX - 2);
     branches = branches < 2 ? branches : 2;
     uint32_t highest = 0;
     for (; branches && cursor.rc == 0; branches--) {
@@ -286,7 +286,7 @@ void dtkv_transaction_visit (msgpack_cursor_t cursor, dtkv_condition_fn *conditi
 uint32_t dtkv_transaction_choose (msgpack_cursor_t *cursor, bool hold)
 {
     if (!hold) {
-        msgpack_cursor_skip (cursor, MSGPACK_DEPTH_MAX - 2);
+        msgpack_cursor_skip (cursor, MSGPACK_REQUEST_DEPTH_MAX - 2);
         if (msgpack_cursor_left (cursor) == 0 || msgpack_cursor_take_nil (cursor)) {
             return 0;
         }
@@ -297,7 +297,7 @@ uint32_t dtkv_transaction_choose (msgpack_cursor_t *cursor, bool hold)
 void dtkv_transaction_visit_branch (msgpack_cursor_t cursor, bool hold,
                                     dtkv_operation_fn *operation, void *context)
 {
-    msgpack_cursor_skip (&cursor, MSGPACK_DEPTH_MAX - 2);
+    msgpack_cursor_skip (&cursor, MSGPACK_REQUEST_DEPTH_MAX - 2);
     for (uint32_t count = dtkv_transaction_choose (&cursor, hold); count; count--) {
         const dtkv_transaction_item_t item = dtkv_transaction_item (&cursor);
         operation (context, item.operation, item.body);

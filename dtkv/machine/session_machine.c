@@ -39,7 +39,7 @@ static bool s_unpack (const uint8_t *body, size_t bytes, uint16_t *number, msgpa
     *number = (uint16_t) msgpack_cursor_uint_max (&cursor, UINT16_MAX);
     *payload = msgpack_cursor_bytes (&cursor);
     for (; elements > 2 && cursor.rc == 0; elements--) {
-        msgpack_cursor_skip (&cursor, MSGPACK_DEPTH_MAX - 2);
+        msgpack_cursor_skip (&cursor, MSGPACK_REQUEST_DEPTH_MAX - 2);
     }
     return msgpack_cursor_finished (&cursor);
 }

@@ -252,8 +252,9 @@ START_TEST (msgpack_of_every_kind_becomes_json)
         {"\x82\xa1"
          "a\x01\x02\x90",
          6, "{\"a\":1,\"2\":[]}"},
-        {"\x92\x01", 2, "null"},                                  // cut off
-        {"\x91\x91\x91\x91\x91\x91\x91\x91\x91\x01", 10, "null"}, // nine deep
+        {"\x92\x01", 2, "null"}, // cut off
+        {"\x91\x91\x91\x91\x91\x91\x91\x91\x91\x91\x01", 11, "[[[[[[[[[[1]]]]]]]]]]"},
+        {"\x91\x91\x91\x91\x91\x91\x91\x91\x91\x91\x91\x01", 12, "null"}, // deeper than a reply
         {"", 0, "null"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {

@@ -38,7 +38,7 @@ static void s_parse (kv_object_t *self, msgpack_cursor_t *cursor, unsigned depth
         for (; self->count < count && cursor->rc == 0; self->count++) {
             s_parse (&self->items[self->count], cursor, depth - 1);
         }
-        s_unpack (self, MSGPACK_DEPTH_MAX - 1);
+        s_unpack (self, MSGPACK_REQUEST_DEPTH_MAX - 1);
     } else {
         msgpack_cursor_skip (cursor, depth);
     }

@@ -147,7 +147,7 @@ int kv_model_read (const kv_model_t *self, uint16_t operation, const void *body,
     kv_object_t object;
     kv_model_request_t request;
     int code = DTKV_CLIENT_REQ_ERROR;
-    if (kv_object_parse (&object, body, bytes, MSGPACK_DEPTH_MAX - 1)) {
+    if (kv_object_parse (&object, body, bytes, MSGPACK_REQUEST_DEPTH_MAX - 1)) {
         code = kv_model_decode (self, operation, &object, &request);
     }
     if (!code && operation == PROTOCOL_SESSION_OPEN_AS &&

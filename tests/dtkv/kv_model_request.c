@@ -148,7 +148,8 @@ int kv_model_write_body (kv_model_t *self, const dt_entry_t *entry, dt_buffer_t 
     kv_object_t object;
     kv_model_request_t request;
     int code = DTKV_CLIENT_REQ_ERROR;
-    if (kv_object_parse (&object, entry->payload, entry->payload_bytes, MSGPACK_DEPTH_MAX - 1)) {
+    if (kv_object_parse (&object, entry->payload, entry->payload_bytes,
+                         MSGPACK_REQUEST_DEPTH_MAX - 1)) {
         code = kv_model_decode (self, entry->operation, &object, &request);
     }
     if (!code && !kv_model_may (self, entry->operation, &object)) {

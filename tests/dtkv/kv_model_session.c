@@ -125,7 +125,8 @@ int kv_model_session_operation (kv_model_t *self, const dt_entry_t *entry, dt_bu
     kv_object_t object;
     kv_model_request_t request = {0};
     int code = DTKV_CLIENT_REQ_ERROR;
-    if (kv_object_parse (&object, entry->payload, entry->payload_bytes, MSGPACK_DEPTH_MAX - 1)) {
+    if (kv_object_parse (&object, entry->payload, entry->payload_bytes,
+                         MSGPACK_REQUEST_DEPTH_MAX - 1)) {
         code = kv_model_decode (self, entry->operation, &object, &request);
     }
     kv_object_free (&object);

@@ -298,16 +298,16 @@ START_TEST (an_empty_array_is_no_options)
 }
 END_TEST
 
-START_TEST (body_may_nest_nine_deep_inside_its_request)
+START_TEST (body_may_nest_seven_deep_inside_its_request)
 {
-    uint8_t data[16] = {0x95, 3, 1, 0, 0, 0x91, 0x91, 0x91, 0x91, 0x91, 0x91, 0x91, 0x91, 0x90};
+    uint8_t data[16] = {0x95, 3, 1, 0, 0, 0x91, 0x91, 0x91, 0x91, 0x91, 0x91, 0x90};
     protocol_frame_t frame;
     protocol_request_t request;
-    protocol_frame_init (&frame, data, 14);
+    protocol_frame_init (&frame, data, 12);
     ck_assert_int_eq (protocol_frame_next (&frame, &request), 1);
-    data[13] = 0x91;
-    data[14] = 0x90;
-    ck_assert_uint_eq (s_refused (data, 15, 0), 3);
+    data[11] = 0x91;
+    data[12] = 0x90;
+    ck_assert_uint_eq (s_refused (data, 13, 0), 3);
 }
 END_TEST
 
@@ -612,7 +612,7 @@ int main (void)
     tcase_add_test (tests, a_write_with_a_number_needs_a_session);
     tcase_add_test (tests, an_empty_array_is_no_options);
     tcase_add_test (tests, unknown_keys_elements_and_operations_are_read_over);
-    tcase_add_test (tests, body_may_nest_nine_deep_inside_its_request);
+    tcase_add_test (tests, body_may_nest_seven_deep_inside_its_request);
     tcase_add_test (tests, random_requests_come_back_as_written_and_no_truncation_passes);
     tcase_add_test (tests, requests_packed_by_msgpack_c_are_read);
     tcase_add_test (tests, replies_come_back_as_written_and_no_truncation_passes);

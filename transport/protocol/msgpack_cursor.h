@@ -25,6 +25,9 @@ enum {
     // Arrays and maps inside each other, the outermost counted. A list within the reply of a transaction, with
     // nodes that have meta, takes 9.
     MSGPACK_DEPTH_MAX = 10,
+    // Of a request. It decides what an entry does, so it is the same in every version: an older
+    // replica would refuse what a newer one carries out.
+    MSGPACK_REQUEST_DEPTH_MAX = 8,
 };
 
 typedef enum {

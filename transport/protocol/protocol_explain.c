@@ -440,14 +440,14 @@ void protocol_explain_request (dt_buffer_t *out, const protocol_frame_t *frame)
     s_reader_t self = {.out = out};
     msgpack_cursor_init (&self.cursor, frame->refused.data, frame->refused.bytes);
     msgpack_cursor_t whole = self.cursor;
-    msgpack_cursor_skip (&whole, MSGPACK_DEPTH_MAX);
+    msgpack_cursor_skip (&whole, MSGPACK_REQUEST_DEPTH_MAX);
     if (frame->refused.bytes == 0) {
         dt_buffer_printf (out, "there is no request in the message");
     } else if (whole.rc != 0) {
         dt_buffer_printf (out,
                           "a request is cut short, nested more than %d deep, or has an object "
                           "of a kind that is not used here (ext)",
-                          MSGPACK_DEPTH_MAX);
+                          MSGPACK_REQUEST_DEPTH_MAX);
     } else if (frame->header_refused ? s_map (&self, "header", s_header_keys)
                                      : s_array (&self, "request", REQUEST_FORM)) {
         dt_buffer_printf (out,

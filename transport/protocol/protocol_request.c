@@ -28,7 +28,7 @@ static void s_read_header (protocol_frame_t *self)
             msgpack_cursor_fail (cursor);
             break;
         default:
-            msgpack_cursor_skip (cursor, MSGPACK_DEPTH_MAX - 1);
+            msgpack_cursor_skip (cursor, MSGPACK_REQUEST_DEPTH_MAX - 1);
         }
     }
     self->session_said = seen >> PROTOCOL_HEADER_SESSION_ID & 1;
@@ -40,7 +40,7 @@ static void s_refuse_object (protocol_frame_t *self, const uint8_t *start)
     msgpack_cursor_t *cursor = &self->cursor;
     const uint8_t *end = cursor->end;
     msgpack_cursor_init (cursor, start, (size_t) (end - start));
-    msgpack_cursor_skip (cursor, MSGPACK_DEPTH_MAX);
+    msgpack_cursor_skip (cursor, MSGPACK_REQUEST_DEPTH_MAX);
     self->failed = cursor->rc != 0;
     self->refused = (msgpack_slice_t){start, (size_t) (cursor->place - start)};
 }
@@ -105,7 +105,7 @@ static void s_read_options (protocol_frame_t *self, protocol_request_t *request)
             msgpack_cursor_fail (cursor);
             break;
         default:
-            msgpack_cursor_skip (cursor, MSGPACK_DEPTH_MAX - 2);
+            msgpack_cursor_skip (cursor, MSGPACK_REQUEST_DEPTH_MAX - 2);
         }
     }
     bool session_said = self->session_said || (seen >> PROTOCOL_OPTION_SESSION_ID & 1);
@@ -128,7 +128,7 @@ static inline msgpack_slice_t s_take_body (msgpack_cursor_t *cursor)
                           0)) {
         msgpack_cursor_fail (cursor);
     }
-    return msgpack_cursor_object (cursor, MSGPACK_DEPTH_MAX - 1);
+    return msgpack_cursor_object (cursor, MSGPACK_REQUEST_DEPTH_MAX - 1);
 }
 
 // Read what follows the body: options, and elements of a later version, which are ignored.
@@ -143,7 +143,7 @@ static void s_read_tail (protocol_frame_t *self, uint32_t elements, protocol_req
         s_read_options (self, request);
     }
     for (; elements > 1 && !self->cursor.rc; elements--) {
-        msgpack_cursor_skip (&self->cursor, MSGPACK_DEPTH_MAX - 1);
+        msgpack_cursor_skip (&self->cursor, MSGPACK_REQUEST_DEPTH_MAX - 1);
     }
 }
 
