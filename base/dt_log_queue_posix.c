@@ -124,6 +124,14 @@ static void *s_run (void *argument)
     return NULL;
 }
 
+void dt_log_take_to_stderr (void *argument, const dt_log_line_t *line)
+{
+    (void) argument;
+    char text[DT_LOG_LINE_BYTES];
+    ssize_t written = write (STDERR_FILENO, text, dt_log_line_write (line, false, text));
+    (void) written; // a log that cannot be written must not stop the program
+}
+
 // --- coming and going ----------------------------------------------------------------------------
 
 // A failed assertion comes after the lines that led to it.

@@ -21,6 +21,9 @@ typedef struct dt_log_queue dt_log_queue_t;
 // Takes one line. May hang. Runs on the queue's thread, in which all signals are blocked.
 typedef void (dt_log_take_fn) (void *argument, const dt_log_line_t *line);
 
+// One that writes the line to standard error, as text. It needs no argument.
+dt_log_take_fn dt_log_take_to_stderr;
+
 // `env` tells the time; it is borrowed, as is what `argument` points to, until the queue has ended.
 dt_log_queue_t *dt_log_queue_new (const dt_env_t *env, dt_log_take_fn *take, void *argument);
 

@@ -30,6 +30,7 @@ enum {
     EXIT_IN_USE = 10,
     STOP_MS = 5000, // for calls that are under way
     TURN_MS = 1000,
+    LAST_LINES_MS = 2000, // for those of the log to get out
 };
 
 static const etcd_method_t *const s_tables[] = {
@@ -160,6 +161,9 @@ static void s_serve (dtetcd_t *self)
 static int s_run (dtetcd_t *self)
 {
     dt_heap_keep ();
+    // One thread serves everybody: it must not wait for whoever reads the log.
+    dt_log_queue_t *lines = dt_log_queue_new (&self->env, dt_log_take_to_stderr, NULL);
+    dt_env_posix_log_through (&self->env, lines);
     int rc = s_start (self);
     if (rc == 0) {
         s_serve (self);
@@ -167,6 +171,7 @@ static int s_run (dtetcd_t *self)
     etcd_gateway_destroy (&self->gateway);
     etcd_store_close (&self->store);
     etcd_loop_destroy (&self->loop);
+    (void) dt_log_queue_stop (&lines, LAST_LINES_MS); // else its thread goes with the process
     return rc == 0               ? EXIT_SUCCESS
            : rc == DT_ERR_IN_USE ? EXIT_IN_USE
            : rc == DT_ERR_USAGE  ? EXIT_USAGE
@@ -176,7 +181,7 @@ static int s_run (dtetcd_t *self)
 int main (int argc, char **argv)
 {
     dt_streams_open ();
-    dtetcd_t self = {0};
+    static dtetcd_t self; // the thread of a log that stands still outlives main
     int code = EXIT_USAGE;
     if (dtetcd_options_read (&self.options, argc, argv) == 0) {
         if (self.options.help) {

@@ -42,9 +42,11 @@ static int s_listen (dtetcd_listen_t *self, const char *url, size_t bytes,
                      const dtetcd_options_t *options, const dt_env_t *env)
 {
     bool secure = bytes > 8 && memcmp (url, "https://", 8) == 0;
-    size_t skip = secure ? 8 : 7;
+    bytes -= bytes > 0 && url[bytes - 1] == '/';
+    bool bare = !memchr (url, '/', bytes) && memchr (url, ':', bytes); // HOST:PORT
+    size_t skip = bare ? 0 : secure ? 8 : 7;
     char endpoint[DTETCD_URL_BYTES], address[HTTP_ADDRESS_BYTES];
-    if (bytes < 8 || (!secure && memcmp (url, "http://", 7) != 0) || bytes > 300) {
+    if (bytes <= skip || (skip == 7 && memcmp (url, "http://", 7) != 0) || bytes > 300) {
         dt_log_error (env, s_part, "listen: %.*s is no URL like http://127.0.0.1:2379",
                       (int) (bytes < 100 ? bytes : 100), url);
         return DT_ERR_USAGE;

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/dt_env.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "base/dt_text.h"
@@ -203,6 +204,10 @@ static int s_check (const dtetcd_options_t *self)
     if (strcmp (self->insecure, "warn") != 0 && strcmp (self->insecure, "no") != 0 &&
         strcmp (self->insecure, "yes") != 0) {
         return s_complain ("insecure is warn, no or yes, not '%.60s'", self->insecure);
+    }
+    dt_log_level_t level;
+    if (!dt_log_level_parse (self->log_level, &level)) {
+        return s_complain ("log-level is debug, info, warn or error, not '%.60s'", self->log_level);
     }
     return 0;
 }

@@ -79,6 +79,7 @@ struct etcd_call {
     bool heard;                // the method has had a message
     bool known;                // the method has the call: on_gone or etcd_call_end is to come
     bool ended;                // nothing is added to `out`
+    bool head_only;            // HEAD: the carrier sends nothing of `out`
     bool full;                 // on_room is to come
 };
 

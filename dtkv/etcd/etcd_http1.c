@@ -93,6 +93,9 @@ static void s_send (etcd_call_t *call)
         self->begun = true;
         s_write_head (self);
     }
+    if (call->head_only) {
+        etcd_call_take (call, etcd_call_waiting (call));
+    }
     if (self->streams && !self->old) {
         s_frame (self);
     }

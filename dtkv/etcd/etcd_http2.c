@@ -168,6 +168,9 @@ static void s_send (etcd_call_t *call)
 {
     s_stream_t *stream = (s_stream_t *) call;
     etcd_http2_t *self = stream->session;
+    if (call->head_only) {
+        etcd_call_take (call, etcd_call_waiting (call));
+    }
     if (stream->answered) {
         // An error means that its turn comes anyway.
         (void) nghttp2_session_resume_data (self->frames, stream->id);

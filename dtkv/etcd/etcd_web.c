@@ -238,7 +238,8 @@ void etcd_web_begin (etcd_call_t *call, etcd_http_text_t verb, etcd_http_text_t 
     bool health = s_is (path, "/health");
     const etcd_route_t *route = health ? etcd_router_find (router, s_range, strlen (s_range))
                                        : etcd_router_find_json (router, path.data, path.bytes);
-    bool get = s_is (verb, "GET");
+    call->head_only = s_is (verb, "HEAD");
+    bool get = call->head_only || s_is (verb, "GET");
     if (of_page) {
         // Browsers let pages of any site send requests to this machine, and any of them could write.
         s_show (call, 403, &s_text,

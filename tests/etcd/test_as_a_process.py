@@ -1,0 +1,69 @@
+"""The gateway as a process that people deploy: its log may stand still, monitors ask for heads only."""
+
+from __future__ import annotations
+
+import os
+import socket
+import subprocess
+
+from etcd_lib import Gateway, program
+import lib
+from lib import Workspace, check, check_equal, until
+from test_service import full_pipe, read_pipe
+
+
+class Typed(Gateway):
+    """One that is told where to listen in the words of a test."""
+
+    listen = ""
+
+    def arguments(self) -> list[str]:
+        return [program(self.workspace), "--endpoint", self.endpoints, "--listen", self.listen]
+
+
+def test_a_log_that_nobody_reads_holds_up_neither_calls_nor_the_end(workspace: Workspace) -> None:
+    gateway = Gateway(workspace, workspace.node().endpoint)
+    for read_later in (True, False):
+        reader, writer, _ = full_pipe()
+        gateway.process = subprocess.Popen(gateway.arguments(), stdin=subprocess.DEVNULL, stderr=writer)
+        workspace.processes.append(gateway.process)
+        until(gateway.answers, "it answers while its log stands still")
+        if read_later:
+            read_pipe(reader, b"serves at")
+        gateway.process.terminate()
+        check_equal(gateway.process.wait(lib.WAIT_S), 0, "exit code")
+        if read_later:
+            read_pipe(reader, b"stopped")
+        os.close(reader)
+        os.close(writer)
+
+
+def test_pages_answer_head_without_a_body(workspace: Workspace) -> None:
+    gateway = Gateway(workspace, workspace.node().endpoint).start()
+    statuses = {"/health": 200, "/version": 200, "/metrics": 200, "/nothing": 404, "/v3/kv/put": 405}
+    requests = "".join(f"HEAD {path} HTTP/1.1\r\n\r\n" for path in statuses)
+    with socket.create_connection(("127.0.0.1", gateway.port), lib.WAIT_S) as connection:
+        connection.sendall(f"{requests}GET /health HTTP/1.1\r\nConnection: close\r\n\r\n".encode())
+        *heads, body = connection.makefile("rb").read().decode().split("\r\n\r\n")
+    check_equal([head[:12] for head in heads], [f"HTTP/1.1 {status}" for status in (*statuses.values(), 200)])
+    check_equal(body, '{"health":"true"}')
+    check(f"Content-Length: {len(body)}" in heads[0], f"the length of what GET gives: {heads[0]}")
+
+
+def test_addresses_are_taken_as_people_write_them(workspace: Workspace) -> None:
+    node = workspace.node()
+    for form in ("127.0.0.1:{}", "http://127.0.0.1:{}/"):
+        gateway = Typed(workspace, node.endpoint.removeprefix("tcp://"))
+        gateway.listen = form.format(gateway.port)
+        gateway.start()
+        until(lambda: f"serves at {gateway.url}\n" in gateway.log(), f"{form} is told as a URL")
+    lib.run([program(workspace), "--endpoint", node.endpoint, "--listen", "unix://here:0"], code=2)
+
+
+def test_a_level_of_the_log_that_does_not_exist_is_refused(workspace: Workspace) -> None:
+    gateway = Gateway(workspace, workspace.node().endpoint, "dtetcd", "--log-level", "verbose")
+    check("log-level" in lib.run(gateway.arguments(), code=2).err, "it is named")
+
+
+if __name__ == "__main__":
+    lib.main(globals())
