@@ -254,8 +254,8 @@ static bool s_is_below (const void *path, size_t bytes, const void *above, size_
 // Does it take along all that is below its path?
 static bool s_takes_along (dt_bytes_t operation)
 {
-    static const char *const names[] = {"remove", "batch_remove", "move", "expire",
-                                        "session_close", "range_remove"};
+    static const char *const names[] = {"remove", "batch_remove",  "move",
+                                        "expire", "session_close", "range_remove"};
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
         if (s_is (operation, names[i], strlen (names[i]))) {
             return true;
@@ -268,9 +268,15 @@ bool dtctl_audit_concerns (const dtctl_audit_question_t *self, const dtctl_audit
 {
     const dt_buffer_t *asked = &self->path;
     const char *operation = self->operation;
-    return (!operation || s_is (deed->operation, operation, strlen (operation)) ||
-            s_is (deed->request, operation, strlen (operation))) &&
-           (s_is_below (deed->path.data, deed->path.bytes, asked->data, asked->bytes) ||
-            (s_takes_along (deed->operation) &&
-             s_is_below (asked->data, asked->bytes, deed->path.data, deed->path.bytes)));
+    const dt_bytes_t path = deed->path;
+    if (operation && !s_is (deed->operation, operation, strlen (operation)) &&
+        !s_is (deed->request, operation, strlen (operation))) {
+        return false;
+    }
+    if (!path.data) { // that is not the root, which would take every key along
+        return asked->bytes == 0;
+    }
+    return s_is_below (path.data, path.bytes, asked->data, asked->bytes) ||
+           (s_takes_along (deed->operation) &&
+            s_is_below (asked->data, asked->bytes, path.data, path.bytes));
 }

@@ -146,6 +146,21 @@ static void s_end (dtkv_audit_t *self, const dtkv_applied_t *applied, bool neste
     self->take (self, line->data, line->bytes);
 }
 
+static void s_note_path (dt_buffer_t *paths, const uint8_t *path, uint32_t bytes)
+{
+    dt_buffer_append (paths, &bytes, sizeof bytes);
+    dt_buffer_append (paths, path, bytes);
+}
+
+// The path that was noted at *at, which moves on to the next.
+static msgpack_slice_t s_next_path (const dt_buffer_t *paths, size_t *at)
+{
+    uint32_t bytes;
+    memcpy (&bytes, paths->data + *at, sizeof bytes);
+    *at += sizeof bytes + bytes;
+    return (msgpack_slice_t){paths->data + *at - bytes, bytes};
+}
+
 // --- what an operation did -----------------------------------------------------------------------
 
 static void s_open_answers (s_answers_t *self, msgpack_slice_t body)
@@ -190,9 +205,27 @@ static void s_on_place (void *context, const dtkv_place_t *place)
     }
 }
 
+// The values that went with the next range. Its directory would not tell who removed a key: most of
+// what is in there has stayed.
+static void s_tell_range (const s_deed_t *self)
+{
+    dtkv_audit_t *audit = self->audit;
+    for (msgpack_slice_t path; (path = s_next_path (&audit->ranges, &audit->ranges_told)).bytes;) {
+        s_add_path (audit, path.data, path.bytes);
+        if (self->many) {
+            s_add_deed (audit, PROTOCOL_RANGE_REMOVE, self->code);
+        }
+    }
+}
+
 // An operation that is no transaction and has no guards.
 static void s_tell_deed (s_deed_t *self, uint16_t operation, const dtkv_request_t *request)
 {
+    if (operation == PROTOCOL_RANGE_REMOVE &&
+        self->audit->ranges_told < self->audit->ranges.bytes) {
+        s_tell_range (self);
+        return;
+    }
     self->item = 0;
     self->answers = (s_answers_t){0};
     if (operation == PROTOCOL_BATCH_PUT || operation == PROTOCOL_BATCH_REMOVE) {
@@ -276,11 +309,8 @@ static int s_decode (const dt_entry_t *entry, const dtkv_limits_t *limits, uint1
 static void s_tell_gone (dtkv_audit_t *self)
 {
     for (size_t at = 0; at < self->gone.bytes;) {
-        uint32_t bytes;
-        memcpy (&bytes, self->gone.data + at, sizeof bytes);
-        at += sizeof bytes;
-        s_add_path (self, self->gone.data + at, bytes);
-        at += bytes;
+        const msgpack_slice_t path = s_next_path (&self->gone, &at);
+        s_add_path (self, path.data, path.bytes);
     }
 }
 
@@ -305,6 +335,8 @@ static void s_tell_write (dtkv_audit_t *self, const dtkv_applied_t *applied,
     if (asked == DTKV_RULES_COPY) {
         s_add_path (self, (const uint8_t *) DTKV_ACCESS_PATH, strlen (DTKV_ACCESS_PATH));
     }
+    // What a transaction removed before it failed is there again.
+    self->ranges_told = s_is_done (applied->code) ? 0 : self->ranges.bytes;
     s_deed_t deed = {
         .audit = self, .limits = limits, .code = applied->code, .body = applied->reply};
     dtkv_request_t request;
@@ -327,6 +359,7 @@ static void s_tell_write (dtkv_audit_t *self, const dtkv_applied_t *applied,
 void dtkv_audit_deinit (dtkv_audit_t *self)
 {
     dt_buffer_deinit (&self->gone);
+    dt_buffer_deinit (&self->ranges);
     dt_buffer_deinit (&self->line);
     dt_buffer_deinit (&self->operations);
     dt_buffer_deinit (&self->codes);
@@ -334,8 +367,17 @@ void dtkv_audit_deinit (dtkv_audit_t *self)
 
 void dtkv_audit_note_gone (dtkv_audit_t *self, const uint8_t *path, uint32_t bytes)
 {
-    dt_buffer_append (&self->gone, &bytes, sizeof bytes);
-    dt_buffer_append (&self->gone, path, bytes);
+    s_note_path (&self->gone, path, bytes);
+}
+
+void dtkv_audit_note_in_range (dtkv_audit_t *self, const uint8_t *path, uint32_t bytes)
+{
+    s_note_path (&self->ranges, path, bytes);
+}
+
+void dtkv_audit_end_range (dtkv_audit_t *self)
+{
+    s_note_path (&self->ranges, (const uint8_t *) "", 0);
 }
 
 // Clients say all the time that they and their locks are still there.
@@ -360,6 +402,7 @@ void dtkv_audit_tell (dtkv_audit_t *self, const dtkv_applied_t *applied,
         s_tell_write (self, applied, limits);
     }
     dt_buffer_clear (&self->gone);
+    dt_buffer_clear (&self->ranges);
 }
 
 static void s_write_place (dt_buffer_t *out, uint32_t group_id, uint64_t index, uint64_t wall_ms)

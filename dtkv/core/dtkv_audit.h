@@ -10,11 +10,12 @@
 //     name        his name then; null: none is known, or nobody asked
 //     session     0: none
 //     paths       of what was changed, or was to be; dt_escape.h says how bytes become text. Values
-//                 are nowhere
+//                 are nowhere. Of a range that was removed each value that went; its directory only
+//                 if that failed
 //     operations  only of a transaction, or behind guards: for each path what was done there
 //     codes       only if some of it failed though the whole did not: for each path how it ended
 //     repeats     only if an earlier entry carried this out: which; it was not done again
-//     code        the answer's (docs/PROTOCOL.md); 0 and 1: done
+//     code        the answer's (docs/PROTOCOL.md); 0 and 3: done
 //
 // What ended by itself stands there as the operation `expire`, the rules that a group takes over from
 // another one as `rules_copy`. What goes with a session stands in
@@ -57,8 +58,10 @@ struct dtkv_audit {
     // The state is that of a snapshot: there will be no lines behind `known` up to this entry.
     void (*skip) (dtkv_audit_t *self, uint64_t index);
     // Of dtkv_audit.c:
-    dt_buffer_t gone; // paths of what ended while an entry was applied: length (4 bytes), path
-    dt_buffer_t line; // being written
+    dt_buffer_t gone;   // paths of what ended while an entry was applied: length (4 bytes), path
+    dt_buffer_t ranges; // the same of what went with ranges; an empty path ends each of them
+    size_t ranges_told; // bytes of that
+    dt_buffer_t line;   // being written
     dt_buffer_t operations;
     dt_buffer_t codes;
     uint64_t second; // whose text `time` is
@@ -70,6 +73,12 @@ void dtkv_audit_deinit (dtkv_audit_t *self);
 
 // Something ended by itself, or with its session.
 void dtkv_audit_note_gone (dtkv_audit_t *self, const uint8_t *path, uint32_t bytes);
+
+// A value goes with the range that is being removed.
+void dtkv_audit_note_in_range (dtkv_audit_t *self, const uint8_t *path, uint32_t bytes);
+
+// A range was removed, with the values that were noted since the one before, or with none.
+void dtkv_audit_end_range (dtkv_audit_t *self);
 
 // An entry was applied: have its line taken, if it has one and is not known.
 void dtkv_audit_tell (dtkv_audit_t *self, const dtkv_applied_t *applied,

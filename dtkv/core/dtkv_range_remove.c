@@ -1,5 +1,6 @@
 // range_remove: the values among the children of a directory between two names, all or none.
 
+#include "dtkv/core/dtkv_audit.h"
 #include "dtkv/core/dtkv_decoder.h"
 #include "dtkv/core/dtkv_ops.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -73,6 +74,7 @@ static bool s_reply (dtkv_context_t *self, dtkv_node_t *const *nodes, uint64_t c
 static void s_remove (dtkv_context_t *self, const dtkv_path_t *directory, dtkv_node_t *const *nodes,
                       uint64_t count)
 {
+    dtkv_audit_t *audit = self->tree->audit;
     dt_buffer_t buffer = {0};
     dt_buffer_append (&buffer, directory->data, directory->bytes);
     dt_buffer_append (&buffer, ".", directory->bytes ? 1 : 0);
@@ -86,7 +88,13 @@ static void s_remove (dtkv_context_t *self, const dtkv_path_t *directory, dtkv_n
             .parent_bytes = directory->bytes,
             .depth = directory->depth + 1,
         };
+        if (audit) {
+            dtkv_audit_note_in_range (audit, path.data, path.bytes);
+        }
         dtkv_tree_remove (self->tree, &self->change, nodes[i], &path);
+    }
+    if (audit) {
+        dtkv_audit_end_range (audit);
     }
     dt_buffer_deinit (&buffer);
 }

@@ -38,7 +38,7 @@ typedef struct dtkv_tree {
     uint64_t directories;           // but for the root
     dtkv_undo_t *undo;              // borrowed; NULL: changes stand
     dtkv_history_t *history;        // borrowed; NULL: changes are not recorded
-    struct dtkv_audit *audit;       // borrowed: hears what ends by itself; NULL: nobody does
+    struct dtkv_audit *audit;       // borrowed: hears what goes unnamed; NULL: nobody does
     dtkv_capture_fn *capture;       // NULL: nobody wants to know
     void *capture_context;
 } dtkv_tree_t;

@@ -108,6 +108,18 @@ START_TEST (a_subtree_is_what_is_below_and_what_was_removed_with_all_above)
 }
 END_TEST
 
+START_TEST (a_session_that_owned_nothing_removed_no_key)
+{
+    const dtctl_audit_deed_t deed = {.operation = dt_text ("session_close"),
+                                     .request = dt_text ("session_close")};
+    dtctl_audit_ask_path (&s_question, "a", 1);
+    ck_assert (!dtctl_audit_concerns (&s_question, &deed));
+    dtctl_audit_ask_path (&s_question, "", 0);
+    ck_assert (dtctl_audit_concerns (&s_question, &deed));
+    ck_assert (s_concerns ("a", "", "remove"));
+}
+END_TEST
+
 START_TEST (a_principal_is_asked_for_by_name_or_number)
 {
     s_read (PUT);
@@ -155,6 +167,7 @@ int main (void)
     tcase_add_test (tcase, each_path_of_a_transaction_has_its_operation_and_code);
     tcase_add_test (tcase, what_is_cut_anywhere_is_no_line);
     tcase_add_test (tcase, a_subtree_is_what_is_below_and_what_was_removed_with_all_above);
+    tcase_add_test (tcase, a_session_that_owned_nothing_removed_no_key);
     tcase_add_test (tcase, a_principal_is_asked_for_by_name_or_number);
     tcase_add_test (tcase, a_moment_may_be_given_by_its_beginning);
     Suite *suite = suite_create ("dtctl_audit");

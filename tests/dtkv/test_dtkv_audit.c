@@ -124,6 +124,50 @@ START_TEST (a_transaction_tells_what_it_did_and_not_what_it_might_have_done)
 }
 END_TEST
 
+static void s_fill (void)
+{
+    kv_batch_put (&s_kv, "d.a=1 d.b=1 d.bb.below=1 d.c=1 d.e=1", PROTOCOL_FLAG_PARENTS);
+    (void) s_line ();
+}
+
+START_TEST (a_range_tells_the_values_that_went)
+{
+    s_fill ();
+    kv_apply_text (&s_kv, PROTOCOL_RANGE_REMOVE, "['d' 'b' 'e']");
+    ck_assert_str_eq (s_line (),
+                      "\"operation\":\"range_remove\",\"paths\":[\"d.b\",\"d.c\"],\"code\":0}\n");
+    kv_apply_text (&s_kv, PROTOCOL_RANGE_REMOVE, "['d' 'b' 'e']");
+    ck_assert_str_eq (s_line (), "\"operation\":\"range_remove\",\"paths\":[],\"code\":0}\n");
+    kv_apply_text (&s_kv, PROTOCOL_RANGE_REMOVE, "['no' nil nil]");
+    ck_assert_str_eq (s_line (), "\"operation\":\"range_remove\",\"paths\":[\"no\"],\"code\":2}\n");
+}
+END_TEST
+
+START_TEST (nested_transactions_tell_their_ranges_in_turn)
+{
+    s_fill ();
+    kv_apply_text (&s_kv, PROTOCOL_TRANSACTION,
+                   "[[] [[109 ['d' 'x' 'y']] [109 ['d' 'e' nil]] [113 ['n' '1' 0]]"
+                   " [89 <[[[0 'no']] [[109 ['d' nil nil]]] [[109 ['d' 'a' 'c']]]]>]]]");
+    ck_assert_str_eq (s_line (),
+                      "\"operation\":\"transaction\",\"paths\":[\"d.e\",\"n\",\"d.a\",\"d.b\"],"
+                      "\"operations\":[\"range_remove\",\"put_attached\",\"range_remove\","
+                      "\"range_remove\"],\"code\":0}\n");
+}
+END_TEST
+
+START_TEST (a_range_that_was_taken_back_names_no_value)
+{
+    s_fill ();
+    kv_apply_text (&s_kv, PROTOCOL_TRANSACTION, "[[] [[109 ['d' nil nil]] [70 ['no']]]]");
+    ck_assert_str_eq (s_line (), "\"operation\":\"transaction\",\"paths\":[\"d\",\"no\"],"
+                                 "\"operations\":[\"range_remove\",\"remove\"],\"code\":2}\n");
+    kv_apply_text (&s_kv, PROTOCOL_RANGE_REMOVE, "['d' 'e' nil]");
+    ck_assert_str_eq (s_line (),
+                      "\"operation\":\"range_remove\",\"paths\":[\"d.e\"],\"code\":0}\n");
+}
+END_TEST
+
 START_TEST (a_write_behind_guards_tells_what_it_did)
 {
     kv_session (&s_kv, PROTOCOL_SESSION_OPEN, 30000);
@@ -277,6 +321,9 @@ int main (void)
     tcase_add_test (tcase, a_made_up_name_is_told_whole);
     tcase_add_test (tcase, items_of_a_batch_that_failed_have_their_codes);
     tcase_add_test (tcase, a_transaction_tells_what_it_did_and_not_what_it_might_have_done);
+    tcase_add_test (tcase, a_range_tells_the_values_that_went);
+    tcase_add_test (tcase, nested_transactions_tell_their_ranges_in_turn);
+    tcase_add_test (tcase, a_range_that_was_taken_back_names_no_value);
     tcase_add_test (tcase, a_write_behind_guards_tells_what_it_did);
     tcase_add_test (tcase, what_ends_by_itself_is_told);
     tcase_add_test (tcase, what_nobody_asked_for_has_no_name);
