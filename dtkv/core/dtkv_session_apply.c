@@ -99,6 +99,11 @@ int dtkv_decode_session_keepalive (dtkv_request_t *request, dtkv_decoder_t *deco
 
 static int s_open_as (dtkv_store_t *self, const dt_entry_t *entry, const dtkv_request_t *request)
 {
+    // Who may do nothing neither learns which ids are taken nor ends anything.
+    int refusal = self->access.in_force ? dtkv_store_permit_anything (self) : 0;
+    if (refusal) {
+        return refusal;
+    }
     dtkv_session_t *there = dtkv_sessions_find (&self->sessions, request->number, 0);
     if (there && there->deadline_ms > self->cluster_time_ms) {
         return DTKV_SESSION_EXISTS;
@@ -122,8 +127,7 @@ int dtkv_store_apply_session (dtkv_store_t *self, const dt_entry_t *entry, dt_bu
     }
     if (!code && entry->operation == PROTOCOL_SESSION_OPEN_AS) {
         code = s_open_as (self, entry, &request);
-        return code ? s_answer_nil (body, code)
-                    : s_answer (body, request.number, request.lease_ms);
+        return code ? s_answer_nil (body, code) : s_answer (body, request.number, request.lease_ms);
     }
     dtkv_session_t *session = code ? NULL : s_find (self, request.number);
     if (!session) {

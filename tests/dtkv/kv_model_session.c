@@ -81,6 +81,10 @@ static int s_session_open (kv_model_t *self, uint64_t id, uint64_t ttl_ms, uint6
     if (ttl_ms < DTKV_SESSION_TTL_MS_MIN || ttl_ms > ttl_ms_max) {
         return kv_model_nil (body, DTKV_INVALID_TTL);
     }
+    const bool judged = self->guard && self->guard->who;
+    if (judged && !access_model_may_anything (self->guard->rules, self->guard->who)) {
+        return kv_model_nil (body, DTKV_DENIED);
+    }
     for (size_t i = 0; i < self->session_count; i++) {
         if (self->sessions[i].id == id && self->sessions[i].deadline_ms > self->time_ms) {
             return kv_model_nil (body, DTKV_SESSION_EXISTS);
@@ -89,10 +93,7 @@ static int s_session_open (kv_model_t *self, uint64_t id, uint64_t ttl_ms, uint6
             kv_model_session_end (self, i);
         }
     }
-    if (self->guard && self->guard->who) {
-        if (!access_model_may_anything (self->guard->rules, self->guard->who)) {
-            return kv_model_nil (body, DTKV_DENIED);
-        }
+    if (judged) {
         size_t own = 0;
         for (size_t i = 0; i < self->session_count; i++) {
             own += self->sessions[i].principal == self->entry->principal;

@@ -235,6 +235,21 @@ START_TEST (nobody_uses_or_sees_the_session_of_somebody_else)
 }
 END_TEST
 
+START_TEST (who_may_do_nothing_learns_no_id_of_a_session)
+{
+    const char *taken = "[9223372036854775808 5000]";
+    s_ask_as (ALICE);
+    ck_assert_int_eq (s_do (PROTOCOL_SESSION_OPEN_AS, taken), DTKV_SUCCESS);
+    s_ask_as (LOST);
+    ck_assert_int_eq (s_do (PROTOCOL_SESSION_OPEN_AS, taken), DTKV_DENIED);
+    s_kv.context.cluster_time_ms += 6000; // its time has come, and no clock entry yet
+    ck_assert_int_eq (s_do (PROTOCOL_SESSION_OPEN_AS, taken), DTKV_DENIED);
+    ck_assert_uint_eq (dtkv_store_sessions (s_kv.store), 1);
+    s_ask_as (DTKV_ACCESS_LOCAL);
+    ck_assert_int_eq (s_do (PROTOCOL_SESSION_OPEN_AS, taken), DTKV_SUCCESS);
+}
+END_TEST
+
 // --- holes that others had -----------------------------------------------------------------------
 
 START_TEST (a_transaction_is_judged_with_both_branches_and_its_conditions)
@@ -598,6 +613,7 @@ int main (void)
     tcase_add_test (tcase, every_operation_of_the_tree_is_among_the_cases);
     tcase_add_test (tcase, what_is_granted_is_done_at_once);
     tcase_add_test (tcase, nobody_uses_or_sees_the_session_of_somebody_else);
+    tcase_add_test (tcase, who_may_do_nothing_learns_no_id_of_a_session);
     tcase_add_test (tcase, a_refusal_names_verb_path_and_remedy);
     tcase_add_test (tcase, a_refusal_is_the_same_whether_the_path_exists_or_not);
     tcase_add_test (tcase, a_transaction_is_judged_with_both_branches_and_its_conditions);
