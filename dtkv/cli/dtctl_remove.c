@@ -320,12 +320,15 @@ static int s_remove_range (dtctl_t *self, dt_bytes_t path, const dt_range_t *ran
     uint64_t count = 0;
     uint64_t removed = 0;
     uint64_t index = 0;
-    int rc = s_count_values (self, path, range, &count);
-    if (rc == 0 && dtctl_args_has (&self->args, "dry-run")) {
+    const bool dry_run = dtctl_args_has (&self->args, "dry-run");
+    // Counting fetches the values, and takes the right to read them.
+    const bool counts = dry_run || !dtctl_args_has (&self->args, "yes");
+    int rc = counts ? s_count_values (self, path, range, &count) : 0;
+    if (rc == 0 && dry_run) {
         s_print (self, path, count, "would remove", 0);
         return 0;
     }
-    if (rc == 0 && count > 0 && !dtctl_args_has (&self->args, "yes")) {
+    if (rc == 0 && count > 0) {
         char question[64];
         snprintf (question, sizeof question, "remove %" PRIu64 " values?", count);
         if (!dtctl_confirm (question)) {

@@ -10,11 +10,14 @@ import lib
 from lib import check, check_equal, until
 from test_access import DENIED, Guarded
 
+import msgpack
 import dongting_client as dongting
 
 REFUSED = 76  # the code of who has not the right
+OVER_QUOTA = 46
 NO_SPACE = 72
 NOT_LEADER = 68
+TRANSACTION = 89
 NODES = (1, 2, 3)
 
 
@@ -95,6 +98,37 @@ def test_what_covers_more_than_the_grant_is_refused_whole(workspace: lib.Workspa
         if command[0] != "watch":  # it would not end
             guarded.ask(alice, *[word.replace("app", "app.mine") for word in command])
     check_equal(guarded.admin("get", "app.theirs.x").text, "1")
+
+
+def test_ranges_and_attached_values_obey_rights_and_quotas_and_are_audited(workspace: lib.Workspace) -> None:
+    audit = os.path.join(workspace.path, "audit.log")
+    guarded = Guarded(workspace, audit_file=audit)
+    for path in ("app.a", "app.b", "app.c", "secret.a"):
+        guarded.admin("put", "-p", path, "1")
+    guarded.admin("quota", "set", "app", "--keys", "4")
+    alice, bob = guarded.add("alice", "all app"), guarded.add("bob", "write app", "list app")
+    session = guarded.ask(alice, "session", "open", "--id", "7", "--ttl", "1h").text.strip()
+    index = str(guarded.door(1, "status", "-o", "json").record()["applied_index"])
+    commands: tuple[list[str], ...] = (
+        ["ls", "@", "--prefix", "a"], ["ls", "@", "--at", index], ["rm", "@", "--from", "x", "--yes"], ["watch", "@", "--prefix", "a"],
+        ["txn", "if version --children @ > 0", "then get app.a"], ["put", "--attach", session, "@.d", "1"])
+    for command in commands:
+        guarded.ask(alice, *[word.replace("@", "secret") for word in command], code=DENIED)
+        if command[0] != "watch":  # it would not end
+            guarded.ask(alice, *[word.replace("@", "app") for word in command])
+    guarded.ask(alice, "forget", index, code=DENIED)
+    check("4 of 4 keys" in guarded.ask(alice, "put", "--attach", session, "app.e", "1", code=8).err, "the quota")
+    nested = msgpack.packb([[], [[dongting.PUT, [b"app.e", b"1"]]]])
+    client = connect(guarded, alice)
+    check_equal(code(client, TRANSACTION, [], [[TRANSACTION, nested]]), OVER_QUOTA, "in a transaction within another")
+    client.close()
+    guarded.ask(bob, "rm", "app", "--from", "b", "--to", "c", "--yes")  # he need not read what he removes
+    guarded.ask(alice, "session", "close", session)
+    guarded.ask(bob, "session", "close", guarded.ask(bob, "session", "open").text.strip())
+    guarded.cluster.nodes[1].stop()
+    told = {name: [line.split("\t")[1:3] for line in guarded.run("audit", "app." + name, audit).lines] for name in "bcd"}
+    check_equal(told, {"b": [["admin", "put"], ["bob", "range_remove"]], "c": [["admin", "put"]],
+                       "d": [["alice", "put_attached"], ["alice", "session_close"]]}, "who did what to which key")
 
 
 def test_rules_hold_on_a_full_disk(workspace: lib.Workspace) -> None:
