@@ -4,7 +4,9 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
+#include "dtkv/core/dtkv_access.h"
 #include "dtkv/core/dtkv_path.h"
+#include "transport/protocol/protocol_quota.h"
 
 static void s_note (dt_buffer_t *place, const uint8_t *path, size_t bytes, bool *has)
 {
@@ -21,7 +23,12 @@ static bool s_is_in (const dt_buffer_t *place, bool has, const uint8_t *path, si
 // The store's own settings: who restored old rules with the data could lock himself out.
 static bool s_is_own (const dtctl_restore_plan_t *self, const uint8_t *path, size_t bytes)
 {
-    return self->whole && bytes > 0 && path[0] == '@';
+    static const char *const tops[] = {DTKV_ACCESS_PATH, PROTOCOL_QUOTA_PATH};
+    bool own = false;
+    for (size_t i = 0; self->whole && !own && i < sizeof tops / sizeof *tops; i++) {
+        own = dtkv_path_is_below (path, bytes, (const uint8_t *) tops[i], strlen (tops[i]));
+    }
+    return own;
 }
 
 // --- the backup ----------------------------------------------------------------------------------

@@ -32,7 +32,7 @@ typedef struct {
 
 typedef struct {
     const dtkv_node_t *top; // borrowed: of the backup
-    bool whole;             // it is the whole tree: what the store keeps in `@...` is left alone
+    bool whole;             // it is the whole tree: rules and quotas are left alone
     bool keeps;             // what is not in the backup stays
     dtkv_walk_t walk;
     const dtkv_node_t *wanted; // of the backup, read last; NULL: there is no more

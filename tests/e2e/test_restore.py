@@ -108,6 +108,7 @@ def test_rights_hold_and_rules_are_not_brought_back(workspace: lib.Workspace) ->
     guarded = Guarded(workspace)
     guarded.admin("put", "-p", "app.mine.x", "1")
     guarded.admin("put", "-p", "app.theirs.x", "1")
+    guarded.admin("put", "@home", "1")  # a key like any other
     backup = os.path.join(workspace.path, "backup.snapshot")
     guarded.admin("snapshot", "save", backup)
     alice = guarded.add("alice", "all app.mine", "read app")
@@ -117,7 +118,11 @@ def test_rights_hold_and_rules_are_not_brought_back(workspace: lib.Workspace) ->
     check_equal(guarded.ask(alice, "ls", "app.mine").lines, [], "nothing of it")
     guarded.ask(alice, "snapshot", "restore", backup, "app.mine")
     check_equal(guarded.ask(alice, "get", "app.mine.x").text, "1")
+    guarded.admin("rm", "@home")
+    guarded.admin("quota", "set", "app", "--keys", "100")
     guarded.admin("snapshot", "restore", backup, ".", "--yes")
+    check_equal(guarded.admin("get", "@home").text, "1")
+    check("/100" in guarded.admin("quota", "show").text, "the quota is there still")
     check_equal(guarded.ask(alice, "get", "app.theirs.x").text, "1", "she is known still")
 
 
