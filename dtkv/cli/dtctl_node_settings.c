@@ -41,11 +41,14 @@ static bool s_is_named (msgpack_slice_t name, const char *word)
     return i == name.bytes && !word[i];
 }
 
-static bool s_is_wanted (const s_work_t *self, msgpack_slice_t name)
+// Notes in `found` the places that name it.
+static bool s_is_wanted (const s_work_t *self, msgpack_slice_t name, bool *found)
 {
     bool wanted = self->count == 0;
-    for (size_t i = 0; i < self->count && !wanted; i += self->step) {
-        wanted = s_is_named (name, self->names[i]);
+    for (size_t i = 0; i < self->count; i += self->step) {
+        if (s_is_named (name, self->names[i])) {
+            wanted = found[i] = true;
+        }
     }
     return wanted;
 }
@@ -75,7 +78,7 @@ static void s_show (const s_work_t *self, uint32_t node, const s_setting_t *sett
 static int s_show_all (const s_work_t *self, uint32_t node, const dt_result_t *result)
 {
     msgpack_cursor_t cursor;
-    bool any = false;
+    bool found[DTCTL_ARGUMENTS_MAX] = {false};
     msgpack_cursor_init (&cursor, result->body.data, result->body.bytes);
     for (uint32_t left = msgpack_cursor_array (&cursor); left > 0 && cursor.rc == 0; left--) {
         const bool whole = msgpack_cursor_array (&cursor) == 4;
@@ -85,15 +88,19 @@ static int s_show_all (const s_work_t *self, uint32_t node, const dt_result_t *r
             .source = msgpack_cursor_bytes (&cursor),
             .live = msgpack_cursor_bool (&cursor),
         };
-        if (whole && cursor.rc == 0 && s_is_wanted (self, setting.name)) {
+        if (whole && cursor.rc == 0 && s_is_wanted (self, setting.name, found)) {
             s_show (self, node, &setting);
-            any = true;
         }
     }
     if (cursor.rc != 0) {
         return dtctl_fail_answer ("node");
     }
-    return any ? 0 : dtctl_usage (self->ctl, "there is no setting %s", self->names[0]);
+    for (size_t i = 0; i < self->count; i += self->step) {
+        if (!found[i]) {
+            return dtctl_usage (self->ctl, "there is no setting %s", self->names[i]);
+        }
+    }
+    return 0;
 }
 
 static int s_ask (const s_work_t *self, dt_client_t *client, uint32_t node)

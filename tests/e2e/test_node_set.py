@@ -61,6 +61,7 @@ def test_what_cannot_be_set_is_refused_whole(workspace: lib.Workspace) -> None:
     check_equal(setting(node, "client-writes-max"), ("0", "default"))
     node.ctl("node", "set", "log-level", code=2)
     node.ctl("node", "settings", "nonsense", code=2)
+    check("no setting nonsense" in node.ctl("node", "settings", "log-level", "nonsense", code=2).err, "beside one that there is")
     os.mkdir(os.path.join(node.data_dir, "settings"))
     ran = node.ctl("node", "set", "--keep", "client-writes-max", "5", code=None)
     check(ran.code != 0 and "nothing was changed: " in ran.err, ran.err)
