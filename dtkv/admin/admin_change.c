@@ -35,6 +35,21 @@ bool admin_change_is_succession (const dt_group_t *now, const admin_change_t *ch
            !admin_change_has (&now->voters, change->id);
 }
 
+dt_node_ids_t admin_change_observers (const dt_group_plan_t *plan)
+{
+    dt_node_ids_t observers = {0};
+    for (uint32_t i = 0; i < plan->observers.count; i++) {
+        bool leaves = false;
+        for (uint32_t j = 0; j < plan->members_count; j++) {
+            leaves = leaves || plan->members[j].succeeds == plan->observers.ids[i];
+        }
+        if (!leaves) {
+            observers.ids[observers.count++] = plan->observers.ids[i];
+        }
+    }
+    return observers;
+}
+
 bool admin_change_may_vanish (const dt_group_t *now)
 {
     bool followed = false;

@@ -36,6 +36,9 @@ int admin_change_target (const dt_group_t *now, const admin_change_t *change,
 // no time without.
 bool admin_change_is_succession (const dt_group_t *now, const admin_change_t *change);
 
+// The observers of a plan once it is carried out: without those whose places others take.
+dt_node_ids_t admin_change_observers (const dt_group_plan_t *plan);
+
 // Whether another configuration may still take the place, and the index, of this one, as the leader
 // tells it: nobody who follows has applied it. What is made from it could then undo that other one.
 bool admin_change_may_vanish (const dt_group_t *now);

@@ -78,16 +78,7 @@ static void s_print_lists (const char *title, const dt_node_ids_t *voters,
 // The lists of a plan, as they are once it is carried out.
 static void s_print_plan (const dt_group_plan_t *plan)
 {
-    dt_node_ids_t observers = {0};
-    for (uint32_t i = 0; i < plan->observers.count; i++) {
-        bool leaves = false;
-        for (uint32_t j = 0; j < plan->members_count; j++) {
-            leaves = leaves || plan->members[j].succeeds == plan->observers.ids[i];
-        }
-        if (!leaves) {
-            observers.ids[observers.count++] = plan->observers.ids[i];
-        }
-    }
+    const dt_node_ids_t observers = admin_change_observers (plan);
     s_print_lists ("after", &plan->voters, &observers);
 }
 

@@ -191,9 +191,10 @@ static int s_try (console_call_t *call, const s_wish_t *wish, dt_group_t *config
         code = dt_client_group_change (call->client, plan, &options, &result);
     }
     if (dt_code_is_success (code)) {
+        const dt_node_ids_t observers = admin_change_observers (plan);
         s_answer (call, fits == 1 || !wish->dry_run,
                   s_show_lists (config->leader, &config->voters, &config->observers),
-                  s_show_lists (config->leader, &plan->voters, &plan->observers),
+                  s_show_lists (config->leader, &plan->voters, &observers),
                   fits == 1 ? "it is so already" : s_note (&asker, wish, config, plan));
     } else if (code != DT_CHANGE_BUSY && code != DT_NOT_READY) {
         console_fail (call, code, result);

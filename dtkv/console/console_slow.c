@@ -104,8 +104,10 @@ void console_slow (console_call_t *call)
     for (uint32_t i = 0; dt_code_is_success (code) && i < config->members_count; i++) {
         denied = s_ask (call, &config->members[i], &found) == DT_DENIED || denied;
     }
-    if (!dt_code_is_success (code) || denied) {
-        console_fail (call, denied ? DT_DENIED : code, result);
+    if (denied) {
+        console_refuse (call, 403, DT_DENIED, "needs operate");
+    } else if (!dt_code_is_success (code)) {
+        console_fail (call, code, result);
     } else {
         json_t *items = json_array ();
         if (found.count > 0) {

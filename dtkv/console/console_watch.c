@@ -87,9 +87,11 @@ static json_t *s_show_index (const char *name, uint64_t index)
     return json_pack ("{s:I}", name, (json_int_t) index);
 }
 
-static json_t *s_show_error (int code)
+// Nodes tell a watch no more than its code.
+static json_t *s_show_error (const s_stream_t *self, int code)
 {
-    return console_json_error (code, DT_OUTCOME_NOT_DONE, dt_bytes (NULL, 0));
+    const char *needs = self->names ? "needs list on it or above" : "needs watch on it or above";
+    return console_json_error (code, DT_OUTCOME_NOT_DONE, dt_text (code == DT_DENIED ? needs : ""));
 }
 
 // What came in between is lost: say so, and go on with the state as it is.
@@ -130,13 +132,13 @@ static bool s_tell (s_stream_t *self, const dt_watch_event_t *event, dt_buffer_t
         self->index = event->index;
         break;
     case DT_WATCH_AWAY:
-        s_say (self, "away", s_show_error (event->code), out);
+        s_say (self, "away", s_show_error (self, event->code), out);
         break;
     case DT_WATCH_GAP:
         s_miss (self, event->index, event->code, out);
         return dt_watch_restart (self->watch) == DT_SUCCESS;
     case DT_WATCH_ENDED:
-        s_say (self, "ended", s_show_error (event->code), out);
+        s_say (self, "ended", s_show_error (self, event->code), out);
         return false;
     }
     return true;
