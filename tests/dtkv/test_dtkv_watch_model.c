@@ -467,7 +467,7 @@ static void s_add_random (s_world_t *self, uint64_t at, s_client_watch_t *watch)
     int code = s_add (self, at, watch, has_after, after);
     if (code) {
         ck_assert_int_eq (code, DTKV_COMPACTED);
-        ck_assert (has_after && after < dtkv_store_history (self->store)->floor);
+        ck_assert (has_after && after < dtkv_history_oldest (dtkv_store_history (self->store)));
     }
 }
 
