@@ -13,6 +13,13 @@
 
 enum { INNER_DEPTH = MSGPACK_REQUEST_DEPTH_MAX - 2 };
 
+// By number of operation, whatever its body is.
+static const uint8_t s_levels[] = {
+#define LEVEL(NAME, number, name, kind, right, entry, level, body) [number] = DT_LEVEL_##level,
+    PROTOCOL_OPERATION_TABLE (LEVEL)
+#undef LEVEL
+};
+
 // The flags of a body in which they are the second element.
 static uint32_t s_level_by_flags (msgpack_cursor_t *cursor)
 {
@@ -84,20 +91,14 @@ uint32_t dtkv_operation_level (uint16_t operation, const uint8_t *body, size_t b
     case PROTOCOL_BATCH_REMOVE:
         msgpack_cursor_init (&cursor, body, bytes);
         return s_level_by_flags (&cursor);
-    case PROTOCOL_RANGE_LIST:
-    case PROTOCOL_RANGE_REMOVE:
-        return DT_LEVEL_RANGES;
     case PROTOCOL_GUARDED:
         msgpack_cursor_init (&cursor, body, bytes);
         return s_level_of_guarded (&cursor);
     case PROTOCOL_TRANSACTION:
         return dtkv_transaction_level (body, bytes);
-    case PROTOCOL_PUT_ATTACHED:
-    case PROTOCOL_SESSION_OPEN_AS:
-    case PROTOCOL_FORGET:
-        return DT_LEVEL_ATTACHED;
     default:
-        return DT_LEVEL_FIRST;
+        return operation < sizeof s_levels && s_levels[operation] ? s_levels[operation]
+                                                                  : DT_LEVEL_FIRST;
     }
 }
 

@@ -420,6 +420,21 @@ START_TEST (what_an_older_node_would_refuse_asks_for_a_level)
 }
 END_TEST
 
+START_TEST (every_write_that_the_first_release_has_not_asks_for_a_level)
+{
+    static const uint8_t released[] = {6,  68, 70, 71, 74, 75, 76, 80, 81, 82,  83,
+                                       84, 86, 87, 88, 89, 90, 91, 92, 94, 101, 102};
+    for (uint16_t operation = 1; operation <= UINT8_MAX; operation++) {
+        if (protocol_is (operation, PROTOCOL_KIND_WRITE) &&
+            !memchr (released, operation, sizeof released)) {
+            ck_assert_msg (s_level (operation, "[]") > DT_LEVEL_FIRST,
+                           "%s would reach members that do not know it",
+                           protocol_operation_name (operation));
+        }
+    }
+}
+END_TEST
+
 START_TEST (transaction_of_reads_is_a_read)
 {
     kv_put (&s_kv, "a", "1", 0);
@@ -530,6 +545,7 @@ int main (void)
     tcase_add_test (tcase, transactions_in_one_are_judged_by_what_was_there_before_it);
     tcase_add_test (tcase, transactions_nest_three_deep);
     tcase_add_test (tcase, what_an_older_node_would_refuse_asks_for_a_level);
+    tcase_add_test (tcase, every_write_that_the_first_release_has_not_asks_for_a_level);
     tcase_add_test (tcase, transaction_of_reads_is_a_read);
     tcase_add_test (tcase, transaction_under_a_session_is_carried_out_once);
     tcase_add_test (tcase, moved_nodes_are_in_a_snapshot_where_they_were);

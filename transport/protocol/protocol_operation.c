@@ -3,7 +3,7 @@
 #include "transport/protocol/protocol.h"
 
 static const protocol_row_t s_rows[] = {
-#define ROW(NAME, number, name, kind, right, entry, body)                                          \
+#define ROW(NAME, number, name, kind, right, entry, level, body)                                   \
     [number] = {                                                                                   \
         #name,                                                                                     \
         #name " takes " body,                                                                      \

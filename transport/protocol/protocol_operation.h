@@ -4,7 +4,7 @@
 // request, which right it needs, where it is sent on to, the client library's numbers, what a
 // refusal says, docs/PROTOCOL.md. The README here tells how to add one.
 //
-// X (NAME, number, name, kind, right, entry, "body")
+// X (NAME, number, name, kind, right, entry, level, "body")
 //
 //     number   1 .. 255, never used again
 //     name     for people and in logs; dtkv_<name> carries it out
@@ -12,6 +12,8 @@
 //     right    what its sender must be allowed to do: PROTOCOL_RIGHT_...
 //     entry    when its path is the name of an entry, and the request belongs where the directory
 //              lives that holds it: PROTOCOL_ENTRY_...
+//     level    what all members must know before it stands in their log: DT_LEVEL_... A new write,
+//              or a read that transactions take, has a new one; what no log ever holds, FIRST
 //     body     its form, and behind a semicolon what numbers it takes
 
 #ifndef PROTOCOL_OPERATION_H
@@ -52,93 +54,93 @@ typedef enum {
 
 // A node.
 #define PROTOCOL_NODE_TABLE(X) \
-    X (PING,                1, ping,              PORT,   NONE,    NO,         "nil") \
-    X (HELLO,               2, hello,             PORT,   NONE,    NO,         "[ protocol-version, features, client-name ? ]") \
-    X (SLOW,              106, slow,              PORT,   OPERATE, NO,         "[ items-max ? ]") \
-    X (REPORT,            107, report,            PORT,   OPERATE, NO,         "nil") \
-    X (GROUP_ADD,          52, group_add,         NODE,   OPERATE, NO,         "[ [ voter ... ], [ observer ... ], [ [ node, peer, " \
-                                                                               "service ] ... ], add-flags ?, settings ? ]") \
-    X (GROUP_REMOVE,       53, group_remove,      NODE,   OPERATE, NO,         "nil") \
-    X (GROUP_LIST,         55, group_list,        NODE,   NONE,    NO,         "nil") \
-    X (GROUP_RESTART,      58, group_restart,     NODE,   OPERATE, NO,         "nil") \
-    X (NODE_SETTINGS,     119, node_settings,     NODE,   OPERATE, NO,         "nil") \
-    X (NODE_SET,          120, node_set,          NODE,   OPERATE, NO,         "[ [ [ name, text or nil ] ... ], keep ? ]")
+    X (PING,                1, ping,              PORT,   NONE,    NO,         FIRST,    "nil") \
+    X (HELLO,               2, hello,             PORT,   NONE,    NO,         FIRST,    "[ protocol-version, features, client-name ? ]") \
+    X (SLOW,              106, slow,              PORT,   OPERATE, NO,         FIRST,    "[ items-max ? ]") \
+    X (REPORT,            107, report,            PORT,   OPERATE, NO,         FIRST,    "nil") \
+    X (GROUP_ADD,          52, group_add,         NODE,   OPERATE, NO,         FIRST,    "[ [ voter ... ], [ observer ... ], [ [ node, peer, " \
+                                                                                         "service ] ... ], add-flags ?, settings ? ]") \
+    X (GROUP_REMOVE,       53, group_remove,      NODE,   OPERATE, NO,         FIRST,    "nil") \
+    X (GROUP_LIST,         55, group_list,        NODE,   NONE,    NO,         FIRST,    "nil") \
+    X (GROUP_RESTART,      58, group_restart,     NODE,   OPERATE, NO,         FIRST,    "nil") \
+    X (NODE_SETTINGS,     119, node_settings,     NODE,   OPERATE, NO,         FIRST,    "nil") \
+    X (NODE_SET,          120, node_set,          NODE,   OPERATE, NO,         FIRST,    "[ [ [ name, text or nil ] ... ], keep ? ]")
 
 // A group, whatever its state machine.
 #define PROTOCOL_GROUP_TABLE(X) \
-    X (TRANSFER_LEADER,    44, transfer_leader,   ADMIN,  OPERATE, NO,         "[ node ? ]") \
-    X (STATUS,             46, status,            ADMIN,  NONE,    NO,         "nil") \
-    X (CONFIG_PREPARE,     47, config_prepare,    ADMIN,  OPERATE, NO,         "[ [ voter ... ], [ observer ... ], [ [ node, peer, " \
-                                                                               "service, succeeds ? ] ... ], change-flags ?, [ ] ?, made-from ? ]") \
-    X (CONFIG_COMMIT,      48, config_commit,     ADMIN,  OPERATE, NO,         "[ joint-index ? ]") \
-    X (CONFIG_ABORT,       49, config_abort,      ADMIN,  OPERATE, NO,         "[ joint-index ? ]") \
-    X (CONFIG_GET,         57, config_get,        ADMIN,  NONE,    NO,         "nil") \
-    X (CONFIG_SET,         59, config_set,        ADMIN,  OPERATE, NO,         "[ [ name, number or nil ] ... ]") \
-    X (SNAPSHOT_READ,      99, snapshot_read,     ADMIN,  ADMIN,   NO,         "[ index, offset ]") \
-    X (SNAPSHOT_TAKE,     100, snapshot_take,     ADMIN,  OPERATE, NO,         "nil")
+    X (TRANSFER_LEADER,    44, transfer_leader,   ADMIN,  OPERATE, NO,         FIRST,    "[ node ? ]") \
+    X (STATUS,             46, status,            ADMIN,  NONE,    NO,         FIRST,    "nil") \
+    X (CONFIG_PREPARE,     47, config_prepare,    ADMIN,  OPERATE, NO,         FIRST,    "[ [ voter ... ], [ observer ... ], [ [ node, peer, " \
+                                                                                         "service, succeeds ? ] ... ], change-flags ?, [ ] ?, made-from ? ]") \
+    X (CONFIG_COMMIT,      48, config_commit,     ADMIN,  OPERATE, NO,         FIRST,    "[ joint-index ? ]") \
+    X (CONFIG_ABORT,       49, config_abort,      ADMIN,  OPERATE, NO,         FIRST,    "[ joint-index ? ]") \
+    X (CONFIG_GET,         57, config_get,        ADMIN,  NONE,    NO,         FIRST,    "nil") \
+    X (CONFIG_SET,         59, config_set,        ADMIN,  OPERATE, NO,         FIRST,    "[ [ name, number or nil ] ... ]") \
+    X (SNAPSHOT_READ,      99, snapshot_read,     ADMIN,  ADMIN,   NO,         FIRST,    "[ index, offset ]") \
+    X (SNAPSHOT_TAKE,     100, snapshot_take,     ADMIN,  OPERATE, NO,         FIRST,    "nil")
 
 // Sessions, which every group keeps.
 #define PROTOCOL_SESSION_TABLE(X) \
-    X (SESSION_OPEN,       90, session_open,      WRITE,  NONE,    NO,         "[ ttl-ms ]") \
-    X (SESSION_CLOSE,      91, session_close,     WRITE,  NONE,    NO,         "[ session-id ]") \
-    X (SESSION_KEEPALIVE,  92, session_keepalive, WRITE,  NONE,    NO,         "[ session-id ]") \
-    X (SESSION_LIST,      103, session_list,      READ,   OPERATE, NO,         "[ after ?, items-max ? ]") \
-    X (SESSION_NODES,     104, session_nodes,     READ,   OPERATE, NO,         "[ session-id, after ?, items-max ? ]") \
-    X (SESSION_OPEN_AS,   114, session_open_as,   WRITE,  NONE,    NO,         "[ session-id, ttl-ms ]; the id is 2^63 or more") \
-    X (SESSION_GET,       115, session_get,       READ,   NONE,    NO,         "[ session-id, after ?, items-max ? ]")
+    X (SESSION_OPEN,       90, session_open,      WRITE,  NONE,    NO,         FIRST,    "[ ttl-ms ]") \
+    X (SESSION_CLOSE,      91, session_close,     WRITE,  NONE,    NO,         FIRST,    "[ session-id ]") \
+    X (SESSION_KEEPALIVE,  92, session_keepalive, WRITE,  NONE,    NO,         FIRST,    "[ session-id ]") \
+    X (SESSION_LIST,      103, session_list,      READ,   OPERATE, NO,         FIRST,    "[ after ?, items-max ? ]") \
+    X (SESSION_NODES,     104, session_nodes,     READ,   OPERATE, NO,         FIRST,    "[ session-id, after ?, items-max ? ]") \
+    X (SESSION_OPEN_AS,   114, session_open_as,   WRITE,  NONE,    NO,         ATTACHED, "[ session-id, ttl-ms ]; the id is 2^63 or more") \
+    X (SESSION_GET,       115, session_get,       READ,   NONE,    NO,         FIRST,    "[ session-id, after ?, items-max ? ]")
 
 // The state machine of an application.
 #define PROTOCOL_MACHINE_TABLE(X) \
-    X (COMMAND,            68, command,           WRITE,  WRITE,   NO,         "[ number, bytes ]") \
-    X (QUERY,              69, query,             READ,   READ,    NO,         "[ number, bytes ]")
+    X (COMMAND,            68, command,           WRITE,  WRITE,   NO,         FIRST,    "[ number, bytes ]") \
+    X (QUERY,              69, query,             READ,   READ,    NO,         FIRST,    "[ number, bytes ]")
 
 // The tree. To list names only takes the right LIST; what is guarded, its own right too.
 #define PROTOCOL_TREE_TABLE(X) \
-    X (GET,                 5, get,               READ,   READ,    NO,         "[ path, flags ? ]") \
-    X (PUT,                 6, put,               WRITE,  WRITE,   SEQUENTIAL, "[ path, value, flags ? ]") \
-    X (REMOVE,             70, remove,            WRITE,  WRITE,   YES,        "[ path, flags ? ]") \
-    X (MKDIR,              71, mkdir,             WRITE,  WRITE,   SEQUENTIAL, "[ path, flags ? ]") \
-    X (LIST,               72, list,              READ,   READ,    NO,         "[ path, flags ?, items-max ?, bytes-max ?, after ? ]") \
-    X (BATCH_GET,          73, batch_get,         READ,   READ,    NO,         "[ [ path ... ], flags ? ]") \
-    X (BATCH_PUT,          74, batch_put,         WRITE,  WRITE,   SEQUENTIAL, "[ [ [ path, value ] ... ], flags ? ]") \
-    X (BATCH_REMOVE,       75, batch_remove,      WRITE,  WRITE,   YES,        "[ [ path ... ], flags ? ]") \
-    X (COMPARE_AND_SET,    76, compare_and_set,   WRITE,  WRITE,   NO,         "[ path, condition, expected or nil, value or nil, flags ? ]") \
-    X (PUT_TEMP,           80, put_temp,          WRITE,  WRITE,   SEQUENTIAL, "[ path, value, ttl-ms, flags ? ]") \
-    X (MKDIR_TEMP,         81, mkdir_temp,        WRITE,  WRITE,   SEQUENTIAL, "[ path, ttl-ms, flags ? ]") \
-    X (UPDATE_TTL,         82, update_ttl,        WRITE,  WRITE,   NO,         "[ path, ttl-ms ]") \
-    X (LOCK,               83, lock,              WRITE,  LOCK,    NO,         "[ path, mode, wait-ms, lease-ms ?, value ?, permits ?, " \
-                                                                               "flags ? ]; mode 0 to 2") \
-    X (UNLOCK,             84, unlock,            WRITE,  LOCK,    NO,         "[ path, token, flags ? ]") \
-    X (LOCK_RENEW,         86, lock_renew,        WRITE,  LOCK,    NO,         "[ path, token, lease-ms ? ]") \
-    X (MOVE,               87, move,              WRITE,  WRITE,   YES,        "[ from, to, flags ? ]") \
-    X (INCREMENT,          88, increment,         WRITE,  WRITE,   NO,         "[ path, delta, flags ? ]") \
-    X (TRANSACTION,        89, transaction,       WRITE,  WRITE,   NO,         "[ [ condition ... ], [ [ operation, body ] ... ], " \
-                                                                               "[ [ operation, body ] ... ] ?, flags ? ]") \
-    X (GUARDED,            94, guarded,           WRITE,  LOCK,    NO,         "[ [ [ lock-path, token ] ... ], operation, body ]; " \
-                                                                               "1 to 16 guards, and a write that is no session's, " \
-                                                                               "lock's or guarded itself") \
-    X (GET_AT,             96, get_at,            READ,   READ,    NO,         "[ path, index, flags ? ]") \
-    X (DIFF,               97, diff,              READ,   READ,    NO,         "[ path, from-index, to-index ?, flags ?, items-max ?, " \
-                                                                               "after ? ]") \
-    X (MOUNT,             101, mount,             WRITE,  ADMIN,   YES,        "[ path, group, flags ? ]") \
-    X (UNMOUNT,           102, unmount,           WRITE,  ADMIN,   YES,        "[ path, group ? ]") \
-    X (QUOTA_LIST,        105, quota_list,        READ,   LIST,    NO,         "[ path, items-max ?, after ? ]") \
-    X (RANGE_LIST,        108, range_list,        READ,   READ,    NO,         "[ path, from or nil, to or nil, flags ?, items-max ?, " \
-                                                                               "bytes-max ?, index ? ]") \
-    X (RANGE_REMOVE,      109, range_remove,      WRITE,  WRITE,   NO,         "[ path, from or nil, to or nil, flags ? ]") \
-    X (PUT_ATTACHED,      113, put_attached,      WRITE,  WRITE,   SEQUENTIAL, "[ path, value, session-id, flags ? ]") \
-    X (FORGET,            116, forget,            WRITE,  OPERATE, NO,         "[ index ]")
+    X (GET,                 5, get,               READ,   READ,    NO,         FIRST,    "[ path, flags ? ]") \
+    X (PUT,                 6, put,               WRITE,  WRITE,   SEQUENTIAL, FIRST,    "[ path, value, flags ? ]") \
+    X (REMOVE,             70, remove,            WRITE,  WRITE,   YES,        FIRST,    "[ path, flags ? ]") \
+    X (MKDIR,              71, mkdir,             WRITE,  WRITE,   SEQUENTIAL, FIRST,    "[ path, flags ? ]") \
+    X (LIST,               72, list,              READ,   READ,    NO,         FIRST,    "[ path, flags ?, items-max ?, bytes-max ?, after ? ]") \
+    X (BATCH_GET,          73, batch_get,         READ,   READ,    NO,         FIRST,    "[ [ path ... ], flags ? ]") \
+    X (BATCH_PUT,          74, batch_put,         WRITE,  WRITE,   SEQUENTIAL, FIRST,    "[ [ [ path, value ] ... ], flags ? ]") \
+    X (BATCH_REMOVE,       75, batch_remove,      WRITE,  WRITE,   YES,        FIRST,    "[ [ path ... ], flags ? ]") \
+    X (COMPARE_AND_SET,    76, compare_and_set,   WRITE,  WRITE,   NO,         FIRST,    "[ path, condition, expected or nil, value or nil, flags ? ]") \
+    X (PUT_TEMP,           80, put_temp,          WRITE,  WRITE,   SEQUENTIAL, FIRST,    "[ path, value, ttl-ms, flags ? ]") \
+    X (MKDIR_TEMP,         81, mkdir_temp,        WRITE,  WRITE,   SEQUENTIAL, FIRST,    "[ path, ttl-ms, flags ? ]") \
+    X (UPDATE_TTL,         82, update_ttl,        WRITE,  WRITE,   NO,         FIRST,    "[ path, ttl-ms ]") \
+    X (LOCK,               83, lock,              WRITE,  LOCK,    NO,         FIRST,    "[ path, mode, wait-ms, lease-ms ?, value ?, permits ?, " \
+                                                                                         "flags ? ]; mode 0 to 2") \
+    X (UNLOCK,             84, unlock,            WRITE,  LOCK,    NO,         FIRST,    "[ path, token, flags ? ]") \
+    X (LOCK_RENEW,         86, lock_renew,        WRITE,  LOCK,    NO,         FIRST,    "[ path, token, lease-ms ? ]") \
+    X (MOVE,               87, move,              WRITE,  WRITE,   YES,        FIRST,    "[ from, to, flags ? ]") \
+    X (INCREMENT,          88, increment,         WRITE,  WRITE,   NO,         FIRST,    "[ path, delta, flags ? ]") \
+    X (TRANSACTION,        89, transaction,       WRITE,  WRITE,   NO,         FIRST,    "[ [ condition ... ], [ [ operation, body ] ... ], " \
+                                                                                         "[ [ operation, body ] ... ] ?, flags ? ]") \
+    X (GUARDED,            94, guarded,           WRITE,  LOCK,    NO,         FIRST,    "[ [ [ lock-path, token ] ... ], operation, body ]; " \
+                                                                                         "1 to 16 guards, and a write that is no session's, " \
+                                                                                         "lock's or guarded itself") \
+    X (GET_AT,             96, get_at,            READ,   READ,    NO,         FIRST,    "[ path, index, flags ? ]") \
+    X (DIFF,               97, diff,              READ,   READ,    NO,         FIRST,    "[ path, from-index, to-index ?, flags ?, items-max ?, " \
+                                                                                         "after ? ]") \
+    X (MOUNT,             101, mount,             WRITE,  ADMIN,   YES,        FIRST,    "[ path, group, flags ? ]") \
+    X (UNMOUNT,           102, unmount,           WRITE,  ADMIN,   YES,        FIRST,    "[ path, group ? ]") \
+    X (QUOTA_LIST,        105, quota_list,        READ,   LIST,    NO,         FIRST,    "[ path, items-max ?, after ? ]") \
+    X (RANGE_LIST,        108, range_list,        READ,   READ,    NO,         RANGES,   "[ path, from or nil, to or nil, flags ?, items-max ?, " \
+                                                                                         "bytes-max ?, index ? ]") \
+    X (RANGE_REMOVE,      109, range_remove,      WRITE,  WRITE,   NO,         RANGES,   "[ path, from or nil, to or nil, flags ? ]") \
+    X (PUT_ATTACHED,      113, put_attached,      WRITE,  WRITE,   SEQUENTIAL, ATTACHED, "[ path, value, session-id, flags ? ]") \
+    X (FORGET,            116, forget,            WRITE,  OPERATE, NO,         ATTACHED, "[ index ]")
 
 // Watches of the tree.
 #define PROTOCOL_WATCH_TABLE(X) \
-    X (WATCH_OPEN,         77, watch_open,        STREAM, NONE,    NO,         "[ window-bytes ?, flags ? ] or nil; flags 0") \
-    X (WATCH_REMOVE,       78, watch_remove,      STREAM, NONE,    NO,         "[ stream-id, [ watch ... ] or nil ]; at most 4096 watches") \
-    X (WATCH_ADD,          79, watch_add,         STREAM, WATCH,   NO,         "[ stream-id, [ [ watch, path, " \
-                                                                               "watch-options ?, from ?, to ? ] ... ] ]; " \
-                                                                               "at most 4096 watches, depth 0 to 2, mode 0 or 1, " \
-                                                                               "initial true or false, filters 0 to 15, overflow 0 or 1") \
-    X (WATCH_ACK,          95, watch_ack,         STREAM, NONE,    NO,         "[ stream-id, seq ]") \
-    X (WATCH_LIST,         98, watch_list,        STREAM, OPERATE, NO,         "nil")
+    X (WATCH_OPEN,         77, watch_open,        STREAM, NONE,    NO,         FIRST,    "[ window-bytes ?, flags ? ] or nil; flags 0") \
+    X (WATCH_REMOVE,       78, watch_remove,      STREAM, NONE,    NO,         FIRST,    "[ stream-id, [ watch ... ] or nil ]; at most 4096 watches") \
+    X (WATCH_ADD,          79, watch_add,         STREAM, WATCH,   NO,         FIRST,    "[ stream-id, [ [ watch, path, " \
+                                                                                         "watch-options ?, from ?, to ? ] ... ] ]; " \
+                                                                                         "at most 4096 watches, depth 0 to 2, mode 0 or 1, " \
+                                                                                         "initial true or false, filters 0 to 15, overflow 0 or 1") \
+    X (WATCH_ACK,          95, watch_ack,         STREAM, NONE,    NO,         FIRST,    "[ stream-id, seq ]") \
+    X (WATCH_LIST,         98, watch_list,        STREAM, OPERATE, NO,         FIRST,    "nil")
 
 // clang-format on
 
