@@ -70,7 +70,7 @@ def test_words_are_completed_for_scripts(workspace):
         node.ctl("put", "-p", key, "v")
     dtctl = workspace.program("dtctl")
     env = {"DTCTL_ENDPOINT": node.endpoint}
-    for words, found in (("im", "import |"), ("get ", "app|apple |with|"), ("get app.", "app.db|"),
+    for words, found in (("im", "import |import-etcd |"), ("get ", "app|apple |with|"), ("get app.", "app.db|"),
                          ("get app.db", "app.db.host |app.db.port |"), ("get with.", ""), ("ls -o j", "json |"),
                          ("ls --output=j", "--output=json |"), ("import d --to=appl", "--to=apple |"), ("export apple x", ""),
                          ("-e 127.0.0.1:1 -t 10ms get ", ""), ("-g 1 get appl", "apple |"), ("-g 99 get appl", "")):
