@@ -10,6 +10,7 @@
 #include <sys/random.h>
 #include <sys/time.h>
 #include <time.h>
+#include <unistd.h> // getentropy, in musl
 
 enum {
     SHIFT_S = 1000003, // between the clocks of two replicas
