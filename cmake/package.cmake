@@ -4,7 +4,7 @@ install (FILES README.md CHANGELOG.md LICENSE COMPONENT docs DESTINATION ${CMAKE
 install (DIRECTORY docs demos COMPONENT docs DESTINATION ${CMAKE_INSTALL_DOCDIR}
     FILES_MATCHING PATTERN "*.md" PATTERN "*.[ch]" PATTERN "*.py")
 file (GLOB_RECURSE pages RELATIVE ${PROJECT_SOURCE_DIR} base/*.md actors/*.md storage/*.md transport/*.md raft/*.md dtkv/*.md monitoring/*
-      tests/clients/*.md tests/lin/*.md dtkv/client/dt_*.h dtkv/client/example.c dtkv/client/js/index.d.ts raft/machine/dt_machine*.h)
+      scripts/*.md tests/*.md dtkv/client/dt_*.h dtkv/client/example.c dtkv/client/js/index.d.ts raft/machine/dt_machine*.h)
 list (FILTER pages EXCLUDE REGEX node_modules)
 foreach (page IN LISTS pages)
     cmake_path (GET page PARENT_PATH folder)
