@@ -17,7 +17,7 @@ from typing import Any, Awaitable, Callable, Dict, List, Optional, Union
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../dtkv/client/python"))
 
 import dongting  # noqa: E402  after the path
-from dongting import If, aio, do  # noqa: E402
+from dongting import If, Range, aio, do  # noqa: E402
 
 Json = Dict[str, Any]
 
@@ -38,6 +38,53 @@ def names(errors: List[Optional[dongting.DongtingError]]) -> List[Optional[str]]
     return [error.name if error else None for error in errors]
 
 
+def within(ends: Optional[Json]) -> Any:
+    return None if ends is None else Range(data(ends.get("from", "")), data(ends.get("to")))
+
+
+def past(call: Json) -> Optional[int]:
+    return int(call["at"]) if "at" in call else None
+
+
+def condition(kind: str, path: str, *operands: Any) -> If:
+    if kind in ("exists", "absent"):
+        return If.exists(data(path)) if kind == "exists" else If.absent(data(path))
+    if kind == "compare":
+        what, relation, given, *ends = operands
+        return If.compare(data(path), what, relation, data(given) if what == "value" else int(given),
+                          within=within(ends[0]) if ends else None)
+    return If.value(data(path), data(operands[0])) if kind == "value" else If.version(data(path), int(operands[0]))
+
+
+def operation(kind: str, subject: Any, operand: Any = None, session: Optional[str] = None) -> "do.Request[Any]":
+    makers: Dict[str, Callable[[], do.Request[Any]]] = {
+        "get": lambda: do.get(data(subject)),
+        "put": lambda: do.put(data(subject), data(operand), session=int(session) if session else None, parents=False),
+        "remove": lambda: do.remove(data(subject), missing_ok=bool(operand)),
+        "remove_range": lambda: do.remove_range(data(subject), within(operand)),
+        "list": lambda: do.page(data(subject), within=within(operand)),
+        "increment": lambda: do.increment(data(subject), int(operand)),
+        "transaction": lambda: transaction(subject),
+    }
+    return makers[kind]()
+
+
+def transaction(asked: Json) -> "do.Request[dongting.Outcome]":
+    then, otherwise = ([operation(*item) for item in asked.get(branch, ())] for branch in ("then", "else"))
+    return do.transaction([condition(*item) for item in asked["if"]], then, otherwise)
+
+
+def outcome(asked: Json, done: dongting.Outcome) -> Json:
+    def shown(kind: str, subject: Any, result: Any) -> Any:
+        if kind == "transaction":
+            return outcome(subject, result)
+        if kind == "list":
+            return [text(node.name) for node in result.nodes]
+        return text(result) if kind == "get" else str(result) if kind in ("increment", "remove_range") else None
+    branch = asked.get("then" if done.succeeded else "else", ())
+    return {"succeeded": done.succeeded, "results": [shown(item[0], item[1], result) for item, result in zip(branch, done.results)]}
+
+
 class Client:
     """One open store, with its locks and watches."""
 
@@ -54,10 +101,11 @@ class Client:
 
     async def get(self, call: Json) -> Json:
         node = await got(self.options(call).node(data(call["path"])))
-        return {"value": text(node.value), "version": str(node.version)}
+        return {"value": text(node.value), "version": str(node.version), "session": str(node.session)}
 
-    async def put(self, call: Json) -> None:
-        await got(self.options(call).put(data(call["path"]), data(call["value"]), parents=False))
+    async def put(self, call: Json) -> Json:
+        session = int(call["session"]) if "session" in call else None
+        return {"index": str(await got(self.options(call).put(data(call["path"]), data(call["value"]), session=session, parents=False)))}
 
     async def put_temp(self, call: Json) -> None:
         how = {"ttl": call["ttl_ms"] / 1000} if call.get("ttl_ms") else {"owned": True}
@@ -67,14 +115,45 @@ class Client:
         await got(self.options(call).mkdir(data(call["path"]), exist_ok=False, parents=False))
 
     async def remove(self, call: Json) -> None:
-        if not await got(self.options(call).remove(data(call["path"]), recursive=call.get("recursive", False))):
+        if not await got(self.options(call).remove(data(call["path"]), recursive=call.get("recursive", False),
+                                                   missing_ok=call.get("absent_ok", False))):
             raise dongting.NotFound()
+
+    async def remove_range(self, call: Json) -> Json:
+        return {"count": await got(self.options(call).remove_range(data(call["path"]), within(call["range"]),
+                                                                   missing_ok=call.get("absent_ok", False)))}
+
+    async def count(self, call: Json) -> Json:
+        return {"count": await got(self.options(call).count(data(call["path"]), within=within(call["range"]), at=past(call)))}
+
+    async def forget(self, call: Json) -> None:
+        await got(self.options(call).forget(int(call["index"])))
+
+    async def open_session(self, call: Json) -> Json:
+        return {"session": str(await got(self.options(call).open_session(int(call["number"]), call["ttl_ms"] / 1000)))}
+
+    async def keep_session(self, call: Json) -> None:
+        await got(self.options(call).keep_session(int(call["session"])))
+
+    async def close_session(self, call: Json) -> None:
+        await got(self.options(call).close_session(int(call["session"])))
+
+    async def session_info(self, call: Json) -> Json:
+        paths: List[Optional[str]] = []
+        after = None
+        while True:
+            info = await got(self.options(call).session_info(int(call["session"]), after=after))
+            paths += map(text, info.paths)
+            after = info.after
+            if after is None:
+                return {"ttl_ms": info.ttl_ms, "paths": paths}
 
     async def move(self, call: Json) -> None:
         await got(self.options(call).move(data(call["path"]), data(call["to"]), parents=False))
 
     async def list(self, call: Json) -> Json:
-        listing = self.options(call).list(data(call["path"]), recursive=call.get("recursive", False))
+        listing = self.options(call).list(data(call["path"]), recursive=call.get("recursive", False),
+                                          within=within(call.get("range")), reverse=call.get("reverse", False), at=past(call))
         nodes = [node async for node in listing] if hasattr(listing, "__aiter__") else list(listing)
         return {"names": [str(text(node.path))[len(call["path"]) + 1:] for node in nodes]}
 
@@ -95,28 +174,11 @@ class Client:
 
     async def batch_remove(self, call: Json) -> Json:
         paths = map(data, call["paths"])
-        return {"errors": names(await got(self.options(call).remove_many(paths, atomic=call.get("atomic", False))))}
+        return {"errors": names(await got(self.options(call).remove_many(paths, atomic=call.get("atomic", False),
+                                                                         missing_ok=call.get("absent_ok", False))))}
 
     async def transaction(self, call: Json) -> Json:
-        def condition(kind: str, path: str, operand: str = "") -> If:
-            if kind in ("exists", "absent"):
-                return If.exists(data(path)) if kind == "exists" else If.absent(data(path))
-            return If.value(data(path), data(operand)) if kind == "value" else If.version(data(path), int(operand))
-
-        def operation(kind: str, path: str, operand: str = "") -> "do.Request[Any]":
-            if kind == "get":
-                return do.get(data(path))
-            if kind == "remove":
-                return do.remove(data(path))
-            if kind == "increment":
-                return do.increment(data(path), int(operand))
-            return do.put(data(path), data(operand), parents=False)
-        then, otherwise = ([operation(*item) for item in call.get(branch, ())] for branch in ("then", "else"))
-        done = await got(self.options(call).transaction([condition(*item) for item in call["if"]], then, otherwise))
-        asked = call["then" if done.succeeded else "else"]
-        shown: Dict[str, Callable[[Any], Optional[str]]] = {"get": text, "increment": str}
-        return {"succeeded": done.succeeded,
-                "results": [shown[kind](result) if kind in shown else None for (kind, *_), result in zip(asked, done.results)]}
+        return outcome(call, await got(self.options(call).run(transaction(call))))
 
     async def lock(self, call: Json) -> Json:
         path = call["path"]
@@ -136,7 +198,8 @@ class Client:
         await got(self.locks[call["path"]].release())
 
     async def watch(self, call: Json) -> None:
-        watch = self.store.watch(data(call["path"]), initial=call.get("initial", False), after=call.get("after"))
+        watch = self.store.watch(data(call["path"]), initial=call.get("initial", False), after=call.get("after"),
+                                 within=within(call.get("range")))
         self.watches[call["name"]] = watch
         await got(watch.__aenter__() if hasattr(watch, "__aenter__") else watch.__enter__())
 

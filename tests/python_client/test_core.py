@@ -4,7 +4,7 @@
 import os
 import re
 import unittest
-from typing import List
+from typing import Any, List
 
 from world import ROOT, Answer, Asked, World
 
@@ -57,6 +57,24 @@ class Writes(unittest.TestCase):
         with self.assertRaises(dongting.DongtingError) as caught:
             world.do(do.get("x"))
         self.assertEqual(caught.exception.code, 99)
+
+    def test_a_write_about_a_session_is_not_sent_again_once_it_may_have_happened(self) -> None:
+        requests: List[do.Request[Any]] = [do.open_session(1, 5), do.close_session(dongting.WISHED)]
+        for request in requests:
+            for lost in (None, [77, 0, None]):
+                world = World("a", "b", answer=lambda asked: lost)
+                with self.assertRaises(dongting.OutcomeUnknown):
+                    world.do(request)
+                self.assertEqual([(asked.operation, asked.options) for asked in world.asked], [(request.operation, {})])
+
+    def test_it_goes_on_to_the_leader_and_waits_for_a_slow_one(self) -> None:
+        world = World("a", answer=lambda asked: [68, 0, None, {LEADER: B}] if asked.node == A else None)
+        world.up.add(B)
+        task = world.start(world.engine.do(do.open_session(1, 5)))
+        world.run(8)
+        world.tell(world.asked[-1], 0, 1, [dongting.WISHED | 1, 5000])
+        world.run(0.1)
+        self.assertEqual(([asked.node for asked in world.asked], task.result()), ([A, B], dongting.WISHED | 1))
 
     def test_what_piles_up_leaves_in_one_frame(self) -> None:
         world = World("a")

@@ -14,7 +14,7 @@ sys.path[:0] = [os.path.join(ROOT, "tests/e2e"), os.path.join(ROOT, "dtkv/client
 import lib  # noqa: E402
 
 import dongting  # noqa: E402
-from dongting import If, do  # noqa: E402
+from dongting import If, Range, do  # noqa: E402
 
 
 def connect(endpoints: Optional[str] = None, **options: Any) -> dongting.Store:
@@ -152,6 +152,42 @@ def test_what_is_temporary(workspace: lib.Workspace) -> None:
         lib.check_equal(store.node("t.mine").session, store.node("t.mine").session or "an owner")
         raises(dongting.NotTempNode, lambda: store.touch("t", 5))
         lib.check(not store.wait_lost(0.01), "the session goes on")
+
+
+def test_ranges(workspace: lib.Workspace) -> None:
+    with connect(workspace.node().endpoint) as store:
+        names = [b"a", b"a\xff", b"a\xff\xff", b"b", b"\xff", b"\xff0"]
+        index = store.put("r.a", "")
+        for name in names:
+            store.put(b"r." + name, b"x" * 600000)  # a page each
+
+        def listed(**how: Any) -> List[bytes]:
+            return [do.to_path(node.name) for node in store.list("r", **how)]
+        for prefix in (b"", b"a", b"a\xff", b"\xff", b"c"):
+            lib.check_equal(listed(within=Range.prefix(prefix), values=False), [name for name in names if name.startswith(prefix)])
+        lib.check_equal([listed(limit=limit) for limit in (0, 3, 9)], [[], names[:3], names])
+        lib.check_equal(listed(limit=2, reverse=True, values=False), [b"\xff0", b"\xff"])
+        lib.check_equal(store.run(do.page("r", at=index)).at, index)
+        raises(ValueError, lambda: listed(recursive=True, reverse=True), "not with recursive")
+        raises(dongting.ClientReqError, lambda: store.watch("r", depth=0, within=Range()).next())
+        wrong: Any = If.compare
+        raises(ValueError, lambda: wrong("r", "version", "<=", 1), "none of ==, !=, <, >")
+        raises(TypeError, lambda: wrong("r", "value", "==", 1), "value is not compared with int")
+
+
+def test_a_named_session_is_one_groups(workspace: lib.Workspace) -> None:
+    cluster = lib.Cluster(workspace, 1).start()
+    cluster.ctl("group", "add", "5")
+    cluster.ctl("mount", "far", "5")
+    with connect(cluster.endpoints) as store, connect(cluster.endpoints, group=5) as far:
+        session = far.open_session(1, 3600)
+        raises(dongting.NotFound, lambda: store.put("near", "1", session=session))
+        raises(ValueError, lambda: store.put("far.x", "1", session=session, ttl=5), "not with ttl")
+        store.put("far.x", "1", session=session)
+        lib.check_equal([node.is_attached for node in store.list("far", within=Range())], [True])
+        lib.check_equal(far.session_info(session).owned, 1)
+        far.close_session(session)
+        lib.check_equal(store.count("far"), 0)
 
 
 def test_reading_from_any_node_and_after_a_write(workspace: lib.Workspace) -> None:

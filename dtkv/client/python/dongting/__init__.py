@@ -2,9 +2,9 @@
 
 from . import errors, operations as do
 from .errors import *  # noqa: F401,F403  an exception for each code
-from .operations import If, Node, Outcome
+from .operations import WISHED, If, Node, Outcome, Range, SessionInfo
 from .sync import Lock, Store, Watch, connect
 from .watch import Change
 
-__all__ = ["Change", "If", "Lock", "Node", "Outcome", "Store", "Watch", "connect", "do"]
+__all__ = ["WISHED", "Change", "If", "Lock", "Node", "Outcome", "Range", "SessionInfo", "Store", "Watch", "connect", "do"]
 __all__ += errors.__all__

@@ -3,7 +3,8 @@
     refused (the node says that it did nothing)   any request may be sent again
     lost (no answer, or "perhaps")                reads may, and writes under the same number of the same session
 
-A write of which any attempt was lost is never reported as not done.
+A write of which any attempt was lost is never reported as not done. One without a number, as those about sessions
+themselves, is waited for as long as its time limit allows, and ends when it is lost.
 """
 
 import random
@@ -74,7 +75,9 @@ class Call:
         """Send it once. None: lost."""
         engine = self.engine
         options: Optional[Dict[int, Any]] = None
-        if not self.request.reads:
+        if self.request.reads:
+            options = self._read_options()
+        elif self.request.numbered:
             if self.number is None:
                 self.session = engine.session(self.group, self.lane)
                 self.number = self.session.begin(self.deadline)
@@ -88,8 +91,6 @@ class Call:
             if self.session.ended.known:  # without a session it would happen each time it arrives
                 return Reply(SESSION_UNKNOWN, 0, None, {})
             options = {1: number, 2: self.session.id, 3: self.session.ack}
-        else:
-            options = self._read_options()
         link = await engine.links.choose(self.group, self.deadline)
         self.link = link
         if link is None:
@@ -98,11 +99,13 @@ class Call:
         left = self.deadline - engine.kernel.now
         sent = engine.kernel.now
         reply = await engine.links.ask(link, self.request.operation, self.request.body, self.group, left, options,
-                                       min(left, ATTEMPT_S))
+                                       min(left, ATTEMPT_S) if self.request.numbered else left)
         if reply is None:
             engine.links.leave(self.group, link)
             if link.heard <= sent and engine.kernel.now - sent >= ATTEMPT_S:
                 engine.links.closed_by(link, "silent")
+            if not self.request.numbered:
+                return Reply(OUTCOME_UNKNOWN, 0, None, {3: "no answer came"})
         return reply
 
     def _read_options(self) -> Optional[Dict[int, Any]]:
@@ -140,7 +143,7 @@ class Call:
             return None
         if code in (NOT_READY, STOPPING, TOO_STALE, DISK_FAILED) and self.link:
             links.leave(self.group, self.link)
-        return self._pause()
+        return None if self.perhaps and not self.request.numbered else self._pause()
 
     def _redirected(self, reply: Reply) -> float:
         links, leader = self.engine.links, to_text(reply.extras.get(4) or "")

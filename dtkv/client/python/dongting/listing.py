@@ -2,35 +2,44 @@
 
 from typing import TYPE_CHECKING, List, Optional, Set, Tuple
 
-from .operations import MOUNTS_ONLY, RECURSIVE, LIST, Node, Request, Text, page, to_path, to_text, to_value
+from .operations import MOUNTS_ONLY, RECURSIVE, LIST, Node, Range, Request, Text, page, to_path, to_text, to_value
 
 if TYPE_CHECKING:
     from .engine import Engine, Options
 
 
 class Listing:
-    """What is in a directory, in the order of names; with recursive=True all below it, directories before their children."""
+    """What is in a directory, in the order of names; with recursive=True all below it, directories before their children.
+
+    within: only the children in that range. reverse: the last one first. at: as they were at that index. limit: so many at most.
+    """
 
     def __init__(self, engine: "Engine", options: "Options", path: Text = "", *, recursive: bool = False,
-                 values: bool = True, meta: bool = False) -> None:
+                 values: bool = True, meta: bool = False, within: Optional[Range] = None, reverse: bool = False,
+                 at: Optional[int] = None, limit: Optional[int] = None) -> None:
         self._engine = engine
         self._options = options
         self._recursive, self._values, self._meta = recursive, values, meta
+        self._within, self._reverse, self._at = within, reverse, at
+        self._wanted = limit  # still
         self._mounts: Set[str] = set()
         self._left: List[Tuple[bytes, Optional[bytes]]] = [(to_path(path), None)]  # where to go on; the last comes first
 
     async def take(self) -> List[Node]:
         """The next nodes; none at the end."""
         nodes: List[Node] = []
-        while self._left and not nodes:
+        while self._left and not nodes and self._wanted != 0:
             path, after = self._left.pop()
             if self._recursive and not self._values and after is None:
                 await self._find_mounts(path)
             got = await self._engine.do(page(path, recursive=self._recursive, values=self._values, meta=self._meta,
-                                             after=after), self._options)
+                                             after=after, within=self._within, reverse=self._reverse, at=self._at,
+                                             limit=self._wanted or 0), self._options)
             if got.after is not None:
                 self._left.append((path, to_value(got.after)))
             nodes = self._up_to_a_mount(path, got.nodes)
+        if self._wanted:
+            self._wanted -= len(nodes)
         return nodes
 
     async def _find_mounts(self, path: bytes) -> None:

@@ -4,8 +4,8 @@
 Paths are names joined by dots, text or bytes. Values are bytes; text becomes UTF-8.
 """
 
-from typing import (Any, Callable, Dict, Generic, Iterable, List, Mapping, NamedTuple, Optional, Sequence, Tuple,
-                    TypeVar, Union)
+from typing import (Any, Callable, Dict, Generic, Iterable, List, Literal, Mapping, NamedTuple, Optional, Sequence,
+                    Tuple, TypeVar, Union, get_args)
 
 import msgpack
 
@@ -21,10 +21,13 @@ WATCH_OPEN, WATCH_REMOVE, WATCH_ADD, PUT_TEMP, MKDIR_TEMP, UPDATE_TTL = 77, 78, 
 LOCK, UNLOCK, LOCK_RENEW, MOVE, INCREMENT, TRANSACTION = 83, 84, 86, 87, 88, 89
 COMMAND, QUERY = 68, 69
 SESSION_OPEN, SESSION_CLOSE, SESSION_KEEPALIVE, GUARDED, WATCH_ACK, GET_AT = 90, 91, 92, 94, 95, 96
+RANGE_LIST, RANGE_REMOVE, PUT_ATTACHED, SESSION_OPEN_AS, SESSION_GET, FORGET = 108, 109, 113, 114, 115, 116
 
 PARENTS, PREVIOUS, RECURSIVE, KEYS_ONLY, META, ATOMIC, COUNT_ONLY, OWNED, KEEP_TTL, CONVERT, SEQUENTIAL = (
     1 << bit for bit in range(11))
-MOUNTS_ONLY = 8192
+MOUNTS_ONLY, ABSENT_OK, REVERSE = 8192, 16384, 32768
+
+WISHED = 1 << 63  # ids of sessions that programs name have this bit, those that the store gives have not
 
 
 class Reply(NamedTuple):
@@ -39,17 +42,18 @@ class Reply(NamedTuple):
 class Request(Generic[T]):
     """One operation: what is sent, where it belongs, and what its answer means."""
 
-    __slots__ = ("operation", "body", "places", "read", "good", "reads", "apart")
+    __slots__ = ("operation", "body", "places", "read", "good", "reads", "numbered", "apart")
 
     def __init__(self, operation: int, body: Optional[Sequence[Any]], read: Callable[[Reply], T], *,
-                 places: Sequence[bytes] = (), good: Sequence[int] = (0, 3), reads: bool = False,
+                 places: Sequence[bytes] = (), good: Sequence[int] = (0, 3), reads: bool = False, numbered: bool = True,
                  apart: "Optional[Callable[[], List[Request[Any]]]]" = None) -> None:
         self.operation = operation
         self.body = body
         self.read = read      # the answer's meaning; asked only if its code is good
         self.places = places  # the paths that decide which group it goes to
         self.good = good
-        self.reads = reads    # it changes nothing
+        self.reads = reads    # it changes nothing, or nothing more by being sent again
+        self.numbered = numbered  # False: a write that no session makes happen once, so it is not sent again
         self.apart = apart    # requests whose results make the same list, for paths in different groups
 
 
@@ -90,10 +94,42 @@ class Node(NamedTuple):
     def is_mount(self) -> bool:
         return bool(self.flags & 8)
 
+    @property
+    def is_attached(self) -> bool:
+        return bool(self.flags & 16)
+
+
+class Range(NamedTuple):
+    """The children of a directory from the name `start` to before `stop` (None: to the last), compared byte by byte."""
+
+    start: Text = b""
+    stop: Optional[Text] = None
+
+    @classmethod
+    def prefix(cls, begin: Text) -> "Range":
+        """Those whose names begin so."""
+        stem = to_path(begin).rstrip(b"\xff")  # no byte follows that one
+        return cls(begin, stem[:-1] + bytes([stem[-1] + 1]) if stem else None)
+
+    def ends(self) -> List[Optional[bytes]]:
+        """As requests have them."""
+        return [to_path(self.start), None if self.stop is None else to_path(self.stop)]
+
 
 class Page(NamedTuple):
     nodes: List[Node]
     after: Optional[bytes]  # where the next one begins; None: there is none
+    at: int                 # the index up to which it saw
+
+
+class SessionInfo(NamedTuple):
+    """A session, and the paths of what it owns in byte order."""
+
+    ttl_ms: int
+    left_ms: int            # if it is not heard of
+    owned: int              # how many nodes
+    paths: List[str]
+    after: Optional[bytes]  # where more paths begin; None: these are all
 
 
 class Outcome(NamedTuple):
@@ -187,7 +223,8 @@ def exists(path: Text) -> Request[bool]:
 
 
 def page(path: Text = "", *, recursive: bool = False, values: bool = True, meta: bool = False, limit: int = 0,
-         after: Optional[bytes] = None) -> Request[Page]:
+         after: Optional[bytes] = None, within: Optional[Range] = None, reverse: bool = False,
+         at: Optional[int] = None) -> Request[Page]:
     """Some of what is in a directory, in the order of names; `list` gives all, page by page."""
     key = to_path(path)
     flags = RECURSIVE * recursive | KEYS_ONLY * (not values) | META * meta
@@ -196,15 +233,30 @@ def page(path: Text = "", *, recursive: bool = False, values: bool = True, meta:
     def read(reply: Reply) -> Page:
         nodes = [to_node(prefix + to_value(item[0]), item[1] if len(item) > 1 and item[1] else (0, None))
                  for item in reply.body[0]]
-        return Page(nodes, reply.body[1])
-    return Request(LIST, [key, flags, limit or None, None, after], read, places=[key], reads=True)
+        return Page(nodes, reply.body[1], reply.at if at is None else at)
+    operation, body = _listing(key, flags | REVERSE * reverse, within, at, limit, after)
+    return Request(operation, body, read, places=[key], reads=True)
 
 
-def count(path: Text = "", *, recursive: bool = False) -> Request[int]:
-    """How many nodes are in a directory."""
+def count(path: Text = "", *, recursive: bool = False, within: Optional[Range] = None,
+          at: Optional[int] = None) -> Request[int]:
+    """How many nodes are in a directory; within and at as of list."""
     key = to_path(path)
-    return Request(LIST, [key, COUNT_ONLY | RECURSIVE * recursive], lambda reply: int(reply.body[2]),
-                   places=[key], reads=True)
+    operation, body = _listing(key, COUNT_ONLY | RECURSIVE * recursive, within, at)
+    return Request(operation, body, lambda reply: int(reply.body[2]), places=[key], reads=True)
+
+
+def _listing(key: bytes, flags: int, within: Optional[Range], at: Optional[int], limit: int = 0,
+             after: Optional[bytes] = None) -> Tuple[int, List[Any]]:
+    """Operation and body. Only list goes below the children, and only range_list goes backwards or into the past."""
+    if within is None and at is None and not flags & REVERSE:
+        return LIST, [key, flags, limit or None, None, after]
+    if flags & RECURSIVE:
+        raise ValueError("within, reverse and at are about the children of one directory: not with recursive")
+    ends = (within or Range()).ends()
+    if after is not None:
+        ends[1 if flags & REVERSE else 0] = after
+    return RANGE_LIST, [key, *ends, flags, limit or None, None, at]
 
 
 def get_many(paths: Iterable[Text]) -> Request[List[Optional[bytes]]]:
@@ -229,15 +281,20 @@ def holder(path: Text) -> Request[Optional[bytes]]:
 
 # --- writing -------------------------------------------------------------------------------------
 
-def put(path: Text, value: Text, *, ttl: Optional[float] = None, owned: bool = False, keep_ttl: bool = False,
-        convert: bool = False, parents: bool = True) -> Request[int]:
+def put(path: Text, value: Text, *, ttl: Optional[float] = None, owned: bool = False, session: Optional[int] = None,
+        keep_ttl: bool = False, convert: bool = False, parents: bool = True) -> Request[int]:
     """Set a value; returns the index of the write.
 
     ttl: it goes by itself after so many seconds, unless it is put or touched again. owned: it goes with this store's
-    session, so soon after the program ends. keep_ttl: of what is temporary change the value only. convert: make it
+    session, so soon after the program ends. session: it goes with that one (NotFound: it has ended), yet everybody may
+    change it; a put without takes it out again. keep_ttl: of what is temporary change the value only. convert: make it
     temporary, or permanent, as asked, where it was not. parents=False: the directories above must be there.
     """
     key, flags = to_path(path), KEEP_TTL * keep_ttl | CONVERT * convert | PARENTS * parents
+    if session is not None:
+        if ttl is not None or owned:
+            raise ValueError("what is attached to a session lives as long as that: not with ttl or owned")
+        return Request(PUT_ATTACHED, [key, to_value(value), session, flags], _index, places=[key])
     if ttl is None and not owned:
         return Request(PUT, [key, to_value(value), flags], _index, places=[key])
     return Request(PUT_TEMP, [key, to_value(value), 0 if ttl is None else to_ms(ttl), flags | OWNED * owned], _index,
@@ -274,11 +331,24 @@ def increment(path: Text, by: int = 1, *, parents: bool = True) -> Request[int]:
     return Request(INCREMENT, [key, by, PARENTS * parents], lambda reply: int(reply.body[0]), places=[key])
 
 
-def remove(path: Text, *, recursive: bool = False) -> Request[bool]:
-    """Remove a node, with recursive=True all below it, too. False: nothing was there."""
+def remove(path: Text, *, recursive: bool = False, missing_ok: bool = False) -> Request[bool]:
+    """Remove a node, with recursive=True all below it, too. False: nothing was there.
+
+    That fails a transaction, unless missing_ok has it count as removed.
+    """
     key = to_path(path)
-    return Request(REMOVE, [key, RECURSIVE * recursive], lambda reply: reply.code == 0, places=[_parent(key)],
-                   good=(0, 2))
+    return Request(REMOVE, [key, RECURSIVE * recursive | ABSENT_OK * missing_ok], lambda reply: reply.code == 0,
+                   places=[_parent(key)], good=(0, 2))
+
+
+def remove_range(path: Text, within: Range, *, missing_ok: bool = False) -> Request[int]:
+    """Remove the values among a directory's children in a range, all or none; returns how many. Directories stay.
+
+    missing_ok: a directory that is not there is empty.
+    """
+    key = to_path(path)
+    return Request(RANGE_REMOVE, [key, *within.ends(), ABSENT_OK * missing_ok], lambda reply: int(reply.body[2]),
+                   places=[key])
 
 
 def mkdir(path: Text, *, ttl: Optional[float] = None, owned: bool = False, exist_ok: bool = True,
@@ -317,10 +387,45 @@ def put_many(values: Mapping[Text, Text], *, atomic: bool = True,
     return Request(BATCH_PUT, [pairs, ATOMIC * atomic | PARENTS * parents], _errors(keys), places=keys)
 
 
-def remove_many(paths: Iterable[Text], *, atomic: bool = True) -> Request[List[Optional[errors.DongtingError]]]:
-    """Remove many nodes; the rest as put_many."""
+def remove_many(paths: Iterable[Text], *, atomic: bool = True,
+                missing_ok: bool = False) -> Request[List[Optional[errors.DongtingError]]]:
+    """Remove many nodes; the rest as put_many. missing_ok: what is not there is no error."""
     keys = to_paths(paths)
-    return Request(BATCH_REMOVE, [keys, ATOMIC * atomic], _errors(keys), places=[_parent(key) for key in keys])
+    return Request(BATCH_REMOVE, [keys, ATOMIC * atomic | ABSENT_OK * missing_ok], _errors(keys),
+                   places=[_parent(key) for key in keys])
+
+
+def forget(index: int) -> Request[None]:
+    """Have all nodes of the group drop their history before an index: what is older is Compacted from then on."""
+    return Request(FORGET, [index], _nothing)
+
+
+# --- sessions that programs name -----------------------------------------------------------------
+
+def open_session(number: int, ttl: float) -> Request[int]:
+    """Open a session that ends after `ttl` seconds without keep_session; returns its id, WISHED | number.
+
+    SessionExists: one of that id is open; after OutcomeUnknown that may be this one.
+    """
+    return Request(SESSION_OPEN_AS, [WISHED | number, to_ms(ttl)], lambda reply: int(reply.body[0]), numbered=False)
+
+
+def keep_session(session: int) -> Request[None]:
+    """Let a session's time to live begin anew. SessionUnknown: it has ended."""
+    return Request(SESSION_KEEPALIVE, [session], _nothing, reads=True)
+
+
+def close_session(session: int) -> Request[None]:
+    """End a session, with all that is attached to it. SessionUnknown: it had ended."""
+    return Request(SESSION_CLOSE, [session], _nothing, numbered=False)
+
+
+def session_info(session: int, *, after: Optional[bytes] = None) -> Request[SessionInfo]:
+    """How long a session lives and what it owns, a megabyte of paths at a time. SessionUnknown: it has ended."""
+    def read(reply: Reply) -> SessionInfo:
+        (_, ttl_ms, left_ms, owned, *_), paths, more = reply.body[:3]
+        return SessionInfo(ttl_ms, left_ms, owned, [to_text(path) for path in paths], more)
+    return Request(SESSION_GET, [session, after], read, reads=True)
 
 
 # --- state machines of applications --------------------------------------------------------------
@@ -337,10 +442,21 @@ def query(number: int, data: Text) -> Request[Tuple[int, bytes]]:
 
 # --- transactions --------------------------------------------------------------------------------
 
+What = Literal["version", "modified", "created", "value", "session"]
+Relation = Literal["==", "!=", "<", ">"]
+
+
+def _number_of(word: str, words: Any) -> int:
+    """The protocol numbers the words of What and Relation in their order."""
+    if word not in get_args(words):
+        raise ValueError(f"{word!r} is none of {', '.join(get_args(words))}")
+    return get_args(words).index(word)
+
+
 class If:
     """Conditions of a transaction, on the node at a path."""
 
-    def __init__(self, kind: int, path: Text, operand: Union[None, int, bytes] = None) -> None:
+    def __init__(self, kind: int, path: Text, operand: Union[None, int, bytes, List[Any]] = None) -> None:
         self.path = to_path(path)
         self.body = [kind, self.path] if operand is None else [kind, self.path, operand]
 
@@ -364,17 +480,35 @@ class If:
     def value(cls, path: Text, value: Text) -> "If":
         return cls(4, path, to_value(value))
 
+    @classmethod
+    def compare(cls, path: Text, what: What, relation: Relation, given: Union[int, Text], *,
+                within: Optional[Range] = None) -> "If":
+        """That field of the node stands so to what is given. within: of each of the directory's children in that range.
+
+        Of a node that is not there, as of a range that is empty, each number is 0 and no comparison of the value holds.
+        """
+        if isinstance(given, int) == (what == "value"):
+            raise TypeError(f"{what} is not compared with {type(given).__name__}")
+        comparison = [_number_of(what, What), _number_of(relation, Relation),
+                      given if isinstance(given, int) else to_value(given)]
+        return cls(8, path, comparison) if within is None else cls(9, path, [*comparison, *within.ends()])
+
 
 def transaction(conditions: Sequence[If], then: Sequence[Request[Any]],
                 otherwise: Sequence[Request[Any]] = ()) -> Request[Outcome]:
-    """If all conditions hold do what `then` says, else `otherwise`: all or nothing, and nothing in between."""
+    """If all conditions hold do what `then` says, else `otherwise`: all or nothing, and nothing in between.
+
+    Transactions may stand among the operations, three deep. Their conditions, too, are judged before anything is done.
+    """
     both: List[Request[Any]] = [*then, *otherwise]
 
     def read(reply: Reply) -> Outcome:
-        succeeded, items = reply.body[:2]
+        succeeded, items = (msgpack.unpackb(reply.body) if isinstance(reply.body, bytes) else reply.body)[:2]
         return Outcome(succeeded, [request.read(Reply(code, reply.at, body, {}))
                                    for request, (code, body) in zip(then if succeeded else otherwise, items)])
-    branches = [[[request.operation, request.body] for request in branch] for branch in (then, otherwise)]
+    # One in another travels packed, and so does its answer.
+    branches = [[[request.operation, msgpack.packb(request.body) if request.operation == TRANSACTION else request.body]
+                 for request in branch] for branch in (then, otherwise)]
     places = [condition.path for condition in conditions] + [place for request in both for place in request.places]
     return Request(TRANSACTION, [[condition.body for condition in conditions], *branches], read, places=places,
                    reads=all(request.reads for request in both))

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Deque, Dict, List, NamedTuple, Optional, 
 from .errors import DongtingError, error_of
 from .kernel import FOREVER, Promise
 from .links import READY, Link
-from .operations import (WATCH_ACK, WATCH_ADD, WATCH_OPEN, WATCH_REMOVE, Node, Reply, Text, to_node, to_path, to_text)
+from .operations import (WATCH_ACK, WATCH_ADD, WATCH_OPEN, WATCH_REMOVE, Node, Range, Reply, Text, to_node, to_path, to_text)
 
 if TYPE_CHECKING:
     from .engine import Engine
@@ -65,16 +65,18 @@ class Inbox:
 
 class Watch:
     def __init__(self, engine: "Engine", path: Text = "", *, initial: bool = False, after: Optional[int] = None,
-                 depth: int = 2, previous: bool = False) -> None:
+                 depth: int = 2, previous: bool = False, within: Optional[Range] = None) -> None:
         """Changes at and below a path; nothing need be there yet.
 
         initial: first what is there, then its changes. after: those after this index, instead of from now on.
         depth: 0 the node alone, 1 it and its children, 2 all below it. previous: with each node as it was before.
+        within: only the children in that range, and what is below them; not the node at the path.
         """
         self._ready: Promise[None] = Promise(engine.kernel)
         self._engine = engine
         self._path = to_path(path)
         self._depth, self._previous = depth, previous
+        self._ends = [] if within is None else within.ends()
         self._wants_state = initial
         self._missed = False           # the state that is to come stands for changes that were lost
         self._reached = after          # everything up to this index has come
@@ -203,7 +205,8 @@ class Watch:
             if opened is None or opened.code:
                 return opened
             stream = opened.body[1]
-            added = await links.ask(link, WATCH_ADD, [stream, [[1, self._path, self._options()]]], self._group, OPEN_S)
+            added = await links.ask(link, WATCH_ADD, [stream, [[1, self._path, self._options(), *self._ends]]],
+                                    self._group, OPEN_S)
             if added is None or added.code:
                 return added
             code, *more = added.body[0][1:]
