@@ -1,11 +1,14 @@
 // What the package offers; src/ has how. README.md shows each thing at work.
 //
 // Indexes, tokens, versions and times are numbers: they stay below 2^53. What may be any number of
-// 64 bits is a BigInt: counters, and who wrote a node.
+// 64 bits is a BigInt: counters, sessions, and who wrote a node.
 
 /** Segments joined by dots. Names that are no UTF-8 can be given as bytes. */
 export type Path = string | Uint8Array;
 export type Value = string | Uint8Array;
+
+/** The children of a directory from one name to before another, compared byte by byte; or those that begin so. */
+export type Range = { from?: Path; to?: Path; prefix?: never } | { prefix: Path; from?: never; to?: never };
 
 export interface ConnectOptions {
   /** Text of a client's key, or the file that has it, as `dtctl key new` writes it. */
@@ -58,10 +61,15 @@ export interface PutOptions extends WriteOptions {
   sequential?: boolean;
 }
 
+export interface ValueOptions extends PutOptions {
+  /** It ends with that session (NOT_FOUND: it has ended), yet everybody may change it. A put without takes it out again. */
+  session?: bigint;
+}
+
 export interface RemoveOptions extends WriteOptions {
   /** With all that is below. */
   recursive?: boolean;
-  /** In a transaction or with many: what is not there is no failure. */
+  /** In a transaction, with many or with a range: what is not there is no failure, and counts as removed. */
   absentOk?: boolean;
 }
 
@@ -99,17 +107,28 @@ export interface Stat<V> extends Node<V> {
   createTime: Date;
   modifyTime: Date;
   writer: bigint;
-  /** The session that owns it; 0: none. */
-  owner: number;
+  /** The session that it ends with; 0n: none. */
+  owner: bigint;
   /** In ms; 0: permanent, or as long as its session. */
   ttl: number;
   /** How long it still lives if nobody touches it, in ms. */
   left?: number;
 }
 
-export interface ListOptions extends ReadOptions {
-  /** All that is below, too; a directory comes before what it holds. */
+export interface CountOptions extends ReadOptions {
+  /** All that is below, too; a directory comes before what it holds. Not with `range`, `at` or `reverse`. */
   recursive?: boolean;
+  /** Only these children. */
+  range?: Range;
+  /** As they were at this index, as far as the node's history reaches. */
+  at?: number;
+}
+
+export interface ListOptions extends CountOptions {
+  /** The last child first. */
+  reverse?: boolean;
+  /** So many at most. */
+  limit?: number;
   /** false: names only. */
   values?: boolean;
   /** With all that stat tells. */
@@ -121,16 +140,34 @@ export type Item<V> = { name: string; path: string } & Partial<Stat<V>>;
 /** What compareAndSet asks; null: nothing is there. */
 export type Expected = null | { value: Value } | { version: number } | { index: number };
 
-/** One question of a transaction. */
+/** What removeRange did. With `previous`: the nodes as they were. */
+export type Removed<V> = { index: number; count: number; previous?: Item<V>[] };
+
+/**
+ * How something of a node stands to what is given. Of a node that is not there each number is 0 in a comparison, and
+ * none of its value holds.
+ */
+export type Comparison<T> = { equal: T } | { notEqual: T } | { less: T } | { greater: T };
+
+/**
+ * One question of a transaction. With `range` it is asked of each of these children of the directory; if there is
+ * none, as of a node that is not there.
+ */
 export type Condition = { path: Path } & (
   | { exists: boolean }
-  | { version: number }
-  | { index: number }
-  | { value: Value }
   | { token: number }
   | { childVersion: number }
-  | { createIndex: number }
+  | ({ range?: Range } & (
+      | { version: number | Comparison<number> }
+      | { index: number | Comparison<number> }
+      | { createIndex: number | Comparison<number> }
+      | { value: Value | Comparison<Value> }
+      | { owner: bigint | Comparison<bigint> }
+    ))
 );
+
+export type Branches = { if?: Condition[]; then?: Operation<any>[]; else?: Operation<any>[] };
+export type Outcome = { succeeded: boolean; results: any[]; index: number };
 
 /** Made by the functions of `op`. */
 export interface Operation<T> {
@@ -163,6 +200,8 @@ export type Change<V> =
 export interface WatchOptions {
   /** 0: the node alone, 1: its children, too, 2: all that is below (default). */
   depth?: 0 | 1 | 2;
+  /** Only these children, and what is below them; not the node at the path. */
+  range?: Range;
   /** First what is there, then what changes. */
   initial?: boolean;
   /** Changes behind this index; else from now on. */
@@ -222,7 +261,7 @@ export interface Store<V = Buffer> {
   stat(path: Path, options?: ReadOptions): Promise<Stat<V> | undefined>;
   /** A directory's children in order of their names. */
   list(path: Path, options?: ListOptions): AsyncGenerator<Item<V>>;
-  count(path: Path, options?: ReadOptions & { recursive?: boolean }): Promise<number>;
+  count(path: Path, options?: CountOptions): Promise<number>;
   /** What became of the nodes at and below a path between two indexes (`to` 0: now). */
   diff(path: Path, from: number, to?: number, options?: ReadOptions): AsyncGenerator<{
     type: 'created' | 'removed' | 'changed';
@@ -231,7 +270,7 @@ export interface Store<V = Buffer> {
     after?: V | null;
   }>;
 
-  put(path: Path, value: Value, options?: PutOptions): Promise<Written<V>>;
+  put(path: Path, value: Value, options?: ValueOptions): Promise<Written<V>>;
   /** All or none. */
   putMany(entries: Entries, options?: WriteOptions): Promise<{ index: number }>;
   /** `created` is false if the directory is there already. */
@@ -240,6 +279,8 @@ export interface Store<V = Buffer> {
   remove(path: Path, options?: RemoveOptions): Promise<Replaced<V> | false>;
   /** All or none. */
   removeMany(paths: Path[], options?: RemoveOptions): Promise<{ index: number }>;
+  /** The values among these children, all or none; directories stay. */
+  removeRange(path: Path, range: Range, options?: Omit<RemoveOptions, 'recursive'>): Promise<Removed<V>>;
   move(from: Path, to: Path, options?: WriteOptions): Promise<{ index: number }>;
   /** Put if the node is as expected, else false; a value of null removes it. */
   compareAndSet(path: Path, expected: Expected, value: Value | null, options?: PutOptions): Promise<Replaced<V> | false>;
@@ -248,10 +289,21 @@ export interface Store<V = Buffer> {
   /** Let a temporary node's time begin anew. */
   touch(path: Path, ttl: number, options?: WriteOptions): Promise<{ index: number }>;
   /** All of `then` if all of `if` holds, else all of `else`; at one index. */
-  transaction(
-    branches: { if?: Condition[]; then?: Operation<any>[]; else?: Operation<any>[] },
-    options?: ReadOptions & WriteOptions,
-  ): Promise<{ succeeded: boolean; results: any[]; index: number }>;
+  transaction(branches: Branches, options?: ReadOptions & WriteOptions): Promise<Outcome>;
+  /** Have all nodes of the group drop their history before an index: what is older is COMPACTED from then on. */
+  forget(index: number, options?: CallOptions): Promise<{ index: number }>;
+
+  /**
+   * Open a session that ends after `ttl` ms without keepSession; its id is `WISHED | number`. SESSION_EXISTS: one of
+   * that id is open; after an OutcomeUnknownError that may be this one.
+   */
+  openSession(number: number | bigint, ttl: number, options?: CallOptions): Promise<bigint>;
+  /** Let its time begin anew. SESSION_UNKNOWN, here and below: it has ended. */
+  keepSession(id: bigint, options?: CallOptions): Promise<void>;
+  /** End it, with all that is attached to it. */
+  closeSession(id: bigint, options?: CallOptions): Promise<{ index: number }>;
+  /** How long it lives, in ms, and what it owns, in byte order. */
+  sessionInfo(id: bigint, options?: ReadOptions): Promise<{ ttl: number; left: number; paths: string[] }>;
 
   watch(path: Path, options?: WatchOptions): Changes<V>;
 
@@ -287,20 +339,28 @@ export function connect(
 ): Promise<Store<string>>;
 export function connect(endpoints?: string | string[], options?: ConnectOptions): Promise<Store>;
 
+/** Ids of sessions that programs name have this bit, those that the store gives have not. */
+export const WISHED: bigint;
+
 /** Operations for a transaction, named and called as those of a store. */
 export const op: {
   get(path: Path): Operation<any>;
   stat(path: Path): Operation<any>;
   getMany(paths: Path[]): Operation<any[]>;
-  put(path: Path, value: Value, options?: PutOptions): Operation<Written<any>>;
+  /** One page; `next` is null if that is all. */
+  list(path: Path, options?: Omit<ListOptions, 'at'>): Operation<{ items: Item<any>[]; next: Uint8Array | null }>;
+  put(path: Path, value: Value, options?: ValueOptions): Operation<Written<any>>;
   putMany(entries: Entries): Operation<{ index: number }>;
   mkdir(path: Path, options?: PutOptions): Operation<Written<any>>;
   remove(path: Path, options?: RemoveOptions): Operation<Replaced<any> | false>;
   removeMany(paths: Path[], options?: RemoveOptions): Operation<{ index: number }>;
+  removeRange(path: Path, range: Range, options?: Omit<RemoveOptions, 'recursive'>): Operation<Removed<any>>;
   move(from: Path, to: Path, options?: WriteOptions): Operation<{ index: number }>;
   compareAndSet(path: Path, expected: Expected, value: Value | null): Operation<Replaced<any> | false>;
   increment(path: Path, delta?: number | bigint): Operation<bigint>;
   touch(path: Path, ttl: number): Operation<{ index: number }>;
+  /** Three deep at most. Its conditions, too, are judged before anything is done. */
+  transaction(branches: Branches): Operation<Outcome>;
 };
 
 /** What a node or the client refused. Nothing happened, unless it is an OutcomeUnknownError. */

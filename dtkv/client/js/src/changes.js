@@ -1,7 +1,7 @@
 // A watch as an async iterator.
 
 import { onAbort } from './client.js';
-import { node } from './operations.js';
+import { ends, node } from './operations.js';
 import { Watch } from './watch.js';
 
 /** @import { Client } from './client.js' */
@@ -26,15 +26,16 @@ export class Changes {
   /** @type {(() => void) | undefined} */ #forget = undefined;
 
   /** @param {Client} client @param {string} path @param {WatchOptions} options */
-  constructor(client, path, { depth, initial, after, previous, values = true, encoding, signal }) {
+  constructor(client, path, { depth, range, initial, after, previous, values = true, encoding, signal }) {
     this.#client = client;
     this.#encoding = encoding;
     this.#signal = signal;
     const filters = (values ? 0 : 4) | (previous ? 8 : 0);
+    const bounds = range === undefined ? [] : ends(range);
     const wake = () => {
       for (const resolve of this.#waiting.splice(0)) resolve();
     };
-    this.#watch = client.enter((core) => new Watch(core, path, { depth, initial, after, filters }, wake));
+    this.#watch = client.enter((core) => new Watch(core, path, { depth, bounds, initial, after, filters }, wake));
     client.watches.add(this);
     this.#forget = onAbort(signal, () => this.close());
   }

@@ -29,6 +29,7 @@ const TIMEOUT_MAX_MS = 600000;
  * @property {number} [group] that alone is asked
  * @property {Link} [link] that alone is asked
  * @property {boolean} [write] it happens once, however often it is sent
+ * @property {boolean} [plain] a write without a number, as those about sessions: not sent again once it may have happened
  * @property {Session} [session] of a write that needs a certain one
  * @property {number} [timeout] in ms
  * @property {Map<number, unknown>} [options] of the protocol
@@ -133,9 +134,9 @@ export class Core {
 
   /** Send a call to where its paths live. @param {Call} call */
   route(call) {
-    const { group, paths, session, write } = call.request;
+    const { group, paths, session, write, plain } = call.request;
     call.group = session?.group ?? group ?? this.locate(paths ?? []);
-    if (write) (session ?? this.session(call.group)).take(call);
+    if (write && !plain) (session ?? this.session(call.group)).take(call);
     else this.send(call);
   }
 
@@ -166,7 +167,8 @@ export class Core {
 
   /** @param {Call} call */
   #resume(call) {
-    if (call.session) this.send(call);
+    if (call.request.plain && call.maybe) this.cancel(call, new Error('no node says what became of it'));
+    else if (call.session) this.send(call);
     else this.route(call);
   }
 

@@ -1,10 +1,11 @@
 // The store's operations: what is asked, and how the answer reads.
 
 import { Buffer } from 'node:buffer';
+import { decode } from '@msgpack/msgpack';
 import { DongtingError, codes } from './errors.js';
-import { exact, toText } from './wire.js';
+import { encode, exact, toBytes, toText } from './wire.js';
 
-/** @import { Options, Value, Path, Condition, Expected } from '../index.js' */
+/** @import { Options, Value, Path, Condition, Expected, Range } from '../index.js' */
 
 const bits = {
   parents: 1,
@@ -20,6 +21,12 @@ const KEYS_ONLY = 8;
 const META = 16;
 const ATOMIC = 32;
 const COUNT_ONLY = 64;
+const REVERSE = 32768;
+
+const TRANSACTION = 89;
+
+/** Ids of sessions that programs name have this bit, those that the store gives have not. */
+export const WISHED = 1n << 63n;
 
 // What a node is.
 const DIRECTORY = 1;
@@ -36,6 +43,7 @@ const others = ['timeout', 'signal', 'encoding', 'guard', 'stale', 'minIndex', '
  * @property {unknown[]} body
  * @property {string[]} paths that say where it lives
  * @property {boolean} write
+ * @property {boolean} [plain] a write that no session makes happen once
  * @property {number} [also] a code that is no failure
  * @property {(body: any) => { items: any[][], paths: unknown[] }} [parts] of a reply to many
  * @property {(body: any, code: number, index: number, encoding?: BufferEncoding) => T} read
@@ -74,6 +82,19 @@ export function know(options, names) {
 /** @param {string} path */
 const parent = (path) => path.slice(0, Math.max(path.lastIndexOf('.'), 0));
 
+/** The two ends of a range, as requests have them. @param {Range} range @returns {(Path | null)[]} */
+export function ends(range) {
+  if (typeof range !== 'object' || !range) throw new TypeError(`a range is { from, to } or { prefix }, not ${range}`);
+  know(range, ['from', 'to', 'prefix']);
+  const { from, to, prefix } = range;
+  // A prefix that is undefined by mistake is an error below: it must not have all children removed.
+  if (!('prefix' in range)) return [text(from ?? ''), to === undefined ? null : text(to)];
+  if (from !== undefined || to !== undefined) throw new TypeError('a range has a prefix or ends, not both');
+  const bytes = toBytes(text(/** @type {Path} */ (prefix)));
+  const last = bytes.findLastIndex((byte) => byte < 0xff); // no byte follows that one
+  return [bytes, last < 0 ? null : Buffer.concat([bytes.subarray(0, last), Buffer.of(bytes[last] + 1)])];
+}
+
 /** @param {Uint8Array | null} bytes @param {BufferEncoding} [encoding] @returns {any} */
 export function value(bytes, encoding) {
   if (bytes === null) return null;
@@ -98,7 +119,7 @@ export function node(item, encoding) {
     createTime: new Date(exact(createTime)),
     modifyTime: new Date(exact(modifyTime)),
     writer: BigInt(writer),
-    owner: exact(owner),
+    owner: BigInt(owner),
     ttl: exact(ttl),
     left: left === undefined ? undefined : exact(left),
   };
@@ -115,6 +136,15 @@ export function blamed({ body, parts }, reply) {
   return typeof path === 'string' ? path : undefined;
 }
 
+/** Items of a directory as users see them. @param {string} path @param {any[][]} items @param {BufferEncoding} [encoding] */
+function children(path, items, encoding) {
+  return items.map(([name, item]) => ({
+    name: toText(name),
+    path: path ? `${path}.${toText(name)}` : toText(name),
+    ...node(item, encoding),
+  }));
+}
+
 /** What a write did to a node. @param {any} body @param {number} index @param {BufferEncoding} [encoding] */
 function replaced(body, index, encoding) {
   return { index, ...(Array.isArray(body) && { previous: node(body, encoding) }) };
@@ -129,14 +159,16 @@ function written(body, code, index, encoding) {
 /** @param {unknown} body @param {number} code @param {number} index */
 const done = (body, code, index) => ({ index });
 
-/** @param {Path} path @param {Value} bytes @param {Options} options */
-export function put(path, bytes, options = {}) {
+/** @param {Path} path @param {Value} bytes @param {Options & { session?: bigint }} options */
+export function put(path, bytes, { session, ...options } = {}) {
   const { ttl, owned, sequential } = options;
   const at = text(path);
   const temporary = ttl !== undefined || owned;
+  if (temporary && session !== undefined) throw new TypeError('what is attached to a session lives as long as that: not with ttl or owned');
+  const [number, ...life] = temporary ? [80, ttl ?? 0] : session === undefined ? [6] : [113, session];
   return {
-    number: temporary ? 80 : 6,
-    body: temporary ? [at, data(bytes), ttl ?? 0, making(options)] : [at, data(bytes), making(options)],
+    number,
+    body: [at, data(bytes), ...life, making(options)],
     paths: [sequential ? parent(at) : at],
     write: true,
     read: written,
@@ -169,6 +201,24 @@ export function remove(path, options = {}) {
     also: codes.NOT_FOUND,
     /** @type {Operation<{ index: number, previous?: any } | false>['read']} */
     read: (body, code, index, encoding) => code !== codes.NOT_FOUND && replaced(body, index, encoding),
+  };
+}
+
+/** @param {Path} path @param {Range} range @param {Options} options */
+export function removeRange(path, range, options = {}) {
+  const at = text(path);
+  if (options.recursive) throw new TypeError('of a range only values are removed: not with recursive');
+  return {
+    number: 109,
+    body: [at, ...ends(range), flags(options)],
+    paths: [at],
+    write: true,
+    /** @type {Operation<{ index: number, count: number, previous?: any[] }>['read']} */
+    read: ([items, , count], code, index, encoding) => ({
+      index,
+      count: exact(count),
+      ...(options.previous && { previous: children(at, items, encoding) }),
+    }),
   };
 }
 
@@ -294,10 +344,27 @@ export function removeMany(paths, options = {}) {
 /** Number and operand of what a transaction asks. @type {Record<string, number>} */
 const conditions = { version: 2, index: 3, value: 4, token: 5, childVersion: 6, createIndex: 7 };
 
-/** @param {Condition} condition */
-function holds({ path, ...asked }) {
+// What can be compared, and how, in the order of the protocol's numbers.
+const fields = ['version', 'index', 'createIndex', 'value', 'owner'];
+const relations = ['equal', 'notEqual', 'less', 'greater'];
+
+/** Is this an operand that names its relation? @param {unknown} operand */
+const relates = (operand) => typeof operand === 'object' && operand !== null && !(operand instanceof Uint8Array);
+
+/** @param {string} name @param {any} operand */
+function comparison(name, operand) {
+  const [[relation, given] = ['', undefined], ...more] = Object.entries(relates(operand) ? operand : { equal: operand });
+  if (!fields.includes(name)) throw new TypeError(`"${name}" is not compared: only ${fields.join(', ')}`);
+  if (!relations.includes(relation) || more.length) throw new TypeError(`a comparison is one of ${relations.join(', ')}`);
+  return [fields.indexOf(name), relations.indexOf(relation), given];
+}
+
+/** @param {Condition & { range?: Range }} condition */
+function holds({ path, range, ...asked }) {
   const [[name, operand] = ['', undefined], ...more] = Object.entries(asked);
   if (!name || more.length) throw new TypeError('a condition asks one thing; there may be several');
+  if (range !== undefined) return [9, text(path), [...comparison(name, operand), ...ends(range)]];
+  if (name === 'owner' || relates(operand)) return [8, text(path), comparison(name, operand)];
   if (name === 'exists') return [operand ? 0 : 1, text(path)];
   if (!(name in conditions)) throw new TypeError(`unknown condition "${name}"`);
   return [conditions[name], text(path), operand];
@@ -311,17 +378,18 @@ export function transaction({ if: questions = [], then = [], else: otherwise = [
   const all = [...then, ...otherwise];
   /** @param {boolean} succeeded */
   const branch = (succeeded) => (succeeded ? then : otherwise);
-  /** @param {Operation<any>[]} list */
-  const asked = (list) => list.map(({ number, body }) => [number, body]);
+  /** One in another travels packed, and so does its answer. @param {Operation<any>[]} list */
+  const asked = (list) => list.map(({ number, body }) => [number, number === TRANSACTION ? encode(body) : body]);
   return {
-    number: 89,
+    number: TRANSACTION,
     body: [questions.map(holds), asked(then), asked(otherwise), flags(options)],
     paths: [...questions.map(({ path }) => text(path)), ...all.flatMap(({ paths }) => paths)],
     write: all.some(({ write }) => write),
     /** @type {Operation<any>['parts']} */
     parts: ([succeeded, items]) => ({ items, paths: branch(succeeded).map(({ body }) => body[0]) }),
     /** @type {Operation<{ succeeded: boolean, results: any[], index: number }>['read']} */
-    read: ([succeeded, items], code, index, encoding) => {
+    read: (body, code, index, encoding) => {
+      const [succeeded, items] = body instanceof Uint8Array ? decode(body, { useBigInt64: true }) : body;
       const results = branch(succeeded).map(({ read }, i) => read(items[i][1], items[i][0], index, encoding));
       return { succeeded, results, index };
     },
@@ -331,24 +399,26 @@ export function transaction({ if: questions = [], then = [], else: otherwise = [
 /**
  * A page of what is in a directory.
  * @param {Path} path
- * @param {Options & { values?: boolean, meta?: boolean, count?: boolean }} options
+ * @param {Options & { values?: boolean, meta?: boolean, count?: boolean,
+ *   range?: Range, reverse?: boolean, at?: number, limit?: number }} options
  * @param {Uint8Array} [after] the page before, as it said
  */
-export function list(path, { values = true, meta = false, count = false, ...options } = {}, after = undefined) {
+export function list(path, { values = true, meta = false, count = false, range, reverse, at: past, limit, ...options } = {}, after = undefined) {
   const at = text(path);
-  const how = flags(options) | (count ? COUNT_ONLY : meta ? META : values ? 0 : KEYS_ONLY);
+  const how = flags(options) | (count ? COUNT_ONLY : meta ? META : values ? 0 : KEYS_ONLY) | (reverse ? REVERSE : 0);
+  // Only list goes below the children, and only range_list goes backwards or into the past.
+  const ranged = range !== undefined || reverse || past !== undefined;
+  if (ranged && options.recursive) throw new TypeError('range, reverse and at are about the children of one directory: not with recursive');
+  const bounds = ends(range ?? {});
+  if (after) bounds[reverse ? 1 : 0] = after;
   return {
-    number: 72,
-    body: [at, how, null, null, after ?? null],
+    number: ranged ? 108 : 72,
+    body: ranged ? [at, ...bounds, how, limit, null, past] : [at, how, limit, null, after ?? null],
     paths: [at],
     write: false,
     /** @type {Operation<{ items: any[], next: Uint8Array | null, count: number }>['read']} */
     read: ([items, next, number], code, index, encoding) => ({
-      items: items.map((/** @type {any[]} */ [name, item]) => ({
-        name: toText(name),
-        path: at ? `${at}.${toText(name)}` : toText(name),
-        ...node(item, encoding),
-      })),
+      items: children(at, items, encoding),
       next,
       count: exact(number),
     }),
@@ -384,6 +454,45 @@ export function diff(path, from, to = 0, options = {}, after = undefined) {
 /** The value at an older index. @param {Path} path @param {number} index @param {Options} options */
 export function getAt(path, index, options = {}) {
   return { ...get(path, options), number: 96, body: [text(path), index, flags(options)] };
+}
+
+/** @param {number} index @param {Options} options */
+export function forget(index, options = {}) {
+  flags(options);
+  return { number: 116, body: [index], paths: [], write: true, read: done };
+}
+
+/** @param {number | bigint} number @param {number} ttl in ms @param {Options} options */
+export function openSession(number, ttl, options = {}) {
+  flags(options);
+  /** @type {Operation<bigint>['read']} */
+  const read = ([id]) => BigInt(id);
+  return { number: 114, body: [WISHED | BigInt(number), ttl], paths: [], write: true, plain: true, read };
+}
+
+/** No write, in that it may be sent again. @param {bigint} id @param {Options} options */
+export function keepSession(id, options = {}) {
+  flags(options);
+  return { number: 92, body: [id], paths: [], write: false, read: () => undefined };
+}
+
+/** @param {bigint} id @param {Options} options */
+export function closeSession(id, options = {}) {
+  flags(options);
+  return { number: 91, body: [id], paths: [], write: true, plain: true, read: done };
+}
+
+/** A session with a page of its paths. @param {bigint} id @param {Options} options @param {Uint8Array} [after] */
+export function sessionInfo(id, options = {}, after = undefined) {
+  flags(options);
+  return {
+    number: 115,
+    body: [id, after],
+    paths: [],
+    write: false,
+    /** @type {Operation<{ ttl: number, left: number, paths: string[], next: Uint8Array | null }>['read']} */
+    read: ([[, ttl, left], paths, next]) => ({ ttl: exact(ttl), left: exact(left), paths: paths.map(toText), next }),
+  };
 }
 
 /** @param {number} number @param {Uint8Array | string} bytes @param {boolean} write */

@@ -78,9 +78,9 @@ export class Store extends EventEmitter {
    */
   async #run(make, options = {}) {
     const operation = make();
-    const { number, body, paths, write, also, read } = operation;
+    const { number, body, paths, write, plain, also, read } = operation;
     const { guard, signal, timeout = this.#timeout, encoding = this.#encoding } = options;
-    const request = { operation: number, body: encode(body), paths, write, timeout, options: reading(options) };
+    const request = { operation: number, body: encode(body), paths, write, plain, timeout, options: reading(options) };
     if (guard) {
       const guards = [guard].flat();
       request.operation = GUARDED;
@@ -122,9 +122,9 @@ export class Store extends EventEmitter {
   async *list(path, options = {}) {
     /** @type {{ items: any[], next?: Uint8Array | null }} */
     let page = { items: [] };
-    while (page.next !== null) {
+    for (let { limit } = options; page.next !== null && limit !== 0; limit &&= limit - page.items.length) {
       const after = page.next;
-      page = await this.#run(() => op.list(path, options, after), options);
+      page = await this.#run(() => op.list(path, { ...options, limit }, after), options);
       yield* page.items;
     }
   }
@@ -170,6 +170,11 @@ export class Store extends EventEmitter {
     return this.#run(() => op.removeMany(paths, options), options);
   }
 
+  /** @type {Interface<any>['removeRange']} */
+  removeRange(path, range, options) {
+    return this.#run(() => op.removeRange(path, range, options), options);
+  }
+
   /** @type {Interface<any>['move']} */
   move(from, to, options) {
     return this.#run(() => op.move(from, to, options), options);
@@ -195,6 +200,38 @@ export class Store extends EventEmitter {
     return this.#run(() => op.transaction(/** @type {any} */ (branches), options), options);
   }
 
+  /** @type {Interface<any>['forget']} */
+  forget(index, options) {
+    return this.#run(() => op.forget(index, options), options);
+  }
+
+  /** @type {Interface<any>['openSession']} */
+  openSession(number, ttl, options) {
+    return this.#run(() => op.openSession(number, ttl, options), options);
+  }
+
+  /** @type {Interface<any>['keepSession']} */
+  keepSession(id, options) {
+    return this.#run(() => op.keepSession(id, options), options);
+  }
+
+  /** @type {Interface<any>['closeSession']} */
+  closeSession(id, options) {
+    return this.#run(() => op.closeSession(id, options), options);
+  }
+
+  /** @type {Interface<any>['sessionInfo']} */
+  async sessionInfo(id, options) {
+    let page = await this.#run(() => op.sessionInfo(id, options), options);
+    const { ttl, left, paths } = page;
+    while (page.next) {
+      const after = page.next;
+      page = await this.#run(() => op.sessionInfo(id, options, after), options);
+      paths.push(...page.paths);
+    }
+    return { ttl, left, paths };
+  }
+
   /** @type {Interface<any>['command']} */
   command(number, bytes, options) {
     return this.#run(() => op.command(number, bytes, true), options);
@@ -212,7 +249,7 @@ export class Store extends EventEmitter {
 
   /** @type {Interface<any>['watch']} */
   watch(path, options = {}) {
-    op.know(options, ['depth', 'initial', 'after', 'previous', 'values', 'encoding', 'signal']);
+    op.know(options, ['depth', 'range', 'initial', 'after', 'previous', 'values', 'encoding', 'signal']);
     return new Changes(this.#client, op.text(path), { encoding: this.#encoding, ...options });
   }
 

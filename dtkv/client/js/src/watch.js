@@ -30,6 +30,7 @@ const BEAT_MS = 2000; // the node wants to hear of its stream
 const OPEN_MS = 3000;
 const PAUSE_MS = 50; // before the next node is asked
 const WAITING_MAX = 1000; // events; the node is told to go on below that
+const FINAL = [codes.CLIENT_REQ_ERROR, codes.MALFORMED, codes.DENIED]; // of watch_add: asking again changes nothing
 const STALE = new Map([[5, 2]]);
 
 /**
@@ -61,13 +62,15 @@ export class Watch {
   /**
    * @param {Core} core
    * @param {string} path
-   * @param {{ depth?: number, initial?: boolean, after?: number, filters?: number }} options
+   * @param {{ depth?: number, bounds?: unknown[], initial?: boolean, after?: number, filters?: number }} options
+   *   bounds: the two ends of a range of children
    * @param {() => void} wake there is something to take
    */
-  constructor(core, path, { depth = 2, initial = false, after, filters = 0 }, wake) {
+  constructor(core, path, { depth = 2, bounds = [], initial = false, after, filters = 0 }, wake) {
     this.core = core;
     this.path = path;
     this.depth = depth;
+    this.bounds = bounds;
     this.filters = filters;
     this.wake = wake;
     this.#state = initial;
@@ -168,9 +171,10 @@ export class Watch {
     const options = [[1, this.depth], [5, this.filters], [6, 1]];
     if (this.#state) options.push([4, true]);
     else if (this.#after !== undefined) options.push([3, this.#after]);
-    this.#ask(WATCH_ADD, [this.#id, [[1, this.path, new Map(options)]]], link, (error, reply) => {
+    this.#ask(WATCH_ADD, [this.#id, [[1, this.path, new Map(options), ...this.bounds]]], link, (error, reply) => {
       if (this.#stream !== stream || this.over) return;
-      if (!reply || reply.code) this.#leave(stream);
+      if (reply && FINAL.includes(reply.code)) this.#fail(refusal(reply, this.path));
+      else if (!reply || reply.code) this.#leave(stream);
       else {
         const [, code, , mount, group] = reply.body[0];
         if (code) this.#refuse(stream, code, mount, group);

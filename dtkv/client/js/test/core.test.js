@@ -63,6 +63,28 @@ test('a write that left is not reported as not done when its time is up', () => 
   assert(outcome.error instanceof OutcomeUnknownError);
 });
 
+test('a write without a number is not sent again once it may have happened', () => {
+  for (const lost of ['connection', 'disk']) {
+    const world = begun([A, B]);
+    const { outcome } = world.submit({ plain: true });
+    const [first] = world.asked(A);
+    assert.deepEqual(first.options, {});
+    if (lost === 'connection') world.core.nodes.disconnected(world.link(A), 'gone');
+    else world.answer(first, codes.DISK_FAILED);
+    world.pass(100);
+    assert.deepEqual([world.asked(A), world.asked(B)], [[], []]);
+    assert(outcome.error instanceof OutcomeUnknownError);
+  }
+});
+
+test('a write without a number goes on to the leader', () => {
+  const world = begun([A, B]);
+  const { outcome } = world.submit({ plain: true });
+  world.answer(world.asked(A)[0], codes.NOT_LEADER, { leader: B });
+  world.answer(world.asked(B)[0], 0);
+  assert.equal(outcome.code, 0);
+});
+
 test('a write given up before it left is never sent', () => {
   const world = begun([A]);
   world.core.nodes.disconnected(world.link(A), 'gone');

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
+import { Buffer } from 'node:buffer';
 import { test } from 'node:test';
 import { codes, connect, op } from '../src/index.js';
-import { blamed } from '../src/operations.js';
+import { blamed, closeSession, ends, openSession } from '../src/operations.js';
 import { address } from '../src/store.js';
 
 test('missing directories are made unless told otherwise', () => {
@@ -20,6 +21,15 @@ test('a node belongs to the group of its parent where that changes', () => {
   assert.deepEqual(op.put('a.b', '1').paths, ['a.b']);
 });
 
+test('a prefix ends before the first name that begins otherwise', () => {
+  const end = (/** @type {number[]} */ ...prefix) => ends({ prefix: Buffer.from(prefix) })[1];
+  assert.deepEqual([end(1, 2), end(1, 255, 255), end(255), end()], [Buffer.of(1, 3), Buffer.of(2), null, null]);
+});
+
+test('writes about sessions have no number', () => {
+  assert.deepEqual([openSession(1, 1000).plain, closeSession(1n).plain], [true, true]);
+});
+
 test('what nobody would hear is an error at once', async () => {
   /** @type {any} */
   const untyped = op;
@@ -29,6 +39,17 @@ test('what nobody would hear is an error at once', async () => {
     [() => untyped.get(undefined), /a path is text or bytes/],
     [() => untyped.transaction({ if: [{ path: 'a', exist: true }] }), /unknown condition "exist"/],
     [() => untyped.transaction({ if: [{ path: 'a' }] }), /asks one thing/],
+    [() => untyped.transaction({ if: [{ path: 'a', version: { least: 1 } }] }), /one of equal, notEqual, less, greater/],
+    [() => untyped.transaction({ if: [{ path: 'a', range: {}, exists: true }] }), /"exists" is not compared/],
+    [() => untyped.mkdir('a', { session: 1n }), /unknown option "session"/],
+    [() => untyped.put('a', '1', { session: 1n, ttl: 5 }), /not with ttl or owned/],
+    [() => untyped.list('a', { reverse: true, recursive: true }), /not with recursive/],
+    [() => untyped.removeRange('a', {}, { recursive: true }), /not with recursive/],
+    [() => untyped.removeRange('a', { form: 'b' }), /unknown option "form"/],
+    [() => untyped.removeRange('a', { prefix: 'b', to: 'c' }), /a prefix or ends/],
+    [() => untyped.removeRange('a', { prefix: undefined }), /a path is text or bytes/],
+    [() => untyped.removeRange('a', 'b'), /a range is/],
+    [() => untyped.removeRange('a', null), /a range is/],
   ])) {
     assert.throws(wrong, said);
   }

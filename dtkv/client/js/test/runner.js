@@ -5,7 +5,7 @@ import { createInterface } from 'node:readline';
 import { DongtingError, connect, op } from '../src/index.js';
 import { toBytes } from '../src/wire.js';
 
-/** @import { Changes, Condition, Lock, Operation, Store } from '../index.js' */
+/** @import { Changes, Condition, Lock, Operation, Outcome, Range, Store } from '../index.js' */
 
 /** @type {Map<string, Store>} */ const stores = new Map();
 /** @type {Map<string, Lock>} */ const locks = new Map(); // by client and path
@@ -24,19 +24,55 @@ async function errors(calls) {
   return { errors: settled.map((one) => (one.status === 'rejected' ? one.reason.code : null)) };
 }
 
+/** @param {Record<string, string>} ends @returns {Range} */
+const within = (ends) => Object.fromEntries(Object.entries(ends).map(([end, name]) => [end, bytes(name)]));
+/** Of list and count. @param {{ range?: Record<string, string>, at?: string }} call */
+const which = ({ range, at }) => ({ range: range && within(range), at: at === undefined ? undefined : Number(at) });
+/** @param {string | undefined} digits */
+const id = (digits) => (digits === undefined ? undefined : BigInt(digits));
+
 /** @type {Record<string, (...asked: any[]) => Operation<any>>} */
 const operations = {
   get: (path) => op.get(bytes(path)),
-  put: (path, value) => op.put(bytes(path), bytes(value), { parents: false }),
-  remove: (path) => op.remove(bytes(path)),
+  put: (path, value, session) => op.put(bytes(path), bytes(value), { parents: false, session: id(session) }),
+  remove: (path, absentOk) => op.remove(bytes(path), { absentOk }),
+  remove_range: (path, range) => op.removeRange(bytes(path), within(range)),
+  list: (path, range) => op.list(bytes(path), { range: within(range) }),
+  transaction: (asked) => op.transaction(/** @type {any} */ (branches(asked))),
   increment: (path, by) => op.increment(bytes(path), BigInt(by)),
 };
 
-/** @param {[string, string, any]} condition @returns {Condition} */
-function condition([kind, path, operand]) {
+/** The cases' words in comparisons that are others here. @type {Record<string, string>} */
+const words = { modified: 'index', created: 'createIndex', session: 'owner', '==': 'equal', '!=': 'notEqual', '<': 'less', '>': 'greater' };
+
+/** @param {any[]} condition @returns {Condition} */
+function condition([kind, path, operand, relation, given, range]) {
   const at = { path: bytes(path) };
+  if (kind === 'compare') {
+    const comparison = { [words[relation]]: operand === 'value' ? bytes(given) : BigInt(given) };
+    return /** @type {any} */ ({ ...at, [words[operand] ?? operand]: comparison, range: range && within(range) });
+  }
   if (kind === 'value') return { ...at, value: bytes(operand) };
   return kind === 'version' ? { ...at, version: Number(operand) } : { ...at, exists: kind === 'exists' };
+}
+
+/** @param {any} asked */
+function branches(asked) {
+  /** @param {any[]} [items] */
+  const branch = (items = []) => items.map(([name, ...rest]) => operations[name](...rest));
+  return { if: asked.if.map(condition), then: branch(asked.then), else: branch(asked.else) };
+}
+
+/** @param {Outcome} done @returns {object} */
+function outcome({ succeeded, results }) {
+  /** @param {any} result */
+  const shown = (result) => {
+    if (typeof result === 'bigint') return String(result);
+    if (!result || Buffer.isBuffer(result)) return text(result);
+    if (result.items) return result.items.map((/** @type {any} */ { name }) => text(toBytes(name)));
+    return result.results ? outcome(result) : 'count' in result ? String(result.count) : null;
+  };
+  return { succeeded, results: results.map(shown) };
 }
 
 /** @type {Record<string, (call: any, store: Store) => Promise<object | void>>} */
@@ -51,11 +87,12 @@ const calls = {
   async get({ path, options }, store) {
     const stat = await store.stat(path, options);
     if (!stat) throw new DongtingError(2);
-    return { value: text(stat.value), version: String(stat.version) };
+    return { value: text(stat.value), version: String(stat.version), session: String(stat.owner) };
   },
-  async put({ path, value, guard, options }, store) {
+  async put({ path, value, guard, session, options }, store) {
     const held = guard && { path: bytes(guard[0]), token: Number(guard[1]) };
-    await store.put(path, bytes(value), { parents: false, ...options, ...(held && { guard: held }) });
+    const { index } = await store.put(path, bytes(value), { parents: false, session: id(session), ...options, ...(held && { guard: held }) });
+    return { index: String(index) };
   },
   async put_temp({ path, value, ttl_ms, options }, store) {
     await store.put(path, bytes(value), { ...options, ...(ttl_ms ? { ttl: ttl_ms } : { owned: true }) });
@@ -63,15 +100,37 @@ const calls = {
   async mkdir({ path, options }, store) {
     if (!(await store.mkdir(path, options)).created) throw new DongtingError(4);
   },
-  async remove({ path, recursive, options }, store) {
-    if (!(await store.remove(path, { ...options, recursive }))) throw new DongtingError(2);
+  async remove({ path, recursive, absent_ok, options }, store) {
+    if (!(await store.remove(path, { ...options, recursive, absentOk: absent_ok }))) throw new DongtingError(2);
+  },
+  async remove_range({ path, range, absent_ok, options }, store) {
+    return { count: (await store.removeRange(path, within(range), { ...options, absentOk: absent_ok })).count };
+  },
+  async count({ path, options, ...call }, store) {
+    return { count: await store.count(path, { ...options, ...which(call) }) };
+  },
+  async forget({ index, options }, store) {
+    await store.forget(Number(index), options);
+  },
+  async open_session({ number, ttl_ms, options }, store) {
+    return { session: String(await store.openSession(BigInt(number), ttl_ms, options)) };
+  },
+  async keep_session({ session, options }, store) {
+    await store.keepSession(BigInt(session), options);
+  },
+  async close_session({ session, options }, store) {
+    await store.closeSession(BigInt(session), options);
+  },
+  async session_info({ session, options }, store) {
+    const { ttl, paths } = await store.sessionInfo(BigInt(session), options);
+    return { ttl_ms: ttl, paths: paths.map((path) => text(toBytes(path))) };
   },
   async move({ path, to, options }, store) {
     await store.move(path, bytes(to), options);
   },
-  async list({ path, recursive, options }, store) {
+  async list({ path, recursive, reverse, options, ...call }, store) {
     const names = [];
-    for await (const { name } of store.list(path, { ...options, recursive })) names.push(text(toBytes(name)));
+    for await (const { name } of store.list(path, { ...options, recursive, reverse, ...which(call) })) names.push(text(toBytes(name)));
     return { names };
   },
   async increment({ path, by, options }, store) {
@@ -90,21 +149,14 @@ const calls = {
     await store.putMany(entries, { parents: false });
     return { errors: entries.map(() => null) };
   },
-  async batch_remove({ paths, atomic }, store) {
+  async batch_remove({ paths, atomic, absent_ok }, store) {
     const all = paths.map(bytes);
-    if (atomic) await store.removeMany(all);
-    const gone = await Promise.all(all.map((/** @type {Buffer} */ path) => atomic || store.remove(path)));
+    if (atomic) await store.removeMany(all, { absentOk: absent_ok });
+    const gone = await Promise.all(all.map((/** @type {Buffer} */ path) => atomic || store.remove(path, { absentOk: absent_ok })));
     return { errors: gone.map((one) => (one ? null : 'NOT_FOUND')) };
   },
   async transaction(asked, store) {
-    /** @param {any[]} [items] */
-    const branch = (items = []) => items.map(([name, ...rest]) => operations[name](...rest));
-    const questions = asked.if.map(condition);
-    const done = await store.transaction({ if: questions, then: branch(asked.then), else: branch(asked.else) });
-    const results = done.results.map((result) =>
-      typeof result === 'bigint' ? String(result) : Buffer.isBuffer(result) ? text(result) : null,
-    );
-    return { succeeded: done.succeeded, results };
+    return outcome(await store.transaction(branches(asked)));
   },
   async lock({ client, path, wait_ms, lease_ms }, store) {
     const options = lease_ms ? { ttl: lease_ms } : {};
@@ -123,8 +175,8 @@ const calls = {
   async unlock({ client, path }) {
     await locks.get(client + text(path))?.release();
   },
-  async watch({ client, path, name, initial, after }, store) {
-    const watch = store.watch(path, { initial, after });
+  async watch({ client, path, name, initial, after, range }, store) {
+    const watch = store.watch(path, { initial, after, range: range && within(range) });
     watches.set(client + name, watch);
     await watch.ready();
   },
@@ -150,7 +202,7 @@ const calls = {
 
 /** @param {string} line */
 async function answer(line) {
-  const { id, do: name, ...call } = JSON.parse(line);
+  const { id: number, do: name, ...call } = JSON.parse(line);
   const options = call.timeout_ms && name !== 'open' ? { timeout: call.timeout_ms } : {};
   if (call.path !== undefined) call.path = bytes(call.path);
   /** @type {object} */
@@ -162,7 +214,7 @@ async function answer(line) {
     if (!(error instanceof DongtingError)) throw error;
     said = { fails: error.code, says: error.message };
   }
-  process.stdout.write(`${JSON.stringify({ id, ...said })}\n`);
+  process.stdout.write(`${JSON.stringify({ id: number, ...said })}\n`);
 }
 
 for await (const line of createInterface({ input: process.stdin })) void answer(line);

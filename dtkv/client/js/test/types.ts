@@ -22,6 +22,15 @@ await store.transaction({ if: [{ path: 'a', version: 1 }], then: [op.remove('a')
   console.log(office.token);
 }
 const sum: bigint = await store.increment('a');
+const session: bigint = await store.openSession(1, 1000);
+await store.transaction({
+  if: [{ path: 'a', range: { prefix: 'b' }, owner: { notEqual: session } }],
+  then: [op.transaction({ then: [op.put('a.b', '1', { session }), op.removeRange('a', { to: 'b' })] })],
+});
+// @ts-expect-error: only values are attached
+await store.mkdir('a', { session });
+// @ts-expect-error: a prefix or ends
+await store.count('a', { range: { prefix: 'b', to: 'c' } });
 // @ts-expect-error: a value is text or bytes
 await store.put('a', 1);
 // @ts-expect-error: no such option
