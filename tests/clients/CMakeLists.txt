@@ -1,6 +1,6 @@
 # What a client of any language has to hold; suite.py runs the cases with the C client here.
 find_package (Python3 REQUIRED COMPONENTS Interpreter)
-dt_program (clients_runner SOURCES runner.c runner_calls.c runner_parts.c LINK dt_client PkgConfig::JANSSON Threads::Threads)
+dt_program (clients_runner SOURCES runner.c runner_calls.c runner_parts.c runner_sessions.c runner_txn.c LINK dt_client PkgConfig::JANSSON Threads::Threads)
 set_target_properties (clients_runner PROPERTIES OUTPUT_NAME runner)
 
 add_test (NAME clients_c
@@ -23,3 +23,7 @@ set_tests_properties (clients_js clients_js_core clients_js_installed PROPERTIES
 add_test (NAME clients_vectors
           COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/vectors.py ${CMAKE_BINARY_DIR})
 set_tests_properties (clients_vectors PROPERTIES LABELS e2e TIMEOUT 300)
+
+add_test (NAME clients_beyond_cases
+          COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_beyond_cases.py ${CMAKE_BINARY_DIR})
+set_tests_properties (clients_beyond_cases PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)

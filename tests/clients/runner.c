@@ -60,6 +60,19 @@ uint64_t runner_number (const json_t *digits)
     return strtoull (json_string_value (digits), NULL, 10);
 }
 
+dt_range_t runner_range (const json_t *ends)
+{
+    return (dt_range_t){.from = runner_bytes (json_object_get (ends, "from")),
+                        .to = runner_bytes (json_object_get (ends, "to")),
+                        .to_end = !json_object_get (ends, "to")};
+}
+
+void runner_range_free (dt_range_t *range)
+{
+    runner_free (range->from);
+    runner_free (range->to);
+}
+
 json_t *runner_value (const dt_node_t *node)
 {
     return node->has_value ? runner_text (node->value) : json_null ();
@@ -92,7 +105,8 @@ static void s_read_options (call_t *self)
 {
     const json_t *guard = runner_argument (self, "guard");
     self->options.flags = (json_is_true (runner_argument (self, "recursive")) ? DT_RECURSIVE : 0) |
-                          (json_is_true (runner_argument (self, "atomic")) ? DT_ATOMIC : 0);
+                          (json_is_true (runner_argument (self, "atomic")) ? DT_ATOMIC : 0) |
+                          (json_is_true (runner_argument (self, "absent_ok")) ? DT_ABSENT_OK : 0);
     self->options.timeout_ms = (uint32_t) runner_integer (self, "timeout_ms");
     if (guard) {
         self->guard.path = runner_bytes (json_array_get (guard, 0));
@@ -130,12 +144,19 @@ static const struct {
     {"remove", NULL, call_remove},
     {"move", NULL, call_move},
     {"list", NULL, call_list},
+    {"count", NULL, call_count},
+    {"remove_range", NULL, call_remove_range},
+    {"forget", call_forget, NULL},
     {"increment", NULL, call_increment},
     {"compare_and_set", NULL, call_compare_and_set},
     {"batch_get", call_batch_paths, NULL},
     {"batch_put", call_batch_put, NULL},
     {"batch_remove", call_batch_paths, NULL},
     {"transaction", call_transaction, NULL},
+    {"open_session", call_open_session, NULL},
+    {"keep_session", call_keep_session, NULL},
+    {"close_session", call_close_session, NULL},
+    {"session_info", call_session_info, NULL},
     {"lock", NULL, call_lock},
     {"held", call_held, NULL},
     {"lost", call_lost, NULL},

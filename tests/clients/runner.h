@@ -7,7 +7,7 @@
 
 #include <jansson.h>
 
-#include "dtkv/client/dt_client.h"
+#include "dtkv/client/dt_client_range.h"
 
 // One call on its way.
 typedef struct {
@@ -30,6 +30,10 @@ json_t *runner_value (const dt_node_t *node);
 
 // The number that digits stand for.
 uint64_t runner_number (const json_t *digits);
+
+// The range that {"from", "to"} stands for; the caller's, for runner_range_free.
+dt_range_t runner_range (const json_t *ends);
+void runner_range_free (dt_range_t *range);
 
 // An argument of the call: NULL, 0 or "" if it is not there.
 const json_t *runner_argument (const call_t *self, const char *name);
@@ -55,11 +59,18 @@ int call_mkdir (call_t *self, dt_bytes_t path);
 int call_remove (call_t *self, dt_bytes_t path);
 int call_move (call_t *self, dt_bytes_t path);
 int call_list (call_t *self, dt_bytes_t path);
+int call_count (call_t *self, dt_bytes_t path);
+int call_remove_range (call_t *self, dt_bytes_t path);
+int call_forget (call_t *self);
 int call_increment (call_t *self, dt_bytes_t path);
 int call_compare_and_set (call_t *self, dt_bytes_t path);
 int call_batch_paths (call_t *self);
 int call_batch_put (call_t *self);
 int call_transaction (call_t *self);
+int call_open_session (call_t *self);
+int call_keep_session (call_t *self);
+int call_close_session (call_t *self);
+int call_session_info (call_t *self);
 int call_lock (call_t *self, dt_bytes_t path);
 int call_held (call_t *self);
 int call_lost (call_t *self);

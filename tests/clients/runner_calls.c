@@ -1,7 +1,8 @@
-// Calls that are answered at once: keys, batches, transactions.
+// Calls that are answered at once: keys, ranges, batches.
 
 #include <stdlib.h>
 
+#include "dtkv/client/dt_client_lease.h"
 #include "dtkv/client/dt_client_lock.h"
 #include "tests/clients/runner.h"
 
@@ -16,6 +17,7 @@ int call_get (call_t *self, dt_bytes_t path)
     if (!code && dt_result_node (result, &node)) {
         runner_give (self, "value", runner_value (&node));
         runner_give (self, "version", runner_digits (node.meta.version));
+        runner_give (self, "session", runner_digits (node.meta.owner_session));
     }
     return runner_end (self, &result, code);
 }
@@ -24,7 +26,13 @@ int call_put (call_t *self, dt_bytes_t path)
 {
     dt_result_t *result;
     dt_bytes_t value = runner_bytes (runner_argument (self, "value"));
-    int code = dt_client_put (self->client, path, value, &self->options, &result);
+    const json_t *session = runner_argument (self, "session");
+    int code = session ? dt_client_put_attached (self->client, path, value, runner_number (session),
+                                                 &self->options, &result)
+                       : dt_client_put (self->client, path, value, &self->options, &result);
+    if (dt_code_is_success (code)) {
+        runner_give (self, "index", runner_digits (result->index));
+    }
     runner_free (value);
     return runner_end (self, &result, code);
 }
@@ -63,10 +71,24 @@ int call_move (call_t *self, dt_bytes_t path)
     return runner_end (self, &result, code);
 }
 
+// The call's range, with its direction and index; for runner_range_free.
+static dt_range_t s_range (const call_t *self)
+{
+    const json_t *at = runner_argument (self, "at");
+    dt_range_t range = runner_range (runner_argument (self, "range"));
+    range.reverse = json_is_true (runner_argument (self, "reverse"));
+    range.index = at ? runner_number (at) : 0;
+    return range;
+}
+
 int call_list (call_t *self, dt_bytes_t path)
 {
     json_t *names = json_array ();
-    dt_list_t *list = dt_list_open (self->client, path, 0, &self->options);
+    dt_range_t range = s_range (self);
+    bool ranged = runner_argument (self, "range") || range.reverse || range.index;
+    dt_list_t *list = ranged ? dt_list_range_open (self->client, path, &range, &self->options)
+                             : dt_list_open (self->client, path, 0, &self->options);
+    runner_range_free (&range);
     dt_list_item_t item;
     int code;
     while (!(code = dt_list_next (list, &item))) {
@@ -78,6 +100,43 @@ int call_list (call_t *self, dt_bytes_t path)
     dt_list_close (&list);
     runner_give (self, "names", names);
     return code;
+}
+
+static int s_count_end (call_t *self, dt_result_t **result, int code)
+{
+    dt_iterator_t items;
+    uint64_t count;
+    if (!code && dt_result_list (*result, &items, NULL, &count)) {
+        runner_give (self, "count", json_integer ((json_int_t) count));
+    }
+    return runner_end (self, result, code);
+}
+
+int call_count (call_t *self, dt_bytes_t path)
+{
+    dt_result_t *result;
+    dt_range_t range = s_range (self);
+    self->options.flags = DT_COUNT_ONLY;
+    int code = dt_client_range_list (self->client, path, &range, &self->options, &result);
+    runner_range_free (&range);
+    return s_count_end (self, &result, code);
+}
+
+int call_remove_range (call_t *self, dt_bytes_t path)
+{
+    dt_result_t *result;
+    dt_range_t range = s_range (self);
+    int code = dt_client_range_remove (self->client, path, &range, &self->options, &result);
+    runner_range_free (&range);
+    return s_count_end (self, &result, code);
+}
+
+int call_forget (call_t *self)
+{
+    dt_result_t *result;
+    uint64_t index = runner_number (runner_argument (self, "index"));
+    int code = dt_client_forget (self->client, index, &self->options, &result);
+    return runner_end (self, &result, code);
 }
 
 int call_increment (call_t *self, dt_bytes_t path)
@@ -173,85 +232,4 @@ int call_batch_put (call_t *self)
     }
     free (pairs);
     return s_batch_end (self, &result, code, false);
-}
-
-// Transactions ---------------------------------------------------------------------------------------
-
-static void s_txn_condition (dt_txn_t *txn, const char *kind, dt_bytes_t path,
-                             const json_t *operand)
-{
-    if (!strcmp (kind, "exists")) {
-        dt_txn_if_exists (txn, path);
-    } else if (!strcmp (kind, "absent")) {
-        dt_txn_if_absent (txn, path);
-    } else if (!strcmp (kind, "version")) {
-        dt_txn_if_version (txn, path, runner_number (operand));
-    } else {
-        dt_bytes_t value = runner_bytes (operand);
-        dt_txn_if_value (txn, path, value);
-        runner_free (value);
-    }
-}
-
-static void s_txn_operation (dt_txn_t *txn, const char *kind, dt_bytes_t path,
-                             const json_t *operand)
-{
-    if (!strcmp (kind, "get")) {
-        dt_txn_get (txn, path, 0);
-    } else if (!strcmp (kind, "remove")) {
-        dt_txn_remove (txn, path, 0);
-    } else if (!strcmp (kind, "increment")) {
-        dt_txn_increment (txn, path, strtoll (json_string_value (operand), NULL, 10), 0);
-    } else {
-        dt_bytes_t value = runner_bytes (operand);
-        dt_txn_put (txn, path, value, 0);
-        runner_free (value);
-    }
-}
-
-static void s_txn_list (dt_txn_t *txn, const json_t *list,
-                        void add (dt_txn_t *, const char *, dt_bytes_t, const json_t *))
-{
-    size_t i;
-    json_t *item;
-    json_array_foreach (list, i, item)
-    {
-        dt_bytes_t path = runner_bytes (json_array_get (item, 1));
-        add (txn, json_string_value (json_array_get (item, 0)), path, json_array_get (item, 2));
-        runner_free (path);
-    }
-}
-
-static json_t *s_txn_result (const dt_result_t *result)
-{
-    dt_node_t node;
-    int64_t number;
-    if (dt_result_node (result, &node)) {
-        return runner_value (&node);
-    }
-    return dt_result_number (result, &number) ? json_sprintf ("%lld", (long long) number)
-                                              : json_null ();
-}
-
-int call_transaction (call_t *self)
-{
-    dt_txn_t *txn = dt_txn_new ();
-    s_txn_list (txn, runner_argument (self, "if"), s_txn_condition);
-    s_txn_list (txn, runner_argument (self, "then"), s_txn_operation);
-    dt_txn_else (txn);
-    s_txn_list (txn, runner_argument (self, "else"), s_txn_operation);
-    dt_result_t *result, one;
-    dt_iterator_t iterator;
-    bool succeeded;
-    int code = dt_client_transaction (self->client, txn, &self->options, &result);
-    dt_txn_destroy (&txn);
-    if (!code && dt_result_txn (result, &succeeded, &iterator)) {
-        json_t *results = json_array ();
-        while (dt_txn_result_next (&iterator, &one)) {
-            json_array_append_new (results, s_txn_result (&one));
-        }
-        runner_give (self, "succeeded", json_boolean (succeeded));
-        runner_give (self, "results", results);
-    }
-    return runner_end (self, &result, code);
 }

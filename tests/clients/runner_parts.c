@@ -230,7 +230,11 @@ int call_watch (call_t *self, dt_bytes_t path)
                                   .resume = runner_argument (self, "after") != NULL,
                                   .after_index = runner_integer (self, "after")};
     dt_watch_event_t event;
-    int code = dt_watch_new (&part->watch, self->client, &options);
+    const json_t *ends = runner_argument (self, "range");
+    dt_range_t range = runner_range (ends);
+    int code = ends ? dt_watch_range_new (&part->watch, self->client, &options, &range)
+                    : dt_watch_new (&part->watch, self->client, &options);
+    runner_range_free (&range);
     code = code ? code : dt_watch_next (part->watch, DT_WATCH_FOREVER, &event);
     if (!code && event.kind == DT_WATCH_ENDED) {
         code = event.code;

@@ -7,7 +7,9 @@
 
 import { Buffer } from 'node:buffer';
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
+import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -60,10 +62,14 @@ async function dongting() {
 
 /** @returns {Promise<Client>} */
 async function redis() {
-  const path = join(place, 'redis.sock');
-  const given = ['--port', '0', '--unixsocket', path, '--save', '', '--appendonly', 'yes', '--appendfsync', 'always'];
+  // By TCP, as the node is reached. Redis takes no free port by itself.
+  const probe = createServer().listen(0, '127.0.0.1');
+  await once(probe, 'listening');
+  const { port } = /** @type {import('node:net').AddressInfo} */ (probe.address());
+  await once(probe.close(), 'close');
+  const given = ['--port', String(port), '--bind', '127.0.0.1', '--save', '', '--appendonly', 'yes', '--appendfsync', 'always'];
   await start('redis-server', given, /ready to accept/i);
-  const client = new Redis(path);
+  const client = new Redis(port, '127.0.0.1');
   return { put: (key) => client.set(key, value), get: (key) => client.getBuffer(key), close: () => client.disconnect() };
 }
 
@@ -74,7 +80,10 @@ async function measure(call, tasks) {
   const begin = performance.now();
   const end = begin + 1000 * Number(options.seconds);
   const work = async (/** @type {number} */ task) => {
-    for (; performance.now() < end; calls++) await call(`k${task}`);
+    do {
+      await call(`k${task}`);
+      calls++;
+    } while (performance.now() < end);
   };
   await Promise.all(Array.from({ length: tasks }, (_, task) => work(task)));
   const { user, system } = process.cpuUsage(before);

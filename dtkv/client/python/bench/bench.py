@@ -46,7 +46,7 @@ def by_threads(call: Callable[[int], Any], threads: int, seconds: float) -> Resu
         end = time.monotonic() + seconds
 
         def work(mine: int) -> None:
-            while time.monotonic() < end:
+            while not done[mine] or time.monotonic() < end:
                 call(mine * 1000 + done[mine] % 1000)
                 done[mine] += 1
         workers = [threading.Thread(target=work, args=(number,)) for number in range(threads)]
@@ -63,7 +63,7 @@ async def by_tasks(call: Callable[[int], Awaitable[Any]], tasks: int, seconds: f
     end = time.monotonic() + seconds
 
     async def work(mine: int) -> None:
-        while time.monotonic() < end:
+        while not done[mine] or time.monotonic() < end:
             await call(mine * 1000 + done[mine] % 1000)
             done[mine] += 1
     await asyncio.gather(*(work(number) for number in range(tasks)))
@@ -97,7 +97,6 @@ class Redis:
     name = "redis-py"
 
     def __init__(self, workspace: lib.Workspace) -> None:
-        self.path = os.path.join(workspace.path, "redis.sock")
         self.port = lib.free_ports(1)[0]
         workspace.processes.append(subprocess.Popen(
             ["redis-server", "--port", str(self.port), "--bind", "127.0.0.1", "--dir", workspace.directory("redis"),
@@ -106,7 +105,7 @@ class Redis:
 
     def _client(self) -> Any:
         import redis
-        return redis.Redis(port=self.port)
+        return redis.Redis(host="127.0.0.1", port=self.port)
 
     def _answers(self) -> bool:
         import redis
@@ -125,14 +124,14 @@ class Redis:
     def tasks(self, reads: bool, count: int, seconds: float) -> Result:
         async def run() -> int:
             import redis.asyncio
-            client: Any = redis.asyncio.Redis(port=self.port)
+            client: Any = redis.asyncio.Redis(host="127.0.0.1", port=self.port)
             await client.set("bench.k0", VALUE)
             try:
                 if reads:
                     return await by_tasks(lambda _: client.get("bench.k0"), count, seconds)
                 return await by_tasks(lambda number: client.set(f"bench.k{number}", VALUE), count, seconds)
             finally:
-                await client.close()
+                await client.connection_pool.disconnect()
         return measured(lambda: asyncio.run(run()))
 
 
