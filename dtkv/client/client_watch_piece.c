@@ -37,13 +37,15 @@ static void s_finish (client_watch_state_t *self)
     if (piece->kind == DT_WATCH_STATE_BEGIN) {
         self->taken = 0;
     }
+    // Not beyond what the push vouches for, whatever its items say: a stream goes on from there.
+    uint64_t given = self->given_index < piece->index ? self->given_index : piece->index;
     if (piece->left > self->given_count) {
         piece->left -= self->given_count;
         piece->place = (size_t) (self->given_end - piece->items.data);
-        self->taken = piece->index ? self->given_index : self->taken;
+        self->taken = piece->index ? given : self->taken;
     } else {
         // What else the push says to have happened up to piece->index is told as progress.
-        self->taken = !piece->index ? self->taken : piece->left ? self->given_index : piece->index;
+        self->taken = !piece->index ? self->taken : piece->left ? given : piece->index;
         client_watch_piece_pop (self);
     }
     self->given_count = 0;

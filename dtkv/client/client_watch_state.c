@@ -489,8 +489,10 @@ int64_t client_watch_state_due (const client_watch_state_t *self)
 void client_watch_state_check (const client_watch_state_t *self)
 {
     size_t bytes = 0;
+    bool anew = false; // the user is yet to hear of a state, whose index may be lower than theirs
     for (const client_watch_piece_t *piece = self->first; piece; piece = piece->next) {
         bytes += client_watch_piece_weight (piece);
+        anew |= piece->kind == DT_WATCH_STATE_BEGIN;
         dt_assert (piece->next || piece == self->last);
         dt_assert (piece->epoch <= self->epoch);
         dt_assert (piece->left == 0 || piece->place < piece->items.bytes);
@@ -498,5 +500,5 @@ void client_watch_state_check (const client_watch_state_t *self)
     dt_assert (bytes == self->waiting_bytes);
     dt_assert (!self->held || self->phase == CLIENT_WATCH_LIVE);
     dt_assert (self->acked_seq <= self->seq);
-    dt_assert (!self->has_index || self->taken <= self->index);
+    dt_assert (!self->has_index || anew || self->taken <= self->index);
 }
