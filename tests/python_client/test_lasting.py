@@ -105,6 +105,7 @@ class Watches(unittest.TestCase):
         self.world = World("a", "b", answer=self.answer)
         self.stream: Optional[Asked] = None
         self.seq = 0
+        self.index = 10  # how far the store is
         self.adds: List[Any] = []
         self.added: List[Any] = [0]  # code of the watch, and what comes with it
 
@@ -114,12 +115,13 @@ class Watches(unittest.TestCase):
             return [0, 10, [0, 3, 10000]]
         if asked.operation == do.WATCH_ADD:
             self.adds.append(asked.body[1][0][2])
-            return [0, 10, [[1, *self.added]]]
+            return [0, self.index, [[1, *self.added]]]
         return [0, 10, None]
 
     def push(self, index: int, kind: int, *items: Any) -> None:
         assert self.stream
         self.seq += 1
+        self.index = max(self.index, index)
         self.world.tell(self.stream, 0, index, [kind, self.seq, list(items), index])
         self.world.run(0.01)
 
