@@ -11,6 +11,7 @@ CPU is the client's own: microseconds of processor time for each call.
 
 import argparse
 import asyncio
+import importlib
 import importlib.util
 import os
 import shutil
@@ -97,6 +98,7 @@ class Redis:
     name = "redis-py"
 
     def __init__(self, workspace: lib.Workspace) -> None:
+        self.redis, self.aio = (importlib.import_module(name) for name in ("redis", "redis.asyncio"))  # main has looked for it
         self.port = lib.free_ports(1)[0]
         workspace.processes.append(subprocess.Popen(
             ["redis-server", "--port", str(self.port), "--bind", "127.0.0.1", "--dir", workspace.directory("redis"),
@@ -104,14 +106,12 @@ class Redis:
         lib.until(self._answers, "Redis answers")
 
     def _client(self) -> Any:
-        import redis
-        return redis.Redis(host="127.0.0.1", port=self.port)
+        return self.redis.Redis(host="127.0.0.1", port=self.port)
 
     def _answers(self) -> bool:
-        import redis
         try:
             return bool(self._client().ping())
-        except redis.exceptions.RedisError:
+        except self.redis.exceptions.RedisError:
             return False
 
     def threads(self, reads: bool, count: int, seconds: float) -> Result:
@@ -123,8 +123,7 @@ class Redis:
 
     def tasks(self, reads: bool, count: int, seconds: float) -> Result:
         async def run() -> int:
-            import redis.asyncio
-            client: Any = redis.asyncio.Redis(host="127.0.0.1", port=self.port)
+            client = self.aio.Redis(host="127.0.0.1", port=self.port)
             await client.set("bench.k0", VALUE)
             try:
                 if reads:
