@@ -251,7 +251,10 @@ static void s_tick (s_port_t *self)
 static void s_on_readable (s_port_t *self, s_client_t *client)
 {
     ptrdiff_t bytes = zmtp_stream_read (&client->stream, &self->scratch, &self->chunk);
-    if (bytes < 0) {
+    if (bytes < 0 && client->stream.zmtp.stage == ZMTP_GREETING) {
+        // A libzmq that encrypts may read this port's mechanism, and go, before it has sent its own.
+        s_refuse (self, client, "it left on hearing of the mechanism NULL");
+    } else if (bytes < 0) {
         s_end (self, client);
     } else if (bytes > 0) {
         self->reading = client;

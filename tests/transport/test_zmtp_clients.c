@@ -142,6 +142,33 @@ START_TEST (clients_of_old_libraries_are_answered)
 }
 END_TEST
 
+static int s_told; // lines about connections that ended early
+
+static void s_count_told (const dt_env_t *self, dt_log_level_t level, const char *line)
+{
+    (void) self;
+    (void) level;
+    s_told += strstr (line, "ended before they could say anything") != NULL;
+}
+
+START_TEST (who_leaves_on_hearing_the_mechanism_is_in_the_log_and_who_only_knocks_is_not)
+{
+    s_env.log = s_count_told;
+    s_env.log_level = DT_LOG_WARN;
+    for (int greets = 0; greets < 2; greets++) {
+        uint8_t heard[128];
+        int fd = s_connect ();
+        if (greets) {
+            ck_assert_int_eq (send (fd, SIGNATURE "\3", 11, 0), 11);
+        }
+        ck_assert_int_eq (shutdown (fd, SHUT_WR), 0);
+        ck_assert_uint_eq (s_read (fd, heard, sizeof heard), greets ? 64 : 10);
+        ck_assert_int_eq (s_told, greets);
+        close (fd);
+    }
+}
+END_TEST
+
 START_TEST (who_says_nothing_is_gone_after_a_while)
 {
     uint8_t heard[64];
@@ -294,6 +321,8 @@ int main (void)
     tcase_set_timeout (tests, 60);
     tcase_add_checked_fixture (tests, s_setup, s_teardown);
     tcase_add_test (tests, clients_of_old_libraries_are_answered);
+    tcase_add_test (tests,
+                    who_leaves_on_hearing_the_mechanism_is_in_the_log_and_who_only_knocks_is_not);
     tcase_add_test (tests, who_says_nothing_is_gone_after_a_while);
     tcase_add_test (tests, who_pings_says_how_long_he_may_be_silent);
     tcase_add_test (tests, clients_of_one_name_are_both_heard);
