@@ -66,5 +66,26 @@ def test_javascript_goes_from_page_to_page(workspace: lib.Workspace) -> None:
                     ["0 ", "2 ab", "9 abcd", "r.d=d", "CLIENT_REQ_ERROR", "1200"])
 
 
+def test_javascript_lists_what_is_behind_mount_points(workspace: lib.Workspace) -> None:
+    cluster = lib.Cluster(workspace, 1).start()
+    cluster.ctl("mkdir", "app")
+    for group, path in (("5", "app.far"), ("6", "app.far.further")):
+        cluster.ctl("group", "add", group)
+        cluster.ctl("mount", path, group)
+    program = f"""
+        import {{ connect }} from '{CLIENT}/js/src/index.js';
+        const store = await connect(process.argv[1], {{ timeout: 60000 }});
+        for (const path of ['app.far.further.x', 'app.far.y', 'app.near']) await store.put(path, '1');
+        for (const options of [{{}}, {{ values: false }}, {{ limit: 3 }}]) {{
+          const names = [];
+          for await (const {{ name }} of store.list('app', {{ recursive: true, ...options }})) names.push(name);
+          console.log(...names);
+        }}
+        await store.close();
+    """
+    first = "far far.further far.further.x"
+    lib.check_equal(node("--input-type=module", "-e", program, cluster.endpoints), [f"{first} far.y near"] * 2 + [first])
+
+
 if __name__ == "__main__":
     lib.main(globals())

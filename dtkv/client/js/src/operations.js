@@ -21,6 +21,7 @@ const KEYS_ONLY = 8;
 const META = 16;
 const ATOMIC = 32;
 const COUNT_ONLY = 64;
+const MOUNTS_ONLY = 8192;
 const REVERSE = 32768;
 
 const TRANSACTION = 89;
@@ -399,13 +400,14 @@ export function transaction({ if: questions = [], then = [], else: otherwise = [
 /**
  * A page of what is in a directory.
  * @param {Path} path
- * @param {Options & { values?: boolean, meta?: boolean, count?: boolean,
+ * @param {Options & { values?: boolean, meta?: boolean, count?: boolean, mounts?: boolean,
  *   range?: Range, reverse?: boolean, at?: number, limit?: number }} options
  * @param {Uint8Array} [after] the page before, as it said
  */
-export function list(path, { values = true, meta = false, count = false, range, reverse, at: past, limit, ...options } = {}, after = undefined) {
+export function list(path, { values = true, meta = false, count = false, mounts, range, reverse, at: past, limit, ...options } = {}, after = undefined) {
   const at = text(path);
-  const how = flags(options) | (count ? COUNT_ONLY : meta ? META : values ? 0 : KEYS_ONLY) | (reverse ? REVERSE : 0);
+  const what = count ? COUNT_ONLY : mounts ? MOUNTS_ONLY | KEYS_ONLY : meta ? META : values ? 0 : KEYS_ONLY;
+  const how = flags(options) | what | (reverse ? REVERSE : 0);
   // Only list goes below the children, and only range_list goes backwards or into the past.
   const ranged = range !== undefined || reverse || past !== undefined;
   if (ranged && options.recursive) throw new TypeError('range, reverse and at are about the children of one directory: not with recursive');

@@ -10,7 +10,7 @@ import { acquire, contender } from './lock.js';
 import * as op from './operations.js';
 import { encode, toText } from './wire.js';
 
-/** @import { ConnectOptions, LockOptions, Options, Path, Store as Interface } from '../index.js' */
+/** @import { ConnectOptions, ListOptions, LockOptions, Options, Path, Store as Interface } from '../index.js' */
 /** @import { Operation } from './operations.js' */
 
 const GUARDED = 94;
@@ -118,14 +118,38 @@ export class Store extends EventEmitter {
     return this.#run(() => op.stat(path, options), options);
   }
 
-  /** @type {Interface<any>['list']} */
-  async *list(path, options = {}) {
+  /** What the group that has a directory says of it, page by page. @param {Path} path @param {Parameters<typeof op.list>[1] & {}} options */
+  async *#items(path, options) {
     /** @type {{ items: any[], next?: Uint8Array | null }} */
     let page = { items: [] };
-    for (let { limit } = options; page.next !== null && limit !== 0; limit &&= limit - page.items.length) {
+    while (page.next !== null) {
       const after = page.next;
-      page = await this.#run(() => op.list(path, { ...options, limit }, after), options);
+      page = await this.#run(() => op.list(path, options, after), options);
       yield* page.items;
+    }
+  }
+
+  /** The same, and behind each mount point what lives in its group. @param {Path} path @param {ListOptions} options @returns {AsyncGenerator<any>} */
+  async *#subtree(path, options) {
+    const mounts = new Set(); // names alone do not tell them
+    for await (const { name } of this.#items(path, { ...options, limit: undefined, mounts: true })) mounts.add(name);
+    for await (const item of this.#items(path, options)) {
+      yield item;
+      if (!mounts.has(item.name)) continue;
+      // An index of this group means nothing in that one.
+      for await (const below of this.#subtree(item.path, { ...options, minIndex: undefined })) {
+        yield { ...below, name: `${item.name}.${below.name}` };
+      }
+    }
+  }
+
+  /** @type {Interface<any>['list']} */
+  async *list(path, options = {}) {
+    let { limit: left = Infinity } = options;
+    if (left === 0) return;
+    for await (const item of options.recursive ? this.#subtree(path, options) : this.#items(path, options)) {
+      yield item;
+      if (--left === 0) return;
     }
   }
 
