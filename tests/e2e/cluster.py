@@ -23,12 +23,12 @@ def sanitized(build):
 
 
 class Load:
-    """lin_load, running against endpoints; end () waits for it and judges its history."""
+    """lin_load, or a program like it, running against endpoints; end () waits for it and judges its history."""
 
-    def __init__(self, workspace, endpoints, seconds, **settings):
+    def __init__(self, workspace, endpoints, seconds, program=None, **settings):
         self.workspace = workspace
         self.path = os.path.join(workspace.path, f"history-{settings.get('directory', 'lin')}.txt")
-        arguments = [workspace.program("tests/lin/lin_load"), "--endpoints", endpoints,
+        arguments = [program or workspace.program("tests/lin/lin_load"), "--endpoints", endpoints,
                      "--out", self.path, "--seconds", str(seconds)]
         for key, value in settings.items():
             arguments += ["--" + key.replace("_", "-"), str(value)]

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import json
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -18,6 +19,8 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(
 
 import lib  # noqa: E402 (it stands in the folder just named)
 from lib import Failure, Ran, Workspace, until  # noqa: E402
+
+GO_SOURCES = "/usr/share/gocode"  # golang-etcd-server-dev
 
 
 def peer_is_etcd() -> bool:
@@ -84,6 +87,12 @@ class Server:
         self.process.kill()
         self.process.wait()
 
+    def memory_kib(self) -> int:
+        """What it has resident."""
+        assert self.process
+        with open(f"/proc/{self.process.pid}/status", encoding="ascii") as status:
+            return int(re.findall(r"VmRSS:\s+(\d+)", status.read())[0])
+
     def call(self, path: str, request: dict[str, Any]) -> Any:
         """One call in the JSON form."""
         with urllib.request.urlopen(f"{self.url}{path}", json.dumps(request).encode(), timeout=10) as answer:
@@ -147,6 +156,25 @@ def program(workspace: Workspace) -> str:
     if not os.path.exists(path):
         raise lib.Skipped("dtetcd was not built: its libraries are missing")
     return path
+
+
+def go_program(workspace: Workspace, folder: str) -> str:
+    """The program in a folder of the project, built offline with Debian's sources of etcd's client.
+
+    Go keeps what it compiled in the build directory: 20 s of a processor's time go once."""
+    if not os.path.isdir(os.path.join(GO_SOURCES, "src/go.etcd.io/etcd/clientv3")):
+        raise lib.Skipped("golang-etcd-server-dev is not installed")
+    path = os.path.join(workspace.path, os.path.basename(folder))
+    lib.run([need("go"), "build", "-o", path, "."], cwd=os.path.join(lib.ROOT, folder), wait_s=600,
+            env={"GO111MODULE": "off", "GOPATH": GO_SOURCES, "GOFLAGS": "", "GOCACHE": os.path.join(workspace.build, "go-cache")})
+    return path
+
+
+def gateways_of(workspace: Workspace, cluster: lib.Cluster) -> dict[int, Gateway]:
+    """A gateway beside each node, started."""
+    def endpoints(own: int) -> str:
+        return ",".join(cluster.service[number] for number in sorted(cluster.nodes, key=lambda number: number != own))
+    return {number: Gateway(workspace, endpoints(number), f"dtetcd{number}").start() for number in cluster.nodes}
 
 
 def serve(workspace: Workspace) -> Server:

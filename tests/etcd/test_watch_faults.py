@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-import re
 import threading
 import time
 from typing import Any
 
 import grpc
-from etcd_lib import Gateway, Server, program
+from etcd_lib import Gateway, program
 from etcd_wire import Messages, Stream, Wire
 import lib
 from lib import Cluster, Workspace, check, check_equal, until
@@ -88,12 +87,6 @@ def test_nothing_is_missed(workspace: Workspace) -> None:
         check(wanted.items() <= dict(told).items(), f"missed {wanted.items() - dict(told).items()}")
 
 
-def memory_kib(gateway: Server) -> int:
-    assert gateway.process
-    with open(f"/proc/{gateway.process.pid}/status", encoding="ascii") as status:
-        return int(re.findall(r"VmRSS:\s+(\d+)", status.read())[0])
-
-
 def test_a_slow_reader_costs_little(workspace: Workspace) -> None:
     """Many MB that a client does not take wait in the nodes, not in the gateway; then they come, each once."""
     program(workspace)
@@ -105,11 +98,11 @@ def test_a_slow_reader_costs_little(workspace: Workspace) -> None:
     slow, quick = watch(reader), watch(writer)
     slow.pause()
     writer.call("/etcdserverpb.KV/Put", put(key=b"k", value=b"x" * KIB))
-    before = memory_kib(gateway)
+    before = gateway.memory_kib()
     for number in range(400):
         writer.call("/etcdserverpb.KV/Put", put(key=b"k%d" % number, value=b"x" * 100 * KIB))
     until(lambda: len(events(quick)) == 401, "who reads is told at once")
-    grown = memory_kib(gateway) - before
+    grown = gateway.memory_kib() - before
     check(grown < 16 * KIB, f"the gateway grew by {grown} KiB for 40 MB that are not read")
     slow.go_on()
     until(lambda: len(events(slow)) == 401, "who reads again is told all")
