@@ -47,7 +47,7 @@ DT_PUBLIC dt_list_t *dt_list_range_open (dt_client_t *self, dt_bytes_t path,
 
 // Remove the values among them, all or none; directories stay. dt_result_list gives how many they
 // were as `count`, and with DT_PREVIOUS the nodes as they were. None is no failure.
-// DT_BATCH_TOO_LARGE: there are more than batch_items_max, and nothing happened. DT_ABSENT_OK as
+// DT_BATCH_TOO_LARGE: there are more than a million, and nothing happened. DT_ABSENT_OK as
 // above.
 DT_PUBLIC int dt_client_range_remove_async (dt_client_t *self, dt_bytes_t path,
                                             const dt_range_t *range,

@@ -43,7 +43,7 @@ DT_PUBLIC void dt_txn_compare (dt_txn_t *self, dt_bytes_t path, const dt_compari
 
 // The same on each of the children of the directory at `path` that are in a range, of which `from`,
 // `to` and `to_end` matter. If there are none, as if there was one that is not there. More than
-// batch_items_max (dt_limits_t) in all ranges of a transaction are DT_BATCH_TOO_LARGE.
+// a million in all ranges of a transaction are DT_BATCH_TOO_LARGE.
 DT_PUBLIC void dt_txn_compare_range (dt_txn_t *self, dt_bytes_t path, const dt_range_t *range,
                                      const dt_comparison_t *comparison);
 

@@ -19,6 +19,7 @@ typedef struct dtkv_limits {
     uint32_t sessions_max;          // sessions of the group
     uint32_t session_replies_max;   // replies kept for one session, 1 .. 65536
     uint32_t session_nodes_max;     // nodes owned by one session
+    uint64_t range_items_max;       // values of ranges that one request removes, or compares
     uint64_t session_bytes_max;     // bytes of the replies kept for one session
     uint64_t session_all_bytes_max; // bytes of the replies kept for all sessions
 } dtkv_limits_t;
@@ -45,6 +46,7 @@ enum {
                      .sessions_max = 100000,                                                       \
                      .session_replies_max = 1024,                                                  \
                      .session_nodes_max = 10000,                                                   \
+                     .range_items_max = 1000000,                                                   \
                      .session_bytes_max = 1024 * 1024,                                             \
                      .session_all_bytes_max = 256 * 1024 * 1024})
 

@@ -27,6 +27,7 @@ typedef struct {
                             // SIZE_MAX: none would
     uint64_t parents_left;  // missing directories the request may still create
     uint64_t removals_left; // nodes the request may still remove recursively
+    uint64_t ranged_left;   // values of ranges it may still remove
     uint64_t session;       // on behalf of which it is done; 0: none
     uint64_t now_ms;        // cluster time
     const dtkv_sessions_t *sessions; // which of them live

@@ -40,7 +40,7 @@ static int s_collect (const dtkv_context_t *self, const dtkv_request_t *request,
         if (code) {
             return code;
         }
-        if (values->bytes / sizeof node == self->removals_left) {
+        if (values->bytes / sizeof node == self->ranged_left) {
             return DTKV_BATCH_TOO_LARGE;
         }
         dt_buffer_append (values, &node, sizeof node);
@@ -122,7 +122,7 @@ int dtkv_range_remove (dtkv_context_t *self, const dtkv_request_t *request)
     if (code) {
         dtkv_reply_nil (self, code);
     } else {
-        self->removals_left -= count;
+        self->ranged_left -= count;
         s_remove (self, path, nodes, count);
     }
     dt_buffer_deinit (&values);

@@ -20,7 +20,8 @@ const char *dtkv_refusal_text (uint32_t operation, int code)
     case DTKV_VALUE_TOO_LONG:
         return "the value is longer than value_bytes_max (see dtctl info)";
     case DTKV_BATCH_TOO_LARGE:
-        return "more than batch_items_max items in a request (see dtctl info): send several";
+        return "more than batch_items_max items in a request (see dtctl info), or a million in its "
+               "ranges: send several";
     case DTKV_INVALID_TTL:
         return "a time is 1 ms to 100 years, the time to live of a session 1 s to 24 h";
     default:

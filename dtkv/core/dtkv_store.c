@@ -241,6 +241,7 @@ int dtkv_store_write (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
         .body_bytes_max = SIZE_MAX,
         .parents_left = self->limits.batch_items_max,
         .removals_left = self->limits.batch_items_max,
+        .ranged_left = self->limits.range_items_max,
         .session = entry->session_id,
         .now_ms = self->cluster_time_ms,
         .sessions = &self->sessions,

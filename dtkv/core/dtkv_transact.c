@@ -159,7 +159,7 @@ static int s_run (s_run_t *self, const dtkv_request_t *request)
 int dtkv_transaction (dtkv_context_t *self, const dtkv_request_t *request)
 {
     s_run_t run = {.context = self};
-    uint64_t looks_left = self->limits->batch_items_max;
+    uint64_t looks_left = self->limits->range_items_max;
     int code = s_judge (&run, request->items, request->nests, &looks_left);
     code = code ? dtkv_reply_nil (self, code) : s_run (&run, request);
     dt_buffer_deinit (&run.hold);

@@ -58,6 +58,7 @@ struct kv_model {
     const dt_entry_t *entry;
     uint64_t parents_left;
     uint64_t removals_left;
+    uint64_t ranged_left;
     bool creates_temporary;    // what put and mkdir create is, and
     uint64_t owner, ttl_ms;    // lives so long; 0: for ever
     bool attaches;             // and is attached to that owner

@@ -102,7 +102,7 @@ static int s_may_remove (const kv_model_t *self, const kv_model_request_t *reque
         if (node->lock || !kv_model_may_change (self, node)) {
             return node->lock ? DTKV_IS_LOCK_NODE : DTKV_NOT_OWNER;
         }
-        if (++*count > self->removals_left) {
+        if (++*count > self->ranged_left) {
             return DTKV_BATCH_TOO_LARGE;
         }
     }
@@ -146,6 +146,6 @@ int kv_model_range_remove (kv_model_t *self, const kv_model_request_t *request, 
             kv_model_cut_node (self, i);
         }
     }
-    self->removals_left -= count;
+    self->ranged_left -= count;
     return DTKV_SUCCESS;
 }

@@ -109,7 +109,7 @@ int kv_model_transaction (kv_model_t *self, const kv_model_request_t *request, d
     kv_model_t *before = kv_model_copy (self);
     self->transaction = true;
     self->reply_end = body->bytes + self->limits.reply_bytes_max;
-    int code = kv_model_txn_run (self, before, self->limits.batch_items_max, request->body,
+    int code = kv_model_txn_run (self, before, self->limits.range_items_max, request->body,
                                  self->reply_end, body);
     self->transaction = false;
     if (code) {
@@ -124,6 +124,7 @@ static int s_write (kv_model_t *self, uint16_t operation, const kv_model_request
 {
     self->parents_left = self->limits.batch_items_max;
     self->removals_left = self->limits.batch_items_max;
+    self->ranged_left = self->limits.range_items_max;
     self->reply_end = 0;
     return operation == PROTOCOL_TRANSACTION ? kv_model_transaction (self, request, body)
                                              : kv_model_write_one (self, operation, request, body);

@@ -19,6 +19,7 @@ dtkv_limits_t kv_program_limits (void)
         .value_bytes_max = 600,
         .depth_max = 6,
         .batch_items_max = 12,
+        .range_items_max = 5,
         .list_items_max = 50,
         .list_bytes_max = 4000,
         .reply_bytes_max = 900,

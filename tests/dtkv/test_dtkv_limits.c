@@ -62,6 +62,8 @@ static const s_row_t s_rows[] = {
      .code = DTKV_BATCH_TOO_LARGE, .before = "d.a e.a e.b"},
     {LIMIT (batch_items_max), 2, PROTOCOL_PUT, "['a.b.c' '' 1]", "['d.e.f.g' '' 1]",
      .code = DTKV_BATCH_TOO_LARGE},
+    {LIMIT (range_items_max), 2, PROTOCOL_RANGE_REMOVE, "['d' nil nil]", "['e' nil nil]",
+     .code = DTKV_BATCH_TOO_LARGE, .before = "d.a d.b e.a e.b e.c"},
     {LIMIT (list_items_max), 2, PROTOCOL_LIST, "['d']", "['e']", .code = DTKV_SUCCESS,
      .before = "d.a d.b e.a e.b e.c", .answer = "[[[\"a\" [0 \"\"]] [\"b\" [0 \"\"]]] \"b\" 2]"},
     {LIMIT (list_bytes_max), 20, PROTOCOL_LIST, "['d']", "['e']", .code = DTKV_SUCCESS,

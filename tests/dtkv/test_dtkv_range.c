@@ -108,7 +108,7 @@ START_TEST (values_of_a_range_go_and_directories_stay)
 }
 END_TEST
 
-START_TEST (more_than_a_request_may_remove_is_refused_whole)
+START_TEST (a_range_may_have_more_than_a_batch)
 {
     char path[32];
     kv_mkdir (&s_kv, "m", 0);
@@ -116,10 +116,8 @@ START_TEST (more_than_a_request_may_remove_is_refused_whole)
         snprintf (path, sizeof path, "m.%05u", (unsigned) i);
         kv_put (&s_kv, path, "v", 0);
     }
-    REMOVES ("['m' nil nil]", DTKV_BATCH_TOO_LARGE, "nil");
-    LISTS ("['m' nil nil 64]", 0, "[[] nil 10001]");
-    REMOVES ("['m' '00001' nil]", 0, "[[] nil 10000]");
-    LISTS ("['m' nil nil 8]", 0, "[[[\"00000\"]] nil 1]");
+    REMOVES ("['m' nil nil]", 0, "[[] nil 10001]");
+    LISTS ("['m' nil nil 64]", 0, "[[] nil 0]");
     dtkv_store_check (s_kv.store);
 }
 END_TEST
@@ -188,7 +186,7 @@ int main (void)
     tcase_add_test (tcase, what_is_no_directory_has_no_range);
     tcase_add_test (tcase, a_range_is_as_it_was);
     tcase_add_test (tcase, values_of_a_range_go_and_directories_stay);
-    tcase_add_test (tcase, more_than_a_request_may_remove_is_refused_whole);
+    tcase_add_test (tcase, a_range_may_have_more_than_a_batch);
     tcase_add_test (tcase, a_million_children_are_counted_and_found);
     tcase_set_timeout (tcase, 60);
     tcase_add_test (tcase, what_belongs_to_another_session_keeps_the_range);

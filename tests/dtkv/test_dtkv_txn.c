@@ -21,6 +21,7 @@ static void s_setup (void)
     s_limits.value_bytes_max = 100;
     s_limits.depth_max = 4;
     s_limits.batch_items_max = 5;
+    s_limits.range_items_max = 5;
     s_limits.reply_bytes_max = 150;
     kv_fixture_init (&s_kv, &s_limits);
 }
