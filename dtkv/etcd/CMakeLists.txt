@@ -37,7 +37,7 @@ target_include_directories (dt_etcd_messages PUBLIC ${PROJECT_BINARY_DIR})
 # The store behind the methods.
 dt_library (dt_etcd_key SOURCES etcd_key.c LINK dt_base)
 dt_library (dt_etcd_store
-    SOURCES etcd_error.c etcd_login.c etcd_members.c etcd_range.c etcd_rows.c etcd_store.c etcd_txn_check.c etcd_txn_plan.c
+    SOURCES etcd_error.c etcd_login.c etcd_members.c etcd_range.c etcd_rows.c etcd_store.c etcd_txn_check.c etcd_txn_plan.c etcd_writes.c
     LINK dt_etcd_key dt_etcd_messages dt_client dt_transport_zmq dt_security dt_protocol dt_base PkgConfig::OPENSSL)
 
 # KV, Cluster, Maintenance and Auth.
@@ -49,7 +49,7 @@ dt_library (dt_etcd_live SOURCES etcd_contender.c etcd_election.c etcd_feed.c et
 # From a socket to a method. The pure parts, and HTTP above its bytes, are tested by themselves.
 dt_library (dt_etcd_net
     SOURCES etcd_arena.c etcd_call.c etcd_connection.c etcd_gateway.c etcd_grpc.c etcd_grpc_form.c etcd_http1.c etcd_http2.c etcd_http_head.c etcd_json_read.c etcd_json_write.c
-            etcd_loop.c etcd_metrics.c etcd_router.c etcd_shape.c etcd_timers.c etcd_tls.c etcd_web.c
+            etcd_loop.c etcd_metrics.c etcd_pulse.c etcd_router.c etcd_shape.c etcd_timers.c etcd_tls.c etcd_web.c
     LINK dt_etcd_store dt_base PkgConfig::NGHTTP2 PkgConfig::OPENSSL Threads::Threads)
 
 dt_program (dtetcd

@@ -9,13 +9,16 @@
 #include "dtkv/etcd/etcd_error.h"
 #include "dtkv/etcd/etcd_shape.h"
 
-enum { KEPT_BYTES = 16 * 1024 }; // of a buffer, for the next call in its place
+enum {
+    KEPT_BYTES = 16 * 1024, // of a buffer, for the next call in its place
+    SMALL_BYTES = 4096,     // an answer that is sent however much its connection holds
+};
 
 // --- what is held --------------------------------------------------------------------------------
 
 static void s_account (etcd_call_t *self)
 {
-    size_t held = self->in.bytes + self->out.bytes - self->taken;
+    size_t held = self->in.bytes + self->out.bytes - self->taken + self->charged;
     self->link->held_bytes += held - self->held;
     self->link->service->held_bytes += held - self->held;
     self->held = held;
@@ -27,11 +30,16 @@ static bool s_is_full (const etcd_link_t *link)
            link->service->held_bytes > ETCD_GATEWAY_BYTES_MAX;
 }
 
+static void s_refuse_full (etcd_call_t *self)
+{
+    etcd_call_refuse (self, ETCD_RESOURCE_EXHAUSTED, "%s",
+                      etcd_error_text (ETCD_ERROR_TOO_MANY_REQUESTS));
+}
+
 bool etcd_call_keep (etcd_call_t *self, const void *data, size_t bytes)
 {
     if (s_is_full (self->link)) {
-        etcd_call_refuse (self, ETCD_RESOURCE_EXHAUSTED, "%s",
-                          etcd_error_text (ETCD_ERROR_TOO_MANY_REQUESTS));
+        s_refuse_full (self);
         return false;
     }
     dt_buffer_append (&self->in, data, bytes);
@@ -49,6 +57,24 @@ void etcd_call_drop (etcd_call_t *self, size_t bytes)
     s_account (self);
 }
 
+void etcd_call_charge (etcd_call_t *self, ptrdiff_t bytes)
+{
+    dt_assert (bytes >= 0 || (size_t) -bytes <= self->charged);
+    self->charged += (size_t) bytes;
+    s_account (self);
+}
+
+// Is more waiting for the client than so much, or than there is room for?
+static bool s_is_above (const etcd_call_t *self, size_t bytes)
+{
+    return etcd_call_waiting (self) > (s_is_full (self->link) ? 0 : bytes);
+}
+
+bool etcd_call_is_full (const etcd_call_t *self)
+{
+    return self->full;
+}
+
 void etcd_call_take (etcd_call_t *self, size_t bytes)
 {
     dt_assert (bytes <= self->out.bytes - self->taken);
@@ -58,7 +84,7 @@ void etcd_call_take (etcd_call_t *self, size_t bytes)
         dt_buffer_clear (&self->out);
     }
     s_account (self);
-    if (self->full && etcd_call_waiting (self) < ETCD_CALL_WAITING_LOW) {
+    if (self->full && !s_is_above (self, ETCD_CALL_WAITING_LOW)) {
         self->full = false;
         if (self->known && self->route->method->on_room) {
             self->route->method->on_room (self);
@@ -73,6 +99,17 @@ void etcd_call_init (etcd_call_t *self, etcd_link_t *link, const etcd_carrier_t 
     self->link = link;
     self->carrier = carrier;
     link->calls++;
+}
+
+static void s_need_no_leader (etcd_call_t *self)
+{
+    if (self->at) {
+        *self->at = self->next;
+        if (self->next) {
+            self->next->at = self->at;
+        }
+        self->at = NULL;
+    }
 }
 
 static void s_forget (etcd_call_t *self, etcd_code_t code)
@@ -108,9 +145,11 @@ void etcd_call_deinit (etcd_call_t *self)
 {
     s_tell_gone (self, ETCD_CANCELLED);
     etcd_timer_stop (&self->limit);
+    s_need_no_leader (self);
     s_keep_buffer (&self->in);
     s_keep_buffer (&self->out);
     self->taken = 0;
+    self->charged = 0;
     s_account (self);
     self->link->calls--;
     free (self->token);
@@ -134,8 +173,7 @@ bool etcd_call_admit (etcd_call_t *self, const etcd_route_t *route)
         return false;
     }
     if (self->link->calls > ETCD_LINK_CALLS_MAX || s_is_full (self->link)) {
-        etcd_call_refuse (self, ETCD_RESOURCE_EXHAUSTED, "%s",
-                          etcd_error_text (ETCD_ERROR_TOO_MANY_REQUESTS));
+        s_refuse_full (self);
         return false;
     }
     return true;
@@ -149,6 +187,35 @@ static void s_on_limit (void *call)
 void etcd_call_set_limit (etcd_call_t *self, int64_t limit_ms)
 {
     etcd_timer_start (self->link->service->loop, &self->limit, limit_ms, s_on_limit, self);
+}
+
+static void s_refuse_unled (etcd_call_t *self)
+{
+    s_need_no_leader (self);
+    etcd_call_refuse (self, ETCD_UNAVAILABLE, "%s", etcd_error_text (ETCD_ERROR_NO_LEADER));
+}
+
+void etcd_call_need_leader (etcd_call_t *self)
+{
+    etcd_service_t *service = self->link->service;
+    if (service->leaderless) {
+        s_refuse_unled (self);
+    } else if (self->route->method->streams) {
+        self->next = service->need_leader;
+        self->at = &service->need_leader;
+        if (self->next) {
+            self->next->at = &self->next;
+        }
+        service->need_leader = self;
+    }
+}
+
+void etcd_service_set_led (etcd_service_t *self, bool led)
+{
+    self->leaderless = !led;
+    while (!led && self->need_leader) {
+        s_refuse_unled (self->need_leader);
+    }
 }
 
 static void s_make_known (etcd_call_t *self)
@@ -167,6 +234,11 @@ void etcd_call_hear_message (etcd_call_t *self, const ProtobufCMessage *message)
     }
     if (self->heard && !self->route->method->on_end) {
         etcd_call_refuse (self, ETCD_INTERNAL, "a second message of a call that has one");
+        return;
+    }
+    // Who goes on asking takes no answers, or asks faster than the cluster answers.
+    if (self->heard && (self->full || self->charged > 0) && s_is_full (self->link)) {
+        s_refuse_full (self);
         return;
     }
     self->heard = true;
@@ -217,6 +289,7 @@ void etcd_call_hear_end (etcd_call_t *self)
 static void s_end (etcd_call_t *self, etcd_code_t code, const char *text)
 {
     self->ended = true;
+    self->charged = 0;
     self->code = code;
     self->text = text ? dt_strdup (text) : NULL;
     self->form->end (self);
@@ -251,7 +324,7 @@ void etcd_call_answer (etcd_call_t *self, const ProtobufCMessage *answer)
     dt_assert (answer->descriptor == self->route->method->answer);
     self->form->answer (self, answer);
     s_account (self);
-    self->full = self->full || etcd_call_waiting (self) > ETCD_CALL_WAITING_HIGH;
+    self->full = self->full || s_is_above (self, ETCD_CALL_WAITING_HIGH);
 }
 
 void etcd_call_end (etcd_call_t *self, etcd_code_t code, const char *text)
@@ -264,6 +337,12 @@ void etcd_call_end (etcd_call_t *self, etcd_code_t code, const char *text)
 
 void etcd_call_reply (etcd_call_t *self, const ProtobufCMessage *answer)
 {
+    // Thousands of calls may have been let in before the first of their answers came. This one may have
+    // written something, which only that error leaves open; clients repeat a read after it.
+    if (s_is_full (self->link) && protobuf_c_message_get_packed_size (answer) > SMALL_BYTES) {
+        etcd_error_end (self, ETCD_ERROR_TIMEOUT);
+        return;
+    }
     etcd_call_answer (self, answer);
     etcd_call_end (self, ETCD_OK, NULL);
 }

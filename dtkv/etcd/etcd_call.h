@@ -63,20 +63,20 @@ typedef struct {
     // The client cancelled or went away: `call` is not valid afterwards. NULL: nothing to forget,
     // which is true only of a method that ends each call within on_message.
     void (*on_gone) (etcd_call_t *call);
-    // etcd_call_waiting has fallen below ETCD_CALL_WAITING_LOW, after it was above
-    // ETCD_CALL_WAITING_HIGH. NULL: the method answers so little that it does not matter.
+    // The call was full, and is not any more. NULL: the method only answers what it is asked.
     void (*on_room) (etcd_call_t *call);
 } etcd_method_t;
 
-// Bytes of answers that a client has not taken.
+// Bytes of answers that a client has not taken: a call is full from the one down to the other. Where
+// its connection holds too much, it is full as long as there are any.
 enum {
     ETCD_CALL_WAITING_LOW = 64 * 1024,
     ETCD_CALL_WAITING_HIGH = 1024 * 1024,
 };
 
 // Send an answer, of the method's type. It is packed before this returns. A method that streams
-// sends nothing more while etcd_call_waiting is above ETCD_CALL_WAITING_HIGH, and goes on at
-// on_room: that is what keeps a slow client from filling the gateway.
+// sends nothing more of itself while the call is full, and goes on at on_room: that is what keeps a
+// slow client from filling the gateway.
 void etcd_call_answer (etcd_call_t *call, const ProtobufCMessage *answer);
 
 // The call is over. `text` is for ETCD_OK NULL, else what etcd says: clients compare it.
@@ -87,6 +87,12 @@ void etcd_call_reply (etcd_call_t *call, const ProtobufCMessage *answer);
 
 // Bytes of answers that the client has not taken yet.
 size_t etcd_call_waiting (const etcd_call_t *call);
+
+bool etcd_call_is_full (const etcd_call_t *call);
+
+// The method keeps so many bytes more for a stream, or fewer. They count as its connection's, which
+// gets no more while it holds too much.
+void etcd_call_charge (etcd_call_t *call, ptrdiff_t bytes);
 
 // What the method keeps for this call; NULL at first.
 void *etcd_call_context (const etcd_call_t *call);

@@ -17,9 +17,9 @@
 enum {
     ETCD_REQUEST_BYTES_MAX = 1536 * 1024, // as etcd's default
     ETCD_MESSAGE_BYTES_MAX = 2048 * 1024, // of what is read in order to refuse it in etcd's words
-    // What clients have not taken of answers, and requests that are not whole. Above it new calls
-    // are refused; an answer that exists is sent.
-    ETCD_LINK_BYTES_MAX = 64 * 1024 * 1024,     // of one connection
+    // What clients have not taken of answers, requests that are not whole, and what methods keep for
+    // streams. Above it new calls are refused, and those that would hold more are ended.
+    ETCD_LINK_BYTES_MAX = 256 * 1024 * 1024,     // of one connection
     ETCD_GATEWAY_BYTES_MAX = 1024 * 1024 * 1024, // of all
     ETCD_LINK_CALLS_MAX = 100000,                // of one connection at a time
 };
@@ -33,8 +33,13 @@ typedef struct {
     dt_buffer_t wire;   // of a message that came as JSON
     size_t held_bytes;  // of all connections, see ETCD_GATEWAY_BYTES_MAX
     size_t connections;
-    bool stops;         // no new calls
+    etcd_call_t *need_leader; // streams that end when there is none
+    bool leaderless;          // calls that need one are refused
+    bool stops;               // no new calls
 } etcd_service_t;
+
+// The cluster has a leader, or it has none.
+void etcd_service_set_led (etcd_service_t *self, bool led);
 
 // What the calls of a connection share.
 typedef struct {
@@ -72,7 +77,9 @@ struct etcd_call {
     dt_buffer_t in;            // of the request, not understood yet
     dt_buffer_t out;           // of the answer
     size_t taken;              // of `out`, by the carrier
-    size_t held;               // bytes of both that the link counts
+    size_t charged;            // by the method
+    size_t held;               // bytes of these three that the link counts
+    etcd_call_t *next, **at;   // among those that need a leader; at is NULL: it is none of them
     char *text;                // owned; why it ended, NULL: no reason
     etcd_code_t code;          // how it ended
     uint16_t status;           // of HTTP
@@ -107,6 +114,9 @@ bool etcd_call_admit (etcd_call_t *self, const etcd_route_t *route);
 
 // End the call if it lasts longer.
 void etcd_call_set_limit (etcd_call_t *self, int64_t limit_ms);
+
+// End the call if the cluster has no leader; a stream also once that is so.
+void etcd_call_need_leader (etcd_call_t *self);
 
 // A message of the client: as protobuf, or in the service's arena, which is cleared. Nothing if the
 // call has ended.

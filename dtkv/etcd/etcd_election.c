@@ -231,7 +231,7 @@ static void s_on_event (etcd_reader_t *reader, int64_t revision, Mvccpb__Event *
     s_listener_t *self = (s_listener_t *) reader;
     (void) count; // of one key there is one event, and who came first leads
     bool removed = events[0]->type == MVCCPB__EVENT__EVENT_TYPE__DELETE;
-    if (removed || etcd_call_waiting (self->call) > ETCD_CALL_WAITING_HIGH) {
+    if (removed || etcd_call_is_full (self->call)) {
         etcd_feed_leave (reader);
     }
     if (removed) {

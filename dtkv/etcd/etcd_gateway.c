@@ -13,17 +13,18 @@
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "dtkv/etcd/etcd_connection.h"
+#include "dtkv/etcd/etcd_pulse.h"
 
 static const char s_part[] = "gateway"; // in log lines
 
 enum {
     LISTENERS_MAX = 8,
-    ACCEPTED_MAX = 64,  // in one turn
-    BACKLOG = 4096,     // clients that all come back at once after a failure
-    OTHER_FILES = 100,  // descriptors that are not clients'
-    LOOK_MS = 5000,     // between looks at connections without a use
-    LOG_MS = 10000,     // between lines that say the same
-    RETRY_MS = 100,     // until clients are taken again after descriptors were out
+    ACCEPTED_MAX = 64, // in one turn
+    BACKLOG = 4096,    // clients that all come back at once after a failure
+    OTHER_FILES = 100, // descriptors that are not clients'
+    LOOK_MS = 5000,    // between looks at connections without a use
+    LOG_MS = 10000,    // between lines that say the same
+    RETRY_MS = 100,    // until clients are taken again after descriptors were out
 };
 
 typedef struct {
@@ -35,6 +36,7 @@ typedef struct {
 struct etcd_gateway {
     const dt_env_t *env;
     etcd_service_t service;
+    etcd_pulse_t *pulse;
     etcd_buffers_t buffers;
     etcd_tls_t *tls; // NULL: none
     s_listener_t listeners[LISTENERS_MAX];
@@ -184,6 +186,7 @@ etcd_gateway_t *etcd_gateway_new (const dt_env_t *env, etcd_loop_t *loop, etcd_s
     etcd_arena_init (&self->service.arena);
     self->buffers.in = dt_malloc (ETCD_GATEWAY_IN_BYTES);
     self->connections_max = s_connections_max ();
+    self->pulse = etcd_pulse_new (env, &self->service);
     etcd_timer_start (loop, &self->look, LOOK_MS, s_on_look, self);
     return self;
 }
@@ -193,8 +196,8 @@ int etcd_gateway_listen (etcd_gateway_t *self, int socket, bool secure)
     dt_assert (!secure || self->tls);
     dt_assert (self->listeners_count < LISTENERS_MAX);
     s_listener_t *listener = &self->listeners[self->listeners_count];
-    *listener =
-        (s_listener_t){.source = {.fd = socket, .on_ready = s_on_client}, .gateway = self, .secure = secure};
+    *listener = (s_listener_t){
+        .source = {.fd = socket, .on_ready = s_on_client}, .gateway = self, .secure = secure};
     if (listen (socket, BACKLOG) != 0 ||
         etcd_loop_watch (self->service.loop, &listener->source, EPOLLIN) != 0) {
         dt_log_error (self->env, s_part, "cannot listen: %s", strerror (errno));
@@ -246,6 +249,7 @@ void etcd_gateway_destroy (etcd_gateway_t **self_p)
     while (self->connections) {
         etcd_connection_close (self->connections);
     }
+    etcd_pulse_destroy (&self->pulse);
     etcd_timer_stop (&self->look);
     etcd_timer_stop (&self->retry);
     etcd_router_destroy ((etcd_router_t **) &self->service.router);

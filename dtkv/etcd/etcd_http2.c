@@ -40,9 +40,10 @@ typedef struct {
     char *web_token;  // of the JSON form; the same
     char verb[8];     // of HTTP; cut if it is none of ours
     bool grpc;
-    bool of_page;   // a page in a browser sent it
-    bool encoded;   // by something that is not known here
-    bool bad_limit; // there is one that cannot be read
+    bool has_leader; // or the call is to end
+    bool of_page;    // a page in a browser sent it
+    bool encoded;    // by something that is not known here
+    bool bad_limit;  // there is one that cannot be read
 } s_head_t;
 
 typedef struct etcd_http2 {
@@ -278,6 +279,10 @@ static int s_on_header (nghttp2_session *frames, const nghttp2_frame *frame, con
             snprintf (head->verb, sizeof head->verb, "%.*s", (int) (bytes < 8 ? bytes : 8), text);
         }
         break;
+    case 9:
+        head->has_leader = head->has_leader ||
+                           (s_is (name, name_bytes, "hasleader") && s_is (value, bytes, "true"));
+        break;
     case 12:
         if (s_is (name, name_bytes, "content-type")) {
             head->grpc = etcd_grpc_is_type (text, bytes);
@@ -311,9 +316,10 @@ static void s_begin (etcd_http2_t *self, s_stream_t *stream)
         etcd_grpc_begin (call, path, head->path.bytes);
     } else {
         const char *query = memchr (path, '?', head->path.bytes);
-        etcd_web_begin (call, (etcd_http_text_t){head->verb, strlen (head->verb)},
-                        (etcd_http_text_t){path, query ? (size_t) (query - path) : head->path.bytes},
-                        head->of_page);
+        etcd_web_begin (
+            call, (etcd_http_text_t){head->verb, strlen (head->verb)},
+            (etcd_http_text_t){path, query ? (size_t) (query - path) : head->path.bytes},
+            head->of_page);
     }
     if (head->encoded) {
         etcd_call_refuse (call, ETCD_UNIMPLEMENTED,
@@ -322,6 +328,9 @@ static void s_begin (etcd_http2_t *self, s_stream_t *stream)
         etcd_call_refuse (call, ETCD_INTERNAL, "malformed grpc-timeout");
     } else if (head->limit_ms >= 0 && !call->ended) {
         etcd_call_set_limit (call, head->limit_ms);
+    }
+    if (head->grpc && head->has_leader && !call->ended) {
+        etcd_call_need_leader (call);
     }
 }
 
@@ -416,8 +425,7 @@ static bool s_give (etcd_session_t *session, dt_buffer_t *out, size_t most)
         }
         dt_buffer_append (out, frame, (size_t) bytes);
     }
-    return nghttp2_session_want_read (self->frames) ||
-           nghttp2_session_want_write (self->frames);
+    return nghttp2_session_want_read (self->frames) || nghttp2_session_want_write (self->frames);
 }
 
 static void s_stop (etcd_session_t *session)

@@ -6,7 +6,7 @@ enum {
     S_ATTEMPTS_MAX = 8,
 };
 
-// No client takes an answer of more than 2 GiB.
+// No client takes an answer of more than 2 GiB. Nor do all ranges that are being fetched get more.
 #define S_BYTES_MAX ((uint64_t) 2 << 30)
 
 dt_range_t etcd_range_of (const ProtobufCBinaryData *key, const ProtobufCBinaryData *range_end,
@@ -72,7 +72,19 @@ dt_range_t etcd_range_next (const etcd_range_t *self)
     } else if (next.bytes > 0) {
         range.from = next;
     }
+    if (self->writes && etcd_writes_narrow (self->writes, self->earlier, &range)) {
+        range.index--;
+    }
     return range;
+}
+
+// Where the page that was asked for ends, if that is before the range does; else no bytes.
+static dt_bytes_t s_short_end (const etcd_range_t *self)
+{
+    dt_range_t page = etcd_range_next (self);
+    dt_bytes_t end = page.reverse ? page.from : page.to;
+    dt_bytes_t last = page.reverse ? self->bounds.from : self->bounds.to;
+    return end.data == last.data ? dt_bytes (NULL, 0) : end;
 }
 
 uint32_t etcd_range_flags (const etcd_range_t *self)
@@ -91,11 +103,13 @@ bool etcd_range_take (etcd_range_t *self, const dt_result_t *page)
         self->revision = page->index;
         self->count = count;
     }
+    bool more = next.bytes > 0;
+    next = more ? next : s_short_end (self);
     if (next.bytes == 0) {
         return true;
     }
     if (etcd_rows_wanted (&self->rows) == 0) {
-        self->rows.cut = true;
+        self->rows.cut = more || self->rows.count < self->count;
         return true;
     }
     dt_buffer_clear (&self->next);
@@ -144,7 +158,7 @@ static void s_on_page (void *user, const dt_result_t *result)
 {
     etcd_range_t *self = user;
     if (result->code == DT_COMPACTED && self->pages.bytes > 0 && self->rows.wish.revision <= 0 &&
-        self->attempts < S_ATTEMPTS_MAX) {
+        !self->writes && self->attempts < S_ATTEMPTS_MAX) {
         s_restart (self);
         return;
     }
@@ -159,6 +173,8 @@ static void s_on_page (void *user, const dt_result_t *result)
         self->done (self->user, true, 0);
     } else if (self->bytes > S_BYTES_MAX) {
         self->done (self->user, false, ETCD_ERROR_REQUEST_TOO_LARGE);
+    } else if (etcd_store_kept_bytes (self->store) > S_BYTES_MAX) {
+        self->done (self->user, false, ETCD_ERROR_TOO_MANY_REQUESTS);
     } else {
         s_ask (self);
     }

@@ -3,8 +3,8 @@
 // The first page says at which index it was read, and the others are read as of that. If the store no
 // longer remembers that, because so much was written meanwhile, all begins anew.
 //
-// In a transaction the first page comes with the transaction's answer: hand it to etcd_range_take, and
-// fetch what it lacks.
+// In a transaction the first page comes with the transaction's answer: hand it to etcd_range_take, say what
+// the transaction wrote, and fetch what it lacks. That never begins anew.
 
 #ifndef ETCD_RANGE_H
 #define ETCD_RANGE_H
@@ -13,6 +13,7 @@
 #include "dtkv/etcd/etcd_error.h"
 #include "dtkv/etcd/etcd_rows.h"
 #include "dtkv/etcd/etcd_store.h"
+#include "dtkv/etcd/etcd_writes.h"
 
 // The store's range for the key and range_end of a request, of one key, too. It points into `names`, which
 // is the caller's and empty.
@@ -27,14 +28,15 @@ typedef struct {
     etcd_rows_t rows;
     dt_buffer_t names; // the bounds' own
     dt_range_t bounds; // of the whole
-    dt_buffer_t
-        next; // where the next page begins; with `reverse`, ends. No bytes: it is the first one
+    dt_buffer_t next;  // where the next page begins, with `reverse` ends; empty: the first
     uint64_t index;    // that the next page is to be of; 0: now
     uint64_t revision; // of the first page, for the answer's header
     uint64_t count;    // keys in the range
     dt_buffer_t pages; // dt_result_t *, kept: the rows point into them
     uint64_t bytes;    // in them
     uint32_t attempts; // to read all pages of one moment
+    const etcd_writes_t *writes; // of its transaction; NULL: it is in none
+    size_t earlier;              // of these, that came before it
     etcd_range_done_t *done;
     void *user;
 } etcd_range_t;

@@ -48,7 +48,8 @@ struct etcd_store {
     char *client_url;       // owned
     s_mail_t *mail;
     size_t root_bytes;
-    dt_buffer_t path;  // the root, a dot and the name of the key asked for last
+    dt_buffer_t path; // the root, a dot and the name of the key asked for last
+    uint64_t kept_bytes;
     uint64_t cluster;  // its id; 0: not known yet
     uint64_t revision; // the highest heard of
     uint64_t term;     // of the last leader heard of
@@ -152,13 +153,21 @@ static etcd_store_ask_t *s_ask_of (const dt_result_t *result)
 
 void etcd_store_keep (const dt_result_t *result)
 {
-    s_ask_of (result)->kept = true;
+    etcd_store_ask_t *ask = s_ask_of (result);
+    ask->kept = true;
+    ask->store->kept_bytes += result->body.bytes;
+}
+
+uint64_t etcd_store_kept_bytes (const etcd_store_t *self)
+{
+    return self->kept_bytes;
 }
 
 void etcd_store_let_go (const dt_result_t *result)
 {
     etcd_store_ask_t *ask = s_ask_of (result);
     ask->kept = false;
+    ask->store->kept_bytes -= result->body.bytes;
     if (!ask->handed_out) {
         s_ask_destroy (ask);
     }

@@ -10,7 +10,7 @@
 //
 // s_on_got runs exactly once, on the loop, never before the statement has ended; also when the client
 // refused the request, or while the store closes. A call may have gone by then: `user` is the method's,
-// and knows (etcd_ask.h does that for methods that answer once).
+// and knows (etcd_unary.h does that for methods that answer once).
 
 #ifndef ETCD_STORE_H
 #define ETCD_STORE_H
@@ -76,6 +76,9 @@ void etcd_store_asked (etcd_store_ask_t *ask, int rc);
 void etcd_store_keep (const dt_result_t *result);
 void etcd_store_let_go (const dt_result_t *result);
 
+// Of the bodies of all answers that are kept.
+uint64_t etcd_store_kept_bytes (const etcd_store_t *self);
+
 // NULL while the store closes.
 dt_client_t *etcd_store_client (etcd_store_t *self);
 etcd_loop_t *etcd_store_loop (etcd_store_t *self);
@@ -88,9 +91,6 @@ uint32_t etcd_store_member (const etcd_store_t *self);
 
 // Where clients reach this gateway.
 const char *etcd_store_client_url (const etcd_store_t *self);
-
-// The store as the gateway's own node alone sees it, for what is about that node.
-etcd_store_t *etcd_store_home (etcd_store_t *self);
 
 // --- keys and values -----------------------------------------------------------------------------
 

@@ -63,8 +63,8 @@ static void s_on_completed (void *user, bool done, etcd_error_t error)
     s_txn_t *self = user;
     if (done) {
         s_complete (self);
-    } else {
-        s_fail (self, error);
+    } else { // of all errors only this one does not say that nothing was written
+        s_fail (self, self->plan.writes.count > 0 ? ETCD_ERROR_TIMEOUT : error);
     }
 }
 

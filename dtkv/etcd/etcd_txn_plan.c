@@ -80,6 +80,7 @@ void etcd_txn_plan_deinit (etcd_txn_plan_t *self)
         etcd_range_deinit (&self->reads[i].range);
     }
     free (self->reads);
+    etcd_writes_deinit (&self->writes);
     void *const *memory = (void *const *) self->memory.data;
     for (size_t i = 0; i < self->memory.bytes / sizeof *memory; i++) {
         free (memory[i]);
@@ -326,6 +327,8 @@ static bool s_take_range (etcd_txn_plan_t *self, const Etcdserverpb__RequestOp *
         }
         page.index = index;
         read->whole = etcd_range_take (&read->range, &page);
+        read->range.writes = &self->writes;
+        read->range.earlier = self->writes.count;
     }
     read->answer = s_take (self, sizeof *read->answer);
     etcdserverpb__range_response__init (read->answer);
@@ -333,6 +336,17 @@ static bool s_take_range (etcd_txn_plan_t *self, const Etcdserverpb__RequestOp *
     to->response_case = ETCDSERVERPB__RESPONSE_OP__RESPONSE_RESPONSE_RANGE;
     to->response_range = read->answer;
     return true;
+}
+
+static void s_note_write (etcd_txn_plan_t *self, const ProtobufCBinaryData *key,
+                          const ProtobufCBinaryData *range_end)
+{
+    if (self->count > 0) { // else nobody asks
+        dt_buffer_t names = {0};
+        dt_range_t range = etcd_range_of (key, range_end, &names);
+        etcd_writes_add (&self->writes, &range);
+        dt_buffer_deinit (&names);
+    }
 }
 
 static void s_take_put (etcd_txn_plan_t *self, const Etcdserverpb__PutRequest *request,
@@ -394,8 +408,11 @@ static bool s_take_operation (etcd_txn_plan_t *self, const Etcdserverpb__Request
     }
     result.index = index;
     if (S_IS (operation, PUT)) {
+        s_note_write (self, &operation->request_put->key, &(ProtobufCBinaryData){0});
         s_take_put (self, operation->request_put, &result, to);
     } else if (S_IS (operation, DELETE_RANGE)) {
+        s_note_write (self, &operation->request_delete_range->key,
+                      &operation->request_delete_range->range_end);
         s_take_removal (self, &result, to);
     } else {
         to->response_case = ETCDSERVERPB__RESPONSE_OP__RESPONSE_RESPONSE_TXN;

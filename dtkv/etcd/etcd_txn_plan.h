@@ -3,7 +3,7 @@
 // Some things cannot be said in one request. They are `reads`:
 //
 // - A range within the transaction comes as its first page. If that is not all, the rest is fetched as of the
-//   transaction's index, and the answer waits for it.
+//   transaction's index (etcd_writes.h), and the answer waits for it.
 // - A range of a past revision is read before the transaction is sent: the past does not change.
 // - So is a value that a put is to keep. The put depends on its revision then; if that has changed meanwhile
 //   the whole transaction fails, and is planned anew.
@@ -26,7 +26,8 @@ typedef struct {
     const Etcdserverpb__TxnRequest *request; // borrowed
     etcd_txn_read_t *reads;                  // in the order of their operations; owned
     size_t count;
-    size_t recent; // that was looked for
+    size_t recent;        // that was looked for
+    etcd_writes_t writes; // in the branches that were taken, if there are reads
     Etcdserverpb__TxnResponse *answer;
     dt_buffer_t memory; // void *, of the answer
 } etcd_txn_plan_t;

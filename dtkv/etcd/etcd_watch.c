@@ -4,7 +4,8 @@
 //
 // A client that does not read is sent no more: a watch that has something to say then leaves its feed, and
 // reads on from where it was once there is room. So it costs the gateway no more than ETCD_CALL_WAITING_HIGH
-// and an answer; the rest waits in the nodes' history.
+// and an answer; the rest waits in the nodes' history. What it asks for is charged to its call as long as it
+// is kept.
 
 #include "dtkv/etcd/etcd_methods.h"
 
@@ -22,6 +23,7 @@
 enum {
     S_FRAGMENT_BYTES = 2 * 1024 * 1024, // etcd's limit of a request, and what gRPC adds
     S_NOTIFY_MS = 5000,                 // between answers that say how far a watch is
+    S_REQUEST_BYTES = 256,              // of memory for one, beside what is in it
     S_RETRY_MS = 200,                   // the store did not say how far it is
 };
 
@@ -31,6 +33,7 @@ typedef struct s_stream s_stream_t;
 typedef struct s_request {
     struct s_request *next;
     Etcdserverpb__WatchRequest *message; // owned
+    size_t bytes;                        // that are charged for it
 } s_request_t;
 
 typedef struct s_progress {
@@ -61,6 +64,14 @@ struct s_stream {
     etcd_timer_t retry, notify;
 };
 
+// Count what is kept for the client, or with a sign of -1 what is not any more.
+static void s_charge (s_stream_t *self, int sign, size_t bytes)
+{
+    if (self->call) {
+        etcd_call_charge (self->call, sign * (ptrdiff_t) bytes);
+    }
+}
+
 // --- readers -------------------------------------------------------------------------------------
 
 // Was it not sent yet all that the first progress to be told promises?
@@ -90,8 +101,15 @@ static void s_pause (s_reader_t *self)
     self->stream->paused = self;
 }
 
+// With its watch, and a feed that has its range once more.
+static size_t s_reader_bytes (const s_reader_t *self)
+{
+    return sizeof *self + sizeof *self->watch + 2 * (self->key.bytes + self->range_end.bytes);
+}
+
 static void s_free_reader (s_reader_t *self)
 {
+    s_charge (self->stream, -1, s_reader_bytes (self));
     etcd_feed_leave (&self->reader);
     if (self->paused) {
         s_reader_t **at = &self->stream->paused;
@@ -134,6 +152,7 @@ static void s_tell_progress (s_stream_t *self)
         self->progress_end = self->progress ? self->progress_end : &self->progress;
         etcd_watch_state_progress (&self->state, progress->revision);
         free (progress);
+        s_charge (self, -1, sizeof *progress);
         s_count_behind (self);
     }
 }
@@ -151,6 +170,7 @@ static void s_want_progress (s_stream_t *self, int64_t revision)
 {
     s_progress_t *progress = dt_zalloc (1, sizeof *progress);
     progress->revision = revision;
+    s_charge (self, 1, sizeof *progress);
     bool first = !self->progress;
     *self->progress_end = progress;
     self->progress_end = &progress->next;
@@ -167,7 +187,7 @@ static void s_on_changed (etcd_reader_t *reader, int64_t revision, Mvccpb__Event
 {
     s_reader_t *self = (s_reader_t *) reader;
     s_stream_t *stream = self->stream;
-    if (etcd_call_waiting (stream->call) > ETCD_CALL_WAITING_HIGH) {
+    if (etcd_call_is_full (stream->call)) {
         s_pause (self);
         return;
     }
@@ -214,7 +234,7 @@ static void s_on_notify (void *argument)
     for (size_t i = 0; i < self->state.count; i++) {
         etcd_watch_t *watch = self->state.items[i];
         s_reader_t *reader = watch->user;
-        if (watch->notify && reader->reader.feed) {
+        if (watch->notify && reader->reader.feed && !etcd_call_is_full (self->call)) {
             etcd_watch_state_notify (&self->state, watch, etcd_feed_position (&reader->reader));
         }
     }
@@ -257,6 +277,7 @@ static void s_create (s_stream_t *self, int64_t revision, Etcdserverpb__WatchCre
                       request->key.len ? request->key.len : 1);
     dt_buffer_append (&reader->range_end, request->range_end.data, request->range_end.len);
     watch->user = reader;
+    s_charge (self, 1, s_reader_bytes (reader));
     if (s_is_behind (self, watch)) {
         self->behind++;
     }
@@ -295,6 +316,7 @@ static void s_free_request (s_stream_t *self)
     self->first = request->next;
     self->end = self->first ? self->end : &self->first;
     self->waiting--;
+    s_charge (self, -1, request->bytes);
     etcdserverpb__watch_request__free_unpacked (request->message, NULL);
     free (request);
 }
@@ -398,6 +420,8 @@ static void s_on_message (etcd_call_t *call, const ProtobufCMessage *message)
     }
     s_request_t *request = dt_zalloc (1, sizeof *request);
     request->message = s_copy (message);
+    request->bytes = S_REQUEST_BYTES + protobuf_c_message_get_packed_size (message);
+    s_charge (self, 1, request->bytes);
     *self->end = request;
     self->end = &request->next;
     self->waiting++;

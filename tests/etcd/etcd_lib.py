@@ -87,6 +87,11 @@ class Server:
         self.process.kill()
         self.process.wait()
 
+    def calls(self, how: str, method: str) -> int:
+        """How many of a method were "started" or "handled", by its metrics."""
+        with urllib.request.urlopen(f"{self.url}/metrics", timeout=10) as answer:
+            return sum(map(int, re.findall(rf'^grpc_server_{how}_total{{.*grpc_method="{method}".*}} (\d+)$', answer.read().decode(), re.M)))
+
     def memory_kib(self) -> int:
         """What it has resident."""
         assert self.process

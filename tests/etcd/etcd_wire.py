@@ -20,6 +20,7 @@ from etcd_lib import Server
 from lib import ROOT, Skipped, Workspace
 
 Message = Any  # of the modules that protoc makes
+Metadata = tuple[tuple[str, str], ...]
 FILES = ("authpb", "etcdserverpb", "healthpb", "mvccpb", "v3electionpb", "v3lockpb")
 
 
@@ -45,13 +46,13 @@ class Messages:
 class Stream:
     """A call with any number of requests and answers. Answers are gathered as they come."""
 
-    def __init__(self, method: grpc.StreamStreamMultiCallable) -> None:
+    def __init__(self, method: grpc.StreamStreamMultiCallable, metadata: Metadata) -> None:
         self.requests: queue.Queue[Message | None] = queue.Queue()
         self.answers: list[Any] = []
         self.error: grpc.RpcError | None = None
         self.reads = threading.Event()
         self.reads.set()
-        self.call = method(self._say())
+        self.call = method(self._say(), metadata=metadata)
         self.thread = threading.Thread(target=self._hear, daemon=True)
         self.thread.start()
 
@@ -102,15 +103,15 @@ class Wire:
         request = getattr(module, f"{service}Request")
         return request.SerializeToString, getattr(module, f"{service}Response").FromString
 
-    def call(self, path: str, request: Message, timeout_s: float = 20) -> Any:
+    def call(self, path: str, request: Message, timeout_s: float = 20, metadata: Metadata = ()) -> Any:
         """A call that is answered once; raises grpc.RpcError."""
         serialize, parse = self._types(path)
         method = self.channel.unary_unary(path, request_serializer=serialize, response_deserializer=parse)
-        return method(request, timeout=timeout_s)
+        return method(request, timeout=timeout_s, metadata=metadata)
 
-    def stream(self, path: str) -> Stream:
+    def stream(self, path: str, metadata: Metadata = ()) -> Stream:
         serialize, parse = self._types(path)
-        return Stream(self.channel.stream_stream(path, request_serializer=serialize, response_deserializer=parse))
+        return Stream(self.channel.stream_stream(path, request_serializer=serialize, response_deserializer=parse), metadata)
 
     def close(self) -> None:
         self.channel.close()

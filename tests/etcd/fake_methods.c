@@ -125,7 +125,7 @@ static void s_on_room (etcd_call_t *call)
 {
     static uint8_t blob[BLOB_BYTES];
     Etcdserverpb__SnapshotResponse answer = ETCDSERVERPB__SNAPSHOT_RESPONSE__INIT;
-    while (s_sent < fake_blob_bytes && etcd_call_waiting (call) <= ETCD_CALL_WAITING_HIGH) {
+    while (s_sent < fake_blob_bytes && !etcd_call_is_full (call)) {
         answer.blob = (ProtobufCBinaryData){.len = BLOB_BYTES, .data = blob};
         etcd_call_answer (call, &answer.base);
         s_sent += BLOB_BYTES;

@@ -29,7 +29,7 @@ class Twins:
     """Both servers, and which revision of one is which of the other."""
 
     def __init__(self, etcd: str, gateway: str) -> None:
-        channels = [grpc.insecure_channel(address) for address in (etcd, gateway)]
+        channels = [grpc.insecure_channel(address, [("grpc.max_receive_message_length", -1)]) for address in (etcd, gateway)]
         self.kvs = [rpc.KVStub(channel) for channel in channels]
         self.leases = [rpc.LeaseStub(channel) for channel in channels]
         self.there: dict[int, int] = {}  # etcd's revision to the gateway's
@@ -74,7 +74,7 @@ class Twins:
         answers: list[Any] = []
         for kv, message in zip(self.kvs, (request, self.translate(request))):
             try:
-                answers.append(getattr(kv, method)(message, timeout=10))
+                answers.append(getattr(kv, method)(message, timeout=60))
             except grpc.RpcError as error:
                 answers.append((error.code(), error.details()))
         etcd, gateway = answers
@@ -84,7 +84,7 @@ class Twins:
             self._strip(gateway)
             self._replace(gateway, lambda revision: self.back.get(revision, -revision))
         if etcd != gateway:
-            raise Failure(f"{method} {request}\netcd: {etcd}\ngateway: {gateway}")
+            raise Failure(f"{method} {request!s:.3000}\netcd: {etcd!s:.3000}\ngateway: {gateway!s:.3000}")
         return etcd
 
     def _hear(self, method: str, etcd: Any, gateway: Any) -> None:
@@ -192,11 +192,48 @@ class Chance:
                               failure=[self.operation(depth) for _ in range(some.choice([0, 1, 2]))])
 
 
-def test_random_requests_have_the_same_answers(workspace: Workspace) -> None:
+def start(workspace: Workspace) -> Twins:
     etcd = etcd_lib.Etcd(workspace).start()
     etcd_lib.program(workspace)
-    gateway = etcd_lib.Gateway(workspace, workspace.node().endpoint).start()
-    twins = Twins(etcd.address, gateway.address)
+    return Twins(etcd.address, etcd_lib.Gateway(workspace, workspace.node(history_bytes_max="64MiB").endpoint).start().address)
+
+
+def put(key: bytes, value: bytes = b"new") -> Any:
+    return rpc.RequestOp(request_put=rpc.PutRequest(key=key, value=value))
+
+
+def removal(key: bytes, end: bytes = b"") -> Any:
+    return rpc.RequestOp(request_delete_range=rpc.DeleteRangeRequest(key=key, range_end=end))
+
+
+def fill(twins: Twins, count: int, value: bytes) -> None:
+    for first in range(0, count, 100):
+        twins.ask("Txn", rpc.TxnRequest(success=[put(b"k%05d" % number, value) for number in range(first, first + 100)]))
+
+
+def test_a_long_range_between_writes_is_of_its_place_in_the_transaction(workspace: Workspace) -> None:
+    """It does not fit into the transaction's answer; what follows it there changes what is fetched afterwards."""
+    twins = start(workspace)
+    for order, limit in ((0, 0), (2, 0), (0, 250), (2, 250), (0, 290)):
+        fill(twins, 300, b"x" * 10000)
+        long = rpc.RequestOp(request_range=rpc.RangeRequest(key=b"k", range_end=b"l", sort_order=order, limit=limit))
+        answer = twins.ask("Txn", rpc.TxnRequest(success=[
+            put(b"k00140"), removal(b"k00160", b"k00170"), long,
+            put(b"k00141"), put(b"k00150+"), removal(b"k00165", b"k00190"), removal(b"k00020"), removal(b"k00280", b"\0")]))
+        check_equal(answer.responses[2].response_range.count, 290, "keys in the range")
+        twins.ask("DeleteRange", rpc.DeleteRangeRequest(key=b"k", range_end=b"l"))
+
+
+def test_ranges_of_many_keys_are_compared_and_removed_at_once(workspace: Workspace) -> None:
+    twins = start(workspace)
+    fill(twins, 12000, b"v")
+    there = rpc.Compare(key=b"k", range_end=b"l", target=rpc.Compare.VERSION, result=rpc.Compare.EQUAL, version=1)
+    answer = twins.ask("Txn", rpc.TxnRequest(compare=[there], success=[removal(b"k", b"l")]))
+    check_equal(answer.responses[0].response_delete_range.deleted, 12000, "keys that were removed")
+
+
+def test_random_requests_have_the_same_answers(workspace: Workspace) -> None:
+    twins = start(workspace)
     for stub in twins.leases:
         for lease in LEASES:
             stub.LeaseGrant(rpc.LeaseGrantRequest(ID=lease, TTL=3600), timeout=10)

@@ -8,7 +8,7 @@ from typing import Any
 
 import grpc
 from etcd_lib import Gateway, program
-from etcd_wire import Messages, Stream, Wire
+from etcd_wire import Messages, Metadata, Stream, Wire
 import lib
 from lib import Cluster, Workspace, check, check_equal, until
 
@@ -42,10 +42,10 @@ class Writer:
         self.thread.join()
 
 
-def watch(wire: Wire, start: int = 0, **fields: Any) -> Stream:
+def watch(wire: Wire, start: int = 0, metadata: Metadata = (), **fields: Any) -> Stream:
     """A stream with one watch of all that the writer writes; returns once it is made."""
     rpc = wire.messages.etcdserverpb
-    stream = wire.stream("/etcdserverpb.Watch/Watch")
+    stream = wire.stream("/etcdserverpb.Watch/Watch", metadata)
     create = rpc.WatchCreateRequest(key=b"k", range_end=b"l", start_revision=start, **fields)
     stream.send(rpc.WatchRequest(create_request=create))
     until(lambda: stream.answers, "the watch is made")
@@ -85,6 +85,33 @@ def test_nothing_is_missed(workspace: Workspace) -> None:
         check_equal(revisions, sorted(set(revisions)), "revisions, each once and in order")
         wanted = {revision: value for revision, value in writer.revisions.items() if revision >= start}
         check(wanted.items() <= dict(told).items(), f"missed {wanted.items() - dict(told).items()}")
+
+
+def test_who_needs_a_leader_hears_that_there_is_none(workspace: Workspace) -> None:
+    """As with Go's WithRequireLeader. Other watches wait, and go on with the cluster."""
+    program(workspace)
+    messages = Messages(workspace)
+    cluster = Cluster(workspace).start()
+    cluster.leader()
+    wire = Wire(Gateway(workspace, cluster.endpoints).start(), messages)
+    needs = (("hasleader", "true"),)
+    needy, patient = watch(wire, metadata=needs), watch(wire)
+
+    def put() -> str:
+        try:
+            wire.call("/etcdserverpb.KV/Put", messages.etcdserverpb.PutRequest(key=b"k"), metadata=needs)
+        except grpc.RpcError as error:
+            return f"{error.code().name}: {error.details()}"
+        return "done"
+
+    cluster.nodes[2].kill()
+    cluster.nodes[3].kill()
+    ended = until(lambda: needy.error and [needy.error], "the watch that needs a leader ends", wait_s=60)[0]
+    check_equal((ended.code().name, ended.details()), ("UNAVAILABLE", "etcdserver: no leader"))
+    check_equal(put(), "UNAVAILABLE: etcdserver: no leader")
+    cluster.nodes[2].start()
+    until(lambda: put() == "done", "who needs a leader is served again", wait_s=60, period_s=0.1)
+    until(lambda: events(patient), "the other watch goes on", wait_s=60)
 
 
 def test_a_slow_reader_costs_little(workspace: Workspace) -> None:

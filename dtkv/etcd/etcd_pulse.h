@@ -1,0 +1,21 @@
+// etcd_pulse - whether the cluster has a leader, as far as this gateway can tell.
+//
+// A watch hears nothing while there is none, or while the gateway is cut off. Clients that would rather go
+// elsewhere then say so (`hasleader`, Go's WithRequireLeader), and etcd ends their streams after three
+// election times. Here the cluster is asked for a linearizable read once a second while there is such a stream.
+
+#ifndef ETCD_PULSE_H
+#define ETCD_PULSE_H
+
+#include "base/dt_env.h"
+#include "dtkv/etcd/etcd_call_internal.h"
+
+typedef struct etcd_pulse etcd_pulse_t;
+
+// Keeps etcd_service_set_led up to date, and says in the log when that changes.
+etcd_pulse_t *etcd_pulse_new (const dt_env_t *env, etcd_service_t *service);
+
+// Accepts a NULL pulse.
+void etcd_pulse_destroy (etcd_pulse_t **self_p);
+
+#endif // ETCD_PULSE_H

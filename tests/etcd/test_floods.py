@@ -1,0 +1,96 @@
+"""A client that asks for much and takes nothing costs the gateway what one connection may hold, and no more."""
+
+from __future__ import annotations
+
+import socket
+import struct
+from typing import Any
+
+from etcd_lib import Gateway, program
+from etcd_wire import Messages, Wire
+import lib
+from cluster import sanitized
+from lib import Workspace, check, check_equal, until
+
+MIB = 1024 * 1024
+LINK_MIB = 256  # ETCD_LINK_BYTES_MAX
+DATA, HEADERS, SETTINGS, END_STREAM, END_HEADERS = 0, 1, 4, 1, 4
+
+
+def frame(kind: int, flags: int, stream: int, payload: bytes) -> bytes:
+    return struct.pack(">I", len(payload))[1:] + struct.pack(">BBI", kind, flags, stream) + payload
+
+
+def call(stream: int, path: str, request: Any) -> bytes:
+    """A call of gRPC with a short request. Headers are literals, which needs no table."""
+    pairs = {":method": "POST", ":scheme": "http", ":path": path, ":authority": "test", "content-type": "application/grpc"}
+    head = b"".join(bytes([0, len(name)]) + name.encode() + bytes([len(value)]) + value.encode() for name, value in pairs.items())
+    message = request.SerializeToString()
+    return frame(HEADERS, END_HEADERS, stream, head) + frame(DATA, END_STREAM, stream, struct.pack(">BI", 0, len(message)) + message)
+
+
+def deaf_client(gateway: Gateway, path: str, request: Any, count: int) -> socket.socket:
+    """It has made so many calls, and opens no window for their answers."""
+    connection = socket.create_connection(("127.0.0.1", gateway.port))
+    connection.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + frame(SETTINGS, 0, 0, b"")
+                       + b"".join(call(2 * number + 1, path, request) for number in range(count)))
+    return connection
+
+
+def check_memory(workspace: Workspace, gateway: Gateway, asked_mib: int) -> None:
+    taken_mib = gateway.memory_kib() // 1024
+    print(f"  {taken_mib} MiB for {asked_mib} MiB that are not read")
+    # Buffers double as they grow, and answers on their way from the nodes are not counted yet.
+    check(taken_mib < 4 * LINK_MIB or sanitized(workspace.build), f"the gateway has {taken_mib} MiB")
+
+
+def test_answers_that_nobody_takes(workspace: Workspace) -> None:
+    program(workspace)
+    messages = Messages(workspace)
+    rpc = messages.etcdserverpb
+    gateway = Gateway(workspace, workspace.node().endpoint).start()
+    other = Wire(gateway, messages)
+    other.call("/etcdserverpb.KV/Put", rpc.PutRequest(key=b"k", value=b"x" * (MIB // 4)))
+    with deaf_client(gateway, "/etcdserverpb.KV/Range", rpc.RangeRequest(key=b"k"), 8000):
+        until(lambda: gateway.calls("handled", "Range") >= 8000, "all calls have ended", 60, 0.1)
+        check_memory(workspace, gateway, 2000)
+        check_equal(other.call("/etcdserverpb.KV/Range", rpc.RangeRequest(key=b"k")).count, 1, "others are served")
+
+
+def test_streams_that_nobody_reads(workspace: Workspace) -> None:
+    program(workspace)
+    messages = Messages(workspace)
+    rpc = messages.etcdserverpb
+    gateway = Gateway(workspace, workspace.node().endpoint).start()
+    other = Wire(gateway, messages)
+    create = rpc.WatchRequest(create_request=rpc.WatchCreateRequest(key=b"k", start_revision=1))
+    with deaf_client(gateway, "/etcdserverpb.Watch/Watch", create, 1500):
+        until(lambda: gateway.calls("started", "Watch") == 1500, "all streams are open", 60, 0.1)
+        heard = other.stream("/etcdserverpb.Watch/Watch")
+        heard.send(create)
+        until(lambda: heard.answers, "the last watch is made")
+        for _ in range(32):
+            other.call("/etcdserverpb.KV/Put", rpc.PutRequest(key=b"k", value=b"x" * (MIB // 16)))
+        until(lambda: len(heard.answers) == 33, "who reads is told all", 60)
+        check_memory(workspace, gateway, 3000)
+
+
+def test_watches_without_end(workspace: Workspace) -> None:
+    """While the cluster does not answer, what a stream asks for waits in the gateway."""
+    program(workspace)
+    messages = Messages(workspace)
+    rpc = messages.etcdserverpb
+    node = workspace.node()
+    gateway = Gateway(workspace, node.endpoint).start()
+    node.pause()
+    stream = Wire(gateway, messages).stream("/etcdserverpb.Watch/Watch")
+    request = rpc.WatchRequest(create_request=rpc.WatchCreateRequest(key=b"k" * MIB))
+    for _ in range(8 * LINK_MIB):
+        stream.send(request)
+    ended = until(lambda: stream.error and [stream.error], "the stream is ended", 120)[0]
+    check_equal(ended.details(), "etcdserver: too many requests")
+    check_memory(workspace, gateway, 8 * LINK_MIB)
+
+
+if __name__ == "__main__":
+    lib.main(globals())
