@@ -6,6 +6,7 @@ import json
 import os
 import re
 import shutil
+import socket
 import time
 
 import lib
@@ -78,6 +79,16 @@ def test_a_plain_node_tells_of_clients_that_encrypt(workspace: lib.Workspace) ->
     line = "ended before they could say anything.* needs no key"
     node.wait_log(line)
     check_equal(len(re.findall(line, node.log())), 1, f"lines /{line}/ in the first ten seconds")
+
+
+def test_so_it_does_if_they_hang_up_first(workspace: lib.Workspace) -> None:
+    """libzmq does, when the node's greeting comes before it has written the rest of its own."""
+    node = workspace.node()
+    with socket.create_connection(("127.0.0.1", int(node.endpoint.rsplit(":", 1)[1])), timeout=30) as client:
+        client.sendall(b"\xff" + bytes(8) + b"\x7f\x03")  # signature and revision
+        with client.makefile("rb") as heard:
+            check(b"NULL" in heard.read(64), "the node's mechanism")
+    node.wait_log("ended before they could say anything.* needs no key")
 
 
 def test_a_node_without_the_clusters_key_has_no_say(workspace: lib.Workspace) -> None:
