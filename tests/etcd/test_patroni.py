@@ -113,6 +113,8 @@ def test_a_primary_that_dies_has_a_successor(workspace: Workspace) -> None:
         until(lambda: second.sql("select count (*) from pg_class where relname = 'numbers'") == "1", "it follows", period_s=0.1)
         first.kill()
         until(lambda: second.is_now("primary"), "the replica takes over", 60, 0.1)
+        # Patroni says so once it has the lock, before PostgreSQL has done it.
+        until(lambda: second.sql("select pg_is_in_recovery ()") == "f", "it is promoted", 60, 0.1)
         check_equal(second.sql("insert into numbers values (43); select sum (number) from numbers"), "85")
         listed = lib.run(["patronictl", "-c", second.config, "list"]).text
         check("bob" in listed and "Leader" in listed, listed)
