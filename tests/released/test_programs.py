@@ -16,6 +16,7 @@ CORRECTED = {
         ("dtctl", '(2, ["get", "--timeout", "5", "k"]), ', ""),  # a number alone is seconds
         ("import_export", 'node.ctl("export", "t", out, code=1)', 'node.ctl("export", "t", out)'),  # every name has a file
         ("shell", '("get with.", ""),', ""),  # names with blanks are completed, too
+        ("shell", '("im", "import ")', '("im", "import  import-etcd ")'),  # new commands are offered, too
         ("import_export", 'check(set(os.listdir(out)) <= {"door"}', "check(not os.listdir(victim)"),
     ),
     "dtd": (
