@@ -135,14 +135,14 @@ def test_groups_that_come_and_go_under_faults_stay_linearizable(workspace):
         cluster.start()
         load = Load(workspace, cluster.endpoints, 18 + 2 * LATE_S, timeout_ms=2000, rate=100, seed=SEED)
         nemesis = Nemesis(cluster, plan(SEED, 18, faults), SEED)
-        with concurrent.futures.ThreadPoolExecutor(1) as beside:
+        with concurrent.futures.ThreadPoolExecutor(1) as beside:  # nodes that it starts end with its thread
             ended = beside.submit(nemesis.run)
             for group in (11, 12):
                 come_and_go(workspace, cluster, group)
             ended.result()
-        print(f"  seed {SEED}: {', '.join(nemesis.done)}", flush=True)
-        load.finish(writes_min=200)
-        cluster.settle()
+            print(f"  seed {SEED}: {', '.join(nemesis.done)}", flush=True)
+            load.finish(writes_min=200)
+            cluster.settle()
     finally:
         cluster.close()
 

@@ -1,4 +1,4 @@
-"""What Go's clientv3 sees through gateways is linearizable, while nodes and gateways die and links break."""
+"""What Go's clientv3 sees through gateways is linearizable and its watches miss nothing, while nodes and gateways die and links break."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ import etcd_lib
 import lib
 from cluster import Load, ProxiedCluster
 from etcd_lib import Gateway
-from lib import Workspace, until
+from lib import Workspace, check, check_equal, until
 from nemesis import LATE_S, Nemesis, plan
 
 SEED = int(os.environ.get("NEMESIS_SEED", "1"))
@@ -28,16 +28,16 @@ def test_histories_under_faults_are_linearizable(workspace: Workspace) -> None:
         load = Load(workspace, ",".join(each.address for each in gateways), SECONDS + 4 * LATE_S, program, seed=SEED)
         nemesis = Nemesis(cluster, plan(SEED, SECONDS, FAULTS), SEED)
         chance = random.Random(SEED)
-        with concurrent.futures.ThreadPoolExecutor(1) as beside:
+        with concurrent.futures.ThreadPoolExecutor(1) as beside:  # nodes that it starts end with its thread
             faults = beside.submit(nemesis.run)
             while concurrent.futures.wait([faults], timeout=4).not_done:
                 victim = chance.choice(gateways)
                 victim.kill()
                 victim.start()
             faults.result()
-        print(f"  seed {SEED}: {', '.join(nemesis.done)}", flush=True)
-        load.finish(writes_min=200)
-        cluster.settle()
+            print(f"  seed {SEED}: {', '.join(nemesis.done)}", flush=True)
+            check_equal(load.finish(writes_min=200)["missed"], 0, "changes that watches missed or were told wrong")
+            cluster.settle()
     finally:
         cluster.close()
 
@@ -51,7 +51,7 @@ def test_gateways_of_two_stores_are_found(workspace: Workspace) -> None:
     until(lambda: all(int(each.call("/v3/kv/range", {"key": "AA=="})["header"]["revision"]) > 100 for each in gateways),
           "both are written to", 60, 0.05)
     load.process.terminate()
-    load.end(writes_min=100, verdict=1)
+    check(load.end(writes_min=100, verdict=1)["missed"] > 0, "a watch at one misses what is written at the other")
 
 
 if __name__ == "__main__":

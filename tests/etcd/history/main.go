@@ -1,5 +1,6 @@
 // Clients of etcd that ask random things until SIGTERM, and write down what they were told as tests/lin reads it
-// (lin_history.h). Revisions stand where indexes do.
+// (lin_history.h). Revisions stand where indexes do. Each of them also watches; at the end it is counted what
+// they missed.
 package main
 
 import (
@@ -55,6 +56,7 @@ type operation struct {
 type client struct {
 	kv     clientv3.KV
 	chance *rand.Rand
+	watch  *watcher
 	seen   map[string]uint64 // values, as they were last read or written
 }
 
@@ -66,14 +68,18 @@ func text(value uint64) string {
 	return strconv.FormatUint(value, 10)
 }
 
+func number(kv *mvccpb.KeyValue) uint64 {
+	value, err := strconv.ParseUint(string(kv.Value), 10, 64)
+	if err != nil {
+		log.Fatalf("%s has a value that nobody wrote: %q", kv.Key, kv.Value)
+	}
+	return value
+}
+
 func valueOf(kvs []*mvccpb.KeyValue, key string) uint64 {
 	for _, kv := range kvs {
 		if string(kv.Key) == key {
-			value, err := strconv.ParseUint(string(kv.Value), 10, 64)
-			if err != nil {
-				log.Fatalf("%s has a value that nobody wrote: %q", key, kv.Value)
-			}
-			return value
+			return number(kv)
 		}
 	}
 	return 0
@@ -163,6 +169,20 @@ func (op operation) isRead() bool {
 	return op.kind == "get" || op.kind == "list"
 }
 
+// changes are those that it was told it made.
+func (op operation) changes() (all []change) {
+	if op.isRead() || op.outcome == "" || op.outcome == "absent" || op.outcome == "mismatch" {
+		return nil
+	}
+	for i, key := range op.keys {
+		all = append(all, change{revision: op.revision, key: key})
+		if op.values != nil {
+			all[i].value = op.values[i]
+		}
+	}
+	return all
+}
+
 // line says an operation in words. Whatever an error says, a write that has one may have happened.
 func (op operation) line(client int, called, returned time.Duration) string {
 	values := make([]string, len(op.values))
@@ -179,6 +199,7 @@ func (op operation) line(client int, called, returned time.Duration) string {
 type history struct {
 	sync.Mutex
 	file                   *bufio.Writer
+	changes                []change
 	clients                int
 	reads, writes, unknown int
 }
@@ -197,6 +218,7 @@ func (h *history) add(op operation, line string) {
 	if _, err := h.file.WriteString(line); err != nil {
 		log.Fatal(err)
 	}
+	h.changes = append(h.changes, op.changes()...)
 	switch {
 	case op.outcome != "" && op.isRead():
 		h.reads++
@@ -238,13 +260,15 @@ func main() {
 	until, stop := signal.NotifyContext(until, syscall.SIGTERM)
 	defer stop()
 	var done sync.WaitGroup
+	var clients []*client
 	for i := int64(0); i < clientCount; i++ {
 		// It asks the endpoints in turn: what one has acknowledged, the next must know.
 		etcd, err := clientv3.New(clientv3.Config{Endpoints: strings.Split(*endpoints, ",")})
 		if err != nil {
 			log.Fatal(err)
 		}
-		c := client{kv: etcd, chance: rand.New(rand.NewSource(*seed*clientCount + i)), seen: map[string]uint64{}}
+		c := &client{kv: etcd, chance: rand.New(rand.NewSource(*seed*clientCount + i)), watch: newWatcher(etcd), seen: map[string]uint64{}}
+		clients = append(clients, c)
 		done.Add(1)
 		go func() {
 			defer done.Done()
@@ -255,5 +279,9 @@ func main() {
 	if err := h.file.Flush(); err != nil {
 		log.Fatal(err)
 	}
-	fmt.Printf("reads=%d writes=%d unknown=%d\n", h.reads, h.writes, h.unknown)
+	missed := 0
+	for _, c := range clients {
+		missed += c.watch.finish(c.kv, h.changes)
+	}
+	fmt.Printf("reads=%d writes=%d unknown=%d missed=%d\n", h.reads, h.writes, h.unknown, missed)
 }
