@@ -1,6 +1,7 @@
 // dtetcd - the gateway as a process: settings, signals, the order of the end.
 
 #include <errno.h>
+#include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,6 +17,7 @@
 #include "base/dt_version.h"
 #include "dtkv/etcd/dtetcd_listen.h"
 #include "dtkv/etcd/dtetcd_options.h"
+#include "dtkv/etcd/etcd_call_internal.h"
 #include "dtkv/etcd/etcd_gateway.h"
 #include "dtkv/etcd/etcd_loop_run.h"
 #include "dtkv/etcd/etcd_methods.h"
@@ -34,16 +36,11 @@ enum {
 };
 
 static const etcd_method_t *const s_tables[] = {
-    etcd_auth_methods,
-    etcd_cluster_methods,
-    etcd_election_methods,
-    etcd_health_methods,
-    etcd_kv_methods,
-    etcd_lease_methods,
-    etcd_lock_methods,
-    etcd_maintenance_methods,
-    etcd_watch_methods,
-    NULL,
+    etcd_auth_methods,     etcd_cluster_methods,
+    etcd_election_methods, etcd_health_methods,
+    etcd_kv_methods,       etcd_lease_methods,
+    etcd_lock_methods,     etcd_maintenance_methods,
+    etcd_watch_methods,    NULL,
 };
 
 typedef struct {
@@ -140,9 +137,26 @@ static int s_start (dtetcd_t *self)
     return rc;
 }
 
+// Say so if the cluster refuses values that etcd takes. False: it has not answered yet.
+static bool s_look_at_limits (dtetcd_t *self)
+{
+    dt_limits_t limits;
+    if (dt_client_limits (etcd_store_client (self->store), &limits) != 0) {
+        return false;
+    }
+    if (limits.value_bytes_max < ETCD_REQUEST_BYTES_MAX) {
+        dt_log_warn (&self->env, s_part,
+                     "the cluster refuses values above %" PRIu64
+                     " bytes, which etcd takes; to allow them: dtctl group set 1 "
+                     "value-bytes-max=1536KiB",
+                     limits.value_bytes_max);
+    }
+    return true;
+}
+
 static void s_serve (dtetcd_t *self)
 {
-    while (!self->signal) {
+    for (bool looked = false; !self->signal; looked = looked || s_look_at_limits (self)) {
         etcd_loop_turn (self->loop, TURN_MS);
         if (self->signal == SIGHUP) {
             self->signal = 0;

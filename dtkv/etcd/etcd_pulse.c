@@ -16,6 +16,7 @@ enum {
 struct etcd_pulse {
     const dt_env_t *env;
     etcd_service_t *service; // NULL: it is freed once the store has answered
+    bool asked;              // once at least: who was given a wrong endpoint is to hear of it
     etcd_timer_t timer;      // does not run while the store is asked
 };
 
@@ -40,7 +41,9 @@ static void s_on_read (void *user, const dt_result_t *result)
     if (led && self->service->leaderless) {
         dt_log_info (self->env, s_part, "the cluster answers again");
     } else if (!led && !self->service->leaderless) {
-        dt_log_warn (self->env, s_part, "the cluster has no leader, or cannot be reached");
+        dt_log_warn (self->env, s_part,
+                     "the cluster has no leader, or --endpoint leads to none: %.*s",
+                     (int) result->message.bytes, (const char *) result->message.data);
     }
     etcd_service_set_led (self->service, led);
     s_wait (self);
@@ -50,10 +53,11 @@ static void s_on_time (void *argument)
 {
     etcd_pulse_t *self = argument;
     etcd_store_t *store = self->service->store;
-    if (!self->service->need_leader && !self->service->leaderless) {
+    if (self->asked && !self->service->need_leader && !self->service->leaderless) {
         s_wait (self);
         return;
     }
+    self->asked = true;
     ETCD_STORE_ASK (store, s_on_read, self, dt_client_get_async, etcd_store_root (store),
                     &(dt_call_options_t){.timeout_ms = S_PATIENCE_MS});
 }

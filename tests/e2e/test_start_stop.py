@@ -158,6 +158,7 @@ def test_with_etcd_a_gateway_runs_beside_each_node(workspace):
         try:
             ran = start(workspace, port, nodes, f"--etcd={etcd}", *(["--secure"] if nodes == "1" else []))
             check("get greeting" in ran.text and "hello" in ran.text or "aGVsbG8=" in ran.text, ran.text)
+            check("dtctl group set 1 value-bytes-max=1536KiB" in ran.text, f"values as large as etcd's: {ran.text}")
             for i in range(len(folders)):
                 with socket.create_connection(("127.0.0.1", etcd + 10 * i)):
                     pass
@@ -165,6 +166,7 @@ def test_with_etcd_a_gateway_runs_beside_each_node(workspace):
                 os.kill(int(file.read()), signal.SIGKILL)
             ran = start(workspace, port, nodes, f"--etcd={etcd}")
             check_equal(ran.text.count("API runs already"), len(folders) - 1, "gateways that were left alone")
+            check("group set" not in ran.text, f"settings that were chosen stay: {ran.text}")
             check_equal(stop(workspace).text.count("stopping the gateway"), len(folders), "gateways that were ended")
         finally:
             stop(workspace, code=None)

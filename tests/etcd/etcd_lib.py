@@ -175,7 +175,7 @@ def go_program(workspace: Workspace, folder: str) -> str:
     return path
 
 
-def gateways_of(workspace: Workspace, cluster: lib.Cluster) -> dict[int, Gateway]:
+def gateways_of(workspace: Workspace, cluster: lib.Cluster) -> dict[int, Server]:
     """A gateway beside each node, started."""
     def endpoints(own: int) -> str:
         return ",".join(cluster.service[number] for number in sorted(cluster.nodes, key=lambda number: number != own))

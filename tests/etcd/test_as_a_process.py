@@ -50,6 +50,19 @@ def test_pages_answer_head_without_a_body(workspace: Workspace) -> None:
     check(f"Content-Length: {len(body)}" in heads[0], f"the length of what GET gives: {heads[0]}")
 
 
+def test_the_log_tells_of_a_cluster_that_is_not_there_or_takes_less_than_etcd(workspace: Workspace) -> None:
+    node = workspace.node()
+    gateway = Gateway(workspace, node.endpoint)
+    node.pause()
+    with open(gateway.log_path, "wb") as log:
+        workspace.processes.append(subprocess.Popen(gateway.arguments(), stdin=subprocess.DEVNULL, stderr=log))
+    until(lambda: "--endpoint leads to none" in gateway.log(), "the log says that no node answers")
+    node.resume()
+    until(lambda: "answers again" in gateway.log() and "value-bytes-max=1536KiB" in gateway.log(), "the log has the advice")
+    node.ctl("group", "set", "1", "value-bytes-max=1536KiB")
+    gateway.call("/v3/kv/put", {"key": "aw==", "value": "eHh4" * 500000})
+
+
 def test_addresses_are_taken_as_people_write_them(workspace: Workspace) -> None:
     node = workspace.node()
     for form in ("127.0.0.1:{}", "http://127.0.0.1:{}/"):

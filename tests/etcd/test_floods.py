@@ -6,7 +6,7 @@ import socket
 import struct
 from typing import Any
 
-from etcd_lib import Gateway, program
+from etcd_lib import Gateway, Server, program
 from etcd_wire import Messages, Wire
 import lib
 from cluster import sanitized
@@ -29,7 +29,7 @@ def call(stream: int, path: str, request: Any) -> bytes:
     return frame(HEADERS, END_HEADERS, stream, head) + frame(DATA, END_STREAM, stream, struct.pack(">BI", 0, len(message)) + message)
 
 
-def deaf_client(gateway: Gateway, path: str, request: Any, count: int) -> socket.socket:
+def deaf_client(gateway: Server, path: str, request: Any, count: int) -> socket.socket:
     """It has made so many calls, and opens no window for their answers."""
     connection = socket.create_connection(("127.0.0.1", gateway.port))
     connection.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + frame(SETTINGS, 0, 0, b"")
@@ -37,7 +37,7 @@ def deaf_client(gateway: Gateway, path: str, request: Any, count: int) -> socket
     return connection
 
 
-def check_memory(workspace: Workspace, gateway: Gateway, asked_mib: int) -> None:
+def check_memory(workspace: Workspace, gateway: Server, asked_mib: int) -> None:
     taken_mib = gateway.memory_kib() // 1024
     print(f"  {taken_mib} MiB for {asked_mib} MiB that are not read")
     # Buffers double as they grow, and answers on their way from the nodes are not counted yet.

@@ -10,7 +10,7 @@ TRANSACTION, GUARDED, RANGE_REMOVE, PUT_ATTACHED, ABSENT_OK = 89, 94, 109, 113, 
 NESTED = b"\x92\x90\x91\x92\x46\x92\xc4\x01n\x00"  # a transaction: [[], [[remove, ["n", 0]]]]
 
 # Each does something that the released version refuses, or does otherwise.
-NEW = (
+NEW: tuple[tuple[int, list[object]], ...] = (
     (dongting.REMOVE, [b"none", ABSENT_OK]),
     (dongting.BATCH_REMOVE, [[b"none"], ABSENT_OK]),
     (TRANSACTION, [[], [[dongting.REMOVE, [b"none", ABSENT_OK]]]]),
