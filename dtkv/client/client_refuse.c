@@ -4,10 +4,9 @@
 
 static _Thread_local const char *s_why = "";
 
-int client_refuse (int code, const char *why)
+void client_note_why (const char *why)
 {
     s_why = why;
-    return code;
 }
 
 const char *dt_client_why (void)

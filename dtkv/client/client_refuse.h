@@ -6,7 +6,14 @@
 #define CLIENT_NO_BYTES "an argument is NULL, or out of its range"
 #define CLIENT_NO_FLAGS "this call takes no flags"
 
-// Note for this thread why a call ends with a code, as static text; returns the code.
-int client_refuse (int code, const char *why);
+// Note for this thread why a call ends, as static text.
+void client_note_why (const char *why);
+
+// The same for a call that ends with this code, which it returns.
+static inline int client_refuse (int code, const char *why)
+{
+    client_note_why (why);
+    return code;
+}
 
 #endif // CLIENT_REFUSE_H

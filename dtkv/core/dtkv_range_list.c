@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "base/dt_assert.h"
 #include "dtkv/core/dtkv_decoder.h"
 #include "dtkv/core/dtkv_ops.h"
 #include "dtkv/core/dtkv_page.h"
@@ -144,6 +145,7 @@ static void s_write_child (const dtkv_view_t *view, const s_child_t *child, uint
 // out, whatever comes and goes meanwhile. In order that is the name right behind the last one.
 static void s_write_next (msgpack_slice_t last, bool reverse, dt_buffer_t *reply)
 {
+    dt_assert (last.data); // a page takes its first child, however large
     uint32_t bytes = (uint32_t) last.bytes + (reverse ? 0 : 1);
     uint8_t *start = dt_buffer_reserve (reply, MSGPACK_HEADER_BYTES_MAX + (size_t) bytes);
     uint8_t *place = msgpack_put_bin (start, bytes);

@@ -326,10 +326,12 @@ static int s_shell_with_late_job (void *unused)
         signal (SIGTERM, SIG_DFL);
     }
     sigprocmask (SIG_UNBLOCK, &asked, NULL);
-    while (!is_job) {
+    if (is_job) {
+        return s_run_late (unused);
+    }
+    for (;;) {
         pause ();
     }
-    return s_run_late (unused);
 }
 
 START_TEST (a_program_that_a_shell_just_put_into_the_background_misses_no_signal)
