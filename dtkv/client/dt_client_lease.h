@@ -82,9 +82,9 @@ DT_PUBLIC void dt_txn_put_attached (dt_txn_t *self, dt_bytes_t path, dt_bytes_t 
 // Forgetting -------------------------------------------------------------------------------------
 
 // Drop the history up to an index, on all nodes of the group: what is older is DT_COMPACTED for
-// watches, get_at, diff and ranges from then on; the state at `index` itself can still be read.
-// DT_COMPACTED: as much was forgotten before. DT_CLIENT_REQ_ERROR: the index is still to come. Takes
-// the right to operate the cluster, where there are rules.
+// watches, get_at, diff and ranges from then on; the state at `index` itself can still be read, and
+// its changes watched. DT_COMPACTED: as much was forgotten before. DT_CLIENT_REQ_ERROR: the index is
+// still to come. Takes the right to operate the cluster, where there are rules.
 DT_PUBLIC int dt_client_forget_async (dt_client_t *self, uint64_t index,
                                       const dt_call_options_t *options, dt_callback_t *callback,
                                       void *user);

@@ -104,10 +104,17 @@ uint64_t dtkv_history_bytes (const dtkv_history_t *self);
 // Assert the whole invariant.
 void dtkv_history_check (const dtkv_history_t *self);
 
-// The oldest index at which one may ask what was, and behind which a watch may begin.
+// The oldest index at which one may ask what was.
 static inline uint64_t dtkv_history_oldest (const dtkv_history_t *self)
 {
     return self->floor > self->forgotten ? self->floor : self->forgotten;
+}
+
+// The oldest index behind which a watch may begin: the changes of the entry up to which all was
+// forgotten are not older than it.
+static inline uint64_t dtkv_history_oldest_watch (const dtkv_history_t *self)
+{
+    return self->floor >= self->forgotten ? self->floor : self->forgotten - 1;
 }
 
 // The event at a position from first to next - 1.

@@ -298,7 +298,7 @@ static int s_refusal (const dtkv_watches_t *self, const watch_stream_t *stream,
         return DTKV_TOO_MANY_WATCHES;
     }
     bool past = wanted->has_after && !wanted->initial;
-    return past && wanted->after < dtkv_history_oldest (dtkv_store_history (self->store))
+    return past && wanted->after < dtkv_history_oldest_watch (dtkv_store_history (self->store))
                ? DTKV_COMPACTED
                : 0;
 }
@@ -354,7 +354,8 @@ static int s_add (dtkv_watches_t *self, watch_stream_t *stream, s_body_t *body, 
         msgpack_write_uint (reply, wanted.id);
         msgpack_write_uint (reply, (uint64_t) code);
         if (code == DTKV_COMPACTED) {
-            msgpack_write_uint (reply, dtkv_history_oldest (dtkv_store_history (self->store)));
+            msgpack_write_uint (reply,
+                                dtkv_history_oldest_watch (dtkv_store_history (self->store)));
         }
         if (mount) { // the same places as in the push that says so later
             msgpack_write_uint (reply, 0);

@@ -146,8 +146,9 @@ START_TEST (what_is_forgotten_reaches_who_watches_already_and_nobody_else)
     ask ("c", 1, PROTOCOL_WATCH_ADD, "\x92\x01\x91\x92\x01\xa0");
     kv_put (&s_kv, "a", "1", 0);
     kv_put (&s_kv, "a", "2", 0);
-    ck_assert_int_eq (kv_apply_text (&s_kv, PROTOCOL_FORGET, "[2]"), DTKV_SUCCESS);
-    ck_assert_str_eq (s_pushes (1000), "7:0:1/2");
+    kv_put (&s_kv, "a", "3", 0);
+    ck_assert_int_eq (kv_apply_text (&s_kv, PROTOCOL_FORGET, "[3]"), DTKV_SUCCESS);
+    ck_assert_str_eq (s_pushes (1000), "7:0:1/3");
     ask ("c", 1, PROTOCOL_WATCH_ADD, "\x92\x01\x91\x93\x02\xa0\x81\x03\x01");
     ck_assert_str_eq (kv_reply (&s_kv), "[[2 39 2]]");
     ask ("c", 1, PROTOCOL_WATCH_ADD, "\x92\x01\x91\x93\x02\xa0\x81\x03\x02");
