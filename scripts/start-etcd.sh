@@ -7,19 +7,19 @@ near=${near%:*}
 
 # gateway FOLDER PORT ENDPOINTS: start one for the node in FOLDER, unless it runs, and wait until it answers.
 gateway () {
-    local place=$1 at=$2 nodes_by=$3 pid deadline settings=$1/dtetcd.zpl others=
+    local place=$1 at=$2 nodes_by=$3 pid deadline settings=$1/dtetcd.zpl name=$host
     if pid=$(running_gateway "$place"); then
         say "a gateway for etcd's API runs already, process $pid"
         return
     fi
     [ -x "$dtetcd" ] || die "$(short "$dtetcd") is not there: cmake says which of its libraries is missing"
     check_port "$near" "$at" --etcd=
-    [ "$near" = "$host" ] || others="advertise = \"http://$(uname -n):$at\"" # clients go where it says it is
+    [ "$near" = "$host" ] || name=$(uname -n) # clients go where it says it is
     keep "$settings" <<TEXT
 #   The gateway for etcd's API in $place, written by scripts/start.
 listen = "http://$host:$at"
 endpoint = "$nodes_by"
-$others
+advertise = "http://$name:$at"
 ${secret:+key = \"$DTCTL_KEY\"}
 TEXT
     apart "$place/dtetcd.log" "$dtetcd" --config "$settings"

@@ -1,10 +1,12 @@
 """scripts/start and scripts/stop: one command to a node that serves, one to end it."""
 
 import contextlib
+import json
 import os
 import signal
 import socket
 import tempfile
+import urllib.request
 
 import lib
 from lib import check, check_equal, until
@@ -148,6 +150,11 @@ def test_a_cluster_is_started_mended_and_stopped(workspace):
         stop(workspace, code=None)
 
 
+def client_urls(gateway):
+    with urllib.request.urlopen(f"{gateway}/v3/cluster/member/list", b"{}", timeout=30) as answer:
+        return sorted(url for member in json.load(answer)["members"] for url in member.get("clientURLs", []))
+
+
 def test_with_etcd_a_gateway_runs_beside_each_node(workspace):
     if not os.path.exists(os.path.join(workspace.build, "dtkv/etcd/dtetcd")):
         raise lib.Skipped("dtetcd was not built: its libraries are missing")
@@ -159,9 +166,9 @@ def test_with_etcd_a_gateway_runs_beside_each_node(workspace):
             ran = start(workspace, port, nodes, f"--etcd={etcd}", *(["--secure"] if nodes == "1" else []))
             check("get greeting" in ran.text and "hello" in ran.text or "aGVsbG8=" in ran.text, ran.text)
             check("dtctl group set 1 value-bytes-max=1536KiB" in ran.text, f"values as large as etcd's: {ran.text}")
-            for i in range(len(folders)):
-                with socket.create_connection(("127.0.0.1", etcd + 10 * i)):
-                    pass
+            urls = [f"http://127.0.0.1:{etcd + 10 * i}" for i in range(len(folders))]
+            for url in urls:
+                until(lambda: client_urls(url) == urls, f"{url} names all gateways")
             with open(os.path.join(place, folders[0], "dtetcd.pid"), encoding="ascii") as file:
                 os.kill(int(file.read()), signal.SIGKILL)
             ran = start(workspace, port, nodes, f"--etcd={etcd}")
