@@ -9,10 +9,11 @@
 #include "dtkv/etcd/etcd_call.h"
 #include "dtkv/etcd/etcd_error.h"
 
-// The session of a lease, and the lease of a session that owns a key.
+// The session of a lease, and the lease of a session that owns a key. A negative id is nobody's, as 0
+// is: with its sign lost it would name another lease.
 static inline uint64_t etcd_lease_session (int64_t lease)
 {
-    return DT_SESSION_WISHED | (uint64_t) lease;
+    return DT_SESSION_WISHED | (uint64_t) (lease > 0 ? lease : 0);
 }
 
 static inline int64_t etcd_lease_of (uint64_t session)

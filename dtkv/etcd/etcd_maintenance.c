@@ -2,6 +2,7 @@
 
 #include "dtkv/admin/admin_node.h"
 #include "dtkv/etcd/etcd_error.h"
+#include "dtkv/etcd/etcd_hash.h"
 #include "dtkv/etcd/etcd_methods.h"
 #include "dtkv/etcd/etcd_store.h"
 #include "dtkv/etcd/etcd_unary.h"
@@ -11,17 +12,15 @@
 typedef struct {
     etcd_unary_t unary;
     etcd_store_t *store;
-    int64_t revision; // of HashKV
 } s_ask_t;
 
 // Ask the node for its status on behalf of a call.
-static void s_ask (etcd_call_t *call, int64_t revision, etcd_store_done_t *done)
+static void s_ask (etcd_call_t *call, etcd_store_done_t *done)
 {
     etcd_store_t *store = etcd_store_of (call);
     if (store) {
         s_ask_t *self = etcd_unary_new (call, sizeof *self);
         self->store = store;
-        self->revision = revision;
         ETCD_STORE_ASK (etcd_store_home (store), done, self, dt_client_status_async, NULL);
     }
 }
@@ -40,21 +39,6 @@ static etcd_call_t *s_read (s_ask_t *self, const dt_result_t *result, admin_node
 
 // --- Status --------------------------------------------------------------------------------------
 
-static uint64_t s_number (const dt_result_t *result, const char *name)
-{
-    dt_iterator_t items;
-    dt_status_item_t item;
-    if (dt_result_status (result, &items)) {
-        while (dt_status_item_next (&items, &item)) {
-            if (item.name.bytes == strlen (name) &&
-                memcmp (item.name.data, name, strlen (name)) == 0) {
-                return item.number;
-            }
-        }
-    }
-    return 0;
-}
-
 static void s_on_status (void *user, const dt_result_t *result)
 {
     s_ask_t *self = user;
@@ -67,8 +51,8 @@ static void s_on_status (void *user, const dt_result_t *result)
         etcd_store_header (self->store, &header, node.applied_index);
         answer.header = &header;
         answer.version = ETCD_VERSION;
-        answer.dbsize = (int64_t) s_number (result, "memory_bytes");
-        answer.dbsizeinuse = (int64_t) s_number (result, "bytes");
+        answer.dbsize = (int64_t) etcd_store_status_number (result, "memory_bytes");
+        answer.dbsizeinuse = (int64_t) etcd_store_status_number (result, "bytes");
         answer.leader = node.leader;
         answer.raftindex = node.commit_index;
         answer.raftterm = node.term;
@@ -89,10 +73,10 @@ static void s_on_status (void *user, const dt_result_t *result)
 static void s_status (etcd_call_t *call, const ProtobufCMessage *message)
 {
     (void) message;
-    s_ask (call, 0, s_on_status);
+    s_ask (call, s_on_status);
 }
 
-// --- hashes --------------------------------------------------------------------------------------
+// --- Hash ----------------------------------------------------------------------------------------
 
 static uint32_t s_fold (uint64_t digest)
 {
@@ -118,34 +102,7 @@ static void s_on_hash (void *user, const dt_result_t *result)
 static void s_hash (etcd_call_t *call, const ProtobufCMessage *message)
 {
     (void) message;
-    s_ask (call, 0, s_on_hash);
-}
-
-// A node knows the digest of its state as it is now, of no other revision.
-static void s_on_hash_kv (void *user, const dt_result_t *result)
-{
-    s_ask_t *self = user;
-    admin_node_t node;
-    etcd_call_t *call = s_read (self, result, &node);
-    uint64_t revision = self->revision > 0 ? (uint64_t) self->revision : node.applied_index;
-    if (call && revision != node.applied_index) {
-        etcd_error_end (call, revision > node.applied_index ? ETCD_ERROR_FUTURE_REVISION
-                                                            : ETCD_ERROR_COMPACTED);
-    } else if (call) {
-        Etcdserverpb__HashKVResponse answer = ETCDSERVERPB__HASH_KVRESPONSE__INIT;
-        Etcdserverpb__ResponseHeader header;
-        etcd_store_header (self->store, &header, node.applied_index);
-        answer.header = &header;
-        answer.hash = s_fold (node.digest);
-        answer.compact_revision = (int64_t) s_number (result, "history_from");
-        etcd_call_reply (call, &answer.base);
-    }
-    free (self);
-}
-
-static void s_hash_kv (etcd_call_t *call, const ProtobufCMessage *message)
-{
-    s_ask (call, ((const Etcdserverpb__HashKVRequest *) message)->revision, s_on_hash_kv);
+    s_ask (call, s_on_hash);
 }
 
 // --- Alarm ---------------------------------------------------------------------------------------
@@ -189,7 +146,7 @@ static void s_alarm (etcd_call_t *call, const ProtobufCMessage *message)
         etcd_call_end (call, ETCD_UNIMPLEMENTED,
                        "etcdserver: alarms are raised by what is wrong, not by requests");
     } else {
-        s_ask (call, 0, s_on_alarm);
+        s_ask (call, s_on_alarm);
     }
 }
 
@@ -272,7 +229,7 @@ const etcd_method_t etcd_maintenance_methods[] = {
     S_METHOD ("Defragment", "/v3/maintenance/defragment", defragment_, s_defragment),
     S_METHOD ("Hash", "/v3/maintenance/hash", hash_, s_hash),
     // etcd gives both the same path in JSON, and answers Hash there.
-    S_METHOD ("HashKV", NULL, hash_kv, s_hash_kv),
+    S_METHOD ("HashKV", NULL, hash_kv, etcd_hash_kv),
     {
         .path = "/etcdserverpb.Maintenance/Snapshot",
         .json_path = "/v3/maintenance/snapshot",

@@ -473,9 +473,24 @@ bool etcd_store_key (const etcd_store_t *self, dt_bytes_t path, dt_buffer_t *key
     return true;
 }
 
+uint64_t etcd_store_status_number (const dt_result_t *result, const char *name)
+{
+    dt_iterator_t items;
+    dt_status_item_t item;
+    if (dt_result_status (result, &items)) {
+        while (dt_status_item_next (&items, &item)) {
+            if (item.name.bytes == strlen (name) &&
+                memcmp (item.name.data, name, strlen (name)) == 0) {
+                return item.number;
+            }
+        }
+    }
+    return 0;
+}
+
 uint64_t etcd_store_session (int64_t lease)
 {
-    return lease == 0 ? 0 : DT_SESSION_WISHED | (uint64_t) lease;
+    return lease == 0 ? 0 : DT_SESSION_WISHED | (uint64_t) (lease > 0 ? lease : 0);
 }
 
 int64_t etcd_store_lease (const dt_node_t *node)

@@ -86,6 +86,9 @@ etcd_loop_t *etcd_store_loop (etcd_store_t *self);
 // The store as the gateway's own node alone tells of it, for what is about that node.
 etcd_store_t *etcd_store_home (etcd_store_t *self);
 
+// A number in a node's answer to dt_client_status; 0: it has none of this name.
+uint64_t etcd_store_status_number (const dt_result_t *result, const char *name);
+
 // That node's number; 0: it has not answered yet.
 uint32_t etcd_store_member (const etcd_store_t *self);
 

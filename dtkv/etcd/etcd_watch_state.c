@@ -122,6 +122,7 @@ etcd_watch_t *etcd_watch_state_create (etcd_watch_state_t *self, int64_t revisio
     etcd_watch_t *watch = dt_zalloc (1, sizeof *watch);
     watch->id = s_choose_id (self, request->watch_id);
     watch->next = request->start_revision > 0 ? request->start_revision : revision + 1;
+    watch->awaited = watch->next > revision + 1 ? watch->next : 0;
     watch->fragment = request->fragment;
     watch->notify = request->progress_notify;
     s_insert (self, watch);
@@ -181,7 +182,8 @@ void etcd_watch_state_notify (etcd_watch_state_t *self, etcd_watch_t *watch, int
 {
     bool quiet = watch->quiet;
     watch->quiet = true;
-    if (watch->notify && quiet) {
+    // Until the store is where a watch begins, its feed stands at a revision that is still to come.
+    if (watch->notify && quiet && revision >= watch->awaited) {
         Etcdserverpb__WatchResponse answer = ETCDSERVERPB__WATCH_RESPONSE__INIT;
         answer.watch_id = watch->id;
         self->answer (self->context, revision, &answer);

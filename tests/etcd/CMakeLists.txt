@@ -27,9 +27,9 @@ dt_fuzz (fuzz_etcd_http SOURCES fuzz_etcd_http.c LINK dt_etcd_fake)
 dt_fuzz (fuzz_etcd_json SOURCES fuzz_etcd_json.c LINK dt_etcd_fake)
 dt_test (test_etcd_txn_check SOURCES test_etcd_txn_check.c LINK dt_etcd_store dt_etcd_net)
 
-# Random requests to the gateway and to etcd, of what is asked and of what is told; locks; watches when things break;
+# Random requests to the gateway and to etcd, of what is asked and of what is told; edges; locks; watches when things break;
 # names and passwords; the gateway as a process; histories under faults; clients that ask for much and take little.
-foreach (name same_as_etcd live locks watch_faults logins as_a_process history floods)
+foreach (name same_as_etcd live edges locks watch_faults logins as_a_process history floods)
     add_test (NAME etcd_${name} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py ${CMAKE_BINARY_DIR})
     set_tests_properties (etcd_${name} PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
 endforeach ()

@@ -187,6 +187,18 @@ START_TEST (fragments_are_as_large_as_allowed_and_marked)
 }
 END_TEST
 
+START_TEST (progress_is_not_told_of_a_revision_that_is_still_to_come)
+{
+    etcd_watch_t *watch = s_create (1, 0, 100);
+    watch->notify = true;
+    etcd_watch_state_notify (&world.state, watch, 99);
+    etcd_watch_state_notify (&world.state, watch, 99);
+    ck_assert_uint_eq (world.count, 1);
+    etcd_watch_state_notify (&world.state, watch, 100);
+    ck_assert_uint_eq (world.count, 2);
+}
+END_TEST
+
 START_TEST (progress_is_told_to_those_who_heard_nothing)
 {
     etcd_watch_t *watch = s_create (1, 0, 0);
@@ -263,6 +275,7 @@ int main (void)
     tcase_add_test (tests, an_empty_range_is_refused);
     tcase_add_test (tests, a_revision_is_one_answer);
     tcase_add_test (tests, fragments_are_as_large_as_allowed_and_marked);
+    tcase_add_test (tests, progress_is_not_told_of_a_revision_that_is_still_to_come);
     tcase_add_test (tests, progress_is_told_to_those_who_heard_nothing);
     tcase_add_test (tests, a_lost_history_ends_the_watch_with_the_oldest_revision);
     tcase_add_loop_test (tests, every_revision_comes_once_whatever_the_sources_repeat, 0, 100);
