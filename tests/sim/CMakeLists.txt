@@ -16,7 +16,7 @@ dt_test (test_sim_node SOURCES test_sim_node.c one_node.c LINK dt_sim dt_base_po
 dt_test (test_sim_keeper SOURCES test_sim_keeper.c one_node.c LINK dt_sim dt_base_posix dt_raft)
 
 dt_library (dt_sim_world
-    SOURCES sim_check.c sim_client.c sim_main.c sim_rules.c sim_shrink.c sim_watcher.c sim_world.c
+    SOURCES sim_check.c sim_client.c sim_main.c sim_rules.c sim_shrink.c sim_tenant.c sim_watcher.c sim_world.c
     LINK dt_sim dt_kv_model dt_watch_judge)
 
 # Several nodes on one network.
@@ -99,6 +99,6 @@ foreach (bug ack-before-sync skip-directory-sync no-crc-chain rot-cut-off retry-
              guard-not-checked ttl-early session-nodes-left
              watch-slow-loses watch-entry-split watch-resume-repeats watch-initial-gap
              watch-progress-early mount-not-checked move-not-counted
-             access-not-nested snapshot-without-rules session-of-all)
+             access-not-nested access-of-the-past snapshot-without-rules session-of-all)
     add_test (NAME dtsim_planted_${bug} COMMAND dtsim_planted --once --seeds 400 --planted ${bug})
 endforeach ()

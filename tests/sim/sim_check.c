@@ -59,6 +59,8 @@ struct sim_check {
     uint64_t sents;           //
     s_read_t *reads;          // newest read of a slot
     dt_buffer_t one, two;     // scratch
+    sim_check_entry_fn *tell; // of new entries; NULL: nobody
+    void *tell_argument;      //
     char failure[400];
 };
 
@@ -181,6 +183,19 @@ static uint64_t s_ask_as (sim_check_t *self, uint64_t who)
     return principal->number;
 }
 
+bool sim_check_may (sim_check_t *self, uint64_t who, const char *verb, const char *path)
+{
+    s_ask_as (self, who);
+    return !dtkv_store_own_access (self->twin)->in_force ||
+           access_model_may (&self->rules, self->who, verb, path);
+}
+
+void sim_check_tell_entries (sim_check_t *self, sim_check_entry_fn *tell, void *argument)
+{
+    self->tell = tell;
+    self->tell_argument = argument;
+}
+
 void sim_check_tell_who (dt_machine_t *machine, uint64_t who)
 {
     s_tap_t *self = (s_tap_t *) machine;
@@ -289,6 +304,9 @@ static void s_note_new (sim_check_t *self, const dt_entry_t *entry, s_record_t *
     seen->asked_ns = entry->type == DT_ENTRY_COMMAND ? self->sent_ns[slot] : 0;
     s_apply_twins (self, entry, seen, body, from);
     s_check_time (self, entry);
+    if (self->tell) {
+        self->tell (self->tell_argument, entry->index);
+    }
     if (dtkv_store_digest (self->twin) != seen->digest) {
         sim_check_fail (self, "digest after entry %llu differs from the twin's",
                         (unsigned long long) entry->index);

@@ -40,6 +40,13 @@ dt_machine_t *sim_check_wrap (void *argument, dt_machine_t *inner);
 // Tell a machine made so who asks next. For sim_node_options_t.
 void sim_check_tell_who (dt_machine_t *machine, uint64_t who);
 
+// Have somebody told of each entry when it is applied for the first time, after it.
+typedef void (sim_check_entry_fn) (void *argument, uint64_t index);
+void sim_check_tell_entries (sim_check_t *self, sim_check_entry_fn *tell, void *argument);
+
+// Whether the model lets who proves this key do what a verb says, after all that was applied.
+bool sim_check_may (sim_check_t *self, uint64_t who, const char *verb, const char *path);
+
 // The first thing found wrong; NULL: nothing so far.
 const char *sim_check_failure (const sim_check_t *self);
 

@@ -27,6 +27,9 @@ void sim_rules_init (sim_rules_t *self, uint64_t seed, bool on, sim_check_t *che
 
 uint64_t sim_rules_who (uint32_t client)
 {
+    if (client == SIM_RULES_TENANT_NUMBER) {
+        client = 1;
+    }
     if (client >= FIRST_BUT_CLIENTS) {
         return DTKV_ACCESS_LOCAL;
     }

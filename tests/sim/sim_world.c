@@ -12,6 +12,7 @@
 #include "tests/sim/sim_node.h"
 #include "tests/sim/sim_rules.h"
 #include "tests/sim/sim_shrink.h"
+#include "tests/sim/sim_tenant.h"
 
 #define MS(n) (INT64_C (1000000) * (n))
 
@@ -28,6 +29,7 @@ typedef struct {
     sim_check_t *check;
     sim_clients_t *clients;
     sim_rules_t rules;
+    sim_tenant_t tenant;
     sim_watchers_t *watchers;
     sim_node_options_t options;
     raft_config_t config; // the node alone
@@ -103,6 +105,7 @@ static void s_on_reply (void *argument, uint32_t client, const uint8_t *data, si
     s_event (self, (uint64_t) s_now_ns (&self->env));
     sim_clients_take (self->clients, client, data, bytes);
     sim_watchers_take (self->watchers, s_now_ns (&self->env), client, data, bytes);
+    sim_tenant_take (&self->tenant, client, data, bytes);
 }
 
 static void s_delay (void *context, vfs_sim_op_t op, uint64_t bytes, int64_t stall_ns)
@@ -261,11 +264,13 @@ static void s_step (s_world_t *self, int64_t until_ns)
     sim_clients_act (self->clients, s_now_ns (&self->env), &port, 1);
     sim_watchers_act (self->watchers, s_now_ns (&self->env), &port, 1);
     sim_rules_act (&self->rules, s_now_ns (&self->env), port);
+    sim_tenant_act (&self->tenant, s_now_ns (&self->env), port);
     int64_t next = sim_clients_next_ns (self->clients);
     int64_t watchers = sim_watchers_next_ns (self->watchers);
     next = next < until_ns ? next : until_ns;
     next = watchers < next ? watchers : next;
     next = port && self->rules.next_ns < next ? self->rules.next_ns : next;
+    next = port && self->tenant.next_ns < next ? self->tenant.next_ns : next;
     next = !self->calm && self->next_fault_ns < next ? self->next_fault_ns : next;
     next = self->start_ns < next ? self->start_ns : next;
     if (up) {
@@ -587,6 +592,9 @@ static void s_init (s_world_t *self, dt_random_t *swarm)
     self->clients = sim_clients_new (&clients);
     bool guarded = self->seed % 4 == 2;
     sim_rules_init (&self->rules, self->seed, guarded, self->check);
+    // Not in all of those: its requests would make other runs of the seeds that tests name.
+    bool rented = watchers.count > 0 && (self->seed % 32 == 18 || self->seed % 32 == 26);
+    sim_tenant_init (&self->tenant, self->seed, rented, self->check);
     watchers.check = self->check;
     watchers.first_number = WATCHERS_NUMBER;
     self->watchers = sim_watchers_new (&watchers);
