@@ -4,6 +4,7 @@
 
 #include "dtkv/client/dt_client_watch.h"
 #include "dtkv/console/console_routes.h"
+#include "dtkv/console/console_writers.h"
 
 enum {
     ITEMS_MAX = 1000,
@@ -93,9 +94,12 @@ static int s_read (console_call_t *call, s_history_t *self, uint64_t after, uint
 static void s_answer (console_call_t *call, const s_history_t *self)
 {
     json_t *newest_first = json_array ();
+    json_t *names = console_writers_ask (call);
     for (size_t i = json_array_size (self->items); i-- > 0;) {
+        console_writers_name (names, json_array_get (self->items, i));
         json_array_append (newest_first, json_array_get (self->items, i));
     }
+    json_decref (names);
     console_answer_json (
         call, 200, json_pack ("{s:b, s:o}", "complete", self->complete, "items", newest_first));
 }

@@ -7,6 +7,7 @@
 #include "dtkv/console/console_condition.h"
 #include "dtkv/console/console_path.h"
 #include "dtkv/console/console_routes.h"
+#include "dtkv/console/console_writers.h"
 
 enum { TRIES_MAX = 16 }; // of a write whose key changes between look and write
 
@@ -70,9 +71,12 @@ static void s_show (console_call_t *self, const dt_result_t *result, bool past)
         break;
     }
     if (meta) {
-        console_answer_json (self, 200,
-                             console_json_node (console_call_path (self), &node, true,
-                                                past ? UINT64_MAX : dt_result_left_ms (result)));
+        json_t *shown = console_json_node (console_call_path (self), &node, true,
+                                           past ? UINT64_MAX : dt_result_left_ms (result));
+        json_t *names = console_writers_ask (self);
+        console_writers_name (names, shown);
+        json_decref (names);
+        console_answer_json (self, 200, shown);
     } else {
         s_show_value (self, &node);
     }

@@ -523,6 +523,17 @@ def test_rights_are_those_of_who_asks(workspace: lib.Workspace) -> None:
     check_equal(status("GET", "/v1/keys/app/db"), 403, "at once")
 
 
+def test_a_writer_has_a_name_for_who_may_know_it(workspace: lib.Workspace) -> None:
+    guarded = Guarded(workspace, console="tcp://127.0.0.1:*")
+    http_ = Http(guarded.cluster.nodes[1])
+    alice, boss = bearer(guarded.add("alice", "all k")), bearer(guarded.add("boss", "admin ."))
+    guarded.door(1, "put", "k", "1")
+    http_.put("/v1/keys/k", b"2", Authorization=alice)
+    check_equal([http_.get("/v1/keys/k?meta", Authorization=who).json()["writer_name"] for who in (boss, alice)], ["alice", None])
+    past = http_.get("/v1/history/k", Authorization=boss).json()["items"]
+    check_equal([item["writer_name"] for item in past], ["alice", "the local administrator"])
+
+
 def test_a_node_serves_though_its_console_has_no_port(workspace: lib.Workspace) -> None:
     http_ = console(workspace)
     other = workspace.node("other", console="tcp://" + http_.address)

@@ -181,7 +181,7 @@ export async function showValue(panel, path, signal) {
         ['Version', count(node.version)],
         ['Changed', `${moment(node.modify_time_ms)}, change ${count(node.index)}`],
         ['Created', `${moment(node.create_time_ms)}, change ${count(node.create_index)}`],
-        ['Written by', node.writer],
+        ['Written by', node.writer_name ?? node.writer],
         node.left_ms !== undefined && ['Ends in', span(Number(node.left_ms))],
         node.owner_session && ['Owned by', h('a', { href: `#/sessions/${node.owner_session}` }, `session ${node.owner_session}`)],
       ].filter(Boolean).flatMap((/** @type {any} */ [what, is]) => [h('dt', {}, what), h('dd', {}, is)])));
