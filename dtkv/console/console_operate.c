@@ -21,6 +21,9 @@ static const char s_no_quorum[] =
 static const char s_later[] =
     "the group does this once the node has caught up; until then it observes";
 
+static const char s_later_if_known[] =
+    "the group does this once the node has caught up, unless a member is of an older version";
+
 // --- what is asked -------------------------------------------------------------------------------
 
 // Read the body into places, as json_unpack does. False: the answer says what is wrong with it.
@@ -144,7 +147,7 @@ static const char *s_note (const console_asker_t *asker, const s_wish_t *wish,
                            const dt_group_t *config, const dt_group_plan_t *plan)
 {
     if (plan->flags & DT_GROUP_SUCCEED) {
-        return s_later;
+        return wish->dry_run ? s_later_if_known : s_later;
     }
     bool joins = !admin_change_has (&config->voters, wish->change.id) &&
                  admin_change_has (&plan->voters, wish->change.id);
@@ -152,6 +155,33 @@ static const char *s_note (const console_asker_t *asker, const s_wish_t *wish,
         return admin_group_lives (config, &plan->voters) ? NULL : s_no_quorum;
     }
     return wish->dry_run || s_is_awaited (asker, wish) ? s_later : NULL;
+}
+
+// A group with a member of an older version takes the new observer, and notes nothing of the one
+// that is to leave. Waiting for the new one here, as dtctl does, would outlast a request. Returns a
+// code, after answering if it is no success.
+static int s_confirm_succession (console_call_t *call, const s_wish_t *wish)
+{
+    const console_asker_t asker = console_call_asker (call);
+    const admin_change_t *change = &wish->change;
+    dt_group_t *config = dt_zalloc (1, sizeof *config);
+    dt_result_t *result = NULL;
+    int code = console_view_config (&asker, wish->group, config, &result);
+    if (!dt_code_is_success (code)) {
+        console_refuse (call, 503, code,
+                        "node %u observes; whether it will replace node %u is not known: ask again",
+                        change->id, change->replaced);
+    } else if (admin_change_belongs (config, change->replaced) &&
+               admin_change_succeeds (config, change->id) != change->replaced) {
+        code = DT_BAD_CHANGE;
+        console_refuse (call, 409, code,
+                        "a member is of an older version: node %u observes, but node %u stays; "
+                        "remove it once the new one has caught up",
+                        change->id, change->replaced);
+    }
+    dt_result_free (&result);
+    free (config);
+    return code;
 }
 
 static void s_nap (void)
@@ -189,6 +219,11 @@ static int s_try (console_call_t *call, const s_wish_t *wish, dt_group_t *config
     if (fits == 0 && !wish->dry_run) {
         plan->flags |= DT_GROUP_AUTO_COMMIT | (wish->force ? DT_GROUP_FORCE : DT_GROUP_PATIENT);
         code = dt_client_group_change (call->client, plan, &options, &result);
+        if (dt_code_is_success (code) && (plan->flags & DT_GROUP_SUCCEED) &&
+            !dt_code_is_success (s_confirm_succession (call, wish))) {
+            dt_result_free (&result);
+            return DT_BAD_CHANGE;
+        }
     }
     if (dt_code_is_success (code)) {
         const dt_node_ids_t observers = admin_change_observers (plan);

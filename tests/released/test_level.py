@@ -1,8 +1,10 @@
 """What the released version does not know is refused while it runs on one member, and never makes replicas differ."""
 
+import json
 
 import release
-from lib import Cluster, Ran, Workspace, check, run, until
+from lib import Cluster, Ran, Workspace, check, check_equal, run, until
+from test_console import JSON, Answer, Http
 
 import dongting_client as dongting
 
@@ -85,6 +87,31 @@ def test_a_voter_comes_by_steps_while_a_released_node_is_a_member(workspace: Wor
         add(number)
         check(cluster.status(1)["level"] == 1, "the log has nothing that node 3 does not know")
     cluster.settle()
+
+
+def test_the_console_promises_no_replacement_that_a_released_node_hinders(workspace: Workspace) -> None:
+    cluster = Cluster(workspace, spare=2)
+    cluster.nodes[1].settings["console"] = "tcp://127.0.0.1:*"
+    old = cluster.nodes[3]
+    old.build = release.BUILD
+    cluster.start()
+    _lead(cluster, 1)
+    cluster.join(4)
+    cluster.ctl("member", "add", "4", "--observer", "--peer", cluster.peer[4], "--service", cluster.service[4])
+    wish = json.dumps({"do": "replace", "node": 4, "by": 5, "peer": cluster.peer[5], "service": cluster.service[5]})
+
+    def replace() -> Answer:
+        return Http(cluster.nodes[1]).ask("POST", "/v1/cluster/members", wish.encode(), {"Content-Type": JSON})
+
+    refused = replace()
+    check(refused.status == 409 and "node 4 stays" in refused.json()["detail"], str(refused))
+    old.stop()
+    old.build = workspace.build
+    old.start()
+    cluster.join(5)
+    until(lambda: replace().status == 200, "the group takes it upon itself", period_s=0.2)
+    until(lambda: len(cluster.ctl("members", "-o", "json").records()) == 4, "a member has left")
+    check_equal(sorted(member["id"] for member in cluster.ctl("members", "-o", "json").records()), [1, 2, 3, 5])
 
 
 def _no_room(cluster: Cluster, key: str) -> bool:
