@@ -100,7 +100,7 @@ static void s_record (s_search_t *self, const dtctl_audit_line_t *line,
     dtctl_output_text (out, "result", result);
     dtctl_output_number (out, "group", line->group);
     dtctl_output_number (out, "index", line->index);
-    dtctl_output_number (out, "session", line->session);
+    dtctl_output_session (out, "session", line->session);
     dtctl_output_end (out);
 }
 

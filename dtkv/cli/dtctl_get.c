@@ -48,7 +48,7 @@ void dtctl_record_node (dtctl_t *self, const dt_node_t *node, bool with_value)
         dtctl_output_time (out, "create_time", node->meta.create_time_ms);
         dtctl_output_time (out, "modify_time", node->meta.modify_time_ms);
         dtctl_record_writer (self, node->meta.writer);
-        dtctl_output_number (out, "owner_session", node->meta.owner_session);
+        dtctl_output_session (out, "owner_session", node->meta.owner_session);
         dtctl_output_number (out, "ttl_ms", node->meta.ttl_ms);
     }
 }

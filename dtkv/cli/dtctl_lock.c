@@ -306,7 +306,7 @@ static int s_show (dtctl_t *self, dt_bytes_t path, const dt_contender_t *contend
     dtctl_output_text (self->out, "state", state);
     dtctl_output_text (self->out, "mode", modes[contender->mode]);
     dtctl_output_number (self->out, "token", contender->token);
-    dtctl_output_number (self->out, "session", life->session);
+    dtctl_output_session (self->out, "session", life->session);
     dtctl_output_number (self->out, "lease_ms", contender->lease_ms);
     dtctl_output_duration (self->out, "left", life->left_ms);
     dtctl_output_bytes (self->out, "value", contender->value.data, contender->value.bytes);

@@ -293,6 +293,16 @@ void dtctl_output_id (dtctl_output_t *self, const char *name, uint64_t value)
     s_field (self, name, text, true);
 }
 
+void dtctl_output_session (dtctl_output_t *self, const char *name, uint64_t value)
+{
+    dtctl_output_number (self, name, value);
+    if (self->format == DTCTL_FORMAT_JSON) {
+        char exact[32];
+        snprintf (exact, sizeof exact, "%s_id", name);
+        dtctl_output_id (self, exact, value);
+    }
+}
+
 void dtctl_output_signed (dtctl_output_t *self, const char *name, int64_t value)
 {
     char text[40];

@@ -62,6 +62,8 @@ void dtctl_output_number (dtctl_output_t *self, const char *name, uint64_t value
 // A number that means nothing but itself (who wrote, a digest): text in JSON, whose readers round
 // large numbers.
 void dtctl_output_id (dtctl_output_t *self, const char *name, uint64_t value);
+// A session: a number, and in JSON its digits, too, as text in the field `name`_id.
+void dtctl_output_session (dtctl_output_t *self, const char *name, uint64_t value);
 void dtctl_output_signed (dtctl_output_t *self, const char *name, int64_t value);
 void dtctl_output_real (dtctl_output_t *self, const char *name, double value);
 void dtctl_output_bool (dtctl_output_t *self, const char *name, bool value);

@@ -14,7 +14,7 @@ static void s_report (dtctl_t *self, uint64_t id, uint64_t ttl_ms)
 {
     dtctl_output_simple (self->out, "%" PRIu64 "\n", id);
     dtctl_output_begin (self->out);
-    dtctl_output_number (self->out, "session", id);
+    dtctl_output_session (self->out, "session", id);
     dtctl_output_number (self->out, "ttl_ms", ttl_ms);
     dtctl_output_end (self->out);
 }

@@ -120,7 +120,7 @@ static int s_show (dtctl_t *self, const admin_session_t *session, bool with_keys
         s_simple (self, session);
         dtctl_output_simple_raw (self->out, simple.data, simple.bytes);
         dtctl_output_begin (self->out);
-        dtctl_output_number (self->out, "session", session->id);
+        dtctl_output_session (self->out, "session", session->id);
         dtctl_output_duration (self->out, "left", session->left_ms);
         dtctl_output_duration (self->out, "ttl", session->ttl_ms);
         dtctl_output_number (self->out, "owned", session->owned);

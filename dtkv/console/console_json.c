@@ -49,11 +49,6 @@ json_t *console_json_digits (uint64_t number)
     return json_string (text);
 }
 
-json_t *console_json_session (uint64_t id)
-{
-    return id > INT64_MAX ? console_json_digits (id) : json_integer ((json_int_t) id);
-}
-
 json_t *console_json_path (dt_bytes_t path, bool directory)
 {
     dt_buffer_t text = {0};
@@ -107,7 +102,7 @@ static void s_add_meta (json_t *self, const dt_node_t *node, uint64_t left_ms)
             s_add_number (self, "left_ms", left_ms);
         }
         if (meta->owner_session) {
-            json_object_set_new (self, "owner_session", console_json_session (meta->owner_session));
+            json_object_set_new (self, "owner_session", console_json_digits (meta->owner_session));
         }
     }
 }

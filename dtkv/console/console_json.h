@@ -18,9 +18,6 @@ json_t *console_json_text (dt_bytes_t bytes);
 // A number that may not fit into a JavaScript one.
 json_t *console_json_digits (uint64_t number);
 
-// A session: its number, or of one that a program named itself, which is too large, its digits.
-json_t *console_json_session (uint64_t id);
-
 // A path as addresses have it.
 json_t *console_json_path (dt_bytes_t path, bool directory);
 

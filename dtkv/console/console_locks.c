@@ -14,7 +14,7 @@ static json_t *s_show_contender (const dt_list_item_t *item, uint64_t left_ms)
     }
     return json_pack ("{s:b, s:s, s:I, s:o, s:o, s:o}", "holds", contender.holding, "mode",
                       modes[contender.mode], "token", (json_int_t) contender.token, "session",
-                      console_json_session (item->node.meta.owner_session), "left_ms",
+                      console_json_digits (item->node.meta.owner_session), "left_ms",
                       left_ms == DT_LEFT_UNKNOWN ? json_null ()
                                                  : json_integer ((json_int_t) left_ms),
                       "value", console_json_bytes (contender.value));

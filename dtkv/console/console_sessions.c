@@ -8,7 +8,7 @@
 
 static json_t *s_show_session (const admin_session_t *session)
 {
-    return json_pack ("{s:o, s:I, s:I, s:I}", "session", console_json_session (session->id),
+    return json_pack ("{s:o, s:I, s:I, s:I}", "session", console_json_digits (session->id),
                       "ttl_ms", (json_int_t) session->ttl_ms, "left_ms",
                       (json_int_t) session->left_ms, "owned", (json_int_t) session->owned);
 }
@@ -47,8 +47,8 @@ static void s_list_sessions (console_call_t *call)
         json_array_append_new (items, s_show_session (&session));
     }
     if (admin_page_close (&page)) {
-        console_answer_page (
-            call, items, page.more ? json_integer ((json_int_t) page.after_number) : json_null ());
+        console_answer_page (call, items,
+                             page.more ? console_json_digits (page.after_number) : json_null ());
     } else {
         json_decref (items);
         console_fail (call, DT_MALFORMED, NULL);

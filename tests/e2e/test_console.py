@@ -344,12 +344,15 @@ def test_locks_sessions_and_quotas_are_seen(workspace: lib.Workspace) -> None:
     check_equal({item["session"] for item in http_.get("/v1/sessions").json()["items"]},
                 {each["session"] for each in contenders()})
     check_equal([key["path"].rpartition("/")[0] for key in http_.get(f"/v1/sessions/{first}").json()["keys"]], ["app/leader"])
+    check(isinstance(first, str), "the number of a session is a text, however small")
     check_equal(http_.error("GET", "/v1/sessions/999999"), "404 SESSION_UNKNOWN")
     named = node.ctl("session", "open", "--id", "5").text.strip()
     node.ctl("put", "--attach", named, "attached", "v")
     shown = http_.get(f"/v1/sessions/{named}").json()
     check_equal((shown["session"], shown["owned"], shown["keys"][0]["path"]), (named, 1, "attached"))
     check_equal([item["owner_session"] for item in http_.get("/v1/keys/").json()["items"] if item["path"] == "attached"], [named])
+    check_equal(sorted(item["session"] for item in http_.items("/v1/sessions?limit=1")),
+                sorted([named, *(each["session"] for each in contenders())]), "page by page")
     for holder in holders:
         holder.kill()
         holder.wait()

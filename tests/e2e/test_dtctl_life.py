@@ -101,6 +101,8 @@ def test_keys_are_attached_to_a_session_of_a_wished_id(workspace: Workspace) -> 
     node.ctl("put", "--attach", session, "b", "1")
     node.ctl("put", "a", "mine")  # by nobody in particular, and it is taken out
     check_equal(node.ctl("session", "ls", "-o", "json", session).record()["owned"], 1)
+    listed, key = node.ctl("session", "ls", "-o", "json").record(), node.ctl("get", "-l", "-o", "json", "b").record()
+    check_equal((listed["session"], listed["session_id"], key["owner_session"], key["owner_session_id"]), (int(session), session) * 2)
     node.ctl("txn", f"if owner b {session}", "version --children . > 0", f"then put --attach={session} c 1", code=0)
     node.ctl("txn", "if version b > 1", "then put b 2", code=10)
     check_equal(session, node.ctl("session", "ls").text.split()[0], "the list")
