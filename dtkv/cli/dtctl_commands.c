@@ -414,6 +414,7 @@ const dtctl_command_t dtctl_commands[] = {
      "group of the node into a file in DIR. `dtd --restore` makes a new cluster of either.\n"
      "A file is there whole or as it was before, and for its owner to read; - is standard output.\n"
      "status reads a saved file, without a node: exit code 9 if it is damaged.\n"
+     "For status and restore - is standard input, which takes room in /tmp while it is read.\n"
      "restore makes the subtree at PATH what it was, in the running cluster: by writes, at once if "
      "a\n"
      "node takes that much, else in steps; run it again if it ends half way. Locks, temporary "
@@ -423,6 +424,7 @@ const dtctl_command_t dtctl_commands[] = {
      "  dtctl snapshot save monday.snapshot --timeout 5m\n"
      "  dtctl snapshot save - | gzip > monday.snapshot.gz\n"
      "  dtctl snapshot status monday.snapshot\n"
+     "  zcat monday.snapshot.gz | dtctl snapshot status -\n"
      "  dtctl snapshot restore monday.snapshot app.db --dry-run\n"
      "  dtctl snapshot restore monday.snapshot app.db --to old.db\n",
      dtctl_snapshot_flags, 1, 3, dtctl_snapshot},

@@ -10,7 +10,8 @@
 typedef int (dtctl_snapshot_fn) (void *argument, const void *data, size_t bytes);
 
 // Read all of a file; each piece is checked before `take` (NULL: nobody) gets it. Returns 0, or an
-// exit code after complaining that `action` failed. A signal ends it, too.
+// exit code after complaining that `action` failed. A signal ends it, too. The file - is standard
+// input.
 int dtctl_snapshot_read (const char *action, const char *file, dtctl_snapshot_fn *take,
                          void *argument, snapshot_info_t *info, storage_identity_t *identity);
 

@@ -51,6 +51,13 @@ def test_a_backup_is_verified_without_a_node(workspace):
     found = run([*status, backup, "-o", "json"]).record()
     check_equal((found["cluster_id"], found["group"], found["bytes"]), ("7", 1, os.path.getsize(backup)), "the same by dtctl")
     check("not found" in run([*status, backup + ".none"], code=1).err, "there is none")
+    with open(backup, "rb") as file:
+        piped = file.read()
+    check_equal(run([*status, "-", "-o", "json"], stdin=piped).record(), found, "from a pipe")
+    for cut in (piped[:-1], b""):
+        check("standard input" in run([*status, "-"], stdin=cut, code=9).err, "a pipe that ends early")
+    node.ctl("snapshot", "restore", "-", "a", "--to", "again", stdin=piped)
+    check_equal(node.ctl("get", "again").text, "b" * 5000, "restore reads a pipe, too")
     with open(backup, "r+b") as file:
         file.seek(os.path.getsize(backup) // 2)
         file.write(b"rot")
