@@ -6,7 +6,10 @@ set_target_properties (clients_runner PROPERTIES OUTPUT_NAME runner)
 add_test (NAME clients_c
           COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/suite.py --build ${CMAKE_BINARY_DIR}
                   $<TARGET_FILE:clients_runner>)
-set_tests_properties (clients_c PROPERTIES LABELS e2e TIMEOUT 300)
+add_test (NAME clients_c_guarded
+          COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/suite.py --build ${CMAKE_BINARY_DIR} --guarded
+                  $<TARGET_FILE:clients_runner>)
+set_tests_properties (clients_c clients_c_guarded PROPERTIES LABELS e2e TIMEOUT 300)
 
 # The JavaScript package: its runner, and the tests of its core. Skipped without Node.js or npm's registry.
 set (js ${PROJECT_SOURCE_DIR}/dtkv/client/js)
@@ -14,10 +17,13 @@ set (deps_js ${PROJECT_SOURCE_DIR}/scripts/deps-js)
 add_test (NAME clients_js
           COMMAND ${deps_js} ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/suite.py --build ${CMAKE_BINARY_DIR}
                   node ${js}/test/runner.js)
+add_test (NAME clients_js_guarded
+          COMMAND ${deps_js} ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/suite.py --build ${CMAKE_BINARY_DIR} --guarded
+                  node ${js}/test/runner.js)
 add_test (NAME clients_js_core COMMAND ${deps_js} npm --prefix ${js} test)
 add_test (NAME clients_js_installed
           COMMAND ${Python3_EXECUTABLE} -B ${PROJECT_SOURCE_DIR}/tests/e2e/test_javascript.py ${CMAKE_BINARY_DIR})
-set_tests_properties (clients_js clients_js_core clients_js_installed PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
+set_tests_properties (clients_js clients_js_guarded clients_js_core clients_js_installed PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
 
 # With Debian's pyzmq and msgpack.
 add_test (NAME clients_vectors

@@ -132,7 +132,10 @@ int call_open (call_t *self)
     options.session_ttl_ms = (uint32_t) runner_integer (self, "session_ttl_ms");
     options.connect_timeout_ms = 30000;
     part_t *part = s_part_new (self, PART_CLIENT, "");
-    int code = dt_client_open (&part->open, &options, self->says, sizeof self->says);
+    const char *key_file = runner_word (self, "key_file");
+    int code = *key_file ? dt_client_open_with_key_file (&part->open, &options, key_file,
+                                                         self->says, sizeof self->says)
+                         : dt_client_open (&part->open, &options, self->says, sizeof self->says);
     if (!code) {
         code = s_part_keep (part);
     }

@@ -17,7 +17,7 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(os.path.dirname(HERE), "e2e"))
 
 import lib  # noqa: E402
-from arena import Arena, freeze  # noqa: E402
+from arena import Arena, GuardedArena, freeze  # noqa: E402
 
 ANSWER_S = 120  # for a busy machine; what the client may take is said in the case
 DEFAULTS = {"timeout_ms": 30000, "session_ttl_ms": 10000}
@@ -135,6 +135,8 @@ class Case:
         for client in sorted(self.clients):
             options: dict[str, Any] = {**DEFAULTS, "endpoints": list(self.arena.service), **self.case.get("clients", {}).get(client, {})}
             options["endpoints"] = [self.arena.service[node] for node in options["endpoints"]]
+            if self.arena.key_file:
+                options["key_file"] = self.arena.key_file
             answer = self._ask(do="open", client=client, **options)
             lib.check("gives" in answer, f"client {client} is not opened: {answer}")
 
@@ -186,9 +188,7 @@ class Case:
                 self._wait(name)
 
     def run(self) -> None:
-        home = self.case["name"]
-        self.arena.ctl("rm", "-r", home, code=None)
-        self.arena.ctl("mkdir", home)
+        self.arena.make_home(self.case["name"])
         self._open()
         try:
             for step in self.case["steps"]:
@@ -203,12 +203,20 @@ class Case:
                     self._ask(do="close", client=client)
 
 
-def cases(chosen: list[str]) -> list[dict[str, Any]]:
-    """All cases, or those with these names."""
+def fits(case: dict[str, Any], guarded: bool) -> bool:
+    """Is it run with such rights? Faults take long, and are left to the run without a key."""
+    if not guarded:
+        return bool(case.get("rights") != "subtree")
+    return case.get("rights") != "all" and not any("fault" in step for step in case["steps"])
+
+
+def cases(chosen: list[str], guarded: bool) -> list[dict[str, Any]]:
+    """All cases for such rights, or those of them with these names."""
     found = []
     for name in sorted(os.listdir(os.path.join(HERE, "cases"))):
         with open(os.path.join(HERE, "cases", name), encoding="utf-8") as file:
             found += json.load(file)
+    found = [case for case in found if fits(case, guarded)]
     unknown = set(chosen) - {case["name"] for case in found}
     if unknown:
         sys.exit(f"suite: no such case: {', '.join(sorted(unknown))}")
@@ -219,13 +227,14 @@ def main() -> int:
     parser = argparse.ArgumentParser(description="What a client of any language has to hold; see README.md.")
     parser.add_argument("--build", default=os.path.join(lib.ROOT, "build/release"), help="where dtd and dtctl were built")
     parser.add_argument("--case", action="append", default=[], help="only this one; may be given again")
+    parser.add_argument("--guarded", action="store_true", help="encrypted, with a key that has rights to one subtree only")
     parser.add_argument("runner", nargs=argparse.REMAINDER, help="the runner, with its arguments")
     arguments = parser.parse_args()
     if not arguments.runner:
         parser.error("which runner?")
-    chosen = cases(arguments.case)
+    chosen = cases(arguments.case, arguments.guarded)
     workspace = lib.Workspace(os.path.abspath(arguments.build))
-    arena = Arena(workspace)
+    arena = GuardedArena(workspace) if arguments.guarded else Arena(workspace)
     passed = failed = 0
     try:
         arena.start()

@@ -15,5 +15,8 @@ foreach (shell sync asyncio)
     add_test (NAME clients_python_${shell}
               COMMAND ${Python3_EXECUTABLE} -B ${PROJECT_SOURCE_DIR}/tests/clients/suite.py --build ${CMAKE_BINARY_DIR}
                       ${CMAKE_CURRENT_SOURCE_DIR}/runner.py ${shell})
-    set_tests_properties (clients_python_${shell} PROPERTIES LABELS e2e TIMEOUT 300)
+    add_test (NAME clients_python_${shell}_guarded
+              COMMAND ${Python3_EXECUTABLE} -B ${PROJECT_SOURCE_DIR}/tests/clients/suite.py --build ${CMAKE_BINARY_DIR} --guarded
+                      ${CMAKE_CURRENT_SOURCE_DIR}/runner.py ${shell})
+    set_tests_properties (clients_python_${shell} clients_python_${shell}_guarded PROPERTIES LABELS e2e TIMEOUT 300)
 endforeach ()

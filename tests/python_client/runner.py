@@ -228,7 +228,8 @@ class Runner:
         name = call.get("client", "")
         if call["do"] == "open":
             self.clients[name] = Client(await got(self.connect(
-                call["endpoints"], timeout=call["timeout_ms"] / 1000, connect_timeout=30, session_ttl=call["session_ttl_ms"] / 1000)))
+                call["endpoints"], key=call.get("key_file"), timeout=call["timeout_ms"] / 1000, connect_timeout=30,
+                session_ttl=call["session_ttl_ms"] / 1000)))
             return None
         if name not in self.clients:
             raise dongting.Closed()

@@ -77,8 +77,8 @@ function outcome({ succeeded, results }) {
 
 /** @type {Record<string, (call: any, store: Store) => Promise<object | void>>} */
 const calls = {
-  async open({ client, endpoints, timeout_ms, session_ttl_ms }) {
-    stores.set(client, await connect(endpoints, { timeout: timeout_ms, ttl: session_ttl_ms }));
+  async open({ client, endpoints, timeout_ms, session_ttl_ms, key_file }) {
+    stores.set(client, await connect(endpoints, { timeout: timeout_ms, ttl: session_ttl_ms, keyFile: key_file }));
   },
   async close({ client }, store) {
     await store?.close(); // a case may have closed it
