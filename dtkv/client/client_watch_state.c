@@ -10,6 +10,7 @@
 enum {
     RETRY_MS_MIN = 20,
     RETRY_MS_MAX = 1000,
+    MUTE_BEATS_MAX = 3, // without a push: then the stream is given up
     AHEAD_PUSHES = 256, // the node sends no more than that ahead, and no more than a window
     ACK_PUSHES = AHEAD_PUSHES / 4,
     BEAT_GRID_MS = 256,
@@ -283,6 +284,7 @@ static void s_pushed (client_watch_state_t *self, int64_t now_ms, const dt_resul
         bool goes_on = self->held || push.kind == CLIENT_PUSH_STATE_END;
         bool ahead = !goes_on && s_is_ahead (self);
         self->seq++;
+        self->mute_beats = 0;
         self->bytes += reply->body.bytes;
         self->applied = push.applied;
         if (ahead) {
@@ -379,6 +381,11 @@ void client_watch_state_reply (client_watch_state_t *self, int64_t now_ms, unsig
         self->answer_ms = INT64_MAX;
         if (self->phase == CLIENT_WATCH_ADDING) {
             s_added (self, now_ms, nodes, reply);
+        } else if (sent == CLIENT_WATCH_SEND_ACK && !self->first &&
+                   ++self->mute_beats >= MUTE_BEATS_MAX) {
+            // A node that may push does so every second. If the connection had no room for its last
+            // pushes, it waits for their acknowledgement for ever, and no later one shows the gap.
+            client_watch_state_lost (self, now_ms, DT_LAGGED);
         }
     }
 }
@@ -409,6 +416,7 @@ static client_watch_send_t s_open (client_watch_state_t *self, int64_t now_ms)
 {
     self->epoch++;
     self->phase = CLIENT_WATCH_OPENING;
+    self->mute_beats = 0;
     self->stream = self->seq = self->bytes = self->acked_seq = self->acked_bytes = 0;
     return s_ask (self, now_ms, CLIENT_WATCH_OPEN_LIMIT_MS, CLIENT_WATCH_SEND_OPEN);
 }

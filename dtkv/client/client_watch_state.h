@@ -56,6 +56,7 @@ typedef struct {
     client_watch_phase_t phase;
     int code;          // why it is APART or OVER
     int64_t due_ms;    // APART: the next attempt; LIVE: the next acknowledgement at the latest
+    unsigned mute_beats; // answered since the last push, while nothing waited to be taken
     int64_t answer_ms; // when the answer must have come; INT64_MAX: none is waited for
     bool connected;    // APART: there is a node to ask
     unsigned failures; // in a row
