@@ -5,6 +5,7 @@
 #include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "base/dt_assert.h"
 #include "base/dt_hash.h"
@@ -16,6 +17,7 @@
 enum {
     S_QUEUE_BYTES_MAX = 8 * 1024 * 1024, // waiting for the loop; beyond that the watch begins anew
     S_BUCKETS = 4096,
+    S_STUCK_S = 10, // for so long the same changes may be lost on their way from a node
 };
 
 // One event of the client library, with the bytes it points to behind it.
@@ -37,6 +39,10 @@ struct etcd_feed {
     dt_watch_t *watch;
     bool busy; // readers are being called
     bool dead; // to be freed
+
+    // The I/O thread's own.
+    uint64_t lost_after; // the revision behind which changes were last lost on their way
+    time_t lost_s;       // when that began; 0: never
 
     // Under lock: what the I/O thread has left.
     pthread_mutex_t lock;
@@ -80,9 +86,30 @@ static void s_post (etcd_feed_t *self)
     }
 }
 
+// A node sends a revision all at once, and drops what a connection has no room for. One that is far
+// larger than that room would be asked for and lost for ever, while its clients think all is quiet.
+static bool s_is_stuck (etcd_feed_t *self, const dt_watch_event_t *event)
+{
+    if (event->kind != DT_WATCH_AWAY || event->code != DT_LAGGED) {
+        return false;
+    }
+    struct timespec now;
+    clock_gettime (CLOCK_MONOTONIC, &now);
+    if (self->lost_s == 0 || event->index != self->lost_after) {
+        self->lost_after = event->index;
+        self->lost_s = now.tv_sec;
+    }
+    return now.tv_sec - self->lost_s >= S_STUCK_S;
+}
+
 static void s_on_event (void *user, dt_watch_t *watch, const dt_watch_event_t *event)
 {
     etcd_feed_t *self = user;
+    dt_watch_event_t gap = {.kind = DT_WATCH_GAP, .code = DT_LAGGED};
+    if (s_is_stuck (self, event)) {
+        gap.oldest_index = event->index + 1;
+        event = &gap; // clients of etcd read anew after a compaction
+    }
     bool changes = event->kind == DT_WATCH_CHANGES;
     (void) watch;
     if (event->kind == DT_WATCH_READY || event->kind == DT_WATCH_AWAY) {
@@ -380,12 +407,17 @@ static void s_give_changes (etcd_feed_t *self, const dt_watch_event_t *event)
 static void s_give_end (etcd_feed_t *self, const dt_watch_event_t *event)
 {
     bool compacted = event->kind == DT_WATCH_GAP && event->code != DT_MOVED;
+    int64_t oldest = (int64_t) event->oldest_index;
+    if (event->code == DT_LAGGED) { // who goes on from there is not to meet that revision again
+        Etcdserverpb__ResponseHeader header;
+        etcd_store_header (self->store, &header, 0);
+        oldest = header.revision > oldest ? header.revision : oldest;
+    }
     s_exit (self); // nobody joins any more
     while (self->readers) {
         etcd_reader_t *reader = self->readers;
         s_unlink (reader);
-        reader->calls->lost (reader, compacted ? (int64_t) event->oldest_index + 1 : 0,
-                             event->code);
+        reader->calls->lost (reader, compacted ? oldest + 1 : 0, event->code);
     }
 }
 

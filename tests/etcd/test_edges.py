@@ -1,4 +1,4 @@
-"""What random requests seldom meet: the revision of a compaction, hashes of the past, ids with a sign."""
+"""What random requests seldom meet: the revision of a compaction, one of 50 MB, hashes of the past, ids with a sign."""
 
 from __future__ import annotations
 
@@ -38,6 +38,25 @@ def test_a_watch_may_begin_at_the_revision_of_a_compaction(workspace: Workspace)
         check_equal(first_told(wire, revision - 1).compact_revision, revision, f"where {server.name} says to go on")
         check_equal([event.kv.value for event in first_told(wire, revision).events], [b"new"], server.name)
         wire.close()
+
+
+def test_a_revision_too_large_for_a_connection_is_not_passed_in_silence(workspace: Workspace) -> None:
+    program(workspace)
+    node = workspace.node()
+    node.ctl("group", "set", "1", "history-bytes-max=128MiB")
+    server = Gateway(workspace, node.endpoint).start()
+    wire = Wire(server, Messages(workspace))
+    rpc = wire.messages.etcdserverpb
+    for number in range(50):
+        wire.call("/etcdserverpb.KV/Put", rpc.PutRequest(key=b"k%d" % number, value=bytes(1_000_000)))
+    stream = wire.stream("/etcdserverpb.Watch/Watch")
+    stream.send(rpc.WatchRequest(create_request={"key": b"k", "range_end": b"l", "prev_kv": True}))
+    until(lambda: stream.answers, "the watch is created")
+    revision = server.json("del", "--prefix", "k")["header"]["revision"]
+    until(lambda: len(stream.answers) == 2, "the watch is told something", wait_s=120)
+    told = stream.answers[1]
+    check(len(told.events) == 50 or told.compact_revision > revision, f"all of it, or where to go on: {told.compact_revision}")
+    stream.close()
 
 
 def test_a_negative_id_is_not_that_of_another_lease(workspace: Workspace) -> None:
