@@ -83,19 +83,21 @@ static int s_check_exposed (const dtetcd_listen_t *self, const dtetcd_options_t 
         return 0;
     }
     if (strcmp (options->insecure, "no") == 0) {
-        dt_log_error (env, s_part,
-                      "insecure: others reach %s, where everybody could read and change everything. "
-                      "Ask clients for certificates: listen at https://..., --cert, --cert-key and "
-                      "--client-ca. Or, on a network where you trust everybody: --insecure yes",
-                      options->listen);
+        dt_log_error (
+            env, s_part,
+            "insecure: others reach %s, where everybody could read and change everything. "
+            "Ask clients for certificates: listen at https://..., --cert, --cert-key and "
+            "--client-ca. Or, on a network where you trust everybody: --insecure yes",
+            options->listen);
         return DT_ERR_USAGE;
     }
     bool meant = strcmp (options->insecure, "yes") == 0;
     dt_log (env, meant ? DT_LOG_INFO : DT_LOG_WARN, s_part,
-            meant ? "whoever reaches %s may do everything (insecure yes)"
-                  : "WHOEVER REACHES %s MAY READ AND CHANGE EVERYTHING. Ask clients for certificates "
-                    "(https://..., --cert, --cert-key, --client-ca), or say that everybody there is "
-                    "trusted (--insecure yes)",
+            meant
+                ? "whoever reaches %s may do everything (insecure yes)"
+                : "WHOEVER REACHES %s MAY READ AND CHANGE EVERYTHING. Ask clients for certificates "
+                  "(https://..., --cert, --cert-key, --client-ca), or say that everybody there is "
+                  "trusted (--insecure yes)",
             options->listen);
     return 0;
 }

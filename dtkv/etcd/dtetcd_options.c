@@ -251,12 +251,13 @@ void dtetcd_options_help (void)
         printf ("  --%-*s %s (%s%s)\n", NAME_WIDTH, name, setting->help,
                 *setting->preset ? "default " : "default: empty", setting->preset);
     }
-    printf ("\nexamples:\n"
-            "  dtetcd\n"
-            "  dtetcd --endpoint tcp://db1:9332,tcp://db2:9332 --listen http://10.0.0.7:2379\n"
-            "  dtetcd --listen https://0.0.0.0:2379 --cert db1.pem --cert-key db1-key.pem --client-ca "
-            "ca.pem\n"
-            "\nexit codes: 0 stopped, 1 failed, 2 wrong arguments or settings, 10 address in use\n");
+    printf (
+        "\nexamples:\n"
+        "  dtetcd\n"
+        "  dtetcd --endpoint tcp://db1:9332,tcp://db2:9332 --listen http://10.0.0.7:2379\n"
+        "  dtetcd --listen https://0.0.0.0:2379 --cert db1.pem --cert-key db1-key.pem --client-ca "
+        "ca.pem\n"
+        "\nexit codes: 0 stopped, 1 failed, 2 wrong arguments or settings, 10 address in use\n");
 }
 
 void dtetcd_options_deinit (dtetcd_options_t *self)

@@ -155,7 +155,8 @@ static void s_take (etcd_connection_t *self, const uint8_t *data, size_t bytes)
         if (!s_begin (self)) {
             return;
         }
-        self->ends = !self->session->type->take (self->session, self->begun.data, self->begun.bytes);
+        self->ends =
+            !self->session->type->take (self->session, self->begun.data, self->begun.bytes);
         dt_buffer_deinit (&self->begun);
     } else if (!self->ends) {
         self->ends = !self->session->type->take (self->session, data, bytes);

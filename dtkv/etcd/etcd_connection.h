@@ -16,7 +16,7 @@ typedef struct {
 } etcd_buffers_t;
 
 typedef struct etcd_connection {
-    etcd_source_t source; // first
+    etcd_source_t source;               // first
     struct etcd_connection *next, **at; // of the gateway
     etcd_service_t *service;
     etcd_buffers_t *buffers;

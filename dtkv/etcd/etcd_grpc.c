@@ -55,7 +55,8 @@ int64_t etcd_grpc_timeout_ms (const char *text, size_t bytes)
         return -1;
     }
     // 99999999 hours are more ns than fit.
-    return unit_ns >= 1000000 ? number * (unit_ns / 1000000) : (number * unit_ns + 999999) / 1000000;
+    return unit_ns >= 1000000 ? number * (unit_ns / 1000000)
+                              : (number * unit_ns + 999999) / 1000000;
 }
 
 void etcd_grpc_write_text (dt_buffer_t *out, const char *text)

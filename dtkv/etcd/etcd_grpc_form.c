@@ -131,9 +131,9 @@ void etcd_grpc_begin (etcd_call_t *call, const char *path, size_t bytes)
         etcd_call_refuse (call, ETCD_UNIMPLEMENTED, "unknown service %.*s",
                           service < 100 ? service : 100, path + 1);
     } else {
-        etcd_call_refuse (call, ETCD_UNIMPLEMENTED, "unknown method %.*s for service %.*s",
-                          (int) (path + bytes - method) - 1 < 100 ? (int) (path + bytes - method) - 1
-                                                                  : 100,
-                          method + 1, service, path + 1);
+        etcd_call_refuse (
+            call, ETCD_UNIMPLEMENTED, "unknown method %.*s for service %.*s",
+            (int) (path + bytes - method) - 1 < 100 ? (int) (path + bytes - method) - 1 : 100,
+            method + 1, service, path + 1);
     }
 }

@@ -16,29 +16,36 @@
 
 enum {
     IDLE_MS = 3 * 60 * 1000,
-    LINE_BYTES_MAX = 1024,           // of a chunk's first line, and of trailers
-    AHEAD_BYTES_MAX = 256 * 1024,    // of further requests while one is answered
-    FRAME_BYTES = 20,                // a chunk's first line and its end, at most
+    LINE_BYTES_MAX = 1024,               // of a chunk's first line, and of trailers
+    AHEAD_BYTES_MAX = 256 * 1024,        // of further requests while one is answered
+    FRAME_BYTES = 20,                    // a chunk's first line and its end, at most
     UNREAD_BYTES_MAX = 64 * 1024 * 1024, // of a body that nobody wants: more, and it ends here
 };
 
-typedef enum { STATE_HEAD, STATE_BODY, STATE_SIZE, STATE_LINE, STATE_TRAILERS, STATE_DONE } s_state_t;
+typedef enum {
+    STATE_HEAD,
+    STATE_BODY,
+    STATE_SIZE,
+    STATE_LINE,
+    STATE_TRAILERS,
+    STATE_DONE
+} s_state_t;
 
 typedef struct {
     etcd_session_t session; // first
     etcd_call_t call;
     s_state_t state;
-    dt_buffer_t in;       // what the client sent and nobody has read
-    dt_buffer_t head;     // of the answer, and "100 Continue"
-    uint64_t left;        // bytes of the body or the chunk that are to come
-    bool chunked;         // the request's body
-    bool old;             // HTTP/1.0
-    bool busy;            // there is a call
-    bool begun;           // its answer has a head
-    bool streams;         // its answer is chunked, or ends with the connection
-    bool finished;        // all of its answer is in `out`
-    size_t framed;        // bytes of `out` that are chunks already
-    bool closes;          // the connection ends with this answer
+    dt_buffer_t in;   // what the client sent and nobody has read
+    dt_buffer_t head; // of the answer, and "100 Continue"
+    uint64_t left;    // bytes of the body or the chunk that are to come
+    bool chunked;     // the request's body
+    bool old;         // HTTP/1.0
+    bool busy;        // there is a call
+    bool begun;       // its answer has a head
+    bool streams;     // its answer is chunked, or ends with the connection
+    bool finished;    // all of its answer is in `out`
+    size_t framed;    // bytes of `out` that are chunks already
+    bool closes;      // the connection ends with this answer
 } s_http1_t;
 
 static s_http1_t *s_cast (etcd_session_t *session)
@@ -154,7 +161,8 @@ static void s_begin (s_http1_t *self, const etcd_http_head_t *head)
         dt_buffer_printf (&self->head, "HTTP/1.1 100 Continue\r\n\r\n");
     }
     // A client that waits sends no body to an answer that it has.
-    self->closes = self->closes || (head->waits && self->call.ended) || self->left > UNREAD_BYTES_MAX;
+    self->closes =
+        self->closes || (head->waits && self->call.ended) || self->left > UNREAD_BYTES_MAX;
     self->state = self->chunked ? STATE_SIZE : STATE_BODY;
     if (!self->chunked && self->left == 0) {
         s_hear_end (self);
@@ -340,9 +348,7 @@ etcd_session_t *etcd_http1_new (etcd_service_t *service, void (*on_more) (void *
 {
     static const etcd_session_type_t type = {s_take, s_give, s_stop, s_destroy, IDLE_MS};
     s_http1_t *self = dt_zalloc (1, sizeof *self);
-    self->session = (etcd_session_t){.type = &type,
-                                     .link = {.service = service},
-                                     .on_more = on_more,
-                                     .owner = owner};
+    self->session = (etcd_session_t){
+        .type = &type, .link = {.service = service}, .on_more = on_more, .owner = owner};
     return &self->session;
 }

@@ -20,9 +20,9 @@ typedef struct {
     etcd_http_text_t limit;      // Grpc-Timeout; NULL: none
     uint64_t length;             // of the body, unless it is chunked
     bool chunked;
-    bool closes; // the client wants no further answer on this connection
-    bool waits;  // with its body, until it is told to go on
-    bool old;    // HTTP/1.0, which knows no chunks
+    bool closes;  // the client wants no further answer on this connection
+    bool waits;   // with its body, until it is told to go on
+    bool old;     // HTTP/1.0, which knows no chunks
     bool of_page; // a page in a browser sent it
 } etcd_http_head_t;
 

@@ -29,8 +29,8 @@ __attribute__ ((format (printf, 2, 3))) static bool s_fail (s_reader_t *self, co
 
 bool etcd_json_has_more (etcd_json_t *self)
 {
-    while (self->at < self->end && (*self->at == ' ' || *self->at == '\t' || *self->at == '\n' ||
-                                    *self->at == '\r')) {
+    while (self->at < self->end &&
+           (*self->at == ' ' || *self->at == '\t' || *self->at == '\n' || *self->at == '\r')) {
         self->at++;
     }
     return self->at < self->end;
@@ -185,9 +185,8 @@ static void s_read_word (s_reader_t *self)
 {
     dt_buffer_clear (&self->text);
     const char *at = self->json->at;
-    while (at < self->json->end &&
-           ((*at >= '0' && *at <= '9') || (*at >= 'a' && *at <= 'z') || *at == 'E' || *at == '+' ||
-            *at == '-' || *at == '.')) {
+    while (at < self->json->end && ((*at >= '0' && *at <= '9') || (*at >= 'a' && *at <= 'z') ||
+                                    *at == 'E' || *at == '+' || *at == '-' || *at == '.')) {
         at++;
     }
     dt_buffer_append (&self->text, self->json->at, (size_t) (at - self->json->at));
@@ -294,8 +293,8 @@ static bool s_read_integer (s_reader_t *self, int64_t least, uint64_t most, uint
     }
     good = good && (negative ? value <= -(uint64_t) least : value <= most);
     *number = negative ? -value : value;
-    return good || s_fail (self, "cannot read '%.*s' as an integer", (int) (bytes < 40 ? bytes : 40),
-                           text);
+    return good ||
+           s_fail (self, "cannot read '%.*s' as an integer", (int) (bytes < 40 ? bytes : 40), text);
 }
 
 static bool s_read_enum (s_reader_t *self, const ProtobufCEnumDescriptor *type, uint64_t *number)

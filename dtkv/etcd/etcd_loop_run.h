@@ -8,7 +8,7 @@
 // A descriptor that the loop looks after. It stands within what it belongs to, which is freed by
 // etcd_loop_finish: this turn may have an event for it yet.
 typedef struct etcd_source {
-    int fd; // -1: none
+    int fd;                                                       // -1: none
     void (*on_ready) (struct etcd_source *self, uint32_t events); // EPOLLIN and the like
 } etcd_source_t;
 

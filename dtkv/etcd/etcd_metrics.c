@@ -7,23 +7,10 @@
 #include <unistd.h>
 
 static const char *const s_codes[ETCD_CODES] = {
-    "OK",
-    "Canceled",
-    "Unknown",
-    "InvalidArgument",
-    "DeadlineExceeded",
-    "NotFound",
-    "AlreadyExists",
-    "PermissionDenied",
-    "ResourceExhausted",
-    "FailedPrecondition",
-    "Aborted",
-    "OutOfRange",
-    "Unimplemented",
-    "Internal",
-    "Unavailable",
-    "DataLoss",
-    "Unauthenticated",
+    "OK",       "Canceled",        "Unknown",          "InvalidArgument",   "DeadlineExceeded",
+    "NotFound", "AlreadyExists",   "PermissionDenied", "ResourceExhausted", "FailedPrecondition",
+    "Aborted",  "OutOfRange",      "Unimplemented",    "Internal",          "Unavailable",
+    "DataLoss", "Unauthenticated",
 };
 
 static void s_head (dt_buffer_t *out, const char *name, const char *type, const char *help)
@@ -59,7 +46,8 @@ static void s_write_calls (dt_buffer_t *out, const etcd_router_t *router)
     for (const etcd_route_t *route = NULL; (route = etcd_router_next (router, route));) {
         for (int code = 0; code < ETCD_CODES; code++) {
             if (route->tally->ended[code] > 0) {
-                dt_buffer_printf (out, "grpc_server_handled_total{grpc_code=\"%s\",", s_codes[code]);
+                dt_buffer_printf (out, "grpc_server_handled_total{grpc_code=\"%s\",",
+                                  s_codes[code]);
                 s_write_method (out, route->method);
                 dt_buffer_printf (out, "} %" PRIu64 "\n", route->tally->ended[code]);
             }
@@ -71,7 +59,8 @@ static void s_write_process (dt_buffer_t *out)
 {
     struct rusage usage = {0};
     (void) getrusage (RUSAGE_SELF, &usage);
-    s_head (out, "process_cpu_seconds_total", "counter", "Processor time that the process has used.");
+    s_head (out, "process_cpu_seconds_total", "counter",
+            "Processor time that the process has used.");
     dt_buffer_printf (out, "process_cpu_seconds_total %.3f\n",
                       (double) (usage.ru_utime.tv_sec + usage.ru_stime.tv_sec) +
                           (double) (usage.ru_utime.tv_usec + usage.ru_stime.tv_usec) / 1e6);

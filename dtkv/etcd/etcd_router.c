@@ -73,7 +73,8 @@ etcd_router_t *etcd_router_new (const etcd_method_t *const *tables)
 
 void etcd_router_destroy (etcd_router_t **self_p)
 {
-    for (const etcd_route_t *route = NULL; *self_p && (route = etcd_router_next (*self_p, route));) {
+    for (const etcd_route_t *route = NULL;
+         *self_p && (route = etcd_router_next (*self_p, route));) {
         free (route->tally);
     }
     free (*self_p);
@@ -144,8 +145,7 @@ bool etcd_router_has_service (const etcd_router_t *self, const char *path, size_
     size_t length = end ? (size_t) (end - path) + 1 : 0;
     for (size_t i = 0; length > 1 && i < SLOTS; i++) {
         const s_slot_t *slot = &self->slots[i];
-        if (s_is_first (slot) && slot->bytes > length &&
-            memcmp (slot->path, path, length) == 0) {
+        if (s_is_first (slot) && slot->bytes > length && memcmp (slot->path, path, length) == 0) {
             return true;
         }
     }

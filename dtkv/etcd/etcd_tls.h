@@ -12,8 +12,10 @@ typedef struct etcd_tls etcd_tls_t;           // certificates
 typedef struct etcd_tls_link etcd_tls_link_t; // one connection
 
 typedef struct {
-    const char *cert, *key; // files: the server's certificate with those that vouch for it, and its key
-    const char *client_ca;  // file: clients need a certificate that one of these vouches for; NULL: none
+    const char *cert,
+        *key; // files: the server's certificate with those that vouch for it, and its key
+    const char
+        *client_ca; // file: clients need a certificate that one of these vouches for; NULL: none
 } etcd_tls_files_t;
 
 // Read the files, which need not stay. DT_ERR_USAGE: one of them is no good; `why` says which.

@@ -21,13 +21,13 @@
 #define ETCD_WATCH_NONE (-1)
 
 typedef struct {
-    int64_t id;    // on its stream
-    int64_t next;  // changes of this revision and later are to come
+    int64_t id;      // on its stream
+    int64_t next;    // changes of this revision and later are to come
     int64_t awaited; // its first revision, if that lay in the future; else 0
-    bool fragment; // answers that would be too large are divided
-    bool notify;   // says how far it is while nothing happens
-    bool quiet;    // nothing was sent since it was last looked at for that
-    void *user;    // the owner's
+    bool fragment;   // answers that would be too large are divided
+    bool notify;     // says how far it is while nothing happens
+    bool quiet;      // nothing was sent since it was last looked at for that
+    void *user;      // the owner's
 } etcd_watch_t;
 
 // Send an answer, whose header gets this revision. It is borrowed, and may be changed.

@@ -88,8 +88,9 @@ static void s_write_error (etcd_call_t *call)
 {
     const char *text = call->text ? call->text : "";
     if (call->route && call->route->method->streams && call->heard) {
-        dt_buffer_printf (&call->out, "{\"error\":{\"grpc_code\":%d,\"http_code\":%d,\"message\":",
-                          call->code, s_status (call->code));
+        dt_buffer_printf (&call->out,
+                          "{\"error\":{\"grpc_code\":%d,\"http_code\":%d,\"message\":", call->code,
+                          s_status (call->code));
         etcd_json_write_text (&call->out, text, strlen (text));
         dt_buffer_printf (&call->out, ",\"http_status\":\"%s\"}}\n",
                           etcd_web_status_text (s_status (call->code)));
@@ -222,7 +223,8 @@ static bool s_show_page (etcd_call_t *call, etcd_http_text_t path)
 {
     if (s_is (path, "/version")) {
         s_show (call, 200, &s_version,
-                "{\"etcdserver\":\"" ETCD_VERSION "\",\"etcdcluster\":\"" ETCD_VERSION_CLUSTER "\"}");
+                "{\"etcdserver\":\"" ETCD_VERSION "\",\"etcdcluster\":\"" ETCD_VERSION_CLUSTER
+                "\"}");
     } else if (s_is (path, "/metrics")) {
         etcd_metrics_write (&call->out, call->link->service);
         s_show (call, 200, &s_metrics, "");
