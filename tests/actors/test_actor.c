@@ -293,7 +293,8 @@ static void s_watched_log (const dt_env_t *env, dt_log_level_t level, const char
 static bool s_watched_has (s_watched_t *self, const char *text)
 {
     pthread_mutex_lock (&self->lock);
-    bool has = memmem (self->lines.data, self->lines.bytes, text, strlen (text)) != NULL;
+    bool has = self->lines.bytes > 0 &&
+               memmem (self->lines.data, self->lines.bytes, text, strlen (text)) != NULL;
     pthread_mutex_unlock (&self->lock);
     return has;
 }
