@@ -28,6 +28,7 @@ typedef struct {
     bool told;        // that they are
     bool waiting;     // a side does not answer, which was said
     int64_t revision; // of FROM, at that time
+    uint64_t changes; // that were followed by then
 } s_import_t;
 
 static void s_report (s_import_t *self, const char *state)
@@ -194,7 +195,9 @@ static int s_fail (s_import_t *self, int code)
 // Compare both sides, and say so when they have become equal.
 static int s_compare (s_import_t *self)
 {
-    int code = mirror_is_equal (&self->mirror, &self->equal, &self->revision);
+    bool thorough = !self->told && self->changes == self->mirror.changes;
+    self->changes = self->mirror.changes;
+    int code = mirror_is_equal (&self->mirror, thorough, &self->equal, &self->revision);
     if (code == 0 && self->waiting) {
         dtctl_complain ("import-etcd: it answers again");
         self->waiting = false;
@@ -230,7 +233,7 @@ static void s_finish (s_import_t *self)
 {
     self->mirror.leases.next_ms = 0;
     if (mirror_leases_renew (&self->mirror.leases) != 0 ||
-        mirror_is_equal (&self->mirror, &self->equal, &self->revision) != 0) {
+        mirror_is_equal (&self->mirror, true, &self->equal, &self->revision) != 0) {
         self->equal = false;
     }
 }

@@ -261,7 +261,31 @@ int mirror_follow (mirror_t *self, dtctl_etcd_watch_t *watch, uint32_t wait_ms)
     return code;
 }
 
-int mirror_is_equal (mirror_t *self, bool *equal, int64_t *revision)
+// Revisions of a gateway also rise when leases are renewed. Nothing is missing if no key is newer than
+// what was seen, and there are as many as then.
+static int s_is_unchanged (mirror_t *self, int64_t revision, bool *unchanged)
+{
+    Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
+    Etcdserverpb__RangeResponse *then = NULL, *now = NULL;
+    request.key = request.range_end = s_zero;
+    request.revision = self->seen;
+    request.count_only = true;
+    int code = s_range (self->from, &request, &then);
+    if (code == 0) {
+        request.revision = revision;
+        request.count_only = false;
+        request.keys_only = true;
+        request.min_mod_revision = self->seen + 1;
+        request.limit = 1;
+        code = s_range (self->from, &request, &now);
+    }
+    *unchanged = code == 0 && now->n_kvs == 0 && now->count == then->count;
+    s_range_free (&then);
+    s_range_free (&now);
+    return code == DTCTL_ETCD_OUT_OF_RANGE ? 0 : code; // compacted: nobody can tell
+}
+
+int mirror_is_equal (mirror_t *self, bool thorough, bool *equal, int64_t *revision)
 {
     Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
     Etcdserverpb__RangeResponse *answer = NULL;
@@ -270,6 +294,9 @@ int mirror_is_equal (mirror_t *self, bool *equal, int64_t *revision)
     if (code == 0) {
         *revision = answer->header->revision;
         *equal = self->seen >= *revision;
+        if (!*equal && thorough && self->seen != 0) {
+            code = s_is_unchanged (self, *revision, equal);
+        }
     }
     s_range_free (&answer);
     return code;

@@ -38,7 +38,8 @@ dtctl_etcd_watch_t *mirror_watch (mirror_t *self);
 int mirror_follow (mirror_t *self, dtctl_etcd_watch_t *watch, uint32_t wait_ms);
 
 // Is everything over there that was here when this was called? *revision is that of this moment.
-int mirror_is_equal (mirror_t *self, bool *equal, int64_t *revision);
+// thorough: if the revision has risen, look at all keys to see whether one has changed.
+int mirror_is_equal (mirror_t *self, bool thorough, bool *equal, int64_t *revision);
 
 // Which side failed, and why.
 const char *mirror_error (const mirror_t *self);

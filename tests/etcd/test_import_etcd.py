@@ -75,6 +75,16 @@ def test_the_way_back_is_the_same_the_other_way_round(workspace: Workspace) -> N
     check_equal(importer.wait(lib.WAIT_S), 0, "exit code")
 
 
+def test_a_lease_that_is_renewed_makes_no_difference(workspace: Workspace) -> None:
+    source, copy = serve(workspace), Etcd(workspace, "old").start()
+    lease = source.lines("lease", "grant", "600")[0].split()[1]
+    source.ctl("put", "mine", "v", "--lease", lease)
+    importer = begin(workspace, source, copy)
+    source.ctl("lease", "keep-alive", "--once", lease)
+    importer.send_signal(signal.SIGINT)
+    check_equal(importer.wait(), 0, "both were equal")
+
+
 def test_a_side_may_go_away_meanwhile(workspace: Workspace) -> None:
     source, copy = Etcd(workspace, "old").start(), serve(workspace)
     source.ctl("put", "k", "1")
