@@ -97,7 +97,7 @@ static void s_of_role (etcd_call_t *call, const ProtobufCMessage *message)
     {                                                                                              \
         .path = "/etcdserverpb.Auth/" name, .json_path = "/v3/auth/" json,                         \
         .request = &etcdserverpb__##type##_request__descriptor,                                    \
-        .answer = &etcdserverpb__##type##_response__descriptor, .on_message = function,            \
+        .answer = &etcdserverpb__##type##_response__descriptor, .on_message = (function),          \
         .on_gone = etcd_unary_gone,                                                                \
     }
 

@@ -115,7 +115,7 @@ static void s_promote (etcd_call_t *call, const ProtobufCMessage *message)
     {                                                                                              \
         .path = "/etcdserverpb.Cluster/" name, .json_path = "/v3/cluster/member/" json,            \
         .request = &etcdserverpb__##type##_request__descriptor,                                    \
-        .answer = &etcdserverpb__##type##_response__descriptor, .on_message = function,            \
+        .answer = &etcdserverpb__##type##_response__descriptor, .on_message = (function),          \
         .on_gone = etcd_unary_gone,                                                                \
     }
 

@@ -227,7 +227,8 @@ static void s_on_entered (void *user, const dt_result_t *result)
     } else if (!read || !self->created) {
         s_finish (self, NULL, etcd_lease_error (result->code));
     } else if (!succeeded && (node.value.bytes != self->value.bytes ||
-                              memcmp (node.value.data, self->value.data, node.value.bytes) != 0)) {
+                              (node.value.bytes && memcmp (node.value.data, self->value.data,
+                                                           node.value.bytes) != 0))) {
         s_rename (self);
     } else {
         s_look (self);

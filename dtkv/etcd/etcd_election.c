@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/dt_assert.h"
 #include "dtkv/client/dt_client_lease.h"
 #include "dtkv/client/dt_client_watch.h"
 #include "dtkv/etcd/etcd_contender.h"
@@ -201,6 +202,7 @@ static Etcdserverpb__RangeRequest s_all (const s_listener_t *self, dt_buffer_t *
 {
     Etcdserverpb__RangeRequest all = ETCDSERVERPB__RANGE_REQUEST__INIT;
     dt_buffer_append (end, self->name.data, self->name.bytes);
+    dt_assert (end->data); // the slash at least
     end->data[end->bytes - 1]++;
     all.key = (ProtobufCBinaryData){self->name.bytes, self->name.data};
     all.range_end = (ProtobufCBinaryData){end->bytes, end->data};
@@ -361,7 +363,8 @@ static void s_on_room (etcd_call_t *call)
 #define S_METHOD(name, json, type, of, function, gone)                                             \
     .path = "/v3electionpb.Election/" name, .json_path = "/v3/election/" json,                     \
     .request = &v3electionpb__##type##_request__descriptor,                                        \
-    .answer = &v3electionpb__##of##_response__descriptor, .on_message = function, .on_gone = gone
+    .answer = &v3electionpb__##of##_response__descriptor, .on_message = (function),                \
+    .on_gone = (gone)
 
 const etcd_method_t etcd_election_methods[] = {
     {S_METHOD ("Campaign", "campaign", campaign, campaign, s_campaign, s_campaign_gone)},

@@ -34,6 +34,7 @@ static void s_answer_range (s_range_t *self, Etcdserverpb__RangeResponse *answer
     etcd_store_header (self->store, &header, revision);
     answer->header = &header;
     etcd_call_reply (self->unary.call, &answer->base);
+    answer->header = NULL;
 }
 
 static void s_on_got (void *user, const dt_result_t *result)

@@ -495,9 +495,9 @@ static void s_leases (etcd_call_t *call, const ProtobufCMessage *message)
 
 #define S_UNARY(name, json, type, function)                                                        \
     {                                                                                              \
-        .path = "/etcdserverpb.Lease/" name, .json_path = json,                                    \
+        .path = "/etcdserverpb.Lease/" name, .json_path = (json),                                  \
         .request = &etcdserverpb__##type##_request__descriptor,                                    \
-        .answer = &etcdserverpb__##type##_response__descriptor, .on_message = function,            \
+        .answer = &etcdserverpb__##type##_response__descriptor, .on_message = (function),          \
         .on_gone = etcd_unary_gone,                                                                \
     }
 

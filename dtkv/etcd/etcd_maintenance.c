@@ -217,9 +217,9 @@ static void s_move_leader (etcd_call_t *call, const ProtobufCMessage *message)
 
 #define S_METHOD(name, json, type, function)                                                       \
     {                                                                                              \
-        .path = "/etcdserverpb.Maintenance/" name, .json_path = json,                              \
+        .path = "/etcdserverpb.Maintenance/" name, .json_path = (json),                            \
         .request = &etcdserverpb__##type##request__descriptor,                                     \
-        .answer = &etcdserverpb__##type##response__descriptor, .on_message = function,             \
+        .answer = &etcdserverpb__##type##response__descriptor, .on_message = (function),           \
         .on_gone = etcd_unary_gone,                                                                \
     }
 

@@ -37,7 +37,7 @@ static void s_on_read (void *user, const dt_result_t *result)
     dt_bytes_t url = dt_text (etcd_store_client_url (store));
     dt_node_t node;
     bool same = dt_result_node (result, &node) && node.value.bytes == url.bytes &&
-                memcmp (node.value.data, url.data, url.bytes) == 0;
+                (url.bytes == 0 || memcmp (node.value.data, url.data, url.bytes) == 0);
     if (same || !(dt_code_is_success (result->code) || result->code == DT_NOT_FOUND)) {
         return;
     }
