@@ -27,7 +27,8 @@ static void s_give_slots (dt_client_t *self, bool idle)
     client_side_t *shared = &self->shared;
     shared->bytes += self->own.bytes;
     self->own.bytes = 0;
-    if (self->waiters || shared->free.count < OWN_FREE_MIN) {
+    // Who cannot wait for slots is refused as soon as these run out, however many are kept here.
+    if (self->waiters || self->options.nonblocking || shared->free.count < OWN_FREE_MIN) {
         client_free_splice (self, &shared->free, &self->own.free);
     }
     // Woken one by one, blocked submitters would make frames of one request.

@@ -289,7 +289,13 @@ static int s_admit_own (client_request_t *self, const client_call_t *call, size_
     }
     if (client->own.free.count == 0) {
         pthread_mutex_lock (&client->lock);
-        client_free_splice (client, &client->own.free, &client->shared.free);
+        if (!client->options.nonblocking) {
+            client_free_splice (client, &client->own.free, &client->shared.free);
+        } else if (client->shared.free.count >
+                   0) { // other threads cannot wait to get the rest back
+            client_free_push (client, &client->own.free,
+                              client_free_pop (client, &client->shared.free));
+        }
         pthread_mutex_unlock (&client->lock);
     }
     self->slot = client_free_pop (client, &client->own.free);

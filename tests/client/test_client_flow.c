@@ -148,6 +148,22 @@ START_TEST (bytes_in_flight_are_bounded)
 }
 END_TEST
 
+START_TEST (nonblocking_client_that_is_far_from_full_is_not_busy)
+{
+    enum { BURST = 400, ROUNDS = 10 };
+    s_begin (1000, true);
+    for (int round = 1; round <= ROUNDS; round++) {
+        dt_client_batch_begin (client);
+        for (int i = 0; i < BURST; i++) {
+            ck_assert_int_eq (s_put_async (i, fixture_result, results), 0);
+        }
+        dt_client_batch_flush (client);
+        fixture_results_wait (results, round * BURST);
+    }
+    s_end ();
+}
+END_TEST
+
 START_TEST (request_over_the_byte_limit_goes_alone)
 {
     server = fake_server_new (1);
@@ -357,6 +373,7 @@ int main (void)
                             full_client_answers_busy_when_told_not_to_block,
                             full_client_blocks_until_there_is_room,
                             bytes_in_flight_are_bounded,
+                            nonblocking_client_that_is_far_from_full_is_not_busy,
                             request_over_the_byte_limit_goes_alone,
                             batch_leaves_in_one_frame,
                             batch_larger_than_the_client_waits_for_room_inside,
