@@ -26,11 +26,10 @@ var (
 	workers     = flag.Int("workers", 100, "each with one request at a time")
 	keyCount    = flag.Int("keys", 10000, "get finds them only after fill")
 	valueBytes  = flag.Int("value-bytes", 256, "of each value")
+	fillBatch   = flag.Int("fill-batch", 1, "puts in a transaction of fill")
 	warmup      = flag.Duration("warmup", time.Second, "before anything counts")
 	duration    = flag.Duration("duration", 3*time.Second, "of the measurement")
 )
-
-const fillBatch = 100 // puts in a transaction
 
 type worker struct {
 	client   *clientv3.Client
@@ -90,9 +89,9 @@ func (w *worker) txn(ctx context.Context) error {
 }
 
 func (w *worker) fill() {
-	for first := w.number * fillBatch; first < *keyCount; first += *workers * fillBatch {
+	for first := w.number * *fillBatch; first < *keyCount; first += *workers * *fillBatch {
 		var puts []clientv3.Op
-		for number := first; number < first+fillBatch && number < *keyCount; number++ {
+		for number := first; number < first+*fillBatch && number < *keyCount; number++ {
 			puts = append(puts, clientv3.OpPut(keyOf(number), w.value))
 		}
 		if _, err := w.client.Txn(context.Background()).Then(puts...).Commit(); err != nil {
