@@ -34,8 +34,8 @@ add_compile_options (-Wall -Wextra -Wshadow -Wvla -fno-strict-aliasing
 add_compile_definitions (_GNU_SOURCE)
 
 # GCC clears and copies structures of some 100 bytes by `rep stos` and `rep movs`, which take longer
-# to begin than the rest takes. Others do not, and do not know these options.
-set (DT_STRATEGY vector_loop:256:noalign,libcall:-1:noalign)
+# to begin than the rest takes; a decoded request has 288. Others do not, and do not know these options.
+set (DT_STRATEGY vector_loop:320:noalign,libcall:-1:noalign)
 set (DT_SHORT_COPIES -mmemset-strategy=${DT_STRATEGY} -mmemcpy-strategy=${DT_STRATEGY})
 include (CheckCCompilerFlag)
 check_c_compiler_flag ("${DT_SHORT_COPIES}" DT_HAS_SHORT_COPIES)

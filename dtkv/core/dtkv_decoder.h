@@ -55,8 +55,7 @@ static inline void dtkv_decoder_open (dtkv_decoder_t *self, uint32_t required)
 static inline bool dtkv_decoder_bytes (dtkv_decoder_t *self, int code, msgpack_slice_t *slice)
 {
     msgpack_cursor_t *cursor = &self->cursor;
-    bool likely = cursor->place < cursor->end && *cursor->place == 0xc4;
-    if (likely || msgpack_cursor_kind (cursor) == MSGPACK_KIND_BYTES) {
+    if (msgpack_cursor_has_bytes (cursor)) {
         *slice = msgpack_cursor_bytes (cursor);
         return true;
     }

@@ -36,7 +36,7 @@ static uint32_t s_level_by_flags (msgpack_cursor_t *cursor)
 static bool s_sets_quota (msgpack_cursor_t *cursor)
 {
     const size_t bytes = sizeof PROTOCOL_QUOTA_PATH - 1;
-    const bool is_path = msgpack_cursor_kind (cursor) == MSGPACK_KIND_BYTES;
+    const bool is_path = msgpack_cursor_has_bytes (cursor);
     const msgpack_slice_t path =
         is_path ? msgpack_cursor_bytes (cursor) : (msgpack_slice_t){NULL, 0};
     return path.bytes > bytes && *path.data == '@' &&
@@ -110,8 +110,18 @@ static void s_look (void *context, const dtkv_place_t *place)
                                   (const uint8_t *) DTKV_ACCESS_PATH, bytes);
 }
 
+// A put of a path in a short bin that does not begin with "@": most of what a leader is asked.
+static bool s_is_usual_put (uint16_t operation, const uint8_t *body, size_t bytes)
+{
+    return operation == PROTOCOL_PUT && bytes > 3 && (body[0] & 0xf0) == 0x90 && body[1] == 0xc4 &&
+           body[3] != '@';
+}
+
 uint32_t dtkv_request_level (uint64_t who, uint16_t operation, const uint8_t *body, size_t bytes)
 {
+    if (s_is_usual_put (operation, body, bytes)) {
+        return DT_LEVEL_FIRST;
+    }
     if (operation == DTKV_RULES_COPY) {
         return DT_LEVEL_ACCESS;
     }

@@ -251,8 +251,8 @@ static inline int64_t s_skip_one (msgpack_cursor_t *self)
     if (left == 0) {
         goto refuse;
     }
-    if (*place == 0xc4 && left >= 2 && place[1] <= left - 2) { // keys and values, mostly
-        self->place = place + 2 + place[1];
+    if (*place == 0xc4 || *place == 0xc5) { // keys and values, mostly
+        (void) msgpack_cursor_bytes (self);
         return -1;
     }
     s_type_t type = s_types[*place];

@@ -125,8 +125,22 @@ static inline msgpack_slice_t msgpack_cursor_bytes (msgpack_cursor_t *self)
             self->place += 2 + bytes;
             return slice;
         }
+    } else if (left >= 3 && self->place[0] == 0xc5) {
+        size_t bytes = (size_t) self->place[1] << 8 | self->place[2];
+        if (__builtin_expect (bytes <= left - 3, 1)) {
+            msgpack_slice_t slice = {self->place + 3, bytes};
+            self->place += 3 + bytes;
+            return slice;
+        }
     }
     return msgpack_cursor_bytes_wide (self);
+}
+
+// Does a str or bin come next?
+static inline bool msgpack_cursor_has_bytes (const msgpack_cursor_t *self)
+{
+    bool likely = self->place < self->end && (*self->place == 0xc4 || *self->place == 0xc5);
+    return likely || msgpack_cursor_kind (self) == MSGPACK_KIND_BYTES;
 }
 
 // Read an array header: how many objects follow. At least that many bytes are left.

@@ -2,7 +2,7 @@
 
 #include "transport/protocol/protocol.h"
 
-static const protocol_row_t s_rows[] = {
+const protocol_row_t protocol_rows[PROTOCOL_ROWS] = {
 #define ROW(NAME, number, name, kind, right, entry, level, body)                                   \
     [number] = {                                                                                   \
         #name,                                                                                     \
@@ -15,22 +15,10 @@ static const protocol_row_t s_rows[] = {
 #undef ROW
 };
 
-const protocol_row_t *protocol_row (uint32_t operation)
-{
-    bool known = operation < sizeof s_rows / sizeof *s_rows && s_rows[operation].name;
-    return known ? &s_rows[operation] : NULL;
-}
-
 const char *protocol_operation_name (uint32_t operation)
 {
     const protocol_row_t *row = protocol_row (operation);
     return row ? row->name : NULL;
-}
-
-bool protocol_is (uint32_t operation, protocol_kind_t kind)
-{
-    const protocol_row_t *row = protocol_row (operation);
-    return row && row->kind == kind;
 }
 
 bool protocol_is_of_sessions (uint32_t operation)

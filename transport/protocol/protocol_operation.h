@@ -167,14 +167,26 @@ typedef struct {
     uint8_t entry;    // protocol_entry_t
 } protocol_row_t;
 
+// By number. Each request is looked up several times, so that is done in place.
+enum { PROTOCOL_ROWS = 256 };
+extern const protocol_row_t protocol_rows[PROTOCOL_ROWS];
+
 // What the table says of an operation; NULL: there is none of that number.
-const protocol_row_t *protocol_row (uint32_t operation);
+static inline const protocol_row_t *protocol_row (uint32_t operation)
+{
+    bool known = operation < PROTOCOL_ROWS && protocol_rows[operation].name;
+    return known ? &protocol_rows[operation] : NULL;
+}
 
 // The name of an operation; NULL as above.
 const char *protocol_operation_name (uint32_t operation);
 
 // Is the operation of that kind? False for unknown ones.
-bool protocol_is (uint32_t operation, protocol_kind_t kind);
+static inline bool protocol_is (uint32_t operation, protocol_kind_t kind)
+{
+    const protocol_row_t *row = protocol_row (operation);
+    return row && row->kind == kind;
+}
 
 // Does it open a session, end it or keep it alive? Such a write is carried out under no session.
 bool protocol_is_of_sessions (uint32_t operation);
