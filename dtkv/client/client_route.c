@@ -177,7 +177,8 @@ bool client_route_answered (dt_client_t *self, uint32_t number, dt_result_t *res
     // What has not left yet, for want of a session, must be taken out of its frame now.
     bool at_once = slot->attempts < HOPS_AT_ONCE || client_frame_state (frame) != FRAME_SENT;
     int64_t delay_ms = at_once ? 0 : client_backoff_ms (self, slot);
-    if (self->loop->now_ms + delay_ms >= slot->deadline_ms) {
+    // One more try needs time for its answer: a write that is under way at the end may have happened.
+    if (self->loop->now_ms + 2 * delay_ms >= slot->deadline_ms) {
         result->message = dt_text ("a mount point is being changed, or was left half way: mount or "
                                    "unmount it again");
         return false;

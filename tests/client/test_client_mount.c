@@ -213,7 +213,7 @@ END_TEST
 START_TEST (a_mount_left_half_way_is_told_in_time)
 {
     dt_result_t *result;
-    const dt_call_options_t soon = {.timeout_ms = 300};
+    const dt_call_options_t soon = {.timeout_ms = 2000};
     ck_assert_int_eq (s_put ("m.a", "1"), DT_SUCCESS);
     ck_assert_int_eq (dt_client_remove (client, dt_text ("m.a"), NULL, NULL), DT_SUCCESS);
     // What an unmount does first: group 5 sends back to 1, which still sends to 5.
