@@ -9,6 +9,8 @@
 #include "dtkv/etcd/etcd_version.h"
 #include "transport/protocol/msgpack_writer.h"
 
+enum { S_PAGE_BYTES = 4096 };
+
 typedef struct {
     etcd_unary_t unary;
     etcd_store_t *store;
@@ -51,8 +53,10 @@ static void s_on_status (void *user, const dt_result_t *result)
         etcd_store_header (self->store, &header, node.applied_index);
         answer.header = &header;
         answer.version = ETCD_VERSION;
-        answer.dbsize = (int64_t) etcd_store_status_number (result, "memory_bytes");
-        answer.dbsizeinuse = (int64_t) etcd_store_status_number (result, "bytes");
+        // As etcd's file, with the past, in whole pages and never of none: people divide by it.
+        answer.dbsizeinuse = (int64_t) (etcd_store_status_number (result, "bytes") +
+                                        etcd_store_status_number (result, "history_bytes"));
+        answer.dbsize = (answer.dbsizeinuse / S_PAGE_BYTES + 1) * S_PAGE_BYTES;
         answer.leader = node.leader;
         answer.raftindex = node.commit_index;
         answer.raftterm = node.term;
