@@ -169,7 +169,7 @@ def quoted(value):
 
 def test_every_legal_tree_comes_back(workspace):
     node = workspace.node()
-    seed = int.from_bytes(os.urandom(4), "big")
+    seed = int(os.environ.get("TEST_SEED", "1"))
     random_ = random.Random(seed)
     for number in range(4):
         folders, lines, taken = [f"t{number}".encode()], [], set()

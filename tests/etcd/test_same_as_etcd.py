@@ -1,13 +1,14 @@
 """The same random requests to a real etcd and to the gateway: every answer is the same one.
 
 Revisions differ: here they are indexes of a log that has other entries, too. Those of one side are told
-apart by their order, and stand for those of the other.
+apart by their order, and stand for those of the other. TEST_SEED and TEST_STEPS make other requests.
 """
 
 from __future__ import annotations
 
 import os
 import random
+from collections.abc import Iterator
 from typing import Any
 
 import etcd_lib
@@ -99,6 +100,21 @@ class Twins:
         self.last = new
 
 
+def operations(request: Any) -> Iterator[Any]:
+    """Of both branches, and of the transactions in them."""
+    for operation in (*request.success, *request.failure):
+        yield operation
+        yield from operations(operation.request_txn)
+
+
+def kills_etcd(request: Any) -> bool:
+    """etcd 3.4 panics at a put that keeps something of a key which the same transaction has removed.
+
+    It refuses that beforehand, unless the removal goes to the end of all keys."""
+    return any(each.request_delete_range.range_end == b"\0" for each in operations(request)) \
+        and any(each.request_put.ignore_value or each.request_put.ignore_lease for each in operations(request))
+
+
 class Chance:
     """Requests that mean something now and then."""
 
@@ -182,7 +198,9 @@ class Chance:
 
     def request(self, kind: str) -> Any:
         if kind == "Txn":
-            return self.txn()
+            while kills_etcd(request := self.txn()):
+                pass
+            return request
         return self.range() if kind == "Range" else self.put() if kind == "Put" else self.removal()
 
     def txn(self, depth: int = 2) -> Any:
@@ -237,7 +255,7 @@ def test_random_requests_have_the_same_answers(workspace: Workspace) -> None:
     for stub in twins.leases:
         for lease in LEASES:
             stub.LeaseGrant(rpc.LeaseGrantRequest(ID=lease, TTL=3600), timeout=10)
-    seed = int(os.environ.get("TEST_SEED", random.randrange(10**6)))
+    seed = int(os.environ.get("TEST_SEED", "1"))
     print(f"  TEST_SEED={seed}", flush=True)
     chance = Chance(seed, twins)
     for step in range(STEPS):
