@@ -291,8 +291,8 @@ static int s_admit_own (client_request_t *self, const client_call_t *call, size_
         pthread_mutex_lock (&client->lock);
         if (!client->options.nonblocking) {
             client_free_splice (client, &client->own.free, &client->shared.free);
-        } else if (client->shared.free.count >
-                   0) { // other threads cannot wait to get the rest back
+        } else if (client->shared.free.count > 0) {
+            // One only: other threads cannot wait to get the rest back.
             client_free_push (client, &client->own.free,
                               client_free_pop (client, &client->shared.free));
         }
