@@ -6,74 +6,21 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <sys/un.h>
 #include <unistd.h>
 
-#include "transport/protocol/protocol_endpoint.h"
+#include "transport/zmtp_address.h"
 
 static const char s_ipc[] = "ipc://";
 
-typedef union {
-    struct sockaddr any;
-    struct sockaddr_in ipv4;
-    struct sockaddr_in6 ipv6;
-    struct sockaddr_un path;
-} s_address_t;
-
 // --- addresses -----------------------------------------------------------------------------------
-
-static socklen_t s_read_path (const char *path, s_address_t *address)
-{
-    size_t bytes = strlen (path);
-    if (bytes == 0 || bytes >= sizeof address->path.sun_path || *path == '*') {
-        return 0;
-    }
-    address->path.sun_family = AF_UNIX;
-    memcpy (address->path.sun_path, path, bytes + 1);
-    if (*path == '@') { // it is no file
-        address->path.sun_path[0] = 0;
-        return (socklen_t) (offsetof (struct sockaddr_un, sun_path) + bytes);
-    }
-    return sizeof address->path;
-}
-
-static socklen_t s_read_host (const char *host, uint16_t port, s_address_t *address)
-{
-    if (inet_pton (AF_INET, strcmp (host, "*") == 0 ? "0.0.0.0" : host, &address->ipv4.sin_addr) ==
-        1) {
-        address->ipv4.sin_family = AF_INET;
-        address->ipv4.sin_port = htons (port);
-        return sizeof address->ipv4;
-    }
-    if (inet_pton (AF_INET6, host, &address->ipv6.sin6_addr) == 1) {
-        address->ipv6.sin6_family = AF_INET6;
-        address->ipv6.sin6_port = htons (port);
-        return sizeof address->ipv6;
-    }
-    return 0;
-}
-
-// Its length; 0: it is none that is known here.
-static socklen_t s_read (const char *endpoint, s_address_t *address)
-{
-    char host[PROTOCOL_HOST_BYTES];
-    *address = (s_address_t){0};
-    if (!protocol_endpoint_is_valid (endpoint, strlen (endpoint))) {
-        return 0;
-    }
-    if (!protocol_endpoint_host (endpoint, host)) {
-        return s_read_path (endpoint + sizeof s_ipc - 1, address);
-    }
-    return s_read_host (host, (uint16_t) atoi (strrchr (endpoint, ':') + 1), address);
-}
 
 bool zmtp_listener_knows (const char *endpoint)
 {
-    s_address_t address;
-    return s_read (endpoint, &address) > 0;
+    zmtp_address_t address;
+    return zmtp_address_read (&address, endpoint) > 0 &&
+           (address.any.sa_family != AF_INET6 || address.ipv6.sin6_scope_id == 0);
 }
 
 static bool s_is_everywhere (const char *endpoint)
@@ -83,7 +30,7 @@ static bool s_is_everywhere (const char *endpoint)
 
 static void s_name (zmtp_listener_t *self, const char *endpoint)
 {
-    s_address_t address = {0};
+    zmtp_address_t address = {0};
     socklen_t bytes = sizeof address;
     char host[INET6_ADDRSTRLEN] = "";
     if (self->local || getsockname (self->fd, &address.any, &bytes) != 0) {
@@ -121,7 +68,7 @@ static void s_set (int fd)
     }
 }
 
-static int s_bind (const s_address_t *address, socklen_t bytes, int backlog)
+static int s_bind (const zmtp_address_t *address, socklen_t bytes, int backlog)
 {
     int family = address->any.sa_family;
     int fd = socket (family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
@@ -147,11 +94,11 @@ static int s_bind (const s_address_t *address, socklen_t bytes, int backlog)
 }
 
 // An IPv6 socket takes both; where there is no IPv6, the other one has to do.
-static int s_bind_everywhere (const s_address_t *ipv4, int backlog)
+static int s_bind_everywhere (const zmtp_address_t *ipv4, int backlog)
 {
-    s_address_t both = {.ipv6 = {.sin6_family = AF_INET6,
-                                 .sin6_port = ipv4->ipv4.sin_port,
-                                 .sin6_addr = IN6ADDR_ANY_INIT}};
+    zmtp_address_t both = {.ipv6 = {.sin6_family = AF_INET6,
+                                    .sin6_port = ipv4->ipv4.sin_port,
+                                    .sin6_addr = IN6ADDR_ANY_INIT}};
     int fd = s_bind (&both, sizeof both.ipv6, backlog);
     return fd < 0 && errno == EAFNOSUPPORT ? s_bind (ipv4, sizeof ipv4->ipv4, backlog) : fd;
 }
@@ -159,8 +106,8 @@ static int s_bind_everywhere (const s_address_t *ipv4, int backlog)
 int zmtp_listener_open (zmtp_listener_t *self, const dt_env_t *env, const char *endpoint,
                         int backlog)
 {
-    s_address_t address;
-    socklen_t bytes = s_read (endpoint, &address);
+    zmtp_address_t address;
+    socklen_t bytes = zmtp_address_read (&address, endpoint);
     self->fd = -1;
     self->local = strncmp (endpoint, s_ipc, sizeof s_ipc - 1) == 0;
     int why = bytes == 0 ? EINVAL : zmq_edge_is_taken (endpoint) ? EADDRINUSE : 0;

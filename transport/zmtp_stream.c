@@ -114,7 +114,7 @@ static void s_forget (zmtp_stream_t *self)
     self->sent = 0;
 }
 
-static void s_wait (zmtp_stream_t *self, const void *data, size_t bytes)
+void zmtp_stream_add (zmtp_stream_t *self, const void *data, size_t bytes)
 {
     if (self->sent > self->unsent.bytes / 2) {
         self->unsent.bytes -= self->sent;
@@ -137,8 +137,8 @@ void zmtp_stream_send (zmtp_stream_t *self, const uint8_t *header, size_t header
         *body = (dt_buffer_t){0};
     } else {
         size_t of_header = taken < header_bytes ? taken : header_bytes;
-        s_wait (self, header + of_header, header_bytes - of_header);
-        s_wait (self, body->data + (taken - of_header), body->bytes - (taken - of_header));
+        zmtp_stream_add (self, header + of_header, header_bytes - of_header);
+        zmtp_stream_add (self, body->data + (taken - of_header), body->bytes - (taken - of_header));
         dt_buffer_clear (body);
     }
 }

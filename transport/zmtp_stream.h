@@ -1,5 +1,5 @@
-// zmtp_stream - the bytes of one client's connection: what has come and is not whole yet, and what the
-// client has not taken yet. Never blocks. Used by one thread, but for what it hands out.
+// zmtp_stream - the bytes of one connection: what has come and is not whole yet, and what the other
+// side has not taken yet. Never blocks. Used by one thread, but for what it hands out.
 
 #ifndef ZMTP_STREAM_H
 #define ZMTP_STREAM_H
@@ -23,7 +23,7 @@ typedef struct {
     zmtp_t zmtp;           //
     zmtp_chunk_t *partial; // owned: a frame that is not whole yet; NULL: there is none
     size_t partial_bytes;  // of it
-    dt_buffer_t unsent;    // what the client has not taken yet, behind what it has
+    dt_buffer_t unsent;    // what the other side has not taken yet, behind what it has
     size_t sent;           // of it
     bool broken;           // nothing can be sent any more; what has come is still read
 } zmtp_stream_t;
@@ -49,7 +49,10 @@ static inline size_t zmtp_stream_waiting (const zmtp_stream_t *self)
 void zmtp_stream_send (zmtp_stream_t *self, const uint8_t *header, size_t header_bytes,
                        dt_buffer_t *body);
 
-// Send what waits, as far as the client takes it.
+// Have bytes wait behind all others, to leave together with them.
+void zmtp_stream_add (zmtp_stream_t *self, const void *data, size_t bytes);
+
+// Send what waits, as far as the other side takes it.
 void zmtp_stream_flush (zmtp_stream_t *self);
 
 #endif // ZMTP_STREAM_H

@@ -1,4 +1,4 @@
-// ZeroMQ's protocol as a listening ROUTER reads and writes it, from bytes as the RFCs have them.
+// ZeroMQ's protocol as a listening ROUTER and a connecting DEALER read and write it, from bytes as the RFCs have them.
 
 #include <check.h>
 #include <string.h>
@@ -52,7 +52,7 @@ static const s_dialog_t s_dialogs[] = {
             "end: it is no DEALER, REQ or ROUTER that is ready\n", OURS_3),
     DIALOG ("a message before READY", SIGNATURE NULL_3_0 "\0\1x",
             "end: it does not say who it is\n", OURS_3),
-    DIALOG ("ERROR", SIGNATURE NULL_3_0 "\4\7\5ERROR\0", "end: it says ERROR\n", OURS_3),
+    DIALOG ("ERROR", SIGNATURE NULL_3_0 "\4\7\5ERROR\0", "failed: it says ERROR\n", OURS_3),
     DIALOG ("a frame over the limit", SIGNATURE NULL_3_0 READY "\2\0\0\0\0\0\0\3\xe9",
             "end: a frame over the limit\n", OURS_3),
     DIALOG ("a size beyond all memory",
@@ -66,10 +66,45 @@ static const s_dialog_t s_dialogs[] = {
 };
 enum { DIALOGS = sizeof s_dialogs / sizeof *s_dialogs };
 
-static void s_check (const s_dialog_t *dialog, size_t first, size_t step)
+#define ROUTER_READY "\4\x1c\5READY\13Socket-Type\0\0\0\6ROUTER"
+#define OPENING      SIGNATURE "\3"
+#define DEALERS_3    OPENING "\1NULL" ZEROS_16 ZEROS_16 ZEROS_16 READY
+#define ZEROS_47     ZEROS_16 ZEROS_16 "\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0"
+#define NO_NODE      "end: it does not greet as a node does\n"
+
+// What a DEALER hears.
+static const s_dialog_t s_answers[] = {
+    DIALOG ("a node", OURS_3 "\0\3one\2\0\0\0\0\0\0\0\3two", "3:one\n3:two\n", DEALERS_3),
+    DIALOG ("one that asks whether it is there",
+            SIGNATURE NULL_3_0 ROUTER_READY "\4\11\4PING\0\0hi\0\1x", "1:x\n",
+            DEALERS_3 "\4\7\4PONGhi"),
+    DIALOG ("half a greeting gets no mechanism", SIGNATURE "\3\1NULL" ZEROS_16, "", OPENING),
+    DIALOG ("one that encrypts", SIGNATURE "\3\1CURVE" ZEROS_47,
+            "encrypted: it wants another mechanism than NULL\n", OPENING),
+    DIALOG ("an unknown mechanism", SIGNATURE "\3\1CURVED" ZEROS_47,
+            "end: it wants another mechanism than NULL\n", OPENING),
+    DIALOG ("one that does not let it in",
+            SIGNATURE NULL_3_0 "\4\12\5ERROR\3"
+                               "400",
+            "refused: it says ERROR\n", DEALERS_3),
+    DIALOG ("one that cannot say",
+            SIGNATURE NULL_3_0 "\4\12\5ERROR\3"
+                               "500",
+            "failed: it says ERROR\n", DEALERS_3),
+    DIALOG ("an ERROR without a reason", SIGNATURE NULL_3_0 "\4\6\5ERROR",
+            "failed: it says ERROR\n", DEALERS_3),
+    DIALOG ("REQ", SIGNATURE NULL_3_0 READY_REQ,
+            "end: it is no DEALER, REQ or ROUTER that is ready\n", DEALERS_3),
+    DIALOG ("2.0", SIGNATURE "\1\6\0\0", NO_NODE, OPENING),
+    DIALOG ("1.0", "\xff\0\0\0\0\0\0\0\3\0me", NO_NODE, OPENING),
+    DIALOG ("HTTP", "HTTP/1.1 400 Bad Request\r\n\r\n", NO_NODE, OPENING),
+};
+enum { ANSWERS = sizeof s_answers / sizeof *s_answers };
+
+static void s_check (zmtp_replay_side_t *side, const s_dialog_t *dialog, size_t first, size_t step)
 {
     dt_buffer_t said = {0}, answer = {0};
-    zmtp_replay ((const uint8_t *) dialog->data, dialog->bytes, first, step, &said, &answer);
+    zmtp_replay (side, (const uint8_t *) dialog->data, dialog->bytes, first, step, &said, &answer);
     dt_buffer_append (&said, "", 1);
     ck_assert_msg (strcmp ((const char *) said.data, dialog->said) == 0, "%s, cut at %zu: %s",
                    dialog->name, first, (const char *) said.data);
@@ -80,13 +115,23 @@ static void s_check (const s_dialog_t *dialog, size_t first, size_t step)
     dt_buffer_deinit (&answer);
 }
 
+static void s_check_all_cuts (zmtp_replay_side_t *side, const s_dialog_t *dialog)
+{
+    for (size_t first = 0; first <= dialog->bytes; first++) {
+        s_check (side, dialog, first, dialog->bytes + 1);
+    }
+    s_check (side, dialog, 1, 1);
+}
+
 START_TEST (a_dialog_is_read_wherever_it_is_cut)
 {
-    const s_dialog_t *dialog = &s_dialogs[_i];
-    for (size_t first = 0; first <= dialog->bytes; first++) {
-        s_check (dialog, first, dialog->bytes + 1);
-    }
-    s_check (dialog, 1, 1);
+    s_check_all_cuts (zmtp_init, &s_dialogs[_i]);
+}
+END_TEST
+
+START_TEST (a_dealer_reads_a_port_wherever_it_is_cut)
+{
+    s_check_all_cuts (zmtp_init_dealer, &s_answers[_i]);
 }
 END_TEST
 
@@ -137,6 +182,7 @@ int main (void)
     Suite *suite = suite_create ("zmtp");
     TCase *tests = tcase_create ("zmtp");
     tcase_add_loop_test (tests, a_dialog_is_read_wherever_it_is_cut, 0, DIALOGS);
+    tcase_add_loop_test (tests, a_dealer_reads_a_port_wherever_it_is_cut, 0, ANSWERS);
     tcase_add_test (tests, what_is_written_is_read_again);
     tcase_add_test (tests, a_ping_says_how_long_the_client_may_be_silent);
     suite_add_tcase (suite, tests);

@@ -18,13 +18,17 @@ static void s_say (const zmtp_item_t *item, const uint8_t *data, size_t bytes, d
     }
 }
 
-void zmtp_replay (const uint8_t *data, size_t bytes, size_t first, size_t step, dt_buffer_t *said,
-                  dt_buffer_t *answer)
+void zmtp_replay (zmtp_replay_side_t *side, const uint8_t *data, size_t bytes, size_t first,
+                  size_t step, dt_buffer_t *said, dt_buffer_t *answer)
 {
+    static const char *const faults[] = {[ZMTP_STRANGE] = "end",
+                                         [ZMTP_ENCRYPTED] = "encrypted",
+                                         [ZMTP_REFUSED] = "refused",
+                                         [ZMTP_FAILED] = "failed"};
     zmtp_t zmtp;
     zmtp_item_t item;
     size_t at = 0, come = first < bytes ? first : bytes, wanted = 0;
-    zmtp_init (&zmtp, ZMTP_REPLAY_FRAME_BYTES_MAX, answer);
+    side (&zmtp, ZMTP_REPLAY_FRAME_BYTES_MAX, answer);
     for (;;) {
         // A copy of just these, so that a look behind them is found.
         uint8_t *copy = malloc (come - at + 1);
@@ -45,7 +49,7 @@ void zmtp_replay (const uint8_t *data, size_t bytes, size_t first, size_t step, 
         free (copy);
         if (rc < 0) {
             dt_assert (rc == DT_ERR_MALFORMED);
-            dt_buffer_printf (said, "end: %s\n", item.why);
+            dt_buffer_printf (said, "%s: %s\n", faults[item.fault], item.why);
             return;
         }
         if (rc == 0 && come == bytes) {

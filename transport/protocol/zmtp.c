@@ -23,6 +23,9 @@ enum {
 static const uint8_t s_signature[SIGNATURE_BYTES] = {0xff, 0, 0, 0, 0, 0, 0, 0, 1, 0x7f};
 static const uint8_t s_null[MECHANISM_BYTES] = "NULL";
 static const uint8_t s_ready[] = "\4\51\5READY\13Socket-Type\0\0\0\6ROUTER\10Identity\0\0\0";
+static const uint8_t s_dealer_ready[] = "\4\34\5READY\13Socket-Type\0\0\0\6DEALER";
+static const uint8_t s_curve[MECHANISM_BYTES] = "CURVE";
+static const uint8_t s_revision = 3;
 
 typedef struct {
     uint8_t flags;
@@ -34,6 +37,13 @@ void zmtp_init (zmtp_t *self, size_t frame_bytes_max, dt_buffer_t *answer)
 {
     *self = (zmtp_t){.frame_bytes_max = frame_bytes_max};
     dt_buffer_append (answer, s_signature, sizeof s_signature);
+}
+
+void zmtp_init_dealer (zmtp_t *self, size_t frame_bytes_max, dt_buffer_t *answer)
+{
+    zmtp_init (self, frame_bytes_max, answer);
+    self->is_dealer = true;
+    dt_buffer_append (answer, &s_revision, 1);
 }
 
 static int s_refuse (zmtp_item_t *item, const char *why)
@@ -123,25 +133,41 @@ size_t zmtp_put_header (const zmtp_t *self, uint8_t header[ZMTP_HEADER_BYTES_MAX
 
 // --- until both sides have said who they are -----------------------------------------------------
 
+// There is no signature, but the frame with the identity of 1.0.
+static int s_on_oldest (zmtp_t *self, zmtp_item_t *item)
+{
+    if (self->is_dealer) {
+        return s_refuse (item, "it does not greet as a node does");
+    }
+    self->old_frames = true;
+    self->stage = ZMTP_IDENTITY;
+    return s_take (item, 0);
+}
+
 static int s_on_signature (zmtp_t *self, const uint8_t *data, size_t bytes, zmtp_item_t *item,
                            dt_buffer_t *answer)
 {
-    if (bytes > 0 && data[0] != 0xff) { // the identity of 1.0, in a short frame
-        self->old_frames = true;
-        self->stage = ZMTP_IDENTITY;
-        return s_take (item, 0);
+    if (bytes > 0 && data[0] != 0xff) { // a short frame
+        return s_on_oldest (self, item);
     }
     if (bytes < SIGNATURE_BYTES) {
         return s_want (item, bytes ? SIGNATURE_BYTES : 1);
     }
-    if (!(data[SIGNATURE_BYTES - 1] & 1)) { // the same in a long one
-        self->old_frames = true;
-        self->stage = ZMTP_IDENTITY;
-        return s_take (item, 0);
+    if (!(data[SIGNATURE_BYTES - 1] & 1)) { // a long one
+        return s_on_oldest (self, item);
     }
-    dt_buffer_append (answer, &(uint8_t){3}, 1);
+    if (!self->is_dealer) {
+        dt_buffer_append (answer, &s_revision, 1);
+    }
     self->stage = ZMTP_REVISION;
     return s_take (item, SIGNATURE_BYTES);
+}
+
+static void s_greet (dt_buffer_t *answer)
+{
+    uint8_t greeting[GREETING_BYTES] = {1};
+    memcpy (greeting + MECHANISM, s_null, sizeof s_null);
+    dt_buffer_append (answer, greeting, sizeof greeting);
 }
 
 static int s_on_revision (zmtp_t *self, const uint8_t *data, size_t bytes, zmtp_item_t *item,
@@ -150,16 +176,21 @@ static int s_on_revision (zmtp_t *self, const uint8_t *data, size_t bytes, zmtp_
     if (bytes < 1) {
         return s_want (item, 1);
     }
-    if (data[0] < 3) {
+    if (data[0] < s_revision && self->is_dealer) {
+        return s_refuse (item, "it does not greet as a node does");
+    }
+    if (data[0] < s_revision) {
         self->old_frames = data[0] == 0;
         uint8_t identity = self->old_frames; // the size of an empty one's frame
         dt_buffer_append (answer, (uint8_t[]){SOCKET_ROUTER, identity, 0}, 3);
         self->stage = ZMTP_SOCKET;
         return s_take (item, 1);
     }
-    uint8_t greeting[GREETING_BYTES] = {1};
-    memcpy (greeting + MECHANISM, s_null, sizeof s_null);
-    dt_buffer_append (answer, greeting, sizeof greeting);
+    // A DEALER hears the other mechanism first. A libzmq that encrypts hangs up on reading NULL, perhaps
+    // before it has sent its own, and nobody could be told that a key is needed.
+    if (!self->is_dealer) {
+        s_greet (answer);
+    }
     self->stage = ZMTP_GREETING;
     return s_take (item, 1);
 }
@@ -171,9 +202,16 @@ static int s_on_greeting (zmtp_t *self, const uint8_t *data, size_t bytes, zmtp_
         return s_want (item, GREETING_BYTES);
     }
     if (memcmp (data + MECHANISM, s_null, sizeof s_null) != 0) {
+        bool encrypts = memcmp (data + MECHANISM, s_curve, sizeof s_curve) == 0;
+        item->fault = encrypts ? ZMTP_ENCRYPTED : ZMTP_STRANGE;
         return s_refuse (item, "it wants another mechanism than NULL");
     }
-    dt_buffer_append (answer, s_ready, sizeof s_ready);
+    if (self->is_dealer) {
+        s_greet (answer);
+        dt_buffer_append (answer, s_dealer_ready, sizeof s_dealer_ready - 1);
+    } else {
+        dt_buffer_append (answer, s_ready, sizeof s_ready);
+    }
     self->stage = ZMTP_READY;
     return s_take (item, GREETING_BYTES);
 }
@@ -222,7 +260,7 @@ static bool s_is_text (const uint8_t *data, size_t bytes, const char *text)
 }
 
 // The properties of READY: names and values. False: they are none, or the socket is of a wrong type.
-static bool s_is_ready (const uint8_t *data, size_t bytes)
+static bool s_is_ready (const zmtp_t *self, const uint8_t *data, size_t bytes)
 {
     bool fits = false;
     for (size_t at = 6; at < bytes;) {
@@ -238,8 +276,8 @@ static bool s_is_ready (const uint8_t *data, size_t bytes)
         }
         if (s_is_text (data + at, name, "Socket-Type")) {
             const uint8_t *type = size + 4;
-            fits = s_is_text (type, value, "DEALER") || s_is_text (type, value, "REQ") ||
-                   s_is_text (type, value, "ROUTER");
+            fits = s_is_text (type, value, "DEALER") || s_is_text (type, value, "ROUTER") ||
+                   (!self->is_dealer && s_is_text (type, value, "REQ"));
         }
         at += name + 4 + value;
     }
@@ -251,9 +289,10 @@ static int s_on_command (zmtp_t *self, const uint8_t *data, size_t bytes, zmtp_i
 {
     if (self->stage == ZMTP_READY) {
         if (s_is_named (data, bytes, "ERROR")) {
+            item->fault = s_is_named (data + 6, bytes - 6, "400") ? ZMTP_REFUSED : ZMTP_FAILED;
             return s_refuse (item, "it says ERROR");
         }
-        if (!s_is_named (data, bytes, "READY") || !s_is_ready (data, bytes)) {
+        if (!s_is_named (data, bytes, "READY") || !s_is_ready (self, data, bytes)) {
             return s_refuse (item, "it is no DEALER, REQ or ROUTER that is ready");
         }
         self->stage = ZMTP_TRAFFIC;

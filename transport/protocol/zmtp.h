@@ -1,5 +1,5 @@
-// zmtp - what travels on a ZeroMQ connection, as the side of a ROUTER that was connected to reads and
-// writes it. Pure.
+// zmtp - what travels on a ZeroMQ connection, as a ROUTER that was connected to, or the DEALER
+// that connected, reads and writes it. Pure.
 //
 // ZMTP 3.0 and 3.1 with mechanism NULL (ZeroMQ RFC 23 and 37), and 2.0 (RFC 15) and 1.0 (RFC 13) of old
 // libraries. Frames come out as messages of clients (transport_port.h): a body, perhaps after an empty
@@ -8,6 +8,8 @@
 //     connect -> SIGNATURE -> REVISION -> GREETING -> READY -> TRAFFIC       3.x
 //                    |            `-----> SOCKET -> IDENTITY ---^            2.0
 //                    `-------------------------------> IDENTITY ---^         1.0
+//
+// A DEALER takes the first line only: no node is older.
 
 #ifndef ZMTP_H
 #define ZMTP_H
@@ -36,6 +38,7 @@ typedef enum {
 // One connection. A plain value.
 typedef struct {
     zmtp_stage_t stage;     // what comes next
+    bool is_dealer;         // this side
     bool old_frames;        // framed as in 1.0
     bool delimiter;         // of the message being read
     bool dropping;          // it, up to its last frame
@@ -51,6 +54,14 @@ typedef enum {
     ZMTP_DROPPED, // a message has another number of frames, and is being dropped
 } zmtp_kind_t;
 
+// Why a connection is of no use.
+typedef enum {
+    ZMTP_STRANGE,   // the other side says what cannot be
+    ZMTP_ENCRYPTED, // it wants the mechanism CURVE
+    ZMTP_REFUSED,   // it does not let this side in: status 400 [ZMQ RFC 27]
+    ZMTP_FAILED,    // it has an error of its own
+} zmtp_fault_t;
+
 typedef struct {
     zmtp_kind_t kind;
     bool delimiter;      // an empty frame stood before the body
@@ -58,11 +69,15 @@ typedef struct {
     size_t bytes;        //
     size_t taken;        // bytes that were read
     size_t wanted;       // so many there have to be before more can be read
-    const char *why;     // of an error, in static words
+    zmtp_fault_t fault;  // of an error
+    const char *why;     // the same, in static words
 } zmtp_item_t;
 
 // A client has connected. What the functions append to *answer is to be sent to it.
 void zmtp_init (zmtp_t *self, size_t frame_bytes_max, dt_buffer_t *answer);
+
+// The same for who has connected to a node.
+void zmtp_init_dealer (zmtp_t *self, size_t frame_bytes_max, dt_buffer_t *answer);
 
 // Read on from bytes that came, beginning after those taken before. 1: item->taken of them were read.
 // 0: it takes item->wanted of them. DT_ERR_MALFORMED: the connection is of no use, item->why.
