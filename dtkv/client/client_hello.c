@@ -1,9 +1,7 @@
 // Hello: what a node says of itself and its limits, to each client.
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
-#include <zmq.h>
 
 #include "dtkv/client/client_internal.h"
 #include "transport/protocol/protocol_hello.h"
@@ -16,7 +14,7 @@ static uint64_t s_id (const dt_client_t *client)
     return (uint64_t) client->number << 32 | (uint32_t) CLIENT_HELLO_ID;
 }
 
-static bool s_send (const client_loop_t *self, uint32_t number, uint64_t id, uint64_t client_id)
+static bool s_send (client_loop_t *self, uint32_t number, uint64_t id, uint64_t client_id)
 {
     dt_buffer_t buffer = {0};
     protocol_request_t request = {
@@ -30,16 +28,16 @@ static bool s_send (const client_loop_t *self, uint32_t number, uint64_t id, uin
     protocol_request_open (&buffer, &request);
     protocol_hello_request_write (&buffer, &hello);
     protocol_request_close (&buffer, &request);
-    int sent = zmq_send (self->links[number].dealer, buffer.data, buffer.bytes, ZMQ_DONTWAIT);
+    bool sent = client_link_say (self, number, &buffer);
     dt_buffer_deinit (&buffer);
-    return sent >= 0;
+    return sent;
 }
 
 void client_hello_send (client_loop_t *self, uint32_t number)
 {
     client_link_t *link = &self->links[number];
     if (!s_send (self, number, CLIENT_HELLO_ID, self->client_id)) {
-        client_link_fail (self, number, DT_TIMEOUT, zmq_strerror (errno));
+        client_link_fail (self, number, DT_TIMEOUT, "connection lost");
         return;
     }
     client_nearest_asked (link);

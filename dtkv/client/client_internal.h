@@ -46,6 +46,7 @@ enum {
 // Of what nobody waits for.
 #define CLIENT_GOODBYE_ID UINT32_C (0xfffffffd)
 #define CLIENT_NEVER      INT64_MAX
+#define CLIENT_NO_NODE    "what it sent cannot be read: is that a node's endpoint for clients?"
 // What hello's answer may bring before its limits are known.
 #define CLIENT_FRAME_BYTES_DEFAULT (8u << 20)
 
@@ -267,11 +268,11 @@ uint32_t client_free_pop (dt_client_t *self, client_free_t *list);
 // Move all of `from` to the front of `to`.
 void client_free_splice (dt_client_t *self, client_free_t *to, client_free_t *from);
 
-// True on the I/O thread.
+// True on the I/O thread; of a polled client, within dt_client_run.
 bool client_on_io_thread (const dt_client_t *self);
 // True between dt_client_batch_begin and flush, for the thread that is there.
 bool client_in_batch (dt_client_t *self);
-// Neither of both, else DT_INVALID; DT_CLOSED: it is a parent process's.
+// Neither of both, nor the thread that runs a polled client, else DT_INVALID; DT_CLOSED: it is a parent process's.
 int client_may_wait (dt_client_t *self);
 
 // Milliseconds of a clock that never jumps, a few milliseconds coarse.

@@ -1,28 +1,10 @@
-// Connections to nodes: one DEALER each while it works, destroyed and made anew when it does not.
-//
-// libzmq does not reconnect here. A connection that ended, for whatever reason, takes its socket
-// with it: replies of an old connection can never follow those of a new one, a DEALER that libzmq
-// gave up after a protocol error is gone as well, and what was in flight is known to be lost.
+// Connections to nodes: one wire each while it works, closed and made anew when it does not.
 
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
-#include <zmq.h>
 
-#include "base/dt_assert.h"
 #include "dtkv/client/client_internal.h"
-#include "transport/security/curve_zmq.h"
-
-#define MONITORED                                                                                  \
-    (ZMQ_EVENT_HANDSHAKE_SUCCEEDED | ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL |                        \
-     ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL | ZMQ_EVENT_HANDSHAKE_FAILED_AUTH |                       \
-     ZMQ_EVENT_DISCONNECTED | ZMQ_EVENT_CLOSED)
-
-static void s_set (void *socket, int option, int value)
-{
-    int rc = zmq_setsockopt (socket, option, &value, sizeof value);
-    dt_assert (rc == 0);
-}
 
 // On a thread that looked a host up.
 static void s_found (void *loop)
@@ -73,67 +55,29 @@ const client_link_t *client_links_refused (const client_loop_t *self)
     return NULL;
 }
 
-static void *s_new_socket (client_loop_t *self, const client_link_t *link, const char *address)
+static client_wire_t *s_new_wire (client_loop_t *self, uint32_t number, const char *endpoint)
 {
-    void *dealer =
-        zmq_socket (self->zmq_context, link->state == LINK_ASKING ? ZMQ_STREAM : ZMQ_DEALER);
-    if (!dealer) {
-        return NULL; // too many open files
+    const client_link_t *link = &self->links[number];
+    const client_wire_options_t options = {
+        .endpoint = endpoint,
+        .frame_bytes_max = CLIENT_FRAME_BYTES_DEFAULT + 65536,
+        .epoll = self->epoll,
+        .mark = (uint64_t) link->epoch << 32 | number * CLIENT_WIRE_MARKS,
+    };
+    if (link->state == LINK_ASKING) {
+        return client_wire_ask_new (&options);
     }
-    s_set (dealer, ZMQ_LINGER, 0);
-    s_set (dealer, ZMQ_IMMEDIATE, 1);
-    s_set (dealer, ZMQ_SNDHWM, 0); // bounded by the requests in flight
-    s_set (dealer, ZMQ_RCVHWM, 1000);
-    s_set (dealer, ZMQ_RECONNECT_IVL, -1);
-    s_set (dealer, ZMQ_CONNECT_TIMEOUT, CLIENT_HELLO_TIMEOUT_MS);
-    s_set (dealer, ZMQ_HANDSHAKE_IVL, CLIENT_HELLO_TIMEOUT_MS);
-    s_set (dealer, ZMQ_TCP_KEEPALIVE, 1);
-    s_set (dealer, ZMQ_TCP_KEEPALIVE_IDLE, 10);
-    s_set (dealer, ZMQ_TCP_KEEPALIVE_INTVL, 5);
-    s_set (dealer, ZMQ_TCP_KEEPALIVE_CNT, 3);
-    s_set (dealer, ZMQ_TCP_MAXRT, 5000);
-    s_set (dealer, ZMQ_IPV6, strchr (address, '[') != NULL);
-    int64_t bytes_max = CLIENT_FRAME_BYTES_DEFAULT + 65536 + CURVE_FRAME_BYTES_MORE;
-    int rc = zmq_setsockopt (dealer, ZMQ_MAXMSGSIZE, &bytes_max, sizeof bytes_max);
-    dt_assert (rc == 0);
-    const client_secret_t *secret = &self->door.secret;
-    if (secret->count > 0) {
-        rc = curve_zmq_connect (dealer, &secret->own, &secret->cluster_keys[link->cluster_key]);
-        dt_assert (rc == 0);
-    }
-    return dealer;
-}
-
-// True if the sockets are there and the connection is on its way.
-static bool s_open_sockets (client_loop_t *self, uint32_t number, const char *endpoint)
-{
-    client_link_t *link = &self->links[number];
-    char name[64];
-    snprintf (name, sizeof name, "inproc://monitor-%u-%u", number, link->epoch);
-    link->dealer = s_new_socket (self, link, endpoint);
-    if (!link->dealer || zmq_socket_monitor (link->dealer, name, MONITORED)) {
-        return false;
-    }
-    link->monitor = zmq_socket (self->zmq_context, ZMQ_PAIR);
-    if (!link->monitor) {
-        return false;
-    }
-    s_set (link->monitor, ZMQ_LINGER, 0);
-    return zmq_connect (link->monitor, name) == 0 && zmq_connect (link->dealer, endpoint) == 0;
+    return self->zmq_context ? client_wire_zmq_new (&options, self->zmq_context, &self->door.secret,
+                                                    link->cluster_key)
+                             : client_wire_plain_new (&options);
 }
 
 void client_link_close (client_loop_t *self, uint32_t number, int linger_ms)
 {
     client_link_t *link = &self->links[number];
-    if (link->dealer) {
-        zmq_socket_monitor (link->dealer, NULL, 0);
-        s_set (link->dealer, ZMQ_LINGER, linger_ms);
-        zmq_close (link->dealer);
-        link->dealer = NULL;
-    }
-    if (link->monitor) {
-        zmq_close (link->monitor);
-        link->monitor = NULL;
+    if (link->wire) {
+        link->wire->close (link->wire, linger_ms);
+        link->wire = NULL;
     }
 }
 
@@ -228,7 +172,10 @@ static void s_connect (client_loop_t *self, uint32_t number, client_link_state_t
     link->due_ms = self->now_ms + s_patience_ms (link);
     if (!client_files_left (CLIENT_FILES_OF_CONNECTION)) {
         client_link_fail (self, number, DT_TIMEOUT, CLIENT_NO_FILES);
-    } else if (!s_open_sockets (self, number, endpoint)) {
+        return;
+    }
+    link->wire = s_new_wire (self, number, endpoint);
+    if (!link->wire) {
         client_link_fail (self, number, DT_TIMEOUT, zmq_strerror (errno));
     }
 }
@@ -269,51 +216,20 @@ void client_link_start (client_loop_t *self, uint32_t number)
     s_resolve (self, number);
 }
 
-// Read one event; 0: there is none.
-static int s_event (void *monitor, uint32_t *value)
-{
-    zmq_msg_t message;
-    zmq_msg_init (&message);
-    int event = 0;
-    if (zmq_msg_recv (&message, monitor, ZMQ_DONTWAIT) >= 6) {
-        const uint8_t *data = zmq_msg_data (&message);
-        uint16_t word;
-        memcpy (&word, data, sizeof word);
-        memcpy (value, data + sizeof word, sizeof *value);
-        event = word;
-    }
-    while (event && zmq_msg_more (&message)) { // the address
-        if (zmq_msg_recv (&message, monitor, ZMQ_DONTWAIT) < 0) {
-            break;
-        }
-    }
-    zmq_msg_close (&message);
-    return event;
-}
-
-static client_end_t s_end (int event, uint32_t value)
-{
-    switch (event) {
-    case ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL:
-        return CLIENT_END_KEY;
-    case ZMQ_EVENT_HANDSHAKE_FAILED_AUTH:
-        return value == 400 ? CLIENT_END_REFUSED : CLIENT_END_ELSE; // 500: the node cannot say
-    case ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL:
-        return value == ZMQ_PROTOCOL_ERROR_ZMTP_MECHANISM_MISMATCH ? CLIENT_END_MECHANISM
-                                                                   : CLIENT_END_ELSE;
-    default:
-        return CLIENT_END_ELSE;
-    }
-}
-
 static void s_refuse (client_loop_t *self, uint32_t number, client_end_t end)
 {
     self->links[number].refusal = client_secret_refusal (&self->door.secret, end);
-    s_fail (self, number, DT_TIMEOUT, "cannot connect");
+    if (end == CLIENT_END_STRANGE) {
+        s_fail (self, number, DT_MALFORMED, CLIENT_NO_NODE);
+    } else {
+        s_fail (self, number, DT_TIMEOUT, "cannot connect");
+    }
 }
 
 // A connection did not come about. If the node may have another key than was looked for, go on to
-// the next one, and behind the last find out whether it is keys at all.
+// the next one, and behind the last find out whether it is keys at all: where one side encrypts and the
+// other does not, both libzmqs may see it and hang up at once, and the slower one learns no more than where
+// a key is wrong.
 static void s_fail_handshake (client_loop_t *self, uint32_t number, client_end_t end)
 {
     client_link_t *link = &self->links[number];
@@ -324,57 +240,55 @@ static void s_fail_handshake (client_loop_t *self, uint32_t number, client_end_t
     client_link_close (self, number, 0);
     bool is_last = link->cluster_key + 1 >= self->door.secret.count;
     link->cluster_key += !is_last;
-    link->greeting = (client_greeting_t){0};
     // At the same address: a host may have several.
     s_connect (self, number, is_last ? LINK_ASKING : LINK_CONNECTING, link->name->endpoint);
 }
 
-void client_link_greeted (client_loop_t *self, uint32_t number)
+// What it means that a node which hung up greets as it does.
+static client_end_t s_explain_greeting (const client_loop_t *self, client_wire_news_t news,
+                                        client_end_t end)
 {
-    client_link_t *link = &self->links[number];
     bool encrypts = self->door.secret.count > 0;
-    switch (client_greeting_receive (&link->greeting, link->dealer)) {
-    case CLIENT_GREETING_BEGUN:
-        break;
-    case CLIENT_GREETING_PLAIN:
-        s_refuse (self, number, encrypts ? CLIENT_END_MECHANISM : CLIENT_END_ELSE);
-        break;
-    case CLIENT_GREETING_ENCRYPTED:
-        s_refuse (self, number, encrypts ? CLIENT_END_KEY : CLIENT_END_MECHANISM);
-        break;
-    case CLIENT_GREETING_STRANGE:
-        s_refuse (self, number, CLIENT_END_ELSE);
-        break;
+    if (news == CLIENT_WIRE_OPENED) {
+        return encrypts ? CLIENT_END_MECHANISM : CLIENT_END_ELSE;
+    }
+    if (end == CLIENT_END_MECHANISM) {
+        return encrypts ? CLIENT_END_KEY : CLIENT_END_MECHANISM;
+    }
+    return CLIENT_END_ELSE;
+}
+
+static void s_lose (client_loop_t *self, uint32_t number)
+{
+    const client_link_t *link = &self->links[number];
+    uint32_t epoch = link->epoch;
+    // What arrived before the end still counts.
+    while (link->epoch == epoch && client_receive (self, number, 64) > 0) {
+    }
+    if (link->epoch == epoch) {
+        client_link_fail (self, number, DT_TIMEOUT, "connection lost");
     }
 }
 
-void client_link_watch (client_loop_t *self, uint32_t number)
+void client_link_look (client_loop_t *self, const struct epoll_event *event)
 {
+    uint32_t number = (uint32_t) event->data.u64 / CLIENT_WIRE_MARKS;
     client_link_t *link = &self->links[number];
-    while (link->monitor) {
-        uint32_t value = 0;
-        int event = s_event (link->monitor, &value);
-        if (event == 0) {
+    while (link->wire && link->epoch == event->data.u64 >> 32) { // not of a wire that is gone
+        client_end_t end = CLIENT_END_ELSE;
+        client_wire_news_t news = link->wire->look (link->wire, event, &end);
+        if (news == CLIENT_WIRE_QUIET) {
             return;
         }
-        if (event == ZMQ_EVENT_HANDSHAKE_SUCCEEDED) {
-            if (link->state == LINK_CONNECTING) {
-                client_hello_send (self, number);
-            }
-            continue;
+        if (link->state == LINK_ASKING) {
+            s_refuse (self, number, s_explain_greeting (self, news, end));
+        } else if (news == CLIENT_WIRE_OPENED) {
+            client_hello_send (self, number);
+        } else if (link->state == LINK_CONNECTING) {
+            s_fail_handshake (self, number, end);
+        } else {
+            s_lose (self, number);
         }
-        if (link->state == LINK_CONNECTING) {
-            s_fail_handshake (self, number, s_end (event, value));
-            continue;
-        }
-        // What arrived before the end still counts.
-        bool asks = link->state == LINK_ASKING;
-        if (asks) {
-            client_link_greeted (self, number);
-        }
-        while (!asks && link->dealer && client_receive (self, number, 64) > 0) {
-        }
-        client_link_fail (self, number, DT_TIMEOUT, asks ? "cannot connect" : "connection lost");
     }
 }
 
@@ -609,10 +523,10 @@ void client_link_leave (dt_client_t *self, const client_key_t *key, uint32_t lin
     }
 }
 
-static void s_sent (void *data, void *arena)
+bool client_link_say (client_loop_t *self, uint32_t number, const dt_buffer_t *frame)
 {
-    (void) data;
-    client_arena_unref (arena);
+    client_wire_t *wire = self->links[number].wire;
+    return wire->send (wire, frame->data, frame->bytes, NULL);
 }
 
 bool client_link_send (dt_client_t *self, uint32_t number, client_frame_t *frame)
@@ -623,11 +537,7 @@ bool client_link_send (dt_client_t *self, uint32_t number, client_frame_t *frame
         client_frame_set_session (frame, atomic_load_explicit (&session->id, memory_order_relaxed),
                                   atomic_load_explicit (&session->ack, memory_order_relaxed));
     }
-    zmq_msg_t message;
-    client_arena_ref (frame->arena);
-    zmq_msg_init_data (&message, frame->data, frame->bytes, s_sent, frame->arena);
-    if (zmq_msg_send (&message, link->dealer, ZMQ_DONTWAIT) < 0) {
-        zmq_msg_close (&message);
+    if (!link->wire->send (link->wire, frame->data, frame->bytes, frame->arena)) {
         return false;
     }
     self->counters.frames_sent++;

@@ -4,8 +4,9 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <sys/eventfd.h>
+#include <sys/timerfd.h>
 #include <unistd.h>
-#include <zmq.h>
 
 #include "base/dt_assert.h"
 #include "dtkv/client/client_internal.h"
@@ -13,8 +14,41 @@
 enum {
     MESSAGES_PER_ROUND = 16, // of one link, before requests are sent
     ROUNDS_PER_POLL = 64,    // a busy thread looks at all sockets at least that often
+    ROUNDS_PER_TURN = 8,     // until a program that polls gets its thread back
     LINGER_MS = 100,         // for what was said last
+    SLEEP_MS_MAX = 60000,
 };
+
+// Marks in the epoll that are no wire's.
+#define WAKE_MARK  UINT64_MAX
+#define TIMER_MARK (UINT64_MAX - 1)
+
+// Edge triggered, neither is ever read: each write, each expiry is an event.
+static bool s_watch (const client_loop_t *self, int fd, uint64_t mark)
+{
+    struct epoll_event event = {.events = EPOLLIN | EPOLLET, .data.u64 = mark};
+    return epoll_ctl (self->epoll, EPOLL_CTL_ADD, fd, &event) == 0;
+}
+
+bool client_loop_open_files (client_loop_t *self)
+{
+    bool polled = self->door.polled;
+    self->epoll = epoll_create1 (EPOLL_CLOEXEC);
+    self->wake_fd = eventfd (0, EFD_NONBLOCK | EFD_CLOEXEC);
+    self->timer_fd = polled ? timerfd_create (CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC) : -1;
+    return s_watch (self, self->wake_fd, WAKE_MARK) &&
+           (!polled || s_watch (self, self->timer_fd, TIMER_MARK));
+}
+
+void client_loop_close_files (client_loop_t *self)
+{
+    const int files[] = {self->epoll, self->wake_fd, self->timer_fd};
+    for (size_t i = 0; i < sizeof files / sizeof *files; i++) {
+        if (files[i] >= 0) {
+            close (files[i]);
+        }
+    }
+}
 
 void client_loop_wake (client_loop_t *self)
 {
@@ -117,60 +151,47 @@ static int s_receive_all (client_loop_t *self)
 {
     int count = 0;
     for (uint32_t i = 0; i < self->link_count; i++) {
-        if (self->links[i].state == LINK_READY || self->links[i].state == LINK_HELLO) {
-            count += client_receive (self, i, MESSAGES_PER_ROUND);
-        } else if (self->links[i].state == LINK_ASKING) {
-            client_link_greeted (self, i);
-        }
+        count += client_receive (self, i, MESSAGES_PER_ROUND);
     }
     return count;
 }
 
-static void s_drain_wake (client_loop_t *self)
+// True: a wire has more to receive.
+static bool s_settle_all (client_loop_t *self)
 {
-    uint64_t count;
-    ssize_t bytes = read (self->wake_fd, &count, sizeof count);
-    (void) bytes; // nothing there is as good
-}
-
-// Wait for something to happen, at most until until_ms; with 0 only look.
-static void s_poll (client_loop_t *self, int64_t until_ms)
-{
-    zmq_pollitem_t items[1 + 2 * CLIENT_LINKS_MAX];
-    uint32_t links[1 + 2 * CLIENT_LINKS_MAX];
-    int count = 1;
-    items[0] = (zmq_pollitem_t){NULL, self->wake_fd, ZMQ_POLLIN, 0};
+    bool more = false;
     for (uint32_t i = 0; i < self->link_count; i++) {
-        if (self->links[i].dealer) {
-            links[count] = i;
-            items[count++] = (zmq_pollitem_t){self->links[i].monitor, 0, ZMQ_POLLIN, 0};
-            items[count++] = (zmq_pollitem_t){self->links[i].dealer, 0, ZMQ_POLLIN, 0};
-        }
+        client_wire_t *wire = self->links[i].wire;
+        more = (wire && wire->settle (wire)) || more;
     }
-    int64_t wait_ms = until_ms - self->now_ms;
-    wait_ms = wait_ms < 0 ? 0 : wait_ms > 60000 ? 60000 : wait_ms;
-    if (zmq_poll (items, count, wait_ms) <= 0) {
-        return;
-    }
-    if (items[0].revents) {
-        s_drain_wake (self);
-    }
+    return more;
+}
+
+// Wait for something to happen; with 0 only look.
+static void s_poll (client_loop_t *self, int wait_ms)
+{
+    struct epoll_event events[2 + CLIENT_WIRE_MARKS * CLIENT_LINKS_MAX];
+    int count = epoll_wait (self->epoll, events, sizeof events / sizeof *events, wait_ms);
     self->now_ms = client_now_ms ();
-    for (int i = 1; i < count; i += 2) {
-        if (items[i].revents) {
-            client_link_watch (self, links[i]);
+    for (int i = 0; i < count; i++) {
+        if (events[i].data.u64 == TIMER_MARK) {
+            self->armed_ms = CLIENT_NEVER;
+        } else if (events[i].data.u64 != WAKE_MARK) {
+            client_link_look (self, &events[i]);
         }
     }
 }
 
-// Sleep, unless another thread has something by now: who comes later finds `sleeping`.
-static void s_sleep (client_loop_t *self)
+// How long it may sleep; not at all if another thread has something by now. Who comes later finds
+// `sleeping`.
+static int s_fall_asleep (client_loop_t *self)
 {
     atomic_store (&self->sleeping, true);
     bool called =
         atomic_load (&self->poked) || atomic_load (&self->names_poked) || atomic_load (&self->stop);
-    s_poll (self, called ? 0 : self->timer_ms < self->due_ms ? self->timer_ms : self->due_ms);
-    atomic_store (&self->sleeping, false);
+    int64_t wait_ms =
+        (self->timer_ms < self->due_ms ? self->timer_ms : self->due_ms) - self->now_ms;
+    return called || wait_ms < 0 ? 0 : wait_ms > SLEEP_MS_MAX ? SLEEP_MS_MAX : (int) wait_ms;
 }
 
 // Clients of which the time has come are looked at.
@@ -209,25 +230,68 @@ static void s_check_time (client_loop_t *self)
     }
 }
 
+// False: there is nothing more to do until something happens.
+static bool s_round (client_loop_t *self)
+{
+    self->now_ms = client_now_ms ();
+    client_loop_take_poked (self);
+    s_check_time (self);
+    s_run_active (self);
+    int received = s_receive_all (self);
+    s_send_active (self); // what callbacks asked for
+    return s_settle_all (self) || received > 0 || self->check || self->active_count > 0;
+}
+
+void client_loop_end (client_loop_t *self)
+{
+    for (uint32_t i = 0; i < self->link_count; i++) {
+        client_link_close (self, i, self->links[i].state == LINK_READY ? LINGER_MS : 0);
+    }
+}
+
 void *client_loop_run (void *loop)
 {
     client_loop_t *self = loop;
     client_loops_settle (); // the number of the thread is there
+    atomic_store (&self->turner, pthread_self ());
     for (unsigned rounds = 0; !atomic_load (&self->stop); rounds++) {
-        self->now_ms = client_now_ms ();
-        client_loop_take_poked (self);
-        s_check_time (self);
-        s_run_active (self);
-        int received = s_receive_all (self);
-        s_send_active (self); // what callbacks asked for
-        if (received == 0 && !self->check && self->active_count == 0) {
-            s_sleep (self);
+        if (!s_round (self)) {
+            s_poll (self, s_fall_asleep (self));
+            atomic_store (&self->sleeping, false);
         } else if (rounds % ROUNDS_PER_POLL == 0) {
             s_poll (self, 0);
         }
     }
-    for (uint32_t i = 0; i < self->link_count; i++) {
-        client_link_close (self, i, self->links[i].state == LINK_READY ? LINGER_MS : 0);
-    }
+    client_loop_end (self);
     return NULL;
+}
+
+// A timer that fires too early costs a round, setting it a system call: it is only ever brought forward.
+static void s_arm (client_loop_t *self, int wait_ms)
+{
+    if (self->now_ms + wait_ms < self->armed_ms) {
+        self->armed_ms = self->now_ms + wait_ms;
+        struct itimerspec once = {.it_value = {wait_ms / 1000, wait_ms % 1000 * 1000000L}};
+        int rc = timerfd_settime (self->timer_fd, 0, &once, NULL);
+        dt_assert (rc == 0);
+    }
+}
+
+void client_loop_turn (client_loop_t *self)
+{
+    atomic_store (&self->thread, pthread_self ());
+    atomic_store (&self->sleeping, false);
+    atomic_store (&self->turner, pthread_self ());
+    s_poll (self, 0);
+    bool more = true;
+    for (int round = 0; more && round < ROUNDS_PER_TURN; round++) {
+        more = s_round (self);
+    }
+    atomic_store (&self->turner, 0);
+    int wait_ms = s_fall_asleep (self);
+    if (more || wait_ms == 0) {
+        client_loop_wake (self);
+    } else {
+        s_arm (self, wait_ms);
+    }
 }

@@ -17,6 +17,9 @@
 // client's lock for the moment it takes to exchange frames and slots. A callback runs on the loop, so
 // while one takes its time every client of the loop waits. Who must not has another name, and so a
 // loop of his own.
+//
+// A polled client (dt_client_poll.h) has a loop of his own without a thread. The program waits on its epoll,
+// and its thread is the I/O thread while it does rounds in dt_client_run; in between it is any thread.
 
 #ifndef CLIENT_LOOP_H
 #define CLIENT_LOOP_H
@@ -24,11 +27,12 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+#include "base/dt_buffer.h"
 #include "base/dt_random.h"
 #include "dtkv/client/client_endpoints.h"
 #include "dtkv/client/client_frame.h"
-#include "dtkv/client/client_greeting.h"
 #include "dtkv/client/client_secret.h"
+#include "dtkv/client/client_wire.h"
 #include "dtkv/client/dt_client.h"
 #include "transport/resolver.h"
 
@@ -42,7 +46,7 @@ enum {
 
 typedef struct client_loop client_loop_t;
 
-// The states of a link. Every failure leads to BACKOFF, with the socket destroyed.
+// The states of a link. Every failure leads to BACKOFF, with the wire closed.
 //
 //     IDLE -> RESOLVING -> CONNECTING -> HELLO -> READY
 //                 |         |  |           |        |
@@ -68,11 +72,9 @@ typedef struct {
     uint32_t epoch;             // counts connections
     uint32_t failures;          // since it was last READY
     uint32_t cluster_key;       // which of the client's secret it looks for
-    client_greeting_t greeting; // while it asks
     const char *refusal;   // why the node turned the client away last, static; NULL: it did not
     resolver_name_t *name; // of its host; NULL: never needed
-    void *dealer;
-    void *monitor;
+    client_wire_t *wire;   // owned; NULL: none
     int64_t asked_ns;    // when the last question was sent that tells how far the node is; 0: none
     int64_t distance_ns; // there and back
     int64_t begun_ms;    // when it began to connect
@@ -84,15 +86,17 @@ typedef struct {
     client_endpoints_t endpoints;
     char name[CLIENT_NAME_BYTES_MAX + 1];
     client_secret_t secret;
+    bool polled; // by the program: it has no thread, and one client
 } client_door_t;
 
 struct client_loop {
     // Constant while it runs.
     client_door_t door;
     uint64_t client_id; // of the client that came first, for hello
+    int epoll;          // has the wires, and these two:
     int wake_fd;
-    void *zmq_context;
-    pthread_t thread;
+    int timer_fd;      // of a polled one; else -1
+    void *zmq_context; // NULL: its wires are plain
 
     // Of client_loops.c, under its lock.
     client_loop_t *next;
@@ -101,6 +105,8 @@ struct client_loop {
     bool taken[CLIENT_LOOP_CLIENTS_MAX]; // numbers
 
     // Any thread's.
+    _Atomic (pthread_t) thread;    // its own; of a polled one that which ran it last
+    _Atomic (pthread_t) turner;    // that thread while it does rounds; else 0
     _Atomic (dt_client_t *) poked; // they have something for the loop: a stack
     _Atomic (bool) sleeping;       // it polls: who pokes writes wake_fd
     _Atomic (bool) names_poked;    // the look-up of a host has ended
@@ -108,6 +114,7 @@ struct client_loop {
 
     // The thread's own from here on.
     int64_t now_ms;
+    int64_t armed_ms;                              // when timer_fd fires
     dt_client_t *clients[CLIENT_LOOP_CLIENTS_MAX]; // by number; NULL: none
     uint32_t clients_end;                          // none has this number or a higher one
     // Numbers of those to be looked at, and of those that are. One of them may stand twice if a client
@@ -146,7 +153,18 @@ void client_loops_forget (void);
 
 // client_loop.c: the thread ------------------------------------------------------------------------
 
+// Open its descriptors; false: there are none left. And close them, also after that.
+bool client_loop_open_files (client_loop_t *self);
+void client_loop_close_files (client_loop_t *self);
+
 void *client_loop_run (void *loop);
+
+// Without a thread: do rounds on this one, as long as something moves but only a few, and see to it that
+// the epoll becomes readable when there is more to do.
+void client_loop_turn (client_loop_t *self);
+
+// End the connections, after the last round.
+void client_loop_end (client_loop_t *self);
 
 // Wait until the lock is free, behind which a loop's thread is known to others.
 void client_loops_settle (void);
@@ -199,7 +217,7 @@ const client_link_t *client_links_refused (const client_loop_t *self);
 // Begin to connect. Does nothing unless IDLE or BACKOFF.
 void client_link_start (client_loop_t *self, uint32_t link);
 
-// Give the connection up: destroys the socket, tells its requests, waits before the next attempt.
+// Give the connection up: closes the wire, tells its requests, waits before the next attempt.
 void client_link_fail (client_loop_t *self, uint32_t link, int code, const char *why);
 
 // Begin to connect to some node, where none is connected or being tried.
@@ -208,11 +226,11 @@ void client_link_keep (client_loop_t *self);
 // Begin to connect to all given that are IDLE: the node that is connected says nothing.
 void client_links_start_all (client_loop_t *self);
 
-// Read what the monitor says.
-void client_link_watch (client_loop_t *self, uint32_t link);
+// Take up what the epoll tells of a wire.
+void client_link_look (client_loop_t *self, const struct epoll_event *event);
 
-// Read how a node greets, on a link that is ASKING.
-void client_link_greeted (client_loop_t *self, uint32_t link);
+// Send a frame that no slot stands for, over a link that is connected. False: it did not leave.
+bool client_link_say (client_loop_t *self, uint32_t link, const dt_buffer_t *frame);
 
 // Time limits of links. Returns the next one.
 int64_t client_link_check_due (client_loop_t *self);
@@ -229,7 +247,7 @@ void client_link_forget (client_loop_t *self, uint32_t link);
 // The link of a leader named in a reply; or -1: not known.
 int client_link_of_leader (client_loop_t *self, uint32_t node_id, dt_bytes_t address);
 
-// Destroy the sockets; linger_ms for what is still to be sent.
+// Close the wire; linger_ms for what is still to be sent.
 void client_link_close (client_loop_t *self, uint32_t link, int linger_ms);
 
 // Whether a link is READY or may soon be; begins to connect if it is IDLE.

@@ -4,7 +4,6 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/eventfd.h>
 #include <unistd.h>
 #include <zmq.h>
 
@@ -23,7 +22,8 @@ void client_loops_forget (void)
 
 static bool s_is_same (const client_door_t *a, const client_door_t *b)
 {
-    bool same = strcmp (a->name, b->name) == 0 && a->endpoints.count == b->endpoints.count &&
+    bool same = !a->polled && !b->polled && strcmp (a->name, b->name) == 0 &&
+                a->endpoints.count == b->endpoints.count &&
                 memcmp (&a->secret, &b->secret, sizeof a->secret) == 0;
     for (uint32_t i = 0; same && i < a->endpoints.count; i++) {
         same = strcmp (a->endpoints.addresses[i], b->endpoints.addresses[i]) == 0;
@@ -36,7 +36,7 @@ static client_loop_t *s_find (const client_door_t *door)
 {
     client_loop_t *loop = s_loops;
     while (loop && (loop->users == CLIENT_LOOP_CLIENTS_MAX || !s_is_same (&loop->door, door) ||
-                    pthread_equal (loop->thread, pthread_self ()))) {
+                    pthread_equal (atomic_load (&loop->thread), pthread_self ()))) {
         loop = loop->next;
     }
     return loop;
@@ -49,30 +49,46 @@ static void s_free (client_loop_t *self)
         while (zmq_ctx_term (self->zmq_context) && errno == EINTR) {
         }
     }
-    if (self->wake_fd >= 0) {
-        close (self->wake_fd);
-    }
+    client_loop_close_files (self);
     free (self->groups_read);
     curve_wipe (&self->door, sizeof self->door);
     free (self);
 }
 
 // Start the thread with all signals blocked: they are the application's. Under the lock, which the
-// thread takes before it reads its own number. NULL, or why it cannot.
-static const char *s_start (client_loop_t *self)
+// thread takes before it reads its own number.
+static bool s_start_thread (client_loop_t *self)
 {
-    bool has_files = self->wake_fd >= 0 &&
-                     client_files_left (CLIENT_FILES_OF_THREADS + CLIENT_FILES_OF_CONNECTION);
-    self->zmq_context = has_files ? zmq_ctx_new () : NULL;
-    if (!self->zmq_context) {
-        return CLIENT_NO_FILES;
-    }
     sigset_t all, before;
+    pthread_t thread;
     sigfillset (&all);
     pthread_sigmask (SIG_SETMASK, &all, &before);
-    int rc = pthread_create (&self->thread, NULL, client_loop_run, self);
+    bool started = pthread_create (&thread, NULL, client_loop_run, self) == 0;
     pthread_sigmask (SIG_SETMASK, &before, NULL);
-    return rc ? "the process may have no more threads (ulimit -u)" : NULL;
+    if (started) {
+        atomic_store (&self->thread, thread);
+    }
+    return started;
+}
+
+// NULL, or why it cannot.
+static const char *s_start (client_loop_t *self)
+{
+    bool plain = self->door.polled && self->door.secret.count == 0;
+    if (!client_loop_open_files (self) ||
+        !client_files_left ((plain ? 0 : CLIENT_FILES_OF_THREADS) + CLIENT_FILES_OF_CONNECTION)) {
+        return CLIENT_NO_FILES;
+    }
+    self->zmq_context = plain ? NULL : zmq_ctx_new ();
+    if (!plain && !self->zmq_context) {
+        return CLIENT_NO_FILES;
+    }
+    if (self->door.polled) {
+        atomic_store (&self->thread, pthread_self ());
+        atomic_store (&self->sleeping, true);
+        return NULL;
+    }
+    return s_start_thread (self) ? NULL : "the process may have no more threads (ulimit -u)";
 }
 
 static client_loop_t *s_new (const dt_client_t *client, const client_door_t *door)
@@ -82,8 +98,7 @@ static client_loop_t *s_new (const dt_client_t *client, const client_door_t *doo
     dt_env_posix_init (&env, STDERR_FILENO, DT_LOG_ERROR);
     self->door = *door;
     self->client_id = client->client_id;
-    self->wake_fd = eventfd (0, EFD_NONBLOCK | EFD_CLOEXEC);
-    self->due_ms = self->timer_ms = CLIENT_NEVER;
+    self->due_ms = self->timer_ms = self->armed_ms = CLIENT_NEVER;
     self->groups_read = dt_zalloc (CLIENT_GROUPS_MAX, sizeof *self->groups_read);
     dt_random_init (&self->random, env.entropy (&env));
     client_links_init (self);
@@ -137,12 +152,17 @@ void client_loops_leave (dt_client_t *client)
         }
     }
     pthread_mutex_unlock (&s_lock);
-    if (last) {
+    if (!last) {
+        return;
+    }
+    if (loop->door.polled) {
+        client_loop_end (loop);
+    } else {
         atomic_store (&loop->stop, true);
         client_loop_wake (loop);
-        pthread_join (loop->thread, NULL);
-        s_free (loop);
+        pthread_join (atomic_load (&loop->thread), NULL);
     }
+    s_free (loop);
 }
 
 void client_loops_settle (void)

@@ -8,7 +8,6 @@
 
 #include <stdio.h>
 #include <string.h>
-#include <zmq.h>
 
 #include "dtkv/client/client_internal.h"
 #include "dtkv/client/dt_client_group.h"
@@ -28,7 +27,7 @@ static void s_ask (client_loop_t *self, uint32_t number, uint32_t group)
     protocol_header_write (&frame, self->client_id, 0, 0);
     protocol_request_write (&frame, &request);
     client_nearest_asked (&self->links[number]);
-    (void) zmq_send (self->links[number].dealer, frame.data, frame.bytes, ZMQ_DONTWAIT);
+    (void) client_link_say (self, number, &frame);
     dt_buffer_deinit (&frame);
 }
 

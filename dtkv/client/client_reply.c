@@ -1,7 +1,5 @@
 // Messages from nodes: replies, each looked up by its id.
 
-#include <zmq.h>
-
 #include "dtkv/client/client_internal.h"
 #include "transport/protocol/protocol_reply.h"
 
@@ -117,25 +115,22 @@ static void s_reply (client_loop_t *self, uint32_t link, const protocol_reply_t 
 }
 
 // False: the message cannot be read to its end.
-static bool s_message (client_loop_t *self, uint32_t link, zmq_msg_t *message)
+static bool s_message (client_loop_t *self, uint32_t link, const client_message_t *message)
 {
-    if (zmq_msg_more (message)) {
-        return false;
-    }
     msgpack_cursor_t cursor;
-    msgpack_cursor_init (&cursor, zmq_msg_data (message), zmq_msg_size (message));
+    msgpack_cursor_init (&cursor, message->data, message->bytes);
     protocol_reply_t reply;
     const uint8_t *place = cursor.place;
     int rc = protocol_reply_next (&cursor, &reply);
     while (rc == 1) {
         s_reply (self, link, &reply, (size_t) (cursor.place - place));
-        if (!self->links[link].dealer) {
+        if (!self->links[link].wire) {
             return true; // a refused hello ended the connection
         }
         place = cursor.place;
         rc = protocol_reply_next (&cursor, &reply);
     }
-    return rc == 0 && zmq_msg_size (message) > 0;
+    return rc == 0 && message->bytes > 0;
 }
 
 static void s_fail (client_loop_t *self, uint32_t link)
@@ -145,25 +140,28 @@ static void s_fail (client_loop_t *self, uint32_t link)
             self->clients[i]->counters.malformed_frames++;
         }
     }
-    client_link_fail (self, link, DT_MALFORMED,
-                      "what it sent cannot be read: is that a node's endpoint for clients?");
+    client_link_fail (self, link, DT_MALFORMED, CLIENT_NO_NODE);
 }
 
-int client_receive (client_loop_t *self, uint32_t link, int messages_max)
+int client_receive (client_loop_t *self, uint32_t number, int messages_max)
 {
+    const client_link_t *link = &self->links[number];
     int count = 0;
-    bool well = true;
-    zmq_msg_t message;
-    zmq_msg_init (&message);
-    while (count < messages_max && well && self->links[link].dealer &&
-           zmq_msg_recv (&message, self->links[link].dealer, ZMQ_DONTWAIT) >= 0) {
+    while (count < messages_max && (link->state == LINK_READY || link->state == LINK_HELLO)) {
+        client_message_t message;
+        client_wire_news_t news = link->wire->receive (link->wire, &message);
+        if (news == CLIENT_WIRE_QUIET) {
+            break;
+        }
         count++;
         self->frames++;
-        well = s_message (self, link, &message);
-    }
-    zmq_msg_close (&message);
-    if (!well) {
-        s_fail (self, link);
+        bool well = news == CLIENT_WIRE_MESSAGE && s_message (self, number, &message);
+        if (news == CLIENT_WIRE_MESSAGE) {
+            client_message_release (&message);
+        }
+        if (!well) {
+            s_fail (self, number);
+        }
     }
     return count;
 }

@@ -24,6 +24,7 @@ const char *client_secret_refusal (const client_secret_t *self, client_end_t end
     case CLIENT_END_MECHANISM:
         return encrypts ? "the node's connections are not encrypted; leave the key out"
                         : "the node's connections are encrypted; a key is needed";
+    case CLIENT_END_STRANGE:
     case CLIENT_END_ELSE:
         break;
     }

@@ -19,7 +19,8 @@ typedef enum {
     CLIENT_END_KEY,       // as if the node had another key: it just hangs up
     CLIENT_END_REFUSED,   // who asks is not let in
     CLIENT_END_MECHANISM, // one side encrypts, the other does not
-    CLIENT_END_ELSE,      // nobody is there, or he speaks something else
+    CLIENT_END_STRANGE,   // who is there speaks something else
+    CLIENT_END_ELSE,      // nobody is there, or it is not known why
 } client_end_t;
 
 // Take the keys of a client's file over.

@@ -10,7 +10,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <zmq.h>
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
@@ -327,7 +326,7 @@ static void s_say_goodbye (client_session_t *self)
     // changed. If none of them gets it the session ends at its time to live, and keeps its locks so long.
     for (uint32_t i = 0; i < client->loop->link_count; i++) {
         if (client->loop->links[i].state == LINK_READY) {
-            zmq_send (client->loop->links[i].dealer, buffer.data, buffer.bytes, ZMQ_DONTWAIT);
+            (void) client_link_say (client->loop, i, &buffer);
         }
     }
     dt_buffer_deinit (&buffer);

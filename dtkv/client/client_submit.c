@@ -27,7 +27,7 @@ int64_t client_now_ms (void)
 
 bool client_on_io_thread (const dt_client_t *self)
 {
-    return pthread_equal (pthread_self (), self->loop->thread);
+    return atomic_load_explicit (&self->loop->turner, memory_order_relaxed) == pthread_self ();
 }
 
 bool client_in_batch (dt_client_t *self)
@@ -40,8 +40,11 @@ int client_may_wait (dt_client_t *self)
     if (client_is_inherited (self->process)) {
         return client_refuse (DT_CLOSED, CLIENT_NO_CHILD);
     }
-    return client_on_io_thread (self) || client_in_batch (self)
-               ? client_refuse (DT_INVALID, "a call that waits, in a callback or in a batch")
+    if (client_on_io_thread (self) || client_in_batch (self)) {
+        return client_refuse (DT_INVALID, "a call that waits, in a callback or in a batch");
+    }
+    return atomic_load_explicit (&self->loop->thread, memory_order_relaxed) == pthread_self ()
+               ? client_refuse (DT_INVALID, "a call that waits, on the thread that runs the client")
                : 0;
 }
 

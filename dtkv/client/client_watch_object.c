@@ -8,7 +8,6 @@
 // watch with what was sent.
 
 #include <stdlib.h>
-#include <zmq.h>
 
 #include "base/dt_memory.h"
 #include "dtkv/client/client_body.h"
@@ -98,11 +97,11 @@ static bool s_send (dt_client_t *client, uint32_t number, uint64_t id, uint32_t 
     dt_buffer_t frame = {0};
     protocol_header_write (&frame, client->client_id, 0, 0);
     protocol_request_write (&frame, &request);
-    int sent = zmq_send (client->loop->links[number].dealer, frame.data, frame.bytes, ZMQ_DONTWAIT);
-    client->counters.frames_sent += sent >= 0;
-    client->counters.bytes_sent += sent >= 0 ? frame.bytes : 0;
+    bool sent = client_link_say (client->loop, number, &frame);
+    client->counters.frames_sent += sent;
+    client->counters.bytes_sent += sent ? frame.bytes : 0;
     dt_buffer_deinit (&frame);
-    return sent >= 0;
+    return sent;
 }
 
 static void s_end_stream (dt_client_t *client, uint32_t link, uint32_t group, uint64_t stream)

@@ -1,5 +1,6 @@
 #include "dtkv/client/dt_client.h"
 
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -8,6 +9,7 @@
 #include "base/dt_env_posix.h"
 #include "base/dt_memory.h"
 #include "dtkv/client/client_internal.h"
+#include "dtkv/client/dt_client_poll.h"
 #include "transport/security/curve_zmq.h"
 #include "transport/security/key_file_posix.h"
 
@@ -176,10 +178,25 @@ static bool s_is_final (const dt_client_t *self)
     }
 }
 
+// Under the lock, which is given up meanwhile. Nobody else runs a polled client yet.
+static void s_wait (dt_client_t *self, int64_t deadline_ms)
+{
+    if (!self->loop->door.polled) {
+        struct timespec until = {deadline_ms / 1000, deadline_ms % 1000 * 1000000};
+        pthread_cond_timedwait (&self->room, &self->lock, &until);
+        return;
+    }
+    pthread_mutex_unlock (&self->lock);
+    int64_t left_ms = deadline_ms - client_now_ms ();
+    struct pollfd loop = {.fd = self->loop->epoll, .events = POLLIN};
+    (void) poll (&loop, 1, left_ms < 0 ? 0 : left_ms > 1000 ? 1000 : (int) left_ms);
+    client_loop_turn (self->loop);
+    pthread_mutex_lock (&self->lock);
+}
+
 static int s_wait_ready (dt_client_t *self, char *error, size_t error_bytes)
 {
     int64_t deadline_ms = client_now_ms () + self->options.connect_timeout_ms;
-    struct timespec until = {deadline_ms / 1000, deadline_ms % 1000 * 1000000};
     int code = DT_SUCCESS;
     pthread_mutex_lock (&self->lock);
     while (!self->hello_seen || (self->options.session && !atomic_load (&self->session.id))) {
@@ -191,7 +208,7 @@ static int s_wait_ready (dt_client_t *self, char *error, size_t error_bytes)
             code = DT_TIMEOUT;
             break;
         }
-        pthread_cond_timedwait (&self->room, &self->lock, &until);
+        s_wait (self, deadline_ms);
     }
     if (code && error && error_bytes) {
         snprintf (error, error_bytes, "%s",
@@ -211,7 +228,7 @@ static int s_refuse (const char *text, char *error, size_t error_bytes)
 
 // key: a client's file; NULL: connections are plain.
 static int s_open (dt_client_t **client_p, const dt_client_options_t *options,
-                   const key_file_t *key, char *error, size_t error_bytes)
+                   const key_file_t *key, bool polled, char *error, size_t error_bytes)
 {
     *client_p = NULL;
     if (error && error_bytes) {
@@ -221,7 +238,7 @@ static int s_open (dt_client_t **client_p, const dt_client_options_t *options,
     if (wrong) {
         return s_refuse (wrong, error, error_bytes);
     }
-    client_door_t door = {.name = ""};
+    client_door_t door = {.name = "", .polled = polled};
     char text[400];
     if (!client_endpoints_read (&door.endpoints, options->endpoints, text, sizeof text)) {
         return s_refuse (text, error, error_bytes);
@@ -231,6 +248,7 @@ static int s_open (dt_client_t **client_p, const dt_client_options_t *options,
         client_secret_take (&door.secret, key);
     }
     dt_client_t *self = s_new (options);
+    self->options.nonblocking = options->nonblocking || polled; // who waits makes no room
     wrong = client_loops_join (self, &door);
     curve_wipe (&door, sizeof door);
     // Strings of the options are the caller's and were copied.
@@ -252,52 +270,78 @@ static int s_open (dt_client_t **client_p, const dt_client_options_t *options,
 int dt_client_open (dt_client_t **client_p, const dt_client_options_t *options, char *error,
                     size_t error_bytes)
 {
-    return s_open (client_p, options, NULL, error, error_bytes);
+    return s_open (client_p, options, NULL, false, error, error_bytes);
 }
 
-// Wipes the file.
-static int s_open_with (dt_client_t **client_p, const dt_client_options_t *options, key_file_t *key,
-                        char *error, size_t error_bytes)
+static bool s_read_key (key_file_t *key, const dt_client_key_t *given, key_file_complaint_t *why)
+{
+    if (given->file) {
+        return key_file_load (key, given->file, KEY_FILE_CLIENT, why) == 0;
+    }
+    return key_file_parse (key, given->text.data, given->text.bytes, why) == 0 &&
+           key_file_check (key, KEY_FILE_CLIENT, why) == 0;
+}
+
+static int s_open_with (dt_client_t **client_p, const dt_client_options_t *options,
+                        const dt_client_key_t *given, bool polled, char *error, size_t error_bytes)
 {
     dt_client_options_t own = *options;
+    key_file_t key;
+    key_file_complaint_t why;
     int code;
-    if (!own.endpoints && *key->endpoints) {
-        own.endpoints = key->endpoints;
-    }
-    if (curve_zmq_exists ()) {
-        code = s_open (client_p, &own, key, error, error_bytes);
-    } else {
+    *client_p = NULL;
+    if (!s_read_key (&key, given, &why)) {
+        code = s_refuse (why.text, error, error_bytes);
+    } else if (!curve_zmq_exists ()) {
         code = s_refuse ("the libzmq of this system cannot encrypt: it was built without CURVE",
                          error, error_bytes);
+    } else {
+        own.endpoints = !own.endpoints && *key.endpoints ? key.endpoints : own.endpoints;
+        code = s_open (client_p, &own, &key, polled, error, error_bytes);
     }
-    key_file_wipe (key);
+    key_file_wipe (&key);
     return code;
 }
 
 int dt_client_open_with_key_file (dt_client_t **client_p, const dt_client_options_t *options,
                                   const char *key_file, char *error, size_t error_bytes)
 {
-    key_file_t key;
-    key_file_complaint_t why;
-    *client_p = NULL;
-    if (key_file_load (&key, key_file, KEY_FILE_CLIENT, &why) != 0) {
-        return s_refuse (why.text, error, error_bytes);
-    }
-    return s_open_with (client_p, options, &key, error, error_bytes);
+    const dt_client_key_t given = {.file = key_file};
+    return s_open_with (client_p, options, &given, false, error, error_bytes);
 }
 
 int dt_client_open_with_key (dt_client_t **client_p, const dt_client_options_t *options,
                              dt_bytes_t text, char *error, size_t error_bytes)
 {
-    key_file_t key;
-    key_file_complaint_t why;
-    *client_p = NULL;
-    if (key_file_parse (&key, text.data, text.bytes, &why) != 0 ||
-        key_file_check (&key, KEY_FILE_CLIENT, &why) != 0) {
-        key_file_wipe (&key);
-        return s_refuse (why.text, error, error_bytes);
+    const dt_client_key_t given = {.text = text};
+    return s_open_with (client_p, options, &given, false, error, error_bytes);
+}
+
+int dt_client_open_polled (dt_client_t **client_p, const dt_client_options_t *options,
+                           const dt_client_key_t *key, char *error, size_t error_bytes)
+{
+    return key ? s_open_with (client_p, options, key, true, error, error_bytes)
+               : s_open (client_p, options, NULL, true, error, error_bytes);
+}
+
+int dt_client_fd (const dt_client_t *self)
+{
+    return !client_is_inherited (self->process) && self->loop->door.polled ? self->loop->epoll : -1;
+}
+
+int dt_client_run (dt_client_t *self)
+{
+    if (client_is_inherited (self->process)) {
+        return client_refuse (DT_CLOSED, CLIENT_NO_CHILD);
     }
-    return s_open_with (client_p, options, &key, error, error_bytes);
+    if (!self->loop->door.polled) {
+        return client_refuse (DT_INVALID, "the client has a thread that runs it");
+    }
+    if (client_on_io_thread (self)) {
+        return client_refuse (DT_INVALID, "the client is run in one of its callbacks");
+    }
+    client_loop_turn (self->loop);
+    return DT_SUCCESS;
 }
 
 void dt_client_close (dt_client_t **client_p)
@@ -322,8 +366,11 @@ void dt_client_close (dt_client_t **client_p)
         self); // before the loop can see that it is to end, as nobody may poke it after that
     pthread_mutex_unlock (&self->lock);
     if (client_on_io_thread (self)) {
-        dt_assert (!self->calling); // in a callback of another client it may be
+        // In a callback of another client of the loop it may be.
+        dt_assert (!self->calling && !self->loop->door.polled);
         client_io_run (self);
+    } else if (self->loop->door.polled) {
+        client_loop_turn (self->loop);
     }
     client_word_wait (&closed);
     client_loops_leave (self);

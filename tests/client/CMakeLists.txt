@@ -56,6 +56,20 @@ if (EXISTS ${PROJECT_SOURCE_DIR}/dtkv/node/CMakeLists.txt)
     dt_test (test_client_mount SOURCES test_client_mount.c client_fixture.c
              LINK dt_fake_server dt_node dt_client)
 endif ()
+dt_test (test_client_poll SOURCES test_client_poll.c client_fixture.c LINK dt_fake_server dt_client)
+
+# The same facts hold for a client that its program polls: polled.c stands in for opening and closing.
+foreach (name calls errors faults key lock_object members names nearest repeat session watch_object)
+    if (TARGET test_client_${name})
+        get_target_property (sources test_client_${name} SOURCES)
+        get_target_property (libraries test_client_${name} LINK_LIBRARIES)
+        dt_test (test_polled_${name} SOURCES ${sources} polled.c LINK ${libraries})
+        foreach (function open open_with_key open_with_key_file close)
+            target_link_options (test_polled_${name} PRIVATE LINKER:--wrap=dt_client_${function})
+        endforeach ()
+    endif ()
+endforeach ()
+
 dt_test (test_client_past SOURCES test_client_past.c client_fixture.c
          LINK dt_fake_server dt_client)
 dt_test (test_client_frame SOURCES test_client_frame.c LINK dt_client)

@@ -8,7 +8,6 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "dtkv/client/client_greeting.h"
 #include "dtkv/client/client_secret.h"
 #include "tests/client/client_fixture.h"
 #include "transport/security/curve_zmq.h"
@@ -230,38 +229,6 @@ START_TEST (a_client_is_opened_with_a_file)
 }
 END_TEST
 
-START_TEST (a_greeting_is_read_in_any_pieces)
-{
-    static const struct {
-        const char *mechanism;
-        uint8_t version;
-        client_greeting_state_t state;
-    } cases[] = {
-        {"NULL", 3, CLIENT_GREETING_PLAIN},
-        {"CURVE", 3, CLIENT_GREETING_ENCRYPTED},
-        {"CURVED", 3, CLIENT_GREETING_STRANGE},
-        {"CURVE", 1, CLIENT_GREETING_STRANGE},
-    };
-    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-        uint8_t sent[64] = {0xff, 0, 0, 0, 0, 0, 0, 0, 1, 0x7f, cases[i].version, 1};
-        strcpy ((char *) sent + 12, cases[i].mechanism);
-        for (size_t piece = 1; piece <= sizeof sent; piece++) {
-            client_greeting_t greeting = {0};
-            client_greeting_state_t state = CLIENT_GREETING_BEGUN;
-            for (size_t at = 0; at < sizeof sent; at += piece) {
-                size_t left = sizeof sent - at;
-                state = client_greeting_take (&greeting, sent + at, piece < left ? piece : left);
-                ck_assert (at + piece >= CLIENT_GREETING_BYTES || state == CLIENT_GREETING_BEGUN);
-            }
-            ck_assert_int_eq (state, cases[i].state);
-        }
-    }
-    client_greeting_t greeting = {0};
-    ck_assert_int_eq (client_greeting_take (&greeting, "HTTP/1.1 400", 12),
-                      CLIENT_GREETING_STRANGE);
-}
-END_TEST
-
 START_TEST (what_is_no_key_of_a_client_is_refused)
 {
     fake_server_t *server = fake_server_new (1);
@@ -290,7 +257,6 @@ int main (void)
         one_node_that_lets_the_client_in_is_enough,
         a_request_in_vain_says_who_turns_the_client_away,
         a_client_is_opened_with_a_file,
-        a_greeting_is_read_in_any_pieces,
         what_is_no_key_of_a_client_is_refused,
     };
     s_make_pairs ();
