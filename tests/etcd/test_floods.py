@@ -1,9 +1,11 @@
-"""A client that asks for much and takes nothing costs the gateway what one connection may hold, and no more."""
+"""A client that asks for much gets it; if it takes nothing, it costs the gateway what one connection may hold, and no more."""
 
 from __future__ import annotations
 
+import signal
 import socket
 import struct
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 from etcd_lib import Gateway, Server, program
@@ -55,6 +57,30 @@ def test_answers_that_nobody_takes(workspace: Workspace) -> None:
         until(lambda: gateway.calls("handled", "Range") >= 8000, "all calls have ended", 60, 0.1)
         check_memory(workspace, gateway, 2000)
         check_equal(other.call("/etcdserverpb.KV/Range", rpc.RangeRequest(key=b"k")).count, 1, "others are served")
+
+
+def test_many_long_answers_at_once(workspace: Workspace) -> None:
+    """They are more than a node keeps for the gateway, which takes none of them for a moment."""
+    program(workspace)
+    messages = Messages(workspace)
+    rpc = messages.etcdserverpb
+    node = workspace.node()
+    gateway = Gateway(workspace, node.endpoint).start()
+    wire = Wire(gateway, messages)
+    value = b"x" * (MIB // 2)
+    wire.call("/etcdserverpb.KV/Put", rpc.PutRequest(key=b"k", value=value))
+    before = gateway.calls("started", "Range")
+    node.pause()
+    with ThreadPoolExecutor(80) as threads:
+        calls = [threads.submit(wire.call, "/etcdserverpb.KV/Range", rpc.RangeRequest(key=b"k")) for _ in range(80)]
+        until(lambda: gateway.calls("started", "Range") == before + 80, "all calls have begun")
+        assert gateway.process
+        gateway.process.send_signal(signal.SIGSTOP)
+        node.resume()
+        for _ in range(2):  # the first may overtake them
+            node.ctl("ls", "etcd")
+        gateway.process.send_signal(signal.SIGCONT)
+        check(all(each.result().kvs[0].value == value for each in calls), "all have the value")
 
 
 def test_streams_that_nobody_reads(workspace: Workspace) -> None:

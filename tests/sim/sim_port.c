@@ -23,6 +23,7 @@ struct sim_port {
     void (*readable) (void *argument); // of notify
     void *readable_argument;           // of notify
     bool cut;                          // see sim_port_cut
+    size_t frame_bytes_max;            // 0: any
     sim_port_t *other;                 // see sim_port_share; may be NULL
     transport_counters_t counters;
 };
@@ -61,6 +62,9 @@ static int s_send (transport_port_t *base, const transport_route_t *route, bool 
     memcpy (&client, route->data, sizeof client);
     if (self->cut) {
         return DT_ERR_NOT_FOUND;
+    }
+    if (self->frame_bytes_max > 0 && body->bytes > self->frame_bytes_max) {
+        return DT_ERR_BUSY;
     }
     self->counters.sent++;
     self->reply (self->argument, client, body->data, body->bytes);
@@ -150,6 +154,11 @@ void sim_port_push (sim_port_t *self, uint32_t client, const void *data, size_t 
 void sim_port_share (sim_port_t *self, sim_port_t *other)
 {
     self->other = other;
+}
+
+void sim_port_limit (sim_port_t *self, size_t frame_bytes_max)
+{
+    self->frame_bytes_max = frame_bytes_max;
 }
 
 void sim_port_cut (sim_port_t *self)

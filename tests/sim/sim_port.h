@@ -26,6 +26,9 @@ void sim_port_push (sim_port_t *self, uint32_t client, const void *data, size_t 
 // Every other client that sends to this port comes to another one of the same node.
 void sim_port_share (sim_port_t *self, sim_port_t *other);
 
+// Clients have no room for a longer frame than this: sending one is DT_ERR_BUSY. 0: for any.
+void sim_port_limit (sim_port_t *self, size_t frame_bytes_max);
+
 // From now on nothing comes in and nothing goes out: the process is dead to its clients.
 void sim_port_cut (sim_port_t *self);
 

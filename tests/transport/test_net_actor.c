@@ -447,6 +447,50 @@ START_TEST (answers_of_a_group_that_was_removed_do_not_count_for_the_next_of_its
 }
 END_TEST
 
+// Answer three requests to a client that has little room: the second shortly, the others with so many bytes.
+static void s_answer_without_room (uint32_t operation, uint32_t bytes, bool with_push)
+{
+    static const uint8_t zeros[4000];
+    sim_port_limit (s_world.port, 500);
+    s_ask_at_once (3, operation, 1, 1000);
+    ck_assert_int_eq (s_world.groups[0].count--, 1);
+    net_requests_t *requests = s_world.groups[0].batches[0];
+    net_replies_t *replies = net_replies_new ();
+    dt_buffer_t body = {0};
+    for (uint32_t at = 0; at < requests->count; at++) {
+        dt_buffer_clear (&body);
+        msgpack_write_bin (&body, zeros, at == 1 ? 10 : bytes);
+        net_replies_add (replies, requests, at,
+                         &(net_answer_t){.body = body.data, .body_bytes = body.bytes});
+    }
+    if (with_push) {
+        protocol_reply_write_plain (net_replies_frame (replies, requests->clients), 99, 0, 0,
+                                    body.data, body.bytes);
+    }
+    dt_buffer_deinit (&body);
+    net_requests_free (requests);
+    actor_answer (s_world.groups[0].actor, net_actor (s_world.net), &replies->message);
+    s_turn ();
+}
+
+START_TEST (a_client_without_room_for_long_replies_is_told_to_ask_again)
+{
+    bool reads = _i % 2;
+    s_answer_without_room (reads ? READ : WRITE, _i < 2 ? 300 : 4000, false); // joined, or not
+    ck_assert_uint_eq (s_world.replies, 3);
+    ck_assert_uint_eq (s_world.refused, 2);
+    ck_assert_uint_eq (s_world.told, 1);
+    ck_assert_int_eq (s_world.code, reads ? DT_ERR_BUSY : DT_ERR_OUTCOME_UNKNOWN);
+}
+END_TEST
+
+START_TEST (no_refusal_stands_in_for_a_push)
+{
+    s_answer_without_room (READ, _i == 0 ? 300 : 4000, true);
+    ck_assert_uint_eq (s_world.replies, 0);
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("net_actor");
@@ -466,6 +510,8 @@ int main (void)
     tcase_add_test (facts, a_frame_full_of_nonsense_is_not_answered_with_a_book);
     tcase_add_test (facts, a_group_is_told_how_long_its_clients_wait);
     tcase_add_test (facts, answers_of_a_group_that_was_removed_do_not_count_for_the_next_of_its_id);
+    tcase_add_loop_test (facts, a_client_without_room_for_long_replies_is_told_to_ask_again, 0, 4);
+    tcase_add_loop_test (facts, no_refusal_stands_in_for_a_push, 0, 2);
     suite_add_tcase (suite, facts);
     return run_suite (suite);
 }

@@ -297,6 +297,11 @@ static void s_send (net_t *self, net_reply_frame_t *frame)
     if (rc != 0) {
         net_count (&self->counters.replies_lost, 1);
     }
+    // A hundred reads of large values at once are answered faster than any client takes them. Told
+    // nothing, it would wait for the rest until its time is up.
+    if (rc == DT_ERR_BUSY && net_reply_frame_shorten (frame)) {
+        (void) port->send (port, &frame->client.route, frame->client.delimiter, &frame->frame);
+    }
 }
 
 static void s_send_all (net_t *self)
@@ -332,6 +337,8 @@ static void s_join (net_t *self, net_reply_frame_t *frame)
         *joined = frame->frame;
         dt_buffer_init (&frame->frame);
     }
+    self->replies->frames[self->replies->last].replies += frame->replies;
+    self->replies->frames[self->replies->last].reads += frame->reads;
     if (joined->bytes >= JOINED_BYTES) {
         s_send_all (self);
     }

@@ -126,10 +126,37 @@ dt_buffer_t *net_replies_frame (net_replies_t *self, const net_client_t *client)
     net_reply_frame_t *frame = &self->frames[self->last];
     frame->client.delimiter = client->delimiter;
     frame->client.who = client->who;
-    frame->replies = 0;
+    frame->replies = frame->reads = 0;
     transport_route_copy (&frame->client.route, &client->route);
     dt_buffer_init (&frame->frame);
     return &self->frames[self->last].frame;
+}
+
+bool net_reply_frame_shorten (net_reply_frame_t *self)
+{
+    static const char why[] = "this client has yet to take too many replies; ask again";
+    int code = self->reads == self->replies ? DT_ERR_BUSY : DT_ERR_OUTCOME_UNKNOWN;
+    dt_buffer_t shorter = {0};
+    uint32_t replies = 0;
+    uint32_t left_out = 0;
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, self->frame.data, self->frame.bytes);
+    for (protocol_reply_t reply; protocol_reply_next (&cursor, &reply) == 1; replies++) {
+        if (reply.body.bytes > NET_REPLY_SHORT_BYTES) {
+            reply =
+                (protocol_reply_t){.id = reply.id, .code = (uint32_t) -code, .trace = reply.trace};
+            if (left_out++ == 0) { // for all of them, or they would be long again
+                reply.message = (msgpack_slice_t){(const uint8_t *) why, sizeof why - 1};
+            }
+        }
+        protocol_reply_write (&shorter, &reply);
+    }
+    bool shortens = left_out > 0 && replies == self->replies;
+    dt_buffer_deinit (shortens ? &self->frame : &shorter);
+    if (shortens) {
+        self->frame = shorter;
+    }
+    return shortens;
 }
 
 static uint64_t s_since_us (const net_requests_t *requests, int64_t then_ns)
@@ -221,6 +248,7 @@ void net_replies_add (net_replies_t *self, const net_requests_t *requests, uint3
     self->bytes += frame->bytes - before;
     self->replies++;
     self->frames[self->last].replies++;
+    self->frames[self->last].reads += requests->message.type == NET_READ;
     self->writes += requests->message.type == NET_WRITE;
     self->group_id = requests->group_id;
     self->group_life = requests->group_life;

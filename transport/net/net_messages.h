@@ -31,6 +31,7 @@ enum {
     NET_REQUESTS_MAX = 4096,              // of one batch; a batch becomes one log batch
     NET_REQUESTS_BYTES_MAX = 1024 * 1024, // bodies of one batch, unless one alone is larger
     NET_REPLY_FRAME_BYTES = 1024 * 1024,  // a frame of replies is closed once it is longer
+    NET_REPLY_SHORT_BYTES = 128,          // of a body that is not worth leaving out
 };
 
 typedef struct {
@@ -101,7 +102,13 @@ typedef struct {
     net_client_t client;
     dt_buffer_t frame; // owned: replies back to back
     uint32_t replies;  // to requests that were in flight
+    uint32_t reads;    // of them, to NET_READs
 } net_reply_frame_t;
+
+// For a client that has no room for a frame: put in the place of each long reply that it is to ask again,
+// BUSY if all are to reads, else OUTCOME_UNKNOWN. False, and nothing is changed: there is no long one, or
+// the frame has what answers no request, as pushes of a stream, which notices their loss by itself.
+bool net_reply_frame_shorten (net_reply_frame_t *self);
 
 typedef struct {
     actor_message_t message;   // NET_REPLIES
