@@ -62,7 +62,7 @@ static void s_on_signal (etcd_source_t *source, uint32_t events)
     }
 }
 
-// Signals come to the loop. The threads of the client library take none.
+// Signals come to the loop. Other threads take none.
 static int s_take_signals (dtetcd_t *self)
 {
     sigset_t set;

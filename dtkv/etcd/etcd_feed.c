@@ -1,8 +1,8 @@
-// The client's I/O thread copies what a watch says into its feed's queue; the loop hands it out.
+// What a watch says is copied into its feed's queue, and handed out when the client library has returned: a
+// reader may end the feed, or the store.
 
 #include "dtkv/etcd/etcd_feed.h"
 
-#include <pthread.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -40,12 +40,10 @@ struct etcd_feed {
     bool busy; // readers are being called
     bool dead; // to be freed
 
-    // The I/O thread's own.
     uint64_t lost_after; // the revision behind which changes were last lost on their way
     time_t lost_s;       // when that began; 0: never
 
-    // Under lock: what the I/O thread has left.
-    pthread_mutex_t lock;
+    // What the watch has left.
     s_told_t *first, **end;
     size_t bytes;  // of these
     int64_t heard; // everything up to it was left
@@ -59,7 +57,7 @@ struct etcd_feeds {
     size_t count;
 };
 
-// --- the I/O thread ------------------------------------------------------------------------------
+// --- what the watch says -------------------------------------------------------------------------
 
 static s_told_t *s_copy (const dt_watch_event_t *event)
 {
@@ -77,12 +75,11 @@ static s_told_t *s_copy (const dt_watch_event_t *event)
 
 static void s_look (void *feed);
 
-// Under lock.
 static void s_post (etcd_feed_t *self)
 {
     if (!self->posted) {
         self->posted = true;
-        etcd_loop_post (self->loop, s_look, self);
+        etcd_loop_defer (self->loop, s_look, self);
     }
 }
 
@@ -115,7 +112,6 @@ static void s_on_event (void *user, dt_watch_t *watch, const dt_watch_event_t *e
     if (event->kind == DT_WATCH_READY || event->kind == DT_WATCH_AWAY) {
         return; // nothing is lost meanwhile
     }
-    pthread_mutex_lock (&self->lock);
     self->overrun |= changes && self->bytes > S_QUEUE_BYTES_MAX;
     if (self->overrun) {
         s_post (self);
@@ -132,7 +128,6 @@ static void s_on_event (void *user, dt_watch_t *watch, const dt_watch_event_t *e
         self->heard = changes ? (int64_t) event->index : self->heard;
         s_post (self);
     }
-    pthread_mutex_unlock (&self->lock);
 }
 
 // --- life ----------------------------------------------------------------------------------------
@@ -264,7 +259,6 @@ static void s_free (etcd_feed_t *self)
         self->first = told->next;
         free (told);
     }
-    pthread_mutex_destroy (&self->lock);
     dt_buffer_deinit (&self->wish);
     free (self);
 }
@@ -275,7 +269,7 @@ static void s_end (etcd_feed_t *self)
     s_exit (self);
     dt_watch_destroy (&self->watch);
     self->dead = true;
-    if (!self->busy && !self->posted) { // nobody else writes `posted` any more
+    if (!self->busy && !self->posted) {
         s_free (self);
     }
 }
@@ -290,7 +284,6 @@ static etcd_feed_t *s_new (etcd_store_t *store, dt_buffer_t *wish, uint64_t hash
     self->position = position;
     self->end = &self->first;
     *wish = (dt_buffer_t){0};
-    pthread_mutex_init (&self->lock, NULL);
     s_begin (self);
     return self;
 }
@@ -450,7 +443,6 @@ static void s_merge (etcd_feed_t *self)
 
 static s_told_t *s_take (etcd_feed_t *self, int64_t *heard, bool *overrun)
 {
-    pthread_mutex_lock (&self->lock);
     s_told_t *first = self->first;
     *heard = self->heard;
     *overrun = self->overrun;
@@ -458,7 +450,6 @@ static s_told_t *s_take (etcd_feed_t *self, int64_t *heard, bool *overrun)
     self->end = &self->first;
     self->bytes = 0;
     self->posted = self->asked = false;
-    pthread_mutex_unlock (&self->lock);
     return first;
 }
 
@@ -531,25 +522,18 @@ void etcd_feed_leave (etcd_reader_t *reader)
 int64_t etcd_feed_position (etcd_reader_t *reader)
 {
     etcd_feed_t *feed = reader->feed;
-    pthread_mutex_lock (&feed->lock);
     // What is being handed out was heard, and not given to everybody.
     bool all = !feed->busy && !feed->first && !feed->overrun;
-    int64_t position = all && feed->heard > feed->position ? feed->heard : feed->position;
-    pthread_mutex_unlock (&feed->lock);
-    return position;
+    return all && feed->heard > feed->position ? feed->heard : feed->position;
 }
 
 void etcd_feed_ask (etcd_reader_t *reader)
 {
     etcd_feed_t *feed = reader->feed;
-    pthread_mutex_lock (&feed->lock);
     feed->asked = true;
-    bool more = feed->heard > feed->position;
-    if (more) {
+    if (feed->heard > feed->position) {
         s_post (feed);
-    }
-    pthread_mutex_unlock (&feed->lock);
-    if (!more && feed->watch) {
+    } else if (feed->watch) {
         dt_watch_ask (feed->watch);
     }
 }

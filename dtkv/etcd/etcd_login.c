@@ -283,7 +283,7 @@ static void s_settle (s_login_t *login, bool known)
     *at = login->next;
     self->count--;
     self->unknown--;
-    etcd_loop_post (self->loop, s_close, login);
+    etcd_loop_defer (self->loop, s_close, login);
 }
 
 // The nodes say by which name they know the key.

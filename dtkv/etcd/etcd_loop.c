@@ -1,10 +1,7 @@
 #include "dtkv/etcd/etcd_loop_run.h"
 
-#include <errno.h>
-#include <pthread.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
-#include <sys/eventfd.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -22,15 +19,11 @@ typedef struct {
 
 struct etcd_loop {
     int epoll;
-    int wake; // eventfd: somebody has posted
     int64_t now_ms;
     etcd_timers_t timers;
     dt_buffer_t deferred; // s_task_t, for the end of this turn
     dt_buffer_t last;     // s_task_t, for its very end
     dt_buffer_t running;  // those that have their turn
-    pthread_mutex_t lock;
-    dt_buffer_t posted; // s_task_t of any thread; under the lock
-    bool sleeps;        // whoever posts has to wake it; under the lock
 };
 
 static int64_t s_now_ms (void)
@@ -42,25 +35,12 @@ static int64_t s_now_ms (void)
 
 etcd_loop_t *etcd_loop_new (void)
 {
-    etcd_loop_t *self = dt_zalloc (1, sizeof *self);
-    self->epoll = epoll_create1 (EPOLL_CLOEXEC);
-    self->wake = eventfd (0, EFD_CLOEXEC | EFD_NONBLOCK);
-    // Edge triggered, it is never read: each write is an event.
-    struct epoll_event event = {.events = EPOLLIN | EPOLLET};
-    if (self->epoll < 0 || self->wake < 0 ||
-        epoll_ctl (self->epoll, EPOLL_CTL_ADD, self->wake, &event) != 0) {
-        int error = errno;
-        if (self->epoll >= 0) {
-            close (self->epoll);
-        }
-        if (self->wake >= 0) {
-            close (self->wake);
-        }
-        free (self);
-        errno = error;
+    int epoll = epoll_create1 (EPOLL_CLOEXEC);
+    if (epoll < 0) {
         return NULL;
     }
-    pthread_mutex_init (&self->lock, NULL);
+    etcd_loop_t *self = dt_zalloc (1, sizeof *self);
+    self->epoll = epoll;
     self->now_ms = s_now_ms ();
     etcd_timers_init (&self->timers, self->now_ms);
     return self;
@@ -69,20 +49,6 @@ etcd_loop_t *etcd_loop_new (void)
 static void s_add (dt_buffer_t *tasks, etcd_loop_function_t function, void *argument)
 {
     dt_buffer_append (tasks, &(s_task_t){function, argument}, sizeof (s_task_t));
-}
-
-void etcd_loop_post (etcd_loop_t *self, etcd_loop_function_t function, void *argument)
-{
-    pthread_mutex_lock (&self->lock);
-    s_add (&self->posted, function, argument);
-    bool sleeps = self->sleeps;
-    self->sleeps = false;
-    // Under the lock: what is posted may be what lets the loop end.
-    if (sleeps) {
-        ssize_t written = write (self->wake, &(uint64_t){1}, sizeof (uint64_t));
-        dt_assert (written == sizeof (uint64_t));
-    }
-    pthread_mutex_unlock (&self->lock);
 }
 
 void etcd_loop_defer (etcd_loop_t *self, etcd_loop_function_t function, void *argument)
@@ -110,15 +76,9 @@ static void s_swap (dt_buffer_t *a, dt_buffer_t *b)
     *b = kept;
 }
 
-static bool s_run_posted (etcd_loop_t *self)
+static bool s_has_tasks (const etcd_loop_t *self)
 {
-    dt_buffer_clear (&self->running);
-    pthread_mutex_lock (&self->lock);
-    self->sleeps = false;
-    s_swap (&self->running, &self->posted);
-    pthread_mutex_unlock (&self->lock);
-    s_run_tasks (&self->running);
-    return self->running.bytes > 0;
+    return self->deferred.bytes > 0 || self->last.bytes > 0;
 }
 
 // What is deferred meanwhile has its turn, too, unless it goes on and on.
@@ -141,18 +101,13 @@ void etcd_loop_destroy (etcd_loop_t **self_p)
         return;
     }
     *self_p = NULL;
-    bool ran = true;
-    while (ran || self->deferred.bytes > 0 || self->last.bytes > 0) {
-        ran = s_run_posted (self);
+    while (s_has_tasks (self)) {
         s_end_turn (self);
     }
     close (self->epoll);
-    close (self->wake);
-    pthread_mutex_destroy (&self->lock);
     dt_buffer_deinit (&self->deferred);
     dt_buffer_deinit (&self->last);
     dt_buffer_deinit (&self->running);
-    dt_buffer_deinit (&self->posted);
     free (self);
 }
 
@@ -194,32 +149,18 @@ void etcd_timer_start (etcd_loop_t *loop, etcd_timer_t *self, int64_t delay_ms,
 
 // --- turns ---------------------------------------------------------------------------------------
 
-// How long to wait. Who posts from here on knows that the loop has to be woken.
-static int s_fall_asleep (etcd_loop_t *self, int wait_ms)
-{
-    if (self->deferred.bytes > 0 || self->last.bytes > 0) {
-        return 0;
-    }
-    wait_ms = etcd_timers_wait_ms (&self->timers, s_now_ms (), wait_ms);
-    pthread_mutex_lock (&self->lock);
-    self->sleeps = self->posted.bytes == 0;
-    wait_ms = self->sleeps ? wait_ms : 0;
-    pthread_mutex_unlock (&self->lock);
-    return wait_ms;
-}
-
 void etcd_loop_turn (etcd_loop_t *self, int wait_ms)
 {
     struct epoll_event events[EVENTS_MAX];
-    int count = epoll_wait (self->epoll, events, EVENTS_MAX, s_fall_asleep (self, wait_ms));
+    wait_ms = s_has_tasks (self) ? 0 : etcd_timers_wait_ms (&self->timers, s_now_ms (), wait_ms);
+    int count = epoll_wait (self->epoll, events, EVENTS_MAX, wait_ms);
     self->now_ms = s_now_ms ();
     for (int i = 0; i < count; i++) {
         etcd_source_t *source = events[i].data.ptr;
-        if (source && source->fd >= 0) { // not closed meanwhile
+        if (source->fd >= 0) { // not closed meanwhile
             source->on_ready (source, events[i].events);
         }
     }
-    (void) s_run_posted (self);
     etcd_timers_run (&self->timers, self->now_ms);
     s_end_turn (self);
 }

@@ -1,7 +1,7 @@
-// etcd_loop - the gateway's one thread: sockets, timers, and what other threads hand over.
+// etcd_loop - the gateway's one thread: sockets and timers.
 //
-// Everything the gateway does happens in turns of this loop. A turn takes what is there: readable
-// sockets, functions of other threads, timers that are due; then it writes, once for each
+// Everything the gateway does happens in turns of this loop, its talk with the nodes too. A turn takes what
+// is there: readable sockets, timers that are due, what these have deferred; then it writes, once for each
 // connection. So many answers that arrive together cost one wake-up and one write.
 
 #ifndef ETCD_LOOP_H
@@ -14,12 +14,8 @@ typedef struct etcd_loop etcd_loop_t;
 
 typedef void (*etcd_loop_function_t) (void *argument);
 
-// Run function (argument) on the loop's thread, in the order in which they were posted. From any
-// thread. What is posted while the loop ends is run before it does.
-void etcd_loop_post (etcd_loop_t *self, etcd_loop_function_t function, void *argument);
-
 // Run function (argument) at the end of this turn, after all of its requests and before anything is
-// written: what a turn has gathered leaves together. Loop's thread only.
+// written to clients: what a turn has gathered leaves together. In the order in which they were deferred.
 void etcd_loop_defer (etcd_loop_t *self, etcd_loop_function_t function, void *argument);
 
 // Milliseconds of a clock that never jumps: the time at which this turn began.
@@ -36,7 +32,7 @@ typedef struct etcd_timer {
 } etcd_timer_t;
 
 // Have function (argument) called once, in delay_ms or a few ms later. A timer that runs begins
-// anew. Loop's thread only, as all of these.
+// anew.
 void etcd_timer_start (etcd_loop_t *loop, etcd_timer_t *self, int64_t delay_ms,
                        etcd_loop_function_t function, void *argument);
 

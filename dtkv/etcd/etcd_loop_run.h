@@ -15,7 +15,7 @@ typedef struct etcd_source {
 // NULL: the process may have no more descriptors.
 etcd_loop_t *etcd_loop_new (void);
 
-// Run what is posted and deferred, and end. Accepts a NULL loop.
+// Run what is deferred, and end. Accepts a NULL loop.
 void etcd_loop_destroy (etcd_loop_t **self_p);
 
 // Have on_ready called when one of `events` is there. -1: errno says why not.

@@ -1,15 +1,19 @@
 #include "dtkv/etcd/etcd_store.h"
 
-#include <pthread.h>
+#include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <sys/epoll.h>
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "dtkv/client/dt_client_group.h"
 #include "dtkv/client/dt_client_lease.h"
+#include "dtkv/client/dt_client_poll.h"
 #include "dtkv/etcd/etcd_error.h"
 #include "dtkv/etcd/etcd_key.h"
 #include "dtkv/etcd/etcd_login.h"
+#include "dtkv/etcd/etcd_loop_run.h"
 #include "dtkv/etcd/etcd_members.h"
 #include "transport/protocol/protocol_operation.h"
 
@@ -20,7 +24,7 @@ enum {
 };
 
 struct etcd_store_ask {
-    struct etcd_store_ask *next; // in the mail
+    struct etcd_store_ask *next; // among those that are answered
     etcd_store_t *store;
     etcd_store_done_t *done;
     void *user;
@@ -31,22 +35,17 @@ struct etcd_store_ask {
     uint8_t inline_bytes[S_INLINE_BYTES];
 };
 
-// Answers on their way to the loop. It outlives the store if the loop has yet to look into it.
-typedef struct {
-    pthread_mutex_t lock;
-    etcd_store_ask_t *first, **end;
-    bool posted; // the loop will look
-    bool closed; // whoever looks last frees it
-} s_mail_t;
-
 struct etcd_store {
+    etcd_source_t source; // first; the client's descriptor
     etcd_loop_t *loop;
     dt_client_t *client;    // NULL once it is closed
     etcd_store_t *home;     // asks the gateway's own node only; may be this one
     etcd_store_t *own_home; // owned; NULL: it is this one, or another store's
     etcd_logins_t *logins;  // owned; NULL: there are none
     char *client_url;       // owned
-    s_mail_t *mail;
+    etcd_store_ask_t *answered, **answered_end; // and not handed out yet
+    bool has_asked;                             // since the client ran
+    bool attends;                               // the loop will, at the end of its turn
     size_t root_bytes;
     dt_buffer_t path; // the root, a dot and the name of the key asked for last
     uint64_t kept_bytes;
@@ -62,8 +61,20 @@ struct etcd_store {
 
 // --- answers -------------------------------------------------------------------------------------
 
+static void s_attend (void *store);
+
+static void s_attend_soon (etcd_store_t *self)
+{
+    if (!self->attends) {
+        self->attends = true;
+        etcd_loop_defer (self->loop, s_attend, self);
+    }
+}
+
 etcd_store_ask_t *etcd_store_ask (etcd_store_t *self, etcd_store_done_t *done, void *user)
 {
+    self->has_asked = true;
+    s_attend_soon (self);
     etcd_store_ask_t *ask = dt_malloc (sizeof *ask);
     ask->next = NULL;
     ask->store = self;
@@ -75,21 +86,12 @@ etcd_store_ask_t *etcd_store_ask (etcd_store_t *self, etcd_store_done_t *done, v
     return ask;
 }
 
-static void s_look (void *mail);
-
 static void s_send (etcd_store_ask_t *ask)
 {
-    etcd_loop_t *loop = ask->store->loop;
-    s_mail_t *mail = ask->store->mail;
-    pthread_mutex_lock (&mail->lock);
-    *mail->end = ask;
-    mail->end = &ask->next;
-    // Under the lock: once it is open the loop may run the answer, and the store may end.
-    if (!mail->posted && !mail->closed) {
-        mail->posted = true;
-        etcd_loop_post (loop, s_look, mail);
-    }
-    pthread_mutex_unlock (&mail->lock);
+    etcd_store_t *self = ask->store;
+    *self->answered_end = ask;
+    self->answered_end = &ask->next;
+    s_attend_soon (self);
 }
 
 static dt_bytes_t s_copy (uint8_t **to, dt_bytes_t bytes)
@@ -124,16 +126,6 @@ void etcd_store_asked (etcd_store_ask_t *ask, int rc)
         ask->result = (dt_result_t){.code = rc, .outcome = DT_OUTCOME_NOT_DONE};
         s_send (ask);
     }
-}
-
-static etcd_store_ask_t *s_take (s_mail_t *mail)
-{
-    pthread_mutex_lock (&mail->lock);
-    etcd_store_ask_t *first = mail->first;
-    mail->first = NULL;
-    mail->end = &mail->first;
-    pthread_mutex_unlock (&mail->lock);
-    return first;
 }
 
 static void s_hear (etcd_store_t *self, const dt_result_t *result);
@@ -173,11 +165,14 @@ void etcd_store_let_go (const dt_result_t *result)
     }
 }
 
-static void s_hand_out (etcd_store_ask_t *ask)
+static void s_hand_out (etcd_store_t *self)
 {
+    etcd_store_ask_t *ask = self->answered;
+    self->answered = NULL;
+    self->answered_end = &self->answered;
     while (ask) {
         etcd_store_ask_t *next = ask->next;
-        s_hear (ask->store, &ask->result);
+        s_hear (self, &ask->result);
         ask->handed_out = true;
         ask->done (ask->user, &ask->result);
         ask->handed_out = false;
@@ -188,24 +183,32 @@ static void s_hand_out (etcd_store_ask_t *ask)
     }
 }
 
-static void s_mail_destroy (s_mail_t *mail)
+static void s_run_client (etcd_store_t *self)
 {
-    pthread_mutex_destroy (&mail->lock);
-    free (mail);
+    self->has_asked = false;
+    int rc = dt_client_run (self->client);
+    dt_assert (rc == 0);
 }
 
-static void s_look (void *argument)
+static void s_on_ready (etcd_source_t *source, uint32_t events)
 {
-    s_mail_t *mail = argument;
-    pthread_mutex_lock (&mail->lock);
-    mail->posted = false;
-    bool closed = mail->closed;
-    pthread_mutex_unlock (&mail->lock);
-    if (closed) {
-        s_mail_destroy (mail);
-    } else {
-        s_hand_out (s_take (mail));
+    (void) events;
+    s_run_client ((etcd_store_t *) source);
+}
+
+// Requests leave before anything is written to clients: the nodes work meanwhile.
+static void s_attend (void *store)
+{
+    etcd_store_t *self = store;
+    self->attends = false;
+    if (!self->client) { // closed; this turn may have an event for it yet
+        etcd_loop_finish (self->loop, free, self);
+        return;
     }
+    if (self->has_asked) {
+        s_run_client (self);
+    }
+    s_hand_out (self);
 }
 
 // --- who leads -----------------------------------------------------------------------------------
@@ -291,9 +294,8 @@ static etcd_store_t *s_new (etcd_loop_t *loop, dt_client_t *client, const char *
     etcd_store_t *self = dt_zalloc (1, sizeof *self);
     self->loop = loop;
     self->client = client;
-    self->mail = dt_zalloc (1, sizeof *self->mail);
-    self->mail->end = &self->mail->first;
-    pthread_mutex_init (&self->mail->lock, NULL);
+    self->source = (etcd_source_t){.fd = dt_client_fd (client), .on_ready = s_on_ready};
+    self->answered_end = &self->answered;
     self->root_bytes = strlen (root);
     dt_buffer_append (&self->path, root, self->root_bytes);
     dt_buffer_append (&self->path, ".", 1);
@@ -304,11 +306,9 @@ static etcd_store_t *s_new (etcd_loop_t *loop, dt_client_t *client, const char *
 static int s_connect (dt_client_t **client_p, const dt_client_options_t *client_options,
                       const etcd_store_options_t *options, char *error, size_t error_bytes)
 {
-    return options->key_file        ? dt_client_open_with_key_file (client_p, client_options,
-                                                                    options->key_file, error, error_bytes)
-           : options->key.bytes > 0 ? dt_client_open_with_key (client_p, client_options,
-                                                               options->key, error, error_bytes)
-                                    : dt_client_open (client_p, client_options, error, error_bytes);
+    const dt_client_key_t key = {options->key_file, options->key};
+    return dt_client_open_polled (client_p, client_options,
+                                  key.file || key.text.bytes > 0 ? &key : NULL, error, error_bytes);
 }
 
 // A client of the first endpoint alone, if there are more. It waits for nobody.
@@ -357,6 +357,12 @@ int etcd_store_open (etcd_store_t **self_p, etcd_loop_t *loop, const etcd_store_
     etcd_store_t *self = s_new (loop, client, options->root);
     self->own_home = home ? s_new (loop, home, options->root) : NULL;
     self->home = options->home ? options->home : self->own_home ? self->own_home : self;
+    if (etcd_loop_watch (loop, &self->source, EPOLLIN) != 0 ||
+        (home && etcd_loop_watch (loop, &self->own_home->source, EPOLLIN) != 0)) {
+        snprintf (error, error_bytes, "%s", strerror (errno));
+        etcd_store_close (&self);
+        return DT_INVALID;
+    }
     self->client_url = dt_strdup (options->client_url);
     s_ask_member (self->home);
     s_ask_term (self);
@@ -374,26 +380,19 @@ void etcd_store_close (etcd_store_t **self_p)
     if (!self) {
         return;
     }
-    // Nobody posts any more after this; whoever is answered and asks again is told DT_CLOSED.
+    // Whoever is answered and asks again is told DT_CLOSED.
     etcd_logins_destroy (&self->logins);
     etcd_store_close (&self->own_home);
     dt_client_t *client = self->client;
     self->client = NULL;
     dt_client_close (&client);
-    s_mail_t *mail = self->mail;
-    for (etcd_store_ask_t *ask; (ask = s_take (mail));) {
-        s_hand_out (ask);
-    }
-    pthread_mutex_lock (&mail->lock);
-    bool posted = mail->posted;
-    mail->closed = true;
-    pthread_mutex_unlock (&mail->lock);
-    if (!posted) {
-        s_mail_destroy (mail);
+    self->source.fd = -1;
+    while (self->answered) {
+        s_hand_out (self);
     }
     dt_buffer_deinit (&self->path);
     free (self->client_url);
-    free (self);
+    s_attend_soon (self); // to be freed
     *self_p = NULL;
 }
 

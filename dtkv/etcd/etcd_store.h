@@ -1,8 +1,7 @@
 // etcd_store - the cluster, as the gateway's methods ask it.
 //
-// Requests leave by the C client, whose calls return at once. Its answers come on a thread of its own;
-// here they are copied and brought to the loop, many with one wake-up. So a method is written for one
-// thread:
+// Requests leave by the C client, which the loop runs (dt_client_poll.h): those of one turn together, at its
+// end. Answers are copied, and handed out when the client has returned. A method asks so:
 //
 //     static void s_on_got (void *user, const dt_result_t *result) { ... }
 //
@@ -39,8 +38,8 @@ typedef struct {
 int etcd_store_open (etcd_store_t **self_p, etcd_loop_t *loop, const etcd_store_options_t *options,
                      char *error, size_t error_bytes);
 
-// All that was asked and is not answered yet is answered within this call, on its thread: the loop's, or
-// any once the loop has ended. Accepts a NULL store.
+// All that was asked and is not answered yet is answered within this call. Before the loop is destroyed.
+// Accepts a NULL store.
 void etcd_store_close (etcd_store_t **self_p);
 
 // The store as the login of a call sees it: the gateway's own without one. NULL: the call has a token that
