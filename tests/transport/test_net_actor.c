@@ -62,7 +62,7 @@ static int s_check (void *argument, uint32_t operation, const uint8_t *body, siz
     (void) body;
     (void) bytes;
     (void) text;
-    *kind = operation == READ ? NET_READ : NET_WRITE;
+    *kind = operation == READ || operation == PROTOCOL_WATCH_ADD ? NET_READ : NET_WRITE;
     return operation == UNKNOWN ? DT_ERR_UNKNOWN_OPERATION : 0;
 }
 
@@ -475,8 +475,9 @@ static void s_answer_without_room (uint32_t operation, uint32_t bytes, bool with
 
 START_TEST (a_client_without_room_for_long_replies_is_told_to_ask_again)
 {
-    bool reads = _i % 2;
-    s_answer_without_room (reads ? READ : WRITE, _i < 2 ? 300 : 4000, false); // joined, or not
+    static const uint32_t operations[] = {READ, WRITE, PROTOCOL_WATCH_ADD};
+    bool reads = operations[_i % 3] == READ;
+    s_answer_without_room (operations[_i % 3], _i < 3 ? 300 : 4000, false); // joined, or not
     ck_assert_uint_eq (s_world.replies, 3);
     ck_assert_uint_eq (s_world.refused, 2);
     ck_assert_uint_eq (s_world.told, 1);
@@ -510,7 +511,7 @@ int main (void)
     tcase_add_test (facts, a_frame_full_of_nonsense_is_not_answered_with_a_book);
     tcase_add_test (facts, a_group_is_told_how_long_its_clients_wait);
     tcase_add_test (facts, answers_of_a_group_that_was_removed_do_not_count_for_the_next_of_its_id);
-    tcase_add_loop_test (facts, a_client_without_room_for_long_replies_is_told_to_ask_again, 0, 4);
+    tcase_add_loop_test (facts, a_client_without_room_for_long_replies_is_told_to_ask_again, 0, 6);
     tcase_add_loop_test (facts, no_refusal_stands_in_for_a_push, 0, 2);
     suite_add_tcase (suite, facts);
     return run_suite (suite);

@@ -5,6 +5,7 @@
 
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "transport/protocol/protocol_operation.h"
 
 void net_requests_free (void *argument)
 {
@@ -248,7 +249,8 @@ void net_replies_add (net_replies_t *self, const net_requests_t *requests, uint3
     self->bytes += frame->bytes - before;
     self->replies++;
     self->frames[self->last].replies++;
-    self->frames[self->last].reads += requests->message.type == NET_READ;
+    self->frames[self->last].reads += requests->message.type == NET_READ &&
+                                      !protocol_is (request->operation, PROTOCOL_KIND_STREAM);
     self->writes += requests->message.type == NET_WRITE;
     self->group_id = requests->group_id;
     self->group_life = requests->group_life;

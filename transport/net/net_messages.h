@@ -102,7 +102,7 @@ typedef struct {
     net_client_t client;
     dt_buffer_t frame; // owned: replies back to back
     uint32_t replies;  // to requests that were in flight
-    uint32_t reads;    // of them, to NET_READs
+    uint32_t reads;    // of them, to what changes nothing: NET_READs that are not about a stream
 } net_reply_frame_t;
 
 // For a client that has no room for a frame: put in the place of each long reply that it is to ask again,
