@@ -81,7 +81,10 @@ void zmtp_stream_keep (zmtp_stream_t *self, zmtp_chunk_t *chunk, size_t at, size
 static size_t s_taken (zmtp_stream_t *self, ssize_t result)
 {
     if (result < 0 && errno != EAGAIN && errno != EINTR) {
-        self->broken = true; // whoever reads learns of it, after what the client still said
+        // Whoever reads learns of it, after what the other side still said. That one is told, too: after a
+        // moment without memory the kernel would keep a connection that carries nothing any more.
+        self->broken = true;
+        (void) shutdown (self->fd, SHUT_WR);
     }
     return result < 0 ? 0 : (size_t) result;
 }

@@ -18,7 +18,7 @@ foreach (name fuzz_msgpack_cursor fuzz_protocol_frame fuzz_protocol_reply fuzz_p
     dt_fuzz (${name} SOURCES ${name}.c LINK dt_protocol)
 endforeach ()
 foreach (kind test fuzz)
-    cmake_language (CALL dt_${kind} ${kind}_zmtp SOURCES ${kind}_zmtp.c zmtp_replay.c LINK dt_protocol)
+    cmake_language (CALL dt_${kind} ${kind}_zmtp SOURCES ${kind}_zmtp.c zmtp_replay.c LINK dt_zmtp_stream dt_protocol)
 endforeach ()
 dt_test (test_resolver_name SOURCES test_resolver_name.c LINK dt_protocol)
 dt_test (test_resolver SOURCES test_resolver.c ${PROJECT_SOURCE_DIR}/tests/fake_names.c

@@ -2,9 +2,13 @@
 
 #include <check.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
 #include "tests/run_suite.h"
 #include "tests/transport/zmtp_replay.h"
+#include "transport/zmtp_stream.h"
 
 #define SIGNATURE "\xff\0\0\0\0\0\0\0\1\x7f"
 #define ZEROS_16  "\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0"
@@ -177,6 +181,24 @@ START_TEST (a_ping_says_how_long_the_client_may_be_silent)
 }
 END_TEST
 
+START_TEST (the_other_side_learns_of_a_write_that_failed)
+{
+    enum { BYTES = 4096 };
+    int ends[2];
+    ck_assert_int_eq (socketpair (AF_UNIX, SOCK_STREAM, 0, ends), 0);
+    zmtp_stream_t stream = {.fd = ends[0]};
+    // The kernel cannot read it, and says so as it does of its own lack of memory: the connection stays.
+    dt_buffer_t body = {mmap (NULL, BYTES, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0), BYTES,
+                        BYTES};
+    zmtp_stream_send (&stream, (const uint8_t *) "", 0, &body);
+    ck_assert (stream.broken);
+    ck_assert_int_eq (recv (ends[1], &(char){0}, 1, MSG_DONTWAIT), 0);
+    munmap (body.data, BYTES);
+    zmtp_stream_deinit (&stream);
+    close (ends[1]);
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("zmtp");
@@ -185,6 +207,7 @@ int main (void)
     tcase_add_loop_test (tests, a_dealer_reads_a_port_wherever_it_is_cut, 0, ANSWERS);
     tcase_add_test (tests, what_is_written_is_read_again);
     tcase_add_test (tests, a_ping_says_how_long_the_client_may_be_silent);
+    tcase_add_test (tests, the_other_side_learns_of_a_write_that_failed);
     suite_add_tcase (suite, tests);
     return run_suite (suite);
 }
