@@ -93,6 +93,7 @@ void etcd_logins_destroy (etcd_logins_t **self_p)
     while (self->first) {
         s_login_t *login = self->first;
         self->first = login->next;
+        login->known = true; // questions that end now must not look for it here
         s_destroy (login);
     }
     key_file_wipe (&self->keys);

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 
 import etcd_lib
@@ -53,6 +54,21 @@ def test_who_logs_in_may_what_his_key_may(workspace: Workspace) -> None:
     check("invalid auth token" in ran.text, ran.text)
     guarded.admin("access", "revoke", "writer", "all", "etcd")
     refused("permission denied", *as_writer, "put", "a", "3")
+
+
+def test_it_stops_while_somebody_logs_in(workspace: Workspace) -> None:
+    etcd_lib.program(workspace)
+    guarded = Guarded(workspace)
+    guarded.admin("mkdir", "etcd")
+    gateway = Gateway(workspace, guarded.cluster.endpoints, "dtetcd", "--key", guarded.add("gateway", "read etcd")).start()
+    login = json.dumps({"name": "writer", "password": password(guarded.add("writer", "all etcd"))})
+    for node in guarded.cluster.nodes.values():
+        node.pause()
+    lib.run(["curl", "-s", "--max-time", "1", "-d", login, f"{gateway.url}/v3/auth/authenticate"], code=None)
+    check_equal(gateway.calls("started", "Authenticate"), 1, "logins")
+    assert gateway.process
+    gateway.process.terminate()
+    check_equal(gateway.process.wait(30), 0, "its exit code")
 
 
 if __name__ == "__main__":
