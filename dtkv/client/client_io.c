@@ -179,6 +179,8 @@ static void s_finish (dt_client_t *self)
             }
         }
     }
+    // Its last callbacks may have poked it again, and the loop would take it for a new client.
+    client_loop_take_poked (loop);
     loop->clients[self->number] = NULL;
     // After the store the client may be gone: only the address of the word is used from here.
     _Atomic (uint32_t) *closed = self->closed;

@@ -1,5 +1,6 @@
 #include "tests/client/client_fixture.h"
 
+#include <dirent.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -102,6 +103,18 @@ dt_client_t *fixture_open (const dt_client_options_t *options)
     int code = dt_client_open (&client, options, error, sizeof error);
     ck_assert_msg (code == DT_SUCCESS, "open gave %d: %s", code, error);
     return client;
+}
+
+int fixture_count_entries (const char *directory)
+{
+    DIR *entries = opendir (directory);
+    ck_assert_ptr_nonnull (entries);
+    int count = 0;
+    while (readdir (entries)) {
+        count++;
+    }
+    closedir (entries);
+    return count;
 }
 
 int fixture_run (const char *name, const TTest *const *tests, size_t count)

@@ -30,6 +30,9 @@ dt_client_options_t fixture_options (fake_server_t *first, fake_server_t *second
 // Open a client; fails the test if that fails.
 dt_client_t *fixture_open (const dt_client_options_t *options);
 
+// How many entries a directory has: threads or descriptors, in /proc.
+int fixture_count_entries (const char *directory);
+
 // Run a suite of one case; returns main's result.
 int fixture_run (const char *name, const TTest *const *tests, size_t count);
 

@@ -1,27 +1,17 @@
 // Clients of one process that share an I/O thread and connections: nobody notices, but for the speed.
 
-#include <dirent.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <time.h>
 
+#include "dtkv/client/dt_client_watch.h"
 #include "tests/client/client_fixture.h"
+#include "transport/protocol/protocol_operation.h"
 
 enum { MANY = 50, THREADS = 8, ROUNDS = 40 }; // the server has room for 64 sessions
 
 static fake_server_t *s_server;
 static dt_client_t *s_clients[MANY];
-
-static int s_count (const char *directory)
-{
-    DIR *entries = opendir (directory);
-    int count = 0;
-    while (readdir (entries)) {
-        count++;
-    }
-    closedir (entries);
-    return count;
-}
 
 static dt_client_t *s_open (const char *name, bool session)
 {
@@ -39,9 +29,10 @@ static int s_put (dt_client_t *client)
 START_TEST (many_take_the_threads_and_files_of_one)
 {
     s_server = fake_server_new (1);
-    int none = s_count ("/proc/self/task");
+    int none = fixture_count_entries ("/proc/self/task");
     s_clients[0] = s_open ("a", false);
-    int threads = s_count ("/proc/self/task"), files = s_count ("/proc/self/fd");
+    int threads = fixture_count_entries ("/proc/self/task"),
+        files = fixture_count_entries ("/proc/self/fd");
     for (int i = 1; i < MANY; i++) {
         s_clients[i] = s_open ("a", true);
         ck_assert (dt_code_is_success (s_put (s_clients[i])));
@@ -49,15 +40,15 @@ START_TEST (many_take_the_threads_and_files_of_one)
         ck_assert_uint_ne (dt_client_session_id (s_clients[i]),
                            dt_client_session_id (s_clients[i - 1]));
     }
-    ck_assert_int_eq (s_count ("/proc/self/task"), threads);
-    ck_assert_int_eq (s_count ("/proc/self/fd"), files);
+    ck_assert_int_eq (fixture_count_entries ("/proc/self/task"), threads);
+    ck_assert_int_eq (fixture_count_entries ("/proc/self/fd"), files);
     dt_client_t *other = s_open ("b", false);
-    ck_assert_int_gt (s_count ("/proc/self/task"), threads);
+    ck_assert_int_gt (fixture_count_entries ("/proc/self/task"), threads);
     dt_client_close (&other);
     for (int i = 0; i < MANY; i++) {
         dt_client_close (&s_clients[i]);
     }
-    ck_assert_int_eq (s_count ("/proc/self/task"), none);
+    ck_assert_int_eq (fixture_count_entries ("/proc/self/task"), none);
     fake_server_destroy (&s_server);
 }
 END_TEST
@@ -173,11 +164,41 @@ START_TEST (a_new_client_finds_another_node_where_the_shared_one_is_silent)
 }
 END_TEST
 
+static void s_destroy_at_its_end (void *user, dt_watch_t *watch, const dt_watch_event_t *event)
+{
+    if (event->kind == DT_WATCH_ENDED) {
+        dt_watch_destroy (&watch);
+        ++*(int *) user;
+    }
+}
+
+START_TEST (a_watch_may_be_destroyed_when_it_hears_that_its_client_ends)
+{
+    s_server = fake_server_new (1);
+    dt_client_t *stays = s_open ("a", false);
+    fake_server_rule (s_server, (fake_rule_t){FAKE_IGNORE, PROTOCOL_WATCH_OPEN, .times = 1000});
+    int ended = 0;
+    for (int i = 1; i <= 300; i++) {
+        dt_client_t *client = s_open ("a", false);
+        dt_watch_t *watch;
+        const dt_watch_options_t options = {.callback = s_destroy_at_its_end, .user = &ended};
+        ck_assert_int_eq (dt_watch_new (&watch, client, &options), DT_SUCCESS);
+        dt_client_close (&client);
+        ck_assert_int_eq (ended, i);
+        ck_assert (dt_code_is_success (s_put (stays)));
+    }
+    dt_client_close (&stays);
+    fake_server_destroy (&s_server);
+}
+END_TEST
+
 int main (void)
 {
-    const TTest *tests[] = {
-        many_take_the_threads_and_files_of_one, one_that_ends_takes_only_its_own_requests_along,
-        a_callback_may_open_and_close_others, clients_come_and_go_beside_each_other,
-        a_new_client_finds_another_node_where_the_shared_one_is_silent};
+    const TTest *tests[] = {many_take_the_threads_and_files_of_one,
+                            one_that_ends_takes_only_its_own_requests_along,
+                            a_callback_may_open_and_close_others,
+                            clients_come_and_go_beside_each_other,
+                            a_new_client_finds_another_node_where_the_shared_one_is_silent,
+                            a_watch_may_be_destroyed_when_it_hears_that_its_client_ends};
     return fixture_run ("client_share", tests, sizeof tests / sizeof *tests);
 }
