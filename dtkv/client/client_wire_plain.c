@@ -8,6 +8,7 @@
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "base/dt_memory.h"
@@ -174,14 +175,38 @@ static client_wire_news_t s_look (client_wire_t *base, const struct epoll_event 
 
 // --- life ----------------------------------------------------------------------------------------
 
+static int64_t s_now_ms (void)
+{
+    struct timespec now;
+    clock_gettime (CLOCK_MONOTONIC, &now);
+    return (int64_t) now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
+
+// Wait until the node has heard everything, and hangs up. A socket that is closed with unread replies is
+// reset, and the kernel drops what it had yet to send: the end of the sessions stands last there.
+static void s_linger (s_wire_t *self, int linger_ms)
+{
+    zmtp_stream_t *stream = &self->stream;
+    int64_t until_ms = s_now_ms () + linger_ms;
+    for (int left_ms = linger_ms; left_ms > 0; left_ms = (int) (until_ms - s_now_ms ())) {
+        s_flush (self);
+        if (!self->full) {
+            (void) shutdown (stream->fd, SHUT_WR);
+        }
+        struct pollfd wait = {.fd = stream->fd, .events = POLLIN | (self->full ? POLLOUT : 0)};
+        (void) poll (&wait, 1, left_ms);
+        uint8_t dropped[16 * 1024];
+        ssize_t bytes = recv (stream->fd, dropped, sizeof dropped, MSG_DONTWAIT);
+        if (bytes == 0 || (bytes < 0 && errno != EAGAIN && errno != EINTR)) {
+            return;
+        }
+    }
+}
+
 static void s_close (client_wire_t *base, int linger_ms)
 {
     s_wire_t *self = (s_wire_t *) base;
-    struct pollfd room = {.fd = self->stream.fd, .events = POLLOUT};
-    for (int ms = 0; ms < linger_ms && zmtp_stream_waiting (&self->stream) > 0; ms++) {
-        (void) poll (&room, 1, 1);
-        zmtp_stream_flush (&self->stream);
-    }
+    s_linger (self, linger_ms);
     (void) s_watch (self, EPOLL_CTL_DEL);
     zmtp_stream_deinit (&self->stream);
     zmtp_chunk_release (self->scratch);

@@ -337,8 +337,9 @@ int dt_client_run (dt_client_t *self)
     if (!self->loop->door.polled) {
         return client_refuse (DT_INVALID, "the client has a thread that runs it");
     }
-    if (client_on_io_thread (self)) {
-        return client_refuse (DT_INVALID, "the client is run in one of its callbacks");
+    if (client_on_io_thread (self) || client_in_batch (self)) {
+        return client_refuse (DT_INVALID,
+                              "the client is run in one of its callbacks, or in a batch");
     }
     client_loop_turn (self->loop);
     return DT_SUCCESS;

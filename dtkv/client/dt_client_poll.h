@@ -11,7 +11,8 @@
 //   renewed. Do not leave it waiting for seconds; a node drops the replies that a client does not take.
 // - Where the other headers say I/O thread, it is the thread that is in dt_client_run or dt_client_close.
 // - The thread that opened it, or ran it last, cannot wait for it: synchronous calls, dt_watch_next and
-//   dt_lock_acquire answer DT_INVALID there. Other threads may make all calls.
+//   dt_lock_acquire answer DT_INVALID there, dt_lock_release does not wait, and a batch is not needed and
+//   has no effect. Other threads may make all calls.
 // - When it is full it answers DT_BUSY, as with `nonblocking`.
 // - It shares its connections with no other client. Without a key it has no thread at all, except while a
 //   host is looked up; with one libzmq's threads encrypt.
@@ -44,7 +45,8 @@ DT_PUBLIC int dt_client_fd (const dt_client_t *self);
 // Do what there is to do, callbacks included, without waiting. If that is much, some is left, and the
 // descriptor is readable again. It may be called at any time, by one thread at a time: called right after
 // a request, it sends it a turn of the program's loop earlier.
-// DT_INVALID: the client is not polled, or this is one of its callbacks. DT_CLOSED: in a forked child.
+// DT_INVALID: the client is not polled, or this is one of its callbacks, or a batch. DT_CLOSED: in a forked
+// child.
 DT_PUBLIC int dt_client_run (dt_client_t *self);
 
 #ifdef __cplusplus

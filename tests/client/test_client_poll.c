@@ -1,7 +1,6 @@
 // A client that its program polls, on the test's one thread. What it has in common with others is tested by
 // their tests (polled.c).
 
-#include <dirent.h>
 #include <poll.h>
 #include <pthread.h>
 #include <stdio.h>
@@ -13,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/dt_memory.h"
+#include "dtkv/client/client_wire.h"
 #include "dtkv/client/dt_client_poll.h"
 #include "tests/client/client_fixture.h"
 
@@ -68,25 +68,13 @@ static void s_put (s_heard_t *heard, dt_bytes_t value, const dt_call_options_t *
     ck_assert_int_eq (code, 0);
 }
 
-static int s_count_entries (const char *path)
-{
-    DIR *directory = opendir (path);
-    ck_assert_ptr_nonnull (directory);
-    int count = 0;
-    while (readdir (directory)) {
-        count++;
-    }
-    closedir (directory);
-    return count;
-}
-
 START_TEST (nothing_happens_until_the_program_runs_it)
 {
     fake_server_t *server = fake_server_new (1);
     dt_client_options_t options = fixture_options (server, NULL);
-    int threads = s_count_entries ("/proc/self/task");
+    int threads = fixture_count_entries ("/proc/self/task");
     s_heard_t heard = s_open (&options);
-    ck_assert_int_eq (s_count_entries ("/proc/self/task"), threads);
+    ck_assert_int_eq (fixture_count_entries ("/proc/self/task"), threads);
     s_put (&heard, dt_text ("1"), NULL);
     ck_assert (s_is_readable (&heard, 0));
     ck_assert_uint_eq (fake_server_count (server, DT_OPERATION_PUT), 0);
@@ -153,6 +141,27 @@ START_TEST (the_thread_that_runs_it_cannot_wait_for_it)
 }
 END_TEST
 
+static void *s_run_in_batch (void *client)
+{
+    dt_client_batch_begin (client);
+    ck_assert_int_eq (dt_client_run (client), DT_INVALID);
+    dt_client_batch_flush (client);
+    return NULL;
+}
+
+START_TEST (it_is_not_run_in_a_batch)
+{
+    fake_server_t *server = fake_server_new (1);
+    dt_client_options_t options = fixture_options (server, NULL);
+    s_heard_t heard = s_open (&options);
+    pthread_t other;
+    ck_assert_int_eq (pthread_create (&other, NULL, s_run_in_batch, heard.client), 0);
+    pthread_join (other, NULL);
+    dt_client_close (&heard.client);
+    fake_server_destroy (&server);
+}
+END_TEST
+
 START_TEST (more_than_the_socket_takes_goes_there_and_back)
 {
     enum { COUNT = 30, GETS = 8 }; // the port keeps 8 MiB for a client
@@ -185,13 +194,62 @@ START_TEST (one_that_never_ran_is_closed_and_leaves_no_descriptor)
     dt_client_options_init (&options);
     options.endpoints = "ipc://@dongting-test-nobody";
     options.connect_timeout_ms = 0;
-    int files = s_count_entries ("/proc/self/fd");
+    int files = fixture_count_entries ("/proc/self/fd");
     s_heard_t heard = s_open (&options);
     s_put (&heard, dt_text ("1"), NULL);
     dt_client_close (&heard.client);
     ck_assert_uint_eq (heard.count, 1);
     ck_assert_int_eq (heard.code, DT_CLOSED);
-    ck_assert_int_eq (s_count_entries ("/proc/self/fd"), files);
+    ck_assert_int_eq (fixture_count_entries ("/proc/self/fd"), files);
+}
+END_TEST
+
+enum { ENDPOINT_BYTES = 128 };
+
+// Listen under a name that the system chooses.
+static int s_listen (char endpoint[ENDPOINT_BYTES])
+{
+    struct sockaddr_un address = {.sun_family = AF_UNIX};
+    socklen_t bytes = sizeof address;
+    int listener = socket (AF_UNIX, SOCK_STREAM, 0);
+    ck_assert_int_eq (bind (listener, (struct sockaddr *) &address, sizeof (sa_family_t)), 0);
+    ck_assert_int_eq (getsockname (listener, (struct sockaddr *) &address, &bytes), 0);
+    ck_assert_int_eq (listen (listener, 1), 0);
+    snprintf (endpoint, ENDPOINT_BYTES, "ipc://@%s", address.sun_path + 1);
+    return listener;
+}
+
+static void *s_close_wire (void *wire)
+{
+    ((client_wire_t *) wire)->close (wire, 5 * PATIENCE_MS);
+    return NULL;
+}
+
+START_TEST (what_was_said_last_arrives_though_replies_are_unread)
+{
+    char endpoint[ENDPOINT_BYTES];
+    int listener = s_listen (endpoint);
+    int epoll = epoll_create1 (EPOLL_CLOEXEC);
+    client_wire_t *wire =
+        client_wire_plain_new (&(client_wire_options_t){.endpoint = endpoint, .epoll = epoll});
+    int node = accept (listener, NULL, NULL);
+    ck_assert_int_eq (send (node, "unread", 6, 0), 6);
+    uint8_t *data = dt_zalloc (1, LARGE_BYTES);
+    ck_assert (wire->send (wire, data, LARGE_BYTES, NULL));
+    pthread_t thread;
+    ck_assert_int_eq (pthread_create (&thread, NULL, s_close_wire, wire), 0);
+    ssize_t bytes;
+    size_t heard = 0;
+    while ((bytes = recv (node, data, LARGE_BYTES, 0)) > 0) {
+        heard += (size_t) bytes;
+    }
+    ck_assert_int_eq (bytes, 0); // an end, not a reset
+    ck_assert_uint_gt (heard, LARGE_BYTES);
+    close (node);
+    pthread_join (thread, NULL);
+    free (data);
+    close (epoll);
+    close (listener);
 }
 END_TEST
 
@@ -208,16 +266,10 @@ static void *s_answer_as_http (void *listener)
 
 START_TEST (a_port_that_speaks_something_else_is_named)
 {
-    struct sockaddr_un address = {.sun_family = AF_UNIX};
-    socklen_t bytes = sizeof address;
-    int listener = socket (AF_UNIX, SOCK_STREAM, 0);
-    ck_assert_int_eq (bind (listener, (struct sockaddr *) &address, sizeof (sa_family_t)), 0);
-    ck_assert_int_eq (getsockname (listener, (struct sockaddr *) &address, &bytes), 0);
-    ck_assert_int_eq (listen (listener, 1), 0);
+    char endpoint[ENDPOINT_BYTES], error[300];
+    int listener = s_listen (endpoint);
     pthread_t thread;
     ck_assert_int_eq (pthread_create (&thread, NULL, s_answer_as_http, &listener), 0);
-    char endpoint[sizeof address + 8], error[300];
-    snprintf (endpoint, sizeof endpoint, "ipc://@%s", address.sun_path + 1); // the system chose it
     dt_client_options_t options;
     dt_client_options_init (&options);
     options.endpoints = endpoint;
@@ -273,8 +325,10 @@ int main (void)
         one_with_nothing_to_do_leaves_its_program_alone,
         a_time_limit_makes_the_descriptor_readable,
         the_thread_that_runs_it_cannot_wait_for_it,
+        it_is_not_run_in_a_batch,
         more_than_the_socket_takes_goes_there_and_back,
         one_that_never_ran_is_closed_and_leaves_no_descriptor,
+        what_was_said_last_arrives_though_replies_are_unread,
         a_port_that_speaks_something_else_is_named,
         a_forked_child_takes_nothing_from_it,
         one_with_a_thread_is_not_polled,
