@@ -3,7 +3,7 @@
 // The border between what speaks to sockets and what the API's methods do. A method is a row in a
 // table; the gateway finds it by its path, checks and unpacks what the client sends, and packs what
 // the method answers. All of this happens on the loop's thread (etcd_loop.h), and so must every call
-// of these functions: answers of another thread come by etcd_loop_post.
+// of these functions.
 //
 // Life of a call:
 //
