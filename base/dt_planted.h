@@ -133,6 +133,11 @@
     X (SNAPSHOT_WITHOUT_RULES, "snapshot-without-rules",                                           \
        "who may do what is not read again when a snapshot was restored")                           \
     X (SESSION_OF_ALL, "session-of-all", "a session can be used by whoever knows its number")      \
+    X (UNKNOWN_RULES_ARE_NONE, "unknown-rules-are-none",                                           \
+       "a node serves clients before it knows the access rules")                                   \
+    X (RULES_FORGOTTEN, "rules-forgotten", "a node does not read its file of access rules")        \
+    X (RULES_ASKED_ONCE, "rules-asked-once",                                                       \
+       "a node that knows the access rules does not ask for newer ones")                           \
     X (STRANGERS_BELIEVED, "strangers-believed",                                                   \
        "a node that was taken out is heard as if it were still a member")                          \
     X (SUCCESSOR_FORGOTTEN, "successor-forgotten",                                                 \

@@ -26,6 +26,12 @@ static bool s_is_who (const uint8_t *path, size_t bytes)
     return bytes > sizeof who - 1 && memcmp (path, who, sizeof who - 1) == 0;
 }
 
+static bool s_is_origin (const dt_buffer_t *path)
+{
+    return path->bytes == strlen (DTKV_ACCESS_PATH_COPY) &&
+           memcmp (path->data, DTKV_ACCESS_PATH_COPY, path->bytes) == 0;
+}
+
 // --- writing -------------------------------------------------------------------------------------
 
 void dtkv_rules_write (const dtkv_tree_t *tree, const dtkv_access_t *access, uint32_t group,
@@ -44,8 +50,9 @@ void dtkv_rules_write (const dtkv_tree_t *tree, const dtkv_access_t *access, uin
     dtkv_walk_init (&walk, dtkv_node_directory (s_top (tree)), DTKV_ACCESS_PATH,
                     strlen (DTKV_ACCESS_PATH));
     for (const dtkv_node_t *node; (node = dtkv_walk_next (&walk));) {
-        if (dtkv_access_is_rule (node)) {
-            bool who = s_is_who (walk.path.data, walk.path.bytes);
+        if (dtkv_access_is_rule (node) && !(access->source && s_is_origin (&walk.path))) {
+            // In a copy, a principal's number is already a line of its value.
+            bool who = access->source == 0 && s_is_who (walk.path.data, walk.path.bytes);
             msgpack_write_array (&rules, RULE_ELEMENTS);
             msgpack_write_bin (&rules, walk.path.data, (uint32_t) walk.path.bytes);
             msgpack_write_bin (&rules, dtkv_node_value (node), node->value_bytes);
@@ -153,9 +160,8 @@ static void s_remove_others (dtkv_context_t *context, const s_copy_t *copy)
                                                    walk.path.bytes)) < 0) {
             rule = --left ? s_next (&cursor) : rule;
         }
-        bool from = walk.path.bytes == strlen (DTKV_ACCESS_PATH_COPY) &&
-                    memcmp (walk.path.data, DTKV_ACCESS_PATH_COPY, walk.path.bytes) == 0;
-        if (!dtkv_node_is_directory (node) && !from && (left == 0 || order != 0)) {
+        if (!dtkv_node_is_directory (node) && !s_is_origin (&walk.path) &&
+            (left == 0 || order != 0)) {
             msgpack_write_bin (&gone, walk.path.data, (uint32_t) walk.path.bytes);
         }
     }

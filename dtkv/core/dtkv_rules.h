@@ -21,7 +21,7 @@
 // The operation of such an entry: above all that clients can name.
 enum { DTKV_RULES_COPY = 256 };
 
-// Write down a tree's rules.
+// Write down a tree's rules. A copy is written so that taking it over gives the same copy.
 void dtkv_rules_write (const dtkv_tree_t *tree, const dtkv_access_t *access, uint32_t group,
                        uint64_t index, dt_buffer_t *out);
 

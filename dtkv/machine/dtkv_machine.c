@@ -106,7 +106,7 @@ static int s_apply (dt_machine_t *self, const dt_entry_t *entry, dt_buffer_t *bo
         s_follow_limits (s_of (self));
     }
     s_of (self)->reply_index = outcome.index;
-    rules_reader_note (&s_of (self)->rules, s_of (self)->store);
+    rules_reader_note (&s_of (self)->rules, s_of (self)->store, entry);
     s_count_memory (s_of (self), dtkv_store_memory (s_of (self)->store), MEMORY_STEP);
     return code;
 }
@@ -216,7 +216,7 @@ static int s_restore_finish (dt_machine_t *self)
         dtkv_store_destroy (&machine->store);
         machine->store = store;
         s_follow_limits (machine);
-        rules_reader_note (&machine->rules, store);
+        rules_reader_note (&machine->rules, store, NULL);
         s_count_memory (machine, dtkv_store_memory (store), 1);
     }
     return rc;

@@ -4,22 +4,15 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 
+#include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "base/dt_planted.h"
 #include "dtkv/core/dtkv_permit.h"
 #include "dtkv/core/dtkv_rules.h"
 #include "transport/protocol/protocol_operation.h"
 
 #define EDITION (UINT64_C (1) << 63) // no tree counts so many changes of its rules
-
-struct rules_edition {
-    atomic_uint references;
-    uint32_t group;       // where they were made,
-    uint64_t index;       // up to which entry
-    dt_buffer_t written;  // as dtkv_rules_write does
-    dtkv_tree_t tree;     // that holds nothing else
-    dtkv_access_t access; // of the tree
-};
 
 // What a group's own state says.
 typedef struct {
@@ -30,68 +23,29 @@ typedef struct {
 } s_group_t;
 
 struct rules_board {
+    rules_board_options_t options;
     pthread_mutex_t lock;
-    atomic_uint_least64_t editions; // so many there were
-    rules_edition_t *latest;        // NULL: there were none
+    atomic_uint_least64_t editions; // Counts editions that are in force or remove the rules.
+    rules_edition_t *latest;        // NULL: nothing is known.
+    atomic_int knowledge;           // A net_rules_t. It only grows.
+    bool has_recalled;              // The node's file was read, or found missing.
+    bool has_remembered;            // The file had an edition.
+    bool has_caught_up;             // Some group has, though perhaps not the one with the rules.
+    bool is_confirmed;              // By a group or by another node; implies NET_RULES_SURE.
+    bool vouches;                   // Other nodes may rely on `latest`; implies NET_RULES_SURE.
     s_group_t *groups;              // owned, ascending by id
     uint32_t groups_count;
     rules_board_fn *news;
     void *argument;
 };
 
-// --- editions ------------------------------------------------------------------------------------
-
-void rules_board_give_back (rules_edition_t **held)
-{
-    rules_edition_t *self = *held;
-    *held = NULL;
-    if (!self || atomic_fetch_sub (&self->references, 1) > 1) {
-        return;
-    }
-    dt_buffer_deinit (&self->written);
-    dtkv_access_deinit (&self->access);
-    dtkv_tree_deinit (&self->tree);
-    free (self);
-}
-
-// The rules as another group would take them over. NULL: they cannot be read.
-static rules_edition_t *s_read (const void *rules, size_t bytes)
-{
-    const dtkv_limits_t limits = DTKV_LIMITS_DEFAULT;
-    const dtkv_access_t none = {0};
-    dt_buffer_t body = {0};
-    rules_edition_t *self = dt_zalloc (1, sizeof *self);
-    atomic_init (&self->references, 1);
-    dtkv_tree_init (&self->tree, 1);
-    dtkv_context_t context = {
-        .tree = &self->tree,
-        .limits = &limits,
-        .change = {1, 0, DTKV_ACCESS_LOCAL},
-        .body = &body,
-        .body_bytes_max = SIZE_MAX,
-        .parents_left = limits.batch_items_max,
-    };
-    int code = dtkv_rules_take (&context, &none, rules, bytes);
-    dt_buffer_deinit (&body);
-    dt_buffer_append (&self->written, rules, bytes);
-    dtkv_rules_origin (rules, bytes, &self->group, &self->index);
-    dtkv_access_build (&self->access, &self->tree, &limits);
-    if (code) {
-        rules_board_give_back (&self);
-    }
-    return self;
-}
-
-const dtkv_access_t *rules_edition_access (const rules_edition_t *self)
-{
-    return &self->access;
-}
-
 // --- the board -----------------------------------------------------------------------------------
 
-rules_board_t *rules_board_new (void)
+rules_board_t *rules_board_new (const rules_board_options_t *options)
 {
+    dt_assert (options->is_founder || options->first_group == 0);
     rules_board_t *self = dt_zalloc (1, sizeof *self);
+    self->options = *options;
     pthread_mutex_init (&self->lock, NULL);
     return self;
 }
@@ -101,7 +55,7 @@ void rules_board_destroy (rules_board_t **self_p)
     rules_board_t *self = *self_p;
     *self_p = NULL;
     if (self) {
-        rules_board_give_back (&self->latest);
+        rules_edition_release (&self->latest);
         pthread_mutex_destroy (&self->lock);
         free (self->groups);
         free (self);
@@ -114,38 +68,46 @@ void rules_board_on_news (rules_board_t *self, rules_board_fn *news, void *argum
     self->argument = argument;
 }
 
-// Where several groups have rules of their own, those of the lowest count. Rules that were taken
-// back say so: they are an edition, too.
-static bool s_is_news (const rules_board_t *self, const rules_edition_t *edition)
+// The lock is held.
+static rules_version_t s_version (const rules_board_t *self)
 {
-    const rules_edition_t *latest = self->latest;
-    if (!latest) {
-        return edition->access.in_force;
-    }
-    if (edition->group == latest->group) {
-        return edition->index > latest->index;
-    }
-    return edition->access.in_force && (edition->group < latest->group || !latest->access.in_force);
+    return self->latest ? self->latest->version : (rules_version_t){0};
 }
 
-static void s_offer (rules_board_t *self, rules_edition_t *edition)
+// The lock is held. Takes the edition over.
+static void s_replace (rules_board_t *self, rules_edition_t *edition)
 {
-    if (!edition) {
-        return;
+    rules_edition_release (&self->latest);
+    self->latest = edition;
+    if (edition->version.index == 0) {
+        dt_assert (atomic_load (&self->editions) == 0);
+        return; // Clusters that never had rules must not pay for them on each request.
     }
-    pthread_mutex_lock (&self->lock);
-    bool news = s_is_news (self, edition);
-    if (news) {
-        rules_edition_t *before = self->latest;
-        self->latest = edition;
-        edition = before;
-        uint64_t count = atomic_load (&self->editions) + 1;
-        self->latest->access.built_from = EDITION | count;
-        atomic_store (&self->editions, count);
+    uint64_t count = atomic_load (&self->editions) + 1;
+    edition->access.built_from = EDITION | count;
+    atomic_store (&self->editions, count);
+}
+
+// The lock is held. Takes the edition over, which may be NULL. Returns whether it was news.
+static bool s_offer (rules_board_t *self, rules_edition_t *edition)
+{
+    const rules_version_t known = s_version (self);
+    if (!edition || !rules_version_outranks (&edition->version, &known)) {
+        rules_edition_release (&edition);
+        return false;
     }
+    // A newer copy does not put in doubt that its source exists.
+    if (edition->version.group == known.group && known.index != 0 && !known.is_copy) {
+        edition->version.is_copy = false;
+    }
+    s_replace (self, edition);
+    return true;
+}
+
+static void s_unlock (rules_board_t *self, bool has_news)
+{
     pthread_mutex_unlock (&self->lock);
-    rules_board_give_back (&edition);
-    if (news && self->news) {
+    if (has_news && self->news) {
         self->news (self->argument);
     }
 }
@@ -170,34 +132,41 @@ static s_group_t *s_group (rules_board_t *self, uint32_t group_id)
 void rules_board_note (rules_board_t *self, uint32_t group_id, const dtkv_store_t *store)
 {
     const dtkv_access_t *access = dtkv_store_own_access (store);
-    bool own = access->in_force && access->source == 0;
+    const rules_version_t version = rules_version_of_store (group_id, store);
+    bool own = version.in_force && !version.is_copy;
     pthread_mutex_lock (&self->lock);
     s_group_t *group = s_group (self, group_id);
-    bool told = own || group->own;
+    const rules_version_t known = s_version (self);
+    // The local administrator removed this group's copy, and the group has got one again since.
+    bool is_back = version.is_copy && known.group == group_id && known.index != 0 &&
+                   !known.in_force && version.group != group_id;
+    bool is_news =
+        is_back || ((version.in_force || group->own) && rules_version_outranks (&version, &known));
     *group = (s_group_t){group_id, access->source, access->source_index, own};
     pthread_mutex_unlock (&self->lock);
-    if (told) {
-        dt_buffer_t written = {0};
-        dtkv_rules_write (dtkv_store_tree (store), access, group_id,
-                          dtkv_store_applied_index (store), &written);
-        s_offer (self, s_read (written.data, written.bytes));
-        dt_buffer_deinit (&written);
+    rules_edition_t *edition = is_news ? rules_edition_of_store (group_id, store) : NULL;
+    if (!edition) {
+        return;
     }
+    pthread_mutex_lock (&self->lock);
+    if (is_back && s_version (self).group == group_id) {
+        s_replace (self, edition);
+    } else {
+        is_news = s_offer (self, edition);
+    }
+    s_unlock (self, is_news);
 }
 
-void rules_board_hear (rules_board_t *self, const void *rules, size_t bytes)
+// The local administrator has removed a group's copy. Where copies are all that a node has, as after
+// a restore without the source group, that is the only way to get rid of the rules.
+static void s_drop_copy (rules_board_t *self, uint32_t group_id, uint64_t index)
 {
-    s_offer (self, s_read (rules, bytes));
-}
-
-void rules_board_write (rules_board_t *self, dt_buffer_t *out)
-{
-    rules_edition_t *latest = NULL;
-    rules_board_take (self, &latest);
-    if (latest) {
-        dt_buffer_append (out, latest->written.data, latest->written.bytes);
+    pthread_mutex_lock (&self->lock);
+    bool drops = s_version (self).is_copy;
+    if (drops) {
+        s_replace (self, rules_edition_of_none (group_id, index));
     }
-    rules_board_give_back (&latest);
+    s_unlock (self, drops);
 }
 
 void rules_board_take (rules_board_t *self, rules_edition_t **held)
@@ -206,11 +175,23 @@ void rules_board_take (rules_board_t *self, rules_edition_t **held)
     if (editions == 0 || (*held && (*held)->access.built_from == (EDITION | editions))) {
         return;
     }
-    rules_board_give_back (held);
+    rules_edition_release (held);
     pthread_mutex_lock (&self->lock);
-    *held = self->latest;
-    atomic_fetch_add (&(*held)->references, 1);
+    *held = rules_edition_hold (self->latest);
     pthread_mutex_unlock (&self->lock);
+}
+
+static bool s_group_has (const s_group_t *group, const rules_version_t *latest, bool first)
+{
+    if (group->own || (group->group_id == latest->group && !latest->is_copy)) {
+        return true; // They are made here, though the group may still have to replay them.
+    }
+    if (!latest->in_force) {
+        return group->source == 0 ||
+               (group->source == latest->group && group->index >= latest->index);
+    }
+    return (group->source == latest->group && group->index >= latest->index) ||
+           (first && group->source != 0);
 }
 
 bool rules_board_lacks (rules_board_t *self, uint32_t group_id, bool first, dt_buffer_t *payload)
@@ -220,14 +201,167 @@ bool rules_board_lacks (rules_board_t *self, uint32_t group_id, bool first, dt_b
     }
     pthread_mutex_lock (&self->lock);
     const rules_edition_t *latest = self->latest;
-    const s_group_t *group = s_group (self, group_id);
-    bool has = group->own || (group->source == latest->group && group->index >= latest->index) ||
-               (group->source == 0 && !latest->access.in_force) || (first && group->source != 0);
+    bool has = s_group_has (s_group (self, group_id), &latest->version, first);
     if (!has) {
         dt_buffer_append (payload, latest->written.data, latest->written.bytes);
     }
     pthread_mutex_unlock (&self->lock);
     return !has;
+}
+
+// --- becoming sure -------------------------------------------------------------------------------
+
+static net_rules_t s_knowledge (void *argument)
+{
+    const rules_board_t *self = argument;
+    return dt_planted (DT_PLANTED_UNKNOWN_RULES_ARE_NONE) ? NET_RULES_SURE
+                                                          : atomic_load (&self->knowledge);
+}
+
+// The lock is held. Returns whether that is news.
+static bool s_confirm (rules_board_t *self)
+{
+    bool is_news = !self->is_confirmed;
+    self->is_confirmed = true;
+    self->vouches = true;
+    atomic_store (&self->knowledge, NET_RULES_SURE);
+    return is_news;
+}
+
+static void s_recall (void *argument, const uint8_t *record, size_t bytes)
+{
+    rules_board_t *self = argument;
+    bool forgets = bytes == 0 || dt_planted (DT_PLANTED_RULES_FORGOTTEN);
+    rules_edition_t *edition = forgets ? NULL : rules_edition_read_record (record, bytes);
+    bool founds = self->options.is_founder && self->options.is_new;
+    pthread_mutex_lock (&self->lock);
+    dt_assert (!self->has_recalled);
+    self->has_recalled = true;
+    self->has_remembered = edition != NULL;
+    if ((edition || founds) && atomic_load (&self->knowledge) == NET_RULES_UNKNOWN) {
+        atomic_store (&self->knowledge, NET_RULES_RECALLED);
+    }
+    (void) s_offer (self, edition);
+    s_unlock (self, true); // Groups can now find out whether they are awaited.
+}
+
+// The lock is held.
+static bool s_is_awaited (const rules_board_t *self, uint32_t group_id)
+{
+    if (!self->has_recalled || self->is_confirmed) {
+        return false;
+    }
+    // The first group stands in for the source as long as the node does not know that there is one.
+    const rules_version_t known = s_version (self);
+    return group_id == known.group ||
+           (group_id == self->options.first_group && (known.group == 0 || known.is_copy));
+}
+
+static bool s_awaits (void *argument, uint32_t group_id)
+{
+    rules_board_t *self = argument;
+    pthread_mutex_lock (&self->lock);
+    // Nodes before 0.3.0 do not answer, so a node that joins them has only its groups to go by.
+    bool awaits = s_is_awaited (self, group_id) ||
+                  (self->has_recalled && !self->is_confirmed && !self->has_remembered &&
+                   !self->has_caught_up && !self->options.is_founder);
+    pthread_mutex_unlock (&self->lock);
+    return awaits;
+}
+
+static void s_caught_up (void *argument, uint32_t group_id, uint64_t applied)
+{
+    rules_board_t *self = argument;
+    pthread_mutex_lock (&self->lock);
+    self->has_caught_up = true;
+    bool awaited = s_is_awaited (self, group_id);
+    const rules_version_t known = s_version (self);
+    if (awaited && known.group == 0) {
+        s_replace (self, rules_edition_of_none (group_id, 0));
+    } else if (awaited && known.in_force && !known.is_copy && applied > known.index &&
+               !s_group (self, group_id)->own) {
+        // This very group made them and has none now. They were removed while the node was down.
+        s_replace (self, rules_edition_of_none (group_id, applied));
+    }
+    s_unlock (self, awaited && s_confirm (self));
+}
+
+// Nobody can be asked. A node that goes by what it has is no worse off than one that was cut off
+// while it ran. A node that joined and has never been told anything has nothing to go by.
+static bool s_go_by_memory (void *argument, uint32_t default_group, bool has_entries)
+{
+    rules_board_t *self = argument;
+    pthread_mutex_lock (&self->lock);
+    dt_assert (self->has_recalled);
+    // A copy in a group that is still catching up may be as old as the group.
+    bool remembers = self->has_remembered || self->has_caught_up || has_entries;
+    bool goes = remembers || self->options.is_founder;
+    if (goes) {
+        atomic_store (&self->knowledge, NET_RULES_SURE);
+    }
+    // A founder with an empty disk may have lost its data, so others must not rely on it.
+    if (remembers && !self->latest) {
+        s_replace (self, rules_edition_of_none (default_group, 0));
+    }
+    self->vouches = self->vouches || remembers;
+    s_unlock (self, goes);
+    return goes;
+}
+
+// --- other nodes and the disk --------------------------------------------------------------------
+
+static void s_write_version (void *argument, dt_buffer_t *out)
+{
+    rules_board_t *self = argument;
+    pthread_mutex_lock (&self->lock);
+    const rules_version_t version = s_version (self);
+    pthread_mutex_unlock (&self->lock);
+    rules_version_write (&version, out);
+}
+
+static void s_write_record (void *argument, const uint8_t *unless, size_t bytes, dt_buffer_t *out)
+{
+    rules_board_t *self = argument;
+    rules_version_t other = {0};
+    if (bytes > 0 && !rules_version_read (&other, unless, bytes)) {
+        return;
+    }
+    pthread_mutex_lock (&self->lock);
+    if (self->vouches && rules_version_outranks (&self->latest->version, &other)) {
+        rules_edition_write_record (self->latest, out);
+    }
+    pthread_mutex_unlock (&self->lock);
+}
+
+static void s_hear_record (void *argument, const uint8_t *record, size_t bytes)
+{
+    rules_board_t *self = argument;
+    rules_edition_t *edition = rules_edition_read_record (record, bytes);
+    if (edition) {
+        pthread_mutex_lock (&self->lock);
+        bool is_news = s_offer (self, edition);
+        s_unlock (self, s_confirm (self) || is_news);
+    }
+}
+
+// Copies stay here: a node of version 0.2.0 would take them for the real rules.
+static void s_tell (void *argument, dt_buffer_t *rules)
+{
+    rules_board_t *self = argument;
+    rules_edition_t *latest = NULL;
+    rules_board_take (self, &latest);
+    if (latest && !latest->version.is_copy) {
+        dt_buffer_append (rules, latest->written.data, latest->written.bytes);
+    }
+    rules_edition_release (&latest);
+}
+
+static void s_hear (void *argument, const uint8_t *rules, size_t bytes)
+{
+    rules_board_t *self = argument;
+    rules_edition_t *edition = rules_edition_read (rules, bytes);
+    pthread_mutex_lock (&self->lock);
+    s_unlock (self, s_offer (self, edition));
 }
 
 // --- what no state machine sees ------------------------------------------------------------------
@@ -246,7 +380,7 @@ int rules_board_judge (rules_board_t *self, uint64_t who, uint32_t right, dt_buf
         };
         code = right ? dtkv_permit_path (&permit, right, NULL, 0) : dtkv_permit_anything (&permit);
     }
-    rules_board_give_back (&latest);
+    rules_edition_release (&latest);
     return code ? DT_ERR_DENIED : 0;
 }
 
@@ -258,7 +392,7 @@ uint64_t rules_board_number (rules_board_t *self, uint64_t who)
     if (latest && latest->access.in_force) {
         number = dtkv_access_who (&latest->access, who)->number;
     }
-    rules_board_give_back (&latest);
+    rules_edition_release (&latest);
     return number;
 }
 
@@ -272,7 +406,7 @@ bool rules_board_each_key (rules_board_t *self, dtkv_access_key_fn *fn, void *co
         others = dtkv_access_may_anything (dtkv_access_who (&latest->access, DTKV_ACCESS_NOBODY));
         dtkv_access_each_key (&latest->tree, &limits, fn, context);
     }
-    rules_board_give_back (&latest);
+    rules_edition_release (&latest);
     return others;
 }
 
@@ -293,26 +427,31 @@ static uint16_t s_lacks (void *argument, uint32_t group_id, bool first, dt_buffe
     return rules_board_lacks (argument, group_id, first, payload) ? DTKV_RULES_COPY : 0;
 }
 
-static void s_tell (void *argument, dt_buffer_t *rules)
-{
-    rules_board_write (argument, rules);
-}
-
-static void s_hear (void *argument, const uint8_t *rules, size_t bytes)
-{
-    rules_board_hear (argument, rules, bytes);
-}
-
 net_guard_t rules_board_guard (rules_board_t *self)
 {
-    return (net_guard_t){self, s_judge, s_number, s_lacks, s_tell, s_hear};
+    return (net_guard_t){
+        .argument = self,
+        .judge = s_judge,
+        .number = s_number,
+        .lacks = s_lacks,
+        .knowledge = s_knowledge,
+        .recall = s_recall,
+        .awaits = s_awaits,
+        .caught_up = s_caught_up,
+        .go_by_memory = s_go_by_memory,
+        .tell = s_tell,
+        .hear = s_hear,
+        .write_version = s_write_version,
+        .write_record = s_write_record,
+        .hear_record = s_hear_record,
+    };
 }
 
 // --- in front of it ------------------------------------------------------------------------------
 
 void rules_reader_deinit (rules_reader_t *self)
 {
-    rules_board_give_back (&self->held);
+    rules_edition_release (&self->held);
 }
 
 void rules_reader_renew (rules_reader_t *self, dtkv_store_t *store)
@@ -326,12 +465,18 @@ void rules_reader_renew (rules_reader_t *self, dtkv_store_t *store)
     dtkv_store_guard_by (store, self->held && !made_here ? &self->held->access : NULL);
 }
 
-void rules_reader_note (rules_reader_t *self, dtkv_store_t *store)
+void rules_reader_note (rules_reader_t *self, dtkv_store_t *store, const dt_entry_t *entry)
 {
-    uint64_t changes = dtkv_store_own_access (store)->built_from;
-    if (__builtin_expect (self->noted != changes, 0) && self->board) {
-        self->noted = changes;
-        rules_board_note (self->board, self->group_id, store);
-        rules_reader_renew (self, store);
+    const dtkv_access_t *access = dtkv_store_own_access (store);
+    // A state that was restored counts its changes from the start, so the number may be the same.
+    if (__builtin_expect (self->noted == access->built_from && entry, 1) || !self->board) {
+        return;
     }
+    if (self->has_copy && !access->in_force && entry && entry->operation != DTKV_RULES_COPY) {
+        s_drop_copy (self->board, self->group_id, entry->index);
+    }
+    self->noted = access->built_from;
+    self->has_copy = access->in_force && access->source != 0;
+    rules_board_note (self->board, self->group_id, store);
+    rules_reader_renew (self, store);
 }

@@ -155,7 +155,7 @@ static int s_apply (dt_machine_t *machine, const dt_entry_t *entry, dt_buffer_t 
     dtkv_outcome_t outcome;
     int code = dtkv_store_apply (self->sessions, entry, body, &outcome);
     self->reply_index = outcome.index;
-    rules_reader_note (&self->rules, self->sessions);
+    rules_reader_note (&self->rules, self->sessions, entry);
     if (entry->type == DT_ENTRY_CLOCK) {
         s_tick (self, entry, body);
     }

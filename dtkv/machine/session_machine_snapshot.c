@@ -229,7 +229,7 @@ int session_machine_restore_finish (dt_machine_t *machine)
     if (rc == 0) {
         dtkv_store_destroy (&self->sessions);
         self->sessions = store;
-        rules_reader_note (&self->rules, store);
+        rules_reader_note (&self->rules, store, NULL);
     }
     return rc < 0 ? rc : rc > 0 ? DT_ERR_CORRUPT : 0;
 }

@@ -332,7 +332,8 @@ static int s_start (node_t *self)
                  "dongting %s, node %u of cluster %llu, data in %s, clients at %s", NODE_VERSION,
                  self->config->node_id, (unsigned long long) self->cluster_id,
                  self->config->data_dir, self->ports.service);
-    node_rules_init (&self->rules, self->ports.judge, &self->node);
+    node_rules_init (&self->rules, node_rules_new_board (self->config, &self->groups),
+                     self->ports.judge, &self->node);
     s_new_node (self);
     actor_system_start (self->hosts.system);
     return 0;

@@ -20,9 +20,22 @@ static void s_on_news (void *argument)
     raft_node_renew_rules (*self->node);
 }
 
-void node_rules_init (node_rules_t *self, zap_server_t *judge, raft_node_t **node)
+rules_board_t *node_rules_new_board (const node_config_t *config, const node_groups_t *groups)
 {
-    *self = (node_rules_t){rules_board_new (), judge, node};
+    rules_board_options_t options = {.is_founder = !config->join, .is_new = true};
+    if (options.is_founder && config->groups_count > 0) {
+        options.first_group = config->groups[0];
+    }
+    for (size_t i = 0; i < groups->count; i++) {
+        options.is_new = options.is_new && !groups->groups[i].existed;
+    }
+    return rules_board_new (&options);
+}
+
+void node_rules_init (node_rules_t *self, rules_board_t *board, zap_server_t *judge,
+                      raft_node_t **node)
+{
+    *self = (node_rules_t){board, judge, node};
     rules_board_on_news (self->board, s_on_news, self);
 }
 

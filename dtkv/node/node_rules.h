@@ -4,6 +4,7 @@
 #define NODE_RULES_H
 
 #include "dtkv/machine/rules_board.h"
+#include "dtkv/node/node_groups.h"
 #include "dtkv/node/node_ports.h"
 #include "raft/node/raft_node.h"
 
@@ -13,8 +14,12 @@ typedef struct {
     raft_node_t **node;  // borrowed: tells groups and other nodes
 } node_rules_t;
 
-// What is borrowed outlives it.
-void node_rules_init (node_rules_t *self, zap_server_t *judge, raft_node_t **node);
+// The board of a node with these settings and groups.
+rules_board_t *node_rules_new_board (const node_config_t *config, const node_groups_t *groups);
+
+// Takes the board over. What is borrowed outlives it.
+void node_rules_init (node_rules_t *self, rules_board_t *board, zap_server_t *judge,
+                      raft_node_t **node);
 
 // After the node's actors have ended.
 void node_rules_deinit (node_rules_t *self);

@@ -327,7 +327,7 @@ static void s_handle (raft_group_t *self, actor_message_t *message)
         raft_group_on_reached (self, (peer_reached_t *) message);
         break;
     case RAFT_GROUP_RULES:
-        raft_group_renew_rules (self, true);
+        raft_group_on_rules (self);
         break;
     case PEER_LOST:
         raft_group_on_lost (self, (peer_reached_t *) message);
@@ -441,7 +441,9 @@ static void s_run (void *argument)
     raft_group_t *self = argument;
     raft_group_recover (self);
     while (!self->drained && !self->lost) {
+        int64_t rules_ns = raft_group_follow_rules (self);
         int64_t deadline_ns = self->core ? self->effects.next_deadline_ns : self->recovery_end_ns;
+        deadline_ns = rules_ns < deadline_ns ? rules_ns : deadline_ns;
         actor_message_t *message;
         int rc = actor_receive (self->actor, &message, deadline_ns);
         if (rc != 0) {
@@ -557,6 +559,16 @@ bool raft_group_settled (const raft_group_t *self)
 bool raft_group_takes_part (const raft_group_t *self)
 {
     return atomic_load (&self->waits) || raft_group_settled (self);
+}
+
+bool raft_group_replayed (const raft_group_t *self)
+{
+    return atomic_load (&self->replayed) || raft_group_trouble (self) != 0;
+}
+
+bool raft_group_has_entries (const raft_group_t *self)
+{
+    return atomic_load (&self->has_entries);
 }
 
 bool raft_group_retired (const raft_group_t *self)

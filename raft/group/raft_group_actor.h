@@ -103,6 +103,12 @@ bool raft_group_settled (const raft_group_t *self);
 // Takes part: it has recovered and waits for other voters at most; alone it is settled. Any thread.
 bool raft_group_takes_part (const raft_group_t *self);
 
+// It has applied what it found committed on its disk, or has failed. Any thread.
+bool raft_group_replayed (const raft_group_t *self);
+
+// It had applied at least one entry when it had replayed. Any thread.
+bool raft_group_has_entries (const raft_group_t *self);
+
 // Retired: this node has no part in the group any more. Any thread.
 bool raft_group_retired (const raft_group_t *self);
 

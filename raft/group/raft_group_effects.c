@@ -83,6 +83,9 @@ static void s_refuse_batch (raft_group_t *self, const raft_effect_t *effect)
 
 static void s_read (raft_group_t *self, const raft_effect_t *effect)
 {
+    if (raft_group_on_barrier (self, effect)) {
+        return;
+    }
     net_requests_t *requests = effect->read.request;
     if (effect->read.rc == 0) {
         requests->cluster_ms = raft_core_time_ms (self->core);

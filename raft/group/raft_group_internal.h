@@ -33,6 +33,14 @@ typedef struct {
     int64_t log_write_ns;       // time they took, all together
 } raft_group_tally_t;
 
+// How the group finds out that it has caught up, when the guard of the access rules waits for that.
+typedef struct {
+    bool is_wanted;  // The guard waits for this group.
+    bool is_reading; // A linearizable read of nothing is in the core.
+    uint64_t index;  // The read was confirmed, and this entry has to be applied; 0: not yet.
+    int64_t next_ns; // No read is begun before this time.
+} raft_group_barrier_t;
+
 struct raft_group {
     actor_t *actor;                                 // owned by its host
     const dt_env_t *env;                            // borrowed
@@ -56,6 +64,9 @@ struct raft_group {
     atomic_bool settled;                            // there is a leader, here or elsewhere
     atomic_bool waits;                              // for other voters, who may not run yet
     atomic_bool retired;                            // this node has no part in the group any more
+    atomic_bool replayed;                           // it has applied what it found committed
+    atomic_bool has_entries;                        // and that was something
+    raft_group_barrier_t barrier;                   // for the guard of the access rules
     // Replay: entries the core wants applied but that are only on disk. What must reach the machine
     // after them waits in `held`.
     uint64_t replay_next, replay_last; // still to be read; next > last: no replay
@@ -94,6 +105,13 @@ enum { RAFT_GROUP_COOKIE_REPLAY = 0 }; // others: the node a FETCH is for
 // Put rules of who may do what into the log that it lacks, if this node leads; first: only if it has
 // none at all. False: that cannot be done now, so no client's write may follow.
 bool raft_group_renew_rules (raft_group_t *self, bool first);
+// The guard has news, or the group has started.
+void raft_group_on_rules (raft_group_t *self);
+// After each round of events: tell the guard once the group has caught up, if it waits for that.
+// Returns when to be called again at the latest.
+int64_t raft_group_follow_rules (raft_group_t *self);
+// Take the core's answer to the read that this began. False: the answer is to another read.
+bool raft_group_on_barrier (raft_group_t *self, const raft_effect_t *effect);
 
 // raft_group_actor.c
 // Give an event to the core, with the clocks as they are now [LEASE-4].

@@ -273,6 +273,7 @@ static void s_start (raft_group_t *self, const log_writer_opened_t *opened)
         free (self->bootstrap);
         self->bootstrap = NULL;
         raft_group_step (self, &(raft_event_t){.kind = RAFT_EVENT_START});
+        raft_group_on_rules (self);
     } else {
         raft_group_fail (self, rc, reason);
     }

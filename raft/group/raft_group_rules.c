@@ -1,12 +1,19 @@
-// Who may do what is made in one group, and every group decides by its own state. So a leader puts
+// Access rules are made in one group, and every group decides by its own state. So a leader puts
 // what its group lacks into the log before the next client's write. A group that nobody uses gets
-// only its first rules: without any, a node that has just started would let everybody in.
+// only its first rules, so that its backups have some.
+//
+// After a start the node does not know whether the rules changed while it was down. The group where
+// they are made finds out by a linearizable read, the barrier.
 
 #include <stdlib.h>
 
+#include "base/dt_assert.h"
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
 #include "raft/group/raft_group_internal.h"
+
+#define BARRIER_NS       (2 * INT64_C (1000000000)) // for one read
+#define BARRIER_PAUSE_NS (20 * INT64_C (1000000))   // before the next one, if that failed
 
 static uint64_t s_propose (raft_group_t *self, uint16_t operation, dt_buffer_t *payload)
 {
@@ -54,4 +61,81 @@ bool raft_group_renew_rules (raft_group_t *self, bool first)
     }
     dt_buffer_deinit (&payload);
     return done;
+}
+
+void raft_group_on_rules (raft_group_t *self)
+{
+    const net_guard_t *guard = &self->options.guard;
+    self->barrier.is_wanted =
+        guard->awaits && guard->awaits (guard->argument, self->options.group_id);
+    // What a node remembers from before its start may be outdated, and is not worth an entry.
+    if (guard->knowledge && guard->knowledge (guard->argument) == NET_RULES_SURE) {
+        (void) raft_group_renew_rules (self, true);
+    }
+}
+
+bool raft_group_on_barrier (raft_group_t *self, const raft_effect_t *effect)
+{
+    raft_group_barrier_t *barrier = &self->barrier;
+    if (effect->read.request != barrier) {
+        return false;
+    }
+    dt_assert (barrier->is_reading);
+    barrier->is_reading = false;
+    barrier->index = effect->read.rc == 0 ? effect->read.index : barrier->index;
+    barrier->next_ns = self->env->now_ns (self->env) + BARRIER_PAUSE_NS;
+    return true;
+}
+
+// A sole voter knows how far its log is committed only once it leads.
+static void s_note_replayed (raft_group_t *self)
+{
+    raft_status_t status;
+    raft_core_status (self->core, &status);
+    if (self->applied >= status.commit && raft_group_takes_part (self)) {
+        atomic_store (&self->has_entries, self->applied > 0);
+        atomic_store (&self->replayed, true);
+    }
+}
+
+static void s_begin_barrier (raft_group_t *self, int64_t now_ns)
+{
+    self->barrier.is_reading = true;
+    raft_group_step (self, &(raft_event_t){
+                               .kind = RAFT_EVENT_READ,
+                               .read = {.request = &self->barrier,
+                                        .mode = RAFT_READ_INDEX,
+                                        .deadline_ns = now_ns + BARRIER_NS},
+                           });
+    raft_group_carry_out (self);
+}
+
+int64_t raft_group_follow_rules (raft_group_t *self)
+{
+    raft_group_barrier_t *barrier = &self->barrier;
+    if (self->core && !atomic_load_explicit (&self->replayed, memory_order_relaxed)) {
+        s_note_replayed (self);
+    }
+    if (!barrier->is_wanted || !self->core || self->stop_told) {
+        return FIBER_FOREVER;
+    }
+    if (barrier->index == 0 && atomic_load (&self->ready)) {
+        // This node was elected after its start, and has committed an entry of its own term.
+        raft_status_t status;
+        raft_core_status (self->core, &status);
+        barrier->index = status.commit;
+    }
+    bool may_begin = !barrier->is_reading && barrier->index == 0 && self->leader != 0 &&
+                     self->leader != self->options.node_id;
+    int64_t now_ns = self->env->now_ns (self->env);
+    if (may_begin && now_ns >= barrier->next_ns) {
+        s_begin_barrier (self, now_ns);
+        may_begin = !barrier->is_reading && barrier->index == 0;
+    }
+    if (barrier->index != 0 && self->applied >= barrier->index && self->install_index == 0) {
+        const net_guard_t *guard = &self->options.guard;
+        barrier->is_wanted = false;
+        guard->caught_up (guard->argument, self->options.group_id, self->applied);
+    }
+    return may_begin ? barrier->next_ns : FIBER_FOREVER;
 }

@@ -18,13 +18,16 @@ void raft_hosts_deinit (raft_hosts_t *self)
 }
 
 void raft_hosts_write (dt_buffer_t *buffer, const char *service, const uint32_t *groups,
-                       uint32_t count)
+                       uint32_t count, const msgpack_slice_t *question)
 {
-    msgpack_write_array (buffer, 2);
+    msgpack_write_array (buffer, question ? 3 : 2);
     msgpack_write_text (buffer, service);
     msgpack_write_array (buffer, count);
     for (uint32_t i = 0; i < count; i++) {
         msgpack_write_uint (buffer, groups[i]);
+    }
+    if (question) {
+        msgpack_write_bin (buffer, question->data, (uint32_t) question->bytes);
     }
 }
 
@@ -65,6 +68,17 @@ static bool s_read (const uint8_t *data, size_t bytes, raft_host_t *host)
         msgpack_cursor_skip (&cursor, 1);
     }
     return msgpack_cursor_finished (&cursor);
+}
+
+bool raft_hosts_question (const uint8_t *data, size_t bytes, msgpack_slice_t *question)
+{
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, data, bytes);
+    uint32_t elements = msgpack_cursor_array (&cursor);
+    msgpack_cursor_skip (&cursor, 1); // the service
+    msgpack_cursor_skip (&cursor, 1); // the groups
+    *question = msgpack_cursor_bytes (&cursor);
+    return elements >= 3 && cursor.rc == 0;
 }
 
 static void s_drop (raft_hosts_t *self, uint32_t place)

@@ -2,10 +2,11 @@
 //
 // Keepers tell each other, in messages of the group PEER_GROUP_OF_NODE, which no real group can be:
 //
-//     [ service, [ group ... ] ]
+//     [ service, [ group ... ], question ? ]
 //
 //     service  where clients reach the sender; "": not known
 //     group    one that it hosts, ascending
+//     question bin, for the access rules (raft_keeper_rules.c); nodes before 0.3.0 send none
 //
 // So a node can say of a group it does not host who does. What is told may be old by the time it is
 // used: it is a hint for clients, nothing is decided by it. Pure.
@@ -19,6 +20,7 @@
 
 #include "base/dt_buffer.h"
 #include "raft/core/raft_config.h"
+#include "transport/protocol/msgpack_cursor.h"
 
 enum {
     RAFT_HOSTS_NODES_MAX = 256,          // remembered; the one told longest ago makes room
@@ -40,9 +42,12 @@ typedef struct {
 
 void raft_hosts_deinit (raft_hosts_t *self);
 
-// Append a message; groups ascending.
+// Append a message; groups ascending. The question may be NULL.
 void raft_hosts_write (dt_buffer_t *buffer, const char *service, const uint32_t *groups,
-                       uint32_t count);
+                       uint32_t count, const msgpack_slice_t *question);
+
+// Find the question in a message. False: it has none.
+bool raft_hosts_question (const uint8_t *data, size_t bytes, msgpack_slice_t *question);
 
 // Take what a node tells. DT_ERR_MALFORMED: not such a message; nothing changes.
 int raft_hosts_take (raft_hosts_t *self, uint32_t node_id, const uint8_t *data, size_t bytes);

@@ -10,7 +10,6 @@
 #include "transport/protocol/protocol_operation.h"
 
 #define SETTLE_NS INT64_C (1000000000)
-#define HUBS_NS   (5 * SETTLE_NS)  // hubs are told again: they may have begun anew
 #define FULL_NS   (30 * SETTLE_NS) // a full disk is tried again
 
 enum { MAILBOX_MAX = 256 }; // requests not looked at yet
@@ -74,8 +73,7 @@ static void s_on_call (raft_keeper_t *self, raft_keeper_call_t *call)
 static void s_on_news (raft_keeper_t *self, const actor_message_t *message)
 {
     if (message->type == RAFT_GROUP_RULES) {
-        raft_keeper_tell_all (self);
-        raft_node_pass_on_rules (self->node, self->actor);
+        raft_keeper_on_rules (self);
     } else if (message->type == RAFT_GROUP_PART_CHANGED) {
         self->untold = true; // of many at once the others are told at once
     } else if (message->type == PEER_REACHED || message->type == PEER_LOST) {
@@ -87,9 +85,11 @@ static void s_on_news (raft_keeper_t *self, const actor_message_t *message)
     } else {
         dt_assert (message->type == PEER_MESSAGE);
         const peer_message_t *told = (const peer_message_t *) message;
-        if (told->kind == RAFT_KEEPER_TELLS_RULES) {
-            raft_keeper_hear_rules (self, told);
-        } else if (raft_hosts_take (&self->hosts, told->node_id, told->data, told->bytes) != 0) {
+        raft_keeper_hear_rules (self, told);
+        if (told->kind != RAFT_KEEPER_TELLS_HOSTED) {
+            return;
+        }
+        if (raft_hosts_take (&self->hosts, told->node_id, told->data, told->bytes) != 0) {
             dt_log_warn (self->env, actor_name (self->actor),
                          "what node %u says it hosts cannot be read and is ignored", told->node_id);
         } else {
@@ -119,8 +119,6 @@ static void s_tidy (raft_keeper_t *self)
     }
     if (self->untold) {
         raft_keeper_tell_all (self);
-    } else {
-        raft_keeper_tell_hubs (self);
     }
 }
 
@@ -130,9 +128,6 @@ static int64_t s_tidy_ns (const raft_keeper_t *self)
     bool unsettled = self->unsettled && !self->settles;
     if ((unsettled && !self->full) || self->untold) {
         return fiber_now_ns () + SETTLE_NS;
-    }
-    if (raft_keeper_hubs (self)) {
-        return fiber_now_ns () + HUBS_NS;
     }
     return unsettled ? fiber_now_ns () + FULL_NS : FIBER_FOREVER;
 }
@@ -144,15 +139,17 @@ static void s_run (void *argument)
     if (raft_keeper_hubs (self)) {
         raft_keeper_name (self, 0, NULL);
     }
+    raft_keeper_recall_rules (self);
     int64_t tidy_ns = FIBER_FOREVER;
     for (;;) {
         actor_message_t *message;
         int64_t next_ns = s_tidy_ns (self);
         tidy_ns = next_ns < tidy_ns ? next_ns : tidy_ns;
-        int rc = actor_receive (self->actor, &message, tidy_ns);
+        int64_t rules_ns = raft_keeper_follow_rules (self);
+        int rc = actor_receive (self->actor, &message, rules_ns < tidy_ns ? rules_ns : tidy_ns);
         if (rc == 0) {
             s_on_message (self, message);
-        } else if (rc == DT_ERR_TIMEOUT) {
+        } else if (rc == DT_ERR_TIMEOUT && fiber_now_ns () >= tidy_ns) {
             s_tidy (self);
             tidy_ns = FIBER_FOREVER;
         } else if (rc == DT_ERR_CLOSED) {
@@ -253,6 +250,7 @@ void raft_keeper_destroy (raft_keeper_t **self_p)
         raft_hosts_deinit (&self->hosts);
         fiber_condition_destroy (&self->change_ended);
         fiber_condition_destroy (&self->catalog_free);
+        dt_buffer_deinit (&self->rules.saved);
         free (self->near);
         free (self);
     }

@@ -14,7 +14,7 @@
 // ... and has been told what they host within this one, or they are not there.
 #define TOLD_NS (10 * INT64_C (1000000000))
 
-static peer_message_t *s_message (uint32_t node_id, uint8_t kind)
+peer_message_t *raft_keeper_message (uint32_t node_id, uint8_t kind)
 {
     peer_message_t *message = peer_message_new ();
     message->node_id = node_id;
@@ -24,39 +24,24 @@ static peer_message_t *s_message (uint32_t node_id, uint8_t kind)
     return message;
 }
 
-static void s_tell_rules (raft_keeper_t *self, uint32_t node_id)
+void raft_keeper_tell_hosted (raft_keeper_t *self, uint32_t node_id)
 {
-    const net_guard_t *guard = &self->options->guard;
-    dt_buffer_t rules = {0};
-    if (guard->tell) {
-        guard->tell (guard->argument, &rules);
-    }
-    if (rules.bytes > 0) {
-        peer_message_t *message = s_message (node_id, RAFT_KEEPER_TELLS_RULES);
-        dt_buffer_append (&message->head, rules.data, rules.bytes);
-        actor_answer (self->actor, self->peers, &message->message);
-    }
-    dt_buffer_deinit (&rules);
-}
-
-void raft_keeper_hear_rules (const raft_keeper_t *self, const peer_message_t *told)
-{
-    const net_guard_t *guard = &self->options->guard;
-    if (guard->hear) {
-        guard->hear (guard->argument, told->data, told->bytes);
-    }
+    uint32_t hosted;
+    uint32_t *ids = raft_node_taking_part (self->node, &hosted);
+    dt_buffer_t question = {0};
+    raft_keeper_write_question (self, &question);
+    peer_message_t *message = raft_keeper_message (node_id, RAFT_KEEPER_TELLS_HOSTED);
+    raft_hosts_write (&message->head, self->options->service ? self->options->service : "", ids,
+                      hosted, &(msgpack_slice_t){question.data, question.bytes});
+    actor_answer (self->actor, self->peers, &message->message);
+    dt_buffer_deinit (&question);
+    free (ids);
 }
 
 static void s_tell (raft_keeper_t *self, uint32_t node_id)
 {
-    uint32_t hosted;
-    uint32_t *ids = raft_node_taking_part (self->node, &hosted);
-    peer_message_t *message = s_message (node_id, RAFT_KEEPER_TELLS_HOSTED);
-    raft_hosts_write (&message->head, self->options->service ? self->options->service : "", ids,
-                      hosted);
-    actor_answer (self->actor, self->peers, &message->message);
-    free (ids);
-    s_tell_rules (self, node_id);
+    raft_keeper_tell_hosted (self, node_id);
+    raft_keeper_tell_rules (self, node_id);
 }
 
 const raft_config_t *raft_keeper_hubs (const raft_keeper_t *self)
@@ -76,13 +61,14 @@ static raft_keeper_near_t *s_near (const raft_keeper_t *self, uint32_t node_id)
     return NULL;
 }
 
-// A hub may have no link to this node, so that nobody says when it is there, or begins anew.
+// A hub may have no link to this node, so that nobody says when it is there, or begins anew. Such a
+// hub would not believe this node's rules either.
 void raft_keeper_tell_hubs (raft_keeper_t *self)
 {
     const raft_config_t *hubs = raft_keeper_hubs (self);
     for (uint32_t i = 0; hubs && i < hubs->nodes_count; i++) {
         if (!s_near (self, hubs->nodes[i].id)) {
-            s_tell (self, hubs->nodes[i].id);
+            raft_keeper_tell_hosted (self, hubs->nodes[i].id);
         }
     }
 }

@@ -17,7 +17,20 @@ enum { KEEPER_CALL = 600 }; // raft_keeper_call_t
 enum {
     RAFT_KEEPER_TELLS_HOSTED = 1, // raft_hosts.h
     RAFT_KEEPER_TELLS_RULES = 2,  // net_guard_t.tell
+    RAFT_KEEPER_ANSWERS = 3,      // net_guard_t.write_record
 };
+
+// What a keeper does so that its node knows the access rules: raft_keeper_rules.c.
+typedef struct {
+    int64_t ask_near_ns; // When the nodes that have a link to this one are asked next.
+    int64_t ask_hubs_ns; // When the hubs are asked next.
+    int64_t replayed_ns; // When all groups were seen to have replayed their logs; 0: not yet.
+    int64_t save_ns;     // When the file is looked at next; FIBER_FOREVER: it is up to date.
+    dt_buffer_t saved;   // The record that the file holds.
+    bool is_recalled;    // The file was read.
+    bool is_saving;      // A fiber writes it.
+    bool has_warned;     // The log says that the node still waits.
+} raft_keeper_rules_t;
 
 // A question on its way; stands on the stack of who waits for the answer.
 typedef struct {
@@ -69,6 +82,7 @@ struct raft_keeper {
     bool settles;                       // a fiber sees to that
     bool full;                          // the disk had no room to note that
     bool untold;                        // others think that a group is here that is left over
+    raft_keeper_rules_t rules;          // how it finds out about the access rules
 };
 
 // raft_keeper_actor.c
@@ -97,11 +111,27 @@ void raft_keeper_leave_catalog (raft_keeper_t *self);
 // Begin to note which groups have a hard state by now.
 void raft_keeper_settle (raft_keeper_t *self);
 
+// raft_keeper_rules.c
+// Read the node's file of access rules. Waits for the disk.
+void raft_keeper_recall_rules (raft_keeper_t *self);
+// Do what is due: ask other nodes, stop waiting for them, save the file. Returns when to call again.
+int64_t raft_keeper_follow_rules (raft_keeper_t *self);
+// The guard has news.
+void raft_keeper_on_rules (raft_keeper_t *self);
+// Append the question that goes with what this node hosts.
+void raft_keeper_write_question (const raft_keeper_t *self, dt_buffer_t *question);
+// Tell a node this one's rules unasked, if there are any.
+void raft_keeper_tell_rules (raft_keeper_t *self, uint32_t node_id);
+// Take the part of another keeper's message that is about rules.
+void raft_keeper_hear_rules (raft_keeper_t *self, const peer_message_t *told);
+
 // raft_keeper_hosts.c
 // A node is there, or not any more.
 void raft_keeper_on_reached (raft_keeper_t *self, uint32_t node_id, bool there);
-// A node has told its rules of who may do what.
-void raft_keeper_hear_rules (const raft_keeper_t *self, const peer_message_t *told);
+// A new message to another keeper.
+peer_message_t *raft_keeper_message (uint32_t node_id, uint8_t kind);
+// Tell a node what this one hosts, which also asks it for the access rules.
+void raft_keeper_tell_hosted (raft_keeper_t *self, uint32_t node_id);
 // A node has told what it hosts.
 void raft_keeper_on_told (raft_keeper_t *self, uint32_t node_id);
 // The nodes that all others tell what they host: those of the settings, where this node is none of

@@ -149,7 +149,26 @@ static bool s_all (raft_node_t *self, bool (*is_so_far) (const raft_group_t *gro
 
 bool raft_node_ready (raft_node_t *self)
 {
-    return s_all (self, raft_group_settled);
+    return raft_node_knows_rules (self) && s_all (self, raft_group_settled);
+}
+
+bool raft_node_knows_rules (const raft_node_t *self)
+{
+    const net_guard_t *guard = &self->options.guard;
+    return !guard->knowledge || guard->knowledge (guard->argument) == NET_RULES_SURE;
+}
+
+raft_node_replay_t raft_node_replay (raft_node_t *self)
+{
+    raft_node_replay_t replay = {.is_done = true};
+    pthread_mutex_lock (&self->lock);
+    replay.groups = self->groups_count;
+    for (size_t i = 0; i < self->groups_count; i++) {
+        replay.is_done = replay.is_done && raft_group_replayed (self->groups[i]->group);
+        replay.has_entries = replay.has_entries || raft_group_has_entries (self->groups[i]->group);
+    }
+    pthread_mutex_unlock (&self->lock);
+    return replay;
 }
 
 bool raft_node_takes_part (raft_node_t *self)

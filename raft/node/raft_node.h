@@ -119,8 +119,21 @@ raft_node_t *raft_node_new (const raft_node_options_t *options);
 // For vfs_bounded_on_full of every lane; of a raft_node_t that has a reserve.
 bool raft_node_make_room (void *self, vfs_t *inner, bool waits);
 
-// All groups that have not failed have a leader, here or elsewhere. Any thread.
+// The node knows the access rules, and all groups that have not failed have a leader, here or
+// elsewhere. Any thread.
 bool raft_node_ready (raft_node_t *self);
+
+// The node is sure of the access rules, so it serves clients. Any thread.
+bool raft_node_knows_rules (const raft_node_t *self);
+
+typedef struct {
+    size_t groups;    // The node hosts so many.
+    bool is_done;     // Each has applied what it found committed on its disk, or has failed.
+    bool has_entries; // At least one of them found something.
+} raft_node_replay_t;
+
+// How far the groups have come since the start. Any thread.
+raft_node_replay_t raft_node_replay (raft_node_t *self);
 
 // All groups that have not failed have recovered and wait for other voters at most. Any thread.
 bool raft_node_takes_part (raft_node_t *self);

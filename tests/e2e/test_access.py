@@ -4,6 +4,7 @@
 from __future__ import annotations
 
 import os
+from typing import Any
 
 import lib
 from lib import check, check_equal
@@ -14,7 +15,7 @@ DENIED = 5
 class Guarded:
     """A cluster whose nodes encrypt, with an administrator."""
 
-    def __init__(self, workspace: lib.Workspace, count: int = 1, **settings: str) -> None:
+    def __init__(self, workspace: lib.Workspace, count: int = 1, **settings: Any) -> None:
         self.workspace = workspace
         self.home = workspace.directory("home")
         self.ctl = workspace.program("dtctl")

@@ -30,7 +30,7 @@ static void s_set_up (void)
     kv_fixture_init (&s_source, &DTKV_LIMITS_DEFAULT);
     s_source.context.principal = DTKV_ACCESS_LOCAL;
     s_source.context.proven = 1;
-    s_board = rules_board_new ();
+    s_board = rules_board_new (&(rules_board_options_t){0});
     s_machine = session_machine_new (tally_new (NULL), "tally", &options);
     s_index = 0;
 }

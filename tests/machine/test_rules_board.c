@@ -12,6 +12,9 @@ enum { ALICE = 0xaa };
 
 #define KEY_ALICE "key 00000000000000aa000000000000000000000000000000000000000000000000\n"
 
+static const rules_board_options_t s_founder = {.first_group = 1, .is_founder = true};
+static const rules_board_options_t s_joiner = {.is_new = true};
+
 static kv_fixture_t s_source; // group 1
 static kv_fixture_t s_other;  // group 5
 static rules_board_t *s_board;
@@ -36,7 +39,7 @@ static void s_begin (void)
     kv_fixture_init (&s_other, &DTKV_LIMITS_DEFAULT);
     s_source.context.principal = s_other.context.principal = DTKV_ACCESS_LOCAL;
     s_source.context.proven = s_other.context.proven = 1;
-    s_board = rules_board_new ();
+    s_board = rules_board_new (&s_founder);
     s_news = 0;
     rules_board_on_news (s_board, s_on_news, &s_news);
 }
@@ -128,7 +131,7 @@ START_TEST (later_rules_replace_earlier_ones_and_are_taken_back)
     ck_assert_int_eq (kv_get (&s_other, "@access.who.alice", 0), DTKV_NOT_FOUND);
     ck_assert_int_eq (kv_get (&s_other, "@access.who.bob", 0), DTKV_SUCCESS);
     s_rule ("@access", NULL);
-    ck_assert (s_bring (false));
+    ck_assert (s_bring (true)); // even if nobody uses the group
     ck_assert (!dtkv_store_own_access (s_other.store)->in_force);
     ck_assert_int_eq (s_judge (0, PROTOCOL_RIGHT_ADMIN), 0);
 }
@@ -139,18 +142,20 @@ START_TEST (what_other_nodes_tell_counts_if_it_is_news)
     dt_buffer_t old = {0};
     dt_buffer_t new = {0};
     s_rule ("@access.who.alice", KEY_ALICE "read a");
-    rules_board_write (s_board, &old);
+    rules_board_guard (s_board).tell (s_board, &old);
     s_rule ("@access.who.alice", KEY_ALICE "operate");
-    rules_board_write (s_board, &new);
-    rules_board_t *elsewhere = rules_board_new ();
+    rules_board_guard (s_board).tell (s_board, &new);
+    rules_board_t *elsewhere = rules_board_new (&s_joiner);
+    const net_guard_t guard = rules_board_guard (elsewhere);
     dt_buffer_t why = {0};
-    rules_board_hear (elsewhere, "nonsense", 8);
+    guard.hear (elsewhere, (const uint8_t *) "nonsense", 8);
     ck_assert_int_eq (rules_board_judge (elsewhere, 0, PROTOCOL_RIGHT_ADMIN, &why), 0);
-    rules_board_hear (elsewhere, new.data, new.bytes);
-    rules_board_hear (elsewhere, old.data, old.bytes);
+    guard.hear (elsewhere, new.data, new.bytes);
+    guard.hear (elsewhere, old.data, old.bytes);
     ck_assert_int_eq (rules_board_judge (elsewhere, ALICE, PROTOCOL_RIGHT_OPERATE, &why), 0);
     ck_assert_int_eq (rules_board_judge (elsewhere, 0, PROTOCOL_RIGHT_OPERATE, &why),
                       DT_ERR_DENIED);
+    ck_assert_int_eq (guard.knowledge (elsewhere), NET_RULES_UNKNOWN); // They may be outdated.
     rules_board_destroy (&elsewhere);
     dt_buffer_deinit (&why);
     dt_buffer_deinit (&old);
@@ -176,6 +181,156 @@ START_TEST (who_is_let_in_follows_from_the_rules)
 }
 END_TEST
 
+// Start the node again. keeps: it finds its file.
+static net_guard_t s_restart (const rules_board_options_t *options, bool keeps)
+{
+    dt_buffer_t record = {0};
+    if (keeps) {
+        rules_board_guard (s_board).write_record (s_board, NULL, 0, &record);
+        ck_assert_uint_gt (record.bytes, 0);
+    }
+    rules_board_destroy (&s_board);
+    s_board = rules_board_new (options);
+    const net_guard_t guard = rules_board_guard (s_board);
+    ck_assert_int_eq (guard.knowledge (s_board), NET_RULES_UNKNOWN);
+    ck_assert (!guard.awaits (s_board, 1)); // The file may name another group.
+    guard.recall (s_board, record.data, record.bytes);
+    dt_buffer_deinit (&record);
+    return guard;
+}
+
+static bool s_vouches (void)
+{
+    dt_buffer_t record = {0};
+    rules_board_guard (s_board).write_record (s_board, NULL, 0, &record);
+    bool vouches = record.bytes > 0;
+    dt_buffer_deinit (&record);
+    return vouches;
+}
+
+// A founder that is sure of rules in which only Alice operates.
+static void s_be_sure_of_rules (void)
+{
+    const net_guard_t guard = s_restart (&s_founder, false);
+    s_rule ("@access.who.alice", KEY_ALICE "operate");
+    guard.caught_up (s_board, 1, s_source.context.index);
+}
+
+START_TEST (a_founder_is_sure_once_its_first_group_has_caught_up)
+{
+    const net_guard_t guard = s_restart (&s_founder, false);
+    ck_assert_int_eq (guard.knowledge (s_board), NET_RULES_UNKNOWN);
+    ck_assert (!guard.awaits (s_board, 5));
+    guard.caught_up (s_board, 5, 9);
+    ck_assert_int_eq (guard.knowledge (s_board), NET_RULES_UNKNOWN);
+    ck_assert (!s_vouches ());
+    ck_assert (guard.awaits (s_board, 1));
+    guard.caught_up (s_board, 1, 9);
+    ck_assert_int_eq (guard.knowledge (s_board), NET_RULES_SURE);
+    ck_assert (s_vouches ());
+    ck_assert (!guard.awaits (s_board, 1));
+    ck_assert_int_eq (s_judge (0, PROTOCOL_RIGHT_OPERATE), 0);
+}
+END_TEST
+
+START_TEST (a_node_that_joins_waits_until_it_has_something_to_go_by)
+{
+    const net_guard_t guard = s_restart (&s_joiner, false);
+    ck_assert (!guard.go_by_memory (s_board, 1, false));
+    guard.hear_record (s_board, (const uint8_t *) "nonsense", 8);
+    ck_assert (guard.awaits (s_board, 5));
+    guard.caught_up (s_board, 5, 9);
+    ck_assert_int_eq (guard.knowledge (s_board), NET_RULES_UNKNOWN); // Hubs may know better.
+    ck_assert (guard.go_by_memory (s_board, 1, false));
+    ck_assert_int_eq (guard.knowledge (s_board), NET_RULES_SURE);
+}
+END_TEST
+
+START_TEST (remembered_rules_hold_but_are_not_sure)
+{
+    s_be_sure_of_rules ();
+    const net_guard_t guard = s_restart (&s_joiner, true);
+    ck_assert_int_eq (guard.knowledge (s_board), NET_RULES_RECALLED);
+    ck_assert (!s_vouches ());
+    ck_assert (guard.awaits (s_board, 1));
+    ck_assert (!rules_board_lacks (s_board, 1, false, &s_other.body)); // It has yet to replay them.
+    ck_assert (guard.go_by_memory (s_board, 1, false));
+    ck_assert_int_eq (guard.knowledge (s_board), NET_RULES_SURE);
+    ck_assert (s_vouches ());
+    ck_assert_int_eq (s_judge (0, PROTOCOL_RIGHT_OPERATE), DT_ERR_DENIED);
+    ck_assert_int_eq (s_judge (ALICE, PROTOCOL_RIGHT_OPERATE), 0);
+}
+END_TEST
+
+START_TEST (rules_that_were_removed_while_the_node_was_down_do_not_come_back)
+{
+    s_be_sure_of_rules ();
+    const net_guard_t guard = s_restart (&s_founder, true);
+    guard.caught_up (s_board, 1, s_source.context.index + 1);
+    ck_assert_int_eq (s_judge (0, PROTOCOL_RIGHT_OPERATE), 0);
+}
+END_TEST
+
+START_TEST (a_founder_with_an_empty_disk_vouches_for_nothing)
+{
+    const net_guard_t guard = s_restart (
+        &(rules_board_options_t){.first_group = 1, .is_founder = true, .is_new = true}, false);
+    ck_assert_int_eq (guard.knowledge (s_board), NET_RULES_RECALLED);
+    ck_assert (guard.go_by_memory (s_board, 1, false));
+    ck_assert (!s_vouches ());
+}
+END_TEST
+
+START_TEST (a_copy_guards_the_node_until_the_local_administrator_removes_it)
+{
+    s_be_sure_of_rules ();
+    uint64_t number = rules_board_number (s_board, ALICE);
+    ck_assert (s_bring (true));
+    const net_guard_t guard = s_restart (&s_founder, false);
+    rules_reader_t reader = {.board = s_board, .group_id = 5};
+    rules_reader_note (&reader, s_other.store, NULL);
+    guard.caught_up (s_board, 1, 1000); // A new group 1 says nothing about the old one's rules.
+    ck_assert_int_eq (s_judge (0, PROTOCOL_RIGHT_OPERATE), DT_ERR_DENIED);
+    ck_assert_int_eq (s_judge (ALICE, PROTOCOL_RIGHT_OPERATE), 0);
+    ck_assert_uint_eq (rules_board_number (s_board, ALICE), number);
+    ck_assert_int_eq (kv_remove (&s_other, "@access", PROTOCOL_FLAG_RECURSIVE), DTKV_SUCCESS);
+    rules_reader_note (&reader, s_other.store,
+                       &(dt_entry_t){.operation = PROTOCOL_REMOVE, .index = s_other.context.index});
+    ck_assert_int_eq (s_judge (0, PROTOCOL_RIGHT_OPERATE), 0);
+    ck_assert (!s_bring (false));
+    dtkv_store_guard_by (s_other.store, NULL);
+    rules_reader_deinit (&reader);
+}
+END_TEST
+
+START_TEST (versions_rank_by_index_then_by_how_they_are_known)
+{
+    static const struct {
+        rules_version_t offered, known;
+        bool outranks;
+    } rows[] = {
+        {{1, 0, false, false}, {0}, true},
+        {{1, 0, false, false}, {1, 5, true, true}, false},
+        {{7, 5, true, true}, {1, 0, false, false}, true},
+        {{1, 6, false, false}, {1, 5, true, false}, true},
+        {{1, 5, true, false}, {1, 6, false, false}, false},
+        {{1, 5, true, false}, {1, 5, true, false}, false},
+        {{1, 5, true, false}, {1, 5, true, true}, true},
+        {{1, 5, true, true}, {7, 2, true, false}, false},
+        {{7, 2, true, false}, {1, 5, true, true}, true},
+        {{7, 2, false, false}, {1, 5, true, true}, false},
+        {{7, 9, true, false}, {1, 5, true, false}, false},
+        {{7, 2, true, false}, {1, 5, false, false}, true},
+        {{1, 9, false, false}, {7, 5, true, false}, false},
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        ck_assert_msg (rules_version_outranks (&rows[i].offered, &rows[i].known) ==
+                           rows[i].outranks,
+                       "row %zu", i);
+    }
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("rules_board");
@@ -187,6 +342,13 @@ int main (void)
     tcase_add_test (tcase, later_rules_replace_earlier_ones_and_are_taken_back);
     tcase_add_test (tcase, what_other_nodes_tell_counts_if_it_is_news);
     tcase_add_test (tcase, who_is_let_in_follows_from_the_rules);
+    tcase_add_test (tcase, a_founder_is_sure_once_its_first_group_has_caught_up);
+    tcase_add_test (tcase, a_node_that_joins_waits_until_it_has_something_to_go_by);
+    tcase_add_test (tcase, remembered_rules_hold_but_are_not_sure);
+    tcase_add_test (tcase, rules_that_were_removed_while_the_node_was_down_do_not_come_back);
+    tcase_add_test (tcase, a_founder_with_an_empty_disk_vouches_for_nothing);
+    tcase_add_test (tcase, a_copy_guards_the_node_until_the_local_administrator_removes_it);
+    tcase_add_test (tcase, versions_rank_by_index_then_by_how_they_are_known);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }

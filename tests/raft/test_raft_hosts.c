@@ -22,7 +22,7 @@ static void s_teardown (void)
 static int s_tell (uint32_t node_id, const char *service, const uint32_t *groups, uint32_t count)
 {
     dt_buffer_t body = {0};
-    raft_hosts_write (&body, service, groups, count);
+    raft_hosts_write (&body, service, groups, count, NULL);
     int rc = raft_hosts_take (&s_hosts, node_id, body.data, body.bytes);
     dt_buffer_deinit (&body);
     return rc;

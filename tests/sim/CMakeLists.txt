@@ -27,6 +27,16 @@ dt_library (dt_sim_cluster
 dt_program (dtsim_cluster SOURCES dtsim_cluster.c LINK dt_sim_cluster)
 add_test (NAME dtsim_cluster_sample COMMAND dtsim_cluster --seeds 10000 --seconds 10)
 
+# A cluster with access rules.
+dt_library (dt_sim_access SOURCES sim_access.c sim_access_judge.c sim_restore.c LINK dt_sim_world)
+dt_program (dtsim_access SOURCES dtsim_access.c LINK dt_sim_access)
+dt_program (dtsim_access_planted
+    SOURCES dtsim_access.c sim_main.c sim_planted.c
+            ${PROJECT_SOURCE_DIR}/dtkv/machine/rules_board.c
+            ${PROJECT_SOURCE_DIR}/raft/hosting/raft_keeper_rules.c
+    LINK dt_sim_access)
+target_compile_definitions (dtsim_access_planted PRIVATE DT_PLANTED_BUGS)
+
 dt_program (dtsim SOURCES dtsim.c LINK dt_sim_world)
 
 file (GLOB kv_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/dtkv/core/*.c)

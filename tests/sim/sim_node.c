@@ -12,6 +12,7 @@
 #include "dtkv/machine/dtkv_machine.h"
 #include "dtkv/node/node_groups.h"
 #include "dtkv/node/node_machine.h"
+#include "dtkv/node/node_rules.h"
 #include "raft/node/raft_node.h"
 #include "storage/node/data_dir.h"
 #include "storage/vfs/vfs_bounded.h"
@@ -52,14 +53,14 @@ static int s_open_data_dir (sim_node_t *self)
             .vfs = vfs_sim_vfs (self->mount),
             .env = self->options.env,
             .name = "sim",
-            .cluster_id = SIM_NODE_CLUSTER_ID,
+            .cluster_id = self->options.cluster_id,
             .node_id = self->options.node_id,
             .is_new = true,
         },
         &self->data_dir);
     return rc ? rc
               : node_groups_load (&self->groups, vfs_sim_vfs (self->mount), self->options.env,
-                                  &self->config, SIM_NODE_CLUSTER_ID);
+                                  &self->config, self->options.cluster_id);
 }
 
 // What dtd would have been told by its settings.
@@ -170,7 +171,7 @@ static sim_port_t *s_new_port (const sim_node_t *self)
 
 static void s_start_node (sim_node_t *self)
 {
-    self->rules = rules_board_new ();
+    self->rules = node_rules_new_board (&self->config, &self->groups);
     rules_board_on_news (self->rules, s_on_rules, self);
     self->system = actor_system_new (self->options.env);
     actor_host_t *net;
@@ -210,7 +211,7 @@ static void s_start_node (sim_node_t *self)
         .node_key = {{(uint8_t) key, key != 0}},
         .election_timeout_ms = self->options.election_timeout_ms,
         .presets = group_settings_one (GROUP_SETTING_SLEEP_AFTER, self->options.sleep_after_ms),
-        .cluster_id = SIM_NODE_CLUSTER_ID,
+        .cluster_id = self->options.cluster_id,
         .node_id = self->options.node_id,
         .is_new = true,
         .server_version = "sim",
@@ -245,6 +246,7 @@ sim_node_t *sim_node_start (const sim_node_options_t *options)
 {
     sim_node_t *self = dt_zalloc (1, sizeof *self);
     self->options = *options;
+    self->options.cluster_id = options->cluster_id ? options->cluster_id : SIM_NODE_CLUSTER_ID;
     self->mount = vfs_sim_mount (options->disk, "", NULL, NULL);
     for (size_t i = 0; i < LANES_MAX; i++) {
         self->few[i] =

@@ -60,6 +60,7 @@ typedef struct {
     uint64_t in_flight_max;         // requests
     dtkv_store_options_t store;     // of each group; with a history clients may watch
     uint32_t node_id;               //
+    uint64_t cluster_id;            // 0: SIM_NODE_CLUSTER_ID
     uint32_t election_timeout_ms;   // 0: default
     uint32_t sleep_after_ms;        // of idle groups; 0: never
     const raft_config_t *bootstrap; // of new groups; NULL: the node joins others

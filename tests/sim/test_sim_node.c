@@ -155,8 +155,8 @@ START_TEST (after_one_group_failed_a_stop_still_answers_what_others_were_asked)
     s_init_moody (&world);
     world.writes_gather = true;
     sim_node_stop (&world.node);
-    one_node_start (&world);
-    while (sim_node_failure (world.node) == 0) {
+    one_node_launch (&world);
+    while (sim_node_failure (world.node) == 0 || !sim_node_ready (world.node)) {
         sim_node_turn (world.node, INT64_MAX);
     }
     world.group = GUEST;

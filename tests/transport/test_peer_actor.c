@@ -482,7 +482,7 @@ START_TEST (a_link_that_broke_for_ever_is_made_anew)
     uint64_t epoch = frame.header.epoch;
 
     // A frame over the limit on the connecting side: that socket never connects again.
-    static char big[100000];
+    static char big[PEER_FRAME_BYTES_MAX + 1000];
     zmq_msg_send (&route, rogue, ZMQ_SNDMORE);
     zmq_send (rogue, big, sizeof big, 0);
     int64_t start_ns = peer_fixture_now_ns ();

@@ -258,7 +258,7 @@ START_TEST (a_link_whose_peer_broke_the_protocol_is_dead_until_made_anew)
     zmq_getsockopt (rogue, ZMQ_LAST_ENDPOINT, endpoint, &bytes);
     ck_assert_int_eq (s_one->connect (s_one, 2, endpoint), 0);
     s_send (PEER_CONTROL, 1, 10);
-    static char big[200000];
+    static char big[PEER_FRAME_BYTES_MAX + 1000];
     char route[32], body[32];
     int route_bytes = zmq_recv (rogue, route, sizeof route, 0);
     ck_assert_int_eq (zmq_recv (rogue, body, sizeof body, 0), 10);

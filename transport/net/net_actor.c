@@ -170,6 +170,9 @@ static void s_on_request (net_t *self, const net_client_t *client,
                           const protocol_request_t *request, dt_blob_t *frame)
 {
     net_count (&self->counters.requests, 1);
+    if (__builtin_expect (!self->knows_rules, 0) && !net_knows_rules (self, client, request)) {
+        return;
+    }
     const protocol_row_t *row = protocol_row (request->operation);
     uint8_t row_kind = row ? row->kind : (uint8_t) PROTOCOL_KIND_READ; // the group refuses it
     if (row_kind == PROTOCOL_KIND_PORT) {

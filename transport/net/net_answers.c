@@ -6,6 +6,8 @@
 #include "transport/net/net_internal.h"
 #include "transport/protocol/protocol_admin.h"
 #include "transport/protocol/protocol_explain.h"
+#include "transport/protocol/protocol_operation.h"
+#include "transport/security/zap_rules.h"
 
 enum { TOLD_MAX = 4096 }; // refusals of a frame that say why: a reason is longer than a request
 
@@ -90,6 +92,35 @@ void net_hello (net_t *self, const net_client_t *client, const protocol_request_
     net_reply (self, client,
                &(protocol_reply_t){.id = request->id, .body = {body.data, body.bytes}});
     dt_buffer_deinit (&body);
+}
+
+// What a request needs at least. Ping and hello are open to all whatever the rules say. The status
+// of a node is needed most when it has no quorum, so rules that may be outdated will do for that.
+static net_rules_t s_rules_needed (uint32_t operation)
+{
+    const protocol_row_t *row = protocol_row (operation);
+    if (!row || row->right != 0) {
+        return NET_RULES_SURE;
+    }
+    if (row->kind == PROTOCOL_KIND_PORT) {
+        return NET_RULES_UNKNOWN;
+    }
+    bool is_status = row->kind == PROTOCOL_KIND_NODE || row->kind == PROTOCOL_KIND_ADMIN;
+    return is_status ? NET_RULES_RECALLED : NET_RULES_SURE;
+}
+
+bool net_knows_rules (net_t *self, const net_client_t *client, const protocol_request_t *request)
+{
+    const net_guard_t *guard = &self->options.guard;
+    net_rules_t known = guard->knowledge ? guard->knowledge (guard->argument) : NET_RULES_SURE;
+    self->knows_rules = known == NET_RULES_SURE;
+    if (client->who == ZAP_ADMINISTRATOR || known >= s_rules_needed (request->operation)) {
+        return true;
+    }
+    net_refuse (self, client, request->id, DT_ERR_NOT_READY,
+                "this node has not yet learned from its cluster whether there are access rules; "
+                "try again soon, or use its admin socket");
+    return false;
 }
 
 // What is about nodes and groups never reaches a state machine. It is rare, and an argument that

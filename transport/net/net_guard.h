@@ -6,9 +6,17 @@
 #ifndef NET_GUARD_H
 #define NET_GUARD_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/dt_buffer.h"
+
+// How well a node knows the access rules. It only ever learns more.
+typedef enum {
+    NET_RULES_UNKNOWN,  // Only the local administrator is served.
+    NET_RULES_RECALLED, // They may be outdated: good enough to tell the node's status, no more.
+    NET_RULES_SURE,     // Everybody is served as the rules say.
+} net_rules_t;
 
 typedef struct {
     void *argument; // of all of them
@@ -19,9 +27,29 @@ typedef struct {
     // Rules that a group's log lacks: append the payload of an entry that brings them, and return its
     // operation. 0: it lacks none. first: only if it has none at all.
     uint16_t (*lacks) (void *argument, uint32_t group_id, bool first, dt_buffer_t *payload);
-    // What other nodes are to know of them (nothing: nothing), and what one has told.
+
+    net_rules_t (*knowledge) (void *argument);
+    // Take the record that the node kept on its disk; no bytes: there is none. Called once.
+    void (*recall) (void *argument, const uint8_t *record, size_t bytes);
+    // Whether the guard waits for this group to catch up, and the news that it has: the group has
+    // applied all that was committed when the node started.
+    bool (*awaits) (void *argument, uint32_t group_id);
+    void (*caught_up) (void *argument, uint32_t group_id, uint64_t applied);
+    // Nobody can be asked, and all groups have replayed their logs. has_entries: some log was not
+    // empty. Returns false if the guard has nothing to go by.
+    bool (*go_by_memory) (void *argument, uint32_t default_group, bool has_entries);
+
+    // New rules for other nodes (nothing: none), and what one has told. They make nobody sure.
     void (*tell) (void *argument, dt_buffer_t *rules);
     void (*hear) (void *argument, const uint8_t *rules, size_t bytes);
+    // Append a few bytes that name what the guard has.
+    void (*write_version) (void *argument, dt_buffer_t *version);
+    // Append a record of what the guard has, for the disk or another node. Nothing is appended if
+    // the guard cannot vouch for it, or if it is no news beside `version` (no bytes: nothing).
+    void (*write_record) (void *argument, const uint8_t *version, size_t bytes,
+                          dt_buffer_t *record);
+    // Another node has answered with a record, which makes the guard sure.
+    void (*hear_record) (void *argument, const uint8_t *record, size_t bytes);
 } net_guard_t;
 
 #endif // NET_GUARD_H

@@ -52,6 +52,7 @@ struct net {
     net_tally_t counters;    // written by the actor's thread only
     atomic_size_t in_flight; // accepted and not yet answered; written by the actor's thread only
     atomic_bool draining;    // new requests are refused
+    bool knows_rules;        // the guard was seen to be sure, which it stays
 };
 
 static inline void net_count (atomic_uint_least64_t *counter, uint64_t more)
@@ -109,6 +110,9 @@ void net_refuse_body (net_t *self, const net_client_t *client, const protocol_re
 // Refuse what could not be read as a request where the frame stands.
 void net_refuse_request (net_t *self, const net_client_t *client, const protocol_frame_t *frame,
                          uint64_t id);
+
+// Whether the node knows the access rules well enough for a request. False: it was refused.
+bool net_knows_rules (net_t *self, const net_client_t *client, const protocol_request_t *request);
 
 // Judge the right to a request about nodes and groups, and its form. False: it was refused.
 bool net_may (net_t *self, const net_client_t *client, const protocol_request_t *request);

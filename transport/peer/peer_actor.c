@@ -41,10 +41,34 @@ struct peers {
 
 // --- what groups say ---------------------------------------------------------------------------
 
+// A node that shares no group with this one has no address here, so there can be no link to it.
+static void s_answer (peers_t *self, const peer_link_t *peer, const peer_message_t *message)
+{
+    dt_assert (message->group_id == PEER_GROUP_OF_NODE);
+    dt_assert (message->bytes == 0);
+    if (peer->route.bytes == 0 || message->head.bytes > PEER_BODY_BYTES_MAX) {
+        return;
+    }
+    dt_buffer_t frame = {0};
+    peer_header_write (&frame, &(peer_header_t){
+                                   .cluster_id = self->links.cluster_id,
+                                   .from = self->links.node_id,
+                                   .to = peer->node_id,
+                                   .boot_id = self->links.boot_id,
+                               });
+    peer_part_write (&frame, message->group_id, message->kind, 0, message->head.bytes);
+    dt_buffer_append (&frame, message->head.data, message->head.bytes);
+    self->port->send_refusal (self->port, &peer->route, frame.data, frame.bytes);
+    dt_buffer_deinit (&frame);
+}
+
 static void s_on_message (peers_t *self, peer_message_t *message)
 {
     peer_link_t *peer = peer_table_find_again (&self->table, message->node_id);
-    if (peer) {
+    if (peer && message->is_answer) {
+        s_answer (self, peer, message);
+        peer_message_destroy (&message);
+    } else if (peer) {
         peer_link_push (peer, message);
     } else {
         peer_message_destroy (&message);
@@ -156,8 +180,8 @@ static void s_hear (peers_t *self, peer_link_t *peer, const peer_frame_t *frame,
     }
 }
 
-static void s_take_apart (peers_t *self, peer_link_t *peer, peer_frame_t *frame, peer_life_t life,
-                          dt_blob_t *blob, int64_t now_ns)
+static void s_take_apart (peers_t *self, peer_link_t *peer, const transport_route_t *route,
+                          peer_frame_t *frame, peer_life_t life, dt_blob_t *blob, int64_t now_ns)
 {
     if (s_taken (life)) {
         s_hear (self, peer, frame, life == PEER_LIFE_NEW, now_ns);
@@ -166,7 +190,14 @@ static void s_take_apart (peers_t *self, peer_link_t *peer, peer_frame_t *frame,
     int rc;
     while ((rc = peer_frame_next (frame, &part)) == 1) {
         if (part.group != 0) {
-            if (s_taken (life)) {
+            // A node without an address here cannot prove that it has restarted. It may ask for
+            // the access rules all the same, or it could serve nobody until its old life times out.
+            bool asks = part.group == PEER_GROUP_OF_NODE && part.kind == PEER_KIND_VOTE &&
+                        (s_taken (life) || !peer->open);
+            if (asks) {
+                transport_route_copy (&peer->route, route);
+            }
+            if (s_taken (life) || asks) {
                 s_deliver (self, peer, &part, blob, now_ns);
             }
             continue;
@@ -210,7 +241,7 @@ static void s_on_life (peers_t *self, const transport_message_t *message, peer_f
         peer->refused++;
         peer_refuse_life (peer, route, header, life, now_ns);
     }
-    s_take_apart (self, peer, frame, life, blob, now_ns);
+    s_take_apart (self, peer, route, frame, life, blob, now_ns);
     if (life == PEER_LIFE_WAITS) {
         peer_link_hurry (peer, now_ns);
     }
@@ -253,6 +284,24 @@ static bool s_receive (peers_t *self, int64_t now_ns)
 
 // --- supervision ---------------------------------------------------------------------------------
 
+// What comes back on a link is from the process at the address that this node was given for the
+// peer, so its incarnation needs no proof. False: it is not an answer.
+static bool s_take_answer (peers_t *self, peer_link_t *peer, dt_blob_t *blob, int64_t now_ns)
+{
+    peer_frame_t frame;
+    peer_part_t part;
+    if (peer_frame_read (&frame, dt_blob_data (blob), dt_blob_bytes (blob)) != 0) {
+        return false;
+    }
+    const peer_header_t *header = &frame.header;
+    if (header->cluster_id == self->links.cluster_id && header->from == peer->node_id &&
+        header->to == self->links.node_id && peer_frame_next (&frame, &part) == 1 &&
+        part.group == PEER_GROUP_OF_NODE) {
+        s_deliver (self, peer, &part, blob, now_ns);
+    }
+    return true;
+}
+
 static void s_read_refusals (peers_t *self, int64_t now_ns)
 {
     for (int i = 0; i < ROUND_REFUSALS; i++) {
@@ -261,12 +310,15 @@ static void s_read_refusals (peers_t *self, int64_t now_ns)
         if (self->port->receive_refusal (self->port, &node_id, &message) != 0) {
             return;
         }
-        self->counters.refused_us++;
+        dt_blob_t *blob = transport_message_keep (&message);
         peer_link_t *peer = peer_table_find (&self->table, node_id);
-        if (peer) {
-            peer_refused_us (peer, message.data, message.bytes, now_ns);
+        if (!peer || !s_take_answer (self, peer, blob, now_ns)) {
+            self->counters.refused_us++;
+            if (peer) {
+                peer_refused_us (peer, dt_blob_data (blob), dt_blob_bytes (blob), now_ns);
+            }
         }
-        transport_message_release (&message);
+        dt_blob_unref (&blob);
     }
 }
 

@@ -53,6 +53,7 @@ typedef struct {
     uint32_t members_count;                     //
     int64_t members_ns;                         // when it is to be told of ours
     char endpoint[PEER_ENDPOINT_BYTES_MAX + 1]; // empty: not known
+    transport_route_t route;                    // by which it last told its groups; may be empty
     bool open;                                  // see above
     bool made;                                  // the port has sockets for it
     peer_identity_t identity;                   //

@@ -60,6 +60,8 @@ typedef struct {
     uint8_t kind;            // of raft's; see raft/core/raft_message.h
     uint8_t channel;         // peer_channel_t
     bool stranger;           // receiving: nobody here knows it as a member (peer_table_believes)
+    bool is_answer;          // sending: it goes back on the connection by which that node last told
+                             // its groups, so it needs no link. Of PEER_GROUP_OF_NODE; only a head
     dt_buffer_t head;        // owned: first part of the body when sending; empty when receiving.
                              // When too much waits, messages of PEER_CONTROL without a second part
                              // are dropped last: keep votes and heartbeats in the head

@@ -16,8 +16,7 @@
 #include "transport/zmq_edge.h"
 
 enum {
-    REFUSAL_BYTES_MAX = 4096, // of what comes back on a DEALER; more ends it
-    REFUSALS_MAX = 16,        // unread
+    REFUSALS_MAX = 16, // unread
 };
 
 // A node that shows a key is mostly reached by then. If that was not it, the next one has twice as
@@ -125,7 +124,7 @@ static int s_configure_dealer (const s_port_t *self, s_link_t *link, void *socke
     }
     return zmq_errno ? zmq_errno
                      : zmq_edge_configure (socket, integers, sizeof integers / sizeof *integers,
-                                           REFUSAL_BYTES_MAX);
+                                           self->options.frame_bytes_max + CURVE_FRAME_BYTES_MORE);
 }
 
 static int s_open_channel (const s_port_t *self, s_link_t *link, zmq_edge_reader_t *channel,

@@ -1,0 +1,243 @@
+// How a keeper sees to it that its node knows the access rules (transport/net/net_guard.h).
+//
+// Each message that says what a node hosts carries a question: empty while the node is not sure of
+// the rules, else the version that it has. A node that is sure answers if it has something better.
+// Questions are repeated, because messages get lost and because a hub has no link on which it could
+// push news to a node that shares no group with it.
+
+#include <string.h>
+
+#include "base/dt_assert.h"
+#include "base/dt_error.h"
+#include "base/dt_planted.h"
+#include "raft/hosting/raft_keeper_internal.h"
+#include "storage/node/rules_file.h"
+
+#define MS(n) (INT64_C (1000000) * (n))
+
+#define ASK_UNSURE_NS MS (100)   // Clients wait meanwhile.
+#define ASK_HUBS_NS   MS (500)   // So that a change holds everywhere within a second.
+#define ASK_NEAR_NS   MS (2000)  // These nodes push their news, so this only repairs a loss.
+#define WARN_NS       MS (10000) // Then the log says that the node still waits.
+#define SAVE_AGAIN_NS MS (10000)
+
+enum {
+    ELECTION_TIMEOUT_MS_DEFAULT = 1000,
+    GRACE_TIMEOUTS = 3, // A cluster that starts has a leader after two election timeouts at most.
+    DEFAULT_GROUP = 1,
+};
+
+static const net_guard_t *s_guard (const raft_keeper_t *self)
+{
+    return &self->options->guard;
+}
+
+static int64_t s_earlier (int64_t one_ns, int64_t other_ns)
+{
+    return one_ns < other_ns ? one_ns : other_ns;
+}
+
+// --- the file ------------------------------------------------------------------------------------
+
+void raft_keeper_recall_rules (raft_keeper_t *self)
+{
+    const net_guard_t *guard = s_guard (self);
+    raft_keeper_rules_t *rules = &self->rules;
+    rules->save_ns = FIBER_FOREVER;
+    if (!guard->recall) {
+        return;
+    }
+    int rc = rules_file_load (self->vfs, self->options->cluster_id, &rules->saved);
+    if (rc != 0 && rc != DT_ERR_NOT_FOUND) {
+        dt_log_warn (self->env, actor_name (self->actor),
+                     "%s/" RULES_FILE_NAME " cannot be used (%s). The node gets the access rules "
+                     "from its groups or from other nodes, and writes the file again",
+                     self->options->data_name, dt_error_text (rc));
+    }
+    rules->is_recalled = true;
+    guard->recall (guard->argument, rules->saved.data, rules->saved.bytes);
+}
+
+static void s_save (void *argument)
+{
+    raft_keeper_t *self = argument;
+    raft_keeper_rules_t *rules = &self->rules;
+    const net_guard_t *guard = s_guard (self);
+    dt_buffer_t record = {0};
+    guard->write_record (guard->argument, NULL, 0, &record);
+    bool is_saved =
+        record.bytes == 0 || (record.bytes == rules->saved.bytes &&
+                              memcmp (record.data, rules->saved.data, record.bytes) == 0);
+    if (!is_saved) {
+        dt_buffer_clear (&rules->saved);
+        int rc = rules_file_save (self->vfs, self->options->cluster_id, &record);
+        if (rc == 0) {
+            dt_buffer_append (&rules->saved, record.data, record.bytes);
+        } else {
+            dt_log_warn (self->env, actor_name (self->actor),
+                         "%s/" RULES_FILE_NAME " cannot be written (%s); trying again soon",
+                         self->options->data_name, dt_error_text (rc));
+            rules->save_ns = s_earlier (rules->save_ns, fiber_now_ns () + SAVE_AGAIN_NS);
+        }
+    }
+    dt_buffer_deinit (&record);
+    rules->is_saving = false;
+    actor_wake (self->actor);
+}
+
+static int64_t s_save_if_due (raft_keeper_t *self, int64_t now_ns)
+{
+    raft_keeper_rules_t *rules = &self->rules;
+    if (!rules->is_saving && now_ns >= rules->save_ns) {
+        rules->is_saving = fiber_start (actor_group (self->actor), "rules", s_save, self, NULL);
+        rules->save_ns = rules->is_saving ? FIBER_FOREVER : now_ns + SAVE_AGAIN_NS;
+    }
+    return rules->is_saving ? FIBER_FOREVER : rules->save_ns;
+}
+
+// --- other nodes ---------------------------------------------------------------------------------
+
+void raft_keeper_on_rules (raft_keeper_t *self)
+{
+    self->rules.save_ns = 0;
+    for (uint32_t i = 0; i < self->near_count; i++) {
+        raft_keeper_tell_rules (self, self->near[i].node_id);
+    }
+    raft_node_pass_on_rules (self->node, self->actor);
+}
+
+void raft_keeper_write_question (const raft_keeper_t *self, dt_buffer_t *question)
+{
+    const net_guard_t *guard = s_guard (self);
+    if (guard->write_version && raft_node_knows_rules (self->node)) {
+        guard->write_version (guard->argument, question);
+    }
+}
+
+static void s_send (raft_keeper_t *self, peer_message_t *message)
+{
+    if (message->head.bytes > 0) {
+        actor_answer (self->actor, self->peers, &message->message);
+    } else {
+        peer_message_destroy (&message);
+    }
+}
+
+void raft_keeper_tell_rules (raft_keeper_t *self, uint32_t node_id)
+{
+    const net_guard_t *guard = s_guard (self);
+    if (guard->tell && raft_node_knows_rules (self->node)) {
+        peer_message_t *message = raft_keeper_message (node_id, RAFT_KEEPER_TELLS_RULES);
+        guard->tell (guard->argument, &message->head);
+        s_send (self, message);
+    }
+}
+
+static void s_answer (raft_keeper_t *self, uint32_t node_id, const msgpack_slice_t *question)
+{
+    const net_guard_t *guard = s_guard (self);
+    peer_message_t *message = raft_keeper_message (node_id, RAFT_KEEPER_ANSWERS);
+    message->is_answer = true;
+    guard->write_record (guard->argument, question->data, question->bytes, &message->head);
+    s_send (self, message);
+}
+
+void raft_keeper_hear_rules (raft_keeper_t *self, const peer_message_t *told)
+{
+    const net_guard_t *guard = s_guard (self);
+    msgpack_slice_t question;
+    if (!self->rules.is_recalled) {
+        return;
+    }
+    // The peer actor lets a stranger say nothing but what it hosts.
+    dt_assert (!told->stranger || told->kind == RAFT_KEEPER_TELLS_HOSTED);
+    if (told->kind == RAFT_KEEPER_TELLS_RULES) {
+        guard->hear (guard->argument, told->data, told->bytes);
+    } else if (told->kind == RAFT_KEEPER_ANSWERS) {
+        guard->hear_record (guard->argument, told->data, told->bytes);
+    } else if (told->kind == RAFT_KEEPER_TELLS_HOSTED &&
+               raft_hosts_question (told->data, told->bytes, &question)) {
+        s_answer (self, told->node_id, &question);
+    }
+}
+
+static int64_t s_ask_if_due (raft_keeper_t *self, int64_t now_ns)
+{
+    raft_keeper_rules_t *rules = &self->rules;
+    bool is_sure = raft_node_knows_rules (self->node);
+    if (!self->peers || (is_sure && dt_planted (DT_PLANTED_RULES_ASKED_ONCE))) {
+        return FIBER_FOREVER;
+    }
+    if (now_ns >= rules->ask_near_ns) {
+        for (uint32_t i = 0; i < self->near_count; i++) {
+            raft_keeper_tell_hosted (self, self->near[i].node_id);
+        }
+        rules->ask_near_ns = now_ns + (is_sure ? ASK_NEAR_NS : ASK_UNSURE_NS);
+    }
+    if (!raft_keeper_hubs (self)) {
+        return rules->ask_near_ns;
+    }
+    if (now_ns >= rules->ask_hubs_ns) {
+        raft_keeper_tell_hubs (self);
+        rules->ask_hubs_ns = now_ns + (is_sure ? ASK_HUBS_NS : ASK_UNSURE_NS);
+    }
+    return s_earlier (rules->ask_near_ns, rules->ask_hubs_ns);
+}
+
+// --- when nobody answers -------------------------------------------------------------------------
+
+// How long other nodes are waited for; 0: this node knows of none.
+static int64_t s_grace_ns (const raft_keeper_t *self, const raft_node_replay_t *replay)
+{
+    const raft_config_t *known = self->options->contacts;
+    bool is_alone = replay->groups == 0 &&
+                    (!known || raft_config_is_sole_voter (known, self->options->node_id));
+    uint32_t timeout_ms = self->options->election_timeout_ms;
+    return !self->peers || is_alone
+               ? 0
+               : GRACE_TIMEOUTS * MS (timeout_ms ? timeout_ms : ELECTION_TIMEOUT_MS_DEFAULT);
+}
+
+static void s_stop_waiting_if_due (raft_keeper_t *self, int64_t now_ns)
+{
+    raft_keeper_rules_t *rules = &self->rules;
+    const net_guard_t *guard = s_guard (self);
+    const raft_node_replay_t replay = raft_node_replay (self->node);
+    if (!replay.is_done) {
+        return; // The logs may hold newer rules than the file.
+    }
+    rules->replayed_ns = rules->replayed_ns ? rules->replayed_ns : now_ns;
+    int64_t grace_ns = s_grace_ns (self, &replay);
+    if (now_ns - rules->replayed_ns < grace_ns) {
+        return;
+    }
+    uint32_t default_group = self->options->default_group;
+    default_group = default_group ? default_group : DEFAULT_GROUP;
+    if (guard->go_by_memory (guard->argument, default_group, replay.has_entries)) {
+        if (grace_ns > 0) {
+            dt_log_info (self->env, actor_name (self->actor),
+                         "no other node has confirmed the access rules; until one does, this node "
+                         "goes by what its disk and its groups say");
+        }
+    } else if (!rules->has_warned && now_ns - self->begun_ns >= WARN_NS) {
+        rules->has_warned = true;
+        dt_log_warn (self->env, actor_name (self->actor),
+                     "no node has told this one whether there are access rules, so it serves only "
+                     "its admin socket. Check that a node in the setting `members` runs, can be "
+                     "reached, and has version 0.3.0 or later");
+    }
+}
+
+int64_t raft_keeper_follow_rules (raft_keeper_t *self)
+{
+    int64_t now_ns = fiber_now_ns ();
+    int64_t next_ns = s_ask_if_due (self, now_ns);
+    if (!self->rules.is_recalled) {
+        return next_ns;
+    }
+    if (!raft_node_knows_rules (self->node)) {
+        s_stop_waiting_if_due (self, now_ns);
+        next_ns = s_earlier (next_ns, now_ns + ASK_UNSURE_NS);
+    }
+    return s_earlier (next_ns, s_save_if_due (self, now_ns));
+}

@@ -1,0 +1,154 @@
+"""A node that does not know the access rules yet lets nobody in: when it starts, joins, or is restored."""
+
+from __future__ import annotations
+
+import os
+import time
+
+import lib
+from lib import check, check_equal, until
+from test_access import DENIED, Guarded
+
+import dongting_client as dongting
+
+REFUSED = 76
+NOT_READY = 69
+SLOW = 106  # needs the permission `operate`
+
+
+def stranger(guarded: Guarded) -> str:
+    """A key that belongs to nobody."""
+    path = os.path.join(guarded.workspace.path, "stranger.key")
+    guarded.run("key", "new", path, "--cluster", guarded.cluster_key)
+    return path
+
+
+def start_joiner(guarded: Guarded, groups: str, wait: bool = True) -> lib.Node:
+    """Node 2 joins. Like most real nodes it does not know under which address others reach it."""
+    cluster = guarded.cluster
+    node = cluster.nodes[2] = cluster._node(2, groups=groups, join="yes",
+                                            members=f"1={cluster.peer[1]},{cluster.service[1]}")
+    node.start(wait=wait)
+    return node
+
+
+def add_group_to_joiner(guarded: Guarded) -> None:
+    cluster = guarded.cluster
+    guarded.admin("group", "add", "103", "--voters", "2", "--node", f"2={cluster.peer[2]},{cluster.service[2]}")
+    guarded.admin("mount", "far", "103")
+    guarded.admin("put", "far.password", "secret")
+
+
+def exit_code(guarded: Guarded, key: str, node: int, *arguments: str) -> int:
+    return int(guarded.ask(key, "--timeout", "1s", *arguments, node=node, code=None).code)
+
+
+def reads(guarded: Guarded, key: str) -> bool:
+    return exit_code(guarded, key, 2, "--group", "103", "get", "far.password") == 0
+
+
+def test_a_node_that_starts_serves_no_stranger(workspace: lib.Workspace) -> None:
+    """The stranger asks from before the start, with and without the file in which the node remembers the rules."""
+    guarded = Guarded(workspace)
+    guarded.admin("access", "grant", "anyone", "read", "public")  # so that the handshake lets it through
+    guarded.admin("mkdir", "fill")
+    guarded.run("--endpoint", guarded.cluster.endpoints, "--timeout", "60s", "batch", "-",
+                stdin=b"".join(b"put fill.%d value\n" % number for number in range(30000)))
+    node = guarded.cluster.nodes[1]
+    dongting.use_key(stranger(guarded))
+    for forgets in (False, True):
+        node.stop()
+        if forgets:
+            os.remove(os.path.join(node.data_dir, "access_rules"))
+        client = dongting.Client(node.endpoint, timeout=30)
+        node.start(wait=False)
+        while (code := client.wait(client.send(SLOW, [])).code) == NOT_READY:
+            pass
+        check_equal(code, REFUSED, "the first answer that is not NOT_READY")
+        client.close()
+
+
+def test_a_node_without_groups_gets_the_rules_and_every_change(workspace: lib.Workspace) -> None:
+    guarded = Guarded(workspace, spare=1)
+    alice, nobody = guarded.add("alice", "read far"), stranger(guarded)
+    start_joiner(guarded, "none")
+    check_equal(exit_code(guarded, nobody, 2, "node", "settings"), DENIED)
+    add_group_to_joiner(guarded)
+    check(reads(guarded, alice) and not reads(guarded, nobody), "only Alice reads")
+    guarded.admin("access", "revoke", "alice", "read", "far")
+    until(lambda: not reads(guarded, alice), "the node hears that she may not")
+    # Rules of the largest size arrive, too.
+    for number in range(20):
+        guarded.run("--endpoint", guarded.cluster.endpoints, "put", "-p", f"@access.roles.r{number}",
+                    "".join(f"read some.long.path.{line}\n" for line in range(1800)))
+    guarded.admin("access", "grant", "alice", "read", "far")
+    until(lambda: reads(guarded, alice), "the node hears that she may again")
+
+
+def test_a_node_that_joins_and_is_told_nothing_serves_only_its_admin_socket(workspace: lib.Workspace) -> None:
+    guarded = Guarded(workspace, spare=1, election_time="150ms")
+    nobody = stranger(guarded)
+    guarded.cluster.nodes[1].stop()
+    node = start_joiner(guarded, "103", wait=False)
+    for restarts in (False, True):
+        if restarts:
+            node.stop()
+            node.start(wait=False)
+        until(lambda: guarded.door(2, "node", "settings", code=None).code == 0, "the admin socket is served")
+        time.sleep(1)  # longer than a node that remembers something waits for others
+        for command in (("node", "settings"), ("--group", "103", "status")):
+            ran = guarded.ask(nobody, "--timeout", "1s", *command, node=2, code=None)
+            check(ran.code != 0 and "access rules" in ran.err, f"{command}: {ran.code}: {ran.err}")
+    guarded.cluster.nodes[1].start()
+    until(lambda: exit_code(guarded, nobody, 2, "node", "settings") == DENIED, "the node is told")
+
+
+def test_a_node_that_restarts_alone_goes_by_the_rules_it_had(workspace: lib.Workspace) -> None:
+    guarded = Guarded(workspace, spare=1, election_time="150ms")
+    node = start_joiner(guarded, "none")
+    add_group_to_joiner(guarded)
+    alice, nobody = guarded.add("alice", "read far"), stranger(guarded)  # The group's log lacks her.
+    remembered = os.path.join(node.data_dir, "access_rules")
+    until(lambda: b"read far" in open(remembered, "rb").read(), "the node has saved the rules")
+    guarded.cluster.nodes[1].stop()
+    node.restart()
+    check(reads(guarded, alice) and not reads(guarded, nobody), "only Alice reads")
+    check_equal(exit_code(guarded, alice, 2, "node", "settings"), DENIED)
+    # A damaged file opens nothing: the group has a copy of older rules.
+    node.stop()
+    with open(remembered, "r+b") as file:
+        file.seek(40)
+        file.write(b"rot")
+    node.start()
+    node.wait_log("access_rules cannot be used")
+    check(not reads(guarded, nobody), "the stranger does not read")
+    check_equal(exit_code(guarded, nobody, 2, "node", "settings"), DENIED)
+
+
+def test_a_group_that_is_restored_by_itself_keeps_its_rules(workspace: lib.Workspace) -> None:
+    guarded = Guarded(workspace)
+    alice, nobody = guarded.add("alice", "read far"), stranger(guarded)
+    guarded.admin("group", "add", "103")
+    guarded.admin("mount", "far", "103")
+    guarded.admin("put", "far.password", "secret")
+    backup, stolen = os.path.join(workspace.path, "backup"), os.path.join(workspace.path, "stolen")
+    guarded.admin("--group", "103", "snapshot", "save", backup)
+    node = guarded.cluster.nodes[2] = workspace.node("restored", start=False, groups=103, cluster_key=guarded.cluster_key)
+    lib.run([workspace.program("dtd"), "--restore", backup, "--data-dir", node.data_dir, "--groups", "103"])
+    guarded.cluster.service[2] = node.start().endpoint
+    check(reads(guarded, alice) and not reads(guarded, nobody), "only Alice reads")
+    for key in (alice, nobody):
+        check_equal(exit_code(guarded, key, 2, "snapshot", "save", stolen), DENIED)
+    guarded.run("--endpoint", node.endpoint, "snapshot", "save", stolen)
+    # The manual's way to rules of its own.
+    guarded.door(2, "rm", "-r", "--yes", "@access")
+    guarded.door(2, "access", "init", "--cluster", guarded.cluster_key)
+    for _ in range(2):
+        check(not reads(guarded, alice), "the old rules are gone")
+        check_equal(exit_code(guarded, nobody, 2, "node", "settings"), DENIED)
+        guarded.run("--endpoint", node.endpoint, "put", "a", "1")
+        node.restart()
+
+
+if __name__ == "__main__":
+    lib.main(globals())

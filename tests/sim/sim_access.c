@@ -1,0 +1,601 @@
+#include "tests/sim/sim_access.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/dt_assert.h"
+#include "base/dt_error.h"
+#include "base/dt_hash.h"
+#include "base/dt_memory.h"
+#include "dtkv/core/dtkv_result.h"
+#include "raft/group/raft_change.h"
+#include "tests/sim/sim_access_judge.h"
+#include "tests/sim/sim_clock.h"
+#include "tests/sim/sim_node.h"
+#include "tests/sim/sim_restore.h"
+#include "transport/protocol/protocol_operation.h"
+#include "transport/protocol/protocol_reply.h"
+#include "transport/protocol/protocol_request.h"
+
+#define MS(n) (INT64_C (1000000) * (n))
+
+enum { FOUNDERS = 3, LONER = 4, JOINER = 5, RESTORED = 6, NODES = 6 }; // ids
+enum { RULES_GROUP = 1, LONE_GROUP = 103, SHARED_GROUP = 104 };
+
+enum {
+    EPISODES = 6,
+    ELECTION_MS = 300,
+    SPREAD_MS = 1000,  // A change of the rules holds at all nodes that can be reached after this.
+    SETTLE_MS = 10000, // Links that were cut work again after this.
+    PROBE_MS = 40,     // between two rounds of requests
+    RETRY_MS = 300,    // of the administrator
+    RETRIES_MAX = 100,
+    NO_CODE = -1,
+};
+
+typedef struct s_world s_world_t;
+
+typedef struct {
+    s_world_t *world;
+    uint32_t id;
+    dt_env_t env;
+    vfs_sim_disk_t *disk; // NULL: the node has never been started.
+    sim_clock_t *clock;
+    sim_node_t *node; // NULL: it is down.
+} s_node_t;
+
+typedef struct {
+    uint32_t node_id;
+    uint32_t client;
+    uint32_t group_id;
+    uint32_t operation;
+    unsigned permission; // that it needs; 0: it is the administrator's
+    uint32_t oldest;     // The oldest version of the rules by which it may be judged.
+    int code;            // of the reply; NO_CODE: none has come
+} s_request_t;
+
+struct s_world {
+    bool verbose;
+    dt_buffer_t *events;
+    sim_access_totals_t *totals;
+    sim_result_t *result;
+    dt_random_t random;
+    fiber_backend_sim_t *backend;
+    sim_net_t *net;
+    raft_config_t founders;
+    raft_config_t restored; // the members of the new cluster
+    bool restores_beside;   // That cluster begins a group 1, too.
+    s_node_t nodes[NODES];  // [id - 1]
+    sim_access_judge_t judge;
+    uint32_t oldest;       // No node may go by an older version of the rules.
+    s_request_t *requests; // [id - 1]
+    size_t requests_count;
+};
+
+static __attribute__ ((format (printf, 2, 3))) void s_fail (s_world_t *self, const char *format,
+                                                            ...)
+{
+    va_list arguments;
+    va_start (arguments, format);
+    if (!self->result->failure[0]) {
+        vsnprintf (self->result->failure, sizeof self->result->failure, format, arguments);
+    }
+    va_end (arguments);
+}
+
+static int64_t s_now (const s_world_t *self)
+{
+    return fiber_backend_sim_now_ns (self->backend);
+}
+
+static bool s_chance (s_world_t *self, uint64_t one_in)
+{
+    return dt_random_chance (&self->random, 1, one_in);
+}
+
+// --- requests ------------------------------------------------------------------------------------
+
+static bool s_is_served (int code)
+{
+    return code == DTKV_SUCCESS || code == DTKV_SUCCESS_OVERWRITE || code == DTKV_NOT_FOUND;
+}
+
+static void s_judge_reply (s_world_t *self, const s_request_t *request)
+{
+    self->totals->served += s_is_served (request->code);
+    self->totals->denied += request->code == -DT_ERR_DENIED;
+    self->totals->not_ready += request->code == -DT_ERR_NOT_READY;
+    if (s_is_served (request->code) &&
+        !sim_access_judge_allows (&self->judge, request->oldest, request->client,
+                                  request->permission)) {
+        s_fail (self,
+                "node %" PRIu32 " served %s in group %" PRIu32 " to client %" PRIu32
+                ", which versions %" PRIu32 " to %" PRIu32 " of the rules all forbid",
+                request->node_id, protocol_operation_name (request->operation), request->group_id,
+                request->client, request->oldest, self->judge.sent);
+    }
+}
+
+static void s_on_reply (void *argument, uint32_t client, const uint8_t *data, size_t bytes)
+{
+    s_world_t *self = argument;
+    msgpack_cursor_t cursor;
+    protocol_reply_t reply;
+    msgpack_cursor_init (&cursor, data, bytes);
+    while (protocol_reply_next (&cursor, &reply) == 1) {
+        dt_assert (reply.id >= 1 && reply.id <= self->requests_count);
+        s_request_t *request = &self->requests[reply.id - 1];
+        dt_assert (request->client == client);
+        request->code = (int) reply.code;
+        const uint64_t event[] = {reply.id, reply.code, (uint64_t) s_now (self)};
+        self->result->trace = dt_hash64 (event, sizeof event, self->result->trace);
+        dt_buffer_append (self->events, &self->result->trace, sizeof self->result->trace);
+        if (request->permission != 0) {
+            s_judge_reply (self, request);
+        }
+    }
+}
+
+// Returns the request's place in `requests`. A node that is down never answers.
+static size_t s_send (s_world_t *self, const s_request_t *request, const dt_buffer_t *body,
+                      bool is_stale)
+{
+    size_t place = self->requests_count++;
+    self->requests = dt_realloc (self->requests, self->requests_count * sizeof *self->requests);
+    self->requests[place] = *request;
+    self->requests[place].code = NO_CODE;
+    sim_node_t *node = self->nodes[request->node_id - 1].node;
+    dt_buffer_t frame = {0};
+    protocol_request_write (&frame, &(protocol_request_t){
+                                        .id = place + 1,
+                                        .operation = request->operation,
+                                        .group = request->group_id,
+                                        .timeout_ms = RETRY_MS,
+                                        .read_mode = is_stale ? RAFT_READ_STALE : 0,
+                                        .body = {body->data, body->bytes},
+                                    });
+    if (node) {
+        sim_port_push (sim_node_port (node), request->client, frame.data, frame.bytes);
+    }
+    dt_buffer_deinit (&frame);
+    return place;
+}
+
+static uint32_t s_some_group (s_world_t *self, uint32_t node_id)
+{
+    if (node_id == RESTORED && self->restores_beside && s_chance (self, 2)) {
+        return RULES_GROUP;
+    }
+    if (node_id == LONER || node_id == RESTORED) {
+        return LONE_GROUP;
+    }
+    return node_id == JOINER || s_chance (self, 2) ? SHARED_GROUP : RULES_GROUP;
+}
+
+// Have a client ask a node for something that needs a permission.
+static size_t s_probe (s_world_t *self, uint32_t node_id, uint32_t client, unsigned permission)
+{
+    s_request_t request = {
+        .node_id = node_id,
+        .client = client,
+        .group_id = s_some_group (self, node_id),
+        .operation = permission == SIM_ACCESS_READ    ? PROTOCOL_GET
+                     : permission == SIM_ACCESS_WRITE ? PROTOCOL_PUT
+                                                      : PROTOCOL_SLOW,
+        .permission = permission,
+        .oldest = self->oldest,
+    };
+    bool is_stale = request.operation == PROTOCOL_GET && s_chance (self, 2);
+    if (request.group_id == RULES_GROUP && request.operation != PROTOCOL_SLOW && !is_stale) {
+        request.oldest = self->judge.acknowledged;
+    }
+    dt_buffer_t body = {0};
+    msgpack_write_array (&body, request.operation == PROTOCOL_PUT   ? 2
+                                : request.operation == PROTOCOL_GET ? 1
+                                                                    : 0);
+    if (request.operation != PROTOCOL_SLOW) {
+        msgpack_write_text (&body, "key");
+    }
+    if (request.operation == PROTOCOL_PUT) {
+        msgpack_write_text (&body, "value");
+    }
+    size_t place = s_send (self, &request, &body, is_stale);
+    dt_buffer_deinit (&body);
+    return place;
+}
+
+// --- nodes and time ------------------------------------------------------------------------------
+
+static int64_t s_node_now_ns (const dt_env_t *env)
+{
+    return sim_clock_now_ns (((s_node_t *) env->context)->clock);
+}
+
+static int64_t s_node_wall_ms (const dt_env_t *env)
+{
+    return s_now (((s_node_t *) env->context)->world) / MS (1);
+}
+
+static uint64_t s_node_entropy (const dt_env_t *env)
+{
+    return dt_random_below (&((s_node_t *) env->context)->world->random, UINT64_MAX);
+}
+
+static void s_node_log (const dt_env_t *env, dt_log_level_t level, const char *line)
+{
+    const s_node_t *node = env->context;
+    if (node->world->verbose) {
+        fprintf (stderr, "%.3f node %" PRIu32 " %s %s\n", (double) s_now (node->world) / 1e9,
+                 node->id, dt_log_level_name (level), line);
+    }
+}
+
+// A slow disk makes the time long in which a node listens and has not yet read its logs.
+static void s_disk_delay (void *argument, vfs_sim_op_t op, uint64_t bytes, int64_t stall_ns)
+{
+    (void) op;
+    (void) bytes;
+    s_world_t *self = argument;
+    (void) fiber_sleep_until (fiber_now_ns () + stall_ns +
+                              (int64_t) dt_random_below (&self->random, MS (4)));
+}
+
+static void s_describe (raft_config_t *config, raft_node_list_t *list, uint32_t id)
+{
+    raft_node_info_t info = {.id = id};
+    snprintf (info.peer, sizeof info.peer, "tcp://node-%" PRIu32 ":9331", id);
+    snprintf (info.service, sizeof info.service, "tcp://node-%" PRIu32 ":9332", id);
+    raft_node_list_add (list, id);
+    raft_config_describe (config, &info);
+}
+
+static void s_choose_groups (const s_world_t *self, uint32_t id, sim_node_options_t *options)
+{
+    sim_node_group_t *groups = options->groups;
+    if (id <= FOUNDERS) {
+        options->bootstrap = &self->founders;
+        groups[options->groups_count++] = (sim_node_group_t){.group_id = RULES_GROUP};
+        groups[options->groups_count++] = (sim_node_group_t){.group_id = SHARED_GROUP};
+    } else if (id == RESTORED) {
+        options->bootstrap = &self->restored;
+        options->cluster_id = SIM_RESTORE_CLUSTER_ID;
+        options->net = NULL;
+        groups[options->groups_count++] =
+            (sim_node_group_t){.group_id = RULES_GROUP, .later = !self->restores_beside};
+        groups[options->groups_count++] = (sim_node_group_t){.group_id = LONE_GROUP};
+    } else {
+        options->contacts = &self->founders;
+        groups[options->groups_count++] = (sim_node_group_t){
+            .group_id = id == LONER ? LONE_GROUP : SHARED_GROUP, .later = id == LONER};
+    }
+}
+
+static void s_start (s_world_t *self, uint32_t id)
+{
+    s_node_t *node = &self->nodes[id - 1];
+    char endpoint[32];
+    snprintf (endpoint, sizeof endpoint, "tcp://node-%" PRIu32 ":9331", id);
+    dt_assert (!node->node);
+    node->disk = node->disk ? node->disk : vfs_sim_disk_new (id, &node->env);
+    sim_clock_destroy (&node->clock);
+    node->clock = sim_clock_new (self->backend, MS (1000) * id);
+    sim_node_options_t options = {
+        .env = &node->env,
+        .backend = sim_clock_base (node->clock),
+        .disk = node->disk,
+        .delay = s_disk_delay,
+        .delay_argument = self,
+        .reply = s_on_reply,
+        .reply_argument = self,
+        .placement = (sim_node_placement_t) dt_random_below (&self->random, SIM_NODE_PLACEMENTS),
+        .segment_bytes = 64 * 1024,
+        .snapshot_after_bytes = 4096,
+        .in_flight_max = 1000,
+        .store = {.limits = DTKV_LIMITS_DEFAULT},
+        .node_id = id,
+        .election_timeout_ms = ELECTION_MS,
+        .sleep_after_ms = ELECTION_MS,
+        .net = self->net,
+        .endpoint = endpoint,
+        .who = sim_access_who,
+    };
+    s_choose_groups (self, id, &options);
+    node->node = sim_node_start (&options);
+    self->totals->starts++;
+}
+
+static void s_end (s_world_t *self, uint32_t id)
+{
+    s_node_t *node = &self->nodes[id - 1];
+    if (node->node) {
+        sim_clock_detach (node->clock);
+        (s_chance (self, 2) ? sim_node_crash : sim_node_kill) (&node->node);
+    }
+}
+
+static int64_t s_next_ns (const s_node_t *node)
+{
+    return node->node ? sim_clock_to_world (node->clock, sim_node_next_ns (node->node)) : INT64_MAX;
+}
+
+static void s_pass (s_world_t *self, int64_t ms)
+{
+    int64_t until_ns = s_now (self) + MS (ms);
+    fiber_backend_t *backend = fiber_backend_sim_base (self->backend);
+    while (s_now (self) < until_ns && !self->result->failure[0]) {
+        int64_t next_ns = fiber_backend_sim_next_ns (self->backend);
+        for (size_t i = 0; i < NODES; i++) {
+            int64_t node_ns = s_next_ns (&self->nodes[i]);
+            next_ns = node_ns < next_ns ? node_ns : next_ns;
+        }
+        backend->ops->wait (backend, next_ns < until_ns ? next_ns : until_ns);
+        for (s_node_t *node = self->nodes; node < self->nodes + NODES; node++) {
+            if (s_next_ns (node) > s_now (self)) {
+                continue;
+            }
+            sim_node_turn (node->node, INT64_MIN);
+            if (sim_node_failure (node->node) != 0) {
+                s_fail (self, "node %" PRIu32 " has failed", node->id);
+            }
+        }
+    }
+}
+
+// Let time pass while clients ask all nodes that run.
+static void s_pass_probing (s_world_t *self, int64_t ms)
+{
+    for (; ms > 0; ms -= PROBE_MS) {
+        for (uint32_t id = 1; id <= NODES; id++) {
+            if (self->nodes[id - 1].node) {
+                s_probe (self, id, (uint32_t) dt_random_below (&self->random, SIM_ACCESS_CLIENTS),
+                         1U << dt_random_below (&self->random, 3));
+            }
+        }
+        s_pass (self, PROBE_MS);
+    }
+}
+
+// --- the administrator ---------------------------------------------------------------------------
+
+// Send a request to the nodes first .. last until one has carried it out. Frees the body.
+static bool s_administer (s_world_t *self, const s_request_t *wanted, uint32_t last,
+                          dt_buffer_t *body, int tries)
+{
+    s_request_t request = *wanted;
+    request.client = SIM_ACCESS_LOCAL;
+    bool is_done = false;
+    for (; tries > 0 && !is_done && !self->result->failure[0]; tries--) {
+        size_t first = self->requests_count;
+        for (request.node_id = wanted->node_id; request.node_id <= last; request.node_id++) {
+            s_send (self, &request, body, false);
+        }
+        s_pass_probing (self, RETRY_MS);
+        for (size_t i = first; i <= first + last - wanted->node_id; i++) {
+            // A comparison fails only because an earlier attempt has succeeded.
+            is_done = is_done || self->requests[i].code == DTKV_SUCCESS ||
+                      self->requests[i].code == DTKV_CAS_MISMATCH;
+        }
+    }
+    dt_buffer_deinit (body);
+    return is_done;
+}
+
+static void s_insist (s_world_t *self, const s_request_t *request, uint32_t last, dt_buffer_t *body)
+{
+    if (!s_administer (self, request, last, body, RETRIES_MAX)) {
+        s_fail (self, "the administrator's %s is never carried out",
+                protocol_operation_name (request->operation));
+    }
+}
+
+// Try to commit the newest version of the rules.
+static void s_commit_rules (s_world_t *self, int tries)
+{
+    sim_access_judge_t *judge = &self->judge;
+    if (judge->acknowledged == judge->sent) {
+        return;
+    }
+    dt_buffer_t body = {0};
+    msgpack_write_array (&body, 5);
+    msgpack_write_text (&body, judge->changed ? "@access.who.bob" : "@access.who.ann");
+    msgpack_write_uint (&body, 0); // compares the value
+    if (judge->before[0]) {
+        msgpack_write_text (&body, judge->before);
+    } else {
+        msgpack_write_nil (&body);
+    }
+    msgpack_write_text (&body, judge->rules[judge->changed]);
+    msgpack_write_uint (&body, PROTOCOL_FLAG_PARENTS);
+    const s_request_t request = {
+        .node_id = 1, .group_id = RULES_GROUP, .operation = PROTOCOL_COMPARE_AND_SET};
+    if (s_administer (self, &request, FOUNDERS, &body, tries)) {
+        judge->acknowledged = judge->sent;
+        self->totals->changes++;
+    }
+}
+
+// Give a node that has just come its group.
+static void s_admit (s_world_t *self, uint32_t id)
+{
+    raft_config_t *config = dt_zalloc (1, sizeof *config);
+    dt_buffer_t body = {0};
+    s_request_t request = {.node_id = id, .group_id = LONE_GROUP, .operation = PROTOCOL_GROUP_ADD};
+    if (id == JOINER) {
+        *config = self->founders;
+        request = (s_request_t){
+            .node_id = 1, .group_id = SHARED_GROUP, .operation = PROTOCOL_CONFIG_PREPARE};
+    }
+    s_describe (config, id == JOINER ? &config->observers : &config->voters, id);
+    raft_change_write (&body, config, 0, 0);
+    s_insist (self, &request, id == JOINER ? FOUNDERS : id, &body);
+    free (config);
+}
+
+// --- a run ---------------------------------------------------------------------------------------
+
+// When all is well, every node serves exactly what the rules allow. Without this, a node that
+// refused everything would pass.
+static void s_check_at_rest (s_world_t *self)
+{
+    size_t first = self->requests_count;
+    for (uint32_t id = 1; id <= NODES; id++) {
+        for (uint32_t client = 0; self->nodes[id - 1].node && client < SIM_ACCESS_CLIENTS;
+             client++) {
+            s_probe (self, id, client, SIM_ACCESS_READ);
+            s_probe (self, id, client, SIM_ACCESS_OPERATE);
+        }
+    }
+    s_pass (self, RETRY_MS);
+    for (size_t i = first; i < self->requests_count; i++) {
+        const s_request_t *request = &self->requests[i];
+        bool allowed = sim_access_judge_allows (&self->judge, self->judge.sent, request->client,
+                                                request->permission);
+        if (allowed ? !s_is_served (request->code) : request->code != -DT_ERR_DENIED) {
+            s_fail (self, "at rest, node %" PRIu32 " answers %s of client %" PRIu32 " with code %d",
+                    request->node_id, protocol_operation_name (request->operation), request->client,
+                    request->code);
+        }
+    }
+}
+
+// Take nodes down and cut the network, change the rules, and bring the nodes back. `comes`: a new
+// node comes with them; 0: none does.
+static void s_run_episode (s_world_t *self, uint32_t comes)
+{
+    uint32_t founders_up = 0;
+    for (uint32_t id = 1; id <= JOINER; id++) {
+        if (s_chance (self, 3)) {
+            s_end (self, id);
+        }
+        founders_up += id <= FOUNDERS && self->nodes[id - 1].node;
+    }
+    bool is_cut = s_chance (self, 2);
+    for (uint32_t id = 1; is_cut && id <= JOINER; id++) {
+        bool is_alone = s_chance (self, 3);
+        for (uint32_t other = 1; is_alone && other <= JOINER; other++) {
+            sim_net_cut (self->net, id, other, true);
+            sim_net_cut (self->net, other, id, true);
+        }
+    }
+    if (!s_chance (self, 4)) {
+        sim_access_judge_change (&self->judge, &self->random);
+        s_commit_rules (self, 5);
+    }
+    s_pass_probing (self, SPREAD_MS);
+    if (!is_cut && founders_up > FOUNDERS / 2) {
+        self->oldest = self->judge.acknowledged; // even for the nodes that have missed it
+    }
+    for (uint32_t id = 1; id <= JOINER; id++) {
+        if (!self->nodes[id - 1].node && (self->nodes[id - 1].disk || id == comes)) {
+            s_start (self, id);
+        }
+    }
+    s_pass_probing (self, 6 * ELECTION_MS);
+    sim_net_heal (self->net);
+    s_commit_rules (self, RETRIES_MAX);
+    if (comes != 0) {
+        s_admit (self, comes);
+    }
+    s_pass (self, SETTLE_MS);
+    self->oldest = self->judge.acknowledged;
+    s_check_at_rest (self);
+}
+
+// The backup of a group has the rules that held at its last write.
+static void s_run_restore (s_world_t *self)
+{
+    dt_buffer_t body = {0};
+    msgpack_write_array (&body, 2);
+    msgpack_write_text (&body, "last");
+    msgpack_write_text (&body, "write");
+    s_request_t request = {.node_id = LONER, .group_id = LONE_GROUP, .operation = PROTOCOL_PUT};
+    s_insist (self, &request, LONER, &body);
+    request.operation = PROTOCOL_SNAPSHOT_TAKE;
+    s_insist (self, &request, LONER, &body);
+    for (uint32_t id = 1; id <= JOINER; id++) {
+        s_end (self, id);
+    }
+    s_node_t *node = &self->nodes[RESTORED - 1];
+    node->clock = sim_clock_new (self->backend, 0);
+    node->disk = vfs_sim_disk_new (RESTORED, &node->env);
+    self->restores_beside = s_chance (self, 2);
+    int rc = sim_restore (self->nodes[LONER - 1].disk, LONE_GROUP, node->disk, &self->restored,
+                          &node->env);
+    if (rc != 0) {
+        s_fail (self, "the group cannot be restored: %s", dt_error_text (rc));
+        return;
+    }
+    self->totals->restores++;
+    for (int life = 0; life < 2; life++) {
+        s_end (self, RESTORED);
+        s_start (self, RESTORED);
+        s_pass_probing (self, 4 * ELECTION_MS);
+        s_check_at_rest (self);
+    }
+}
+
+static void s_init (s_world_t *self, uint64_t seed)
+{
+    dt_random_init_stream (&self->random, seed, "access");
+    self->backend = fiber_backend_sim_new (seed, true);
+    self->net = sim_net_new (self->backend, seed);
+    if (s_chance (self, 2)) {
+        sim_net_encrypt (self->net);
+    }
+    s_describe (&self->restored, &self->restored.voters, RESTORED);
+    for (uint32_t id = 1; id <= NODES; id++) {
+        s_node_t *node = &self->nodes[id - 1];
+        *node = (s_node_t){.world = self, .id = id};
+        node->env = (dt_env_t){.now_ns = s_node_now_ns,
+                               .wall_ms = s_node_wall_ms,
+                               .entropy = s_node_entropy,
+                               .log = s_node_log,
+                               .log_level = DT_LOG_INFO,
+                               .context = node};
+        if (id <= FOUNDERS) {
+            s_describe (&self->founders, &self->founders.voters, id);
+        }
+    }
+}
+
+static void s_deinit (s_world_t *self)
+{
+    for (uint32_t id = 1; id <= NODES; id++) {
+        s_end (self, id);
+        vfs_sim_disk_destroy (&self->nodes[id - 1].disk);
+        sim_clock_destroy (&self->nodes[id - 1].clock);
+    }
+    sim_net_destroy (&self->net);
+    fiber_backend_sim_destroy (&self->backend);
+    free (self->requests);
+}
+
+void sim_access_run (uint64_t seed, bool verbose, dt_buffer_t *events, void *totals,
+                     sim_result_t *result)
+{
+    s_world_t *self = dt_zalloc (1, sizeof *self);
+    *result = (sim_result_t){0};
+    self->verbose = verbose;
+    self->events = events;
+    self->totals = totals;
+    self->result = result;
+    s_init (self, seed);
+    for (uint32_t id = 1; id <= FOUNDERS; id++) {
+        s_start (self, id);
+    }
+    s_pass_probing (self, 10 * ELECTION_MS);
+    uint64_t loner_comes = dt_random_below (&self->random, EPISODES / 2);
+    uint64_t joiner_comes = (loner_comes + 1 + dt_random_below (&self->random, 2)) % (EPISODES / 2);
+    for (uint64_t episode = 0; episode < EPISODES && !result->failure[0]; episode++) {
+        s_run_episode (self, episode == loner_comes ? LONER : episode == joiner_comes ? JOINER : 0);
+    }
+    if (!result->failure[0]) {
+        s_run_restore (self);
+    }
+    result->virtual_ns = s_now (self);
+    s_deinit (self);
+    free (self);
+}

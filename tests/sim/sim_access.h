@@ -1,0 +1,29 @@
+// sim_access - a simulated cluster with access rules, whose nodes restart, join and are restored.
+//
+// Three founders host group 1, where the rules are made, and group 104. Node 4 joins with no group
+// and gets group 103 for itself. Node 5 joins group 104 only. An administrator changes the rules
+// while nodes are down or cut off, and clients with and without permissions ask every node all the
+// time. In the end group 103 is restored by itself as a new cluster.
+//
+// The invariant: no request is served that the last committed rules forbid. A node that cannot
+// reach the others may go by older rules, but by none older than it had while it could.
+
+#ifndef SIM_ACCESS_H
+#define SIM_ACCESS_H
+
+#include "tests/sim/sim_main.h"
+
+typedef struct {
+    uint64_t changes;   // of the rules
+    uint64_t starts;    // of nodes
+    uint64_t restores;  // of a group by itself
+    uint64_t served;    // requests
+    uint64_t denied;    // requests
+    uint64_t not_ready; // requests
+} sim_access_totals_t;
+
+// Run one seed; see sim_program_t.
+void sim_access_run (uint64_t seed, bool verbose, dt_buffer_t *events, void *totals,
+                     sim_result_t *result);
+
+#endif // SIM_ACCESS_H

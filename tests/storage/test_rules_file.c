@@ -1,0 +1,86 @@
+#include <check.h>
+#include <string.h>
+
+#include "base/dt_error.h"
+#include "storage/node/rules_file.h"
+#include "storage/vfs/vfs_sim.h"
+#include "tests/run_suite.h"
+
+enum { CLUSTER = 7, HEADER_BYTES = 24, VERSION_AT = 8 };
+
+static void s_quiet (const dt_env_t *env, dt_log_level_t level, const char *line)
+{
+    (void) env;
+    (void) level;
+    (void) line;
+}
+
+static const dt_env_t s_env = {.log = s_quiet, .log_level = DT_LOG_ERROR};
+
+static int s_save (vfs_sim_disk_t *disk, const char *text)
+{
+    vfs_sim_t *mount = vfs_sim_mount (disk, "", NULL, NULL);
+    dt_buffer_t record = {0};
+    dt_buffer_append (&record, text, strlen (text));
+    int rc = rules_file_save (vfs_sim_vfs (mount), CLUSTER, &record);
+    dt_buffer_deinit (&record);
+    vfs_sim_unmount (&mount);
+    return rc;
+}
+
+// Returns the error, or else whether the file holds this text.
+static int s_holds (vfs_sim_disk_t *disk, uint64_t cluster_id, const char *text)
+{
+    vfs_sim_t *mount = vfs_sim_mount (disk, "", NULL, NULL);
+    dt_buffer_t record = {0};
+    int rc = rules_file_load (vfs_sim_vfs (mount), cluster_id, &record);
+    ck_assert ((rc == 0) == (record.bytes > 0));
+    if (rc == 0) {
+        rc = record.bytes == strlen (text) && memcmp (record.data, text, record.bytes) == 0;
+    }
+    dt_buffer_deinit (&record);
+    vfs_sim_unmount (&mount);
+    return rc;
+}
+
+START_TEST (a_power_cut_leaves_the_old_record_or_the_new_one)
+{
+    int rc = DT_ERR_IO;
+    for (uint64_t step = 1; rc != 0; step++) {
+        vfs_sim_disk_t *disk = vfs_sim_disk_new ((uint64_t) _i, &s_env);
+        ck_assert_int_eq (s_holds (disk, CLUSTER, ""), DT_ERR_NOT_FOUND);
+        ck_assert_int_eq (s_save (disk, "old"), 0);
+        vfs_sim_crash_at (disk, step);
+        rc = s_save (disk, "newer");
+        vfs_sim_crash (disk);
+        ck_assert (s_holds (disk, CLUSTER, "newer") == 1 ||
+                   (rc != 0 && s_holds (disk, CLUSTER, "old") == 1));
+        vfs_sim_disk_destroy (&disk);
+    }
+}
+END_TEST
+
+START_TEST (a_damaged_or_foreign_file_is_not_believed)
+{
+    for (uint64_t offset = 0; offset < HEADER_BYTES + strlen ("rules"); offset++) {
+        vfs_sim_disk_t *disk = vfs_sim_disk_new (1, &s_env);
+        ck_assert_int_eq (s_save (disk, "rules"), 0);
+        ck_assert_int_eq (s_holds (disk, CLUSTER + 1, "rules"), DT_ERR_FOREIGN);
+        ck_assert_int_eq (vfs_sim_rot (disk, RULES_FILE_NAME, offset, 2), 0);
+        bool is_version = offset >= VERSION_AT && offset < VERSION_AT + sizeof (uint32_t);
+        ck_assert_int_eq (s_holds (disk, CLUSTER, "rules"),
+                          is_version ? DT_ERR_NEWER_FORMAT : DT_ERR_CORRUPT);
+        vfs_sim_disk_destroy (&disk);
+    }
+}
+END_TEST
+
+int main (void)
+{
+    Suite *suite = suite_create ("rules_file");
+    TCase *tcase = tcase_create ("file");
+    tcase_add_loop_test (tcase, a_power_cut_leaves_the_old_record_or_the_new_one, 1, 20);
+    tcase_add_test (tcase, a_damaged_or_foreign_file_is_not_believed);
+    suite_add_tcase (suite, tcase);
+    return run_suite (suite);
+}
