@@ -159,7 +159,8 @@ const dtctl_flag_t dtctl_key_flags[] = {
     {"cluster", 0, "FILE", "new: the cluster's file, or its public key", false},
     {"name", 0, "TEXT", "new: whose key it is", false},
     {"force", 0, NULL, "new, new-cluster: replace a file that is there; its key is lost", false},
-    {"finish", 0, NULL, "rotate: take the old pair out", false},
+    {"switch", 0, NULL, "rotate: have nodes present the new key", false},
+    {"finish", 0, NULL, "rotate: remove the old key", false},
     {0},
 };
 const dtctl_flag_t dtctl_access_flags[] = {
