@@ -67,6 +67,7 @@ static void s_show (dtctl_t *self, const key_file_t *file, const char *path)
     s_show_key (self, "cluster_key", &file->cluster_keys[0], file->cluster_key_count > 0);
     s_show_key (self, "cluster_key_2", &file->cluster_keys[1], file->cluster_key_count > 1);
     s_show_text (self, "endpoints", file->endpoints);
+    s_show_text (self, "rotation_step", key_file_step_name (file->step));
     dtctl_output_end (self->out);
 }
 
@@ -242,35 +243,70 @@ static int s_trust (dtctl_t *self, const char *path, const char *cluster)
     return rc;
 }
 
+static int s_rotate_announce (dtctl_t *self, key_file_t *file, const char *path)
+{
+    curve_keyring_t *own = &file->own;
+    if (own->count == CURVE_KEYRING_PAIRS) {
+        dtctl_complain ("%s already has a new key and an old key: complete that rotation first, "
+                        "with %s--finish",
+                        path, file->step == KEY_FILE_ANNOUNCED ? "--switch and then " : "");
+        return DTCTL_EXIT_PRECONDITION;
+    }
+    own->pairs[1] = own->pairs[0];
+    own->count = 2;
+    file->step = KEY_FILE_ANNOUNCED;
+    int rc = s_make_pair (&own->pairs[0]);
+    return rc ? rc : s_save (self, file, path, true);
+}
+
+static int s_rotate_switch (dtctl_t *self, key_file_t *file, const char *path)
+{
+    if (file->own.count == 1) {
+        dtctl_complain ("%s has no new key to switch to: add one with dtctl key rotate %s", path,
+                        path);
+        return DTCTL_EXIT_PRECONDITION;
+    }
+    file->step = KEY_FILE_SWITCHED;
+    return s_save (self, file, path, true);
+}
+
+// Scripts written for version 0.2.0 finish without a switch, so that is not an error.
+static int s_rotate_finish (dtctl_t *self, key_file_t *file, const char *path)
+{
+    curve_keyring_t *own = &file->own;
+    if (own->count == 1) {
+        dtctl_complain ("%s has one pair: there is nothing to finish", path);
+        return 0;
+    }
+    bool skips_switch = file->step == KEY_FILE_ANNOUNCED;
+    curve_wipe (&own->pairs[1], sizeof own->pairs[1]);
+    own->count = 1;
+    file->step = KEY_FILE_NO_STEP;
+    int rc = s_save (self, file, path, true);
+    if (rc == 0 && skips_switch) {
+        dtctl_complain ("note: --switch was skipped, so each node switches to the new key when it "
+                        "reads this file. Reload all nodes within ten minutes");
+    }
+    return rc;
+}
+
 static int s_rotate (dtctl_t *self, const char *path, const char *cluster)
 {
     (void) cluster;
-    bool finish = dtctl_args_has (&self->args, "finish");
+    bool switches = dtctl_args_has (&self->args, "switch");
+    bool finishes = dtctl_args_has (&self->args, "finish");
+    if (switches && finishes) {
+        return dtctl_usage (self, "key rotate: --switch and --finish are separate steps; reload "
+                                  "all nodes between them");
+    }
     key_file_t file;
     int rc = s_load (&file, path, KEY_FILE_CLUSTER);
     if (rc != 0) {
         return rc;
     }
-    curve_keyring_t *own = &file.own;
-    if (finish && own->count == 1) {
-        dtctl_complain ("%s has one pair: there is nothing to finish", path);
-        key_file_wipe (&file);
-        return 0;
-    }
-    if (!finish && own->count == CURVE_KEYRING_PAIRS) {
-        dtctl_complain ("%s has a new pair and an old one: take the old one out first, with "
-                        "--finish, when no node and no client uses it any more",
-                        path);
-        rc = DTCTL_EXIT_PRECONDITION;
-    } else if (finish) {
-        curve_wipe (&own->pairs[1], sizeof own->pairs[1]);
-        own->count = 1;
-    } else {
-        own->pairs[1] = own->pairs[0];
-        own->count = 2;
-        rc = s_make_pair (&own->pairs[0]);
-    }
-    rc = rc ? rc : s_save (self, &file, path, true);
+    rc = switches   ? s_rotate_switch (self, &file, path)
+         : finishes ? s_rotate_finish (self, &file, path)
+                    : s_rotate_announce (self, &file, path);
     key_file_wipe (&file);
     return rc;
 }
@@ -286,7 +322,7 @@ typedef struct {
 static const char *const s_no_flags[] = {NULL};
 static const char *const s_new_flags[] = {"cluster", "name", "force", NULL};
 static const char *const s_new_cluster_flags[] = {"force", NULL};
-static const char *const s_rotate_flags[] = {"finish", NULL};
+static const char *const s_rotate_flags[] = {"switch", "finish", NULL};
 
 static const s_verb_t s_verbs[] = {
     {"new-cluster", s_new_cluster, false, false, s_new_cluster_flags},

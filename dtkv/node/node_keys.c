@@ -6,7 +6,19 @@
 #include "dtkv/node/node_listen.h"
 #include "transport/security/key_file_posix.h"
 
-static int s_read (const char *path, curve_keyring_t *keys, node_complaint_t *why)
+// Whether a node presents the old pair of a file that has two.
+static bool s_presents_old (const key_file_t *file, const curve_keyring_t *before)
+{
+    if (file->step != KEY_FILE_NO_STEP) {
+        return file->step == KEY_FILE_ANNOUNCED;
+    }
+    // Version 0.2.0 wrote this file. Its procedure switches with the second reading, or a restart.
+    return before && !curve_keyring_has (before, &file->own.pairs[0].public_key) &&
+           curve_keyring_has (&file->own, &before->pairs[0].public_key);
+}
+
+static int s_read (const char *path, const curve_keyring_t *before, curve_keyring_t *keys,
+                   const char **state, node_complaint_t *why)
 {
     key_file_t file;
     key_file_complaint_t reason;
@@ -15,21 +27,20 @@ static int s_read (const char *path, curve_keyring_t *keys, node_complaint_t *wh
         return node_complain (why, "cluster-key: %s", reason.text);
     }
     *keys = file.own;
+    if (keys->count > 1 && s_presents_old (&file, before)) {
+        keys->pairs[0] = file.own.pairs[1];
+        keys->pairs[1] = file.own.pairs[0];
+        *state = file.step == KEY_FILE_ANNOUNCED
+                     ? ", the old key, and also accepts the new key; the next step is dtctl key "
+                       "rotate --switch"
+                     : ", the old key; the file has no rotation-step, so the next reload or "
+                       "restart switches to the new key";
+    } else if (keys->count > 1) {
+        *state = ", the new key, and still accepts the old key; the next step is dtctl key rotate "
+                 "--finish";
+    }
     key_file_wipe (&file);
     return 0;
-}
-
-bool node_keys_wait (curve_keyring_t *keys, const curve_keyring_t *before)
-{
-    bool is_new = !curve_keyring_has (before, &keys->pairs[0].public_key);
-    if (!is_new || !curve_keyring_has (keys, &before->pairs[0].public_key)) {
-        return false;
-    }
-    curve_pair_t first = keys->pairs[0];
-    keys->pairs[0] = keys->pairs[1];
-    keys->pairs[1] = first;
-    curve_wipe (&first, sizeof first);
-    return true;
 }
 
 const char *node_keys_exposed (const node_config_t *config)
@@ -44,9 +55,12 @@ const char *node_keys_exposed (const node_config_t *config)
                                                                           : NULL;
 }
 
-int node_keys_load (const node_config_t *config, curve_keyring_t *keys, node_complaint_t *why)
+// *state is set while the key is being changed: static text that follows the key in a log line.
+static int s_load (const node_config_t *config, const curve_keyring_t *before,
+                   curve_keyring_t *keys, const char **state, node_complaint_t *why)
 {
     *keys = (curve_keyring_t){0};
+    *state = "";
     const char *exposed = node_keys_exposed (config);
     if (exposed && config->insecure == NODE_INSECURE_NO) {
         return node_complain (
@@ -57,16 +71,40 @@ int node_keys_load (const node_config_t *config, curve_keyring_t *keys, node_com
             "FILE. Or, on a network where you trust everybody: --insecure yes",
             exposed);
     }
-    return *config->cluster_key ? s_read (config->cluster_key, keys, why) : 0;
+    return *config->cluster_key ? s_read (config->cluster_key, before, keys, state, why) : 0;
+}
+
+int node_keys_load (const node_config_t *config, curve_keyring_t *keys, node_complaint_t *why)
+{
+    const char *state;
+    return s_load (config, NULL, keys, &state, why);
+}
+
+int node_keys_reload (const node_config_t *config, const dt_env_t *env,
+                      const curve_keyring_t *before, curve_keyring_t *keys, node_complaint_t *why)
+{
+    const char *state;
+    char text[CURVE_KEY_TEXT_BYTES];
+    int rc = s_load (config, before, keys, &state, why);
+    if (rc == 0) {
+        dt_log_info (env, "node", "cluster-key was read again: shows %s%s",
+                     curve_key_text (&keys->pairs[0].public_key, text), state);
+    }
+    return rc;
 }
 
 int node_keys_begin (const node_config_t *config, const dt_env_t *env, curve_keyring_t *keys)
 {
     node_complaint_t why;
-    int rc = node_keys_load (config, keys, &why);
+    const char *state;
+    char text[CURVE_KEY_TEXT_BYTES];
+    int rc = s_load (config, NULL, keys, &state, &why);
     const char *exposed = node_keys_exposed (config);
     if (rc != 0) {
         dt_log_error (env, "node", "%s", why.text);
+    } else if (*state) {
+        dt_log_info (env, "node", "cluster-key is being changed: shows %s%s",
+                     curve_key_text (&keys->pairs[0].public_key, text), state);
     } else if (exposed && config->insecure == NODE_INSECURE_YES) {
         dt_log_info (env, "node", "whoever reaches %s may do everything (insecure yes)", exposed);
     } else if (exposed) {

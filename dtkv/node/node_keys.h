@@ -9,21 +9,22 @@
 #include "dtkv/node/node_config.h"
 #include "transport/security/curve_key.h"
 
-// Read the file that the setting cluster-key names; without one there are no pairs. The caller wipes
-// *keys. DT_ERR_USAGE: the file is of no use, or the node would be open to others and must not be;
+// Read the file that the setting cluster-key names; without one there are no pairs. The pair
+// that the node presents comes first. The caller wipes *keys.
+// DT_ERR_USAGE: the file is of no use, or the node would be open to others and must not be;
 // *why says so, with the remedy.
 int node_keys_load (const node_config_t *config, curve_keyring_t *keys, node_complaint_t *why);
 
 // The same at the start: logs what is wrong, and whether others reach the node without a key.
 int node_keys_begin (const node_config_t *config, const dt_env_t *env, curve_keyring_t *keys);
 
+// The same for a running node; logs which key it presents from now on. The file's rotation step
+// decides that, so reading a file twice changes nothing. `before` is what the node had: its public
+// keys matter only for a file of version 0.2.0, which has two pairs and no step.
+int node_keys_reload (const node_config_t *config, const dt_env_t *env,
+                      const curve_keyring_t *before, curve_keyring_t *keys, node_complaint_t *why);
+
 // The endpoint by which others reach a node without a key; NULL: none.
 const char *node_keys_exposed (const node_config_t *config);
-
-// A pair that a running node has just learnt must not be shown before the others know it, too, or
-// they could not reach it. So a node that reads both goes on showing the one it showed; reading them
-// again says that all know both. before: what it had, of which only the public keys are looked at.
-// True: *keys has changed places.
-bool node_keys_wait (curve_keyring_t *keys, const curve_keyring_t *before);
 
 #endif // NODE_KEYS_H

@@ -52,19 +52,11 @@ static void s_remember (node_ports_t *self, const curve_keyring_t *keys)
 int node_ports_read_keys (node_ports_t *self, const node_config_t *config, const dt_env_t *env,
                           curve_keyring_t *keys, node_complaint_t *why)
 {
-    char text[CURVE_KEY_TEXT_BYTES];
-    int rc = node_keys_load (config, keys, why);
-    if (rc != 0) {
-        return rc;
+    int rc = node_keys_reload (config, env, &self->known, keys, why);
+    if (rc == 0) {
+        s_remember (self, keys);
     }
-    bool waits = node_keys_wait (keys, &self->known);
-    s_remember (self, keys);
-    dt_log_info (env, s_part, "cluster-key was read again: shows %s%s",
-                 curve_key_text (&keys->pairs[0].public_key, text),
-                 waits ? "; the new one when it is read once more: first have all nodes read it"
-                 : keys->count > 1 ? ", and still takes the old one"
-                                   : "");
-    return 0;
+    return rc;
 }
 
 static int s_judge (node_ports_t *self, const curve_keyring_t *keys, const dt_env_t *env)

@@ -152,6 +152,7 @@ def test_a_client_goes_on_while_the_clusters_key_is_changed(workspace: lib.Works
     read_again()
     writes("2")
     check(connects(old), "the old one is still shown")
+    key(workspace, "rotate", "cluster.key", "--switch")
     read_again()
     lib.until(lambda: connects(new), "the new one is shown")
     check(not connects(old), "the old one is shown no more")

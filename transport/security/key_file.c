@@ -72,6 +72,24 @@ static int s_read_kind (const reading_t *self, const char *value)
                                     self->line);
 }
 
+const char *key_file_step_name (key_file_step_t step)
+{
+    static const char *const names[] = {"", "announced", "switched"};
+    return names[step];
+}
+
+static int s_read_step (const reading_t *self, const char *value)
+{
+    for (key_file_step_t step = KEY_FILE_ANNOUNCED; step <= KEY_FILE_SWITCHED; step++) {
+        if (strcmp (value, key_file_step_name (step)) == 0) {
+            self->file->step = step;
+            return 0;
+        }
+    }
+    return key_file_complain (self->why, "line %u: rotation-step must be announced or switched",
+                              self->line);
+}
+
 static int s_read_key (const reading_t *self, curve_key_t *key, bool is_there, const char *name,
                        const char *value)
 {
@@ -142,6 +160,9 @@ static int s_read_line (const reading_t *self, const char *name, const char *val
     if (strcmp (name, "kind") == 0) {
         return s_read_kind (self, value);
     }
+    if (strcmp (name, "rotation-step") == 0) {
+        return s_read_step (self, value);
+    }
     if (strcmp (name, "name") == 0) {
         return s_read_text (self, file->name, sizeof file->name, name, value);
     }
@@ -171,6 +192,11 @@ static int s_finish (const reading_t *self)
         return key_file_complain (self->why, self->has_public[1]
                                                  ? "it has an old pair of keys and no new one"
                                                  : "there is no key in it");
+    }
+    // A copy that ends after the new pair would otherwise look like a finished rotation.
+    if (self->file->step != KEY_FILE_NO_STEP && own->count == 1) {
+        return key_file_complain (self->why, "it has a rotation-step but no curve-old pair; copy "
+                                             "the whole file again, or remove that line");
     }
     self->file->is_public = !self->has_secret[0];
     if (own->count > 1 && self->has_secret[0] != self->has_secret[1]) {
@@ -270,6 +296,9 @@ static void s_format_metadata (const key_file_t *self, dt_buffer_t *out)
     dt_buffer_printf (out, "metadata\n");
     if (kinds[self->kind]) {
         dt_buffer_printf (out, "    kind = \"%s\"\n", kinds[self->kind]);
+    }
+    if (self->step != KEY_FILE_NO_STEP) {
+        dt_buffer_printf (out, "    rotation-step = \"%s\"\n", key_file_step_name (self->step));
     }
     if (*self->name) {
         dt_buffer_printf (out, "    name = \"%s\"\n", self->name);

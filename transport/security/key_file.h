@@ -5,15 +5,18 @@
 //
 //     metadata                              metadata
 //         kind = "cluster"                      kind = "client"
-//     curve                                     name = "alice"
-//         public-key = "KEY"                    cluster-key = "KEY,KEY"
-//         secret-key = "KEY"                    endpoints = "tcp://db1:9332,tcp://db2:9332"
-//     curve-old                             curve
-//         public-key = "KEY"                    public-key = "KEY"
-//         secret-key = "KEY"                    secret-key = "KEY"
+//         rotation-step = "announced"           name = "alice"
+//     curve                                     cluster-key = "KEY,KEY"
+//         public-key = "KEY"                    endpoints = "tcp://db1:9332,tcp://db2:9332"
+//         secret-key = "KEY"                curve
+//     curve-old                                 public-key = "KEY"
+//         public-key = "KEY"                    secret-key = "KEY"
+//         secret-key = "KEY"
 //
-// `curve-old` and the second cluster-key are there while a cluster's key is changed. All in the
-// metadata may be missing, also in files that zcert made. A public file has no secret-key.
+// `rotation-step`, `curve-old` and the second cluster-key are there while the cluster key is being
+// changed. `curve` is the new pair at every step. Version 0.2.0 ignores `rotation-step`, like any
+// line that it does not know. Everything in the metadata may be missing, as in files that zcert made.
+// A public file has no secret-key.
 
 #ifndef KEY_FILE_H
 #define KEY_FILE_H
@@ -35,6 +38,15 @@ typedef enum {
     KEY_FILE_CLIENT,
 } key_file_kind_t;
 
+// How far a change of the cluster key has come. In both steps nodes accept both pairs.
+//
+//     one pair --rotate--> ANNOUNCED --rotate --switch--> SWITCHED --rotate --finish--> one pair
+typedef enum {
+    KEY_FILE_NO_STEP,   // the file has one pair, or version 0.2.0 wrote it
+    KEY_FILE_ANNOUNCED, // nodes still present the old pair
+    KEY_FILE_SWITCHED,  // nodes present the new pair
+} key_file_step_t;
+
 typedef struct {
     key_file_kind_t kind;
     char name[KEY_FILE_NAME_BYTES]; // whose key it is; "": not said
@@ -43,7 +55,11 @@ typedef struct {
     curve_key_t cluster_keys[CURVE_KEYRING_PAIRS]; // of a client: public keys, to be tried in order
     size_t cluster_key_count;
     char endpoints[KEY_FILE_ENDPOINTS_BYTES]; // of a client, joined by commas; "": not said
+    key_file_step_t step;                     // only a file with two pairs has one
 } key_file_t;
+
+// The name of a step, as files and dtctl spell it; "" for KEY_FILE_NO_STEP.
+const char *key_file_step_name (key_file_step_t step);
 
 // What is wrong with a file, with the remedy. Shows no secret.
 typedef struct {
