@@ -97,6 +97,9 @@ void raft_group_on_lost (raft_group_t *self, const peer_reached_t *lost)
 
 void raft_group_on_renews (raft_group_t *self, const peer_renews_t *renews)
 {
+    if (renews->node_id == self->options.node_id) {
+        self->options.node_key = renews->key; // for a core that is still to be created
+    }
     if (self->core) {
         raft_group_step (self, &(raft_event_t){
                                    .kind = RAFT_EVENT_PEER_RENEWS,
