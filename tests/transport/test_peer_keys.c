@@ -53,6 +53,19 @@ START_TEST (both_keys_count_until_the_new_one_is_heard)
 }
 END_TEST
 
+START_TEST (a_replaced_key_is_heard_for_a_while_but_is_not_current)
+{
+    curve_key_t old_key = s_key (OLD), new_key = s_key (NEW);
+    uint8_t old = s_add (OLD);
+    s_add (NEW);
+    ck_assert (peer_known_is_current (&s_known, peer_known_who (NODE, &old_key)));
+    peer_known_drop (&s_known, old);
+    ck_assert (s_hear (OLD));
+    ck_assert (!peer_known_is_current (&s_known, peer_known_who (NODE, &old_key)));
+    ck_assert (peer_known_is_current (&s_known, peer_known_who (NODE, &new_key)));
+}
+END_TEST
+
 START_TEST (who_keeps_to_the_old_key_is_told_of_the_new_one)
 {
     uint8_t old = s_add (OLD);
@@ -157,6 +170,7 @@ int main (void)
     TCase *tests = tcase_create ("peer_keys");
     tcase_add_checked_fixture (tests, s_setup, NULL);
     tcase_add_test (tests, both_keys_count_until_the_new_one_is_heard);
+    tcase_add_test (tests, a_replaced_key_is_heard_for_a_while_but_is_not_current);
     tcase_add_test (tests, who_keeps_to_the_old_key_is_told_of_the_new_one);
     tcase_add_test (tests, a_key_that_one_group_still_has_counts);
     tcase_add_test (tests, a_change_that_was_taken_back_leaves_the_old_key);

@@ -62,6 +62,17 @@ uint64_t peer_known_who (uint32_t node_id, const curve_key_t *key)
     return curve_key_number (key->bytes) >> WHO_KEY_SHIFT << WHO_KEY_SHIFT | node_id;
 }
 
+bool peer_known_is_current (const peer_known_t *self, uint64_t who)
+{
+    for (size_t i = 0; i < PEER_KNOWN_KEYS; i++) {
+        const peer_known_key_t *known = &self->keys[i];
+        if (known->groups > 0 && peer_known_who ((uint32_t) who, &known->key) == who) {
+            return true;
+        }
+    }
+    return false;
+}
+
 // The node shows a key that groups have: it needs the others no more.
 static void s_end_old (peer_known_t *self, int64_t until_ns)
 {

@@ -40,6 +40,9 @@ bool peer_known_counts (const peer_known_t *self, size_t place, int64_t now_ns);
 // and which of its keys.
 uint64_t peer_known_who (uint32_t node_id, const curve_key_t *key);
 
+// Whether `who` proves a key that some group still has in its configuration.
+bool peer_known_is_current (const peer_known_t *self, uint64_t who);
+
 typedef enum {
     PEER_KNOWN_BY_NONE, // that key does not count
     PEER_KNOWN_BY_OLD,  // it does, but the node should have come by another one long since

@@ -47,6 +47,7 @@ bool peer_link_connected (const peer_link_t *self, int64_t now_ns)
 bool peer_link_is_proven (peer_link_t *self, uint64_t who, int64_t now_ns)
 {
     self->known_by = PEER_KNOWN_BY_NONE;
+    self->who = who;
     if (!self->links->port->closed) {
         return true;
     }

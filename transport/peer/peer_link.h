@@ -47,6 +47,7 @@ typedef struct {
     uint32_t memberships;                       // of them, those it is a member of
     int64_t former_until_ns;                    // it was one: its last words may be on their way
     peer_known_t known;                         // its own keys, by configurations
+    uint64_t who;                               // what the connection of its last frame proves
     peer_known_by_t known_by;                   // what its last frame came by; NONE: the cluster's
     int64_t keyless_until_ns;                   // it may not know yet that it is known by that
     uint32_t members[PEER_MEMBERS_MAX];         // of its groups, as it told

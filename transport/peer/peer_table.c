@@ -286,20 +286,6 @@ static void s_know_me (peer_table_t *self, peer_group_t *group, const curve_key_
     }
 }
 
-void peer_table_renew (peer_table_t *self, const curve_key_t *own)
-{
-    self->links->own = *own;
-    self->outdated = 0;
-    for (size_t i = 0; i < self->groups_count; i++) {
-        self->outdated += s_is_outdated (self, &self->groups[i]);
-    }
-    self->remind_ns = 0;
-    for (size_t i = 0; i < self->peers_count; i++) {
-        self->peers[i]->members_ns = 0; // it is told with the members
-    }
-    s_settle_own (self);
-}
-
 static void s_tell_key (peer_table_t *self, const peer_group_t *group, uint32_t node_id,
                         const curve_key_t *key)
 {
@@ -311,6 +297,29 @@ static void s_tell_key (peer_table_t *self, const peer_group_t *group, uint32_t 
     actor_answer (self->actor, group->actor, &renews->message);
 }
 
+static void s_tell_own (peer_table_t *self, const peer_group_t *group)
+{
+    if (group->group_id != PEER_GROUP_OF_NODE) {
+        s_tell_key (self, group, self->links->node_id, &self->links->own);
+    }
+}
+
+void peer_table_renew (peer_table_t *self, const curve_key_t *own)
+{
+    self->links->own = *own;
+    self->has_renewed = true;
+    self->outdated = 0;
+    for (size_t i = 0; i < self->groups_count; i++) {
+        s_tell_own (self, &self->groups[i]);
+        self->outdated += s_is_outdated (self, &self->groups[i]);
+    }
+    self->remind_ns = 0;
+    for (size_t i = 0; i < self->peers_count; i++) {
+        self->peers[i]->members_ns = 0; // it is told with the members
+    }
+    s_settle_own (self);
+}
+
 void peer_table_remind (peer_table_t *self, int64_t now_ns)
 {
     if (self->outdated == 0 || now_ns < self->remind_ns) {
@@ -319,13 +328,17 @@ void peer_table_remind (peer_table_t *self, int64_t now_ns)
     self->remind_ns = now_ns + self->links->dead_after_ns;
     for (size_t i = 0; i < self->groups_count; i++) {
         if (s_is_outdated (self, &self->groups[i])) {
-            s_tell_key (self, &self->groups[i], self->links->node_id, &self->links->own);
+            s_tell_own (self, &self->groups[i]);
         }
     }
 }
 
 void peer_table_renews (peer_table_t *self, const peer_link_t *peer, const curve_key_t *key)
 {
+    // A replaced key is still heard for a while, but it must not be able to put itself back.
+    if (!peer_known_is_current (&peer->known, peer->who)) {
+        return;
+    }
     for (size_t i = 0; i < self->groups_count; i++) {
         const peer_group_t *group = &self->groups[i];
         for (uint32_t j = 0; j < group->members; j++) {
@@ -382,6 +395,9 @@ void peer_table_add_group (peer_table_t *self, uint32_t group_id, actor_t *actor
              (self->groups_count - place) * sizeof *self->groups);
     self->groups[place] = (peer_group_t){.group_id = group_id, .actor = actor};
     self->groups_count++;
+    if (self->has_renewed) { // the group may have been created just before the change
+        s_tell_own (self, &self->groups[place]);
+    }
 }
 
 void peer_table_remove_group (peer_table_t *self, uint32_t group_id)

@@ -33,6 +33,7 @@ typedef struct {
     size_t peers_count;   //
     size_t strangers;     // peers without references
     size_t outdated;      // groups that know this node by another key than its newest
+    bool has_renewed;     // this node has changed its key since it started
     int64_t remind_ns;    // when they are to be told again
     peer_link_t *last;    // found last by find_again
 } peer_table_t;
@@ -66,13 +67,15 @@ bool peer_table_believes (const peer_table_t *self, const peer_link_t *peer, int
 // A peer came, or came back, perhaps in a new life: tell the groups that name it.
 void peer_table_reached (peer_table_t *self, peer_link_t *peer, bool new_life);
 
-// This node has another key: groups and nodes are told until all groups have it.
+// This node has another key. Each of its groups is told at once, so that none puts the old key back
+// when it comes to lead. Groups and nodes are then reminded until all groups have the new key.
 void peer_table_renew (peer_table_t *self, const curve_key_t *own);
 
 // Tell this node's groups of its key, as long as some have another.
 void peer_table_remind (peer_table_t *self, int64_t now_ns);
 
-// A peer has another key: tell the groups that know it by one that is not this.
+// A peer has another key: tell the groups that know it by one that is not this. Ignored if the peer
+// said so with a key that has been replaced in every group.
 void peer_table_renews (peer_table_t *self, const peer_link_t *peer, const curve_key_t *key);
 
 // Tell the groups that name a peer if it has fallen silent.
