@@ -7,6 +7,7 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/cli/dtctl_key_file.h"
+#include "dtkv/client/client_open.h"
 #include "transport/security/key_file_posix.h"
 
 int dtctl_secret_init (dtctl_secret_t *self, const char *named, key_file_complaint_t *why)
@@ -84,8 +85,8 @@ static int s_open_with_key (dtctl_secret_t *self, dt_client_t **client,
     }
     dt_buffer_t text = {0};
     key_file_format (&self->file, &text);
-    int code = dt_client_open_with_key (client, options, dt_bytes (text.data, text.bytes), error,
-                                        error_bytes);
+    const client_open_key_t key = {.text = dt_bytes (text.data, text.bytes), .file = self->path};
+    int code = client_open_following (client, options, &key, error, error_bytes);
     curve_wipe (text.data, text.capacity);
     dt_buffer_deinit (&text);
     return code;

@@ -6,6 +6,8 @@
 
 #include "dtkv/client/client_internal.h"
 
+enum { KEY_READ_EVERY_MS = 100 }; // at most, however many requests are denied
+
 // On a thread that looked a host up.
 static void s_found (void *loop)
 {
@@ -67,9 +69,9 @@ static client_wire_t *s_new_wire (client_loop_t *self, uint32_t number, const ch
     if (link->state == LINK_ASKING) {
         return client_wire_ask_new (&options);
     }
-    return self->zmq_context ? client_wire_zmq_new (&options, self->zmq_context, &self->door.secret,
-                                                    link->cluster_key)
-                             : client_wire_plain_new (&options);
+    return self->zmq_context
+               ? client_wire_zmq_new (&options, self->zmq_context, &self->secret, link->cluster_key)
+               : client_wire_plain_new (&options);
 }
 
 void client_link_close (client_loop_t *self, uint32_t number, int linger_ms)
@@ -216,9 +218,52 @@ void client_link_start (client_loop_t *self, uint32_t number)
     s_resolve (self, number);
 }
 
+// Read the key file again. If its keys have changed, handshakes with the old keys are started over.
+// A new client key ends the working connections too, so that all nodes see one identity.
+static client_key_change_t s_read_key_file (client_loop_t *self, key_file_complaint_t *why)
+{
+    client_key_change_t change = client_key_file_read (&self->door.key_file, &self->secret, why);
+    if (change == CLIENT_KEY_SAME || change == CLIENT_KEY_UNUSABLE) {
+        return change;
+    }
+    atomic_store (&self->has_new_keys, true);
+    self->check = true;
+    for (uint32_t i = 0; i < self->link_count; i++) {
+        client_link_t *link = &self->links[i];
+        bool is_open = link->state == LINK_HELLO || link->state == LINK_READY;
+        link->refusal = NULL;
+        link->failures = 0;
+        link->cluster_key = 0;
+        if (link->wire && (!is_open || change == CLIENT_KEY_NEW_CLIENT)) {
+            s_back_off (self, i);
+        }
+    }
+    return change;
+}
+
+bool client_links_denied (client_loop_t *self)
+{
+    if (self->now_ms < self->key_read_due_ms) {
+        return false;
+    }
+    self->key_read_due_ms = self->now_ms + KEY_READ_EVERY_MS;
+    key_file_complaint_t why;
+    return s_read_key_file (self, &why) == CLIENT_KEY_NEW_CLIENT;
+}
+
 static void s_refuse (client_loop_t *self, uint32_t number, client_end_t end)
 {
-    self->links[number].refusal = client_secret_refusal (&self->door.secret, end);
+    key_file_complaint_t why;
+    const char *refusal = client_secret_refusal (&self->secret, end);
+    client_key_change_t change = refusal ? s_read_key_file (self, &why) : CLIENT_KEY_SAME;
+    if (change == CLIENT_KEY_NEW_CLUSTER || change == CLIENT_KEY_NEW_CLIENT) {
+        return; // the link starts over with the new keys
+    }
+    if (change == CLIENT_KEY_UNUSABLE) {
+        snprintf (self->refusal, sizeof self->refusal, "%.100s; %.290s", refusal, why.text);
+        refusal = self->refusal;
+    }
+    self->links[number].refusal = refusal;
     if (end == CLIENT_END_STRANGE) {
         s_fail (self, number, DT_MALFORMED, CLIENT_NO_NODE);
     } else {
@@ -238,7 +283,7 @@ static void s_fail_handshake (client_loop_t *self, uint32_t number, client_end_t
         return;
     }
     client_link_close (self, number, 0);
-    bool is_last = link->cluster_key + 1 >= self->door.secret.count;
+    bool is_last = link->cluster_key + 1 >= self->secret.count;
     link->cluster_key += !is_last;
     // At the same address: a host may have several.
     s_connect (self, number, is_last ? LINK_ASKING : LINK_CONNECTING, link->name->endpoint);
@@ -248,7 +293,7 @@ static void s_fail_handshake (client_loop_t *self, uint32_t number, client_end_t
 static client_end_t s_explain_greeting (const client_loop_t *self, client_wire_news_t news,
                                         client_end_t end)
 {
-    bool encrypts = self->door.secret.count > 0;
+    bool encrypts = self->secret.count > 0;
     if (news == CLIENT_WIRE_OPENED) {
         return encrypts ? CLIENT_END_MECHANISM : CLIENT_END_ELSE;
     }

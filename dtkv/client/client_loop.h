@@ -31,6 +31,7 @@
 #include "base/dt_random.h"
 #include "dtkv/client/client_endpoints.h"
 #include "dtkv/client/client_frame.h"
+#include "dtkv/client/client_key_file.h"
 #include "dtkv/client/client_secret.h"
 #include "dtkv/client/client_wire.h"
 #include "dtkv/client/dt_client.h"
@@ -72,7 +73,7 @@ typedef struct {
     uint32_t epoch;             // counts connections
     uint32_t failures;          // since it was last READY
     uint32_t cluster_key;       // which of the client's secret it looks for
-    const char *refusal;   // why the node turned the client away last, static; NULL: it did not
+    const char *refusal;        // why the node last refused the client; not owned; NULL: it did not
     resolver_name_t *name; // of its host; NULL: never needed
     client_wire_t *wire;   // owned; NULL: none
     int64_t asked_ns;    // when the last question was sent that tells how far the node is; 0: none
@@ -85,7 +86,8 @@ typedef struct {
 typedef struct {
     client_endpoints_t endpoints;
     char name[CLIENT_NAME_BYTES_MAX + 1];
-    client_secret_t secret;
+    client_secret_t secret;     // the keys that it started with
+    client_key_file_t key_file; // where it looks for newer ones
     bool polled; // by the program: it has no thread, and one client
 } client_door_t;
 
@@ -110,6 +112,7 @@ struct client_loop {
     _Atomic (dt_client_t *) poked; // they have something for the loop: a stack
     _Atomic (bool) sleeping;       // it polls: who pokes writes wake_fd
     _Atomic (bool) names_poked;    // the look-up of a host has ended
+    _Atomic (bool) has_new_keys;   // they differ from the door's, so no new client may join
     _Atomic (bool) stop;
 
     // The thread's own from here on.
@@ -124,6 +127,9 @@ struct client_loop {
     uint32_t active_count;
     int64_t due_ms;       // the earliest of the clients', or earlier
     resolver_t *resolver; // owned
+    client_secret_t secret;  // the keys of new connections
+    int64_t key_read_due_ms; // a denied request does not read the key file again before then
+    char refusal[400];       // a link's refusal, followed by what is wrong with the key file
     client_link_t links[CLIENT_LINKS_MAX];
     uint32_t link_count;
     uint32_t given;         // links whose endpoints the options name; others follow them
@@ -213,6 +219,10 @@ const resolver_name_t *client_links_unknown (const client_loop_t *self);
 // A node that turns the client away, if there is one: who is let in elsewhere still needs this one
 // when it leads. NULL: there is none.
 const client_link_t *client_links_refused (const client_loop_t *self);
+
+// A node has answered as it does when the client's key was revoked. True: the key file has another
+// client key by now, so all connections were closed, and what was in flight counts as lost.
+bool client_links_denied (client_loop_t *self);
 
 // Begin to connect. Does nothing unless IDLE or BACKOFF.
 void client_link_start (client_loop_t *self, uint32_t link);

@@ -24,7 +24,9 @@ static bool s_is_same (const client_door_t *a, const client_door_t *b)
 {
     bool same = !a->polled && !b->polled && strcmp (a->name, b->name) == 0 &&
                 a->endpoints.count == b->endpoints.count &&
-                memcmp (&a->secret, &b->secret, sizeof a->secret) == 0;
+                memcmp (&a->secret, &b->secret, sizeof a->secret) == 0 &&
+                strcmp (a->key_file.path, b->key_file.path) == 0 &&
+                a->key_file.cluster_keys_only == b->key_file.cluster_keys_only;
     for (uint32_t i = 0; same && i < a->endpoints.count; i++) {
         same = strcmp (a->endpoints.addresses[i], b->endpoints.addresses[i]) == 0;
     }
@@ -36,6 +38,7 @@ static client_loop_t *s_find (const client_door_t *door)
 {
     client_loop_t *loop = s_loops;
     while (loop && (loop->users == CLIENT_LOOP_CLIENTS_MAX || !s_is_same (&loop->door, door) ||
+                    atomic_load (&loop->has_new_keys) ||
                     pthread_equal (atomic_load (&loop->thread), pthread_self ()))) {
         loop = loop->next;
     }
@@ -52,6 +55,7 @@ static void s_free (client_loop_t *self)
     client_loop_close_files (self);
     free (self->groups_read);
     curve_wipe (&self->door, sizeof self->door);
+    curve_wipe (&self->secret, sizeof self->secret);
     free (self);
 }
 
@@ -97,6 +101,7 @@ static client_loop_t *s_new (const dt_client_t *client, const client_door_t *doo
     dt_env_t env;
     dt_env_posix_init (&env, STDERR_FILENO, DT_LOG_ERROR);
     self->door = *door;
+    self->secret = door->secret;
     self->client_id = client->client_id;
     self->due_ms = self->timer_ms = self->armed_ms = CLIENT_NEVER;
     self->groups_read = dt_zalloc (CLIENT_GROUPS_MAX, sizeof *self->groups_read);

@@ -94,6 +94,11 @@ static void s_reply (client_loop_t *self, uint32_t link, const protocol_reply_t 
         s_count_stale (self);
         return;
     }
+    // These are the answers to a key that was revoked: its principal's sessions are hidden from it.
+    if ((result.code == DT_DENIED || result.code == DT_SESSION_UNKNOWN) &&
+        client_links_denied (self)) {
+        return; // the request counts as lost, and may be repeated with the new key
+    }
     uint32_t number;
     client->counters.frames_received += client->frame != self->frames;
     client->counters.bytes_received += bytes;
@@ -125,7 +130,7 @@ static bool s_message (client_loop_t *self, uint32_t link, const client_message_
     while (rc == 1) {
         s_reply (self, link, &reply, (size_t) (cursor.place - place));
         if (!self->links[link].wire) {
-            return true; // a refused hello ended the connection
+            return true; // a refused hello or a new client key ended the connection
         }
         place = cursor.place;
         rc = protocol_reply_next (&cursor, &reply);

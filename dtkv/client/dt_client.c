@@ -9,6 +9,7 @@
 #include "base/dt_env_posix.h"
 #include "base/dt_memory.h"
 #include "dtkv/client/client_internal.h"
+#include "dtkv/client/client_open.h"
 #include "dtkv/client/dt_client_poll.h"
 #include "transport/security/curve_zmq.h"
 #include "transport/security/key_file_posix.h"
@@ -226,9 +227,15 @@ static int s_refuse (const char *text, char *error, size_t error_bytes)
     return DT_INVALID;
 }
 
-// key: a client's file; NULL: connections are plain.
-static int s_open (dt_client_t **client_p, const dt_client_options_t *options,
-                   const key_file_t *key, bool polled, char *error, size_t error_bytes)
+// A client's keys, and the file that may have newer ones later.
+typedef struct {
+    client_secret_t secret;
+    client_key_file_t file;
+} s_keys_t;
+
+// keys NULL: connections are plain.
+static int s_open (dt_client_t **client_p, const dt_client_options_t *options, const s_keys_t *keys,
+                   bool polled, char *error, size_t error_bytes)
 {
     *client_p = NULL;
     if (error && error_bytes) {
@@ -244,8 +251,9 @@ static int s_open (dt_client_t **client_p, const dt_client_options_t *options,
         return s_refuse (text, error, error_bytes);
     }
     snprintf (door.name, sizeof door.name, "%s", options->name ? options->name : "");
-    if (key) {
-        client_secret_take (&door.secret, key);
+    if (keys) {
+        door.secret = keys->secret;
+        door.key_file = keys->file;
     }
     dt_client_t *self = s_new (options);
     self->options.nonblocking = options->nonblocking || polled; // who waits makes no room
@@ -282,8 +290,24 @@ static bool s_read_key (key_file_t *key, const dt_client_key_t *given, key_file_
            key_file_check (key, KEY_FILE_CLIENT, why) == 0;
 }
 
+static void s_take_keys (s_keys_t *keys, const key_file_t *key, const dt_client_key_t *given,
+                         const client_open_key_t *follows)
+{
+    client_secret_take (&keys->secret, key);
+    if (given->file) {
+        client_key_file_init (&keys->file, given->file, false);
+    } else if (follows) {
+        // The text may be older than the file. If the file is unusable just now, the text serves.
+        key_file_complaint_t why;
+        client_key_file_init (&keys->file, follows->file, follows->cluster_keys_only);
+        (void) client_key_file_read (&keys->file, &keys->secret, &why);
+    }
+}
+
+// follows: the file that a key given as text came from; NULL: none.
 static int s_open_with (dt_client_t **client_p, const dt_client_options_t *options,
-                        const dt_client_key_t *given, bool polled, char *error, size_t error_bytes)
+                        const dt_client_key_t *given, const client_open_key_t *follows, bool polled,
+                        char *error, size_t error_bytes)
 {
     dt_client_options_t own = *options;
     key_file_t key;
@@ -297,7 +321,10 @@ static int s_open_with (dt_client_t **client_p, const dt_client_options_t *optio
                          error, error_bytes);
     } else {
         own.endpoints = !own.endpoints && *key.endpoints ? key.endpoints : own.endpoints;
-        code = s_open (client_p, &own, &key, polled, error, error_bytes);
+        s_keys_t keys = {0};
+        s_take_keys (&keys, &key, given, follows);
+        code = s_open (client_p, &own, &keys, polled, error, error_bytes);
+        curve_wipe (&keys.secret, sizeof keys.secret);
     }
     key_file_wipe (&key);
     return code;
@@ -307,20 +334,27 @@ int dt_client_open_with_key_file (dt_client_t **client_p, const dt_client_option
                                   const char *key_file, char *error, size_t error_bytes)
 {
     const dt_client_key_t given = {.file = key_file};
-    return s_open_with (client_p, options, &given, false, error, error_bytes);
+    return s_open_with (client_p, options, &given, NULL, false, error, error_bytes);
 }
 
 int dt_client_open_with_key (dt_client_t **client_p, const dt_client_options_t *options,
                              dt_bytes_t text, char *error, size_t error_bytes)
 {
     const dt_client_key_t given = {.text = text};
-    return s_open_with (client_p, options, &given, false, error, error_bytes);
+    return s_open_with (client_p, options, &given, NULL, false, error, error_bytes);
+}
+
+int client_open_following (dt_client_t **client_p, const dt_client_options_t *options,
+                           const client_open_key_t *key, char *error, size_t error_bytes)
+{
+    const dt_client_key_t given = {.text = key->text};
+    return s_open_with (client_p, options, &given, key, key->polled, error, error_bytes);
 }
 
 int dt_client_open_polled (dt_client_t **client_p, const dt_client_options_t *options,
                            const dt_client_key_t *key, char *error, size_t error_bytes)
 {
-    return key ? s_open_with (client_p, options, key, true, error, error_bytes)
+    return key ? s_open_with (client_p, options, key, NULL, true, error, error_bytes)
                : s_open (client_p, options, NULL, true, error, error_bytes);
 }
 

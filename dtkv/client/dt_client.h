@@ -46,6 +46,9 @@ DT_PUBLIC int dt_client_open (dt_client_t **client_p, const dt_client_options_t 
 // wrote: it says who the client is and which nodes are the cluster's, and where they are if
 // options->endpoints is NULL. DT_INVALID, too: the file is not there, or not good for this, or others
 // can read it. Whatever is wrong with a key, `error` says what to change.
+//
+// The client reads the file again when a node refuses its handshake or denies a request, and takes
+// over a new client key or new cluster keys. While the file is unusable it keeps the keys it has.
 DT_PUBLIC int dt_client_open_with_key_file (dt_client_t **client_p,
                                             const dt_client_options_t *options,
                                             const char *key_file, char *error, size_t error_bytes);

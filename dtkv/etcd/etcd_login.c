@@ -44,7 +44,8 @@ struct etcd_logins {
     char *endpoints; // owned; NULL: those in the key file
     char *root;
     char *client_url;
-    key_file_t keys;               // the gateway's
+    char *key_file;                // owned; the gateway's, where logins find new cluster keys
+    key_file_t keys;               // the gateway's, as they were at the start
     uint8_t seal[EVP_MAX_MD_SIZE]; // of tokens
     s_login_t *first;              // the one asked for last
     uint32_t count, unknown;
@@ -64,6 +65,7 @@ etcd_logins_t *etcd_logins_new (etcd_store_t *store, const etcd_store_options_t 
     self->endpoints = options->endpoints ? dt_strdup (options->endpoints) : NULL;
     self->root = dt_strdup (options->root);
     self->client_url = dt_strdup (options->client_url);
+    self->key_file = dt_strdup (options->key_file);
     self->keys = keys;
     key_file_wipe (&keys);
     // Not the key itself: it is for something else.
@@ -99,6 +101,7 @@ void etcd_logins_destroy (etcd_logins_t **self_p)
     key_file_wipe (&self->keys);
     curve_wipe (self->seal, sizeof self->seal);
     free (self->endpoints);
+    free (self->key_file);
     free (self->root);
     free (self->client_url);
     free (self);
@@ -144,6 +147,7 @@ static s_login_t *s_open (etcd_logins_t *self, const curve_key_t *secret)
         key_file_format (&file, &text);
         const etcd_store_options_t options = {
             .endpoints = self->endpoints,
+            .key_file = self->key_file,
             .key = dt_bytes (text.data, text.bytes),
             .root = self->root,
             .client_url = self->client_url,

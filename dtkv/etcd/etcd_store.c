@@ -7,6 +7,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
+#include "dtkv/client/client_open.h"
 #include "dtkv/client/dt_client_group.h"
 #include "dtkv/client/dt_client_lease.h"
 #include "dtkv/client/dt_client_poll.h"
@@ -306,6 +307,13 @@ static etcd_store_t *s_new (etcd_loop_t *loop, dt_client_t *client, const char *
 static int s_connect (dt_client_t **client_p, const dt_client_options_t *client_options,
                       const etcd_store_options_t *options, char *error, size_t error_bytes)
 {
+    if (options->key_file && options->key.bytes > 0) {
+        const client_open_key_t login = {.text = options->key,
+                                         .file = options->key_file,
+                                         .cluster_keys_only = true,
+                                         .polled = true};
+        return client_open_following (client_p, client_options, &login, error, error_bytes);
+    }
     const dt_client_key_t key = {options->key_file, options->key};
     return dt_client_open_polled (client_p, client_options,
                                   key.file || key.text.bytes > 0 ? &key : NULL, error, error_bytes);

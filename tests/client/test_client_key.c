@@ -229,6 +229,61 @@ START_TEST (a_client_is_opened_with_a_file)
 }
 END_TEST
 
+static void s_write_file (const char *path, dt_bytes_t key)
+{
+    int fd = open (path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    ck_assert_int_eq (write (fd, key.data, key.bytes), (ssize_t) key.bytes);
+    close (fd);
+}
+
+// Ask until a request that timed out names this cause.
+static void s_wait_for_cause (dt_client_t *client, const char *cause)
+{
+    bool is_named = false;
+    for (int i = 0; i < 100 && !is_named; i++) {
+        dt_result_t *result;
+        dt_call_options_t call = {.timeout_ms = 200};
+        ck_assert_int_eq (dt_client_get (client, dt_text ("k"), &call, &result), DT_TIMEOUT);
+        is_named = memmem (result->message.data, result->message.bytes, cause, strlen (cause));
+        dt_result_free (&result);
+    }
+    ck_assert_msg (is_named, "%s", cause);
+}
+
+START_TEST (a_refused_client_reads_its_file_again_after_a_change_of_directory)
+{
+    char directory[] = "/tmp/test_client_key.XXXXXX", path[64];
+    snprintf (path, sizeof path, "%s/key", mkdtemp (directory));
+    fake_server_t *server = s_encrypted (1);
+    dt_client_options_t options = fixture_options (server, NULL);
+    options.connect_timeout_ms = 0;
+    options.session = true;
+    options.timeout_ms = 20000;
+    dt_client_t *client;
+    s_write_file (path, s_key (&s_bob, &s_node, NULL, NULL));
+    ck_assert_int_eq (chdir (directory), 0);
+    ck_assert_int_eq (dt_client_open_with_key_file (&client, &options, "key", NULL, 0), 0);
+    ck_assert_int_eq (chdir ("/"), 0);
+    s_write_file (path, s_key (&s_alice, &s_node, NULL, NULL));
+    s_put (client, "with a new client key");
+
+    fake_server_down (server);
+    fake_server_change_pair (server, &s_other);
+    fake_server_up (server);
+    ck_assert_int_eq (unlink (path), 0);
+    s_wait_for_cause (client, "cannot read the key in /");
+    dt_bytes_t key = s_key (&s_alice, &s_other, NULL, NULL);
+    s_write_file (path, dt_bytes (key.data, key.bytes - 20));
+    s_wait_for_cause (client, "/key cannot be used");
+    s_write_file (path, key);
+    s_put (client, "with a new cluster key");
+    dt_client_close (&client);
+    unlink (path);
+    rmdir (directory);
+    fake_server_destroy (&server);
+}
+END_TEST
+
 START_TEST (what_is_no_key_of_a_client_is_refused)
 {
     fake_server_t *server = fake_server_new (1);
@@ -257,6 +312,7 @@ int main (void)
         one_node_that_lets_the_client_in_is_enough,
         a_request_in_vain_says_who_turns_the_client_away,
         a_client_is_opened_with_a_file,
+        a_refused_client_reads_its_file_again_after_a_change_of_directory,
         what_is_no_key_of_a_client_is_refused,
     };
     s_make_pairs ();

@@ -1,0 +1,22 @@
+// client_open - how this project's own programs open a client from a key that they have already read.
+// Not part of the installed library.
+
+#ifndef CLIENT_OPEN_H
+#define CLIENT_OPEN_H
+
+#include <stdbool.h>
+
+#include "dtkv/client/dt_client.h"
+
+typedef struct {
+    dt_bytes_t text;  // the content of a client's key file
+    const char *file; // where newer keys are found; it may be a pipe, or missing at the moment
+    bool cluster_keys_only; // take only the cluster keys from `file`, and keep the pair in `text`
+    bool polled;            // as dt_client_open_polled
+} client_open_key_t;
+
+// As dt_client_open_with_key, but the client follows key->file as if it had been opened with it.
+int client_open_following (dt_client_t **client_p, const dt_client_options_t *options,
+                           const client_open_key_t *key, char *error, size_t error_bytes);
+
+#endif // CLIENT_OPEN_H
