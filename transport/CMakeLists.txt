@@ -7,6 +7,7 @@ dt_library (dt_protocol
 # The pure part of keys: who is let in by which.
 dt_library (dt_security
     SOURCES peer/peer_known.c security/curve_key.c security/curve_key_read.c security/failed_handshakes.c security/key_file.c security/key_table.c security/zap_refusals.c security/zap_request.c security/zap_rules.c
+            security/pending_handshakes.c
     LINK dt_base)
 
 # Asks the system for the addresses of hosts.
@@ -15,6 +16,7 @@ dt_library (dt_resolver SOURCES resolver.c LINK dt_protocol dt_base Threads::Thr
 # The edges to ZeroMQ.
 dt_library (dt_transport_zmq
     SOURCES peer/peer_keys.c peer/peer_port_zmq.c port_zmq.c port_zmq_ledger.c security/curve_zmq.c security/key_file_posix.c security/zap_server_zmq.c transport_context.c zmq_edge.c
+            security/pending_handshakes_linux.c
     LINK dt_resolver dt_protocol dt_security dt_base PkgConfig::ZMQ Threads::Threads)
 
 # Sockets that speak ZeroMQ's protocol without libzmq.

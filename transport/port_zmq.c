@@ -254,7 +254,8 @@ static int s_open_door (s_port_t *self, int at, const char *endpoint)
         return DT_ERR_IO;
     }
     if (self->options.judge) {
-        zap_server_watch (self->options.judge, door->socket, door->judged && s_has_key (self));
+        zap_server_watch (self->options.judge, door->socket, door->judged && s_has_key (self),
+                          self->options.frame_bytes_max);
     }
     return 0;
 }

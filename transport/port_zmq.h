@@ -16,6 +16,7 @@
 // - a message of too many frames is drained frame by frame and none is kept. What is NOT bounded: a
 //   multipart message whose last frame never comes is kept by libzmq, which hands out and counts
 //   whole messages only. Only who may connect limits that: bind to a trusted network.
+// - with a judge, unfinished handshakes over TCP: see security/pending_handshakes.h.
 // - a frame over frame_bytes_max makes libzmq close that client's connection.
 //
 // Clients must not set ZMQ_ROUTING_ID: of two clients that claim one id the second is not heard.

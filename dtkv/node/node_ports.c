@@ -15,7 +15,10 @@
 
 static const char s_part[] = "node"; // in log lines
 
-enum { SOCKETS = 24 }; // beside those that max-clients makes room for
+enum {
+    SOCKETS = 24,      // beside those that max-clients makes room for
+    FRONT_SOCKETS = 3, // for each further client port: its ROUTER and the two ends of its monitor
+};
 
 enum { SERVICE, DOOR, LISTENERS };
 
@@ -144,8 +147,8 @@ int node_ports_open (node_ports_t *self, const node_config_t *config, const node
                       "that was built with CURVE, as those of the distributions are");
         return DT_ERR_USAGE;
     }
-    self->context = transport_zmq_context_beside (env, threads->clients + threads->nodes,
-                                                  (int) config->max_clients + SOCKETS,
+    int sockets = (int) config->max_clients + SOCKETS + FRONT_SOCKETS * ((int) threads->fronts - 1);
+    self->context = transport_zmq_context_beside (env, threads->clients + threads->nodes, sockets,
                                                   node_threads_descriptors (threads));
     int rc = self->context ? s_judge (self, keys, env) : DT_ERR_IO;
     if (rc == 0) {

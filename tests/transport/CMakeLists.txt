@@ -27,6 +27,7 @@ dt_test (test_protocol_admin SOURCES test_protocol_admin.c LINK dt_protocol)
 
 # Who is let in by which key.
 dt_test (test_security SOURCES test_security.c LINK dt_security)
+dt_test (test_pending_handshakes SOURCES test_pending_handshakes.c LINK dt_security)
 dt_test (test_port_curve SOURCES test_port_curve.c LINK dt_transport_zmq dt_base_posix Threads::Threads)
 dt_test (test_peer_curve SOURCES test_peer_curve.c LINK dt_transport_zmq dt_base_posix Threads::Threads)
 dt_fuzz (fuzz_zap_request SOURCES fuzz_zap_request.c LINK dt_security)

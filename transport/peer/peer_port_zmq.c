@@ -562,9 +562,10 @@ static int s_open (s_port_t *self)
         self->router.judged = true;
         self->base.closed = true;
         zmq_errno = s_guard_router (self);
-        if (self->options.judge) {
-            zap_server_watch (self->options.judge, self->router.socket, true);
-        }
+    }
+    if (self->options.judge) {
+        zap_server_watch (self->options.judge, self->router.socket, self->base.closed,
+                          self->options.frame_bytes_max);
     }
     return zmq_edge_bind (self->router.socket, self->env, self->options.endpoint, zmq_errno,
                           self->endpoint);

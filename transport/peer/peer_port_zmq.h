@@ -8,6 +8,7 @@
 // - sending: per DEALER send_messages_max frames, and link_bytes_max bytes in frames of 256 bytes
 //   and more (one frame over the limit is let through when nothing is waiting). Beyond them send
 //   refuses with DT_ERR_AGAIN. A node that never reads so costs about 2 * link_bytes_max.
+// - with a judge, unfinished handshakes over TCP: see security/pending_handshakes.h.
 // - a frame over frame_bytes_max makes libzmq close that connection; the port goes on.
 //
 // A DEALER to which its peer sends what breaks the protocol never connects again: who owns the port

@@ -13,14 +13,22 @@
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "transport/security/failed_handshakes.h"
+#include "transport/security/pending_handshakes_linux.h"
 #include "transport/security/zap_refusals.h"
 
 #define ENDPOINT "inproc://zeromq.zap.01"
 
 enum {
-    ENVELOPE = 2,    // the way back and an empty frame stand before the request
-    WATCHED_MAX = 4, // sockets
+    ENVELOPE = 2,     // the way back and an empty frame stand before the request
+    WATCHED_MAX = 24, // sockets: one for each client network thread, and a few more
+    EVENTS_MAX = 256, // taken from one socket before anything else gets its turn
 };
+
+// Unfinished handshakes are measured this often. Many are measured less often, so that it takes a
+// small part of the thread's time.
+#define ENFORCE_EVERY_NS   INT64_C (2000000)
+#define ENFORCE_EACH_NS    INT64_C (10000)
+#define OVERSIZED_QUIET_NS INT64_C (60000000000) // between two log lines
 
 struct zap_server {
     void *context;                        // borrowed
@@ -31,8 +39,12 @@ struct zap_server {
     atomic_bool ends;                     //
     atomic_int watched;                   // sockets whose handshakes it is told of
     bool encrypted[WATCHED_MAX];          // of each, set before it is counted
+    size_t frame_bytes_max[WATCHED_MAX];  // of each, set before it is counted
     void *ears[WATCHED_MAX];              // PAIRs it is told by, the thread's
     failed_handshakes_t failures[2];      // at plain sockets, at encrypted ones; the thread's
+    pending_handshakes_t pending[2];      // at plain sockets, at encrypted ones; the thread's
+    int64_t enforce_ns;                   // when they are measured next; the thread's
+    int64_t oversized_ns;                 // no log line about them before then; the thread's
     pthread_mutex_t lock;                 // of what follows
     zap_rules_t rules;                    // owned
     zap_counters_t counters;              //
@@ -179,20 +191,73 @@ static void s_tell_handshake (zap_server_t *self, const char *endpoint, bool enc
     failed_handshakes_add (&self->failures[encrypted], self->env, endpoint, encrypted);
 }
 
-// An event is a number and the endpoint.
-static void s_hear (zap_server_t *self, void *ear, bool encrypted)
+// Only TCP connections are followed: the kernel counts no bytes for a unix socket.
+static void s_follow (zap_server_t *self, int at, uint16_t kind, uint32_t value,
+                      const char *endpoint)
 {
+    pending_handshakes_t *pending = &self->pending[self->encrypted[at]];
+    if (strncmp (endpoint, "tcp://", 6) != 0) {
+        return;
+    }
+    if (kind == ZMQ_EVENT_HANDSHAKE_SUCCEEDED) {
+        pending_handshakes_succeeded (pending);
+    } else if (kind == ZMQ_EVENT_ACCEPTED) {
+        const pending_handshake_t connection = {
+            .fd = (int) value,
+            .port = (uint16_t) strtoul (strrchr (endpoint, ':') + 1, NULL, 10),
+            .frame_bytes_max = self->frame_bytes_max[at],
+            .accepted_ns = self->env->now_ns (self->env),
+        };
+        pending_handshakes_add (pending, &connection);
+    }
+}
+
+// Close the connections whose handshakes are too large. Returns the timeout for the next poll.
+static long s_enforce (zap_server_t *self)
+{
+    size_t count = self->pending[0].count + self->pending[1].count;
+    if (count == 0) {
+        return -1;
+    }
+    int64_t now_ns = self->env->now_ns (self->env);
+    if (now_ns >= self->enforce_ns) {
+        size_t closed = 0;
+        for (int i = 0; i < 2; i++) {
+            closed +=
+                pending_handshakes_enforce (&self->pending[i], &pending_handshakes_linux, now_ns);
+        }
+        self->enforce_ns = now_ns + ENFORCE_EVERY_NS + (int64_t) count * ENFORCE_EACH_NS;
+        if (closed > 0 && now_ns >= self->oversized_ns) {
+            self->oversized_ns = now_ns + OVERSIZED_QUIET_NS;
+            dt_log_warn (self->env, "transport",
+                         "closing connections that send too much data without finishing their "
+                         "handshake (%zu now; this is logged once a minute)",
+                         closed);
+        }
+    }
+    return (long) ((self->enforce_ns - now_ns) / 1000000) + 1;
+}
+
+// An event is a kind and a value, and then the endpoint.
+static void s_hear (zap_server_t *self, int at)
+{
+    void *ear = self->ears[at];
     uint8_t event[6];
     char endpoint[256] = "";
-    while (zmq_recv (ear, event, sizeof event, ZMQ_DONTWAIT) == (int) sizeof event) {
+    for (int i = 0;
+         i < EVENTS_MAX && zmq_recv (ear, event, sizeof event, ZMQ_DONTWAIT) == (int) sizeof event;
+         i++) {
         int bytes = zmq_recv (ear, endpoint, sizeof endpoint - 1, 0);
         endpoint[bytes < 0                       ? 0
                  : bytes < (int) sizeof endpoint ? bytes
                                                  : (int) sizeof endpoint - 1] = 0;
         uint16_t kind;
+        uint32_t value;
         memcpy (&kind, event, sizeof kind);
+        memcpy (&value, event + sizeof kind, sizeof value);
+        s_follow (self, at, kind, value, endpoint);
         if (kind & (ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL | ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL)) {
-            s_tell_handshake (self, endpoint, encrypted);
+            s_tell_handshake (self, endpoint, self->encrypted[at]);
         }
     }
 }
@@ -222,13 +287,13 @@ static void *s_run (void *argument)
         for (int i = 0; i < ears; i++) {
             items[1 + i] = (zmq_pollitem_t){.socket = self->ears[i], .events = ZMQ_POLLIN};
         }
-        if (zmq_poll (items, 1 + ears, -1) < 0) {
+        if (zmq_poll (items, 1 + ears, s_enforce (self)) < 0) {
             works = errno == EINTR;
             continue;
         }
         for (int i = 0; i < ears; i++) {
             if (items[1 + i].revents) {
-                s_hear (self, self->ears[i], self->encrypted[i]);
+                s_hear (self, i);
             }
         }
         works = !items[0].revents || s_take_question (self);
@@ -249,6 +314,7 @@ int zap_server_start (zap_server_t **self_p, void *context, const dt_env_t *env)
     zap_server_t *self = dt_zalloc (1, sizeof *self);
     self->env = env;
     self->context = context;
+    self->pending[1].encrypted = true;
     self->rules.uid = (uint32_t) geteuid ();
     pthread_mutex_init (&self->lock, NULL);
     self->socket = s_open (context, ZMQ_ROUTER);
@@ -283,17 +349,18 @@ void zap_server_set (zap_server_t *self, zap_domain_t domain, key_table_t *table
     key_table_deinit (&before);
 }
 
-void zap_server_watch (zap_server_t *self, void *socket, bool encrypted)
+void zap_server_watch (zap_server_t *self, void *socket, bool encrypted, size_t frame_bytes_max)
 {
     char endpoint[64];
     int at = atomic_load (&self->watched);
     s_name_ear (self, at, endpoint);
     if (at < WATCHED_MAX) {
         self->encrypted[at] = encrypted;
+        self->frame_bytes_max[at] = frame_bytes_max;
     }
     // Whoever only looks whether a port is open tells nothing to a plain one.
-    int events = ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL |
-                 (encrypted ? ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL : 0);
+    int events = ZMQ_EVENT_ACCEPTED | ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL |
+                 (encrypted ? ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL : ZMQ_EVENT_HANDSHAKE_SUCCEEDED);
     if (at < WATCHED_MAX && zmq_socket_monitor (socket, endpoint, events) == 0) {
         atomic_store (&self->watched, at + 1);
         s_send (self->bell, "", 0, 0);
@@ -323,6 +390,8 @@ void zap_server_stop (zap_server_t **self_p)
     s_send (self->bell, "", 0, 0);
     pthread_join (self->thread, NULL);
     zmq_close (self->bell);
+    pending_handshakes_deinit (&self->pending[0]);
+    pending_handshakes_deinit (&self->pending[1]);
     zap_rules_deinit (&self->rules);
     pthread_mutex_destroy (&self->lock);
     free (self);

@@ -6,7 +6,8 @@
 // answers becomes the property User-Id of every message of that connection.
 //
 // It also hears of connections that never came so far: of clients without a key or with a wrong one,
-// and at plain listeners of those with a key.
+// and at plain listeners of those with a key. And it closes connections whose unfinished handshakes
+// hold too much memory (pending_handshakes.h).
 //
 // One for a ZeroMQ context. Without it nobody new is let in at such listeners.
 
@@ -35,8 +36,9 @@ void zap_server_set (zap_server_t *self, zap_domain_t domain, key_table_t *table
 // Tell in the log if connections to a socket, encrypted or plain, end before they begin: there is
 // nobody to judge then, and whoever tried learns nothing. From the thread that the socket belongs to, and so is
 // unwatch, before the socket is closed and the server stops: libzmq's threads wait until they are
-// heard.
-void zap_server_watch (zap_server_t *self, void *socket, bool encrypted);
+// heard. Watching also limits the memory of unfinished handshakes, for which it needs the socket's
+// frame size limit.
+void zap_server_watch (zap_server_t *self, void *socket, bool encrypted, size_t frame_bytes_max);
 void zap_server_unwatch (void *socket);
 
 // Any thread.
