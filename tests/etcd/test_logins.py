@@ -10,6 +10,7 @@ import lib
 from etcd_lib import Gateway
 from lib import Workspace, check, check_equal
 from test_access import Guarded
+from test_key_changes import reload, replace_client_key, rotate, trust
 
 
 def password(key_file: str) -> str:
@@ -54,6 +55,36 @@ def test_who_logs_in_may_what_his_key_may(workspace: Workspace) -> None:
     check("invalid auth token" in ran.text, ran.text)
     guarded.admin("access", "revoke", "writer", "all", "etcd")
     refused("permission denied", *as_writer, "put", "a", "3")
+
+
+def test_the_gateway_and_its_logins_follow_new_keys(workspace: Workspace) -> None:
+    etcd_lib.program(workspace)
+    guarded = Guarded(workspace)
+    guarded.admin("mkdir", "etcd")
+    own = guarded.add("gateway", "read etcd")
+    early, late = (guarded.add(name, "all etcd") for name in ("early", "late"))
+    gateway = Gateway(workspace, guarded.cluster.endpoints, "dtetcd", "--key", own).start()
+
+    def log_in(name: str, key_file: str) -> str:
+        return str(gateway.call("/v3/auth/authenticate", {"name": name, "password": password(key_file)})["token"])
+
+    def answer(method: str, token: str = "") -> str:
+        header = ["-H", f"authorization: {token}"] if token else []
+        return lib.run(["curl", "-sS", *header, "-d", '{"key":"YQ=="}', f"{gateway.url}/v3/kv/{method}"]).text
+
+    token = log_in("early", early)
+    rotate(guarded)
+    trust(guarded, own)
+    rotate(guarded, "--switch")
+    reload(guarded.cluster.nodes[1])
+    lib.until(lambda: '"revision"' in answer("range"), "the gateway reads")
+    lib.until(lambda: '"revision"' in answer("put", token), "a login from before the rotation writes")
+    check('"revision"' in answer("put", log_in("late", late)), "a login from after the rotation writes")
+
+    replace_client_key(guarded, "gateway", own)
+    lib.until(lambda: '"revision"' in answer("range"), "the gateway reads with its new key")
+    check("permission denied" in answer("put"), "the gateway has only its own permissions")
+    check('"revision"' in answer("put", token), "a login keeps its own key")
 
 
 def test_it_stops_while_somebody_logs_in(workspace: Workspace) -> None:

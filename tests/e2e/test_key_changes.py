@@ -1,0 +1,223 @@
+#!/usr/bin/env python3
+"""Cluster keys, client keys and node keys are changed while nodes and clients keep running."""
+
+from __future__ import annotations
+
+import os
+import re
+import select
+import shutil
+import signal
+import subprocess
+
+import lib
+from lib import check, check_equal
+from test_access import Guarded
+
+
+def reload(node):
+    """Send SIGHUP, and return the cluster key that the node presents afterwards."""
+    start = len(node.log())
+    node.process.send_signal(signal.SIGHUP)
+    return node.wait_log(r"cluster-key was read again: shows ([0-9a-f]{64})", start).group(1)
+
+
+def rotate(guarded, *flags):
+    """One step of a rotation. Returns what dtctl shows of the file."""
+    return guarded.run("key", "rotate", guarded.cluster_key, "-o", "json", *flags).record()
+
+
+def trust(guarded, *files):
+    """Have these clients, and the administrator, trust what the cluster's file has now."""
+    for path in (os.path.join(guarded.home, ".config/dongting/key"), *files):
+        guarded.run("key", "trust", path, guarded.cluster_key)
+
+
+def replace_client_key(guarded, name, path):
+    """Register a new key for a principal, put it into its file, and revoke the old key."""
+    shutil.copy(path, path + ".old")
+    guarded.run("key", "new", path + ".new", "--cluster", guarded.cluster_key)
+    guarded.admin("access", "add", name, path + ".new")
+    os.rename(path + ".new", path)
+    guarded.admin("access", "revoke", name, "key", path + ".old")
+
+
+class Running:
+    """A dtctl that keeps running, and what it has printed."""
+
+    def __init__(self, guarded, key, *arguments):
+        self.process = subprocess.Popen(
+            [guarded.ctl, "--key", key, "--endpoint", guarded.cluster.endpoints, *arguments],
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, bufsize=0)
+        guarded.workspace.processes.append(self.process)
+        self.output = ""
+
+    def has_printed(self, text):
+        if select.select([self.process.stdout], [], [], 0.1)[0]:
+            self.output += os.read(self.process.stdout.fileno(), 65536).decode()
+        check(self.process.poll() is None, f"dtctl has ended: {self.output}")
+        return text in self.output
+
+    def wait_for(self, text):
+        lib.until(lambda: self.has_printed(text), f"dtctl prints {text}")
+
+
+def start_watch(guarded, key):
+    watch = Running(guarded, key, "watch", "a")
+    lib.until(lambda: guarded.admin("put", "a", "first") and watch.has_printed("first"), "the watch has begun")
+    return watch
+
+
+def test_only_the_key_file_advances_a_rotation(workspace):
+    guarded = Guarded(workspace)
+    node = guarded.cluster.nodes[1]
+    shown = rotate(guarded)
+    check_equal(shown["rotation_step"], "announced")
+    for _ in range(3):
+        check_equal(reload(node), shown["old_key"], "the key after a SIGHUP")
+    guarded.admin("put", "a", "a client that trusts only the old key")
+    node.restart()
+    guarded.admin("put", "a", "the same client after a restart")
+
+    trust(guarded)
+    for _ in range(2):
+        check_equal(rotate(guarded, "--switch")["rotation_step"], "switched")
+        check_equal(reload(node), shown["public_key"], "the key after the switch")
+    node.restart()
+    check_equal(reload(node), shown["public_key"], "the key after a restart")
+    guarded.admin("put", "a", "a client that trusts both keys")
+    check_equal(rotate(guarded, "--finish")["rotation_step"], "")
+    check_equal(reload(node), shown["public_key"], "the key at the end")
+    guarded.admin("get", "a")
+
+
+def test_steps_out_of_order_and_incomplete_copies_are_refused(workspace):
+    guarded = Guarded(workspace)
+    node = guarded.cluster.nodes[1]
+    check("no new key" in guarded.run("key", "rotate", guarded.cluster_key, "--switch", code=4).err, "a switch comes second")
+    rotate(guarded)
+    check("--switch" in guarded.run("key", "rotate", guarded.cluster_key, code=4).err, "the next step is named")
+    check("separate steps" in guarded.run("key", "rotate", guarded.cluster_key, "--switch", "--finish", code=2).err, "one at a time")
+    with open(guarded.cluster_key, encoding="utf-8") as file:
+        text = file.read()
+    for damaged, complaint in ((text[:text.index("curve-old")], "copy the whole file again"),
+                               (text.replace("announced", "anounced"), "must be announced or switched")):
+        workspace.file("cluster.key", damaged)
+        node.process.send_signal(signal.SIGHUP)
+        node.wait_log(complaint + ".*goes on with the key it has")
+        guarded.admin("put", "a", "1")
+
+
+def test_a_script_without_the_switch_step_keeps_the_cluster_whole(workspace):
+    """The procedure of version 0.2.0, with a check of every node after each reload."""
+    guarded = Guarded(workspace, 3)
+    nodes = guarded.cluster.nodes
+    for number in nodes:
+        lib.until(lambda number=number: any(f"note key of node={number}" in node.log() for node in nodes.values()), "keys are noted")
+
+    def reload_each():
+        for node in nodes.values():
+            shown = reload(node)
+            for number in nodes:  # a linearizable read needs both directions between a node and its leader
+                lib.until(lambda number=number: guarded.door(number, "-t", "1s", "get", "a", code=None).code == 0, f"node {number} serves")
+        return shown
+
+    guarded.admin("put", "a", "1")
+    new = rotate(guarded)["public_key"]
+    reload_each()
+    trust(guarded)
+    reload_each()
+    check("--switch was skipped" in guarded.run("key", "rotate", "--finish", guarded.cluster_key).err, "a note")
+    check_equal(reload_each(), new)
+    guarded.admin("-t", "20s", "put", "a", "2")
+
+
+def test_a_watch_and_a_lock_outlive_new_cluster_and_client_keys(workspace):
+    guarded = Guarded(workspace)
+    node = guarded.cluster.nodes[1]
+    alice = guarded.add("alice", "all .")
+    watch = start_watch(guarded, alice)
+    lock = Running(guarded, alice, "lock", "--lease", "60s", "job", "--", "sh", "-c", "echo locked; read line")
+    lock.wait_for("locked")
+
+    rotate(guarded)
+    trust(guarded, alice)
+    rotate(guarded, "--switch")
+    reload(node)
+    guarded.admin("put", "a", "second")
+    watch.wait_for("second")
+
+    replace_client_key(guarded, "alice", alice)
+    guarded.admin("put", "a", "third")
+    watch.wait_for("third")
+    lock.process.stdin.write(b"\n")
+    check_equal(lock.process.wait(lib.WAIT_S), 0, "the exit code of dtctl lock")
+    guarded.admin("lock", "--wait", "0ms", "job", "--", "true")  # it was released, and has not merely expired
+
+
+def test_a_watch_waits_for_its_key_file_and_misses_no_change(workspace):
+    guarded = Guarded(workspace)
+    node = guarded.cluster.nodes[1]
+    alice = guarded.add("alice", "all .")
+    watch = start_watch(guarded, alice)
+    os.rename(alice, alice + ".away")
+    rotate(guarded)
+    rotate(guarded, "--switch")
+    reload(node)
+    trust(guarded, alice + ".away")
+    for value in ("second", "third"):
+        guarded.admin("put", "a", value)
+    check(not watch.has_printed("second"), "the watch is served without the new cluster key")
+    os.rename(alice + ".away", alice)
+    watch.wait_for("third")
+    check("second" in watch.output, watch.output)
+
+
+def test_a_key_from_a_pipe_is_read_once(workspace):
+    """Opening the pipe again would block, so the client could not report that it was refused."""
+    guarded = Guarded(workspace)
+    stranger, pipe = (os.path.join(workspace.path, name) for name in ("stranger.key", "pipe"))
+    guarded.run("key", "new", stranger, "--cluster", guarded.cluster_key)
+    os.mkfifo(pipe, 0o600)
+    workspace.processes.append(subprocess.Popen(["cp", stranger, pipe]))
+    check("does not know this client's key" in guarded.ask(pipe, "get", "a", code=5).err, "the cause")
+
+
+def test_a_node_that_changed_its_key_as_a_follower_keeps_it_as_the_leader(workspace):
+    guarded = Guarded(workspace, 2)
+    nodes = guarded.cluster.nodes
+    guarded.admin("group", "add", "5")
+
+    def lead(number):
+        for group in ("1", "5"):
+            lib.until(lambda group=group: guarded.admin("-g", group, "transfer-leader", str(number), code=None).code == 0, "a transfer")
+            for value in ("1", "2"):  # a configuration that the new leader proposes comes before the second write
+                guarded.admin("-g", group, "put", "a", value)
+
+    def notes(start):
+        return re.findall("note key of node=2", nodes[2].log(start))
+
+    def renews(start):
+        """The node refuses until all nodes know its last key."""
+        workspace.file("node2/new-key")
+        before = len(nodes[2].log())
+        nodes[2].process.send_signal(signal.SIGHUP)
+        nodes[2].wait_log("this node has a new key|not all nodes know", before)
+        return "this node has a new key" in nodes[2].log(start)
+
+    for group in (1, 5):
+        lib.until(lambda group=group: any(re.search(f"raft-{group}.* note key of node=2", node.log()) for node in nodes.values()), "keys are noted")
+    for restarts in (False, False, False, True):
+        lead(1)
+        start = len(nodes[2].log())
+        lib.until(lambda start=start: renews(start), "a new key", period_s=0.2)
+        nodes[2].wait_log("all groups know this node by its new key", start)
+        if restarts:
+            nodes[2].restart()
+        start = len(nodes[2].log())
+        lead(2)
+        check_equal(notes(start), [], "changes of its key by node 2")
+
+
+if __name__ == "__main__":
+    lib.main(globals())
