@@ -142,7 +142,7 @@ DT_PUBLIC int dt_server_wait_ready (dt_server_t *node, uint32_t timeout_ms);
 DT_PUBLIC int dt_server_check (dt_server_t *node);
 
 // Read the file that the setting cluster-key names again, while the cluster's key is changed
-// (docs/OPERATIONS.md). Connections are made anew where they have to be. 0; DT_SERVER_USAGE: the file is
+// (docs/SECURITY.md). Connections are made anew where they have to be. 0; DT_SERVER_USAGE: the file is
 // of no use, as `error` (may be NULL) says, and the node goes on with the key it has. One thread at a
 // time.
 DT_PUBLIC int dt_server_read_keys (dt_server_t *node, char *error, size_t error_bytes);
