@@ -25,6 +25,10 @@ enum {
 #define KEY_TRIED_NS (INT64_C (100000000))
 #define KEY_TRIES    6
 
+// A link that moves to this node's own key starts with the patience of so many tries. The other node
+// almost certainly accepts that key, so giving up on a slow handshake would only prolong the silence.
+#define KEY_TRIES_RENEWING 3
+
 // The others hear of this node's key when it does.
 #define PROVE_AFTER_NS (INT64_C (1000000000))
 #define RENEW_EVERY_NS (INT64_C (300000000))
@@ -207,6 +211,10 @@ static int s_connect (peer_port_t *base, uint32_t node_id, const char *endpoint)
         // The node may want another key. After a change of keys, the first way is still untried.
         link->way += link->refused_ns != 0 && link->renew_ns == 0 && !s_has_old_keys (self, link);
         link->tries += link->refused_ns != 0 && link->tries < KEY_TRIES;
+        if (link->renew_ns != 0 && self->keys.cluster.count == 1 &&
+            link->tries < KEY_TRIES_RENEWING) {
+            link->tries = KEY_TRIES_RENEWING;
+        }
         s_close_channels (link);
         resolver_name_hurry (link->name); // perhaps the node was heard, though not reached
     } else if (self->links_count == self->options.links_max) {
