@@ -67,13 +67,13 @@ typedef enum {
 typedef struct {
     char address[CLIENT_ADDRESS_BYTES_MAX]; // "": a place to be used again
     client_link_state_t state;
-    bool is_member;             // learned from the list of the members
-    uint32_t group;             // of this group
-    uint32_t node_id;           // from hello; 0: not known
-    uint32_t epoch;             // counts connections
-    uint32_t failures;          // since it was last READY
-    uint32_t cluster_key;       // which of the client's secret it looks for
-    const char *refusal;        // why the node last refused the client; not owned; NULL: it did not
+    bool is_member;        // learned from the list of the members
+    uint32_t group;        // of this group
+    uint32_t node_id;      // from hello; 0: not known
+    uint32_t epoch;        // counts connections
+    uint32_t failures;     // since it was last READY
+    uint32_t cluster_key;  // which of the client's secret it looks for
+    const char *refusal;   // why the node last refused the client; not owned; NULL: it did not
     resolver_name_t *name; // of its host; NULL: never needed
     client_wire_t *wire;   // owned; NULL: none
     int64_t asked_ns;    // when the last question was sent that tells how far the node is; 0: none
@@ -88,7 +88,7 @@ typedef struct {
     char name[CLIENT_NAME_BYTES_MAX + 1];
     client_secret_t secret;     // the keys that it started with
     client_key_file_t key_file; // where it looks for newer ones
-    bool polled; // by the program: it has no thread, and one client
+    bool polled;                // by the program: it has no thread, and one client
 } client_door_t;
 
 struct client_loop {
@@ -125,8 +125,8 @@ struct client_loop {
     uint32_t active[2 * CLIENT_LOOP_CLIENTS_MAX];
     uint32_t running[2 * CLIENT_LOOP_CLIENTS_MAX];
     uint32_t active_count;
-    int64_t due_ms;       // the earliest of the clients', or earlier
-    resolver_t *resolver; // owned
+    int64_t due_ms;          // the earliest of the clients', or earlier
+    resolver_t *resolver;    // owned
     client_secret_t secret;  // the keys of new connections
     int64_t key_read_due_ms; // a denied request does not read the key file again before then
     char refusal[400];       // a link's refusal, followed by what is wrong with the key file
