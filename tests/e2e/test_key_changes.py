@@ -9,31 +9,32 @@ import select
 import shutil
 import signal
 import subprocess
+from typing import Any
 
 import lib
 from lib import check, check_equal
 from test_access import Guarded
 
 
-def reload(node):
+def reload(node: lib.Node) -> str:
     """Send SIGHUP, and return the cluster key that the node presents afterwards."""
     start = len(node.log())
     node.process.send_signal(signal.SIGHUP)
-    return node.wait_log(r"cluster-key was read again: shows ([0-9a-f]{64})", start).group(1)
+    return str(node.wait_log(r"cluster-key was read again: shows ([0-9a-f]{64})", start).group(1))
 
 
-def rotate(guarded, *flags):
+def rotate(guarded: Guarded, *flags: str) -> Any:
     """One step of a rotation. Returns what dtctl shows of the file."""
     return guarded.run("key", "rotate", guarded.cluster_key, "-o", "json", *flags).record()
 
 
-def trust(guarded, *files):
+def trust(guarded: Guarded, *files: str) -> None:
     """Have these clients, and the administrator, trust what the cluster's file has now."""
     for path in (os.path.join(guarded.home, ".config/dongting/key"), *files):
         guarded.run("key", "trust", path, guarded.cluster_key)
 
 
-def replace_client_key(guarded, name, path):
+def replace_client_key(guarded: Guarded, name: str, path: str) -> None:
     """Register a new key for a principal, put it into its file, and revoke the old key."""
     shutil.copy(path, path + ".old")
     guarded.run("key", "new", path + ".new", "--cluster", guarded.cluster_key)
@@ -45,30 +46,30 @@ def replace_client_key(guarded, name, path):
 class Running:
     """A dtctl that keeps running, and what it has printed."""
 
-    def __init__(self, guarded, key, *arguments):
-        self.process = subprocess.Popen(
+    def __init__(self, guarded: Guarded, key: str, *arguments: str) -> None:
+        self.process: Any = subprocess.Popen(
             [guarded.ctl, "--key", key, "--endpoint", guarded.cluster.endpoints, *arguments],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, bufsize=0)
         guarded.workspace.processes.append(self.process)
         self.output = ""
 
-    def has_printed(self, text):
+    def has_printed(self, text: str) -> bool:
         if select.select([self.process.stdout], [], [], 0.1)[0]:
             self.output += os.read(self.process.stdout.fileno(), 65536).decode()
         check(self.process.poll() is None, f"dtctl has ended: {self.output}")
         return text in self.output
 
-    def wait_for(self, text):
+    def wait_for(self, text: str) -> None:
         lib.until(lambda: self.has_printed(text), f"dtctl prints {text}")
 
 
-def start_watch(guarded, key):
+def start_watch(guarded: Guarded, key: str) -> Running:
     watch = Running(guarded, key, "watch", "a")
     lib.until(lambda: guarded.admin("put", "a", "first") and watch.has_printed("first"), "the watch has begun")
     return watch
 
 
-def test_only_the_key_file_advances_a_rotation(workspace):
+def test_only_the_key_file_advances_a_rotation(workspace: lib.Workspace) -> None:
     guarded = Guarded(workspace)
     node = guarded.cluster.nodes[1]
     shown = rotate(guarded)
@@ -91,7 +92,7 @@ def test_only_the_key_file_advances_a_rotation(workspace):
     guarded.admin("get", "a")
 
 
-def test_steps_out_of_order_and_incomplete_copies_are_refused(workspace):
+def test_steps_out_of_order_and_incomplete_copies_are_refused(workspace: lib.Workspace) -> None:
     guarded = Guarded(workspace)
     node = guarded.cluster.nodes[1]
     check("no new key" in guarded.run("key", "rotate", guarded.cluster_key, "--switch", code=4).err, "a switch comes second")
@@ -108,14 +109,14 @@ def test_steps_out_of_order_and_incomplete_copies_are_refused(workspace):
         guarded.admin("put", "a", "1")
 
 
-def test_a_script_without_the_switch_step_keeps_the_cluster_whole(workspace):
+def test_a_script_without_the_switch_step_keeps_the_cluster_whole(workspace: lib.Workspace) -> None:
     """The procedure of version 0.2.0, with a check of every node after each reload."""
     guarded = Guarded(workspace, 3)
     nodes = guarded.cluster.nodes
     for number in nodes:
         lib.until(lambda number=number: any(f"note key of node={number}" in node.log() for node in nodes.values()), "keys are noted")
 
-    def reload_each():
+    def reload_each() -> str:
         for node in nodes.values():
             shown = reload(node)
             for number in nodes:  # a linearizable read needs both directions between a node and its leader
@@ -132,7 +133,7 @@ def test_a_script_without_the_switch_step_keeps_the_cluster_whole(workspace):
     guarded.admin("-t", "20s", "put", "a", "2")
 
 
-def test_a_watch_and_a_lock_outlive_new_cluster_and_client_keys(workspace):
+def test_a_watch_and_a_lock_outlive_new_cluster_and_client_keys(workspace: lib.Workspace) -> None:
     guarded = Guarded(workspace)
     node = guarded.cluster.nodes[1]
     alice = guarded.add("alice", "all .")
@@ -155,7 +156,7 @@ def test_a_watch_and_a_lock_outlive_new_cluster_and_client_keys(workspace):
     guarded.admin("lock", "--wait", "0ms", "job", "--", "true")  # it was released, and has not merely expired
 
 
-def test_a_watch_waits_for_its_key_file_and_misses_no_change(workspace):
+def test_a_watch_waits_for_its_key_file_and_misses_no_change(workspace: lib.Workspace) -> None:
     guarded = Guarded(workspace)
     node = guarded.cluster.nodes[1]
     alice = guarded.add("alice", "all .")
@@ -173,7 +174,7 @@ def test_a_watch_waits_for_its_key_file_and_misses_no_change(workspace):
     check("second" in watch.output, watch.output)
 
 
-def test_a_key_from_a_pipe_is_read_once(workspace):
+def test_a_key_from_a_pipe_is_read_once(workspace: lib.Workspace) -> None:
     """Opening the pipe again would block, so the client could not report that it was refused."""
     guarded = Guarded(workspace)
     stranger, pipe = (os.path.join(workspace.path, name) for name in ("stranger.key", "pipe"))
@@ -183,21 +184,21 @@ def test_a_key_from_a_pipe_is_read_once(workspace):
     check("does not know this client's key" in guarded.ask(pipe, "get", "a", code=5).err, "the cause")
 
 
-def test_a_node_that_changed_its_key_as_a_follower_keeps_it_as_the_leader(workspace):
+def test_a_node_that_changed_its_key_as_a_follower_keeps_it_as_the_leader(workspace: lib.Workspace) -> None:
     guarded = Guarded(workspace, 2)
     nodes = guarded.cluster.nodes
     guarded.admin("group", "add", "5")
 
-    def lead(number):
+    def lead(number: int) -> None:
         for group in ("1", "5"):
             lib.until(lambda group=group: guarded.admin("-g", group, "transfer-leader", str(number), code=None).code == 0, "a transfer")
             for value in ("1", "2"):  # a configuration that the new leader proposes comes before the second write
                 guarded.admin("-g", group, "put", "a", value)
 
-    def notes(start):
+    def notes(start: int) -> list[str]:
         return re.findall("note key of node=2", nodes[2].log(start))
 
-    def renews(start):
+    def renews(start: int) -> bool:
         """The node refuses until all nodes know its last key."""
         workspace.file("node2/new-key")
         before = len(nodes[2].log())
