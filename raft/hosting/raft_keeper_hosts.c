@@ -47,8 +47,11 @@ static void s_tell (raft_keeper_t *self, uint32_t node_id)
 const raft_config_t *raft_keeper_hubs (const raft_keeper_t *self)
 {
     const raft_config_t *known = self->options->contacts;
-    bool none = !self->peers || !known || raft_config_is_member (known, self->options->node_id);
-    return none ? NULL : known;
+    if (!self->peers || !known || raft_config_is_sole_voter (known, self->options->node_id)) {
+        return NULL;
+    }
+    bool founds = raft_config_is_member (known, self->options->node_id);
+    return founds && !self->options->founds_no_group ? NULL : known;
 }
 
 static raft_keeper_near_t *s_near (const raft_keeper_t *self, uint32_t node_id)
@@ -67,7 +70,7 @@ void raft_keeper_tell_hubs (raft_keeper_t *self)
 {
     const raft_config_t *hubs = raft_keeper_hubs (self);
     for (uint32_t i = 0; hubs && i < hubs->nodes_count; i++) {
-        if (!s_near (self, hubs->nodes[i].id)) {
+        if (hubs->nodes[i].id != self->options->node_id && !s_near (self, hubs->nodes[i].id)) {
             raft_keeper_tell_hosted (self, hubs->nodes[i].id);
         }
     }
@@ -120,7 +123,9 @@ void raft_keeper_name (raft_keeper_t *self, uint32_t node_id, const char *endpoi
         const raft_node_info_t *node = &known->nodes[i];
         if (node->id != node_id && node->peer[0]) {
             nodes->nodes[count].node_id = node->id;
-            nodes->nodes[count].member = true; // by this node's settings
+            // A node that joins believes them by its settings. One that is among them leaves it to
+            // its groups, so that a member that was removed is not heard any more.
+            nodes->nodes[count].member = !raft_config_is_member (known, self->options->node_id);
             memcpy (nodes->nodes[count++].endpoint, node->peer, sizeof node->peer);
         }
     }
@@ -177,7 +182,7 @@ static const raft_node_info_t *s_who_knows_more (raft_keeper_t *self)
     return NULL;
 }
 
-static bool s_all_have_told (const raft_keeper_t *self)
+bool raft_keeper_all_have_told (const raft_keeper_t *self)
 {
     const raft_config_t *known = self->options->contacts;
     for (uint32_t i = 0; known && i < known->nodes_count; i++) {
@@ -198,7 +203,8 @@ static bool s_all_have_told (const raft_keeper_t *self)
 static bool s_may_hear_more (const raft_keeper_t *self)
 {
     int64_t age_ns = fiber_now_ns () - self->begun_ns;
-    return self->peers && (age_ns < REACHED_NS || (age_ns < TOLD_NS && !s_all_have_told (self)));
+    return self->peers &&
+           (age_ns < REACHED_NS || (age_ns < TOLD_NS && !raft_keeper_all_have_told (self)));
 }
 
 // The group is not here: say who has it.

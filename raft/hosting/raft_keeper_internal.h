@@ -134,13 +134,15 @@ peer_message_t *raft_keeper_message (uint32_t node_id, uint8_t kind);
 void raft_keeper_tell_hosted (raft_keeper_t *self, uint32_t node_id);
 // A node has told what it hosts.
 void raft_keeper_on_told (raft_keeper_t *self, uint32_t node_id);
-// The nodes that all others tell what they host: those of the settings, where this node is none of
-// them. NULL: it is one, or knows none.
+// The nodes that all others tell what they host: those of the settings, where this node is not
+// one of them or begins no group with them. NULL: it does, or knows none.
 const raft_config_t *raft_keeper_hubs (const raft_keeper_t *self);
 // Have links made to the hubs, and to one more node (id 0: none).
 void raft_keeper_name (raft_keeper_t *self, uint32_t node_id, const char *endpoint);
 // Tell them what this node hosts, as far as they are not near.
 void raft_keeper_tell_hubs (raft_keeper_t *self);
+// Whether the nodes of the settings, and those that are there, have all told what they host.
+bool raft_keeper_all_have_told (const raft_keeper_t *self);
 // What this node hosts has changed.
 void raft_keeper_tell_all (raft_keeper_t *self);
 // Somebody wants to lead a group that is not here: say so if it has gone for good.

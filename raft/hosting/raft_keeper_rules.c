@@ -186,14 +186,21 @@ static int64_t s_ask_if_due (raft_keeper_t *self, int64_t now_ns)
 
 // --- when nobody answers -------------------------------------------------------------------------
 
-// How long other nodes are waited for; 0: this node knows of none.
+// Without any group there is no place where rules could have been made.
+static bool s_nobody_hosts_a_group (const raft_keeper_t *self, const raft_node_replay_t *replay)
+{
+    bool is_empty = replay->groups == 0 && raft_keeper_all_have_told (self);
+    for (uint32_t i = 0; is_empty && i < self->hosts.count; i++) {
+        is_empty = self->hosts.nodes[i].count == 0;
+    }
+    return is_empty;
+}
+
+// How long other nodes are waited for; 0: none could know more.
 static int64_t s_grace_ns (const raft_keeper_t *self, const raft_node_replay_t *replay)
 {
-    const raft_config_t *known = self->options->contacts;
-    bool is_alone = replay->groups == 0 &&
-                    (!known || raft_config_is_sole_voter (known, self->options->node_id));
     uint32_t timeout_ms = self->options->election_timeout_ms;
-    return !self->peers || is_alone
+    return !self->peers || s_nobody_hosts_a_group (self, replay)
                ? 0
                : GRACE_TIMEOUTS * MS (timeout_ms ? timeout_ms : ELECTION_TIMEOUT_MS_DEFAULT);
 }

@@ -94,9 +94,10 @@ typedef struct {
     group_catalog_t *catalog; // borrowed, while the node runs nobody else uses it; NULL: they do
                               // not, and the rest means nothing
     const raft_config_t
-        *contacts;       // borrowed: of groups that wait and do not say whom for; may be NULL
-    const char *service; // borrowed: where clients reach this node from elsewhere; NULL: not known
-    bool insecure;       // told in status: others reach this node without a key
+        *contacts;        // borrowed: of groups that wait and do not say whom for; may be NULL
+    const char *service;  // borrowed: where clients reach this node from elsewhere; NULL: not known
+    bool insecure;        // told in status: others reach this node without a key
+    bool founds_no_group; // its settings name no group, so nothing links it with `contacts`
     const char *data_name; // borrowed: how people call the data directory
     // What an operation asks of those who apply it (base/dt_level.h); NULL: every version knows
     // all.

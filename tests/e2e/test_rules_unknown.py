@@ -85,6 +85,24 @@ def test_a_node_without_groups_gets_the_rules_and_every_change(workspace: lib.Wo
     until(lambda: reads(guarded, alice), "the node hears that she may again")
 
 
+def test_a_node_without_groups_asks_its_members_though_it_is_among_them(workspace: lib.Workspace) -> None:
+    guarded = Guarded(workspace, spare=1)
+    cluster, nobody = guarded.cluster, stranger(guarded)
+    members = " ".join(f"{number}={cluster.peer[number]},{cluster.service[number]}" for number in (1, 2))
+    cluster.nodes[2] = cluster._node(2, groups="none", members=members).start()
+    add_group_to_joiner(guarded)
+    check(not reads(guarded, nobody), "the stranger does not read")
+
+
+def test_founders_without_groups_do_not_wait_for_rules(workspace: lib.Workspace) -> None:
+    """With this election time, waiting for them would take a minute."""
+    cluster = lib.Cluster(workspace, 2, groups="none", election_time="20s")
+    for node in cluster.nodes.values():
+        node.start(wait=False)
+    for node in cluster.nodes.values():
+        node.ctl("--timeout", "30s", "node", "settings")
+
+
 def test_a_node_that_joins_and_is_told_nothing_serves_only_its_admin_socket(workspace: lib.Workspace) -> None:
     guarded = Guarded(workspace, spare=1, election_time="150ms")
     nobody = stranger(guarded)
