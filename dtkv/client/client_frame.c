@@ -73,9 +73,11 @@ static size_t s_header_bytes (const client_key_t *key)
 static void s_write_header (client_frame_t *frame, uint64_t client_id)
 {
     uint8_t *place = frame->data;
-    place = msgpack_put_map (place, frame->key.session ? 3 : 1);
+    place = msgpack_put_map (place, frame->key.session ? 4 : 2);
     place = s_put_pair (place, PROTOCOL_HEADER_CLIENT_ID,
                         frame->key.principal ? frame->key.principal : client_id);
+    *place++ = PROTOCOL_HEADER_STRICT;
+    *place++ = 0xc3; // true
     if (frame->key.session) {
         place = s_put_pair (place, PROTOCOL_HEADER_SESSION_ID, 0);
         place = s_put_pair (place, PROTOCOL_HEADER_SESSION_ACK, 0);

@@ -20,8 +20,8 @@
 enum {
     CLIENT_ARENA_BYTES_MIN = 16 * 1024,
     CLIENT_ARENA_BYTES_MAX = 256 * 1024, // and so the size of a frame, unless one request is larger
-    CLIENT_HEADER_BYTES = 11,            // frame header with the client id
-    CLIENT_HEADER_SESSION_BYTES = 31,    // and session id and acknowledgement
+    CLIENT_HEADER_BYTES = 13,            // frame header with the client id and `strict`
+    CLIENT_HEADER_SESSION_BYTES = 33,    // and session id and acknowledgement
 };
 
 typedef struct {

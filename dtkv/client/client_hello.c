@@ -24,7 +24,7 @@ static bool s_send (client_loop_t *self, uint32_t number, uint64_t id, uint64_t 
     if (name[0]) {
         hello.client_name = (msgpack_slice_t){(const uint8_t *) name, strlen (name)};
     }
-    protocol_header_write (&buffer, client_id, 0, 0);
+    protocol_header_write_strict (&buffer, client_id);
     protocol_request_open (&buffer, &request);
     protocol_hello_request_write (&buffer, &hello);
     protocol_request_close (&buffer, &request);

@@ -24,7 +24,7 @@ static void s_ask (client_loop_t *self, uint32_t number, uint32_t group)
                                   .operation = PROTOCOL_CONFIG_GET,
                                   .group = group,
                                   .timeout_ms = ANSWER_MS};
-    protocol_header_write (&frame, self->client_id, 0, 0);
+    protocol_header_write_strict (&frame, self->client_id);
     protocol_request_write (&frame, &request);
     client_nearest_asked (&self->links[number]);
     (void) client_link_say (self, number, &frame);

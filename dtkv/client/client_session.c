@@ -317,7 +317,7 @@ static void s_say_goodbye (client_session_t *self)
                                   .operation = PROTOCOL_SESSION_CLOSE,
                                   .group = self->group,
                                   .timeout_ms = client->options.timeout_ms};
-    protocol_header_write (&buffer, client->client_id, 0, 0);
+    protocol_header_write_strict (&buffer, client->client_id);
     protocol_request_open (&buffer, &request);
     msgpack_write_array (&buffer, 1);
     msgpack_write_uint (&buffer, id);

@@ -95,7 +95,7 @@ static bool s_send (dt_client_t *client, uint32_t number, uint64_t id, uint32_t 
         .max_age_ms = ack ? stale_ms : 0,
     };
     dt_buffer_t frame = {0};
-    protocol_header_write (&frame, client->client_id, 0, 0);
+    protocol_header_write_strict (&frame, client->client_id);
     protocol_request_write (&frame, &request);
     bool sent = client_link_say (client->loop, number, &frame);
     client->counters.frames_sent += sent;

@@ -76,5 +76,5 @@ int dtkv_operation_admit (uint16_t operation, const void *body, size_t bytes,
 {
     dtkv_request_t request;
     int code = dtkv_request_decode (&request, operation, body, bytes, limits);
-    return request.unknown ? DTKV_CLIENT_REQ_ERROR : code;
+    return code == 0 && request.unknown ? PROTOCOL_HAS_UNKNOWN : code;
 }

@@ -75,9 +75,9 @@ bool dtkv_operation_writes (uint16_t operation, const void *body, size_t bytes);
 int dtkv_operation_validate (uint16_t operation, const void *body, size_t bytes,
                              const dtkv_limits_t *limits);
 
-// The same for what a client sends. DTKV_CLIENT_REQ_ERROR, too, if there are elements that this
-// version does not know: they would change what the request means, and nobody would read them.
-// What is in the log already was let in by another version, perhaps, and is applied.
+// The same for what a client sends, but PROTOCOL_HAS_UNKNOWN instead of 0 if the body has elements
+// that this version does not know. Strict checking ends here: every version ignores such elements
+// when it applies a log entry.
 int dtkv_operation_admit (uint16_t operation, const void *body, size_t bytes,
                           const dtkv_limits_t *limits);
 

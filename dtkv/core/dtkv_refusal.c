@@ -4,12 +4,14 @@
 #include "dtkv/core/dtkv_refusal.h"
 
 #include "dtkv/core/dtkv_result.h"
+#include "transport/protocol/protocol.h"
 #include "transport/protocol/protocol_operation.h"
 
 const char *dtkv_refusal_text (uint32_t operation, int code)
 {
     const protocol_row_t *row = protocol_row (operation);
     switch (code) {
+    case PROTOCOL_HAS_UNKNOWN:
     case DTKV_CLIENT_REQ_ERROR:
         return row ? row->form : protocol_code_text (DTKV_CLIENT_REQ_ERROR);
     case DTKV_INVALID_KEY:

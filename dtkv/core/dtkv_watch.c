@@ -10,6 +10,7 @@
 #include "dtkv/core/dtkv_watch_private.h"
 #include "transport/protocol/msgpack_cursor.h"
 #include "transport/protocol/msgpack_writer.h"
+#include "transport/protocol/protocol_key.h"
 #include "transport/protocol/protocol_operation.h"
 
 enum {
@@ -61,34 +62,69 @@ typedef struct {
     uint32_t overflow;
     bool ranged;        // of the path's children only those in
     dtkv_range_t range; // this range, without the path itself
+    bool unknown;       // it has elements or keys that this version does not know
 } s_wanted_t;
 
-// An element that this version does not know: it would change what is watched, and nobody would
-// read it. Nothing of watches is in the log, so this may be decided here.
-static void s_refuse_unknown (msgpack_cursor_t *cursor, unsigned depth)
+// After the options: [ ..., from ?, to ? ]. Version 0.1.0 ignored these two places, so they are a
+// range only if both are names or nil; otherwise they are left to be read as unknown elements.
+static void s_read_range (msgpack_cursor_t *cursor, uint32_t *left, s_wanted_t *wanted)
 {
-    if (msgpack_cursor_take_unknown (cursor, depth)) {
+    msgpack_cursor_t ahead = *cursor;
+    dtkv_range_t range = {.to_end = true};
+    bool ranged = false;
+    wanted->range = range;
+    if (*left > 0 && !msgpack_cursor_take_nil (&ahead)) {
+        ranged = true;
+        range.from = msgpack_cursor_bytes (&ahead);
+    }
+    if (*left > 1 && !msgpack_cursor_take_nil (&ahead)) {
+        ranged = true;
+        range.to_end = false;
+        range.to = msgpack_cursor_bytes (&ahead);
+    }
+    if (ahead.rc != 0) {
+        wanted->unknown = true;
+        return;
+    }
+    *cursor = ahead;
+    *left -= *left < 2 ? *left : 2;
+    wanted->ranged = ranged;
+    wanted->range = range;
+    if (ranged && wanted->depth == 0) { // nothing would be watched
         msgpack_cursor_fail (cursor);
     }
 }
 
-// Behind the options: [ ..., from ?, to ? ]. They are no options, which a node may pass over: more
-// would come than was asked for.
-static void s_read_range (msgpack_cursor_t *cursor, uint32_t *left, s_wanted_t *wanted)
+static void s_read_options (msgpack_cursor_t *cursor, s_wanted_t *wanted)
 {
-    wanted->range.to_end = true;
-    if (*left > 0 && !msgpack_cursor_take_nil (cursor)) {
-        wanted->ranged = true;
-        wanted->range.from = msgpack_cursor_bytes (cursor);
-    }
-    if (*left > 1 && !msgpack_cursor_take_nil (cursor)) {
-        wanted->ranged = true;
-        wanted->range.to_end = false;
-        wanted->range.to = msgpack_cursor_bytes (cursor);
-    }
-    *left -= *left < 2 ? *left : 2;
-    if (wanted->ranged && wanted->depth == 0) { // nothing would be watched
-        msgpack_cursor_fail (cursor);
+    uint64_t seen = 0;
+    for (uint32_t pairs = msgpack_cursor_map (cursor); pairs && cursor->rc == 0; pairs--) {
+        switch (protocol_key_read (cursor, PROTOCOL_MAP_WATCH_OPTIONS, &seen)) {
+        case PROTOCOL_WATCH_OPTION_DEPTH:
+            wanted->depth = (uint32_t) msgpack_cursor_uint_max (cursor, 2);
+            break;
+        case PROTOCOL_WATCH_OPTION_MODE:
+            wanted->mode = (uint32_t) msgpack_cursor_uint_max (cursor, 1);
+            break;
+        case PROTOCOL_WATCH_OPTION_AFTER_INDEX:
+            wanted->has_after = true;
+            wanted->after = msgpack_cursor_uint (cursor);
+            break;
+        case PROTOCOL_WATCH_OPTION_INITIAL:
+            wanted->initial = msgpack_cursor_bool (cursor);
+            break;
+        case PROTOCOL_WATCH_OPTION_FILTERS:
+            wanted->filters = (uint32_t) msgpack_cursor_uint_max (cursor, WATCH_FILTERS_ALL);
+            break;
+        case PROTOCOL_WATCH_OPTION_OVERFLOW:
+            wanted->overflow = (uint32_t) msgpack_cursor_uint_max (cursor, 1);
+            break;
+        case MSGPACK_KEY_NO_NUMBER:
+            wanted->unknown = true;
+            // fallthrough
+        default:
+            msgpack_cursor_skip (cursor, BODY_DEPTH);
+        }
     }
 }
 
@@ -108,41 +144,12 @@ static void s_read_wanted (msgpack_cursor_t *cursor, s_wanted_t *wanted)
     bool none = cursor->place < cursor->end && *cursor->place == 0x90;
     cursor->place += left && none;
     if (left && !none && !msgpack_cursor_take_nil (cursor)) {
-        uint64_t seen = 0;
-        uint32_t pairs = msgpack_cursor_map (cursor);
-        for (; pairs && cursor->rc == 0; pairs--) {
-            switch (msgpack_cursor_key (cursor, &seen)) {
-            case 1:
-                wanted->depth = (uint32_t) msgpack_cursor_uint_max (cursor, 2);
-                break;
-            case 2:
-                wanted->mode = (uint32_t) msgpack_cursor_uint_max (cursor, 1);
-                break;
-            case 3:
-                wanted->has_after = true;
-                wanted->after = msgpack_cursor_uint (cursor);
-                break;
-            case 4:
-                wanted->initial = msgpack_cursor_bool (cursor);
-                break;
-            case 5:
-                wanted->filters = (uint32_t) msgpack_cursor_uint_max (cursor, WATCH_FILTERS_ALL);
-                break;
-            case 6:
-                wanted->overflow = (uint32_t) msgpack_cursor_uint_max (cursor, 1);
-                break;
-            case MSGPACK_KEY_NO_NUMBER:
-                msgpack_cursor_fail (cursor);
-                break;
-            default:
-                msgpack_cursor_skip (cursor, 2);
-            }
-        }
+        s_read_options (cursor, wanted);
     }
     left -= left > 0;
     s_read_range (cursor, &left, wanted);
     for (; left && cursor->rc == 0; left--) {
-        s_refuse_unknown (cursor, 2);
+        wanted->unknown |= msgpack_cursor_take_unknown (cursor, BODY_DEPTH);
     }
 }
 
@@ -154,6 +161,7 @@ typedef struct {
     uint32_t count;           // of watch_add, watch_remove
     bool all;                 // watch_remove: the stream itself
     msgpack_cursor_t watches; // at the first of them
+    bool unknown;             // it has elements or keys that this version does not know
 } s_body_t;
 
 static void s_read_watches (s_body_t *body, bool add)
@@ -168,6 +176,7 @@ static void s_read_watches (s_body_t *body, bool add)
         s_wanted_t wanted;
         if (add) {
             s_read_wanted (cursor, &wanted);
+            body->unknown |= wanted.unknown;
         } else {
             msgpack_cursor_uint_max (cursor, UINT32_MAX);
         }
@@ -204,7 +213,7 @@ static int s_read_body (s_body_t *body, uint32_t operation, const void *data, si
         body->number = msgpack_cursor_take_nil (cursor) ? 0 : msgpack_cursor_uint (cursor);
     }
     for (; elements && cursor->rc == 0; elements--) {
-        s_refuse_unknown (cursor, BODY_DEPTH);
+        body->unknown |= msgpack_cursor_take_unknown (cursor, BODY_DEPTH);
     }
     return msgpack_cursor_finished (cursor) ? 0 : DTKV_CLIENT_REQ_ERROR;
 }
@@ -212,7 +221,8 @@ static int s_read_body (s_body_t *body, uint32_t operation, const void *data, si
 int dtkv_watch_validate (uint32_t operation, const void *body, size_t bytes)
 {
     s_body_t read;
-    return s_read_body (&read, operation, body, bytes);
+    int code = s_read_body (&read, operation, body, bytes);
+    return code == 0 && read.unknown ? PROTOCOL_HAS_UNKNOWN : code;
 }
 
 // --- requests, carried out -----------------------------------------------------------------------

@@ -63,7 +63,8 @@ typedef void (dtkv_watch_send_fn) (void *context, const dtkv_watch_client_t *cli
 dtkv_watches_t *dtkv_watches_new (const dtkv_watches_options_t *options, const dtkv_store_t *store);
 void dtkv_watches_destroy (dtkv_watches_t **self_p);
 
-// Check the form of a request of watches (PROTOCOL_KIND_STREAM). Touches no state; any thread. 0 or DTKV_CLIENT_REQ_ERROR.
+// Check the form of a request of watches (PROTOCOL_KIND_STREAM). Touches no state; any thread. 0,
+// DTKV_CLIENT_REQ_ERROR, or PROTOCOL_HAS_UNKNOWN if it is valid but has unknown elements or keys.
 int dtkv_watch_validate (uint32_t operation, const void *body, size_t bytes);
 
 // Carry it out; the store takes none of them. The code; appends the reply's body.

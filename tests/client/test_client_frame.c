@@ -75,6 +75,23 @@ START_TEST (frames_never_exceed_an_arena_and_lose_nothing)
 }
 END_TEST
 
+START_TEST (every_frame_asks_for_strict_checking)
+{
+    client_lane_t lane = {.key.session = _i};
+    s_add (&lane, 10, 1);
+    if (lane.key.session) {
+        client_frame_set_session (lane.open, 19, 4);
+    }
+    protocol_frame_t read;
+    protocol_frame_init (&read, lane.open->data, lane.open->bytes);
+    ck_assert (read.strict);
+    ck_assert_uint_eq (read.session_id, _i ? 19 : 0);
+    ck_assert_uint_eq (msgpack_cursor_left (&read.cursor), 10);
+    s_take_and_release (&lane, &(size_t){0});
+    client_lane_deinit (&lane);
+}
+END_TEST
+
 START_TEST (large_request_gets_a_frame_of_its_own)
 {
     client_lane_t lane = {0};
@@ -145,6 +162,7 @@ int main (void)
     TCase *tcase = tcase_create ("frame");
     tcase_add_test (tcase, requests_of_one_round_share_a_frame);
     tcase_add_test (tcase, frames_never_exceed_an_arena_and_lose_nothing);
+    tcase_add_loop_test (tcase, every_frame_asks_for_strict_checking, 0, 2);
     tcase_add_test (tcase, large_request_gets_a_frame_of_its_own);
     tcase_add_test (tcase, frames_taken_one_by_one_share_an_arena);
     tcase_add_test (tcase, reserved_room_may_stay_unused);

@@ -42,7 +42,7 @@ static void s_request (kv_fixture_t *kv, dtkv_watches_t *watches, uint32_t opera
     int valid = dtkv_watch_validate (operation, copy, bytes);
     int code = dtkv_watches_request (watches, &(dtkv_watch_client_t){&client, 1, 0}, 1, operation,
                                      copy, bytes, now_ms, &kv->reply);
-    dt_assert (valid == 0 || code == valid);
+    dt_assert (valid == 0 || valid == PROTOCOL_HAS_UNKNOWN || code == valid);
     free (copy);
     msgpack_cursor_t cursor;
     msgpack_cursor_init (&cursor, kv->reply.data, kv->reply.bytes);

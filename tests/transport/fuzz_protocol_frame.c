@@ -52,7 +52,7 @@ int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes)
             dt_buffer_deinit (&why);
             continue;
         }
-        bool wrong = protocol_explain_body (&why, request.operation, request.body);
+        bool wrong = protocol_explain_body (&why, request.operation, request.body, frame.strict);
         dt_assert (wrong == (why.bytes > 0));
         dt_buffer_deinit (&why);
         dt_assert (request.timeout_ms >= 1 && request.timeout_ms <= PROTOCOL_TIMEOUT_MS_MAX);

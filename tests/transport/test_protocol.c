@@ -214,24 +214,76 @@ START_TEST (keys_may_be_numbers_as_text)
 }
 END_TEST
 
-START_TEST (keys_that_are_other_texts_are_refused_by_the_id_of_the_request)
+START_TEST (keys_may_be_names)
 {
-    static const char *const keys[] = {"x", "session-seq", "", "01", "1.0", "-1", " 1", "+1", "1 "};
-    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++) {
-        uint8_t data[64] = {0x96, 8, 6, 0, 0, 0x90, 0x81};
-        size_t bytes = strlen (keys[i]);
-        data[7] = (uint8_t) (0xa0 + bytes);
-        memcpy (data + 8, keys[i], bytes);
-        data[8 + bytes] = 5;
-        ck_assert_uint_eq (s_refused (data, 9 + bytes, 0), 8);
-    }
-    // In the header; then a float, nil, true (Python's True is 1), -1.
-    ck_assert_uint_eq (s_refused (HEX ("\x81\xa1x\x05\x95\x08\x01\x00\x00\xc0"), 0), 8);
-    ck_assert_uint_eq (s_refused (HEX ("\x96\x08\x01\x00\x00\xc0\x81\xca\x3f\x80\x00\x00\x05"), 0),
+    protocol_frame_t frame;
+    protocol_request_t request;
+    protocol_frame_init (&frame, HEX ("\x82\xaasession-id\x13\xa6strict\xc3"
+                                      "\x96\x01\x06\x00\x00\x90"
+                                      "\x82\xabsession-seq\x04\xa9read_mode\x02"));
+    ck_assert_int_eq (protocol_frame_next (&frame, &request), 1);
+    ck_assert (frame.strict);
+    ck_assert_uint_eq (request.session_id, 19);
+    ck_assert_uint_eq (request.session_seq, 4);
+    ck_assert_uint_eq (request.read_mode, 2);
+    // A name and its number are the same key.
+    ck_assert_uint_eq (s_refused (HEX ("\x96\x08\x05\x00\x00\x90\x82\xa9min-index\x04\x04\x04"), 0),
                        8);
-    ck_assert_uint_eq (s_refused (HEX ("\x96\x08\x01\x00\x00\xc0\x81\xc0\x05"), 0), 8);
-    ck_assert_uint_eq (s_refused (HEX ("\x96\x08\x01\x00\x00\xc0\x81\xc3\x05"), 0), 8);
-    ck_assert_uint_eq (s_refused (HEX ("\x96\x08\x01\x00\x00\xc0\x81\xff\x05"), 0), 8);
+}
+END_TEST
+
+// What becomes of a request with options, or behind a header.
+static int s_taken (const uint8_t *data, size_t bytes)
+{
+    protocol_frame_t frame;
+    protocol_request_t request;
+    protocol_frame_init (&frame, data, bytes);
+    return protocol_frame_next (&frame, &request);
+}
+
+#define STRICT "\x81\x04\xc3"
+
+START_TEST (other_keys_are_ignored_unless_checking_is_strict)
+{
+    static const char *const keys[] = {"\xa1x",
+                                       "\xa7session",
+                                       "\xa0",
+                                       "\242"
+                                       "01",
+                                       "\243"
+                                       "1.0",
+                                       "\xa2-1",
+                                       "\xa2 1",
+                                       "\xa2+1",
+                                       "\242"
+                                       "1 ",
+                                       "\xca\x3f\x80\x01\x01",
+                                       "\xc0",
+                                       "\xc3",
+                                       "\xff",
+                                       "\x91\x01",
+                                       "\x81\x01\x01"};
+    for (size_t i = 0; i < sizeof keys / sizeof *keys; i++) {
+        uint8_t data[64] = STRICT "\x96\x08\x06\x00\x00\x90\x81";
+        size_t bytes = strlen (keys[i]);
+        memcpy (data + 10, keys[i], bytes);
+        data[10 + bytes] = 5;
+        ck_assert_uint_eq (s_refused (data, 11 + bytes, 0), 8);
+        ck_assert_int_eq (s_taken (data + 3, 8 + bytes), 1);
+    }
+    // In the header, before and after the key that asks for strict checking.
+    ck_assert_uint_eq (s_refused (HEX ("\x82\xa1x\x05\x04\xc3\x95\x08\x01\x00\x00\xc0"), 0), 8);
+    ck_assert_uint_eq (s_refused (HEX ("\x82\x04\xc3\xa1x\x05\x95\x08\x01\x00\x00\xc0"), 0), 8);
+    ck_assert_int_eq (s_taken (HEX ("\x81\xa1x\x05\x95\x08\x01\x00\x00\xc0")), 1);
+}
+END_TEST
+
+START_TEST (keys_that_the_first_release_ignored_take_any_value)
+{
+    // Header key 4 with false and with a text, then option 9 with a text.
+    ck_assert_int_eq (s_taken (HEX ("\x82\x04\xc2\xa1x\x05\x95\x08\x01\x00\x00\xc0")), 1);
+    ck_assert_int_eq (s_taken (HEX ("\x82\x04\xa1y\xa1x\x05\x95\x08\x01\x00\x00\xc0")), 1);
+    ck_assert_int_eq (s_taken (HEX ("\x96\x08\x01\x00\x00\xc0\x81\x09\xa1y")), 1);
 }
 END_TEST
 
@@ -269,25 +321,20 @@ START_TEST (a_refused_header_refuses_each_request)
 }
 END_TEST
 
-// What becomes of a request with options, or behind a header.
-static int s_taken (const uint8_t *data, size_t bytes)
-{
-    protocol_frame_t frame;
-    protocol_request_t request;
-    protocol_frame_init (&frame, data, bytes);
-    return protocol_frame_next (&frame, &request);
-}
-
-START_TEST (a_write_with_a_number_needs_a_session)
+START_TEST (with_strict_checking_a_write_with_a_number_needs_a_session)
 {
     // 6 is put, 5 is get.
-    ck_assert_int_eq (s_taken (HEX ("\x96\x01\x06\x00\x00\x90\x81\x01\x04")), DT_ERR_MALFORMED);
-    ck_assert_int_eq (s_taken (HEX ("\x96\x01\x05\x00\x00\x90\x81\x01\x04")), 1);
-    ck_assert_int_eq (s_taken (HEX ("\x96\x01\x06\x00\x00\x90\x82\x01\x04\x02\x13")), 1);
-    ck_assert_int_eq (s_taken (HEX ("\x81\x02\x13\x96\x01\x06\x00\x00\x90\x81\x01\x04")), 1);
+    ck_assert_int_eq (s_taken (HEX (STRICT "\x96\x01\x06\x00\x00\x90\x81\x01\x04")),
+                      DT_ERR_MALFORMED);
+    ck_assert_int_eq (s_taken (HEX ("\x96\x01\x06\x00\x00\x90\x81\x01\x04")), 1);
+    ck_assert_int_eq (s_taken (HEX (STRICT "\x96\x01\x05\x00\x00\x90\x81\x01\x04")), 1);
+    ck_assert_int_eq (s_taken (HEX (STRICT "\x96\x01\x06\x00\x00\x90\x82\x01\x04\x02\x13")), 1);
+    ck_assert_int_eq (s_taken (HEX ("\x82\x04\xc3\x02\x13\x96\x01\x06\x00\x00\x90\x81\x01\x04")),
+                      1);
     // Who says 0 says that there is none.
-    ck_assert_int_eq (s_taken (HEX ("\x96\x01\x06\x00\x00\x90\x82\x01\x04\x02\x00")), 1);
-    ck_assert_int_eq (s_taken (HEX ("\x81\x02\x00\x96\x01\x06\x00\x00\x90\x81\x01\x04")), 1);
+    ck_assert_int_eq (s_taken (HEX (STRICT "\x96\x01\x06\x00\x00\x90\x82\x01\x04\x02\x00")), 1);
+    ck_assert_int_eq (s_taken (HEX ("\x82\x04\xc3\x02\x00\x96\x01\x06\x00\x00\x90\x81\x01\x04")),
+                      1);
 }
 END_TEST
 
@@ -606,10 +653,12 @@ int main (void)
     tcase_add_test (tests, what_is_not_of_the_right_kind_is_refused);
     tcase_add_test (tests, trace_of_65_bytes_is_refused_and_of_64_taken);
     tcase_add_test (tests, keys_may_be_numbers_as_text);
-    tcase_add_test (tests, keys_that_are_other_texts_are_refused_by_the_id_of_the_request);
+    tcase_add_test (tests, keys_may_be_names);
+    tcase_add_test (tests, other_keys_are_ignored_unless_checking_is_strict);
+    tcase_add_test (tests, keys_that_the_first_release_ignored_take_any_value);
     tcase_add_test (tests, behind_a_refused_request_the_others_are_read);
     tcase_add_test (tests, a_refused_header_refuses_each_request);
-    tcase_add_test (tests, a_write_with_a_number_needs_a_session);
+    tcase_add_test (tests, with_strict_checking_a_write_with_a_number_needs_a_session);
     tcase_add_test (tests, an_empty_array_is_no_options);
     tcase_add_test (tests, unknown_keys_elements_and_operations_are_read_over);
     tcase_add_test (tests, body_may_nest_seven_deep_inside_its_request);

@@ -54,10 +54,9 @@ static const case_t s_bodies[] = {
     {PROTOCOL_GUARDED, HEX ("\x93\x91\x92\xa1l\x05\x06\x91\xa1p"), "`value` is missing"},
     {PROTOCOL_WATCH_ADD, HEX ("\x92\x03\x91\x93\x01\xa1p\x81\x04\x01"), "`initial` is a number"},
     {PROTOCOL_WATCH_ADD, HEX ("\x92\x03\x91\x93\x01\xa1p\x81\x01\x03"), "`depth` is 3, at most 2"},
-    {PROTOCOL_WATCH_ADD,
-     HEX ("\x92\x03\x91\x93\x01\xa1p\x81\xa5"
-          "depth\x01"),
-     "`watch-options`: a key is the text 'depth': keys are numbers, or texts of their digits"},
+    {PROTOCOL_WATCH_ADD, HEX ("\x92\x03\x91\x93\x01\xa1p\x81\xa4note\x01"),
+     "`watch-options`: a key is the text 'note': keys are numbers, their digits as text, or their "
+     "names"},
     {PROTOCOL_WATCH_ADD,
      HEX ("\x92\x03\x91\x93\x01\xa1p\x82\x01\x01\xa1"
           "1\x01"),
@@ -76,13 +75,15 @@ START_TEST (a_body_is_explained_by_the_first_thing_that_is_wrong)
 {
     const case_t *each = &s_bodies[_i];
     dt_buffer_t why = {0};
-    bool wrong = protocol_explain_body (&why, each->operation, each->body);
+    bool wrong = protocol_explain_body (&why, each->operation, each->body, true);
     ck_assert_msg (wrong == (each->text != NULL), "%d: %s", _i, wrong ? (char *) why.data : "-");
     ck_assert_msg (!wrong || !strncmp ((char *) why.data, each->text, strlen (each->text)),
                    "%d: %s", _i, (char *) why.data);
     dt_buffer_deinit (&why);
 }
 END_TEST
+
+#define STRICT "\x81\x04\xc3"
 
 static const case_t s_frames[] = {
     {0, HEX (""), "there is no request in the message"},
@@ -99,11 +100,15 @@ static const case_t s_frames[] = {
     {0, HEX ("\x96\x01\x06\x00\x00\x90\x81\x01\xc0"),
      "`session-seq` is nil and not a whole number"},
     {0, HEX ("\x96\x01\x06\x00\x00\x90\x81\x05\x03"), "`read-mode` is 3, at most 2"},
-    {0, HEX ("\x96\x01\x06\x00\x00\x90\x81\xa3seq\x05"), "`options`: a key is the text 'seq'"},
-    {0, HEX ("\x96\x01\x06\x00\x00\x90\x81\xc3\x05"), "`options`: a key is true or false"},
-    {0, HEX ("\x96\x01\x06\x00\x00\x90\x81\x01\x05"), "a session-seq without a session-id"},
+    {0, HEX (STRICT "\x96\x01\x06\x00\x00\x90\x81\xa3seq\x05"),
+     "`options`: a key is the text 'seq'"},
+    {0, HEX (STRICT "\x96\x01\x06\x00\x00\x90\x81\xc3\x05"), "`options`: a key is true or false"},
+    {0, HEX (STRICT "\x96\x01\x06\x00\x00\x90\x81\x09\x01"), "`want-stages` is a number"},
+    // Without strict checking the unknown key is not what is wrong.
+    {0, HEX ("\x96\x01\x06\x00\x00\x90\x82\xa1x\x05\x05\x03"), "`read-mode` is 3"},
+    {0, HEX (STRICT "\x96\x01\x06\x00\x00\x90\x81\x01\x05"), "a session-seq without a session-id"},
     {0, HEX ("\x81\x02\xcb\0\0\0\0\0\0\0\0\x95\x01\x06\x00\x00\x90"), "`session-id` is a float"},
-    {0, HEX ("\x81\xa7session\x05\x95\x01\x06\x00\x00\x90"),
+    {0, HEX ("\x82\xa7session\x05\x04\xc3\x95\x01\x06\x00\x00\x90"),
      "`header`: a key is the text 'session'"},
 };
 

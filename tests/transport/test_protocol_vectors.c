@@ -90,8 +90,8 @@ static void s_check_request (const vector_t *vector, bool same)
         ck_assert_uint_gt (request.id, 0);
         ck_assert_uint_gt (request.timeout_ms, 0);
         dt_buffer_t why = {0};
-        ck_assert_msg (!protocol_explain_body (&why, request.operation, request.body), "%s: %s",
-                       vector->name, (const char *) why.data);
+        ck_assert_msg (!protocol_explain_body (&why, request.operation, request.body, true),
+                       "%s: %s", vector->name, (const char *) why.data);
         if (request.operation == PROTOCOL_HELLO) {
             s_check_hello (vector, request.body);
         }

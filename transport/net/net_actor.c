@@ -196,7 +196,7 @@ static void s_on_request (net_t *self, const net_client_t *client,
     const char *text = NULL;
     int code = group->group.check (group->group.check_argument, request->operation,
                                    request->body.data, request->body.bytes, &kind, &text);
-    if (code != 0) {
+    if (code != 0 && (code != PROTOCOL_HAS_UNKNOWN || self->strict)) {
         net_refuse_body (self, client, request, code, text);
         return;
     }
@@ -236,6 +236,7 @@ static void s_on_frame (net_t *self, transport_message_t *message)
     protocol_frame_t frame;
     protocol_request_t request;
     protocol_frame_init (&frame, message->data, message->bytes);
+    self->strict = frame.strict;
     int rc;
     while ((rc = protocol_frame_next (&frame, &request)) != 0) {
         if (__builtin_expect (rc == 1, 1)) {

@@ -9,6 +9,7 @@
 #include "transport/protocol/protocol_operation.h"
 #include "transport/security/zap_rules.h"
 
+enum { CLIENT_REQ_ERROR = 15 }; // the code for arguments that do not fit their operation
 enum { TOLD_MAX = 4096 }; // refusals of a frame that say why: a reason is longer than a request
 
 void net_refuse (net_t *self, const net_client_t *client, uint64_t id, int code, const char *text)
@@ -27,7 +28,8 @@ void net_refuse_body (net_t *self, const net_client_t *client, const protocol_re
 {
     dt_buffer_t why = {0};
     bool explained = code != DT_ERR_UNKNOWN_OPERATION &&
-                     protocol_explain_body (&why, request->operation, request->body);
+                     protocol_explain_body (&why, request->operation, request->body, self->strict);
+    code = code == PROTOCOL_HAS_UNKNOWN ? CLIENT_REQ_ERROR : code;
     net_refuse (self, client, request->id, code, explained ? (const char *) why.data : text);
     dt_buffer_deinit (&why);
 }
@@ -123,8 +125,8 @@ bool net_knows_rules (net_t *self, const net_client_t *client, const protocol_re
     return false;
 }
 
-// What is about nodes and groups never reaches a state machine. It is rare, and an argument that
-// nobody reads would be dear: its form is looked at here.
+// What is about nodes and groups never reaches a state machine. Such requests are rare, so
+// their form is checked here against the table of operations.
 bool net_may (net_t *self, const net_client_t *client, const protocol_request_t *request)
 {
     const net_guard_t *guard = &self->options.guard;
@@ -135,7 +137,7 @@ bool net_may (net_t *self, const net_client_t *client, const protocol_request_t 
         net_refuse (self, client, request->id, rc, why.bytes ? (const char *) why.data : NULL);
     }
     dt_buffer_clear (&why);
-    if (rc == 0 && protocol_explain_body (&why, request->operation, request->body)) {
+    if (rc == 0 && protocol_explain_body (&why, request->operation, request->body, self->strict)) {
         rc = DT_ERR_MALFORMED;
         net_refuse (self, client, request->id, rc, (const char *) why.data);
     }

@@ -49,6 +49,7 @@ struct net {
     size_t others_in_flight; // as they have told at the begin of the round
     net_replies_t *replies;  // replies to be sent in this round; NULL: none
     uint32_t told;           // refusals of the frame that is being read
+    bool strict;             // that frame asks for strict checking
     net_tally_t counters;    // written by the actor's thread only
     atomic_size_t in_flight; // accepted and not yet answered; written by the actor's thread only
     atomic_bool draining;    // new requests are refused

@@ -35,7 +35,8 @@ enum {
 #define PROTOCOL_HEADER_TABLE(X)                                                                   \
     X (CLIENT_ID, 1, "client-id")                                                                  \
     X (SESSION_ID, 2, "session-id")                                                                \
-    X (SESSION_ACK, 3, "session-ack")
+    X (SESSION_ACK, 3, "session-ack")                                                              \
+    X (STRICT, 4, "strict")
 
 #define PROTOCOL_OPTION_TABLE(X)                                                                   \
     X (SESSION_SEQ, 1, "session-seq")                                                              \
@@ -47,6 +48,14 @@ enum {
     X (TRACE, 7, "trace")                                                                          \
     X (MAX_AGE_MS, 8, "max-age-ms")                                                                \
     X (WANT_STAGES, 9, "want-stages")
+
+#define PROTOCOL_WATCH_OPTION_TABLE(X)                                                             \
+    X (DEPTH, 1, "depth")                                                                          \
+    X (MODE, 2, "mode")                                                                            \
+    X (AFTER_INDEX, 3, "after-index")                                                              \
+    X (INITIAL, 4, "initial")                                                                      \
+    X (FILTERS, 5, "filters")                                                                      \
+    X (OVERFLOW, 6, "overflow")
 
 #define PROTOCOL_EXTRA_TABLE(X)                                                                    \
     X (DIGEST, 1, "digest")                                                                        \
@@ -67,6 +76,17 @@ enum {
             PROTOCOL_EXTRA_TABLE (PROTOCOL_KEY_ENUM)
 #undef PROTOCOL_KEY_ENUM
 };
+
+enum {
+#define PROTOCOL_KEY_ENUM(NAME, number, name) PROTOCOL_WATCH_OPTION_##NAME = (number),
+    PROTOCOL_WATCH_OPTION_TABLE (PROTOCOL_KEY_ENUM)
+#undef PROTOCOL_KEY_ENUM
+};
+
+// What the check of a request body returns if the body is valid but has elements or keys that this
+// version does not know. It is never sent: the request is refused if its client asked for strict
+// checking, and carried out otherwise.
+enum { PROTOCOL_HAS_UNKNOWN = 0x7fffffff };
 
 typedef enum {
     PROTOCOL_READ_LINEARIZABLE = 0, // the leader's lease, else ReadIndex

@@ -3,6 +3,7 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "transport/protocol/protocol_key.h"
 #include "transport/protocol/protocol_operation.h"
 
 #define REQUEST_FORM "[ id, operation, group, timeout-ms, body, options ? ]"
@@ -24,6 +25,7 @@ typedef enum {
     TERM_OPERAND,   // of a condition, whose kind is the number before it
     TERM_AFTER,     // a path; of session_list a session
     TERM_MAP,       // keys are numbers
+    TERM_SETTINGS,  // of a group
 } s_kind_t;
 
 typedef struct s_term s_term_t;
@@ -33,7 +35,9 @@ struct s_term {
     s_kind_t kind;
     uint64_t limit;       // of a number; 0: 2^64 - 1
     const s_term_t *keys; // of a map
+    protocol_map_t map;   // which map it is
     uint64_t key;         // its own, in a map
+    bool added; // version 0.1.0 ignored this place: only strict checking looks at its type
 };
 
 static const s_term_t s_header_keys[] = {
@@ -42,6 +46,9 @@ static const s_term_t s_header_keys[] = {
     {.name = "session-ack", .key = PROTOCOL_HEADER_SESSION_ACK},
     {.name = NULL},
 };
+
+static const s_term_t s_header = {
+    .name = "header", .kind = TERM_MAP, .keys = s_header_keys, .map = PROTOCOL_MAP_HEADER};
 
 static const s_term_t s_option_keys[] = {
     {.name = "session-seq", .key = PROTOCOL_OPTION_SESSION_SEQ},
@@ -52,6 +59,7 @@ static const s_term_t s_option_keys[] = {
     {.name = "want-digest", .key = PROTOCOL_OPTION_WANT_DIGEST, .kind = TERM_BOOL},
     {.name = "trace", .key = PROTOCOL_OPTION_TRACE, .kind = TERM_BYTES},
     {.name = "max-age-ms", .key = PROTOCOL_OPTION_MAX_AGE_MS, .limit = UINT32_MAX},
+    {.name = "want-stages", .key = PROTOCOL_OPTION_WANT_STAGES, .kind = TERM_BOOL, .added = true},
     {.name = NULL},
 };
 
@@ -71,8 +79,11 @@ static const s_term_t s_terms[] = {
     {.name = "group", .limit = UINT32_MAX},
     {.name = "timeout-ms", .limit = UINT32_MAX},
     {.name = "body", .kind = TERM_BODY},
-    {.name = "options", .kind = TERM_MAP, .keys = s_option_keys},
-    {.name = "watch-options", .kind = TERM_MAP, .keys = s_watch_keys},
+    {.name = "options", .kind = TERM_MAP, .keys = s_option_keys, .map = PROTOCOL_MAP_OPTIONS},
+    {.name = "watch-options",
+     .kind = TERM_MAP,
+     .keys = s_watch_keys,
+     .map = PROTOCOL_MAP_WATCH_OPTIONS},
     {.name = "condition", .kind = TERM_CONDITION},
     {.name = "delta", .kind = TERM_SIGNED},
     {.name = "path", .kind = TERM_BYTES},
@@ -91,7 +102,8 @@ static const s_term_t s_terms[] = {
     {.name = "expected", .kind = TERM_EXPECTED},
     {.name = "operand", .kind = TERM_OPERAND},
     {.name = "after", .kind = TERM_AFTER},
-    {.name = "settings", .kind = TERM_ANY},
+    {.name = "settings", .kind = TERM_SETTINGS},
+    {.name = "succeeds", .added = true},
     {.name = "wanted", .kind = TERM_ANY},
     {.name = NULL},
 };
@@ -102,6 +114,7 @@ typedef struct {
     uint32_t operation; // whose body is read; 0: the request itself
     uint64_t last;      // number that was read last
     unsigned nested;    // bodies inside each other
+    bool strict;        // unknown elements and keys are wrong
 } s_reader_t;
 
 // Refusals ----------------------------------------------------------------------------------------
@@ -203,11 +216,11 @@ static bool s_bad_key (s_reader_t *self, const char *word, const msgpack_cursor_
     } else {
         dt_buffer_printf (self->out, "a key is %s", s_what (&cursor));
     }
-    dt_buffer_printf (self->out, ": keys are numbers, or texts of their digits");
+    dt_buffer_printf (self->out, ": keys are numbers, their digits as text, or their names");
     return false;
 }
 
-static bool s_map (s_reader_t *self, const char *word, const s_term_t *keys)
+static bool s_map (s_reader_t *self, const char *word, const s_term_t *map)
 {
     msgpack_cursor_t *cursor = &self->cursor;
     if (msgpack_cursor_kind (cursor) != MSGPACK_KIND_MAP) {
@@ -216,11 +229,11 @@ static bool s_map (s_reader_t *self, const char *word, const s_term_t *keys)
     uint64_t seen = 0;
     for (uint32_t pairs = msgpack_cursor_map (cursor); pairs > 0; pairs--) {
         const msgpack_cursor_t at = *cursor;
-        uint64_t key = msgpack_cursor_key (cursor, &seen);
-        if (key == MSGPACK_KEY_NO_NUMBER || cursor->rc != 0) {
+        uint64_t key = protocol_key_read (cursor, map->map, &seen);
+        if ((key == MSGPACK_KEY_NO_NUMBER && self->strict) || cursor->rc != 0) {
             return s_bad_key (self, word, &at);
         }
-        const s_term_t *term = keys;
+        const s_term_t *term = map->keys;
         while (term->name && term->key != key) {
             term++;
         }
@@ -295,13 +308,17 @@ static bool s_operand (s_reader_t *self, const char *word, const s_term_t *term)
 
 static bool s_value (s_reader_t *self, const char *word, const s_term_t *term)
 {
+    if (term->added && !self->strict) {
+        msgpack_cursor_skip (&self->cursor, MSGPACK_DEPTH_MAX);
+        return true;
+    }
     switch (term->kind) {
     case TERM_BYTES:
         return s_bytes (self, word);
     case TERM_BOOL:
         return s_bool (self, word);
     case TERM_MAP:
-        return s_map (self, word, term->keys);
+        return s_map (self, word, term);
     case TERM_BODY:
         return s_body (self, word);
     case TERM_CONDITION:
@@ -315,6 +332,11 @@ static bool s_value (s_reader_t *self, const char *word, const s_term_t *term)
     case TERM_AFTER:
         return self->operation == PROTOCOL_SESSION_LIST ? s_number (self, word, term)
                                                         : s_bytes (self, word);
+    case TERM_SETTINGS:
+        if (self->strict) {
+            return s_array (self, word, "[ [ name, number or nil ] ... ]");
+        }
+        // fallthrough
     case TERM_ANY:
         msgpack_cursor_skip (&self->cursor, MSGPACK_DEPTH_MAX);
         return true;
@@ -357,6 +379,10 @@ static bool s_element (s_reader_t *self, const s_element_t *element)
     if ((element->optional || element->nil) && msgpack_cursor_take_nil (&self->cursor)) {
         return true;
     }
+    if (!self->strict && strncmp (element->form, "[ ]", 3) == 0) { // a place that is not used
+        msgpack_cursor_skip (&self->cursor, MSGPACK_DEPTH_MAX);
+        return true;
+    }
     return *element->form == '[' ? s_array (self, NULL, element->form)
                                  : s_value (self, element->form, s_term (element->form));
 }
@@ -367,8 +393,9 @@ static bool s_array (s_reader_t *self, const char *name, const char *form)
         return s_not (self, name, "an array");
     }
     uint32_t left = msgpack_cursor_array (&self->cursor);
-    form += 2;                                       // "[ "
-    bool any = *form == ']' || self->operation == 0; // requests may grow, see docs/PROTOCOL.md
+    form += 2; // "[ "
+    // Elements after the options of a request are ignored even with strict checking.
+    bool any = !self->strict || *form == ']' || self->operation == 0;
     while (*form != ']') {
         s_element_t element = s_next (&form);
         if (left == 0 && !element.optional && !element.repeats) {
@@ -406,7 +433,7 @@ static void s_end (dt_buffer_t *out)
 static bool s_nothing (s_reader_t *self)
 {
     for (uint32_t left = msgpack_cursor_array (&self->cursor); left > 0; left--) {
-        if (msgpack_cursor_take_unknown (&self->cursor, MSGPACK_DEPTH_MAX)) {
+        if (msgpack_cursor_take_unknown (&self->cursor, MSGPACK_DEPTH_MAX) && self->strict) {
             dt_buffer_printf (self->out, "there are arguments");
             return false;
         }
@@ -414,14 +441,14 @@ static bool s_nothing (s_reader_t *self)
     return true;
 }
 
-bool protocol_explain_body (dt_buffer_t *out, uint32_t operation, msgpack_slice_t body)
+bool protocol_explain_body (dt_buffer_t *out, uint32_t operation, msgpack_slice_t body, bool strict)
 {
     static const uint8_t nothing[] = {0x90};
     const protocol_row_t *row = protocol_row (operation);
     if (!row) {
         return false;
     }
-    s_reader_t self = {.out = out, .operation = operation, .nested = 1};
+    s_reader_t self = {.out = out, .operation = operation, .nested = 1, .strict = strict};
     msgpack_cursor_init (&self.cursor, body.data, body.bytes);
     if (msgpack_cursor_kind (&self.cursor) == MSGPACK_KIND_NIL) {
         msgpack_cursor_init (&self.cursor, nothing, sizeof nothing);
@@ -437,7 +464,7 @@ bool protocol_explain_body (dt_buffer_t *out, uint32_t operation, msgpack_slice_
 
 void protocol_explain_request (dt_buffer_t *out, const protocol_frame_t *frame)
 {
-    s_reader_t self = {.out = out};
+    s_reader_t self = {.out = out, .strict = frame->strict};
     msgpack_cursor_init (&self.cursor, frame->refused.data, frame->refused.bytes);
     msgpack_cursor_t whole = self.cursor;
     msgpack_cursor_skip (&whole, MSGPACK_REQUEST_DEPTH_MAX);
@@ -448,7 +475,7 @@ void protocol_explain_request (dt_buffer_t *out, const protocol_frame_t *frame)
                           "a request is cut short, nested more than %d deep, or has an object "
                           "of a kind that is not used here (ext)",
                           MSGPACK_REQUEST_DEPTH_MAX);
-    } else if (frame->header_refused ? s_map (&self, "header", s_header_keys)
+    } else if (frame->header_refused ? s_map (&self, "header", &s_header)
                                      : s_array (&self, "request", REQUEST_FORM)) {
         dt_buffer_printf (out,
                           "a session-seq without a session-id: this write would be carried out "

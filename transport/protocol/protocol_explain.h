@@ -16,8 +16,9 @@
 
 // Append what is wrong with the body of an operation, ended by a 0 that does not count. False, and
 // nothing appended: the form is right, whatever is wrong with the content, or there is no such
-// operation.
-bool protocol_explain_body (dt_buffer_t *out, uint32_t operation, msgpack_slice_t body);
+// operation. Unknown elements and keys count as wrong only if `strict`.
+bool protocol_explain_body (dt_buffer_t *out, uint32_t operation, msgpack_slice_t body,
+                            bool strict);
 
 // The same of what protocol_frame_next refused last; says something in any case.
 void protocol_explain_request (dt_buffer_t *out, const protocol_frame_t *frame);

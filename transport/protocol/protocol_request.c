@@ -2,6 +2,7 @@
 
 #include "base/dt_assert.h"
 #include "transport/protocol/msgpack_writer.h"
+#include "transport/protocol/protocol_key.h"
 #include "transport/protocol/protocol_operation.h"
 
 enum {
@@ -9,12 +10,25 @@ enum {
     REFUSED_MAX = 4096,   // of a frame, each with its reason; then the rest is dropped
 };
 
+// Read the value of a key that version 0.1.0 did not know. That version ignored any value there, so
+// everything but `true` still means false.
+static inline bool s_take_true (msgpack_cursor_t *cursor, unsigned depth)
+{
+    if (msgpack_cursor_left (cursor) && *cursor->place == 0xc3) {
+        cursor->place++;
+        return true;
+    }
+    msgpack_cursor_skip (cursor, depth);
+    return false;
+}
+
 static void s_read_header (protocol_frame_t *self)
 {
     msgpack_cursor_t *cursor = &self->cursor;
     uint64_t seen = 0;
+    bool unknown = false; // judged at the end: the key that asks for strict checking may follow
     for (uint32_t pairs = msgpack_cursor_map (cursor); pairs && !cursor->rc; pairs--) {
-        switch (msgpack_cursor_key (cursor, &seen)) {
+        switch (protocol_key_read (cursor, PROTOCOL_MAP_HEADER, &seen)) {
         case PROTOCOL_HEADER_CLIENT_ID:
             self->client_id = msgpack_cursor_uint (cursor);
             break;
@@ -24,12 +38,18 @@ static void s_read_header (protocol_frame_t *self)
         case PROTOCOL_HEADER_SESSION_ACK:
             self->session_ack = msgpack_cursor_uint (cursor);
             break;
-        case MSGPACK_KEY_NO_NUMBER:
-            msgpack_cursor_fail (cursor);
+        case PROTOCOL_HEADER_STRICT:
+            self->strict = s_take_true (cursor, MSGPACK_REQUEST_DEPTH_MAX - 1);
             break;
+        case MSGPACK_KEY_NO_NUMBER:
+            unknown = true;
+            // fallthrough
         default:
             msgpack_cursor_skip (cursor, MSGPACK_REQUEST_DEPTH_MAX - 1);
         }
+    }
+    if (unknown && self->strict) {
+        msgpack_cursor_fail (cursor);
     }
     self->session_said = seen >> PROTOCOL_HEADER_SESSION_ID & 1;
 }
@@ -73,7 +93,7 @@ static void s_read_options (protocol_frame_t *self, protocol_request_t *request)
     uint64_t seen = 0;
     uint64_t header_session = request->session_id;
     for (uint32_t pairs = msgpack_cursor_map (cursor); pairs && !cursor->rc; pairs--) {
-        switch (msgpack_cursor_key (cursor, &seen)) {
+        switch (protocol_key_read (cursor, PROTOCOL_MAP_OPTIONS, &seen)) {
         case PROTOCOL_OPTION_SESSION_SEQ:
             request->session_seq = msgpack_cursor_uint (cursor);
             break;
@@ -96,20 +116,24 @@ static void s_read_options (protocol_frame_t *self, protocol_request_t *request)
             request->want_digest = msgpack_cursor_bool (cursor);
             break;
         case PROTOCOL_OPTION_WANT_STAGES:
-            request->want_stages = msgpack_cursor_bool (cursor);
+            request->want_stages = self->strict
+                                       ? msgpack_cursor_bool (cursor)
+                                       : s_take_true (cursor, MSGPACK_REQUEST_DEPTH_MAX - 2);
             break;
         case PROTOCOL_OPTION_TRACE:
             request->trace = s_take_trace (cursor);
             break;
         case MSGPACK_KEY_NO_NUMBER:
-            msgpack_cursor_fail (cursor);
-            break;
+            if (self->strict) {
+                msgpack_cursor_fail (cursor);
+            }
+            // fallthrough
         default:
             msgpack_cursor_skip (cursor, MSGPACK_REQUEST_DEPTH_MAX - 2);
         }
     }
     bool session_said = self->session_said || (seen >> PROTOCOL_OPTION_SESSION_ID & 1);
-    if (request->session_seq && !session_said &&
+    if (request->session_seq && !session_said && self->strict &&
         protocol_is (request->operation, PROTOCOL_KIND_WRITE)) {
         msgpack_cursor_fail (cursor);
     }
@@ -222,6 +246,14 @@ void protocol_header_write (dt_buffer_t *buffer, uint64_t client_id, uint64_t se
     s_write_pair (buffer, PROTOCOL_HEADER_CLIENT_ID, client_id);
     s_write_pair (buffer, PROTOCOL_HEADER_SESSION_ID, session_id);
     s_write_pair (buffer, PROTOCOL_HEADER_SESSION_ACK, session_ack);
+}
+
+void protocol_header_write_strict (dt_buffer_t *buffer, uint64_t client_id)
+{
+    msgpack_write_map (buffer, 1 + !!client_id);
+    s_write_pair (buffer, PROTOCOL_HEADER_CLIENT_ID, client_id);
+    msgpack_write_uint (buffer, PROTOCOL_HEADER_STRICT);
+    msgpack_write_bool (buffer, true);
 }
 
 static uint32_t s_count_options (const protocol_request_t *request)

@@ -46,6 +46,7 @@ typedef struct {
     bool empty;              // no request was read yet
     bool failed;             // what is left of the frame cannot be read
     bool session_said;       // the header names a session, 0 perhaps
+    bool strict;             // the header asks for strict checking of the frame's requests
     bool header_refused;     // with it each request: what it says of them is unknown
 } protocol_frame_t;
 
@@ -60,14 +61,16 @@ void protocol_frame_init (protocol_frame_t *self, const void *data, size_t bytes
 // self->failed, since nobody knows then where it would begin. A frame with no request in it is
 // refused, too.
 //
-// Refused is what would be carried out in another way than its sender meant: an option whose key is
-// no number, which nobody would read; a write with a session-seq and no session, which would happen
-// each time it comes.
+// With strict checking, two more things are refused that are otherwise ignored: a key that is
+// neither a number nor the name of an option, and a session-seq on a write that has no session.
 int protocol_frame_next (protocol_frame_t *self, protocol_request_t *request);
 
 // Append a frame's header; fields that are 0 are left out.
 void protocol_header_write (dt_buffer_t *buffer, uint64_t client_id, uint64_t session_id,
                             uint64_t session_ack);
+
+// Append the header of a frame that has no session and asks for strict checking.
+void protocol_header_write_strict (dt_buffer_t *buffer, uint64_t client_id);
 
 // Append a request. Options that are 0, false or NULL are left out, and the array of options with
 // them if none is left. client_id is not written: it stands in the frame's header.

@@ -83,9 +83,6 @@ static int s_give (group_settings_t *settings, int at, uint64_t value, const cha
 // Read one name and its value. 0, or what *why says.
 static int s_read_pair (msgpack_cursor_t *cursor, group_settings_t *settings, const char **why)
 {
-    if (msgpack_cursor_array (cursor) != 2) {
-        return DT_ERR_MALFORMED;
-    }
     msgpack_slice_t name = msgpack_cursor_bytes (cursor);
     int at = cursor->rc == 0 ? protocol_setting_find ((const char *) name.data, name.bytes) : -1;
     if (at < 0) {
@@ -109,7 +106,11 @@ int protocol_settings_read (msgpack_slice_t body, group_settings_t *settings, co
     uint32_t pairs = msgpack_cursor_array (&cursor);
     int rc = 0;
     for (uint32_t i = 0; rc == 0 && i < pairs && cursor.rc == 0; i++) {
-        rc = s_read_pair (&cursor, settings, why);
+        uint32_t elements = msgpack_cursor_array (&cursor);
+        rc = elements >= 2 ? s_read_pair (&cursor, settings, why) : DT_ERR_MALFORMED;
+        for (; elements > 2 && cursor.rc == 0; elements--) {
+            msgpack_cursor_skip (&cursor, MSGPACK_REQUEST_DEPTH_MAX - 3);
+        }
     }
     return rc != 0 ? rc : msgpack_cursor_finished (&cursor) ? 0 : DT_ERR_MALFORMED;
 }
