@@ -148,7 +148,10 @@ static int s_read_wish (msgpack_cursor_t *cursor, node_texts_t wanted[2], bool k
     const msgpack_slice_t name = msgpack_cursor_bytes (cursor);
     const bool back = msgpack_cursor_take_nil (cursor);
     const msgpack_slice_t text = back ? (msgpack_slice_t){0} : msgpack_cursor_bytes (cursor);
-    if (elements != 2 || cursor->rc != 0) {
+    for (uint32_t i = 2; i < elements && cursor->rc == 0; i++) {
+        msgpack_cursor_skip (cursor, PROTOCOL_DEPTH_MAX);
+    }
+    if (elements < 2 || cursor->rc != 0) {
         return node_complain (why, "node_set takes names and texts");
     }
     int at = node_setting_find ((const char *) name.data, name.bytes);

@@ -27,8 +27,9 @@ static const session_machine_t *s_of_const (const dt_machine_t *machine)
 
 // --- commands and queries ------------------------------------------------------------------------
 
-// The body of `command` and `query`: [ number, bytes ].
-static bool s_unpack (const uint8_t *body, size_t bytes, uint16_t *number, msgpack_slice_t *payload)
+// The body of `command` and `query`: [ number, bytes ]. Sets *unknown if more elements follow.
+static bool s_unpack (const uint8_t *body, size_t bytes, uint16_t *number, msgpack_slice_t *payload,
+                      bool *unknown)
 {
     msgpack_cursor_t cursor;
     msgpack_cursor_init (&cursor, body, bytes);
@@ -39,7 +40,7 @@ static bool s_unpack (const uint8_t *body, size_t bytes, uint16_t *number, msgpa
     *number = (uint16_t) msgpack_cursor_uint_max (&cursor, UINT16_MAX);
     *payload = msgpack_cursor_bytes (&cursor);
     for (; elements > 2 && cursor.rc == 0; elements--) {
-        msgpack_cursor_skip (&cursor, MSGPACK_REQUEST_DEPTH_MAX - 2);
+        *unknown |= msgpack_cursor_take_unknown (&cursor, MSGPACK_REQUEST_DEPTH_MAX - 2);
     }
     return msgpack_cursor_finished (&cursor);
 }
@@ -78,7 +79,8 @@ static int s_command (void *argument, const dt_entry_t *entry, dt_buffer_t *body
     if (entry->operation != PROTOCOL_COMMAND) {
         return DT_MACHINE_STOP; // the group is that of another machine
     }
-    if (!s_unpack (entry->payload, entry->payload_bytes, &inner.operation, &payload)) {
+    if (!s_unpack (entry->payload, entry->payload_bytes, &inner.operation, &payload,
+                   &(bool){false})) {
         msgpack_write_nil (body);
         return DTKV_CLIENT_REQ_ERROR;
     }
@@ -95,7 +97,8 @@ static int s_check_inner (const session_machine_t *self, uint32_t operation, con
 {
     uint16_t number;
     msgpack_slice_t payload;
-    if (!s_unpack (body, bytes, &number, &payload)) {
+    bool unknown = false;
+    if (!s_unpack (body, bytes, &number, &payload, &unknown)) {
         *text = "the body is not [ number, bytes ] with a number below 65536";
         return DTKV_CLIENT_REQ_ERROR;
     }
@@ -105,7 +108,7 @@ static int s_check_inner (const session_machine_t *self, uint32_t operation, con
         ops->check (self->inner, number, payload.data, payload.bytes, &writes, text) != 0) {
         return DTKV_CLIENT_REQ_ERROR;
     }
-    return 0;
+    return unknown ? PROTOCOL_HAS_UNKNOWN : 0;
 }
 
 // Does the store answer this read?
@@ -172,7 +175,7 @@ static int s_query (const dt_machine_t *machine, uint16_t operation, const uint8
         return dtkv_store_read_for (self->sessions, self->who, operation, body, bytes,
                                     self->cluster_ms, reply);
     }
-    if (operation != PROTOCOL_QUERY || !s_unpack (body, bytes, &number, &payload)) {
+    if (operation != PROTOCOL_QUERY || !s_unpack (body, bytes, &number, &payload, &(bool){false})) {
         msgpack_write_nil (reply);
         return DTKV_CLIENT_REQ_ERROR;
     }

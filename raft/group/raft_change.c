@@ -36,11 +36,14 @@ static void s_read_nodes (msgpack_cursor_t *cursor, raft_plan_t *plan)
         if (elements < 3 || !raft_config_describe (&plan->config, &node)) {
             msgpack_cursor_fail (cursor);
         }
-        if (elements > 3) {
+        // Version 0.1.0 ignored the fourth element, so it counts only if it is the id of a node.
+        msgpack_cursor_t ahead = *cursor;
+        uint64_t succeeds = elements > 3 ? msgpack_cursor_uint_max (&ahead, UINT32_MAX) : 0;
+        if (succeeds != 0) {
             plan->successor = node.id;
-            plan->succeeds = (raft_node_id_t) msgpack_cursor_uint_max (cursor, UINT32_MAX);
+            plan->succeeds = (raft_node_id_t) succeeds;
         }
-        for (; elements > 4 && cursor->rc == 0; elements--) {
+        for (; elements > 3 && cursor->rc == 0; elements--) {
             msgpack_cursor_skip (cursor, SKIP_DEPTH);
         }
     }
