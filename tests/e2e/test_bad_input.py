@@ -147,12 +147,11 @@ def test_a_session_written_with_texts_as_keys_is_one(workspace):
         socket.send(msgpack.packb([number, *increment, options]))
         (reply,) = replies(socket)
         check_equal((reply.code, reply.body), (0, [1]), f"{options}")
-    for frame in (msgpack.packb([9, *increment, {"session-seq": 2, "session-id": session}]),
-                  msgpack.packb({"session-id": session}) + msgpack.packb([9, *increment, {1: 2}])):
+    for frame in (msgpack.packb([9, *increment, {"session-seq": 1, "session-id": session}]),
+                  msgpack.packb({"session-id": session}) + msgpack.packb([9, *increment, {1: 1}])):
         socket.send(frame)
         (reply,) = replies(socket)
-        check_equal((reply.id, reply.code), (9, MALFORMED))
-        check("keys are numbers" in str(reply.extras[3]), reply)
+        check_equal((reply.id, reply.code, reply.body), (9, 0, [1]))
     check_equal(node.ctl("get", "n").out, b"1")
 
 

@@ -1,0 +1,132 @@
+"""Clients that speak the protocol themselves: unknown elements, envelopes, pauses and tunnels."""
+
+import contextlib
+import os
+
+import lib
+from lib import check, check_equal
+
+import msgpack
+import zmq
+import dongting_client as dongting
+
+WAIT_MS = 60000
+STRICT = {4: True}
+EXTRAS = ("note", False, 7, 1.5, [1, [2]], {"a": 1})
+
+
+@contextlib.contextmanager
+def sockets():
+    """A function that makes sockets, which are closed at the end."""
+    context = zmq.Context()
+    made = []
+
+    def make(kind, endpoint=None, **options):
+        socket = context.socket(kind)
+        made.append(socket)
+        socket.rcvtimeo = WAIT_MS
+        for name, value in options.items():
+            setattr(socket, name, value)
+        if endpoint:
+            socket.connect(endpoint)
+        return socket
+    try:
+        yield make
+    finally:
+        context.destroy(linger=0)
+
+
+def pack(operation, body, *options, number=1, group=0):
+    return msgpack.packb([number, operation, group, WAIT_MS, body, *options])
+
+
+class Asker:
+    """Sends one request at a time and skips the pushes of watches."""
+
+    def __init__(self, socket):
+        self.socket, self.number = socket, 0
+
+    def __call__(self, operation, body, *options, header=None, group=0):
+        self.number += 1
+        request = pack(operation, body, *options, number=self.number, group=group)
+        self.socket.send((msgpack.packb(header) if header else b"") + request)
+        while True:
+            for reply in dongting.unpack_replies(self.socket.recv()):
+                if reply.id == self.number:
+                    return reply
+
+
+def requests_with(extra, stream, session):
+    """Requests that succeed in this order, each with `extra` in one place that no version reads."""
+    put = [b"k", b"v", 0]
+    return [
+        (6, put + [extra]), (5, [b"k", 0, extra]), (72, [b"", 0, 0, 0, None, extra]), (73, [[b"k"], 0, extra]),
+        (74, [[[b"k", b"v", extra], [b"l", b"v"]]]), (76, [b"k", 0, b"v", b"w", 0, extra]), (88, [b"n", 1, 0, extra]),
+        (87, [b"l", b"m", 0, extra]), (70, [b"m", 0, extra]), (80, [b"t", b"v", 600000, 0, extra]), (82, [b"t", 600000, extra]),
+        (89, [[[0, b"k", None, extra]], [[6, put]]]), (89, [[[8, b"k", [0, 3, 0, extra]]], [[6, put]]]),
+        (89, [[], [[6, put, extra]]]), (89, [[], [[6, put + [extra]]]]), (89, [[], [[6, put]], None, 0, extra]),
+        (89, [[], [[89, msgpack.packb([[], [[6, put + [extra]]]])]]]),
+        (90, [600000, extra]), (92, [session, extra]), (108, [b"", None, None, 0, 0, 0, 0, extra]),
+        (77, [0, 0, extra]), (79, [stream, [[1, b"k", None, None, None, extra]]]), (78, [stream, [1], extra]),
+        (79, [stream, [[1, b"k", {"note": extra}]]]), (78, [stream, [1], extra]), (95, [stream, 0, extra]), (98, [extra]),
+        (46, [extra]), (55, [extra]), (57, [extra]), (106, [1, extra]), (119, [extra]),
+        (59, [["sleep-after", 0, extra], ["read-lease", None]]), (120, [[["log-level", None, extra], ["slow-request", None]]]),
+        (120, [[], 0, extra])]
+
+
+def test_unknown_elements_are_ignored_unless_checking_is_strict(workspace):
+    node = workspace.node()
+    with sockets() as make:
+        ask = Asker(make(zmq.DEALER, node.endpoint))
+        stream, session = ask(77, None).body[1], ask(90, [600000]).body[0]
+        for extra in EXTRAS:
+            for operation, body in requests_with(extra, stream, session):
+                strict = ask(operation, body, header=STRICT)
+                check(strict.code in (15, 64) and strict.extras[3], f"strict: {operation} {body}: {strict}")
+                reply = ask(operation, body)
+                check(reply.code in (0, 3), f"{operation} {body}: {reply}")
+        check_equal(ask(5, [b"n"]).body[1], b"%d" % len(EXTRAS), "increments: the refused ones changed nothing")
+        token = ask(83, [b"lock", 0, 0], {2: session}).body[0]
+        for body in ([[[b"lock", token, "note"]], 6, [b"k", b"v"]], [[[b"lock", token]], 6, [b"k", b"v", 0, "note"]]):
+            check_equal((ask(94, body, header=STRICT).code, ask(94, body).code), (15, 3), f"guarded {body}")
+
+
+def test_places_that_the_first_release_ignored_take_other_types(workspace):
+    node = workspace.node()
+    with sockets() as make:
+        ask = Asker(make(zmq.DEALER, node.endpoint))
+        stream = ask(77, None).body[1]
+        member = ask(57, None).body["members"][0]
+        place = [member["id"], member["peer"], member["service"], "note"]
+        for operation, body, group in ((79, [stream, [[1, b"k", {1: 0}, False]]], 0), (79, [stream, [[2, b"k", None, b"a", 7]]], 0),
+                                       (47, [[member["id"]], [], [place], 1], 0),
+                                       (52, [[member["id"]], [], [place], 1, [["sleep-after", 0, "note"]]], 7)):
+            check(ask(operation, body, header=STRICT, group=group).code in (15, 64), f"strict: {operation} {body}")
+            reply = ask(operation, body, group=group)
+            check_equal(reply.code, 0, f"{operation} {body}: {reply}")
+
+
+def test_watch_options_may_be_named(workspace):
+    with sockets() as make:
+        ask = Asker(make(zmq.DEALER, workspace.node().endpoint))
+        stream = ask(77, None).body[1]
+        check_equal(ask(79, [stream, [[1, b"k", {"depth": 1, "after-index": 1}]]], header=STRICT).code, 0)
+        check("`depth` is 3" in ask(79, [stream, [[2, b"k", {"depth": 3}]]]).extras[3], "the value of a named option is read")
+
+
+def test_unknown_elements_in_the_log_give_one_state_on_replicas_and_after_a_restart(workspace):
+    cluster = lib.Cluster(workspace, 3, election_time="2s").start()
+    with sockets() as make:
+        ask = Asker(make(zmq.DEALER, cluster.service[cluster.leader()]))
+        stream, session = ask(77, None).body[1], ask(90, [600000]).body[0]
+        for operation, body in requests_with("note", stream, session):
+            check(ask(operation, body).code in (0, 3), f"{operation} {body}")
+    follower = cluster.nodes[cluster.leader() % 3 + 1]
+    follower.kill()
+    follower.start()
+    cluster.settle()
+    check_equal(follower.ctl("--consistency", "stale", "get", "n").out, b"1")
+
+
+if __name__ == "__main__":
+    lib.main(globals())
