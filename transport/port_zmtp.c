@@ -16,6 +16,7 @@
 #include "base/dt_memory.h"
 #include "transport/protocol/protocol.h"
 #include "transport/security/failed_handshakes.h"
+#include "transport/zmtp_budget.h"
 #include "transport/zmtp_listener.h"
 #include "transport/zmtp_stream.h"
 
@@ -27,6 +28,12 @@ enum {
     SMALL_BYTES = 4 * 1024,         // tried whatever waits for others: the kernel takes it whole
     CLOSE_LINGER_MS = 1000,         // how long clients may take the last replies
     TIMER = PORT_ZMQ_LISTENERS_MAX, // its place beside the listeners'
+};
+
+enum {
+    // An unfinished frame up to this size, as every command is, needs no claim on the budget.
+    UNCLAIMED_BYTES_MAX = ZMTP_COMMAND_BYTES_MAX + ZMTP_HEADER_BYTES_MAX,
+    BUDGET_FRAMES_MIN = 4, // of the largest size, however little memory the port has
 };
 
 #define GREETING_NS (INT64_C (5000000000)) // for a client to say that it is one
@@ -44,7 +51,9 @@ typedef struct {
     uint64_t who;
     int64_t deadline_ns; // without a word it ends then; 0: never
     bool greeted;        // it has said in time that it is a client
-    bool writes;         // epoll tells when it can be written to
+    uint32_t events;     // that epoll tells of
+    size_t held;         // its part of the port's `held`
+    zmtp_claim_t claim;  // for its unfinished frame; while that waits, the client is not read
 } s_client_t;
 
 typedef struct {
@@ -54,7 +63,7 @@ typedef struct {
     const void *owner;          // mark of the thread that uses the port; NULL until first use
     int epoll;                  //
     int timer;                  // ticks while `timed` is not 0
-    size_t timed;               // clients with a deadline, and listeners that rest
+    size_t timed;               // deadlines, clients that are held up, listeners that rest
     zmtp_listener_t listeners[PORT_ZMQ_LISTENERS_MAX];
     bool judges[PORT_ZMQ_LISTENERS_MAX]; // whose users are told apart
     bool shares[PORT_ZMQ_LISTENERS_MAX]; // with other ports: one connection at a time is taken
@@ -71,7 +80,8 @@ typedef struct {
     zmtp_chunk_t *scratch;               // owned
     dt_buffer_t answer;                  // of the protocol, to `reading`
     failed_handshakes_t failed;          //
-    size_t waiting;                      // bytes that clients have not taken
+    size_t held;                         // bytes in buffers of replies that clients have not taken
+    zmtp_budget_t budget;                // for unfinished frames
     transport_counters_t counters;
 } s_port_t;
 
@@ -128,17 +138,47 @@ static void s_stop_reading (s_port_t *self)
     dt_buffer_clear (&self->answer);
 }
 
+// Have epoll tell of a client that may be read, and of one that takes more while something waits for
+// it. The timer runs for a client that is held up in either direction.
+static void s_settle (s_port_t *self, s_client_t *client)
+{
+    self->held += client->stream.unsent.bytes - client->held;
+    client->held = client->stream.unsent.bytes;
+    const uint32_t events = (client->claim.waits ? 0 : EPOLLIN) | (client->held > 0 ? EPOLLOUT : 0);
+    if (events != client->events) {
+        s_count_timed (self, (events != EPOLLIN) - (client->events != EPOLLIN));
+        client->events = events;
+        (void) s_watch (self, EPOLL_CTL_MOD, client->stream.fd, events, client->key);
+    }
+}
+
+// Give memory to the unfinished frames whose turn it is.
+static void s_grant (s_port_t *self)
+{
+    const int64_t now_ns = self->env->now_ns (self->env);
+    for (zmtp_claim_t *claim; (claim = zmtp_budget_grant (&self->budget, now_ns));) {
+        s_client_t *client =
+            (s_client_t *) (void *) ((char *) claim - offsetof (s_client_t, claim));
+        zmtp_stream_t *stream = &client->stream;
+        zmtp_stream_keep (stream, stream->partial, 0, stream->partial_bytes, claim->bytes);
+        s_settle (self, client);
+    }
+}
+
 static void s_end (s_port_t *self, s_client_t *client)
 {
     if (self->reading == client) {
         s_stop_reading (self);
     }
     s_set_deadline (self, client, 0);
-    self->waiting -= zmtp_stream_waiting (&client->stream);
+    s_count_timed (self, -(client->events != EPOLLIN));
+    self->held -= client->held;
+    zmtp_budget_release (&self->budget, &client->claim);
     self->clients[client->key.place] = NULL;
     self->free_place = client->key.place < self->free_place ? client->key.place : self->free_place;
     zmtp_stream_deinit (&client->stream);
     free (client);
+    s_grant (self);
 }
 
 // A client says what cannot be. Whoever only looks whether a port is open is none.
@@ -152,24 +192,23 @@ static void s_refuse (s_port_t *self, s_client_t *client, const char *why)
     s_end (self, client);
 }
 
-// Have epoll tell of a client that takes more, while something waits for it.
-static void s_settle (s_port_t *self, s_client_t *client, size_t waited)
-{
-    size_t waits = zmtp_stream_waiting (&client->stream);
-    self->waiting += waits - waited;
-    if (client->writes != (waits > 0)) {
-        client->writes = waits > 0;
-        (void) s_watch (self, EPOLL_CTL_MOD, client->stream.fd,
-                        EPOLLIN | (client->writes ? EPOLLOUT : 0), client->key);
-    }
-}
-
 static void s_write (s_port_t *self, s_client_t *client, const uint8_t *header, size_t header_bytes,
                      dt_buffer_t *body)
 {
-    size_t waited = zmtp_stream_waiting (&client->stream);
     zmtp_stream_send (&client->stream, header, header_bytes, body);
-    s_settle (self, client, waited);
+    s_settle (self, client);
+}
+
+static bool s_has_room (const s_port_t *self, const s_client_t *client, size_t bytes)
+{
+    const port_zmq_options_t *options = &self->options;
+    const size_t waits = zmtp_stream_waiting (&client->stream);
+    if (waits == 0) {
+        return bytes <= SMALL_BYTES || self->held + bytes <= options->total_bytes_max;
+    }
+    return waits + bytes <= options->client_bytes_max &&
+           self->held + bytes <=
+               transport_backlog_bytes_max (options->client_bytes_max, options->total_bytes_max);
 }
 
 static uint32_t s_take_place (s_port_t *self)
@@ -194,6 +233,7 @@ static void s_begin (s_port_t *self, uint32_t listener, int fd, uint64_t who)
     client->stream.fd = fd;
     client->listener = listener;
     client->who = who;
+    client->events = EPOLLIN;
     client->key = (s_key_t){s_take_place (self), self->lives};
     self->clients[client->key.place] = client;
     zmtp_init (&client->stream.zmtp, self->options.frame_bytes_max, &self->answer);
@@ -226,6 +266,22 @@ static void s_accept (s_port_t *self, uint32_t at)
     }
 }
 
+// Why a connection is to be closed now; NULL: it stays.
+static const char *s_why_expired (const s_port_t *self, const s_client_t *client, int64_t now_ns)
+{
+    const zmtp_stream_t *stream = &client->stream;
+    if (client->deadline_ns && client->deadline_ns <= now_ns) {
+        return client->greeted ? "its heartbeats stopped" : "it did not finish its handshake";
+    }
+    if (zmtp_budget_is_overdue (&self->budget, &client->claim, stream->partial_bytes, now_ns)) {
+        return "it sends a large frame too slowly while other clients wait for the memory";
+    }
+    if (client->held > 0 && zmtp_stream_is_dead (stream, self->options.silence_ms)) {
+        return "its machine does not answer";
+    }
+    return NULL;
+}
+
 static void s_tick (s_port_t *self)
 {
     uint64_t ticks;
@@ -240,7 +296,9 @@ static void s_tick (s_port_t *self)
     }
     for (uint32_t i = 0; i < self->places && self->timed > 0; i++) {
         s_client_t *client = self->clients[i];
-        if (client && client->deadline_ns && client->deadline_ns <= now_ns) {
+        const char *why = client ? s_why_expired (self, client, now_ns) : NULL;
+        if (why) {
+            dt_log_debug (self->env, "transport", "a client's connection was ended: %s", why);
             s_end (self, client);
         }
     }
@@ -277,11 +335,14 @@ static void s_on_event (s_port_t *self, const struct epoll_event *event)
     } else {
         s_client_t *client = s_find (self, key); // it may have ended since
         if (client && event->events & EPOLLOUT) {
-            size_t waited = zmtp_stream_waiting (&client->stream);
             zmtp_stream_flush (&client->stream);
-            s_settle (self, client, waited);
+            s_settle (self, client);
         }
-        if (client && event->events & ~(uint32_t) EPOLLOUT) {
+        if (client && client->claim.waits) {
+            if (event->events & (EPOLLHUP | EPOLLERR)) { // epoll tells of these in any case
+                s_end (self, client);
+            }
+        } else if (client && event->events & ~(uint32_t) EPOLLOUT) {
             s_on_readable (self, client);
         }
     }
@@ -292,7 +353,7 @@ static void s_answer (s_port_t *self, s_client_t *client)
 {
     zmtp_t *zmtp = &client->stream.zmtp;
     if (self->answer.bytes > 0) {
-        if (zmtp_stream_waiting (&client->stream) < self->options.client_bytes_max) {
+        if (s_has_room (self, client, self->answer.bytes)) {
             s_write (self, client, self->answer.data, self->answer.bytes, &(dt_buffer_t){0});
         }
         dt_buffer_clear (&self->answer);
@@ -312,7 +373,15 @@ static void s_hand_out (s_port_t *self, const s_client_t *client, const zmtp_ite
 {
     message->route.door = 0;
     message->route.bytes = sizeof client->key;
+    message->route.envelope_bytes = 0;
     memcpy (message->route.data, &client->key, sizeof client->key);
+    if (item->envelope_bytes > 0) {
+        _Static_assert(sizeof client->key + PROTOCOL_ENVELOPE_BYTES_MAX <=
+                           TRANSPORT_ROUTE_BYTES_MAX,
+                       "every envelope fits");
+        (void) transport_route_add_envelope (&message->route, client->stream.zmtp.envelope.data,
+                                             item->envelope_bytes);
+    }
     message->who = client->who;
     message->delimiter = item->delimiter;
     message->data = item->data;
@@ -322,6 +391,26 @@ static void s_hand_out (s_port_t *self, const s_client_t *client, const zmtp_ite
     atomic_fetch_add_explicit (&self->chunk->users, 1, memory_order_relaxed);
     self->counters.received++;
     self->counters.received_bytes += item->bytes;
+}
+
+// Keep the rest of what was read until `wanted` bytes of it have arrived.
+static void s_keep (s_port_t *self, s_client_t *client, size_t wanted)
+{
+    const bool claimed = client->claim.bytes > 0;
+    if (claimed ? self->at == 0 : wanted <= UNCLAIMED_BYTES_MAX) { // its claim, or none, still fits
+        zmtp_stream_keep (&client->stream, self->chunk, self->at, self->end, wanted);
+        return;
+    }
+    const bool large = wanted > UNCLAIMED_BYTES_MAX;
+    zmtp_stream_keep (&client->stream, self->chunk, self->at, self->end,
+                      large ? self->end - self->at : wanted);
+    zmtp_budget_release (&self->budget, &client->claim);
+    if (large) {
+        zmtp_budget_claim (&self->budget, &client->claim, wanted);
+        s_set_deadline (self, client, 0); // its heartbeats cannot be read while it waits
+    }
+    s_grant (self);
+    s_settle (self, client);
 }
 
 // Parse what was read from a client. 0: there is a message. DT_ERR_AGAIN: no more.
@@ -337,7 +426,7 @@ static int s_parse (s_port_t *self, transport_message_t *message)
             return DT_ERR_AGAIN;
         }
         if (rc == 0) {
-            zmtp_stream_keep (&client->stream, self->chunk, self->at, self->end, item.wanted);
+            s_keep (self, client, item.wanted);
             s_stop_reading (self);
             return DT_ERR_AGAIN;
         }
@@ -379,22 +468,12 @@ static int s_receive (transport_port_t *base, transport_message_t *message)
 
 // --- sending -------------------------------------------------------------------------------------
 
-static bool s_has_room (const s_port_t *self, const s_client_t *client, size_t bytes)
-{
-    size_t waits = zmtp_stream_waiting (&client->stream);
-    if (waits == 0 && bytes <= SMALL_BYTES) {
-        return true;
-    }
-    return (waits == 0 || waits + bytes <= self->options.client_bytes_max) &&
-           self->waiting + bytes <= self->options.total_bytes_max;
-}
-
 static int s_send (transport_port_t *base, const transport_route_t *route, bool delimiter,
                    dt_buffer_t *body)
 {
     s_port_t *self = s_self (base);
     s_key_t key = {0};
-    if (route->bytes == sizeof key) {
+    if (transport_route_connection_bytes (route) == sizeof key) {
         memcpy (&key, route->data, sizeof key);
     }
     s_client_t *client = key.life ? s_find (self, key) : NULL;
@@ -407,9 +486,14 @@ static int s_send (transport_port_t *base, const transport_route_t *route, bool 
         self->counters.busy++;
         return DT_ERR_BUSY;
     }
-    uint8_t header[ZMTP_HEADER_BYTES_MAX];
-    s_write (self, client, header, zmtp_put_header (&client->stream.zmtp, header, delimiter, bytes),
-             body);
+    const zmtp_t *zmtp = &client->stream.zmtp;
+    uint8_t prefix[ZMTP_PREFIX_BYTES_MAX];
+    size_t at =
+        route->envelope_bytes > 0
+            ? zmtp_put_envelope (zmtp, prefix, route->data + sizeof key, route->envelope_bytes)
+            : 0;
+    at += zmtp_put_header (zmtp, prefix + at, delimiter, bytes);
+    s_write (self, client, prefix, at, body);
     self->counters.sent++;
     self->counters.sent_bytes += bytes;
     return 0;
@@ -512,6 +596,9 @@ static void s_take_options (s_port_t *self, const port_zmq_options_t *options)
     own->client_bytes_max = own->client_bytes_max ? own->client_bytes_max : (size_t) 8 << 20;
     own->total_bytes_max = own->total_bytes_max ? own->total_bytes_max : (size_t) 256 << 20;
     own->backlog = own->backlog ? own->backlog : 1024;
+    own->silence_ms = own->silence_ms ? own->silence_ms : 30000;
+    const size_t least = BUDGET_FRAMES_MIN * (own->frame_bytes_max + ZMTP_HEADER_BYTES_MAX);
+    self->budget.bytes_max = own->total_bytes_max > least ? own->total_bytes_max : least;
 }
 
 int port_zmtp_new (transport_port_t **self_p, const dt_env_t *env,

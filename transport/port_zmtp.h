@@ -4,10 +4,16 @@
 // time, libzmq spends most of a node's processor time on passing messages between its thread and
 // ours. Here a request costs one call to read and one to write.
 //
-// What is bounded, per client: an unread frame of frame_bytes_max; replies that it does not take,
-// client_bytes_max (one body over the limit is let through when nothing is waiting), over all clients
-// total_bytes_max. Beyond them send refuses with DT_ERR_BUSY. Who is silent instead of saying that it
-// speaks ZeroMQ is gone after 5 seconds. A message of too many frames is dropped as it comes.
+// What is bounded:
+// - Handshakes: 5 seconds in all, and one command of ZMTP_COMMAND_BYTES_MAX.
+// - Input: one unfinished frame of frame_bytes_max for each connection. Frames over 8 KiB share a
+//   budget (zmtp_budget.h) of total_bytes_max, or of four of the largest frames if that is more.
+//   Outside the budget a connection holds at most 32 KiB. A message with too large an envelope is
+//   dropped as it comes.
+// - Output: client_bytes_max for each connection (one body over the limit is let through when nothing
+//   is waiting) and total_bytes_max for all, see transport_backlog_bytes_max. Beyond them send refuses
+//   with DT_ERR_BUSY. A client may stop reading for any length of time; its connection is closed only if
+//   its machine stops answering (silence_ms).
 //
 // What a client calls itself (ZMQ_ROUTING_ID) is not looked at: all are heard.
 

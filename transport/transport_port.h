@@ -25,26 +25,56 @@ enum {
 };
 
 // Which client a message came from: the key to answer it by. A plain value; two routes are of one
-// client exactly if door and bytes are equal. Only data[0 .. bytes) is ever set.
+// client exactly if they are equal. Only data[0 .. bytes) is ever set. It begins with the port's name
+// for the connection and ends with the message's envelope, by which clients behind a proxy differ.
 typedef struct {
     uint8_t door; // the port's socket it came by; behind a net actor that of all its node's ports
     uint8_t bytes;
+    uint8_t envelope_bytes; // at the end of data, as in protocol_envelope_t
     uint8_t data[TRANSPORT_ROUTE_BYTES_MAX];
 } transport_route_t;
 
 // Copy a route; cheaper than an assignment, as routes are mostly 5 bytes long.
 static inline void transport_route_copy (transport_route_t *self, const transport_route_t *from)
 {
-    self->door = from->door;
-    self->bytes = from->bytes;
-    memcpy (self->data, from->data, from->bytes);
+    memcpy (self, from, offsetof (transport_route_t, data) + from->bytes);
 }
 
 static inline bool transport_route_equal (const transport_route_t *self,
                                           const transport_route_t *other)
 {
-    return self->door == other->door && self->bytes == other->bytes &&
-           memcmp (self->data, other->data, self->bytes) == 0;
+    return self->bytes == other->bytes &&
+           memcmp (self, other, offsetof (transport_route_t, data) + self->bytes) == 0;
+}
+
+// How many of the first bytes of a route name its connection. Limits apply to connections: a client
+// can choose a new envelope for every message.
+static inline size_t transport_route_connection_bytes (const transport_route_t *self)
+{
+    return (size_t) (self->bytes - self->envelope_bytes);
+}
+
+// Append an envelope, as in protocol_envelope_t, to a route that has none. False: it does not fit.
+static inline bool transport_route_add_envelope (transport_route_t *self, const uint8_t *envelope,
+                                                 size_t bytes)
+{
+    if (self->bytes + bytes > TRANSPORT_ROUTE_BYTES_MAX) {
+        return false;
+    }
+    memcpy (self->data + self->bytes, envelope, bytes);
+    self->bytes += (uint8_t) bytes;
+    self->envelope_bytes = (uint8_t) bytes;
+    return true;
+}
+
+// How much of a port's memory for replies may be in use when a connection that is already behind
+// gets another reply. Clients may stop reading for any length of time, so the last quarter is kept
+// for those that have nothing waiting, as far as that leaves one client its full limit.
+static inline size_t transport_backlog_bytes_max (size_t client_bytes_max, size_t total_bytes_max)
+{
+    const size_t most = total_bytes_max - total_bytes_max / 4;
+    const size_t one = client_bytes_max < total_bytes_max ? client_bytes_max : total_bytes_max;
+    return most > one ? most : one;
 }
 
 // A message of a client. The receiver owns `owner` and calls release (owner) once, on any thread,
@@ -87,7 +117,7 @@ static inline dt_blob_t *transport_message_keep (transport_message_t *message)
 typedef struct {
     uint64_t received;       // messages handed out
     uint64_t received_bytes; // in their bodies
-    uint64_t malformed;      // messages dropped for their number of frames
+    uint64_t malformed;      // messages dropped for the frames before their body
     uint64_t sent;           // messages accepted for sending
     uint64_t sent_bytes;     // in their bodies
     uint64_t busy;           // sends refused: the client does not read
@@ -102,7 +132,7 @@ struct transport_port {
     // dropped; call again. DT_ERR_CLOSED: the port is of no use any more.
     int (*receive) (transport_port_t *self, transport_message_t *message);
 
-    // Send one message to a client: the body frame, after an empty one if `delimiter`. On success
+    // Send one message to a client: the route's envelope, an empty frame if `delimiter`, the body. On success
     // the body's bytes are taken: the buffer comes back empty, with or without its memory.
     // On error the body is untouched. DT_ERR_BUSY: too much is waiting for this client already; a
     // later try may succeed. DT_ERR_NOT_FOUND: the client is not connected. DT_ERR_CLOSED.

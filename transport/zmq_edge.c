@@ -11,6 +11,7 @@
 
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "transport/protocol/protocol_envelope.h"
 
 #define ZERO_COPY_BYTES_MIN (16 * 1024) // from here on moving memory is cheaper than copying it
 #define REBIND_TRIES        5000        // a second
@@ -45,6 +46,16 @@ int zmq_edge_send (void *socket, const void *data, size_t bytes, int flags)
     do {
         rc = zmq_send (socket, data, bytes, flags | ZMQ_DONTWAIT);
     } while (rc < 0 && errno == EINTR);
+    return rc;
+}
+
+int zmq_edge_send_route (void *socket, const transport_route_t *route)
+{
+    size_t at = transport_route_connection_bytes (route);
+    int rc = zmq_edge_send (socket, route->data, at, ZMQ_SNDMORE);
+    for (; rc >= 0 && at < route->bytes; at += 1 + (size_t) route->data[at]) {
+        rc = zmq_edge_send (socket, route->data + at + 1, route->data[at], ZMQ_SNDMORE);
+    }
     return rc;
 }
 
@@ -145,6 +156,30 @@ static uint64_t s_who (zmq_msg_t *body)
     return text ? strtoull (text, NULL, 10) : 0;
 }
 
+// Read an envelope and a delimiter, of which *frame is the first frame. The body ends up in *frame.
+static int s_receive_prefix (zmq_edge_reader_t *reader, transport_message_t *message,
+                             zmq_msg_t *frame, transport_counters_t *counters)
+{
+    protocol_envelope_t envelope;
+    envelope.frames = envelope.bytes = 0;
+    do {
+        const size_t bytes = zmq_msg_size (frame);
+        if (message->delimiter || (bytes > 0 && !protocol_envelope_fits (&envelope, bytes))) {
+            return s_refuse (reader, frame, counters);
+        }
+        if (bytes > 0) {
+            protocol_envelope_add (&envelope, zmq_msg_data (frame), bytes);
+        }
+        message->delimiter = bytes == 0;
+        if (s_receive_frame (reader->socket, frame) < 0) {
+            return zmq_edge_error (errno);
+        }
+    } while (zmq_msg_more (frame));
+    const bool fits = envelope.bytes == 0 ||
+                      transport_route_add_envelope (&message->route, envelope.data, envelope.bytes);
+    return fits ? 0 : s_refuse (reader, frame, counters);
+}
+
 // Read the frames of one message. The body ends up in *frame.
 static int s_receive_message (zmq_edge_reader_t *reader, bool delimiter,
                               transport_message_t *message, zmq_msg_t *frame,
@@ -159,23 +194,19 @@ static int s_receive_message (zmq_edge_reader_t *reader, bool delimiter,
     }
     message->route.door = reader->door;
     message->route.bytes = (uint8_t) route_bytes;
+    message->route.envelope_bytes = 0;
     memcpy (message->route.data, zmq_msg_data (frame), route_bytes);
 
     // The frames of a message arrive together, so a missing one is an error of the socket.
     if (s_receive_frame (reader->socket, frame) < 0) {
         return zmq_edge_error (errno);
     }
-    message->delimiter = zmq_msg_more (frame);
-    if (!message->delimiter) {
+    message->delimiter = false;
+    if (!zmq_msg_more (frame)) {
         return 0;
     }
-    if (!delimiter || zmq_msg_size (frame) != 0) {
-        return s_refuse (reader, frame, counters);
-    }
-    if (s_receive_frame (reader->socket, frame) < 0) {
-        return zmq_edge_error (errno);
-    }
-    return zmq_msg_more (frame) ? s_refuse (reader, frame, counters) : 0;
+    return delimiter ? s_receive_prefix (reader, message, frame, counters)
+                     : s_refuse (reader, frame, counters);
 }
 
 int zmq_edge_receive_routed (zmq_edge_reader_t *reader, bool delimiter,

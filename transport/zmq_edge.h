@@ -40,11 +40,14 @@ int zmq_edge_error (int zmq_errno);
 // Send one frame without waiting; -1 and errno as zmq_send.
 int zmq_edge_send (void *socket, const void *data, size_t bytes, int flags);
 
+// Begin a message of a ROUTER: send the route's connection and its envelope. -1 and errno as zmq_send.
+int zmq_edge_send_route (void *socket, const transport_route_t *route);
+
 // Send a body of which libzmq gives notice to the account when it is done with it. On success the
 // body's bytes are taken, on error it is untouched.
 int zmq_edge_send_counted (void *socket, port_zmq_account_t *account, dt_buffer_t *body);
 
-// Take the next message of a ROUTER: a route, an empty frame if `delimiter` permits one, a body.
+// Take the next message of a ROUTER: a route, an envelope and an empty frame if `delimiter` permits them, a body.
 // Counts it. Results as transport_port_t.receive.
 int zmq_edge_receive_routed (zmq_edge_reader_t *reader, bool delimiter,
                              transport_message_t *message, transport_counters_t *counters);

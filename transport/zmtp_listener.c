@@ -52,16 +52,16 @@ static void s_name (zmtp_listener_t *self, const char *endpoint)
 // --- listening -----------------------------------------------------------------------------------
 
 // What connections inherit: nothing waits for more to send; clients that vanished without a word are
-// found after 30 + 3 * 10 seconds, and after 5 if something waits for them.
+// found after 30 + 3 * 10 seconds. TCP_USER_TIMEOUT is not set, because it also ends the connection of
+// a live client that does not read [tcp(7)].
 static void s_set (int fd)
 {
     static const struct {
         int level, name, value;
     } options[] = {
-        {SOL_SOCKET, SO_REUSEADDR, 1},         {SOL_SOCKET, SO_KEEPALIVE, 1},
-        {IPPROTO_TCP, TCP_NODELAY, 1},         {IPPROTO_TCP, TCP_KEEPIDLE, 30},
-        {IPPROTO_TCP, TCP_KEEPINTVL, 10},      {IPPROTO_TCP, TCP_KEEPCNT, 3},
-        {IPPROTO_TCP, TCP_USER_TIMEOUT, 5000},
+        {SOL_SOCKET, SO_REUSEADDR, 1},    {SOL_SOCKET, SO_KEEPALIVE, 1},
+        {IPPROTO_TCP, TCP_NODELAY, 1},    {IPPROTO_TCP, TCP_KEEPIDLE, 30},
+        {IPPROTO_TCP, TCP_KEEPINTVL, 10}, {IPPROTO_TCP, TCP_KEEPCNT, 3},
     };
     for (size_t i = 0; i < sizeof options / sizeof *options; i++) {
         (void) setsockopt (fd, options[i].level, options[i].name, &options[i].value, sizeof (int));

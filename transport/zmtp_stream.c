@@ -1,6 +1,8 @@
 #include "transport/zmtp_stream.h"
 
 #include <errno.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -13,6 +15,7 @@ enum {
     PARTIAL_BYTES_MIN = 8 * 1024, // for a frame that is not whole, and some that follow it
     JOINED_BYTES = 1024,          // a body up to this is copied behind its header
     MOVED_BYTES_MIN = 16 * 1024,  // from here on moving memory is cheaper than copying it
+    UNANSWERED_MIN = 3, // probes or retransmissions in a row before a peer may count as dead
 };
 
 zmtp_chunk_t *zmtp_chunk_new (size_t capacity)
@@ -97,7 +100,7 @@ static size_t s_write (zmtp_stream_t *self, const void *data, size_t bytes)
 static size_t s_write_both (zmtp_stream_t *self, const uint8_t *header, size_t header_bytes,
                             const dt_buffer_t *body)
 {
-    uint8_t joined[ZMTP_HEADER_BYTES_MAX + JOINED_BYTES];
+    uint8_t joined[ZMTP_PREFIX_BYTES_MAX + JOINED_BYTES];
     if (body->bytes == 0) {
         return s_write (self, header, header_bytes);
     }
@@ -152,4 +155,20 @@ void zmtp_stream_flush (zmtp_stream_t *self)
     if (zmtp_stream_waiting (self) == 0 || self->broken) {
         s_forget (self);
     }
+}
+
+bool zmtp_stream_is_dead (const zmtp_stream_t *self, uint32_t silence_ms)
+{
+    struct tcp_info info = {0};
+    socklen_t bytes = sizeof info;
+    if (getsockopt (self->fd, IPPROTO_TCP, TCP_INFO, &info, &bytes) != 0 ||
+        info.tcpi_last_ack_recv < silence_ms) {
+        return false; // a unix socket has no such information, and its peer cannot vanish
+    }
+    // Probes of a closed window come up to two minutes apart, so silence alone proves nothing. Any
+    // answer resets their count, but not that of retransmissions: a live peer that is short of memory
+    // answers each one without taking the data. Its last answer is then at most one timeout old.
+    const bool missed_one = info.tcpi_last_ack_recv > info.tcpi_rto / 1000 * 3 / 2;
+    return info.tcpi_probes >= UNANSWERED_MIN ||
+           (info.tcpi_retransmits >= UNANSWERED_MIN && missed_one);
 }

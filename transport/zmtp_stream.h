@@ -44,7 +44,7 @@ static inline size_t zmtp_stream_waiting (const zmtp_stream_t *self)
     return self->unsent.bytes - self->sent;
 }
 
-// Send a header (ZMTP_HEADER_BYTES_MAX) and a body, whose bytes are taken, with or without their memory; what the client does
+// Send a header (ZMTP_PREFIX_BYTES_MAX) and a body, whose bytes are taken, with or without their memory; what the client does
 // not take waits.
 void zmtp_stream_send (zmtp_stream_t *self, const uint8_t *header, size_t header_bytes,
                        dt_buffer_t *body);
@@ -54,5 +54,9 @@ void zmtp_stream_add (zmtp_stream_t *self, const void *data, size_t bytes);
 
 // Send what waits, as far as the other side takes it.
 void zmtp_stream_flush (zmtp_stream_t *self);
+
+// Whether the other machine has acknowledged nothing for silence_ms although TCP has asked it several
+// times. A program that only does not read is not dead: its kernel still answers.
+bool zmtp_stream_is_dead (const zmtp_stream_t *self, uint32_t silence_ms);
 
 #endif // ZMTP_STREAM_H

@@ -7,6 +7,7 @@ foreach (port zmq zmtp)
 endforeach ()
 target_compile_definitions (test_port_zmtp PRIVATE PORT_ZMTP)
 dt_test (test_zmtp_clients SOURCES test_zmtp_clients.c LINK dt_transport_zmtp dt_base_posix Threads::Threads)
+dt_test (test_zmtp_limits SOURCES test_zmtp_limits.c LINK dt_transport_zmtp dt_base_posix)
 
 # These read docs/PROTOCOL.md and docs/PEER_PROTOCOL.md.
 foreach (name test_protocol_document test_protocol_vectors test_peer_protocol)

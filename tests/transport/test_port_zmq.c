@@ -224,7 +224,7 @@ END_TEST
 // Send frames of the given sizes as one message.
 static void s_send_frames (void *client, const int *sizes, int count)
 {
-    static const char junk[100];
+    static const char junk[300];
     for (int i = 0; i < count; i++) {
         ck_assert_int_eq (
             zmq_send (client, junk, (size_t) sizes[i], i + 1 < count ? ZMQ_SNDMORE : 0), sizes[i]);
@@ -258,7 +258,7 @@ START_TEST (messages_of_other_shapes_are_dropped_and_counted)
 {
     void *client = s_client (ZMQ_DEALER);
     transport_message_t message;
-    s_send_frames (client, (int[]){1, 2}, 2);
+    s_send_frames (client, (int[]){240, 2}, 2);
     s_send_frames (client, (int[]){0, 1, 2}, 3);
     s_send_frames (client, (int[]){0, 0, 0, 0, 0}, 5);
     zmq_send (client, "good", 4, 0);
@@ -270,6 +270,42 @@ START_TEST (messages_of_other_shapes_are_dropped_and_counted)
     transport_message_release (&message);
     ck_assert_uint_eq (s_port->counters (s_port)->malformed, 3);
     ck_assert_uint_eq (s_port->counters (s_port)->received, 1);
+    zmq_close (client);
+}
+END_TEST
+
+// Envelopes at each limit and just over it: frames of a size, then the last frame of the envelope.
+static const struct {
+    int frames, bytes, last_bytes;
+    bool fits;
+} s_envelopes[] = {
+    {0, 0, 239, true},   {0, 0, 240, false}, {15, 14, 14, true},
+    {15, 14, 15, false}, {16, 1, 1, false},
+};
+
+START_TEST (an_envelope_within_the_limits_comes_back)
+{
+    const int count = s_envelopes[_i].frames + 3;
+    int sizes[20];
+    for (int i = 0; i < count; i++) {
+        sizes[i] = s_envelopes[_i].bytes;
+    }
+    sizes[count - 3] = s_envelopes[_i].last_bytes;
+    sizes[count - 2] = 0;
+    sizes[count - 1] = 100;
+    void *client = s_client (ZMQ_DEALER);
+    transport_message_t message;
+    s_send_frames (client, sizes, count);
+    ck_assert_int_eq (s_receive (&message), s_envelopes[_i].fits ? 0 : DT_ERR_MALFORMED);
+    if (s_envelopes[_i].fits) {
+        char frame[300];
+        ck_assert_int_eq (s_send (&message.route, message.delimiter, message.data, message.bytes),
+                          0);
+        transport_message_release (&message);
+        for (int i = 0; i < count; i++) {
+            ck_assert_int_eq (zmq_recv (client, frame, sizeof frame, 0), sizes[i]);
+        }
+    }
     zmq_close (client);
 }
 END_TEST
@@ -379,6 +415,26 @@ START_TEST (a_client_that_never_reads_is_bounded_in_bytes)
     ck_assert_int_eq (zmq_recv (other, answer, sizeof answer, 0), 6);
     zmq_close (client);
     zmq_close (other);
+}
+END_TEST
+
+START_TEST (a_new_envelope_gives_a_connection_no_more_room)
+{
+    s_port->close (&s_port);
+    s_open ("tcp://127.0.0.1:*", (port_zmq_options_t){.client_bytes_max = 4 << 20});
+    void *client = s_lazy_client ();
+    transport_message_t message;
+    ck_assert_int_eq (s_receive (&message), 0);
+    transport_message_release (&message);
+    size_t accepted = 0;
+    for (uint8_t id = 0; id < 20; id++) {
+        transport_route_t route;
+        transport_route_copy (&route, &message.route);
+        ck_assert (transport_route_add_envelope (&route, (uint8_t[]){1, id}, 2));
+        accepted += s_fill (&route, 1 << 20);
+    }
+    ck_assert_uint_le (accepted, (4 << 20) + KERNEL_BYTES_MAX);
+    zmq_close (client);
 }
 END_TEST
 
@@ -609,6 +665,26 @@ START_TEST (ledger_settles_accounts_when_bodies_come_back)
 }
 END_TEST
 
+START_TEST (ledger_keeps_a_reserve_for_clients_that_read)
+{
+    port_zmq_ledger_t *ledger = port_zmq_ledger_new (200, 400, 1);
+    port_zmq_ledger_keep_reserve (ledger);
+    transport_route_t routes[3];
+    void *hints[2];
+    for (uint8_t i = 0; i < 3; i++) {
+        routes[i] = (transport_route_t){.bytes = 1, .data = {i}};
+    }
+    for (int i = 0; i < 2; i++) {
+        hints[i] = port_zmq_ledger_enter (port_zmq_ledger_admit (ledger, &routes[i], 150), 150);
+    }
+    ck_assert_ptr_null (port_zmq_ledger_admit (ledger, &routes[0], 1));
+    ck_assert_ptr_nonnull (port_zmq_ledger_admit (ledger, &routes[2], 100));
+    port_zmq_ledger_return (NULL, hints[0]);
+    port_zmq_ledger_return (NULL, hints[1]);
+    port_zmq_ledger_destroy (&ledger);
+}
+END_TEST
+
 START_TEST (ledger_keeps_busy_accounts_over_thousands_of_others)
 {
     port_zmq_ledger_t *ledger = port_zmq_ledger_new (100, 1 << 20, 1);
@@ -755,6 +831,9 @@ int main (void)
     tcase_add_test (tests, messages_outlive_the_port);
     tcase_add_test (tests, answers_sent_before_the_port_closed_arrive);
     tcase_add_test (tests, messages_of_other_shapes_are_dropped_and_counted);
+    tcase_add_loop_test (tests, an_envelope_within_the_limits_comes_back, 0,
+                         sizeof s_envelopes / sizeof *s_envelopes);
+    tcase_add_test (tests, a_new_envelope_gives_a_connection_no_more_room);
     tcase_add_test (tests, a_flood_of_frames_is_dropped_in_stretches);
     tcase_add_test (tests, a_client_that_is_gone_is_told);
     tcase_add_test (tests, a_client_that_never_reads_is_bounded_in_bytes);
@@ -772,6 +851,7 @@ int main (void)
     tcase_add_test_raise_signal (tests, use_by_a_second_thread_aborts, SIGABRT);
     if (!s_own) {
         tcase_add_test (tests, ledger_settles_accounts_when_bodies_come_back);
+        tcase_add_test (tests, ledger_keeps_a_reserve_for_clients_that_read);
         tcase_add_test (tests, ledger_keeps_busy_accounts_over_thousands_of_others);
         tcase_add_test (tests, a_port_is_served_by_the_threads_it_was_given);
         tcase_add_test (tests, context_says_when_files_are_too_few);

@@ -40,7 +40,17 @@ static const s_dialog_t s_dialogs[] = {
     DIALOG ("other numbers of frames",
             SIGNATURE NULL_3_0 READY
             "\1\3one\1\3two\0\5three\0\4good\1\0\1\0\0\1x\1\0\0\4also\1\1a\0\0\0\1b",
-            "dropped\n4:good\ndropped\n/4:also\ndropped\n1:b\n", OURS_3),
+            "one,two,5:three\n4:good\ndropped\n/4:also\na,0:\n1:b\n", OURS_3),
+    DIALOG ("an envelope before the delimiter, and one behind it",
+            SIGNATURE NULL_3_0 READY "\1\2id\4\7\4PING\0\0\1\0\0\1x\1\2id\1\0\1\2no\0\1y\0\1z",
+            "id,/1:x\ndropped\n1:z\n", OURS_3 "\4\5\4PONG"),
+    DIALOG ("an envelope in 1.0", "\3\0me\3\1id\2\0x", "id,1:x\n", SIGNATURE),
+    DIALOG ("a property in other letters",
+            SIGNATURE NULL_3_0 "\4\x1c\5READY\13sOCKET-tYPE\0\0\0\6DEALER\0\1x", "1:x\n", OURS_3),
+    DIALOG ("a subscriber in other letters",
+            SIGNATURE NULL_3_0 "\4\x19\5READY\13socket-type\0\0\0\3SUB",
+            "end: it is no DEALER, REQ or ROUTER that is ready\n", OURS_3),
+    DIALOG ("no Socket-Type", SIGNATURE NULL_3_0 "\4\6\5READY\0\1x", "1:x\n", OURS_3),
     DIALOG ("PING between the frames of a message",
             SIGNATURE NULL_3_0 READY "\1\0\4\11\4PING\0\x64hi\0\1x\4\7\4PONGhi\4\7\4PING\0\0",
             "/1:x\n", OURS_3 "\4\7\4PONGhi\4\5\4PONG"),
@@ -82,6 +92,11 @@ static const s_dialog_t s_answers[] = {
     DIALOG ("one that asks whether it is there",
             SIGNATURE NULL_3_0 ROUTER_READY "\4\11\4PING\0\0hi\0\1x", "1:x\n",
             DEALERS_3 "\4\7\4PONGhi"),
+    DIALOG ("a property in other letters",
+            SIGNATURE NULL_3_0 "\4\x1c\5READY\13SOCKET-TYPE\0\0\0\6ROUTER\0\1x", "1:x\n",
+            DEALERS_3),
+    DIALOG ("no Socket-Type", SIGNATURE NULL_3_0 "\4\6\5READY\0\1x", "1:x\n", DEALERS_3),
+    DIALOG ("an envelope, which it never sent", OURS_3 "\1\2id\0\1x", "dropped\n", DEALERS_3),
     DIALOG ("half a greeting gets no mechanism", SIGNATURE "\3\1NULL" ZEROS_16, "", OPENING),
     DIALOG ("one that encrypts", SIGNATURE "\3\1CURVE" ZEROS_47,
             "encrypted: it wants another mechanism than NULL\n", OPENING),
@@ -170,6 +185,15 @@ START_TEST (what_is_written_is_read_again)
 }
 END_TEST
 
+START_TEST (an_envelope_is_written_in_the_framing_of_the_client)
+{
+    const zmtp_t zmtp = {.old_frames = _i};
+    uint8_t prefix[ZMTP_PREFIX_BYTES_MAX];
+    ck_assert_uint_eq (zmtp_put_envelope (&zmtp, prefix, (const uint8_t *) "\2id\1x", 5), 7);
+    ck_assert_mem_eq (prefix, _i ? "\3\1id\2\1x" : "\1\2id\1\1x", 7);
+}
+END_TEST
+
 START_TEST (a_ping_says_how_long_the_client_may_be_silent)
 {
     zmtp_t zmtp = {.stage = ZMTP_TRAFFIC, .frame_bytes_max = 1000};
@@ -206,6 +230,7 @@ int main (void)
     tcase_add_loop_test (tests, a_dialog_is_read_wherever_it_is_cut, 0, DIALOGS);
     tcase_add_loop_test (tests, a_dealer_reads_a_port_wherever_it_is_cut, 0, ANSWERS);
     tcase_add_test (tests, what_is_written_is_read_again);
+    tcase_add_loop_test (tests, an_envelope_is_written_in_the_framing_of_the_client, 0, 2);
     tcase_add_test (tests, a_ping_says_how_long_the_client_may_be_silent);
     tcase_add_test (tests, the_other_side_learns_of_a_write_that_failed);
     suite_add_tcase (suite, tests);

@@ -5,11 +5,17 @@
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
 
-static void s_say (const zmtp_item_t *item, const uint8_t *data, size_t bytes, dt_buffer_t *said)
+static void s_say (const zmtp_t *zmtp, const zmtp_item_t *item, const uint8_t *data, size_t bytes,
+                   dt_buffer_t *said)
 {
     if (item->kind == ZMTP_MESSAGE) {
         dt_assert (item->bytes <= ZMTP_REPLAY_FRAME_BYTES_MAX);
         dt_assert (item->data >= data && item->data + item->bytes <= data + bytes);
+        const uint8_t *envelope = zmtp->envelope.data;
+        for (size_t at = 0; at < item->envelope_bytes; at += 1 + (size_t) envelope[at]) {
+            dt_buffer_append (said, envelope + at + 1, envelope[at]);
+            dt_buffer_printf (said, ",");
+        }
         dt_buffer_printf (said, "%s%zu:", item->delimiter ? "/" : "", item->bytes);
         dt_buffer_append (said, item->data, item->bytes);
         dt_buffer_printf (said, "\n");
@@ -38,7 +44,7 @@ void zmtp_replay (zmtp_replay_side_t *side, const uint8_t *data, size_t bytes, s
         int rc = come - at < wanted ? 0 : zmtp_next (&zmtp, copy, come - at, &item, answer);
         if (rc == 1) {
             dt_assert (item.taken <= come - at);
-            s_say (&item, copy, come - at, said);
+            s_say (&zmtp, &item, copy, come - at, said);
             at += item.taken;
             wanted = 0;
         } else if (rc == 0 && come - at >= wanted) {

@@ -123,9 +123,11 @@ static void s_seal_all (net_t *self, bool idle)
 // Who proved a key is one client over all his connections; who proved none is one for each.
 static uint64_t s_share_of (const net_client_t *client)
 {
-    return client->who ? client->who
-                       : dt_hash64 (client->route.data, client->route.bytes, client->route.door) |
-                             (UINT64_C (1) << 63);
+    return client->who
+               ? client->who
+               : dt_hash64 (client->route.data, transport_route_connection_bytes (&client->route),
+                            client->route.door) |
+                     (UINT64_C (1) << 63);
 }
 
 // False: the client has to wait, and was told so. The local administrator never has.

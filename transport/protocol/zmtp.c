@@ -131,6 +131,20 @@ size_t zmtp_put_header (const zmtp_t *self, uint8_t header[ZMTP_HEADER_BYTES_MAX
     return (size_t) (place - header);
 }
 
+size_t zmtp_put_envelope (const zmtp_t *self, uint8_t prefix[ZMTP_PREFIX_BYTES_MAX],
+                          const uint8_t *envelope, size_t bytes)
+{
+    uint8_t *place = prefix;
+    for (size_t at = 0; at < bytes; at += 1 + (size_t) envelope[at]) {
+        const uint8_t size = envelope[at]; // short enough for a size of one byte in every version
+        *place++ = self->old_frames ? (uint8_t) (size + 1) : MORE;
+        *place++ = self->old_frames ? MORE : size;
+        memcpy (place, envelope + at + 1, size);
+        place += size;
+    }
+    return (size_t) (place - prefix);
+}
+
 // --- until both sides have said who they are -----------------------------------------------------
 
 // There is no signature, but the frame with the identity of 1.0.
@@ -259,10 +273,21 @@ static bool s_is_text (const uint8_t *data, size_t bytes, const char *text)
     return bytes == strlen (text) && memcmp (data, text, bytes) == 0;
 }
 
+// Names of properties are case-insensitive [ZMQ RFC 37]. strncasecmp would depend on the locale of the
+// program that uses the client library.
+static bool s_is_property (const uint8_t *data, size_t bytes, const char *lower_case)
+{
+    bool same = bytes == strlen (lower_case);
+    for (size_t i = 0; same && i < bytes; i++) {
+        same = (data[i] >= 'A' && data[i] <= 'Z' ? data[i] - 'A' + 'a' : data[i]) == lower_case[i];
+    }
+    return same;
+}
+
 // The properties of READY: names and values. False: they are none, or the socket is of a wrong type.
 static bool s_is_ready (const zmtp_t *self, const uint8_t *data, size_t bytes)
 {
-    bool fits = false;
+    bool fits = true; // Socket-Type is optional
     for (size_t at = 6; at < bytes;) {
         size_t name = data[at++];
         if (bytes - at < name + 4) {
@@ -274,7 +299,7 @@ static bool s_is_ready (const zmtp_t *self, const uint8_t *data, size_t bytes)
         if (bytes - at - name - 4 < value) {
             return false;
         }
-        if (s_is_text (data + at, name, "Socket-Type")) {
+        if (s_is_property (data + at, name, "socket-type")) {
             const uint8_t *type = size + 4;
             fits = s_is_text (type, value, "DEALER") || s_is_text (type, value, "ROUTER") ||
                    (!self->is_dealer && s_is_text (type, value, "REQ"));
@@ -324,8 +349,29 @@ static int s_drop (zmtp_t *self, const s_frame_t *frame, zmtp_item_t *item)
     item->kind = self->dropping ? ZMTP_NOTHING : ZMTP_DROPPED;
     self->dropping = frame->flags & MORE;
     self->delimiter = false;
+    self->envelope.frames = self->envelope.bytes = 0;
     self->skip = frame->bytes;
     return s_take (item, frame->header);
+}
+
+// A frame that is not the last of its message: a part of the envelope, or the empty delimiter.
+static int s_on_prefix (zmtp_t *self, const uint8_t *data, size_t bytes, const s_frame_t *frame,
+                        zmtp_item_t *item)
+{
+    const bool envelopes =
+        !self->is_dealer && protocol_envelope_fits (&self->envelope, frame->bytes);
+    if (self->delimiter || (frame->bytes > 0 && !envelopes)) {
+        return s_drop (self, frame, item);
+    }
+    const size_t whole = frame->header + frame->bytes;
+    if (bytes < whole) {
+        return s_want (item, whole);
+    }
+    if (envelopes) {
+        protocol_envelope_add (&self->envelope, data + frame->header, frame->bytes);
+    }
+    self->delimiter = !envelopes;
+    return s_take (item, whole);
 }
 
 static int s_on_frame (zmtp_t *self, const uint8_t *data, size_t bytes, zmtp_item_t *item,
@@ -343,9 +389,11 @@ static int s_on_frame (zmtp_t *self, const uint8_t *data, size_t bytes, zmtp_ite
     if (!command && self->stage != ZMTP_TRAFFIC) {
         return s_refuse (item, "it does not say who it is");
     }
-    bool delimits = frame.flags & MORE && frame.bytes == 0 && !self->delimiter;
-    if (!command && (self->dropping || (frame.flags & MORE && !delimits))) {
+    if (!command && self->dropping) {
         return s_drop (self, &frame, item);
+    }
+    if (frame.flags & MORE) {
+        return s_on_prefix (self, data, bytes, &frame, item);
     }
     size_t whole = frame.header + frame.bytes;
     if (bytes < whole) {
@@ -355,13 +403,13 @@ static int s_on_frame (zmtp_t *self, const uint8_t *data, size_t bytes, zmtp_ite
         rc = s_on_command (self, data + frame.header, frame.bytes, item, answer);
         return rc == 1 ? s_take (item, whole) : rc;
     }
-    if (!delimits) {
-        item->kind = ZMTP_MESSAGE;
-        item->delimiter = self->delimiter;
-        item->data = data + frame.header;
-        item->bytes = frame.bytes;
-    }
-    self->delimiter = delimits;
+    item->kind = ZMTP_MESSAGE;
+    item->delimiter = self->delimiter;
+    item->envelope_bytes = self->envelope.bytes;
+    item->data = data + frame.header;
+    item->bytes = frame.bytes;
+    self->delimiter = false;
+    self->envelope.frames = self->envelope.bytes = 0;
     return s_take (item, whole);
 }
 

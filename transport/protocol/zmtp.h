@@ -2,8 +2,8 @@
 // that connected, reads and writes it. Pure.
 //
 // ZMTP 3.0 and 3.1 with mechanism NULL (ZeroMQ RFC 23 and 37), and 2.0 (RFC 15) and 1.0 (RFC 13) of old
-// libraries. Frames come out as messages of clients (transport_port.h): a body, perhaps after an empty
-// frame; any other message is dropped as it comes, so that one that never ends costs nothing.
+// libraries. Frames come out as messages of clients (transport_port.h): a body, perhaps after an envelope
+// and an empty frame; any other message is dropped as it comes, so that one that never ends costs nothing.
 //
 //     connect -> SIGNATURE -> REVISION -> GREETING -> READY -> TRAFFIC       3.x
 //                    |            `-----> SOCKET -> IDENTITY ---^            2.0
@@ -19,10 +19,14 @@
 #include <stdint.h>
 
 #include "base/dt_buffer.h"
+#include "transport/protocol/protocol_envelope.h"
 
 enum {
     ZMTP_HEADER_BYTES_MAX = 12,    // of a message: an empty frame, and the body's flags and size
     ZMTP_COMMAND_BYTES_MAX = 8192, // larger ones end the connection
+    // The frames of an envelope, then a header.
+    ZMTP_PREFIX_BYTES_MAX =
+        PROTOCOL_ENVELOPE_BYTES_MAX + PROTOCOL_ENVELOPE_FRAMES_MAX + ZMTP_HEADER_BYTES_MAX,
 };
 
 typedef enum {
@@ -46,12 +50,13 @@ typedef struct {
     size_t frame_bytes_max; // larger ones end the connection
     uint32_t
         patience_ms; // the client's last PING: if it is silent for so long, it is gone; 0: never
+    protocol_envelope_t envelope; // of the message being read; a DEALER accepts none
 } zmtp_t;
 
 typedef enum {
     ZMTP_NOTHING, // nobody need know what was read
     ZMTP_MESSAGE, // data and bytes are the body of a message
-    ZMTP_DROPPED, // a message has another number of frames, and is being dropped
+    ZMTP_DROPPED, // a message has other frames than those, and is being dropped
 } zmtp_kind_t;
 
 // Why a connection is of no use.
@@ -64,13 +69,14 @@ typedef enum {
 
 typedef struct {
     zmtp_kind_t kind;
-    bool delimiter;      // an empty frame stood before the body
-    const uint8_t *data; // inside what was read
-    size_t bytes;        //
-    size_t taken;        // bytes that were read
-    size_t wanted;       // so many there have to be before more can be read
-    zmtp_fault_t fault;  // of an error
-    const char *why;     // the same, in static words
+    bool delimiter;         // an empty frame stood before the body
+    uint8_t envelope_bytes; // of the zmtp_t's envelope.data, which is valid until the next call
+    const uint8_t *data;    // inside what was read
+    size_t bytes;           //
+    size_t taken;           // bytes that were read
+    size_t wanted;          // so many there have to be before more can be read
+    zmtp_fault_t fault;     // of an error
+    const char *why;        // the same, in static words
 } zmtp_item_t;
 
 // A client has connected. What the functions append to *answer is to be sent to it.
@@ -93,5 +99,10 @@ static inline bool zmtp_is_open (const zmtp_t *self)
 // Write what stands before a body of so many bytes, after an empty frame if `delimiter`. Its length.
 size_t zmtp_put_header (const zmtp_t *self, uint8_t header[ZMTP_HEADER_BYTES_MAX], bool delimiter,
                         size_t bytes);
+
+// Write the frames of an envelope, given as in protocol_envelope_t; the header follows them. Returns
+// their length.
+size_t zmtp_put_envelope (const zmtp_t *self, uint8_t prefix[ZMTP_PREFIX_BYTES_MAX],
+                          const uint8_t *envelope, size_t bytes);
 
 #endif // ZMTP_H
