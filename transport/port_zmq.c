@@ -101,7 +101,7 @@ static int s_send (transport_port_t *base, const transport_route_t *route, bool 
             return s_refuse_send (self, EAGAIN);
         }
     }
-    if (zmq_edge_send (socket, route->data, route->bytes, ZMQ_SNDMORE) < 0) {
+    if (zmq_edge_send_route (socket, route) < 0) {
         return s_refuse_send (self, errno);
     }
     if (delimiter && zmq_edge_send (socket, "", 0, ZMQ_SNDMORE) < 0) {
@@ -198,7 +198,8 @@ static void s_close (transport_port_t **base_p)
 }
 
 // Options take effect at bind, so all are set before it [ZMQ-2, ZMQ-3, ZMQ-4]. No heartbeats: a
-// dead client costs nothing but its unsent replies, and TCP finds out.
+// dead client costs nothing but its unsent replies, and TCP finds out. No ZMQ_TCP_MAXRT either: it
+// also ends the connection of a live client that does not read [tcp(7), TCP_USER_TIMEOUT].
 static int s_configure (const s_port_t *self, void *socket)
 {
     const port_zmq_options_t *options = &self->options;
@@ -216,7 +217,6 @@ static int s_configure (const s_port_t *self, void *socket)
         {ZMQ_TCP_KEEPALIVE_IDLE, 30},  // ... after 30 + 3 * 10 seconds
         {ZMQ_TCP_KEEPALIVE_INTVL, 10}, //
         {ZMQ_TCP_KEEPALIVE_CNT, 3},    //
-        {ZMQ_TCP_MAXRT, 5000},         // ... and sooner when something waits for them
         {ZMQ_BACKLOG, options->backlog ? options->backlog : 1024},
     };
     int zmq_errno = zmq_edge_choose_threads (socket, options->io_threads);
@@ -305,6 +305,7 @@ int port_zmq_new (transport_port_t **self_p, void *zmq_context, const dt_env_t *
         options->client_bytes_max ? options->client_bytes_max : (size_t) 8 << 20,
         options->total_bytes_max ? options->total_bytes_max : (size_t) 256 << 20,
         env->entropy (env));
+    port_zmq_ledger_keep_reserve (self->ledger);
     transport_port_t *base = &self->base;
     int rc = 0;
     for (size_t i = 0; i < options->listeners_count && rc == 0; i++) {

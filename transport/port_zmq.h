@@ -11,7 +11,7 @@
 //   (one body over the limit is let through when nothing is waiting); over all clients
 //   total_bytes_max. Beyond them send refuses with DT_ERR_BUSY. A client that never reads so costs
 //   at most send_messages_max * 376 bytes + client_bytes_max, about 16 MiB by default, or one body
-//   over the limit. libzmq learns late what was read, so a client that reads is sure of
+//   over the limit; twice that with the largest envelopes. libzmq learns late what was read, so a client that reads is sure of
 //   send_messages_max / 2 only: keep that above the requests one client may have in flight.
 // - a message of too many frames is drained frame by frame and none is kept. What is NOT bounded: a
 //   multipart message whose last frame never comes is kept by libzmq, which hands out and counts
@@ -52,6 +52,8 @@ typedef struct {
     int backlog;              // connections not accepted yet; 1024
     zap_server_t *judge;      // told of connections that end early; NULL: nobody is
     uint64_t io_threads;      // of the context that serve it, a bit for each; all
+    uint32_t silence_ms; // port_zmtp only: a client with replies waiting is dead once its machine
+                         // has not answered for this long; 30 000
 } port_zmq_options_t;
 
 // Bind a port. zmq_context and env outlive it. Failures are logged with the endpoint's name.

@@ -29,6 +29,7 @@ struct port_zmq_account {
 struct port_zmq_ledger {
     size_t client_bytes_max;
     size_t total_bytes_max;
+    size_t backlog_bytes_max; // the total, for a client that already has something waiting
     uint64_t seed;
     s_total_t *total;
     port_zmq_account_t **buckets;
@@ -66,6 +67,7 @@ port_zmq_ledger_t *port_zmq_ledger_new (size_t client_bytes_max, size_t total_by
     port_zmq_ledger_t *self = dt_zalloc (1, sizeof *self);
     self->client_bytes_max = client_bytes_max;
     self->total_bytes_max = total_bytes_max;
+    self->backlog_bytes_max = total_bytes_max;
     self->seed = seed;
     self->total = dt_zalloc (1, sizeof *self->total);
     atomic_init (&self->total->references, 1);
@@ -73,6 +75,12 @@ port_zmq_ledger_t *port_zmq_ledger_new (size_t client_bytes_max, size_t total_by
     self->buckets = dt_zalloc (self->bucket_count, sizeof *self->buckets);
     self->sweep_at = BUCKETS_MIN;
     return self;
+}
+
+void port_zmq_ledger_keep_reserve (port_zmq_ledger_t *self)
+{
+    self->backlog_bytes_max =
+        transport_backlog_bytes_max (self->client_bytes_max, self->total_bytes_max);
 }
 
 void port_zmq_ledger_destroy (port_zmq_ledger_t **self_p)
@@ -119,6 +127,7 @@ static void s_sweep (port_zmq_ledger_t *self, size_t count)
 static port_zmq_account_t *s_open (port_zmq_ledger_t *self, const transport_route_t *route,
                                    uint64_t hash)
 {
+    const size_t route_bytes = transport_route_connection_bytes (route);
     if (self->accounts >= self->sweep_at) {
         s_sweep (self, self->bucket_count);
         if (self->accounts > self->bucket_count) {
@@ -126,14 +135,14 @@ static port_zmq_account_t *s_open (port_zmq_ledger_t *self, const transport_rout
         }
         self->sweep_at = 2 * self->accounts + BUCKETS_MIN;
     }
-    port_zmq_account_t *account = dt_zalloc (1, sizeof *account + route->bytes);
+    port_zmq_account_t *account = dt_zalloc (1, sizeof *account + route_bytes);
     atomic_init (&account->references, 1);
     account->total = self->total;
     atomic_fetch_add (&self->total->references, 1);
     account->hash = hash;
     account->door = route->door;
-    account->route_bytes = route->bytes;
-    memcpy (account->route, route->data, route->bytes);
+    account->route_bytes = (uint8_t) route_bytes;
+    memcpy (account->route, route->data, route_bytes);
     account->next = self->buckets[hash & (self->bucket_count - 1)];
     self->buckets[hash & (self->bucket_count - 1)] = account;
     self->accounts++;
@@ -147,18 +156,21 @@ port_zmq_account_t *port_zmq_ledger_admit (port_zmq_ledger_t *self, const transp
     if (total != 0 && total + bytes > self->total_bytes_max) {
         return NULL;
     }
-    uint64_t hash = dt_hash64 (route->data, route->bytes, self->seed);
+    const size_t route_bytes = transport_route_connection_bytes (route);
+    uint64_t hash = dt_hash64 (route->data, route_bytes, self->seed);
     port_zmq_account_t *account = self->buckets[hash & (self->bucket_count - 1)];
     while (account && (account->hash != hash || account->door != route->door ||
-                       account->route_bytes != route->bytes ||
-                       memcmp (account->route, route->data, route->bytes) != 0)) {
+                       account->route_bytes != route_bytes ||
+                       memcmp (account->route, route->data, route_bytes) != 0)) {
         account = account->next;
     }
     if (!account) {
         return s_open (self, route, hash);
     }
     size_t waiting = atomic_load (&account->bytes);
-    return waiting == 0 || waiting + bytes <= self->client_bytes_max ? account : NULL;
+    const bool fits =
+        waiting + bytes <= self->client_bytes_max && total + bytes <= self->backlog_bytes_max;
+    return waiting == 0 || fits ? account : NULL;
 }
 
 void *port_zmq_ledger_enter (port_zmq_account_t *account, size_t bytes)

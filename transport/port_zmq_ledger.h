@@ -22,6 +22,9 @@ typedef struct port_zmq_account port_zmq_account_t;
 port_zmq_ledger_t *port_zmq_ledger_new (size_t client_bytes_max, size_t total_bytes_max,
                                         uint64_t seed);
 
+// Keep a part of the total for clients that have nothing waiting (transport_backlog_bytes_max).
+void port_zmq_ledger_keep_reserve (port_zmq_ledger_t *self);
+
 // Destroy the ledger. Bodies still inside libzmq come back later and free the rest.
 void port_zmq_ledger_destroy (port_zmq_ledger_t **self_p);
 

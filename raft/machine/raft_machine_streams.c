@@ -7,9 +7,9 @@
 #include "base/dt_memory.h"
 #include "raft/machine/raft_machine_internal.h"
 
-// How a client is named to the machine: its route, the door it came by, and whether it sends a
-// delimiter.
-enum { NAME_TAIL = 2 };
+// How a client is named to the machine: its route, the door it came by, the size of the route's
+// envelope, and whether it sends a delimiter.
+enum { NAME_TAIL = 3 };
 
 typedef struct {
     size_t bytes;
@@ -20,7 +20,8 @@ static void s_name_client (s_client_name_t *name, const net_client_t *client)
 {
     memcpy (name->data, client->route.data, client->route.bytes);
     name->data[client->route.bytes] = client->route.door;
-    name->data[client->route.bytes + 1] = client->delimiter;
+    name->data[client->route.bytes + 1] = client->route.envelope_bytes;
+    name->data[client->route.bytes + 2] = client->delimiter;
     name->bytes = (size_t) client->route.bytes + NAME_TAIL;
 }
 
@@ -32,6 +33,7 @@ static void s_send_of_stream (void *context, const uint8_t *name, size_t name_by
     dt_assert (name_bytes >= NAME_TAIL);
     net_client_t client = {.delimiter = name[name_bytes - 1]};
     client.route.door = name[name_bytes - NAME_TAIL];
+    client.route.envelope_bytes = name[name_bytes - NAME_TAIL + 1];
     client.route.bytes = (uint8_t) (name_bytes - NAME_TAIL);
     memcpy (client.route.data, name, name_bytes - NAME_TAIL);
     net_replies_t *replies =

@@ -101,6 +101,7 @@ static int s_take (sim_net_list_t *list, transport_message_t *message, uint32_t 
     sim_net_list_remove (list, frame);
     const sim_net_connection_t *connection = frame->connection;
     message->route.bytes = sizeof connection->id;
+    message->route.envelope_bytes = 0;
     memcpy (message->route.data, &connection->id, sizeof connection->id);
     message->who = connection->who;
     message->delimiter = false;

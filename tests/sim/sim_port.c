@@ -41,6 +41,7 @@ static int s_receive (transport_port_t *base, transport_message_t *message)
     }
     message->route.door = 0;
     message->route.bytes = sizeof frame->client;
+    message->route.envelope_bytes = 0;
     memcpy (message->route.data, &frame->client, sizeof frame->client);
     message->who = self->who ? self->who (frame->client) : 0;
     message->delimiter = false;

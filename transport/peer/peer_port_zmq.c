@@ -295,6 +295,7 @@ static void s_account_key (const s_link_t *link, peer_channel_t channel, transpo
     const uint32_t words[] = {link->node_id, link->serial, (uint32_t) channel};
     key->door = 0;
     key->bytes = sizeof words;
+    key->envelope_bytes = 0;
     memcpy (key->data, words, sizeof words);
 }
 
