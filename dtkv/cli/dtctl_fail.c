@@ -219,7 +219,12 @@ void dtctl_note_slashes (dt_bytes_t path)
 int dtctl_fail (const char *action, dt_bytes_t path, int code, const dt_result_t *result)
 {
     dt_outcome_t outcome = result ? result->outcome : DT_OUTCOME_NOT_DONE;
-    const char *remedy = s_remedy (code, outcome);
+    // The library's text about an unreachable leader has its address, and says what to do.
+    static const char unreachable[] = "cannot be reached from here";
+    bool explained =
+        result && result->message.bytes > 0 && outcome != DT_OUTCOME_UNCERTAIN &&
+        memmem (result->message.data, result->message.bytes, unreachable, sizeof unreachable - 1);
+    const char *remedy = explained ? NULL : s_remedy (code, outcome);
     dt_buffer_t text = {0};
     dt_buffer_printf (&text, "%s", action);
     if (path.bytes) {
@@ -246,7 +251,7 @@ int dtctl_fail (const char *action, dt_bytes_t path, int code, const dt_result_t
     if (code == DT_NOT_FOUND && path.bytes && memchr (path.data, '/', path.bytes)) {
         s_hint_dots (&text, path);
     }
-    if (code == DT_NOT_LEADER && result && result->leader_address.bytes) {
+    if (code == DT_NOT_LEADER && result && result->leader_address.bytes && !explained) {
         dt_buffer_append (&text, "; the leader is at ", 19);
         dtctl_text_escape (&text, result->leader_address.data, result->leader_address.bytes);
     }

@@ -5,6 +5,7 @@ include (CMakePackageConfigHelpers)
 
 # Compiled once, for both libraries.
 add_library (dt_client_objects OBJECT
+    client_hints.c
     dt_client.c client_call.c client_command.c client_complete.c client_doubt.c client_election.c client_endpoints.c client_files.c client_fork.c client_frame.c client_gather.c client_group.c client_hello.c client_io.c client_lease.c client_link.c
     client_key_file.c
     client_list.c client_lock_call.c client_lock_object.c client_lock_state.c client_loop.c client_loops.c client_members.c client_mount.c client_nearest.c client_past.c client_places.c client_plan.c client_range.c client_refuse.c client_reply.c client_result.c client_route.c client_secret.c client_session.c client_submit.c

@@ -12,7 +12,7 @@
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"
 
-enum { EXPLANATION_BYTES = 512 };
+enum { EXPLANATION_BYTES = 1024 };
 
 static void s_set_due (dt_client_t *self, uint32_t number, int64_t due_ms)
 {
@@ -205,9 +205,9 @@ static bool s_note_lost (dt_client_t *self, uint32_t number)
     return frame->session_id == atomic_load_explicit (&session->id, memory_order_relaxed);
 }
 
-// Why a request found no node that takes it: the message given, or that a host is unknown, or that a
-// node does not let the client in.
-static dt_bytes_t s_explain (const dt_client_t *self, dt_bytes_t message,
+// Why a request found no node that takes it: the message given, or that a node does not let the client
+// in, or that the node it was sent on to cannot be reached, or that a host is unknown.
+static dt_bytes_t s_explain (const dt_client_t *self, const client_slot_t *slot, dt_bytes_t message,
                              char text[EXPLANATION_BYTES])
 {
     const resolver_name_t *name = client_links_unknown (self->loop);
@@ -216,11 +216,15 @@ static dt_bytes_t s_explain (const dt_client_t *self, dt_bytes_t message,
         snprintf (text, EXPLANATION_BYTES, "%s: %s", refused->address, refused->refusal);
         return dt_text (text);
     }
+    if (client_hints_explain (&self->hints, self->loop, s_frame (slot)->key.group, text,
+                              EXPLANATION_BYTES)) {
+        return dt_text (text);
+    }
     if (!name) {
         return message;
     }
-    snprintf (text, EXPLANATION_BYTES, "the cluster names host '%s', which is unknown here: %s",
-              name->host, resolver_name_unknown (name));
+    snprintf (text, EXPLANATION_BYTES, CLIENT_HOST_UNKNOWN, name->host,
+              resolver_name_unknown (name));
     return dt_text (text);
 }
 
@@ -231,6 +235,11 @@ static void s_redirect (dt_client_t *self, uint32_t number, dt_result_t *result,
     int leader = client_link_of_leader (self->loop, result->leader_node_id, result->leader_address);
     int64_t delay_ms = 0;
     self->counters.redirects++;
+    client_hints_note (&self->hints, key->group, result, leader, self->loop->now_ms);
+    if (client_hints_is_unreachable (&self->hints, self->loop, key->group)) {
+        // One of the endpoints given may lead to that node by another way. Its hello will tell.
+        client_links_start_all (self->loop);
+    }
     if (leader >= 0 && (uint32_t) leader != link) {
         client_link_prefer (self, key, (uint32_t) leader);
         // Two nodes that name each other must not be asked in a tight loop.
@@ -241,7 +250,7 @@ static void s_redirect (dt_client_t *self, uint32_t number, dt_result_t *result,
     }
     if (!client_retry (self, number, delay_ms)) {
         char text[EXPLANATION_BYTES];
-        result->message = s_explain (self, result->message, text);
+        result->message = s_explain (self, slot, result->message, text);
         s_complete_refused (self, number, result);
     }
 }
@@ -370,7 +379,7 @@ static void s_expire (dt_client_t *self, uint32_t number)
     char text[EXPLANATION_BYTES];
     dt_result_t result = {
         .code = unknown ? DT_OUTCOME_UNKNOWN : DT_TIMEOUT,
-        .message = s_explain (self, dt_text ("no answer within the time limit"), text),
+        .message = s_explain (self, slot, dt_text ("no answer within the time limit"), text),
     };
     self->counters.timeouts++;
     client_complete (self, number, &result);

@@ -15,6 +15,7 @@
 #include "base/dt_buffer.h"
 #include "dtkv/client/client_files.h"
 #include "dtkv/client/client_fork.h"
+#include "dtkv/client/client_hints.h"
 #include "dtkv/client/client_loop.h"
 #include "dtkv/client/client_places.h"
 #include "dtkv/client/client_refuse.h"
@@ -212,8 +213,9 @@ struct dt_client {
     atomic_uint_fast64_t writes; // carried out, or perhaps; not the client's own
     dt_buffer_t route_text;      // reused: why a request cannot be sent on
     client_doubt_t doubt;
-    bool check;       // links or session changed: look at their times
-    int64_t timer_ms; // the earliest of their times
+    client_hints_t hints; // where nodes last said that groups are served
+    bool check;           // links or session changed: look at their times
+    int64_t timer_ms;     // the earliest of their times
     int64_t locks_due_ms;
     dt_watch_t **watches;   // by number; NULL: free
     uint32_t watch_count;   // room
