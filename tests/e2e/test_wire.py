@@ -2,6 +2,9 @@
 
 import contextlib
 import os
+import re
+import threading
+import time
 
 import lib
 from lib import check, check_equal
@@ -126,6 +129,108 @@ def test_unknown_elements_in_the_log_give_one_state_on_replicas_and_after_a_rest
     follower.start()
     cluster.settle()
     check_equal(follower.ctl("--consistency", "stale", "get", "n").out, b"1")
+
+
+def ports(workspace, **settings):
+    """A node for each kind of client port, with the options that a socket needs for it."""
+    ctl = workspace.program("dtctl")
+    cluster, own = (os.path.join(workspace.path, name) for name in ("cluster.key", "own.key"))
+    lib.run([ctl, "key", "new-cluster", cluster])
+    lib.run([ctl, "key", "new", own, "--cluster", cluster])
+    with open(own, encoding="utf-8") as file:
+        text = file.read()
+    keys = {option: re.search(name + ' = "(.*?)[",]', text)[1].encode() for option, name in (
+        ("curve_publickey", "public-key"), ("curve_secretkey", "secret-key"), ("curve_serverkey", "cluster-key"))}
+    return [(workspace.node("own", placement=2, **settings), {}), (workspace.node("libzmq", io_threads=1, **settings), {}),
+            (workspace.node("encrypted", cluster_key=cluster, **settings), keys)]
+
+
+def test_a_client_that_pauses_keeps_its_connection_and_its_replies(workspace):
+    count = 50
+    with sockets() as make:
+        dealers = [make(zmq.DEALER, node.endpoint, rcvhwm=1, rcvbuf=16384, **keys) for node, keys in ports(workspace)]
+        for dealer in dealers:
+            check_equal(Asker(dealer)(6, [b"k", b"v" * 100000]).code, 0)
+            for number in range(count):
+                dealer.send_multipart([b"", pack(5, [b"k"], number=number)])
+        time.sleep(9)  # the pause is what is tested: TCP_USER_TIMEOUT used to end it after 5 seconds
+        for dealer in dealers:
+            replies = [next(dongting.unpack_replies(dealer.recv_multipart()[1])) for _ in range(count)]
+            check_equal(sorted((reply.id, reply.code) for reply in replies), [(number, 0) for number in range(count)])
+
+
+@contextlib.contextmanager
+def proxy(endpoint, options):
+    """A ROUTER-DEALER proxy in front of an endpoint. Gives its own endpoint."""
+    context = zmq.Context()
+    front, back = context.socket(zmq.ROUTER), context.socket(zmq.DEALER)
+    for name, value in options.items():
+        setattr(back, name, value)
+    port = front.bind_to_random_port("tcp://127.0.0.1")
+    back.connect(endpoint)
+
+    def run():
+        with contextlib.suppress(zmq.ContextTerminated):
+            zmq.proxy(front, back)
+        front.close(linger=0)
+        back.close(linger=0)
+    thread = threading.Thread(target=run)
+    thread.start()
+    try:
+        yield f"tcp://127.0.0.1:{port}"
+    finally:
+        context.term()
+        thread.join()
+
+
+def serves_every_kind_of_client(make, endpoint, keys):
+    watchers = [Asker(make(zmq.DEALER, endpoint, **keys)) for _ in range(2)]
+    streams = [watcher(77, None).body[1] for watcher in watchers]
+    for number, (watcher, stream) in enumerate(zip(watchers, streams)):
+        check_equal(watcher(79, [stream, [[1, b"k%d" % number]]]).body, [[1, 0]])
+    check_equal(watchers[0](78, [streams[1], None]).code, 40, "the stream of another client")
+    for number, correlate in enumerate((0, 1)):
+        req = Asker(make(zmq.REQ, endpoint, req_relaxed=correlate, req_correlate=correlate, **keys))
+        check(req(6, [b"k%d" % number, b"v" * 50000]).code in (0, 3), "put")
+        check_equal(req(5, [b"k%d" % number]).body[1], b"v" * 50000)
+    for number, watcher in enumerate(watchers):
+        paths = []
+        while not paths:
+            paths = [item[3] for push in dongting.unpack_replies(watcher.socket.recv()) for item in push.body[2]]
+        check_equal(paths, [b"k%d" % number], "what a watcher is told")
+
+
+def test_envelopes_come_back_directly_and_through_proxies(workspace):
+    for node, keys in ports(workspace):
+        with sockets() as make, proxy(node.endpoint, keys) as near, proxy(near, {}) as middle, proxy(middle, {}) as far:
+            serves_every_kind_of_client(make, node.endpoint, keys)
+            serves_every_kind_of_client(make, near, {})
+            serves_every_kind_of_client(make, far, {})
+
+
+def test_new_envelopes_do_not_escape_the_rate_limit_of_a_connection(workspace):
+    with sockets() as make:
+        dealer = make(zmq.DEALER, workspace.node(client_writes_max=1).endpoint)
+        for number in range(200):
+            dealer.send_multipart([b"%d" % number, pack(6, [b"k", b"v"])])
+        codes = [next(dongting.unpack_replies(dealer.recv_multipart()[1])).code for _ in range(200)]
+        check(codes.count(dongting.BUSY) > 100, f"{codes.count(dongting.BUSY)} were refused")
+
+
+def test_a_client_that_reaches_only_a_follower_is_told_why_it_cannot_write(workspace):
+    cluster = lib.Cluster(workspace, 3, spare=3, election_time="2s")
+    named = {number: cluster.service[number + 3] for number in cluster.nodes}  # nobody listens there
+    members = " ".join(f"{number}={cluster.peer[number]},{named[number]}" for number in cluster.nodes)
+    for node in cluster.nodes.values():
+        node.start(wait=False, members=members)
+    leader = cluster.leader()
+    follower = cluster.nodes[leader % 3 + 1]
+    follower.ctl("ls")
+    for command in (["put", "a", "1"], ["incr", "n"], ["session", "open"]):
+        said = follower.ctl("--timeout", "2s", *command, code=6).err
+        check(f"node {leader} leads the group, but its address {named[leader]} cannot be reached from here"
+              in said and "add an endpoint" in said, said)
+    follower.ctl("--endpoint", cluster.service[leader], "put", "a", "1")  # the advice works
 
 
 if __name__ == "__main__":
