@@ -196,7 +196,9 @@ static void s_write (s_port_t *self, s_client_t *client, const uint8_t *header, 
                      dt_buffer_t *body)
 {
     zmtp_stream_send (&client->stream, header, header_bytes, body);
-    s_settle (self, client);
+    if (client->stream.unsent.bytes != client->held) { // mostly the kernel has taken it all
+        s_settle (self, client);
+    }
 }
 
 static bool s_has_room (const s_port_t *self, const s_client_t *client, size_t bytes)

@@ -37,14 +37,18 @@ typedef struct {
 // Copy a route; cheaper than an assignment, as routes are mostly 5 bytes long.
 static inline void transport_route_copy (transport_route_t *self, const transport_route_t *from)
 {
-    memcpy (self, from, offsetof (transport_route_t, data) + from->bytes);
+    self->door = from->door;
+    self->bytes = from->bytes;
+    self->envelope_bytes = from->envelope_bytes;
+    memcpy (self->data, from->data, from->bytes);
 }
 
 static inline bool transport_route_equal (const transport_route_t *self,
                                           const transport_route_t *other)
 {
-    return self->bytes == other->bytes &&
-           memcmp (self, other, offsetof (transport_route_t, data) + self->bytes) == 0;
+    return self->door == other->door && self->bytes == other->bytes &&
+           self->envelope_bytes == other->envelope_bytes &&
+           memcmp (self->data, other->data, self->bytes) == 0;
 }
 
 // How many of the first bytes of a route name its connection. Limits apply to connections: a client

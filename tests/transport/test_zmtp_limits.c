@@ -396,12 +396,15 @@ START_TEST (all_clients_together_are_kept_the_total_and_give_it_back)
     ck_assert_uint_le (accepted, 32 * MIB);
     ck_assert_int_eq (s_reply (&s_clients[CLIENTS - 1], 4 * KIB), 0); // the kernel takes it whole
     for (int i = 0; i < CLIENTS; i++) {
-        if (i % 2) {
+        if (i % 3 == 0) {
             s_drain (&s_clients[i]);
-        } else {
-            s_close (&s_clients[i]);
-            s_join (&s_clients[i]);
+            continue;
         }
+        if (i % 3 == 1) {
+            s_say (&s_clients[i], "\x40\0", 2); // unknown flags: the port closes the connection
+        }
+        s_close (&s_clients[i]);
+        s_join (&s_clients[i]);
     }
     ck_assert_uint_eq (s_fill_all (MIB), accepted);
 }
