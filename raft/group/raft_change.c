@@ -11,7 +11,7 @@
 _Static_assert((int) RAFT_CONFIG_NODES_MAX == (int) PROTOCOL_MEMBERS_MAX, "one list");
 _Static_assert((int) RAFT_ENDPOINT_BYTES_MAX == (int) PROTOCOL_ENDPOINT_BYTES_MAX, "one text");
 
-enum { SKIP_DEPTH = 4 };
+enum { SKIP_DEPTH = MSGPACK_REQUEST_DEPTH_MAX - 2 };
 
 static void s_read_ids (msgpack_cursor_t *cursor, raft_node_list_t *list)
 {
@@ -58,16 +58,19 @@ const char *raft_change_read (msgpack_slice_t body, raft_plan_t *plan)
     s_read_ids (&cursor, &plan->config.voters);
     s_read_ids (&cursor, &plan->config.observers);
     s_read_nodes (&cursor, plan);
-    if (elements > 3) {
+    if (elements > 3 && !msgpack_cursor_take_nil (&cursor)) {
         plan->flags = (uint32_t) msgpack_cursor_uint_max (&cursor, UINT32_MAX);
     }
     if (elements > 4) {
         plan->settings = msgpack_cursor_object (&cursor, SKIP_DEPTH);
     }
-    if (elements > 5) {
+    // In group_add this place is not used and may hold anything. The form of config_prepare was
+    // checked when the request arrived.
+    if (elements > 5 && msgpack_cursor_kind (&cursor) == MSGPACK_KIND_UINT) {
         plan->index = msgpack_cursor_uint (&cursor);
+        elements--;
     }
-    for (; elements > 6 && cursor.rc == 0; elements--) {
+    for (; elements > 5 && cursor.rc == 0; elements--) {
         msgpack_cursor_skip (&cursor, SKIP_DEPTH);
     }
     raft_config_forget_strangers (&plan->config);

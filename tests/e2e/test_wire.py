@@ -103,7 +103,9 @@ def test_places_that_the_first_release_ignored_take_other_types(workspace):
         place = [member["id"], member["peer"], member["service"], "note"]
         for operation, body, group in ((79, [stream, [[1, b"k", {1: 0}, False]]], 0), (79, [stream, [[2, b"k", None, b"a", 7]]], 0),
                                        (47, [[member["id"]], [], [place], 1], 0),
-                                       (52, [[member["id"]], [], [place], 1, [["sleep-after", 0, "note"]]], 7)):
+                                       (52, [[member["id"]], [], [place], 1, [["sleep-after", 0, "note"]]], 7),
+                                       (52, [[member["id"]], [], [place[:3]], 1, [], "note"], 7),
+                                       (47, [[member["id"]], [], [place[:3]], None, [], None, [[[[[["deep"]]]]]]], 0)):
             check(ask(operation, body, header=STRICT, group=group).code in (15, 64), f"strict: {operation} {body}")
             reply = ask(operation, body, group=group)
             check_equal(reply.code, 0, f"{operation} {body}: {reply}")

@@ -5,7 +5,7 @@
 #include "base/dt_error.h"
 #include "transport/protocol/msgpack_writer.h"
 
-enum { SKIP_DEPTH = 4 };
+enum { SKIP_DEPTH = MSGPACK_REQUEST_DEPTH_MAX - 2 };
 
 void protocol_ids_write (dt_buffer_t *body, const uint32_t *ids, uint32_t count)
 {
