@@ -310,7 +310,7 @@ static void s_handle (raft_group_t *self, actor_message_t *message)
         s_on_snapshot_saved (self, (snapshot_saved_t *) message);
         break;
     case SNAPSHOT_BACKED_UP:
-        self->tally.backup_taken_ms = (uint64_t) self->env->wall_ms (self->env);
+        raft_group_on_backed_up (self, (snapshot_backed_up_t *) message);
         break;
     case SNAPSHOT_SENT:
         raft_group_on_snapshot_sent (self, (snapshot_sent_t *) message);

@@ -258,13 +258,10 @@ void raft_group_on_admin (raft_group_t *self, net_requests_t *requests)
         s_on_transfer (self, requests);
         return;
     case PROTOCOL_SNAPSHOT_READ:
-        actor_answer (self->actor, self->snapshot, &requests->message);
+        raft_group_on_snapshot_read (self, requests);
         return;
     default: // PROTOCOL_SNAPSHOT_TAKE
-        raft_group_step (self, &(raft_event_t){
-                                   .kind = RAFT_EVENT_SNAPSHOT_TAKE,
-                                   .snapshot_take.request = requests,
-                               });
+        raft_group_on_snapshot_take (self, requests);
     }
 }
 
@@ -287,16 +284,5 @@ void raft_group_answer_transfer (raft_group_t *self, const raft_effect_t *effect
     protocol_number_write (&body, effect->transfer_answer.leader);
     raft_group_answer (self, requests, effect->transfer_answer.rc, 0, &body,
                        effect->transfer_answer.why);
-    dt_buffer_deinit (&body);
-}
-
-void raft_group_answer_snapshot (raft_group_t *self, const raft_effect_t *effect)
-{
-    dt_buffer_t body = {0};
-    msgpack_write_array (&body, 2);
-    msgpack_write_uint (&body, effect->snapshot_answer.index);
-    msgpack_write_uint (&body, effect->snapshot_answer.bytes);
-    raft_group_answer (self, effect->snapshot_answer.request, effect->snapshot_answer.rc,
-                       effect->snapshot_answer.index, &body, NULL);
     dt_buffer_deinit (&body);
 }

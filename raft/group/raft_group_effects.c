@@ -84,7 +84,9 @@ static void s_refuse_batch (raft_group_t *self, const raft_effect_t *effect)
 static void s_read (raft_group_t *self, const raft_effect_t *effect)
 {
     net_requests_t *requests = effect->read.request;
-    if (effect->read.rc == 0) {
+    if (requests->message.type == NET_ADMIN) { // snapshot_take
+        raft_group_queue_snapshot (self, requests, effect->read.rc == 0);
+    } else if (effect->read.rc == 0) {
         requests->cluster_ms = raft_core_time_ms (self->core);
         requests->passed.agreed_ns = self->env->now_ns (self->env);
         raft_group_to_machine (self, &requests->message);
@@ -247,8 +249,10 @@ static void s_carry_out (raft_group_t *self, raft_effect_t *effect)
 
 void raft_group_carry_out (raft_group_t *self)
 {
-    for (size_t i = 0; i < self->effects.count; i++) {
-        s_carry_out (self, &self->effects.items[i]);
-    }
-    raft_effects_clear (&self->effects);
+    do {
+        for (size_t i = 0; i < self->effects.count; i++) {
+            s_carry_out (self, &self->effects.items[i]);
+        }
+        raft_effects_clear (&self->effects);
+    } while (raft_group_take_queued_snapshots (self));
 }

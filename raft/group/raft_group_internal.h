@@ -33,6 +33,13 @@ typedef struct {
     int64_t log_write_ns;       // time they took, all together
 } raft_group_tally_t;
 
+// Which snapshots are fit to be backups (raft_group_backup.c).
+typedef struct {
+    actor_message_t *queued;    // Requests for a snapshot whose read has ended in this round.
+    uint64_t confirmed_index;   // This snapshot had all acknowledged writes when it was asked for.
+    uint64_t unconfirmed_index; // Snapshots up to this index are known or suspected to lack some.
+} raft_group_backups_t;
+
 struct raft_group {
     actor_t *actor;                                 // owned by its host
     const dt_env_t *env;                            // borrowed
@@ -68,6 +75,7 @@ struct raft_group {
     bool fatal;                        // it was the node's last one
     const char *failed_why;            // the same in words; static
     raft_group_tally_t tally;
+    raft_group_backups_t backups;
     actor_message_t *held;       // oldest first
     actor_message_t **held_tail; // where the next one goes
     // Between nodes.
@@ -139,7 +147,17 @@ void raft_group_answer (raft_group_t *self, net_requests_t *requests, int rc, ui
 void raft_group_on_admin (raft_group_t *self, net_requests_t *requests);
 void raft_group_answer_change (raft_group_t *self, const raft_effect_t *effect);
 void raft_group_answer_transfer (raft_group_t *self, const raft_effect_t *effect);
+
+// raft_group_backup.c: snapshots that clients ask for. Requests are taken over.
+void raft_group_on_snapshot_take (raft_group_t *self, net_requests_t *requests);
+void raft_group_on_snapshot_read (raft_group_t *self, net_requests_t *requests);
+// The read that precedes a snapshot has ended. The core must not be stepped while its effects are
+// carried out, so the request waits for raft_group_take_queued_snapshots.
+void raft_group_queue_snapshot (raft_group_t *self, net_requests_t *requests, bool confirmed);
+// Returns whether any request was queued; the core may then have new effects.
+bool raft_group_take_queued_snapshots (raft_group_t *self);
 void raft_group_answer_snapshot (raft_group_t *self, const raft_effect_t *effect);
+void raft_group_on_backed_up (raft_group_t *self, const snapshot_backed_up_t *backed_up);
 
 // raft_group_peers.c: other nodes, and snapshots to and from them.
 void raft_group_on_peer (raft_group_t *self, peer_message_t *message);

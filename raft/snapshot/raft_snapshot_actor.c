@@ -45,6 +45,7 @@ static size_t s_message_bytes (uint16_t type)
     case SNAPSHOT_RECEIVED:
         return sizeof (snapshot_received_t);
     case SNAPSHOT_BACKED_UP:
+        return sizeof (snapshot_backed_up_t);
     case SNAPSHOT_DISK_FAILED:
         return sizeof (actor_message_t);
     default:

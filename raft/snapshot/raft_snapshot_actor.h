@@ -29,7 +29,7 @@ enum {
     // Snapshot actor to group.
     SNAPSHOT_LOADED = 450, // snapshot_loaded_t
     SNAPSHOT_SAVED,        // snapshot_saved_t
-    SNAPSHOT_BACKED_UP,    // actor_message_t: a client has fetched a whole one
+    SNAPSHOT_BACKED_UP,    // snapshot_backed_up_t
     SNAPSHOT_SENT,         // snapshot_sent_t
     SNAPSHOT_RECEIVED,     // snapshot_received_t
     SNAPSHOT_DISK_FAILED,  // actor_message_t, once: nothing can be saved or received any more
@@ -56,6 +56,12 @@ typedef struct {
     uint64_t index, term; // of the snapshot
     uint64_t bytes;       // on disk
 } snapshot_saved_t;
+
+// A client has fetched the last piece of a snapshot, and did not ask for stale data.
+typedef struct {
+    actor_message_t message;
+    uint64_t index; // of the snapshot
+} snapshot_backed_up_t;
 
 // Stream the newest snapshot to a node. A transfer to that node that still runs is cancelled.
 typedef struct {

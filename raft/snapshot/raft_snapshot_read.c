@@ -11,6 +11,7 @@
 #include "base/dt_memory.h"
 #include "raft/snapshot/raft_snapshot_internal.h"
 #include "transport/protocol/msgpack_writer.h"
+#include "transport/protocol/protocol.h"
 #include "transport/protocol/protocol_admin.h"
 
 enum {
@@ -68,9 +69,10 @@ static void s_answer (snapshot_serving_t *self, const net_requests_t *requests)
             replies, requests, 0,
             &(net_answer_t){.index = index, .body = body.data, .body_bytes = body.bytes});
         dt_buffer_deinit (&body);
-        if (got > 0 && offset + got == total) {
-            actor_answer (owner->actor, owner->group,
-                          raft_snapshots_message_new (SNAPSHOT_BACKED_UP));
+        if (got > 0 && offset + got == total && request->read_mode != PROTOCOL_READ_STALE) {
+            snapshot_backed_up_t *backed_up = raft_snapshots_message_new (SNAPSHOT_BACKED_UP);
+            backed_up->index = index;
+            actor_answer (owner->actor, owner->group, &backed_up->message);
         }
     }
     net_replies_send (&replies, owner->actor, owner->net);

@@ -1,0 +1,119 @@
+// Snapshots that clients ask for, and which of them may be handed out as a backup.
+//
+// A backup must contain every write that was acknowledged before it began. So snapshot_take first
+// waits as a linearizable read does, and takes the snapshot after that. A node that cannot confirm
+// its state takes the snapshot all the same, because operators also use snapshots to shorten the
+// log of a node without a quorum. It then refuses snapshot_read of that snapshot, unless the client
+// asks for stale data.
+
+#include "base/dt_error.h"
+#include "raft/group/raft_group_internal.h"
+#include "transport/protocol/msgpack_writer.h"
+#include "transport/protocol/protocol_admin.h"
+
+static bool s_accepts_stale (const net_requests_t *requests)
+{
+    return (raft_read_mode_t) requests->read_mode == RAFT_READ_STALE;
+}
+
+static void s_take (raft_group_t *self, net_requests_t *requests)
+{
+    raft_group_step (
+        self, &(raft_event_t){.kind = RAFT_EVENT_SNAPSHOT_TAKE, .snapshot_take.request = requests});
+}
+
+void raft_group_on_snapshot_take (raft_group_t *self, net_requests_t *requests)
+{
+    if (s_accepts_stale (requests)) {
+        s_take (self, requests);
+        return;
+    }
+    // Half of the request's time is left for writing the snapshot.
+    int64_t now_ns = self->env->now_ns (self->env);
+    int64_t deadline_ns = now_ns + (requests->deadline_ns - now_ns) / 2;
+    raft_group_step (self, &(raft_event_t){
+                               .kind = RAFT_EVENT_READ,
+                               .read = {.request = requests,
+                                        .mode = (raft_read_mode_t) requests->read_mode,
+                                        .min_index = requests->min_index,
+                                        .deadline_ns = deadline_ns},
+                           });
+}
+
+void raft_group_queue_snapshot (raft_group_t *self, net_requests_t *requests, bool confirmed)
+{
+    requests->passed.agreed_ns = confirmed ? self->env->now_ns (self->env) : 0;
+    requests->message.next = self->backups.queued;
+    self->backups.queued = &requests->message;
+}
+
+bool raft_group_take_queued_snapshots (raft_group_t *self)
+{
+    bool any = self->backups.queued != NULL;
+    while (self->backups.queued) {
+        net_requests_t *requests = (net_requests_t *) self->backups.queued;
+        self->backups.queued = requests->message.next;
+        requests->message.next = NULL;
+        if (self->drained || self->lost) {
+            raft_group_refuse_all (self, requests, DT_ERR_STOPPING, NULL);
+        } else {
+            s_take (self, requests);
+        }
+    }
+    return any;
+}
+
+// An idle node answers with the same snapshot again and again. The latest answer decides: a
+// snapshot that was complete yesterday is no backup of today if the node has been cut off since.
+static void s_note_taken (raft_group_backups_t *self, uint64_t index, bool confirmed)
+{
+    if (confirmed) {
+        self->confirmed_index = index;
+        self->unconfirmed_index =
+            self->unconfirmed_index < index ? self->unconfirmed_index : index - 1;
+    } else {
+        self->unconfirmed_index = index;
+        self->confirmed_index = self->confirmed_index == index ? 0 : self->confirmed_index;
+    }
+}
+
+void raft_group_answer_snapshot (raft_group_t *self, const raft_effect_t *effect)
+{
+    net_requests_t *requests = effect->snapshot_answer.request;
+    if (effect->snapshot_answer.rc == 0 && !s_accepts_stale (requests)) {
+        s_note_taken (&self->backups, effect->snapshot_answer.index,
+                      requests->passed.agreed_ns != 0);
+    }
+    dt_buffer_t body = {0};
+    msgpack_write_array (&body, 2);
+    msgpack_write_uint (&body, effect->snapshot_answer.index);
+    msgpack_write_uint (&body, effect->snapshot_answer.bytes);
+    raft_group_answer (self, requests, effect->snapshot_answer.rc, effect->snapshot_answer.index,
+                       &body, NULL);
+    dt_buffer_deinit (&body);
+}
+
+void raft_group_on_snapshot_read (raft_group_t *self, net_requests_t *requests)
+{
+    const msgpack_slice_t body = {requests->items[0].body, requests->items[0].body_bytes};
+    uint64_t index = 0;
+    uint64_t offset = 0;
+    // Only the first piece is refused: a backup that began while the node was current may finish.
+    bool begins = protocol_piece_read (body, &index, &offset) == 0 && index > 0 && offset == 0;
+    if (begins && index <= self->backups.unconfirmed_index && !s_accepts_stale (requests)) {
+        raft_group_refuse_all (self, requests, DT_ERR_NO_QUORUM,
+                               "this snapshot may lack acknowledged writes: the node is cut off, "
+                               "has no leader, is behind or was removed. Back up at another node, "
+                               "or accept old data with read mode stale");
+        return;
+    }
+    actor_answer (self->actor, self->snapshot, &requests->message);
+}
+
+void raft_group_on_backed_up (raft_group_t *self, const snapshot_backed_up_t *backed_up)
+{
+    if (backed_up->index == self->backups.confirmed_index) {
+        self->backups.confirmed_index = 0; // fetching it again tomorrow makes no newer backup
+        self->tally.backup_taken_ms = (uint64_t) self->env->wall_ms (self->env);
+    }
+}
