@@ -9,6 +9,8 @@ dt_program (dtctl
             dtctl_help.c dtctl_import.c dtctl_key.c dtctl_key_file.c dtctl_lock.c dtctl_member.c dtctl_mount.c dtctl_node.c dtctl_node_settings.c dtctl_nodes.c dtctl_open.c dtctl_progress.c dtctl_put.c dtctl_quota.c dtctl_range.c dtctl_remove.c dtctl_revert.c dtctl_session.c dtctl_session_list.c dtctl_settings.c dtctl_shell.c dtctl_slow.c
             dtctl_take.c dtctl_txn.c dtctl_watch.c dtctl_watch_list.c dtctl_writer.c
             dtctl_restore_plan.c dtctl_snapshot.c dtctl_snapshot_file.c dtctl_snapshot_restore.c dtctl_snapshot_status.c
+            dtctl_snapshot_take.c
+            dtctl_restore_scope.c
     LINK dt_ctl dt_admin dt_dtkv_core dt_client dt_storage_posix dt_base_posix PkgConfig::EDIT PkgConfig::ZLIB Threads::Threads)
 # import-etcd needs the API's messages. libcurl is loaded when the command runs, not linked.
 pkg_check_modules (CURL QUIET libcurl)

@@ -43,7 +43,7 @@ static bool s_is_left_out (dtctl_restore_plan_t *self)
     self->locks += (flags & DTKV_NODE_LOCK) != 0;
     self->temporary += (flags & (DTKV_NODE_LOCK | DTKV_NODE_TEMPORARY)) == DTKV_NODE_TEMPORARY;
     self->mounts += (flags & DTKV_NODE_MOUNT) != 0;
-    if ((flags & (DTKV_NODE_LOCK | DTKV_NODE_TEMPORARY | DTKV_NODE_MOUNT)) == 0 &&
+    if ((flags & (DTKV_NODE_LOCK | DTKV_NODE_TEMPORARY)) == 0 &&
         !s_is_own (self, path->data, path->bytes)) {
         return false;
     }
@@ -51,7 +51,7 @@ static bool s_is_left_out (dtctl_restore_plan_t *self)
     return true;
 }
 
-// Go on to the next node that is to be there.
+// Go on to the next node that is to be there, or that was a mount point.
 static void s_next (dtctl_restore_plan_t *self)
 {
     do {
@@ -87,6 +87,15 @@ static dtctl_restore_step_t *s_bring (dtctl_restore_plan_t *self, dtctl_restore_
         step->value = dt_bytes (dtkv_node_value (node), node->value_bytes);
     }
     return step;
+}
+
+// The node of the backup read last has no counterpart in the cluster.
+static void s_bring_missing (dtctl_restore_plan_t *self)
+{
+    if (!dtkv_node_is_mount (self->wanted)) {
+        (void) s_bring (self, DTCTL_RESTORE_CREATE);
+    }
+    s_next (self);
 }
 
 static void s_remove (dtctl_restore_plan_t *self, dt_bytes_t path, const dt_node_t *node)
@@ -158,8 +167,7 @@ void dtctl_restore_plan_take (dtctl_restore_plan_t *self, dt_bytes_t path, const
     while (self->wanted &&
            (order = dtkv_path_compare (self->wanted_path.data, self->wanted_path.bytes, path.data,
                                        path.bytes)) < 0) {
-        (void) s_bring (self, DTCTL_RESTORE_CREATE);
-        s_next (self);
+        s_bring_missing (self);
     }
     const bool both = self->wanted && order == 0;
     const bool is_directory = node->flags & DT_NODE_DIRECTORY;
@@ -169,7 +177,9 @@ void dtctl_restore_plan_take (dtctl_restore_plan_t *self, dt_bytes_t path, const
         lasts = lasts && both && (!is_directory || dtkv_node_is_directory (self->wanted));
     }
     s_leave (self, path);
-    if (!lasts) {
+    if (both && dtkv_node_is_mount (self->wanted)) {
+        s_stay (self, path); // it lived in another group then, so the backup says nothing about it
+    } else if (!lasts) {
         s_stay (self, path);
         self->blocked += both;
         if (both) {
@@ -188,8 +198,7 @@ void dtctl_restore_plan_take (dtctl_restore_plan_t *self, dt_bytes_t path, const
 void dtctl_restore_plan_end (dtctl_restore_plan_t *self)
 {
     while (self->wanted) {
-        (void) s_bring (self, DTCTL_RESTORE_CREATE);
-        s_next (self);
+        s_bring_missing (self);
     }
 }
 

@@ -5,7 +5,8 @@
 //     dtctl_restore_plan_end (&plan);
 //
 // What lives only for a while is not brought back: who held a lock does not hold it any more. Nor is
-// it taken away, with the directories it stands in; mount points are left as they are, too.
+// it taken away, with the directories it stands in; mount points are left as they are, too, and
+// so is everything at a path that was a mount point when the backup was taken.
 
 #ifndef DTCTL_RESTORE_PLAN_H
 #define DTCTL_RESTORE_PLAN_H

@@ -12,6 +12,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/cli/dtctl_progress.h"
 #include "dtkv/cli/dtctl_restore_plan.h"
+#include "dtkv/cli/dtctl_restore_scope.h"
 #include "dtkv/cli/dtctl_snapshot_file.h"
 #include "dtkv/cli/dtctl_text.h"
 #include "dtkv/core/dtkv_snapshot.h"
@@ -23,6 +24,7 @@ typedef struct {
     dtctl_t *ctl;
     dt_bytes_t from, to; // the subtree in the backup, and in the cluster
     dtkv_store_t *store; // owned: the backup
+    dtctl_restore_scope_t scope;
     dtctl_restore_plan_t plan;
     uint64_t created, set, removed; // planned
     dt_buffer_t path;               // of the step looked at last
@@ -50,6 +52,13 @@ static int s_load (s_restore_t *self, const char *file)
     if (rc == 0 && dtkv_restore_finish (restore, &self->store) != 0) {
         dtctl_complain ("%s: %s: its group keeps something else than a tree", s_restore, file);
         rc = DTCTL_EXIT_CORRUPT;
+    }
+    if (rc == 0) {
+        self->scope = (dtctl_restore_scope_t){.tree = dtkv_store_tree (self->store),
+                                              .group = identity.group_id,
+                                              .created_ms = info.created_ms,
+                                              .from = self->from,
+                                              .to = self->to};
     }
     dtkv_restore_destroy (&restore);
     return rc;
@@ -310,6 +319,7 @@ static int s_run (s_restore_t *self, const dtkv_node_t *top)
                              dtctl_args_has (args, "keep-new"));
     int rc = s_compare (self);
     rc = rc ? rc : s_check (self);
+    rc = rc ? rc : dtctl_restore_scope_check_cluster (&self->scope, self->ctl, self->removed);
     if (rc == 0) {
         s_tell_left (self);
     }
@@ -335,6 +345,7 @@ int dtctl_snapshot_restore (dtctl_t *ctl, const char *file, const char *path)
     rc = rc ? rc : dtctl_take_path (ctl, to ? to : path, true, &self.to);
     dtctl_catch_signals ();
     rc = rc ? rc : s_load (&self, file);
+    rc = rc ? rc : dtctl_restore_scope_check_backup (&self.scope);
     if (rc == 0) {
         const dtkv_node_t *top = s_find (&self);
         rc = top ? s_run (&self, top) : DTCTL_EXIT_NOT_FOUND;

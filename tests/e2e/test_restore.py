@@ -126,5 +126,59 @@ def test_rights_hold_and_rules_are_not_brought_back(workspace: lib.Workspace) ->
     check_equal(guarded.ask(alice, "get", "app.theirs.x").text, "1", "she is known still")
 
 
+def saved_all(node: lib.Node) -> tuple[str, str]:
+    """The files of groups 1 and 103."""
+    folder = os.path.join(node.workspace.path, "all")
+    node.ctl("snapshot", "save", "--all", folder)
+    return f"{folder}/group-1.snapshot", f"{folder}/group-103.snapshot"
+
+
+def test_a_file_removes_nothing_of_another_group(workspace: lib.Workspace) -> None:
+    node = workspace.node(groups="1,103")
+    node.ctl("put", "-p", "site.name", "x")
+    node.ctl("mount", "site.sensors", "103")
+    node.ctl("put", "-p", "site.sensors.hall.t", "21")
+    first, other = saved_all(node)
+    before = listed(node, ".")
+    for path in (".", "site"):
+        said = node.ctl("snapshot", "restore", other, path, "--yes", code=4).err
+        check("restore site.sensors from it" in said, said)
+        node.ctl("snapshot", "restore", other, path, "--dry-run", code=4)
+    node.ctl("snapshot", "restore", other, ".", "--to", "site", "--yes", code=4)
+    for path in ("site.sensors", "site.sensors.hall"):
+        said = node.ctl("snapshot", "restore", first, path, "--yes", code=3).err
+        check("lived in group 103" in said, said)
+    node.ctl("snapshot", "restore", first, ".", "--yes")
+    check_equal(listed(node, "."), before)
+    for path in ("site.sensors", "site.sensors.hall"):
+        node.ctl("put", "site.sensors.hall.new", "1")
+        node.ctl("snapshot", "restore", other, path, "--yes")
+        check_equal(listed(node, "."), before, f"after its own file restored {path}")
+    node.ctl("put", "-p", "copy.junk", "1")
+    node.ctl("snapshot", "restore", other, "site.sensors", "--to", "copy", "--yes")
+    check_equal(listed(node, "copy"), listed(node, "site.sensors"))
+
+
+def test_mount_points_that_changed_since_the_backup_cost_no_key(workspace: lib.Workspace) -> None:
+    node = workspace.node(groups="1,103")
+    node.ctl("put", "-p", "moved.old", "1")
+    node.ctl("mount", "back", "103")
+    node.ctl("put", "back.old", "1")
+    node.ctl("--group", "103", "mkdir", "-p", "wider.part")  # as a mount at wider.part would leave it
+    first, other = saved_all(node)
+    node.ctl("unmount", "back", "--remove")
+    node.ctl("rm", "-ry", "moved")
+    for path in ("moved", "wider"):
+        node.ctl("mount", path, "103")
+    for path in ("back", "moved", "wider"):
+        node.ctl("put", f"{path}.new", "2")
+    node.ctl("snapshot", "restore", first, ".", "--yes")
+    for file, path in ((first, "moved"), (other, "back"), (other, "wider")):
+        said = node.ctl("snapshot", "restore", file, path, "--yes", code=4).err
+        check("--keep-new" in said, said)
+    node.ctl("snapshot", "restore", first, "moved", "--keep-new")
+    check_equal([node.ctl("get", key).text for key in ("back.new", "moved.new", "wider.new", "moved.old")], ["2", "2", "2", "1"])
+
+
 if __name__ == "__main__":
     lib.main(globals())

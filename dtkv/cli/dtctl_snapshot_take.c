@@ -1,0 +1,168 @@
+// Nodes before 0.3.0 take a snapshot of whatever they have. So the index that a backup must reach
+// is found here, by a linearizable read, and the snapshot's index is compared with it.
+
+#include "dtkv/cli/dtctl_snapshot_take.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "dtkv/admin/admin_page.h"
+#include "dtkv/cli/dtctl_group.h"
+
+enum { POLL_MS = 20, BUSY_WAIT_MS = 10 * 60 * 1000 };
+
+static const char s_save[] = "snapshot save";
+
+static int s_refuse_old (const char *cause)
+{
+    dtctl_complain ("%s: nothing is saved, because the backup could lack acknowledged writes: %s",
+                    s_save, cause);
+    dtctl_complain ("%s: name another node with --endpoint (dtctl cluster shows them), wait longer "
+                    "with --timeout, or save this node's old data with --consistency stale",
+                    s_save);
+    return DTCTL_EXIT_UNAVAILABLE;
+}
+
+// --- the index to reach --------------------------------------------------------------------------
+
+// Send a request whose reply carries the group's current index. No single request is known to all
+// versions and all state machines, so up to three are tried.
+static int s_probe (dtctl_t *self, dt_result_t **result_p)
+{
+    const dt_call_options_t options = dtctl_call_options (self, 0);
+    dt_buffer_t body = {0};
+    admin_page_ask_sessions (&body, 0, 1);
+    int code = dt_client_admin (self->client, DT_ADMIN_SESSION_LIST,
+                                dt_bytes (body.data, body.bytes), &options, result_p);
+    dt_buffer_deinit (&body);
+    if (code == DT_UNKNOWN_OPERATION) { // a node of 0.1.0
+        dt_result_free (result_p);
+        code = dt_client_get (self->client, dt_bytes (NULL, 0), &options, result_p);
+    }
+    if (code == DT_UNKNOWN_OPERATION) { // and an application's state machine
+        // Renewing a session that does not exist goes through the log and changes nothing.
+        dt_result_free (result_p);
+        code = dt_client_session_keepalive (self->client, INT64_MAX, &options, result_p);
+    }
+    return code;
+}
+
+// Why a probe that failed with this code shows that the node is not current. NULL: it does not.
+static const char *s_cause (int code)
+{
+    switch (code) {
+    case DT_NOT_READY:
+        return "the node has no leader; it is cut off or starting, or the group has no quorum";
+    case DT_NOT_LEADER:
+        return "the node was removed from the group or is being repaired, and no other member "
+               "answered";
+    case DT_TIMEOUT:
+    case DT_OUTCOME_UNKNOWN:
+    case DT_INSTALL_SNAPSHOT:
+        return "the node did not confirm in time that it is current; it is behind or cut off";
+    case DT_TOO_STALE:
+        return "the node's data may be older than --max-age";
+    default:
+        return NULL;
+    }
+}
+
+static bool s_node_checks_backups (const dtctl_t *self)
+{
+    const char *version = self->limits.server_version;
+    version += strcspn (version, "0123456789");
+    return strncmp (version, "0.1.", 4) != 0 && strncmp (version, "0.2.", 4) != 0;
+}
+
+static int s_find_index_to_reach (dtctl_t *self, uint64_t *index)
+{
+    *index = self->min_index;
+    if (self->read_mode == DT_READ_STALE && self->max_age_ms == 0) {
+        return 0;
+    }
+    dt_result_t *result = NULL;
+    int rc = 0;
+    int code = s_probe (self, &result);
+    // Codes below DT_MALFORMED come from the state machine, so the request got that far.
+    if (code >= 0 && code < DT_MALFORMED && result && result->index > 0) {
+        *index = result->index > *index ? result->index : *index;
+    } else if (s_cause (code)) {
+        rc = s_refuse_old (s_cause (code));
+    } else if (code != DT_UNKNOWN_OPERATION) {
+        rc = dtctl_fail (s_save, dt_bytes (NULL, 0), code, result);
+        rc = rc ? rc : DTCTL_EXIT_ERROR;
+    } else if (!s_node_checks_backups (self) || self->read_mode == DT_READ_STALE) {
+        rc = s_refuse_old ("the group's state machine answers no read that tells its index");
+    }
+    dt_result_free (&result);
+    return rc;
+}
+
+// --- taking --------------------------------------------------------------------------------------
+
+// Ask until the node is not busy with another snapshot.
+static int s_take (dtctl_t *self, const char *action, uint32_t read_mode, dtctl_taken_t *taken)
+{
+    uint64_t wait_ms = dtctl_args_has (&self->args, "timeout") ? self->timeout_ms : BUSY_WAIT_MS;
+    uint64_t deadline_ms = dtctl_now_ms () + wait_ms;
+    dt_result_t *result = NULL;
+    int code;
+    for (;;) {
+        dt_call_options_t options = dtctl_call_options (self, 0);
+        options.read_mode = read_mode;
+        code = dt_client_snapshot_take (self->client, &options, &result);
+        if (code != DT_SNAPSHOT_BUSY) {
+            break;
+        }
+        dt_result_free (&result);
+        if (dtctl_interrupted ()) {
+            dtctl_complain ("%s: interrupted while the node was writing another snapshot", action);
+            return DTCTL_EXIT_SIGNAL;
+        }
+        if (dtctl_now_ms () >= deadline_ms) {
+            dtctl_complain ("%s: the node is still writing another snapshot after %" PRIu64
+                            " ms; --timeout waits longer",
+                            action, wait_ms);
+            return DTCTL_EXIT_UNAVAILABLE;
+        }
+        dtctl_nap (POLL_MS);
+    }
+    if (!dt_code_is_success (code)) {
+        return dtctl_fail_free (action, dt_bytes (NULL, 0), code, &result);
+    }
+    bool good = dt_result_snapshot (result, &taken->index, &taken->bytes);
+    taken->node_id = result->node_id;
+    dt_result_free (&result);
+    return good ? 0 : dtctl_fail_answer (action);
+}
+
+int dtctl_snapshot_take (dtctl_t *self, dtctl_taken_t *taken)
+{
+    return s_take (self, "snapshot take", DT_READ_STALE, taken);
+}
+
+int dtctl_snapshot_take_for_backup (dtctl_t *self, dtctl_taken_t *taken)
+{
+    uint64_t index = 0;
+    int rc = s_find_index_to_reach (self, &index);
+    uint64_t deadline_ms = dtctl_now_ms () + self->timeout_ms;
+    rc = rc ? rc : s_take (self, s_save, self->read_mode, taken);
+    // The read may have been answered by another node, which is further than this one.
+    while (rc == 0 && taken->index < index) {
+        if (dtctl_interrupted ()) {
+            dtctl_complain ("%s: interrupted, nothing is saved", s_save);
+            return DTCTL_EXIT_SIGNAL;
+        }
+        if (dtctl_now_ms () >= deadline_ms) {
+            char cause[128];
+            snprintf (cause, sizeof cause,
+                      "node %" PRIu32 " is behind, at index %" PRIu64 " of %" PRIu64,
+                      taken->node_id, taken->index, index);
+            return s_refuse_old (cause);
+        }
+        dtctl_nap (10 * POLL_MS);
+        rc = s_take (self, s_save, self->read_mode, taken);
+    }
+    return rc;
+}
