@@ -291,6 +291,8 @@ static int s_restore (dtd_t *self)
         dt_env_posix_log_json (&self->env);
     }
     dtd_config_remark (&self->config, &self->env);
+    int groups = node_setting_find ("groups", strlen ("groups"));
+    self->config.node.restores_named_only = self->config.texts.sources[groups] == NODE_SOURCE_FLAG;
     return node_restore (&self->config.node, self->config.restore, self->config.salvage,
                          &self->env);
 }

@@ -336,7 +336,8 @@ void dtd_config_help (void)
         "cluster, with a cluster-id of its own. BACKUP may also be -, standard input, or the data\n"
         "directory of a node that does not run; with --salvage a damaged one: what stands before "
         "the\n"
-        "damage is brought back.\n"
+        "damage is brought back. Every group of a directory is restored, unless the flag --groups\n"
+        "names only some.\n"
         "docs/OPERATIONS.md says how.\n\nsettings:\n");
     for (int i = 0; i < node_settings_count; i++) {
         printf ("  --%-*s %s (%s%s)\n", NAME_WIDTH, node_setting_name (i), node_setting_help (i),

@@ -396,6 +396,11 @@ void dtkv_machine_count_memory (dt_machine_t *self, raft_memory_t *memory)
     s_count_memory (machine, dtkv_store_memory (machine->store), 1);
 }
 
+bool dtkv_machine_is (const dt_machine_t *self)
+{
+    return self->ops == &s_ops;
+}
+
 dtkv_store_t *dtkv_machine_store (dt_machine_t *self)
 {
     return s_of (self)->store;

@@ -33,6 +33,9 @@ void dtkv_machine_heed (dt_machine_t *self, rules_board_t *board);
 // Count there what the state takes, together with others. Once, before it is used.
 void dtkv_machine_count_memory (dt_machine_t *self, raft_memory_t *memory);
 
+// Whether a machine was made by dtkv_machine_new.
+bool dtkv_machine_is (const dt_machine_t *self);
+
 // The store inside; replaced when a snapshot is restored.
 dtkv_store_t *dtkv_machine_store (dt_machine_t *self);
 

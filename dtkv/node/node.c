@@ -16,6 +16,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/core/dtkv_level.h"
 #include "dtkv/core/dtkv_room.h"
+#include "dtkv/node/node_cgroup.h"
 #include "dtkv/node/node_groups.h"
 #include "dtkv/node/node_hosts.h"
 #include "dtkv/node/node_keys.h"
@@ -143,12 +144,15 @@ static int s_open_audit (node_t *self)
 
 // --- the node ------------------------------------------------------------------------------------
 
-// Those this process may use.
+// Those this process may use: its affinity mask, or fewer if a CPU quota says so.
 static size_t s_processors (void)
 {
     cpu_set_t set;
-    return sched_getaffinity (0, sizeof set, &set) == 0 ? (size_t) CPU_COUNT (&set)
-                                                        : (size_t) sysconf (_SC_NPROCESSORS_ONLN);
+    size_t count = sched_getaffinity (0, sizeof set, &set) == 0
+                       ? (size_t) CPU_COUNT (&set)
+                       : (size_t) sysconf (_SC_NPROCESSORS_ONLN);
+    uint64_t quota = node_cgroup_processors ("");
+    return quota < count ? (size_t) quota : count;
 }
 
 // Replies and events that clients are slow to take.

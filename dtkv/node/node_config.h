@@ -80,6 +80,8 @@ typedef struct {
     uint64_t max_clients;             // connections the node makes room for
     dt_log_level_t log_level;
     bool log_json; // lines are JSON objects
+    // A restore takes only `groups` from a directory, not all groups that are in it.
+    bool restores_named_only;
 } node_config_t;
 
 enum { NODE_SETTINGS_MAX = 64 };

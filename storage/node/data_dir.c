@@ -7,6 +7,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "storage/node/group_catalog.h"
 
 static const char s_identity_tmp[] = "identity.tmp";
 static const char s_groups[] = "groups";
@@ -51,6 +52,7 @@ bool data_dir_is_no_data (const char *name)
 typedef struct {
     bool identity;  // the file that says whose it is
     bool groups;    // the directory of the groups
+    bool restored;  // it was made of a backup, so it may have a catalog
     char other[64]; // one of the other names; "" if there is none
 } content_t;
 
@@ -61,7 +63,8 @@ static void s_note_name (void *argument, const char *name, bool is_directory)
         content->groups = true;
     } else if (strcmp (name, DATA_DIR_IDENTITY_NAME) == 0) {
         content->identity = true;
-    } else if (strcmp (name, s_identity_tmp) != 0 && !data_dir_is_no_data (name)) {
+    } else if (strcmp (name, s_identity_tmp) != 0 && !data_dir_is_no_data (name) &&
+               !(content->restored && strcmp (name, GROUP_CATALOG_NAME) == 0)) {
         snprintf (content->other, sizeof content->other, "%s", name);
     }
 }
@@ -87,9 +90,9 @@ static int s_refuse_content (data_dir_t *self, const char *name)
 }
 
 // A lock makes a file. A directory that is none of ours must not get one, so this looks before.
-static int s_refuse_foreign (data_dir_t *self)
+static int s_refuse_foreign (data_dir_t *self, bool restored)
 {
-    content_t content = {0};
+    content_t content = {.restored = restored};
     int rc = self->vfs->ops->list (self->vfs, "", s_note_name, &content);
     return rc || content.identity || !content.other[0] ? 0 : s_refuse_content (self, content.other);
 }
@@ -97,7 +100,7 @@ static int s_refuse_foreign (data_dir_t *self)
 // There is no identity: is that a fresh directory, or one that lost or never had it?
 static int s_initialise (data_dir_t *self, bool is_new, bool restored)
 {
-    content_t content = {0};
+    content_t content = {.restored = restored};
     entries_t groups = {0};
     vfs_t *vfs = self->vfs;
     int rc = vfs->ops->list (vfs, "", s_note_name, &content);
@@ -227,7 +230,7 @@ int data_dir_open (const data_dir_options_t *options, data_dir_t **self_p)
         .version = DATA_DIR_VERSION,
         .created_ms = (uint64_t) options->env->wall_ms (options->env),
     };
-    int rc = s_refuse_foreign (self);
+    int rc = s_refuse_foreign (self, options->restored);
     if (rc) {
         data_dir_close (&self);
         return rc;
