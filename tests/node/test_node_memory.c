@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "dtkv/node/node_cgroup.h"
 #include "dtkv/node/node_memory.h"
 #include "tests/run_suite.h"
 
@@ -68,6 +69,48 @@ START_TEST (the_older_groups_are_understood_from_inside_a_container)
 }
 END_TEST
 
+START_TEST (memory_high_is_a_limit)
+{
+    s_write ("/proc/meminfo", "MemTotal: 1024 kB\n");
+    s_write ("/proc/self/cgroup", "0::/pod/box\n");
+    s_write ("/sys/fs/cgroup/pod/box/memory.max", "500000\n");
+    s_write ("/sys/fs/cgroup/pod/box/memory.high", "max\n");
+    ck_assert_uint_eq (node_memory_found (s_root), 500000);
+    s_write ("/sys/fs/cgroup/pod/memory.high", "400000\n");
+    ck_assert_uint_eq (node_memory_found (s_root), 400000);
+}
+END_TEST
+
+START_TEST (the_lowest_cpu_quota_counts_rounded_up)
+{
+    s_write ("/proc/self/cgroup", "0::/pod/box\n");
+    s_write ("/sys/fs/cgroup/pod/box/cpu.max", "max 100000\n");
+    ck_assert_uint_eq (node_cgroup_processors (s_root), NODE_CGROUP_UNLIMITED);
+    s_write ("/sys/fs/cgroup/pod/box/cpu.max", "400000 50000\n");
+    ck_assert_uint_eq (node_cgroup_processors (s_root), 8);
+    s_write ("/sys/fs/cgroup/pod/cpu.max", "250000 100000\n");
+    ck_assert_uint_eq (node_cgroup_processors (s_root), 3);
+    s_write ("/sys/fs/cgroup/cpu.max", "10000 100000\n");
+    ck_assert_uint_eq (node_cgroup_processors (s_root), 1);
+}
+END_TEST
+
+START_TEST (a_cpu_quota_of_version_1_is_found_wherever_it_is_mounted)
+{
+    s_write ("/proc/self/cgroup", "6:cpuset:/other\n5:cpu,cpuacct:/docker/abc/unit\n0::/\n");
+    s_write ("/sys/fs/cgroup/cpu/cpu.cfs_quota_us", "-1\n");
+    s_write ("/sys/fs/cgroup/cpu/cpu.cfs_period_us", "100000\n");
+    ck_assert_uint_eq (node_cgroup_processors (s_root), NODE_CGROUP_UNLIMITED);
+    s_write ("/sys/fs/cgroup/cpu/cpu.cfs_quota_us", "600000\n");
+    ck_assert_uint_eq (node_cgroup_processors (s_root), 6);
+    s_write ("/proc/self/mountinfo",
+             "37 36 0:33 /docker/abc /cg/cpu,cpuacct rw shared:9 - cgroup cgroup rw,cpu,cpuacct\n");
+    s_write ("/cg/cpu,cpuacct/unit/cpu.cfs_quota_us", "200000\n");
+    s_write ("/cg/cpu,cpuacct/unit/cpu.cfs_period_us", "100000\n");
+    ck_assert_uint_eq (node_cgroup_processors (s_root), 2);
+}
+END_TEST
+
 START_TEST (what_is_not_known_is_no_limit)
 {
     ck_assert_uint_eq (node_memory_found (s_root), 0);
@@ -82,6 +125,9 @@ int main (void)
     tcase_add_test (tests, a_machine_without_containers_has_its_memory);
     tcase_add_test (tests, the_least_limit_of_the_groups_around_counts);
     tcase_add_test (tests, the_older_groups_are_understood_from_inside_a_container);
+    tcase_add_test (tests, memory_high_is_a_limit);
+    tcase_add_test (tests, the_lowest_cpu_quota_counts_rounded_up);
+    tcase_add_test (tests, a_cpu_quota_of_version_1_is_found_wherever_it_is_mounted);
     tcase_add_test (tests, what_is_not_known_is_no_limit);
     Suite *suite = suite_create ("node_memory");
     suite_add_tcase (suite, tests);
