@@ -82,6 +82,23 @@ static bool s_hosts (const node_config_t *config, uint32_t group_id)
     return false;
 }
 
+// A group that the settings name has the state machine of its id. Any other has the one that it was
+// added with.
+static int s_new_machine (node_backup_t *self, const node_config_t *config, const dt_env_t *env)
+{
+    if (self->added && node_machine_lack (config, &self->settings)) {
+        dt_log_error (env, s_part,
+                      "group %" PRIu32 " was added with a state machine that this program does not "
+                      "have: restore it with the application it comes from, or leave it out by "
+                      "naming the other groups in --groups",
+                      self->group_id);
+        return DT_ERR_INVALID;
+    }
+    self->machine =
+        node_machine_new (config, self->group_id, self->added ? &self->settings : NULL, env, NULL);
+    return 0;
+}
+
 static int s_load_file (node_backup_t *self, const node_config_t *config, const char *path,
                         const dt_env_t *env, vfs_t *vfs)
 {
@@ -94,9 +111,11 @@ static int s_load_file (node_backup_t *self, const node_config_t *config, const 
     }
     self->cluster_id = identity.cluster_id;
     self->group_id = identity.group_id;
-    if (s_hosts (config, self->group_id)) {
-        self->machine = node_machine_new (config, self->group_id, NULL, env, NULL);
-        rc = s_feed (self, reader, &info, env);
+    if (self->added || s_hosts (config, self->group_id)) {
+        const snapshot_meta_t *meta = snapshot_reader_meta (reader);
+        s_note_settings (self, meta->config, meta->config_bytes);
+        rc = s_new_machine (self, config, env);
+        rc = rc ? rc : s_feed (self, reader, &info, env);
     } else {
         dt_log_error (env, s_part,
                       "%s is of group %" PRIu32 ", which is none of this node's: name it, --groups "
@@ -190,13 +209,20 @@ static int s_tell_lost (const node_backup_t *self, const log_report_t *report, c
 {
     char kept[32];
     char lost[32];
-    char until[64] = "";
+    char until[64] = " and later, if there were any,";
     if (self->index == 0) {
         dt_log_error (env, s_part,
                       "of group %" PRIu32
                       " nothing is left: leave it out, --groups with the others",
                       self->group_id);
         return DT_ERR_CORRUPT;
+    }
+    if (report->lost_until <= self->index) {
+        dt_log_info (env, s_part,
+                     "the log of group %" PRIu32 " is damaged, but the snapshot at entry %" PRIu64
+                     " has all of its entries: nothing is missing",
+                     self->group_id, self->index);
+        return 0;
     }
     s_print_time (self->wall_ms, kept, sizeof kept);
     s_print_time (report->lost_wall_ms, lost, sizeof lost);
@@ -221,7 +247,8 @@ static int s_load_log (node_backup_t *self, vfs_t *vfs, const dt_env_t *env,
     int rc = hard_state_inspect (
         &(hard_state_options_t){.vfs = vfs, .env = env, .path = path, .identity = identity},
         &hard_state, NULL);
-    if (rc == 0 || (salvage && rc != DT_ERR_FOREIGN)) { // nobody votes with it any more
+    // Nobody votes with it any more, and the log counts even if it is missing.
+    if (rc == 0 || rc == DT_ERR_NOT_FOUND || (salvage && rc != DT_ERR_FOREIGN)) {
         data_dir_log_path (path, self->group_id);
         rc = log_store_open_readonly (
             &(log_store_options_t){
@@ -279,6 +306,10 @@ static int s_load_saved (node_backup_t *self, const node_config_t *config, uint3
     int rc = s_load_file (self, config, name, env, vfs);
     if (rc == DT_ERR_NOT_FOUND) {
         dt_log_error (env, s_part, "%s is missing, and there is no data directory either", name);
+    } else if (rc == 0 && self->group_id != group_id) {
+        dt_log_error (env, s_part, "%s is a backup of group %" PRIu32 ": rename or remove it", name,
+                      self->group_id);
+        rc = DT_ERR_INVALID;
     }
     return rc;
 }
@@ -299,8 +330,8 @@ static int s_load_directory (node_backup_t *self, const node_config_t *config, u
         return rc;
     }
     self->cluster_id = identity.cluster_id;
-    self->machine = node_machine_new (config, group_id, NULL, env, NULL);
-    rc = s_load_newest (self, vfs, env, identity);
+    rc = s_new_machine (self, config, env);
+    rc = rc ? rc : s_load_newest (self, vfs, env, identity);
     if (rc == DT_ERR_CORRUPT && salvage) {
         rc = 0; // the log may reach back to the first entry
     }
@@ -358,9 +389,13 @@ static const char *s_remedy (int rc, const char *path, bool directory, bool salv
 }
 
 int node_backup_load (node_backup_t *self, const node_config_t *config, const char *path,
-                      uint32_t group_id, bool salvage, const dt_env_t *env)
+                      const node_backup_group_t *group, bool salvage, const dt_env_t *env)
 {
-    *self = (node_backup_t){0};
+    *self = (node_backup_t){.added = group && !group->named};
+    uint32_t group_id = group ? group->group_id : 0;
+    if (self->added && group->machine != 0) {
+        group_settings_give (&self->settings, GROUP_SETTING_MACHINE, group->machine);
+    }
     vfs_posix_t *vfs = NULL;
     bool directory = node_backup_is_directory (path);
     int rc = vfs_posix_new (directory ? path : ".", env, &vfs);
@@ -372,6 +407,13 @@ int node_backup_load (node_backup_t *self, const node_config_t *config, const ch
     if (rc != 0 && rc != DT_ERR_INVALID) {
         dt_log_error (env, s_part, "%s cannot be used: %s; %s", path, dt_error_text (rc),
                       s_remedy (rc, path, directory, salvage));
+    }
+    if (rc != 0 && rc != DT_ERR_INVALID && self->added) {
+        dt_log_error (env, s_part,
+                      "group %" PRIu32
+                      " cannot be restored; to leave it out, name the other groups "
+                      "in --groups",
+                      group_id);
     }
     vfs_posix_destroy (&vfs);
     return rc;

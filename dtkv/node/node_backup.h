@@ -8,6 +8,7 @@
 #ifndef NODE_BACKUP_H
 #define NODE_BACKUP_H
 
+#include "dtkv/node/node_backup_groups.h"
 #include "dtkv/node/node_config.h"
 #include "raft/machine/dt_machine.h"
 
@@ -23,18 +24,19 @@ typedef struct {
     // Of the group.
     group_settings_t settings;
     uint32_t level; // that its entries ask for (base/dt_level.h)
+    bool added;     // The node's settings do not name the group, so it keeps its own state machine.
 } node_backup_t;
 
 // Is it a directory, and so perhaps of several groups?
 bool node_backup_is_directory (const char *path);
 
-// Read a snapshot file, all of which is verified (group_id 0: whatever group it is of), or a group
+// Read a snapshot file, all of which is verified (group NULL: whatever group it is of), or a group
 // of a directory. Errors are logged with the remedy: DT_ERR_NOT_FOUND, DT_ERR_CORRUPT,
 // DT_ERR_NEWER_FORMAT, DT_ERR_IO; DT_ERR_IN_USE: the node of the directory runs; DT_ERR_INVALID:
 // the file's group is none of the settings'. Nothing is modified there. `salvage`: a data directory
 // may be damaged; DT_ERR_CORRUPT then means that nothing of the group is left. deinit in any case.
 int node_backup_load (node_backup_t *self, const node_config_t *config, const char *path,
-                      uint32_t group_id, bool salvage, const dt_env_t *env);
+                      const node_backup_group_t *group, bool salvage, const dt_env_t *env);
 
 void node_backup_deinit (node_backup_t *self);
 

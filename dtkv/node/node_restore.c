@@ -8,10 +8,13 @@
 #include "base/dt_error.h"
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
+#include "dtkv/core/dtkv_tree.h"
+#include "dtkv/machine/dtkv_machine.h"
 #include "dtkv/node/node_backup.h"
 #include "dtkv/node/node_spool.h"
 #include "storage/log/log_store.h"
 #include "storage/node/data_dir.h"
+#include "storage/node/group_catalog.h"
 #include "storage/node/hard_state.h"
 #include "storage/snapshot/snapshot_store.h"
 #include "storage/vfs/vfs_posix.h"
@@ -27,7 +30,9 @@ typedef struct {
     vfs_t *vfs;                  // of the new data directory
     storage_identity_t identity; // of the group being made
     node_backup_t backup;
-    uint64_t origin; // of the group
+    uint64_t origin;              // of the group
+    node_backup_groups_t groups;  // Those that the backup has, and those that the settings name.
+    node_backup_groups_t mounted; // Those that mount points of the restored groups lead to.
 } restore_t;
 
 // --- one group -----------------------------------------------------------------------------------
@@ -91,7 +96,10 @@ static int s_write_snapshot (restore_t *self)
     config->settings = backup->settings;
     group_settings_take (&config->settings,
                          GROUP_SETTING_READ_ONLY);                  // `group rm --snapshot` sets it
-    group_settings_take (&config->settings, GROUP_SETTING_MACHINE); // from now on that of its id
+    if (!backup->added) {
+        group_settings_take (&config->settings,
+                             GROUP_SETTING_MACHINE); // from now on that of its id
+    }
     raft_config_raise (config, group_settings_level (&config->settings));
     raft_config_raise (config, backup->level);
     raft_config_encode (config, &members);
@@ -221,6 +229,49 @@ static int s_check_cluster (restore_t *self)
     return 0;
 }
 
+// Enter the restored groups that have one state machine (0: that of their id) in the catalog.
+static int s_enter_groups (restore_t *self, group_catalog_t *catalog, uint64_t machine)
+{
+    uint32_t *ids = dt_malloc (self->groups.count * sizeof *ids);
+    size_t count = 0;
+    for (size_t i = 0; i < self->groups.count; i++) {
+        const node_backup_group_t *group = &self->groups.items[i];
+        if (group->restored && group->machine == machine) {
+            ids[count++] = group->group_id;
+        }
+    }
+    dt_buffer_t definition = {0};
+    raft_config_t *config = dt_memdup (self->config->members, sizeof *config);
+    if (machine != 0) {
+        group_settings_give (&config->settings, GROUP_SETTING_MACHINE, machine);
+        raft_config_raise (config, group_settings_level (&config->settings));
+    }
+    raft_config_encode (config, &definition);
+    int rc =
+        group_catalog_add_many (catalog, self->vfs, ids, count, definition.data, definition.bytes);
+    rc = rc ? rc : group_catalog_move_many (catalog, self->vfs, ids, count, GROUP_SERVING);
+    dt_buffer_deinit (&definition);
+    free (config);
+    free (ids);
+    return rc;
+}
+
+// With the catalog the node hosts every restored group, also those that its settings do not name.
+static int s_write_catalog (restore_t *self)
+{
+    group_catalog_t *catalog =
+        group_catalog_new (self->identity.cluster_id, self->identity.node_id);
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && i < self->groups.count; i++) {
+        const node_backup_group_t *group = &self->groups.items[i];
+        if (group->restored && !group_catalog_find (catalog, group->group_id)) {
+            rc = s_enter_groups (self, catalog, group->machine);
+        }
+    }
+    group_catalog_destroy (&catalog);
+    return rc;
+}
+
 // The identity comes last: a directory without one is no node's.
 static int s_finish (restore_t *self)
 {
@@ -240,20 +291,40 @@ static int s_finish (restore_t *self)
     return rc;
 }
 
-static int s_restore_group (restore_t *self, const char *path, uint32_t group_id)
+// Note the group that was just made, and the groups that it has mounted.
+static void s_note_restored (restore_t *self)
+{
+    const node_backup_t *backup = &self->backup;
+    node_backup_group_t *group = node_backup_groups_add (&self->groups, backup->group_id);
+    group->restored = true;
+    group->machine = backup->added ? backup->settings.values[GROUP_SETTING_MACHINE] : 0;
+    if (!dtkv_machine_is (backup->machine)) {
+        return; // an application's state machine has no mount points
+    }
+    const dtkv_mounts_t *mounts = &dtkv_store_tree (dtkv_machine_store (backup->machine))->mounts;
+    for (uint32_t i = 0; i < mounts->count; i++) {
+        if (mounts->items[i].group != 0) {
+            (void) node_backup_groups_add (&self->mounted, mounts->items[i].group);
+        }
+    }
+}
+
+// `group` NULL: the backup is one file, of whatever group.
+static int s_restore_group (restore_t *self, const char *path, const node_backup_group_t *group)
 {
     node_backup_t *backup = &self->backup;
-    int rc = node_backup_load (backup, self->config, path, group_id, self->salvage, self->env);
+    int rc = node_backup_load (backup, self->config, path, group, self->salvage, self->env);
     if (rc == 0) {
         rc = s_check_cluster (self);
     }
     uint64_t index = backup->index;
-    if (rc == 0) {
+    if (rc == 0 && index > 0) {
         self->identity.group_id = backup->group_id;
         self->origin = s_origin (backup);
         rc = s_make_group (self);
     }
-    if (rc == 0) {
+    if (rc == 0 && index > 0) {
+        s_note_restored (self);
         dt_log_info (self->env, s_part,
                      "group %" PRIu32 " is as it was at entry %" PRIu64 ", which is now %" PRIu64,
                      backup->group_id, index, backup->index);
@@ -262,16 +333,36 @@ static int s_restore_group (restore_t *self, const char *path, uint32_t group_id
     return rc;
 }
 
+static bool s_is_wanted (const restore_t *self, const node_backup_group_t *group)
+{
+    return group->named || !self->config->restores_named_only;
+}
+
+static int s_restore_directory (restore_t *self, const char *path)
+{
+    int rc = node_backup_groups_list (&self->groups, self->config, path, self->env);
+    for (size_t i = 0; rc == 0 && i < self->groups.count; i++) {
+        const node_backup_group_t group = self->groups.items[i];
+        rc = s_is_wanted (self, &group) ? s_restore_group (self, path, &group) : 0;
+    }
+    if (rc == 0 && self->identity.group_id == 0) {
+        dt_log_error (self->env, s_part, "%s has no data of any group that was to be restored",
+                      path);
+        rc = DT_ERR_NOT_FOUND;
+    }
+    return rc;
+}
+
 static int s_restore (restore_t *self, const char *backup)
 {
-    bool directory = node_backup_is_directory (backup);
-    size_t count = directory ? self->config->groups_count : 1;
     int rc = s_check_empty (self);
     if (rc != 0) {
         return rc;
     }
-    for (size_t i = 0; i < count && rc == 0; i++) {
-        rc = s_restore_group (self, backup, directory ? self->config->groups[i] : 0);
+    rc = node_backup_is_directory (backup) ? s_restore_directory (self, backup)
+                                           : s_restore_group (self, backup, NULL);
+    if (rc == 0) {
+        rc = s_write_catalog (self);
     }
     if (rc == 0) {
         rc = s_finish (self);
@@ -281,6 +372,49 @@ static int s_restore (restore_t *self, const char *backup)
                       self->config->data_dir);
     }
     return rc;
+}
+
+// Name each group that the new directory lacks. Returns how many there are.
+static size_t s_name_missing (const restore_t *self)
+{
+    size_t missing = 0;
+    for (size_t i = 0; i < self->groups.count; i++) {
+        const node_backup_group_t *group = &self->groups.items[i];
+        if (!group->restored) {
+            dt_log_warn (
+                self->env, s_part, "group %" PRIu32 " is left out: %s", group->group_id,
+                s_is_wanted (self, group)
+                    ? "the backup has no data of it"
+                    : "--groups does not name it; without that flag all groups are restored");
+            missing++;
+        }
+    }
+    for (size_t i = 0; i < self->mounted.count; i++) {
+        uint32_t group_id = self->mounted.items[i].group_id;
+        if (!node_backup_groups_find (&self->groups, group_id)) {
+            dt_log_warn (self->env, s_part,
+                         "group %" PRIu32
+                         " is left out: a mount point leads to it, but it is not in "
+                         "this backup; to restore it too, put its file and the others into one "
+                         "directory, each named group-ID.snapshot",
+                         group_id);
+            missing++;
+        }
+    }
+    return missing;
+}
+
+static void s_report (const restore_t *self)
+{
+    size_t missing = s_name_missing (self);
+    if (missing == 0) {
+        dt_log_info (self->env, s_part, "%s is complete: start the node", self->config->data_dir);
+    } else {
+        dt_log_warn (
+            self->env, s_part,
+            "%s lacks %zu of the groups, named above: start the node only if you want that",
+            self->config->data_dir, missing);
+    }
 }
 
 int node_restore_into (vfs_t *vfs, const node_config_t *config, const char *backup, bool salvage,
@@ -304,8 +438,10 @@ int node_restore_into (vfs_t *vfs, const node_config_t *config, const char *back
     }
     int rc = s_restore (&self, backup);
     if (rc == 0) {
-        dt_log_info (env, s_part, "%s is complete: start the node", config->data_dir);
+        s_report (&self);
     }
+    node_backup_groups_deinit (&self.groups);
+    node_backup_groups_deinit (&self.mounted);
     return rc;
 }
 

@@ -6,6 +6,9 @@
 // backup's: no index that the old cluster ever gave to a client, after the backup was taken, too,
 // names something else in the new one, and who watched is told what it missed.
 //
+// Of a directory all groups are restored, also those that the settings do not name, unless
+// config->restores_named_only. The log names each group that is left out.
+//
 // `salvage`: the backup may be a damaged data directory; what stands before the damage is brought
 // back, and the log says what is lost.
 

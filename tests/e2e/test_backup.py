@@ -5,6 +5,7 @@ import stat
 
 import lib
 from lib import check, check_equal, run
+from test_access import DENIED, Guarded
 
 
 def _restore(node, backup, code=0, **settings):
@@ -242,6 +243,153 @@ def test_what_does_not_fit_is_refused_with_the_remedy(workspace):
     backup = _snapshot(old, "second")
     _restore(new, backup)
     check("not empty" in _restore(new, backup, code=1), "twice")
+
+
+def backup_time(node):
+    """What the backup alarm looks at."""
+    return node.ctl("status", "-o", "json").record()["backup_taken_ms"]
+
+
+def cut_off_node(workspace):
+    """A node that lacks an acknowledged write and reaches no other member. It made a backup before."""
+    cluster = lib.Cluster(workspace).start()
+    cluster.ctl("put", "early", "EARLY")
+    node = cluster.nodes[3]
+    _snapshot(node, "before")
+    check(backup_time(node) > 0, "a good backup silences the alarm")
+    node.stop()
+    cluster.ctl("put", "late", "LATE")
+    for number in (1, 2):
+        cluster.nodes[number].kill()
+    node.start(wait=False)
+    lib.until(lambda: node.ctl("get", "early", "--consistency", "stale", code=None).code == 0, "the node serves stale reads")
+    return cluster, node
+
+
+def test_a_node_that_is_cut_off_gives_a_backup_only_as_stale(workspace):
+    cluster, node = cut_off_node(workspace)
+    path = os.path.join(workspace.path, "old")
+    for target in ([path], ["--all", path], ["-"], ["--max-age", "1s", path]):
+        ran = node.ctl("--timeout", "1s", "snapshot", "save", *target, code=6)
+        check("could lack acknowledged writes" in ran.err and "--consistency stale" in ran.err, ran.err)
+        check(not os.path.exists(path) and (ran.out == b"" or "--all" in target), f"{target} leaves nothing")
+    node.ctl("snapshot", "take")
+    node.ctl("--consistency", "stale", "snapshot", "save", path)
+    with open(path, "rb") as file:
+        check(b"EARLY" in file.read(), "the stale backup has what the node has")
+    check_equal(backup_time(node), 0, "the time of the last backup")
+    for number in (1, 2):
+        cluster.nodes[number].start(wait=False)
+    cluster.leader()
+    node.ctl("--timeout", "30s", "snapshot", "save", path)
+    with open(path, "rb") as file:
+        check(b"LATE" in file.read(), "with a leader the backup has the write that the node had missed")
+
+
+def test_a_stale_backup_at_a_healthy_node_does_not_silence_the_alarm(workspace):
+    node = workspace.node()
+    node.ctl("put", "k", "1")
+    node.ctl("--consistency", "stale", "snapshot", "save", os.path.join(workspace.path, "stale"))
+    check_equal(backup_time(node), 0, "after a stale backup")
+    _snapshot(node)
+    lib.until(lambda: backup_time(node) > 0, "a backup counts")
+
+
+def test_a_removed_node_gives_no_old_backup(workspace):
+    cluster = lib.Cluster(workspace).start()
+    cluster.ctl("member", "remove", "3")
+    for number in (1, 2):
+        lib.until(lambda n=number: cluster.status(n).get("leader") in (1, 2), "another node leads")
+    cluster.nodes[1].ctl("--timeout", "30s", "put", "late", "LATE")
+    path = os.path.join(workspace.path, "backup")
+    if cluster.nodes[3].ctl("snapshot", "save", path, code=None).code == 0:  # it was sent on to a member
+        with open(path, "rb") as file:
+            check(b"LATE" in file.read(), "the backup has the write")
+        os.remove(path)
+    for number in (1, 2):
+        cluster.nodes[number].kill()
+    cluster.nodes[3].ctl("--timeout", "1s", "snapshot", "save", path, code=6)
+    check(not os.path.exists(path), "no file is left")
+
+
+def test_backups_wait_for_a_snapshot_that_is_being_written(workspace):
+    node = workspace.node()
+    for i in range(16):
+        node.ctl("put", f"large{i}", "-", stdin=os.urandom(1000000))
+    for turn in range(2):
+        node.ctl("put", "turn", f"TURN-{turn}")
+        paths = [os.path.join(workspace.path, f"backup{i}") for i in range(4)]
+        commands = [["take"], *(["save", path] for path in paths), ["take"]]
+        for process in [node.ctl_start("--timeout", "60s", "snapshot", *command) for command in commands]:
+            said = process.communicate(timeout=120)[1]
+            check_equal(process.returncode, 0, f"exit code after {said}")
+        for path in paths:
+            with open(path, "rb") as file:
+                check(f"TURN-{turn}".encode() in file.read(), "the backup has the last write")
+
+
+def test_the_permission_admin_on_the_root_is_enough_for_a_backup(workspace):
+    guarded = Guarded(workspace, groups="1,5")
+    key = guarded.add("nightly", "admin .")
+    folder = os.path.join(workspace.path, "all")
+    guarded.ask(key, "snapshot", "save", "--all", folder)
+    check_equal(sorted(os.listdir(folder)), ["group-1.snapshot", "group-5.snapshot"])
+    guarded.ask(guarded.add("reader", "read ."), "snapshot", "save", folder + "/no", code=DENIED)
+
+
+def _node_with_an_added_group(workspace):
+    old = workspace.node("old")
+    for group in ("103", "104"):
+        old.ctl("group", "add", group)
+    old.ctl("group", "rm", "104")
+    old.ctl("mount", "sensors", "103")
+    old.ctl("put", "sensors.t", "21")
+    folder = os.path.join(workspace.path, "all")
+    old.ctl("snapshot", "save", "--all", folder)
+    old.stop()
+    return old, folder
+
+
+def test_groups_that_were_added_come_back(workspace):
+    old, folder = _node_with_an_added_group(workspace)
+    settings = workspace.file("dtd.zpl", b"groups = 1\n")
+    for number, (backup, more) in enumerate(((old.data_dir, {}), (folder, {}), (old.data_dir, {"config": settings}))):
+        new = workspace.node(f"new{number}", start=False, **more)
+        said = _restore(new, backup)
+        check("is complete" in said and "group 104" not in said, said)
+        new.start()
+        check_equal(new.ctl("get", "sensors.t").out, b"21")
+        new.restart()
+        new.ctl("put", "sensors.t", "22")
+        new.stop()
+    for name in ("groups.catalog", "groups/103/hard_state"):
+        os.remove(f"{old.data_dir}/{name}")
+    new = workspace.node("without files", start=False)
+    _restore(new, old.data_dir)
+    check_equal(new.start().ctl("get", "sensors.t").out, b"21")
+
+
+def test_a_restore_names_the_groups_that_it_leaves_out(workspace):
+    old, folder = _node_with_an_added_group(workspace)
+    cases = ((folder, {"groups": "1"}, 103), (f"{folder}/group-1.snapshot", {}, 103), (old.data_dir, {"groups": "1,103,7"}, 7))
+    for number, (backup, settings, missing) in enumerate(cases):
+        said = _restore(workspace.node(f"new{number}", start=False, **settings), backup)
+        check(f"group {missing} is left out" in said and "is complete" not in said, said)
+    with open(f"{folder}/group-103.snapshot", "r+b") as file:
+        file.truncate(100)
+    said = _restore(workspace.node("damaged", start=False), folder, code=9)
+    check("group 103 cannot be restored" in said and "--groups" in said, said)
+
+
+def test_a_backup_of_all_groups_names_what_it_lacks(workspace):
+    cluster = lib.Cluster(workspace, 2).start()
+    cluster.ctl("group", "add", "103", "--voters", "2")
+    cluster.ctl("mount", "sensors", "103")
+    folder = os.path.join(workspace.path, "all")
+    cluster.nodes[2].ctl("snapshot", "save", "--all", folder)
+    said = cluster.nodes[1].ctl("snapshot", "save", "--all", folder, code=1).err
+    check("lacks group 103, mounted at sensors" in said, said)
+    check("group-103.snapshot is from an earlier backup" in said, said)
 
 
 if __name__ == "__main__":

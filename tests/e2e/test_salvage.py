@@ -124,6 +124,19 @@ def test_whatever_file_is_damaged_the_others_come_back(workspace: lib.Workspace)
     check_equal(_salvaged(old, "newest snapshot", _snapshots(old)[-1]), 100)
 
 
+def test_damage_that_the_snapshot_covers_is_not_called_a_loss(workspace: lib.Workspace) -> None:
+    old = workspace.node("old")
+    for i in range(5):
+        old.ctl("put", f"k{i}", f"marker-{i}")
+    old.ctl("snapshot", "take")
+    old.stop()
+    _spoil(_log(old)[0], b"marker-1")
+    new = workspace.node("new", start=False)
+    said = _restore(new, old, "--salvage")
+    check("LOST" not in said and "nothing is missing" in said, said)
+    check_equal(len(_keys(new.start())), 5)
+
+
 def test_other_groups_come_back_whole(workspace: lib.Workspace) -> None:
     old = workspace.node("old", groups="1,5")
     for group in ("1", "5"):

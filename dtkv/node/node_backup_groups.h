@@ -1,0 +1,38 @@
+// node_backup_groups - which groups a backup directory has.
+//
+// A node's data directory lists them in its catalog and as directories below groups/. A folder from
+// `dtctl snapshot save --all` has one file for each.
+
+#ifndef NODE_BACKUP_GROUPS_H
+#define NODE_BACKUP_GROUPS_H
+
+#include "dtkv/node/node_config.h"
+
+typedef struct {
+    uint32_t group_id;
+    bool named;       // The setting `groups` of the new node names it.
+    bool restored;    // The caller sets this once the group is in the new data directory.
+    uint64_t machine; // The state machine it was added with; 0: that of its id, or not known.
+} node_backup_group_t;
+
+// A set of groups. All zero is the empty set.
+typedef struct {
+    node_backup_group_t *items; // Owned; ascending by id.
+    size_t count;
+} node_backup_groups_t;
+
+// Add the groups of a directory, except removed ones, and those that the settings name. Errors of
+// the disk are logged and returned.
+int node_backup_groups_list (node_backup_groups_t *self, const node_config_t *config,
+                             const char *path, const dt_env_t *env);
+
+// A group's item, added if it is new. The pointer is valid until the next group is added.
+node_backup_group_t *node_backup_groups_add (node_backup_groups_t *self, uint32_t group_id);
+
+// A group's item; NULL if the set does not have it.
+const node_backup_group_t *node_backup_groups_find (const node_backup_groups_t *self,
+                                                    uint32_t group_id);
+
+void node_backup_groups_deinit (node_backup_groups_t *self);
+
+#endif // NODE_BACKUP_GROUPS_H

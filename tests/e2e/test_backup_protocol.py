@@ -1,0 +1,24 @@
+"""Backups as the C library and older versions of dtctl make them: take a snapshot, then read it."""
+
+import dongting_client
+import lib
+from lib import check, check_equal
+from test_backup import backup_time, cut_off_node
+
+SNAPSHOT_READ = 99
+NO_QUORUM = 83
+STALE = {5: 2}  # the option read-mode
+
+
+def test_a_node_that_is_cut_off_refuses_a_backup_to_any_client(workspace: lib.Workspace) -> None:
+    _, node = cut_off_node(workspace)
+    client = dongting_client.Client(node.endpoint, timeout=lib.WAIT_S)
+    index = client.call(dongting_client.SNAPSHOT_TAKE, None).body[0]  # this needs no leader
+    client.call(SNAPSHOT_READ, [index, 0], expect=(NO_QUORUM,))
+    check(b"EARLY" in client.call(SNAPSHOT_READ, [index, 0], options=STALE).body[1], "a stale backup is served")
+    client.close()
+    check_equal(backup_time(node), 0, "the time of the last backup")
+
+
+if __name__ == "__main__":
+    lib.main(globals())

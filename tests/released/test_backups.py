@@ -1,0 +1,53 @@
+"""A backup has every acknowledged write, also when only the nodes or only dtctl are of today's version."""
+
+import os
+import subprocess
+
+import release
+import lib  # after release, which finds its folder
+from lib import check, check_equal
+from test_backup import backup_time, cut_off_node
+
+
+def test_todays_dtctl_refuses_the_old_data_of_a_released_node(workspace: lib.Workspace) -> None:
+    cluster = lib.Cluster(workspace)
+    for node in cluster.nodes.values():
+        node.build = release.BUILD
+    cluster.start()
+    path = os.path.join(workspace.path, "backup")
+    for number, node in cluster.nodes.items():
+        cluster.ctl("put", "k", f"WRITE-{number}")
+        node.ctl("--timeout", "30s", "snapshot", "save", path)
+        with open(path, "rb") as file:
+            check(f"WRITE-{number}".encode() in file.read(), f"the backup at node {number} has the last write")
+    os.remove(path)
+    for node in cluster.nodes.values():
+        node.stop()
+    alone = cluster.nodes[3].start(wait=False)
+    lib.until(lambda: alone.ctl("get", "k", "--consistency", "stale", code=None).code == 0, "the node serves stale reads")
+    said = alone.ctl("--timeout", "1s", "snapshot", "save", path, code=6).err
+    check("could lack acknowledged writes" in said and not os.path.exists(path), said)
+    alone.ctl("--consistency", "stale", "snapshot", "save", path)
+
+
+def test_todays_dtctl_backs_up_a_released_application(workspace: lib.Workspace) -> None:
+    endpoint = f"tcp://127.0.0.1:{lib.free_ports(1)[0]}"
+    arguments = ["serve", "--data-dir", workspace.directory("queue"), "--service", endpoint]
+    workspace.processes.append(subprocess.Popen([os.path.join(release.BUILD, "demos/queue/dtqueue"), *arguments], stderr=subprocess.DEVNULL))
+    path = os.path.join(workspace.path, "backup")
+    lib.run([workspace.program("dtctl"), "--endpoint", endpoint, "--timeout", "30s", "snapshot", "save", path])
+    lib.run([workspace.program("dtctl"), "snapshot", "status", path])
+
+
+def test_todays_node_refuses_its_old_data_to_the_released_dtctl(workspace: lib.Workspace) -> None:
+    _, node = cut_off_node(workspace)
+    path = os.path.join(workspace.path, "old")
+    release.ctl(node.endpoint, "snapshot", "take")
+    said = release.ctl(node.endpoint, "snapshot", "save", path, code=4).err
+    check("may lack acknowledged writes" in said and not os.path.exists(path), said)
+    release.ctl(node.endpoint, "--consistency", "stale", "snapshot", "save", path)
+    check_equal(backup_time(node), 0, "the time of the last backup")
+
+
+if __name__ == "__main__":
+    release.main(globals())
