@@ -7,6 +7,7 @@
 #include "dtkv/console/console_page.h"
 #include "dtkv/console/console_path.h"
 #include "dtkv/console/console_routes.h"
+#include "dtkv/console/console_write_headers.h"
 
 enum {
     CONNECTIONS_MAX = 256,
@@ -125,7 +126,9 @@ static void s_answer_route (console_call_t *call)
                         BODY_BYTES_MAX);
         return;
     }
-    s_run_with_client (call, route);
+    if (strcmp (route->method, "GET") == 0 || console_write_headers_check (call)) {
+        s_run_with_client (call, route);
+    }
 }
 
 // --- the page ------------------------------------------------------------------------------------
@@ -133,7 +136,7 @@ static void s_answer_route (console_call_t *call)
 static void s_answer_page (console_call_t *call)
 {
     const char *name = call->request->target + 1;
-    const char *known = http_request_header (call->request, "If-None-Match");
+    const char *known = call->condition.none_match;
     const console_page_t *page = console_pages;
     name = *name ? name : "index.html";
     while (page->name && strcmp (page->name, name) != 0) {
@@ -170,6 +173,9 @@ static void s_answer (void *argument, const http_request_t *request, http_answer
                            .seen = &self->seen,
                            .request = request,
                            .answer = answer};
+    dt_buffer_t match = {0}, none_match = {0};
+    call.condition.match = http_request_header_list (request, "If-Match", &match);
+    call.condition.none_match = http_request_header_list (request, "If-None-Match", &none_match);
     const console_guard_t guard = {.host = http_request_header (request, "Host"),
                                    .origin = http_request_header (request, "Origin"),
                                    .site = http_request_header (request, "Sec-Fetch-Site")};
@@ -189,6 +195,8 @@ static void s_answer (void *argument, const http_request_t *request, http_answer
         s_answer_route (&call);
     }
     dt_buffer_deinit (&call.path);
+    dt_buffer_deinit (&match);
+    dt_buffer_deinit (&none_match);
 }
 
 static void s_free (console_t *self)

@@ -5,6 +5,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <strings.h>
 
 #include "dtkv/console/console_path.h"
 #include "dtkv/console/console_status.h"
@@ -23,10 +24,74 @@ bool console_call_allows (console_call_t *self, const char *const *names)
     return !foreign;
 }
 
+static bool s_refuse_repeated (console_call_t *self, const char *name)
+{
+    console_refuse (self, 400, DT_INVALID, "%s is given more than once, with different values",
+                    name);
+    return false;
+}
+
+// False: the text means neither on nor off. Some libraries write a bare flag as `name=`.
+static bool s_read_flag (const char *text, bool *flag)
+{
+    static const struct {
+        const char *word;
+        bool flag;
+    } words[] = {{"", true},       {"true", true}, {"1", true},   {"yes", true}, {"on", true},
+                 {"false", false}, {"0", false},   {"no", false}, {"off", false}};
+    for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
+        if (strcasecmp (text, words[i].word) == 0) {
+            *flag = words[i].flag;
+            return true;
+        }
+    }
+    return false;
+}
+
+bool console_call_flag (console_call_t *self, const char *name, bool *flag)
+{
+    dt_buffer_t values = {0};
+    bool good = true;
+    *flag = false;
+    http_request_parameter_values (self->request, name, &values);
+    for (size_t at = 0; good && at < values.bytes; at += strlen ((char *) values.data + at) + 1) {
+        const char *value = (char *) values.data + at;
+        bool before = *flag;
+        if (!s_read_flag (value, flag)) {
+            console_refuse (self, 400, DT_INVALID, "%s must be true or false, not '%.60s'", name,
+                            value);
+            good = false;
+        } else if (at > 0 && *flag != before) {
+            good = s_refuse_repeated (self, name);
+        }
+    }
+    dt_buffer_deinit (&values);
+    return good;
+}
+
+bool console_call_parameter (console_call_t *self, const char *name, const char **text)
+{
+    if (!http_request_parameter (self->request, name, text)) {
+        *text = NULL;
+        return true;
+    }
+    dt_buffer_t values = {0};
+    bool same = true;
+    http_request_parameter_values (self->request, name, &values);
+    for (size_t at = 0; same && at < values.bytes; at += strlen (*text) + 1) {
+        same = strcmp ((char *) values.data + at, *text) == 0;
+    }
+    dt_buffer_deinit (&values);
+    return same || s_refuse_repeated (self, name);
+}
+
 bool console_call_number (console_call_t *self, const char *name, uint64_t max, uint64_t *number)
 {
     const char *text;
-    if (!http_request_parameter (self->request, name, &text)) {
+    if (!console_call_parameter (self, name, &text)) {
+        return false;
+    }
+    if (!text) {
         return true;
     }
     errno = 0;
@@ -43,7 +108,10 @@ bool console_call_number (console_call_t *self, const char *name, uint64_t max, 
 bool console_call_text (console_call_t *self, const char *name, dt_buffer_t *text)
 {
     const char *raw;
-    if (http_request_parameter (self->request, name, &raw) && !console_path_decode (text, raw)) {
+    if (!console_call_parameter (self, name, &raw)) {
+        return false;
+    }
+    if (raw && !console_path_decode (text, raw)) {
         console_refuse (self, 400, DT_INVALID, "%s: write a percent sign as %%25", name);
         return false;
     }
@@ -54,8 +122,10 @@ bool console_call_place (console_call_t *self, const char *name, dt_buffer_t *pa
 {
     const char *raw;
     bool directory;
-    if (http_request_parameter (self->request, name, &raw) &&
-        !console_path_read (path, raw, &directory)) {
+    if (!console_call_parameter (self, name, &raw)) {
+        return false;
+    }
+    if (raw && !console_path_read (path, raw, &directory)) {
         console_refuse (self, 400, DT_INVALID, "%s: write a percent sign as %%25", name);
         return false;
     }

@@ -9,6 +9,7 @@
 #include "base/dt_env.h"
 #include "dtkv/client/dt_client.h"
 #include "dtkv/console/console_clients.h"
+#include "dtkv/console/console_condition.h"
 #include "dtkv/console/console_json.h"
 #include "dtkv/console/console_view.h"
 #include "dtkv/http/http_server.h"
@@ -32,6 +33,7 @@ typedef struct {
     dt_client_t *client; // of who asks
     dt_buffer_t path;    // of the key, behind the route's part of the address
     bool directory;      // it ended with a slash
+    console_condition_t condition; // All lines of If-Match and If-None-Match.
 } console_call_t;
 
 static inline dt_bytes_t console_call_path (const console_call_t *self)
@@ -46,13 +48,19 @@ static inline console_asker_t console_call_asker (const console_call_t *self)
                              .client = self->client};
 }
 
-// Whether the address has a parameter.
+// Whether the address has a parameter, whatever its value. Flags take console_call_flag.
 bool console_call_has (const console_call_t *self, const char *name);
 
 // These take what is wrong upon themselves: after false the answer says it.
 //
 // All parameters of the address are among these names, which end with NULL.
 bool console_call_allows (console_call_t *self, const char *const *names);
+// A parameter that is on or off: `name` alone, or with true, 1, yes, on, false, 0, no or off in any
+// case. *flag is false if there is none.
+bool console_call_flag (console_call_t *self, const char *name, bool *flag);
+// A parameter as it was sent; *text is NULL if there is none. Here and below, a parameter that is
+// repeated with another value is refused.
+bool console_call_parameter (console_call_t *self, const char *name, const char **text);
 // A parameter that is a number; *number stays as it is if there is none.
 bool console_call_number (console_call_t *self, const char *name, uint64_t max, uint64_t *number);
 // A parameter's bytes, decoded.

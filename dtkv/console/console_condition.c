@@ -4,32 +4,49 @@
 #include <stdio.h>
 #include <string.h>
 
-// Whether a list like `"17", W/"18"` names a tag, or is *. Weak ones count only where `weak` says so.
+// One element of a list like `"17", W/"18", *`.
+typedef struct {
+    const char *text; // The tag with its quotes, or the star.
+    size_t bytes;
+    bool weak;
+} s_element_t;
+
+// Read the next element. False: *list is at its end, or at something that is not an entity tag.
+static bool s_next (const char **list, s_element_t *element)
+{
+    *list += strspn (*list, " \t,");
+    element->weak = strncmp (*list, "W/", 2) == 0;
+    element->text = *list + (element->weak ? 2 : 0);
+    const char *last = **list == '*'           ? *list
+                       : *element->text == '"' ? strchr (element->text + 1, '"')
+                                               : NULL;
+    if (!last) {
+        return false;
+    }
+    *list = last + 1;
+    element->bytes = (size_t) (*list - element->text);
+    return true;
+}
+
+// Whether a list names a tag, or has a star. Weak tags count only where `weak` says so.
 static bool s_names (const char *list, const char *tag, bool weak)
 {
-    size_t bytes = strlen (tag);
-    list += strspn (list, " \t");
-    if (list[0] == '*') {
-        return true;
-    }
-    while (*list) {
-        bool is_weak = strncmp (list, "W/", 2) == 0;
-        list += is_weak ? 2 : 0;
-        if (*list != '"') {
-            return false; // no list of tags
-        }
-        const char *end = strchr (list + 1, '"');
-        if (!end) {
-            return false;
-        }
-        end++;
-        if ((weak || !is_weak) && (size_t) (end - list) == bytes &&
-            memcmp (list, tag, bytes) == 0) {
+    s_element_t element;
+    while (s_next (&list, &element)) {
+        if (*element.text == '*' || ((weak || !element.weak) && element.bytes == strlen (tag) &&
+                                     memcmp (element.text, tag, element.bytes) == 0)) {
             return true;
         }
-        list = end + strspn (end, " \t,");
     }
     return false;
+}
+
+bool console_condition_is_list (const char *text)
+{
+    s_element_t element;
+    while (s_next (&text, &element)) {
+    }
+    return *text == 0;
 }
 
 console_verdict_t console_condition_judge (const console_condition_t *self, uint64_t index,

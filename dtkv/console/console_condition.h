@@ -8,7 +8,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-// The headers as they were sent; NULL: not sent.
+// The headers as they were sent, repeated lines joined by commas; NULL: not sent.
 typedef struct {
     const char *match;
     const char *none_match;
@@ -24,5 +24,8 @@ typedef enum {
 // `reads`: the request is GET or HEAD.
 console_verdict_t console_condition_judge (const console_condition_t *self, uint64_t index,
                                            bool reads);
+
+// Whether a header's text consists of entity tags and stars only.
+bool console_condition_is_list (const char *text);
 
 #endif // CONSOLE_CONDITION_H

@@ -1,7 +1,6 @@
 // console_keys - one key: read, written, removed, on conditions.
 
 #include <stdlib.h>
-#include <strings.h>
 
 #include "dtkv/client/dt_client_past.h"
 #include "dtkv/console/console_condition.h"
@@ -10,13 +9,6 @@
 #include "dtkv/console/console_writers.h"
 
 enum { TRIES_MAX = 16 }; // of a write whose key changes between look and write
-
-static console_condition_t s_condition (const console_call_t *self)
-{
-    return (console_condition_t){.match = http_request_header (self->request, "If-Match"),
-                                 .none_match =
-                                     http_request_header (self->request, "If-None-Match")};
-}
 
 // --- reading -------------------------------------------------------------------------------------
 
@@ -42,10 +34,10 @@ static void s_show_value (console_call_t *self, const dt_node_t *node)
     dt_buffer_append (&self->answer->body, node->value.data, node->value.bytes);
 }
 
-static void s_show (console_call_t *self, const dt_result_t *result, bool past)
+static void s_show (console_call_t *self, const dt_result_t *result, bool meta)
 {
     dt_node_t node;
-    bool meta = console_call_has (self, "meta");
+    bool past = console_call_has (self, "at");
     if (!dt_result_node (result, &node)) {
         console_fail (self, DT_MALFORMED, NULL);
         return;
@@ -58,9 +50,8 @@ static void s_show (console_call_t *self, const dt_result_t *result, bool past)
         s_lead_to_directory (self);
         return;
     }
-    console_condition_t condition = s_condition (self);
     console_answer_tag (self, node.meta.modify_index);
-    switch (console_condition_judge (&condition, node.meta.modify_index, true)) {
+    switch (console_condition_judge (&self->condition, node.meta.modify_index, true)) {
     case CONSOLE_SAME_AS_IS:
         console_answer_empty (self, 304);
         return;
@@ -86,7 +77,11 @@ void console_keys_get (console_call_t *self)
 {
     static const char *const parameters[] = {"at", "meta", NULL};
     uint64_t at = 0;
-    if (self->directory && !console_call_has (self, "meta")) {
+    bool meta;
+    if (!console_call_flag (self, "meta", &meta)) {
+        return;
+    }
+    if (self->directory && !meta) {
         console_list (self);
         return;
     }
@@ -101,7 +96,7 @@ void console_keys_get (console_call_t *self)
         past ? dt_client_get_at (self->client, console_call_path (self), at, &options, &result)
              : dt_client_get (self->client, console_call_path (self), &options, &result);
     if (dt_code_is_success (code)) {
-        s_show (self, result, past);
+        s_show (self, result, meta);
     } else if (code == DT_CLIENT_REQ_ERROR && past) {
         console_refuse (self, 400, code, "the store has not come so far");
     } else {
@@ -209,7 +204,7 @@ static int s_write_if (console_call_t *self, const s_write_t *write,
 
 static void s_carry_out (console_call_t *self, const s_write_t *write)
 {
-    console_condition_t condition = s_condition (self);
+    const console_condition_t condition = self->condition;
     dt_result_t *result = NULL;
     // Not the root, which has no index: the store says that it stays.
     bool of_directory =
@@ -230,41 +225,31 @@ static void s_carry_out (console_call_t *self, const s_write_t *write)
     dt_result_free (&result);
 }
 
-// A value that was zipped for the way would be stored so, and nobody who reads it would know.
-static bool s_is_encoded (const console_call_t *self)
-{
-    const char *encoding = http_request_header (self->request, "Content-Encoding");
-    return encoding && *encoding && strcasecmp (encoding, "identity") != 0;
-}
-
 void console_keys_put (console_call_t *self)
 {
     static const char *const of_keys[] = {"keep_ttl", NULL};
     static const char *const of_directories[] = {NULL};
     const dt_buffer_t *body = &self->request->body;
-    if (!console_call_allows (self, self->directory ? of_directories : of_keys)) {
+    bool keep_ttl;
+    if (!console_call_allows (self, self->directory ? of_directories : of_keys) ||
+        !console_call_flag (self, "keep_ttl", &keep_ttl)) {
         return;
     }
     if (self->directory && body->bytes > 0) {
         console_refuse (self, 400, DT_INVALID, "a directory has no value: leave the slash out");
         return;
     }
-    if (s_is_encoded (self)) {
-        console_refuse (self, 415, DT_INVALID,
-                        "a value is stored as it comes: send it without Content-Encoding");
-        return;
-    }
-    uint32_t keep = console_call_has (self, "keep_ttl") ? DT_KEEP_TTL : 0;
     s_carry_out (self, &(s_write_t){.what = self->directory ? S_MKDIR : S_PUT,
                                     .value = dt_bytes (body->data, body->bytes),
-                                    .flags = DT_PARENTS | keep});
+                                    .flags = DT_PARENTS | (keep_ttl ? DT_KEEP_TTL : 0U)});
 }
 
 void console_keys_delete (console_call_t *self)
 {
     static const char *const parameters[] = {"recursive", NULL};
-    if (console_call_allows (self, parameters)) {
-        uint32_t recursive = console_call_has (self, "recursive") ? DT_RECURSIVE : 0;
-        s_carry_out (self, &(s_write_t){.what = S_REMOVE, .flags = recursive});
+    bool recursive;
+    if (console_call_allows (self, parameters) &&
+        console_call_flag (self, "recursive", &recursive)) {
+        s_carry_out (self, &(s_write_t){.what = S_REMOVE, .flags = recursive ? DT_RECURSIVE : 0U});
     }
 }

@@ -212,18 +212,22 @@ static void s_show_count (console_call_t *self, bool recursive)
 
 void console_list (console_call_t *self)
 {
-    static const char *const parameters[] = {"limit", "after",     "names", "values",
-                                             "match", "recursive", "count", NULL};
-    s_wish_t wish = {.limit = ITEMS_PRESET,
-                     .names = console_call_has (self, "names"),
-                     .values = console_call_has (self, "values"),
-                     .recursive = console_call_has (self, "recursive")};
-    if (console_call_allows (self, parameters) &&
+    // A request with meta=false comes here too.
+    static const char *const parameters[] = {"limit",     "after", "names", "values", "match",
+                                             "recursive", "count", "meta",  NULL};
+    s_wish_t wish = {.limit = ITEMS_PRESET};
+    bool count;
+    if (console_call_allows (self, parameters) && console_call_flag (self, "names", &wish.names) &&
+        console_call_flag (self, "values", &wish.values) &&
+        console_call_flag (self, "recursive", &wish.recursive) &&
+        console_call_flag (self, "count", &count) &&
         console_call_number (self, "limit", ITEMS_MAX, &wish.limit) &&
         console_call_place (self, "after", &wish.after) &&
         console_call_text (self, "match", &wish.match)) {
         wish.limit = wish.limit ? wish.limit : 1;
-        if (console_call_has (self, "count")) {
+        if (count && wish.match.bytes > 0) {
+            console_refuse (self, 400, DT_INVALID, "count cannot be combined with match");
+        } else if (count) {
             s_show_count (self, wish.recursive);
         } else {
             s_show_page (self, &wish);

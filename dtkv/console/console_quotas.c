@@ -27,12 +27,12 @@ void console_quotas (console_call_t *call)
     dt_buffer_t after = {0};
     dt_buffer_t body = {0};
     dt_result_t *result = NULL;
-    if (!console_call_allows (call, parameters) || !console_call_limit (call, &limit) ||
-        !console_call_place (call, "after", &after)) {
+    bool near_only;
+    if (!console_call_allows (call, parameters) || !console_call_flag (call, "near", &near_only) ||
+        !console_call_limit (call, &limit) || !console_call_place (call, "after", &after)) {
         dt_buffer_deinit (&after);
         return;
     }
-    bool near_only = console_call_has (call, "near");
     const dt_bytes_t last = dt_bytes (after.data, after.bytes);
     admin_page_ask_quotas (&body, console_call_path (call), limit,
                            console_call_has (call, "after") ? &last : NULL);

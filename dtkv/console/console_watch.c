@@ -177,7 +177,10 @@ static void s_end (void *argument)
 static bool s_read_depth (console_call_t *call, dt_watch_depth_t *depth)
 {
     const char *text;
-    if (!http_request_parameter (call->request, "depth", &text) || strcmp (text, "subtree") == 0) {
+    if (!console_call_parameter (call, "depth", &text)) {
+        return false;
+    }
+    if (!text || strcmp (text, "subtree") == 0) {
         *depth = DT_WATCH_SUBTREE;
     } else if (strcmp (text, "node") == 0) {
         *depth = DT_WATCH_NODE;
@@ -195,7 +198,10 @@ static bool s_read_id (console_call_t *call, uint32_t *group, uint64_t *index)
 {
     const char *id = http_request_header (call->request, "Last-Event-ID");
     int end = 0;
-    if (!id && !http_request_parameter (call->request, "after", &id)) {
+    if (!id && !console_call_parameter (call, "after", &id)) {
+        return false;
+    }
+    if (!id) {
         return true;
     }
     if (sscanf (id, "%9" SCNu32 ".%18" SCNu64 "%n", group, index, &end) != 2 || id[end] ||
@@ -213,7 +219,10 @@ void console_watch (console_call_t *call)
     uint32_t group = 0;
     dt_watch_options_t options = {
         .path = console_call_path (call), .progress = true, .window_bytes = WINDOW_BYTES};
-    if (!console_call_allows (call, parameters) || !s_read_depth (call, &options.depth) ||
+    bool names, initial, previous;
+    if (!console_call_allows (call, parameters) || !console_call_flag (call, "names", &names) ||
+        !console_call_flag (call, "initial", &initial) ||
+        !console_call_flag (call, "previous", &previous) || !s_read_depth (call, &options.depth) ||
         !s_read_id (call, &group, &options.after_index)) {
         return;
     }
@@ -230,13 +239,12 @@ void console_watch (console_call_t *call)
     self->client = console_clients_share (call->clients, call->client);
     self->path = call->path;
     call->path = (dt_buffer_t){0};
-    self->names = console_call_has (call, "names");
+    self->names = names;
     self->group = console_group_of (self->client, dt_bytes (self->path.data, self->path.bytes));
     bool missed = group > 0 && self->group > 0 && group != self->group; // it moved meanwhile
     options.resume = group > 0 && !missed;
-    options.initial = missed || (console_call_has (call, "initial") && !options.resume);
-    options.filters = (self->names ? DT_WATCH_KEYS_ONLY : 0) |
-                      (console_call_has (call, "previous") ? DT_WATCH_PREVIOUS : 0u);
+    options.initial = missed || (initial && !options.resume);
+    options.filters = (self->names ? DT_WATCH_KEYS_ONLY : 0) | (previous ? DT_WATCH_PREVIOUS : 0u);
     int code = dt_watch_new (&self->watch, self->client, &options);
     if (code != DT_SUCCESS) {
         s_end (self);

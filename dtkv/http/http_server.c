@@ -5,6 +5,7 @@
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <strings.h>
 
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
@@ -55,6 +56,42 @@ bool http_request_parameter (const http_request_t *self, const char *name, const
         *value = found ? found : "";
     }
     return there;
+}
+
+typedef struct {
+    const char *name;
+    char terminator; // It follows each value.
+    dt_buffer_t *values;
+} s_collection_t;
+
+static enum MHD_Result s_collect (void *argument, enum MHD_ValueKind kind, const char *key,
+                                  const char *value)
+{
+    s_collection_t *collection = argument;
+    if ((kind == MHD_HEADER_KIND ? strcasecmp : strcmp) (key, collection->name) == 0) {
+        dt_buffer_printf (collection->values, "%s%c", value ? value : "", collection->terminator);
+    }
+    return MHD_YES;
+}
+
+const char *http_request_header_list (const http_request_t *self, const char *name,
+                                      dt_buffer_t *list)
+{
+    s_collection_t collection = {.name = name, .terminator = ',', .values = list};
+    (void) MHD_get_connection_values (self->connection, MHD_HEADER_KIND, s_collect, &collection);
+    if (list->bytes == 0) {
+        return NULL;
+    }
+    list->data[list->bytes - 1] = 0;
+    return (const char *) list->data;
+}
+
+void http_request_parameter_values (const http_request_t *self, const char *name,
+                                    dt_buffer_t *values)
+{
+    s_collection_t collection = {.name = name, .values = values};
+    (void) MHD_get_connection_values (self->connection, MHD_GET_ARGUMENT_KIND, s_collect,
+                                      &collection);
 }
 
 typedef struct {

@@ -23,11 +23,20 @@ typedef struct {
     void *connection; // for the calls below
 } http_request_t;
 
-// A header's value; NULL: it was not sent.
+// The value of a header's first line; NULL: it was not sent.
 const char *http_request_header (const http_request_t *self, const char *name);
 
 // Whether the address has a parameter, `name` or `name=value`; *value is "" without one.
 bool http_request_parameter (const http_request_t *self, const char *name, const char **value);
+
+// Append the values of all lines of a header as one text, joined by commas and ended by a NUL
+// [RFC 9110 5.3]. Returns that text; NULL: the header was not sent. `list` must be empty.
+const char *http_request_header_list (const http_request_t *self, const char *name,
+                                      dt_buffer_t *list);
+
+// Append the value of each occurrence of a parameter, each ended by a NUL.
+void http_request_parameter_values (const http_request_t *self, const char *name,
+                                    dt_buffer_t *values);
 
 // The first parameter that is not among these names, which end with NULL; NULL: there is none.
 const char *http_request_foreign (const http_request_t *self, const char *const *names);

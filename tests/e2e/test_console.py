@@ -1,10 +1,12 @@
 """The HTTP interface of a node: keys, conditions, lists, and who may ask (docs/HTTP.md)."""
 
 import base64
+import concurrent.futures
 import http.client
 import json
 import os
 import re
+import threading
 import urllib.parse
 from typing import Any, Dict, Iterator, List, NamedTuple, Optional, Tuple
 
@@ -39,6 +41,17 @@ class Http:
         found = Answer(answer.status, answer.headers, answer.read())
         connection.close()
         return found
+
+    def ask_lines(self, method: str, path: str, *lines: str) -> int:
+        """Send header lines, which may repeat a name, and the body "new". Returns the status."""
+        connection = http.client.HTTPConnection(self.address, timeout=lib.WAIT_S)
+        connection.putrequest(method, path)
+        for line in (*lines, "Content-Length: 3"):
+            connection.putheader(*line.split(": ", 1))
+        connection.endheaders(b"new")
+        status = connection.getresponse().status
+        connection.close()
+        return status
 
     def get(self, path: str, **headers: str) -> Answer:
         return self.ask("GET", path, headers=headers)
@@ -164,6 +177,96 @@ def test_conditions_are_those_of_http(workspace: lib.Workspace) -> None:
     check_equal(http_.ask("DELETE", key, headers={"If-Match": now.headers["ETag"]}).status, 204)
     check_equal(http_.error("GET", key), "404 NOT_FOUND")
     check_equal(http_.error("DELETE", key), "404 NOT_FOUND")
+
+
+def test_every_line_of_a_condition_counts(workspace: lib.Workspace) -> None:
+    http_ = console(workspace)
+    key = "/v1/keys/k"
+    tag = http_.put(key, b"old").headers["ETag"]
+    for method in ("PUT", "DELETE"):
+        for last in (tag, "*"):
+            check_equal(http_.ask_lines(method, key, 'If-None-Match: "0"', f"if-none-match: {last}"), 412, method)
+        check_equal(http_.ask_lines(method, key, 'If-Match: "0"', 'If-Match: "99999"'), 412, method)
+        check_equal(http_.ask_lines(method, key, "If-None-Match: " + tag.strip('"')), 400, "a tag without quotes")
+    check_equal(http_.ask_lines("GET", key, 'If-None-Match: "0"', f"If-None-Match: {tag}"), 304)
+    check_equal(http_.get(key).body, b"old")
+    check_equal(http_.ask_lines("PUT", key, 'If-Match: "0"', f"If-Match: {tag}"), 204)
+    check_equal(http_.ask_lines("DELETE", key, 'If-Match: "0"', f"If-Match: {http_.get(key).headers['ETag']}"), 204)
+
+
+def race(http_: Http, methods: List[str], key: str, condition: Dict[str, str]) -> List[int]:
+    """Send one request for each method at the same moment; the body is its position. Returns the statuses."""
+    start = threading.Barrier(len(methods), timeout=lib.WAIT_S)
+
+    def write(number: int) -> int:
+        connection = http.client.HTTPConnection(http_.address, timeout=lib.WAIT_S)
+        connection.connect()
+        start.wait()
+        connection.request(methods[number], key, str(number) if methods[number] == "PUT" else None, condition)
+        status = connection.getresponse().status
+        connection.close()
+        return status
+
+    with concurrent.futures.ThreadPoolExecutor(len(methods)) as pool:
+        return list(pool.map(write, range(len(methods))))
+
+
+def test_of_many_writers_with_one_etag_exactly_one_wins(workspace: lib.Workspace) -> None:
+    http_ = console(workspace)
+    for turn in range(10):
+        for methods in (["PUT"] * 16, ["DELETE"] * 16, ["PUT", "DELETE"] * 8):
+            tag = http_.put("/v1/keys/k", b"old").headers["ETag"]
+            statuses = race(http_, methods, "/v1/keys/k", {"If-Match": tag})
+            check_equal(sorted(statuses), [204] + [412] * 15, f"statuses of {set(methods)}")
+            winner, now = statuses.index(204), http_.get("/v1/keys/k")
+            check_equal(now.body.decode() if now.status == 200 else now.status, str(winner) if methods[winner] == "PUT" else 404)
+        statuses = race(http_, ["PUT"] * 16, f"/v1/keys/new{turn}", {"If-None-Match": "*"})
+        check_equal(sorted(statuses), [201] + [412] * 15, "statuses of creations")
+
+
+def test_a_write_with_a_header_that_cannot_be_honoured_is_refused(workspace: lib.Workspace) -> None:
+    http_ = console(workspace)
+    http_.put("/v1/keys/k", b"old")
+    for method in ("PUT", "DELETE"):
+        for line in ("Content-Range: bytes 3-5/6", "Range: bytes=3-5", "If-Unmodified-Since: Sat, 01 Jan 2000 00:00:00 GMT"):
+            check_equal(http_.ask_lines(method, "/v1/keys/k", line), 400, f"{method} with {line}")
+    check_equal(http_.ask_lines("PUT", "/v1/keys/k", "Content-Encoding: identity", "Content-Encoding: gzip"), 415)
+    check_equal(http_.ask("PUT", "/v1/keys/k", b"1\r\nx\r\n0\r\n\r\n", {"Transfer-Encoding": "chunked", "transfer-encoding": "gzip"}).status, 400)
+    check_equal(http_.get("/v1/keys/k", Range="bytes=0-0").body, b"old")
+
+
+def test_flags_are_read_by_their_values(workspace: lib.Workspace) -> None:
+    node = workspace.node(console="tcp://127.0.0.1:*")
+    http_ = Http(node)
+    http_.put("/v1/keys/app/db/url", b"x")
+    node.ctl("quota", "set", "app", "--keys", "100")
+    node.ctl("put", "short", "1", "--ttl", "1h")
+    for off in ("false", "False", "0", "no", "OFF", "0&recursive=false"):
+        check_equal(http_.error("DELETE", f"/v1/keys/app/?recursive={off}"), "409 HAS_CHILDREN")
+    check_equal(http_.put("/v1/keys/short?keep_ttl=false", b"2").status, 409)
+    check_equal(http_.put("/v1/keys/short?keep_ttl=true", b"2").status, 204)
+    reads = [("/v1/keys/app/db/url", "meta"), ("/v1/quotas/", "near"), ("/v1/keys/app/", "recursive"),
+             *(("/v1/keys/app/db/", flag) for flag in ("meta", "names", "values", "count"))]
+    for path, flag in reads:
+        plain, flagged = (re.sub(rb'"index": \d+', b"", http_.get(path + query).body) for query in ("", f"?{flag}"))
+        check(plain != flagged, f"{flag} changes the answer of {path}")
+        for value, expected in (("false", plain), ("True", flagged), ("1", flagged), ("", flagged)):
+            check_equal(re.sub(rb'"index": \d+', b"", http_.get(f"{path}?{flag}={value}").body), expected, f"{path}?{flag}={value}")
+    events = Events(http_, "/v1/watch/app/?initial=false&names=0&previous=no")
+    check_equal(events.next()[0], "ready")
+    http_.put("/v1/keys/app/db/url", b"y")
+    name, data = events.next()
+    check_equal((name, told(data), "previous" in data["changes"][0]), ("change", ["app/db/url=y"], False))
+    events.close()
+    flags = [("DELETE", "/v1/keys/app/", "recursive"), ("PUT", "/v1/keys/short", "keep_ttl"), *(("GET", *read) for read in reads),
+             *(("GET", "/v1/watch/app/", flag) for flag in ("initial", "names", "previous"))]
+    for method, path, flag in flags:
+        for query in (f"{flag}=maybe", f"{flag}&{flag}=false", f"{flag}=0&{flag}=1"):
+            answer = http_.ask(method, f"{path}?{query}")
+            check(answer.status == 400 and flag in answer.json()["detail"], f"{method} {path}?{query}: {answer.body!r}")
+    for address in ("keys/app/?limit=1&limit=2", "keys/app/?after=a&after=b", "watch/app/?depth=node&depth=subtree", "keys/app/?count&match=x"):
+        check_equal(http_.get("/v1/" + address).status, 400, address)
+    check_equal(http_.ask("DELETE", "/v1/keys/app/?recursive=yes&recursive").status, 204)
 
 
 def test_a_key_has_a_past(workspace: lib.Workspace) -> None:
