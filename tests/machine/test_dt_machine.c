@@ -408,6 +408,37 @@ START_TEST (group_has_the_machine_it_was_added_with_by_name_over_restarts)
 }
 END_TEST
 
+START_TEST (restored_group_keeps_the_machine_it_was_added_with)
+{
+    static const dt_server_machine_t named = {DT_SERVER_BY_NAME, "tally", tally_new, NULL, 0};
+    char error[300] = "";
+    char old[96], backup[96], restored[96];
+    snprintf (old, sizeof old, "%s.old", s_place);
+    snprintf (backup, sizeof backup, "%s/old", s_place);
+    snprintf (restored, sizeof restored, "%s/new", s_place);
+    ck_assert_int_eq (s_start_with (&named, 1, NULL, 0), 0);
+    const dt_server_group_t plan = {.settings = "machine=tally"};
+    ck_assert_int_eq (dt_server_group_add (s_node, 9, &plan, NULL, 0), 0);
+    ck_assert_int_eq (dt_server_wait_ready (s_node, WAIT_MS), 0);
+    s_open (9);
+    ck_assert_uint_eq (s_command (TALLY_ADD, 2, 10), 10);
+    s_stop ();
+    ck_assert_int_eq (rename (s_place, old), 0);
+    ck_assert_int_eq (mkdir (s_place, 0700), 0);
+    ck_assert_int_eq (rename (old, backup), 0);
+    const dt_server_setting_t settings[] = {{"data-dir", restored},
+                                            {"service", "tcp://127.0.0.1:*"}};
+    const dt_server_options_t options = {
+        .settings = settings, .settings_count = 2, .machines = &named, .machines_count = 1};
+    ck_assert_msg (dt_server_restore (&options, backup, error, sizeof error) == 0, "%s", error);
+    ck_assert_msg (dt_server_start (&s_node, &options, error, sizeof error) == 0, "%s", error);
+    ck_assert_int_eq (dt_server_wait_ready (s_node, WAIT_MS), 0);
+    s_open (9);
+    ck_assert_uint_eq (s_command (TALLY_ADD, 2, 1), 11);
+    s_stop ();
+}
+END_TEST
+
 START_TEST (groups_may_ask_for_a_tree_where_all_others_have_a_machine)
 {
     static const dt_server_machine_t all = {0, "tally", tally_new, NULL, 0};
@@ -460,6 +491,7 @@ int main (void)
     tcase_add_test (tcase,
                     group_whose_machine_refused_an_entry_starts_again_alone_and_carries_it_out);
     tcase_add_test (tcase, group_has_the_machine_it_was_added_with_by_name_over_restarts);
+    tcase_add_test (tcase, restored_group_keeps_the_machine_it_was_added_with);
     tcase_add_test (tcase, groups_may_ask_for_a_tree_where_all_others_have_a_machine);
     tcase_add_test (tcase, wrong_machines_are_named);
     Suite *suite = suite_create ("dt_machine");

@@ -6,7 +6,8 @@ add_test (NAME released_build COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/build)
 set_tests_properties (released_build PROPERTIES
                       LABELS e2e FIXTURES_SETUP released SKIP_RETURN_CODE 77 TIMEOUT 3600)
 
-foreach (name data level libraries mixture packages programs upgrade)
+foreach (name data level libraries mixture packages programs upgrade
+              backups)
     add_test (NAME released_${name}
               COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py ${CMAKE_BINARY_DIR})
     set_tests_properties (released_${name} PROPERTIES
