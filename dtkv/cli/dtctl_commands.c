@@ -412,6 +412,8 @@ const dtctl_command_t dtctl_commands[] = {
      "have the node take a snapshot; save it here: a backup; verify that; bring back a subtree",
      "save brings all of the group, as it is now, into FILE, while others write; with --all each\n"
      "group of the node into a file in DIR. `dtd --restore` makes a new cluster of either.\n"
+     "A backup has every write acknowledged before it began, so it fails at a node that is cut\n"
+     "off or behind; --consistency stale saves what that node has.\n"
      "A file is there whole or as it was before, and for its owner to read; - is standard output.\n"
      "status reads a saved file, without a node: exit code 9 if it is damaged.\n"
      "For status and restore - is standard input, which takes room in /tmp while it is read.\n"

@@ -170,7 +170,10 @@ DT_PUBLIC int dt_client_group_restart (dt_client_t *self, const dt_call_options_
 
 // A piece of the file of the group's snapshot of this index, from `offset` on. Have the node take
 // one (dt_client_snapshot_take): all pieces behind each other are a backup. DT_NOT_FOUND: there is
-// none of that index, or no longer.
+// none of that index, or no longer. DT_NO_QUORUM: the snapshot may lack writes that were
+// acknowledged before it was asked for; read_mode DT_READ_STALE accepts that. Nodes before 0.3.0 do
+// not check this: compare the index with that of a linearizable read made before. All pieces must
+// come from one node (result->node_id).
 DT_PUBLIC int dt_client_snapshot_read (dt_client_t *self, uint64_t index, uint64_t offset,
                                        const dt_call_options_t *options, dt_result_t **result_p);
 // *piece: at least one byte; points into the result. *bytes: of the whole file.

@@ -126,7 +126,8 @@ DT_PUBLIC int dt_server_start (dt_server_t **node_p, const dt_server_options_t *
 // before the first start of a node of a new cluster: give all its nodes the same backup, members
 // and cluster-id, one that the old cluster did not have. backup: a file or directory that `dtctl
 // snapshot save` made, or the data directory of a node that does not run. Indexes go on 10^12 above
-// the old ones. 0, or a negative error as above.
+// the old ones. Every group of a directory is restored, whether or not the settings name it. 0, or
+// a negative error as above.
 DT_PUBLIC int dt_server_restore (const dt_server_options_t *options, const char *backup,
                                  char *error, size_t error_bytes);
 
