@@ -10,7 +10,7 @@
 #include "dtkv/admin/admin_page.h"
 #include "dtkv/cli/dtctl_group.h"
 
-enum { POLL_MS = 20, BUSY_WAIT_MS = 10 * 60 * 1000 };
+enum { POLL_MS = 50, BUSY_WAIT_MS = 10 * 60 * 1000 };
 
 static const char s_save[] = "snapshot save";
 
@@ -101,21 +101,60 @@ static int s_find_index_to_reach (dtctl_t *self, uint64_t *index)
 
 // --- taking --------------------------------------------------------------------------------------
 
-// Ask until the node is not busy with another snapshot.
-static int s_take (dtctl_t *self, const char *action, uint32_t read_mode, dtctl_taken_t *taken)
+static bool s_is (dt_bytes_t name, const char *text)
+{
+    return name.bytes == strlen (text) && memcmp (name.data, text, name.bytes) == 0;
+}
+
+// Under heavy writes a node begins each snapshot as soon as the last one ends, so a request would
+// never get its turn. Any snapshot that reaches what was committed at the first refusal will do.
+// *wanted is that index, 0 before the first call. Returns whether the node has such a snapshot.
+static bool s_adopt (dtctl_t *self, uint32_t node_id, uint64_t *wanted, dtctl_taken_t *taken)
+{
+    const dt_call_options_t options = dtctl_call_options (self, 0);
+    dt_result_t *result = NULL;
+    dt_iterator_t items;
+    dt_status_item_t item;
+    bool known = dt_code_is_success (dt_client_status (self->client, &options, &result)) &&
+                 result->node_id == node_id && dt_result_status (result, &items);
+    *taken = (dtctl_taken_t){.node_id = node_id};
+    while (known && dt_status_item_next (&items, &item)) {
+        if (s_is (item.name, "commit_index") && *wanted == 0) {
+            *wanted = item.number;
+        } else if (s_is (item.name, "snapshot_index")) {
+            taken->index = item.number;
+        } else if (s_is (item.name, "snapshot_bytes")) {
+            taken->bytes = item.number;
+        }
+    }
+    dt_result_free (&result);
+    return *wanted > 0 && taken->index >= *wanted;
+}
+
+// Ask until the node is not busy with another snapshot. `node_checks`: only the node can tell
+// whether the snapshot is current, so each attempt must ask it to.
+static int s_take (dtctl_t *self, const char *action, uint32_t read_mode, bool node_checks,
+                   dtctl_taken_t *taken)
 {
     uint64_t wait_ms = dtctl_args_has (&self->args, "timeout") ? self->timeout_ms : BUSY_WAIT_MS;
     uint64_t deadline_ms = dtctl_now_ms () + wait_ms;
+    uint64_t wanted = 0;
     dt_result_t *result = NULL;
     int code;
     for (;;) {
         dt_call_options_t options = dtctl_call_options (self, 0);
-        options.read_mode = read_mode;
+        // The node confirmed its state at the first attempt. Doing so again would raise the index
+        // that it demands of a backup before it resets the alarm.
+        options.read_mode = wanted > 0 ? DT_READ_STALE : read_mode;
         code = dt_client_snapshot_take (self->client, &options, &result);
         if (code != DT_SNAPSHOT_BUSY) {
             break;
         }
+        uint32_t node_id = result->node_id;
         dt_result_free (&result);
+        if (!node_checks && s_adopt (self, node_id, &wanted, taken)) {
+            return 0;
+        }
         if (dtctl_interrupted ()) {
             dtctl_complain ("%s: interrupted while the node was writing another snapshot", action);
             return DTCTL_EXIT_SIGNAL;
@@ -139,15 +178,16 @@ static int s_take (dtctl_t *self, const char *action, uint32_t read_mode, dtctl_
 
 int dtctl_snapshot_take (dtctl_t *self, dtctl_taken_t *taken)
 {
-    return s_take (self, "snapshot take", DT_READ_STALE, taken);
+    return s_take (self, "snapshot take", DT_READ_STALE, false, taken);
 }
 
 int dtctl_snapshot_take_for_backup (dtctl_t *self, dtctl_taken_t *taken)
 {
     uint64_t index = 0;
     int rc = s_find_index_to_reach (self, &index);
+    bool node_checks = index == self->min_index && self->read_mode != DT_READ_STALE;
     uint64_t deadline_ms = dtctl_now_ms () + self->timeout_ms;
-    rc = rc ? rc : s_take (self, s_save, self->read_mode, taken);
+    rc = rc ? rc : s_take (self, s_save, self->read_mode, node_checks, taken);
     // The read may have been answered by another node, which is further than this one.
     while (rc == 0 && taken->index < index) {
         if (dtctl_interrupted ()) {
@@ -161,8 +201,8 @@ int dtctl_snapshot_take_for_backup (dtctl_t *self, dtctl_taken_t *taken)
                       taken->node_id, taken->index, index);
             return s_refuse_old (cause);
         }
-        dtctl_nap (10 * POLL_MS);
-        rc = s_take (self, s_save, self->read_mode, taken);
+        dtctl_nap (4 * POLL_MS);
+        rc = s_take (self, s_save, self->read_mode, node_checks, taken);
     }
     return rc;
 }

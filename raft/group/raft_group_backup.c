@@ -40,9 +40,17 @@ void raft_group_on_snapshot_take (raft_group_t *self, net_requests_t *requests)
                            });
 }
 
-void raft_group_queue_snapshot (raft_group_t *self, net_requests_t *requests, bool confirmed)
+void raft_group_queue_snapshot (raft_group_t *self, const raft_effect_t *effect)
 {
-    requests->passed.agreed_ns = confirmed ? self->env->now_ns (self->env) : 0;
+    net_requests_t *requests = effect->read.request;
+    raft_group_backups_t *backups = &self->backups;
+    if (effect->read.rc == 0 && effect->read.index > 0) {
+        requests->passed.agreed_ns = self->env->now_ns (self->env);
+        backups->confirmed_index = effect->read.index;
+        if (backups->unconfirmed_index >= effect->read.index) {
+            backups->unconfirmed_index = effect->read.index - 1;
+        }
+    }
     requests->message.next = self->backups.queued;
     self->backups.queued = &requests->message;
 }
@@ -63,26 +71,15 @@ bool raft_group_take_queued_snapshots (raft_group_t *self)
     return any;
 }
 
-// An idle node answers with the same snapshot again and again. The latest answer decides: a
-// snapshot that was complete yesterday is no backup of today if the node has been cut off since.
-static void s_note_taken (raft_group_backups_t *self, uint64_t index, bool confirmed)
-{
-    if (confirmed) {
-        self->confirmed_index = index;
-        self->unconfirmed_index =
-            self->unconfirmed_index < index ? self->unconfirmed_index : index - 1;
-    } else {
-        self->unconfirmed_index = index;
-        self->confirmed_index = self->confirmed_index == index ? 0 : self->confirmed_index;
-    }
-}
-
 void raft_group_answer_snapshot (raft_group_t *self, const raft_effect_t *effect)
 {
     net_requests_t *requests = effect->snapshot_answer.request;
-    if (effect->snapshot_answer.rc == 0 && !s_accepts_stale (requests)) {
-        s_note_taken (&self->backups, effect->snapshot_answer.index,
-                      requests->passed.agreed_ns != 0);
+    // An idle node answers with the same snapshot again and again. One that was complete yesterday
+    // is no backup of today if the node has been cut off since.
+    bool confirmed = requests->passed.agreed_ns != 0;
+    if (effect->snapshot_answer.rc == 0 && !confirmed && !s_accepts_stale (requests)) {
+        self->backups.unconfirmed_index = effect->snapshot_answer.index;
+        self->backups.confirmed_index = 0;
     }
     dt_buffer_t body = {0};
     msgpack_write_array (&body, 2);
@@ -112,7 +109,7 @@ void raft_group_on_snapshot_read (raft_group_t *self, net_requests_t *requests)
 
 void raft_group_on_backed_up (raft_group_t *self, const snapshot_backed_up_t *backed_up)
 {
-    if (backed_up->index == self->backups.confirmed_index) {
+    if (self->backups.confirmed_index > 0 && backed_up->index >= self->backups.confirmed_index) {
         self->backups.confirmed_index = 0; // fetching it again tomorrow makes no newer backup
         self->tally.backup_taken_ms = (uint64_t) self->env->wall_ms (self->env);
     }

@@ -85,7 +85,7 @@ static void s_read (raft_group_t *self, const raft_effect_t *effect)
 {
     net_requests_t *requests = effect->read.request;
     if (requests->message.type == NET_ADMIN) { // snapshot_take
-        raft_group_queue_snapshot (self, requests, effect->read.rc == 0);
+        raft_group_queue_snapshot (self, effect);
     } else if (effect->read.rc == 0) {
         requests->cluster_ms = raft_core_time_ms (self->core);
         requests->passed.agreed_ns = self->env->now_ns (self->env);

@@ -36,7 +36,7 @@ typedef struct {
 // Which snapshots are fit to be backups (raft_group_backup.c).
 typedef struct {
     actor_message_t *queued;    // Requests for a snapshot whose read has ended in this round.
-    uint64_t confirmed_index;   // This snapshot had all acknowledged writes when it was asked for.
+    uint64_t confirmed_index;   // Snapshots from this index on satisfy the latest request; 0: none.
     uint64_t unconfirmed_index; // Snapshots up to this index are known or suspected to lack some.
 } raft_group_backups_t;
 
@@ -153,7 +153,7 @@ void raft_group_on_snapshot_take (raft_group_t *self, net_requests_t *requests);
 void raft_group_on_snapshot_read (raft_group_t *self, net_requests_t *requests);
 // The read that precedes a snapshot has ended. The core must not be stepped while its effects are
 // carried out, so the request waits for raft_group_take_queued_snapshots.
-void raft_group_queue_snapshot (raft_group_t *self, net_requests_t *requests, bool confirmed);
+void raft_group_queue_snapshot (raft_group_t *self, const raft_effect_t *effect);
 // Returns whether any request was queued; the core may then have new effects.
 bool raft_group_take_queued_snapshots (raft_group_t *self);
 void raft_group_answer_snapshot (raft_group_t *self, const raft_effect_t *effect);

@@ -328,6 +328,24 @@ def test_backups_wait_for_a_snapshot_that_is_being_written(workspace):
                 check(f"TURN-{turn}".encode() in file.read(), "the backup has the last write")
 
 
+def test_a_backup_succeeds_while_one_snapshot_follows_another(workspace):
+    node = workspace.node(snapshot_after="64KiB")
+    load = lib.subprocess.Popen([workspace.program("dtkv/bench/dtbench"), "--endpoint", node.endpoint, "--op", "put", "--key-count", "20",
+                                 "--value-size", "4096", "--duration", "250", "--warmup", "0"],
+                                stdout=lib.subprocess.DEVNULL, stderr=lib.subprocess.DEVNULL)
+    workspace.processes.append(load)
+    lib.until(lambda: node.log().count("take snapshot") > 2, "the node takes snapshots")
+    path = os.path.join(workspace.path, "backup")
+    for turn in range(3):
+        before = backup_time(node)
+        written = node.ctl("--timeout", "60s", "put", "-o", "json", "turn", str(turn)).record()["index"]
+        saved = node.ctl("--timeout", "60s", "snapshot", "save", "-o", "json", path).record()
+        check(saved["index"] >= written, f"the backup at {saved['index']} has the write at {written}")
+        check_equal(node.ctl("snapshot", "status", "-o", "json", path).record()["bytes"], saved["bytes"])
+        lib.until(lambda earlier=before: backup_time(node) > earlier, "the backup counts for the alarm")
+    check(load.poll() is None, "the load ran all the time")
+
+
 def test_the_permission_admin_on_the_root_is_enough_for_a_backup(workspace):
     guarded = Guarded(workspace, groups="1,5")
     key = guarded.add("nightly", "admin .")
