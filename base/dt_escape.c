@@ -28,6 +28,24 @@ size_t dt_utf8_length (const uint8_t *data, size_t bytes)
     return length;
 }
 
+// The code point of a well-formed sequence of two or three bytes.
+static uint32_t s_code_point (const uint8_t *data, size_t length)
+{
+    uint32_t last = data[length - 1] & 0x3fu;
+    return length == 2 ? (data[0] & 0x1fu) << 6 | last
+                       : (data[0] & 0x0fu) << 12 | (data[1] & 0x3fu) << 6 | last;
+}
+
+size_t dt_layout_control_length (const uint8_t *data, size_t bytes)
+{
+    size_t length = data[0] == 0xd8 || data[0] == 0xe2 ? dt_utf8_length (data, bytes) : 0;
+    uint32_t point = length ? s_code_point (data, length) : 0;
+    bool mark = point == 0x061c || point == 0x200e || point == 0x200f;
+    bool separator_or_override = point >= 0x2028 && point <= 0x202e;
+    bool isolate = point >= 0x2066 && point <= 0x2069;
+    return mark || separator_or_override || isolate ? length : 0;
+}
+
 static void s_escape_byte (dt_buffer_t *out, uint8_t byte)
 {
     char text[4] = {'\\', 'x', s_hex[byte >> 4], s_hex[byte & 15]};
@@ -35,7 +53,8 @@ static void s_escape_byte (dt_buffer_t *out, uint8_t byte)
     dt_buffer_append (out, named ? named : text, named ? 2 : 4);
 }
 
-void dt_escape (dt_buffer_t *out, const void *data, size_t bytes, const char *special)
+static void s_escape (dt_buffer_t *out, const void *data, size_t bytes, const char *special,
+                      bool keeps_layout)
 {
     const uint8_t *place = data;
     while (bytes > 0) {
@@ -43,7 +62,7 @@ void dt_escape (dt_buffer_t *out, const void *data, size_t bytes, const char *sp
         // C1 control characters (U+0080 .. U+009F) steer terminals as C0 ones do.
         bool control = length == 1 ? place[0] < 0x20 || place[0] == 0x7f
                                    : length == 2 && place[0] == 0xc2 && place[1] < 0xa0;
-        if (length == 0 || control) {
+        if (length == 0 || control || (!keeps_layout && dt_layout_control_length (place, bytes))) {
             length = length ? length : 1;
             for (size_t i = 0; i < length; i++) {
                 s_escape_byte (out, place[i]);
@@ -57,11 +76,22 @@ void dt_escape (dt_buffer_t *out, const void *data, size_t bytes, const char *sp
     }
 }
 
+void dt_escape (dt_buffer_t *out, const void *data, size_t bytes, const char *special)
+{
+    s_escape (out, data, bytes, special, false);
+}
+
+void dt_escape_for_programs (dt_buffer_t *out, const void *data, size_t bytes, const char *special)
+{
+    s_escape (out, data, bytes, special, true);
+}
+
 void dt_escape_json (dt_buffer_t *out, const void *data, size_t bytes)
 {
     const uint8_t *place = data;
     dt_buffer_append (out, "\"", 1);
     for (size_t i = 0; i < bytes; i++) {
+        size_t layout = dt_layout_control_length (place + i, bytes - i);
         if (place[i] == '"' || place[i] == '\\') {
             dt_buffer_append (out, "\\", 1);
         }
@@ -69,6 +99,9 @@ void dt_escape_json (dt_buffer_t *out, const void *data, size_t bytes)
             dt_buffer_printf (out, "\\u%04x", place[i]);
         } else if (place[i] == 0xc2 && i + 1 < bytes && place[i + 1] < 0xa0) {
             dt_buffer_printf (out, "\\u%04x", place[++i]); // U+0080 .. U+009F steer terminals, too
+        } else if (layout > 0) {
+            dt_buffer_printf (out, "\\u%04x", (unsigned) s_code_point (place + i, layout));
+            i += layout - 1;
         } else {
             dt_buffer_append (out, place + i, 1);
         }

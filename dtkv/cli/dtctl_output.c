@@ -11,6 +11,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_base64.h"
 #include "base/dt_error.h"
+#include "base/dt_escape.h"
 #include "base/dt_memory.h"
 #include "dtkv/cli/dtctl_text.h"
 
@@ -30,6 +31,7 @@ struct dtctl_output {
     int fd;
     dtctl_format_t format;
     bool hex;
+    bool is_terminal; // a person reads it
     bool in_record;
     int error;                        // errno of the first write that failed, 0: none
     dt_buffer_t pending;              // not written yet
@@ -48,6 +50,7 @@ dtctl_output_t *dtctl_output_new (int fd, dtctl_format_t format, bool hex)
     self->fd = fd;
     self->format = format;
     self->hex = hex;
+    self->is_terminal = isatty (fd);
     return self;
 }
 
@@ -91,6 +94,22 @@ static void s_flush_when_much (dtctl_output_t *self)
     }
 }
 
+// Formatted text may hold names that others chose. Its ASCII is the command's own layout.
+static void s_append_harmless (dtctl_output_t *self, const char *text)
+{
+    while (*text) {
+        size_t bytes = 0;
+        while ((unsigned char) text[bytes] >= 0x80) {
+            bytes++;
+        }
+        dtctl_text_controls (&self->pending, text, bytes);
+        text += bytes;
+        if (*text) {
+            dt_buffer_append (&self->pending, text++, 1);
+        }
+    }
+}
+
 void dtctl_output_simple (dtctl_output_t *self, const char *format, ...)
 {
     if (self->format != DTCTL_FORMAT_SIMPLE) {
@@ -102,11 +121,15 @@ void dtctl_output_simple (dtctl_output_t *self, const char *format, ...)
     int bytes = vsnprintf (line, sizeof line, format, args);
     va_end (args);
     dt_assert (bytes >= 0 && bytes < (int) sizeof line);
-    dt_buffer_append (&self->pending, line, (size_t) bytes);
+    if (self->is_terminal) {
+        s_append_harmless (self, line);
+    } else {
+        dt_buffer_append (&self->pending, line, (size_t) bytes);
+    }
     s_flush_when_much (self);
 }
 
-void dtctl_output_simple_bytes (dtctl_output_t *self, const void *data, size_t bytes)
+void dtctl_output_simple_shown (dtctl_output_t *self, const void *data, size_t bytes)
 {
     if (self->format != DTCTL_FORMAT_SIMPLE) {
         return;
@@ -116,6 +139,17 @@ void dtctl_output_simple_bytes (dtctl_output_t *self, const void *data, size_t b
     } else {
         dtctl_text_escape (&self->pending, data, bytes);
     }
+    s_flush_when_much (self);
+}
+
+void dtctl_output_simple_bytes (dtctl_output_t *self, const void *data, size_t bytes)
+{
+    if (self->format != DTCTL_FORMAT_SIMPLE || self->hex || self->is_terminal) {
+        dtctl_output_simple_shown (self, data, bytes);
+        return;
+    }
+    // A script may hand a name with a right-to-left mark to the next command.
+    dt_escape_for_programs (&self->pending, data, bytes, "\\");
     s_flush_when_much (self);
 }
 

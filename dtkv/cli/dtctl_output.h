@@ -49,6 +49,9 @@ void dtctl_output_simple (dtctl_output_t *self, const char *format, ...)
 // Add bytes to the simple form, escaped to stay on one line, or as hexadecimal digits.
 void dtctl_output_simple_bytes (dtctl_output_t *self, const void *data, size_t bytes);
 
+// The same, but layout controls (base/dt_escape.h) are escaped even if the output is not a terminal.
+void dtctl_output_simple_shown (dtctl_output_t *self, const void *data, size_t bytes);
+
 // Add bytes to the simple form as they are.
 void dtctl_output_simple_raw (dtctl_output_t *self, const void *data, size_t bytes);
 

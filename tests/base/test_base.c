@@ -209,6 +209,27 @@ START_TEST (log_line_stays_one_line_whatever_stands_in_it)
 }
 END_TEST
 
+START_TEST (log_line_has_no_c1_or_bidirectional_control_character)
+{
+    // CSI; then the first and last of each range of layout controls; then their harmless neighbours.
+    static const char text[] =
+        "\xc2\x9b \xd8\x9c \xe2\x80\x8e\xe2\x80\x8f \xe2\x80\xa8\xe2\x80\xae\xe2\x80\xac "
+        "\xe2\x81\xa6\xe2\x81\xa9 \x9b \xc2\xa0\xe2\x80\x8d\xe2\x80\xaf";
+    static const char logged[] =
+        "\\xc2\\x9b \\xd8\\x9c \\xe2\\x80\\x8e\\xe2\\x80\\x8f "
+        "\\xe2\\x80\\xa8\\xe2\\x80\\xae\\xe2\\x80\\xac \\xe2\\x81\\xa6\\xe2\\x81\\xa9 ? "
+        "\xc2\xa0\xe2\x80\x8d\xe2\x80\xaf\n";
+    int fd = memfd_create ("log", 0);
+    dt_env_t env;
+    dt_env_posix_init (&env, fd, DT_LOG_INFO);
+    dt_log_error (&env, "test", "%s", text);
+    bool found = false;
+    ck_assert_int_eq (s_count_lines (fd, logged, &found), 1);
+    ck_assert (found);
+    close (fd);
+}
+END_TEST
+
 START_TEST (log_lines_may_be_json)
 {
     int fd = memfd_create ("log", 0);
@@ -256,6 +277,7 @@ int main (void)
     tcase_add_test (tcase, flood_of_log_lines_is_thinned_out_and_hides_no_other_level);
     tcase_add_test (tcase, flood_of_lines_of_numbered_parts_hides_no_other_part);
     tcase_add_test (tcase, log_line_stays_one_line_whatever_stands_in_it);
+    tcase_add_test (tcase, log_line_has_no_c1_or_bidirectional_control_character);
     tcase_add_test (tcase, log_lines_may_be_json);
     tcase_add_test (tcase, the_nearest_word_is_found_and_a_far_one_is_not_offered);
     Suite *suite = suite_create ("base");
