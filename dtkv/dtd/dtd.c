@@ -92,6 +92,7 @@ static void s_look_after (dtd_t *self)
         self->serves = serves;
     }
     dtd_gate_watch (self->gate);
+    dtd_log_watch (self->log);
     dtd_report_watch (self->report);
 }
 

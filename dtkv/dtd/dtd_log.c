@@ -13,6 +13,7 @@
 
 #include "base/dt_env_posix.h"
 #include "base/dt_error.h"
+#include "base/dt_file_watch_posix.h"
 #include "base/dt_memory.h"
 
 enum {
@@ -32,10 +33,12 @@ struct dtd_log {
     pthread_mutex_t lock;            // of the tail
     dt_buffer_t tail;                // the last lines
     // The queue's thread alone uses these.
-    int fd;        // -1: not open yet
-    bool torn;     // the last line was written in part
-    uint64_t gap;  // lines that could not be written since the last that was
-    int gap_error; // why: an errno
+    int fd;                // -1: not open yet
+    bool torn;             // the last line was written in part
+    uint64_t gap;          // lines that could not be written since the last that was
+    int gap_error;         // why: an errno
+    dt_file_watch_t watch; // whether the open file is still the one at log-file
+    bool lacks_file;       // it is not, and the log has said that a new one cannot be made
 };
 
 // --- writing, on the queue's thread --------------------------------------------------------------
@@ -109,12 +112,18 @@ static int s_say_gap (dtd_log_t *self)
     return error;
 }
 
+// The standard stream that a name stands for, or -1.
+static int s_stream_of (const char *name)
+{
+    return strcmp (name, "/dev/stdout") == 0   ? STDOUT_FILENO
+           : strcmp (name, "/dev/stderr") == 0 ? STDERR_FILENO
+                                               : -1;
+}
+
 // A process may not open what its standard streams are connected to: a socket, another user's pipe.
 static int s_open_file (const char *name)
 {
-    int stream = strcmp (name, "/dev/stdout") == 0   ? STDOUT_FILENO
-                 : strcmp (name, "/dev/stderr") == 0 ? STDERR_FILENO
-                                                     : -1;
+    int stream = s_stream_of (name);
     return stream >= 0 ? fcntl (stream, F_DUPFD_CLOEXEC, 3)
                        : open (name, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC | O_NOCTTY, 0644);
 }
@@ -130,6 +139,8 @@ static void s_open (dtd_log_t *self)
         }
         self->fd = fd;
         self->torn = false;
+        self->lacks_file = false;
+        self->watch = (dt_file_watch_t){0};
     }
     int opens = OPENS;
     if (first && atomic_compare_exchange_strong (&self->open_error, &opens, error)) {
@@ -146,6 +157,40 @@ static void s_open (dtd_log_t *self)
     }
 }
 
+// Create the file again if somebody deleted, replaced or moved it and sent no signal. False: the
+// file is deleted and there is no new one, so nobody could read what is written.
+static bool s_follow_file (dtd_log_t *self)
+{
+    const char *name = self->config->log_file;
+    if (self->fd <= STDERR_FILENO || s_stream_of (name) >= 0) {
+        return true;
+    }
+    dt_file_fate_t fate =
+        dt_file_watch (&self->watch, self->fd, name, self->env->now_ns (self->env));
+    if (fate == DT_FILE_IN_PLACE) {
+        return true;
+    }
+    char text[1000];
+    int fd = s_open_file (name);
+    if (fd >= 0) {
+        close (self->fd);
+        self->fd = fd;
+        self->torn = false;
+        self->lacks_file = false;
+        self->watch = (dt_file_watch_t){0};
+        snprintf (text, sizeof text, "dtd: log file %.800s was %s; the log continues here", name,
+                  dt_file_fate_text (fate));
+        (void) s_say (self, DT_LOG_WARN, text);
+    } else if (!self->lacks_file) {
+        self->lacks_file = true;
+        snprintf (text, sizeof text, "dtd: log file %.800s was %s and cannot be created again: %s",
+                  name, dt_file_fate_text (fate), strerror (errno));
+        (void) s_say (self, DT_LOG_ERROR, text);
+        fprintf (stderr, "%s\n", text); // nobody may be able to read the old file
+    }
+    return fd >= 0 || fate != DT_FILE_DELETED;
+}
+
 // An empty text only wakes the thread up.
 static void s_take (void *argument, const dt_log_line_t *line)
 {
@@ -153,10 +198,11 @@ static void s_take (void *argument, const dt_log_line_t *line)
     if (atomic_exchange (&self->reopens, false)) {
         s_open (self);
     }
+    bool has_file = s_follow_file (self);
     if (!*line->text || self->fd < 0) {
         return;
     }
-    int error = self->gap ? s_say_gap (self) : 0;
+    int error = !has_file ? ENOENT : self->gap ? s_say_gap (self) : 0;
     error = error ? error : s_write_line (self, line);
     if (error) {
         self->gap++;
@@ -216,6 +262,13 @@ void dtd_log_reopen (dtd_log_t *self)
 {
     if (*self->config->log_file) {
         s_wake (self);
+    }
+}
+
+void dtd_log_watch (dtd_log_t *self)
+{
+    if (*self->config->log_file) {
+        dt_log_queue_put (self->queue, &(dt_log_line_t){.text = ""});
     }
 }
 

@@ -20,6 +20,10 @@ int dtd_log_open (dtd_log_t **self_p, const node_config_t *config, dt_env_t *env
 // Somebody has moved the log file away: go on in a new one. Does nothing without a file.
 void dtd_log_reopen (dtd_log_t *self);
 
+// Call about once a second: a log file that was deleted, replaced or moved is then created again
+// even while nothing is logged. Does not wait for the disk.
+void dtd_log_watch (dtd_log_t *self);
+
 // How many lines were lost so far, since nobody took them or they could not be written. Any thread.
 uint64_t dtd_log_lost (const dtd_log_t *self);
 
