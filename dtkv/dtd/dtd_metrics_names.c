@@ -32,6 +32,7 @@ static const struct {
     {"connections_unencrypted_total", "Connections refused for not being encrypted."},
     {"requests_total", "Requests received."},
     {"requests_refused_total", "Requests refused before they reached a group."},
+    {"requests_denied_total", "Requests of any kind that the access rules denied."},
     {"requests_busy_total", "Requests refused since too many were in flight."},
     {"requests_malformed_total", "Frames of which a part was no request."},
     {"replies_lost_total", "Replies to clients that were gone or did not read."},

@@ -119,6 +119,7 @@ static void s_add_clients (metrics_text_t *text, const metrics_process_t *self)
     s_add_connections (text, self);
     s_add (text, "requests_total", (double) counters.requests);
     s_add (text, "requests_refused_total", (double) counters.refused);
+    s_add (text, "requests_denied_total", (double) counters.denied);
     s_add (text, "requests_busy_total", (double) counters.busy);
     s_add (text, "requests_malformed_total", (double) counters.malformed);
     s_add (text, "replies_lost_total", (double) counters.replies_lost);

@@ -111,6 +111,7 @@ typedef struct {
     raft_trail_t trail;       // that they leave together
     net_guard_t guard;        // who may do what
     raft_node_settings_t settings;
+    net_witness_t witness; // who is told of administrative requests
 } raft_node_options_t;
 
 // Create the actors of a node on hosts that do not run yet.

@@ -236,11 +236,14 @@ static void s_on_frame (net_t *self, transport_message_t *message)
     int rc;
     while ((rc = protocol_frame_next (&frame, &request)) != 0) {
         if (__builtin_expect (rc == 1, 1)) {
+            self->request = &request;
             s_on_request (self, &client, &request, shared);
         } else {
+            self->request = NULL;
             net_refuse_request (self, &client, &frame, request.id);
         }
     }
+    self->request = NULL;
     if (shared) {
         dt_blob_unref (&shared);
     } else {
@@ -304,9 +307,17 @@ static void s_send (net_t *self, net_reply_frame_t *frame)
     }
 }
 
+// Before the replies leave, so that a client never knows of an act that the witness does not.
+static void s_tell_witness (net_t *self, const net_replies_t *replies)
+{
+    net_count (&self->counters.denied, replies->witnessed.denied);
+    net_witnessed_tell (&replies->witnessed, &self->options.witness);
+}
+
 static void s_send_all (net_t *self)
 {
     if (self->replies) {
+        s_tell_witness (self, self->replies);
         for (uint32_t i = 0; i < self->replies->count; i++) {
             s_send (self, &self->replies->frames[i]);
         }
@@ -358,6 +369,7 @@ static void s_on_mail (net_t *self, actor_message_t *message)
 {
     dt_assert (message->type == NET_REPLIES);
     net_replies_t *replies = (net_replies_t *) message;
+    s_tell_witness (self, replies);
     for (uint32_t i = 0; i < replies->count && net_common_limits (self->common); i++) {
         net_common_give_back (self->common, s_share_of (&replies->frames[i].client),
                               replies->frames[i].replies);
@@ -507,5 +519,6 @@ void net_add_counters (const net_t *self, net_counters_t *counters)
     counters->busy += atomic_load_explicit (&from->busy, memory_order_relaxed);
     counters->malformed += atomic_load_explicit (&from->malformed, memory_order_relaxed);
     counters->replies_lost += atomic_load_explicit (&from->replies_lost, memory_order_relaxed);
+    counters->denied += atomic_load_explicit (&from->denied, memory_order_relaxed);
     counters->in_flight += atomic_load_explicit (&self->in_flight, memory_order_relaxed);
 }

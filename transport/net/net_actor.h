@@ -53,6 +53,7 @@ typedef struct {
     uint8_t number;             // of the node's net actors, from 0
     bool writes_gather;         // as if many groups wrote (net_crowd.h): for the simulator
     net_guard_t guard;          // who may do what
+    net_witness_t witness;      // who is told of administrative requests
     uint32_t default_group;     // what group 0 in a request means; 0: the first one added
 } net_options_t;
 
@@ -94,6 +95,7 @@ typedef struct {
     uint64_t malformed;    // of these: could not be read
     uint64_t replies_lost; // the client was gone or did not read
     uint64_t in_flight;    // requests accepted and not yet answered, now
+    uint64_t denied;       // refused for lack of a permission, here or by a group
 } net_counters_t;
 
 // Add its own to the counters of others. Any thread.

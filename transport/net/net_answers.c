@@ -9,6 +9,24 @@
 
 enum { TOLD_MAX = 4096 }; // refusals of a frame that say why: a reason is longer than a request
 
+void net_witness_reply (net_t *self, const net_client_t *client, const protocol_reply_t *reply)
+{
+    const protocol_request_t *request = self->request;
+    if (!request || !net_is_worth_witnessing (request->operation, reply->code)) {
+        return;
+    }
+    bool of_node = protocol_is (request->operation, PROTOCOL_KIND_PORT) ||
+                   protocol_is (request->operation, PROTOCOL_KIND_NODE);
+    const net_act_t act = {
+        .who = client->who,
+        .operation = request->operation,
+        .group_id = request->group || of_node ? request->group : self->options.default_group,
+        .code = reply->code,
+        .body = request->body,
+    };
+    net_witnessed_add (&self->replies->witnessed, &act, reply->body);
+}
+
 void net_refuse (net_t *self, const net_client_t *client, uint64_t id, int code, const char *text)
 {
     net_count (&self->counters.refused, 1);

@@ -28,7 +28,7 @@ struct net_served {
 
 // As net_counters_t.
 typedef struct {
-    atomic_uint_least64_t frames, requests, refused, busy, malformed, replies_lost;
+    atomic_uint_least64_t frames, requests, refused, busy, malformed, replies_lost, denied;
 } net_tally_t;
 
 struct net {
@@ -49,7 +49,8 @@ struct net {
     size_t others_in_flight; // as they have told at the begin of the round
     net_replies_t *replies;  // replies to be sent in this round; NULL: none
     uint32_t told;           // refusals of the frame that is being read
-    net_tally_t counters;    // written by the actor's thread only
+    const protocol_request_t *request; // being looked at; NULL: none that could be read
+    net_tally_t counters;              // written by the actor's thread only
     atomic_size_t in_flight; // accepted and not yet answered; written by the actor's thread only
     atomic_bool draining;    // new requests are refused
 };
@@ -90,6 +91,9 @@ static inline net_served_t *net_find_group (const net_t *self, uint32_t group_id
     return found ? self->groups[place] : NULL;
 }
 
+// Note how the request that is being looked at was answered, if that is worth it (net_witness.h).
+void net_witness_reply (net_t *self, const net_client_t *client, const protocol_reply_t *reply);
+
 static inline void net_reply (net_t *self, const net_client_t *client,
                               const protocol_reply_t *reply)
 {
@@ -97,6 +101,7 @@ static inline void net_reply (net_t *self, const net_client_t *client,
         self->replies = net_replies_new ();
     }
     protocol_reply_write (net_replies_frame (self->replies, client), reply);
+    net_witness_reply (self, client, reply);
 }
 
 // Answer a request with an error. `text` NULL: the code's own.

@@ -67,6 +67,7 @@ static void s_free (actor_message_t *message)
     }
     free (self->frames);
     net_answered_deinit (&self->answered);
+    net_witnessed_deinit (&self->witnessed);
     free (self);
 }
 
@@ -233,6 +234,22 @@ static void s_write_with_extras (dt_buffer_t *frame, const net_requests_t *reque
     dt_buffer_deinit (&stages);
 }
 
+static __attribute__ ((cold, noinline)) void s_witness (net_replies_t *self,
+                                                        const net_requests_t *requests, uint32_t at,
+                                                        const net_answer_t *answer)
+{
+    const net_request_t *request = &requests->items[at];
+    const net_act_t act = {
+        .who = requests->clients[request->client].who,
+        .operation = request->operation,
+        .group_id = requests->group_id,
+        .code = s_number (answer->code),
+        .index = answer->index,
+        .body = {request->body, request->body_bytes},
+    };
+    net_witnessed_add (&self->witnessed, &act, (msgpack_slice_t){answer->body, answer->body_bytes});
+}
+
 void net_replies_add (net_replies_t *self, const net_requests_t *requests, uint32_t at,
                       const net_answer_t *answer)
 {
@@ -256,6 +273,9 @@ void net_replies_add (net_replies_t *self, const net_requests_t *requests, uint3
     self->group_life = requests->group_life;
     net_answered_add (&self->answered, requests->received_ns, request->operation);
     self->net = requests->net;
+    if (net_is_worth_witnessing (request->operation, s_number (answer->code))) {
+        s_witness (self, requests, at, answer);
+    }
 }
 
 void net_replies_refuse (net_replies_t *self, const net_requests_t *requests, uint32_t from,

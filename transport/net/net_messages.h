@@ -14,6 +14,7 @@
 #include "actors/actor.h"
 #include "base/dt_blob.h"
 #include "transport/net/net_answered.h"
+#include "transport/net/net_witness.h"
 #include "transport/protocol/protocol_reply.h"
 #include "transport/transport_port.h"
 
@@ -123,6 +124,7 @@ typedef struct {
     net_answered_t answered;   // how long they took
     uint32_t group_id;         // whose requests are answered; all are of one
     uint32_t group_life;       // as the requests said
+    net_witnessed_t witnessed; // administrative and denied requests among them
 } net_replies_t;
 
 // Create an empty set of replies. Sent by net_replies_send, or freed by actor_message_free.

@@ -1,0 +1,51 @@
+#include "transport/net/net_witness.h"
+
+#include <string.h>
+
+// watch_add succeeds as a whole and answers [ [ watch, code, ... ] ... ].
+static bool s_denies_a_watch (msgpack_slice_t reply)
+{
+    msgpack_cursor_t watches;
+    msgpack_cursor_init (&watches, reply.data, reply.bytes);
+    for (uint32_t left = msgpack_cursor_array (&watches); left > 0 && watches.rc == 0; left--) {
+        const msgpack_slice_t bytes = msgpack_cursor_object (&watches, MSGPACK_DEPTH_MAX);
+        msgpack_cursor_t watch;
+        msgpack_cursor_init (&watch, bytes.data, bytes.bytes);
+        (void) msgpack_cursor_array (&watch);
+        (void) msgpack_cursor_uint (&watch);
+        if (msgpack_cursor_uint (&watch) == (uint32_t) -DT_ERR_DENIED) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void net_witnessed_add (net_witnessed_t *self, const net_act_t *request, msgpack_slice_t reply)
+{
+    self->denied += request->code == (uint32_t) -DT_ERR_DENIED ||
+                    (request->operation == PROTOCOL_WATCH_ADD && s_denies_a_watch (reply));
+    if (!net_is_administrative (request->operation)) {
+        return;
+    }
+    net_act_t act = *request;
+    act.body.data = NULL;
+    dt_buffer_append (&self->acts, &act, sizeof act);
+    dt_buffer_append (&self->acts, request->body.data, act.body.bytes);
+}
+
+void net_witnessed_tell (const net_witnessed_t *self, const net_witness_t *witness)
+{
+    for (size_t at = 0; witness->tell && at < self->acts.bytes;) {
+        net_act_t act;
+        memcpy (&act, self->acts.data + at, sizeof act);
+        act.body.data = self->acts.data + at + sizeof act;
+        at += sizeof act + act.body.bytes;
+        witness->tell (witness->argument, &act);
+    }
+}
+
+void net_witnessed_deinit (net_witnessed_t *self)
+{
+    dt_buffer_deinit (&self->acts);
+    self->denied = 0;
+}
