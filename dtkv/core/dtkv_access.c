@@ -32,6 +32,7 @@ void dtkv_access_deinit (dtkv_access_t *self)
     free (self->roles);
     free (self->principals);
     free (self->keys);
+    free (self->rules);
     *self = (dtkv_access_t){0};
 }
 
@@ -157,7 +158,8 @@ static void s_add_key (s_build_t *build, uint64_t key)
 }
 
 // Read a value's lines; who NULL: of a role. What is behind a line that cannot be read is not believed either.
-static dtkv_span_t s_read (s_build_t *build, const dtkv_node_t *node, dtkv_principal_t *who)
+static dtkv_span_t s_read (s_build_t *build, const dtkv_node_t *node, msgpack_slice_t name,
+                           dtkv_principal_t *who)
 {
     dtkv_span_t grants = {build->grants, build->grants};
     dtkv_access_line_t line;
@@ -166,6 +168,7 @@ static dtkv_span_t s_read (s_build_t *build, const dtkv_node_t *node, dtkv_princ
         .of_role = !who,
         .of_copy = who && build->self->source != 0,
     };
+    build->self->rules[build->self->rules_count++] = (dtkv_access_rule_t){name, text.left, !who};
     while (dtkv_access_text_next (&text, build->limits, &line)) {
         switch (line.kind) {
         case DTKV_ACCESS_GRANT:
@@ -206,7 +209,7 @@ bool dtkv_access_name_below (const dtkv_path_t *path, const char *directory, msg
 static void s_read_role (s_build_t *build, const dtkv_node_t *node)
 {
     const msgpack_slice_t name = s_copy (build, dtkv_node_name (node), node->name_bytes);
-    build->known[build->known_count++] = (s_role_t){name, s_read (build, node, NULL), 0};
+    build->known[build->known_count++] = (s_role_t){name, s_read (build, node, name, NULL), 0};
 }
 
 static void s_read_principal (s_build_t *build, const dtkv_node_t *node)
@@ -219,13 +222,14 @@ static void s_read_principal (s_build_t *build, const dtkv_node_t *node)
         .name_bytes = (uint32_t) name.bytes,
         .roles = {build->roles, build->roles},
     };
-    who.grants = s_read (build, node, &who);
+    who.grants = s_read (build, node, name, &who);
     who.roles.to = build->roles;
     self->principals[self->principals_count++] = who;
     if (name.bytes == strlen (DTKV_ACCESS_ANYONE) &&
         memcmp (name.data, DTKV_ACCESS_ANYONE, name.bytes) == 0) {
         who.number = DTKV_ACCESS_NOBODY;
         self->anyone = who;
+        self->has_anyone = true;
     }
 }
 
@@ -279,6 +283,9 @@ static void s_build (dtkv_access_t *self, const dtkv_tree_t *tree, const dtkv_li
     s_build_t build = {.self = self, .limits = limits};
     build.known = dt_zalloc ((roles ? roles->children.nodes : 0) + 1, sizeof *build.known);
     self->principals = dt_zalloc ((who ? who->children.nodes : 0) + 1, sizeof self->principals[0]);
+    self->rules = dt_zalloc ((size_t) (roles ? roles->children.nodes : 0) +
+                                 (who ? who->children.nodes : 0) + 1,
+                             sizeof self->rules[0]);
     s_read_all (&build, roles, s_read_role);
     s_read_all (&build, who, s_read_principal);
     free (build.known);
@@ -332,6 +339,19 @@ const dtkv_principal_t *dtkv_access_who (const dtkv_access_t *self, uint64_t key
     }
     const s_slot_t *slot = self->keys_capacity > 0 ? s_slot (self, key) : NULL;
     return slot && slot->key ? &self->principals[slot->who] : &self->anyone;
+}
+
+const dtkv_principal_t *dtkv_access_numbered (const dtkv_access_t *self, uint64_t number)
+{
+    if (number == DTKV_ACCESS_LOCAL || number == DTKV_ACCESS_NOBODY) {
+        return dtkv_access_who (self, number);
+    }
+    for (uint32_t i = 0; i < self->principals_count; i++) {
+        if (self->principals[i].number == number) {
+            return &self->principals[i];
+        }
+    }
+    return NULL;
 }
 
 bool dtkv_access_may_anything (const dtkv_principal_t *who)

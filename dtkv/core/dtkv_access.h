@@ -54,6 +54,13 @@ typedef struct {
     dtkv_span_t roles;  // of which he has all grants
 } dtkv_principal_t;
 
+// A value below `@access.roles` or `@access.who`, as it was when the index was built.
+typedef struct {
+    msgpack_slice_t name; // in the index's text
+    msgpack_slice_t text; // the same
+    bool is_role;
+} dtkv_access_rule_t;
+
 typedef struct {
     bool in_force;
     uint32_t source;       // group of whose rules these are a copy; 0: its own
@@ -68,6 +75,9 @@ typedef struct {
     struct dtkv_access_slot *keys; // owned: hash table of keys' numbers
     uint32_t keys_capacity;        // power of 2
     dtkv_principal_t anyone;
+    bool has_anyone;           // there is a principal of that name
+    dtkv_access_rule_t *rules; // owned: the roles, then the principals, each in the order of names
+    uint32_t rules_count;
 } dtkv_access_t; // all zero: not in force
 
 void dtkv_access_deinit (dtkv_access_t *self);
@@ -90,6 +100,10 @@ void dtkv_access_each_key (const struct dtkv_tree *tree, const dtkv_limits_t *li
 // Who a number of a message or an entry stands for: DTKV_ACCESS_NOBODY, DTKV_ACCESS_LOCAL or a
 // key's. Whoever has a key that no principal has is anyone. Never NULL; valid until the next build.
 const dtkv_principal_t *dtkv_access_who (const dtkv_access_t *self, uint64_t key);
+
+// The principal that has a number, as sessions and nodes keep it. NULL: it was removed. Takes time in
+// proportion to the number of principals.
+const dtkv_principal_t *dtkv_access_numbered (const dtkv_access_t *self, uint64_t number);
 
 // Has he any right at all?
 bool dtkv_access_may_anything (const dtkv_principal_t *who);

@@ -84,6 +84,7 @@ static void s_begin (dtkv_audit_t *self, const dtkv_applied_t *applied, const ch
     dt_buffer_clear (line);
     dt_buffer_clear (&self->operations);
     dt_buffer_clear (&self->codes);
+    dt_buffer_append (line, self->act.data, self->act.bytes);
     s_text (line, "{\"time\":\"");
     s_time (self, applied->entry->wall_ms);
     s_field (line, "\",\"group\":", self->group_id);
@@ -360,6 +361,7 @@ void dtkv_audit_deinit (dtkv_audit_t *self)
 {
     dt_buffer_deinit (&self->gone);
     dt_buffer_deinit (&self->ranges);
+    dt_buffer_deinit (&self->act);
     dt_buffer_deinit (&self->line);
     dt_buffer_deinit (&self->operations);
     dt_buffer_deinit (&self->codes);
@@ -378,6 +380,11 @@ void dtkv_audit_note_in_range (dtkv_audit_t *self, const uint8_t *path, uint32_t
 void dtkv_audit_end_range (dtkv_audit_t *self)
 {
     s_note_path (&self->ranges, (const uint8_t *) "", 0);
+}
+
+void dtkv_audit_note_act (dtkv_audit_t *self, const dtkv_act_t *act)
+{
+    dtkv_act_write (&self->act, act);
 }
 
 // Clients say all the time that they and their locks are still there.
@@ -403,6 +410,7 @@ void dtkv_audit_tell (dtkv_audit_t *self, const dtkv_applied_t *applied,
     }
     dt_buffer_clear (&self->gone);
     dt_buffer_clear (&self->ranges);
+    dt_buffer_clear (&self->act);
 }
 
 static void s_write_place (dt_buffer_t *out, uint32_t group_id, uint64_t index, uint64_t wall_ms)

@@ -21,6 +21,8 @@
 // another one as `rules_copy`. What goes with a session stands in
 // its `session_close`. Whatever only keeps a session or a lock alive has no line.
 //
+// An administrative entry has a second line directly before its own: see dtkv_act.h.
+//
 // Two kinds of lines differ from node to node. With `missing_from` one stands for entries that have
 // no lines here: this is the first and `index` the last. With `complete` it says that none is
 // missing up to `index`, though the last ones may have had nothing to tell.
@@ -34,6 +36,7 @@
 
 #include "base/dt_buffer.h"
 #include "base/dt_calendar.h"
+#include "dtkv/core/dtkv_act.h"
 #include "dtkv/core/dtkv_limits.h"
 #include "raft/machine/dt_machine.h"
 #include "transport/protocol/msgpack_cursor.h"
@@ -53,7 +56,7 @@ typedef struct dtkv_audit dtkv_audit_t;
 struct dtkv_audit {
     uint32_t group_id;
     uint64_t known; // entries up to this one have their lines, or nobody can say what they did
-    // Take the line of an entry. `known` is that entry.
+    // Take the line of an entry, after that of its act if it has one. `known` is that entry.
     void (*take) (dtkv_audit_t *self, const uint8_t *line, size_t bytes);
     // The state is that of a snapshot: there will be no lines behind `known` up to this entry.
     void (*skip) (dtkv_audit_t *self, uint64_t index);
@@ -61,6 +64,7 @@ struct dtkv_audit {
     dt_buffer_t gone;   // paths of what ended while an entry was applied: length (4 bytes), path
     dt_buffer_t ranges; // the same of what went with ranges; an empty path ends each of them
     size_t ranges_told; // bytes of that
+    dt_buffer_t act;    // the line of the entry as an administrative act; empty: it is none
     dt_buffer_t line;   // being written
     dt_buffer_t operations;
     dt_buffer_t codes;
@@ -79,6 +83,9 @@ void dtkv_audit_note_in_range (dtkv_audit_t *self, const uint8_t *path, uint32_t
 
 // A range was removed, with the values that were noted since the one before, or with none.
 void dtkv_audit_end_range (dtkv_audit_t *self);
+
+// The entry that is being applied is an administrative act.
+void dtkv_audit_note_act (dtkv_audit_t *self, const dtkv_act_t *act);
 
 // An entry was applied: have its line taken, if it has one and is not known.
 void dtkv_audit_tell (dtkv_audit_t *self, const dtkv_applied_t *applied,

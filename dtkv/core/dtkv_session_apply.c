@@ -115,6 +115,15 @@ static int s_open_as (dtkv_store_t *self, const dt_entry_t *entry, const dtkv_re
     return s_open (self, request->number, entry->index, request->lease_ms);
 }
 
+// The audit names the owner, who cannot be looked up once the session is gone.
+static void s_note_closing (dtkv_store_t *self, const dt_entry_t *entry, uint64_t id)
+{
+    const dtkv_session_t *session = dtkv_sessions_find (&self->sessions, id, self->cluster_time_ms);
+    if (session) {
+        self->closing = (dtkv_closing_t){entry->index, id, session->principal};
+    }
+}
+
 // They are carried out under no session, whatever the entry says.
 int dtkv_store_apply_session (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *body)
 {
@@ -128,6 +137,9 @@ int dtkv_store_apply_session (dtkv_store_t *self, const dt_entry_t *entry, dt_bu
     if (!code && entry->operation == PROTOCOL_SESSION_OPEN_AS) {
         code = s_open_as (self, entry, &request);
         return code ? s_answer_nil (body, code) : s_answer (body, request.number, request.lease_ms);
+    }
+    if (!code && entry->operation == PROTOCOL_SESSION_CLOSE) {
+        s_note_closing (self, entry, request.number);
     }
     dtkv_session_t *session = code ? NULL : s_find (self, request.number);
     if (!session) {

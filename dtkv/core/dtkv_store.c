@@ -61,6 +61,8 @@ dtkv_store_t *dtkv_store_new (const dtkv_store_options_t *options)
     self->group_id = options->group_id;
     self->tree.history = options->history_bytes_max ? &self->history : NULL;
     self->tree.audit = options->audit;
+    self->on_act = options->on_act;
+    self->act_argument = options->act_argument;
     self->why = dt_zalloc (1, sizeof *self->why);
     self->pasts = dt_zalloc (1, sizeof *self->pasts);
     dtkv_access_build (&self->access, &self->tree, &self->usual);
@@ -342,10 +344,21 @@ static void s_tell_audit (const dtkv_store_t *self, const dt_entry_t *entry,
     dtkv_audit_tell (self->tree.audit, &applied, &self->limits);
 }
 
+// Rules out most entries without a look at their payload. An operation that needs only the right to
+// write is administrative only if it fails, or if it changes rules or quotas.
+static bool s_may_be_act (const dtkv_store_t *self, uint16_t operation, int code)
+{
+    bool usual = protocol_rows[operation % PROTOCOL_ROWS].right == PROTOCOL_RIGHT_WRITE;
+    return !usual || (code != DTKV_SUCCESS && code != DTKV_SUCCESS_OVERWRITE) ||
+           self->access.built_from != self->tree.access_changes ||
+           self->tree.quotas.built_from != self->tree.quota_changes;
+}
+
 int dtkv_store_apply (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *body,
                       dtkv_outcome_t *outcome)
 {
     const size_t start = body->bytes;
+    const dt_entry_t *const sent = entry;
     dt_entry_t resolved;
     dt_assert (entry->index > self->applied_index);
     dt_buffer_clear (self->why);
@@ -377,6 +390,10 @@ int dtkv_store_apply (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
         dtkv_store_write_once (self, entry, body, outcome);
     } else {
         outcome->code = dtkv_store_write (self, entry, body);
+    }
+    if (__builtin_expect (s_may_be_act (self, entry->operation, outcome->code), 0)) {
+        dtkv_store_tell_act (self, entry, sent->proven ? sent->principal : DTKV_ACCESS_NOBODY,
+                             outcome);
     }
     if (__builtin_expect (self->tree.audit != NULL, 0)) {
         s_tell_audit (self, entry, outcome,
@@ -533,10 +550,9 @@ static uint64_t s_forgotten (const dtkv_store_t *self)
 static uint64_t s_digest (const dtkv_store_t *self, uint64_t applied_index,
                           uint64_t cluster_time_ms)
 {
-    return dtkv_digest_state (dtkv_tree_digest ((dtkv_tree_t *) &self->tree) + s_agreed (self) +
-                                  s_forgotten (self),
-                              dtkv_sessions_digest ((dtkv_sessions_t *) &self->sessions),
-                              applied_index, cluster_time_ms);
+    return dtkv_digest_state (
+        dtkv_tree_digest ((dtkv_tree_t *) &self->tree) + s_agreed (self) + s_forgotten (self),
+        dtkv_sessions_digest ((dtkv_sessions_t *) &self->sessions), applied_index, cluster_time_ms);
 }
 
 uint64_t dtkv_store_digest (const dtkv_store_t *self)

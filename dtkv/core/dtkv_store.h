@@ -16,6 +16,7 @@
 
 #include "base/dt_buffer.h"
 #include "dtkv/core/dtkv_access.h"
+#include "dtkv/core/dtkv_act.h"
 #include "dtkv/core/dtkv_agreed.h"
 #include "dtkv/core/dtkv_history.h"
 #include "dtkv/core/dtkv_limits.h"
@@ -40,6 +41,8 @@ typedef struct {
     void *command_argument;
     uint32_t group_id;        // of a command: by which rules name it (`write group:103`)
     struct dtkv_audit *audit; // borrowed: hears what entries did (dtkv_audit.h); NULL: nobody does
+    dtkv_act_fn *on_act;      // takes administrative entries if there is no audit; may be NULL
+    void *act_argument;
 } dtkv_store_options_t;
 
 // How an entry ended.
@@ -64,6 +67,11 @@ void dtkv_store_destroy (dtkv_store_t **self_p);
 // applied index and cluster time.
 int dtkv_store_apply (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *body,
                       dtkv_outcome_t *outcome);
+
+// Find open sessions whose principal was removed from the access rules, by the newest rules that the
+// store was told of. Writes at most count_max ids and returns their number. The store does not end
+// these sessions by itself, because older versions would not: the leader closes them by entries.
+uint32_t dtkv_store_orphans (const dtkv_store_t *self, uint64_t *session_ids, uint32_t count_max);
 
 // Follow what the members agreed on by the entry just applied.
 void dtkv_store_agree (dtkv_store_t *self, const dtkv_agreed_t *agreed);

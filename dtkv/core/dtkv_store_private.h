@@ -1,5 +1,5 @@
-// dtkv_store_private - the store's insides, for dtkv_store.c, dtkv_session_apply.c, dtkv_snapshot.c
-// and dtkv_restore.c.
+// dtkv_store_private - the store's insides, for dtkv_store*.c, dtkv_session_apply.c,
+// dtkv_snapshot.c and dtkv_restore.c.
 
 #ifndef DTKV_STORE_PRIVATE_H
 #define DTKV_STORE_PRIVATE_H
@@ -9,6 +9,13 @@
 #include "dtkv/core/dtkv_snapshot.h"
 #include "dtkv/core/dtkv_store.h"
 #include "dtkv/core/dtkv_tree.h"
+
+// The session that an entry closed or tried to close. It is not a part of the state.
+typedef struct {
+    uint64_t index;      // of the entry; 0: none has yet
+    uint64_t session_id; // of a session that was open then
+    uint64_t principal;  // whose session it was
+} dtkv_closing_t;
 
 struct dtkv_store {
     dtkv_limits_t limits; // in force
@@ -31,6 +38,9 @@ struct dtkv_store {
     uint64_t applied_index;
     uint64_t cluster_time_ms;
     dtkv_snapshot_t *snapshot; // borrowed: the one under way, or NULL
+    dtkv_act_fn *on_act;       // as the options say
+    void *act_argument;
+    dtkv_closing_t closing; // by the last session_close
 };
 
 // Read the rules again if anything of them has changed.
@@ -60,5 +70,10 @@ void dtkv_store_write_once (dtkv_store_t *self, const dt_entry_t *entry, dt_buff
 
 // Open, close or keep alive a session. As dtkv_store_write.
 int dtkv_store_apply_session (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *body);
+
+// Report the entry that was just applied if it is an administrative act (dtkv_store_acts.c). Call it
+// before the access index is renewed. key: what the sender's connection proved.
+void dtkv_store_tell_act (const dtkv_store_t *self, const dt_entry_t *entry, uint64_t key,
+                          const dtkv_outcome_t *outcome);
 
 #endif // DTKV_STORE_PRIVATE_H
