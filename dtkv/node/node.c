@@ -16,6 +16,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/core/dtkv_level.h"
 #include "dtkv/core/dtkv_room.h"
+#include "dtkv/node/node_acts.h"
 #include "dtkv/node/node_groups.h"
 #include "dtkv/node/node_hosts.h"
 #include "dtkv/node/node_keys.h"
@@ -64,6 +65,7 @@ struct node {
     int64_t trim_ns;              // when to give back what the start took; 0: not known yet
     raft_memory_t memory;         // of the groups' states
     node_audit_t *audit;          // NULL: nobody wants to know who changed what
+    node_acts_t *acts;            // records administrative acts
     dtkv_history_share_t history; // memory of their last changes
 };
 
@@ -164,9 +166,9 @@ static dt_machine_t *s_new_machine (void *argument, uint32_t group_id,
 {
     node_t *self = argument;
     dtkv_audit_t *audit = self->audit ? node_audit_of_group (self->audit, group_id) : NULL;
-    return node_machine_new (
-        self->config, group_id, settings, self->env,
-        &(node_machine_shares_t){&self->history, &self->memory, audit, self->rules.board});
+    return node_machine_new (self->config, group_id, settings, self->env,
+                             &(node_machine_shares_t){&self->history, &self->memory, audit,
+                                                      self->rules.board, self->acts});
 }
 
 // Any thread.
@@ -275,6 +277,7 @@ static void s_new_node (node_t *self)
         .lacks_machine = s_lacks_machine,
         .machine_argument = self,
         .talk = node_machine_talk,
+        .witness = {self->acts, node_acts_take_request},
         .trail = self->audit ? node_audit_trail (self->audit) : (raft_trail_t){0},
         .guard = rules_board_guard (self->rules.board),
         .settings = self->config->steered ? *self->config->steered : (raft_node_settings_t){0},
@@ -333,6 +336,7 @@ static int s_start (node_t *self)
                  self->config->node_id, (unsigned long long) self->cluster_id,
                  self->config->data_dir, self->ports.service);
     node_rules_init (&self->rules, self->ports.judge, &self->node);
+    self->acts = node_acts_new (self->env, self->audit, self->rules.board);
     s_new_node (self);
     actor_system_start (self->hosts.system);
     return 0;
@@ -346,6 +350,7 @@ static void s_free (node_t **self_p)
     node_t *self = *self_p;
     *self_p = NULL;
     raft_node_destroy (&self->node);
+    node_acts_destroy (&self->acts);
     node_audit_close (&self->audit);
     node_hosts_close (&self->hosts);
     node_rules_deinit (&self->rules);
@@ -443,6 +448,7 @@ int node_watch (node_t *self)
         self->trim_ns = INT64_MAX;
         dt_heap_trim ();
     }
+    node_acts_watch (self->acts);
     return actor_system_watch (self->hosts.system);
 }
 
@@ -508,6 +514,13 @@ int node_change_group (node_t *self, uint32_t operation, uint32_t group_id,
         raft_keeper_ask (raft_node_keeper (self->node), &question);
         rc = question.rc;
         snprintf (why->text, sizeof why->text, "%s", question.text);
+        node_acts_take_request (self->acts, &(net_act_t){
+                                                .who = DTKV_ACCESS_LOCAL,
+                                                .operation = operation,
+                                                .group_id = group_id,
+                                                .code = (uint32_t) abs (rc),
+                                                .body = {body.data, body.bytes},
+                                            });
     }
     dt_buffer_deinit (&body);
     return rc;

@@ -10,6 +10,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
+#include "base/dt_file_watch_posix.h"
 #include "base/dt_memory.h"
 #include "dtkv/node/node_audit_file.h"
 
@@ -20,6 +21,7 @@ enum {
     KEPT_BYTES = 256 * 1024,          // memory of a quiet node
     GATHER_US = 2000,                 // one write for the lines of so long
     RETRY_MS = 1000,
+    WATCH_MS = 1000, // between looks at a file that nothing is written to
     CLOSE_MS = 5000,
 };
 
@@ -59,6 +61,8 @@ struct node_audit {
     atomic_bool ended;
     // The thread alone uses these once it runs.
     int fd;
+    dt_file_watch_t watch;    // whether that is still the file at `path`
+    bool lacks_file;          // it is not, and the log has said that a new one cannot be made
     node_audit_trail_t trail; // what the file holds
     dt_buffer_t batch;        // lines being written
     size_t done;              // bytes of them
@@ -207,7 +211,37 @@ static void s_begin_file (node_audit_t *self)
     self->done = 0;
 }
 
+// Somebody else may have put the new file there. Our first line must not be glued to its last one.
+static void s_end_last_line (node_audit_t *self, int fd)
+{
+    char last = '\n';
+    off_t bytes = lseek (fd, 0, SEEK_END);
+    if (bytes > 0 && pread (fd, &last, 1, bytes - 1) == 1 && last != '\n' &&
+        write (fd, "\n", 1) != 1) {
+        s_fail (self, "cannot write", errno);
+    }
+}
+
 // What was taken before is in the old file, or else begins the new one.
+static void s_change_file (node_audit_t *self, int fd)
+{
+    s_end_last_line (self, fd);
+    // A line of which the old file took a part only goes to the new one. The new file says where
+    // this one ends: that has to be true after a power cut, too.
+    size_t begun = self->trail.begun.bytes;
+    if ((begun > 0 && ftruncate (self->fd, lseek (self->fd, 0, SEEK_END) - (off_t) begun) != 0) ||
+        fdatasync (self->fd) != 0) {
+        s_fail (self, "cannot finish the old", errno);
+    }
+    self->done -= begun;
+    node_audit_trail_rest (&self->trail);
+    close (self->fd);
+    self->fd = fd;
+    self->watch = (dt_file_watch_t){0};
+    self->lacks_file = false;
+    s_begin_file (self);
+}
+
 static void s_reopen (node_audit_t *self)
 {
     const char *why;
@@ -220,19 +254,52 @@ static void s_reopen (node_audit_t *self)
                       self->path, why);
         return;
     }
-    // A line of which the old file took a part only goes to the new one. The new file says where
-    // this one ends: that has to be true after a power cut, too.
-    size_t begun = self->trail.begun.bytes;
-    if ((begun > 0 && ftruncate (self->fd, lseek (self->fd, 0, SEEK_END) - (off_t) begun) != 0) ||
-        fdatasync (self->fd) != 0) {
-        s_fail (self, "cannot finish the old", errno);
-    }
-    self->done -= begun;
-    node_audit_trail_rest (&self->trail);
-    close (self->fd);
-    self->fd = fd;
-    s_begin_file (self);
+    s_change_file (self, fd);
     dt_log_info (self->env, s_part, "%s goes on in a new file", self->path);
+}
+
+// The new file shows that it does not follow an ordinary rotation.
+static void s_note_deletion (node_audit_t *self)
+{
+    static const char details[] = "the previous audit file was deleted or replaced while in use";
+    dtkv_act_write (&self->batch, &(dtkv_act_t){
+                                      .wall_ms = (uint64_t) self->env->wall_ms (self->env),
+                                      .operation = "audit_file_lost",
+                                      .details = {(const uint8_t *) details, sizeof details - 1},
+                                  });
+}
+
+// Create the file again if somebody deleted, replaced or moved it. False: it is deleted and there is
+// no new one, so lines have to wait in memory.
+static bool s_follow_file (node_audit_t *self)
+{
+    const char *why;
+    int64_t now_ns = self->env->now_ns (self->env);
+    atomic_store (&self->busy_from_ns, now_ns);
+    dt_file_fate_t fate = dt_file_watch (&self->watch, self->fd, self->path, now_ns);
+    atomic_store (&self->busy_from_ns, 0);
+    if (fate == DT_FILE_IN_PLACE) {
+        return true;
+    }
+    int fd = node_audit_file_open (self->path, &why);
+    if (fd >= 0) {
+        s_change_file (self, fd);
+        if (fate == DT_FILE_DELETED) {
+            s_note_deletion (self);
+        }
+        dt_log_warn (self->env, s_part, "audit file %s was %s; it was created again", self->path,
+                     dt_file_fate_text (fate));
+        return true;
+    }
+    if (!self->lacks_file) {
+        self->lacks_file = true;
+        dt_log_error (self->env, s_part, "audit file %s was %s and cannot be created again: %s",
+                      self->path, dt_file_fate_text (fate), why);
+    }
+    if (fate == DT_FILE_DELETED) {
+        atomic_store (&self->failing, true);
+    }
+    return fate != DT_FILE_DELETED;
 }
 
 // The disk takes lines again: say which ones it did not.
@@ -314,8 +381,8 @@ static s_task_t s_fetch (node_audit_t *self)
     if (stuck && !self->reopens && !self->ends) {
         s_wait_ms (self, RETRY_MS);
     }
-    while (!stuck && !s_has_task (self)) {
-        pthread_cond_wait (&self->changed, &self->lock);
+    if (!stuck && !s_has_task (self)) {
+        s_wait_ms (self, WATCH_MS);
     }
     const s_task_t task = {self->reopens, self->syncs, self->ends};
     self->reopens = false;
@@ -349,13 +416,15 @@ static void *s_run (void *argument)
     (void) s_write (self); // what a new file begins with
     for (;;) {
         s_task_t task = s_fetch (self);
-        bool good = s_write (self);
+        bool good = s_follow_file (self) && s_write (self);
         if (task.reopens) {
             s_reopen (self);
-            good = s_write (self);
+            good = s_follow_file (self) && s_write (self);
         }
         bool much = self->batch_end - atomic_load (&self->synced) > SYNC_BYTES;
-        good = good && (!(task.syncs || much) || s_sync (self));
+        // An empty batch proves nothing about a disk that has failed; a sync does.
+        bool syncs = task.syncs || much || atomic_load (&self->failing);
+        good = good && (!syncs || s_sync (self));
         if (good && atomic_load (&self->failing)) {
             s_recover (self);
             atomic_store (&self->failing, false);
@@ -376,6 +445,23 @@ static bool s_is_stuck (node_audit_t *self)
     int64_t from_ns = atomic_load (&self->busy_from_ns);
     return atomic_load (&self->failing) ||
            (from_ns != 0 && self->env->now_ns (self->env) - from_ns > HANGS_NS);
+}
+
+bool node_audit_take_act (node_audit_t *self, const dtkv_act_t *act)
+{
+    dt_buffer_t line = {0};
+    dtkv_act_write (&line, act);
+    pthread_mutex_lock (&self->lock);
+    bool fits = self->waiting.bytes + line.bytes <= WAITING_BYTES;
+    if (fits) {
+        s_append (self, line.data, line.bytes);
+        self->syncs = true;
+    } else {
+        atomic_fetch_add (&self->lines_lost, 1);
+    }
+    pthread_mutex_unlock (&self->lock);
+    dt_buffer_deinit (&line);
+    return fits && !s_is_stuck (self);
 }
 
 static bool s_has_room (void *context)

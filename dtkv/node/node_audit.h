@@ -6,6 +6,8 @@
 //
 // Machines wait for a disk that is slow, but not for one that fails or hangs: then lines are kept
 // in memory up to a bound. The file says which ones are missing as soon as it takes some again.
+//
+// A file that is deleted, replaced or moved is created again without a signal.
 
 #ifndef NODE_AUDIT_H
 #define NODE_AUDIT_H
@@ -35,6 +37,10 @@ int node_audit_open (node_audit_t **self_p, const node_audit_options_t *options)
 
 // Where the lines of a group go. It lives as long as this. Any thread.
 dtkv_audit_t *node_audit_of_group (node_audit_t *self, uint32_t group_id);
+
+// Take the line of an act that is not a log entry. It is synced at once, because no replay can write
+// it again. False: the file fails at present, so the line may never reach it. Any thread.
+bool node_audit_take_act (node_audit_t *self, const dtkv_act_t *act);
 
 // What raft asks before it applies more, and before a snapshot counts.
 raft_trail_t node_audit_trail (node_audit_t *self);

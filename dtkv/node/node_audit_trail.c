@@ -19,6 +19,7 @@ void node_audit_trail_rest (node_audit_trail_t *self)
 {
     dt_buffer_clear (&self->begun);
     self->ended = false;
+    self->unpaired = 0;
 }
 
 // Where a group stands, or would.
@@ -127,8 +128,17 @@ static void s_take_line (node_audit_trail_t *self, const uint8_t *line, size_t b
 {
     uint32_t group_id;
     uint64_t index;
-    self->sound += bytes;
-    if (dtkv_audit_read_place (line, bytes - 1, &group_id, &index)) {
+    bool of_entry = false;
+    bool is_act = dtkv_act_is_line (line, bytes, &of_entry);
+    if (of_entry) { // if a crash tore the next line, the replay writes both again
+        self->unpaired += bytes;
+        return;
+    }
+    self->sound += self->unpaired + bytes;
+    self->unpaired = 0;
+    if (is_act) {
+        self->lines++;
+    } else if (dtkv_audit_read_place (line, bytes - 1, &group_id, &index)) {
         self->lines++;
         s_note (self, group_id, index);
     } else if (bytes > sizeof s_first && memcmp (line, s_first, strlen (s_first)) == 0) {

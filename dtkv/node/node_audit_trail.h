@@ -8,7 +8,8 @@
 //     directory  id of the data directory whose groups these are
 //     after      group, and the last entry of it that has its line in an earlier file
 //
-// So the newest file alone tells where to go on. The other lines: dtkv/core/dtkv_audit.h.
+// So the newest file alone tells where to go on. The other lines: dtkv/core/dtkv_audit.h and
+// dtkv/core/dtkv_act.h.
 
 #ifndef NODE_AUDIT_TRAIL_H
 #define NODE_AUDIT_TRAIL_H
@@ -36,6 +37,7 @@ typedef struct {
     uint64_t directory_id; // 0: not known
     uint64_t lines;        // of this format
     uint64_t sound;        // bytes up to the end of the last whole line
+    uint64_t unpaired;     // bytes after those: an act's line, whose entry's line has not come yet
     bool ended;            // a zero byte: a power cut left nothing from here on
     bool newer;            // a later version wrote this
     dt_buffer_t begun;     // owned: a line whose end did not come yet

@@ -125,6 +125,8 @@ dt_machine_t *node_machine_new (const node_config_t *config, uint32_t group_id,
     store.group_id = group_id;
     store.history_share = shares ? shares->history : NULL;
     store.audit = shares ? shares->audit : NULL;
+    store.on_act = shares && shares->acts ? node_acts_take_entry : NULL;
+    store.act_argument = shares ? shares->acts : NULL;
     const dt_server_machine_t *custom = s_choose (config, group_id, wanted, env);
     if (custom) {
         dt_machine_t *inner = custom->create (custom->argument);

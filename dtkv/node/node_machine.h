@@ -6,6 +6,7 @@
 #include "dtkv/core/dtkv_audit.h"
 #include "dtkv/core/dtkv_history.h"
 #include "dtkv/machine/rules_board.h"
+#include "dtkv/node/node_acts.h"
 #include "dtkv/node/node_config.h"
 #include "raft/group/raft_memory.h"
 #include "raft/machine/raft_machine_actor.h"
@@ -17,6 +18,7 @@ typedef struct {
     raft_memory_t *memory; // what states take is counted there
     dtkv_audit_t *audit;   // the group's: hears what is done; NULL: nobody does
     rules_board_t *rules;  // of who may do what
+    node_acts_t *acts;     // records administrative entries if there is no audit; may be NULL
 } node_machine_shares_t;
 
 // Are the application's machines sound? DT_ERR_USAGE: *why says what is wrong.

@@ -1,4 +1,6 @@
 dt_test (test_node_audit SOURCES test_node_audit.c LINK dt_node)
+dt_test (test_node_acts SOURCES test_node_acts.c LINK dt_node)
+dt_test (test_node_audit_snapshot SOURCES test_node_audit_snapshot.c LINK dt_node dt_client)
 dt_fuzz (fuzz_node_audit SOURCES fuzz_node_audit.c LINK dt_node)
 dt_test (test_node_config SOURCES test_node_config.c LINK dt_node)
 dt_test (test_node_memory SOURCES test_node_memory.c LINK dt_node)

@@ -106,6 +106,20 @@ START_TEST (a_torn_last_line_is_cut)
 }
 END_TEST
 
+#define ACT(entry)                                                                                 \
+    "{\"time\":\"2026-01-01T00:00:00.000Z\",\"act\":\"put\",\"group\":1,\"entry\":" #entry         \
+    ",\"x\":1}\n"
+
+START_TEST (the_line_of_an_act_is_cut_with_the_torn_line_of_its_entry)
+{
+    static const char text[] =
+        FIRST "\"after\":[]}\n" ACT (3) LINE (1, 3) ACT (0) ACT (4) LINE (1, 4);
+    s_write ("", text, sizeof text - 1 - 10);
+    s_expect (0xaa, 3, 0);
+    ck_assert_str_eq (s_content (), FIRST "\"after\":[]}\n" ACT (3) LINE (1, 3) ACT (0));
+}
+END_TEST
+
 START_TEST (behind_the_first_zero_a_power_cut_left_nothing_sure)
 {
     static const char text[] = FIRST "\"after\":[]}\n" LINE (1, 3) "\0\0\0\0\n" LINE (1, 9);
@@ -295,6 +309,18 @@ START_TEST (a_disk_that_fails_holds_up_nothing_and_what_did_not_fit_is_said)
 }
 END_TEST
 
+START_TEST (a_line_that_follows_the_deletion_of_the_file_is_in_the_next_one)
+{
+    node_audit_t *audit;
+    ck_assert_int_eq (s_open (&audit, 1), 0);
+    ck_assert_int_eq (unlink (s_path), 0);
+    s_tell (node_audit_of_group (audit, 1), 5);
+    node_audit_close (&audit);
+    ck_assert_ptr_nonnull (strstr (s_content (), "\"index\":5}\n"));
+    s_expect (1, 5, 0);
+}
+END_TEST
+
 START_TEST (nothing_is_lost_or_doubled_while_files_are_rotated)
 {
     enum { FILES = 20, LINES = 500 };
@@ -342,6 +368,7 @@ int main (void)
     tcase_add_checked_fixture (tcase, s_begin, s_end);
     tcase_add_test (tcase, a_trail_is_read_the_same_in_pieces_of_any_size);
     tcase_add_test (tcase, a_torn_last_line_is_cut);
+    tcase_add_test (tcase, the_line_of_an_act_is_cut_with_the_torn_line_of_its_entry);
     tcase_add_test (tcase, behind_the_first_zero_a_power_cut_left_nothing_sure);
     tcase_add_test (tcase, a_file_that_is_no_audit_trail_stays_as_it_is);
     tcase_add_test (tcase, lines_of_a_later_version_are_left_alone);
@@ -352,6 +379,7 @@ int main (void)
     tcase_add_test (tcase, what_a_snapshot_hides_is_said);
     tcase_add_test (tcase, entries_without_lines_are_not_missing_behind_a_snapshot);
     tcase_add_test (tcase, a_disk_that_fails_holds_up_nothing_and_what_did_not_fit_is_said);
+    tcase_add_test (tcase, a_line_that_follows_the_deletion_of_the_file_is_in_the_next_one);
     tcase_add_test (tcase, nothing_is_lost_or_doubled_while_files_are_rotated);
     Suite *suite = suite_create ("node_audit");
     suite_add_tcase (suite, tcase);

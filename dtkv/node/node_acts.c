@@ -1,0 +1,282 @@
+#include "dtkv/node/node_acts.h"
+
+#include <inttypes.h>
+#include <pthread.h>
+#include <stdlib.h>
+
+#include "base/dt_error.h"
+#include "base/dt_escape.h"
+#include "base/dt_memory.h"
+#include "dtkv/node/node_acts_limit.h"
+#include "transport/protocol/protocol_admin.h"
+#include "transport/protocol/protocol_code.h"
+
+enum {
+    DOWNLOADS = 32,    // snapshots that are remembered as being fetched
+    NAME_BYTES = 200,  // of a principal in a line of the log
+    PIECE_BYTES = 600, // of details in a line of the log
+};
+
+// A client that fetches a snapshot, piece by piece.
+typedef struct {
+    uint64_t who;
+    uint64_t index;
+    uint32_t group_id;
+} s_download_t;
+
+struct node_acts {
+    const dt_env_t *env;     // borrowed
+    node_audit_t *audit;     // borrowed; NULL: acts go to the log
+    rules_board_t *rules;    // borrowed
+    uint64_t started_ms;     // wall clock
+    pthread_mutex_t lock;    // of what follows
+    node_acts_limit_t limit; // of refusals
+    s_download_t downloads[DOWNLOADS];
+    uint32_t next_download; // the one to be replaced next
+};
+
+// --- where lines go ------------------------------------------------------------------------------
+
+static void s_write_heading (dt_buffer_t *out, const dtkv_act_t *act)
+{
+    const char *result = protocol_code_name (act->code);
+    dt_escape (out, act->name.data, act->name.bytes, "");
+    out->bytes = out->bytes < NAME_BYTES ? out->bytes : NAME_BYTES;
+    if (act->key > DTKV_ACCESS_LOCAL) {
+        dt_buffer_printf (out, " (key %016" PRIx64 ")", act->key);
+    }
+    dt_buffer_printf (out, "%s%s", out->bytes > 0 ? ": " : "", act->operation);
+    if (act->group_id) {
+        dt_buffer_printf (out, ", group %" PRIu32, act->group_id);
+    }
+    if (dtkv_act_is_done (act->code)) {
+        dt_buffer_printf (out, ": done");
+    } else {
+        dt_buffer_printf (out, ": failed with %s", result ? result : "an unknown code");
+    }
+}
+
+// Refusals have another level than acts. The log thins each level by itself, so they cannot crowd
+// acts out. Long details take several lines.
+static void s_log (const node_acts_t *self, const dtkv_act_t *act)
+{
+    dt_buffer_t heading = {0};
+    dt_buffer_t details = {0};
+    s_write_heading (&heading, act);
+    dt_escape (&details, act->details.data, act->details.bytes, "");
+    size_t at = 0;
+    do {
+        size_t bytes = details.bytes - at < PIECE_BYTES ? details.bytes - at : PIECE_BYTES;
+        while (at + bytes < details.bytes && (details.data[at + bytes] & 0xc0) == 0x80) {
+            bytes--; // not in the middle of a character
+        }
+        dt_log (self->env, dtkv_act_is_done (act->code) ? DT_LOG_INFO : DT_LOG_WARN, "audit",
+                "%.*s%s%.*s", (int) heading.bytes, (const char *) heading.data,
+                at > 0      ? " (continued): "
+                : bytes > 0 ? ": "
+                            : "",
+                (int) bytes, bytes > 0 ? (const char *) details.data + at : "");
+        at += bytes;
+    } while (at < details.bytes);
+    dt_buffer_deinit (&heading);
+    dt_buffer_deinit (&details);
+}
+
+// While the audit file fails, its lines exist in memory only. No replay could bring this one back,
+// so the log gets it too.
+static void s_record (const node_acts_t *self, const dtkv_act_t *act)
+{
+    if (!self->audit || !node_audit_take_act (self->audit, act)) {
+        s_log (self, act);
+    }
+}
+
+// Record an act of the client in act->key, under the name that the rules have for it now.
+static void s_record_by_key (const node_acts_t *self, dtkv_act_t *act)
+{
+    static const dtkv_access_t no_rules = {
+        .anyone = {.name = (const uint8_t *) DTKV_ACCESS_ANYONE,
+                   .name_bytes = sizeof DTKV_ACCESS_ANYONE - 1},
+    };
+    rules_edition_t *edition = NULL;
+    rules_board_take (self->rules, &edition);
+    const dtkv_principal_t *who =
+        dtkv_access_who (edition ? rules_edition_access (edition) : &no_rules, act->key);
+    act->wall_ms = (uint64_t) self->env->wall_ms (self->env);
+    act->principal = who->number;
+    act->name = (msgpack_slice_t){who->name, who->name_bytes};
+    s_record (self, act);
+    rules_board_give_back (&edition);
+}
+
+// --- floods of refusals --------------------------------------------------------------------------
+
+static void s_record_left_out (const node_acts_t *self, const node_acts_limit_t *limit)
+{
+    for (uint32_t i = 0; i < limit->count; i++) {
+        uint64_t count = node_acts_limit_left_out (limit, i);
+        if (count == 0) {
+            continue;
+        }
+        bool shared = i == NODE_ACTS_KEYS_MAX;
+        dt_buffer_t details = {0};
+        dt_buffer_printf (&details, "%" PRIu64 " more refused requests%s have no line of their own",
+                          count, shared ? " of various keys" : "");
+        dtkv_act_t act = {
+            .operation = "refusals_left_out",
+            .key = shared ? DTKV_ACCESS_NOBODY : limit->allowances[i].key,
+            .details = {details.data, details.bytes},
+        };
+        s_record_by_key (self, &act);
+        dt_buffer_deinit (&details);
+    }
+}
+
+void node_acts_watch (node_acts_t *self)
+{
+    node_acts_limit_t ended;
+    pthread_mutex_lock (&self->lock);
+    bool is_over = node_acts_limit_is_over (&self->limit, self->env->now_ns (self->env));
+    if (is_over) {
+        ended = self->limit;
+        self->limit = (node_acts_limit_t){0};
+    }
+    pthread_mutex_unlock (&self->lock);
+    if (is_over) {
+        s_record_left_out (self, &ended);
+    }
+}
+
+static bool s_is_within_limit (node_acts_t *self, uint64_t key, uint32_t code)
+{
+    if (dtkv_act_is_done (code)) {
+        return true;
+    }
+    node_acts_watch (self);
+    pthread_mutex_lock (&self->lock);
+    bool within = node_acts_limit_take (&self->limit, key, self->env->now_ns (self->env));
+    pthread_mutex_unlock (&self->lock);
+    return within;
+}
+
+// --- which requests are acts ---------------------------------------------------------------------
+
+// Monitoring and the console send these all the time, and they change nothing.
+static bool s_only_looks (uint32_t operation)
+{
+    switch (operation) {
+    case PROTOCOL_SLOW:
+    case PROTOCOL_REPORT:
+    case PROTOCOL_NODE_SETTINGS:
+    case PROTOCOL_SESSION_LIST:
+    case PROTOCOL_SESSION_NODES:
+    case PROTOCOL_WATCH_LIST:
+        return true;
+    default:
+        return false;
+    }
+}
+
+bool node_acts_records (uint32_t operation, uint32_t code)
+{
+    // After NOT_LEADER the client asks the leader, which records the outcome.
+    return net_is_administrative (operation) && code != (uint32_t) -DT_ERR_NOT_LEADER &&
+           (!s_only_looks (operation) || code == (uint32_t) -DT_ERR_DENIED);
+}
+
+// A backup gets one line, not one for each piece. A client that skips the first piece gets one too.
+static bool s_continues_download (node_acts_t *self, const net_act_t *request)
+{
+    uint64_t index;
+    uint64_t offset;
+    if (request->operation != PROTOCOL_SNAPSHOT_READ || !dtkv_act_is_done (request->code) ||
+        protocol_piece_read (request->body, &index, &offset) != 0) {
+        return false;
+    }
+    bool known = false;
+    pthread_mutex_lock (&self->lock);
+    for (size_t i = 0; i < DOWNLOADS && !known; i++) {
+        const s_download_t *download = &self->downloads[i];
+        known = download->who == request->who && download->index == index &&
+                download->group_id == request->group_id;
+    }
+    if (!known) {
+        self->downloads[self->next_download++ % DOWNLOADS] =
+            (s_download_t){request->who, index, request->group_id};
+    }
+    pthread_mutex_unlock (&self->lock);
+    return known && offset > 0;
+}
+
+// `dtctl group add` first asks each node whether anything is in the way.
+static bool s_is_passed_check (const net_act_t *request)
+{
+    enum { FLAGS_AT = 3 };
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, request->body.data, request->body.bytes);
+    if (request->operation != PROTOCOL_GROUP_ADD || !dtkv_act_is_done (request->code) ||
+        msgpack_cursor_array (&cursor) <= FLAGS_AT) {
+        return false;
+    }
+    for (int i = 0; i < FLAGS_AT; i++) {
+        msgpack_cursor_skip (&cursor, MSGPACK_REQUEST_DEPTH_MAX);
+    }
+    return (msgpack_cursor_uint (&cursor) & PROTOCOL_GROUP_CHECK) != 0;
+}
+
+void node_acts_take_request (void *argument, const net_act_t *request)
+{
+    node_acts_t *self = argument;
+    bool was_entry = protocol_is (request->operation, PROTOCOL_KIND_WRITE) && request->index > 0;
+    if (!node_acts_records (request->operation, request->code) || was_entry ||
+        s_is_passed_check (request) || s_continues_download (self, request) ||
+        !s_is_within_limit (self, request->who, request->code)) {
+        return;
+    }
+    dt_buffer_t details = {0};
+    dtkv_act_describe (&details, request->operation, request->body);
+    if (!dtkv_act_is_done (request->code)) {
+        dtkv_act_shorten (&details);
+    }
+    dtkv_act_t act = {
+        .operation = protocol_operation_name (request->operation),
+        .group_id = request->group_id,
+        .key = request->who,
+        .details = {details.data, details.bytes},
+        .code = request->code,
+    };
+    s_record_by_key (self, &act);
+    dt_buffer_deinit (&details);
+}
+
+void node_acts_take_entry (void *argument, const dtkv_act_t *act)
+{
+    node_acts_t *self = argument;
+    if (act->wall_ms >= self->started_ms && s_is_within_limit (self, act->key, act->code)) {
+        s_log (self, act);
+    }
+}
+
+// --- the whole -----------------------------------------------------------------------------------
+
+node_acts_t *node_acts_new (const dt_env_t *env, node_audit_t *audit, rules_board_t *rules)
+{
+    node_acts_t *self = dt_zalloc (1, sizeof *self);
+    self->env = env;
+    self->audit = audit;
+    self->rules = rules;
+    self->started_ms = (uint64_t) env->wall_ms (env);
+    pthread_mutex_init (&self->lock, NULL);
+    return self;
+}
+
+void node_acts_destroy (node_acts_t **self_p)
+{
+    node_acts_t *self = *self_p;
+    *self_p = NULL;
+    if (self) {
+        s_record_left_out (self, &self->limit);
+        pthread_mutex_destroy (&self->lock);
+        free (self);
+    }
+}
