@@ -377,6 +377,15 @@ bool dtkv_machine_tell_who (dt_machine_t *self, uint64_t who)
     return true;
 }
 
+uint32_t dtkv_machine_orphans (dt_machine_t *self, uint64_t *session_ids, uint32_t count_max)
+{
+    if (self->ops != &s_ops) {
+        return 0;
+    }
+    rules_reader_renew (&s_of (self)->rules, s_of (self)->store);
+    return dtkv_store_orphans (s_of (self)->store, session_ids, count_max);
+}
+
 const char *dtkv_machine_why (const dt_machine_t *self)
 {
     return self->ops == &s_ops ? dtkv_store_why (s_of_const (self)->store) : NULL;

@@ -23,6 +23,9 @@ bool dtkv_machine_tell_time (dt_machine_t *self, uint64_t cluster_ms);
 // machine.
 bool dtkv_machine_tell_who (dt_machine_t *self, uint64_t who);
 
+// As dtkv_store_orphans. 0 for another kind of machine.
+uint32_t dtkv_machine_orphans (dt_machine_t *self, uint64_t *session_ids, uint32_t count_max);
+
 // Why the request answered last was refused. NULL: its code says it all, or as above.
 const char *dtkv_machine_why (const dt_machine_t *self);
 

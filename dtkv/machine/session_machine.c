@@ -280,6 +280,15 @@ bool session_machine_tell_who (dt_machine_t *machine, uint64_t who)
     return true;
 }
 
+uint32_t session_machine_orphans (dt_machine_t *machine, uint64_t *session_ids, uint32_t count_max)
+{
+    if (machine->ops != &s_ops) {
+        return 0;
+    }
+    rules_reader_renew (&s_of (machine)->rules, s_of (machine)->sessions);
+    return dtkv_store_orphans (s_of (machine)->sessions, session_ids, count_max);
+}
+
 const char *session_machine_why (const dt_machine_t *machine)
 {
     return machine->ops == &s_ops ? dtkv_store_why (s_of_const (machine)->sessions) : NULL;

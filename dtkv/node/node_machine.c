@@ -184,8 +184,14 @@ static void s_limits (const void *machine, protocol_limits_t *limits)
     dtkv_machine_tell_limits (machine, limits);
 }
 
-const raft_machine_talk_t node_machine_talk = {s_tell_time, s_tell_settings, s_tell_who, s_why,
-                                               s_limits};
+static uint32_t s_orphans (dt_machine_t *machine, uint64_t *session_ids, uint32_t count_max)
+{
+    uint32_t count = dtkv_machine_orphans (machine, session_ids, count_max);
+    return count > 0 ? count : session_machine_orphans (machine, session_ids, count_max);
+}
+
+const raft_machine_talk_t node_machine_talk = {s_tell_time, s_tell_settings, s_tell_who,
+                                               s_why,       s_limits,        s_orphans};
 
 void node_machine_limits (const node_config_t *config, protocol_limits_t *told)
 {

@@ -220,6 +220,7 @@ static void s_on_applied (raft_group_t *self, const machine_applied_t *applied)
                   .applied = {applied->index, due_ms, {applied->mark_index, applied->mark_digest}},
               });
     raft_group_replay_more (self);
+    raft_orphans_on_applied (self);
 }
 
 static void s_on_log_failed (raft_group_t *self, int rc)
@@ -306,6 +307,9 @@ static void s_handle (raft_group_t *self, actor_message_t *message)
     case MACHINE_APPLIED:
         s_on_applied (self, (machine_applied_t *) message);
         break;
+    case MACHINE_ORPHANS:
+        raft_orphans_close (self, (machine_orphans_t *) message);
+        break;
     case SNAPSHOT_SAVED:
         s_on_snapshot_saved (self, (snapshot_saved_t *) message);
         break;
@@ -328,6 +332,7 @@ static void s_handle (raft_group_t *self, actor_message_t *message)
         break;
     case RAFT_GROUP_RULES:
         raft_group_renew_rules (self, true);
+        raft_orphans_seek (self);
         break;
     case PEER_LOST:
         raft_group_on_lost (self, (peer_reached_t *) message);

@@ -66,6 +66,7 @@ typedef struct {
     const disk_reserve_t *reserve; // borrowed: of the disk; NULL: there is none
     const raft_memory_t *memory;   // borrowed: of the node's states; NULL: without limit
     raft_measures_t *measures;     // borrowed: of the node; NULL: nobody asks
+    bool closes_orphans;           // its machine can be asked for MACHINE_ORPHANS
     raft_needs_fn *needs;          // NULL: every write needs ANY
     net_guard_t guard;             // of the node
 } raft_group_options_t;

@@ -6,6 +6,7 @@
 #include <stdatomic.h>
 
 #include "raft/group/raft_group_actor.h"
+#include "raft/group/raft_group_orphans.h"
 #include "raft/group/raft_wire.h"
 #include "raft/machine/raft_machine_actor.h"
 #include "raft/snapshot/raft_snapshot_actor.h"
@@ -68,6 +69,7 @@ struct raft_group {
     bool fatal;                        // it was the node's last one
     const char *failed_why;            // the same in words; static
     raft_group_tally_t tally;
+    raft_orphans_t orphans;      // sessions of removed principals that are still to be closed
     actor_message_t *held;       // oldest first
     actor_message_t **held_tail; // where the next one goes
     // Between nodes.

@@ -368,6 +368,12 @@ static void s_status (raft_machine_host_t *self, const machine_status_t *status)
     s_reply (self, status->requests, 0, 0, status->index);
 }
 
+static void s_tell_orphans (raft_machine_host_t *self, machine_orphans_t *orphans)
+{
+    orphans->count = self->talk.orphans (self->machine, orphans->session_ids, MACHINE_ORPHANS_MAX);
+    actor_answer (self->actor, self->group, &orphans->message);
+}
+
 // --- the fiber -----------------------------------------------------------------------------------
 
 static void s_handle (raft_machine_host_t *self, actor_message_t *message)
@@ -390,6 +396,9 @@ static void s_handle (raft_machine_host_t *self, actor_message_t *message)
             self->talk.tell_settings (self->machine, &((machine_settings_t *) message)->settings);
         }
         break;
+    case MACHINE_ORPHANS:
+        s_tell_orphans (self, (machine_orphans_t *) message);
+        return;
     case MACHINE_SNAPSHOT:
         raft_machine_snapshot_begin (self, (machine_snapshot_t *) message);
         return;

@@ -23,6 +23,7 @@ enum {
     MACHINE_SNAPSHOT,    // machine_snapshot_t: begin one; goes on to the snapshot actor
     MACHINE_LED,         // machine_led_t: beside the entries, at once
     MACHINE_SETTINGS,    // machine_settings_t: the same
+    MACHINE_ORPHANS,     // machine_orphans_t: filled in and sent back to the group
     // Snapshot actor to machine.
     MACHINE_SNAPSHOT_NEXT = 310, // actor_message_t: answered by MACHINE_SNAPSHOT_CHUNK
     MACHINE_SNAPSHOT_END,        // actor_message_t: no more of it is wanted
@@ -70,6 +71,14 @@ typedef struct {
     actor_message_t message;
     group_settings_t settings; // in force, those for machines
 } machine_settings_t;
+
+enum { MACHINE_ORPHANS_MAX = 64 };
+
+typedef struct {
+    actor_message_t message;
+    uint32_t count;                            // 0: there are none
+    uint64_t session_ids[MACHINE_ORPHANS_MAX]; // open sessions whose principal was removed
+} machine_orphans_t;
 
 typedef struct {
     actor_message_t message;

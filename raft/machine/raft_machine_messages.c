@@ -29,6 +29,8 @@ static size_t s_message_bytes (uint16_t type)
         return sizeof (machine_applied_t);
     case MACHINE_SNAPSHOT_CHUNK:
         return sizeof (machine_chunk_t);
+    case MACHINE_ORPHANS:
+        return sizeof (machine_orphans_t);
     case MACHINE_RESTORED:
         return sizeof (machine_restored_t);
     default:

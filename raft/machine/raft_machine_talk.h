@@ -22,6 +22,8 @@ typedef struct {
     const char *(*why) (const dt_machine_t *machine);
     // The limits that requests to a machine have, for hello.
     net_limits_fn *limits;
+    // Find open sessions whose principal was removed. Writes at most count_max ids, returns how many.
+    uint32_t (*orphans) (dt_machine_t *machine, uint64_t *session_ids, uint32_t count_max);
 } raft_machine_talk_t;
 
 #endif // RAFT_MACHINE_TALK_H

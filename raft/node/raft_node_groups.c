@@ -71,6 +71,7 @@ static void s_new_raft_group (raft_node_t *node, raft_hosted_t *self,
     wanted.heartbeat_ms = options->heartbeat_ms;
     wanted.presets = options->presets;
     wanted.level = options->level;
+    wanted.closes_orphans = options->talk.orphans != NULL;
     wanted.snapshot_after_entries = options->snapshot_after_entries;
     wanted.needs = options->needs;
     wanted.guard = options->guard;
