@@ -237,6 +237,7 @@ static int s_own_key (dtctl_t *self, const char *file, char *line, size_t bytes,
 }
 
 static int s_show (dtctl_t *self, const char *name, bool is_role);
+static void s_note_older_keys (dtctl_t *self, const char *new_line);
 
 static int s_init (dtctl_t *self, const char *file)
 {
@@ -272,6 +273,9 @@ static int s_init (dtctl_t *self, const char *file)
     if (rc == 0 && !dtctl_args_has (&self->args, "open")) {
         dtctl_complain ("note: from now on only principals may do anything; dtctl access grant "
                         "anyone VERB PATH says what all others may");
+    }
+    if (rc == 0) {
+        s_note_older_keys (self, line);
     }
     return rc;
 }
@@ -434,6 +438,83 @@ static int s_check (dtctl_t *self, const char *name, const char *line)
     dtctl_output_text (self->out, "allowed", may ? "yes" : "no");
     dtctl_output_end (self->out);
     return may ? 0 : DTCTL_EXIT_DENIED;
+}
+
+// --- older keys of administrators ----------------------------------------------------------------
+
+// Append a blank and a word, quoted if a shell would not take it as it is.
+static void s_append_word (dt_buffer_t *command, const char *word)
+{
+    static const char plain[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-.,:/@";
+    const char *quote = word[strspn (word, plain)] ? "'" : "";
+    dt_buffer_printf (command, " %s", quote);
+    for (; *word; word++) {
+        dt_buffer_append (command, *word == '\'' ? "'\\''" : word, *word == '\'' ? 4 : 1);
+    }
+    dt_buffer_printf (command, "%s", quote);
+}
+
+// Print the command that revokes each key of a principal, except for the new one.
+static void s_note_keys_of (dtctl_t *self, const char *name, const s_rule_t *rule,
+                            const char *new_line, bool *noted)
+{
+    dtkv_access_line_t line;
+    dtkv_access_text_t text = {.left = {rule->text.data, rule->text.bytes}, .of_copy = true};
+    while (dtkv_access_text_next (&text, &DTKV_LIMITS_DEFAULT, &line)) {
+        curve_key_t key;
+        char digits[CURVE_KEY_TEXT_BYTES];
+        memcpy (key.bytes, line.key, sizeof key.bytes);
+        if (line.kind != DTKV_ACCESS_KEY || strstr (new_line, curve_key_text (&key, digits))) {
+            continue;
+        }
+        if (!*noted) {
+            *noted = true;
+            dtctl_complain ("note: older administrator keys stay valid. If one was lost or stolen, "
+                            "revoke it with its command:");
+        }
+        dt_buffer_t command = {0};
+        dt_buffer_printf (&command, "dtctl --endpoint");
+        s_append_word (&command, self->endpoints);
+        dt_buffer_printf (&command, " access revoke");
+        s_append_word (&command, name);
+        dtctl_complain ("    %.*s key %s", (int) command.bytes, (const char *) command.data,
+                        digits);
+        dt_buffer_deinit (&command);
+    }
+}
+
+// `access init` is what people run after a key was lost, and it takes no key away. An administrator
+// is every principal with `admin .`, by a grant of its own or by a role.
+static void s_note_older_keys (dtctl_t *self, const char *new_line)
+{
+    const char *why;
+    dtkv_access_line_t wanted;
+    (void) s_read_grant ("admin .", &wanted, &why);
+    dt_call_options_t options = dtctl_call_options (self, 0);
+    dt_list_t *list = dt_list_open (self->client, dt_text (DTKV_ACCESS_PATH_WHO), 0, &options);
+    dt_list_item_t item;
+    bool noted = false;
+    int rc = 0;
+    while (rc == 0 && dt_list_next (list, &item) == DT_SUCCESS) {
+        char name[PATH_BYTES];
+        (void) snprintf (name, sizeof name, "%.*s", (int) item.name.bytes,
+                         (const char *) item.name.data);
+        s_rule_t rule = {0};
+        uint32_t given = 0;
+        dt_buffer_append (&rule.text, item.node.value.data, item.node.value.bytes);
+        rc = s_given (self, &rule, false, &wanted, &given);
+        if (rc == 0 && (given & PROTOCOL_RIGHT_ADMIN)) {
+            s_note_keys_of (self, name, &rule, new_line, &noted);
+        }
+        dt_buffer_deinit (&rule.text);
+    }
+    if (rc != 0 || !dt_list_done (list)) {
+        dtctl_complain (
+            "note: older administrator keys stay valid, and could not all be listed. "
+            "dtctl access show lists them; dtctl access revoke NAME key KEY revokes one");
+    }
+    dt_list_close (&list);
 }
 
 // --- the verbs -----------------------------------------------------------------------------------

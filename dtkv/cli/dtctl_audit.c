@@ -1,4 +1,4 @@
-// dtctl_audit - the command audit: who changed what, from the audit files of a node.
+// dtctl_audit - the command audit: who changed what and who administered, from the audit files of a node.
 
 #include <errno.h>
 #include <fcntl.h>
@@ -29,23 +29,65 @@ typedef struct {
 typedef struct {
     dtctl_t *ctl;
     dtctl_audit_question_t question;
-    dt_buffer_t path; // being shown
-    dt_buffer_t name; // "
-    bool lacks;       // lines are missing that might have answered
+    dt_buffer_t path;    // being shown
+    dt_buffer_t name;    // "
+    dt_buffer_t updated; // the line being read, if it is in an older form
+    uint64_t act_group;  // of the act's line that was read last
+    uint64_t act_index;  // of the entry that it belongs to; 0: to none
+    dt_buffer_t key;     // of that act
+    dt_buffer_t details; // of that act
+    bool lacks;          // lines are missing that might have answered
 } s_search_t;
 
 // --- what was found ------------------------------------------------------------------------------
 
+// Layout controls are escaped in a pipe too: what audit prints is usually read through a pager.
 static void s_simple_text (s_search_t *self, const char *before, dt_bytes_t text)
 {
     dtctl_output_simple (self->ctl->out, "%s", before);
-    dtctl_output_simple_bytes (self->ctl->out, text.data, text.bytes);
+    dtctl_output_simple_shown (self->ctl->out, text.data, text.bytes);
+}
+
+// Whether the act that was read last is this line, or belongs to this line's entry.
+static bool s_has_act (const s_search_t *self, const dtctl_audit_line_t *line)
+{
+    return line->is_act || (self->act_index > 0 && line->index == self->act_index &&
+                            line->group == self->act_group);
+}
+
+// A sixth column, for administrative acts only. It has what the other five do not say: the group of
+// an act that has no path, and the key of a client that has no name of its own.
+static void s_simple_act (s_search_t *self, const dtctl_audit_line_t *line)
+{
+    const char *separator = "\t";
+    if (line->is_act && line->group > 0) {
+        dtctl_output_simple (self->ctl->out, "\tgroup %" PRIu64, line->group);
+        separator = "; ";
+    }
+    if (self->details.bytes > 0) {
+        s_simple_text (self, separator, dt_bytes (self->details.data, self->details.bytes));
+        separator = "; ";
+    }
+    if (self->key.bytes > 0 && line->principal == 0) {
+        dtctl_output_simple (self->ctl->out, "%s", separator);
+        s_simple_text (self, "key ", dt_bytes (self->key.data, self->key.bytes));
+    }
+}
+
+static void s_record_of_act (s_search_t *self, const dtctl_audit_line_t *line, const char *field,
+                             const dt_buffer_t *text)
+{
+    if (s_has_act (self, line) && text->bytes > 0) {
+        dtctl_output_bytes (self->ctl->out, field, text->data, text->bytes);
+    } else {
+        dtctl_output_null (self->ctl->out, field);
+    }
 }
 
 // Did somebody ask for it? If not, it was the group itself.
 static bool s_was_asked (const dtctl_audit_line_t *line)
 {
-    static const char *const names[] = {"expire", "rules_copy"};
+    static const char *const names[] = {"expire", "rules_copy", "audit_file_lost"};
     const dt_bytes_t operation = line->operation;
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
         if (operation.bytes == strlen (names[i]) &&
@@ -71,7 +113,11 @@ static void s_simple (s_search_t *self, const dtctl_audit_line_t *line,
     }
     s_simple_text (self, "\t", deed->operation);
     s_simple_text (self, "\t", dt_bytes (self->path.data, self->path.bytes));
-    dtctl_output_simple (out, "\t%s\n", result);
+    dtctl_output_simple (out, "\t%s", result);
+    if (s_has_act (self, line)) {
+        s_simple_act (self, line);
+    }
+    dtctl_output_simple (out, "\n");
 }
 
 static void s_record (s_search_t *self, const dtctl_audit_line_t *line,
@@ -101,6 +147,8 @@ static void s_record (s_search_t *self, const dtctl_audit_line_t *line,
     dtctl_output_number (out, "group", line->group);
     dtctl_output_number (out, "index", line->index);
     dtctl_output_session (out, "session", line->session);
+    s_record_of_act (self, line, "key", &self->key);
+    s_record_of_act (self, line, "details", &self->details);
     dtctl_output_end (out);
 }
 
@@ -116,12 +164,37 @@ static void s_show (s_search_t *self, const dtctl_audit_line_t *line,
     s_record (self, line, deed, result);
 }
 
+static void s_note_act (s_search_t *self, const dtctl_audit_line_t *line)
+{
+    self->act_group = line->group;
+    self->act_index = line->index;
+    dt_buffer_clear (&self->key);
+    dt_buffer_clear (&self->details);
+    dtctl_audit_text (line->key, &self->key);
+    dtctl_audit_text (line->details, &self->details);
+}
+
+static bool s_read_line (s_search_t *self, dtctl_audit_line_t *line, const char *text, size_t bytes)
+{
+    dt_buffer_clear (&self->updated);
+    return dtctl_audit_line_update (text, bytes, &self->updated)
+               ? dtctl_audit_line_read (line, (const char *) self->updated.data,
+                                        self->updated.bytes)
+               : dtctl_audit_line_read (line, text, bytes);
+}
+
 static void s_take_line (s_search_t *self, const char *text, size_t bytes)
 {
     dtctl_audit_line_t line;
     if (!dtctl_audit_in_time (&self->question, text, bytes) ||
-        !dtctl_audit_line_read (&line, text, bytes)) {
+        !s_read_line (self, &line, text, bytes)) {
         return;
+    }
+    if (line.is_act) {
+        s_note_act (self, &line);
+    }
+    if (line.is_act && line.index > 0) {
+        return; // it is shown with the line of its entry, which comes next
     }
     if (line.missing_from) {
         self->lacks = true;
@@ -322,5 +395,8 @@ int dtctl_audit (dtctl_t *self)
     dtctl_audit_question_deinit (&search.question);
     dt_buffer_deinit (&search.path);
     dt_buffer_deinit (&search.name);
+    dt_buffer_deinit (&search.updated);
+    dt_buffer_deinit (&search.key);
+    dt_buffer_deinit (&search.details);
     return rc == 0 && search.lacks ? DTCTL_EXIT_GAP : rc;
 }

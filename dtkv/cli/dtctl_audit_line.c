@@ -74,16 +74,51 @@ static dt_bytes_t s_list (s_reader_t *self)
     return self->good ? dt_bytes (first, (size_t) (self->at++ - first)) : dt_bytes (NULL, 0);
 }
 
-static void s_read_entry (dtctl_audit_line_t *self, s_reader_t *reader)
+static dt_bytes_t s_text_or_null (s_reader_t *self)
+{
+    if (s_take (self, "\"")) {
+        return s_text (self);
+    }
+    s_expect (self, "null");
+    return dt_bytes (NULL, 0);
+}
+
+static void s_read_principal (dtctl_audit_line_t *self, s_reader_t *reader)
 {
     s_expect (reader, ",\"principal\":\"");
     self->principal = s_number (reader);
     s_expect (reader, "\",\"name\":");
-    if (s_take (reader, "\"")) {
-        self->name = s_text (reader);
-    } else {
-        s_expect (reader, "null");
+    self->name = s_text_or_null (reader);
+}
+
+static void s_read_act (dtctl_audit_line_t *self, s_reader_t *reader)
+{
+    self->is_act = true;
+    self->operation = s_text (reader);
+    s_expect (reader, ",\"group\":");
+    self->group = s_number (reader);
+    s_expect (reader, ",\"entry\":");
+    self->index = s_number (reader);
+    s_read_principal (self, reader);
+    s_expect (reader, ",\"key\":");
+    self->key = s_text_or_null (reader);
+    s_expect (reader, ",\"details\":");
+    self->details = s_text_or_null (reader);
+    s_expect (reader, ",\"code\":");
+    self->code = s_number (reader);
+}
+
+static void s_read_entry (dtctl_audit_line_t *self, s_reader_t *reader)
+{
+    s_expect (reader, "\",\"group\":");
+    self->group = s_number (reader);
+    s_expect (reader, ",\"index\":");
+    self->index = s_number (reader);
+    if (s_take (reader, ",\"missing_from\":")) {
+        self->missing_from = s_number (reader);
+        return;
     }
+    s_read_principal (self, reader);
     s_expect (reader, ",\"session\":");
     self->session = s_number (reader);
     s_expect (reader, ",\"operation\":\"");
@@ -111,17 +146,33 @@ bool dtctl_audit_line_read (dtctl_audit_line_t *self, const char *text, size_t b
     }
     self->time = text + TIME_AT;
     s_reader_t reader = {self->time + DT_CALENDAR_BYTES, text + bytes, true};
-    s_expect (&reader, "\",\"group\":");
-    self->group = s_number (&reader);
-    s_expect (&reader, ",\"index\":");
-    self->index = s_number (&reader);
-    if (s_take (&reader, ",\"missing_from\":")) {
-        self->missing_from = s_number (&reader);
+    if (s_take (&reader, "\",\"act\":\"")) {
+        s_read_act (self, &reader);
     } else {
         s_read_entry (self, &reader);
     }
     s_expect (&reader, "}");
     return reader.good && reader.at == reader.end;
+}
+
+bool dtctl_audit_line_update (const char *text, size_t bytes, dt_buffer_t *out)
+{
+    const uint8_t *data = (const uint8_t *) text;
+    if (!memchr (data, 0xe2, bytes) && !memchr (data, 0xd8, bytes)) { // they begin with these
+        return false;
+    }
+    size_t copied = 0;
+    for (size_t at = 0; at < bytes; at++) {
+        size_t length = dt_layout_control_length (data + at, bytes - at);
+        if (length > 0) {
+            dt_buffer_append (out, data + copied, at - copied);
+            for (copied = at; copied < at + length; copied++) {
+                dt_buffer_printf (out, "\\\\x%02x", data[copied]);
+            }
+        }
+    }
+    dt_buffer_append (out, data + copied, copied > 0 ? bytes - copied : 0);
+    return copied > 0;
 }
 
 // Read the next text of a list, and leave the rest.

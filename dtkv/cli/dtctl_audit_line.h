@@ -1,7 +1,7 @@
 // dtctl_audit_line - the lines of an audit file, and which of them answer a question. Pure.
 //
-// Their form stands in dtkv/core/dtkv_audit.h. Texts are kept as they stand in the line, since most
-// lines are only compared.
+// Their form stands in dtkv/core/dtkv_audit.h and dtkv_act.h. Texts are kept as they stand in the
+// line, since most lines are only compared.
 
 #ifndef DTCTL_AUDIT_LINE_H
 #define DTCTL_AUDIT_LINE_H
@@ -27,6 +27,9 @@ typedef struct {
     dt_bytes_t paths;      // what is left of the lists: read them by dtctl_audit_next
     dt_bytes_t operations; // "
     dt_bytes_t codes;      // "
+    bool is_act;           // it is the line of an administrative act; index 0: it was not an entry
+    dt_bytes_t key;        // of an act: first digits of the client key; no bytes: there was none
+    dt_bytes_t details;    // of an act
 } dtctl_audit_line_t;
 
 // A path of a line, and what was done there.
@@ -52,8 +55,12 @@ typedef struct {
     const char *operation; // borrowed; NULL: any
 } dtctl_audit_question_t;
 
-// Read a line without its newline. False: it is not about an entry, or not whole.
+// Read a line without its newline. False: it is about neither an entry nor an act, or not whole.
 bool dtctl_audit_line_read (dtctl_audit_line_t *self, const char *text, size_t bytes);
+
+// Lines of version 0.2.0 hold layout controls (base/dt_escape.h) as they are. Append such a line in
+// today's form, so that it compares equal. False, and nothing is appended: it has none.
+bool dtctl_audit_line_update (const char *text, size_t bytes, dt_buffer_t *out);
 
 // Read the next path. False: there is none; what was done is told all the same.
 bool dtctl_audit_next (dtctl_audit_line_t *self, dtctl_audit_deed_t *deed);
