@@ -12,7 +12,8 @@ endforeach ()
 set_tests_properties (e2e_debian PROPERTIES TIMEOUT 600)
 
 # These speak the protocol themselves, with Debian's pyzmq and msgpack.
-foreach (name applications bad_input dtctl_exit_codes dtctl_life dtctl_requests faults limits lock mounts node_set python_demo replicas rights security strangers temporary watch)
+foreach (name audit_acts revocation
+              applications bad_input dtctl_exit_codes dtctl_life dtctl_requests faults limits lock mounts node_set python_demo replicas rights security strangers temporary watch)
     add_test (NAME e2e_${name}
               COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py
                       ${CMAKE_BINARY_DIR})
