@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <pthread.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/dt_error.h"
 #include "base/dt_escape.h"
@@ -57,7 +58,18 @@ static void s_write_heading (dt_buffer_t *out, const dtkv_act_t *act)
 }
 
 // Refusals have another level than acts. The log thins each level by itself, so they cannot crowd
-// acts out. Long details take several lines.
+// acts out. A change of settings passes any log-level, or silencing the log would leave no trace.
+static dt_log_level_t s_level (const node_acts_t *self, const dtkv_act_t *act)
+{
+    if (!dtkv_act_is_done (act->code)) {
+        return DT_LOG_WARN;
+    }
+    dt_log_level_t least = dt_env_log_level (self->env);
+    bool sets = strcmp (act->operation, protocol_operation_name (PROTOCOL_NODE_SET)) == 0;
+    return sets && least > DT_LOG_INFO ? least : DT_LOG_INFO;
+}
+
+// Long details take several lines.
 static void s_log (const node_acts_t *self, const dtkv_act_t *act)
 {
     dt_buffer_t heading = {0};
@@ -70,8 +82,8 @@ static void s_log (const node_acts_t *self, const dtkv_act_t *act)
         while (at + bytes < details.bytes && (details.data[at + bytes] & 0xc0) == 0x80) {
             bytes--; // not in the middle of a character
         }
-        dt_log (self->env, dtkv_act_is_done (act->code) ? DT_LOG_INFO : DT_LOG_WARN, "audit",
-                "%.*s%s%.*s", (int) heading.bytes, (const char *) heading.data,
+        dt_log (self->env, s_level (self, act), "audit", "%.*s%s%.*s", (int) heading.bytes,
+                (const char *) heading.data,
                 at > 0      ? " (continued): "
                 : bytes > 0 ? ": "
                             : "",

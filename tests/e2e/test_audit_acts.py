@@ -143,7 +143,9 @@ def test_without_an_audit_file_the_log_says_it_once(workspace):
     node = guarded.cluster.nodes[1]
     node.restart()
     guarded.admin("put", "after", "1")
+    guarded.admin("node", "set", "log-level", "error")
     node.stop()
+    check(re.search(r"audit: admin .*log-level error", node.log()), "the log says who silenced it")
     for who, act, done, details in expected:
         pattern = rf"audit: {who}(?: \(key \w{{16}}\))?: {act}(?:, group \d+)?: {'done' if done else 'failed with [A-Z_]+'}(?:: )?{details}$"
         check_equal(len(re.findall(pattern, node.log(), re.M)), 1, f"lines like {pattern} in\n{node.log()}")
