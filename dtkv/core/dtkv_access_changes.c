@@ -19,10 +19,8 @@ static int s_compare_texts (const void *one, const void *other)
     return dtkv_bytes_compare (a->data, a->bytes, b->data, b->bytes);
 }
 
-// A rule that does not exist (NULL) has no lines.
-static s_lines_t s_lines_of (const dtkv_access_rule_t *rule)
+static s_lines_t s_lines_of (msgpack_slice_t text)
 {
-    const msgpack_slice_t text = rule ? rule->text : (msgpack_slice_t){0};
     s_lines_t lines = {dt_zalloc (text.bytes / 2 + 1, sizeof *lines.items), 0};
     for (size_t at = 0; at < text.bytes;) {
         const uint8_t *end = memchr (text.data + at, '\n', text.bytes - at);
@@ -62,17 +60,18 @@ static void s_describe_lines (dt_buffer_t *out, const char *verb, const dtkv_acc
     }
 }
 
-// `rule` names it. One of the two others is NULL if the rule was added or removed.
-static void s_describe_rule (dt_buffer_t *out, const dtkv_access_rule_t *rule,
-                             const dtkv_access_rule_t *before, const dtkv_access_rule_t *after)
+static void s_describe_presence (dt_buffer_t *out, const char *verb, const dtkv_access_rule_t *rule)
 {
-    if (before && after && s_compare_texts (&before->text, &after->text) == 0) {
+    s_begin (out, verb);
+    dt_buffer_printf (out, "%s", rule->is_role ? "role " : "principal ");
+    dt_buffer_append (out, rule->name.data, rule->name.bytes);
+}
+
+static void s_describe_texts (dt_buffer_t *out, const dtkv_access_rule_t *rule,
+                              msgpack_slice_t before, msgpack_slice_t after)
+{
+    if (s_compare_texts (&before, &after) == 0) {
         return;
-    }
-    if (!before || !after) {
-        s_begin (out, after ? "added " : "removed ");
-        dt_buffer_printf (out, "%s", rule->is_role ? "role " : "principal ");
-        dt_buffer_append (out, rule->name.data, rule->name.bytes);
     }
     s_lines_t old_lines = s_lines_of (before);
     s_lines_t new_lines = s_lines_of (after);
@@ -104,13 +103,13 @@ void dtkv_access_describe_changes (dt_buffer_t *out, const dtkv_access_t *before
                     : new_at == after->rules_count
                         ? -1
                         : s_compare_rules (&before->rules[old_at], &after->rules[new_at]);
-        if (order < 0) {
-            s_describe_rule (out, &before->rules[old_at], &before->rules[old_at], NULL);
-        } else {
-            s_describe_rule (out, &after->rules[new_at], order == 0 ? &before->rules[old_at] : NULL,
-                             &after->rules[new_at]);
+        const dtkv_access_rule_t *rule = order < 0 ? &before->rules[old_at] : &after->rules[new_at];
+        if (order != 0) {
+            s_describe_presence (out, order < 0 ? "removed " : "added ", rule);
         }
-        old_at += order <= 0;
-        new_at += order >= 0;
+        const msgpack_slice_t none = {(const uint8_t *) "", 0};
+        const msgpack_slice_t old_text = order <= 0 ? before->rules[old_at++].text : none;
+        const msgpack_slice_t new_text = order >= 0 ? after->rules[new_at++].text : none;
+        s_describe_texts (out, rule, old_text, new_text);
     }
 }
