@@ -8,11 +8,12 @@ import os
 import re
 import shlex
 import shutil
+from typing import Any, Callable
 
 import lib
 from lib import check, check_equal, until
 from test_access import DENIED, Guarded
-from test_audit import content, entries
+from test_audit import Line, content, entries
 from test_console import Http
 from test_metrics import samples, where
 from test_rights import BODIES, PATH, REFUSED, code, connect, operations
@@ -25,33 +26,33 @@ ONLY_LOOK = {"slow", "report", "node_settings", "session_list", "session_nodes",
 OVERRIDE, CSI = "\u202e", "\u009b"
 
 
-def audited(workspace, **settings):
+def audited(workspace: lib.Workspace, **settings: str) -> tuple[Guarded, str]:
     """A guarded cluster of one node with an audit file, and that file."""
     path = os.path.join(workspace.path, "audit.log")
-    return Guarded(workspace, audit_file=path, **settings), path
+    return Guarded(workspace, 1, audit_file=path, **settings), path
 
 
-def acts(path):
+def acts(path: str) -> list[Line]:
     return [line for line in map(json.loads, content(path).splitlines()) if "act" in line]
 
 
-def shown(guarded, path, *question):
+def shown(guarded: Guarded, path: str, *question: str) -> list[list[str]]:
     """What dtctl audit prints, in columns, without the time."""
     return [line.split("\t")[1:] for line in guarded.run("audit", *question, path).lines]
 
 
-def administrative_operations():
+def administrative_operations() -> set[str]:
     """The names of the operations whose row asks for the right operate or admin."""
     table = content(os.path.join(lib.ROOT, "transport/protocol/protocol_operation.h"))
     return set(re.findall(r"X \(\w+, +\d+, (\w+), +\w+, +(?:OPERATE|ADMIN),", table))
 
 
-def test_every_administrative_operation_is_recorded_when_refused_and_when_allowed(workspace):
+def test_every_administrative_operation_is_recorded_when_refused_and_when_allowed(workspace: lib.Workspace) -> None:
     guarded, path = audited(workspace, groups="1-2")
     names = administrative_operations()
     check(len(names) >= 20, f"operations found in the table: {names}")
     numbers = {name: number for number, name in operations().items()}
-    bodies = {**BODIES, "slow": [], "report": None, "node_settings": None, "node_set": [[[b"log-level", b"info"]]]}
+    bodies: dict[str, Any] = {**BODIES, "slow": [], "report": None, "node_settings": None, "node_set": [[[b"log-level", b"info"]]]}
     answers = {}
     for who, grant in (("alice", "all app"), ("bob", "admin .")):
         client = connect(guarded, guarded.add(who, grant))
@@ -70,7 +71,7 @@ def test_every_administrative_operation_is_recorded_when_refused_and_when_allowe
         check_equal(printed, names - (ONLY_LOOK if who == "bob" else set()), f"what dtctl audit shows of {who}")
 
 
-def administer(guarded):
+def administer(guarded: Guarded) -> list[tuple[str, str, bool, str]]:
     """Do one act of each kind. Returns who did what, and a pattern for its details."""
     alice, bob = guarded.add("alice", "all app"), guarded.add("bob", "operate")
     guarded.admin("access", "grant", "--role", "reader", "read", "app")
@@ -116,7 +117,7 @@ def administer(guarded):
     ]
 
 
-def test_the_audit_file_says_who_did_what_once(workspace):
+def test_the_audit_file_says_who_did_what_once(workspace: lib.Workspace) -> None:
     guarded, path = audited(workspace)
     expected = administer(guarded)
     guarded.cluster.nodes[1].restart()
@@ -136,7 +137,7 @@ def test_the_audit_file_says_who_did_what_once(workspace):
     check("audit: bob" not in guarded.cluster.nodes[1].log(), "the log does not repeat the audit file")
 
 
-def test_without_an_audit_file_the_log_says_it_once(workspace):
+def test_without_an_audit_file_the_log_says_it_once(workspace: lib.Workspace) -> None:
     guarded = Guarded(workspace)
     expected = administer(guarded)
     guarded.admin("access", "grant", "bob", "read", "last")
@@ -152,7 +153,7 @@ def test_without_an_audit_file_the_log_says_it_once(workspace):
     check_equal(node.log().count("granted bob: read last"), 1, "lines of an entry that was replayed")
 
 
-def test_all_nodes_have_the_same_lines_of_grants_and_the_console_is_audited(workspace):
+def test_all_nodes_have_the_same_lines_of_grants_and_the_console_is_audited(workspace: lib.Workspace) -> None:
     guarded = Guarded(workspace, 3, console="tcp://127.0.0.1:*")
     paths = {number: os.path.join(workspace.path, f"audit{number}") for number in guarded.cluster.nodes}
     for number, node in guarded.cluster.nodes.items():
@@ -166,10 +167,10 @@ def test_all_nodes_have_the_same_lines_of_grants_and_the_console_is_audited(work
         headers = {"Authorization": "Bearer " + base64.b64encode(content(keys[who]).encode()).decode(), "Content-Type": "application/json"}
         until(lambda: console.ask("POST", "/v1/cluster/leader", b'{"node": 2}', headers).status == status, f"{who} gets {status}", period_s=0.5)
 
-    def of_entries(path):
+    def of_entries(path: str) -> list[Line]:
         return [line for line in acts(path) if line["entry"]]
 
-    def transfers():
+    def transfers() -> set[tuple[str, int, str]]:
         return {(line["name"], line["code"], line["details"]) for path in paths.values() for line in acts(path) if line["act"] == "transfer_leader"}
 
     until(lambda: transfers() >= {("alice", REFUSED, "to node 2"), ("bob", 0, "to node 2")}, "both requests are recorded")
@@ -177,7 +178,7 @@ def test_all_nodes_have_the_same_lines_of_grants_and_the_console_is_audited(work
     check(of_entries(paths[1]) == of_entries(paths[2]) == of_entries(paths[3]), "the lines are the same")
 
 
-def test_a_flood_of_refusals_is_counted_and_hides_nobody(workspace):
+def test_a_flood_of_refusals_is_counted_and_hides_nobody(workspace: lib.Workspace) -> None:
     guarded, path = audited(workspace, metrics="tcp://127.0.0.1:*")
     guarded.admin("access", "grant", "anyone", "read", "public")
     stranger = os.path.join(workspace.path, "stranger.key")
@@ -185,7 +186,7 @@ def test_a_flood_of_refusals_is_counted_and_hides_nobody(workspace):
     alice, flooder = connect(guarded, guarded.add("alice", "all app")), connect(guarded, stranger)
     node = guarded.cluster.nodes[1]
 
-    def denied():
+    def denied() -> float:
         return samples(where(node))["dongting_requests_denied_total"]
 
     check_equal(denied(), 0, "denied requests at first")
@@ -202,7 +203,7 @@ def test_a_flood_of_refusals_is_counted_and_hides_nobody(workspace):
     alice.close()
     flooder.close()
     node.stop()
-    key = re.search(r"\b[0-9a-f]{64}\b", guarded.run("key", "show", stranger).text).group()[:16]
+    key = re.findall(r"\b[0-9a-f]{64}\b", guarded.run("key", "show", stranger).text)[0][:16]
     flood = [line for line in acts(path) if line["key"] == key]
     check_equal([(line["name"], line["act"]) for line in flood], [("anyone", "group_remove")] * LINES_MAX + [("anyone", "refusals_left_out")])
     check(flood[-1]["details"].startswith(f"{1000 - LINES_MAX} more refused"), flood[-1]["details"])
@@ -210,20 +211,21 @@ def test_a_flood_of_refusals_is_counted_and_hides_nobody(workspace):
                 [["anyone", "group_remove", "", "DENIED", f"key {key}"], ["alice", "group_remove", "", "DENIED"]])
 
 
-def test_files_that_are_deleted_replaced_or_moved_come_back_without_a_signal(workspace):
+def test_files_that_are_deleted_replaced_or_moved_come_back_without_a_signal(workspace: lib.Workspace) -> None:
     folder = workspace.directory("logs")
     audit, log = os.path.join(folder, "audit.log"), os.path.join(folder, "dtd.log")
     node = lib.Cluster(workspace, 1, audit_file=audit, log_file=log).nodes[1]
     node.start(wait=False)
 
-    def has(path, text):
+    def has(path: str, text: str) -> bool:
         return os.path.exists(path) and text in content(path)
 
-    def replace(path):
+    def replace(path: str) -> None:
         os.rename(workspace.file("other", b"no newline"), path)
 
     until(lambda: has(log, "dtd: ready"), "the node is ready")
-    fates = ((os.remove, "deleted or replaced"), (lambda path: os.rename(path, path + ".1"), "moved away"), (replace, "deleted or replaced"))
+    fates: list[tuple[Callable[[str], None], str]] = [
+        (os.remove, "deleted or replaced"), (lambda path: os.rename(path, path + ".1"), "moved away"), (replace, "deleted or replaced")]
     for number, (change, fate) in enumerate(fates):
         change(log)
         until(lambda: has(log, f"log file {log} was {fate}"), "the log comes back while nothing is logged")
@@ -247,7 +249,7 @@ def test_files_that_are_deleted_replaced_or_moved_come_back_without_a_signal(wor
     check_equal([line["paths"] for line in entries(content(audit))], [["meanwhile"], ["last"]], "nothing is written twice")
 
 
-def test_control_characters_reach_neither_log_nor_file_nor_terminal(workspace):
+def test_control_characters_reach_neither_log_nor_file_nor_terminal(workspace: lib.Workspace) -> None:
     name = f"eve{OVERRIDE}nimda{CSI}31m"
     escaped = r"eve\xe2\x80\xaenimda\xc2\x9b31m"
     guarded = Guarded(workspace)
@@ -275,7 +277,7 @@ def test_control_characters_reach_neither_log_nor_file_nor_terminal(workspace):
         check(OVERRIDE not in text and CSI not in text, ascii(text))
 
 
-def test_access_init_prints_the_commands_that_revoke_older_keys(workspace):
+def test_access_init_prints_the_commands_that_revoke_older_keys(workspace: lib.Workspace) -> None:
     guarded = Guarded(workspace)
     own = os.path.join(guarded.home, ".config/dongting/key")
     guarded.add("alice", "all .")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from typing import Any, Sequence
 
 import lib
 from lib import check, check_equal, until
@@ -22,11 +23,11 @@ class Watcher:
 
     WATCHES = dict(enumerate([b"a", b"a", b"b", b"open", b"b", b"open"], 1))
 
-    def __init__(self, guarded, key, node, group):
+    def __init__(self, guarded: Guarded, key: str, node: int, group: int) -> None:
         self.client = connect(guarded, key, node)
         self.client.group = group
         self.socket = self.client._socket  # pushes are replies that nobody waits for
-        self.pushed = []
+        self.pushed: list[Any] = []
         self.streams = []
         for _ in range(2):
             opened = self.ask(dongting.WATCH_OPEN, None)
@@ -34,43 +35,43 @@ class Watcher:
             check_equal(added.body, [[watch, 0] for watch in self.WATCHES], "watches that were added")
             self.streams.append((opened.id, opened.body[1]))
 
-    def ask(self, operation, body):
+    def ask(self, operation: int, body: Any) -> Any:
         number = self.client.send(operation, body)
         self.client.flush()
         answer = until(lambda: [reply for reply in self.receive() if reply.id == number], "an answer")[0]
         self.pushed.remove(answer)
         return answer
 
-    def receive(self):
+    def receive(self) -> list[Any]:
         while self.socket.poll(0):
             self.pushed += dongting.unpack_replies(self.socket.recv())
         return self.pushed
 
-    def keep_alive(self):
+    def keep_alive(self) -> None:
         for _, stream in self.streams:
             self.ask(dongting.WATCH_ACK, [stream, 0])
 
-    def items(self, request, kinds):
+    def items(self, request: int, kinds: Sequence[int]) -> list[Any]:
         return [item for reply in self.receive() if reply.id == request and reply.body[0] in kinds for item in reply.body[2]]
 
-    def fates(self):
+    def fates(self) -> list[tuple[list[int], list[int]]]:
         """For each stream: the watches that were denied, and those that saw a change."""
         return [(sorted(item[0] for item in self.items(request, [ENDED]) if item[1] == REFUSED),
                  sorted(item[0] for item in self.items(request, CHANGES))) for request, _ in self.streams]
 
 
-def admin_of(guarded, node=1):
-    return connect(guarded, os.path.join(guarded.home, ".config/dongting/key"), node)
+def admin_of(guarded: Guarded) -> Any:
+    return connect(guarded, os.path.join(guarded.home, ".config/dongting/key"))
 
 
-def test_revocation_ends_exactly_the_watches_that_lost_their_permission(workspace):
+def test_revocation_ends_exactly_the_watches_that_lost_their_permission(workspace: lib.Workspace) -> None:
     guarded = Guarded(workspace, groups="1-2")
     everything = ("watch a", "watch b", "watch open")
     for grant in ("a", "b"):
         guarded.admin("access", "grant", "--role", "viewer", "watch", grant)
     keys = {"alice": guarded.add("alice", *everything), "bob": guarded.add("bob", *everything),
             "carol": guarded.add("carol", "role viewer", "watch open"), "dave": guarded.add("dave", *everything)}
-    lost = {"alice": {b"a"}, "bob": set(), "carol": {b"b"}, "dave": {b"a", b"b", b"open"}}
+    lost: dict[str, set[bytes]] = {"alice": {b"a"}, "bob": set(), "carol": {b"b"}, "dave": {b"a", b"b", b"open"}}
     watchers = [(name, Watcher(guarded, key, 1, group)) for _ in range(2) for group in GROUPS for name, key in keys.items()]
     admin = admin_of(guarded)
     for _, watcher in watchers:
@@ -91,7 +92,7 @@ def test_revocation_ends_exactly_the_watches_that_lost_their_permission(workspac
     admin.close()
 
 
-def occupy(client, name, sessions):
+def occupy(client: Any, name: bytes, sessions: int) -> list[int]:
     """Open sessions that live for an hour. The last one holds a lock and a key. Returns their ids."""
     ids = []
     for _ in range(sessions):
@@ -102,7 +103,7 @@ def occupy(client, name, sessions):
     return ids
 
 
-def test_removing_a_principal_ends_its_sessions_in_every_group(workspace):
+def test_removing_a_principal_ends_its_sessions_in_every_group(workspace: lib.Workspace) -> None:
     guarded = Guarded(workspace, groups="1-2", sleep_after="300ms")
     guarded.admin("access", "grant", "anyone", "all", ".")
     stranger = os.path.join(workspace.path, "stranger.key")
@@ -115,7 +116,7 @@ def test_removing_a_principal_ends_its_sessions_in_every_group(workspace):
         for client.group in GROUPS:
             ids[name, client.group] = occupy(client, name, 70 if name == b"alice" else 2)  # more than one round
 
-    def owners(group):
+    def owners(group: int) -> dict[bytes, int]:
         admin.group = group
         live = {session[0] for session in admin.call(SESSION_LIST, []).body[0]}
         return {name: len(live & set(ids[name, group])) for name in keys}
@@ -124,7 +125,7 @@ def test_removing_a_principal_ends_its_sessions_in_every_group(workspace):
     for removed, left in ((b"alice", {b"alice": 0, b"bob": 2, b"anyone": 2}), (b"anyone", {b"alice": 0, b"bob": 2, b"anyone": 0})):
         guarded.admin("access", "rm", removed.decode())
         for group in GROUPS:  # nothing is written to group 2 meanwhile
-            until(lambda: owners(group)[removed] == 0, f"the sessions of {removed} end in group {group}")
+            until(lambda: owners(group)[removed] == 0, f"the sessions of {removed.decode()} end in group {group}")
             check_equal(owners(group), left, f"sessions in group {group}")
             check_equal((code(admin, dongting.GET, removed + b"-key"), code(admin, dongting.GET, b"bob-key")), (dongting.NOT_FOUND, 0))
             check(dongting.Lock(dongting.Session(admin), removed + b"-lock").acquire(0), "the lock is free")
@@ -133,14 +134,14 @@ def test_removing_a_principal_ends_its_sessions_in_every_group(workspace):
         client.close()
 
 
-def test_a_new_leader_ends_the_sessions_that_the_old_one_could_not(workspace):
+def test_a_new_leader_ends_the_sessions_that_the_old_one_could_not(workspace: lib.Workspace) -> None:
     guarded = Guarded(workspace, 3, groups="1-2")
     session = guarded.ask(guarded.add("alice", "all ."), "--group", "2", "session", "open", "--ttl", "1h").text.strip()
 
-    def is_open():
+    def is_open() -> bool:
         return session in [line.split()[0] for line in guarded.admin("--group", "2", "session", "ls").lines]
 
-    guarded.admin("group", "set", "2", "read-only=yes")
+    until(lambda: guarded.admin("group", "set", "2", "read-only=yes", code=None).code == 0, "the group is read-only")
     guarded.admin("access", "rm", "alice")
     check(is_open(), "a read-only group keeps the session")
     leader = int(guarded.admin("--group", "2", "status", "-o", "json").record()["leader"])
