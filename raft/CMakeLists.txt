@@ -11,6 +11,7 @@ dt_library (dt_raft
             machine/raft_machine_actor.c machine/raft_machine_messages.c machine/raft_machine_snapshots.c machine/raft_machine_streams.c node/raft_node.c node/raft_node_groups.c
             hosting/raft_keeper_rules.c
             group/raft_group_backup.c
+            group/raft_group_orphans.c
             snapshot/raft_snapshot_actor.c
             snapshot/raft_snapshot_disk.c snapshot/raft_snapshot_read.c snapshot/raft_snapshot_receive.c snapshot/raft_snapshot_send.c
     LINK dt_raft_wire dt_raft_core dt_storage_actor dt_transport_actor dt_storage dt_security dt_protocol dt_actors)
