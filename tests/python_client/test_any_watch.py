@@ -105,7 +105,8 @@ def run(seed: int) -> Counter[str]:
     copy: Dict[bytes, Optional[bytes]] = {}
     world = nodes.world
     nodes.write()
-    watch = Watch(world.engine, "", initial=nodes.random.random() < 0.5, after=1)
+    initial = nodes.random.random() < 0.5
+    watch = Watch(world.engine, "", initial=initial, after=None if initial else 1)
     seen: List[Item] = []
 
     async def follow() -> None:

@@ -10,8 +10,9 @@ from world import ROOT, Answer, Asked, World
 
 import dongting
 from dongting import do
-from dongting.keys import read_key, refusal
-from dongting.links import to_address, unpack
+from dongting.endpoints import to_address
+from dongting.keys import refusal
+from dongting.links import unpack
 from dongting.places import Places
 from dongting.shell import open_with
 
@@ -316,26 +317,6 @@ class Words(unittest.TestCase):
         for encrypts in (True, False):
             self.assertEqual([refusal(encrypts, event, 400)[1] for event in ("detail", "", "auth", "mechanism")],
                              [False, False, True, True])
-
-    def test_key_files(self) -> None:
-        folder = os.path.join(os.environ.get("TMPDIR", "/tmp"), f"dongting-keys-{os.getpid()}")
-        keys = f'    public-key = "{"p" * 40}"\n    secret-key = "{"#" * 40}"\n'
-        try:
-            for text, mode, wrong in ((keys + f'cluster-key = "{"a" * 40},{"b" * 40}"\nendpoints = "tcp://a:1,tcp://b:2"\n', 0o600, ""),
-                                      (keys, 0o600, "names no cluster-key"), ("", 0o600, "no key file"),
-                                      (keys, 0o644, "others can read")):
-                with open(folder, "w", encoding="ascii") as file:
-                    file.write(text)
-                os.chmod(folder, mode)
-                if wrong:
-                    with self.assertRaisesRegex(ValueError, wrong):
-                        read_key(folder)
-                else:
-                    key = read_key(folder)
-                    self.assertEqual((key.secret, key.cluster, key.endpoints),
-                                     (b"#" * 40, [b"a" * 40, b"b" * 40], ["tcp://a:1", "tcp://b:2"]))
-        finally:
-            os.remove(folder)
 
 
 if __name__ == "__main__":

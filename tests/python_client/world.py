@@ -1,5 +1,6 @@
 """world - nodes that answer as a test says, for the core of the Python client. No sockets, no threads, and time that jumps."""
 
+import logging
 import os
 import sys
 from typing import Any, Callable, Coroutine, Dict, List, NamedTuple, Optional, TypeVar
@@ -13,6 +14,8 @@ from dongting import do  # noqa: E402
 from dongting.engine import Engine  # noqa: E402
 from dongting.kernel import Task  # noqa: E402
 from dongting.links import unpack  # noqa: E402
+
+logging.getLogger("dongting").setLevel(logging.ERROR)  # outages are the rule here, and each one logs a warning
 
 T = TypeVar("T")
 HELLO_BODY = [1, 0, 77, 1, 5, {"session_replies_max": 4}, [1], "test"]
@@ -63,6 +66,9 @@ class World:
 
     def close(self, address: str) -> None:
         pass
+
+    def reload_key(self) -> bool:
+        return False
 
     def send(self, address: str, frame: bytes) -> None:
         requests = [item for item in unpack(frame) if isinstance(item, list)]

@@ -7,20 +7,21 @@
 from __future__ import annotations
 
 import asyncio
-import time
+import weakref
 from types import TracebackType
-from typing import (TYPE_CHECKING, Any, AsyncIterator, Callable, Coroutine, Dict, Generator, List, Optional, Set,
+from typing import (TYPE_CHECKING, Any, AsyncIterator, Callable, Coroutine, Deque, Dict, Generator, List, Optional, Set,
                     Type, TypeVar)
 
-from . import operations as do
+from . import clock, operations as do
+from .arguments import to_seconds
 from .engine import Engine, Options
 from .errors import Closed, DongtingError
 from .kernel import FOREVER, Task
-from .keys import Key
+from .keys import KeyFile
 from .listing import Listing
 from .lock import Lock as LockCore
 from .operations import Node, Request
-from .shell import Endpoints, Guard, Position, Process, View, dressed, open_with, result_of
+from .shell import Endpoints, Guard, Position, Process, View, dressed, open_with, release_timeout, result_of
 from .sockets import Sockets
 from .watch import Change, Watch as WatchCore
 
@@ -35,16 +36,18 @@ T = TypeVar("T")
 class Runner(Process):
     """Runs an engine in the event loop. What tasks ask for in one turn of it leaves in one frame."""
 
-    def __init__(self, endpoints: List[str], key: Optional[Key], **options: Any) -> None:
+    def __init__(self, endpoints: List[str], key_file: Optional[KeyFile], **options: Any) -> None:
         super().__init__()
         self._loop = asyncio.get_running_loop()
-        self._sockets = Sockets(key, lambda fd: self._loop.add_reader(fd, self._look, fd), self._loop.remove_reader)
-        self.engine = Engine(self._sockets, endpoints, now=time.monotonic(), **options)
+        self._sockets = Sockets(key_file, lambda fd: self._loop.add_reader(fd, self._look, fd), self._loop.remove_reader,
+                                self.post_from_any_thread)
+        self.engine = Engine(self._sockets, endpoints, now=clock.now(), **options)
         self._sockets.links = self.engine.links
         self._tasks: Set[Task[Any]] = set()  # that somebody awaits
         self._turn_comes = False
         self._timer: Optional[asyncio.TimerHandle] = None
         self._due = FOREVER  # of the timer
+        self._stopped: Optional[asyncio.Future[None]] = None  # set when the closing begins, done when it has ended
 
     def _soon(self) -> None:
         if not self._turn_comes and not self.ended:
@@ -64,21 +67,28 @@ class Runner(Process):
         if self.ended or not self.is_here():
             return
         self._sockets.pump()
-        due = self.engine.run(time.monotonic())
+        due = self.engine.run(clock.now())
         if self._sockets.pump():
             self._soon()
         elif due < self._due:  # else a timer rings before that, and finds out
             if self._timer:
                 self._timer.cancel()
             self._due = due
-            self._timer = self._loop.call_later(max(0.0, due - time.monotonic()), self._ring)
+            self._timer = self._loop.call_later(clock.sleep_until(due), self._ring)
 
     def post(self, callback: Callable[[], None]) -> None:
         self.engine.kernel.ready.append(callback)
         self._soon()
 
-    async def wait(self, work: Coroutine[Any, Any, T]) -> T:
-        """Have the engine do it, and await the result."""
+    def post_from_any_thread(self, callback: Callable[[], None]) -> None:
+        try:
+            if self.is_here():
+                self._loop.call_soon_threadsafe(self.post, callback)
+        except RuntimeError:  # the loop is closed, so the engine never runs again
+            pass
+
+    async def wait(self, work: Coroutine[Any, Any, T], undo: Optional[Callable[[T], None]] = None) -> T:
+        """Have the engine do it, and await the result. If a cancellation comes together with the result, `undo` gets it."""
         try:
             self.check()
         except Closed:
@@ -92,25 +102,55 @@ class Runner(Process):
         try:
             await done
         except asyncio.CancelledError:
-            self.post(task.cancel)
+            self.clean_up(lambda: task.abandon(undo))
             raise
         finally:
             self._tasks.discard(task)
         return result_of(task)
 
+    def clean_up(self, callback: Callable[[], None]) -> None:
+        """Call this at once for a cancelled caller, who must find it done: a lock is then no longer `held`."""
+        if self.is_here():
+            callback()
+            self._soon()
+
+    async def take(self, items: Deque[T], fill: Callable[[], Coroutine[Any, Any, bool]]) -> T:
+        """Remove and return the first item, awaiting `fill` while there is none. StopAsyncIteration: `fill` returned False."""
+        while not items:
+            if not await self.wait(fill()):
+                raise StopAsyncIteration
+        return items.popleft()
+
     async def stop(self) -> None:
+        """Close the engine. A cancellation has to wait, because the loop may end before the sessions are closed."""
         if not self.is_here():
             return
-        try:
-            await self.wait(self.engine.close())
-        finally:  # also if nobody wants to wait for that
+        if self._stopped is None:
+            stopped = self._stopped = self._loop.create_future()
+            closer = self.engine.kernel.spawn(self.engine.close())
+            closer.then(lambda: self._end(stopped))
+            self._soon()
+        cancelled = None
+        while not self._stopped.done():
+            try:
+                await asyncio.shield(self._stopped)
+            except asyncio.CancelledError as error:
+                cancelled = error
+        if cancelled:
+            raise cancelled
+
+    def _end(self, stopped: asyncio.Future[None]) -> None:
+        """Runs in the engine. The callers that still wait are failed after the engine has finished its turn."""
+        def end() -> None:
+            stopped.set_result(None)
             self.ended = True
             for task in list(self._tasks):
                 task.fail(Closed())
-            self.engine.kernel.run(time.monotonic())
+            self.engine.kernel.run(clock.now())
             if self._timer:
                 self._timer.cancel()
             self._sockets.end()
+        self._loop.call_soon(end)
 
 
 def _doing(make: Callable[P, Request[T]]) -> Callable[Concatenate[Store, P], Coroutine[Any, Any, T]]:
@@ -119,15 +159,9 @@ def _doing(make: Callable[P, Request[T]]) -> Callable[Concatenate[Store, P], Cor
     return dressed(method, make)
 
 
-def _listing(make: Callable[Concatenate[Engine, Options, P], Listing]) -> Callable[Concatenate[Store, P], AsyncIterator[Node]]:
-    async def list(self: Store, /, *arguments: P.args, **named: P.kwargs) -> AsyncIterator[Node]:
-        listing = make(self._runner.engine, self._options, *arguments, **named)
-        while True:
-            nodes = await self._runner.wait(listing.take())
-            for node in nodes:
-                yield node
-            if not nodes:
-                return
+def _listing(make: Callable[Concatenate[Engine, Options, P], Listing]) -> Callable[Concatenate[Store, P], Nodes]:
+    def list(self: Store, /, *arguments: P.args, **named: P.kwargs) -> Nodes:
+        return Nodes(self, make(self._runner.engine, self._options, *arguments, **named))
     return dressed(list, make, 2)
 
 
@@ -162,10 +196,14 @@ class Store(View):
 
         False: it goes on, after so many seconds. path: any of what is owned, if it lives in another group.
         """
-        return await self._runner.wait(self._runner.engine.wait_lost(timeout, path))
+        engine = self._runner.engine
+        return await self._runner.wait(engine.wait_lost(timeout, path), lambda lost: engine.keep_loss(lost, path))
 
     async def close(self) -> None:
-        """End the session, with the locks and nodes it owns, and all connections."""
+        """End the session, with the locks and nodes it owns, and all connections.
+
+        This takes a second at most. A cancellation is raised only afterwards.
+        """
         await self._runner.stop()
 
     async def __aenter__(self) -> Store:
@@ -208,35 +246,56 @@ class Store(View):
     lock = _locking(LockCore)
 
 
+class Nodes:
+    """The iterator that `Store.list` returns. After an error or a cancellation it continues where it stopped."""
+
+    def __init__(self, store: Store, core: Listing) -> None:
+        self._store = store
+        self._core = core
+
+    def __aiter__(self) -> Nodes:
+        return self
+
+    async def __anext__(self) -> Node:
+        return await self._store._runner.take(self._core.nodes, self._core.fill)
+
+    async def aclose(self) -> None:
+        self._core.close()
+
+
 class Watch(Position):
     """An asynchronous iterator of changes. It goes on by itself at other nodes; `close`, or leaving its `with`, ends it."""
 
     def __init__(self, store: Store, core: WatchCore) -> None:
         super().__init__(core)
         self._store = store
+        weakref.finalize(self, store._runner.post_from_any_thread, core.close)  # nobody can read it any more
 
     async def next(self, timeout: float = FOREVER) -> Optional[Change]:
         """The next change; None: there was none in so many seconds, or the watch is closed."""
-        if not self._changes:
-            self._changes.extend(await self._store._runner.wait(self._core.take(timeout)))
-        return self._changes.popleft() if self._changes else None
+        deadline = clock.now() + to_seconds("timeout", timeout)
+        try:
+            return await self._store._runner.take(self._core.changes, lambda: self._core.wait(deadline))
+        except StopAsyncIteration:
+            return None
 
     def __aiter__(self) -> AsyncIterator[Change]:
         return self
 
     async def __anext__(self) -> Change:
-        change = await self.next()
-        if change is None:
-            raise StopAsyncIteration
-        return change
+        return await self._store._runner.take(self._core.changes, lambda: self._core.wait(FOREVER))
 
     def close(self) -> None:
         if self._store._runner.is_here():
             self._store._runner.post(self._core.close)
 
     async def __aenter__(self) -> Watch:
-        """Wait until a node serves it: every write from here on will be told."""
-        await self._store._runner.wait(self._core.begun())
+        """Wait until a node serves it: every write from here on will be told. If this fails, the watch is closed."""
+        try:
+            await self._store._runner.wait(self._core.begun(self._store._options.timeout))
+        except BaseException:
+            self.close()
+            raise
         return self
 
     async def __aexit__(self, kind: Optional[Type[BaseException]], error: Optional[BaseException],
@@ -253,11 +312,19 @@ class Lock(Guard):
 
     async def acquire(self, timeout: float = FOREVER) -> bool:
         """Wait for it, so many seconds at most; 0: only if it is free. False: it was not had in time."""
-        return await self._store._runner.wait(self._core.acquire(timeout))
+        return await self._store._runner.wait(self._core.acquire(timeout), self._give_back)
 
     async def release(self) -> None:
-        """Give it up. Fenced: it was lost before."""
-        await self._store._runner.wait(self._core.release())
+        """Give it up. Waits for the cluster no longer than the store's timeout. Fenced: it was lost before."""
+        await self._release(self._store._options.timeout)
+
+    async def _release(self, timeout: float) -> None:
+        token = self._core.token
+        try:
+            await self._store._runner.wait(self._core.release(timeout))
+        except asyncio.CancelledError:
+            self._store._runner.clean_up(lambda: self._core.abandon(token))
+            raise
 
     async def wait_lost(self, timeout: float = FOREVER) -> Optional[str]:
         """Wait until it is lost, and say why. None: it was not, in so many seconds."""
@@ -276,7 +343,7 @@ class Lock(Guard):
                         trace: Optional[TracebackType]) -> None:
         if self._process.is_here():
             try:
-                await self.release()
+                await self._release(release_timeout(self._store._options, error))
             except DongtingError:
                 if error is None:
                     raise
@@ -288,7 +355,7 @@ class connect:
     def __init__(self, endpoints: Endpoints = None, *, key: Optional[str] = None, timeout: float = 10.0,
                  connect_timeout: float = 5.0, session_ttl: float = 30.0, group: int = 0, name: str = "python") -> None:
         self._arguments = open_with(endpoints, key)
-        self._timeouts = timeout, connect_timeout
+        self._timeouts = to_seconds("timeout", timeout), to_seconds("connect_timeout", connect_timeout)
         self._options: Dict[str, Any] = {"group": group, "session_ttl": session_ttl, "name": name}
         self._store: Optional[Store] = None
 

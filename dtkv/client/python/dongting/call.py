@@ -11,7 +11,7 @@ import random
 from typing import TYPE_CHECKING, Any, Dict, Optional
 
 from .errors import error_of, is_known
-from .kernel import Promise
+from .kernel import Promise, backoff
 from .links import Link
 from .operations import Reply, Request, to_text, to_value
 from .session import Session
@@ -21,11 +21,13 @@ if TYPE_CHECKING:
 
 ATTEMPT_S = 2.0    # a node that is silent for so long is left
 HOPS_AT_ONCE = 4   # from group to group; then a mount point is being changed
+PAUSE_S = (0.002, 0.25)  # before the next attempt
 STALE = 2          # read-mode
 
 SESSION_UNKNOWN, SEQ_STALE, WINDOW_FULL, MOVED, SPANS_GROUPS = 31, 32, 33, 43, 45
 UNKNOWN_GROUP, NOT_LEADER, NOT_READY, BUSY, TIMEOUT = 67, 68, 69, 70, 71
 STOPPING, DISK_FAILED, DENIED, OUTCOME_UNKNOWN, TOO_STALE, CLOSED = 73, 74, 76, 77, 80, 131
+PASSING = (NOT_LEADER, NOT_READY, BUSY, TIMEOUT, STOPPING, DISK_FAILED, OUTCOME_UNKNOWN)  # the cluster may recover
 
 
 class Call:
@@ -48,12 +50,17 @@ class Call:
 
     async def run(self) -> Reply:
         """The outcome. A reply of code 77 says that it is not known."""
+        if self.engine.closed:  # a write must not open a session that nobody would close
+            return Reply(CLOSED, 0, None, {})
         try:
             while True:
                 reply = await self._attempt()
-                if self.session and self.session.refusal:
-                    return self.session.refusal
-                pause = self._judge(reply)
+                refusal = self.session.refusal if self.session else None
+                if refusal:  # this call may have more time than the attempt to open a session had
+                    reply, self.session = refusal, None
+                    pause = self._pause() if refusal.code in PASSING else None
+                else:
+                    pause = self._judge(reply)
                 if pause is None or self.engine.kernel.now + pause >= self.deadline or self.engine.closed:
                     return self._outcome(reply)
                 if pause:
@@ -65,7 +72,10 @@ class Call:
 
     def _settle(self) -> None:
         """Nobody will send it again under its number."""
-        if self.number and self.number.known and self.session and not self.session.ended.known:
+        if self.number and self.session and not self.session.ended.known:
+            # A call that is cancelled while it waits for a number must not be given one later: that number would
+            # never be acknowledged, and the session would stall once its window is full.
+            self.number.resolve(0)
             number = self.number.result()
             if number:
                 self.session.settle(number)
@@ -121,7 +131,7 @@ class Call:
     def _pause(self, at_once: int = 0) -> float:
         """Before the next attempt: longer each time, but for the first ones that may be made at once."""
         self.failures += 1
-        return 0.0 if self.failures <= at_once else min(0.25, 0.002 * 2.0 ** self.failures) * random.uniform(0.5, 1.0)
+        return 0.0 if self.failures <= at_once else backoff(PAUSE_S, self.failures) * random.uniform(0.5, 1.0)
 
     def _judge(self, reply: Optional[Reply]) -> Optional[float]:
         """How long to wait before it is sent again; None: this is the end of it."""
@@ -150,9 +160,13 @@ class Call:
         assert self.link
         if leader and leader != self.link.address:
             links.prefer(self.group, leader)
-            return self._pause(at_once=3)  # two nodes that name each other must not be asked in a tight loop
-        links.leave(self.group, self.link)
-        return 0.01 + self._pause()
+            pause = self._pause(at_once=3)  # two nodes that name each other must not be asked in a tight loop
+        else:
+            links.leave(self.group, self.link)
+            pause = 0.01 + self._pause()
+        if leader and reply.code == NOT_LEADER:
+            links.redirect(self.group, reply.extras.get(2) or 0, leader)
+        return pause
 
     def _sent_on(self, reply: Reply) -> Optional[float]:
         """What is asked for lives elsewhere: go there, or back to the beginning."""
@@ -184,6 +198,9 @@ class Call:
     def _outcome(self, reply: Optional[Reply]) -> Reply:
         if reply is None:
             reply = Reply(CLOSED if self.engine.closed else TIMEOUT, 0, None, {3: "no answer within the time limit"})
+        cause = self.engine.links.unreachable_leader(self.group) if reply.code in (NOT_LEADER, TIMEOUT) else ""
+        if cause:
+            reply = reply._replace(extras={**reply.extras, 3: cause})
         unsure = not self.request.reads and not is_known(reply.code) and reply.code >= 64
         if unsure or (self.perhaps and (reply.code >= 64 or reply.code in (SESSION_UNKNOWN, SEQ_STALE, WINDOW_FULL))):
             why = to_text(reply.extras.get(3) or "") or str(error_of(reply.code))

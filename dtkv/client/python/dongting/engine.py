@@ -3,10 +3,12 @@
 from typing import Any, Dict, List, NamedTuple, Optional, Sequence, Set, Tuple, TypeVar
 
 from . import operations
+from .arguments import to_ms, to_number, to_seconds
 from .call import SPANS_GROUPS, TIMEOUT, Call
+from .endpoints import to_address
 from .errors import error_of
-from .kernel import FOREVER, Gate, Kernel, Promise
-from .links import Links, Network, to_address
+from .kernel import Gate, Kernel, Promise
+from .links import Links, Network
 from .operations import SESSION_CLOSE, Reply, Request, Text, to_text
 from .places import Places
 from .session import Session
@@ -29,16 +31,20 @@ class Options(NamedTuple):
 class Engine:
     def __init__(self, network: Network, endpoints: Sequence[str], *, group: int = 0, session_ttl: float = 30.0,
                  name: str = "python", now: float = 0.0) -> None:
+        group = to_number("group", group, high=(1 << 32) - 1)
+        if not isinstance(name, (str, bytes, type(None))):
+            raise TypeError(f"name must be a str, not {name!r}")
         self.kernel = Kernel(now)
         self.places = Places()
         self.links = Links(self.kernel, network, [to_address(endpoint) for endpoint in endpoints], group, name)
         self.group = group
-        self.session_ttl = session_ttl
+        self.session_ttl = to_ms(session_ttl, "session_ttl") / 1000
         self.closed = False
         self._sessions: Dict[Tuple[int, int], Session] = {}  # by group and lane
         self._gate = Gate(self.kernel, UNDER_WAY)
         self._naps: Set[Promise[None]] = set()
         self._lanes: Dict[bytes, Set[int]] = {}              # by path of a lock: those taken
+        self._unreported: Set[int] = set()                   # groups whose lost session wait_lost has yet to report
 
     def run(self, now: float) -> float:
         """Do what can be done at this time, and send it. Returns when there is more."""
@@ -50,8 +56,14 @@ class Engine:
         """The session of a group. Lanes but 0 are for locks that this store holds several times."""
         session = self._sessions.get((group, lane))
         if session is None or session.ended.known:
+            if lane == 0 and session and session.id and not session.end_reported:
+                self._unreported.add(group)
             session = self._sessions[group, lane] = Session(self, group, self.session_ttl)
         return session
+
+    def has_session(self, lane: int) -> bool:
+        """Is a session of this lane open in any group? If not, the lane holds no lock and waits for none."""
+        return any(session.is_open() for (_, other), session in self._sessions.items() if other == lane)
 
     @staticmethod
     def options(timeout: float) -> Options:
@@ -69,14 +81,23 @@ class Engine:
         if not self._lanes[path]:
             del self._lanes[path]
 
+    def _group_of(self, path: Text) -> int:
+        return self.places.route([operations.to_path(path)]) or self.group
+
     async def wait_lost(self, timeout: float, path: Text) -> bool:
-        session = self.session(self.places.route([operations.to_path(path)]) or self.group, 0)
-        told: Promise[None] = Promise(self.kernel)
-        session.ended.then(lambda: told.resolve(None))
-        if timeout < FOREVER:
-            self.kernel.at(self.kernel.now + timeout, told, None)
-        await told
-        return session.ended.known
+        """Wait for the end of the session. A session that ended while nobody waited is reported by the next call."""
+        group, deadline = self._group_of(path), self.kernel.now + to_seconds("timeout", timeout)
+        session = self.session(group, 0)
+        if group not in self._unreported and not await self.kernel.wait(session.ended, deadline):
+            return False
+        session.end_reported = session.ended.known
+        self._unreported.discard(group)
+        return True
+
+    def keep_loss(self, lost: bool, path: Text) -> None:
+        """The caller of `wait_lost` did not see its result: the next call reports the loss."""
+        if lost:
+            self._unreported.add(self._group_of(path))
 
     async def ask(self, request: Request[Any], options: Options = Options(), lane: int = 0) -> Reply:
         """The outcome of a request, whatever its code."""
@@ -112,7 +133,11 @@ class Engine:
         reply = await self.ask(request, options)
         if reply.code == SPANS_GROUPS and request.apart:
             parts = [self.kernel.spawn(self._do(part, options)) for part in request.apart()]
-            return [await part for part in parts]  # type: ignore[return-value]
+            try:
+                return [await part for part in parts]  # type: ignore[return-value]
+            finally:
+                for part in parts:
+                    part.cancel()
         if reply.code not in request.good:
             raise error_of(reply.code, to_text(reply.extras.get(3) or ""), operations.blamed(request, reply))
         return request.read(reply)

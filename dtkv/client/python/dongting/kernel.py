@@ -12,8 +12,14 @@ from typing import Any, Callable, Coroutine, Deque, Generator, Generic, List, Op
 
 T = TypeVar("T")
 FOREVER = float("inf")
+TIMERS_MIN = 4096
 
 log = logging.getLogger("dongting")
+
+
+def backoff(limits: Tuple[float, float], failures: int) -> float:
+    """A pause that starts at the first limit and doubles with each failure, up to the second limit."""
+    return min(limits[1], limits[0] * (1 << min(failures, 32)))
 
 
 class Cancelled(BaseException):
@@ -55,6 +61,14 @@ class Promise(Generic[T]):
         else:
             self._waiting.append(callback)
 
+    def forget(self, callback: Callable[[], None]) -> None:
+        """Withdraw a callback that was given to `then` and is not due yet."""
+        if callback in self._waiting:
+            self._waiting.remove(callback)
+
+    def has_failed(self) -> bool:
+        return self._error is not None
+
     def result(self) -> T:
         """What became known; raises if that is an error."""
         if self._error is not None:
@@ -83,6 +97,17 @@ class Task(Promise[T]):
             self._thrown = Cancelled()
             self._kernel.ready.append(self.step)
 
+    def abandon(self, undo: Optional[Callable[[T], None]]) -> None:
+        """The caller will never see the result: cancel the task at once or, if it has succeeded, pass its result to `undo`.
+
+        Must not be called from inside a task.
+        """
+        if not self.known:
+            self._thrown = Cancelled()
+            self.step()
+        elif undo and not self.has_failed():
+            undo(self._value)
+
     def step(self) -> None:
         """Go on until it waits or ends."""
         if self.known:
@@ -106,6 +131,7 @@ class Kernel:
         self.ready: Deque[Callable[[], None]] = deque()
         self._timers: List[Tuple[float, int, Promise[Any], Any]] = []
         self._count = 0
+        self._sweep_at = TIMERS_MIN  # with this many timers, those that nobody waits for any more are dropped
 
     def spawn(self, coroutine: Coroutine[Any, Any, T]) -> Task[T]:
         task = Task(self, coroutine)
@@ -130,6 +156,26 @@ class Kernel:
         """Resolve a promise at that time unless it is known by then."""
         self._count += 1
         heapq.heappush(self._timers, (due, self._count, promise, value))
+        if len(self._timers) >= self._sweep_at:
+            self._timers = [timer for timer in self._timers if not timer[2].known]
+            heapq.heapify(self._timers)
+            self._sweep_at = TIMERS_MIN + 2 * len(self._timers)
+
+    async def wait(self, promise: Promise[Any], deadline: float) -> bool:
+        """Wait for a promise that may outlive this wait, and leave nothing attached to it. False: the deadline came first."""
+        woken: Promise[None] = Promise(self)
+
+        def wake() -> None:
+            woken.resolve(None)
+        promise.then(wake)
+        if deadline < FOREVER:
+            self.at(deadline, woken, None)
+        try:
+            await woken
+        finally:
+            promise.forget(wake)
+            wake()
+        return promise.known
 
     def sleep(self, seconds: float) -> Promise[None]:
         promise: Promise[None] = Promise(self)

@@ -1,36 +1,55 @@
-"""Key files of `dtctl key new`: who a client is, and whose nodes it trusts."""
+"""The key file of a store: who the client is, and whose nodes it trusts. It is read again when a handshake fails."""
 
 import os
-import re
 import stat
-from typing import List, NamedTuple, Tuple
+from typing import Tuple
+
+import zmq
+
+from .key_text import BYTES_MAX, Key, parse_key
 
 
-class Key(NamedTuple):
-    public: bytes          # all in Z85, as ZeroMQ wants them
-    secret: bytes
-    cluster: List[bytes]   # a node shows one of these
-    endpoints: List[str]   # where the nodes are, if the file says it
-
-
-def _words(text: str, name: str) -> List[str]:
-    found = re.search(rf'^\s*{name}\s*=\s*"?([^"\n]*)"?\s*$', text, re.M)
-    return [word.strip() for word in found[1].split(",") if word.strip()] if found else []
+def _is_open_to_others(file: os.stat_result) -> bool:
+    """The owner of a file chooses its group: a key that belongs to root and is read through a group is kept well."""
+    others = stat.S_IRWXO | (stat.S_IRWXG if file.st_uid == os.geteuid() else 0)
+    return stat.S_ISREG(file.st_mode) and bool(file.st_mode & others)
 
 
 def read_key(path: str) -> Key:
-    """Read a key file. ValueError, with what to do, if it is not good for this."""
-    path = os.path.expanduser(path)
-    with open(path, encoding="utf-8") as file:
-        if os.fstat(file.fileno()).st_mode & (stat.S_IRWXG | stat.S_IRWXO):
+    """Read a key file. OSError: it cannot be read. ValueError: it cannot be used; the message says what to do."""
+    with open(path, "rb") as file:
+        if _is_open_to_others(os.fstat(file.fileno())):
             raise ValueError(f"{path}: others can read the secret key: chmod 600 {path}")
-        text = file.read()
-    public, secret, cluster = (_words(text, name) for name in ("public-key", "secret-key", "cluster-key"))
-    if len(public) != 1 or len(secret) != 1 or any(len(key) != 40 for key in public + secret + cluster):
-        raise ValueError(f"{path}: this is no key file; make one with dtctl key new")
-    if not cluster:
-        raise ValueError(f"{path}: it names no cluster-key: dtctl key trust {path} KEY")
-    return Key(public[0].encode(), secret[0].encode(), [key.encode() for key in cluster], _words(text, "endpoints"))
+        data = file.read(BYTES_MAX + 1)
+    try:
+        key = parse_key(data)
+    except ValueError as error:
+        raise ValueError(f"{path}: {error}") from None
+    if zmq.curve_public(key.secret) != key.public:
+        raise ValueError(f"{path}: its public-key does not belong to its secret-key")
+    return key
+
+
+class KeyFile:
+    """The last usable key that a file held."""
+
+    def __init__(self, path: str) -> None:
+        # The program may change its directory later. Links are not resolved, because a renewal may replace them.
+        path = os.path.expanduser(path)
+        self._path = path if os.path.isabs(path) else os.path.join(os.getcwd(), path)
+        self._is_regular = os.path.isfile(path)  # a pipe can be read only once
+        self.key = read_key(path)
+        self.trouble = ""  # why the last reload failed; empty if it succeeded
+
+    def reload(self) -> bool:
+        """Read the file again, and return whether its key has changed. A missing or half-written file changes nothing."""
+        before = self.key
+        try:
+            self.key = read_key(self._path) if self._is_regular else before
+            self.trouble = ""
+        except (OSError, ValueError) as error:
+            self.trouble = f"the key file cannot be read again: {error}"
+        return self.key != before
 
 
 def refusal(encrypts: bool, event: str, value: int) -> Tuple[str, bool]:

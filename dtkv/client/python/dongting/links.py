@@ -9,53 +9,32 @@ for themselves whether they may be sent again.
 """
 
 import random
-import re
-from typing import Any, Callable, Dict, List, Optional, Protocol, Sequence, Tuple
+from typing import Any, Callable, Dict, List, NamedTuple, Optional, Protocol, Sequence, Tuple
 
 import msgpack
 
-from .kernel import Kernel, Promise
+from .kernel import Kernel, Promise, backoff
 from .operations import CONFIG_GET, HELLO, Reply, to_text
 
 IDLE, OPENING, GREETING, READY = range(4)
-OPEN_S = 5.0            # for a connection and its greeting
+OPEN_S = 5.0            # for a connection, and again for its greeting
 PATIENCE_S = 1.0        # for those of a leader, before others are asked whether it still leads
 LEARN_S = 60.0          # after that a node is asked again who belongs to the group
 LOOK_AGAIN_S = 0.05     # while no node is ready
 PAUSE_S = (0.05, 2.0)   # after a failure, doubled each time up to the second
 FRAME_BYTES_MAX = 8 * 1024 * 1024
-PORT = 9332
+REDIRECT_S = 5.0        # a node's word on who leads explains a failure for this long
 TOO_BIG = 75
-
-_pack: Callable[[Any], bytes] = msgpack.Packer(use_bin_type=True).pack
+CLIENT_ID, STRICT = 1, 4  # keys of the frame header; STRICT asks a node to refuse what it does not understand
 
 
 class Network(Protocol):
-    """What does the sending. It tells Links what happens by `opened`, `closed` and `received`."""
+    """What does the sending. It tells Links what happens by `expect`, `opened`, `lost` and `received`."""
 
     def open(self, address: str, attempt: int) -> None: ...
     def close(self, address: str) -> None: ...
     def send(self, address: str, frame: bytes) -> None: ...
-
-
-def to_address(endpoint: str) -> str:
-    """HOST or HOST:PORT, perhaps behind tcp:// or http://, or ipc://PATH; IPv6 in brackets."""
-    address = endpoint.strip()
-    scheme = re.match("(tcp|http)://", address, re.IGNORECASE)  # other stores' clients want http://
-    if scheme:
-        address = address[scheme.end():].rstrip("/")
-    if not address or any(blank in address for blank in " ,\t"):
-        raise ValueError(f"{endpoint!r} is no endpoint: HOST:PORT, or a list of them")
-    if address.startswith("ipc://"):
-        return address
-    if "/" in address:
-        raise ValueError(f"{endpoint!r} is no endpoint: HOST:PORT, where a node serves its clients")
-    host, colon, port = address.rpartition(":")
-    if address.endswith("]") or not colon:
-        return f"tcp://{address}:{PORT}"
-    if not host or not port.isdigit() or not 0 < int(port) < 65536:
-        raise ValueError(f"{endpoint!r} is no endpoint: {port!r} is no port")
-    return f"tcp://{address}"
+    def reload_key(self) -> bool: ...  # True: the key has changed
 
 
 def unpack(frame: bytes) -> List[Any]:
@@ -77,6 +56,8 @@ class Link:
         self.given = given  # by the user, not by a node
         self.state = IDLE
         self.began = 0.0    # the connection
+        self.limit = 0.0    # the connection is given up if it is not ready by then
+        self.node = 0       # the id with which the node greeted
         self.attempt = 0    # counts connections
         self.failures = 0   # in a row
         self.due = 0.0      # no new attempt before
@@ -89,7 +70,15 @@ class Link:
 
     def is_hopeless(self) -> bool:
         """It will not let us in. Once is not enough: a node that ends hangs up as well."""
-        return self.refusals >= 3
+        return self.refusals >= 3 and self.state == IDLE
+
+
+class Redirect(NamedTuple):
+    """What a node last said about the leader of a group."""
+
+    node: int    # the leader's id; 0 if it was not given
+    link: Link   # to the leader's address
+    at: float    # when it was said
 
 
 class Links:
@@ -105,7 +94,9 @@ class Links:
         self._left: Dict[int, Link] = {}     # by group: whom to ask last
         self._changed: Promise[None] = Promise(kernel)
         self._next_id = 1
-        self._header = _pack({1: random.getrandbits(63) | 1})
+        self._redirects: Dict[int, Redirect] = {}  # by group
+        self._pack: Callable[[Any], bytes] = msgpack.Packer(use_bin_type=True).pack  # a Packer is for one thread only
+        self._header = self._pack({CLIENT_ID: random.getrandbits(63) | 1, STRICT: True})
         self._dirty: Dict[str, Link] = {}
 
     # --- whom to ask ---
@@ -120,7 +111,7 @@ class Links:
             if link and link.state == READY:
                 self._leaders[group] = link
                 return link
-            if self.kernel.now >= deadline or self.trouble()[0]:
+            if self.kernel.now >= deadline or (self.trouble()[0] and not self.network.reload_key()):
                 return None
             changed = self._changed
             self.kernel.at(min(deadline, self.kernel.now + LOOK_AGAIN_S), changed, None)
@@ -148,6 +139,25 @@ class Links:
         self._left.pop(group, None)
         return link
 
+    def redirect(self, group: int, node: int, address: str) -> None:
+        """A node refused a request and named the leader. Remembered for `unreachable_leader`."""
+        self._redirects[group] = Redirect(node, self._links.get(address) or Link(address), self.kernel.now)
+
+    def unreachable_leader(self, group: int) -> str:
+        """A message if the group has a leader that this client cannot reach, as through a tunnel to a follower."""
+        named = self._redirects.get(group)
+        if named is None or self.kernel.now - named.at > REDIRECT_S:
+            return ""
+        if named.link.state != READY:
+            why = named.link.trouble or "no answer"
+        elif named.node not in (0, named.link.node):
+            why = f"node {named.link.node} answers at that address"
+        else:
+            return ""
+        leader = f"node {named.node}" if named.node else "another node"
+        return (f"{leader} leads the group at {named.link.address}, which cannot be reached from here ({why}); "
+                "if you connect through a tunnel or a forwarded port, point it at that node")
+
     def leave(self, group: int, link: Link) -> None:
         """Ask another node for this group next time."""
         self._left[group] = link
@@ -170,19 +180,27 @@ class Links:
             link.state = OPENING
             link.began = self.kernel.now
             link.attempt += 1
-            self.kernel.background(self._watch_over(link, link.attempt))
+            self.expect(link.address, OPEN_S)
             self.network.open(link.address, link.attempt)
         return link.state != IDLE
 
-    async def _watch_over(self, link: Link, attempt: int) -> None:
-        await self.kernel.sleep(OPEN_S)
-        if link.attempt == attempt and link.state in (OPENING, GREETING):
-            self.closed_by(link, "no answer")
+    def expect(self, address: str, seconds: float, waits_for: str = "") -> None:
+        """Set a new time limit for the connection that is being made. waits_for: the reason to report meanwhile."""
+        link = self._links[address]
+        link.limit = self.kernel.now + seconds
+        link.trouble = waits_for or link.trouble
+        attempt, limit = link.attempt, link.limit
+
+        def expire() -> None:
+            if (link.attempt, link.limit) == (attempt, limit) and link.state in (OPENING, GREETING):
+                self.closed_by(link, waits_for or "no answer")
+        self.kernel.sleep(seconds).then(expire)
 
     def opened(self, address: str) -> None:
         link = self._links[address]
         if link.state == OPENING:
             link.state = GREETING
+            self.expect(address, OPEN_S)
             self.kernel.background(self._greet(link))
 
     async def _greet(self, link: Link) -> None:
@@ -195,6 +213,7 @@ class Links:
             self.closed_by(link, f"hello: code {reply.code}: {why}", refused=reply.code == 65)
             return
         link.state = READY
+        link.node = reply.body[3]
         link.failures = 0
         link.trouble = ""
         link.refusals = 0
@@ -224,7 +243,7 @@ class Links:
         link.state = IDLE
         link.trouble = why
         link.refusals = link.refusals + 1 if refused else 0
-        pause = min(PAUSE_S[1], PAUSE_S[0] * 2 ** link.failures)
+        pause = backoff(PAUSE_S, link.failures)
         link.due = self.kernel.now + (pause * random.uniform(0.5, 1.0) if link.failures else 0.0)
         link.failures += 1
         for group in [group for group, leader in self._leaders.items() if leader is link]:
@@ -240,6 +259,12 @@ class Links:
 
     def lost(self, address: str, why: str, refused: bool = False) -> None:
         self.closed_by(self._links[address], why, refused)
+
+    def key_changed(self) -> None:
+        """The client has a new key, so earlier refusals say nothing any more: every node may be tried at once."""
+        for link in self._links.values():
+            link.refusals, link.failures, link.due = 0, 0, 0.0
+        self._tell()
 
     def _tell(self) -> None:
         self._changed.resolve(None)
@@ -274,14 +299,15 @@ class Links:
             return await promise
         finally:
             link.waiting.pop(number, None)
+            promise.resolve(None)  # after a cancellation, this releases the timer
 
     def post(self, link: Link, operation: int, body: Any, group: int, limit_s: float,
              options: Optional[Dict[int, Any]] = None) -> int:
         """Queue a request and return its id; 0: it is too big."""
         number = self._next_id
         self._next_id += 1
-        request = [number, operation, group, min(600000, max(1, int(limit_s * 1000))), body]
-        packed = _pack(request if options is None else [*request, options])
+        request = [number, operation, group, int(min(600000, max(1, limit_s * 1000))), body]
+        packed = self._pack(request if options is None else [*request, options])
         if len(packed) > FRAME_BYTES_MAX - 64:
             return 0
         link.outbox.append(packed)

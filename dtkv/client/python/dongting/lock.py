@@ -1,15 +1,18 @@
 """A lock that is kept: waits for its turn, renews its lease, and says when it is lost. Pure.
 
 It counts as held up to 99 % of its lease after the request that began the lease was sent, so it is over here before it
-is over at the cluster, with clocks that differ by 1 % in speed.
+is over at the cluster, with clocks that differ by 1 % in speed. Once that time has passed the lock is lost, even if the
+answer to a renewal still arrives.
 """
 
 from typing import TYPE_CHECKING, Any, Optional, Tuple
 
 import msgpack
 
+from .arguments import to_flag, to_ms, to_number, to_seconds
+from .call import PASSING
 from .errors import DongtingError, Fenced, error_of
-from .kernel import FOREVER, Cancelled, Promise
+from .kernel import FOREVER, Cancelled, Promise, Task, log
 from .operations import LOCK, LOCK_RENEW, PARENTS, UNLOCK, Reply, Request, Text, to_path, to_text, to_value
 from .watch import Watch
 
@@ -18,9 +21,10 @@ if TYPE_CHECKING:
 
 SUCCESS, NOT_FOUND, NOT_LOCK, BY_SELF, BY_OTHER, UNKNOWN, FENCED = 0, 2, 25, 27, 28, 31, 37
 WAIT_FOREVER = 9007199254740991
-ASK_S = 10.0  # for one request
-PASSING = (68, 69, 70, 71, 73, 74, 77)  # the cluster may answer again: who waits goes on waiting
-LOOK_S = 5.0  # a waiter asks again after so long, should nobody tell it that its turn has come
+ASK_S = 10.0   # for one request
+LOOK_S = 5.0   # a waiter asks again after so long, should nobody tell it that its turn has come
+RETRY_S = 0.05  # before a lock whose grant came too late is asked for again
+RAN_OUT = "the lease ran out"
 
 
 class Lock:
@@ -31,16 +35,32 @@ class Lock:
         value: what others can read of who holds it. lease: so many seconds after this program was last heard of the
         lock goes to somebody else.
         """
+        shared, permits = to_flag("shared", shared), to_number("permits", permits)
+        if shared and permits:
+            raise ValueError("a lock is either shared or has permits: give only one of the two")
         self.path = to_path(path)
         self.token = 0         # of our grant, higher than any before; 0: not held
         self.until = 0.0       # it is held until then for sure
         self.lost: Promise[str] = Promise(engine.kernel)  # why
-        self._wake: Promise[None] = Promise(engine.kernel)
+        self._expired = 0      # the token of the grant whose lease `remaining` found to have ended
+        self._renewing: Optional[Task[None]] = None
         self._engine = engine
         self._lane = -1        # the session it is in; -1: neither held nor wanted
         self._lease = lease
-        self._arguments = [round(lease * 1000), to_value(value), max(1, permits)]
+        self._arguments = [to_ms(lease, "lease"), to_value(value), max(1, permits)]
         self._mode = 2 if permits else int(shared)
+
+    def remaining(self, now: float) -> float:
+        """For how many seconds it is certain to be held; 0: it is not held. Any thread may call this.
+
+        The engine's time lags a little behind the caller's. Once a caller has seen the lease end, no renewal revives it.
+        """
+        token, until = self.token, self.until
+        if not token or token == self._expired:
+            return 0.0
+        if now >= until:
+            self._expired = token
+        return max(0.0, until - now)
 
     async def _ask(self, operation: int, body: Any, lane: int, limit_s: float) -> Reply:
         options = self._engine.options(timeout=max(0.001, limit_s))
@@ -50,32 +70,47 @@ class Lock:
         """Wait for the lock, so many seconds at most; 0: only if it is free. False: it was not had in time."""
         if self._lane >= 0:
             raise RuntimeError(f"{to_text(self.path)}: this lock object is held or waited for already")
-        kernel = self._engine.kernel
-        deadline = kernel.now + timeout
+        timeout = to_seconds("timeout", timeout)
         lane = self._lane = self._engine.take_lane(self.path)
         try:
-            while True:
-                sent, left = kernel.now, deadline - kernel.now
-                wait_ms = 0 if timeout <= 0 else WAIT_FOREVER if left > 1e9 else max(1, round(left * 1000))
-                limit_s = ASK_S if timeout <= 0 else max(0.1, min(ASK_S, left))
-                reply = await self._ask(LOCK, [self._mode, wait_ms, *self._arguments, PARENTS], lane, limit_s)
-                if reply.code in (SUCCESS, BY_SELF):
-                    return self._granted(reply, lane, sent)
-                if reply.code in PASSING and kernel.now < deadline:
-                    await kernel.sleep(min(1.0, deadline - kernel.now))
-                    continue
-                if reply.code != BY_OTHER:
-                    raise error_of(reply.code, to_text(reply.extras.get(3) or ""), to_text(self.path))
-                if reply.body is None:
-                    break
-                await self._turn(self.path + b"." + to_value(reply.body[1]), deadline)
-                if kernel.now >= deadline:
-                    break
-        except (DongtingError, Cancelled):
+            if await self._contend(lane, timeout):
+                return True
+        except (Exception, Cancelled):
             self._leave(0, lane)
             raise
         self._leave(0, lane)
         return False
+
+    async def _contend(self, lane: int, timeout: float) -> bool:
+        """Ask for the lock until it is granted or the time is over."""
+        kernel = self._engine.kernel
+        deadline, warned = kernel.now + timeout, False
+        last_try = deadline if timeout > 0 else kernel.now + ASK_S
+        while True:
+            sent, left = kernel.now, deadline - kernel.now
+            wait_ms = 0 if timeout <= 0 else WAIT_FOREVER if left > 1e9 else max(1, round(left * 1000))
+            limit_s = ASK_S if timeout <= 0 else max(0.1, min(ASK_S, left))
+            reply = await self._ask(LOCK, [self._mode, wait_ms, *self._arguments, PARENTS], lane, limit_s)
+            if reply.code in (SUCCESS, BY_SELF):
+                if self._granted(reply, lane, sent):
+                    return True
+                if kernel.now >= last_try:
+                    return False
+                await kernel.sleep(RETRY_S)
+            elif reply.code != BY_OTHER:
+                error = error_of(reply.code, to_text(reply.extras.get(3) or ""), to_text(self.path))
+                if reply.code not in PASSING or kernel.now >= deadline:
+                    raise error
+                if not warned:
+                    log.warning("still waiting for the lock %s", error)
+                    warned = True
+                await kernel.sleep(min(1.0, deadline - kernel.now))
+            elif reply.body is None:
+                return False
+            else:
+                await self._turn(self.path + b"." + to_value(reply.body[1]), deadline)
+                if kernel.now >= deadline:
+                    return False
 
     async def _turn(self, contender: bytes, deadline: float) -> None:
         """Wait until our place in the queue holds the lock, or is gone; or it is time to ask again."""
@@ -95,55 +130,71 @@ class Lock:
             watch.close()
 
     def _granted(self, reply: Reply, lane: int, sent: float) -> bool:
-        self.token = reply.body[0]
+        """Begin to hold the lock. False: the answer took longer than the lease, so the lock may have passed on."""
+        kernel = self._engine.kernel
         self._lease = reply.body[2] / 1000
-        self.until = sent + self._lease * 0.99
-        self.lost = Promise(self._engine.kernel)
-        self._engine.kernel.background(self._renew(self.token, lane))
+        if kernel.now >= sent + self._lease * 0.99:
+            return False
+        if self.lost.known:
+            self.lost = Promise(kernel)
+        self.until, self._expired = sent + self._lease * 0.99, 0
+        self.token = reply.body[0]
+        self._renewing = kernel.background(self._hold(lane, sent))
         return True
 
-    async def _renew(self, token: int, lane: int) -> None:
-        """Keep the lease from running out; tell if it did."""
-        kernel, lost = self._engine.kernel, self.lost
-        session = self._engine.session(self._engine.places.route([self.path]) or self._engine.group, lane)
-        session.ended.then(lambda: self._wake.resolve(None))
-        while self.token == token:
-            self._wake = Promise(kernel)
-            kernel.at(min(kernel.now + self._lease / 3, self.until), self._wake, None)
-            await self._wake
-            if self.token != token:
-                return
-            sent, why = kernel.now, "the session has ended"
-            if not session.ended.known:
-                reply = await self._ask(LOCK_RENEW, [token], lane, self.until - sent)
-                if self.token != token:
-                    return
-                if reply.code == SUCCESS:
-                    self.until = sent + self._lease * 0.99
-                    continue
-                if kernel.now < self.until and reply.code not in (NOT_FOUND, NOT_LOCK, UNKNOWN, FENCED):
-                    continue
-                why = "the lease ran out" if kernel.now >= self.until else str(error_of(reply.code))
-            self.token = 0
-            self._leave(token, lane)
-            lost.resolve(why)
+    async def _hold(self, lane: int, sent: float) -> None:
+        """Runs while the lock is held. `_give_up` cancels it."""
+        why = await self._renew(lane, sent)
+        self._renewing = None
+        self._give_up()
+        self.lost.resolve(why)
 
-    async def release(self) -> None:
-        """Give it up. Fenced: it was lost before."""
-        token, lane = self.token, self._lane
-        if lane < 0 or not token:
+    async def _renew(self, lane: int, sent: float) -> str:
+        """Keep the lease from running out. Returns why the lock was lost."""
+        kernel = self._engine.kernel
+        session = self._engine.session(self._engine.places.route([self.path]) or self._engine.group, lane)
+        while not await kernel.wait(session.ended, min(sent + self._lease / 3, self.until)):
+            if not self.remaining(kernel.now):
+                return RAN_OUT
+            sent = kernel.now
+            reply = await self._ask(LOCK_RENEW, [self.token], lane, self.until - sent)
+            if not self.remaining(kernel.now):
+                return RAN_OUT
+            if reply.code == SUCCESS:
+                self.until = sent + self._lease * 0.99
+            elif reply.code in (NOT_FOUND, NOT_LOCK, UNKNOWN, FENCED):
+                return str(error_of(reply.code))
+        return "the session has ended"
+
+    def _give_up(self) -> Promise[None]:
+        """Stop holding the lock. The promise is resolved when nothing of it is left at the cluster."""
+        token, self.token = self.token, 0
+        if self._renewing:
+            self._renewing.cancel()
+            self._renewing = None
+        return self._leave(token, self._lane)
+
+    def abandon(self, token: int) -> None:
+        """Release the grant with this token, if it is still held, for a caller that was cancelled."""
+        if token and token == self.token:
+            self._give_up()
+
+    async def release(self, timeout: float = ASK_S) -> None:
+        """Give it up, and wait for the cluster until the timeout or the end of the lease. Fenced: it was lost before."""
+        kernel = self._engine.kernel
+        if self.token and not self.remaining(kernel.now):
+            self._give_up()
+            self.lost.resolve(RAN_OUT)
+        if not self.token:
             raise Fenced(f"{to_text(self.path)}: the lock is not held" + (f": {self.lost.result()}" if self.lost.known else ""))
-        self.token = 0
-        await self._leave(token, lane)
+        if not await kernel.wait(self._give_up(), min(kernel.now + timeout, self.until)):
+            log.warning("the cluster has not confirmed the release of the lock %s; at the latest, it ends with its lease",
+                        to_text(self.path))
 
     async def wait_lost(self, timeout: float) -> Optional[str]:
         """Wait until it is lost, and say why. None: it was not, in time."""
-        told: Promise[None] = Promise(self._engine.kernel)
-        self.lost.then(lambda: told.resolve(None))
-        if timeout < FOREVER:
-            self._engine.kernel.at(self._engine.kernel.now + timeout, told, None)
-        await told
-        return self.lost.result() if self.lost.known else None
+        kernel, lost = self._engine.kernel, self.lost
+        return lost.result() if await kernel.wait(lost, kernel.now + to_seconds("timeout", timeout)) else None
 
     def guard(self) -> Tuple[bytes, int]:
         """For Options.guards: what is written with it is refused once the lock has passed on."""
@@ -157,7 +208,7 @@ class Lock:
         return self._engine.kernel.background(self._unlock(token, lane))
 
     async def _unlock(self, token: int, lane: int) -> None:
-        while not self._engine.closed:
+        while not self._engine.closed and self._engine.has_session(lane):
             reply = await self._ask(UNLOCK, [token], lane, ASK_S)
             if reply.code == FENCED and token == 0:  # it was granted meanwhile, or is not there
                 reply = await self._ask(LOCK, [self._mode, 0, *self._arguments], lane, ASK_S)

@@ -10,6 +10,7 @@ from typing import (Any, Callable, Dict, Generic, Iterable, List, Literal, Mappi
 import msgpack
 
 from . import errors
+from .arguments import to_default_flag, to_flag, to_list, to_ms, to_number
 
 T = TypeVar("T")
 Text = Union[str, bytes]
@@ -26,6 +27,8 @@ RANGE_LIST, RANGE_REMOVE, PUT_ATTACHED, SESSION_OPEN_AS, SESSION_GET, FORGET = 1
 PARENTS, PREVIOUS, RECURSIVE, KEYS_ONLY, META, ATOMIC, COUNT_ONLY, OWNED, KEEP_TTL, CONVERT, SEQUENTIAL = (
     1 << bit for bit in range(11))
 MOUNTS_ONLY, ABSENT_OK, REVERSE = 8192, 16384, 32768
+
+DIR_EXISTS = 4  # a code
 
 WISHED = 1 << 63  # ids of sessions that programs name have this bit, those that the store gives have not
 
@@ -166,10 +169,14 @@ def to_value(value: Text) -> bytes:
     raise TypeError(f"a value is str or bytes, not {type(value).__name__}")
 
 
-def to_ms(seconds: float) -> int:
-    if not seconds > 0:
-        raise ValueError(f"{seconds} seconds: a time to live is more than 0")
-    return max(1, round(seconds * 1000))
+def to_ends(within: Range) -> List[Optional[bytes]]:
+    if not isinstance(within, Range):
+        raise TypeError(f"within must be a Range, not {type(within).__name__}")
+    return within.ends()
+
+
+def _parents(parents: bool) -> int:
+    return PARENTS if parents is True else PARENTS * to_default_flag("parents", parents)
 
 
 def to_node(path: Text, node: Sequence[Any]) -> Node:
@@ -205,7 +212,7 @@ def status() -> Request[Dict[str, Any]]:
 def get(path: Text, *, at: Optional[int] = None) -> Request[Optional[bytes]]:
     """The value at a path; None if nothing is there, or a directory. `at`: as it was at that index."""
     key = to_path(path)
-    return Request(GET if at is None else GET_AT, [key] if at is None else [key, at],
+    return Request(GET if at is None else GET_AT, [key] if at is None else [key, to_number("at", at)],
                    lambda reply: to_value(reply.body[1]) if reply.body and reply.body[1] is not None else None,
                    places=[key], good=(0, 2), reads=True)
 
@@ -227,14 +234,14 @@ def page(path: Text = "", *, recursive: bool = False, values: bool = True, meta:
          at: Optional[int] = None) -> Request[Page]:
     """Some of what is in a directory, in the order of names; `list` gives all, page by page."""
     key = to_path(path)
-    flags = RECURSIVE * recursive | KEYS_ONLY * (not values) | META * meta
+    flags = RECURSIVE * to_flag("recursive", recursive) | KEYS_ONLY * (not to_flag("values", values)) | META * to_flag("meta", meta)
     prefix = key + b"." if key else b""
 
     def read(reply: Reply) -> Page:
         nodes = [to_node(prefix + to_value(item[0]), item[1] if len(item) > 1 and item[1] else (0, None))
                  for item in reply.body[0]]
         return Page(nodes, reply.body[1], reply.at if at is None else at)
-    operation, body = _listing(key, flags | REVERSE * reverse, within, at, limit, after)
+    operation, body = _listing(key, flags | REVERSE * to_flag("reverse", reverse), within, at, limit, after)
     return Request(operation, body, read, places=[key], reads=True)
 
 
@@ -242,18 +249,20 @@ def count(path: Text = "", *, recursive: bool = False, within: Optional[Range] =
           at: Optional[int] = None) -> Request[int]:
     """How many nodes are in a directory; within and at as of list."""
     key = to_path(path)
-    operation, body = _listing(key, COUNT_ONLY | RECURSIVE * recursive, within, at)
+    operation, body = _listing(key, COUNT_ONLY | RECURSIVE * to_flag("recursive", recursive), within, at)
     return Request(operation, body, lambda reply: int(reply.body[2]), places=[key], reads=True)
 
 
 def _listing(key: bytes, flags: int, within: Optional[Range], at: Optional[int], limit: int = 0,
              after: Optional[bytes] = None) -> Tuple[int, List[Any]]:
     """Operation and body. Only list goes below the children, and only range_list goes backwards or into the past."""
+    limit = to_number("limit", limit or 0)
+    at = None if at is None else to_number("at", at)
     if within is None and at is None and not flags & REVERSE:
         return LIST, [key, flags, limit or None, None, after]
     if flags & RECURSIVE:
         raise ValueError("within, reverse and at are about the children of one directory: not with recursive")
-    ends = (within or Range()).ends()
+    ends = to_ends(Range() if within is None else within)
     if after is not None:
         ends[1 if flags & REVERSE else 0] = after
     return RANGE_LIST, [key, *ends, flags, limit or None, None, at]
@@ -287,31 +296,35 @@ def put(path: Text, value: Text, *, ttl: Optional[float] = None, owned: bool = F
 
     ttl: it goes by itself after so many seconds, unless it is put or touched again. owned: it goes with this store's
     session, so soon after the program ends. session: it goes with that one (NotFound: it has ended), yet everybody may
-    change it; a put without takes it out again. keep_ttl: of what is temporary change the value only. convert: make it
-    temporary, or permanent, as asked, where it was not. parents=False: the directories above must be there.
+    change it; a put without takes it out again. keep_ttl: if the key exists, change only its value; ttl, owned and
+    session then apply to a new key only. convert: make it temporary, or permanent, as asked, where it was not.
+    parents=False: the directories above must be there.
     """
-    key, flags = to_path(path), KEEP_TTL * keep_ttl | CONVERT * convert | PARENTS * parents
+    key, flags = to_path(path), _parents(parents)
+    if keep_ttl or convert or owned:
+        flags |= KEEP_TTL * to_flag("keep_ttl", keep_ttl) | CONVERT * to_flag("convert", convert) | OWNED * to_flag("owned", owned)
+    if keep_ttl and convert:
+        raise ValueError("keep_ttl keeps the lifetime of a key and convert changes it: give only one of the two")
     if session is not None:
         if ttl is not None or owned:
             raise ValueError("what is attached to a session lives as long as that: not with ttl or owned")
-        return Request(PUT_ATTACHED, [key, to_value(value), session, flags], _index, places=[key])
+        return Request(PUT_ATTACHED, [key, to_value(value), to_number("session", session), flags], _index, places=[key])
     if ttl is None and not owned:
         return Request(PUT, [key, to_value(value), flags], _index, places=[key])
-    return Request(PUT_TEMP, [key, to_value(value), 0 if ttl is None else to_ms(ttl), flags | OWNED * owned], _index,
-                   places=[key])
+    return Request(PUT_TEMP, [key, to_value(value), 0 if ttl is None else to_ms(ttl), flags], _index, places=[key])
 
 
 def put_next(path: Text, value: Text, *, parents: bool = True) -> Request[str]:
     """Create a value whose name ends in a number higher than those before; returns its path."""
     key = to_path(path)
-    return Request(PUT, [key, to_value(value), SEQUENTIAL | PARENTS * parents], lambda reply: to_text(reply.body),
+    return Request(PUT, [key, to_value(value), SEQUENTIAL | _parents(parents)], lambda reply: to_text(reply.body),
                    places=[_parent(key)])
 
 
 def swap(path: Text, value: Text, *, parents: bool = True) -> Request[Optional[bytes]]:
     """Set a value; returns the one that was there."""
     key = to_path(path)
-    return Request(PUT, [key, to_value(value), PREVIOUS | PARENTS * parents],
+    return Request(PUT, [key, to_value(value), PREVIOUS | _parents(parents)],
                    lambda reply: to_value(reply.body[1]) if reply.body else None, places=[key])
 
 
@@ -319,16 +332,20 @@ def compare_and_set(path: Text, value: Optional[Text], *, expected: Optional[Tex
                     version: Optional[int] = None, parents: bool = True) -> Request[bool]:
     """Set a value only if the one there is `expected` (None: nothing is there), or has this version. None removes."""
     key = to_path(path)
-    wanted = version if version is not None else None if expected is None else to_value(expected)
+    if expected is not None and version is not None:
+        raise ValueError("compare_and_set takes either expected or version; to check both, use a transaction "
+                         "with If.value and If.version")
+    wanted = to_number("version", version) if version is not None else None if expected is None else to_value(expected)
     return Request(COMPARE_AND_SET, [key, int(version is not None), wanted, None if value is None else to_value(value),
-                                     PARENTS * (parents and value is not None)],
+                                     _parents(parents) * (value is not None)],
                    lambda reply: reply.code != 14, places=[key], good=(0, 3, 14))
 
 
 def increment(path: Text, by: int = 1, *, parents: bool = True) -> Request[int]:
     """Add to a value that is a decimal number, or begin one; returns the sum."""
     key = to_path(path)
-    return Request(INCREMENT, [key, by, PARENTS * parents], lambda reply: int(reply.body[0]), places=[key])
+    by = to_number("by", by, -(1 << 63), (1 << 63) - 1)
+    return Request(INCREMENT, [key, by, _parents(parents)], lambda reply: int(reply.body[0]), places=[key])
 
 
 def remove(path: Text, *, recursive: bool = False, missing_ok: bool = False) -> Request[bool]:
@@ -337,7 +354,7 @@ def remove(path: Text, *, recursive: bool = False, missing_ok: bool = False) -> 
     That fails a transaction, unless missing_ok has it count as removed.
     """
     key = to_path(path)
-    return Request(REMOVE, [key, RECURSIVE * recursive | ABSENT_OK * missing_ok], lambda reply: reply.code == 0,
+    return Request(REMOVE, [key, RECURSIVE * to_flag("recursive", recursive) | ABSENT_OK * to_flag("missing_ok", missing_ok)], lambda reply: reply.code == 0,
                    places=[_parent(key)], good=(0, 2))
 
 
@@ -347,7 +364,7 @@ def remove_range(path: Text, within: Range, *, missing_ok: bool = False) -> Requ
     missing_ok: a directory that is not there is empty.
     """
     key = to_path(path)
-    return Request(RANGE_REMOVE, [key, *within.ends(), ABSENT_OK * missing_ok], lambda reply: int(reply.body[2]),
+    return Request(RANGE_REMOVE, [key, *to_ends(within), ABSENT_OK * to_flag("missing_ok", missing_ok)], lambda reply: int(reply.body[2]),
                    places=[key])
 
 
@@ -355,17 +372,18 @@ def mkdir(path: Text, *, ttl: Optional[float] = None, owned: bool = False, exist
           parents: bool = True) -> Request[int]:
     """Make a directory; ttl and owned as of put."""
     key = to_path(path)
-    good = (0, 4) if exist_ok else (0,)
+    good = (0, DIR_EXISTS) if to_flag("exist_ok", exist_ok) else (0,)
+    owned = to_flag("owned", owned)
     if ttl is None and not owned:
-        return Request(MKDIR, [key, PARENTS * parents], _index, places=[key], good=good)
-    return Request(MKDIR_TEMP, [key, 0 if ttl is None else to_ms(ttl), PARENTS * parents | OWNED * owned], _index,
+        return Request(MKDIR, [key, _parents(parents)], _index, places=[key], good=good)
+    return Request(MKDIR_TEMP, [key, 0 if ttl is None else to_ms(ttl), _parents(parents) | OWNED * owned], _index,
                    places=[key], good=good)
 
 
 def move(source: Text, target: Text, *, parents: bool = True) -> Request[int]:
     """Move a node with all that is below it to a path that is free."""
     keys = [to_path(source), to_path(target)]
-    return Request(MOVE, [*keys, PARENTS * parents], _index, places=[_parent(key) for key in keys])
+    return Request(MOVE, [*keys, _parents(parents)], _index, places=[_parent(key) for key in keys])
 
 
 def touch(path: Text, ttl: float) -> Request[None]:
@@ -384,20 +402,20 @@ def put_many(values: Mapping[Text, Text], *, atomic: bool = True,
     """Set many values, all or none. With atomic=False each for itself: returns an error or None for each."""
     keys = [to_path(path) for path in values]
     pairs = [[key, to_value(value)] for key, value in zip(keys, values.values())]
-    return Request(BATCH_PUT, [pairs, ATOMIC * atomic | PARENTS * parents], _errors(keys), places=keys)
+    return Request(BATCH_PUT, [pairs, ATOMIC * to_default_flag("atomic", atomic) | _parents(parents)], _errors(keys), places=keys)
 
 
 def remove_many(paths: Iterable[Text], *, atomic: bool = True,
                 missing_ok: bool = False) -> Request[List[Optional[errors.DongtingError]]]:
     """Remove many nodes; the rest as put_many. missing_ok: what is not there is no error."""
     keys = to_paths(paths)
-    return Request(BATCH_REMOVE, [keys, ATOMIC * atomic | ABSENT_OK * missing_ok], _errors(keys),
+    return Request(BATCH_REMOVE, [keys, ATOMIC * to_default_flag("atomic", atomic) | ABSENT_OK * to_flag("missing_ok", missing_ok)], _errors(keys),
                    places=[_parent(key) for key in keys])
 
 
 def forget(index: int) -> Request[None]:
     """Have all nodes of the group drop their history before an index: what is older is Compacted from then on."""
-    return Request(FORGET, [index], _nothing)
+    return Request(FORGET, [to_number("index", index)], _nothing)
 
 
 # --- sessions that programs name -----------------------------------------------------------------
@@ -407,17 +425,18 @@ def open_session(number: int, ttl: float) -> Request[int]:
 
     SessionExists: one of that id is open; after OutcomeUnknown that may be this one.
     """
+    number = to_number("number", number)
     return Request(SESSION_OPEN_AS, [WISHED | number, to_ms(ttl)], lambda reply: int(reply.body[0]), numbered=False)
 
 
 def keep_session(session: int) -> Request[None]:
     """Let a session's time to live begin anew. SessionUnknown: it has ended."""
-    return Request(SESSION_KEEPALIVE, [session], _nothing, reads=True)
+    return Request(SESSION_KEEPALIVE, [to_number("session", session)], _nothing, reads=True)
 
 
 def close_session(session: int) -> Request[None]:
     """End a session, with all that is attached to it. SessionUnknown: it had ended."""
-    return Request(SESSION_CLOSE, [session], _nothing, numbered=False)
+    return Request(SESSION_CLOSE, [to_number("session", session)], _nothing, numbered=False)
 
 
 def session_info(session: int, *, after: Optional[bytes] = None) -> Request[SessionInfo]:
@@ -425,7 +444,7 @@ def session_info(session: int, *, after: Optional[bytes] = None) -> Request[Sess
     def read(reply: Reply) -> SessionInfo:
         (_, ttl_ms, left_ms, owned, *_), paths, more = reply.body[:3]
         return SessionInfo(ttl_ms, left_ms, owned, [to_text(path) for path in paths], more)
-    return Request(SESSION_GET, [session, after], read, reads=True)
+    return Request(SESSION_GET, [to_number("session", session), after], read, reads=True)
 
 
 # --- state machines of applications --------------------------------------------------------------
@@ -470,11 +489,11 @@ class If:
 
     @classmethod
     def version(cls, path: Text, version: int) -> "If":
-        return cls(2, path, version)
+        return cls(2, path, to_number("version", version))
 
     @classmethod
     def modified(cls, path: Text, index: int) -> "If":
-        return cls(3, path, index)
+        return cls(3, path, to_number("index", index))
 
     @classmethod
     def value(cls, path: Text, value: Text) -> "If":
@@ -490,16 +509,26 @@ class If:
         if isinstance(given, int) == (what == "value"):
             raise TypeError(f"{what} is not compared with {type(given).__name__}")
         comparison = [_number_of(what, What), _number_of(relation, Relation),
-                      given if isinstance(given, int) else to_value(given)]
-        return cls(8, path, comparison) if within is None else cls(9, path, [*comparison, *within.ends()])
+                      to_number(what, given) if isinstance(given, int) else to_value(given)]
+        return cls(8, path, comparison) if within is None else cls(9, path, [*comparison, *to_ends(within)])
 
 
-def transaction(conditions: Sequence[If], then: Sequence[Request[Any]],
-                otherwise: Sequence[Request[Any]] = ()) -> Request[Outcome]:
+def _branch(name: str, requests: Iterable[Request[Any]]) -> List[Request[Any]]:
+    branch = to_list(name, requests, Request, "do.put(path, value)")
+    # A node lets a transaction continue after a mkdir whose directory exists.
+    if any(request.operation in (MKDIR, MKDIR_TEMP) and DIR_EXISTS not in request.good for request in branch):
+        raise ValueError("mkdir(exist_ok=False) cannot be part of a transaction: use the condition If.absent(path)")
+    return branch
+
+
+def transaction(conditions: Iterable[If], then: Iterable[Request[Any]],
+                otherwise: Iterable[Request[Any]] = ()) -> Request[Outcome]:
     """If all conditions hold do what `then` says, else `otherwise`: all or nothing, and nothing in between.
 
     Transactions may stand among the operations, three deep. Their conditions, too, are judged before anything is done.
     """
+    conditions = to_list("conditions", conditions, If, "If.exists(path)")
+    then, otherwise = _branch("then", then), _branch("otherwise", otherwise)
     both: List[Request[Any]] = [*then, *otherwise]
 
     def read(reply: Reply) -> Outcome:

@@ -25,6 +25,7 @@ class Session:
         self.ttl = ttl
         self.ended: Promise[None] = Promise(engine.kernel)  # lost or closed, with all it owned
         self.refusal: Optional[Reply] = None                # why it was not opened
+        self.end_reported = False                           # wait_lost has told the program that it ended
         self.ack = 1
         self._next = 1
         self._settled: Set[int] = set()

@@ -3,34 +3,37 @@
 import copy
 import inspect
 import os
-import time
-from collections import deque
-from typing import Any, Callable, Deque, Dict, Iterable, List, Optional, Sequence, Tuple, TypeVar, Union
+from typing import Any, Callable, Dict, Iterable, List, Optional, Sequence, Tuple, TypeVar, Union
 
+from . import clock
+from .arguments import to_number, to_seconds
+from .endpoints import split_endpoints
 from .engine import Options
 from .errors import Closed
 from .kernel import Cancelled, Task
-from .keys import Key, read_key
+from .keys import KeyFile
 from .lock import Lock as LockCore
 from .operations import Text, to_path
-from .watch import Change, Watch as WatchCore
+from .watch import Watch as WatchCore
 
 T = TypeVar("T")
 F = TypeVar("F", bound=Callable[..., Any])
 V = TypeVar("V", bound="View")
 
+HURRY_S = 1.0  # the longest that a caller who was interrupted or cancelled waits for the cleanup
 LOCAL = "127.0.0.1:9332"
 Endpoints = Union[None, str, Sequence[str]]
 
 
-def open_with(endpoints: Endpoints, key_file: Optional[str]) -> Tuple[List[str], Optional[Key]]:
+def open_with(endpoints: Endpoints, key_file: Optional[str]) -> Tuple[List[str], Optional[KeyFile]]:
     """Where the nodes are, and the key for them: what was given, else what the key file says."""
-    key = read_key(key_file) if key_file else None
+    file = KeyFile(key_file) if key_file else None
     if endpoints is None:
-        endpoints = key.endpoints if key and key.endpoints else LOCAL
-    if not endpoints:
+        endpoints = file.key.endpoints if file and file.key.endpoints else LOCAL
+    found = split_endpoints(endpoints) if isinstance(endpoints, str) else list(endpoints)
+    if not found:
         raise ValueError("no endpoint is given: HOST:PORT, or a list of them")
-    return endpoints.split(",") if isinstance(endpoints, str) else list(endpoints), key
+    return found, file
 
 
 def dressed(method: F, source: Callable[..., Any], skip: int = 0) -> F:
@@ -61,18 +64,21 @@ class Process:
         self.ended = False
         self.why = ""  # if it has failed
 
+    def has_forked(self) -> bool:
+        return os.getpid() != self._pid
+
     def is_here(self) -> bool:
-        return not self.ended and os.getpid() == self._pid
+        return not self.ended and not self.has_forked()
 
     def check(self) -> None:
-        if os.getpid() != self._pid:
+        if self.has_forked():
             raise Closed("the store was opened before a fork: connect again in this process")
         if self.ended:
             raise Closed(self.why)
 
 
 class Guard:
-    """What is known of a lock without asking anybody. Right however long the program was paused."""
+    """What is known of a lock without asking anybody. Correct however long the program or the machine was suspended."""
 
     def __init__(self, core: LockCore, process: Process) -> None:
         self._core = core
@@ -81,7 +87,7 @@ class Guard:
     @property
     def remaining(self) -> float:
         """So many seconds it is held for sure; 0: it is not held."""
-        return max(0.0, self._core.until - time.monotonic()) if self._core.token and self._process.is_here() else 0.0
+        return self._core.remaining(clock.now()) if self._process.is_here() else 0.0
 
     @property
     def held(self) -> bool:
@@ -93,8 +99,26 @@ class Guard:
         """The fencing token, higher than that of anybody who had the lock before; 0: not held."""
         return self._core.token if self.held else 0
 
+    def _give_back(self, acquired: object) -> None:
+        """Undo an acquisition whose caller was cancelled before it saw the result. Runs in the engine's thread."""
+        if acquired:
+            self._core.abandon(self._core.token)
+
 
 GuardLike = Union[Guard, Tuple[Text, int]]  # a lock, or the path and token of one
+
+
+def _to_guard(guard: GuardLike) -> Tuple[bytes, int]:
+    if isinstance(guard, Guard):
+        return guard._core.guard()
+    if not isinstance(guard, (tuple, list)) or len(guard) != 2:
+        raise TypeError(f"guards must be a list of locks or of (path, token) pairs, but one item is {guard!r}")
+    return to_path(guard[0]), to_number("token", guard[1])
+
+
+def release_timeout(options: Options, error: Optional[BaseException]) -> float:
+    """How long leaving the `with` of a lock waits for the cluster. Ctrl-C and cancellations are not kept waiting."""
+    return options.timeout if error is None or isinstance(error, Exception) else min(options.timeout, HURRY_S)
 
 
 class Position:
@@ -102,12 +126,11 @@ class Position:
 
     def __init__(self, core: WatchCore) -> None:
         self._core = core
-        self._changes: Deque[Change] = deque()  # came, and not given yet
 
     @property
     def at(self) -> Optional[int]:
         """Everything up to this index was taken: what to give as `after` to go on later."""
-        return self._changes[0].at - 1 if self._changes else self._core.at
+        return self._core.at
 
 
 class View:
@@ -123,12 +146,21 @@ class View:
 
         timeout: seconds for each call. stale: reads may show a state that old, from any node. min_index: reads wait for
         the write of that index. guards: writes are refused once one of these locks has passed on; each is a lock, or the path
-        and token of one.
+        and token of one. They are added to the guards that this store already has; a new token replaces an older one of
+        the same lock.
         """
-        changes: Dict[str, Any] = {"timeout": timeout, "stale": stale, "min_index": min_index}
-        changes = {name: value for name, value in changes.items() if value is not None}
-        taken = tuple(guard._core.guard() if isinstance(guard, Guard) else (to_path(guard[0]), guard[1]) for guard in guards)
+        changes: Dict[str, Any] = {}
+        if timeout is not None:
+            changes["timeout"] = to_seconds("timeout", timeout)
+        if stale is not None:
+            changes["stale"] = to_seconds("stale", stale)
+            if stale < 0:
+                raise ValueError(f"stale must be 0 or more seconds, not {stale}")
+        if min_index is not None:
+            changes["min_index"] = to_number("min_index", min_index)
+        added = [_to_guard(guard) for guard in guards]
+        kept = [guard for guard in self._options.guards if guard[0] not in dict(added)]
         view = copy.copy(self)
         view._origin = self
-        view._options = self._options._replace(guards=taken or self._options.guards, **changes)
+        view._options = self._options._replace(guards=tuple(kept + added), **changes)
         return view

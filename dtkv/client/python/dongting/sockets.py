@@ -9,8 +9,11 @@ from typing import Any, Callable, Dict, List, NamedTuple, Optional, Set
 
 import zmq
 
-from .keys import Key, refusal
-from .links import FRAME_BYTES_MAX, Links
+from . import resolver
+from .hosts import Host
+from .key_text import Key
+from .keys import KeyFile, refusal
+from .links import FRAME_BYTES_MAX, OPEN_S, Links
 
 EVENTS = (zmq.EVENT_HANDSHAKE_SUCCEEDED | zmq.EVENT_HANDSHAKE_FAILED_NO_DETAIL | zmq.EVENT_HANDSHAKE_FAILED_PROTOCOL
           | zmq.EVENT_HANDSHAKE_FAILED_AUTH | zmq.EVENT_DISCONNECTED | zmq.EVENT_CLOSED)
@@ -22,28 +25,87 @@ class Pair(NamedTuple):
     monitor: Any
 
 
+class Route:
+    """How one endpoint is reached. It outlives the connections to that endpoint."""
+
+    def __init__(self, address: str) -> None:
+        self.host = Host(address)
+        self.needs_address = False      # a connection is wanted, and waits for the lookup of the host name
+        self.connecting = False         # the handshake with the host's current address has not succeeded yet
+        self.key: Optional[Key] = None  # the key with which the last connection was made
+        self.cluster_key = 0            # which of the key file's cluster keys the node is expected to have
+
+
 class Sockets:
-    def __init__(self, key: Optional[Key], added: Callable[[int], None], removed: Callable[[int], object]) -> None:
-        """added, removed: descriptors to wait for. When one has something to read call `look`, and `pump` until it is False."""
+    def __init__(self, key_file: Optional[KeyFile], added: Callable[[int], None], removed: Callable[[int], object],
+                 post: Callable[[Callable[[], None]], None]) -> None:
+        """added, removed: descriptors to wait for. When one has something to read call `look`, and `pump` until it is False.
+
+        post: may be called from any thread, and has the engine's thread run a callback.
+        """
         self.links: Links  # set by the shell, before anything is opened
         self._context = zmq.Context()
-        self._key = key
-        self._added, self._removed = added, removed
+        self._key_file = key_file
+        self._key_failed = False  # the last handshake failed, so the key file is read again before the next one
+        self._added, self._removed, self._post = added, removed, post
+        self._routes: Dict[str, Route] = {}
         self._pairs: Dict[str, Pair] = {}
         self._fresh = False  # a dealer may have something to read
         self._events = False  # a monitor has
         self._monitors: Set[int] = set()  # their descriptors
 
     def open(self, address: str, attempt: int) -> None:
+        if address not in self._routes:
+            self._routes[address] = Route(address)
+        route = self._routes[address]
+        host = route.host
+        if host.needs_lookup(self.links.kernel.now):
+            resolver.look_up(host.name, host.begin_lookup(),
+                             lambda found, why: self._post(lambda: self._looked_up(address, found, why)))
+        target = host.target()
+        if target:
+            self._connect(address, target)
+        else:
+            route.needs_address = True
+            self.links.expect(address, OPEN_S, f"the name server has not answered for host {host.name!r}")
+
+    def _looked_up(self, address: str, found: List[str], why: str) -> None:
+        route = self._routes[address]
+        before = route.host.target()
+        route.host.end_lookup(found, self.links.kernel.now)
+        target = route.host.target()
+        if route.needs_address and target:
+            self._connect(address, target)
+        elif route.needs_address:
+            self.links.lost(address, f"host {route.host.name!r} is unknown: {why}")
+        elif route.connecting and target != before:
+            route.connecting = False  # the new address has not failed
+            self.links.lost(address, f"host {route.host.name!r} has a new address")
+
+    def reload_key(self) -> bool:
+        changed = self._key_file is not None and self._key_file.reload()
+        if changed:
+            for route in self._routes.values():
+                route.cluster_key = 0
+            self.links.key_changed()
+        return changed
+
+    def _connect(self, address: str, target: str) -> None:
+        if self._key_failed:
+            self.reload_key()
+        route = self._routes[address]
+        route.needs_address, route.connecting = False, True
+        route.key = self._key_file.key if self._key_file else None
+        self.links.expect(address, route.host.patience())
         try:
-            self._connect(address, attempt)
+            self._make_pair(address, target).dealer.connect(target)
         except zmq.ZMQError as error:  # too many open files, or no such address
             self.links.lost(address, str(error))
 
-    def _connect(self, address: str, attempt: int) -> None:
+    def _make_pair(self, address: str, target: str) -> Pair:
         dealer = self._context.socket(zmq.DEALER)
         try:
-            self._configure(dealer, address, attempt)
+            self._configure(dealer, self._routes[address], target)
             pair = Pair(dealer, dealer.get_monitor_socket(EVENTS))
         except zmq.ZMQError:
             dealer.close(0)
@@ -53,9 +115,10 @@ class Sockets:
             self._added(socket.fd)
         self._monitors.add(pair.monitor.fd)
         self._fresh = self._events = True  # a descriptor tells nothing before its socket was found empty once
-        dealer.connect(address)
+        return pair
 
-    def _configure(self, dealer: Any, address: str, attempt: int) -> None:
+    @staticmethod
+    def _configure(dealer: Any, route: Route, target: str) -> None:
         dealer.linger = 0
         dealer.immediate = 1
         dealer.sndhwm = 0  # what is under way is bounded by who waits for it
@@ -65,12 +128,16 @@ class Sockets:
         dealer.tcp_keepalive_idle = 10
         dealer.tcp_keepalive_intvl = 5
         dealer.tcp_keepalive_cnt = 3
-        dealer.ipv6 = "[" in address
-        if self._key:
-            dealer.curve_publickey, dealer.curve_secretkey = self._key.public, self._key.secret
-            dealer.curve_serverkey = self._key.cluster[attempt % len(self._key.cluster)]
+        dealer.ipv6 = "[" in target
+        if route.key:
+            dealer.curve_publickey, dealer.curve_secretkey = route.key.public, route.key.secret
+            dealer.curve_serverkey = route.key.cluster[route.cluster_key]
 
     def close(self, address: str) -> None:
+        route = self._routes[address]
+        if route.connecting:
+            route.host.failed()
+        route.needs_address = route.connecting = False
         pair = self._pairs.pop(address, None)
         if pair:
             for socket in pair:
@@ -123,11 +190,30 @@ class Sockets:
         return messages
 
     def _take_event(self, address: str, event: int, value: int) -> None:
+        route = self._routes[address]
         if event == zmq.EVENT_HANDSHAKE_SUCCEEDED:
+            route.connecting = self._key_failed = False
+            route.host.worked()
             self.links.opened(address)
             return
         kind = REASONS.get(event, "mechanism" if value == zmq.PROTOCOL_ERROR_ZMTP_MECHANISM_MISMATCH else "")
-        self.links.lost(address, *refusal(self._key is not None, kind, value))
+        why, final = refusal(self._key_file is not None, kind, value)
+        if self._key_file and route.connecting and event != zmq.EVENT_CLOSED:  # CLOSED: no TCP connection came about
+            self._choose_next_key(route, self._key_file, refused=final)
+            # A refusal is not final while the key is being replaced.
+            final = final and route.key == self._key_file.key and not self._key_file.trouble
+            why = f"{why} ({self._key_file.trouble})" if self._key_file.trouble else why
+        self.links.lost(address, why, final)
+
+    def _choose_next_key(self, route: Route, key_file: KeyFile, refused: bool) -> None:
+        """A handshake failed. Every key is tried at the same IP address before the host's next address gets its turn."""
+        self._key_failed = True
+        self.reload_key()
+        if route.key != key_file.key:
+            route.connecting = False
+        elif not refused:  # a node that refuses the client key has already proved that it has the cluster key
+            route.cluster_key = (route.cluster_key + 1) % len(key_file.key.cluster)
+            route.connecting = route.cluster_key == 0
 
     def end(self) -> None:
         for address in list(self._pairs):

@@ -1,25 +1,29 @@
-"""The synchronous shell: a thread runs the engine, callers wait for what it gives them."""
+"""The synchronous shell: a thread runs the engine, callers wait for what it gives them.
+
+KeyboardInterrupt, or any exception from a signal handler or a green-thread timeout, can end a call at almost any line.
+So whatever a call takes is taken inside a `try` that gives it back, and is returned from there directly.
+"""
 
 from __future__ import annotations
 
-import os
-import select
+import inspect
 import threading
-import time
 import weakref
 from collections import deque
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, Callable, Coroutine, Deque, Iterator, List, Optional, Set, Type, TypeVar
 
-from . import operations as do
+from . import clock, operations as do
+from .arguments import to_seconds
 from .engine import Engine, Options
 from .errors import Closed, DongtingError, OutcomeUnknown
 from .kernel import FOREVER, Task, log
-from .keys import Key
+from .keys import KeyFile
 from .listing import Listing
 from .lock import Lock as LockCore
 from .operations import Node, Request
-from .shell import Endpoints, Guard, Position, Process, View, dressed, open_with, result_of
+from .poller import Poller
+from .shell import HURRY_S, Endpoints, Guard, Position, Process, View, dressed, open_with, release_timeout, result_of
 from .sockets import Sockets
 from .watch import Change, Watch as WatchCore
 
@@ -31,114 +35,139 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 
-class Bell:
-    """Wakes a thread that waits for descriptors. Closed only when nobody is left who might ring it."""
-
-    def __init__(self) -> None:
-        self.fd, self._ring = os.pipe()
-        os.set_blocking(self._ring, False)
-
-    def ring(self) -> None:
-        try:
-            os.write(self._ring, b"!")
-        except BlockingIOError:  # it has been rung often enough
-            pass
-
-    def hush(self) -> None:
-        os.read(self.fd, 4096)
-
-    def __del__(self) -> None:
-        for fd in vars(self).values():  # none, if there were too many
-            os.close(fd)
-
-
 class Runner(Process):
     """The thread of a store. What many threads ask for while it works leaves in one frame."""
 
-    def __init__(self, endpoints: List[str], key: Optional[Key], **options: Any) -> None:
+    def __init__(self, endpoints: List[str], key_file: Optional[KeyFile], **options: Any) -> None:
         super().__init__()
-        self._poll = select.poll()
-        self._sockets = Sockets(key, lambda fd: self._poll.register(fd, select.POLLIN), self._poll.unregister)
-        self.engine = Engine(self._sockets, endpoints, now=time.monotonic(), **options)
+        self._poller = Poller()
+        self._sockets = Sockets(key_file, self._poller.add, self._poller.remove, self.post)
+        self.engine = Engine(self._sockets, endpoints, now=clock.now(), **options)
         self._sockets.links = self.engine.links
         self._queue: Deque[Callable[[], None]] = deque()  # from other threads
         self._tasks: Set[Task[Any]] = set()               # that somebody waits for
         self._asleep = False
-        self._bell = Bell()
-        self._poll.register(self._bell.fd, select.POLLIN)
-        self._closing = False
+        self._closer: Optional[Task[None]] = None
+        self._running = threading.Lock()  # held by the thread until its sockets are closed
         self._thread = threading.Thread(target=self._main, name="dongting", daemon=True)
+
+    def start(self) -> None:
         self._thread.start()
 
+    def _is_done(self) -> bool:
+        # A green thread survives a fork. In the child it must leave the parent's sockets alone.
+        return (self._closer is not None and self._closer.known) or self.has_forked()
+
     def _main(self) -> None:
-        end: DongtingError = Closed()
-        try:
-            while not self._closing:
-                self._turn()
-        except Exception as error:
-            log.exception("a store has failed")
-            self.why = f"the store has failed: {error!r}"
-            end = OutcomeUnknown(self.why)  # nobody knows what was under way
+        with self._running:
+            try:
+                while not self._is_done():
+                    self._turn()
+            except BaseException as error:  # a green thread can be hit by KeyboardInterrupt, too
+                log.exception("a store has failed")
+                self.why = f"the store has failed: {error!r}"
+                if not isinstance(error, Exception):
+                    raise
+            finally:
+                self._end()
+
+    def _end(self) -> None:
         self.ended = True  # from here on nobody begins to wait
+        if self.has_forked():
+            return
         for task in list(self._tasks):
-            task.fail(end)
-        self.engine.kernel.run(time.monotonic())
+            task.fail(OutcomeUnknown(self.why) if self.why else Closed())  # after a failure nobody knows what was under way
+        self.engine.kernel.run(clock.now())
         self._sockets.end()
 
     def _turn(self) -> None:
         while self._queue:
             self.engine.kernel.ready.append(self._queue.popleft())
         self._sockets.pump()  # first: after a pause answers may be there, and their time limits over
-        due = self.engine.run(time.monotonic())
+        due = self.engine.run(clock.now())
         if self._sockets.pump():
             return
         self._asleep = True
-        if not self._queue and not self._closing:
-            wait = min(max(0.0, due - time.monotonic()), 3600.0)
-            for fd, _ in self._poll.poll(wait * 1000 + 0.999):
-                if fd == self._bell.fd:
-                    self._bell.hush()
-                else:
-                    self._sockets.look(fd)
+        if not self._queue and not (self._closer and self._closer.known):
+            for fd in self._poller.wait(clock.sleep_until(due)):
+                self._sockets.look(fd)
         self._asleep = False
 
     def post(self, callback: Callable[[], None]) -> None:
-        """Have the thread call this."""
-        self._queue.append(callback)
-        if self._asleep:
-            self._asleep = False
-            self._bell.ring()
+        """Have the thread call this. Does nothing once the store has ended."""
+        if not self.is_here():
+            return
+        try:
+            self._queue.append(callback)
+            if self._asleep:
+                self._asleep = False
+                self._poller.wake()
+        except BaseException:
+            self._poller.wake()
+            raise
 
-    def wait(self, work: Coroutine[Any, Any, T]) -> T:
-        """Have the thread do it, and wait for the result."""
+    def wait(self, work: Coroutine[Any, Any, T], undo: Optional[Callable[[T], None]] = None) -> T:
+        """Have the thread do it, and wait for the result. If the wait is interrupted too late, `undo` gets the result."""
         task = Task(self.engine.kernel, work)
         done = threading.Lock()
         done.acquire()
         task.then(done.release)
-        self._tasks.add(task)
         try:
+            self._tasks.add(task)
             self.check()
             self.post(task.step)
             done.acquire()
-        except BaseException:  # Ctrl-C, or the store is closed
-            work.close() if not self.is_here() else self.post(task.cancel)
-            raise
-        finally:
             self._tasks.discard(task)
-        return result_of(task)
+            return result_of(task)
+        except BaseException:
+            self._tasks.discard(task)
+            if not self.is_here():
+                if inspect.getcoroutinestate(work) == inspect.CORO_CREATED:
+                    work.close()
+            elif not task.has_failed():
+                self.clean_up(lambda: task.abandon(undo))
+            raise
+
+    def clean_up(self, callback: Callable[[], None]) -> None:
+        """Have the thread call this for an interrupted caller, who must find it done: a lock is then no longer `held`."""
+        done = threading.Lock()
+        done.acquire()
+        self.post(callback)
+        self.post(done.release)
+        if self.is_here():
+            done.acquire(timeout=HURRY_S)
+
+    def take(self, items: Deque[T], fill: Callable[[], Coroutine[Any, Any, bool]]) -> T:
+        """Remove and return the first item, waiting for `fill` while there is none. StopIteration: `fill` returned False."""
+        taken: List[T] = []
+        try:
+            while True:
+                try:
+                    # One call into C moves the item, so no signal handler runs while the item is in neither place.
+                    taken.extend(map(deque.popleft, [items]))
+                    return taken[0]
+                except IndexError:
+                    pass
+                if not self.wait(fill()):
+                    raise StopIteration
+        except BaseException:
+            items.extendleft(taken)
+            raise
+
+    def _close(self) -> None:
+        if self._closer is None:
+            self._closer = self.engine.kernel.spawn(self.engine.close())
 
     def stop(self) -> None:
-        """Close the engine, and wait for that unless this is its own thread."""
-        if not self.is_here():
+        """Close the engine, and wait for that unless this is its own thread. After an interruption the closing continues."""
+        if self.has_forked():
             return
-
-        def end() -> None:
-            self._closing = True
-        task = Task(self.engine.kernel, self.engine.close())
-        task.then(end)
-        self.post(task.step)
+        self.post(self._close)
         if threading.current_thread() is not self._thread:
-            self._thread.join()
+            with self._running:  # Thread.join alone is not enough: once interrupted, it no longer waits
+                pass
+            if self._thread.is_alive():
+                self._thread.join()
 
 
 def _doing(make: Callable[P, Request[T]]) -> Callable[Concatenate[Store, P], T]:
@@ -147,22 +176,17 @@ def _doing(make: Callable[P, Request[T]]) -> Callable[Concatenate[Store, P], T]:
     return dressed(method, make)
 
 
-def _listing(make: Callable[Concatenate[Engine, Options, P], Listing]) -> Callable[Concatenate[Store, P], Iterator[Node]]:
-    def list(self: Store, /, *arguments: P.args, **named: P.kwargs) -> Iterator[Node]:
-        listing = make(self._runner.engine, self._options, *arguments, **named)
-        while True:
-            nodes = self._runner.wait(listing.take())
-            yield from nodes
-            if not nodes:
-                return
+def _listing(make: Callable[Concatenate[Engine, Options, P], Listing]) -> Callable[Concatenate[Store, P], Nodes]:
+    def list(self: Store, /, *arguments: P.args, **named: P.kwargs) -> Nodes:
+        return Nodes(self, make(self._runner.engine, self._options, *arguments, **named))
     return dressed(list, make, 2)
 
 
 def _watching(make: Callable[Concatenate[Engine, P], WatchCore]) -> Callable[Concatenate[Store, P], Watch]:
     def watch(self: Store, /, *arguments: P.args, **named: P.kwargs) -> Watch:
-        async def begin() -> WatchCore:
-            return make(self._runner.engine, *arguments, **named)
-        return Watch(self, self._runner.wait(begin()))
+        async def begin() -> Watch:
+            return Watch(self, make(self._runner.engine, *arguments, **named))
+        return self._runner.wait(begin(), Watch.close)
     return dressed(watch, make, 1)
 
 
@@ -189,11 +213,13 @@ class Store(View):
 
         False: it goes on, after so many seconds. path: any of what is owned, if it lives in another group.
         """
-        return self._runner.wait(self._runner.engine.wait_lost(timeout, path))
+        engine = self._runner.engine
+        return self._runner.wait(engine.wait_lost(timeout, path), lambda lost: engine.keep_loss(lost, path))
 
     def close(self) -> None:
         """End the session, with the locks and nodes it owns, and all connections."""
-        self._finalizer()
+        self._runner.stop()
+        self._finalizer.detach()
 
     def __enter__(self) -> Store:
         return self
@@ -235,36 +261,56 @@ class Store(View):
     lock = _locking(LockCore)
 
 
+class Nodes:
+    """The iterator that `Store.list` returns. After an error or an interruption it continues where it stopped."""
+
+    def __init__(self, store: Store, core: Listing) -> None:
+        self._store = store
+        self._core = core
+
+    def __iter__(self) -> Nodes:
+        return self
+
+    def __next__(self) -> Node:
+        return self._store._runner.take(self._core.nodes, self._core.fill)
+
+    def close(self) -> None:
+        self._core.close()
+
+
 class Watch(Position):
     """An iterator of changes. It goes on by itself at other nodes; `close`, or leaving its `with`, ends it."""
 
     def __init__(self, store: Store, core: WatchCore) -> None:
         super().__init__(core)
         self._store = store
+        weakref.finalize(self, store._runner.post, core.close)  # nobody can read it any more
 
     def next(self, timeout: float = FOREVER) -> Optional[Change]:
         """The next change; None: there was none in so many seconds, or the watch is closed."""
-        if not self._changes:
-            self._changes.extend(self._store._runner.wait(self._core.take(timeout)))
-        return self._changes.popleft() if self._changes else None
+        deadline = clock.now() + to_seconds("timeout", timeout)
+        try:
+            return self._store._runner.take(self._core.changes, lambda: self._core.wait(deadline))
+        except StopIteration:
+            return None
 
     def __iter__(self) -> Iterator[Change]:
         return self
 
     def __next__(self) -> Change:
-        change = self.next()
-        if change is None:
-            raise StopIteration
-        return change
+        return self._store._runner.take(self._core.changes, lambda: self._core.wait(FOREVER))
 
     def close(self) -> None:
-        if self._store._runner.is_here():
-            self._store._runner.post(self._core.close)
+        self._store._runner.post(self._core.close)
 
     def __enter__(self) -> Watch:
-        """Wait until a node serves it: every write from here on will be told."""
-        self._store._runner.wait(self._core.begun())
-        return self
+        """Wait until a node serves it: every write from here on will be told. If this fails, the watch is closed."""
+        try:
+            self._store._runner.wait(self._core.begun(self._store._options.timeout))
+            return self
+        except BaseException:
+            self.close()
+            raise
 
     def __exit__(self, kind: Optional[Type[BaseException]], error: Optional[BaseException],
                  trace: Optional[TracebackType]) -> None:
@@ -280,11 +326,19 @@ class Lock(Guard):
 
     def acquire(self, timeout: float = FOREVER) -> bool:
         """Wait for it, so many seconds at most; 0: only if it is free. False: it was not had in time."""
-        return self._store._runner.wait(self._core.acquire(timeout))
+        return self._store._runner.wait(self._core.acquire(timeout), self._give_back)
 
     def release(self) -> None:
-        """Give it up. Fenced: it was lost before."""
-        self._store._runner.wait(self._core.release())
+        """Give it up. Waits for the cluster no longer than the store's timeout. Fenced: it was lost before."""
+        self._release(self._store._options.timeout)
+
+    def _release(self, timeout: float) -> None:
+        token = self._core.token
+        try:
+            self._store._runner.wait(self._core.release(timeout))
+        except BaseException:
+            self._store._runner.clean_up(lambda: self._core.abandon(token))
+            raise
 
     def wait_lost(self, timeout: float = FOREVER) -> Optional[str]:
         """Wait until it is lost, and say why. None: it was not, in so many seconds."""
@@ -296,14 +350,16 @@ class Lock(Guard):
         return self._store.using(guards=[self])
 
     def __enter__(self) -> Lock:
-        self.acquire()
-        return self
+        async def enter() -> Lock:
+            await self._core.acquire()
+            return self
+        return self._store._runner.wait(enter(), self._give_back)
 
     def __exit__(self, kind: Optional[Type[BaseException]], error: Optional[BaseException],
                  trace: Optional[TracebackType]) -> None:
         if self._process.is_here():
             try:
-                self.release()
+                self._release(release_timeout(self._store._options, error))
             except DongtingError:
                 if error is None:
                     raise
@@ -317,12 +373,12 @@ def connect(endpoints: Endpoints = None, *, key: Optional[str] = None, timeout: 
     `dtctl key new`, for nodes that encrypt. timeout: seconds for each call. session_ttl: what this program owns goes so
     many seconds after it was last heard of. group: the raft group to begin at; 0: the node's first. name: for nodes' logs.
     """
-    addresses, secret = open_with(endpoints, key)
-    runner = Runner(addresses, secret, group=group, session_ttl=session_ttl, name=name)
-    store = Store(runner, Options(timeout=timeout))
+    options, connect_timeout = Options(to_seconds("timeout", timeout)), to_seconds("connect_timeout", connect_timeout)
+    runner = Runner(*open_with(endpoints, key), group=group, session_ttl=session_ttl, name=name)
     try:
+        runner.start()
         runner.wait(runner.engine.connect(connect_timeout))
+        return Store(runner, options)
     except BaseException:
-        store.close()
+        runner.stop()
         raise
-    return store

@@ -7,10 +7,11 @@ since then in its history any more, it says so, and the present state follows.
 from collections import deque
 from typing import TYPE_CHECKING, Any, Deque, Dict, List, NamedTuple, Optional, Sequence
 
+from .arguments import to_flag, to_number
 from .errors import DongtingError, error_of
-from .kernel import FOREVER, Promise
+from .kernel import FOREVER, Promise, backoff, log
 from .links import READY, Link
-from .operations import (WATCH_ACK, WATCH_ADD, WATCH_OPEN, WATCH_REMOVE, Node, Range, Reply, Text, to_node, to_path, to_text)
+from .operations import WATCH_ACK, WATCH_ADD, WATCH_OPEN, WATCH_REMOVE, Node, Range, Reply, Text, to_ends, to_node, to_path, to_text
 
 if TYPE_CHECKING:
     from .engine import Engine
@@ -20,9 +21,10 @@ BEAT_S = 2.0         # so often it is asked whether it hears its leader
 ANSWER_S = 2.5       # and has to answer
 STALE_MS = 3000      # a node whose state is older is left
 PAUSE_S = (0.02, 1.0)
+WARN_AFTER = 20      # failures in a row, after which a warning is logged
 WINDOW = 1 << 20     # bytes sent ahead of what was taken
 
-COMPACTED, TOO_MANY, LAGGED, MOVED = 39, 41, 42, 43
+COMPACTED, TOO_MANY, LAGGED, MOVED, TIMEOUT = 39, 41, 42, 43, 71
 FINAL = (7, 11, 15, 66, 76)  # wrong path, no store, not allowed
 CHANGES, CHANGES_MORE, STATE, STATE_END, ENDED = 1, 2, 3, 4, 6
 
@@ -47,20 +49,20 @@ class Inbox:
 
     def __init__(self, engine: "Engine") -> None:
         self._kernel = engine.kernel
-        self._replies: Deque[Optional[Reply]] = deque()
+        self.replies: Deque[Optional[Reply]] = deque()
         self._news: Promise[None] = Promise(engine.kernel)
 
     def put(self, reply: Optional[Reply]) -> None:
-        self._replies.append(reply)
+        self.replies.append(reply)
         self._news.resolve(None)
 
     async def next(self, wait_s: float = FOREVER) -> Optional[Reply]:
-        if not self._replies:
+        if not self.replies:
             self._news = Promise(self._kernel)
             if wait_s < FOREVER:
                 self._kernel.at(self._kernel.now + wait_s, self._news, None)
             await self._news
-        return self._replies.popleft() if self._replies else None
+        return self.replies.popleft() if self.replies else None
 
 
 class Watch:
@@ -72,11 +74,15 @@ class Watch:
         depth: 0 the node alone, 1 it and its children, 2 all below it. previous: with each node as it was before.
         within: only the children in that range, and what is below them; not the node at the path.
         """
+        initial = to_flag("initial", initial)
+        after = None if after is None else to_number("after", after)
+        if initial and after is not None:
+            raise ValueError("a watch begins either with the present state (initial) or after an index: give only one of the two")
         self._ready: Promise[None] = Promise(engine.kernel)
         self._engine = engine
         self._path = to_path(path)
-        self._depth, self._previous = depth, previous
-        self._ends = [] if within is None else within.ends()
+        self._depth, self._previous = to_number("depth", depth), to_flag("previous", previous)
+        self._ends = [] if within is None else to_ends(within)
         self._wants_state = initial
         self._missed = False           # the state that is to come stands for changes that were lost
         self._reached = after          # everything up to this index has come
@@ -84,7 +90,9 @@ class Watch:
         self._refusals = 0             # nodes in a row whose history does not reach back
         self._over = False
         self._error: Optional[DongtingError] = None  # why
-        self._changes: List[Change] = []
+        # The shells take changes from here themselves, after their wait has ended. So a cancelled wait takes none.
+        self.changes: Deque[Change] = deque()
+        self._trouble = ""             # the last refusal by a node
         self._news: Promise[None] = Promise(engine.kernel)
         self._stream: Optional[List[Any]] = None  # link, id, last push that came, last acknowledged
         self._task = engine.kernel.background(self._serve())
@@ -94,28 +102,37 @@ class Watch:
     @property
     def at(self) -> Optional[int]:
         """Everything up to this index was taken."""
-        return self._changes[0].at - 1 if self._changes else self._reached
+        reached = self._reached  # first: the engine's thread may be adding changes, and then moves this on
+        try:
+            return self.changes[0].at - 1
+        except IndexError:
+            return reached
 
-    async def begun(self) -> None:
+    async def begun(self, timeout: float = FOREVER) -> None:
         """Wait until a node serves it: what is written from then on will come."""
-        await self._ready
+        kernel = self._engine.kernel
+        if not await kernel.wait(self._ready, kernel.now + timeout):
+            raise error_of(TIMEOUT, f"no node serves the watch: {self._cause()}", to_text(self._path))
         if self._error:
             raise self._error
 
-    async def take(self, wait_s: float = FOREVER) -> List[Change]:
-        """All changes that have come, at least one; none if the time was too short, or after `close`."""
-        if not self._changes:
+    async def wait(self, deadline: float) -> bool:
+        """Wait until `changes` is not empty. False: the deadline came first, or the watch is closed."""
+        while not self.changes:
             self._acknowledge()
             if self._error:
                 raise self._error
-            if not self._over:
+            if self._news.known:
                 self._news = Promise(self._engine.kernel)
-                if wait_s < FOREVER:
-                    self._engine.kernel.at(self._engine.kernel.now + wait_s, self._news, None)
-                await self._news
-        changes, self._changes = self._changes, []
-        if not changes and self._error:
-            raise self._error
+            if self._over or not await self._engine.kernel.wait(self._news, deadline):
+                return False
+        return True
+
+    async def take(self, wait_s: float = FOREVER) -> List[Change]:
+        """For tasks of the engine: all changes that have come; none if the time was too short, or after `close`."""
+        await self.wait(self._engine.kernel.now + wait_s)
+        changes = list(self.changes)
+        self.changes.clear()
         return changes
 
     def close(self) -> None:
@@ -131,7 +148,7 @@ class Watch:
 
     def _give(self, changes: Sequence[Change]) -> None:
         if changes:
-            self._changes += changes
+            self.changes.extend(changes)
             self._news.resolve(None)
 
     def _acknowledge(self) -> None:
@@ -164,13 +181,20 @@ class Watch:
                 if refused:
                     self._end(error_of(76, text))
                 failures += 1
+            if failures == WARN_AFTER:
+                log.warning("no node serves the watch of %r, still trying: %s", to_text(self._path), self._cause())
             if failures:
-                await engine.kernel.sleep(min(PAUSE_S[1], PAUSE_S[0] * 2.0 ** failures))
+                await engine.kernel.sleep(backoff(PAUSE_S, failures))
         self._end(self._error)
+
+    def _cause(self) -> str:
+        """Why no node serves the watch."""
+        return self._trouble or self._engine.links.trouble()[1] or "no answer"
 
     def _refused(self, reply: Reply, link: Link) -> None:
         """A node does not serve it, or no longer: where to go on."""
         links, code = self._engine.links, reply.code
+        self._trouble = str(error_of(code, to_text(reply.extras.get(3) or ""), link.address))
         if code in FINAL:
             self._end(error_of(code, to_text(reply.extras.get(3) or ""), to_text(self._path)))
         elif code == MOVED:
@@ -199,6 +223,7 @@ class Watch:
         number = links.post(link, WATCH_OPEN, [WINDOW], self._group, OPEN_S)
         link.streams[number] = inbox.put
         stream = 0
+        opened = None
         beat = None
         try:
             opened = await inbox.next(OPEN_S + ANSWER_S)
@@ -212,7 +237,7 @@ class Watch:
             code, *more = added.body[0][1:]
             if code:
                 return Reply(code, 0, more[1:], added.extras)
-            self._refusals = 0
+            self._refusals, self._trouble = 0, ""
             if not self._wants_state and added.at < (self._reached or 0):
                 # The store has not come so far: it was restored, or that is another one's index.
                 self._begin_anew()
@@ -229,6 +254,21 @@ class Watch:
                 beat.cancel()
             if stream and link.state == READY:
                 links.post(link, WATCH_REMOVE, [stream, None], self._group, ANSWER_S)
+            elif opened is None and link.state == READY:
+                self._remove_once_open(link, number, inbox)
+
+    def _remove_once_open(self, link: Link, number: int, inbox: Inbox) -> None:
+        """Nobody waits any more for the stream that was asked for. It can be removed only when its id has arrived."""
+        links, group = self._engine.links, self._group
+
+        def remove(opened: Optional[Reply]) -> None:
+            link.streams.pop(number, None)
+            if opened and opened.code == 0:
+                links.post(link, WATCH_REMOVE, [opened.body[1], None], group, ANSWER_S)
+        if inbox.replies:
+            remove(inbox.replies[0])
+        else:
+            link.streams[number] = remove
 
     def _options(self) -> Dict[int, Any]:
         options: Dict[int, Any] = {1: self._depth, 5: 8 * self._previous}
@@ -271,10 +311,10 @@ class Watch:
             if kind in (CHANGES, CHANGES_MORE):
                 held += [self._change(item) for item in items]
             if kind != CHANGES_MORE:
-                self._reached = max(push.at, self._reached or 0)
                 self._give(held)
+                self._reached = max(push.at, self._reached or 0)
                 held = []
-            if not self._changes:
+            if not self.changes:
                 self._acknowledge()
 
     def _gather(self, state: Dict[str, Change], kind: int, items: List[Any], at: int) -> None:

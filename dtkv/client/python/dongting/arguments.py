@@ -1,0 +1,60 @@
+"""Checks of the options that callers pass. A value that cannot be honoured raises, and the message names it. Pure."""
+
+import math
+import operator
+from typing import Any, Iterable, List, Type, TypeVar
+
+T = TypeVar("T")
+
+
+def to_flag(name: str, value: Any) -> bool:
+    """An option that is on or off. Text is refused, because "false" and "0" are true in Python."""
+    if value is True or value is False:
+        return bool(value)
+    if isinstance(value, (str, bytes)):
+        raise TypeError(f"{name} must be True or False, not {value!r}")
+    return bool(value)
+
+
+def to_default_flag(name: str, value: Any) -> bool:
+    """An option that is on by default. None is refused, because it could mean either "the default" or "off"."""
+    if value is None:
+        raise TypeError(f"{name} must be True or False, not None")
+    return to_flag(name, value)
+
+
+def to_number(name: str, value: Any, low: int = 0, high: int = (1 << 64) - 1) -> int:
+    """An integer from `low` to `high`. None is refused, because a node reads it as "not given"."""
+    if isinstance(value, bool) or not hasattr(value, "__index__"):
+        raise TypeError(f"{name} must be an integer, not {value!r}")
+    number = operator.index(value)
+    if not low <= number <= high:
+        raise ValueError(f"{name} must be between {low} and {high}, not {number}")
+    return number
+
+
+def to_seconds(name: str, value: Any) -> float:
+    """A time limit. It may be infinite, or negative if it has already passed."""
+    if not hasattr(value, "__float__"):
+        raise TypeError(f"{name} must be a number of seconds, not {value!r}")
+    if math.isnan(value):
+        raise ValueError(f"{name} must be a number of seconds, not NaN")
+    return float(value)
+
+
+def to_ms(seconds: Any, name: str = "ttl") -> int:
+    """A time to live, in milliseconds."""
+    if not 0 < to_seconds(name, seconds) < math.inf:
+        raise ValueError(f"{name} must be a finite number of seconds above 0, not {seconds}")
+    return max(1, round(float(seconds) * 1000))
+
+
+def to_list(name: str, items: Iterable[Any], kind: Type[T], example: str) -> List[T]:
+    """The items of any iterable, which is read only once. Each item must be an instance of `kind`."""
+    if isinstance(items, (str, bytes, dict)) or not hasattr(items, "__iter__"):
+        raise TypeError(f"{name} must be a list such as [{example}], not {type(items).__name__}")
+    found = list(items)
+    for item in found:
+        if not isinstance(item, kind):
+            raise TypeError(f"{name} must hold items such as {example}, not {type(item).__name__}")
+    return found
