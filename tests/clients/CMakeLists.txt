@@ -3,6 +3,13 @@ find_package (Python3 REQUIRED COMPONENTS Interpreter)
 dt_program (clients_runner SOURCES runner.c runner_calls.c runner_parts.c runner_sessions.c runner_txn.c LINK dt_client PkgConfig::JANSSON Threads::Threads)
 set_target_properties (clients_runner PROPERTIES OUTPUT_NAME runner)
 
+# The name server of every runner. It is loaded into Python and Node.js too, so it has no sanitizer.
+add_library (clients_names MODULE ${PROJECT_SOURCE_DIR}/tests/fake_names.c)
+target_compile_options (clients_names PRIVATE -fno-sanitize=all)
+target_link_options (clients_names PRIVATE -fno-sanitize=all)
+target_link_libraries (clients_names PRIVATE ${CMAKE_DL_LIBS})
+add_dependencies (clients_runner clients_names)
+
 add_test (NAME clients_c
           COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/suite.py --build ${CMAKE_BINARY_DIR}
                   $<TARGET_FILE:clients_runner>)

@@ -1,13 +1,15 @@
 """arena - a cluster that clients reach through a proxy, and what goes wrong with it, by name."""
 
 import asyncio
+import contextlib
 import os
 import signal
 import time
 from typing import Any, Callable
 
+import key_files
 import lib
-from proxy import Proxy
+from proxy import PIECE, Proxy
 
 CLIENTS = "clients"  # whoever connects
 
@@ -15,8 +17,48 @@ CLIENTS = "clients"  # whoever connects
 class _ClientProxy(Proxy):
     """All who connect are clients: the runner, and what it may have started."""
 
+    def __init__(self) -> None:
+        super().__init__(dict)
+        self.answers_pass = self._run(self._new_gate())
+
     def source(self, writer: asyncio.StreamWriter) -> str:
         return CLIENTS
+
+    def listen_ipv6(self, destination: int, target_port: int) -> int:
+        """Take connections to a destination at ::1; returns the port."""
+        async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+            task = asyncio.current_task()
+            self.tasks.add(task)
+            with contextlib.suppress(asyncio.CancelledError):  # by close()
+                await self._serve(destination, target_port, reader, writer)
+            self.tasks.discard(task)
+
+        server = self._run(asyncio.start_server(serve, "::1", 0))
+        self.servers.append(server)
+        return int(server.sockets[0].getsockname()[1])
+
+    def hold_answers(self, hold: bool) -> None:
+        """Keep back what nodes send, or deliver it."""
+        async def change() -> None:
+            if hold:
+                self.answers_pass.clear()
+            else:
+                self.answers_pass.set()
+        self._run(change())
+
+    @staticmethod
+    async def _new_gate() -> asyncio.Event:
+        gate = asyncio.Event()
+        gate.set()
+        return gate
+
+    async def _backward(self, connection: Any) -> None:
+        while piece := await connection.target[0].read(PIECE):
+            await self.answers_pass.wait()
+            if connection.link.fault.kind != "deaf":
+                connection.source[1].write(piece)
+                await connection.source[1].drain()
+        connection.source[1].close()
 
 
 class Arena(lib.Cluster):
@@ -24,7 +66,7 @@ class Arena(lib.Cluster):
 
     def __init__(self, workspace: lib.Workspace, **settings: Any) -> None:
         self.key_file = ""  # of clients; empty: they have none
-        self.proxy = _ClientProxy(dict)
+        self.proxy = _ClientProxy()
         self.bound: dict[int, str] = {}
         super().__init__(workspace, 3, **settings)
         self.ill = False
@@ -35,6 +77,8 @@ class Arena(lib.Cluster):
             "cut": self._cut,
             "part": lambda: self._links("cut"),
             "deafen": lambda: self._links("deaf"),
+            "hold answers": lambda: self.proxy.hold_answers(True),
+            "answer late": self._answer_late,
             "mend": self.mend,
             **{f"kill {number}": node.kill for number, node in self.nodes.items()},
         }
@@ -57,6 +101,32 @@ class Arena(lib.Cluster):
         self._links("cut")
         self._links("pass")
 
+    def _answer_late(self) -> None:
+        self._links("hold")
+        self.proxy.hold_answers(False)
+
+    def endpoint(self, wanted: Any) -> str:
+        """The endpoint that a case means: a node's number, or an object with `node` and `host`."""
+        if isinstance(wanted, int):
+            return str(self.service[wanted])
+        number = wanted["node"]
+        port = int(self.service[number].rpartition(":")[2])
+        if wanted.get("ipv6"):
+            try:
+                port = self.proxy.listen_ipv6(number, int(self.bound[number].rpartition(":")[2]))
+            except OSError as error:
+                raise lib.Skipped(f"this machine has no ::1: {error}") from error
+        return f"tcp://{wanted['host']}:{port}"
+
+    def wait_until_free(self, lock: str) -> None:
+        """Wait until the cluster has no holder of a lock. Asks past the proxy, and so past its faults."""
+        leader = self.nodes[self.leader()]
+
+        def free() -> bool:
+            ran = leader.ctl("ls", "-k", lock, code=None)
+            return not ran.lines and (ran.code == 0 or "not found" in ran.err)
+        lib.until(free, f"{lock} is free", period_s=0.02)
+
     def _change_leader(self) -> None:
         before = self.leader()
         other = next(number for number in self.nodes if number != before)
@@ -65,13 +135,15 @@ class Arena(lib.Cluster):
 
     def mend(self) -> None:
         """Let everything run and reach each other; wait until somebody leads."""
+        self.proxy.hold_answers(False)
         self.proxy.heal()
         for node in self.nodes.values():
             if node.alive():
                 node.resume()
             else:
                 node.process = None
-                node.start()
+                node.start(wait=False)  # a node is not ready before a quorum runs
+        lib.until(lambda: all(self.status(number).get("ready") for number in self.nodes), "all nodes are ready", period_s=0.05)
         self.leader()
         self.ill = False
 
@@ -98,7 +170,38 @@ class GuardedArena(Arena):
         self.key_file = os.path.join(workspace.path, "tenant.key")
         self.home = ""
         for key in (self.admin_key, self.key_file):
-            lib.run([workspace.program("dtctl"), "key", "new", key, "--cluster", self.cluster_key])
+            self._key("new", key, "--cluster", self.cluster_key)
+        self.next_cluster_key, self.next_key_file = self.cluster_key + ".next", self.key_file + ".next"
+        self._key("new-cluster", self.next_cluster_key)
+        self._key("new", self.next_key_file, "--cluster", self.cluster_key)
+        self.faults.update({"change cluster key": self._change_cluster_key, "change client key": self._change_client_key})
+
+    def _key(self, *arguments: str) -> None:
+        lib.run([self.workspace.program("dtctl"), "key", *arguments])
+
+    def keys(self) -> dict[str, str]:
+        """What the placeholders in a case's key file stand for."""
+        keys = {"cluster": key_files.pair(self.cluster_key)[0], "next cluster": key_files.pair(self.next_cluster_key)[0]}
+        keys["public"], keys["secret"] = key_files.pair(self.key_file)
+        keys["next public"], keys["next secret"] = key_files.pair(self.next_key_file)
+        return keys
+
+    def _change_cluster_key(self) -> None:
+        for node in self.nodes.values():
+            node.stop()
+        os.rename(self.next_cluster_key, self.cluster_key)
+        self._key("new-cluster", self.next_cluster_key)
+        for key in (self.admin_key, self.key_file, self.next_key_file):
+            self._key("trust", key, self.cluster_key)
+        self.mend()
+
+    def _change_client_key(self) -> None:
+        self.ctl("access", "add", "tenant", self.next_key_file)
+        self.ctl("access", "revoke", "tenant", "key", key_files.as_hex(self.keys()["public"]))
+        os.rename(self.next_key_file, self.key_file)
+        self._key("new", self.next_key_file, "--cluster", self.cluster_key)
+        self.caught_up()
+        self._cut()
 
     def _door(self, number: int, *arguments: str, **options: Any) -> lib.Ran:
         door = f"ipc://{self.nodes[number].data_dir}/admin.sock"

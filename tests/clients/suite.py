@@ -16,19 +16,22 @@ from typing import Any
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(os.path.dirname(HERE), "e2e"))
 
+import key_files  # noqa: E402
 import lib  # noqa: E402
 from arena import Arena, GuardedArena, freeze  # noqa: E402
+from names import Names  # noqa: E402
 
 ANSWER_S = 120  # for a busy machine; what the client may take is said in the case
 DEFAULTS = {"timeout_ms": 30000, "session_ttl_ms": 10000}
-OF_STEP = ("gives", "fails", "says", "keep", "times", "in_turn", "later")  # what the runner does not see
+OF_STEP = ("gives", "fails", "says", "keep", "times", "in_turn", "later", "within_ms")  # what the runner does not see
 
 
 class Runner:
     """The program that has the client: one line a call, one line an answer."""
 
-    def __init__(self, command: list[str]) -> None:
-        self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+    def __init__(self, command: list[str], names: Names) -> None:
+        self.names = names
+        self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=names.environment())
         self.lock = threading.Lock()
         self.waiting: dict[int, concurrent.futures.Future[Any]] = {}
         self.number = 0
@@ -109,8 +112,8 @@ def judge(step: dict[str, Any], answer: dict[str, Any], kept: dict[str, Any], nu
     shown = f"{json.dumps(step)[:500]}\n  was answered {json.dumps(answer)[:2000]}"
     if "fails" in step:
         names = step["fails"] if isinstance(step["fails"], list) else [step["fails"]]
-        lib.check(answer.get("fails") in names, shown)
-        lib.check(step.get("says", "") in answer.get("says", ""), shown)
+        lib.check(answer.get("fails") in names, shown)  # null among the names: it may succeed
+        lib.check(written(step.get("says", ""), kept) in answer.get("says", ""), shown)
     else:
         lib.check("gives" in answer and holds(answer["gives"], written(step.get("gives", {}), kept, number)), shown)
     for name, part in step.get("keep", {}).items():
@@ -127,17 +130,24 @@ class Case:
         self.kept: dict[str, Any] = {}
         self.later: dict[str, tuple[threading.Thread, list[Any]]] = {}
         self.clients = {step.get("client", "a") for step in case["steps"] if "do" in step}
+        self.key_file = arena.key_file
 
     def _ask(self, **call: Any) -> Any:
         return self.runner.ask(call).result(ANSWER_S)
 
+    def _options(self, client: str) -> dict[str, Any]:
+        """The arguments with which a client is opened."""
+        options: dict[str, Any] = {**DEFAULTS, "endpoints": list(self.arena.service), **self.case.get("clients", {}).get(client, {})}
+        options["endpoints"] = [self.arena.endpoint(wanted) for wanted in options["endpoints"]]
+        if self.key_file:
+            options["key_file"] = self.key_file
+        return options
+
     def _open(self) -> None:
-        for client in sorted(self.clients):
-            options: dict[str, Any] = {**DEFAULTS, "endpoints": list(self.arena.service), **self.case.get("clients", {}).get(client, {})}
-            options["endpoints"] = [self.arena.service[node] for node in options["endpoints"]]
-            if self.arena.key_file:
-                options["key_file"] = self.arena.key_file
-            answer = self._ask(do="open", client=client, **options)
+        """Open the clients that no step opens."""
+        by_steps = {step.get("client", "a") for step in self.case["steps"] if step.get("do") == "open"}
+        for client in sorted(self.clients - by_steps):
+            answer = self._ask(do="open", client=client, **self._options(client))
             lib.check("gives" in answer, f"client {client} is not opened: {answer}")
 
     def _calls(self, step: dict[str, Any], answers: list[Any]) -> None:
@@ -145,6 +155,7 @@ class Case:
         call = {key: value for key, value in step.items() if key not in OF_STEP}
         call.setdefault("client", "a")
         waiting = []
+        start = time.monotonic()
         try:
             for number in range(1, step.get("times", 1) + 1):
                 waiting.append(self.runner.ask(written(call, self.kept, number if "times" in step else 0)))
@@ -153,6 +164,8 @@ class Case:
                     self._take(step, waiting, answers)
             while waiting:
                 self._take(step, waiting, answers)
+            taken_ms = round(1000 * (time.monotonic() - start))
+            lib.check(taken_ms <= step.get("within_ms", taken_ms), f"{json.dumps(step)} took {taken_ms} ms")
         except (lib.Failure, concurrent.futures.TimeoutError, KeyError) as failure:
             answers.append(lib.Failure(str(failure) or f"no answer within {ANSWER_S} s: {json.dumps(step)}"))
 
@@ -172,6 +185,14 @@ class Case:
     def _step(self, step: dict[str, Any]) -> None:
         if "wait" in step:
             self._wait(step["wait"], step.get("answers", 0))
+        elif "host" in step:
+            self.runner.names.answer(step["host"], step["addresses"], step.get("ms", 0))
+        elif "key_file" in step:
+            assert isinstance(self.arena, GuardedArena)
+            self.key_file = os.path.join(self.arena.workspace.path, "case.key")
+            key_files.write(self.key_file, written(step["key_file"], self.kept), self.arena.keys())
+        elif step.get("fault") == "wait until free":
+            self.arena.wait_until_free(step["path"])
         elif step.get("fault") == "freeze clients":
             freeze(self.runner.process.pid, step["ms"])
         elif step.get("fault") == "wait":
@@ -179,6 +200,8 @@ class Case:
         elif "fault" in step:
             self.arena.fault(step["fault"])
         else:
+            if step["do"] == "open":
+                step = {**step, **self._options(step.get("client", "a"))}
             name = step.get("later", "")
             answers: list[Any] = []
             thread = threading.Thread(target=self._calls, args=(step, answers), daemon=True)
@@ -187,14 +210,24 @@ class Case:
             if not name:
                 self._wait(name)
 
-    def run(self) -> None:
-        self.arena.make_home(self.case["name"])
-        self._open()
+    def _steps(self, variant: dict[str, Any]) -> None:
+        self.kept = dict(variant)
         try:
             for step in self.case["steps"]:
                 self._step(step)
             for name in self.later:
                 self._wait(name)
+        except lib.Failure as failure:
+            if variant:
+                raise lib.Failure(f"with {json.dumps(variant)}: {failure}") from failure
+            raise
+
+    def run(self) -> None:
+        self.arena.make_home(self.case["name"])
+        self._open()
+        try:
+            for variant in self.case.get("variants", [{}]):
+                self._steps(variant)
         finally:
             if self.arena.ill:
                 self.arena.mend()
@@ -204,10 +237,10 @@ class Case:
 
 
 def fits(case: dict[str, Any], guarded: bool) -> bool:
-    """Is it run with such rights? Faults take long, and are left to the run without a key."""
-    if not guarded:
-        return bool(case.get("rights") != "subtree")
-    return case.get("rights") != "all" and not any("fault" in step for step in case["steps"])
+    """Is it run with such rights? Faults take long, and are left to the run without a key unless they need one."""
+    if "rights" in case:
+        return bool(case["rights"] == ("subtree" if guarded else "all"))
+    return not guarded or not any("fault" in step for step in case["steps"])
 
 
 def cases(chosen: list[str], guarded: bool) -> list[dict[str, Any]]:
@@ -239,13 +272,16 @@ def main() -> int:
     try:
         arena.start()
         arena.leader()
-        runner = Runner(arguments.runner)
+        runner = Runner(arguments.runner, Names(workspace))
         for case in chosen:
             start = time.monotonic()
             try:
                 Case(case, arena, runner).run()
                 outcome = "ok"
                 passed += 1
+            except lib.Skipped as reason:
+                lib.leave_out(case["name"], reason)
+                outcome = "skipped"
             except (lib.Failure, KeyError, concurrent.futures.TimeoutError) as failure:
                 outcome = "FAILED"
                 failed += 1
