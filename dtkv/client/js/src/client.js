@@ -11,7 +11,7 @@ const SLEEP_MS = 100; // less is a matter of rounding
 
 /** @import { Request } from './core.js' */
 /** @import { Changes } from './changes.js' */
-/** @import { Key } from './key.js' */
+/** @import { KeySource } from './key_source.js' */
 /** @import { Reply } from './wire.js' */
 
 /**
@@ -37,12 +37,12 @@ export class Client {
 
   /**
    * @param {string[]} addresses
-   * @param {{ key?: Key, group?: number, ttl: number, lost: () => void }} options
+   * @param {{ keys?: KeySource, group?: number, ttl: number, lost: () => void }} options
    */
-  constructor(addresses, { key, group, ttl, lost }) {
+  constructor(addresses, { keys, group, ttl, lost }) {
     /** A node has answered. @type {Promise<void>} */
     this.ready = new Promise((ready) => {
-      this.sockets = new Sockets(key, (what) => this.enter(what));
+      this.sockets = new Sockets(keys, (what) => this.enter(what));
       this.core = new Core(this.sockets, { group, ttl, ready, lost });
     });
     this.enter((core) => {

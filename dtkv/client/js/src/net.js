@@ -1,112 +1,140 @@
-// Connections: one ZeroMQ socket for each, closed with it and never used again.
+// Makes the connections that the core asks for: to which address, with which key, and why one has ended.
 
-import { Dealer } from 'zeromq';
+import { isMainThread } from 'node:worker_threads';
+import { dial as dialHere } from './dealer.js';
+import { Host } from './host.js';
+import { dial as dialByRelay } from './relay.js';
 import { replies } from './wire.js';
 
 /** @import { Core } from './core.js' */
-/** @import { Key } from './key.js' */
+/** @import { Connection, News } from './dealer.js' */
+/** @import { KeySource } from './key_source.js' */
 /** @import { Link, Net } from './nodes.js' */
 /** @import { Reply } from './wire.js' */
 
-const FRAME_BYTES_MAX = 8 << 20;
-const CURVE_BYTES = 33; // encryption takes so much of each frame
-const DROPPED = /** @type {const} */ (['disconnect', 'close', 'close:error', 'connect:retry']);
+/**
+ * How a link is reached. `clusterKey` says which of the file's cluster keys is tried.
+ * @typedef {{ host: Host, clusterKey: number }} Route
+ */
 
 /**
- * Why a node turned the client away.
- * @param {Key | undefined} key
+ * One attempt to connect. It has no connection while its host is being looked up.
+ * @typedef {{ link: Link, route: Route, connection?: Connection }} Attempt
  */
-function mismatch(key) {
-  return key
-    ? "the keys do not fit: the file's cluster-key is not this node's, or the node does not encrypt"
-    : 'the node may want a key, or speaks something else';
-}
+
+const dial = isMainThread ? dialHere : dialByRelay;
+const ADDRESS_MS = 1000; // for one of several addresses to accept, in the first round
 
 /** @implements {Net} */
 export class Sockets {
-  /** @type {Map<Link, Dealer>} */ #sockets = new Map();
+  /** @type {Map<Link, Attempt>} */ #attempts = new Map();
+  /** @type {WeakMap<Link, Route>} */ #routes = new WeakMap();
 
-  /** @param {Key | undefined} key @param {(what: (core: Core) => void) => void} enter the core, to tell it something */
-  constructor(key, enter) {
-    this.key = key;
+  /** @param {KeySource | undefined} keys @param {(what: (core: Core) => void) => void} enter the core, to tell it something */
+  constructor(keys, enter) {
+    this.keys = keys;
     this.enter = enter;
   }
 
   /** @param {Link} link */
   open(link) {
-    const { key } = this;
-    const socket = new Dealer({
-      linger: 0,
-      immediate: true,
-      sendTimeout: 0,
-      sendHighWaterMark: 0,
-      receiveHighWaterMark: 0,
-      maxMessageSize: FRAME_BYTES_MAX + CURVE_BYTES,
-      ...(key && {
-        curvePublicKey: key.publicKey,
-        curveSecretKey: key.secretKey,
-        // While the cluster's key is changed there are two, and a socket looks for one.
-        curveServerKey: key.clusterKeys[link.failures % key.clusterKeys.length],
-      }),
+    const route = this.#routes.get(link) ?? { host: new Host(link.address), clusterKey: 0 };
+    const attempt = { link, route };
+    const { host } = route;
+    this.#routes.set(link, route);
+    this.#attempts.set(link, attempt);
+    if (host.name) {
+      link.stalled = `the lookup of host "${host.name}" has not finished`;
+      void host.refresh().then(() => this.#resolved(attempt));
+    }
+    if (host.endpoint) this.#dial(attempt, host.endpoint);
+  }
+
+  /** @param {Attempt} attempt */
+  #resolved(attempt) {
+    const { link, route, connection } = attempt;
+    if (this.#attempts.get(link) !== attempt || connection) return;
+    if (route.host.endpoint) this.#dial(attempt, route.host.endpoint);
+    else this.#drop(link, route.host.why);
+  }
+
+  /** @param {Attempt} attempt @param {string} endpoint */
+  #dial(attempt, endpoint) {
+    const { link, route } = attempt;
+    const key = this.keys?.key;
+    const curve = key && {
+      curvePublicKey: key.publicKey,
+      curveSecretKey: key.secretKey,
+      // While the cluster key is changed there are two, and a socket looks for one.
+      curveServerKey: key.clusterKeys[route.clusterKey % key.clusterKeys.length],
+    };
+    const addresses = route.host.endpoints.length;
+    const connectTimeout = addresses > 1 && link.failures < addresses ? ADDRESS_MS : 0;
+    link.stalled = 'no answer';
+    attempt.connection = dial({ endpoint, connectTimeout, curve }, (news) => {
+      if (this.#attempts.get(link) === attempt) this.#take(attempt, news);
     });
-    this.#sockets.set(link, socket);
-    /** @param {string} why */
-    const drop = (why) => this.#tell(link, socket, (core) => core.nodes.disconnected(link, why));
-    socket.events.on('handshake', () => this.#tell(link, socket, (core) => core.nodes.connected(link)));
-    socket.events.on('handshake:error:auth', () => drop("the node does not know this client's key"));
-    socket.events.on('handshake:error:protocol', () => drop(mismatch(key)));
-    socket.events.on('handshake:error:other', () => drop(mismatch(key)));
-    for (const type of DROPPED) {
-      socket.events.on(type, () => drop(link.up ? 'the connection was lost' : 'nobody answers there'));
-    }
-    try {
-      socket.connect(link.address);
-    } catch (error) {
-      setImmediate(drop, /** @type {Error} */ (error).message);
-      return;
-    }
-    void this.#read(link, socket);
   }
 
-  /** @param {Link} link @param {Dealer} socket @param {(core: Core) => void} what */
-  #tell(link, socket, what) {
-    if (this.#sockets.get(link) === socket) this.enter(what);
+  /** @param {Attempt} attempt @param {News} news */
+  #take({ link }, news) {
+    if (news.type === 'frame') this.enter((core) => deliver(core, link, news.frame));
+    else if (news.type === 'open') this.enter((core) => core.nodes.connected(link));
+    else if (news.type === 'error') this.#drop(link, news.message);
+    else if (news.type === 'lost') this.#drop(link, 'the connection was lost');
+    else if (news.type === 'unreachable') this.#drop(link, 'nobody answers there');
+    else {
+      const unusable = this.keys?.reload();
+      const why = news.type === 'denied' ? "the node does not know this client's key" : mismatch(this.keys);
+      this.#drop(link, unusable ? `${why} (reading the key file again failed: ${unusable})` : why);
+    }
   }
 
-  /** @param {Link} link @param {Dealer} socket */
-  async #read(link, socket) {
-    for await (const parts of socket) {
-      this.#tell(link, socket, (core) => {
-        /** @type {Reply[]} */
-        let frame;
-        try {
-          frame = [...replies(parts[parts.length - 1])];
-        } catch {
-          core.nodes.disconnected(link, 'what answers there is no node, or its endpoint for other nodes');
-          return;
-        }
-        for (const reply of frame) core.received(link, reply);
-      });
-    }
+  /** @param {Link} link @param {string} why */
+  #drop(link, why) {
+    this.enter((core) => core.nodes.disconnected(link, why));
   }
 
   /** What is asked for until the event loop turns travels in one frame. @param {Link} link */
   wake(link) {
-    const socket = this.#sockets.get(link);
+    const attempt = this.#attempts.get(link);
     setImmediate(() => {
-      if (!socket) return;
-      this.#tell(link, socket, (core) => {
-        for (let frame; (frame = core.frame(link)); ) {
-          socket.send(frame).catch(() => {}); // the connection is gone, as its event tells
-        }
+      if (!attempt || this.#attempts.get(link) !== attempt) return;
+      this.enter((core) => {
+        for (let frame; (frame = core.frame(link)); ) attempt.connection?.send(frame);
       });
     });
   }
 
   /** @param {Link} link */
   close(link) {
-    const socket = this.#sockets.get(link);
-    this.#sockets.delete(link);
-    socket?.close();
+    const attempt = this.#attempts.get(link);
+    this.#attempts.delete(link);
+    if (!attempt?.connection) return;
+    attempt.connection.close();
+    if (link.up && !link.failures) return; // an address and a key that worked are tried once more
+    const { route } = attempt;
+    route.clusterKey = (route.clusterKey + 1) % (this.keys?.key.clusterKeys.length ?? 1);
+    if (route.clusterKey === 0) route.host.advance();
   }
+}
+
+/** Why a handshake failed, if the node did not say. @param {KeySource | undefined} keys */
+function mismatch(keys) {
+  return keys
+    ? "the keys do not fit: the file's cluster-key is not this node's, or the node does not encrypt"
+    : 'the node may want a key, or speaks something else';
+}
+
+/** @param {Core} core @param {Link} link @param {Uint8Array} frame */
+function deliver(core, link, frame) {
+  /** @type {Reply[]} */
+  let all;
+  try {
+    all = [...replies(frame)];
+  } catch {
+    core.nodes.disconnected(link, 'what answers there is no node, or its endpoint for other nodes');
+    return;
+  }
+  for (const reply of all) core.received(link, reply);
 }

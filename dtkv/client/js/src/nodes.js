@@ -31,6 +31,7 @@ export class Link {
   failures = 0; // in a row
   patience = SILENCE_MS; // for the answer to a ping, which may stand behind a large message
   why = ''; // it is not up
+  stalled = 'no answer'; // why not, if the attempt to connect takes too long
   /** @type {Set<Call>} */ outbox = new Set();
   /** @type {Map<number, Call>} */ flight = new Map();
   /** @type {Alarm | undefined} */ alarm = undefined;
@@ -66,7 +67,7 @@ export class Nodes {
 
   /** @param {Link} link */
   #dial(link) {
-    link.alarm = this.#core.alarms.after(DIAL_MS, () => this.disconnected(link, 'no answer'));
+    link.alarm = this.#core.alarms.after(DIAL_MS, () => this.disconnected(link, link.stalled));
     this.#core.net.open(link);
   }
 
@@ -174,7 +175,7 @@ export class Nodes {
   /** Why no node answers; empty if one does. */
   get trouble() {
     const links = [...this.links.values()];
-    return links.some((link) => link.up && !link.failures) ? '' : links.map((link) => `${link.address}: ${link.why}`).join(', ');
+    return links.some((link) => link.up && !link.failures) ? '' : links.map((link) => `${link.address}: ${link.why || link.stalled}`).join(', ');
   }
 
   /** Whom to ask. @param {number} group */

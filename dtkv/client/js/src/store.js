@@ -5,7 +5,7 @@ import { Changes } from './changes.js';
 import { Client, TIMER_MAX_MS } from './client.js';
 import { refusal } from './core.js';
 import { DongtingError, codes } from './errors.js';
-import { readKey, readKeyFile } from './key.js';
+import { keyOfFile, keyOfText } from './key_source.js';
 import { acquire, contender } from './lock.js';
 import * as op from './operations.js';
 import { encode, toText } from './wire.js';
@@ -44,15 +44,15 @@ export class Store extends EventEmitter {
   /**
    * @param {string[]} addresses
    * @param {ConnectOptions & { timeout: number, ttl: number }} options
-   * @param {import('./key.js').Key | undefined} key
+   * @param {import('./key_source.js').KeySource | undefined} keys
    */
-  constructor(addresses, { encoding, timeout, ttl, group }, key) {
+  constructor(addresses, { encoding, timeout, ttl, group }, keys) {
     super();
     this.#encoding = encoding;
     this.#timeout = timeout;
     this.#ttl = ttl;
     const lost = () => setImmediate(() => this.emit('lost'));
-    this.#client = new Client(addresses, { key, group, ttl, lost });
+    this.#client = new Client(addresses, { keys, group, ttl, lost });
   }
 
   async connect() {
@@ -343,8 +343,8 @@ export function address(endpoint) {
 export async function connect(endpoints, { timeout = 10000, ttl = 10000, ...options } = {}) {
   op.know(options, ['key', 'keyFile', 'encoding', 'group']);
   if (!(ttl >= 1000)) throw new RangeError(`a ttl is 1000 ms at least, not ${ttl}`);
-  const key = options.keyFile ? readKeyFile(options.keyFile) : options.key ? readKey(options.key) : undefined;
-  const list = typeof endpoints === 'string' ? endpoints.split(',') : (endpoints ?? key?.endpoints ?? []);
+  const keys = options.keyFile ? keyOfFile(options.keyFile) : options.key ? keyOfText(options.key) : undefined;
+  const list = typeof endpoints === 'string' ? endpoints.split(',') : (endpoints ?? keys?.key.endpoints ?? []);
   if (!list.length) throw new TypeError("no endpoint was given, and none stands in the key's file");
-  return new Store(list.map((each) => address(each.trim())), { timeout, ttl, ...options }, key).connect();
+  return new Store(list.map((each) => address(each.trim())), { timeout, ttl, ...options }, keys).connect();
 }

@@ -211,8 +211,9 @@ async function answer(line) {
     const gives = await calls[name]({ ...call, options }, /** @type {Store} */ (stores.get(call.client)));
     said = { gives: gives ?? {} };
   } catch (error) {
-    if (!(error instanceof DongtingError)) throw error;
-    said = { fails: error.code, says: error.message };
+    if (error instanceof DongtingError) said = { fails: error.code, says: error.message };
+    else if (name === 'open' && error instanceof TypeError) said = { fails: 'INVALID', says: error.message };
+    else throw error;
   }
   process.stdout.write(`${JSON.stringify({ id: number, ...said })}\n`);
 }

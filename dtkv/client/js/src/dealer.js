@@ -1,0 +1,95 @@
+// One connection to one address: a ZeroMQ socket that is closed with it and never used again.
+
+import { closeSync, openSync } from 'node:fs';
+import { devNull } from 'node:os';
+import { isMainThread } from 'node:worker_threads';
+import load from './zeromq.cjs';
+
+/**
+ * @typedef {object} Target
+ * @property {string} endpoint with an address, never a host name: libzmq would look it up on the thread that serves all connections
+ * @property {number} connectTimeout in ms; 0: the system's
+ * @property {{ curvePublicKey: string, curveSecretKey: string, curveServerKey: string }} [curve]
+ */
+
+/**
+ * What becomes of a connection. Every type but `open` and `frame` means that it has ended.
+ * `denied`: the node refused the client key. `mismatch`: the handshake failed for another reason.
+ * @typedef {{ type: 'open' | 'unreachable' | 'denied' | 'mismatch' | 'lost' }
+ *   | { type: 'frame', frame: Uint8Array } | { type: 'error', message: string }} News
+ */
+
+/** @typedef {{ send (frame: Uint8Array): void, close (): void }} Connection */
+
+const FRAME_BYTES_MAX = 8 << 20;
+const CURVE_BYTES = 33; // encryption takes so much of each frame
+const DESCRIPTORS = 10; // a socket, its monitor and its connection, and the threads that libzmq starts for its first socket
+const DROPPED = /** @type {const} */ (['disconnect', 'close', 'close:error', 'connect:retry']);
+
+if (isMainThread) load(); // a broken installation shows at import
+
+/** Throws unless the process can open enough files. libzmq aborts the process if it runs out at certain points. */
+function checkDescriptors() {
+  const opened = [];
+  try {
+    while (opened.length < DESCRIPTORS) opened.push(openSync(devNull, 'r'));
+  } catch (error) {
+    const { code } = /** @type {NodeJS.ErrnoException} */ (error);
+    if (code === 'EMFILE' || code === 'ENFILE') throw new Error('too many open files: close some, or raise ulimit -n', { cause: error });
+  } finally {
+    for (const descriptor of opened) closeSync(descriptor);
+  }
+}
+
+/** @param {import('zeromq').Dealer} socket @param {(news: News) => void} tell */
+function observe(socket, tell) {
+  /** @type {'unreachable' | 'mismatch' | 'lost'} */
+  let end = 'unreachable'; // what it means if the connection ends now
+  socket.events.on('connect', () => (end = 'mismatch'));
+  socket.events.on('handshake', () => {
+    end = 'lost';
+    tell({ type: 'open' });
+  });
+  socket.events.on('handshake:error:auth', () => tell({ type: 'denied' }));
+  socket.events.on('handshake:error:protocol', () => tell({ type: 'mismatch' }));
+  socket.events.on('handshake:error:other', () => tell({ type: 'mismatch' }));
+  for (const type of DROPPED) socket.events.on(type, () => tell({ type: end }));
+}
+
+/** @param {import('zeromq').Dealer} socket @param {(news: News) => void} tell */
+async function read(socket, tell) {
+  for await (const parts of socket) tell({ type: 'frame', frame: parts[parts.length - 1] });
+}
+
+/**
+ * Connect. Never throws, and calls `tell` only after it has returned; news may still come after close().
+ * @param {Target} target @param {(news: News) => void} tell
+ * @returns {Connection}
+ */
+export function dial({ endpoint, connectTimeout, curve }, tell) {
+  /** @type {import('zeromq').Dealer | undefined} */
+  let socket;
+  try {
+    checkDescriptors();
+    socket = new (load().Dealer)({
+      linger: 0,
+      immediate: true,
+      ipv6: endpoint.startsWith('tcp://['),
+      connectTimeout,
+      sendTimeout: 0,
+      sendHighWaterMark: 0,
+      receiveHighWaterMark: 0,
+      maxMessageSize: FRAME_BYTES_MAX + CURVE_BYTES,
+      ...curve,
+    });
+    observe(socket, tell);
+    socket.connect(endpoint);
+    void read(socket, tell);
+  } catch (error) {
+    setImmediate(tell, { type: 'error', message: /** @type {Error} */ (error).message });
+  }
+  return {
+    send: (frame) => void socket?.send(frame).catch(() => {}), // the connection is gone, and an event says so
+    close: () => socket?.close(),
+  };
+}
