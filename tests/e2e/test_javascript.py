@@ -223,5 +223,95 @@ def test_a_subtree_in_another_group_is_followed(workspace: lib.Workspace) -> Non
     check_equal(process.returncode, 0, "exit code")
 
 
+def program_file(workspace: lib.Workspace, text: str) -> str:
+    """A program that has `connect`."""
+    npm("--version", cwd=PACKAGE)
+    return str(workspace.file("program.mjs", f"import {{ connect }} from '{PACKAGE}/src/index.js';\n{text}"))
+
+
+def test_an_aborted_wait_takes_nothing_and_leaves_nothing(workspace: lib.Workspace) -> None:
+    npm("--version", cwd=PACKAGE)
+    lib.run(["node", os.path.join(PACKAGE, "test/live/abort.js"), workspace.node().endpoint], wait_s=240)
+
+
+def test_a_worker_thread_may_end_in_any_way(workspace: lib.Workspace) -> None:
+    cluster, alice = key_files(workspace)
+    program = program_file(workspace, """
+        import { once } from 'node:events';
+        import { Worker, isMainThread, parentPort, workerData } from 'node:worker_threads';
+        const open = () => connect(process.argv[2], { keyFile: process.argv[3], timeout: 60000, ttl: 1000 });
+        const start = (how) => new Worker(new URL(import.meta.url), { workerData: how, argv: process.argv.slice(2) });
+        if (isMainThread) {
+          const store = await open();
+          for (const how of ['close', 'throw', 'exit', 'terminate']) {
+            const worker = start(how).on('error', (error) => console.log(error.message)).on('message', () => worker.terminate());
+            console.log(how, await new Promise((resolve) => worker.on('exit', resolve)));
+          }
+          await (await store.lock('l')).release(); // no worker's lock is renewed any more
+          await once(start('outlive'), 'message');
+          process.exit(0);
+        }
+        const store = await open();
+        await store.lock('l');
+        await store.put('large', Buffer.alloc(500000, 7));
+        if (!(await store.get('large')).equals(Buffer.alloc(500000, 7))) throw new Error('the value has changed');
+        if (workerData === 'close') await store.close();
+        else if (workerData === 'throw') throw new Error('a mistake');
+        else if (workerData === 'exit') process.exit(3);
+        else for (parentPort.postMessage('busy'); ; ) await store.get('large');
+    """)
+    # The helper processes inherit standard error, so this returns only when all of them have ended.
+    ran = lib.run(["node", program, workspace.node(cluster_key=cluster).endpoint, alice])
+    check_equal(ran.lines, ["close 0", "a mistake", "throw 1", "exit 3", "terminate 1"])
+
+
+def test_running_out_of_descriptors_is_an_error_that_passes(workspace: lib.Workspace) -> None:
+    program = program_file(workspace, """
+        import { closeSync, openSync } from 'node:fs';
+        console.log('begun');
+        const taken = [];
+        try {
+          for (;;) taken.push(openSync('/dev/null', 'r'));
+        } catch {}
+        console.log(await connect(process.argv[2], { timeout: 100 }).catch((error) => error.message.includes('too many open files')));
+        for (let free = 0; free < 16; free++) { // libzmq needs several, and may fail at each of them
+          closeSync(taken.pop());
+          await connect(process.argv[2], { timeout: 30 }).then((store) => store.close(), () => {});
+        }
+        const connecting = connect(process.argv[2], { timeout: 60000 });
+        for (const descriptor of taken) closeSync(descriptor);
+        const store = await connecting;
+        console.log(await store.increment('n'));
+        await store.close();
+    """)
+    ran = lib.run(["sh", "-c", 'ulimit -n 128 && exec node "$@"', "sh", program, workspace.node().endpoint])
+    check_equal(ran.lines, ["begun", "true", "1n"])
+
+
+def test_a_leader_that_cannot_be_reached_is_named(workspace: lib.Workspace) -> None:
+    class Hidden(lib.Cluster):
+        """The nodes advertise ports at which nobody listens."""
+
+        def _node(self, number: int, **settings: str) -> lib.Node:
+            node: lib.Node = super()._node(number, **settings)
+            node.endpoint = ""
+            return node
+
+    cluster = Hidden(workspace, 2, election_time="2s").start()
+    for node in cluster.nodes.values():
+        node.endpoint = node.wait_log(r"clients at (tcp://\S+)").group(1)
+    leader = cluster.leader()
+    program = program_file(workspace, """
+        const store = await connect(process.argv[2], { timeout: 60000 });
+        await store.get('k');
+        const waits = [store.put('k', 'v', { timeout: 3000 }), store.lock('l', { timeout: 3000 })];
+        for (const { reason } of await Promise.allSettled(waits)) console.log(reason.code, reason.message);
+        await store.close();
+    """)
+    ran = lib.run(["node", program, cluster.nodes[3 - leader].endpoint])
+    said = f"node {leader} leads group 1 at {cluster.service[leader]}, which cannot be reached from here"
+    check_equal([line.startswith("TIMEOUT") and said in line for line in ran.lines], [True, True], ran.text)
+
+
 if __name__ == "__main__":
     lib.main(globals())

@@ -11,8 +11,9 @@ export type Value = string | Uint8Array;
 export type Range = { from?: Path; to?: Path; prefix?: never } | { prefix: Path; from?: never; to?: never };
 
 export interface ConnectOptions {
-  /** Text of a client's key, or the file that has it, as `dtctl key new` writes it. */
+  /** The text of a client key, as `dtctl key new` writes it. */
   key?: string;
+  /** The file with a client key, instead of `key`. It is read again whenever a handshake fails. */
   keyFile?: string;
   /** Values are read as text of this encoding; else as Buffer. */
   encoding?: BufferEncoding;
@@ -22,9 +23,11 @@ export interface ConnectOptions {
   ttl?: number;
   /** The raft group in which the tree begins (the node's first). */
   group?: number;
+  /** Aborts connecting. It has no effect on the store once that is open. */
+  signal?: AbortSignal;
 }
 
-/** Of any call. An unknown name is a TypeError. */
+/** Of any call. An option that is unknown, has the wrong type or cannot be honoured by the call is a TypeError. */
 export interface CallOptions {
   /** In ms. */
   timeout?: number;
@@ -40,11 +43,11 @@ export interface ReadOptions extends CallOptions {
 }
 
 export interface WriteOptions extends CallOptions {
-  /** Happens only while these locks are held, whoever asks; else the error FENCED. */
+  /** Happens only while these locks are held, whoever asks; else the error FENCED. `undefined` is a TypeError. */
   guard?: Pick<Lock, 'path' | 'token'> | Pick<Lock, 'path' | 'token'>[];
   /** Create missing directories above (true). */
   parents?: boolean;
-  /** Also tell what was there before. */
+  /** Also return what was there before. Not for putMany, removeMany, move, increment, touch and transaction. */
   previous?: boolean;
 }
 
@@ -137,7 +140,7 @@ export interface ListOptions extends CountOptions {
 
 export type Item<V> = { name: string; path: string } & Partial<Stat<V>>;
 
-/** What compareAndSet asks; null: nothing is there. */
+/** The one thing that compareAndSet asks; null: nothing is there. */
 export type Expected = null | { value: Value } | { version: number } | { index: number };
 
 /** What removeRange did. With `previous`: the nodes as they were. */
@@ -204,13 +207,14 @@ export interface WatchOptions {
   range?: Range;
   /** First what is there, then what changes. */
   initial?: boolean;
-  /** Changes behind this index; else from now on. */
+  /** Changes behind this index; else from now on. Not with `initial`. */
   after?: number;
   /** With the value before. */
   previous?: boolean;
   /** false: say only what changed. */
   values?: boolean;
   encoding?: BufferEncoding;
+  /** Ends the watch. To end only one wait, give a signal to `next`. */
   signal?: AbortSignal;
 }
 
@@ -218,7 +222,9 @@ export interface Changes<V> extends AsyncIterableIterator<Change<V>, undefined> 
   /** All up to here was dealt with: `after` for a watch that goes on. */
   readonly index: number | undefined;
   /** Resolves when all changes from now on will be told. */
-  ready(): Promise<void>;
+  ready(options?: { signal?: AbortSignal }): Promise<void>;
+  /** A wait that is aborted takes no change and leaves the watch open. */
+  next(options?: { signal?: AbortSignal }): Promise<IteratorResult<Change<V>, undefined>>;
   close(): void;
   [Symbol.asyncDispose](): Promise<void>;
 }
@@ -228,12 +234,13 @@ export interface LockOptions {
   value?: Value;
   /** Several may hold it, if all want it shared. */
   shared?: boolean;
-  /** So many may hold it. */
+  /** So many may hold it. Not with `shared`. */
   permits?: number;
   /** How long it outlives its holder, in ms (that of connect). */
   ttl?: number;
-  /** How long to wait, in ms; else for ever. */
+  /** How long to wait, in ms; else for ever. For tryLock: how long to wait for the cluster's answer. */
   timeout?: number;
+  /** Aborts the wait, and leaves the queue. It has no effect on a lock that was returned. */
   signal?: AbortSignal;
 }
 
@@ -282,7 +289,7 @@ export interface Store<V = Buffer> {
   /** The values among these children, all or none; directories stay. */
   removeRange(path: Path, range: Range, options?: Omit<RemoveOptions, 'recursive'>): Promise<Removed<V>>;
   move(from: Path, to: Path, options?: WriteOptions): Promise<{ index: number }>;
-  /** Put if the node is as expected, else false; a value of null removes it. */
+  /** Put if the node is as expected, else false; a value of null removes it. `ttl`, `owned` and `sequential` are a TypeError: use a transaction. */
   compareAndSet(path: Path, expected: Expected, value: Value | null, options?: PutOptions): Promise<Replaced<V> | false>;
   /** Add to a decimal number; the sum. */
   increment(path: Path, delta?: number | bigint, options?: WriteOptions): Promise<bigint>;
@@ -342,7 +349,7 @@ export function connect(endpoints?: string | string[], options?: ConnectOptions)
 /** Ids of sessions that programs name have this bit, those that the store gives have not. */
 export const WISHED: bigint;
 
-/** Operations for a transaction, named and called as those of a store. */
+/** Operations for a transaction, named and called as those of a store. `guard`, `timeout`, `signal` and `encoding` belong to the transaction. */
 export const op: {
   get(path: Path): Operation<any>;
   stat(path: Path): Operation<any>;

@@ -1,7 +1,8 @@
 // A watch as an async iterator.
 
-import { onAbort } from './client.js';
+import { onAbort, until } from './abort.js';
 import { ends, node } from './operations.js';
+import { checkOptions } from './options.js';
 import { Watch } from './watch.js';
 
 /** @import { Client } from './client.js' */
@@ -22,7 +23,7 @@ export class Changes {
   #encoding;
   #signal;
   #watch;
-  /** @type {(() => void)[]} */ #waiting = [];
+  /** @type {Set<() => void>} */ #waiting = new Set();
   /** @type {(() => void) | undefined} */ #forget = undefined;
 
   /** @param {Client} client @param {string} path @param {WatchOptions} options */
@@ -32,10 +33,9 @@ export class Changes {
     this.#signal = signal;
     const filters = (values ? 0 : 4) | (previous ? 8 : 0);
     const bounds = range === undefined ? [] : ends(range);
-    const wake = () => {
-      for (const resolve of this.#waiting.splice(0)) resolve();
-    };
+    const wake = () => this.#wake();
     this.#watch = client.enter((core) => new Watch(core, path, { depth, bounds, initial, after, filters }, wake));
+    if (this.#watch.over) return;
     client.watches.add(this);
     this.#forget = onAbort(signal, () => this.close());
   }
@@ -44,14 +44,30 @@ export class Changes {
     return this.#watch.index;
   }
 
-  /** @returns {Promise<void>} */
-  #more() {
-    return new Promise((resolve) => this.#waiting.push(resolve));
+  /** The watch has something to take, is served now, or has ended. */
+  #wake() {
+    if (this.#watch?.over) this.#release();
+    for (const wake of this.#waiting) wake();
   }
 
-  /** Resolves when a node serves it: later changes are told. */
-  async ready() {
-    while (!this.#watch.served && !this.#watch.over) await this.#more();
+  #release() {
+    this.#forget?.();
+    this.#client.watches.delete(this);
+  }
+
+  /** @param {AbortSignal | undefined} signal */
+  #more(signal) {
+    return until(signal, (wake) => {
+      this.#waiting.add(wake);
+      return () => void this.#waiting.delete(wake);
+    });
+  }
+
+  /** Resolves when a node serves it: later changes are told. @param {{ signal?: AbortSignal }} [options] */
+  async ready(options = {}) {
+    checkOptions('ready', options, ['signal']);
+    options.signal?.throwIfAborted();
+    while (!this.#watch.served && !this.#watch.over) await this.#more(options.signal);
     this.#check();
   }
 
@@ -60,20 +76,24 @@ export class Changes {
     this.#signal?.throwIfAborted();
   }
 
-  /** @returns {Promise<IteratorResult<Change<any>, undefined>>} */
-  async next() {
+  /**
+   * A wait that `signal` aborts takes no change: the next call gets it.
+   * @param {{ signal?: AbortSignal }} [options]
+   * @returns {Promise<IteratorResult<Change<any>, undefined>>}
+   */
+  async next(options = {}) {
+    checkOptions('next', options, ['signal']);
     while (!this.#watch.over) {
+      options.signal?.throwIfAborted();
       const event = this.#client.enter(() => this.#watch.take());
       if (event) return { done: false, value: change(event, this.#encoding) };
-      await this.#more();
+      if (!this.#watch.over) await this.#more(options.signal);
     }
     this.#check();
     return { done: true, value: undefined };
   }
 
   close() {
-    this.#forget?.();
-    this.#client.watches.delete(this);
     this.#client.enter(() => this.#watch.close());
   }
 

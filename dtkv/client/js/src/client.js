@@ -1,30 +1,18 @@
 // The core at work: its sockets, its clock, promises.
 
-import { setMaxListeners } from 'node:events';
 import os from 'node:os';
+import { firstOf, onAbort, until } from './abort.js';
 import { Core } from './core.js';
 import { DongtingError, codes } from './errors.js';
 import { Sockets } from './net.js';
 
-export const TIMER_MAX_MS = 2 ** 31 - 1; // what is longer, setTimeout takes for nothing
+const TIMER_MAX_MS = 2 ** 31 - 1; // what is longer, setTimeout takes for nothing
 const SLEEP_MS = 100; // less is a matter of rounding
 
 /** @import { Request } from './core.js' */
 /** @import { Changes } from './changes.js' */
 /** @import { KeySource } from './key_source.js' */
 /** @import { Reply } from './wire.js' */
-
-/**
- * Call back when a signal is aborted, or is already. Returns how to end that.
- * @param {AbortSignal | undefined} signal @param {() => void} abort
- */
-export function onAbort(signal, abort) {
-  if (!signal) return () => {};
-  setMaxListeners(0, signal); // one may end any number of calls
-  signal.addEventListener('abort', abort, { once: true });
-  if (signal.aborted) abort();
-  return () => signal.removeEventListener('abort', abort);
-}
 
 const awake = () => 1000 * os.uptime() - performance.now();
 
@@ -33,6 +21,8 @@ export class Client {
   #slept = 0; // in ms
   #timer = /** @type {NodeJS.Timeout | undefined} */ (undefined);
   #due = Infinity; // when it goes off
+  #closing = new AbortController();
+  /** @type {Promise<void> | undefined} */ #closed = undefined;
   /** @type {Set<Changes>} */ watches = new Set();
 
   /**
@@ -78,7 +68,7 @@ export class Client {
       this.#due = Infinity;
       this.notice();
       this.enter(() => {});
-    }, Math.max(next - this.now, 0));
+    }, Math.min(Math.max(next - this.now, 0), TIMER_MAX_MS));
   }
 
   /**
@@ -89,6 +79,7 @@ export class Client {
   request(request, signal) {
     return new Promise((resolve, reject) => {
       signal?.throwIfAborted();
+      if (this.closed) throw new DongtingError(codes.CLOSED);
       /** @type {Request['done']} */
       const done = (error, reply) => {
         forget?.();
@@ -101,26 +92,50 @@ export class Client {
     });
   }
 
-  /** @param {number} timeout in ms */
-  async connect(timeout) {
-    let timer;
-    const late = new Promise((resolve, reject) => {
-      timer = setTimeout(() => reject(new DongtingError(codes.TIMEOUT, this.core.nodes.trouble)), Math.min(timeout, TIMER_MAX_MS));
-    });
+  /**
+   * The signal for a wait: aborted by the caller's signal, after a timeout, or when the client is closed.
+   * @param {number} timeout in ms @param {AbortSignal | undefined} signal @param {string[]} paths that the wait is about
+   */
+  limit(timeout, signal, paths) {
+    const late = new AbortController();
+    const end = () => late.abort(new DongtingError(codes.TIMEOUT, this.core.nodes.troubleOf(this.core.locate(paths))));
+    const alarm = this.enter((core) => core.alarms.after(timeout, end));
+    const first = firstOf([signal, late.signal, this.#closing.signal]);
+    const forget = () => {
+      this.core.alarms.cancel(alarm);
+      first.forget();
+    };
+    return { signal: first.signal, forget };
+  }
+
+  /** @param {number} timeout in ms @param {AbortSignal} [signal] */
+  async connect(timeout, signal) {
+    const limit = this.limit(timeout, signal, []);
     try {
-      await Promise.race([this.ready, late]);
+      await until(limit.signal, (wake) => void this.ready.then(wake));
     } catch (error) {
       await this.close();
       throw error;
     } finally {
-      clearTimeout(timer);
+      limit.forget();
     }
   }
 
+  get closed() {
+    return this.#closing.signal.aborted;
+  }
+
   /** @returns {Promise<void>} */
-  async close() {
+  close() {
+    this.#closed ??= this.#close();
+    return this.#closed;
+  }
+
+  async #close() {
+    this.#closing.abort(new DongtingError(codes.CLOSED));
     for (const watch of this.watches) watch.close();
     await new Promise((resolve) => this.enter((core) => core.close(() => resolve(undefined))));
+    for (const watch of this.watches) watch.close(); // begun meanwhile
     clearTimeout(this.#timer);
     this.#due = -Infinity;
   }

@@ -47,7 +47,7 @@ export class Call {
     /** @type {Session | undefined} */ this.session = undefined; // that gave it its number
     this.seq = 0;
     this.maybe = false; // an attempt may have been carried out
-    this.sentAt = 0;
+    this.sentAt = 0; // of the earliest attempt that an answer may be about
     this.due = Infinity;
     this.attempts = 0;
     /** @type {Reply | undefined} */ this.refused = undefined; // how, the last time
@@ -103,7 +103,8 @@ export class Core {
     if (request.timeout !== undefined) {
       call.due = this.alarms.now + request.timeout;
       call.limit = this.alarms.after(request.timeout, () => {
-        this.cancel(call, new DongtingError(codes.TIMEOUT, call.refused ? refusal(call.refused).message : this.nodes.trouble));
+        const why = this.nodes.troubleOf(call.group) || (call.refused && refusal(call.refused).message);
+        this.cancel(call, new DongtingError(codes.TIMEOUT, why));
       });
     }
     if (this.closed) this.settle(call, new DongtingError(codes.CLOSED));
@@ -220,15 +221,15 @@ export class Core {
   frame(link) {
     if (!link.outbox.size) return undefined;
     const writer = new Writer();
-    if (this.client) {
-      writer.map(1);
-      writer.pair(1, this.client);
-    }
+    writer.map(this.client ? 2 : 1);
+    if (this.client) writer.pair(1, this.client);
+    writer.pair(4, true); // strict checking: the node refuses what it does not understand
     for (const call of link.outbox) {
       if (writer.length > 100 && writer.length + call.request.body.length > FRAME_BYTES) break;
       link.outbox.delete(call);
       call.id = ++this.#id;
-      call.sentAt = this.alarms.now;
+      // A numbered write that is repeated may be answered with the stored reply to an earlier attempt.
+      if (!(call.session && call.maybe && call.sentAt)) call.sentAt = this.alarms.now;
       link.flight.set(call.id, call);
       this.#write(writer, call);
     }
@@ -330,6 +331,7 @@ export class Core {
   /** Another node leads, or has the group. @param {Call} call @param {Reply} reply @param {Link} link */
   #redirect(call, reply, link) {
     const leader = reply.leader ? this.nodes.add(reply.leader) : undefined;
+    this.nodes.redirected(call.group, reply, link);
     if (!leader && reply.code === codes.UNKNOWN_GROUP && ++call.attempts > 2 * this.nodes.links.size) {
       this.#finish(call, reply); // no node knows it
     } else if (leader?.up && leader !== link) {

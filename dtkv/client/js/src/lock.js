@@ -1,10 +1,9 @@
 // A lock has a session of its own: it is held as long as that lives, and whatever goes wrong, its end
 // releases the lock or leaves the queue.
 
-import { setTimeout as sleep } from 'node:timers/promises';
 import { decode } from '@msgpack/msgpack';
 import { DongtingError, codes } from './errors.js';
-import { onAbort } from './client.js';
+import { firstOf, onAbort, pause } from './abort.js';
 import { refusal } from './core.js';
 import { Session } from './session.js';
 import { Watch } from './watch.js';
@@ -83,6 +82,7 @@ export class Lock {
  * @param {Client} client @param {string} path @param {AbortSignal} signal
  */
 async function turn(client, path, signal) {
+  signal.throwIfAborted();
   /** @type {() => void} */
   let wake = () => {};
   const watch = client.enter((core) => new Watch(core, path, { depth: 0, initial: true }, () => wake()));
@@ -91,6 +91,7 @@ async function turn(client, path, signal) {
   try {
     for (let there = false; !watch.over; ) {
       const event = client.enter(() => watch.take());
+      if (watch.over) break;
       if (!event) await new Promise((resolve) => (wake = () => resolve(undefined)));
       else if (event.type === 'put') {
         const { holds, token } = contender(event.node[1]);
@@ -116,9 +117,11 @@ async function turn(client, path, signal) {
 export async function acquire(client, path, { ttl, wait, mode, permits, value, signal }) {
   const how = [mode, wait ? FOR_EVER : 0, 0, value, permits, PARENTS];
   for (;;) {
+    signal.throwIfAborted();
     const lock = new Lock(client, path, ttl);
-    const either = AbortSignal.any([signal, lock.signal]);
+    const { signal: either, forget } = firstOf([signal, lock.signal]);
     let token = 0;
+    let kept = false;
     try {
       for (let told = true; !token; ) {
         const reply = await lock.ask(how, either);
@@ -131,16 +134,19 @@ export async function acquire(client, path, { ttl, wait, mode, permits, value, s
           if (found === 0) break;
           token = found ?? 0;
           told = found !== undefined;
-        } else await sleep(ASK_AGAIN_MS, undefined, { signal: either });
+        } else await pause(ASK_AGAIN_MS, either);
       }
-      if (token && lock.grant(token).held) return lock;
+      signal.throwIfAborted(); // together with the grant: the lock is given back
+      kept = token > 0 && lock.grant(token).held;
+      if (kept) return lock;
     } catch (error) {
       // Who lost his place in the queue begins anew.
       signal.throwIfAborted();
       if (!lock.signal.aborted) throw error;
     } finally {
-      if (!lock.held) await lock.release();
+      forget();
+      if (!kept) await lock.release();
     }
-    await sleep(10, undefined, { signal });
+    await pause(10, signal);
   }
 }

@@ -3,10 +3,12 @@
 // There is a connection to each: when one dies the next is asked at once. Members are learned from any of them.
 
 import { refusal } from './core.js';
+import { codes } from './errors.js';
 import { encode, exact, toText } from './wire.js';
 
 /** @import { Alarm } from './alarms.js' */
 /** @import { Call, Core, Request } from './core.js' */
+/** @import { Reply } from './wire.js' */
 
 const PING = 1;
 const HELLO = 2;
@@ -16,6 +18,7 @@ const DIAL_MS = 3000; // for a connection to be made
 const LOOK_MS = 500; // between looks at a connection that owes answers
 const SILENCE_MS = 1500; // a ping is answered at once, or the node is left
 const SILENCE_MAX_MS = 60000;
+const REDIRECT_MS = 3000; // a redirect explains a timeout for so long; a call that waits is redirected more often
 const REFRESH_MS = 30000; // between questions who the members are
 
 /**
@@ -47,6 +50,7 @@ export class Nodes {
   #core;
   /** @type {Map<string, Link>} */ links = new Map(); // by address
   /** @type {Map<number, Link>} */ #leaders = new Map(); // of groups: who is asked first
+  /** @type {Map<number, { reply: Reply, from: Link, time: number }>} */ #redirects = new Map(); // the last of each group
 
   /** @param {Core} core */
   constructor(core) {
@@ -176,6 +180,27 @@ export class Nodes {
   get trouble() {
     const links = [...this.links.values()];
     return links.some((link) => link.up && !link.failures) ? '' : links.map((link) => `${link.address}: ${link.why || link.stalled}`).join(', ');
+  }
+
+  /** A node has sent a call to another one. @param {number} group @param {Reply} reply @param {Link} from */
+  redirected(group, reply, from) {
+    this.#redirects.set(group, { reply, from, time: this.#core.alarms.now });
+  }
+
+  /** Why calls to a group do not get through; empty if no reason is known. @param {number} group */
+  troubleOf(group) {
+    const { trouble } = this;
+    const last = this.#redirects.get(group);
+    if (trouble || !last || this.#core.alarms.now - last.time > REDIRECT_MS) return trouble;
+    const { code, leader: address, leaderId } = last.reply;
+    const leader = this.links.get(address);
+    if (!leader || (leader.up && leader !== last.from)) return '';
+    const role = code === codes.NOT_LEADER ? 'leads' : 'has';
+    const why = leader.up ? 'another node answers at that address' : leader.why || leader.stalled;
+    return (
+      `node ${leaderId} ${role} group ${group} at ${address}, which cannot be reached from here (${why}); ` +
+      'if you connect through a tunnel, add an endpoint for that node'
+    );
   }
 
   /** Whom to ask. @param {number} group */

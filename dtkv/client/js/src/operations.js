@@ -3,6 +3,7 @@
 import { Buffer } from 'node:buffer';
 import { decode } from '@msgpack/msgpack';
 import { DongtingError, codes } from './errors.js';
+import { checkObject, checkOptions, isWhole, know } from './options.js';
 import { encode, exact, toBytes, toText } from './wire.js';
 
 /** @import { Options, Value, Path, Condition, Expected, Range } from '../index.js' */
@@ -33,8 +34,21 @@ export const WISHED = 1n << 63n;
 const DIRECTORY = 1;
 const MOUNT = 8;
 
-/** Others of a call; not flags. */
-const others = ['timeout', 'signal', 'encoding', 'guard', 'stale', 'minIndex', 'ttl'];
+/** The options that each operation honours. `parents` is true of one that creates nothing, whatever its value. */
+const honoured = {
+  put: ['parents', 'previous', 'ttl', 'owned', 'keepTtl', 'convert', 'sequential', 'session'],
+  putMany: ['parents', 'keepTtl', 'convert', 'sequential'],
+  mkdir: ['parents', 'previous', 'ttl', 'owned', 'keepTtl', 'convert', 'sequential'],
+  remove: ['parents', 'previous', 'recursive', 'absentOk'],
+  removeMany: ['parents', 'recursive', 'absentOk'],
+  removeRange: ['parents', 'previous', 'absentOk'],
+  move: ['parents'],
+  increment: ['parents', 'keepTtl', 'convert'],
+  touch: ['parents'],
+  compareAndSet: ['parents', 'previous', 'keepTtl', 'convert'],
+  transaction: ['parents'],
+  list: ['recursive', 'absentOk', 'values', 'meta', 'count', 'mounts', 'range', 'reverse', 'at', 'limit'],
+};
 
 /**
  * An operation, to be carried out by itself or in a transaction.
@@ -50,18 +64,22 @@ const others = ['timeout', 'signal', 'encoding', 'guard', 'stale', 'minIndex', '
  * @property {(body: any, code: number, index: number, encoding?: BufferEncoding) => T} read
  */
 
-/** The flags among options. A name that is none is an error, not a wish that nobody hears. @param {object} options */
-function flags(options) {
+/** The flags among an operation's options, once all of them are checked. @param {string} operation @param {any} options */
+function flags(operation, options) {
+  checkOptions(operation, options, honoured[/** @type {keyof honoured} */ (operation)] ?? []);
   let sum = 0;
-  for (const [name, wanted] of Object.entries(options)) {
-    if (name in bits) sum |= wanted ? bits[/** @type {keyof bits} */ (name)] : 0;
-    else if (!others.includes(name)) throw new TypeError(`unknown option "${name}"`);
-  }
+  for (const name in options) if (options[name]) sum |= bits[/** @type {keyof bits} */ (name)] ?? 0;
   return sum;
 }
 
-/** Of what may create: missing directories, too, unless told otherwise. @param {object} options */
-const making = (options) => flags({ parents: true, ...options });
+/** The same for one that creates: missing directories too, unless told otherwise. @param {string} operation @param {Options} options */
+const making = (operation, options) => flags(operation, options) | (options.parents === undefined ? bits.parents : 0);
+
+/** @param {unknown} value @param {string} what */
+function whole(value, what) {
+  if (isWhole(value)) return value;
+  throw new TypeError(`${what} is a whole number that is not negative, not ${value}`);
+}
 
 /** @param {unknown} value @param {string} what */
 function checked(value, what) {
@@ -75,17 +93,12 @@ export const text = (path) => toText(checked(path, 'a path'));
 /** @param {Value | null} bytes */
 const data = (bytes) => checked(bytes, 'a value');
 
-/** Options that nobody knows are errors, too, where no flags are made of them. @param {object} options @param {string[]} names */
-export function know(options, names) {
-  for (const name in options) if (!names.includes(name)) throw new TypeError(`unknown option "${name}"`);
-}
-
 /** @param {string} path */
 const parent = (path) => path.slice(0, Math.max(path.lastIndexOf('.'), 0));
 
 /** The two ends of a range, as requests have them. @param {Range} range @returns {(Path | null)[]} */
 export function ends(range) {
-  if (typeof range !== 'object' || !range) throw new TypeError(`a range is { from, to } or { prefix }, not ${range}`);
+  checkObject(range, 'a range', '{ from, to } or { prefix }');
   know(range, ['from', 'to', 'prefix']);
   const { from, to, prefix } = range;
   // A prefix that is undefined by mistake is an error below: it must not have all children removed.
@@ -161,15 +174,15 @@ function written(body, code, index, encoding) {
 const done = (body, code, index) => ({ index });
 
 /** @param {Path} path @param {Value} bytes @param {Options & { session?: bigint }} options */
-export function put(path, bytes, { session, ...options } = {}) {
-  const { ttl, owned, sequential } = options;
+export function put(path, bytes, options = {}) {
+  const { ttl, owned, sequential, session } = options;
   const at = text(path);
   const temporary = ttl !== undefined || owned;
   if (temporary && session !== undefined) throw new TypeError('what is attached to a session lives as long as that: not with ttl or owned');
   const [number, ...life] = temporary ? [80, ttl ?? 0] : session === undefined ? [6] : [113, session];
   return {
     number,
-    body: [at, data(bytes), ...life, making(options)],
+    body: [at, data(bytes), ...life, making('put', options)],
     paths: [sequential ? parent(at) : at],
     write: true,
     read: written,
@@ -183,7 +196,7 @@ export function mkdir(path, options = {}) {
   const temporary = ttl !== undefined || owned;
   return {
     number: temporary ? 81 : 71,
-    body: temporary ? [at, ttl ?? 0, making(options)] : [at, making(options)],
+    body: temporary ? [at, ttl ?? 0, making('mkdir', options)] : [at, making('mkdir', options)],
     paths: [sequential ? parent(at) : at],
     write: true,
     also: codes.DIR_EXISTS,
@@ -196,7 +209,7 @@ export function remove(path, options = {}) {
   const at = text(path);
   return {
     number: 70,
-    body: [at, flags(options)],
+    body: [at, flags('remove', options)],
     paths: [parent(at)],
     write: true,
     also: codes.NOT_FOUND,
@@ -209,9 +222,14 @@ export function remove(path, options = {}) {
 export function removeRange(path, range, options = {}) {
   const at = text(path);
   if (options.recursive) throw new TypeError('of a range only values are removed: not with recursive');
+  const bounds = ends(range);
+  for (const [name, end] of Object.entries(range)) {
+    // An end that is undefined by mistake would remove more than was meant.
+    if ((end ?? undefined) === undefined && !('prefix' in range)) throw new TypeError(`"${name}" of the range is ${end}; leave it out for an open end`);
+  }
   return {
     number: 109,
-    body: [at, ...ends(range), flags(options)],
+    body: [at, ...bounds, flags('removeRange', options)],
     paths: [at],
     write: true,
     /** @type {Operation<{ index: number, count: number, previous?: any[] }>['read']} */
@@ -226,7 +244,7 @@ export function removeRange(path, range, options = {}) {
 /** @param {Path} from @param {Path} to @param {Options} options */
 export function move(from, to, options = {}) {
   const paths = [text(from), text(to)];
-  return { number: 87, body: [...paths, making(options)], paths: paths.map(parent), write: true, read: done };
+  return { number: 87, body: [...paths, making('move', options)], paths: paths.map(parent), write: true, read: done };
 }
 
 /** @param {Path} path @param {Options} options */
@@ -234,7 +252,7 @@ export function get(path, options = {}) {
   const at = text(path);
   return {
     number: 5,
-    body: [at, flags(options)],
+    body: [at, flags('get', options)],
     paths: [at],
     write: false,
     also: codes.NOT_FOUND,
@@ -248,7 +266,7 @@ export function stat(path, options = {}) {
   const at = text(path);
   return {
     number: 5,
-    body: [at, flags(options) | META],
+    body: [at, flags('stat', options) | META],
     paths: [at],
     write: false,
     also: codes.NOT_FOUND,
@@ -262,7 +280,7 @@ export function increment(path, delta = 1, options = {}) {
   const at = text(path);
   return {
     number: 88,
-    body: [at, delta, making(options)],
+    body: [at, delta, making('increment', options)],
     paths: [at],
     write: true,
     /** @type {Operation<bigint>['read']} */
@@ -273,22 +291,36 @@ export function increment(path, delta = 1, options = {}) {
 /** @param {Path} path @param {number} ttl in ms @param {Options} options */
 export function touch(path, ttl, options = {}) {
   const at = text(path);
-  flags(options);
-  return { number: 82, body: [at, ttl], paths: [at], write: true, read: done };
+  flags('touch', options);
+  return { number: 82, body: [at, whole(ttl, 'a ttl')], paths: [at], write: true, read: done };
+}
+
+/** What compareAndSet compares, in the order of the protocol's numbers. */
+const expectations = ['value', 'version', 'index'];
+
+/** The number and the operand of a condition of compareAndSet. @param {Expected} expected */
+function expectation(expected) {
+  if (expected === null) return [0, null];
+  checkObject(expected, 'what compareAndSet expects', 'null, { value }, { version } or { index }');
+  const [[name, operand] = ['', undefined], ...more] = Object.entries(expected);
+  if (more.length || !expectations.includes(name)) {
+    throw new TypeError(`compareAndSet takes exactly one of value, version and index, not { ${Object.keys(expected).join(', ')} }; a transaction takes several conditions`);
+  }
+  return [expectations.indexOf(name), name === 'value' && operand === null ? null : operandOf(name, operand)];
+}
+
+/** An operand that is missing must not travel as nil, which means "not there". @param {string} name @param {unknown} operand */
+function operandOf(name, operand) {
+  return name === 'value' ? checked(operand, 'the value of a condition') : whole(operand, `"${name}" in a condition`);
 }
 
 /** @param {Path} path @param {Expected} expected @param {Value | null} bytes @param {Options} options */
 export function compareAndSet(path, expected, bytes, options = {}) {
   const at = text(path);
-  /** @type {[number, unknown]} */
-  const [condition, operand] =
-    expected === null ? [0, null]
-    : 'value' in expected ? [0, expected.value]
-    : 'version' in expected ? [1, expected.version]
-    : [2, expected.index];
+  const [condition, operand] = expectation(expected);
   return {
     number: 76,
-    body: [at, condition, operand, bytes === null ? null : data(bytes), making(options)],
+    body: [at, condition, operand, bytes === null ? null : data(bytes), making('compareAndSet', options)],
     paths: [at],
     write: true,
     also: codes.CAS_MISMATCH,
@@ -302,7 +334,7 @@ export function getMany(paths, options = {}) {
   const all = paths.map(text);
   return {
     number: 73,
-    body: [all, flags(options)],
+    body: [all, flags('getMany', options)],
     paths: all,
     write: false,
     /** @type {Operation<any[]>['read']} */
@@ -321,7 +353,7 @@ export function putMany(entries, options = {}) {
   const items = pairs.map(([, bytes], i) => [paths[i], data(bytes)]);
   return {
     number: 74,
-    body: [items, making(options) | ATOMIC],
+    body: [items, making('putMany', options) | ATOMIC],
     paths,
     write: true,
     parts: (/** @type {any[][]} */ items) => ({ items, paths }),
@@ -334,7 +366,7 @@ export function removeMany(paths, options = {}) {
   const all = paths.map(text);
   return {
     number: 75,
-    body: [all, flags(options) | ATOMIC],
+    body: [all, flags('removeMany', options) | ATOMIC],
     paths: all.map(parent),
     write: true,
     parts: (/** @type {any[][]} */ items) => ({ items, paths: all }),
@@ -357,7 +389,7 @@ function comparison(name, operand) {
   const [[relation, given] = ['', undefined], ...more] = Object.entries(relates(operand) ? operand : { equal: operand });
   if (!fields.includes(name)) throw new TypeError(`"${name}" is not compared: only ${fields.join(', ')}`);
   if (!relations.includes(relation) || more.length) throw new TypeError(`a comparison is one of ${relations.join(', ')}`);
-  return [fields.indexOf(name), relations.indexOf(relation), given];
+  return [fields.indexOf(name), relations.indexOf(relation), operandOf(name, given)];
 }
 
 /** @param {Condition & { range?: Range }} condition */
@@ -366,16 +398,36 @@ function holds({ path, range, ...asked }) {
   if (!name || more.length) throw new TypeError('a condition asks one thing; there may be several');
   if (range !== undefined) return [9, text(path), [...comparison(name, operand), ...ends(range)]];
   if (name === 'owner' || relates(operand)) return [8, text(path), comparison(name, operand)];
-  if (name === 'exists') return [operand ? 0 : 1, text(path)];
-  if (!(name in conditions)) throw new TypeError(`unknown condition "${name}"`);
-  return [conditions[name], text(path), operand];
+  if (name === 'exists') {
+    if (typeof operand !== 'boolean') throw new TypeError(`"exists" in a condition is true or false, not ${operand}`);
+    return [operand ? 0 : 1, text(path)];
+  }
+  if (!Object.hasOwn(conditions, name)) throw new TypeError(`unknown condition "${name}"`);
+  return [conditions[name], text(path), operandOf(name, operand)];
+}
+
+/** @param {any} branches */
+function checkBranches(branches) {
+  checkObject(branches, 'a transaction', '{ if, then, else }');
+  know(branches, ['if', 'then', 'else']);
+  if ('if' in branches && !Array.isArray(branches.if)) throw new TypeError(`"if" is a list of conditions, not ${branches.if}; leave it out for none`);
+  for (const condition of branches.if ?? []) checkObject(condition, 'a condition', 'an object with a path');
+  for (const name of ['then', 'else']) {
+    const { [name]: list = [] } = branches;
+    if (!Array.isArray(list) || !list.every((operation) => Array.isArray(operation?.paths))) {
+      throw new TypeError(`"${name}" is a list of operations made by op.put, op.get and the like`);
+    }
+  }
 }
 
 /**
  * @param {{ if?: Condition[], then?: Operation<any>[], else?: Operation<any>[] }} branches
  * @param {Options} options
  */
-export function transaction({ if: questions = [], then = [], else: otherwise = [] }, options = {}) {
+export function transaction(branches, options = {}) {
+  checkBranches(branches);
+  if (options.parents !== undefined && !options.parents) throw new TypeError('give "parents" to the operations of a transaction');
+  const { if: questions = [], then = [], else: otherwise = [] } = branches;
   const all = [...then, ...otherwise];
   /** @param {boolean} succeeded */
   const branch = (succeeded) => (succeeded ? then : otherwise);
@@ -383,7 +435,7 @@ export function transaction({ if: questions = [], then = [], else: otherwise = [
   const asked = (list) => list.map(({ number, body }) => [number, number === TRANSACTION ? encode(body) : body]);
   return {
     number: TRANSACTION,
-    body: [questions.map(holds), asked(then), asked(otherwise), flags(options)],
+    body: [questions.map(holds), asked(then), asked(otherwise), flags('transaction', options)],
     paths: [...questions.map(({ path }) => text(path)), ...all.flatMap(({ paths }) => paths)],
     write: all.some(({ write }) => write),
     /** @type {Operation<any>['parts']} */
@@ -404,14 +456,17 @@ export function transaction({ if: questions = [], then = [], else: otherwise = [
  *   range?: Range, reverse?: boolean, at?: number, limit?: number }} options
  * @param {Uint8Array} [after] the page before, as it said
  */
-export function list(path, { values = true, meta = false, count = false, mounts, range, reverse, at: past, limit, ...options } = {}, after = undefined) {
+export function list(path, options = {}, after = undefined) {
+  const { values = true, meta, count, mounts, range, reverse, at: past, limit: most } = options;
+  const limit = most === Infinity ? undefined : most;
+  if (meta && !values) throw new TypeError('options "meta" and "values: false" contradict each other');
   const at = text(path);
   const what = count ? COUNT_ONLY : mounts ? MOUNTS_ONLY | KEYS_ONLY : meta ? META : values ? 0 : KEYS_ONLY;
-  const how = flags(options) | what | (reverse ? REVERSE : 0);
+  const how = flags('list', options) | what | (reverse ? REVERSE : 0);
   // Only list goes below the children, and only range_list goes backwards or into the past.
   const ranged = range !== undefined || reverse || past !== undefined;
   if (ranged && options.recursive) throw new TypeError('range, reverse and at are about the children of one directory: not with recursive');
-  const bounds = ends(range ?? {});
+  const bounds = ends(range === undefined ? {} : range);
   if (after) bounds[reverse ? 1 : 0] = after;
   return {
     number: ranged ? 108 : 72,
@@ -437,7 +492,7 @@ export function diff(path, from, to = 0, options = {}, after = undefined) {
   const at = text(path);
   return {
     number: 97,
-    body: [at, from, to, flags(options), null, after ?? null],
+    body: [at, whole(from, 'an index'), whole(to, 'an index'), flags('diff', options), null, after ?? null],
     paths: [at],
     write: false,
     /** @type {Operation<{ items: any[], next: Uint8Array | null }>['read']} */
@@ -455,38 +510,38 @@ export function diff(path, from, to = 0, options = {}, after = undefined) {
 
 /** The value at an older index. @param {Path} path @param {number} index @param {Options} options */
 export function getAt(path, index, options = {}) {
-  return { ...get(path, options), number: 96, body: [text(path), index, flags(options)] };
+  return { ...get(path), number: 96, body: [text(path), whole(index, 'an index'), flags('getAt', options)] };
 }
 
 /** @param {number} index @param {Options} options */
 export function forget(index, options = {}) {
-  flags(options);
-  return { number: 116, body: [index], paths: [], write: true, read: done };
+  flags('forget', options);
+  return { number: 116, body: [whole(index, 'an index')], paths: [], write: true, read: done };
 }
 
 /** @param {number | bigint} number @param {number} ttl in ms @param {Options} options */
 export function openSession(number, ttl, options = {}) {
-  flags(options);
+  flags('openSession', options);
   /** @type {Operation<bigint>['read']} */
   const read = ([id]) => BigInt(id);
-  return { number: 114, body: [WISHED | BigInt(number), ttl], paths: [], write: true, plain: true, read };
+  return { number: 114, body: [WISHED | BigInt(number), whole(ttl, 'a ttl')], paths: [], write: true, plain: true, read };
 }
 
 /** No write, in that it may be sent again. @param {bigint} id @param {Options} options */
 export function keepSession(id, options = {}) {
-  flags(options);
+  flags('keepSession', options);
   return { number: 92, body: [id], paths: [], write: false, read: () => undefined };
 }
 
 /** @param {bigint} id @param {Options} options */
 export function closeSession(id, options = {}) {
-  flags(options);
+  flags('closeSession', options);
   return { number: 91, body: [id], paths: [], write: true, plain: true, read: done };
 }
 
 /** A session with a page of its paths. @param {bigint} id @param {Options} options @param {Uint8Array} [after] */
 export function sessionInfo(id, options = {}, after = undefined) {
-  flags(options);
+  flags('sessionInfo', options);
   return {
     number: 115,
     body: [id, after],
@@ -497,8 +552,9 @@ export function sessionInfo(id, options = {}, after = undefined) {
   };
 }
 
-/** @param {number} number @param {Uint8Array | string} bytes @param {boolean} write */
-export function command(number, bytes, write) {
+/** @param {number} number @param {Uint8Array | string} bytes @param {boolean} write @param {Options} options */
+export function command(number, bytes, write, options = {}) {
+  flags(write ? 'command' : 'query', options);
   return {
     number: write ? 68 : 69,
     body: [number, bytes],
@@ -509,5 +565,8 @@ export function command(number, bytes, write) {
   };
 }
 
-/** @type {Operation<Record<string, unknown>>} */
-export const status = { number: 46, body: [], paths: [], write: false, read: (body) => body };
+/** @param {Options} options @returns {Operation<Record<string, unknown>>} */
+export function status(options = {}) {
+  flags('status', options);
+  return { number: 46, body: [], paths: [], write: false, read: (body) => body };
+}

@@ -29,7 +29,6 @@ class Relay {
       serialization: 'advanced',
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
       detached: true, // Ctrl-C is for the application, which may still want to close its stores
-      windowsHide: true,
     });
     this.#child.on('message', (/** @type {{ id: number, news: News }} */ { id, news }) => this.#listeners.get(id)?.(news));
     this.#child.on('error', (error) => this.#ended(startFailure(error)));

@@ -21,7 +21,8 @@ export class Session {
   /** @type {Set<Call>} */ #queue = new Set(); // not numbered yet
   /** @type {Set<number>} */ #open = new Set(); // numbers that are not settled, rising
   #seq = 0;
-  #opening = false;
+  /** @type {Call | undefined} */ #opening = undefined;
+  /** @type {(() => void)[] | undefined} */ #closers = undefined; // wait for the cluster to hear of its end
   #until = 0; // it lives at the cluster for certain
   /** @type {Alarm | undefined} */ #beat = undefined;
   /** @type {Alarm | undefined} */ #end = undefined;
@@ -84,24 +85,24 @@ export class Session {
 
   #begin() {
     if (this.#opening) return;
-    this.#opening = true;
     /** @type {Request['done']} */
     const done = (error, reply, sentAt) => {
-      this.#opening = false;
+      this.#opening = undefined;
       if (!reply || reply.code) {
         for (const call of this.#queue) this.core.settle(call, error, reply);
         return;
       }
       this.id = exact(reply.body[0]);
       this.ttl = exact(reply.body[1]);
-      if (this.over) this.#say(() => {});
+      if (this.over) this.#say();
       else {
         this.renewed(sentAt);
-        this.#live();
+        this.#live(sentAt);
         this.#pump();
       }
     };
-    this.core.submit({ operation: SESSION_OPEN, body: encode([this.ttl]), group: this.group, done });
+    const call = this.core.submit({ operation: SESSION_OPEN, body: encode([this.ttl]), group: this.group, done });
+    if (!call.over) this.#opening = call;
   }
 
   /** The cluster heard of it not before this time. @param {number} sentAt */
@@ -115,14 +116,15 @@ export class Session {
     });
   }
 
-  #live() {
-    this.#beat = this.core.alarms.after(this.ttl / 3, () => {
+  /** Renew it a third of its ttl after a time. @param {number} since */
+  #live(since) {
+    this.#beat = this.core.alarms.after(since + this.ttl / 3 - this.core.alarms.now, () => {
       /** @type {Request['done']} */
       const done = (error, reply, sentAt) => {
         if (this.over) return;
         if (reply?.code === codes.SUCCESS) this.renewed(sentAt);
         else if (reply && reply.code < 64) this.expired();
-        if (!this.over) this.#live();
+        if (!this.over) this.#live(reply?.code === codes.SUCCESS ? sentAt : this.core.alarms.now);
       };
       const { renewal, group } = this;
       const timeout = this.ttl;
@@ -151,21 +153,32 @@ export class Session {
     this.lost(true);
   }
 
-  /** End it, and what it owns. @param {() => void} done the cluster has said so, or cannot be asked */
+  /** End it, and what it owns. @param {() => void} done the cluster has said so, or has not answered for a while */
   close(done) {
-    if (this.over) {
-      done();
-      return;
+    if (!this.over) {
+      this.#finish();
+      for (const call of this.#queue) this.core.settle(call, new DongtingError(codes.CLOSED));
+      // If the request to open it has left, its answer closes the session. Otherwise it need not leave.
+      const opening = this.#opening;
+      if (opening && !opening.link?.flight.has(opening.id)) this.core.settle(opening, new DongtingError(codes.CLOSED));
+      if (this.id) this.#say();
     }
-    this.#finish();
-    for (const call of this.#queue) this.core.settle(call, new DongtingError(codes.CLOSED));
-    if (this.id) this.#say(done);
+    if (this.#closers) this.#closers.push(done);
     else done();
   }
 
-  /** @param {() => void} done */
-  #say(done) {
-    const timeout = Math.min(this.ttl, CLOSE_MS);
-    this.core.submit({ operation: SESSION_CLOSE, body: encode([this.id]), group: this.group, timeout, done });
+  /** Tell the cluster. Callers wait for CLOSE_MS at most; the request is repeated until the session would expire anyway. */
+  #say() {
+    const { core } = this;
+    const closers = (this.#closers = /** @type {(() => void)[]} */ ([]));
+    const done = () => {
+      core.alarms.cancel(patience);
+      core.open.delete(this);
+      this.#closers = undefined;
+      for (const closer of closers.splice(0)) closer();
+    };
+    const patience = core.alarms.after(CLOSE_MS, done);
+    core.open.add(this); // closing the store waits for it too
+    core.submit({ operation: SESSION_CLOSE, body: encode([this.id]), group: this.group, timeout: this.ttl, done });
   }
 }

@@ -2,12 +2,13 @@
 
 import { EventEmitter } from 'node:events';
 import { Changes } from './changes.js';
-import { Client, TIMER_MAX_MS } from './client.js';
+import { Client } from './client.js';
 import { refusal } from './core.js';
 import { DongtingError, codes } from './errors.js';
 import { keyOfFile, keyOfText } from './key_source.js';
 import { acquire, contender } from './lock.js';
 import * as op from './operations.js';
+import { checkOptions, guardsOf, ownOptions } from './options.js';
 import { encode, toText } from './wire.js';
 
 /** @import { ConnectOptions, ListOptions, LockOptions, Options, Path, Store as Interface } from '../index.js' */
@@ -15,6 +16,7 @@ import { encode, toText } from './wire.js';
 
 const GUARDED = 94;
 const SEMAPHORE = 2;
+const LISTING = ['recursive', 'absentOk', 'values', 'meta', 'range', 'reverse', 'at'];
 
 /** The protocol's options of a read. @param {Options} options */
 function reading({ stale, minIndex }) {
@@ -26,12 +28,12 @@ function reading({ stale, minIndex }) {
   return map;
 }
 
-/** Aborted after a time, too. @param {AbortSignal | undefined} signal @param {number | undefined} timeout */
-function within(signal, timeout) {
-  const late = new AbortController();
-  const end = () => late.abort(new DongtingError(codes.TIMEOUT));
-  const timer = timeout === undefined ? undefined : setTimeout(end, Math.min(timeout, TIMER_MAX_MS));
-  return { signal: signal ? AbortSignal.any([signal, late.signal]) : late.signal, done: () => clearTimeout(timer) };
+/** @template T @param {T[]} items @param {AbortSignal | undefined} signal */
+function* unlessAborted(items, signal) {
+  for (const item of items) {
+    signal?.throwIfAborted();
+    yield item;
+  }
 }
 
 /** @implements {Interface<any>} */
@@ -55,8 +57,9 @@ export class Store extends EventEmitter {
     this.#client = new Client(addresses, { keys, group, ttl, lost });
   }
 
-  async connect() {
-    await this.#client.connect(this.#timeout);
+  /** @param {AbortSignal} [signal] */
+  async connect(signal) {
+    await this.#client.connect(this.#timeout, signal);
     return this;
   }
 
@@ -72,17 +75,17 @@ export class Store extends EventEmitter {
 
   /**
    * @template T
-   * @param {() => Operation<T>} make so that whatever is wrong rejects
+   * @param {(own: any) => Operation<T>} make is given the operation's own options; called here so that whatever is wrong rejects
    * @param {Options} [options]
    * @returns {Promise<T>}
    */
   async #run(make, options = {}) {
-    const operation = make();
+    const operation = make(ownOptions(options));
     const { number, body, paths, write, plain, also, read } = operation;
-    const { guard, signal, timeout = this.#timeout, encoding = this.#encoding } = options;
+    const guards = guardsOf(options);
+    const { signal, timeout = this.#timeout, encoding = this.#encoding } = options;
     const request = { operation: number, body: encode(body), paths, write, plain, timeout, options: reading(options) };
-    if (guard) {
-      const guards = [guard].flat();
+    if (guards.length) {
       request.operation = GUARDED;
       request.body = encode([guards.map(({ path, token }) => [path, token]), number, body]);
       request.paths = [...paths, ...guards.map(({ path }) => path)];
@@ -100,22 +103,22 @@ export class Store extends EventEmitter {
 
   /** @type {Interface<any>['get']} */
   get(path, options) {
-    return this.#run(() => op.get(path, options), options);
+    return this.#run((own) => op.get(path, own), options);
   }
 
   /** @type {Interface<any>['getAt']} */
   getAt(path, index, options) {
-    return this.#run(() => op.getAt(path, index, options), options);
+    return this.#run((own) => op.getAt(path, index, own), options);
   }
 
   /** @type {Interface<any>['getMany']} */
   getMany(paths, options) {
-    return this.#run(() => op.getMany(paths, options), options);
+    return this.#run((own) => op.getMany(paths, own), options);
   }
 
   /** @type {Interface<any>['stat']} */
   stat(path, options) {
-    return this.#run(() => op.stat(path, options), options);
+    return this.#run((own) => op.stat(path, own), options);
   }
 
   /** What the group that has a directory says of it, page by page. @param {Path} path @param {Parameters<typeof op.list>[1] & {}} options */
@@ -124,8 +127,8 @@ export class Store extends EventEmitter {
     let page = { items: [] };
     while (page.next !== null) {
       const after = page.next;
-      page = await this.#run(() => op.list(path, options, after), options);
-      yield* page.items;
+      page = await this.#run((own) => op.list(path, own, after), options);
+      yield* unlessAborted(page.items, options.signal);
     }
   }
 
@@ -145,6 +148,7 @@ export class Store extends EventEmitter {
 
   /** @type {Interface<any>['list']} */
   async *list(path, options = {}) {
+    checkOptions('list', ownOptions(options), [...LISTING, 'limit']);
     let { limit: left = Infinity } = options;
     if (left === 0) return;
     for await (const item of options.recursive ? this.#subtree(path, options) : this.#items(path, options)) {
@@ -155,7 +159,8 @@ export class Store extends EventEmitter {
 
   /** @type {Interface<any>['count']} */
   async count(path, options = {}) {
-    return (await this.#run(() => op.list(path, { ...options, count: true }), options)).count;
+    checkOptions('count', ownOptions(options), LISTING);
+    return (await this.#run((own) => op.list(path, { ...own, count: true }), options)).count;
   }
 
   /** @type {Interface<any>['diff']} */
@@ -164,93 +169,93 @@ export class Store extends EventEmitter {
     let page = { items: [] };
     while (page.next !== null) {
       const after = page.next;
-      page = await this.#run(() => op.diff(path, from, to, options, after), options);
-      yield* page.items;
+      page = await this.#run((own) => op.diff(path, from, to, own, after), options);
+      yield* unlessAborted(page.items, options?.signal);
     }
   }
 
   /** @type {Interface<any>['put']} */
   put(path, value, options) {
-    return this.#run(() => op.put(path, value, options), options);
+    return this.#run((own) => op.put(path, value, own), options);
   }
 
   /** @type {Interface<any>['putMany']} */
   putMany(entries, options) {
-    return this.#run(() => op.putMany(entries, options), options);
+    return this.#run((own) => op.putMany(entries, own), options);
   }
 
   /** @type {Interface<any>['mkdir']} */
   mkdir(path, options) {
-    return this.#run(() => op.mkdir(path, options), options);
+    return this.#run((own) => op.mkdir(path, own), options);
   }
 
   /** @type {Interface<any>['remove']} */
   remove(path, options) {
-    return this.#run(() => op.remove(path, options), options);
+    return this.#run((own) => op.remove(path, own), options);
   }
 
   /** @type {Interface<any>['removeMany']} */
   removeMany(paths, options) {
-    return this.#run(() => op.removeMany(paths, options), options);
+    return this.#run((own) => op.removeMany(paths, own), options);
   }
 
   /** @type {Interface<any>['removeRange']} */
   removeRange(path, range, options) {
-    return this.#run(() => op.removeRange(path, range, options), options);
+    return this.#run((own) => op.removeRange(path, range, own), options);
   }
 
   /** @type {Interface<any>['move']} */
   move(from, to, options) {
-    return this.#run(() => op.move(from, to, options), options);
+    return this.#run((own) => op.move(from, to, own), options);
   }
 
   /** @type {Interface<any>['compareAndSet']} */
   compareAndSet(path, expected, value, options) {
-    return this.#run(() => op.compareAndSet(path, expected, value, options), options);
+    return this.#run((own) => op.compareAndSet(path, expected, value, own), options);
   }
 
   /** @type {Interface<any>['increment']} */
   increment(path, delta, options) {
-    return this.#run(() => op.increment(path, delta, options), options);
+    return this.#run((own) => op.increment(path, delta, own), options);
   }
 
   /** @type {Interface<any>['touch']} */
   touch(path, ttl, options) {
-    return this.#run(() => op.touch(path, ttl, options), options);
+    return this.#run((own) => op.touch(path, ttl, own), options);
   }
 
   /** @type {Interface<any>['transaction']} */
   transaction(branches, options) {
-    return this.#run(() => op.transaction(/** @type {any} */ (branches), options), options);
+    return this.#run((own) => op.transaction(/** @type {any} */ (branches), own), options);
   }
 
   /** @type {Interface<any>['forget']} */
   forget(index, options) {
-    return this.#run(() => op.forget(index, options), options);
+    return this.#run((own) => op.forget(index, own), options);
   }
 
   /** @type {Interface<any>['openSession']} */
   openSession(number, ttl, options) {
-    return this.#run(() => op.openSession(number, ttl, options), options);
+    return this.#run((own) => op.openSession(number, ttl, own), options);
   }
 
   /** @type {Interface<any>['keepSession']} */
   keepSession(id, options) {
-    return this.#run(() => op.keepSession(id, options), options);
+    return this.#run((own) => op.keepSession(id, own), options);
   }
 
   /** @type {Interface<any>['closeSession']} */
   closeSession(id, options) {
-    return this.#run(() => op.closeSession(id, options), options);
+    return this.#run((own) => op.closeSession(id, own), options);
   }
 
   /** @type {Interface<any>['sessionInfo']} */
   async sessionInfo(id, options) {
-    let page = await this.#run(() => op.sessionInfo(id, options), options);
+    let page = await this.#run((own) => op.sessionInfo(id, own), options);
     const { ttl, left, paths } = page;
     while (page.next) {
       const after = page.next;
-      page = await this.#run(() => op.sessionInfo(id, options, after), options);
+      page = await this.#run((own) => op.sessionInfo(id, own, after), options);
       paths.push(...page.paths);
     }
     return { ttl, left, paths };
@@ -258,36 +263,36 @@ export class Store extends EventEmitter {
 
   /** @type {Interface<any>['command']} */
   command(number, bytes, options) {
-    return this.#run(() => op.command(number, bytes, true), options);
+    return this.#run((own) => op.command(number, bytes, true, own), options);
   }
 
   /** @type {Interface<any>['query']} */
   query(number, bytes, options) {
-    return this.#run(() => op.command(number, bytes, false), options);
+    return this.#run((own) => op.command(number, bytes, false, own), options);
   }
 
   /** @type {Interface<any>['status']} */
   status(options) {
-    return this.#run(() => op.status, options);
+    return this.#run((own) => op.status(own), options);
   }
 
   /** @type {Interface<any>['watch']} */
   watch(path, options = {}) {
-    op.know(options, ['depth', 'range', 'initial', 'after', 'previous', 'values', 'encoding', 'signal']);
-    return new Changes(this.#client, op.text(path), { encoding: this.#encoding, ...options });
+    checkOptions('watch', options, ['depth', 'range', 'initial', 'after', 'previous', 'values', 'encoding', 'signal']);
+    return new Changes(this.#client, op.text(path), { ...options, encoding: options.encoding === undefined ? this.#encoding : options.encoding });
   }
 
   /** @param {Path} path @param {boolean} wait @param {LockOptions} options */
   async #lock(path, wait, options) {
-    op.know(options, ['value', 'shared', 'permits', 'ttl', 'timeout', 'signal']);
-    const { value = '', shared = false, permits = 0, ttl = this.#ttl, timeout, signal } = options;
+    checkOptions(wait ? 'lock' : 'tryLock', options, ['value', 'shared', 'permits', 'ttl', 'timeout', 'signal']);
+    const { value = '', shared = false, permits = 0, ttl = this.#ttl, timeout = wait ? Infinity : this.#timeout, signal } = options;
     const mode = permits ? SEMAPHORE : Number(shared);
-    const limit = within(signal, wait ? timeout : this.#timeout);
-    const how = { ttl, wait, mode, permits: permits || 1, value, signal: limit.signal };
+    const at = op.text(path);
+    const limit = this.#client.limit(timeout, signal, [at]);
     try {
-      return await acquire(this.#client, op.text(path), how);
+      return await acquire(this.#client, at, { ttl, wait, mode, permits: permits || 1, value, signal: limit.signal });
     } finally {
-      limit.done();
+      limit.forget();
     }
   }
 
@@ -314,7 +319,9 @@ export class Store extends EventEmitter {
   }
 
   /** @type {Interface<any>['holders']} */
-  async holders(path, { encoding = this.#encoding, ...options } = {}) {
+  async holders(path, options = {}) {
+    checkOptions('holders', ownOptions(options), []);
+    const { encoding = this.#encoding } = options;
     const holders = [];
     /** @type {any} */
     const asBytes = { ...options, encoding: null };
@@ -340,11 +347,13 @@ export function address(endpoint) {
 }
 
 /** @param {string | string[] | undefined} endpoints @param {ConnectOptions} options */
-export async function connect(endpoints, { timeout = 10000, ttl = 10000, ...options } = {}) {
-  op.know(options, ['key', 'keyFile', 'encoding', 'group']);
+export async function connect(endpoints, options = {}) {
+  checkOptions('connect', options, ['key', 'keyFile', 'encoding', 'group', 'timeout', 'ttl', 'signal']);
+  const { timeout = 10000, ttl = 10000, signal } = options;
+  signal?.throwIfAborted();
   if (!(ttl >= 1000)) throw new RangeError(`a ttl is 1000 ms at least, not ${ttl}`);
   const keys = options.keyFile ? keyOfFile(options.keyFile) : options.key ? keyOfText(options.key) : undefined;
   const list = typeof endpoints === 'string' ? endpoints.split(',') : (endpoints ?? keys?.key.endpoints ?? []);
   if (!list.length) throw new TypeError("no endpoint was given, and none stands in the key's file");
-  return new Store(list.map((each) => address(each.trim())), { timeout, ttl, ...options }, keys).connect();
+  return new Store(list.map((each) => address(each.trim())), { ...options, timeout, ttl }, keys).connect(signal);
 }

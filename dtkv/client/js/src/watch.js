@@ -102,7 +102,9 @@ export class Watch {
     const { link } = this.#stream ?? {};
     if (link?.up && this.#id) this.#ask(WATCH_REMOVE, [this.#id, null], link, () => {});
     this.over = true;
-    if (this.#stream) this.core.settle(this.#stream, new DongtingError(codes.CLOSED));
+    // A stream that the node may be opening can only be ended once its id has come.
+    const opening = this.#stream && !this.#id && link?.flight.has(this.#stream.id);
+    if (this.#stream && !opening) this.core.settle(this.#stream, new DongtingError(codes.CLOSED));
     this.wake();
   }
 
@@ -159,7 +161,7 @@ export class Watch {
 
   /** Go on elsewhere. @param {Call} stream */
   #leave(stream) {
-    if (this.#stream !== stream || this.over) return;
+    if (this.#stream !== stream || stream.over) return;
     const { link } = stream;
     if (link?.up && this.#id) this.#ask(WATCH_REMOVE, [this.#id, null], link, () => {});
     this.core.settle(stream, new DongtingError(codes.STOPPING));
@@ -183,7 +185,7 @@ export class Watch {
           this.#miss();
           this.#leave(stream);
         } else {
-          if (!this.#state) this.#after ??= reply.index;
+          if (!this.#state) this.#index ??= this.#after ??= reply.index;
           this.served = true;
           this.wake();
         }
@@ -245,9 +247,13 @@ export class Watch {
   /** @param {Call} stream @param {Link} link @param {Reply} reply */
   #pushed(stream, link, reply) {
     const [kind, seq, items] = reply.body;
-    if (this.#stream !== stream || this.over) return;
+    if (this.#stream !== stream) return;
+    if (kind === 0) this.#id = exact(seq);
+    if (this.over) {
+      this.#leave(stream);
+      return;
+    }
     if (kind === 0) {
-      this.#id = exact(seq);
       this.#add(stream, link);
       this.#beat(stream, link);
       return;

@@ -179,6 +179,7 @@ export function encode(value) {
  * @property {number} index
  * @property {any} body whose numbers from 2^32 on may be BigInt, and whose bytes are Uint8Array
  * @property {string} message
+ * @property {number | bigint} [leaderId]
  * @property {string} leader its address, as far as the node knows
  */
 
@@ -204,6 +205,7 @@ export function* replies(frame) {
       index: exact(index),
       body,
       message: toText(extras?.[3] ?? ''),
+      leaderId: extras?.[2],
       leader: toText(extras?.[4] ?? ''),
     };
   }

@@ -3,6 +3,7 @@ import { Buffer } from 'node:buffer';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { decodeMulti } from '@msgpack/msgpack';
+import { curveKeyPair } from 'zeromq';
 import { DongtingError, codes } from '../src/errors.js';
 import { readKey } from '../src/key.js';
 import { Writer, encode, replies, toBytes, toText } from '../src/wire.js';
@@ -73,15 +74,16 @@ test("each code has its name and the C client's text", () => {
 });
 
 test("a client's key file is read, and nothing else", () => {
+  const [own, newer, older] = [curveKeyPair(), curveKeyPair(), curveKeyPair()];
   const text = `# Secret
 metadata
-    cluster-key = "NEW,OLD"
+    cluster-key = "${newer.publicKey},${older.publicKey}"
     endpoints = "tcp://a:1,tcp://b:1"
 curve
-    public-key = "P"
-    secret-key = "S#"
+    public-key = "${own.publicKey}"
+    secret-key = "${own.secretKey}"
 `;
-  const key = { publicKey: 'P', secretKey: 'S#', clusterKeys: ['NEW', 'OLD'], endpoints: ['tcp://a:1', 'tcp://b:1'] };
+  const key = { ...own, clusterKeys: [newer.publicKey, older.publicKey], endpoints: ['tcp://a:1', 'tcp://b:1'] };
   assert.deepEqual(readKey(text), key);
-  assert.throws(() => readKey(text.replace('cluster-key', 'other')), /dtctl key new/);
+  assert.throws(() => readKey(text.replace('cluster-key', 'other')), /no cluster-key/);
 });

@@ -1,0 +1,53 @@
+// Following AbortSignals without leaving anything on them.
+
+import { setMaxListeners } from 'node:events';
+
+/**
+ * Call back when a signal is aborted, or at once if it is already. Returns how to stop listening.
+ * @param {AbortSignal | undefined} signal @param {() => void} abort
+ */
+export function onAbort(signal, abort) {
+  if (signal?.aborted) abort();
+  if (!signal || signal.aborted) return () => {};
+  setMaxListeners(0, signal); // one may end any number of calls
+  signal.addEventListener('abort', abort, { once: true });
+  return () => signal.removeEventListener('abort', abort);
+}
+
+/**
+ * A signal that is aborted with the first of several, until `forget` is called. AbortSignal.any cannot be undone:
+ * in Node.js 20 every use of it stays attached to a long-lived signal.
+ * @param {(AbortSignal | undefined)[]} signals
+ */
+export function firstOf(signals) {
+  const first = new AbortController();
+  const listeners = signals.map((signal) => onAbort(signal, () => first.abort(signal?.reason)));
+  return { signal: first.signal, forget: () => listeners.forEach((forget) => forget()) };
+}
+
+/**
+ * Wait until `begin` calls back; reject with the signal's reason if that comes first.
+ * @param {AbortSignal | undefined} signal
+ * @param {(wake: () => void) => (() => void) | void} begin returns how to stop waiting
+ * @returns {Promise<void>}
+ */
+export async function until(signal, begin) {
+  signal?.throwIfAborted();
+  /** @type {() => void} */
+  let wake = () => {};
+  const woken = new Promise((resolve) => (wake = () => resolve(undefined)));
+  const stop = begin(wake);
+  const forget = onAbort(signal, wake);
+  await woken;
+  forget();
+  stop?.();
+  signal?.throwIfAborted();
+}
+
+/** @param {number} delay in ms @param {AbortSignal} signal */
+export function pause(delay, signal) {
+  return until(signal, (wake) => {
+    const timer = setTimeout(wake, delay);
+    return () => clearTimeout(timer);
+  });
+}

@@ -1,0 +1,127 @@
+// Checks what callers pass as options. An option is either honoured or a TypeError; none is ignored.
+
+import { Buffer } from 'node:buffer';
+import { inspect } from 'node:util';
+
+/** @typedef {[what: string, fits: (value: any) => boolean]} Kind */
+
+/** @param {unknown} value */
+export const isWhole = (value) => (typeof value === 'bigint' || Number.isInteger(value)) && /** @type {number} */ (value) >= 0;
+
+/** @param {unknown} value */
+const isFlag = (value) => typeof value === 'boolean' || value === 0 || value === 1 || value === null;
+
+/** @param {unknown} value */
+const isBytes = (value) => typeof value === 'string' || value instanceof Uint8Array;
+
+/** @type {Kind} */ const FLAG = ['true or false', isFlag];
+/** @type {Kind} */ const WHOLE = ['a whole number that is not negative', isWhole];
+/** @type {Kind} */ const TIME = ['a number of milliseconds', (value) => typeof value === 'number' && value >= 0];
+/** @type {Kind} */ const BYTES = ['text or bytes', isBytes];
+/** @type {Kind} */ const CHECKED_WHERE_USED = ['', () => true];
+
+/** Flags that are off unless they are given. Switching one off asks for nothing, so any call accepts that. */
+const SWITCHES = ['previous', 'recursive', 'owned', 'keepTtl', 'convert', 'sequential', 'absentOk', 'meta', 'reverse', 'initial', 'shared'];
+
+/** Every option of the package. @type {Map<string, Kind>} */
+const KINDS = new Map(
+  Object.entries({
+    ...Object.fromEntries([...SWITCHES, 'parents', 'values', 'count', 'mounts'].map((name) => [name, FLAG])),
+    ...Object.fromEntries(['ttl', 'session', 'minIndex', 'at', 'after', 'permits', 'group'].map((name) => [name, WHOLE])),
+    limit: [WHOLE[0], (value) => isWhole(value) || value === Infinity],
+    depth: ['0, 1 or 2', (value) => [0, 1, 2].includes(value)],
+    timeout: TIME,
+    stale: ['true, false or a number of milliseconds', (value) => isFlag(value) || isWhole(value)],
+    signal: ['an AbortSignal', (value) => value === null || typeof value.throwIfAborted === 'function'],
+    encoding: ['the name of an encoding', (value) => value === null || Buffer.isEncoding(value)],
+    value: BYTES,
+    key: [BYTES[0], (value) => value === null || isBytes(value)],
+    keyFile: ['a path', (value) => value === null || isBytes(value) || value instanceof URL],
+    range: CHECKED_WHERE_USED,
+    guard: CHECKED_WHERE_USED,
+  }),
+);
+
+/** Options that belong to a whole request. An operation in a transaction cannot have its own. */
+const OF_REQUEST = ['timeout', 'signal', 'encoding', 'guard', 'stale', 'minIndex'];
+
+/** Options that contradict each other. */
+const CONFLICTS = [
+  ['keepTtl', 'ttl'],
+  ['keepTtl', 'owned'],
+  ['keepTtl', 'convert'],
+  ['shared', 'permits'],
+  ['initial', 'after'],
+  ['key', 'keyFile'],
+];
+
+/** @param {unknown} value */
+const shown = (value) => inspect(value, { depth: 0, maxStringLength: 40, breakLength: Infinity });
+
+/** Throws unless this is an object whose members can be read by name. @param {any} value @param {string} what @param {string} form */
+export function checkObject(value, what, form) {
+  if (Object.prototype.toString.call(value) !== '[object Object]') throw new TypeError(`${what} is ${form}, not ${shown(value)}`);
+}
+
+/** Throws if an object has a member with another name. @param {object} object @param {string[]} names */
+export function know(object, names) {
+  for (const name in object) if (!names.includes(name)) throw new TypeError(`unknown option "${name}"; known here: ${names.join(', ')}`);
+}
+
+/** @param {string} name @param {unknown} value */
+function checkValue(name, value) {
+  const kind = KINDS.get(name);
+  if (!kind) throw new TypeError(`unknown option "${name}"`);
+  if (value === undefined || kind[1](value)) return;
+  throw new TypeError(`option "${name}" is ${kind[0]}${name === 'key' ? '' : `, not ${shown(value)}`}`);
+}
+
+/**
+ * Throws unless a call can honour all of these options.
+ * @param {string} call its name @param {any} options @param {string[]} names of those that it honours
+ */
+export function checkOptions(call, options, names) {
+  checkObject(options, `the last argument of ${call}`, 'an object of options');
+  /** @param {string} name */
+  const asks = (name) => (name === 'ttl' || name === 'after' ? options[name] !== undefined : Boolean(options[name]));
+  let count = 0;
+  for (const name in options) {
+    count++;
+    checkValue(name, options[name]);
+    if (names.includes(name)) continue;
+    if (name !== 'guard' && (options[name] === undefined || (SWITCHES.includes(name) && !options[name]))) continue;
+    const hint = OF_REQUEST.includes(name) && !names.includes('signal') ? '; in a transaction, give it to store.transaction' : '';
+    throw new TypeError(`unknown option "${name}" for ${call}${hint}`);
+  }
+  const conflict = count > 1 && CONFLICTS.find((pair) => pair.every(asks));
+  if (conflict) throw new TypeError(`options "${conflict[0]}" and "${conflict[1]}" contradict each other`);
+}
+
+/**
+ * Checks the options that belong to the request, and returns the others, which belong to its operation.
+ * @param {any} options
+ */
+export function ownOptions(options) {
+  checkObject(options, 'the last argument', 'an object of options');
+  /** @type {any} */
+  const own = {};
+  for (const name in options) {
+    if (OF_REQUEST.includes(name)) checkValue(name, options[name]);
+    else own[name] = options[name];
+  }
+  return own;
+}
+
+/**
+ * The locks that guard a write; none without the option. A guard that is undefined is an error, because that is
+ * what tryLock gives when it fails.
+ * @param {import('../index.js').Options} options
+ */
+export function guardsOf(options) {
+  if (!('guard' in options)) return [];
+  const guards = [options.guard].flat();
+  if (!guards.length || !guards.every((guard) => isBytes(guard?.path) && isWhole(guard?.token))) {
+    throw new TypeError(`option "guard" is a lock or a list of locks, not ${shown(options.guard)}; leave it out to write without one`);
+  }
+  return /** @type {{ path: string, token: number }[]} */ (guards);
+}

@@ -1,0 +1,109 @@
+// A condition or an option is honoured or throws. The store here has no node: a call that got through would time out.
+
+import assert from 'node:assert/strict';
+import { after, test } from 'node:test';
+import { connect, op as typed } from '../src/index.js';
+import { Store } from '../src/store.js';
+
+/** @type {any} */ const op = typed;
+/** @type {any} */ const store = new Store([], { timeout: 1, ttl: 1000 }, undefined);
+after(() => store.close());
+
+const lock = { path: 'l', token: 7 };
+const then = [op.put('k', 'v')];
+
+/** Every call that takes options, with the arguments before them. @type {Record<string, unknown[]>} */
+const calls = {
+  get: ['k'], getAt: ['k', 1], getMany: [['k']], stat: ['k'], list: ['k'], count: ['k'], diff: ['k', 1, 2], put: ['k', 'v'],
+  putMany: [{ k: 'v' }], mkdir: ['k'], remove: ['k'], removeMany: [['k']], removeRange: ['k', {}], move: ['k', 'l'],
+  compareAndSet: ['k', null, 'v'], increment: ['k', 1], touch: ['k', 1000], transaction: [{ then }], forget: [1],
+  openSession: [1, 1000], keepSession: [1n], closeSession: [1n], sessionInfo: [1n], command: [1, ''], query: [1, ''], status: [],
+  watch: ['k'], lock: ['k'], tryLock: ['k'], lead: ['k'], holders: ['k'],
+};
+
+/** @param {string} name @param {unknown} options */
+async function call(name, options) {
+  const result = store[name](...calls[name], options);
+  return Symbol.asyncIterator in result ? result.next() : result;
+}
+
+test('the list above has every call', () => {
+  const others = ['constructor', 'connect', 'close'];
+  assert.deepEqual(Object.getOwnPropertyNames(Store.prototype).filter((name) => !others.includes(name)).sort(), Object.keys(calls).sort());
+});
+
+test('every call refuses unknown names, wrong types and options that are not an object', async () => {
+  /** @type {object[]} */
+  const wrong = [{ iff: 1 }, { iff: undefined }, { constructor: 1 }, { guard: undefined }, { signal: {} }, { timeout: NaN }, { timeout: '1s' }];
+  for (const name in calls) {
+    for (const options of [...wrong, 5000, true, new Map([['guard', lock]]), [lock], lock, AbortSignal.abort()]) {
+      await assert.rejects(call(name, options), TypeError, `${name} ${JSON.stringify(options)}`);
+    }
+  }
+});
+
+test('every call follows a signal that is aborted already', async () => {
+  const signal = AbortSignal.abort(new Error('never mind'));
+  for (const name in calls) await assert.rejects(call(name, { signal }), /never mind/, name);
+});
+
+test('an option that the call cannot honour is refused', async () => {
+  for (const [name, options, said] of /** @type {[string, object, RegExp][]} */ ([
+    ['compareAndSet', { ttl: 5000 }, /"ttl" for compareAndSet/],
+    ['compareAndSet', { owned: true }, /"owned" for compareAndSet/],
+    ['putMany', { ttl: 5000 }, /"ttl" for putMany/],
+    ['increment', { ttl: 5000 }, /"ttl" for increment/],
+    ['move', { previous: true }, /"previous" for move/],
+    ['get', { recursive: true }, /"recursive" for get/],
+    ['list', { count: true }, /"count" for list/],
+    ['count', { limit: 1 }, /"limit" for count/],
+    ['transaction', { parents: false }, /to the operations/],
+    ['remove', { recursive: 'false' }, /true or false, not 'false'/],
+    ['put', { guard: [] }, /a lock or a list of locks/],
+    ['put', { guard: [lock, undefined] }, /a lock or a list of locks/],
+    ['put', { guard: { path: 'l' } }, /a lock or a list of locks/],
+    ['put', { ttl: 5000, keepTtl: true }, /contradict/],
+    ['put', { convert: true, keepTtl: true }, /contradict/],
+    ['list', { meta: true, values: false }, /contradict/],
+    ['watch', { initial: true, after: 0 }, /contradict/],
+    ['lock', { shared: true, permits: 2 }, /contradict/],
+  ])) {
+    await assert.rejects(call(name, options), said);
+  }
+  await assert.rejects(connect('ipc://none', { key: 'a', keyFile: 'b' }), /contradict/);
+});
+
+test('an option that asks for nothing is accepted', async () => {
+  await assert.rejects(call('get', { recursive: false, ttl: undefined, timeout: undefined }), { code: 'TIMEOUT' });
+  assert.deepEqual(op.put('a.b', 'v', { parents: undefined, session: undefined }).body, op.put('a.b', 'v').body);
+});
+
+test('no condition is dropped', () => {
+  /** @param {object} condition */
+  const asking = (condition) => () => op.transaction({ if: [{ path: 'k', ...condition }], then });
+  for (const wrong of [
+    () => op.transaction({ compare: [], then }),
+    () => op.transaction({ if: undefined, then }),
+    () => op.transaction({ if: { path: 'k', exists: true }, then }),
+    () => op.transaction({ then, otherwise: [] }),
+    () => op.transaction({ then }, { if: [] }),
+    () => op.transaction({ then: [Promise.resolve()] }),
+    () => op.transaction(then),
+    () => op.put('k', 'v', { guard: lock }),
+    () => op.removeRange('k', { from: 'a', to: undefined }),
+    () => op.getAt('k', undefined),
+    ...[{ exists: undefined }, { exists: 'false' }, { value: undefined }, { version: undefined }, { token: null }, { toString: 1 }].map(asking),
+    ...[{ version: { less: undefined } }, { version: { less: 5, greater: 1 } }, { value: 'v', version: 1 }].map(asking),
+    ...[undefined, {}, 'v', { value: 'v', version: 1 }, { value: undefined }, { version: undefined }, { versoin: 1 }, { index: 1, x: 1 }].map(
+      (expected) => () => op.compareAndSet('k', expected, 'v'),
+    ),
+  ]) {
+    assert.throws(wrong, TypeError, String(wrong));
+  }
+});
+
+test('tryLock honours its timeout', async () => {
+  const patient = new Store([], { timeout: 3600000, ttl: 1000 }, undefined);
+  await assert.rejects(patient.tryLock('k', { timeout: 1 }), { code: 'TIMEOUT' });
+  await patient.close();
+});
