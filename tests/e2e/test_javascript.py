@@ -268,12 +268,11 @@ def test_a_worker_thread_may_end_in_any_way(workspace: lib.Workspace) -> None:
 def test_running_out_of_descriptors_is_an_error_that_passes(workspace: lib.Workspace) -> None:
     program = program_file(workspace, """
         import { closeSync, openSync } from 'node:fs';
-        console.log('begun');
         const taken = [];
         try {
           for (;;) taken.push(openSync('/dev/null', 'r'));
         } catch {}
-        console.log(await connect(process.argv[2], { timeout: 100 }).catch((error) => error.message.includes('too many open files')));
+        const said = await connect(process.argv[2], { timeout: 100 }).catch((error) => error.message);
         for (let free = 0; free < 16; free++) { // libzmq needs several, and may fail at each of them
           closeSync(taken.pop());
           await connect(process.argv[2], { timeout: 30 }).then((store) => store.close(), () => {});
@@ -281,11 +280,14 @@ def test_running_out_of_descriptors_is_an_error_that_passes(workspace: lib.Works
         const connecting = connect(process.argv[2], { timeout: 60000 });
         for (const descriptor of taken) closeSync(descriptor);
         const store = await connecting;
-        console.log(await store.increment('n'));
+        console.log(said.includes('too many open files'), await store.increment('n'));
         await store.close();
     """)
-    ran = lib.run(["sh", "-c", 'ulimit -n 128 && exec node "$@"', "sh", program, workspace.node().endpoint])
-    check_equal(ran.lines, ["begun", "true", "1n"])
+    in_worker = workspace.file("worker.cjs", f"new (require('node:worker_threads').Worker)('{program}', {{ argv: process.argv.slice(2) }});")
+    endpoint = workspace.node().endpoint
+    for count, main in enumerate((program, in_worker), 1):
+        ran = lib.run(["sh", "-c", 'ulimit -n 128 && exec node "$@"', "sh", main, endpoint])
+        check_equal(ran.lines, [f"true {count}n"])
 
 
 def test_a_leader_that_cannot_be_reached_is_named(workspace: lib.Workspace) -> None:

@@ -1,8 +1,7 @@
 // One connection to one address: a ZeroMQ socket that is closed with it and never used again.
 
-import { closeSync, openSync } from 'node:fs';
-import { devNull } from 'node:os';
 import { isMainThread } from 'node:worker_threads';
+import { checkDescriptors } from './descriptors.js';
 import load from './zeromq.cjs';
 
 /**
@@ -23,23 +22,9 @@ import load from './zeromq.cjs';
 
 const FRAME_BYTES_MAX = 8 << 20;
 const CURVE_BYTES = 33; // encryption takes so much of each frame
-const DESCRIPTORS = 10; // a socket, its monitor and its connection, and the threads that libzmq starts for its first socket
 const DROPPED = /** @type {const} */ (['disconnect', 'close', 'close:error', 'connect:retry']);
 
 if (isMainThread) load(); // a broken installation shows at import
-
-/** Throws unless the process can open enough files. libzmq aborts the process if it runs out at certain points. */
-function checkDescriptors() {
-  const opened = [];
-  try {
-    while (opened.length < DESCRIPTORS) opened.push(openSync(devNull, 'r'));
-  } catch (error) {
-    const { code } = /** @type {NodeJS.ErrnoException} */ (error);
-    if (code === 'EMFILE' || code === 'ENFILE') throw new Error('too many open files: close some, or raise ulimit -n', { cause: error });
-  } finally {
-    for (const descriptor of opened) closeSync(descriptor);
-  }
-}
 
 /** @param {import('zeromq').Dealer} socket @param {(news: News) => void} tell */
 function observe(socket, tell) {

@@ -4,21 +4,8 @@
 // down. What a lookup found stays until another lookup finds something. IPv4 comes first, and the first lookup asks
 // for nothing else, because some name servers are slow to answer for IPv6.
 
-import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
-
-/** @type {Map<string, Promise<import('node:dns').LookupAddress[]>>} */
-const running = new Map(); // by name
-
-/** Node.js runs only a few lookups at a time, so all connections to one name share a lookup. @param {string} name @param {0 | 4} family */
-function find(name, family) {
-  let found = running.get(name);
-  if (!found) {
-    found = lookup(name, { all: true, family }).finally(() => running.delete(name));
-    running.set(name, found);
-  }
-  return found;
-}
+import { lookup } from './lookup.js';
 
 export class Host {
   name = ''; // empty: the endpoint has an address already
@@ -54,7 +41,7 @@ export class Host {
 
   async #find() {
     try {
-      const found = await find(this.name, this.#lookups++ ? 0 : 4);
+      const found = await lookup(this.name, this.#lookups++ ? 0 : 4);
       const endpoints = found.map(({ address, family }) => `tcp://${family === 6 ? `[${address}]` : address}:${this.#port}`);
       const { endpoint = '' } = this;
       // Name servers rotate their answers. Known addresses keep their order, so that each gets its turn.

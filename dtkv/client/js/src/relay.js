@@ -4,8 +4,7 @@
 // Closing the sockets on the way out is not enough: worker.terminate(), and process.exit() in the main thread,
 // stop a worker without running any of its code. The helper ends when its channel closes, however the worker ended.
 
-import { fork } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
+import { startHelper } from './helper.js';
 
 /** @import { Connection, News, Target } from './dealer.js' */
 
@@ -23,19 +22,10 @@ class Relay {
   #child;
 
   constructor() {
-    this.#child = fork(fileURLToPath(new URL('./relay_process.js', import.meta.url)), {
-      execArgv: [],
-      env: { ...process.env, NODE_OPTIONS: '' }, // no debugger or loader of the application
-      serialization: 'advanced',
-      stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
-      detached: true, // Ctrl-C is for the application, which may still want to close its stores
-    });
+    this.#child = startHelper('relay_process.js', []);
     this.#child.on('message', (/** @type {{ id: number, news: News }} */ { id, news }) => this.#listeners.get(id)?.(news));
     this.#child.on('error', (error) => this.#ended(startFailure(error)));
     this.#child.on('disconnect', () => this.#ended('the helper process of this worker thread has ended'));
-    // The timer of an open store keeps the thread alive; the helper must not.
-    this.#child.unref();
-    this.#child.channel?.unref();
   }
 
   /** @param {string} message */
@@ -65,8 +55,7 @@ class Relay {
 
 /** @param {any} error */
 function startFailure(error) {
-  const reason = error.code === 'EMFILE' || error.code === 'ENFILE' ? 'too many open files' : error.message;
-  return `cannot start the helper process that a worker thread needs: ${reason}`;
+  return `cannot start the helper process that a worker thread needs: ${error.message}`;
 }
 
 /**
