@@ -275,9 +275,10 @@ class Watch(Position):
         """The next change; None: there was none in so many seconds, or the watch is closed."""
         deadline = clock.now() + to_seconds("timeout", timeout)
         try:
-            return await self._store._runner.take(self._core.changes, lambda: self._core.wait(deadline))
+            change = await self._store._runner.take(self._core.changes, lambda: self._core.wait(deadline))
         except StopAsyncIteration:
             return None
+        return change
 
     def __aiter__(self) -> AsyncIterator[Change]:
         return self

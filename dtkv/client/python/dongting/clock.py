@@ -3,7 +3,7 @@
 import time
 
 # Linux has a separate clock for this. On macOS, CLOCK_MONOTONIC already counts the time spent asleep.
-_CLOCK: int = getattr(time, "CLOCK_BOOTTIME", time.CLOCK_MONOTONIC)
+_CLOCK = getattr(time, "CLOCK_BOOTTIME", getattr(time, "CLOCK_MONOTONIC", None))
 
 # The timeouts of poll() and of event loops stand still during a suspend. A shell therefore never sleeps longer than
 # this, so that it soon notices the deadlines that passed meanwhile.
@@ -12,7 +12,7 @@ SLEEP_MAX_S = 1.0
 
 def now() -> float:
     """Seconds since some moment in the past."""
-    return time.clock_gettime(_CLOCK)
+    return time.monotonic() if _CLOCK is None else time.clock_gettime(_CLOCK)
 
 
 def sleep_until(due: float) -> float:

@@ -1,4 +1,4 @@
-"""The key file of a store: who the client is, and whose nodes it trusts. It is read again when a handshake fails."""
+"""The key file of a store: who the client is, and whose nodes it trusts. It is read again when a node refuses it."""
 
 import os
 import stat

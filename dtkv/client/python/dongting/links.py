@@ -25,6 +25,7 @@ PAUSE_S = (0.05, 2.0)   # after a failure, doubled each time up to the second
 FRAME_BYTES_MAX = 8 * 1024 * 1024
 REDIRECT_S = 5.0        # a node's word on who leads explains a failure for this long
 TOO_BIG = 75
+REVOKED = (31, 76)      # SESSION_UNKNOWN and DENIED: the answers that a revoked key gets on a connection that stays open
 CLIENT_ID, STRICT = 1, 4  # keys of the frame header; STRICT asks a node to refuse what it does not understand
 
 
@@ -34,7 +35,7 @@ class Network(Protocol):
     def open(self, address: str, attempt: int) -> None: ...
     def close(self, address: str) -> None: ...
     def send(self, address: str, frame: bytes) -> None: ...
-    def reload_key(self) -> bool: ...  # True: the key has changed
+    def reload_key(self) -> bool: ...  # True: the key has changed, which may have ended connections
 
 
 def unpack(frame: bytes) -> List[Any]:
@@ -318,8 +319,13 @@ class Links:
         """Hand out what a node said."""
         link = self._links[address]
         link.heard = self.kernel.now
+        reloaded = False
         try:
             for number, code, index, body, *more in unpack(frame):
+                if code in REVOKED and not reloaded:
+                    reloaded = True
+                    if self.network.reload_key() and link.state == IDLE:
+                        return  # the requests count as lost, and are sent again with the new key
                 reply = Reply(code, index, body, more[0] if more and more[0] else {})
                 if number in link.streams:
                     link.streams[number](reply)

@@ -28,7 +28,8 @@ PARENTS, PREVIOUS, RECURSIVE, KEYS_ONLY, META, ATOMIC, COUNT_ONLY, OWNED, KEEP_T
     1 << bit for bit in range(11))
 MOUNTS_ONLY, ABSENT_OK, REVERSE = 8192, 16384, 32768
 
-DIR_EXISTS = 4  # a code
+DIR_EXISTS, VALUE_EXISTS, NOT_TEMP_NODE = 4, 5, 19  # codes
+ONLY_CREATED = (0,)  # the good codes of a mkdir whose directory must not exist
 
 WISHED = 1 << 63  # ids of sessions that programs name have this bit, those that the store gives have not
 
@@ -257,7 +258,7 @@ def _listing(key: bytes, flags: int, within: Optional[Range], at: Optional[int],
              after: Optional[bytes] = None) -> Tuple[int, List[Any]]:
     """Operation and body. Only list goes below the children, and only range_list goes backwards or into the past."""
     limit = to_number("limit", limit or 0)
-    at = None if at is None else to_number("at", at)
+    at = None if at is None else to_number("at", at, low=1)  # a node would read 0 as "now"
     if within is None and at is None and not flags & REVERSE:
         return LIST, [key, flags, limit or None, None, after]
     if flags & RECURSIVE:
@@ -372,12 +373,22 @@ def mkdir(path: Text, *, ttl: Optional[float] = None, owned: bool = False, exist
           parents: bool = True) -> Request[int]:
     """Make a directory; ttl and owned as of put."""
     key = to_path(path)
-    good = (0, DIR_EXISTS) if to_flag("exist_ok", exist_ok) else (0,)
+    good = (0, DIR_EXISTS) if to_flag("exist_ok", exist_ok) else ONLY_CREATED
     owned = to_flag("owned", owned)
     if ttl is None and not owned:
         return Request(MKDIR, [key, _parents(parents)], _index, places=[key], good=good)
-    return Request(MKDIR_TEMP, [key, 0 if ttl is None else to_ms(ttl), _parents(parents) | OWNED * owned], _index,
-                   places=[key], good=good)
+    body = [key, 0 if ttl is None else to_ms(ttl), _parents(parents) | OWNED * owned]
+    if exist_ok:
+        return Request(MKDIR_TEMP, body, _index, places=[key], good=good)
+
+    # On its own, mkdir_temp would change the time to live of an existing directory before it answers DIR_EXISTS.
+    def read(reply: Reply) -> int:
+        if reply.body[0]:
+            return reply.at
+        found = to_node(key, reply.body[1][0][1])
+        code = VALUE_EXISTS if not found.is_directory else DIR_EXISTS if found.is_temporary else NOT_TEMP_NODE
+        raise errors.error_of(code, subject=to_text(key))
+    return Request(TRANSACTION, [[If.absent(key).body], [[MKDIR_TEMP, body]], [[GET, [key]]]], read, places=[key], good=good)
 
 
 def move(source: Text, target: Text, *, parents: bool = True) -> Request[int]:
@@ -516,7 +527,7 @@ class If:
 def _branch(name: str, requests: Iterable[Request[Any]]) -> List[Request[Any]]:
     branch = to_list(name, requests, Request, "do.put(path, value)")
     # A node lets a transaction continue after a mkdir whose directory exists.
-    if any(request.operation in (MKDIR, MKDIR_TEMP) and DIR_EXISTS not in request.good for request in branch):
+    if any(request.good == ONLY_CREATED for request in branch):
         raise ValueError("mkdir(exist_ok=False) cannot be part of a transaction: use the condition If.absent(path)")
     return branch
 
@@ -557,6 +568,8 @@ def blamed(request: Request[Any], reply: Reply) -> str:
         return ""
     if isinstance(body[0], bytes):
         return to_text(body[0])
+    if request.good == ONLY_CREATED:  # a mkdir that is sent as a transaction
+        return to_text(request.places[-1])
     items = reply.body[1] if operation == TRANSACTION and reply.body else reply.body
     for number, item in enumerate(items if isinstance(items, list) else ()):
         if isinstance(item, list) and item and item[0] == reply.code:

@@ -5,15 +5,16 @@ The functions of `select` are looked up when they are used, so that eventlet and
 
 import os
 import select
-from typing import List, Set
+from typing import List, Set, Tuple
 
 
 class Poller:
     """Its pipe is closed only when nobody is left who might call `wake`."""
 
+    _pipe: Tuple[int, ...] = ()  # stays empty if the process has no descriptors left
+
     def __init__(self) -> None:
-        self._pipe: List[int] = []  # stays empty if the process has no descriptors left
-        self._pipe += os.pipe()
+        self._pipe = os.pipe()
         os.set_blocking(self._pipe[1], False)
         self._pid = os.getpid()
         self._fds: Set[int] = set()

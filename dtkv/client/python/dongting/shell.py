@@ -153,7 +153,7 @@ class View:
         if timeout is not None:
             changes["timeout"] = to_seconds("timeout", timeout)
         if stale is not None:
-            changes["stale"] = to_seconds("stale", stale)
+            changes["stale"] = to_seconds("stale", stale) or None  # only a linearizable read is 0 seconds old
             if stale < 0:
                 raise ValueError(f"stale must be 0 or more seconds, not {stale}")
         if min_index is not None:

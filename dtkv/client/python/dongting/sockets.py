@@ -83,12 +83,16 @@ class Sockets:
             self.links.lost(address, f"host {route.host.name!r} has a new address")
 
     def reload_key(self) -> bool:
-        changed = self._key_file is not None and self._key_file.reload()
-        if changed:
-            for route in self._routes.values():
-                route.cluster_key = 0
-            self.links.key_changed()
-        return changed
+        """Read the key file again, and return whether it has changed. A new client key ends the old key's connections."""
+        if self._key_file is None or not self._key_file.reload():
+            return False
+        for address, route in self._routes.items():
+            route.cluster_key = 0
+            if address in self._pairs and route.key and route.key.public != self._key_file.key.public:
+                route.connecting = False  # the address has not failed
+                self.links.lost(address, "the client key has changed")
+        self.links.key_changed()
+        return True
 
     def _connect(self, address: str, target: str) -> None:
         if self._key_failed:

@@ -330,12 +330,9 @@ class Lock(Guard):
 
     def release(self) -> None:
         """Give it up. Waits for the cluster no longer than the store's timeout. Fenced: it was lost before."""
-        self._release(self._store._options.timeout)
-
-    def _release(self, timeout: float) -> None:
         token = self._core.token
         try:
-            self._store._runner.wait(self._core.release(timeout))
+            self._store._runner.wait(self._core.release(self._store._options.timeout))
         except BaseException:
             self._store._runner.clean_up(lambda: self._core.abandon(token))
             raise
@@ -357,12 +354,16 @@ class Lock(Guard):
 
     def __exit__(self, kind: Optional[Type[BaseException]], error: Optional[BaseException],
                  trace: Optional[TracebackType]) -> None:
-        if self._process.is_here():
-            try:
-                self._release(release_timeout(self._store._options, error))
-            except DongtingError:
-                if error is None:
-                    raise
+        token = self._core.token
+        try:  # not through `release`: an interruption on the way there would leave the lock held
+            if self._process.is_here():
+                self._store._runner.wait(self._core.release(release_timeout(self._store._options, error)))
+        except DongtingError:
+            if error is None:
+                raise
+        except BaseException:
+            self._store._runner.clean_up(lambda: self._core.abandon(token))
+            raise
 
 
 def connect(endpoints: Endpoints = None, *, key: Optional[str] = None, timeout: float = 10.0, connect_timeout: float = 5.0,

@@ -24,7 +24,7 @@ PAUSE_S = (0.02, 1.0)
 WARN_AFTER = 20      # failures in a row, after which a warning is logged
 WINDOW = 1 << 20     # bytes sent ahead of what was taken
 
-COMPACTED, TOO_MANY, LAGGED, MOVED, TIMEOUT = 39, 41, 42, 43, 71
+COMPACTED, TOO_MANY, LAGGED, MOVED, TIMEOUT, DENIED = 39, 41, 42, 43, 71, 76
 FINAL = (7, 11, 15, 66, 76)  # wrong path, no store, not allowed
 CHANGES, CHANGES_MORE, STATE, STATE_END, ENDED = 1, 2, 3, 4, 6
 
@@ -195,6 +195,10 @@ class Watch:
         """A node does not serve it, or no longer: where to go on."""
         links, code = self._engine.links, reply.code
         self._trouble = str(error_of(code, to_text(reply.extras.get(3) or ""), link.address))
+        if code == DENIED:
+            links.network.reload_key()
+            if link.state != READY:  # the key was replaced: the new one may have the right
+                return
         if code in FINAL:
             self._end(error_of(code, to_text(reply.extras.get(3) or ""), to_text(self._path)))
         elif code == MOVED:
