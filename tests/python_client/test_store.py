@@ -154,6 +154,30 @@ def test_what_is_temporary(workspace: lib.Workspace) -> None:
         lib.check(not store.wait_lost(0.01), "the session goes on")
 
 
+def test_conditions_that_could_be_dropped_stop_the_write(workspace: lib.Workspace) -> None:
+    with connect(workspace.node().endpoint) as store:
+        store.put("x", "1")
+        lib.check(not store.transaction((If.absent(path) for path in ["x"]), [do.put("x", "2")]).succeeded, "a generator")
+        raises(ValueError, lambda: store.compare_and_set("x", "2", expected="other", version=1), "either expected or version")
+        with store.lock("a") as first:
+            view = first.guarded
+        with view.lock("b") as second:
+            raises(dongting.Fenced, lambda: second.guarded.put("x", "2"))
+        lib.check_equal(store.get("x"), b"1")
+
+
+def test_a_mkdir_that_must_create_changes_nothing_that_exists(workspace: lib.Workspace) -> None:
+    with connect(workspace.node().endpoint) as store:
+        index = store.mkdir("t.dir", ttl=600, exist_ok=False)
+        store.mkdir("t.mine", owned=True, exist_ok=False)
+        store.put("t.value", "1")
+        for path, kind in (("t.dir", dongting.DirExists), ("t", dongting.NotTempNode), ("t.value", dongting.ValueExists),
+                           ("t.value.x", dongting.ParentNotDir)):
+            raises(kind, lambda: store.mkdir(path, ttl=1, exist_ok=False), f"{path}: ")
+        lib.check_equal((store.node("t.dir").created, store.node("t.dir").ttl_ms), (index, 600000))
+        lib.check(store.node("t.mine").session, "the directory has an owner")
+
+
 def test_ranges(workspace: lib.Workspace) -> None:
     with connect(workspace.node().endpoint) as store:
         names = [b"a", b"a\xff", b"a\xff\xff", b"b", b"\xff", b"\xff0"]

@@ -1,0 +1,164 @@
+#!/usr/bin/python3
+"""The pure core of the Python client while nodes are away, late or out of reach. No test takes any time."""
+
+import unittest
+
+from world import Answer, Asked, World
+
+import dongting
+from dongting import do
+from dongting.engine import Options
+from dongting.kernel import FOREVER, TIMERS_MIN
+from dongting.lock import Lock
+from dongting.watch import Watch
+
+A, B = "tcp://a:9332", "tcp://b:9332"
+GRANT = [0, 7, [7, b"c", 10000]]
+
+
+class Outages(unittest.TestCase):
+    def test_a_store_works_after_half_an_hour_without_a_node(self) -> None:
+        world = World("a")
+        world.do(do.put("x", "1"))
+        world.fail("a")
+        write = world.start(world.engine.do(do.put("x", "2"), Options(timeout=FOREVER)))
+        world.run(1800)  # more than 1024 attempts to connect
+        world.up.add(A)
+        world.run(5)
+        self.assertEqual(write.result(), 7)
+
+    def test_a_call_and_a_watch_outlast_twenty_minutes_of_refusals(self) -> None:
+        def answer(asked: Asked) -> Answer:
+            if world.now < 1300:
+                return [69, 0, None]
+            return [0, 7, {do.WATCH_OPEN: [0, 3, 10000], do.WATCH_ADD: [[1, 0]]}.get(asked.operation)]
+        world = World("a", answer=answer)
+        watch = Watch(world.engine, "x")
+        write = world.start(world.engine.do(do.put("x", "1"), Options(timeout=7200)))
+        with self.assertLogs("dongting") as logged:
+            world.run(1210)
+        self.assertIn("group not ready", logged.output[0])
+        self.assertEqual(write.result(), 7)
+        world.result(watch.begun(1))
+
+    def test_a_first_write_waits_as_long_as_its_timeout_says(self) -> None:
+        world = World("a")
+        world.up.clear()
+        write = world.start(world.engine.do(do.put("x", "1"), Options(timeout=60)))
+        world.run(40)
+        world.up.add(A)
+        world.run(5)
+        self.assertEqual(write.result(), 7)
+
+    def test_a_watch_that_cannot_begin_says_why(self) -> None:
+        world = World("a")
+        world.up.clear()
+        with self.assertRaisesRegex(dongting.Timeout, "a:9332: refused"):
+            world.result(Watch(world.engine, "x").begun(10))
+
+    def test_waits_that_have_ended_leave_nothing_in_the_engine(self) -> None:
+        world = World("a")
+        lock = Lock(world.engine, "l")
+        world.engine.kernel.sleep(1000)  # an earlier timer, behind which the others would pile up
+        for _ in range(3 * TIMERS_MIN):
+            task = world.start(lock.wait_lost(2000))
+            world.run(0)
+            task.abandon(None)
+        self.assertEqual(lock.lost._waiting, [])
+        self.assertLess(len(world.engine.kernel._timers), 2 * TIMERS_MIN)
+
+    def test_attempts_to_lock_without_a_cluster_do_not_pile_up(self) -> None:
+        world = World("a")
+        world.up.clear()
+        for _ in range(10):
+            with self.assertRaises(dongting.Timeout):
+                world.result(Lock(world.engine, "l").acquire(1))
+        self.assertEqual((world.engine._lanes, len(world.engine._sessions)), ({}, 1))
+
+
+class Leases(unittest.TestCase):
+    def setUp(self) -> None:
+        self.world = World("a", answer=lambda asked: GRANT if asked.operation == do.LOCK else None)
+        self.lock = Lock(self.world.engine, "l", lease=10)
+
+    def acquire(self) -> None:
+        self.assertTrue(self.world.result(self.lock.acquire(0)))
+
+    def test_release_waits_for_the_timeout_or_the_lease_whichever_is_shorter(self) -> None:
+        for timeout, waits in ((2, 2), (1000, 9.9)):
+            self.setUp()
+            self.acquire()
+            self.world.fail("a")
+            began = self.world.now
+            with self.assertLogs("dongting"):
+                self.world.result(self.lock.release(timeout))
+            self.assertAlmostEqual(self.world.now - began, waits, delta=0.1)
+
+    def test_a_renewal_that_is_answered_after_the_lease_does_not_count(self) -> None:
+        self.acquire()
+        self.world.run(4)
+        renewal = self.world.asked[-1]
+        self.assertEqual(renewal.operation, do.LOCK_RENEW)
+        self.world.tell(renewal, 0, 8, [7, 10000])
+        self.world._later.pop()()  # the answer is read first, but only after a pause of the program
+        self.world.now += 7
+        self.world.run(0)
+        self.assertEqual((self.lock.remaining(self.world.now), self.lock.lost.result()), (0, "the lease ran out"))
+
+    def test_a_lock_that_a_caller_saw_expire_stays_lost(self) -> None:
+        self.acquire()
+        self.world.run(4)
+        self.assertEqual(self.lock.remaining(self.lock.until), 0)  # by a thread whose time is ahead of the engine's
+        self.world.tell(self.world.asked[-1], 0, 8, [7, 10000])
+        self.world.run(0)
+        self.assertEqual((self.lock.remaining(self.world.now), self.lock.lost.result()), (0, "the lease ran out"))
+
+    def test_a_grant_that_took_longer_than_the_lease_is_asked_for_again(self) -> None:
+        self.world.answer = lambda asked: None
+        task = self.world.start(self.lock.acquire())
+        self.world.run(1)
+        self.world.tell(self.world.asked[-1], *GRANT)
+        self.world._later.pop()()
+        self.world.now += 20
+        self.world.run(1)
+        self.assertFalse(task.known)
+        self.world.tell(self.world.asked[-1], 27, *GRANT[1:])
+        self.world.run(0)
+        self.assertTrue(task.result())
+        self.assertGreater(self.lock.remaining(self.world.now), 8)
+
+    def test_a_release_right_after_a_suspend_says_that_the_lock_was_lost(self) -> None:
+        self.acquire()
+        self.world.now += 60
+        with self.assertRaisesRegex(dongting.Fenced, "the lease ran out"):
+            self.world.result(self.lock.release())
+
+
+class Tunnels(unittest.TestCase):
+    @staticmethod
+    def follower(leader: str) -> World:
+        """Node 1 at `a` can be reached, and says that node 2 leads."""
+        world = World("a", answer=lambda asked: [68, 0, None, {2: 2, 4: leader}])
+        world.opens, world.refusal = False, [68, 0, None, {2: 2, 4: leader}]
+        return world
+
+    def test_the_error_names_the_leader_that_cannot_be_reached(self) -> None:
+        for leader, why in ((B, "refused"), (A, "node 1 answers at that address")):
+            for timeout in (0.5, 10, 25):
+                world = self.follower(leader)
+                for work in (world.engine.do(do.put("x", "1"), Options(timeout=timeout)), Lock(world.engine, "l").acquire(timeout)):
+                    with self.assertRaisesRegex(dongting.DongtingError,
+                                                rf"node 2 leads the group at {leader}, which cannot be reached from here \({why}\)"):
+                        world.result(work)
+
+    def test_an_old_redirect_does_not_explain_a_later_outage(self) -> None:
+        world = self.follower(B)
+        with self.assertRaisesRegex(dongting.DongtingError, "cannot be reached"):
+            world.do(do.get("x"))
+        world.fail("a")
+        with self.assertRaisesRegex(dongting.Timeout, "x: tcp://a:9332: refused"):
+            world.do(do.get("x"))
+
+
+if __name__ == "__main__":
+    unittest.main()
