@@ -10,7 +10,7 @@ from typing import Any, List
 
 import leaks
 import lib
-from test_store import connect, raises
+from test_store import connect
 
 import dongting
 
@@ -128,11 +128,18 @@ class UnreachableCluster(lib.Cluster):
 
 def test_a_write_through_a_tunnel_to_a_follower_names_the_leader(workspace: lib.Workspace) -> None:
     cluster = UnreachableCluster(workspace, election_time="2s").start()
-    leader = cluster.leader()
-    with connect(cluster.bound[leader % 3 + 1]) as store, cluster.dead:
-        lib.check_equal(store.get("x"), None)
-        raises(dongting.DongtingError, lambda: store.using(timeout=2).put("x", "1"),
-               f"node {leader} leads the group at {cluster.service[leader]}, which cannot be reached from here")
+
+    def names_the_leader() -> bool:
+        leader = cluster.leader()  # on a busy machine it may change
+        with connect(cluster.bound[leader % 3 + 1]) as store:
+            lib.check_equal(store.get("unwritten"), None)
+            try:
+                store.using(timeout=2).put("x", "1")
+            except dongting.DongtingError as error:
+                return f"node {leader} leads the group at {cluster.service[leader]}, which cannot be reached from here" in str(error)
+        return False
+    with cluster.dead:
+        lib.until(names_the_leader, "the error of a write names the leader")
 
 
 class KeyedNode:
