@@ -169,7 +169,11 @@ def test_a_client_key_is_replaced_under_an_open_connection(workspace: lib.Worksp
         keyed.access("add", "old", after)
         shutil.copy(after, keyed.used)
         keyed.access("revoke", "old", "key", before)
-    with connect(keyed.node.endpoint, key=keyed.used) as store, store.lock("app.lock", lease=3600) as lock:
+    # Two connections to the node: an answer on the first one ends the second one, too.
+    endpoints = f"{keyed.node.endpoint},{keyed.node.endpoint.replace('127.0.0.1', 'localhost')}"
+    with connect(endpoints, key=keyed.used) as store, store.lock("app.lock", lease=3600) as lock:
+        lib.until(lambda: len(store._runner.engine.links.ready()) == 2, "both connections are open")
+        store._runner.engine.links.prefer(0, keyed.node.endpoint)
         replace(keyed.old, keyed.new)  # a write notices it
         lib.check_equal(lock.guarded.increment("app.n"), 1)
         with store.watch("app.n") as changes:

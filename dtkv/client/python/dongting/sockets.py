@@ -172,6 +172,8 @@ class Sockets:
         events, self._events, self._fresh = self._events, False, False
         found = False
         for address, pair in list(self._pairs.items()):
+            if self._pairs.get(address) is not pair:  # news of another connection led to a new key, which ended this one
+                continue
             frames = self._read(pair.dealer.recv)
             changes = self._read(pair.monitor.recv_multipart) if events else ()
             found = found or bool(frames or changes)
