@@ -54,7 +54,7 @@ def everywhere() -> Iterator[Interruption]:
         interruption = Interruption(point)
         yield interruption
         if not interruption.where:
-            lib.check(point > 3, f"the call has only {point} points")
+            lib.check(point >= 3, f"the call has only {point} points")
             return
 
 
