@@ -74,6 +74,53 @@ static bool s_look (pid_t pid, dtctl_process_t *process)
     return dtctl_process_read (text, process);
 }
 
+// Find the first record of /proc/PID/FILE that begins with `prefix`; each record ends with the byte
+// `end`. Returns the record, which the caller frees, or NULL.
+static char *s_record (pid_t pid, const char *file, int end, const char *prefix)
+{
+    char path[64];
+    snprintf (path, sizeof path, "/proc/%ld/%s", (long) pid, file);
+    FILE *stream = fopen (path, "re");
+    if (!stream) {
+        return NULL;
+    }
+    char *record = NULL;
+    size_t capacity = 0;
+    bool found = false;
+    while (!found && getdelim (&record, &capacity, end, stream) > 0) {
+        found = strncmp (record, prefix, strlen (prefix)) == 0;
+    }
+    fclose (stream);
+    if (!found) {
+        free (record);
+        return NULL;
+    }
+    return record;
+}
+
+bool dtctl_process_ignores_hangup (pid_t pid)
+{
+    static const char prefix[] = "SigIgn:";
+    char *line = s_record (pid, "status", '\n', prefix);
+    bool ignores = line && (strtoull (line + strlen (prefix), NULL, 16) >> (SIGHUP - 1) & 1);
+    free (line);
+    return ignores;
+}
+
+bool dtctl_process_is_nohup (const char *program)
+{
+    const char *name = program ? strrchr (program, '/') : NULL;
+    return name && strcmp (name, "/nohup") == 0;
+}
+
+bool dtctl_process_came_from_nohup (pid_t pid)
+{
+    char *variable = s_record (pid, "environ", 0, "_=");
+    bool came = dtctl_process_is_nohup (variable);
+    free (variable);
+    return came;
+}
+
 void dtctl_family_select (dtctl_family_t *self, pid_t ancestor)
 {
     size_t kept = 0;

@@ -30,6 +30,17 @@ typedef struct {
 // Read the text of a /proc/PID/stat. False: it is malformed, or the process has ended.
 bool dtctl_process_read (const char *text, dtctl_process_t *process);
 
+// Does a process ignore SIGHUP, as nohup makes it and its children do? This also works for a process
+// that has ended and has not been waited for. False if the process is gone.
+bool dtctl_process_ignores_hangup (pid_t pid);
+
+// Is this the value that bash and zsh give the environment variable `_` when they run nohup?
+bool dtctl_process_is_nohup (const char *program);
+
+// Does the environment of a process show that a shell started it with nohup? Unlike an ignored
+// SIGHUP, this stays visible when a server installs its own handler. dash leaves no such trace.
+bool dtctl_process_came_from_nohup (pid_t pid);
+
 // Is a process just being started by another (vfork, which waits until the new program runs)?
 bool dtctl_family_is_starting (const dtctl_family_t *self, const dtctl_process_t *process);
 

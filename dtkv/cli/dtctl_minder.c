@@ -51,6 +51,7 @@ typedef struct {
     bool stopping;        // somebody wants it to end, and what it leaves behind
     bool said;            // that others work on
     int quiet;            // looks in a row that found nobody to wait for
+    bool under_nohup;     // dtctl or the command ignores SIGHUP, so every process inherits that
     dtctl_family_t told;  // who was left when the command had ended, and was asked to end
 } s_minder_t;
 
@@ -81,13 +82,30 @@ static void s_close_others (const int *keep)
     }
 }
 
+// Wait for one child that has ended, as waitpid with WNOHANG does. How the command treats SIGHUP
+// can be read only until it has been waited for.
+static pid_t s_reap_one (s_minder_t *self, int *status)
+{
+    siginfo_t ended = {0};
+    if (waitid (P_ALL, 0, &ended, WEXITED | WNOHANG | WNOWAIT) != 0) {
+        return -1;
+    }
+    if (ended.si_pid == 0) {
+        return 0;
+    }
+    if (ended.si_pid == self->command) {
+        self->under_nohup |= dtctl_process_ignores_hangup (ended.si_pid);
+    }
+    return waitpid (ended.si_pid, status, 0);
+}
+
 // Take over from children that have ended. False: there are no others, so nothing comes from the
 // command any more.
 static bool s_reap (s_minder_t *self)
 {
-    int status;
+    int status = 0;
     pid_t ended;
-    while ((ended = waitpid (-1, &status, WNOHANG)) > 0) {
+    while ((ended = s_reap_one (self, &status)) > 0) {
         if (ended == self->command) {
             self->status = status;
             self->ended_ns = s_now_ns ();
@@ -132,6 +150,24 @@ static void s_say_who (s_minder_t *self, const dtctl_process_t *process, const c
     self->options->say (text);
 }
 
+// Has a process detached on purpose? `daemons` are those found so far, its parent included.
+static bool s_is_daemon (const s_minder_t *self, const dtctl_process_t *process,
+                         const dtctl_family_t *daemons)
+{
+    if (process->session != self->session && process->session != self->command) {
+        return true;
+    }
+    // A server that a daemon runs may have its own handler for SIGHUP.
+    for (size_t i = 0; i < daemons->count; i++) {
+        if (daemons->items[i].pid == process->parent) {
+            return true;
+        }
+    }
+    // Under nohup an ordinary background job ignores SIGHUP too, and it must keep the lock.
+    return (!self->under_nohup && dtctl_process_ignores_hangup (process->pid)) ||
+           dtctl_process_came_from_nohup (process->pid);
+}
+
 // The command has ended by itself: is there anybody to wait for? Daemons stand behind the others.
 static bool s_has_left (s_minder_t *self, dtctl_family_t *family, size_t *workers)
 {
@@ -143,7 +179,8 @@ static bool s_has_left (s_minder_t *self, dtctl_family_t *family, size_t *worker
     *workers = 0;
     for (size_t i = 0; i < family->count; i++) {
         dtctl_process_t process = family->items[i];
-        if (process.session == self->session || process.session == self->command) {
+        dtctl_family_t daemons = {family->items + *workers, i - *workers};
+        if (!s_is_daemon (self, &process, &daemons)) {
             family->items[i] = family->items[*workers];
             family->items[(*workers)++] = process;
         }
@@ -172,7 +209,8 @@ static bool s_mind_rest (s_minder_t *self)
     } else if (workers > 0 && !self->said && s_now_ns () - self->ended_ns > S_PATIENCE_MS * S_MS) {
         self->said = true;
         s_say_who (self, &family.items[0],
-                   self->has_lease ? "works on: the lock is held until that ends, too"
+                   self->has_lease ? "is still running: the lock is held until that ends. Start "
+                                     "a server with setsid to let it run without the lock"
                                    : "works on although it was asked to end");
     }
     for (size_t i = 0; !going && self->has_lease && i < family.count; i++) {
@@ -284,6 +322,7 @@ static void s_be_minder (const dtctl_minder_options_t *options, int fd, const si
     s_minder_t self = {.options = options, .fd = fd, .session = getsid (0)};
     self.has_lease = self.has_rest = options->lease_ns > 0;
     self.lease_end_ns = s_now_ns () + options->left_ns;
+    self.under_nohup = dtctl_process_ignores_hangup (getpid ());
     self.signals = signalfd (-1, &child, SFD_CLOEXEC | SFD_NONBLOCK);
     prctl (PR_SET_CHILD_SUBREAPER, 1);
     pid_t minder = getpid ();
@@ -294,6 +333,9 @@ static void s_be_minder (const dtctl_minder_options_t *options, int fd, const si
             _exit (0); // it was killed before that
         }
         s_forget_handlers ();
+        if (dtctl_process_is_nohup (getenv ("_"))) {
+            unsetenv ("_"); // that nohup started dtctl, not a process of the command
+        }
         sigprocmask (SIG_SETMASK, before, NULL);
         _exit (options->command (options->user));
     }

@@ -12,9 +12,12 @@
 // When a third of the lease is left all are asked to end (SIGTERM), when a tenth is left they are
 // killed. If dtctl is gone they are asked at once.
 //
-// A command that has ended by itself may have left others behind. Those in its session work on for
-// it (`rsync ... &`), so the minder waits for them. One with a session of its own is a daemon
-// (ssh-agent, gpg-agent), which may stay for ever; it is named and left alone.
+// A command that has ended by itself may have left others behind. Ordinary background jobs
+// (`rsync ... &`) still work for it, so the minder waits for them. A process that detached on
+// purpose is a daemon and may stay for ever; it is named and left alone, with its children. A daemon
+// has a session of its own (setsid, ssh-agent) or was started with nohup. nohup leaves two traces:
+// SIGHUP is ignored, which means nothing if dtctl or the command ignores it too, and some shells
+// name it in the environment. A process that shows neither trace keeps the lock.
 //
 // Without a lease nothing has to end in time, and only the command is waited for, unless somebody
 // wants it to end: then all that it started is asked, too, also when dtctl is gone.

@@ -92,17 +92,18 @@ START_TEST (the_commands_end_is_told)
 END_TEST
 
 // A script with all that it may have started: a child, one in a session of its own, one whose
-// parents are gone, one that does not want to end, one that stands still.
+// parents are gone, one that does not want to end, one that stands still, one under nohup.
 static const char s_strays[] = "(sleep 60; echo) &"
                                "setsid sh -c 'echo >&9; sleep 60; echo' &"
                                "(setsid sh -c '(sleep 60; echo) & echo >&9' &);"
                                "sh -c 'trap \"\" TERM HUP INT; echo >&9; sleep 60; echo' &"
                                "sh -c 'echo >&9; kill -STOP $$; echo' &"
+                               "nohup sh -c 'echo >&9; sleep 60; echo' > /dev/null 2>&1 &"
                                "sleep 60; echo";
 
 static void s_await_strays (void)
 {
-    for (int i = 0; i < 4; i++) {
+    for (int i = 0; i < 5; i++) {
         s_await_byte ();
     }
 }
@@ -210,6 +211,53 @@ START_TEST (a_daemon_stays_when_the_command_has_ended)
     ck_assert (!s_all_gone (0));
     ck_assert_int_gt (read (s_alive[0], text, sizeof text - 1), 0);
     ck_assert_int_eq (kill ((pid_t) atol (text), SIGKILL), 0);
+}
+END_TEST
+
+// Ways to start a server with nohup. Each server writes its process id when it is ready.
+#define S_SERVER              "sh -c 'echo $$ >&9; exec sleep 60' > /dev/null 2>&1"
+#define S_SERVER_WITH_HANDLER "env --default-signal=HUP " S_SERVER
+static const struct {
+    const char *script;
+    bool under_nohup;
+} s_servers[] = {
+    {"nohup " S_SERVER " &", false},
+    {"(nohup " S_SERVER " &) &", false},
+    {"nohup sh -c '\"$@\"; :' sh " S_SERVER_WITH_HANDLER " &", false},
+    {"bash -c '\"$@\" &' bash nohup " S_SERVER_WITH_HANDLER, false},
+    {"bash -c '\"$@\" &' bash nohup " S_SERVER, true},
+    {"setsid " S_SERVER " &", true},
+};
+
+// Have this process be as `nohup dtctl` is when bash has started it, or as it is without nohup.
+static void s_set_nohup (bool under_nohup)
+{
+    signal (SIGHUP, under_nohup ? SIG_IGN : SIG_DFL);
+    setenv ("_", under_nohup ? "/usr/bin/nohup" : "/usr/bin/dtctl", 1);
+}
+
+START_TEST (a_server_that_detached_is_not_waited_for_and_stays)
+{
+    char text[32] = "";
+    s_set_nohup (s_servers[_i].under_nohup);
+    dtctl_minder_t minder = s_start (s_servers[_i].script, 60 * S_SECOND);
+    ck_assert_int_gt (read (s_alive[0], text, sizeof text - 1), 0);
+    dtctl_minder_end_t end = s_await_end (&minder);
+    ck_assert_int_eq (end.status, 0);
+    ck_assert (!end.lost);
+    ck_assert (!s_all_gone (0));
+    ck_assert_int_eq (kill ((pid_t) atol (text), SIGKILL), 0);
+}
+END_TEST
+
+START_TEST (a_job_that_only_inherited_nohup_is_waited_for)
+{
+    static const char *const scripts[] = {"sleep 0.5 & exit 3",
+                                          "exec nohup sh -c 'sleep 0.5 & exit 3' > /dev/null 2>&1"};
+    s_set_nohup (_i == 0);
+    dtctl_minder_t minder = s_start (scripts[_i], 60 * S_SECOND);
+    ck_assert_int_eq (WEXITSTATUS (s_await_end (&minder).status), 3);
+    ck_assert (s_all_gone (0));
 }
 END_TEST
 
@@ -400,6 +448,9 @@ int main (void)
     tcase_add_test (tcase, all_end_when_the_minder_is_killed);
     tcase_add_test (tcase, what_works_on_behind_the_command_is_waited_for);
     tcase_add_test (tcase, a_daemon_stays_when_the_command_has_ended);
+    tcase_add_loop_test (tcase, a_server_that_detached_is_not_waited_for_and_stays, 0,
+                         sizeof s_servers / sizeof s_servers[0]);
+    tcase_add_loop_test (tcase, a_job_that_only_inherited_nohup_is_waited_for, 0, 2);
     tcase_add_test (tcase, who_asks_dtctl_to_end_means_the_command_and_what_it_left);
     tcase_add_test (tcase, a_signal_is_passed_on_as_it_is);
     tcase_add_test (tcase, an_interrupt_that_was_sent_reaches_what_a_shell_waits_for);

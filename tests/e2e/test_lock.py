@@ -196,6 +196,28 @@ def test_a_lock_is_held_while_the_command_has_others_work_for_it(workspace):
     check("the lock is held until that ends" in ran.err, ran.err)
 
 
+def test_a_server_started_with_nohup_stays_and_does_not_hold_the_lock(workspace):
+    node = workspace.node()
+    pids = os.path.join(workspace.path, "server")
+    node.ctl("lock", "jobs.lock", "-p", "--", "sh", "-c", f"nohup sleep 60 > /dev/null 2>&1 & echo $! > {pids}; exit 3",
+             code=3, wait_s=30)
+    [server] = started(pids, 1)
+    check(works(server), "the server was ended")
+    os.kill(server, signal.SIGKILL)
+    check_equal(node.ctl("lock", "--list", "jobs.lock", code=None).lines, [], "holders")
+
+
+def test_a_lost_lock_ends_a_server_while_a_job_still_holds_it(workspace):
+    node = workspace.node()
+    pids = os.path.join(workspace.path, "both")
+    process, _ = holder(node, command=("sh", "-c", f"nohup sleep 60 > /dev/null 2>&1 & echo $! >> {pids}; sleep 60 & echo $! >> {pids}"))
+    both = started(pids, 2)
+    check(b"the lock is held until that ends" in process.stderr.readline(), "the command has ended")
+    node.ctl("unlock", "jobs.lock", "--force")
+    check_equal(process.wait(20), LOST, "dtctl ends with")
+    check_equal([pid for pid in both if works(pid)], [], "processes that still run")
+
+
 def test_ctrl_c_and_the_terminal_are_the_commands(workspace):
     node = workspace.node()
     script = "trap 'echo interrupted' INT; echo ready; read line; echo \"got $line\"; exit 5"
