@@ -27,7 +27,7 @@ static void s_scalar (dt_buffer_t *out, const uint8_t *place)
         uint64_t raw = s_wide (place, width);
         unsigned shift = (unsigned) (64 - 8 * width);
         int64_t value = (int64_t) (raw << shift) >> shift;
-        dt_buffer_printf (out, "%lld", (long long) value);
+        dtctl_text_json_signed (out, value);
     } else {
         double number;
         float narrow;
@@ -84,7 +84,7 @@ static void s_object (dt_buffer_t *out, msgpack_cursor_t *cursor, unsigned depth
     if (kind == MSGPACK_KIND_BOOL) {
         dt_buffer_printf (out, "%s", msgpack_cursor_bool (cursor) ? "true" : "false");
     } else if (kind == MSGPACK_KIND_UINT) {
-        dt_buffer_printf (out, "%llu", (unsigned long long) msgpack_cursor_uint (cursor));
+        dtctl_text_json_unsigned (out, msgpack_cursor_uint (cursor));
     } else if (kind == MSGPACK_KIND_NEGATIVE || kind == MSGPACK_KIND_FLOAT) {
         s_scalar (out, msgpack_cursor_object (cursor, 0).data);
     } else if (kind == MSGPACK_KIND_BYTES) {

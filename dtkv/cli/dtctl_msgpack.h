@@ -8,7 +8,7 @@
 #include "base/dt_buffer.h"
 
 // Append one msgpack object as JSON: str and bin as a string, escaped if they are no UTF-8; keys of
-// maps as strings. What cannot be read, and objects more than 8 deep, become null.
+// maps as strings; numbers beyond 2^53 as strings. What cannot be read, and objects more than 8 deep, become null.
 void dtctl_msgpack_json (dt_buffer_t *out, const void *data, size_t bytes);
 
 #endif // DTCTL_MSGPACK_H

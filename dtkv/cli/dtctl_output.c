@@ -278,11 +278,20 @@ void dtctl_output_json_bytes (dt_buffer_t *out, const void *data, size_t bytes, 
     dt_buffer_append (out, "}", 1);
 }
 
-void dtctl_output_number (dtctl_output_t *self, const char *name, uint64_t value)
+static void s_bare_number (dtctl_output_t *self, const char *name, uint64_t value)
 {
     char text[32];
     snprintf (text, sizeof text, "%llu", (unsigned long long) value);
     s_field (self, name, text, true);
+}
+
+void dtctl_output_number (dtctl_output_t *self, const char *name, uint64_t value)
+{
+    if (s_json (self, name)) {
+        dtctl_text_json_unsigned (&self->pending, value);
+    } else {
+        s_bare_number (self, name, value);
+    }
 }
 
 void dtctl_output_id (dtctl_output_t *self, const char *name, uint64_t value)
@@ -295,7 +304,7 @@ void dtctl_output_id (dtctl_output_t *self, const char *name, uint64_t value)
 
 void dtctl_output_session (dtctl_output_t *self, const char *name, uint64_t value)
 {
-    dtctl_output_number (self, name, value);
+    s_bare_number (self, name, value);
     if (self->format == DTCTL_FORMAT_JSON) {
         char exact[32];
         snprintf (exact, sizeof exact, "%s_id", name);
@@ -305,6 +314,10 @@ void dtctl_output_session (dtctl_output_t *self, const char *name, uint64_t valu
 
 void dtctl_output_signed (dtctl_output_t *self, const char *name, int64_t value)
 {
+    if (s_json (self, name)) {
+        dtctl_text_json_signed (&self->pending, value);
+        return;
+    }
     char text[40];
     snprintf (text, sizeof text, "%lld", (long long) value);
     s_field (self, name, text, true);

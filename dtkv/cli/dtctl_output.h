@@ -8,7 +8,7 @@
 //     json     one object per record and line; "schema":1 comes first
 //
 // In JSON, bytes are an object {"base64":...} with "text" too if they are UTF-8 (with hex:
-// {"hex":...}), and each field has one type, whatever its value.
+// {"hex":...}), and whole numbers above 2^53 or below -2^53 are strings of digits.
 
 #ifndef DTCTL_OUTPUT_H
 #define DTCTL_OUTPUT_H
@@ -62,7 +62,8 @@ void dtctl_output_number (dtctl_output_t *self, const char *name, uint64_t value
 // A number that means nothing but itself (who wrote, a digest): text in JSON, whose readers round
 // large numbers.
 void dtctl_output_id (dtctl_output_t *self, const char *name, uint64_t value);
-// A session: a number, and in JSON its digits, too, as text in the field `name`_id.
+// A session: always a number, however large, as 0.2.0 promised. JSON also has its digits as text
+// in the field `name`_id.
 void dtctl_output_session (dtctl_output_t *self, const char *name, uint64_t value);
 void dtctl_output_signed (dtctl_output_t *self, const char *name, int64_t value);
 void dtctl_output_real (dtctl_output_t *self, const char *name, double value);

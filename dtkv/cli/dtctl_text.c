@@ -88,6 +88,22 @@ int dtctl_text_unhex (dt_buffer_t *out, const char *text, size_t bytes)
     return 0;
 }
 
+static void s_json_number (dt_buffer_t *out, const char *sign, uint64_t magnitude)
+{
+    const char *quote = magnitude > UINT64_C (1) << 53 ? "\"" : "";
+    dt_buffer_printf (out, "%s%s%llu%s", quote, sign, (unsigned long long) magnitude, quote);
+}
+
+void dtctl_text_json_unsigned (dt_buffer_t *out, uint64_t value)
+{
+    s_json_number (out, "", value);
+}
+
+void dtctl_text_json_signed (dt_buffer_t *out, int64_t value)
+{
+    s_json_number (out, value < 0 ? "-" : "", value < 0 ? 0 - (uint64_t) value : (uint64_t) value);
+}
+
 void dtctl_text_json (dt_buffer_t *out, const void *data, size_t bytes)
 {
     dt_escape_json (out, data, bytes);

@@ -37,6 +37,11 @@ int dtctl_text_unhex (dt_buffer_t *out, const char *text, size_t bytes);
 // Append well-formed UTF-8 as a JSON string, with its quotes [RFC 8259 7].
 void dtctl_text_json (dt_buffer_t *out, const void *data, size_t bytes);
 
+// Append a whole number as JSON. Above 2^53 and below -2^53 it is a string of digits, because
+// JavaScript and jq would round it.
+void dtctl_text_json_unsigned (dt_buffer_t *out, uint64_t value);
+void dtctl_text_json_signed (dt_buffer_t *out, int64_t value);
+
 // Append milliseconds since 1970 as 2026-01-31T23:59:59.999Z; "-" for 0.
 void dtctl_text_time (dt_buffer_t *out, uint64_t time_ms);
 

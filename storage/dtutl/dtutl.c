@@ -46,7 +46,7 @@ static const char s_help[] =
     "Bytes (payloads, configurations) are printed as text, with \\xNN for what is none; in JSON "
     "as\n"
     "base64 in NAME_base64 and, if they are UTF-8, as text in NAME. Identifiers, but for the\n"
-    "cluster's, and digests are 16 hexadecimal digits.\n"
+    "cluster's, and digests are 16 hexadecimal digits. In JSON, numbers above 2^53 are strings.\n"
     "\n"
     "exit codes\n"
     "  0  all is well (a torn last write of a log is: the next start cuts it off)\n"

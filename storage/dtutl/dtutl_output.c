@@ -85,11 +85,18 @@ json_t *dtutl_object (const char *kind, const uint32_t *group)
     return object;
 }
 
+static void s_add_digits (json_t *object, const char *name, uint64_t value)
+{
+    char text[21];
+    snprintf (text, sizeof text, "%llu", (unsigned long long) value);
+    json_object_set_new (object, name, json_string (text));
+}
+
 void dtutl_add_number (json_t *object, const char *name, uint64_t value)
 {
-    // JSON integers here end at 2^63 - 1; only damaged files hold counts beyond it.
-    if (value > INT64_MAX) {
-        dtutl_add_hex (object, name, value);
+    // JavaScript and jq would round a larger number.
+    if (value > UINT64_C (1) << 53) {
+        s_add_digits (object, name, value);
         return;
     }
     json_object_set_new (object, name, json_integer ((json_int_t) value));
@@ -104,9 +111,7 @@ void dtutl_add_hex (json_t *object, const char *name, uint64_t value)
 
 void dtutl_add_cluster (json_t *object, uint64_t cluster_id)
 {
-    char text[21];
-    snprintf (text, sizeof text, "%llu", (unsigned long long) cluster_id);
-    json_object_set_new (object, "cluster_id", json_string (text));
+    s_add_digits (object, "cluster_id", cluster_id);
 }
 
 void dtutl_add_text (json_t *object, const char *name, const char *value)

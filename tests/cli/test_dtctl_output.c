@@ -50,17 +50,16 @@ START_TEST (simple_is_the_lines_and_nothing_of_the_records)
 }
 END_TEST
 
-START_TEST (json_is_one_object_a_line_whose_fields_keep_their_type)
+START_TEST (json_is_one_object_a_line_with_large_numbers_as_strings)
 {
     char *text = s_write (DTCTL_FORMAT_JSON, false);
-    ck_assert_str_eq (
-        text,
-        "{\"schema\":1,\"key\":{\"base64\":\"YQ==\",\"text\":\"a\"},"
-        "\"count\":9007199254740992,\"id\":\"7\",\"good\":true,\"none\":null,"
-        "\"kind\":\"a \\\"kind\\\"\",\"time_ms\":86400000,\"delta\":-3}\n"
-        "{\"schema\":1,\"key\":{\"base64\":\"/wo=\"},"
-        "\"count\":9007199254740993,\"id\":\"18446744073709551615\",\"good\":false,\"none\":null,"
-        "\"kind\":\"a \\\"kind\\\"\",\"time_ms\":86400000,\"delta\":-3}\n");
+    ck_assert_str_eq (text, "{\"schema\":1,\"key\":{\"base64\":\"YQ==\",\"text\":\"a\"},"
+                            "\"count\":9007199254740992,\"id\":\"7\",\"good\":true,\"none\":null,"
+                            "\"kind\":\"a \\\"kind\\\"\",\"time_ms\":86400000,\"delta\":-3}\n"
+                            "{\"schema\":1,\"key\":{\"base64\":\"/wo=\"},"
+                            "\"count\":\"9007199254740993\",\"id\":\"18446744073709551615\","
+                            "\"good\":false,\"none\":null,"
+                            "\"kind\":\"a \\\"kind\\\"\",\"time_ms\":86400000,\"delta\":-3}\n");
     free (text);
 }
 END_TEST
@@ -124,7 +123,7 @@ int main (void)
 {
     TCase *tcase = tcase_create ("output");
     tcase_add_test (tcase, simple_is_the_lines_and_nothing_of_the_records);
-    tcase_add_test (tcase, json_is_one_object_a_line_whose_fields_keep_their_type);
+    tcase_add_test (tcase, json_is_one_object_a_line_with_large_numbers_as_strings);
     tcase_add_test (tcase, hex_takes_the_place_of_base64);
     tcase_add_test (tcase, a_table_lines_its_columns_up);
     tcase_add_test (tcase, a_write_that_fails_is_told_at_the_end);

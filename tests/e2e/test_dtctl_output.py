@@ -24,14 +24,19 @@ def test_a_json_field_keeps_its_type_whatever_its_value(workspace: Workspace) ->
     for command in (["info"], ["status"], ["cluster"], ["members"]):
         check_equal(kinds(small.ctl("-o", "json", *command).records()[0]), kinds(other.ctl("-o", "json", *command).records()[0]),
                     str(command))
-    other.ctl("incr", "n", str(2**53 - 1))
-    near = other.ctl("incr", "-o", "json", "n").record()
-    far = other.ctl("incr", "-o", "json", "n", str(2**62)).record()
-    check_equal((near["number"], far["number"]), (2**53, 2**53 + 2**62))
+    other.ctl("incr", "n")
     root = other.ctl("get", "-o", "json", ".").record()
     check_equal((kind(root["writer"]), kind(other.ctl("get", "-o", "json", "n").record()["writer"])), ("str", "str"))
     other.ctl("put", "binary", "-", stdin=b"\xff\x00")
     check_equal(other.ctl("get", "-o", "json", "binary").record()["value"], {"base64": "/wA="})
+
+
+def test_numbers_beyond_2_to_the_53_are_strings_in_json(workspace: Workspace) -> None:
+    node = workspace.node()
+    for number, printed in ((2**53, 2**53), (2**53 + 1, str(2**53 + 1)), (-2**53, -2**53), (-2**53 - 1, str(-2**53 - 1))):
+        check_equal(node.ctl("incr", "-o", "json", "--", f"a{number}", str(number)).record()["number"], printed, "incr")
+        records = node.ctl("txn", "-o", "json", "-", stdin=f"then incr b{number} {number}\n".encode()).records()
+        check_equal([record["sum"] for record in records if "sum" in record], [printed], "txn")
 
 
 def test_a_status_has_the_names_that_the_protocol_promises(workspace: Workspace) -> None:

@@ -77,6 +77,8 @@ static log_batch_t *s_batch (void)
             .term = 3,
             .cluster_time_ms = 1000 + i,
             .principal = UINT64_MAX,
+            .session_seq = (UINT64_C (1) << 53) + 1,
+            .session_ack = UINT64_C (1) << 53,
             .type = i == 0 ? LOG_ENTRY_NOOP : LOG_ENTRY_COMMAND,
             .operation = 17,
             .payload = (const uint8_t *) (i == 4 ? "\xff\xfe\x00" : "hello"),
@@ -319,6 +321,8 @@ START_TEST (dump_shows_every_entry_with_its_bytes)
         ck_assert_int_eq (s_integer (entry, "term"), 3);
         ck_assert_int_eq (s_integer (entry, "cluster_time_ms"), 1000 + i);
         ck_assert_str_eq (s_text (entry, "principal"), "ffffffffffffffff");
+        ck_assert_str_eq (s_text (entry, "session_seq"), "9007199254740993");
+        ck_assert_int_eq (s_integer (entry, "session_ack"), 9007199254740992);
         ck_assert (json_is_true (json_object_get (entry, "live")));
         ck_assert_str_eq (s_text (entry, "type"), i ? "command" : "noop");
         ck_assert_str_eq (s_text (entry, "payload_base64"), i == 0   ? ""
