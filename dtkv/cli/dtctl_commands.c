@@ -43,7 +43,7 @@ const dtctl_command_t dtctl_commands[] = {
      "lock is lost, at once: exit code 11. It is 4 if the lock was not had in time.\n"
      "What the command leaves working when it ends (`rsync ... &`) keeps the lock until it ends, "
      "too;\n"
-     "a daemon in a session of its own (ssh-agent, setsid) stays without the lock.\n"
+     "a process that detached on purpose (nohup, setsid, ssh-agent) runs on without the lock.\n"
      "The token rises with each grant: have what the command changes refuse lower ones. Without\n"
      "a command it prints the token and holds the lock until it is interrupted.\n"
      "\n"
