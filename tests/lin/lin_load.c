@@ -2,7 +2,7 @@
 //
 // usage: lin_load --endpoints tcp://a:1,tcp://b:2 --out FILE [--clients 6] [--seconds 5] [--keys 4]
 //                 [--directory lin] [--group 0] [--rate 150] [--timeout-ms 3000] [--final-ms 30000]
-//                 [--seed 1]
+//                 [--seed 1] [--key-file FILE]
 //
 // Each client is a thread with a session of its own that prefers another endpoint and asks one
 // thing at a time. After the last of them, one reads all keys: that settles what happened to writes
@@ -66,6 +66,9 @@ static bool s_option (load_options_t *options, int option, const char *name, con
     case 'o':
         options->out = text;
         return true;
+    case 'K':
+        options->key_file = text;
+        return true;
     case 'd':
         options->directory = text;
         return strlen (text) > 0 && strlen (text) <= LOAD_DIRECTORY_BYTES_MAX;
@@ -96,7 +99,8 @@ static bool s_options (load_options_t *options, int argc, char **argv)
         {"endpoints", 1, NULL, 'e'}, {"out", 1, NULL, 'o'},        {"clients", 1, NULL, 'c'},
         {"seconds", 1, NULL, 's'},   {"keys", 1, NULL, 'k'},       {"rate", 1, NULL, 'r'},
         {"seed", 1, NULL, 'S'},      {"timeout-ms", 1, NULL, 't'}, {"final-ms", 1, NULL, 'f'},
-        {"directory", 1, NULL, 'd'}, {"group", 1, NULL, 'g'},      {NULL, 0, NULL, 0}};
+        {"directory", 1, NULL, 'd'}, {"group", 1, NULL, 'g'},      {"key-file", 1, NULL, 'K'},
+        {NULL, 0, NULL, 0}};
     int which = 0;
     for (int option; (option = getopt_long (argc, argv, "", names, &which)) != -1;) {
         if (!s_option (options, option, option == '?' ? "" : names[which].name, optarg)) {
@@ -238,7 +242,8 @@ int main (int argc, char **argv)
     if (!s_options (&options, argc, argv)) {
         fprintf (stderr, "usage: lin_load --endpoints tcp://a:1,tcp://b:2 --out FILE [--clients 6] "
                          "[--seconds 5] [--keys 4] [--rate 150] [--timeout-ms 3000] "
-                         "[--final-ms 30000] [--directory lin] [--group 0] [--seed 1]\n");
+                         "[--final-ms 30000] [--directory lin] [--group 0] [--seed 1] "
+                         "[--key-file FILE]\n");
         return 2;
     }
     signal (SIGTERM, s_ask_to_end);

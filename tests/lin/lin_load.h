@@ -30,6 +30,7 @@ typedef struct {
     uint64_t seed;
     const char *directory; // of the keys; nobody else writes there
     const char *out;
+    const char *key_file; // the client key for an encrypted cluster; NULL: none
 } load_options_t;
 
 // What the clients of one run share: the numbers of values, and which value a key had lately.

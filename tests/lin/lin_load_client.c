@@ -43,6 +43,9 @@ int load_client_open (load_client_t *self, uint32_t timeout_ms)
     client.timeout_ms = timeout_ms;
     client.attempt_timeout_ms = timeout_ms < 1500 ? timeout_ms / 3 + 1 : 500;
     client.connect_timeout_ms = timeout_ms;
+    if (options->key_file) {
+        return dt_client_open_with_key_file (&self->client, &client, options->key_file, NULL, 0);
+    }
     return dt_client_open (&self->client, &client, NULL, 0);
 }
 
