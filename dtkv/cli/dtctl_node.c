@@ -78,8 +78,9 @@ static void s_status_item (dtctl_t *self, const dt_status_item_t *item)
     } else {
         dtctl_msgpack_json (&value, item->raw.data, item->raw.bytes);
     }
-    if (json && strcmp ((char *) name.data, "digest") == 0) {
-        dtctl_output_id (out, "digest", item->number);
+    const char *field = (const char *) name.data;
+    if (json && (strcmp (field, "digest") == 0 || strcmp (field, "compared_digest") == 0)) {
+        dtctl_output_id (out, field, item->number);
     } else if (json) {
         dtctl_output_json (out, (char *) name.data, value.data, value.bytes);
     } else {

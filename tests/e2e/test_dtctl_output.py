@@ -37,6 +37,7 @@ def test_numbers_beyond_2_to_the_53_are_strings_in_json(workspace: Workspace) ->
         check_equal(node.ctl("incr", "-o", "json", "--", f"a{number}", str(number)).record()["number"], printed, "incr")
         records = node.ctl("txn", "-o", "json", "-", stdin=f"then incr b{number} {number}\n".encode()).records()
         check_equal([record["sum"] for record in records if "sum" in record], [printed], "txn")
+    check_equal(kind(node.ctl("status", "-o", "json").record()["compared_digest"]), "str", "a digest, whatever its value")
 
 
 def test_a_status_has_the_names_that_the_protocol_promises(workspace: Workspace) -> None:
