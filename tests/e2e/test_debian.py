@@ -13,7 +13,7 @@ def test_they_serve_and_leave_in_order(workspace: lib.Workspace) -> None:
     made = debian.packages(workspace, workspace.build, "new")
     names = [os.path.basename(each).split("_")[0] for each in made]
     check_equal([name for name in names if name != "dongting-etcd"],  # left out without its libraries
-                ["dongting-client", "dongting-doc", "dongting-server", "libdongting-client0", "libdongting-dev", "libdongting-node0"])
+                ["dongting-client", "dongting-doc", "dongting-server", "dongting", "libdongting-client0", "libdongting-dev", "libdongting-node0"])
     needed = lib.run(["dpkg-deb", "--field", made[names.index("dongting-server")], "Depends"]).text
     check("libzmq5" in needed and "libmicrohttpd" in needed, needed)
     found = lib.run(["lintian", "--allow-root", "--fail-on", "error", *made], code=None, wait_s=280)
@@ -30,7 +30,7 @@ def test_they_serve_and_leave_in_order(workspace: lib.Workspace) -> None:
         bash -ec '. /usr/share/bash-completion/completions/dtctl; complete -p dtctl | grep -o "F .*"'
         pkg-config --modversion dongting-client dongting-node > /dev/null
         ldconfig -p | grep -c 'libdongting-.*\.so\.0 '
-        dpkg --remove dongting-server > /dev/null
+        dpkg --remove dongting dongting-server > /dev/null
         [ -e /etc/dongting/dtd.zpl ]
         dpkg --purge dongting-server > /dev/null
         [ ! -e /etc/dongting ]
