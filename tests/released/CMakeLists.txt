@@ -1,21 +1,38 @@
-# Today's version is held to the released one, which `build` makes from the git history. Where that does
-# not reach back so far, all of these are skipped.
+# Today's version is compared with each release in the file `releases`, which `build` makes from the git
+# history. If the history does not contain a release, the tests that need its programs are skipped.
 #
 # Some speak the protocol themselves, with Debian's pyzmq and msgpack: hence Debian's Python.
-add_test (NAME released_build COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/build)
-set_tests_properties (released_build PROPERTIES
-                      LABELS e2e FIXTURES_SETUP released SKIP_RETURN_CODE 77 TIMEOUT 3600)
-
-foreach (name data level libraries mixture packages programs upgrade)
-    add_test (NAME released_${name}
+function (released_test name version)
+    add_test (NAME released_${name}_${version}
               COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py ${CMAKE_BINARY_DIR})
-    set_tests_properties (released_${name} PROPERTIES
-                          LABELS e2e FIXTURES_REQUIRED released SKIP_RETURN_CODE 77 TIMEOUT 600)
+    set_tests_properties (released_${name}_${version} PROPERTIES
+                          LABELS e2e ENVIRONMENT DT_RELEASE=${version} SKIP_RETURN_CODE 77 ${ARGN})
+endfunction ()
+
+set_property (DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS releases)
+file (STRINGS releases versions)
+list (TRANSFORM versions REPLACE " .*" "")
+foreach (version IN LISTS versions)
+    add_test (NAME released_build_${version} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/build ${version})
+    set_tests_properties (released_build_${version} PROPERTIES
+                          LABELS e2e FIXTURES_SETUP released_${version} SKIP_RETURN_CODE 77 TIMEOUT 3600)
+
+    set (names data libraries mixture packages programs upgrade)
+    if (version VERSION_LESS 0.2.0)
+        list (APPEND names level) # what 0.1.0 does not know
+    else ()
+        list (APPEND names clients guarded_upgrade)
+    endif ()
+    foreach (name IN LISTS names)
+        released_test (${name} ${version} FIXTURES_REQUIRED released_${version} TIMEOUT 600)
+    endforeach ()
+
+    # These need no history.
+    foreach (name kept surface)
+        released_test (${name} ${version} TIMEOUT 120)
+    endforeach ()
 endforeach ()
 
-# These need no history.
-foreach (name formats kept surface)
-    add_test (NAME released_${name}
-              COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py ${CMAKE_BINARY_DIR})
-    set_tests_properties (released_${name} PROPERTIES LABELS e2e TIMEOUT 120)
-endforeach ()
+add_test (NAME released_formats
+          COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_formats.py ${CMAKE_BINARY_DIR})
+set_tests_properties (released_formats PROPERTIES LABELS e2e TIMEOUT 120)

@@ -1,8 +1,8 @@
 """kept - a little data that the released version wrote, for where there is no history to build that version from.
 
-usage: kept.py
+usage: DT_RELEASE=VERSION kept.py
 
-Writes kept.tar.xz anew: the directory of a node that was killed, its backups, and told.json, what was in them.
+Writes kept-VERSION.tar.xz: the directory of a node that was killed, its backups, and told.json, what was in them.
 """
 
 import json
@@ -12,7 +12,7 @@ import release
 from contents import Contents, digests
 from lib import Workspace, run
 
-PATH = os.path.join(release.HERE, "kept.tar.xz")
+PATH = os.path.join(release.HERE, f"kept-{release.VERSION}.tar.xz")
 SOURCES = ("node", "saved")  # of `dtd --restore`
 
 
@@ -27,12 +27,14 @@ def unpack(workspace: Workspace) -> dict[str, str]:
 def main() -> None:
     workspace = Workspace(release.BUILD)
     node = workspace.node(groups="1,5", segment_size="256KiB", snapshot_after="128KiB")
-    contents = Contents(node.endpoint)
+    contents = Contents(node)
     contents.fill()
-    node.ctl("snapshot", "save", "--all", workspace.directory("saved"))
+    contents.ctl("snapshot", "save", "--all", workspace.directory("saved"), admin=True)
     contents.use("later")  # behind all snapshots
-    node.kill()
     told = {"session": contents.session}
+    if release.since("0.2.0"):
+        told["etcd's keys"] = json.dumps(contents.tell()["etcd's keys"])
+    node.kill()
     for source in SOURCES:
         for group, (_, digest) in digests(workspace, os.path.join(workspace.path, source), release.BUILD).items():
             told[f"{source} {group}"] = digest

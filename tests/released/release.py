@@ -1,7 +1,11 @@
-"""release - the released version, for tests that hold today's to it.
+"""release - the released version that a test compares today's with.
 
-Its programs stand in BUILD as today's do in their build directory (tests/released/build makes them),
-headers and libraries in INSTALL, its sources in SOURCE. A node runs them when its `build` says so:
+The file `releases` lists the versions, oldest first. The environment variable DT_RELEASE chooses one of
+them; the default is the first. ctest runs each test file once for each release that it applies to.
+
+The release's programs are in BUILD, laid out as in today's build directory (tests/released/build makes
+them). Its headers and libraries are in INSTALL, its sources in SOURCE. A node runs the released dtd when
+its `build` says so:
 
     node = workspace.node(start=False)
     node.build = release.BUILD
@@ -15,14 +19,25 @@ import sys
 from typing import Any
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.insert(0, os.path.join(os.path.dirname(HERE), "e2e"))
+sys.path[:0] = [os.path.join(os.path.dirname(HERE), folder) for folder in ("e2e", "etcd")]
 
 import lib  # noqa: E402  its folder is known only now
 
-PLACE = os.path.join(lib.ROOT, "build/released")
+with open(os.path.join(HERE, "releases"), encoding="utf-8") as _file:
+    VERSIONS = [line.split()[0] for line in _file]
+VERSION = os.environ.get("DT_RELEASE", VERSIONS[0])
+if VERSION not in VERSIONS:
+    sys.exit(f"DT_RELEASE={VERSION} is not a release; choose one of {', '.join(VERSIONS)}")
+
+PLACE = os.path.join(lib.ROOT, "build/released", VERSION)
 BUILD = os.path.join(PLACE, "build")
 INSTALL = os.path.join(PLACE, "install")
 SOURCE = os.path.join(PLACE, "source")
+
+
+def since(version: str) -> bool:
+    """Is the chosen release this version, or a later one?"""
+    return VERSIONS.index(VERSION) >= VERSIONS.index(version)
 
 
 def node(workspace: lib.Workspace, name: str = "node", **settings: Any) -> lib.Node:
@@ -37,9 +52,13 @@ def ctl(endpoint: str, *arguments: str, code: int | None = 0, **options: Any) ->
     return lib.run([os.path.join(BUILD, "dtkv/cli/dtctl"), "--endpoint", endpoint, *arguments], code=code, **options)
 
 
-def main(names: dict[str, Any]) -> None:
-    """lib.main, once the released version is built; where it cannot be had, say so and end as skipped."""
-    code = subprocess.run([os.path.join(HERE, "build")], check=False).returncode
+def main(names: dict[str, Any], first: str = VERSIONS[0]) -> None:
+    """lib.main, once the release is built; if it cannot be built here, say so and end as skipped.
+
+    `first` is the oldest release that the tests apply to."""
+    if not since(first):
+        sys.exit(f"these tests do not apply to release {VERSION}; run them with DT_RELEASE={first}")
+    code = subprocess.run([os.path.join(HERE, "build"), VERSION], check=False).returncode
     if code != 0:
         sys.exit(code)
     lib.main(names)

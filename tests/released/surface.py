@@ -1,8 +1,8 @@
 """surface - what scripts, clients and monitoring rely on, as plain lines: taken from programs, documents and a node.
 
-usage: surface.py
+usage: DT_RELEASE=VERSION surface.py
 
-Writes surface.txt anew, from the released version. test_surface.py looks for each of its lines in today's.
+Writes surface-VERSION.txt from that release. test_surface.py looks for each of its lines in today's.
 """
 
 import os
@@ -11,10 +11,13 @@ import urllib.request
 from collections.abc import Iterable
 from typing import Any
 
+import gateway
 import release
+from contents import admin_socket
 from lib import Cluster, Node, Workspace, run
+from test_console import JSON, Http
 
-PATH = os.path.join(release.HERE, "surface.txt")
+PATH = os.path.join(release.HERE, f"surface-{release.VERSION}.txt")
 
 # Tables of docs/PROTOCOL.md that give numbers to names, by their first two headings.
 PROTOCOL = (("number", "operation"), ("bit", "name"), ("code", "name"), ("number", "header"), ("limit", "value"))
@@ -26,6 +29,26 @@ ASKED = (
     "diff . 4", "watch . --from 4 --previous -n 2", "watch a -i -w 300ms", "import FILES --to i", "export a FOLDER", "snapshot take", "snapshot save FILE",
     "group add 7", "mount there 7", "mounts", "unmount there", "group ls", "group show 7", "group status 7", "group set 7 read-lease=no",
     "group rm 7", "status", "info", "members", "cluster", "ping -c 1", "version", "get none", "lock held -- SELF lock --list held", "unlock held",
+)
+# What 0.2.0 added.
+ASKED_0_2_0 = (
+    "quota set a --keys 100 --bytes 1MiB", "quota show", "session open --id 4711 --ttl 10h", "session ls -l", "ls a --from b", "ls -l .", "ttl t",
+    "txn -|if version k > 0\nthen incr sum 1\nthen ls a", "put --trace k 5", "node settings", "snapshot status FILE", "snapshot restore FILE a --to back",
+    "forget 4",
+)
+ASKED_ABOUT_RULES = (
+    "access init --open", "access add alice", "access grant alice read a", "access show", "access check alice write a",
+    "access revoke alice read a", "access rm alice",
+)
+
+# Requests to the console, one after the other: method, path and body.
+ROUTES = (
+    "PUT /v1/keys/web/k 1", "PUT /v1/keys/web/k 2", "PUT /v1/keys/web/d/", "GET /v1/keys/web/k", "GET /v1/keys/web/k?meta", "GET /v1/keys/t?meta",
+    "GET /v1/keys/web", "GET /v1/keys/web/?values", "GET /v1/keys/web/?names", "GET /v1/keys/web/?recursive", "GET /v1/keys/web/?limit=1",
+    "GET /v1/keys/web/?count", "GET /v1/keys/web/?match=k", "GET /v1/keys/none", "GET /v1/history/web/k", "DELETE /v1/keys/web/k",
+    "DELETE /v1/keys/web/", "DELETE /v1/keys/web/?recursive", "GET /v1/cluster", "GET /v1/locks/", "GET /v1/sessions", "GET /v1/quotas/",
+    'POST /v1/cluster/leader {"group":1,"dry_run":true}', 'POST /v1/cluster/members {"group":1,"do":"demote","node":3,"dry_run":true}', "GET /",
+    "GET /v1/slow",
 )
 
 
@@ -101,30 +124,51 @@ def _fields(name: str, value: Any) -> Iterable[str]:
         yield f"{name} {type(value).__name__}"
 
 
+def _metric_names(kind: str, text: str) -> Iterable[str]:
+    types = dict(re.findall(r"^# TYPE (\w+) (\w+)$", text, re.M))
+    for name, labels in re.findall(r"^(\w+)(?:\{(.*)\})? ", text, re.M):
+        family = name if name in types else re.sub("_(bucket|sum|count)$", "", name)  # of a histogram
+        yield " ".join((kind, name, types[family], *re.findall(r"(\w+)=", labels)))
+
+
 def _metrics(node: Node) -> Iterable[str]:
     address = node.wait_log(r"metrics at (http://[^/]+)").group(1)
     for page in ("livez", "readyz", "metrics"):
         with urllib.request.urlopen(f"{address}/{page}", timeout=10) as answer:
             text = answer.read().decode()
             yield f"page /{page} {answer.status} {answer.headers.get_content_type()}"
-    types = dict(re.findall(r"^# TYPE (\w+) (\w+)$", text, re.M))
-    for name, labels in re.findall(r"^(\w+)(?:\{(.*)\})? ", text, re.M):
-        family = name if name in types else re.sub("_(bucket|sum|count)$", "", name)  # of a histogram
-        yield " ".join(("metric", name, types[family], *re.findall(r"(\w+)=", labels)))
+    yield from _metric_names("metric", text)
 
 
-def of_nodes(workspace: Workspace, build: str) -> Iterable[str]:
-    """Fields of JSON output, exit codes, pages for monitoring and metrics."""
-    cluster = Cluster(workspace, metrics="tcp://127.0.0.1:*", election_time="2s")  # one leader all the time: it tells most
-    for node in cluster.nodes.values():
-        node.build = build
-    cluster.start()
-    leader = cluster.nodes[cluster.leader()]
-    endpoints = ",".join([leader.endpoint, cluster.endpoints])
-    env = {"DTCTL_ENDPOINT": endpoints, "DTCTL_TIMEOUT": "20s", "DTCTL_OUTPUT": "json"}
+def _routes(node: Node) -> Iterable[str]:
+    """Status, content type, ETag and JSON fields of the console's answers."""
+    console = Http(node)
+    for route in ROUTES:
+        method, path, *body = route.split()
+        answer = console.ask(method, path, "".join(body).encode() or None, {"Content-Type": JSON} if method == "POST" else {})
+        yield f"http {route}: {answer.status} {answer.headers.get_content_type()}"
+        if "ETag" in answer.headers:
+            yield f"http {route}: ETag"
+        # Which requests were slow, and which fields are null, depends on the moment.
+        if answer.headers["Content-Type"] == JSON and path != "/v1/slow":
+            yield from (f"http {route}: {field}" for field in _fields("", answer.json()) if not field.endswith(" NoneType"))
+
+
+def _gateway(workspace: Workspace, build: str, endpoints: str) -> Iterable[str]:
+    """Settings with their defaults, and metrics."""
+    text = run([os.path.join(build, gateway.PROGRAM), "--help"]).text
+    yield from (f"gateway setting {name} = {default}" for name, default in re.findall(r"^  --([a-z-]+) .*\(default:? (.*)\)$", text, re.M))
+    with gateway.running(workspace, build, endpoints) as running:
+        running.fill("surface")
+        with urllib.request.urlopen(f"{running.url}/metrics", timeout=10) as answer:
+            yield from _metric_names("gateway metric", answer.read().decode())
+
+
+def _commands(workspace: Workspace, build: str, endpoints: str, lines: Iterable[str]) -> Iterable[str]:
+    env = {"DTCTL_ENDPOINT": endpoints, "DTCTL_TIMEOUT": "20s", "DTCTL_OUTPUT": "json", "HOME": workspace.directory("home")}
     places = {"FILES": release.HERE, "FOLDER": os.path.join(workspace.path, "folder"),
               "FILE": os.path.join(workspace.path, "file"), "SELF": _program(build, "dtctl")}
-    for line in ASKED:
+    for line in lines:
         words, _, text = line.partition("|")
         arguments = [places.get(word, word) for word in words.split()]
         ran = run([_program(build, "dtctl"), *arguments], stdin=text.encode(), env=env, code=None)
@@ -132,6 +176,24 @@ def of_nodes(workspace: Workspace, build: str) -> Iterable[str]:
         command = " ".join(re.findall(r"^\S+|(?<=^group )\S+", words))
         for record in ran.records():
             yield from (f"json {command}: {field}" for field in _fields("", record))
+
+
+def of_nodes(workspace: Workspace, build: str) -> Iterable[str]:
+    """Fields of JSON output, exit codes, HTTP routes, pages for monitoring and metrics."""
+    console = {"console": "tcp://127.0.0.1:*"} if release.since("0.2.0") else {}
+    cluster = Cluster(workspace, metrics="tcp://127.0.0.1:*", election_time="2s", **console)  # one leader all the time: it tells most
+    for node in cluster.nodes.values():
+        node.build = build
+    cluster.start()
+    leader = cluster.nodes[cluster.leader()]
+    endpoints = ",".join([leader.endpoint, cluster.endpoints])
+    yield from _commands(workspace, build, endpoints, ASKED)
+    if release.since("0.2.0"):
+        yield from _commands(workspace, build, endpoints, ASKED_0_2_0)
+        yield from _routes(leader)
+        if gateway.is_built(build):
+            yield from _gateway(workspace, build, endpoints)
+        yield from _commands(workspace, build, admin_socket(leader), ASKED_ABOUT_RULES)
     yield from _metrics(leader)
 
 

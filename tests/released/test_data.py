@@ -29,7 +29,7 @@ def _check_went_round(node: Node) -> None:
 
 def test_data_closed_in_order_opens_whole_and_back_again(workspace: Workspace) -> None:
     node = release.node(workspace, groups="1,5", **SMALL)
-    contents = Contents(node.endpoint)
+    contents = Contents(node)
     contents.fill()
     contents.load()
     before = contents.tell()
@@ -56,7 +56,7 @@ def test_data_closed_in_order_opens_whole_and_back_again(workspace: Workspace) -
 
 def test_data_of_killed_nodes_opens_whole_in_both_directions(workspace: Workspace) -> None:
     node = release.node(workspace, groups="1,5", **SMALL)
-    contents = Contents(node.endpoint)
+    contents = Contents(node)
     contents.fill()
     before = contents.tell()
     load = Load(workspace, node.endpoint, 100)
@@ -76,16 +76,16 @@ def test_snapshots_restore_in_both_directions(workspace: Workspace) -> None:
         name = "released" if made_by == release.BUILD else "today"
         old = workspace.node(f"{name}-old", start=False, groups="1,5")
         old.build = made_by
-        contents = Contents(old.start().endpoint)
+        contents = Contents(old.start())
         contents.fill()
         saved = workspace.directory(f"{name}-saved")
-        run([workspace.program("dtctl", made_by), "--endpoint", old.endpoint, "snapshot", "save", "--all", saved])
+        run([workspace.program("dtctl", made_by), "--endpoint", contents.admin_endpoints(), "snapshot", "save", "--all", saved])
         before = contents.tell()
         old.stop()
         new = workspace.node(f"{name}-new", start=False, groups=",".join(GROUPS))
         new.build = restored_by
         run([workspace.program("dtd", restored_by), "--restore", saved, "--data-dir", new.data_dir, "--groups", ",".join(GROUPS)])
-        contents.endpoints = new.start().endpoint
+        contents.node = new.start()
         check_same(contents.tell(), before, f"restored from {name}")
         contents.ctl("session", "keepalive", contents.session)
         new.stop()

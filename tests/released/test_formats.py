@@ -18,7 +18,7 @@ def _read(path: str) -> str:
 
 def test_each_stored_format_is_listed_with_its_version_and_commit(_workspace: Workspace) -> None:
     listed: dict[str, int] = {}
-    rows = re.findall(r"^\| [^|]+ \| (\d+) \| ([0-9a-f]{7}|-) \| `(\w+)` \|$", _read(os.path.join(ROOT, "docs/ARCHITECTURE.md")), re.M)
+    rows = re.findall(r"^\| [^|]+ \| (\d+) \| ([0-9a-f]{7,8}|-) \| `(\w+)` \|$", _read(os.path.join(ROOT, "docs/ARCHITECTURE.md")), re.M)
     for version, _, constant in rows:
         listed[constant] = max(listed.get(constant, 0), int(version))
     found = {constant: int(version)

@@ -5,7 +5,13 @@ import os
 import re
 
 import release
-from lib import Workspace, check, run
+from lib import Workspace, check, check_equal, run
+
+STRUCT = r"(?:typedef )?struct\s*(\w*)\s*\{([^}]*)\}\s*(\w*);"
+
+# 0.2.0 put new fields into padding between the old fields of these. That breaks initialisers without field names, and must
+# not happen again.
+FIELDS_INSERTED = {"0.1.0": ["dt_call_options_t", "dt_group_node_t", "dt_result_t", "dt_watch_options_t"]}
 
 
 def _headers(install: str) -> str:
@@ -24,9 +30,25 @@ def _include_released() -> str:
     return "".join(f'#include "{name}"\n' for name in sorted(os.listdir(_headers(release.INSTALL))))
 
 
-def _preprocess(*flags: str) -> str:
-    """What the compiler makes of all released headers."""
-    return run(["gcc", "-E", *flags, "-I", _headers(release.INSTALL), "-"], stdin=_include_released().encode()).text
+def _preprocess(*flags: str, install: str = release.INSTALL) -> str:
+    """What the compiler makes of all headers that the release has."""
+    return run(["gcc", "-E", *flags, "-I", _headers(install), "-"], stdin=_include_released().encode()).text
+
+
+def _declarations(install: str) -> str:
+    """The same, without system headers and inline functions."""
+    text, own = "", False
+    for line in _preprocess(install=install).splitlines():
+        marker = re.match(r'# \d+ "(.*?)"', line)
+        if marker:
+            own = marker.group(1).startswith(install)
+        elif own:
+            text += line + "\n"
+    return re.sub(r"^static inline .*?^}", "", text, flags=re.M | re.S)
+
+
+def _fields(body: str) -> list[str]:
+    return ["".join(field) for field in re.findall(r"\(\*(\w+)\) ?\(|(\w+)(?:\[[^]]*\])?;", body)]
 
 
 def _check_macros() -> list[str]:
@@ -41,14 +63,7 @@ def _check_macros() -> list[str]:
 
 def _check_declarations() -> list[str]:
     """The released ones beside today's: functions once more, constants and structures under another name."""
-    text, own = "", False
-    for line in _preprocess().splitlines():
-        marker = re.match(r'# \d+ "(.*?)"', line)
-        if marker:
-            own = marker.group(1).startswith(release.INSTALL)
-        elif own:
-            text += line + "\n"
-    text = re.sub(r"^static inline .*?^}", "", text, flags=re.M | re.S)
+    text = _declarations(release.INSTALL)
     lines: list[str] = []
 
     def constants(found: re.Match[str]) -> str:
@@ -60,22 +75,23 @@ def _check_declarations() -> list[str]:
         tag, body, name = found.groups()
         today = name or f"struct {tag}"
         lines.append(f'_Static_assert (sizeof (was_{name}{tag}) == sizeof ({today}), "{today}");')
-        for field in re.findall(r"\(\*(\w+)\) ?\(|(\w+)(?:\[[^]]*\])?;", body):
-            member = "".join(field)
+        for member in _fields(body):
             lines.append(f'_Static_assert (offsetof (was_{name}{tag}, {member}) == offsetof ({today}, {member}), "{today}");')
         return f"typedef struct {{{body}}} was_{name}{tag};"
 
     text = re.sub(r"(?:typedef )?enum\s*\{([^}]*)\}\s*\w*;", constants, text)
-    text = re.sub(r"(?:typedef )?struct\s*(\w*)\s*\{([^}]*)\}\s*(\w*);", structure, text)
+    text = re.sub(STRUCT, structure, text)
     functions = [f'_Static_assert (sizeof (&{name}), "{name}");' for name in re.findall(r"\b(dt_\w+) \(", text)]
     return [*functions, text, *lines]
 
 
 def test_the_shared_libraries_have_the_same_functions_and_types(workspace: Workspace) -> None:
     install = _install(workspace)
+    files = [os.path.join(release.HERE, name) for name in ("abi.suppr", f"abi-{release.VERSION}.suppr")]
+    suppressions = [word for path in files if os.path.exists(path) for word in ("--suppressions", path)]
     for name in ("client", "node"):
         library = f"lib/libdongting-{name}.so"
-        run(["abidiff", "--suppressions", os.path.join(os.path.dirname(__file__), "abi.suppr"), "--no-added-syms", "--drop-private-types", "--fail-no-debug-info",
+        run(["abidiff", *suppressions, "--no-added-syms", "--drop-private-types", "--fail-no-debug-info",
              "--headers-dir1", _headers(release.INSTALL), "--headers-dir2", _headers(install),
              os.path.join(release.INSTALL, library), os.path.join(install, library)])
 
@@ -85,6 +101,25 @@ def test_the_headers_declare_the_same(workspace: Workspace) -> None:
     check(len(checks) > 500, f"checks: {len(checks)}")
     compile_ = ["gcc", "-std=c11", "-fsyntax-only", "-x", "c", "-I", _headers(_install(workspace)), "-"]
     run(compile_, stdin="\n".join(checks).encode())
+
+
+def test_structs_have_new_fields_only_at_their_end(workspace: Workspace) -> None:
+    released, today = ({name or tag: _fields(body) for tag, body, name in re.findall(STRUCT, _declarations(install))}
+                       for install in (release.INSTALL, _install(workspace)))
+    check("timeout_ms" in released["dt_call_options_t"], "the structs were read")
+    changed = sorted(name for name, fields in released.items() if today[name][:len(fields)] != fields)
+    check_equal(changed, FIELDS_INSERTED.get(release.VERSION, []), "structs that do not begin with their released fields")
+
+
+def test_projects_that_ask_for_the_released_version_find_todays(workspace: Workspace) -> None:
+    install = _install(workspace)
+    wanted = release.VERSION.rsplit(".", 1)[0]
+    names = ("dongting-client", "dongting-node")
+    project = workspace.file("project/CMakeLists.txt", "cmake_minimum_required (VERSION 3.25)\nproject (application C)\n" + "".join(
+        f"find_package ({name} {wanted} REQUIRED PATHS {install} NO_DEFAULT_PATH)\n" for name in names))
+    run(["cmake", "-S", os.path.dirname(project), "-B", workspace.directory("project/build"), f"-DCMAKE_PREFIX_PATH={install}"])
+    run(["pkg-config", "--print-errors", "--exists", *(f"{name} >= {wanted}" for name in names)],
+        env={"PKG_CONFIG_PATH": os.path.join(install, "lib/pkgconfig")})
 
 
 def test_programs_can_still_be_compiled(workspace: Workspace) -> None:

@@ -3,6 +3,7 @@ against mixtures of both versions."""
 
 import os
 import re
+import shutil
 import sys
 from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
@@ -10,35 +11,57 @@ from concurrent.futures import ThreadPoolExecutor
 import release
 from lib import Failure, Workspace, check, run
 
-# Where the released version was wrong: by today's program that is right, (file, what its test expects, what is right).
-CORRECTED = {
-    "dtctl": (
-        ("dtctl", '(2, ["get", "--timeout", "5", "k"]), ', ""),  # a number alone is seconds
-        ("import_export", 'node.ctl("export", "t", out, code=1)', 'node.ctl("export", "t", out)'),  # every name has a file
-        ("shell", '("get with.", ""),', ""),  # names with blanks are completed, too
-        ("shell", '("im", "import ")', '("im", "import  import-etcd ")'),  # new commands are offered, too
-        ("import_export", 'check(set(os.listdir(out)) <= {"door"}', "check(not os.listdir(victim)"),
-    ),
-    "dtd": (
-        ("metrics", "for line in text.splitlines():",  # Prometheus also has explanations and histograms
-         r'for line in re.findall(r"^(?!# HELP |\w+_(?:bucket|sum|count)\b).+", text, re.M):'),
-    ),
+# Where a release was wrong: by release and by today's program that is right, (file, what its test expects, what is right).
+CORRECTED: dict[str, dict[str, tuple[tuple[str, str, str], ...]]] = {
+    "0.1.0": {
+        "dtctl": (
+            ("dtctl", '(2, ["get", "--timeout", "5", "k"]), ', ""),  # a number alone is seconds
+            ("import_export", 'node.ctl("export", "t", out, code=1)', 'node.ctl("export", "t", out)'),  # every name has a file
+            ("shell", '("get with.", ""),', ""),  # names with blanks are completed, too
+            ("shell", '("im", "import ")', '("im", "import  import-etcd ")'),  # new commands are offered, too
+            ("import_export", 'check(set(os.listdir(out)) <= {"door"}', "check(not os.listdir(victim)"),
+        ),
+        "dtd": (
+            ("metrics", "for line in text.splitlines():",  # Prometheus also has explanations and histograms
+             r'for line in re.findall(r"^(?!# HELP |\w+_(?:bucket|sum|count)\b).+", text, re.M):'),
+        ),
+    },
+    "0.2.0": {
+        "dtctl": (
+            ("dtctl_output", "(2**53, 2**53 + 2**62))", "(2**53, str(2**53 + 2**62)))"),  # a string again, as in 0.1.0
+        ),
+        "dtd": (),
+    },
 }
 
-# Files of released tests, and which of them; "" takes all. Those left out wait long, or need more programs.
+# Files of released tests, and which of them; "" takes all. Those left out wait long, or need more programs. What the
+# first release already had is not run in full again for the next.
 LOCK = "^(?!.*(survive|silent|paused|killed))"
+SESSIONS = "what_they_own|attached|forgotten"
+QUOTAS = "over_a_quota|explained|come_back"
 CHOSEN = {
-    "dtctl": {"dtctl": "", "lock": LOCK, "backup": "", "dtctl_watch": "", "shell": "", "import_export": "^(?!.*kill_9)",
-              "cluster": "changes_that_cannot", "groups": "by_one_command|settings_that|no_other_endpoint|flags_that"},
-    "dtd": {"dtctl": "", "lock": LOCK, "python_demo": "", "temporary": "", "watch": "^(?!.*costs_its_window)", "metrics": "",
-            "start_stop": "", "cluster": "members_come_and_go", "groups": "by_one_command", "mounts": "plain_client"},
+    "0.1.0": {
+        "dtctl": {"dtctl": "", "lock": LOCK, "backup": "", "dtctl_watch": "", "shell": "", "import_export": "^(?!.*kill_9)",
+                  "cluster": "changes_that_cannot", "groups": "by_one_command|settings_that|no_other_endpoint|flags_that"},
+        "dtd": {"dtctl": "", "lock": LOCK, "python_demo": "", "temporary": "", "watch": "^(?!.*costs_its_window)", "metrics": "",
+                "start_stop": "", "cluster": "members_come_and_go", "groups": "by_one_command", "mounts": "plain_client"},
+    },
+    "0.2.0": {
+        "dtctl": {"dtctl": "", "dtctl_output": "", "dtctl_typed": "", "dtctl_life": SESSIONS, "quota": QUOTAS, "restore": "",
+                  "access": "refused|own_rules|is_named", "lock": "has_started|others_work|terminal"},
+        "dtd": {"console": "^(?!.*(quick|bounded|large|slow|leader))", "dtctl_life": SESSIONS, "quota": QUOTAS,
+                "access": "refused|own_rules|other_groups|in_backups", "metrics": "tells_how|against_the_names|many_ways"},
+    },
 }
+
+# The tests of 0.1.0 that write in bulk. Their released node must be one of full_segments.py.
+BULK_WRITERS = ("import_export", "dtctl")
 
 
 def _mixture(workspace: Workspace, others: str, **builds: str) -> str:
     """A build directory whose programs come from several: dtd=BUILD."""
     place = workspace.directory("build")
-    for program in ("dtkv/dtd", "dtkv/cli/dtctl", "dtkv/bench/dtbench", "storage/dtutl", "demos"):
+    for program in ("dtkv/dtd", "dtkv/cli/dtctl", "dtkv/bench/dtbench", "storage/dtutl", "dtkv/etcd/dtetcd", "demos"):
         path = os.path.join(place, program)
         os.makedirs(os.path.dirname(path), exist_ok=True)
         os.symlink(os.path.join(builds.get(os.path.basename(program), others), program), path)
@@ -53,17 +76,21 @@ def _side_by_side(work: Callable[[str], object], names: Iterable[str]) -> None:
 
 def _run_tests(workspace: Workspace, today: str, mixture: str) -> None:
     """The released tests against a mixture in which one program is today's."""
-    chosen = CHOSEN[today]
+    chosen = CHOSEN[release.VERSION][today]
     source = os.path.join(workspace.path, "source")
     run(["cp", "-r", release.SOURCE, source])
+    shutil.copy(os.path.join(release.HERE, "full_segments.py"), os.path.join(source, "tests/e2e"))
 
     def work(name: str) -> None:
         path = os.path.join(source, f"tests/e2e/test_{name}.py")
         with open(path, encoding="utf-8") as file:
             text = file.read()
-        for _, expected, right in (correction for correction in CORRECTED[today] if correction[0] == name):
+        for _, expected, right in (correction for correction in CORRECTED[release.VERSION][today] if correction[0] == name):
             check(expected in text, f"test_{name}.py holds {expected}")
             text = text.replace(expected, right)
+        if release.VERSION == "0.1.0" and today != "dtd" and name in BULK_WRITERS:
+            check("workspace.node()" in text, f"test_{name}.py starts nodes")
+            text = "import full_segments\n" + text.replace("workspace.node()", "full_segments.node(workspace)")
         with open(path, "w", encoding="utf-8") as file:
             file.write(text)
         tests = [test for test in re.findall(r"^def (test_\w+)", text, re.M) if re.search(chosen[name], test)]

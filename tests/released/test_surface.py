@@ -1,18 +1,27 @@
-"""Whatever the released version had for scripts, clients and monitoring is still there: surface.txt lists it."""
+"""Whatever the released version had for scripts, clients and monitoring is still there: surface-VERSION.txt lists it."""
 
-import release  # noqa: F401  where lib is
+import gateway
+import release
 import surface
-from lib import ROOT, Workspace, check, main
+from lib import ROOT, Workspace, check, leave_out, main
 
 # Lines where the released version was wrong.
-CORRECTED = {
-    "json info: cluster_id int",  # a string when it was large, and so always
-}
+CORRECTED: set[str] = {
+    "0.1.0": {
+        "json info: cluster_id int",  # a string when it was large, and so always
+    },
+    "0.2.0": {
+        "json status: compared_digest int",  # 64 random bits, which readers of JSON round
+    },
+}.get(release.VERSION, set())
 
 
 def test_each_line_of_the_released_surface_holds(workspace: Workspace) -> None:
     with open(surface.PATH, encoding="utf-8") as file:
         released = set(file.read().splitlines())
+    if release.since("0.2.0") and not gateway.is_built(workspace.build):
+        leave_out("settings and metrics of the gateway", "dtetcd was not built: its libraries are missing")
+        released = {line for line in released if not line.startswith("gateway ")}
     today = {*surface.of_programs(workspace.build), *surface.of_protocol(ROOT), *surface.of_nodes(workspace, workspace.build)}
     gone = sorted(released - today - CORRECTED)
     check(not gone, "not as released:\n  " + "\n  ".join(gone))

@@ -1,6 +1,7 @@
 """A cluster of the released version becomes today's node by node under load, and a node may go back."""
 
 import os
+from collections.abc import Callable
 
 import release
 from cluster import Load
@@ -40,23 +41,31 @@ def _change(cluster: Cluster, contents: Contents, number: int, build: str, away:
     cluster.caught_up()
 
 
-def test_a_cluster_is_upgraded_node_by_node_under_load_and_a_node_goes_back(workspace: Workspace) -> None:
-    cluster = Cluster(workspace, groups="1,5", **SMALL)
+def released_cluster(workspace: Workspace, **settings: str) -> Cluster:
+    cluster = Cluster(workspace, groups="1,5", **SMALL, **settings)
     for node in cluster.nodes.values():
         node.build = release.BUILD
-    cluster.start()
-    contents = Contents(cluster.endpoints)
+    return cluster.start()
+
+
+def upgrade_under_load(cluster: Cluster, contents: Contents, after_each: Callable[[], None] = lambda: None, **load_settings: str) -> None:
+    """Fill a released cluster, upgrade each node and take one back. Nothing is lost, and the history is linearizable."""
+    workspace = cluster.workspace
     contents.fill()
     before = contents.tell()
-    load = Load(workspace, cluster.endpoints, 200, timeout_ms=3000, rate=100)
+    load = Load(workspace, cluster.endpoints, 200, timeout_ms=3000, rate=100, **load_settings)
 
-    _change(cluster, contents, 1, workspace.build)
+    def change(number: int, build: str, away: bool = False) -> None:
+        _change(cluster, contents, number, build, away)
+        after_each()
+
+    change(1, workspace.build)
     _lead(cluster, 1)  # today's leads released ones
-    _change(cluster, contents, 2, workspace.build, away=True)  # by a snapshot of either version
+    change(2, workspace.build, away=True)  # by a snapshot of either version
     _lead(cluster, 3)  # the released one leads today's
     contents.use("mixed")
-    _change(cluster, contents, 3, workspace.build)
-    _change(cluster, contents, 1, release.BUILD, away=True)  # back, by a snapshot of today's
+    change(3, workspace.build)
+    change(1, release.BUILD, away=True)  # back, by a snapshot of today's
     _lead(cluster, 1)
 
     load.finish(writes_min=500)
@@ -65,6 +74,11 @@ def test_a_cluster_is_upgraded_node_by_node_under_load_and_a_node_goes_back(work
     for topic, records in before.items():
         lost = [record for record in records if record not in told[topic]]
         check(not lost, f"{topic}: {lost[:3]}")
+
+
+def test_a_cluster_is_upgraded_node_by_node_under_load_and_a_node_goes_back(workspace: Workspace) -> None:
+    cluster = released_cluster(workspace)
+    upgrade_under_load(cluster, Contents(cluster.nodes[1], cluster.endpoints))
 
 
 if __name__ == "__main__":

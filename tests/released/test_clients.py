@@ -1,0 +1,105 @@
+"""The released Python and JavaScript packages work with today's node, and programs written for them with today's packages."""
+
+import os
+import shutil
+import sys
+
+import release
+from lib import ROOT, SKIPPED, Skipped, Workspace, check, check_equal, run
+
+PYTHON = "dtkv/client/python"
+JS = "dtkv/client/js"
+
+# Of the released client cases, those that do not depend on the machine's speed.
+CASES = ("basics", "directories", "bytes", "wrong_names", "numbers", "conditions", "batches", "transactions", "comparisons", "nested",
+         "absent_ok", "ranges", "locks", "attached", "inside", "outside", "watches", "watches_with_state")
+
+# Prints what the package exports, with the methods of its classes and the members of its objects.
+JS_NAMES = """
+const exported = await import(process.argv[1]);
+for (const [name, value] of Object.entries(exported)) {
+  console.log(name);
+  for (const member of Object.getOwnPropertyNames(value.prototype ?? value)) console.log(`${name}.${member}`);
+}
+"""
+
+
+def _released_source(workspace: Workspace) -> str:
+    """A copy of the released packages and their tests, which a test may change."""
+    source = workspace.directory("source")
+    for folder in (PYTHON, JS, "tests/clients", "tests/e2e", "tests/python_client"):
+        shutil.copytree(os.path.join(release.SOURCE, folder), os.path.join(source, folder))
+    return str(source)
+
+
+def _run_cases(workspace: Workspace, source: str, *runner: str) -> None:
+    """The released client cases, against today's encrypted nodes with rules."""
+    ran = run([sys.executable, "-B", os.path.join(source, "tests/clients/suite.py"), "--build", workspace.build, "--guarded",
+               *(f"--case={name}" for name in CASES), *runner], code=None, wait_s=250)
+    check_equal(ran.code, 0, f"exit code, after\n{ran.text}{ran.err}")
+    print(f"  {ran.lines[-1]}")
+
+
+def _python_runner(source: str, shell: str) -> list[str]:
+    return [sys.executable, "-B", os.path.join(source, "tests/python_client/runner.py"), shell]
+
+
+def _js_source(workspace: Workspace) -> str:
+    """_released_source, with the libraries that the JavaScript package needs."""
+    ran = run([os.path.join(ROOT, "scripts/deps-js")], code=None, wait_s=250)
+    if ran.code == SKIPPED:
+        raise Skipped(ran.err.strip().splitlines()[-1])
+    check_equal(ran.code, 0, ran.err)
+    source = _released_source(workspace)
+    os.symlink(os.path.join(ROOT, "build/js/node_modules"), os.path.join(source, JS, "node_modules"))
+    return source
+
+
+def test_the_released_python_package_works_with_todays_node(workspace: Workspace) -> None:
+    source = _released_source(workspace)
+    _run_cases(workspace, source, *_python_runner(source, "sync"))
+
+
+def test_released_python_programs_work_with_todays_package(workspace: Workspace) -> None:
+    source = _released_source(workspace)
+    package = os.path.join(source, PYTHON, "dongting")
+    shutil.rmtree(package)
+    os.symlink(os.path.join(ROOT, PYTHON, "dongting"), package)
+    _run_cases(workspace, source, *_python_runner(source, "asyncio"))
+    run([sys.executable, "-B", os.path.join(source, "tests/python_client/test_readme.py"), workspace.build])
+
+
+def test_todays_python_package_has_the_released_names_and_parameters(_workspace: Workspace) -> None:
+    released, today = (set(run([sys.executable, "-B", os.path.join(release.HERE, "python_api.py"), os.path.join(root, PYTHON)]).lines)
+                       for root in (release.SOURCE, ROOT))
+    check("keyword Store.put value" in released, "the interface was read")
+    check_equal(sorted(line for line in released - today if not line.startswith("required ")), [], "missing today")
+    check_equal(sorted(line for line in today - released if line.startswith("required ") and f"name {line.split()[1]}" in released), [],
+                "parameters that released programs do not pass")
+
+
+def test_the_released_javascript_package_works_with_todays_node(workspace: Workspace) -> None:
+    source = _js_source(workspace)
+    _run_cases(workspace, source, "node", os.path.join(source, JS, "test/runner.js"))
+
+
+def test_released_javascript_programs_work_with_todays_package(workspace: Workspace) -> None:
+    source = _js_source(workspace)
+    workspace.file(f"source/{JS}/src/index.js", f"export * from '{ROOT}/{JS}/src/index.js';\n")
+    _run_cases(workspace, source, "node", os.path.join(source, JS, "test/runner.js"))
+
+
+def test_todays_javascript_package_has_the_released_names_and_types(workspace: Workspace) -> None:
+    source = _js_source(workspace)
+    released, today = (set(run(["node", "--input-type=module", "-e", JS_NAMES, os.path.join(root, JS, "src/index.js")]).lines)
+                       for root in (source, ROOT))
+    check("op.put" in released, "the exports were read")
+    check_equal(sorted(released - today), [], "missing today")
+    # The released TypeScript program, compiled with today's declarations.
+    shutil.copy(os.path.join(ROOT, JS, "index.d.ts"), os.path.join(source, JS))
+    workspace.file(f"source/{JS}/program.json", '{"extends": "./tsconfig.json", "include": ["test/types.ts"]}')
+    run(["node_modules/.bin/tsc", "--project", "program.json"], cwd=os.path.join(source, JS))
+
+
+if __name__ == "__main__":
+    release.main(globals(), first="0.2.0")
