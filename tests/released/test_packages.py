@@ -47,7 +47,7 @@ def test_an_upgrade_keeps_data_configuration_and_libraries(workspace: lib.Worksp
         serve dtctl get key; echo
         dpkg-query --show --showformat '${db:Status-Status} ${Version}\n' $(cd /mnt/old; ls *.deb | sed 's/_.*//') | sort -u
     """)
-    version = lib.run([workspace.program("dtd"), "--version"]).text.split()[1]
+    version = os.path.basename(today["dongting-server"]).split("_")[1]
     check_equal(said.splitlines()[-3:], ["# mine", "value", f"installed {version}"], said)
 
 

@@ -52,7 +52,7 @@ def upgrade_under_load(cluster: Cluster, contents: Contents, after_each: Callabl
     """Fill a released cluster, upgrade each node and take one back. Nothing is lost, and the history is linearizable."""
     workspace = cluster.workspace
     contents.fill()
-    before = contents.tell()
+    before = contents.tell(without="lin")  # the load writes there
     load = Load(workspace, cluster.endpoints, 200, timeout_ms=3000, rate=100, **load_settings)
 
     def change(number: int, build: str, away: bool = False) -> None:
