@@ -5,6 +5,8 @@
 // of a group) therefore belongs to a level here, and is proposed only once every member of the
 // group has told that it knows that level (raft/core/raft_level.c).
 //
+// A new group begins at the level of its founders.
+//
 //     1  what the first release knows
 //     2  remove and batch_remove with the flag ABSENT_OK
 //     3  rules of who may do what (dtkv/core/dtkv_access.h)

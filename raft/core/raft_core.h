@@ -223,6 +223,10 @@ const raft_config_at_t *raft_core_config (const raft_core_t *self);
 // not been heard, and may not. DT_ERR_NOT_READY: the same, for a leader that just began.
 int raft_core_judge_level (const raft_core_t *self, uint32_t level, raft_node_id_t *node);
 
+// The level of the newest version in the group, as far as this node knows: the level that finishes
+// an upgrade. While any member is older, raft_core_judge_level refuses it and names that member.
+uint32_t raft_core_newest_level (const raft_core_t *self);
+
 // What the group was restored from, for the next snapshot; 0: not known (raft_origin.c).
 uint64_t raft_core_origin (const raft_core_t *self);
 

@@ -6,12 +6,28 @@
 // configuration: it takes nothing from there on, so it neither applies what it does not understand
 // nor leads. Until then a node may go back to the older version. A setting of the group that older
 // versions do not know raises the level by the configuration it stands in.
+//
+// A new group does not wait for such an entry, because it has no older version to go back to, and
+// because it could not raise its level once a member is down. It begins at its founders' level:
+//
+// - A node that founds a group alone writes its own level into the first entry.
+// - Several founders must agree on the first entry before they know each other's versions. Their
+//   level comes with the entry that first records their data directories (raft_membership.c).
+//   Until then the group is "being founded". Every release writes that entry within seconds, so an
+//   upgraded group is never taken for a new one. If the first leader fails before it has written
+//   the entry, the next leader writes it.
+// - A founder that is down from the start is left out after a short wait. It has no data that
+//   could become unreadable. If it arrives later with an older version, it is outdated: it gets no
+//   entries until it is upgraded.
 
 #include "base/dt_error.h"
 #include "base/dt_level.h"
 #include "base/dt_planted.h"
 #include "raft/core/raft_internal.h"
 #include "raft/core/raft_trace.h"
+
+// A new leader gives its peers this many election timeouts to report their levels.
+enum { REPORT_TIMEOUTS = 2 };
 
 uint32_t raft_level_in_force (const raft_core_t *self)
 {
@@ -41,6 +57,41 @@ uint32_t raft_level_of_members (const raft_core_t *self)
     return level;
 }
 
+uint32_t raft_core_newest_level (const raft_core_t *self)
+{
+    uint32_t level = self->options.level;
+    for (uint32_t i = 0; i < self->lead.peers_count; i++) {
+        const raft_peer_t *peer = &self->lead.peers[i];
+        if (!peer->leaving && peer->level > level) {
+            level = peer->level;
+        }
+    }
+    return level;
+}
+
+bool raft_level_is_founding (const raft_core_t *self)
+{
+    const raft_config_t *config = raft_core_config_now (self);
+    for (uint32_t i = 0; i < config->nodes_count; i++) {
+        if (config->nodes[i].directory_id != 0) {
+            return false;
+        }
+    }
+    return config->nodes_count > 0;
+}
+
+uint32_t raft_level_of_founders (const raft_core_t *self)
+{
+    uint32_t level = self->options.level;
+    for (uint32_t i = 0; i < self->lead.peers_count; i++) {
+        const raft_peer_t *peer = &self->lead.peers[i];
+        if (!peer->leaving && peer->level > 0 && peer->level < level) {
+            level = peer->level;
+        }
+    }
+    return level;
+}
+
 int raft_core_judge_level (const raft_core_t *self, uint32_t level, raft_node_id_t *node)
 {
     if (self->role != RAFT_LEADER || level <= raft_level_in_force (self) ||
@@ -61,9 +112,12 @@ int raft_core_judge_level (const raft_core_t *self, uint32_t level, raft_node_id
         if (peer->level > 0) {
             return DT_ERR_UNKNOWN_OPERATION;
         }
-        // A leader that just began has not heard everybody.
-        bool early = self->now_ns - self->lead.since_ns < 2 * raft_core_promise_ns (self);
-        rc = early ? DT_ERR_NOT_READY : DT_ERR_NO_QUORUM;
+        // A silent member may run an older version, or its operator may want to go back to one.
+        if (self->now_ns - self->lead.since_ns < REPORT_TIMEOUTS * raft_core_promise_ns (self)) {
+            rc = DT_ERR_NOT_READY;
+        } else if (!raft_level_is_founding (self)) {
+            rc = DT_ERR_NO_QUORUM;
+        }
     }
     return rc;
 }

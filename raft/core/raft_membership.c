@@ -20,6 +20,10 @@
 // entry can note them all.
 enum { DIRECTORIES_AFTER_TIMEOUTS = 2 };
 
+// In a new group that entry also sets the level (raft_level.c), which would shut out a founder
+// that runs an older version and is merely slow to start. So the leader waits longer.
+enum { FOUNDERS_AFTER_TIMEOUTS = 10 };
+
 static const raft_config_at_t *s_latest (const raft_core_t *self)
 {
     return raft_config_stack_latest (self->configs);
@@ -229,6 +233,18 @@ static bool s_describe (raft_config_t *config, const raft_config_t *target)
     return true;
 }
 
+// A node that was started alone appears in no configuration until it gets an address. Its
+// directory is recorded in the same entry, or an old group would look like a new one and raise its
+// level by itself (raft_level_is_founding).
+static void s_note_own_directory (const raft_core_t *self, raft_config_t *next)
+{
+    for (uint32_t i = 0; s_latest (self)->config.nodes_count == 0 && i < next->nodes_count; i++) {
+        if (next->nodes[i].id == self->options.node_id) {
+            next->nodes[i].directory_id = self->options.directory_id;
+        }
+    }
+}
+
 // Whether a target was made from another configuration than the one in force: it would undo what
 // came in between. One that is reached already does no harm.
 static bool s_is_outdated (const raft_core_t *self, const raft_change_t *change)
@@ -280,6 +296,7 @@ static void s_prepare (raft_core_t *self, void *request, const raft_change_t *ch
     }
     raft_succession_release (now, &next);
     bool fits = s_describe (&next, target);
+    s_note_own_directory (self, &next);
     if (fits && change->succeeds != 0) {
         raft_succession_plan (self, change, &next);
     }
@@ -408,13 +425,20 @@ static bool s_has_new_directories (raft_core_t *self, const raft_config_t *confi
             all = all && shown;
         }
     }
-    int64_t patience_ns = DIRECTORIES_AFTER_TIMEOUTS * raft_core_promise_ns (self);
-    return news && (all || self->now_ns - self->lead.since_ns > patience_ns);
+    if (!news || all) {
+        return news;
+    }
+    int64_t timeouts =
+        raft_level_is_founding (self) ? FOUNDERS_AFTER_TIMEOUTS : DIRECTORIES_AFTER_TIMEOUTS;
+    return self->now_ns - self->lead.since_ns > timeouts * raft_core_promise_ns (self);
 }
 
 static void s_note_directories (raft_core_t *self, raft_effects_t *effects)
 {
     raft_config_t next = s_latest (self)->config;
+    if (raft_level_is_founding (self)) {
+        raft_config_raise (&next, raft_level_of_founders (self));
+    }
     for (uint32_t i = 0; i < next.nodes_count; i++) {
         if (next.nodes[i].directory_id == 0) {
             next.nodes[i].directory_id = s_shown (self, next.nodes[i].id);
