@@ -7,6 +7,7 @@
 #include "base/dt_buffer.h"
 #include "base/dt_error.h"
 #include "base/dt_hash.h"
+#include "base/dt_level.h"
 #include "base/dt_memory.h"
 #include "dtkv/node/node_backup.h"
 #include "dtkv/node/node_spool.h"
@@ -94,6 +95,9 @@ static int s_write_snapshot (restore_t *self)
     group_settings_take (&config->settings, GROUP_SETTING_MACHINE); // from now on that of its id
     raft_config_raise (config, group_settings_level (&config->settings));
     raft_config_raise (config, backup->level);
+    if (config->voters.count + config->observers.count == 1) {
+        raft_config_raise (config, DT_LEVEL); // the only founder: see raft/core/raft_level.c
+    }
     raft_config_encode (config, &members);
     free (config);
     int rc = snapshot_store_open (
