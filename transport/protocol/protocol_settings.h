@@ -47,4 +47,7 @@ int protocol_settings_read_text (const char *text, group_settings_t *settings, c
 // Append those in force (group_settings_in_force) as a part of config_get's reply.
 void protocol_settings_write_list (dt_buffer_t *body, const group_settings_t *settings);
 
+// Not a setting: config_set with this name alone and the value 1 raises the group's feature level.
+#define PROTOCOL_RAISE_LEVEL "raise-level"
+
 #endif // PROTOCOL_SETTINGS_H
