@@ -1,3 +1,3 @@
 dt_library (dt_admin
-    SOURCES admin_change.c admin_group.c admin_node.c admin_page.c admin_states.c
+    SOURCES admin_change.c admin_group.c admin_level.c admin_node.c admin_page.c admin_states.c
     LINK dt_client dt_protocol dt_base)

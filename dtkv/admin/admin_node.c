@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/dt_level.h"
 #include "dtkv/client/dt_client_group.h"
 
 static void s_take_item (admin_node_t *self, const dt_status_item_t *item)
@@ -16,6 +17,7 @@ static void s_take_item (admin_node_t *self, const dt_status_item_t *item)
         {"applied_index", &self->applied_index},
         {"digest", &self->digest},
         {"leader", &self->leader},
+        {"level", &self->level},
         {"compared_index", &self->compared.index},
         {"compared_digest", &self->compared.digest},
     };
@@ -60,6 +62,7 @@ void admin_node_read (admin_node_t *self, const dt_result_t *result)
     dt_iterator_t items;
     dt_status_item_t item;
     if (dt_result_status (result, &items)) {
+        self->level = DT_LEVEL_FIRST; // the first release reports none
         while (dt_status_item_next (&items, &item)) {
             s_take_item (self, &item);
         }

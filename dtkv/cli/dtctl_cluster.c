@@ -6,10 +6,18 @@
 #include <string.h>
 
 #include "dtkv/admin/admin_group.h"
+#include "dtkv/admin/admin_level.h"
 #include "dtkv/admin/admin_node.h"
 #include "dtkv/cli/dtctl_group.h"
+#include "dtkv/cli/dtctl_level.h"
 
 enum { ASK_MS_MAX = 2000 }; // a dead node must not hold up the others
+
+// What decides whether a node can go back to an older version.
+typedef struct {
+    char version[sizeof ((dt_limits_t *) NULL)->server_version]; // empty: not known
+    uint32_t level; // the highest among all groups of the node; 0: not known
+} s_program_t;
 
 // Take what the node says of itself, if it is the one that is expected there: another would be shown
 // in its place. A client that lost its node turns to others, who speak for themselves.
@@ -30,7 +38,8 @@ static void s_ask_status (dtctl_t *self, dt_client_t *client, uint32_t id, admin
 }
 
 // Ask the node that is said to be at an endpoint.
-static admin_node_t s_ask_node (dtctl_t *self, uint32_t id, const char *endpoint)
+static admin_node_t s_ask_node (dtctl_t *self, uint32_t id, const char *endpoint,
+                                s_program_t *program)
 {
     admin_node_t state = {.role = "?", .disk = "?"};
     dt_client_t *client;
@@ -49,12 +58,37 @@ static admin_node_t s_ask_node (dtctl_t *self, uint32_t id, const char *endpoint
         return state;
     }
     s_ask_status (self, client, id, &state);
+    dt_limits_t limits;
+    if (state.answers && dt_client_limits (client, &limits) == DT_SUCCESS) {
+        snprintf (program->version, sizeof program->version, "%s", limits.server_version);
+        program->level = dtctl_level_of_node (self, client, id);
+    }
     dt_client_close (&client);
     return state;
 }
 
+// Ends the member's line, and adds fields to its record.
+static void s_show_program (dtctl_output_t *out, const s_program_t *program)
+{
+    bool known = program->level > 0;
+    const char *oldest = known ? admin_level_oldest_version (program->level, program->version) : "";
+    bool can_go_back = known && admin_level_can_go_back (program->level, program->version);
+    if (*program->version) {
+        dtctl_output_simple (out, "  version %s, %s%s", program->version,
+                             can_go_back ? "can go back to "
+                             : known     ? "cannot go back to an older one"
+                                         : "not known whether it can go back",
+                             can_go_back ? oldest : "");
+    }
+    dtctl_output_simple (out, "\n");
+    dtctl_output_text (out, "version", program->version);
+    dtctl_output_number (out, "level", program->level);
+    dtctl_output_bool (out, "can_go_back", can_go_back);
+    dtctl_output_text (out, "oldest_version", oldest);
+}
+
 static void s_show (dtctl_t *self, const dt_group_t *config, const dt_group_node_t *member,
-                    const admin_node_t *state, uint64_t reach)
+                    const admin_node_t *state, const s_program_t *program, uint64_t reach)
 {
     dtctl_output_t *out = self->out;
     uint64_t lag =
@@ -66,11 +100,11 @@ static void s_show (dtctl_t *self, const dt_group_t *config, const dt_group_node
     if (state->answers) {
         dtctl_output_simple (out,
                              "%-4" PRIu32 " %-9s term %-5" PRIu64 " applied %-10" PRIu64
-                             " lag %-8" PRIu64 " %-16s %s\n",
+                             " lag %-8" PRIu64 " %-16s %s",
                              member->id, role, state->term, state->applied_index, lag,
                              admin_node_health (state), member->service);
     } else { // a lag of 0 would look like one that has everything
-        dtctl_output_simple (out, "%-4" PRIu32 " %-9s term %-5s applied %-10s lag %-8s %-16s %s\n",
+        dtctl_output_simple (out, "%-4" PRIu32 " %-9s term %-5s applied %-10s lag %-8s %-16s %s",
                              member->id, role, "?", "?", "?", admin_node_health (state),
                              member->service);
     }
@@ -85,6 +119,7 @@ static void s_show (dtctl_t *self, const dt_group_t *config, const dt_group_node
     dtctl_output_id (out, "digest", state->digest);
     dtctl_output_text (out, "health", admin_node_health (state));
     dtctl_output_text (out, "service", member->service);
+    s_show_program (out, program);
     dtctl_output_end (out);
 }
 
@@ -128,11 +163,13 @@ int dtctl_cluster (dtctl_t *self)
         return rc;
     }
     admin_node_t states[DT_GROUP_NODES_MAX];
+    s_program_t programs[DT_GROUP_NODES_MAX] = {0};
     uint64_t reach = 0;
     for (uint32_t i = 0; i < config->members_count; i++) {
         const char *endpoint = config->members[i].service;
         bool alone = config->members_count == 1 && !*endpoint; // then it never said where it is
-        states[i] = s_ask_node (self, config->members[i].id, alone ? self->endpoints : endpoint);
+        states[i] = s_ask_node (self, config->members[i].id, alone ? self->endpoints : endpoint,
+                                &programs[i]);
         reach = states[i].applied_index > reach ? states[i].applied_index : reach;
     }
     admin_nodes_compare (states, config->members_count);
@@ -140,7 +177,7 @@ int dtctl_cluster (dtctl_t *self)
     bool full = false;
     for (uint32_t i = 0; i < config->members_count; i++) {
         full = full || (states[i].answers && states[i].disk_full);
-        s_show (self, config, &config->members[i], &states[i], reach);
+        s_show (self, config, &config->members[i], &states[i], &programs[i], reach);
         if (strcmp (admin_node_health (&states[i]), "ok") == 0) {
             well.ids[well.count++] = config->members[i].id;
         }

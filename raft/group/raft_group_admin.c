@@ -11,6 +11,7 @@
 #include "transport/protocol/protocol_admin.h"
 #include "transport/protocol/protocol_hello.h"
 #include "transport/protocol/protocol_operation.h"
+#include "transport/protocol/protocol_settings.h"
 
 _Static_assert((int) PROTOCOL_MEMBERS_MAX == (int) RAFT_CONFIG_NODES_MAX, "one list");
 _Static_assert((int) PROTOCOL_ENDPOINT_BYTES_MAX == (int) RAFT_ENDPOINT_BYTES_MAX, "one endpoint");
@@ -173,9 +174,44 @@ static void s_on_prepare (raft_group_t *self, net_requests_t *requests)
     free (plan);
 }
 
+// Whether the body of a config_set is [ [ "raise-level", 1 ] ].
+static bool s_asks_to_raise_level (msgpack_slice_t body)
+{
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, body.data, body.bytes);
+    uint32_t pairs = msgpack_cursor_array (&cursor);
+    uint32_t elements = msgpack_cursor_array (&cursor);
+    msgpack_slice_t name = msgpack_cursor_bytes (&cursor);
+    uint64_t value = msgpack_cursor_uint (&cursor);
+    return msgpack_cursor_finished (&cursor) && pairs == 1 && elements == 2 && value == 1 &&
+           name.bytes == strlen (PROTOCOL_RAISE_LEVEL) &&
+           memcmp (name.data, PROTOCOL_RAISE_LEVEL, name.bytes) == 0;
+}
+
+// Propose a change of settings or of the level, unless a member may not know the level.
+static void s_set (raft_group_t *self, net_requests_t *requests, const raft_change_t *change)
+{
+    raft_node_id_t node;
+    int rc = raft_core_judge_level (self->core, change->level, &node);
+    if (rc != 0) {
+        raft_group_refuse_newer (self, requests, 0, rc, node);
+        net_requests_free (requests);
+        return;
+    }
+    raft_group_step (self, &(raft_event_t){
+                               .kind = RAFT_EVENT_CONFIG_CHANGE,
+                               .config_change = {.request = requests, .change = *change},
+                           });
+}
+
 static void s_on_set (raft_group_t *self, net_requests_t *requests)
 {
     raft_change_t change = {.kind = RAFT_CHANGE_SET};
+    if (s_asks_to_raise_level (s_body (requests))) {
+        change.level = raft_core_newest_level (self->core);
+        s_set (self, requests, &change);
+        return;
+    }
     const char *why;
     int rc = protocol_settings_read (s_body (requests), &change.settings, &why);
     if (rc != 0) {
@@ -190,17 +226,7 @@ static void s_on_set (raft_group_t *self, net_requests_t *requests)
         return;
     }
     change.level = group_settings_level (&change.settings);
-    raft_node_id_t node;
-    rc = raft_core_judge_level (self->core, change.level, &node);
-    if (rc != 0) {
-        raft_group_refuse_newer (self, requests, 0, rc, node);
-        net_requests_free (requests);
-        return;
-    }
-    raft_group_step (self, &(raft_event_t){
-                               .kind = RAFT_EVENT_CONFIG_CHANGE,
-                               .config_change = {.request = requests, .change = change},
-                           });
+    s_set (self, requests, &change);
 }
 
 static void s_on_leave (raft_group_t *self, net_requests_t *requests, raft_change_kind_t kind)

@@ -1,0 +1,36 @@
+// Which release a node can go back to.
+
+#include <check.h>
+
+#include "base/dt_level.h"
+#include "dtkv/admin/admin_level.h"
+#include "tests/run_suite.h"
+
+static const struct {
+    const char *version;
+    const char *oldest;
+    uint32_t level;
+    bool can_go_back;
+} s_cases[] = {
+    {"0.1.0", "0.1.0", DT_LEVEL_FIRST, false},     {"0.2.0", "0.1.0", DT_LEVEL_FIRST, true},
+    {"0.2.0", "0.2.0", DT_LEVEL_ABSENT_OK, false}, {"0.3.0", "0.1.0", DT_LEVEL_FIRST, true},
+    {"0.3.0", "0.2.0", DT_LEVEL_ATTACHED, true},   {"0.3.0", "0.3.0", DT_LEVEL_ATTACHED + 1, false},
+};
+
+START_TEST (node_can_go_back_to_the_oldest_release_that_knows_its_level)
+{
+    uint32_t level = s_cases[_i].level;
+    ck_assert_str_eq (admin_level_oldest_version (level, s_cases[_i].version), s_cases[_i].oldest);
+    ck_assert (admin_level_can_go_back (level, s_cases[_i].version) == s_cases[_i].can_go_back);
+}
+END_TEST
+
+int main (void)
+{
+    Suite *suite = suite_create ("admin_level");
+    TCase *tests = tcase_create ("level");
+    tcase_add_loop_test (tests, node_can_go_back_to_the_oldest_release_that_knows_its_level, 0,
+                         sizeof s_cases / sizeof *s_cases);
+    suite_add_tcase (suite, tests);
+    return run_suite (suite);
+}
