@@ -7,6 +7,7 @@ dt_library (dt_ctl
 dt_program (dtctl
     SOURCES dtctl.c dtctl_access.c dtctl_audit.c dtctl_batch.c dtctl_bring.c dtctl_child.c dtctl_cluster.c dtctl_commands.c dtctl_complete.c dtctl_debug.c dtctl_diff.c dtctl_door.c dtctl_export.c dtctl_fail.c dtctl_flags.c dtctl_forget.c dtctl_get.c dtctl_group.c dtctl_group_remove.c dtctl_groups.c
             dtctl_help.c dtctl_import.c dtctl_key.c dtctl_key_file.c dtctl_lock.c dtctl_member.c dtctl_mount.c dtctl_node.c dtctl_node_settings.c dtctl_nodes.c dtctl_open.c dtctl_progress.c dtctl_put.c dtctl_quota.c dtctl_range.c dtctl_remove.c dtctl_revert.c dtctl_session.c dtctl_session_list.c dtctl_settings.c dtctl_shell.c dtctl_slow.c
+            dtctl_level.c
             dtctl_take.c dtctl_txn.c dtctl_watch.c dtctl_watch_list.c dtctl_writer.c
             dtctl_restore_plan.c dtctl_snapshot.c dtctl_snapshot_file.c dtctl_snapshot_restore.c dtctl_snapshot_status.c
     LINK dt_ctl dt_admin dt_dtkv_core dt_client dt_storage_posix dt_base_posix PkgConfig::EDIT PkgConfig::ZLIB Threads::Threads)

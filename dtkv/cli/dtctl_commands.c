@@ -4,6 +4,7 @@
 
 #include "dtkv/cli/dtctl.h"
 #include "dtkv/cli/dtctl_flags.h"
+#include "dtkv/cli/dtctl_level.h"
 #include "dtkv/cli/dtctl_nodes.h"
 #include "transport/protocol/protocol_settings.h"
 
@@ -394,9 +395,22 @@ const dtctl_command_t dtctl_commands[] = {
      dtctl_group_flags, 1, 2 + GROUP_SETTINGS, dtctl_groups},
     {"cluster", s_node, "", "every node of the group: role, indexes, lag, disk",
      "Asks each node itself. The exit code is 6 if one does not answer or is not well.\n"
+     "Also shows each node's version, and the oldest version that it can go back to with all\n"
+     "the groups that it hosts.\n"
      "\n"
      "  dtctl cluster -o table\n",
      NULL, 0, 0, dtctl_cluster},
+    {"level", s_node, "show|raise", "show the feature level of all groups, or finish an upgrade",
+     "After an upgrade a group keeps its feature level until a request needs a higher one. That\n"
+     "request is refused while a member is down, so raise the level once you want to keep the\n"
+     "new version. Afterwards nodes cannot go back to a version that lacks the level.\n"
+     "\n"
+     "Covers every group on the nodes that can be found through the groups' members. The exit\n"
+     "code is 6 if a node does not answer or a group was not raised; the output says why.\n"
+     "\n"
+     "  dtctl level show\n"
+     "  dtctl level raise\n",
+     dtctl_level_flags, 1, 1, dtctl_level},
     {"config", s_node, "commit|abort", "finish or undo a change that was left half done",
      "One that was prepared only, see member --prepare, or whose leader failed. abort also has "
      "nodes\n"
