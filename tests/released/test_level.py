@@ -1,6 +1,7 @@
 """What the released version does not know is refused while it runs on one member, and never makes replicas differ."""
 
 import json
+from typing import Any
 
 import release
 from lib import Cluster, Ran, Workspace, check, check_equal, run, until
@@ -178,6 +179,131 @@ def test_rules_wait_for_the_last_released_node(workspace: Workspace) -> None:
     cluster.ctl("put", "@access.who.alice", "admin .", code=5)
     cluster.ctl("get", "@access.of1", code=3)
     cluster.settle()
+
+
+def _levels(cluster: Cluster) -> dict[int, int]:
+    return {record["group"]: record["level"] for record in cluster.ctl("level", "show", "-o", "json").records()}
+
+
+def _switch(cluster: Cluster, number: int, build: str) -> None:
+    """Restart a node with another version, and wait until the cluster is healthy."""
+    cluster.nodes[number].stop()
+    cluster.nodes[number].build = build
+    cluster.nodes[number].start()
+    until(lambda: cluster.ctl("cluster", code=None).code == 0, "all nodes are healthy", period_s=0.2)
+
+
+def _members(cluster: Cluster) -> list[dict[str, Any]]:
+    records: list[dict[str, Any]] = cluster.ctl("cluster", "-o", "json").records()
+    return records
+
+
+def _raise_level(cluster: Cluster, *options: str) -> Ran:
+    return cluster.ctl("level", "raise", *options, code=None)
+
+
+def test_an_upgraded_cluster_keeps_its_level_until_it_is_raised(workspace: Workspace) -> None:
+    cluster = Cluster(workspace)
+    for node in cluster.nodes.values():
+        node.build = release.BUILD
+    cluster.start()
+    cluster.ctl("group", "add", "7", "--voters", "1,2")
+    for group in ("1", "7"):
+        until(lambda asked=group: cluster.ctl("-g", asked, "status", "-o", "json").record()["config_index"] > 1,
+              "the released version has recorded the data directories")
+    refused = cluster.ctl("level", "raise", code=6)
+    check_equal(refused.text.count("runs an older version"), 2, refused.text)
+
+    _switch(cluster, 1, workspace.build)
+    _switch(cluster, 2, workspace.build)
+    _lead(cluster, 1)
+    members = _members(cluster)
+    today = members[0]["version"]
+    check_equal([(member["version"], member["can_go_back"], member["oldest_version"]) for member in members],
+                [(today, True, "0.1.0"), (today, True, "0.1.0"), ("0.1.0", False, "0.1.0")])
+    _switch(cluster, 3, workspace.build)
+    cluster.ctl("put", "k", "1")
+    check_equal(_levels(cluster), {1: 1, 7: 1}, "levels after the upgrade")
+    check_equal(cluster.ctl("cluster").text.count(f"version {today}, can go back to 0.1.0"), 3)
+    _switch(cluster, 3, release.BUILD)
+    _lead(cluster, 1)
+    cluster.settle()
+
+    def only_group_7_is_raised() -> bool:
+        ran = _raise_level(cluster, "-o", "json")
+        first, other = ran.records()
+        return ran.code == 6 and "node 3 runs an older version" in first["detail"] and other["level"] > 1
+
+    until(only_group_7_is_raised, "group 7 is raised, and group 1 names node 3", period_s=0.2)
+    check_equal(_levels(cluster)[1], 1, "level of group 1")
+    until(lambda: [member["oldest_version"] == "0.1.0" for member in _members(cluster)] == [False, False, True],
+          "group 7 keeps its nodes from going back")
+
+    _switch(cluster, 3, workspace.build)
+    until(lambda: _raise_level(cluster).code == 0, "all groups are raised", period_s=0.2)
+    levels = _levels(cluster)
+    check_equal(levels[1], levels[7], "level of group 1")
+    cluster.settle()
+    check("0.1.0" not in cluster.ctl("cluster").text, "no node can go back to 0.1.0")
+    cluster.nodes[cluster.leader()].kill()
+    cluster.ctl("forget", "1")
+
+
+def test_the_level_is_not_raised_while_a_member_is_down(workspace: Workspace) -> None:
+    cluster = Cluster(workspace)
+    cluster.nodes[3].build = release.BUILD
+    cluster.start()
+    until(lambda: cluster.status(1).get("config_index", 0) > 1, "the data directories are recorded")
+    cluster.settle()
+    _lead(cluster, 1)
+    cluster.nodes[3].stop()
+    _lead(cluster, 2)  # a leader that has never heard node 3
+
+    def names_the_silent_node() -> bool:
+        ran = _raise_level(cluster)
+        return ran.code == 6 and "not raised: node 3 has not been heard" in ran.text
+
+    until(names_the_silent_node, "the refusal names node 3", period_s=0.2)
+    check_equal(cluster.status(2)["level"], 1)
+
+
+def test_a_released_founder_that_arrives_too_late_waits_for_its_upgrade(workspace: Workspace) -> None:
+    cluster = Cluster(workspace)
+    for number in (1, 2):
+        cluster.nodes[number].start(wait=False)
+    cluster.ctl("put", "k", "1")
+    until(lambda: cluster.ctl("forget", "1", code=None).code == 0, "two founders use a new feature", period_s=0.2)
+    late = cluster.nodes[3]
+    late.build = release.BUILD
+    late.start(wait=False)
+    until(lambda: "outdated" in cluster.ctl("members").text, "node 3 is shown as outdated", period_s=0.2)
+    cluster.ctl("put", "k", "2")
+    check(cluster.status(3)["applied_index"] < cluster.status(1)["config_index"], "node 3 applies nothing of the new level")
+    _switch(cluster, 3, workspace.build)
+    cluster.settle()
+
+
+def test_groups_restored_from_a_released_backup_begin_at_their_founders_level(workspace: Workspace) -> None:
+    old = release.node(workspace, "old")
+    old.ctl("put", "k", "v")
+    backup = f"{workspace.directory('saved')}/backup"
+    old.ctl("snapshot", "save", backup)
+    old.stop()
+    restore = [workspace.program("dtd"), "--restore", backup, "--data-dir"]
+
+    alone = workspace.node("alone", start=False)
+    run([*restore, alone.data_dir])
+    alone.start().ctl("get", "k")
+    status = alone.ctl("status", "-o", "json").record()
+    check_equal(status["level"], status["level_known"], "level of a single node")
+
+    cluster = Cluster(workspace)
+    for number, node in cluster.nodes.items():
+        run([*restore, node.data_dir, "--node-id", str(number), "--cluster-id", "77",
+             "--replicate", cluster.peer[number], "--members", node.settings["members"]])
+    cluster.start()
+    until(lambda: all(cluster.status(number).get("level") == status["level"] for number in cluster.nodes),
+          "the restored cluster is at the highest level")
 
 
 if __name__ == "__main__":
