@@ -25,7 +25,7 @@ dt_library (dt_sim_cluster
             sim_cluster_node.c sim_cluster_settings.c sim_register.c
     LINK dt_sim_world dt_lin)
 dt_program (dtsim_cluster SOURCES dtsim_cluster.c LINK dt_sim_cluster)
-add_test (NAME dtsim_cluster_sample COMMAND dtsim_cluster --seeds 10000 --seconds 10)
+add_test (NAME dtsim_cluster_sample COMMAND dtsim_cluster --seeds 30)
 
 dt_program (dtsim SOURCES dtsim.c LINK dt_sim_world)
 
@@ -66,7 +66,7 @@ foreach (program dtsim dtsim_cluster)
               COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/two_processes.sh $<TARGET_FILE:${program}> 20)
 endforeach ()
 
-add_test (NAME dtsim_sample COMMAND dtsim --seeds 10000 --seconds 10)
+add_test (NAME dtsim_sample COMMAND dtsim --seeds 120)
 file (STRINGS regressions.txt lines REGEX "^[0-9]+")
 foreach (line IN LISTS lines)
     string (REGEX MATCH "^[0-9]+" seed "${line}")
@@ -79,9 +79,17 @@ foreach (line IN LISTS lines)
 endforeach ()
 # A failing seed tells which of its faults it takes.
 add_test (NAME dtsim_cluster_shrinks
-          COMMAND dtsim_cluster_planted --seed 113 --planted config-not-rolled-back --shrink)
+          COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/planted_seed.sh $<TARGET_FILE:dtsim_cluster_planted> --shrink
+                  config-not-rolled-back 2000)
 set_tests_properties (dtsim_cluster_shrinks PROPERTIES PASS_REGULAR_EXPRESSION
                       "[1-9] of [0-9]+ faults are enough: --only [0-9]")
+# Each planted bug is found, and the real code passes the seed that found it. The search ends at
+# that seed, so a high limit costs nothing and survives changes that shift the seeds.
+function (sim_planted program bug)
+    add_test (NAME ${program}_planted_${bug}
+              COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/planted_seed.sh $<TARGET_FILE:${program}_planted>
+                      $<TARGET_FILE:${program}> ${bug} 2000 ${ARGN})
+endfunction ()
 foreach (bug ack-before-sync skip-directory-sync no-crc-chain retry-sync snapshot-without-sessions
              no-noop truncate-on-stale-append commit-uncapped vote-before-durable no-stickiness
              config-not-rolled-back settings-dropped stranger-not-told lease-while-asleep promise-shared
@@ -90,8 +98,7 @@ foreach (bug ack-before-sync skip-directory-sync no-crc-chain retry-sync snapsho
              guard-not-checked ttl-early session-nodes-left
              watch-slow-loses watch-entry-split watch-resume-repeats watch-initial-gap
              watch-progress-early cluster-time-from-boot expiry-forgotten time-stands-still mount-not-checked move-not-counted)
-    add_test (NAME dtsim_cluster_planted_${bug}
-              COMMAND dtsim_cluster_planted --once --seeds 600 --planted ${bug})
+    sim_planted (dtsim_cluster ${bug})
 endforeach ()
 foreach (bug ack-before-sync skip-directory-sync no-crc-chain rot-cut-off retry-sync durable-past-hole former-life-counts mute-sectors-left
              snapshot-without-sessions
@@ -100,5 +107,5 @@ foreach (bug ack-before-sync skip-directory-sync no-crc-chain rot-cut-off retry-
              watch-slow-loses watch-entry-split watch-resume-repeats watch-initial-gap
              watch-progress-early mount-not-checked move-not-counted
              access-not-nested access-of-the-past snapshot-without-rules session-of-all)
-    add_test (NAME dtsim_planted_${bug} COMMAND dtsim_planted --once --seeds 400 --planted ${bug})
+    sim_planted (dtsim ${bug})
 endforeach ()

@@ -1,0 +1,26 @@
+#!/bin/sh
+# Find the first seed that shows a planted bug, then run the real code with that seed:
+#
+#     planted_seed.sh PLANTED_PROGRAM REAL_PROGRAM BUG SEEDS [OPTION...]
+#
+# The first step proves that the simulator can find the bug. The second proves that the real code
+# does not have it, which the samples cannot do when the seed lies beyond their range. Both
+# programs get the same options. With --shrink in place of REAL_PROGRAM, the second step reduces
+# the faults of the seed instead.
+set -eu
+planted=$1 real=$2 bug=$3 seeds=$4
+shift 4
+
+# The simulators differ in their exit codes here, but all print the line that replays a failure.
+output=$("$planted" --once --planted "$bug" --seeds "$seeds" "$@" 2>&1) || true
+printf '%s\n' "$output" | tail -n 20
+seed=$(printf '%s\n' "$output" | sed -n 's/.*replay: .*--seed \([0-9][0-9]*\).*/\1/p' | head -n 1)
+if [ -z "$seed" ]; then
+    echo "the planted bug $bug was not found in $seeds seeds"
+    exit 1
+fi
+if [ "$real" = --shrink ]; then
+    exec "$planted" --seed "$seed" --planted "$bug" --shrink "$@"
+fi
+echo "seed $seed shows the planted bug $bug; the real code must pass it"
+exec "$real" --once --seed "$seed" "$@"
