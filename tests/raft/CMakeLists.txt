@@ -1,5 +1,5 @@
 # What several programs share: printing, and the model of a host with its naive twin.
-dt_library (raft_test_model SOURCES one_core.c raft_model.c raft_model_effects.c raft_print.c LINK dt_raft_core)
+dt_library (raft_test_model SOURCES one_core.c one_leader.c raft_model.c raft_model_effects.c raft_print.c LINK dt_raft_core)
 
 dt_test (test_raft_config SOURCES test_raft_config.c LINK dt_raft_core)
 dt_test (test_raft_lanes SOURCES test_raft_lanes.c)
@@ -8,6 +8,10 @@ dt_test (test_raft_log SOURCES test_raft_log.c LINK raft_test_model)
 dt_test (test_raft_core SOURCES test_raft_core.c LINK raft_test_model)
 dt_test (test_raft_rules SOURCES test_raft_rules.c LINK raft_test_model)
 dt_test (test_raft_replica SOURCES test_raft_replica.c LINK raft_test_model)
+dt_test (test_raft_grant SOURCES test_raft_grant.c LINK raft_test_model)
+dt_test (test_raft_lease SOURCES test_raft_lease.c LINK raft_test_model)
+dt_test (test_raft_level SOURCES test_raft_level.c LINK raft_test_model)
+dt_test (test_raft_succession SOURCES test_raft_succession.c LINK raft_test_model)
 dt_test (test_raft_snapshot_policy SOURCES test_raft_snapshot_policy.c LINK raft_test_model)
 dt_test (test_raft_catch_up SOURCES test_raft_catch_up.c LINK raft_test_model)
 dt_test (test_raft_random SOURCES test_raft_random.c LINK raft_test_model)
@@ -52,32 +56,33 @@ foreach (line IN LISTS lines)
     string (REGEX MATCHALL "--[a-z]+" flags "${line}")
     add_test (NAME raft_cluster_regression_${seed} COMMAND raft_cluster_run --seed ${seed} ${flags})
 endforeach ()
-# Each planted bug is found within this many seeds: by faults at random, or by schemes.
+# Each planted bug is found, by faults at random or by schemes, and the real code passes the seed
+# that found it. The search ends at that seed, so a high limit costs nothing.
 function (raft_planted bug)
     add_test (NAME raft_cluster_planted_${bug}
-              COMMAND raft_cluster_planted --once --planted ${bug} ${ARGN})
-    set_tests_properties (raft_cluster_planted_${bug} PROPERTIES PASS_REGULAR_EXPRESSION "replay:")
+              COMMAND ${PROJECT_SOURCE_DIR}/tests/sim/planted_seed.sh $<TARGET_FILE:raft_cluster_planted>
+                      $<TARGET_FILE:raft_cluster_run> ${bug} 1000 ${ARGN})
 endfunction ()
 foreach (bug snapshot-without-config vote-before-durable commit-uncapped no-noop truncate-on-stale-append
              config-not-rolled-back ack-last-index stale-goes-back handover-tried-once
              stall-keeps-clients)
-    raft_planted (${bug} --plain --seeds 300)
+    raft_planted (${bug} --plain)
 endforeach ()
 foreach (bug no-stickiness restart-forgets-promise lease-without-drift lease-through-suspend
              clocks-not-compared single-quorum-in-joint commit-old-term read-round-reused
              lease-while-asleep promise-shared wake-up-lost needed-node-waits catch-up-too-slow
              repairing-votes repairing-counts strangers-disk-votes lease-without-guard
              time-stands-still time-of-another-log)
-    raft_planted (${bug} --seeds 300)
+    raft_planted (${bug})
 endforeach ()
-raft_planted (level-not-asked --upgrades --seeds 300)
-raft_planted (memory-of-others --ends --seeds 300)
+raft_planted (level-not-asked --upgrades)
+raft_planted (memory-of-others --ends)
 foreach (bug replica-from-receipt replica-no-voter replica-over-term replica-removed-early)
-    raft_planted (${bug} --readers --seeds 300)
+    raft_planted (${bug} --readers)
 endforeach ()
-raft_planted (successor-forgotten --joiners --seeds 300)
-raft_planted (states-not-compared --strays --seeds 300)
-raft_planted (disks-of-others --ends --seeds 300)
+raft_planted (successor-forgotten --joiners)
+raft_planted (states-not-compared --strays)
+raft_planted (disks-of-others --ends)
 
 # Snapshot actors, node to node.
 dt_library (raft_snapshot_world

@@ -2,9 +2,12 @@
 // is played by the test.
 
 #include <check.h>
+#include <string.h>
 
+#include "base/dt_level.h"
 #include "raft/core/raft_core.h"
 #include "tests/raft/one_core.h"
+#include "tests/raft/raft_print.h"
 #include "tests/run_suite.h"
 
 enum { LAST = 5, BEGIN_MS = 5000, LEASE_MS = 400, MANY = 10 };
@@ -50,7 +53,7 @@ static void s_beat (raft_term_t term, uint64_t round, raft_index_t index, bool n
 
 // Node 1 of three, with entries 1 .. LAST of term 1 on its disk from an earlier life in that term.
 // Its leader has shown it that they agree up to an index.
-static void s_open (raft_index_t agreed)
+static void s_open_with (raft_index_t agreed, raft_index_t repair_until, uint32_t level)
 {
     raft_config_at_t config = {.index = 1};
     raft_term_run_t terms = {.first = 1, .term = 1};
@@ -58,6 +61,7 @@ static void s_open (raft_index_t agreed)
         raft_node_list_add (&config.config.voters, id);
     }
     core = raft_core_new (&(raft_core_options_t){.node_id = 1,
+                                                 .level = level,
                                                  .recovered = {.hard_state = {1, 0},
                                                                .log_first = 1,
                                                                .log_last = LAST,
@@ -65,7 +69,8 @@ static void s_open (raft_index_t agreed)
                                                                .configs = &config,
                                                                .configs_count = 1,
                                                                .terms = &terms,
-                                                               .terms_count = 1}});
+                                                               .terms_count = 1,
+                                                               .repair_until = repair_until}});
     raft_effects_init (&effects);
     now_ms = 0;
     suspended_ns = 0;
@@ -75,11 +80,17 @@ static void s_open (raft_index_t agreed)
     s_step ((raft_event_t){.kind = RAFT_EVENT_APPLIED, .applied = {.index = agreed}});
 }
 
+static void s_open (raft_index_t agreed)
+{
+    s_open_with (agreed, 0, DT_LEVEL);
+}
+
 // Whether a read is answered in the step it comes.
 static bool s_reads (void)
 {
     s_step ((raft_event_t){.kind = RAFT_EVENT_READ, .read = {.deadline_ns = RAFT_NEVER_NS}});
-    return one_core_find (RAFT_EFFECT_READ) != NULL;
+    const raft_effect_t *answer = one_core_find (RAFT_EFFECT_READ);
+    return answer && answer->read.rc == 0;
 }
 
 // The question among the effects; its number goes to *sequence. False: there is none.
@@ -195,6 +206,136 @@ START_TEST (answer_that_comes_after_the_end_brings_nothing) // [RL-8]
 }
 END_TEST
 
+// The leader sends entry LAST + 1, which is not committed: a configuration, or else a command.
+static void s_append (const raft_config_t *config)
+{
+    dt_buffer_t bytes = {0};
+    if (config) {
+        raft_config_encode (config, &bytes);
+    }
+    log_batch_t *batch = raft_print_batch (1, config ? (uint32_t) bytes.bytes : 10);
+    log_entry_t *entry = &batch->entries[0];
+    entry->index = LAST + 1;
+    entry->term = 1;
+    if (config) {
+        entry->type = LOG_ENTRY_CONFIG;
+        memcpy (dt_blob_data (batch->blob), bytes.data, bytes.bytes);
+    }
+    dt_buffer_deinit (&bytes);
+    raft_message_t *message = s_from_leader (RAFT_MESSAGE_APPEND, 1);
+    message->append = (raft_append_t){.prev_index = LAST,
+                                      .prev_term = 1,
+                                      .round = 1,
+                                      .commit = LAST,
+                                      .batch = batch,
+                                      .first = LAST + 1,
+                                      .last = LAST + 1};
+    s_hear (message);
+}
+
+static void s_receive_snapshot (uint32_t level)
+{
+    raft_config_t config = raft_core_config (core)->config;
+    raft_config_raise (&config, level);
+    s_step ((raft_event_t){
+        .kind = RAFT_EVENT_SNAPSHOT_RECEIVED,
+        .snapshot_received = {
+            .from = 2, .index = LAST + 9, .term = 1, .config_index = LAST + 9, .config = &config}});
+}
+
+START_TEST (acknowledged_entry_may_be_committed_without_this_node_knowing) // [RL-4]
+{
+    s_open (LAST);
+    s_get_lease (LAST, 1);
+    s_append (NULL);
+    ck_assert (s_reads ()); // the leader cannot commit it yet
+    s_step ((raft_event_t){.kind = RAFT_EVENT_APPENDED, .appended = {LAST + 1, 1, 0}});
+    ck_assert (!s_reads ());
+    uint64_t sequence;
+    bool wants;
+    ck_assert (s_asks (&sequence, &wants));
+    one_core_end ();
+}
+END_TEST
+
+enum { REMOVED, LEADER_ALONE, SNAPSHOT, DIVERGED, LOSSES };
+
+START_TEST (lease_ends_when_the_node_is_no_sound_replica_any_more)
+{
+    s_open (LAST);
+    s_get_lease (LAST, 1);
+    ck_assert (s_reads ());
+    if (_i == SNAPSHOT) {
+        s_receive_snapshot (DT_LEVEL_FIRST);
+    } else if (_i == DIVERGED) {
+        raft_message_t *message = s_from_leader (RAFT_MESSAGE_APPEND, 1);
+        message->append = (raft_append_t){
+            .prev_index = LAST, .prev_term = 1, .round = 2, .commit = LAST, .astray = LAST};
+        s_hear (message);
+    } else {
+        raft_config_t config = raft_config_sole (2);
+        raft_node_list_add (_i == REMOVED ? &config.voters : &config.observers,
+                            _i == REMOVED ? 3 : 1);
+        s_append (&config);
+    }
+    ck_assert_int_eq (s_status ().reads_until_ns, INT64_MIN);
+    ck_assert (!s_reads ());
+    one_core_end ();
+}
+END_TEST
+
+START_TEST (lease_in_a_late_answer_does_not_count_from_a_later_question) // [RL-1]
+{
+    s_open (LAST);
+    ck_assert (!s_reads ());
+    uint64_t first;
+    uint64_t second;
+    bool wants;
+    ck_assert (s_asks (&first, &wants));
+    now_ms += LEASE_MS;
+    s_step ((raft_event_t){.kind = RAFT_EVENT_TICK});
+    ck_assert (s_asks (&second, &wants));
+    s_answer (first, LAST, LEASE_MS);
+    ck_assert (!s_reads ());
+    one_core_end ();
+}
+END_TEST
+
+// Nobody knows what such a node acknowledged in this term before its disk lost entries.
+START_TEST (node_whose_log_was_damaged_answers_no_reads_in_that_term) // [RL-4]
+{
+    s_open_with (LAST - 1, LAST + 2, DT_LEVEL);
+    ck_assert (!s_reads ());
+    now_ms += LEASE_MS;
+    s_step ((raft_event_t){.kind = RAFT_EVENT_TICK});
+    uint64_t sequence;
+    bool wants;
+    ck_assert (s_asks (&sequence, &wants));
+    s_answer (sequence, LAST - 1, LEASE_MS);
+    ck_assert_uint_gt (s_status ().repair_until, 0);
+    ck_assert_int_eq (s_status ().reads_until_ns, INT64_MIN);
+    s_beat (1, 2, LAST, false);
+    s_step ((raft_event_t){.kind = RAFT_EVENT_APPLIED, .applied = {.index = LAST}});
+    ck_assert_uint_eq (s_status ().repair_until, 0);
+    ck_assert (!s_reads ());
+    one_core_end ();
+}
+END_TEST
+
+START_TEST (replica_takes_no_entry_and_no_snapshot_of_a_level_it_does_not_know)
+{
+    const bool knows = _i;
+    s_open_with (LAST, 0, knows ? DT_LEVEL : DT_LEVEL - 1);
+    raft_config_t config = raft_core_config (core)->config;
+    raft_config_raise (&config, DT_LEVEL);
+    s_append (&config);
+    ck_assert_uint_eq (s_status ().last, LAST + knows);
+    s_receive_snapshot (DT_LEVEL);
+    ck_assert ((one_core_find (RAFT_EFFECT_INSTALL) != NULL) == knows);
+    one_core_end ();
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("raft_replica");
@@ -204,6 +345,12 @@ int main (void)
     tcase_add_test (tests, what_an_earlier_life_acknowledged_may_be_committed);
     tcase_add_loop_test (tests, lease_ends_early, 0, WAYS);
     tcase_add_test (tests, answer_that_comes_after_the_end_brings_nothing);
+    tcase_add_test (tests, acknowledged_entry_may_be_committed_without_this_node_knowing);
+    tcase_add_loop_test (tests, lease_ends_when_the_node_is_no_sound_replica_any_more, 0, LOSSES);
+    tcase_add_test (tests, lease_in_a_late_answer_does_not_count_from_a_later_question);
+    tcase_add_test (tests, node_whose_log_was_damaged_answers_no_reads_in_that_term);
+    tcase_add_loop_test (tests, replica_takes_no_entry_and_no_snapshot_of_a_level_it_does_not_know,
+                         0, 2);
     suite_add_tcase (suite, tests);
     return run_suite (suite);
 }
