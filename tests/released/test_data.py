@@ -75,9 +75,12 @@ def test_snapshots_restore_in_both_directions(workspace: Workspace) -> None:
     for made_by, restored_by in ((release.BUILD, workspace.build), (workspace.build, release.BUILD)):
         name = "released" if made_by == release.BUILD else "today"
         old = workspace.node(f"{name}-old", start=False, groups="1,5")
-        old.build = made_by
+        old.build = release.BUILD  # groups that today's version founds are at a level that a release may lack
         contents = Contents(old.start().endpoint)
         contents.fill()
+        old.stop()
+        old.build = made_by
+        old.start()
         saved = workspace.directory(f"{name}-saved")
         run([workspace.program("dtctl", made_by), "--endpoint", old.endpoint, "snapshot", "save", "--all", saved])
         before = contents.tell()
