@@ -2,34 +2,36 @@
 
 Mixed versions, upgrades and restored backups of an older version are in tests/released/test_level.py."""
 
+from collections.abc import Collection
+
 import lib
-from lib import Cluster, check, check_equal, until
+from lib import Cluster, Node, Workspace, check, check_equal, until
 
 
-def _highest_level(node):
+def _highest_level(node: Node) -> int:
     """The level of today's version, as a node that is alone in its group reports it."""
-    return node.ctl("status", "-o", "json").record()["level_known"]
+    return int(node.ctl("status", "-o", "json").record()["level_known"])
 
 
-def _wait_for_level(nodes, level, group=1):
-    def reached(node):
+def _wait_for_level(nodes: Collection[Node], level: int, group: int = 1) -> None:
+    def reached(node: Node) -> bool:
         ran = node.ctl("--group", str(group), "status", "-o", "json", code=None)
-        return ran.code == 0 and ran.record()["level"] == level
+        return bool(ran.code == 0 and ran.record()["level"] == level)
     until(lambda: all(reached(node) for node in nodes), f"group {group} is at level {level}", period_s=0.1)
 
 
-def test_a_new_cluster_serves_everything_after_it_loses_its_first_leader(workspace):
+def test_a_new_cluster_serves_everything_after_it_loses_its_first_leader(workspace: Workspace) -> None:
     highest = _highest_level(workspace.node("alone"))
     cluster = Cluster(workspace).start()
     cluster.ctl("group", "add", "5")
     for group in (1, 5):
         _wait_for_level(cluster.nodes.values(), highest, group)
     cluster.nodes[cluster.leader()].kill()
-    for group in ("1", "5"):
-        cluster.ctl("--group", group, "forget", "1")
+    for group in (1, 5):
+        cluster.ctl("--group", str(group), "forget", "1")
 
 
-def test_a_founder_that_never_starts_holds_nothing_up(workspace):
+def test_a_founder_that_never_starts_holds_nothing_up(workspace: Workspace) -> None:
     highest = _highest_level(workspace.node("alone"))
     cluster = Cluster(workspace, election_time="300ms")
     running = [cluster.nodes[number].start(wait=False) for number in (1, 2)]
@@ -39,14 +41,14 @@ def test_a_founder_that_never_starts_holds_nothing_up(workspace):
     cluster.settle()
 
 
-def test_a_single_node_begins_at_the_highest_level(workspace):
+def test_a_single_node_begins_at_the_highest_level(workspace: Workspace) -> None:
     node = workspace.node("alone")
     highest = _highest_level(node)
     check(highest > 1, f"the highest level is {highest}")
     check_equal(node.ctl("status", "-o", "json").record()["level"], highest)
 
 
-def test_level_commands_find_groups_on_other_nodes_and_report_what_they_missed(workspace):
+def test_level_commands_find_groups_on_other_nodes_and_report_what_they_missed(workspace: Workspace) -> None:
     cluster = Cluster(workspace, spare=1).start()
     other = cluster.join(4)
     place = f"4={cluster.peer[4]},{cluster.service[4]}"
@@ -64,7 +66,7 @@ def test_level_commands_find_groups_on_other_nodes_and_report_what_they_missed(w
     check("node 4 does not answer" in ran.err, ran.err)
 
 
-def test_cluster_shows_the_version_of_each_member_that_answers(workspace):
+def test_cluster_shows_the_version_of_each_member_that_answers(workspace: Workspace) -> None:
     cluster = Cluster(workspace).start()
     cluster.ctl("put", "k", "v")
     version = cluster.ctl("info", "-o", "json").record()["server_version"]
