@@ -258,7 +258,7 @@ def _listing(key: bytes, flags: int, within: Optional[Range], at: Optional[int],
              after: Optional[bytes] = None) -> Tuple[int, List[Any]]:
     """Operation and body. Only list goes below the children, and only range_list goes backwards or into the past."""
     limit = to_number("limit", limit or 0)
-    at = None if at is None else to_number("at", at, low=1)  # a node would read 0 as "now"
+    at = None if at is None else to_number("at", at)  # 0 means now
     if within is None and at is None and not flags & REVERSE:
         return LIST, [key, flags, limit or None, None, after]
     if flags & RECURSIVE:
