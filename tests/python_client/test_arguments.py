@@ -105,7 +105,7 @@ class Arguments(unittest.TestCase):
         engine: Any = self.engine
         for call in (lambda: Lock(engine, "l", lease=0), lambda: Lock(engine, "l", permits=-1),
                      lambda: Watch(engine, "w", after=-1), lambda: Listing(engine, Options(), "d", limit=-1),
-                     lambda: do.put("a", "1", ttl=float("inf")), lambda: do.open_session(-1, 5), lambda: do.count("d", at=0),
+                     lambda: do.put("a", "1", ttl=float("inf")), lambda: do.open_session(-1, 5), lambda: do.count("d", at=-1),
                      lambda: View(Options()).using(timeout=float("nan")), lambda: View(Options()).using(stale=-1),
                      lambda: Engine(self.world, ["a"], session_ttl=0)):
             with self.assertRaises(ValueError):

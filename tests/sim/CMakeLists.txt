@@ -76,6 +76,9 @@ foreach (program dtsim dtsim_cluster)
               COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/two_processes.sh $<TARGET_FILE:${program}> 20)
 endforeach ()
 
+add_test (NAME dtsim_access_sample COMMAND dtsim_access --once --seeds 40)
+# Seed 18: a node without an address at its hubs was not answered for three seconds after a restart.
+add_test (NAME dtsim_access_regression_18 COMMAND dtsim_access --seed 18)
 add_test (NAME dtsim_sample COMMAND dtsim --seeds 120)
 file (STRINGS regressions.txt lines REGEX "^[0-9]+")
 foreach (line IN LISTS lines)
