@@ -13,7 +13,7 @@ stand () {
 leads () { grep -q "leads" "$place/$1.out"; }
 # leader_is NAME IDS: does the tree say so?
 leader_is () { ask "$2" lock --list demo.leader | grep -q "^holds.* $1$"; }
-token () { sed -n 's/.* leads //p' "$place/$1.out" | tail -1; }
+token () { sed -n 's/^[a-z]* leads //p' "$place/$1.out" | tail -1; }
 
 say "Three nodes, and three candidates"
 for id in 1 2 3; do node $id --members "$(members 1 2 3)"; done
