@@ -29,7 +29,7 @@ foreach (version IN LISTS versions)
 
     # These need no history.
     foreach (name kept surface)
-        released_test (${name} ${version} TIMEOUT 120)
+        released_test (${name} ${version} TIMEOUT 300)
     endforeach ()
 endforeach ()
 

@@ -1,6 +1,7 @@
 """The released Python and JavaScript packages work with today's node, and programs written for them with today's packages."""
 
 import os
+import re
 import shutil
 import sys
 
@@ -93,6 +94,9 @@ def test_todays_javascript_package_has_the_released_names_and_types(workspace: W
     source = _js_source(workspace)
     released, today = (set(run(["node", "--input-type=module", "-e", JS_NAMES, os.path.join(root, JS, "src/index.js")]).lines)
                        for root in (source, ROOT))
+    with open(os.path.join(source, JS, "index.d.ts"), encoding="utf-8") as file:
+        declared = set(re.findall(r"\w+", re.sub(r"/\*.*?\*/|//[^\n]*", "", file.read(), flags=re.S)))
+    released = {name for name in released if name.split(".")[-1] in declared}  # the rest is internal
     check("op.put" in released, "the exports were read")
     check_equal(sorted(released - today), [], "missing today")
     # The released TypeScript program, compiled with today's declarations.
