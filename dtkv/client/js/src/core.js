@@ -20,6 +20,7 @@ import { Writer, toText } from './wire.js';
 
 const FRAME_BYTES = 1 << 20; // what piled up travels in frames of about this size
 const TIMEOUT_MAX_MS = 600000;
+const REVOKED = [codes.DENIED, codes.SESSION_UNKNOWN]; // a revoked key does not see its principal's sessions either
 
 /**
  * @typedef {object} Request
@@ -266,6 +267,7 @@ export class Core {
       call.request.push(reply);
       return;
     }
+    if (REVOKED.includes(reply.code) && this.nodes.followKey(link, call)) return;
     link.flight.delete(reply.id);
     call.link = undefined;
     if (call.request.link) this.settle(call, undefined, reply);

@@ -19,7 +19,7 @@ import { replies } from './wire.js';
 
 /**
  * One attempt to connect. It has no connection while its host is being looked up.
- * @typedef {{ link: Link, route: Route, connection?: Connection }} Attempt
+ * @typedef {{ link: Link, route: Route, connection?: Connection, publicKey?: string }} Attempt
  */
 
 const dial = isMainThread ? dialHere : dialByRelay;
@@ -29,6 +29,7 @@ const ADDRESS_MS = 1000; // for one of several addresses to accept, in the first
 export class Sockets {
   /** @type {Map<Link, Attempt>} */ #attempts = new Map();
   /** @type {WeakMap<Link, Route>} */ #routes = new WeakMap();
+  #reloaded = false; // the key file was read since the last frame came: once is enough for all its replies
 
   /** @param {KeySource | undefined} keys @param {(what: (core: Core) => void) => void} enter the core, to tell it something */
   constructor(keys, enter) {
@@ -71,6 +72,7 @@ export class Sockets {
     const addresses = route.host.endpoints.length;
     const connectTimeout = addresses > 1 && link.failures < addresses ? ADDRESS_MS : 0;
     link.stalled = 'no answer';
+    attempt.publicKey = key?.publicKey;
     attempt.connection = dial({ endpoint, connectTimeout, curve }, (news) => {
       if (this.#attempts.get(link) === attempt) this.#take(attempt, news);
     });
@@ -78,8 +80,10 @@ export class Sockets {
 
   /** @param {Attempt} attempt @param {News} news */
   #take({ link }, news) {
-    if (news.type === 'frame') this.enter((core) => deliver(core, link, news.frame));
-    else if (news.type === 'open') this.enter((core) => core.nodes.connected(link));
+    if (news.type === 'frame') {
+      this.#reloaded = false;
+      this.enter((core) => deliver(core, link, news.frame));
+    } else if (news.type === 'open') this.enter((core) => core.nodes.connected(link));
     else if (news.type === 'error') this.#drop(link, news.message);
     else if (news.type === 'lost') this.#drop(link, 'the connection was lost');
     else if (news.type === 'unreachable') this.#drop(link, 'nobody answers there');
@@ -88,6 +92,13 @@ export class Sockets {
       const why = news.type === 'denied' ? "the node does not know this client's key" : mismatch(this.keys);
       this.#drop(link, unusable ? `${why} (reading the key file again failed: ${unusable})` : why);
     }
+  }
+
+  reloadKey() {
+    if (!this.#reloaded) this.keys?.reload();
+    this.#reloaded = true;
+    const current = this.keys?.key.publicKey;
+    return [...this.#attempts.values()].filter(({ publicKey }) => publicKey && publicKey !== current).map(({ link }) => link);
   }
 
   /** @param {Link} link @param {string} why */

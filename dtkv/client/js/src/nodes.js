@@ -23,7 +23,8 @@ const REFRESH_MS = 30000; // between questions who the members are
 
 /**
  * What `net` is told of a connection: open and close it; there is something in its outbox.
- * @typedef {{ open (link: Link): void, close (link: Link): void, wake (link: Link): void }} Net
+ * `reloadKey` reads the key file again, and returns the links that were made with another client key than it has now.
+ * @typedef {{ open (link: Link): void, close (link: Link): void, wake (link: Link): void, reloadKey (): Link[] }} Net
  */
 
 /** A node's address, and the connection to it. */
@@ -97,6 +98,23 @@ export class Nodes {
     link.alarm = this.#core.alarms.after(this.#core.backoff(link.failures++, 2000), () => this.#dial(link));
     for (const [group, leader] of this.#leaders) if (leader === link) this.#leaders.delete(group);
     this.#core.dropped(link, why);
+  }
+
+  /**
+   * A node gave an answer that a revoked key gets: it keeps such a connection open, so no handshake fails.
+   * If the key file has a new client key, the old key's connections end, and what was on them is sent again.
+   * @param {Link} link @param {Call} [refused] the call that was answered so, and has done nothing
+   * @returns {boolean} whether this link has ended
+   */
+  followKey(link, refused) {
+    const outdated = this.#core.net.reloadKey();
+    const ends = outdated.includes(link);
+    if (ends && refused) {
+      link.flight.delete(refused.id);
+      link.outbox.add(refused);
+    }
+    for (const each of outdated) this.disconnected(each, 'the client key has changed');
+    return ends;
   }
 
   /** A node did what it was asked for. @param {Link} link */

@@ -198,6 +198,8 @@ export class Watch {
    * @param {Call} stream @param {number} code @param {Uint8Array} [mount] @param {number} [group]
    */
   #refuse(stream, code, mount, group) {
+    // With a new client key the stream has ended with its connection, and the next one is on its way.
+    if (code === codes.DENIED && stream.link && this.core.nodes.followKey(stream.link)) return;
     if (code === codes.MOVED && mount) {
       // Indexes of one group mean nothing in another.
       if (this.served) this.#miss();

@@ -111,3 +111,21 @@ test('every frame asks for strict checking', () => {
   world.submit();
   assert.deepEqual(header(), { 1: 9, 4: true });
 });
+
+for (const name of /** @type {const} */ (['DENIED', 'SESSION_UNKNOWN'])) {
+  test(`a write that is answered ${name} is sent again with a new client key, and is still known not to have happened`, () => {
+    const world = new World([A]).up(A);
+    const { outcome } = world.submit();
+    world.asked(A);
+    const [first] = world.asked(A);
+    world.outdated = [world.link(A)];
+    world.answer(first, codes[name]);
+    assert.deepEqual([outcome.times, world.link(A).up, world.lost], [0, false, 0]);
+    world.pass(100);
+    world.core.nodes.connected(world.link(A));
+    const [second] = world.asked(A);
+    assert.deepEqual(second.options, first.options);
+    world.answer(second, codes.DENIED);
+    assert.deepEqual([outcome.code, outcome.error, world.link(A).up], [codes.DENIED, undefined, true]);
+  });
+}

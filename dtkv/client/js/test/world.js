@@ -25,6 +25,7 @@ const plain = (value) =>
 export class World {
   /** @type {Link[]} */ opened = [];
   /** @type {Link[]} */ closed = [];
+  /** @type {Link[]} */ outdated = []; // made with a client key that the key file no longer has
   lost = 0;
   sessions = 100;
 
@@ -34,6 +35,7 @@ export class World {
       open: (/** @type {Link} */ link) => void this.opened.push(link),
       close: (/** @type {Link} */ link) => void this.closed.push(link),
       wake: () => {},
+      reloadKey: () => this.outdated.splice(0),
     };
     this.core = new Core(net, { random: () => 0, lost: () => this.lost++, ...options });
     for (const address of addresses) this.core.nodes.add(address, true);
