@@ -151,6 +151,15 @@ class Tunnels(unittest.TestCase):
                                                 rf"node 2 leads the group at {leader}, which cannot be reached from here \({why}\)"):
                         world.result(work)
 
+    def test_a_redirect_leads_straight_to_the_endpoint_that_has_the_leaders_id(self) -> None:
+        for named in ("tcp://unreachable:9332", A):
+            for _ in range(10):  # the first node is chosen at random
+                world = World(*"abcdef", answer=lambda asked: [0, 7, None] if asked.node == B else [68, 0, None, {2: 2, 4: named}])
+                world.ids[B] = 2
+                world.do(do.put("x", "1"))
+                self.assertEqual(world.asked[-1].node, B)
+                self.assertLessEqual(len(world.asked), 2)
+
     def test_an_old_redirect_does_not_explain_a_later_outage(self) -> None:
         world = self.follower(B)
         with self.assertRaisesRegex(dongting.DongtingError, "cannot be reached"):

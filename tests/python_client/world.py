@@ -52,6 +52,7 @@ class World:
         self.opens = True            # sessions; else that is answered so:
         self.refusal: Answer = None
         self.members: List[str] = []
+        self.ids: Dict[str, int] = {}  # by address: the id with which a node greets, if it is not 1
         self._later: List[Callable[[], None]] = []
         self.engine = Engine(self, list(nodes), now=self.now)
 
@@ -85,7 +86,7 @@ class World:
 
     def _greet(self, asked: Asked) -> Answer:
         if asked.operation == do.HELLO:
-            return [0, 0, HELLO_BODY]
+            return [0, 0, [*HELLO_BODY[:3], self.ids.get(asked.node, 1), *HELLO_BODY[4:]]]
         if asked.operation == do.CONFIG_GET:
             return [0, 0, {"members": [{"service": f"tcp://{name}:9332"} for name in self.members]}]
         self.sessions += 1

@@ -332,7 +332,7 @@ export class Core {
 
   /** Another node leads, or has the group. @param {Call} call @param {Reply} reply @param {Link} link */
   #redirect(call, reply, link) {
-    const leader = reply.leader ? this.nodes.add(reply.leader) : undefined;
+    const leader = this.nodes.named(reply);
     this.nodes.redirected(call.group, reply, link);
     if (!leader && reply.code === codes.UNKNOWN_GROUP && ++call.attempts > 2 * this.nodes.links.size) {
       this.#finish(call, reply); // no node knows it

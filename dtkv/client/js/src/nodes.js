@@ -30,6 +30,7 @@ const REFRESH_MS = 30000; // between questions who the members are
 /** A node's address, and the connection to it. */
 export class Link {
   up = false;
+  node = 0; // the id with which the node greeted on this connection
   heard = 0;
   pinged = 0; // 0: no ping is unanswered
   failures = 0; // in a row
@@ -95,6 +96,7 @@ export class Nodes {
     this.#core.net.close(link);
     this.#core.alarms.cancel(link.alarm);
     link.up = false;
+    link.node = 0;
     link.alarm = this.#core.alarms.after(this.#core.backoff(link.failures++, 2000), () => this.#dial(link));
     for (const [group, leader] of this.#leaders) if (leader === link) this.#leaders.delete(group);
     this.#core.dropped(link, why);
@@ -150,7 +152,7 @@ export class Nodes {
         this.disconnected(link, refusal(reply).message);
         return;
       }
-      const [, , , , client, limits, groups] = reply.body;
+      const [, , , node, client, limits, groups] = reply.body;
       const core = this.#core;
       core.client ||= BigInt(client);
       core.frameMax = exact(limits.frame_bytes_max || core.frameMax);
@@ -160,6 +162,7 @@ export class Nodes {
         this.disconnected(link, 'the node has no group yet');
         return;
       }
+      link.node = Number(node);
       link.failures = 0;
       this.#ask(link);
       core.ready?.();
@@ -200,6 +203,22 @@ export class Nodes {
     return links.some((link) => link.up && !link.failures) ? '' : links.map((link) => `${link.address}: ${link.why || link.stalled}`).join(', ');
   }
 
+  /**
+   * The link to the node that a redirect names. Behind tunnels its address may lead nowhere, or to another node,
+   * while another endpoint leads to it.
+   * @param {Reply} reply
+   */
+  named({ leader, leaderId }) {
+    if (!leader) return undefined;
+    const link = this.add(leader);
+    return link.node === Number(leaderId) ? link : (this.#greetedAs(leaderId) ?? link);
+  }
+
+  /** @param {Reply['leaderId']} id */
+  #greetedAs(id) {
+    return id ? this.ups().find((link) => link.node === Number(id)) : undefined;
+  }
+
   /** A node has sent a call to another one. @param {number} group @param {Reply} reply @param {Link} from */
   redirected(group, reply, from) {
     this.#redirects.set(group, { reply, from, time: this.#core.alarms.now });
@@ -212,7 +231,8 @@ export class Nodes {
     if (trouble || !last || this.#core.alarms.now - last.time > REDIRECT_MS) return trouble;
     const { code, leader: address, leaderId } = last.reply;
     const leader = this.links.get(address);
-    if (!leader || (leader.up && leader !== last.from)) return '';
+    if (!leader || this.#greetedAs(leaderId)) return '';
+    if (leader.up && leader !== last.from && !(leaderId && leader.node)) return '';
     const role = code === codes.NOT_LEADER ? 'leads' : 'has';
     const why = leader.up ? 'another node answers at that address' : leader.why || leader.stalled;
     return (

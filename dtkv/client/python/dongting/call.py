@@ -158,6 +158,8 @@ class Call:
     def _redirected(self, reply: Reply) -> float:
         links, leader = self.engine.links, to_text(reply.extras.get(4) or "")
         assert self.link
+        node = reply.extras.get(2) or 0
+        leader = leader and links.address_of(node, leader)
         if leader and leader != self.link.address:
             links.prefer(self.group, leader)
             pause = self._pause(at_once=3)  # two nodes that name each other must not be asked in a tight loop
@@ -165,7 +167,7 @@ class Call:
             links.leave(self.group, self.link)
             pause = 0.01 + self._pause()
         if leader and reply.code == NOT_LEADER:
-            links.redirect(self.group, reply.extras.get(2) or 0, leader)
+            links.redirect(self.group, node, leader)
         return pause
 
     def _sent_on(self, reply: Reply) -> Optional[float]:

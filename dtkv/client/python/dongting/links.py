@@ -140,6 +140,18 @@ class Links:
         self._left.pop(group, None)
         return link
 
+    def address_of(self, node: int, named: str) -> str:
+        """Where to reach a node. Behind tunnels the address that the cluster names may lead nowhere, or to another node."""
+        found = [link.address for link in self.ready() if link.node == node]
+        if not node or named in found:
+            return named
+        if found:
+            return found[0]
+        for link in self._links.values():
+            if link.given:
+                self._start(link)  # its greeting will tell which node it leads to
+        return named
+
     def redirect(self, group: int, node: int, address: str) -> None:
         """A node refused a request and named the leader. Remembered for `unreachable_leader`."""
         self._redirects[group] = Redirect(node, self._links.get(address) or Link(address), self.kernel.now)
