@@ -12,6 +12,7 @@ import lib
 from proxy import PIECE, Proxy
 
 CLIENTS = "clients"  # whoever connects
+TUNNEL = 100  # added to a node's number: the proxy's destination for a tunnel to that node
 
 
 class _ClientProxy(Proxy):
@@ -20,9 +21,15 @@ class _ClientProxy(Proxy):
     def __init__(self) -> None:
         super().__init__(dict)
         self.answers_pass = self._run(self._new_gate())
+        self.detour = 0  # if set, the port to which new connections go, unless they come through a tunnel
 
     def source(self, writer: asyncio.StreamWriter) -> str:
         return CLIENTS
+
+    async def _serve(self, destination: int, target_port: int, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        if self.detour and destination < TUNNEL:
+            target_port = self.detour
+        await super()._serve(destination, target_port, reader, writer)
 
     def listen_ipv6(self, destination: int, target_port: int) -> int:
         """Take connections to a destination at ::1; returns the port."""
@@ -76,6 +83,8 @@ class Arena(lib.Cluster):
             "change leader": self._change_leader,
             "cut": self._cut,
             "part": lambda: self._links("cut"),
+            "swallow": lambda: self._links("hold"),
+            "mislead": self._mislead,
             "deafen": lambda: self._links("deaf"),
             "hold answers": lambda: self.proxy.hold_answers(True),
             "answer late": self._answer_late,
@@ -101,19 +110,30 @@ class Arena(lib.Cluster):
         self._links("cut")
         self._links("pass")
 
+    def _port(self, number: int) -> int:
+        """Where a node listens, behind the proxy."""
+        return int(self.bound[number].rpartition(":")[2])
+
+    def _mislead(self) -> None:
+        leader = self.leader()
+        self.proxy.detour = self._port(next(number for number in self.nodes if number != leader))
+        self._cut()
+
     def _answer_late(self) -> None:
         self._links("hold")
         self.proxy.hold_answers(False)
 
     def endpoint(self, wanted: Any) -> str:
-        """The endpoint that a case means: a node's number, or an object with `node` and `host`."""
+        """The endpoint that a case means: a node's number, or an object with `node` and `host` or `tunnel`."""
         if isinstance(wanted, int):
             return str(self.service[wanted])
         number = wanted["node"]
+        if wanted.get("tunnel"):
+            return f"tcp://127.0.0.1:{self.proxy.listen(TUNNEL + number, self._port(number))}"
         port = int(self.service[number].rpartition(":")[2])
         if wanted.get("ipv6"):
             try:
-                port = self.proxy.listen_ipv6(number, int(self.bound[number].rpartition(":")[2]))
+                port = self.proxy.listen_ipv6(number, self._port(number))
             except OSError as error:
                 raise lib.Skipped(f"this machine has no ::1: {error}") from error
         return f"tcp://{wanted['host']}:{port}"
@@ -137,6 +157,9 @@ class Arena(lib.Cluster):
         """Let everything run and reach each other; wait until somebody leads."""
         self.proxy.hold_answers(False)
         self.proxy.heal()
+        if self.proxy.detour:
+            self.proxy.detour = 0
+            self._cut()
         for node in self.nodes.values():
             if node.alive():
                 node.resume()
@@ -174,7 +197,11 @@ class GuardedArena(Arena):
         self.next_cluster_key, self.next_key_file = self.cluster_key + ".next", self.key_file + ".next"
         self._key("new-cluster", self.next_cluster_key)
         self._key("new", self.next_key_file, "--cluster", self.cluster_key)
-        self.faults.update({"change cluster key": self._change_cluster_key, "change client key": self._change_client_key})
+        self.faults.update({
+            "change cluster key": self._change_cluster_key,
+            "add client key": self._add_client_key,
+            "revoke client key": self._revoke_client_key,
+        })
 
     def _key(self, *arguments: str) -> None:
         lib.run([self.workspace.program("dtctl"), "key", *arguments])
@@ -195,13 +222,15 @@ class GuardedArena(Arena):
             self._key("trust", key, self.cluster_key)
         self.mend()
 
-    def _change_client_key(self) -> None:
+    def _add_client_key(self) -> None:
         self.ctl("access", "add", "tenant", self.next_key_file)
+        self.caught_up()
+
+    def _revoke_client_key(self) -> None:
         self.ctl("access", "revoke", "tenant", "key", key_files.as_hex(self.keys()["public"]))
         os.rename(self.next_key_file, self.key_file)
         self._key("new", self.next_key_file, "--cluster", self.cluster_key)
         self.caught_up()
-        self._cut()
 
     def _door(self, number: int, *arguments: str, **options: Any) -> lib.Ran:
         door = f"ipc://{self.nodes[number].data_dir}/admin.sock"
