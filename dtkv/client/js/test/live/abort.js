@@ -10,7 +10,7 @@ import os from 'node:os';
 import { after, mock, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Client } from '../../src/client.js';
-import { OutcomeUnknownError, connect, op } from '../../src/index.js';
+import { OutcomeUnknownError, WISHED, connect, op } from '../../src/index.js';
 import { encode } from '../../src/wire.js';
 
 /** @import { Store } from '../../index.js' */
@@ -138,6 +138,79 @@ test('every call follows its signal', async () => {
     });
   }
 });
+
+/**
+ * A write has happened if it resolved, and has not if it rejected with the reason. Its outcome may also be unknown.
+ * @param {{ error?: any }} outcome @param {boolean} happened
+ */
+function checkEffect({ error }, happened) {
+  if (!(error instanceof OutcomeUnknownError)) assert.equal(happened, !error, `after ${error}`);
+}
+
+/** Whether a call is refused with this code. @param {string} code @param {Promise<unknown>} call */
+function isRefused(code, call) {
+  return call.then(() => false, (error) => error.code === code || Promise.reject(error));
+}
+
+/** A write that was given up has happened, or never will, once a later one is answered. */
+const settled = () => store.put('k', '0');
+
+test('an aborted move leaves the value in one place', async () => {
+  await atEveryPoint(EVERY_STEP, async (attempt) => {
+    await store.put('from', '1');
+    const outcome = await attempt((signal) => store.move('from', 'to', { signal }));
+    await settled();
+    const moved = (await store.get('to')) === '1';
+    assert.equal(await store.get('from'), moved ? undefined : '1');
+    checkEffect(outcome, moved);
+    if (moved) await store.remove('to');
+  });
+});
+
+test('an aborted touch says whether it has happened', async () => {
+  await atEveryPoint(EVERY_STEP, async (attempt) => {
+    await store.put('t', '1', { ttl: 600000 });
+    const outcome = await attempt((signal) => store.touch('t', 6000000, { signal }));
+    await settled();
+    checkEffect(outcome, (await store.stat('t'))?.ttl === 6000000);
+  });
+});
+
+test('an aborted forget says whether the history is gone', async () => {
+  await atEveryPoint(EVERY_STEP, async (attempt) => {
+    const old = await store.put('f', '1');
+    const { index } = await store.put('f', '2');
+    const outcome = await attempt((signal) => store.forget(index, { signal }));
+    await settled();
+    checkEffect(outcome, await isRefused('COMPACTED', store.getAt('f', old.index)));
+  });
+});
+
+test('an aborted openSession or closeSession says whether the session is open', async () => {
+  const id = WISHED | 2n;
+  const closeIfOpen = async () => !(await isRefused('SESSION_UNKNOWN', store.closeSession(id)));
+  await atEveryPoint(EVERY_STEP, async (attempt) => {
+    const outcome = await attempt((signal) => store.openSession(2, 600000, { signal }));
+    await settled();
+    checkEffect(outcome, await closeIfOpen());
+  });
+  await atEveryPoint(EVERY_STEP, async (attempt) => {
+    await store.openSession(2, 600000);
+    const outcome = await attempt((signal) => store.closeSession(id, { signal }));
+    await settled();
+    checkEffect(outcome, !(await closeIfOpen()));
+  });
+});
+
+for (const name of /** @type {const} */ (['command', 'query'])) {
+  test(`a ${name} follows its signal`, async () => {
+    // This node has no state machine of its own, so the answer that the abort races with is a refusal.
+    const { code } = await store[name](1, '').then(() => assert.fail('it is not refused'), (error) => error);
+    await atEveryPoint(EVERY_STEP, async (attempt) => {
+      await attempt((signal) => isRefused(code, store[name](1, '', { signal })));
+    });
+  });
+}
 
 test('a list yields nothing after the abort', async () => {
   const controller = new AbortController();
