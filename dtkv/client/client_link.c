@@ -519,10 +519,16 @@ void client_link_forget (client_loop_t *self, uint32_t number)
 
 int client_link_of_leader (client_loop_t *self, uint32_t node_id, dt_bytes_t address)
 {
+    // Several links may stand for one node, and behind tunnels only some of them reach it.
+    for (uint32_t i = 0; node_id && i < self->link_count; i++) {
+        if (self->links[i].node_id == node_id && self->links[i].state == LINK_READY) {
+            return (int) i;
+        }
+    }
     for (uint32_t i = 0; node_id && i < self->link_count; i++) {
         // Where it was said to be once it may not be any more: then the hint is newer.
         const client_link_t *link = &self->links[i];
-        if (link->node_id == node_id && (!link->is_member || link->state == LINK_READY)) {
+        if (link->node_id == node_id && !link->is_member) {
             return (int) i;
         }
     }

@@ -91,7 +91,10 @@ static bool s_is_known (client_loop_t *self, const dt_group_node_t *member)
 {
     for (uint32_t i = 0; i < self->link_count; i++) {
         if (s_leads_to (&self->links[i], member)) {
-            self->links[i].node_id = member->id;
+            // Behind a tunnel another node may answer at the member's address, as its hello said.
+            if (self->links[i].state != LINK_READY) {
+                self->links[i].node_id = member->id;
+            }
             return true;
         }
     }
