@@ -20,6 +20,7 @@ import { Writer, toText } from './wire.js';
 
 const FRAME_BYTES = 1 << 20; // what piled up travels in frames of about this size
 const TIMEOUT_MAX_MS = 600000;
+const REVOKED = [codes.DENIED, codes.SESSION_UNKNOWN]; // a revoked key does not see its principal's sessions either
 
 /**
  * @typedef {object} Request
@@ -266,6 +267,7 @@ export class Core {
       call.request.push(reply);
       return;
     }
+    if (REVOKED.includes(reply.code) && this.nodes.followKey(link, call)) return;
     link.flight.delete(reply.id);
     call.link = undefined;
     if (call.request.link) this.settle(call, undefined, reply);
@@ -330,7 +332,7 @@ export class Core {
 
   /** Another node leads, or has the group. @param {Call} call @param {Reply} reply @param {Link} link */
   #redirect(call, reply, link) {
-    const leader = reply.leader ? this.nodes.add(reply.leader) : undefined;
+    const leader = this.nodes.named(reply);
     this.nodes.redirected(call.group, reply, link);
     if (!leader && reply.code === codes.UNKNOWN_GROUP && ++call.attempts > 2 * this.nodes.links.size) {
       this.#finish(call, reply); // no node knows it
