@@ -39,6 +39,16 @@ static void s_take_line (dtkv_audit_t *audit, const uint8_t *line, size_t bytes)
     uint64_t index;
     // Numbers are of 64 bits without a sign, which jansson reads as others only.
     const size_t flags = JSON_REJECT_DUPLICATES | JSON_DECODE_INT_AS_REAL;
+    // An administrative entry has the line of its act before its own.
+    size_t first = (size_t) ((const uint8_t *) memchr (line, '\n', bytes) - line) + 1;
+    if (first < bytes) {
+        json_t *act = json_loadb ((const char *) line, first, flags, NULL);
+        dt_assert (json_is_string (json_object_get (act, "act")));
+        dt_assert (json_number_value (json_object_get (act, "entry")) == (double) audit->known);
+        json_decref (act);
+        line += first;
+        bytes -= first;
+    }
     json_t *object = json_loadb ((const char *) line, bytes, flags, NULL);
     dt_assert (json_is_array (json_object_get (object, "paths")));
     json_decref (object);
