@@ -26,13 +26,12 @@ struct rules_board {
     rules_board_options_t options;
     pthread_mutex_t lock;
     atomic_uint_least64_t editions; // Counts editions that are in force or remove the rules.
-    rules_edition_t *latest;        // NULL: nothing is known.
+    rules_edition_t *latest;        // NULL: nothing is known, so the board is not sure.
     atomic_int knowledge;           // A net_rules_t. It only grows.
     bool has_recalled;              // The node's file was read, or found missing.
     bool has_remembered;            // The file had an edition.
     bool has_caught_up;             // Some group has, though perhaps not the one with the rules.
     bool is_confirmed;              // By a group or by another node; implies NET_RULES_SURE.
-    bool vouches;                   // Other nodes may rely on `latest`; implies NET_RULES_SURE.
     s_group_t *groups;              // owned, ascending by id
     uint32_t groups_count;
     rules_board_fn *news;
@@ -223,7 +222,6 @@ static bool s_confirm (rules_board_t *self)
 {
     bool is_news = !self->is_confirmed;
     self->is_confirmed = true;
-    self->vouches = true;
     atomic_store (&self->knowledge, NET_RULES_SURE);
     return is_news;
 }
@@ -286,29 +284,39 @@ static void s_caught_up (void *argument, uint32_t group_id, uint64_t applied)
     s_unlock (self, awaited && s_confirm (self));
 }
 
-// Nobody can be asked. A node that goes by what it has is no worse off than one that was cut off
-// while it ran. A node that joined and has never been told anything has nothing to go by.
-static bool s_go_by_memory (void *argument, uint32_t default_group, bool has_entries)
+// Nobody has answered. A node that goes by what it has is no worse off than one that was cut off
+// while it ran. A node with an empty disk has nothing to go by, even if it is a founder: the others
+// may have begun without it, or it may have lost its data.
+static bool s_go_by_memory (void *argument, const net_memory_t *memory)
 {
     rules_board_t *self = argument;
     pthread_mutex_lock (&self->lock);
     dt_assert (self->has_recalled);
     // A copy in a group that is still catching up may be as old as the group.
-    bool remembers = self->has_remembered || self->has_caught_up || has_entries;
-    bool goes = remembers || self->options.is_founder;
+    bool remembers = self->has_remembered || self->has_caught_up || memory->has_entries;
+    bool goes = remembers || (self->options.is_founder && memory->is_alone);
     if (goes) {
         atomic_store (&self->knowledge, NET_RULES_SURE);
+    } else if (self->options.is_founder && !self->is_confirmed) {
+        atomic_store (&self->knowledge, NET_RULES_RECALLED); // so that it can say why it waits
     }
-    // A founder with an empty disk may have lost its data, so others must not rely on it.
-    if (remembers && !self->latest) {
-        s_replace (self, rules_edition_of_none (default_group, 0));
+    if (goes && !self->latest) {
+        s_replace (self, rules_edition_of_none (memory->default_group, 0));
     }
-    self->vouches = self->vouches || remembers;
     s_unlock (self, goes);
     return goes;
 }
 
 // --- other nodes and the disk --------------------------------------------------------------------
+
+static uint32_t s_source (void *argument)
+{
+    rules_board_t *self = argument;
+    pthread_mutex_lock (&self->lock);
+    uint32_t group_id = s_version (self).group;
+    pthread_mutex_unlock (&self->lock);
+    return group_id;
+}
 
 static void s_write_version (void *argument, dt_buffer_t *out)
 {
@@ -327,7 +335,8 @@ static void s_write_record (void *argument, const uint8_t *unless, size_t bytes,
         return;
     }
     pthread_mutex_lock (&self->lock);
-    if (self->vouches && rules_version_outranks (&self->latest->version, &other)) {
+    if (atomic_load (&self->knowledge) == NET_RULES_SURE &&
+        rules_version_outranks (&self->latest->version, &other)) {
         rules_edition_write_record (self->latest, out);
     }
     pthread_mutex_unlock (&self->lock);
@@ -439,6 +448,7 @@ net_guard_t rules_board_guard (rules_board_t *self)
         .awaits = s_awaits,
         .caught_up = s_caught_up,
         .go_by_memory = s_go_by_memory,
+        .source = s_source,
         .tell = s_tell,
         .hear = s_hear,
         .write_version = s_write_version,

@@ -25,6 +25,8 @@ typedef struct {
     int64_t ask_near_ns; // When the nodes that have a link to this one are asked next.
     int64_t ask_hubs_ns; // When the hubs are asked next.
     int64_t replayed_ns; // When all groups were seen to have replayed their logs; 0: not yet.
+    int64_t answered_ns; // When a hub answered last.
+    int64_t warn_ns;     // The log does not say again before this time that none does.
     int64_t save_ns;     // When the file is looked at next; FIBER_FOREVER: it is up to date.
     dt_buffer_t saved;   // The record that the file holds.
     bool is_recalled;    // The file was read.

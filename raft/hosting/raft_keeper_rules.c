@@ -1,10 +1,12 @@
 // How a keeper sees to it that its node knows the access rules (transport/net/net_guard.h).
 //
 // Each message that says what a node hosts carries a question: empty while the node is not sure of
-// the rules, else the version that it has. A node that is sure answers if it has something better.
+// the rules, else the version that it has. The answer is empty unless the other node is sure and
+// has something better.
 // Questions are repeated, because messages get lost and because a hub has no link on which it could
 // push news to a node that shares no group with it.
 
+#include <inttypes.h>
 #include <string.h>
 
 #include "base/dt_assert.h"
@@ -19,6 +21,8 @@
 #define ASK_HUBS_NS   MS (500)   // So that a change holds everywhere within a second.
 #define ASK_NEAR_NS   MS (2000)  // These nodes push their news, so this only repairs a loss.
 #define WARN_NS       MS (10000) // Then the log says that the node still waits.
+#define UNANSWERED_NS MS (10000) // Then the log says that the rules may be outdated.
+#define WARN_AGAIN_NS MS (600000)
 #define SAVE_AGAIN_NS MS (10000)
 
 enum {
@@ -139,7 +143,8 @@ static void s_answer (raft_keeper_t *self, uint32_t node_id, const msgpack_slice
     peer_message_t *message = raft_keeper_message (node_id, RAFT_KEEPER_ANSWERS);
     message->is_answer = true;
     guard->write_record (guard->argument, question->data, question->bytes, &message->head);
-    s_send (self, message);
+    // Even an empty answer tells the other node that it would hear of a change.
+    actor_answer (self->actor, self->peers, &message->message);
 }
 
 void raft_keeper_hear_rules (raft_keeper_t *self, const peer_message_t *told)
@@ -154,10 +159,36 @@ void raft_keeper_hear_rules (raft_keeper_t *self, const peer_message_t *told)
     if (told->kind == RAFT_KEEPER_TELLS_RULES) {
         guard->hear (guard->argument, told->data, told->bytes);
     } else if (told->kind == RAFT_KEEPER_ANSWERS) {
+        const raft_config_t *hubs = raft_keeper_hubs (self);
+        if (hubs && raft_config_is_member (hubs, told->node_id)) {
+            self->rules.answered_ns = fiber_now_ns ();
+        }
         guard->hear_record (guard->argument, told->data, told->bytes);
     } else if (told->kind == RAFT_KEEPER_TELLS_HOSTED &&
                raft_hosts_question (told->data, told->bytes, &question)) {
         s_answer (self, told->node_id, &question);
+    }
+}
+
+// A node that does not host the group where the rules are made depends on its hubs, which may all
+// have been replaced.
+static void s_warn_if_unanswered (raft_keeper_t *self, int64_t now_ns)
+{
+    raft_keeper_rules_t *rules = &self->rules;
+    const net_guard_t *guard = s_guard (self);
+    int failure;
+    if (rules->answered_ns == 0 ||
+        raft_node_group_state (self->node, guard->source (guard->argument), &failure) !=
+            RAFT_NODE_GROUP_CLOSED) {
+        rules->answered_ns = now_ns;
+    }
+    if (now_ns - rules->answered_ns >= UNANSWERED_NS && now_ns >= rules->warn_ns) {
+        rules->warn_ns = now_ns + WARN_AGAIN_NS;
+        dt_log_warn (self->env, actor_name (self->actor),
+                     "no node of the setting `members` has answered for %" PRId64
+                     " s, so this node may not learn of new or changed access rules. Name a node "
+                     "there that runs, can be reached, and has version 0.3.0 or later",
+                     (now_ns - rules->answered_ns) / MS (1000));
     }
 }
 
@@ -179,6 +210,9 @@ static int64_t s_ask_if_due (raft_keeper_t *self, int64_t now_ns)
     }
     if (now_ns >= rules->ask_hubs_ns) {
         raft_keeper_tell_hubs (self);
+        if (is_sure && rules->is_recalled) {
+            s_warn_if_unanswered (self, now_ns);
+        }
         rules->ask_hubs_ns = now_ns + (is_sure ? ASK_HUBS_NS : ASK_UNSURE_NS);
     }
     return s_earlier (rules->ask_near_ns, rules->ask_hubs_ns);
@@ -219,8 +253,12 @@ static void s_stop_waiting_if_due (raft_keeper_t *self, int64_t now_ns)
         return;
     }
     uint32_t default_group = self->options->default_group;
-    default_group = default_group ? default_group : DEFAULT_GROUP;
-    if (guard->go_by_memory (guard->argument, default_group, replay.has_entries)) {
+    const net_memory_t memory = {
+        .default_group = default_group ? default_group : DEFAULT_GROUP,
+        .has_entries = replay.has_entries,
+        .is_alone = grace_ns == 0,
+    };
+    if (guard->go_by_memory (guard->argument, &memory)) {
         if (grace_ns > 0) {
             dt_log_info (self->env, actor_name (self->actor),
                          "no other node has confirmed the access rules; until one does, this node "
@@ -229,8 +267,9 @@ static void s_stop_waiting_if_due (raft_keeper_t *self, int64_t now_ns)
     } else if (!rules->has_warned && now_ns - self->begun_ns >= WARN_NS) {
         rules->has_warned = true;
         dt_log_warn (self->env, actor_name (self->actor),
-                     "no node has told this one whether there are access rules, so it serves only "
-                     "its admin socket. Check that a node in the setting `members` runs, can be "
+                     "no node has told this one whether there are access rules, so it serves "
+                     "clients only through its admin socket. Check that a node in the setting "
+                     "`members` runs, can be "
                      "reached, and has version 0.3.0 or later");
     }
 }

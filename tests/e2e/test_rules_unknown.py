@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import shutil
 import time
 
 import lib
@@ -96,9 +97,10 @@ def test_a_node_without_groups_asks_its_members_though_it_is_among_them(workspac
 
 def test_founders_without_groups_do_not_wait_for_rules(workspace: lib.Workspace) -> None:
     """With this election time, waiting for them would take a minute."""
-    cluster = lib.Cluster(workspace, 2, groups="none", election_time="20s")
+    cluster = lib.Cluster(workspace, 2, spare=1, groups="none", election_time="20s")
     for node in cluster.nodes.values():
         node.start(wait=False)
+    cluster.join(3)
     for node in cluster.nodes.values():
         node.ctl("--timeout", "30s", "node", "settings")
 
@@ -121,6 +123,21 @@ def test_a_node_that_joins_and_is_told_nothing_serves_only_its_admin_socket(work
     until(lambda: exit_code(guarded, nobody, 2, "node", "settings") == DENIED, "the node is told")
 
 
+def test_a_founder_with_an_empty_disk_is_operated_by_no_stranger(workspace: lib.Workspace) -> None:
+    guarded = Guarded(workspace, 3, election_time="300ms")
+    nobody, node = stranger(guarded), guarded.cluster.nodes[3]
+    for each in guarded.cluster.nodes.values():
+        each.stop()
+    shutil.rmtree(node.data_dir)
+    for _ in range(2):
+        node.start(wait=False)
+        until(lambda: exit_code(guarded, nobody, 3, "status") == 0, "the node says how it is")
+        time.sleep(1.5)  # longer than a node that remembers something waits for others
+        ran = guarded.ask(nobody, "--timeout", "1s", "node", "set", "slow-request", "777ms", node=3, code=None)
+        check(ran.code != 0 and "access rules" in ran.err, f"{ran.code}: {ran.err}")
+        node.stop()
+
+
 def test_a_node_that_restarts_alone_goes_by_the_rules_it_had(workspace: lib.Workspace) -> None:
     guarded = Guarded(workspace, spare=1, election_time="150ms")
     node = start_joiner(guarded, "none")
@@ -132,6 +149,7 @@ def test_a_node_that_restarts_alone_goes_by_the_rules_it_had(workspace: lib.Work
     node.restart()
     check(reads(guarded, alice) and not reads(guarded, nobody), "only Alice reads")
     check_equal(exit_code(guarded, alice, 2, "node", "settings"), DENIED)
+    node.wait_log("no node of the setting `members` has answered")
     # A damaged file opens nothing: the group has a copy of older rules.
     node.stop()
     with open(remembered, "r+b") as file:

@@ -15,6 +15,8 @@ enum { ALICE = 0xaa };
 static const rules_board_options_t s_founder = {.first_group = 1, .is_founder = true};
 static const rules_board_options_t s_joiner = {.is_new = true};
 
+static const net_memory_t s_unanswered = {.default_group = 1};
+
 static kv_fixture_t s_source; // group 1
 static kv_fixture_t s_other;  // group 5
 static rules_board_t *s_board;
@@ -236,12 +238,12 @@ END_TEST
 START_TEST (a_node_that_joins_waits_until_it_has_something_to_go_by)
 {
     const net_guard_t guard = s_restart (&s_joiner, false);
-    ck_assert (!guard.go_by_memory (s_board, 1, false));
+    ck_assert (!guard.go_by_memory (s_board, &s_unanswered));
     guard.hear_record (s_board, (const uint8_t *) "nonsense", 8);
     ck_assert (guard.awaits (s_board, 5));
     guard.caught_up (s_board, 5, 9);
     ck_assert_int_eq (guard.knowledge (s_board), NET_RULES_UNKNOWN); // Hubs may know better.
-    ck_assert (guard.go_by_memory (s_board, 1, false));
+    ck_assert (guard.go_by_memory (s_board, &s_unanswered));
     ck_assert_int_eq (guard.knowledge (s_board), NET_RULES_SURE);
 }
 END_TEST
@@ -254,7 +256,7 @@ START_TEST (remembered_rules_hold_but_are_not_sure)
     ck_assert (!s_vouches ());
     ck_assert (guard.awaits (s_board, 1));
     ck_assert (!rules_board_lacks (s_board, 1, false, &s_other.body)); // It has yet to replay them.
-    ck_assert (guard.go_by_memory (s_board, 1, false));
+    ck_assert (guard.go_by_memory (s_board, &s_unanswered));
     ck_assert_int_eq (guard.knowledge (s_board), NET_RULES_SURE);
     ck_assert (s_vouches ());
     ck_assert_int_eq (s_judge (0, PROTOCOL_RIGHT_OPERATE), DT_ERR_DENIED);
@@ -271,13 +273,16 @@ START_TEST (rules_that_were_removed_while_the_node_was_down_do_not_come_back)
 }
 END_TEST
 
-START_TEST (a_founder_with_an_empty_disk_vouches_for_nothing)
+START_TEST (a_founder_with_an_empty_disk_waits_for_the_others)
 {
     const net_guard_t guard = s_restart (
         &(rules_board_options_t){.first_group = 1, .is_founder = true, .is_new = true}, false);
     ck_assert_int_eq (guard.knowledge (s_board), NET_RULES_RECALLED);
-    ck_assert (guard.go_by_memory (s_board, 1, false));
+    ck_assert (!guard.go_by_memory (s_board, &s_unanswered));
+    ck_assert_int_eq (guard.knowledge (s_board), NET_RULES_RECALLED);
     ck_assert (!s_vouches ());
+    ck_assert (guard.go_by_memory (s_board, &(net_memory_t){.default_group = 1, .is_alone = true}));
+    ck_assert (s_vouches ());
 }
 END_TEST
 
@@ -346,7 +351,7 @@ int main (void)
     tcase_add_test (tcase, a_node_that_joins_waits_until_it_has_something_to_go_by);
     tcase_add_test (tcase, remembered_rules_hold_but_are_not_sure);
     tcase_add_test (tcase, rules_that_were_removed_while_the_node_was_down_do_not_come_back);
-    tcase_add_test (tcase, a_founder_with_an_empty_disk_vouches_for_nothing);
+    tcase_add_test (tcase, a_founder_with_an_empty_disk_waits_for_the_others);
     tcase_add_test (tcase, a_copy_guards_the_node_until_the_local_administrator_removes_it);
     tcase_add_test (tcase, versions_rank_by_index_then_by_how_they_are_known);
     suite_add_tcase (suite, tcase);

@@ -18,6 +18,13 @@ typedef enum {
     NET_RULES_SURE,     // Everybody is served as the rules say.
 } net_rules_t;
 
+// What a node has found when no other has answered it.
+typedef struct {
+    uint32_t default_group; // Where rules would be made.
+    bool has_entries;       // The log of some group was not empty.
+    bool is_alone;          // No other node could know more.
+} net_memory_t;
+
 typedef struct {
     void *argument; // of all of them
     // May he (transport_message_t.who) send such a request? 0, or a DT_ERR_* with a text in *why.
@@ -35,17 +42,19 @@ typedef struct {
     // applied all that was committed when the node started.
     bool (*awaits) (void *argument, uint32_t group_id);
     void (*caught_up) (void *argument, uint32_t group_id, uint64_t applied);
-    // Nobody can be asked, and all groups have replayed their logs. has_entries: some log was not
-    // empty. Returns false if the guard has nothing to go by.
-    bool (*go_by_memory) (void *argument, uint32_t default_group, bool has_entries);
+    // Nobody has answered, and all groups have replayed their logs. Returns false if the guard has
+    // nothing to go by.
+    bool (*go_by_memory) (void *argument, const net_memory_t *memory);
 
+    // The group where the rules are made, or would be; 0: not known.
+    uint32_t (*source) (void *argument);
     // New rules for other nodes (nothing: none), and what one has told. They make nobody sure.
     void (*tell) (void *argument, dt_buffer_t *rules);
     void (*hear) (void *argument, const uint8_t *rules, size_t bytes);
     // Append a few bytes that name what the guard has.
     void (*write_version) (void *argument, dt_buffer_t *version);
     // Append a record of what the guard has, for the disk or another node. Nothing is appended if
-    // the guard cannot vouch for it, or if it is no news beside `version` (no bytes: nothing).
+    // the guard is not sure, or if it is no news beside `version` (no bytes: nothing).
     void (*write_record) (void *argument, const uint8_t *version, size_t bytes,
                           dt_buffer_t *record);
     // Another node has answered with a record, which makes the guard sure.
