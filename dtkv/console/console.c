@@ -185,7 +185,9 @@ static void s_answer (void *argument, const http_request_t *request, http_answer
     http_answer_header (answer, "X-Content-Type-Options", "nosniff");
     http_answer_header (answer, "Cross-Origin-Resource-Policy", "same-origin");
     http_answer_header (answer, "Referrer-Policy", "no-referrer");
-    if (why) {
+    if (request->malformed) {
+        console_refuse (&call, 400, DT_INVALID, "%s", request->malformed);
+    } else if (why) {
         console_refuse (&call, 403, DT_DENIED, "%s", why);
     } else if (page) {
         s_answer_page (&call);

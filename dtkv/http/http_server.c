@@ -217,6 +217,9 @@ static enum MHD_Result s_answer (http_server_t *self, struct MHD_Connection *con
 {
     http_answer_t answer = {.status = 500};
     self->options.handler (self->options.argument, request, &answer);
+    if (request->malformed) { // The line may have said where the request ends.
+        http_answer_header (&answer, "Connection", "close");
+    }
     return s_send (self, connection, &answer);
 }
 
@@ -233,12 +236,34 @@ static const char *s_skip_host (const char *target)
     return target;
 }
 
+// Note a header line that the library has accepted although RFC 9112 (sections 2.2 and 5) does not.
+static enum MHD_Result s_check_header (void *argument, enum MHD_ValueKind kind, const char *name,
+                                       const char *value)
+{
+    static const char token[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789"
+                                "!#$%&'*+-.^_`|~";
+    http_request_t *request = argument;
+    (void) kind;
+    // libmicrohttpd 0.9.75 appends a continuation line to a copy of the name, not to the value. The
+    // result may be a valid name ("If-None-Match*"), but the copy lies after the value in memory.
+    if (value && (uintptr_t) value < (uintptr_t) name) {
+        request->malformed = "a header continues on the next line; write each header on one line";
+    } else if (!*name || name[strspn (name, token)]) {
+        request->malformed = "a header name contains a space, a tab or another character that is "
+                             "not allowed; write \"Name: value\" with nothing before the colon";
+    } else if (value && strchr (value, '\r')) {
+        request->malformed = "a header value contains a carriage return; end each line with CR LF";
+    }
+    return request->malformed ? MHD_NO : MHD_YES;
+}
+
 static http_request_t *s_begin (struct MHD_Connection *connection, const char *method,
                                 const char *target)
 {
     http_request_t *request = dt_zalloc (1, sizeof *request);
     *request = (http_request_t){
         .method = method, .target = s_skip_host (target), .connection = connection};
+    (void) MHD_get_connection_values (connection, MHD_HEADER_KIND, s_check_header, request);
     return request;
 }
 

@@ -21,6 +21,9 @@ typedef struct {
     int refused;      // 413: the body was too long; 503: there were too many at the same time; then
                       // only some of it is there. 0: it is whole
     void *connection; // for the calls below
+    // What is wrong with a header line, or NULL. Such a line may have been a condition, so a handler
+    // that writes must refuse the request. The connection is closed after the answer.
+    const char *malformed;
 } http_request_t;
 
 // The value of a header's first line; NULL: it was not sent.

@@ -6,6 +6,7 @@ import http.client
 import json
 import os
 import re
+import socket
 import threading
 import urllib.parse
 from typing import Any, Dict, Iterator, List, NamedTuple, Optional, Tuple
@@ -233,6 +234,30 @@ def test_a_write_with_a_header_that_cannot_be_honoured_is_refused(workspace: lib
     check_equal(http_.ask_lines("PUT", "/v1/keys/k", "Content-Encoding: identity", "Content-Encoding: gzip"), 415)
     check_equal(http_.ask("PUT", "/v1/keys/k", b"1\r\nx\r\n0\r\n\r\n", {"Transfer-Encoding": "chunked", "transfer-encoding": "gzip"}).status, 400)
     check_equal(http_.get("/v1/keys/k", Range="bytes=0-0").body, b"old")
+
+
+def test_a_malformed_header_line_is_refused(workspace: lib.Workspace) -> None:
+    http_ = console(workspace)
+    http_.put("/v1/keys/k", b"old")
+    host, port = http_.address.split(":")
+
+    def status(method: str, lines: str) -> int:
+        with socket.create_connection((host, int(port)), lib.WAIT_S) as peer:
+            peer.sendall(f"{method} /v1/keys/k HTTP/1.1\r\n{lines}\r\nHost: {http_.address}\r\nContent-Length: 3\r\n\r\nnew".encode())
+            answer = http.client.HTTPResponse(peer)
+            answer.begin()
+            check(answer.status != 400 or answer.will_close, f"the connection is closed after {lines!r}")
+            return answer.status
+
+    for method in ("PUT", "DELETE"):
+        for lines in ('If-Match : "1"', 'If-Match\t: "1"', ' If-Match: "1"', 'If Match: "1"', 'If-Match\u00a0: "1"',
+                      '"If-Match": "1"', 'X: y\rIf-Match: "1"', "Content-Length : 0"):
+            check_equal(status(method, lines), 400, f"{method} with {lines!r}")
+        # Newer versions of libmicrohttpd join folded lines correctly, and the condition then fails.
+        for lines in ('If-Match:\r\n "1"', "If-None-Match:\r\n *", "If-None-Match:\r\n\t*", 'If-Match: "1",\r\n "0"'):
+            check(status(method, lines) in (400, 412), f"{method} with {lines!r}")
+    check_equal(http_.get("/v1/keys/k").body, b"old")
+    check_equal(status("PUT", "X_y.z~1:\t a b \r\nEmpty:\r\nCookie: a=b; c"), 204)
 
 
 def test_flags_are_read_by_their_values(workspace: lib.Workspace) -> None:
