@@ -4,6 +4,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -119,6 +120,38 @@ bool dtctl_process_came_from_nohup (pid_t pid)
     bool came = dtctl_process_is_nohup (variable);
     free (variable);
     return came;
+}
+
+// The name of a process does not tell: a shell that runs a script has the name of the script.
+static bool s_is_shell (pid_t pid)
+{
+    static const char *const shells[] = {"sh",  "bash",  "dash", "ash",    "zsh",
+                                         "ksh", "ksh93", "mksh", "busybox"};
+    char path[32];
+    char program[PATH_MAX] = "";
+    snprintf (path, sizeof path, "/proc/%ld/exe", (long) pid);
+    const char *slash =
+        readlink (path, program, sizeof program - 1) > 0 ? strrchr (program, '/') : NULL;
+    for (size_t i = 0; slash && i < sizeof shells / sizeof *shells; i++) {
+        if (strcmp (slash + 1, shells[i]) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool dtctl_process_is_waiting_shell (pid_t pid, uint64_t *switches)
+{
+    static const char prefix[] = "voluntary_ctxt_switches:";
+    // The kernel function in which it sleeps. zsh, and the `wait` of dash, sleep until SIGCHLD comes.
+    char *place = s_is_shell (pid) ? s_record (pid, "wchan", '\n', "") : NULL;
+    bool waits = place && (strstr (place, "do_wait") || strstr (place, "sigsuspend"));
+    char *line = waits ? s_record (pid, "status", '\n', prefix) : NULL;
+    waits = line != NULL;
+    *switches = waits ? strtoull (line + strlen (prefix), NULL, 10) : 0;
+    free (line);
+    free (place);
+    return waits;
 }
 
 void dtctl_family_select (dtctl_family_t *self, pid_t ancestor)

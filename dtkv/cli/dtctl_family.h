@@ -41,6 +41,11 @@ bool dtctl_process_is_nohup (const char *program);
 // SIGHUP, this stays visible when a server installs its own handler. dash leaves no such trace.
 bool dtctl_process_came_from_nohup (pid_t pid);
 
+// Is a process a shell that is asleep until one of its children ends? Then *switches is its number of
+// context switches: if two calls give the same number, the shell has not run between them. False also
+// if the kernel does not say.
+bool dtctl_process_is_waiting_shell (pid_t pid, uint64_t *switches);
+
 // Is a process just being started by another (vfork, which waits until the new program runs)?
 bool dtctl_family_is_starting (const dtctl_family_t *self, const dtctl_process_t *process);
 

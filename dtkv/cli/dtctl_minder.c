@@ -52,6 +52,7 @@ typedef struct {
     bool said;            // that others work on
     int quiet;            // looks in a row that found nobody to wait for
     bool under_nohup;     // dtctl or the command ignores SIGHUP, so every process inherits that
+    uint64_t shells;      // a checksum of the waiting shells at the last look; 0: there were none
     dtctl_family_t told;  // who was left when the command had ended, and was asked to end
 } s_minder_t;
 
@@ -143,7 +144,7 @@ static void s_mind_lease (s_minder_t *self)
 
 static void s_say_who (s_minder_t *self, const dtctl_process_t *process, const char *what)
 {
-    char text[256];
+    char text[512];
     snprintf (text, sizeof text,
               "the command has ended, but %s (process %ld), which it started, %s", process->name,
               (long) process->pid, what);
@@ -168,6 +169,39 @@ static bool s_is_daemon (const s_minder_t *self, const dtctl_process_t *process,
            dtctl_process_came_from_nohup (process->pid);
 }
 
+// Are all workers shells that only wait for daemons, like the subshell of `cd /srv && nohup server &`?
+// A look at the family can miss a short-lived child of a shell's loop. So the shells must also have
+// slept since the previous look: then they started nothing while the family was read.
+static bool s_only_shells_wait (s_minder_t *self, const dtctl_family_t *family, size_t workers)
+{
+    uint64_t before = self->shells;
+    uint64_t sum = 0;
+    self->shells = 0;
+    if (workers == 0 || workers == family->count) {
+        return false;
+    }
+    for (size_t i = 0; i < workers; i++) {
+        uint64_t switches;
+        if (!dtctl_process_is_waiting_shell (family->items[i].pid, &switches)) {
+            return false;
+        }
+        sum += ((uint64_t) family->items[i].pid << 32) + switches;
+    }
+    self->shells = sum;
+    return sum == before;
+}
+
+// The worker to name as the reason for waiting: not a shell that only waits for another worker.
+static const dtctl_process_t *s_culprit (const dtctl_family_t *family, size_t workers)
+{
+    size_t i = 0;
+    uint64_t switches;
+    while (i + 1 < workers && dtctl_process_is_waiting_shell (family->items[i].pid, &switches)) {
+        i++;
+    }
+    return &family->items[i];
+}
+
 // The command has ended by itself: is there anybody to wait for? Daemons stand behind the others.
 static bool s_has_left (s_minder_t *self, dtctl_family_t *family, size_t *workers)
 {
@@ -184,6 +218,9 @@ static bool s_has_left (s_minder_t *self, dtctl_family_t *family, size_t *worker
             family->items[i] = family->items[*workers];
             family->items[(*workers)++] = process;
         }
+    }
+    if (s_only_shells_wait (self, family, *workers)) {
+        *workers = 0;
     }
     // One look may miss a process whose parent ended meanwhile.
     self->quiet = *workers > 0 ? 0 : self->quiet + 1;
@@ -208,10 +245,13 @@ static bool s_mind_rest (s_minder_t *self)
         }
     } else if (workers > 0 && !self->said && s_now_ns () - self->ended_ns > S_PATIENCE_MS * S_MS) {
         self->said = true;
-        s_say_who (self, &family.items[0],
-                   self->has_lease ? "is still running: the lock is held until that ends. Start "
-                                     "a server with setsid to let it run without the lock"
-                                   : "works on although it was asked to end");
+        s_say_who (self, s_culprit (&family, workers),
+                   self->has_lease
+                       ? "is still running: the lock is held until that ends. To run "
+                         "without the lock, this process itself must be detached. Detach a "
+                         "pipeline or a list of commands as a whole: "
+                         "setsid sh -c 'server | logger' &"
+                       : "works on although it was asked to end");
     }
     for (size_t i = 0; !going && self->has_lease && i < family.count; i++) {
         s_say_who (self, &family.items[i], "stays as a daemon, without the lock");

@@ -18,6 +18,7 @@
 // has a session of its own (setsid, ssh-agent) or was started with nohup. nohup leaves two traces:
 // SIGHUP is ignored, which means nothing if dtctl or the command ignores it too, and some shells
 // name it in the environment. A process that shows neither trace keeps the lock.
+// A shell that only waits for daemons (`cd /srv && nohup server &`) counts as a daemon itself.
 //
 // Without a lease nothing has to end in time, and only the command is waited for, unless somebody
 // wants it to end: then all that it started is asked, too, also when dtctl is gone.

@@ -6,6 +6,7 @@
 #include <poll.h>
 #include <sched.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
@@ -227,6 +228,11 @@ static const struct {
     {"bash -c '\"$@\" &' bash nohup " S_SERVER_WITH_HANDLER, false},
     {"bash -c '\"$@\" &' bash nohup " S_SERVER, true},
     {"setsid " S_SERVER " &", true},
+    // A shell stays as the server's parent.
+    {"bash -c 'cd / && nohup \"$@\" &' bash " S_SERVER, false},
+    {"bash -c 'cd / && setsid \"$@\" &' bash " S_SERVER, true},
+    {"bash -c 'start () { nohup \"$@\"; }; start \"$@\" &' bash " S_SERVER, false},
+    {"sh -c '(nohup \"$@\" & wait); :' sh " S_SERVER " &", false},
 };
 
 // Have this process be as `nohup dtctl` is when bash has started it, or as it is without nohup.
@@ -247,6 +253,30 @@ START_TEST (a_server_that_detached_is_not_waited_for_and_stays)
     ck_assert (!end.lost);
     ck_assert (!s_all_gone (0));
     ck_assert_int_eq (kill ((pid_t) atol (text), SIGKILL), 0);
+}
+END_TEST
+
+// Work of a subshell beside its server: a program, a loop of short programs, and built-in commands.
+static const char *const s_work[] = {
+    "sleep 1",
+    "end=$(($(date +%s) + 2)); while [ $(date +%s) -lt $end ]; do /bin/true; done",
+    "read -t 1 <> <(:)",
+};
+
+START_TEST (a_subshell_that_works_beside_its_server_is_waited_for)
+{
+    char script[256];
+    char text[32] = "";
+    snprintf (script, sizeof script,
+              "bash -c '(nohup sleep 60 > /dev/null 2>&1 & server=$!; %s; echo $server >&9) &'",
+              s_work[_i]);
+    s_set_nohup (false);
+    dtctl_minder_t minder = s_start (script, 60 * S_SECOND);
+    ck_assert (!s_await_end (&minder).lost);
+    bool was_done = poll (&(struct pollfd){s_alive[0], POLLIN, 0}, 1, 0) == 1;
+    ck_assert_int_gt (read (s_alive[0], text, sizeof text - 1), 0);
+    ck_assert_int_eq (kill ((pid_t) atol (text), SIGKILL), 0);
+    ck_assert (was_done);
 }
 END_TEST
 
@@ -450,6 +480,8 @@ int main (void)
     tcase_add_test (tcase, a_daemon_stays_when_the_command_has_ended);
     tcase_add_loop_test (tcase, a_server_that_detached_is_not_waited_for_and_stays, 0,
                          sizeof s_servers / sizeof s_servers[0]);
+    tcase_add_loop_test (tcase, a_subshell_that_works_beside_its_server_is_waited_for, 0,
+                         sizeof s_work / sizeof s_work[0]);
     tcase_add_loop_test (tcase, a_job_that_only_inherited_nohup_is_waited_for, 0, 2);
     tcase_add_test (tcase, who_asks_dtctl_to_end_means_the_command_and_what_it_left);
     tcase_add_test (tcase, a_signal_is_passed_on_as_it_is);
