@@ -123,6 +123,7 @@ static int s_take_choice (dtctl_t *self, const char *flag, const char *const *wo
 static int s_take_guards (dtctl_t *self)
 {
     const char *text = dtctl_args_value (&self->args, "guard");
+    dtctl_fail_set_guard (text);
     while (text && *text) {
         dt_guard_t guard;
         if (self->guard_count == DTCTL_GUARDS_MAX) {

@@ -115,7 +115,11 @@ int dtctl_exit_of (int code, dt_outcome_t outcome);
 // request was not accepted. Returns the exit code.
 int dtctl_fail (const char *action, dt_bytes_t path, int code, const dt_result_t *result);
 
-// The same, and free the result.
+// Give dtctl_fail the value of --guard, to name it when a guard may be why a write failed. The text
+// is copied. NULL or empty: writes have no guard.
+void dtctl_fail_set_guard (const char *text);
+
+// The same as dtctl_fail, and free the result.
 int dtctl_fail_free (const char *action, dt_bytes_t path, int code, dt_result_t **result_p);
 
 // Say so if a path just created, or that nothing is at, is one name written as a path of elsewhere,
@@ -251,7 +255,6 @@ void dtctl_show_change (dtctl_t *self, const char *mark, const char *action, dt_
 // standard error; result NULL: nobody answered. Without the flag both do nothing.
 int64_t dtctl_trace_begin (const dtctl_t *self, dt_call_options_t *options);
 void dtctl_trace_end (const char *what, int64_t began_us, const dt_result_t *result);
-
 
 // session ls: the group's sessions and what they own.
 int dtctl_session_list (dtctl_t *self);

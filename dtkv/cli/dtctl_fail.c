@@ -216,6 +216,26 @@ void dtctl_note_slashes (dt_bytes_t path)
     dt_buffer_deinit (&text);
 }
 
+static char s_guard[256]; // cut off if it is longer
+
+void dtctl_fail_set_guard (const char *text)
+{
+    (void) snprintf (s_guard, sizeof s_guard, "%s", text ? text : "");
+}
+
+// A guard usually comes from the environment, so the user may not know that there is one.
+static void s_hint_guard (dt_buffer_t *text, int code)
+{
+    if (*s_guard && (code == DT_FENCED || code == DT_SPANS_GROUPS)) {
+        dt_buffer_printf (text,
+                          "; writes are guarded by the lock %s (DTCTL_GUARD or --guard), %s; to "
+                          "write without the guard, unset DTCTL_GUARD or give --guard ''",
+                          s_guard,
+                          code == DT_FENCED ? "and are refused once that grant has ended"
+                                            : "which must be in the same group as the keys");
+    }
+}
+
 int dtctl_fail (const char *action, dt_bytes_t path, int code, const dt_result_t *result)
 {
     dt_outcome_t outcome = result ? result->outcome : DT_OUTCOME_NOT_DONE;
@@ -244,6 +264,7 @@ int dtctl_fail (const char *action, dt_bytes_t path, int code, const dt_result_t
     if (remedy) {
         dt_buffer_printf (&text, "; %s", remedy);
     }
+    s_hint_guard (&text, code);
     if (code == DT_NOT_FOUND && path.bytes && memchr (path.data, '\\', path.bytes)) {
         dt_buffer_printf (&text, "; if ls showed it so, the shell makes it of $'%.*s'",
                           (int) path.bytes, (const char *) path.data);

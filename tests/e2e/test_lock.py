@@ -72,10 +72,38 @@ def test_what_dtctl_writes_under_a_lock_is_refused_once_it_has_passed_on(workspa
     late = {**os.environ, "DTCTL_GUARD": guard}
     for write in (["put", "k", "2"], ["rm", "k"], ["txn", "put k 2"], ["incr", "k"], ["mv", "k", "l"],
                   ["cas", "k", "--value", "1", "2"], ["mkdir", "d"]):
-        node.ctl(*write, env=late, code=4)
+        said = node.ctl(*write, env=late, code=4).err
+        check(f"guarded by the lock {guard} (DTCTL_GUARD" in said, said)
     check_equal(node.ctl("get", "k", env=late).out, b"1", "value")
     node.ctl("put", "k", "2", "--guard", "", env=late)
     node.ctl("put", "k", "2", "--guard", "jobs.lock", code=2)
+
+
+def test_a_guard_in_another_group_is_named_as_the_cause(workspace):
+    node = workspace.node()
+    node.ctl("group", "add", "2")
+    node.ctl("mount", "far", "2")
+    put = [workspace.program("dtctl"), "-e", node.endpoint, "put", "far.k", "1"]
+    said = node.ctl("lock", "jobs.lock", "-p", "--", *put, code=4).err
+    check("different groups" in said and "guarded by the lock jobs.lock=" in said, said)
+    node.ctl("lock", "jobs.lock", "--", "env", "-u", "DTCTL_GUARD", *put)
+    said = node.ctl("mv", "far.k", "k", code=4).err
+    check("guard" not in said, said)
+
+
+def test_a_pipeline_is_detached_as_the_message_advises(workspace):
+    node = workspace.node()
+    pids = os.path.join(workspace.path, "half")
+    process = node.ctl_start("lock", "jobs.lock", "-p", "--", "bash", "-c",
+                             f"cd / && setsid sh -c 'echo $$ > {pids}; exec sleep 60' | cat &")
+    [server] = started(pids, 1)
+    said = process.stderr.readline().decode()
+    os.kill(server, signal.SIGKILL)
+    check("but cat (process" in said and "setsid sh -c 'server | logger' &" in said, said)
+    check_equal(process.wait(20), 0, "exit code")
+    pids = os.path.join(workspace.path, "whole")
+    node.ctl("lock", "jobs.lock", "--", "bash", "-c", f"setsid sh -c 'echo $$ > {pids}; sleep 60 | cat' &> /dev/null &", wait_s=30)
+    os.killpg(started(pids, 1)[0], signal.SIGKILL)
 
 
 def test_shared_ones_and_semaphores_hold_together(workspace):
