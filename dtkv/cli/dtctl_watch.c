@@ -15,9 +15,11 @@
 #include "dtkv/cli/dtctl_child.h"
 #include "dtkv/cli/dtctl_path.h"
 #include "dtkv/cli/dtctl_range.h"
+#include "dtkv/client/dt_client_mount.h"
 
 enum {
     S_LOOK_MS = 200,               // at signals
+    S_MOUNTS_MS = 2000,            // for the list of mount points, which only serves a note
     S_WINDOW_BYTES = 64 * 1024,    // so that --latest leaves out what a slow command missed
     S_VALUE_BYTES_MAX = 64 * 1024, // of a value in a command's environment
 };
@@ -42,6 +44,7 @@ typedef struct {
     bool together;       // it runs once for all that has piled up
     uint64_t piled;      // changes it was not run for
     dt_buffer_t value;   // of the last of them
+    bool noted;          // the mount points below the path
     uint64_t done_index; // what was dealt with, command included, reaches up to here
 } s_run_t;
 
@@ -227,6 +230,40 @@ static int s_fail_gap (const dt_watch_event_t *event)
     return DTCTL_EXIT_GAP;
 }
 
+// Whether a path below the watched one is in a child that --prefix selects.
+static bool s_is_selected (const s_run_t *self, dt_bytes_t below)
+{
+    dt_bytes_t prefix = self->names.range.from;
+    return !self->names.given || prefix.bytes == 0 ||
+           (below.bytes >= prefix.bytes && memcmp (below.data, prefix.data, prefix.bytes) == 0);
+}
+
+// Name the mount points whose subtrees the watch does not cover. The watch does not depend on this
+// list: a user who may not list the path gets no note.
+static void s_note_mounts (s_run_t *self)
+{
+    if (self->noted || self->options.depth != DT_WATCH_SUBTREE) {
+        return;
+    }
+    self->noted = true;
+    dt_bytes_t path = self->options.path;
+    dt_call_options_t options = dtctl_call_options (self->ctl, DT_RECURSIVE | DT_MOUNTS_ONLY);
+    options.timeout_ms = S_MOUNTS_MS;
+    dt_list_t *list = dt_list_open (self->ctl->client, path, 0, &options);
+    dt_list_item_t item;
+    uint32_t group;
+    while (dt_list_next (list, &item) == DT_SUCCESS) {
+        if (dt_node_group (&item.node, &group) && s_is_selected (self, item.name)) {
+            dtctl_complain ("note: %.*s%s%.*s is a mount point of group %" PRIu32
+                            ": this watch reports nothing behind it; watch it separately",
+                            (int) path.bytes, path.bytes ? (const char *) path.data : "",
+                            path.bytes ? "." : "", (int) item.name.bytes,
+                            (const char *) item.name.data, group);
+        }
+    }
+    dt_list_close (&list);
+}
+
 static int s_take_event (s_run_t *self, const dt_watch_event_t *event)
 {
     switch (event->kind) {
@@ -251,6 +288,7 @@ static int s_take_event (s_run_t *self, const dt_watch_event_t *event)
         return dtctl_fail_right ("watch", self->options.path, event->code,
                                  self->options.filters & DT_WATCH_KEYS_ONLY ? "list" : "watch");
     case DT_WATCH_READY:
+        s_note_mounts (self);
         break;
     }
     return 0;

@@ -52,6 +52,22 @@ def test_the_state_comes_first_and_its_end_is_marked(workspace):
     check_equal(node.ctl("watch", "none", "-i", "-n", "0").lines[1].split()[1], "state-end")
 
 
+def test_mount_points_that_a_watch_does_not_cover_are_named(workspace):
+    node = workspace.node()
+    node.ctl("group", "add", "2")
+    node.ctl("mount", "-p", "app.deep.far", "2")
+    node.ctl("put", "app.deep.far.k", "1")
+    for words in (["app"], ["."], ["app.deep"], ["app", "--prefix", "de"]):
+        ran = node.ctl("watch", *words, "-i", "-n", "0")
+        check_equal(ran.err.count("note: app.deep.far is a mount point of group 2"), 1, f"{words}: {ran.err}")
+        check("far.k" not in ran.text, ran.text)
+    for words in (["app.deep.far"], ["app.deep.far.k"], ["none"], ["app", "--prefix", "x"], ["app", "--depth", "children"]):
+        check_equal(node.ctl("watch", *words, "-i", "-n", "0").err, "", str(words))
+    check("far.k" in node.ctl("watch", "app.deep.far", "-i", "-n", "0").text, "a watch of the mount point covers it")
+    watch = node.ctl_start("watch", "app")
+    check(b"app.deep.far is a mount point" in watch.stderr.readline(), "the note comes before any change")
+
+
 def test_every_change_comes_once_over_kill_9(workspace):
     node = workspace.node()
     start = index_of(node)
