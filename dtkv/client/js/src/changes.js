@@ -2,7 +2,7 @@
 
 import { onAbort, until } from './abort.js';
 import { ends, node } from './operations.js';
-import { checkOptions } from './options.js';
+import { signalOfWait } from './options.js';
 import { Watch } from './watch.js';
 
 /** @import { Client } from './client.js' */
@@ -64,10 +64,10 @@ export class Changes {
   }
 
   /** Resolves when a node serves it: later changes are told. @param {{ signal?: AbortSignal }} [options] */
-  async ready(options = {}) {
-    checkOptions('ready', options, ['signal']);
-    options.signal?.throwIfAborted();
-    while (!this.#watch.served && !this.#watch.over) await this.#more(options.signal);
+  async ready(options) {
+    const signal = signalOfWait('ready', options);
+    signal?.throwIfAborted();
+    while (!this.#watch.served && !this.#watch.over) await this.#more(signal);
     this.#check();
   }
 
@@ -81,13 +81,13 @@ export class Changes {
    * @param {{ signal?: AbortSignal }} [options]
    * @returns {Promise<IteratorResult<Change<any>, undefined>>}
    */
-  async next(options = {}) {
-    checkOptions('next', options, ['signal']);
+  async next(options) {
+    const signal = signalOfWait('next', options);
     while (!this.#watch.over) {
-      options.signal?.throwIfAborted();
+      signal?.throwIfAborted();
       const event = this.#client.enter(() => this.#watch.take());
       if (event) return { done: false, value: change(event, this.#encoding) };
-      if (!this.#watch.over) await this.#more(options.signal);
+      if (!this.#watch.over) await this.#more(signal);
     }
     this.#check();
     return { done: true, value: undefined };

@@ -3,7 +3,7 @@
 import { Buffer } from 'node:buffer';
 import { decode } from '@msgpack/msgpack';
 import { DongtingError, codes } from './errors.js';
-import { checkObject, checkOptions, isWhole, know } from './options.js';
+import { checkObject, checkOptions, isWhole, know, unlessIndex } from './options.js';
 import { encode, exact, toBytes, toText } from './wire.js';
 
 /** @import { Options, Value, Path, Condition, Expected, Range } from '../index.js' */
@@ -191,6 +191,7 @@ export function put(path, bytes, options = {}) {
 
 /** @param {Path} path @param {Options} options */
 export function mkdir(path, options = {}) {
+  options = unlessIndex(options);
   const { ttl, owned, sequential } = options;
   const at = text(path);
   const temporary = ttl !== undefined || owned;
@@ -206,6 +207,7 @@ export function mkdir(path, options = {}) {
 
 /** @param {Path} path @param {Options} options */
 export function remove(path, options = {}) {
+  options = unlessIndex(options);
   const at = text(path);
   return {
     number: 70,
@@ -249,6 +251,7 @@ export function move(from, to, options = {}) {
 
 /** @param {Path} path @param {Options} options */
 export function get(path, options = {}) {
+  options = unlessIndex(options);
   const at = text(path);
   return {
     number: 5,
@@ -263,6 +266,7 @@ export function get(path, options = {}) {
 
 /** @param {Path} path @param {Options} options */
 export function stat(path, options = {}) {
+  options = unlessIndex(options);
   const at = text(path);
   return {
     number: 5,
@@ -331,6 +335,7 @@ export function compareAndSet(path, expected, bytes, options = {}) {
 
 /** @param {Path[]} paths @param {Options} options */
 export function getMany(paths, options = {}) {
+  options = unlessIndex(options);
   const all = paths.map(text);
   return {
     number: 73,
@@ -348,6 +353,7 @@ export function getMany(paths, options = {}) {
 
 /** @param {Iterable<[Path, Value]> | Record<string, Value>} entries @param {Options} options */
 export function putMany(entries, options = {}) {
+  options = unlessIndex(options);
   const pairs = Symbol.iterator in entries ? [...entries] : Object.entries(entries);
   const paths = pairs.map(([path]) => text(path));
   const items = pairs.map(([, bytes], i) => [paths[i], data(bytes)]);
@@ -363,6 +369,7 @@ export function putMany(entries, options = {}) {
 
 /** @param {Path[]} paths @param {Options} options */
 export function removeMany(paths, options = {}) {
+  options = unlessIndex(options);
   const all = paths.map(text);
   return {
     number: 75,
@@ -425,6 +432,7 @@ function checkBranches(branches) {
  * @param {Options} options
  */
 export function transaction(branches, options = {}) {
+  options = unlessIndex(options);
   checkBranches(branches);
   if (options.parents !== undefined && !options.parents) throw new TypeError('give "parents" to the operations of a transaction');
   const { if: questions = [], then = [], else: otherwise = [] } = branches;
@@ -457,6 +465,7 @@ export function transaction(branches, options = {}) {
  * @param {Uint8Array} [after] the page before, as it said
  */
 export function list(path, options = {}, after = undefined) {
+  if (Number.isInteger(options)) [options, after] = [{}, undefined]; // the index and the array of map
   const { values = true, meta, count, mounts, range, reverse, at: past, limit: most } = options;
   const limit = most === Infinity ? undefined : most;
   if (meta && !values) throw new TypeError('options "meta" and "values: false" contradict each other');
@@ -515,6 +524,7 @@ export function getAt(path, index, options = {}) {
 
 /** @param {number} index @param {Options} options */
 export function forget(index, options = {}) {
+  options = unlessIndex(options);
   flags('forget', options);
   return { number: 116, body: [whole(index, 'an index')], paths: [], write: true, read: done };
 }
@@ -529,18 +539,21 @@ export function openSession(number, ttl, options = {}) {
 
 /** No write, in that it may be sent again. @param {bigint} id @param {Options} options */
 export function keepSession(id, options = {}) {
+  options = unlessIndex(options);
   flags('keepSession', options);
   return { number: 92, body: [id], paths: [], write: false, read: () => undefined };
 }
 
 /** @param {bigint} id @param {Options} options */
 export function closeSession(id, options = {}) {
+  options = unlessIndex(options);
   flags('closeSession', options);
   return { number: 91, body: [id], paths: [], write: true, plain: true, read: done };
 }
 
 /** A session with a page of its paths. @param {bigint} id @param {Options} options @param {Uint8Array} [after] */
 export function sessionInfo(id, options = {}, after = undefined) {
+  if (Number.isInteger(options)) [options, after] = [{}, undefined]; // the index and the array of map
   flags('sessionInfo', options);
   return {
     number: 115,

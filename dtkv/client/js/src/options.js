@@ -98,6 +98,33 @@ export function checkOptions(call, options, names) {
 }
 
 /**
+ * The options of a store's method that has one argument before them. As the callback of map or forEach, the method
+ * gets an index and the array there, which are not options. A number alone stays an error: it may be meant as a timeout.
+ * @param {IArguments} given all arguments of the method @returns {any}
+ */
+export function optionsAfterOne(given) {
+  const options = given[1];
+  return options === undefined || (typeof options === 'number' && given[2]?.[options] === given[0]) ? {} : options;
+}
+
+/**
+ * The same for an operation of a transaction. It has no timeout, so the index alone is enough, as Array.from passes it.
+ * @template T @param {T} options @returns {T}
+ */
+export const unlessIndex = (options) => (Number.isInteger(options) ? /** @type {T} */ ({}) : options);
+
+/**
+ * The signal for a wait on a watch. Callers of an iterator's next, and of a callback of then, may pass any value, so
+ * only an argument that tries to limit the wait is read as options.
+ * @param {string} call @param {any} given @returns {AbortSignal | undefined}
+ */
+export function signalOfWait(call, given) {
+  if (!['signal', 'timeout', 'aborted'].some((name) => name in Object(given))) return undefined;
+  checkOptions(call, given, ['signal']);
+  return given.signal;
+}
+
+/**
  * Checks the options that belong to the request, and returns the others, which belong to its operation.
  * @param {any} options
  */

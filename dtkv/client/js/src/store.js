@@ -8,7 +8,7 @@ import { DongtingError, codes } from './errors.js';
 import { keyOfFile, keyOfText } from './key_source.js';
 import { acquire, contender } from './lock.js';
 import * as op from './operations.js';
-import { checkOptions, guardsOf, ownOptions } from './options.js';
+import { checkOptions, guardsOf, optionsAfterOne, ownOptions } from './options.js';
 import { encode, toText } from './wire.js';
 
 /** @import { ConnectOptions, ListOptions, LockOptions, Options, Path, Store as Interface } from '../index.js' */
@@ -102,8 +102,8 @@ export class Store extends EventEmitter {
   }
 
   /** @type {Interface<any>['get']} */
-  get(path, options) {
-    return this.#run((own) => op.get(path, own), options);
+  get(path) {
+    return this.#run((own) => op.get(path, own), optionsAfterOne(arguments));
   }
 
   /** @type {Interface<any>['getAt']} */
@@ -112,13 +112,13 @@ export class Store extends EventEmitter {
   }
 
   /** @type {Interface<any>['getMany']} */
-  getMany(paths, options) {
-    return this.#run((own) => op.getMany(paths, own), options);
+  getMany(paths) {
+    return this.#run((own) => op.getMany(paths, own), optionsAfterOne(arguments));
   }
 
   /** @type {Interface<any>['stat']} */
-  stat(path, options) {
-    return this.#run((own) => op.stat(path, own), options);
+  stat(path) {
+    return this.#run((own) => op.stat(path, own), optionsAfterOne(arguments));
   }
 
   /** What the group that has a directory says of it, page by page. @param {Path} path @param {Parameters<typeof op.list>[1] & {}} options */
@@ -147,7 +147,8 @@ export class Store extends EventEmitter {
   }
 
   /** @type {Interface<any>['list']} */
-  async *list(path, options = {}) {
+  async *list(path) {
+    const options = optionsAfterOne(arguments);
     checkOptions('list', ownOptions(options), [...LISTING, 'limit']);
     let { limit: left = Infinity } = options;
     if (left === 0) return;
@@ -158,7 +159,8 @@ export class Store extends EventEmitter {
   }
 
   /** @type {Interface<any>['count']} */
-  async count(path, options = {}) {
+  async count(path) {
+    const options = optionsAfterOne(arguments);
     checkOptions('count', ownOptions(options), LISTING);
     return (await this.#run((own) => op.list(path, { ...own, count: true }), options)).count;
   }
@@ -180,23 +182,23 @@ export class Store extends EventEmitter {
   }
 
   /** @type {Interface<any>['putMany']} */
-  putMany(entries, options) {
-    return this.#run((own) => op.putMany(entries, own), options);
+  putMany(entries) {
+    return this.#run((own) => op.putMany(entries, own), optionsAfterOne(arguments));
   }
 
   /** @type {Interface<any>['mkdir']} */
-  mkdir(path, options) {
-    return this.#run((own) => op.mkdir(path, own), options);
+  mkdir(path) {
+    return this.#run((own) => op.mkdir(path, own), optionsAfterOne(arguments));
   }
 
   /** @type {Interface<any>['remove']} */
-  remove(path, options) {
-    return this.#run((own) => op.remove(path, own), options);
+  remove(path) {
+    return this.#run((own) => op.remove(path, own), optionsAfterOne(arguments));
   }
 
   /** @type {Interface<any>['removeMany']} */
-  removeMany(paths, options) {
-    return this.#run((own) => op.removeMany(paths, own), options);
+  removeMany(paths) {
+    return this.#run((own) => op.removeMany(paths, own), optionsAfterOne(arguments));
   }
 
   /** @type {Interface<any>['removeRange']} */
@@ -225,13 +227,13 @@ export class Store extends EventEmitter {
   }
 
   /** @type {Interface<any>['transaction']} */
-  transaction(branches, options) {
-    return this.#run((own) => op.transaction(/** @type {any} */ (branches), own), options);
+  transaction(branches) {
+    return this.#run((own) => op.transaction(/** @type {any} */ (branches), own), optionsAfterOne(arguments));
   }
 
   /** @type {Interface<any>['forget']} */
-  forget(index, options) {
-    return this.#run((own) => op.forget(index, own), options);
+  forget(index) {
+    return this.#run((own) => op.forget(index, own), optionsAfterOne(arguments));
   }
 
   /** @type {Interface<any>['openSession']} */
@@ -240,17 +242,18 @@ export class Store extends EventEmitter {
   }
 
   /** @type {Interface<any>['keepSession']} */
-  keepSession(id, options) {
-    return this.#run((own) => op.keepSession(id, own), options);
+  keepSession(id) {
+    return this.#run((own) => op.keepSession(id, own), optionsAfterOne(arguments));
   }
 
   /** @type {Interface<any>['closeSession']} */
-  closeSession(id, options) {
-    return this.#run((own) => op.closeSession(id, own), options);
+  closeSession(id) {
+    return this.#run((own) => op.closeSession(id, own), optionsAfterOne(arguments));
   }
 
   /** @type {Interface<any>['sessionInfo']} */
-  async sessionInfo(id, options) {
+  async sessionInfo(id) {
+    const options = optionsAfterOne(arguments);
     let page = await this.#run((own) => op.sessionInfo(id, own), options);
     const { ttl, left, paths } = page;
     while (page.next) {
@@ -277,7 +280,8 @@ export class Store extends EventEmitter {
   }
 
   /** @type {Interface<any>['watch']} */
-  watch(path, options = {}) {
+  watch(path) {
+    const options = optionsAfterOne(arguments);
     checkOptions('watch', options, ['depth', 'range', 'initial', 'after', 'previous', 'values', 'encoding', 'signal']);
     return new Changes(this.#client, op.text(path), { ...options, encoding: options.encoding === undefined ? this.#encoding : options.encoding });
   }
@@ -297,17 +301,20 @@ export class Store extends EventEmitter {
   }
 
   /** @type {Interface<any>['lock']} */
-  async lock(path, options = {}) {
+  async lock(path) {
+    const options = optionsAfterOne(arguments);
     return /** @type {any} */ (await this.#lock(path, true, options));
   }
 
   /** @type {Interface<any>['tryLock']} */
-  async tryLock(path, options = {}) {
+  async tryLock(path) {
+    const options = optionsAfterOne(arguments);
     return this.#lock(path, false, options);
   }
 
   /** @type {Interface<any>['lead']} */
-  async *lead(path, options) {
+  async *lead(path) {
+    const options = optionsAfterOne(arguments);
     for (;;) {
       const lock = await this.lock(path, options);
       try {
@@ -319,7 +326,8 @@ export class Store extends EventEmitter {
   }
 
   /** @type {Interface<any>['holders']} */
-  async holders(path, options = {}) {
+  async holders(path) {
+    const options = optionsAfterOne(arguments);
     checkOptions('holders', ownOptions(options), []);
     const { encoding = this.#encoding } = options;
     const holders = [];
@@ -348,6 +356,7 @@ export function address(endpoint) {
 
 /** @param {string | string[] | undefined} endpoints @param {ConnectOptions} options */
 export async function connect(endpoints, options = {}) {
+  options = optionsAfterOne(arguments);
   checkOptions('connect', options, ['key', 'keyFile', 'encoding', 'group', 'timeout', 'ttl', 'signal']);
   const { timeout = 10000, ttl = 10000, signal } = options;
   signal?.throwIfAborted();

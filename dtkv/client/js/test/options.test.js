@@ -42,6 +42,39 @@ test('every call refuses unknown names, wrong types and options that are not an 
   }
 });
 
+test('an operation may be the callback of map or Array.from', () => {
+  const firsts = { get: 'k', stat: 'k', remove: 'k', mkdir: 'k', list: 'k', getMany: ['k'], removeMany: ['k'], putMany: { k: 'v' }, transaction: { then } };
+  for (const [name, first] of Object.entries(firsts)) {
+    const { body } = op[name](first);
+    for (const made of [[first, first].map(op[name]), Array.from([first, first], op[name])]) {
+      assert.deepEqual(made.map((/** @type {any} */ each) => each.body), [body, body], name);
+    }
+  }
+});
+
+test('a call with one argument may be the callback of map or forEach', async () => {
+  const waitsForEver = ['watch', 'lock', 'lead'];
+  const closed = /** @type {any} */ (new Store([], { timeout: 1, ttl: 1000 }, undefined));
+  await closed.close();
+  for (const [name, [first]] of Object.entries(calls).filter(([, before]) => before.length === 1)) {
+    const asked = waitsForEver.includes(name) ? closed : store;
+    const outcome = (/** @type {any} */ result) => (Symbol.asyncIterator in result ? result.next() : result).catch((/** @type {any} */ error) => error.code);
+    const direct = await outcome(asked[name](first));
+    assert.ok(direct, name);
+    assert.deepEqual(await Promise.all([first, first].map(asked[name], asked).map(outcome)), [direct, direct], name);
+  }
+  await assert.rejects(Promise.all(['no address'].map(/** @type {any} */ (connect))), /HOST:PORT/);
+});
+
+test('a wait on a watch ignores what then passes, but not a limit that it cannot honour', async () => {
+  const watch = store.watch('k');
+  watch.close();
+  for (const name of ['ready', 'next']) {
+    for (const result of [{ index: 1, created: true }, 'v', false, null]) await Promise.resolve(result).then(watch[name].bind(watch));
+    for (const limit of [{ timeout: 5 }, { signal: 5 }, AbortSignal.abort()]) await assert.rejects(watch[name](limit), TypeError);
+  }
+});
+
 test('every call follows a signal that is aborted already', async () => {
   const signal = AbortSignal.abort(new Error('never mind'));
   for (const name in calls) await assert.rejects(call(name, { signal }), /never mind/, name);
