@@ -5,21 +5,12 @@
 /* global document -- in functions that run in the page */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { createRequire } from 'node:module';
 import { createInterface } from 'node:readline';
+import { launch } from './chromium.js';
 
-const { chromium } = createRequire(new URL('../../dtkv/client/js/package.json', import.meta.url))('playwright-core');
-
-const PATIENCE_MS = 60000; // for a busy machine
 const [program, ...addresses] = process.argv.slice(2);
 
-const browser = await chromium.launch({
-  executablePath: program,
-  chromiumSandbox: process.getuid?.() !== 0, // as root it does not start with it
-  args: ['--disable-gpu', '--disable-quic', '--no-first-run', '--disable-background-networking', '--disable-component-update', '--disable-sync'],
-});
-const context = await browser.newContext({ viewport: { width: 1100, height: 700 } });
-context.setDefaultTimeout(PATIENCE_MS);
+const { browser, context } = await launch(program);
 const page = await context.newPage();
 const errors = [];
 page.on('pageerror', (error) => errors.push(error.message));

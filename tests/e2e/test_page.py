@@ -8,6 +8,7 @@ import subprocess
 
 import lib
 from lib import check, check_equal
+from test_access import Guarded
 
 SCRIPT = os.path.join(lib.ROOT, "tests/console/browser.js")
 KEYS = 100000
@@ -20,7 +21,8 @@ def fill(cluster: lib.Cluster) -> None:
     cluster.ctl("batch", "-p", "-", stdin=lines.encode(), timeout="60s")
 
 
-def test_the_page_shows_a_cluster_and_edits_its_keys(workspace: lib.Workspace) -> None:
+def find_chromium() -> str:
+    """The browser's program, once the package that drives it is installed."""
     chromium = shutil.which("chromium")
     if chromium is None:
         raise lib.Skipped("there is no Chromium")
@@ -28,6 +30,20 @@ def test_the_page_shows_a_cluster_and_edits_its_keys(workspace: lib.Workspace) -
     if prepared.code == lib.SKIPPED:
         raise lib.Skipped(prepared.err.strip().splitlines()[-1])
     check_equal(prepared.code, 0, prepared.err)
+    return chromium
+
+
+def test_every_address_asks_for_the_key_file(workspace: lib.Workspace) -> None:
+    chromium = find_chromium()
+    guarded = Guarded(workspace, console="tcp://127.0.0.1:*")
+    guarded.admin("put", "-p", "app.db", "db1")
+    key = guarded.add("alice", "read app", "list app", "watch app")
+    address = guarded.cluster.nodes[1].wait_log(r"console at (http://\S+/)").group(1)
+    lib.run(["node", os.path.join(lib.ROOT, "tests/console/login.js"), chromium, address, key], wait_s=180)
+
+
+def test_the_page_shows_a_cluster_and_edits_its_keys(workspace: lib.Workspace) -> None:
+    chromium = find_chromium()
     cluster = lib.Cluster(workspace, console="tcp://127.0.0.1:*").start()
     fill(cluster)
     if cluster.leader() != 1:

@@ -14,6 +14,8 @@ export class Refusal extends Error {
 }
 
 export const key = {
+  /** Called when the node wants a client key, whichever request found that out. @type {(refusal: Refusal) => void} */
+  needed: () => {},
   known: () => sessionStorage.getItem(KEY) !== null,
   forget: () => sessionStorage.removeItem(KEY),
   /** Keep a client's key file until the tab is closed. @param {File} file */
@@ -46,7 +48,9 @@ export async function ask(method, path, { body, headers, signal } = {}) {
     throw new Refusal(0, { error: 'AWAY', text: 'This node does not answer. Open the page of another one.' });
   }
   if (!answer.ok) {
-    throw new Refusal(answer.status, await answer.json().catch(() => ({})));
+    const refusal = new Refusal(answer.status, await answer.json().catch(() => ({})));
+    if (answer.status === 401 && !signal?.aborted) key.needed(refusal);
+    throw refusal;
   }
   return answer;
 }

@@ -1,6 +1,6 @@
 // Which view an address means, and who one is.
 
-import { Refusal, key } from './api.js';
+import { key } from './api.js';
 import { showChanges } from './changes.js';
 import { showCluster } from './cluster.js';
 import { h } from './dom.js';
@@ -58,8 +58,7 @@ async function show() {
   try {
     content = await draw(path, signal);
   } catch (error) {
-    const refused = error instanceof Refusal && error.status === 401;
-    content = refused ? askForKey() : h('div', {}, h('p.error', { role: 'alert' }, /** @type {Error} */ (error).message),
+    content = h('div', {}, h('p.error', { role: 'alert' }, /** @type {Error} */ (error).message),
       h('button', { type: 'button', onclick: show }, 'Try again'));
   }
   if (signal.aborted) return;
@@ -68,6 +67,14 @@ async function show() {
 }
 
 nav.append(...Object.entries(VIEWS).map(([view, [title]]) => h('a', { href: `#/${view}${view === 'keys' ? '/' : ''}` }, title)));
+key.needed = (refusal) => {
+  // Keep what the user may be editing. The request that failed shows its own error.
+  if (!main.hasAttribute('aria-busy') && document.querySelector('textarea')) return;
+  stop.abort(); // The view that asked is not shown, or ends.
+  main.replaceChildren(askForKey());
+  if (key.known()) main.append(h('p.error', { role: 'alert' }, refusal.message));
+  main.removeAttribute('aria-busy');
+};
 who.addEventListener('click', () => {
   key.forget();
   show();

@@ -36,6 +36,7 @@ export async function showKeys(path, signal) {
   const panel = h('section.value', { 'aria-label': 'Key' });
 
   function fill() {
+    if (signal.aborted) return;
     let ended = false;
     const stop = new AbortController();
     signal.addEventListener('abort', () => stop.abort());

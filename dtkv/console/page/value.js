@@ -54,7 +54,7 @@ export async function showValue(panel, path, signal) {
       node = null;
       const gone = error instanceof Refusal && error.status === 404;
       panel.replaceChildren(h('p.empty', { role: 'alert' }, gone ? 'This key is not there.' : /** @type {Error} */ (error).message),
-        gone && h('button', { type: 'button', onclick: past }, 'What was here before'));
+        ...(gone ? [h('button', { type: 'button', onclick: past }, 'What was here before')] : []));
       return;
     }
     if (node.value === undefined) location.replace(`#/keys/${path}/`); // a directory
