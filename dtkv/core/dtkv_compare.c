@@ -53,8 +53,8 @@ dtkv_compare_t dtkv_compare_read (msgpack_cursor_t *cursor)
     left -= 2;
     if (left > 0) {
         left--;
-        if (self.kind <= DTKV_IF_ABSENT) { // an operand that says nothing
-            msgpack_cursor_skip (cursor, ITEM_DEPTH);
+        if (self.kind <= DTKV_IF_ABSENT) { // These kinds take no operand.
+            self.unknown = s_skip (cursor, 1, ITEM_DEPTH);
         } else if (self.kind >= DTKV_IF_COMPARE) {
             s_read_comparison (&self, cursor);
         } else if (self.kind == DTKV_IF_VALUE) {

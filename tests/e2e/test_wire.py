@@ -67,6 +67,7 @@ def requests_with(extra, stream, session):
         (74, [[[b"k", b"v", extra], [b"l", b"v"]]]), (76, [b"k", 0, b"v", b"w", 0, extra]), (88, [b"n", 1, 0, extra]),
         (87, [b"l", b"m", 0, extra]), (70, [b"m", 0, extra]), (80, [b"t", b"v", 600000, 0, extra]), (82, [b"t", 600000, extra]),
         (89, [[[0, b"k", None, extra]], [[6, put]]]), (89, [[[8, b"k", [0, 3, 0, extra]]], [[6, put]]]),
+        (89, [[[0, b"k", extra]], [[6, put]]]), (89, [[], [[89, msgpack.packb([[[1, b"k", extra]], [[6, put]]])]]]),
         (89, [[], [[6, put, extra]]]), (89, [[], [[6, put + [extra]]]]), (89, [[], [[6, put]], None, 0, extra]),
         (89, [[], [[89, msgpack.packb([[], [[6, put + [extra]]]])]]]),
         (90, [600000, extra]), (92, [session, extra]), (108, [b"", None, None, 0, 0, 0, 0, extra]),
@@ -92,6 +93,17 @@ def test_unknown_elements_are_ignored_unless_checking_is_strict(workspace):
         token = ask(83, [b"lock", 0, 0], {2: session}).body[0]
         for body in ([[[b"lock", token, "note"]], 6, [b"k", b"v"]], [[[b"lock", token]], 6, [b"k", b"v", 0, "note"]]):
             check_equal((ask(94, body, header=STRICT).code, ask(94, body).code), (15, 3), f"guarded {body}")
+
+
+def test_a_number_switches_strict_checking_on_or_off(workspace):
+    with sockets() as make:
+        ask = Asker(make(zmq.DEALER, workspace.node().endpoint))
+        codes = [ask(5, [b"", 0, "note"], header=header).code for header in ({4: 1}, {"strict": 1}, {4: 0}, {4: False})]
+        check_equal(codes, [15, 15, 0, 0])
+        said = ask(89, [[[0, b"k", "nope"]], []], header={4: 1}).extras[3]
+        check("takes no `operand`" in said, said)
+        for nothing in (None, 0):
+            check_equal(ask(89, [[[0, b"k", nothing]], []], header=STRICT).code, 0, f"operand {nothing}")
 
 
 def test_places_that_the_first_release_ignored_take_other_types(workspace):

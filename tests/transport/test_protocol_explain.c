@@ -47,7 +47,8 @@ static const case_t s_bodies[] = {
      "`expected` is a text or bytes"},
     {PROTOCOL_COMPARE_AND_SET, HEX ("\x94\xa1p\x00\xc0\xc0"), NULL},
     {PROTOCOL_TRANSACTION, HEX ("\x92\x91\x93\x04\xa1p\x05\x90"), "`operand` is a number"},
-    {PROTOCOL_TRANSACTION, HEX ("\x92\x91\x93\x00\xa1p\x05\x90"), NULL}, // "exists" needs none
+    {PROTOCOL_TRANSACTION, HEX ("\x92\x91\x93\x00\xa1p\x05\x90"), "a condition of kind 0 or 1"},
+    {PROTOCOL_TRANSACTION, HEX ("\x92\x91\x93\x00\xa1p\xc0\x90"), NULL},
     {PROTOCOL_TRANSACTION, HEX ("\x92\x90\x91\x92\x06\x92\xa1p\x05"), "`value` is a number"},
     {PROTOCOL_TRANSACTION, HEX ("\x92\x90\x91\x92\x06\x80"), "`body` is a map and not an array"},
     {PROTOCOL_GUARDED, HEX ("\x93\x91\x92\xa1l\xc3\x06\x90"), "`token` is true or false"},

@@ -293,8 +293,11 @@ static bool s_body (s_reader_t *self, const char *word)
 static bool s_operand (s_reader_t *self, const char *word, const s_term_t *term)
 {
     enum { EXISTS, ABSENT, VALUE = 4, COMPARE = 8, ALL_COMPARE };
-    if (self->last == EXISTS || self->last == ABSENT) { // whatever stands there is not looked at
-        msgpack_cursor_skip (&self->cursor, MSGPACK_DEPTH_MAX);
+    if (self->last == EXISTS || self->last == ABSENT) {
+        if (msgpack_cursor_take_unknown (&self->cursor, MSGPACK_DEPTH_MAX) && self->strict) {
+            dt_buffer_printf (self->out, "a condition of kind 0 or 1 takes no `operand`");
+            return false;
+        }
         return true;
     }
     if (self->last == COMPARE) {

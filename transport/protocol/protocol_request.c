@@ -22,6 +22,14 @@ static inline bool s_take_true (msgpack_cursor_t *cursor, unsigned depth)
     return false;
 }
 
+// The same for the key `strict`, where a number other than 0 also means true, as in C or Perl.
+static bool s_take_strict (msgpack_cursor_t *cursor)
+{
+    return msgpack_cursor_kind (cursor) == MSGPACK_KIND_UINT
+               ? msgpack_cursor_uint (cursor) != 0
+               : s_take_true (cursor, MSGPACK_REQUEST_DEPTH_MAX - 1);
+}
+
 static void s_read_header (protocol_frame_t *self)
 {
     msgpack_cursor_t *cursor = &self->cursor;
@@ -39,7 +47,7 @@ static void s_read_header (protocol_frame_t *self)
             self->session_ack = msgpack_cursor_uint (cursor);
             break;
         case PROTOCOL_HEADER_STRICT:
-            self->strict = s_take_true (cursor, MSGPACK_REQUEST_DEPTH_MAX - 1);
+            self->strict = s_take_strict (cursor);
             break;
         case MSGPACK_KEY_NO_NUMBER:
             unknown = true;
