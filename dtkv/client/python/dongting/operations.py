@@ -248,7 +248,7 @@ def page(path: Text = "", *, recursive: bool = False, values: bool = True, meta:
 
 def count(path: Text = "", *, recursive: bool = False, within: Optional[Range] = None,
           at: Optional[int] = None) -> Request[int]:
-    """How many nodes are in a directory; within and at as of list."""
+    """How many nodes are in a directory; within and at as of list. recursive does not count behind mount points."""
     key = to_path(path)
     operation, body = _listing(key, COUNT_ONLY | RECURSIVE * to_flag("recursive", recursive), within, at)
     return Request(operation, body, lambda reply: int(reply.body[2]), places=[key], reads=True)
