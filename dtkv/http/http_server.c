@@ -246,7 +246,8 @@ static enum MHD_Result s_check_header (void *argument, enum MHD_ValueKind kind, 
     (void) kind;
     // libmicrohttpd 0.9.75 appends a continuation line to a copy of the name, not to the value. The
     // result may be a valid name ("If-None-Match*"), but the copy lies after the value in memory.
-    if (value && (uintptr_t) value < (uintptr_t) name) {
+    // From version 1.0 on the library joins such lines correctly.
+    if (MHD_VERSION < 0x01000000 && value && (uintptr_t) value < (uintptr_t) name) {
         request->malformed = "a header continues on the next line; write each header on one line";
     } else if (!*name || name[strspn (name, token)]) {
         request->malformed = "a header name contains a space, a tab or another character that is "
