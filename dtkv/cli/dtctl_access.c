@@ -128,6 +128,10 @@ static int s_edit (dtctl_t *self, const char *name, bool is_role, s_edit_fn *edi
                             is_role ? "role" : "principal", name);
             rc = DTCTL_EXIT_NOT_FOUND;
         } else if (rc == 0 && !(line ? edit (&rule.text, line) : rule.version == 0)) {
+            if (edit == dtctl_rules_remove) {
+                dtctl_complain ("note: nothing was revoked: %s%s has no line '%s'",
+                                is_role ? "role " : "", name, line);
+            }
             break; // as it is wanted
         } else if (rc == 0) {
             rc = s_write (self, &rule, &again);
@@ -143,20 +147,28 @@ static int s_edit (dtctl_t *self, const char *name, bool is_role, s_edit_fn *edi
 
 // --- keys ----------------------------------------------------------------------------------------
 
-// The line for a public key: as text, or in a file of any kind.
+// The line for the public key in a file of any kind.
+static int s_key_line_of_file (const char *path, char *line, size_t bytes)
+{
+    key_file_t file;
+    key_file_complaint_t why;
+    char text[CURVE_KEY_TEXT_BYTES];
+    if (key_file_load (&file, path, KEY_FILE_UNKNOWN, &why) != 0) {
+        dtctl_complain ("%s", why.text);
+        return DTCTL_EXIT_USAGE;
+    }
+    (void) snprintf (line, bytes, "key %s", curve_key_text (&file.own.pairs[0].public_key, text));
+    key_file_wipe (&file);
+    return 0;
+}
+
+// The line for a public key that is given as text or as a file.
 static int s_key_line (const char *from, char *line, size_t bytes)
 {
     curve_key_t key;
     char text[CURVE_KEY_TEXT_BYTES];
-    if (curve_key_read (&key, from) != NULL) {
-        key_file_t file;
-        key_file_complaint_t why;
-        if (key_file_load (&file, from, KEY_FILE_UNKNOWN, &why) != 0) {
-            dtctl_complain ("%s", why.text);
-            return DTCTL_EXIT_USAGE;
-        }
-        key = file.own.pairs[0].public_key;
-        key_file_wipe (&file);
+    if (dtctl_key_file_is_meant (from) || curve_key_read (&key, from) != NULL) {
+        return s_key_line_of_file (from, line, bytes);
     }
     (void) snprintf (line, bytes, "key %s", curve_key_text (&key, text));
     return 0;
@@ -233,7 +245,7 @@ static int s_own_key (dtctl_t *self, const char *file, char *line, size_t bytes,
     if (access (*path, F_OK) != 0 || dtctl_args_has (&self->args, "force")) {
         rc = dtctl_key_make (self, *path);
     }
-    return rc ? rc : s_key_line (*path, line, bytes);
+    return rc ? rc : s_key_line_of_file (*path, line, bytes);
 }
 
 static int s_show (dtctl_t *self, const char *name, bool is_role);

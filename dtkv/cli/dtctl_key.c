@@ -137,7 +137,7 @@ static int s_read_cluster_file (key_file_t *file, const char *path)
 
 static int s_take_cluster (dtctl_t *self, key_file_t *file, const char *text)
 {
-    if (s_read_keys (file, text)) {
+    if (!dtctl_key_file_is_meant (text) && s_read_keys (file, text)) {
         return 0;
     }
     if (access (text, F_OK) != 0) {

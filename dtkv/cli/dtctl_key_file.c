@@ -1,5 +1,6 @@
 #include "dtkv/cli/dtctl_key_file.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,6 +20,43 @@ char *dtctl_key_file_own (void)
     size_t bytes;
     dt_buffer_printf (&path, "%s/.config/dongting/key%c", home, 0);
     return (char *) dt_buffer_detach (&path, &bytes);
+}
+
+// Keys in Z85 have slashes and dots too, so those prove nothing. But a random key nearly always has
+// other punctuation, and about twelve capitals. Fewer than one key in ten million passes for a path.
+static bool s_looks_like_path (const char *text)
+{
+    enum { CAPITALS_MAX = 7 };
+    size_t capitals = 0;
+    bool is_plain = true;
+    for (const char *at = text; *at; at++) {
+        capitals += isupper ((unsigned char) *at) != 0;
+        is_plain = is_plain && (isalnum ((unsigned char) *at) || strchr ("./-", *at));
+    }
+    const char *extension = strrchr (text, '.');
+    return (extension && (strcmp (extension, ".key") == 0 || strcmp (extension, ".pub") == 0)) ||
+           (is_plain && capitals <= CAPITALS_MAX && strpbrk (text, "./-"));
+}
+
+static bool s_is_in_a_folder (const char *text)
+{
+    enum { FOLDER_BYTES_MIN = 4 }; // a key may well begin with "/" or "./"
+    const char *slash = strrchr (text, '/');
+    if (!slash || slash - text < FOLDER_BYTES_MIN) {
+        return false;
+    }
+    struct stat status;
+    char *folder = dt_strdup (text);
+    folder[slash - text] = 0;
+    bool exists = stat (folder, &status) == 0 && S_ISDIR (status.st_mode);
+    free (folder);
+    return exists;
+}
+
+bool dtctl_key_file_is_meant (const char *text)
+{
+    struct stat status;
+    return lstat (text, &status) == 0 || s_looks_like_path (text) || s_is_in_a_folder (text);
 }
 
 int dtctl_key_file_make_folders (const char *path)

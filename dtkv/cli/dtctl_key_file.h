@@ -10,6 +10,10 @@
 // The file of the user's own key: ~/.config/dongting/key. Free it; NULL: he has no home directory.
 char *dtctl_key_file_own (void);
 
+// Whether an argument that may be a public key or a key file names a file. It does if the file
+// exists, or if it is plainly a path. Any 40 characters of a path may also be a key in Z85.
+bool dtctl_key_file_is_meant (const char *text);
+
 // Make the directories above a file, for its owner only. 0 or an errno value.
 int dtctl_key_file_make_folders (const char *path);
 

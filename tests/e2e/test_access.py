@@ -303,5 +303,34 @@ def test_rules_are_in_backups(workspace: lib.Workspace) -> None:
     node.stop()
 
 
+def test_a_path_as_long_as_a_key_is_read_as_a_file(workspace: lib.Workspace) -> None:
+    guarded = Guarded(workspace)
+    folder = os.path.dirname(workspace.directory("keys"))
+
+    def ctl(*arguments: str, code: int = 0) -> lib.Ran:
+        return lib.run([guarded.ctl, "-e", guarded.cluster.endpoints, *arguments], code=code, cwd=folder, env={**os.environ, "HOME": guarded.home})
+
+    ctl("access", "add", "carol")
+    ctl("access", "grant", "carol", "all", "a")
+    for key, cluster in (("keys/".ljust(36, "a") + ".key", "keys/".ljust(36, "b") + ".key"), ("A" * 40, "B" * 40), ("a" * 64, "b" * 64)):
+        os.link(guarded.cluster_key, os.path.join(folder, cluster))
+        ctl("key", "new", key, "--cluster", cluster)
+        ctl("access", "add", "carol", key)
+        ctl("--key", key, "put", "a", "1")
+        ctl("key", "trust", key, cluster)
+        ctl("--key", key, "put", "a", "2")
+        check_equal(ctl("access", "revoke", "carol", "key", key).err, "")
+        ctl("--key", key, "put", "a", "3", code=DENIED)
+    check("nothing was revoked: carol has no line 'key " in ctl("access", "revoke", "carol", "key", key).err, "a key that she lacks")
+    check("nothing was revoked: carol has no line 'all typo'" in ctl("access", "revoke", "carol", "all", "typo").err, "a grant that she lacks")
+    for missing in ("A" * 36 + ".key", "nowhere/".ljust(40, "a"), "keys/".ljust(40, "A")):
+        for command in (("access", "revoke", "carol", "key"), ("access", "add", "carol"), ("key", "trust", key), ("key", "new", "n", "--cluster")):
+            check(missing in ctl(*command, missing, code=2).err, f"{command} names the missing file")
+    ctl("access", "add", "carol", "/a.b/C+dEfGhIjKlMnOp-q/r:sTuVwXyZ01234.5")  # a key may have slashes and dots
+    own = "keys/".ljust(36, "c") + ".key"
+    lib.run([guarded.ctl, "-e", f"ipc://{guarded.cluster.nodes[1].data_dir}/admin.sock", "access", "init", own, "--cluster", guarded.cluster_key], cwd=folder)
+    ctl("--key", own, "put", "b", "1")
+
+
 if __name__ == "__main__":
     lib.main(globals())
