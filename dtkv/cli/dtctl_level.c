@@ -9,6 +9,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/admin/admin_node.h"
 #include "dtkv/cli/dtctl_nodes.h"
+#include "dtkv/client/dt_client_mount.h"
 #include "transport/protocol/protocol_settings.h"
 
 enum { WHY_BYTES = 512 };
@@ -27,6 +28,7 @@ typedef struct {
 // The search for all groups of the cluster.
 typedef struct {
     dtctl_nodes_t nodes; // grows as the groups name their members
+    uint32_t surveyed;   // so many of the nodes were asked for their groups
     s_group_t *groups;   // owned
     size_t groups_count;
     bool incomplete; // there may be more groups; the user was told why
@@ -107,14 +109,21 @@ static void s_learn_members (s_survey_t *self, dt_client_t *client, uint32_t gro
     free (config);
 }
 
+// The place of a group among those found; groups_count if it is not there.
+static size_t s_find_group (const s_survey_t *self, uint32_t group)
+{
+    size_t at = 0;
+    while (at < self->groups_count && self->groups[at].id != group) {
+        at++;
+    }
+    return at;
+}
+
 static void s_note_group (s_survey_t *self, dt_client_t *client, uint32_t node_id,
                           const dt_hosted_t *hosted)
 {
     bool leads = s_says (hosted->state, "leads");
-    size_t at = 0;
-    while (at < self->groups_count && self->groups[at].id != hosted->group) {
-        at++;
-    }
+    size_t at = s_find_group (self, hosted->group);
     bool is_new = at == self->groups_count;
     if (is_new) {
         self->groups = dt_realloc (self->groups, ++self->groups_count * sizeof *self->groups);
@@ -148,6 +157,59 @@ static void s_survey_node (s_survey_t *self, const dt_group_node_t *node)
     dt_client_close (&client);
 }
 
+static void s_survey_new_nodes (s_survey_t *self)
+{
+    while (self->surveyed < self->nodes.count) {
+        s_survey_node (self, &self->nodes.nodes[self->surveyed++]);
+    }
+}
+
+// A mounted group may live on nodes that are members of no other group.
+static void s_follow_mount (s_survey_t *self, dt_client_t *client, uint32_t group, dt_bytes_t path)
+{
+    if (s_find_group (self, group) == self->groups_count) {
+        s_learn_members (self, client, group);
+        s_survey_new_nodes (self);
+    }
+    if (s_find_group (self, group) == self->groups_count) {
+        dtctl_complain ("group %" PRIu32 ", mounted at %.*s, is left out: no node that answers "
+                        "hosts it. Name one of its nodes with --node",
+                        group, (int) path.bytes, (const char *) path.data);
+        self->incomplete = true;
+    }
+}
+
+// Follow the mount points in one group. Returns false if the principal may not list them.
+static bool s_follow_mounts (s_survey_t *self, s_group_t group)
+{
+    dt_client_t *client = NULL;
+    int code = DT_TIMEOUT;
+    if (dtctl_nodes_open (&self->nodes, dtctl_nodes_find (&self->nodes, group.node_id),
+                          DTCTL_NODES_ASK_MS, &client)) {
+        dt_call_options_t options = s_options (self->nodes.ctl, group.id, DTCTL_NODES_ASK_MS);
+        options.flags = DT_RECURSIVE | DT_MOUNTS_ONLY;
+        options.read_mode = DT_READ_STALE; // showing levels needs no quorum
+        dt_list_t *list = dt_list_open (client, dt_bytes (NULL, 0), 0, &options);
+        dt_list_item_t item;
+        while ((code = dt_list_next (list, &item)) == DT_SUCCESS) {
+            uint32_t mounted = 0;
+            if (dt_node_group (&item.node, &mounted) && mounted != 0) {
+                s_follow_mount (self, client, mounted, item.name);
+            }
+        }
+        code = dt_list_done (list) ? DT_SUCCESS : code;
+        dt_list_close (&list);
+    }
+    dt_client_close (&client);
+    // A group that keeps no tree does not know the operation, and has no mount points.
+    if (code != DT_SUCCESS && code != DT_UNKNOWN_OPERATION && code != DT_DENIED) {
+        dtctl_complain ("the mount points in group %" PRIu32 " were not followed: %s", group.id,
+                        dt_code_text (code));
+        self->incomplete = true;
+    }
+    return code != DT_DENIED;
+}
+
 static int s_compare_groups (const void *one, const void *other)
 {
     uint32_t left = ((const s_group_t *) one)->id;
@@ -157,8 +219,15 @@ static int s_compare_groups (const void *one, const void *other)
 
 static void s_survey (s_survey_t *self)
 {
-    for (uint32_t i = 0; i < self->nodes.count; i++) {
-        s_survey_node (self, &self->nodes.nodes[i]);
+    dtctl_nodes_know_endpoints (&self->nodes);
+    s_survey_new_nodes (self);
+    bool may_list = true;
+    for (size_t i = 0; i < self->groups_count; i++) {
+        may_list = s_follow_mounts (self, self->groups[i]) && may_list;
+    }
+    if (!may_list) {
+        dtctl_complain ("note: mount points were not followed, which needs list on the path . ; a "
+                        "group that shares no node with those shown is left out");
     }
     if (self->groups_count > 0) {
         qsort (self->groups, self->groups_count, sizeof *self->groups, s_compare_groups);

@@ -106,8 +106,7 @@ int dtctl_nodes_ask (const dtctl_nodes_t *work, const dt_group_node_t *node,
     return code;
 }
 
-// Since when a group takes no writes; 0: it does.
-static uint64_t s_read_only_since (const dt_group_t *group)
+uint64_t dtctl_nodes_read_only_since (const dt_group_t *group)
 {
     for (uint32_t i = 0; i < group->settings_count; i++) {
         if (strcmp (group->settings[i].name, "read-only") == 0 && group->settings[i].value) {
@@ -131,7 +130,7 @@ void dtctl_nodes_learn (dtctl_nodes_t *work, const dt_node_ids_t *but)
             work->voters = config->voters;
             work->observers = config->observers;
             work->leader = config->leader;
-            work->read_only = s_read_only_since (config);
+            work->read_only = dtctl_nodes_read_only_since (config);
             for (uint32_t j = 0; j < config->members_count; j++) {
                 s_know (work, &config->members[j]);
             }
@@ -191,8 +190,7 @@ static bool s_has_no_group (dtctl_t *self, int *rc)
            dt_client_group_get (self->client, &options, NULL) == DT_UNKNOWN_GROUP;
 }
 
-// Each endpoint's node, as it says itself.
-static void s_know_endpoints (dtctl_nodes_t *work)
+void dtctl_nodes_know_endpoints (dtctl_nodes_t *work)
 {
     for (const char *text = work->ctl->endpoints; *text;) {
         size_t bytes = strcspn (text, ",");
@@ -221,7 +219,7 @@ int dtctl_nodes_begin_alone (dtctl_nodes_t *work, dtctl_t *self)
     } else if (code == DT_UNKNOWN_GROUP && self->group != 0) { // one that has failed is known
         rc = dtctl_fail (self->command->name, dt_bytes (NULL, 0), code, result);
     } else if (rc == 0) {
-        s_know_endpoints (work);
+        dtctl_nodes_know_endpoints (work);
     }
     dt_result_free (&result);
     free (config);

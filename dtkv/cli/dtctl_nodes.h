@@ -68,6 +68,9 @@ int dtctl_nodes_tell_left (const dtctl_left_t *left);
 bool dtctl_nodes_identify (const dtctl_nodes_t *work, const dt_group_node_t *node,
                            dt_limits_t *limits);
 
+// The index since which a group takes no writes; 0: it takes them.
+uint64_t dtctl_nodes_read_only_since (const dt_group_t *group);
+
 // The group's own configuration, from whichever of the nodes known has it; `but` are not asked.
 void dtctl_nodes_learn (dtctl_nodes_t *work, const dt_node_ids_t *but);
 
@@ -79,6 +82,9 @@ int dtctl_nodes_check_ids (dtctl_nodes_t *work, const dt_node_ids_t *ids);
 
 // Know the members of a group.
 void dtctl_nodes_know (dtctl_nodes_t *work, const dt_group_t *config);
+
+// Know the node at each endpoint, as it names itself.
+void dtctl_nodes_know_endpoints (dtctl_nodes_t *work);
 
 // The nodes of the group that --group names, and those of the flag node.
 int dtctl_nodes_begin (dtctl_nodes_t *work, dtctl_t *self, dt_group_t **config);

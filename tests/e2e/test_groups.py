@@ -347,5 +347,21 @@ def test_many_groups_start_and_stop_with_few_open_files(workspace):
     node.stop()
 
 
+def test_level_follows_a_mount_point_to_a_node_without_the_first_group(workspace):
+    cluster = lib.Cluster(workspace, 1, spare=1).start()
+    cluster.settings["groups"] = "none"
+    side = cluster.join(2)
+    place = f"2={cluster.peer[2]},{cluster.service[2]}"
+    lib.until(lambda: side.ctl("ping", code=None).code == 0, "the second node answers", period_s=0.1)
+    cluster.nodes[1].ctl("group", "add", "104", "--voters", "2", "--node", place)
+    cluster.nodes[1].ctl("mount", "e", "104")
+    for node, verb in ((cluster.nodes[1], "raise"), (cluster.nodes[1], "show"), (side, "show")):
+        groups = [record["group"] for record in node.ctl("level", verb, "-o", "json").records()]
+        check(104 in groups, f"level {verb} at {node.name}: {groups}")
+    side.stop()
+    said = cluster.nodes[1].ctl("level", "raise", code=6).err
+    check("group 104, mounted at e, is left out" in said, said)
+
+
 if __name__ == "__main__":
     lib.main(globals())
