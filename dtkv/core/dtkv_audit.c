@@ -395,6 +395,19 @@ static bool s_is_sign_of_life (const dtkv_applied_t *applied)
            (operation == PROTOCOL_SESSION_KEEPALIVE || operation == PROTOCOL_LOCK_RENEW);
 }
 
+// Before a backup, dtctl renews the session INT64_MAX, which cannot exist. It wants only the rules
+// that a leader puts in front of any write.
+static bool s_is_empty_write (const dtkv_applied_t *applied)
+{
+    const dt_entry_t *entry = applied->entry;
+    if (entry->operation != PROTOCOL_SESSION_KEEPALIVE || applied->code != DTKV_SESSION_UNKNOWN) {
+        return false;
+    }
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, entry->payload, entry->payload_bytes);
+    return msgpack_cursor_array (&cursor) > 0 && msgpack_cursor_uint (&cursor) == INT64_MAX;
+}
+
 void dtkv_audit_tell (dtkv_audit_t *self, const dtkv_applied_t *applied,
                       const dtkv_limits_t *limits)
 {
@@ -405,7 +418,8 @@ void dtkv_audit_tell (dtkv_audit_t *self, const dtkv_applied_t *applied,
         s_begin (self, applied, "expire");
         s_tell_gone (self);
         s_end (self, applied, false, false);
-    } else if (entry->type == DT_ENTRY_COMMAND && !s_is_sign_of_life (applied)) {
+    } else if (entry->type == DT_ENTRY_COMMAND && !s_is_sign_of_life (applied) &&
+               !s_is_empty_write (applied)) {
         s_tell_write (self, applied, limits);
     }
     dt_buffer_clear (&self->gone);
