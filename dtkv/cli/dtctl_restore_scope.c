@@ -143,6 +143,15 @@ static int s_refuse_removals (const dtctl_restore_scope_t *self, uint32_t owner,
     return DTCTL_EXIT_PRECONDITION;
 }
 
+int dtctl_restore_scope_find_other_group (const dtctl_restore_scope_t *self, dtctl_t *ctl,
+                                          uint32_t *group)
+{
+    uint32_t owner = 0;
+    int rc = dtctl_args_has (&ctl->args, "to") ? s_find_owner (ctl, self->to, &owner) : 0;
+    *group = owner == self->group ? 0 : owner;
+    return rc;
+}
+
 int dtctl_restore_scope_check_cluster (const dtctl_restore_scope_t *self, dtctl_t *ctl,
                                        uint64_t removals)
 {

@@ -18,7 +18,7 @@ typedef struct {
     dt_bytes_t to;           // Where it goes in the cluster.
 } dtctl_restore_scope_t;
 
-// Both return 0, or an exit code after complaining.
+// All return 0, or an exit code after complaining.
 
 // Refuse a subtree that the file itself shows to have lived in another group.
 int dtctl_restore_scope_check_backup (const dtctl_restore_scope_t *self);
@@ -28,5 +28,9 @@ int dtctl_restore_scope_check_backup (const dtctl_restore_scope_t *self);
 // point, which would restore none of the file's keys.
 int dtctl_restore_scope_check_cluster (const dtctl_restore_scope_t *self, dtctl_t *ctl,
                                        uint64_t removals);
+
+// Find the group that --to leads to. *group is 0 if that is the file's group, or without --to.
+int dtctl_restore_scope_find_other_group (const dtctl_restore_scope_t *self, dtctl_t *ctl,
+                                          uint32_t *group);
 
 #endif // DTCTL_RESTORE_SCOPE_H

@@ -25,6 +25,7 @@ typedef struct {
     dt_bytes_t from, to; // the subtree in the backup, and in the cluster
     dtkv_store_t *store; // owned: the backup
     dtctl_restore_scope_t scope;
+    uint32_t other_group; // where --to leads, if that is not the file's group; else 0
     dtctl_restore_plan_t plan;
     uint64_t created, set, removed; // planned
     dt_buffer_t path;               // of the step looked at last
@@ -164,6 +165,17 @@ static void s_tell_left (const s_restore_t *self)
     }
 }
 
+static void s_tell_other_group (const s_restore_t *self)
+{
+    if (self->other_group) {
+        const dt_bytes_t to = self->to.bytes ? self->to : dt_text (".");
+        dtctl_complain (
+            "note: the file is a backup of group %" PRIu32 ", and the keys at %.*s that "
+            "it replaces are in group %" PRIu32,
+            self->scope.group, (int) to.bytes, (const char *) to.data, self->other_group);
+    }
+}
+
 static void s_show_plan (s_restore_t *self)
 {
     for (size_t i = 0; i < self->plan.count; i++) {
@@ -184,6 +196,9 @@ static int s_permit (const s_restore_t *self)
         return 0;
     }
     dt_buffer_t question = {0};
+    if (self->other_group) {
+        dt_buffer_printf (&question, "in group %" PRIu32 ": ", self->other_group);
+    }
     dt_buffer_printf (&question,
                       "create %" PRIu64 " keys, change %" PRIu64 ", remove %" PRIu64 "?%c",
                       self->created, self->set, self->removed, 0);
@@ -320,8 +335,11 @@ static int s_run (s_restore_t *self, const dtkv_node_t *top)
     int rc = s_compare (self);
     rc = rc ? rc : s_check (self);
     rc = rc ? rc : dtctl_restore_scope_check_cluster (&self->scope, self->ctl, self->removed);
+    rc = rc ? rc
+            : dtctl_restore_scope_find_other_group (&self->scope, self->ctl, &self->other_group);
     if (rc == 0) {
         s_tell_left (self);
+        s_tell_other_group (self);
     }
     if (rc == 0 && dtctl_args_has (args, "dry-run")) {
         s_show_plan (self);

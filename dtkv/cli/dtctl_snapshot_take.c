@@ -5,10 +5,14 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
-#include "dtkv/admin/admin_page.h"
+#include "base/dt_memory.h"
 #include "dtkv/cli/dtctl_group.h"
+#include "dtkv/cli/dtctl_nodes.h"
+#include "dtkv/client/dt_client_lease.h"
+#include "dtkv/core/dtkv_access.h"
 
 enum { POLL_MS = 50, BUSY_WAIT_MS = 10 * 60 * 1000 };
 
@@ -24,6 +28,66 @@ static int s_refuse_old (const char *cause)
     return DTCTL_EXIT_UNAVAILABLE;
 }
 
+// --- access rules --------------------------------------------------------------------------------
+
+// Read the key that marks a group's rules as a copy. Returns the client's code.
+static int s_get_copy_mark (dtctl_t *self, uint32_t read_mode)
+{
+    const dt_call_options_t options = {
+        .group = self->group, .timeout_ms = self->timeout_ms, .read_mode = read_mode};
+    return dt_client_get (self->client, dt_text (DTKV_ACCESS_PATH_COPY), &options, NULL);
+}
+
+// Call this when a step before the download was denied. It asks for the download itself, so that
+// the node names the permission for a backup and records a refused backup. Returns an exit code
+// after complaining, or 0 if the download is not denied.
+static int s_refuse_denied (dtctl_t *self)
+{
+    const dt_call_options_t options = dtctl_call_options (self, 0);
+    dt_result_t *result = NULL;
+    int code = dt_client_snapshot_read (self->client, 0, 0, &options, &result);
+    int rc = code == DT_DENIED ? dtctl_fail (s_save, dt_bytes (NULL, 0), code, result) : 0;
+    dt_result_free (&result);
+    return rc;
+}
+
+static bool s_is_read_only (dtctl_t *self)
+{
+    const dt_call_options_t options = dtctl_call_options (self, 0);
+    dt_group_t *config = dt_zalloc (1, sizeof *config);
+    dt_result_t *result = NULL;
+    bool is_read_only =
+        dt_code_is_success (dt_client_group_get (self->client, &options, &result)) &&
+        dt_result_group (result, config) && dtctl_nodes_read_only_since (config) != 0;
+    dt_result_free (&result);
+    free (config);
+    return is_read_only;
+}
+
+// A group's copy of the rules is as old as its last write, because a leader renews the copy before
+// each write. So send one that changes nothing, and raise *index to it. Audit files leave out
+// this very request. A group that takes no writes is still worth a backup.
+static void s_renew_rules (dtctl_t *self, uint64_t *index)
+{
+    if (s_get_copy_mark (self, self->read_mode) != DT_SUCCESS) {
+        return;
+    }
+    const dt_call_options_t options = dtctl_call_options (self, 0);
+    dt_result_t *result = NULL;
+    // A read-only group with old rules would answer NOT_READY until the time is up.
+    int code = s_is_read_only (self)
+                   ? DT_READ_ONLY
+                   : dt_client_session_keepalive (self->client, INT64_MAX, &options, &result);
+    if (code == DT_SESSION_UNKNOWN && result) {
+        *index = result->index > *index ? result->index : *index;
+    } else {
+        dtctl_complain ("note: the backup has the access rules of the group's last write, because "
+                        "the group takes no write now: %s",
+                        dt_code_text (code));
+    }
+    dt_result_free (&result);
+}
+
 // --- the index to reach --------------------------------------------------------------------------
 
 // Send a request whose reply carries the group's current index. No single request is known to all
@@ -31,11 +95,9 @@ static int s_refuse_old (const char *cause)
 static int s_probe (dtctl_t *self, dt_result_t **result_p)
 {
     const dt_call_options_t options = dtctl_call_options (self, 0);
-    dt_buffer_t body = {0};
-    admin_page_ask_sessions (&body, 0, 1);
-    int code = dt_client_admin (self->client, DT_ADMIN_SESSION_LIST,
-                                dt_bytes (body.data, body.bytes), &options, result_p);
-    dt_buffer_deinit (&body);
+    // A read of a session that does not exist needs no permission.
+    int code =
+        dt_client_session_get (self->client, INT64_MAX, dt_bytes (NULL, 0), 1, &options, result_p);
     if (code == DT_UNKNOWN_OPERATION) { // a node of 0.1.0
         dt_result_free (result_p);
         code = dt_client_get (self->client, dt_bytes (NULL, 0), &options, result_p);
@@ -90,7 +152,8 @@ static int s_find_index_to_reach (dtctl_t *self, uint64_t *index)
     } else if (s_cause (code)) {
         rc = s_refuse_old (s_cause (code));
     } else if (code != DT_UNKNOWN_OPERATION) {
-        rc = dtctl_fail (s_save, dt_bytes (NULL, 0), code, result);
+        rc = code == DT_DENIED ? s_refuse_denied (self) : 0;
+        rc = rc ? rc : dtctl_fail (s_save, dt_bytes (NULL, 0), code, result);
         rc = rc ? rc : DTCTL_EXIT_ERROR;
     } else if (!s_node_checks_backups (self) || self->read_mode == DT_READ_STALE) {
         rc = s_refuse_old ("the group's state machine answers no read that tells its index");
@@ -167,6 +230,11 @@ static int s_take (dtctl_t *self, const char *action, uint32_t read_mode, bool n
         }
         dtctl_nap (POLL_MS);
     }
+    int refused = code == DT_DENIED && action == s_save ? s_refuse_denied (self) : 0;
+    if (refused) {
+        dt_result_free (&result);
+        return refused;
+    }
     if (!dt_code_is_success (code)) {
         return dtctl_fail_free (action, dt_bytes (NULL, 0), code, &result);
     }
@@ -184,8 +252,13 @@ int dtctl_snapshot_take (dtctl_t *self, dtctl_taken_t *taken)
 int dtctl_snapshot_take_for_backup (dtctl_t *self, dtctl_taken_t *taken)
 {
     uint64_t index = 0;
-    int rc = s_find_index_to_reach (self, &index);
+    // Nodes do not record a denied read, so this finds most refusals without a misleading line.
+    int rc = s_get_copy_mark (self, DT_READ_STALE) == DT_DENIED ? s_refuse_denied (self) : 0;
+    rc = rc ? rc : s_find_index_to_reach (self, &index);
     bool node_checks = index == self->min_index && self->read_mode != DT_READ_STALE;
+    if (rc == 0 && self->read_mode != DT_READ_STALE) {
+        s_renew_rules (self, &index);
+    }
     uint64_t deadline_ms = dtctl_now_ms () + self->timeout_ms;
     rc = rc ? rc : s_take (self, s_save, self->read_mode, node_checks, taken);
     // The read may have been answered by another node, which is further than this one.

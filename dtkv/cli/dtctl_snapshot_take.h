@@ -19,7 +19,8 @@ typedef struct {
 int dtctl_snapshot_take (dtctl_t *self, dtctl_taken_t *taken);
 
 // Take a snapshot that contains every write acknowledged before this call, or that is as recent as
-// --consistency stale, --max-age and --min-index ask. Works with nodes of every version.
+// --consistency stale, --max-age and --min-index ask. Unless it is stale, it also has the current
+// access rules. Works with nodes of every version.
 int dtctl_snapshot_take_for_backup (dtctl_t *self, dtctl_taken_t *taken);
 
 #endif // DTCTL_SNAPSHOT_TAKE_H

@@ -5,6 +5,7 @@ import stat
 
 import lib
 from lib import check, check_equal, run
+from terminal import Terminal
 from test_access import DENIED, Guarded
 
 
@@ -408,6 +409,47 @@ def test_a_backup_of_all_groups_names_what_it_lacks(workspace):
     said = cluster.nodes[1].ctl("snapshot", "save", "--all", folder, code=1).err
     check("lacks group 103, mounted at sensors" in said, said)
     check("group-103.snapshot is from an earlier backup" in said, said)
+
+
+def test_a_backup_of_an_idle_group_has_the_current_rules(workspace):
+    guarded = Guarded(workspace)
+    bob, alice = guarded.add("bob", "all m"), guarded.add("alice", "all m")
+    guarded.admin("group", "add", "103")
+    guarded.admin("mount", "m", "103")
+    guarded.admin("put", "m.x", "1")
+    guarded.admin("access", "revoke", "bob", "all", "m")
+    folder = os.path.join(workspace.path, "all")
+    check_equal(guarded.admin("snapshot", "save", "--all", folder).err, "")
+    alone = lib.Cluster(workspace, 1, cluster_id=78, cluster_key=guarded.cluster_key, groups="103")
+    alone.nodes[1].data_dir += "-alone"
+    _restore(alone.nodes[1], f"{folder}/group-103.snapshot")
+
+    guarded.admin("group", "set", "103", "read-only=yes")
+    guarded.admin("access", "rm", "alice")
+    said = guarded.admin("snapshot", "save", "--group", "103", f"{folder}/read-only").err
+    check("rules of the group's last write" in said and "not ready" not in said, said)
+    guarded.cluster.nodes[1].stop()
+
+    alone.nodes[1].start(wait=False)
+    check_equal(guarded.run("--key", alice, "-e", alone.endpoints, "-t", "60s", "get", "m.x").text, "1")
+    guarded.run("--key", bob, "-e", alone.endpoints, "get", "m.x", code=DENIED)
+
+
+def test_a_restore_to_another_group_names_that_group(workspace):
+    node = workspace.node()
+    node.ctl("put", "-p", "app.x", "1")
+    node.ctl("group", "add", "103")
+    node.ctl("mount", "m", "103")
+    node.ctl("put", "m.keep", "1")
+    restore = ("snapshot", "restore", _snapshot(node), "app", "--to")
+    for place in ("m", "m.new"):
+        check("are in group 103" in node.ctl(*restore, place, "--dry-run").err, f"a dry run to {place}")
+    check_equal(node.ctl(*restore, "beside", "--dry-run").err, "")
+    terminal = Terminal(workspace, [workspace.program("dtctl"), "-e", node.endpoint, *restore, "m"], os.environ)
+    terminal.wait("in group 103: create 1 keys, change 0, remove 1?")
+    terminal.type("y\n")
+    terminal.wait("restored:")
+    check_equal(node.ctl("ls", "-k", "m").lines, ["x"])
 
 
 if __name__ == "__main__":
