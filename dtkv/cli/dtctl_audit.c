@@ -36,6 +36,8 @@ typedef struct {
     uint64_t act_index;  // of the entry that it belongs to; 0: to none
     dt_buffer_t key;     // of that act
     dt_buffer_t details; // of that act
+    bool is_past_until;  // a line later than --until was read
+    bool is_covered;     // that was in an earlier file, so later losses do not matter
     bool lacks;          // lines are missing that might have answered
 } s_search_t;
 
@@ -183,9 +185,33 @@ static bool s_read_line (s_search_t *self, dtctl_audit_line_t *line, const char 
                : dtctl_audit_line_read (line, text, bytes);
 }
 
+// The line audit_file_lost stands for an unknown number of lines before it, about any path and
+// principal. So it matters even if it is later than --until.
+static void s_look_for_loss (s_search_t *self, const char *text, size_t bytes)
+{
+    static const char mark[] = "\"act\":\"audit_file_lost\"";
+    enum { MARK_END_MAX = 80 }; // it follows the time
+    dtctl_audit_question_t since = self->question;
+    since.until_bytes = 0;
+    if (self->is_covered || !dtctl_audit_in_time (&since, text, bytes)) {
+        return;
+    }
+    dtctl_audit_line_t line;
+    if (memmem (text, bytes < MARK_END_MAX ? bytes : MARK_END_MAX, mark, sizeof mark - 1) &&
+        dtctl_audit_line_read (&line, text, bytes)) {
+        self->lacks = true;
+        dtctl_complain ("audit: lines before %.*s may be missing: the node's file was deleted, "
+                        "replaced or truncated; another node's files may have them",
+                        DT_CALENDAR_BYTES, line.time);
+    } else if (!self->is_past_until && !dtctl_audit_in_time (&self->question, text, bytes)) {
+        self->is_past_until = dtctl_audit_line_read (&line, text, bytes);
+    }
+}
+
 static void s_take_line (s_search_t *self, const char *text, size_t bytes)
 {
     dtctl_audit_line_t line;
+    s_look_for_loss (self, text, bytes);
     if (!dtctl_audit_in_time (&self->question, text, bytes) ||
         !s_read_line (self, &line, text, bytes)) {
         return;
@@ -242,12 +268,11 @@ static int s_read (s_source_t *self, size_t *got)
     return 0;
 }
 
-// The time of the first line: it tells the order of files.
+// The time of the first line that has one: it tells the order of files.
 static void s_note_begin (s_source_t *self)
 {
     static const char field[] = "\"time\":\"";
-    const uint8_t *end = memchr (self->piece, '\n', self->bytes);
-    size_t bytes = end ? (size_t) (end - self->piece) : self->bytes;
+    size_t bytes = self->bytes;
     const char *found = bytes > 0 ? memmem (self->piece, bytes, field, strlen (field)) : NULL;
     if (found && found + strlen (field) + DT_CALENDAR_BYTES <= (char *) self->piece + bytes) {
         memcpy (self->begins, found + strlen (field), DT_CALENDAR_BYTES);
@@ -316,6 +341,7 @@ static int s_search_all (s_search_t *self, const char *const *names, size_t coun
     }
     for (size_t i = 0; rc == 0 && i < count; i++) {
         rc = s_search (self, &sources[i]);
+        self->is_covered = self->is_past_until;
     }
     for (size_t i = 0; i < count; i++) {
         s_close (&sources[i]);

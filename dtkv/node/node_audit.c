@@ -5,6 +5,7 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -61,6 +62,7 @@ struct node_audit {
     atomic_bool ended;
     // The thread alone uses these once it runs.
     int fd;
+    off_t file_bytes;         // its size, unless somebody truncated it
     dt_file_watch_t watch;    // whether that is still the file at `path`
     bool lacks_file;          // it is not, and the log has said that a new one cannot be made
     node_audit_trail_t trail; // what the file holds
@@ -220,6 +222,7 @@ static void s_end_last_line (node_audit_t *self, int fd)
         write (fd, "\n", 1) != 1) {
         s_fail (self, "cannot write", errno);
     }
+    self->file_bytes = lseek (fd, 0, SEEK_END);
 }
 
 // What was taken before is in the old file, or else begins the new one.
@@ -259,14 +262,31 @@ static void s_reopen (node_audit_t *self)
 }
 
 // The new file shows that it does not follow an ordinary rotation.
-static void s_note_deletion (node_audit_t *self)
+static void s_note_loss (node_audit_t *self, const char *details)
 {
-    static const char details[] = "the previous audit file was deleted or replaced while in use";
     dtkv_act_write (&self->batch, &(dtkv_act_t){
                                       .wall_ms = (uint64_t) self->env->wall_ms (self->env),
                                       .operation = "audit_file_lost",
-                                      .details = {(const uint8_t *) details, sizeof details - 1},
+                                      .details = {(const uint8_t *) details, strlen (details)},
                                   });
+}
+
+static bool s_is_truncated (const node_audit_t *self)
+{
+    struct stat file;
+    return fstat (self->fd, &file) == 0 && file.st_size < self->file_bytes;
+}
+
+// Continue in the same file, as if it were a new one.
+static void s_begin_after_truncation (node_audit_t *self)
+{
+    s_end_last_line (self, self->fd);
+    self->done -= self->trail.begun.bytes; // a line that was written in part is written again
+    node_audit_trail_rest (&self->trail);
+    s_begin_file (self);
+    s_note_loss (self, "the audit file was truncated while in use");
+    dt_log_warn (self->env, s_part, "audit file %s was truncated; it now says that lines are lost",
+                 self->path);
 }
 
 // Create the file again if somebody deleted, replaced or moved it. False: it is deleted and there is
@@ -277,6 +297,9 @@ static bool s_follow_file (node_audit_t *self)
     int64_t now_ns = self->env->now_ns (self->env);
     atomic_store (&self->busy_from_ns, now_ns);
     dt_file_fate_t fate = dt_file_watch (&self->watch, self->fd, self->path, now_ns);
+    if (s_is_truncated (self)) {
+        s_begin_after_truncation (self);
+    }
     atomic_store (&self->busy_from_ns, 0);
     if (fate == DT_FILE_IN_PLACE) {
         return true;
@@ -285,7 +308,7 @@ static bool s_follow_file (node_audit_t *self)
     if (fd >= 0) {
         s_change_file (self, fd);
         if (fate == DT_FILE_DELETED) {
-            s_note_deletion (self);
+            s_note_loss (self, "the previous audit file was deleted or replaced while in use");
         }
         dt_log_warn (self->env, s_part, "audit file %s was %s; it was created again", self->path,
                      dt_file_fate_text (fate));
@@ -329,6 +352,7 @@ static bool s_write (node_audit_t *self)
         if (bytes > 0) {
             node_audit_trail_feed (&self->trail, self->batch.data + self->done, (size_t) bytes);
             self->done += (size_t) bytes;
+            self->file_bytes += bytes;
         } else if (bytes == 0 || error != EINTR) {
             s_fail (self, "cannot write", error);
             return false;
@@ -564,7 +588,8 @@ static int s_open (node_audit_t *self, const char **why)
         s_group_t *group = s_group (self, self->trail.places[i].group_id);
         group->told = group->audit.known = self->trail.places[i].index;
     }
-    if (!ours || lseek (self->fd, 0, SEEK_END) == 0) {
+    self->file_bytes = lseek (self->fd, 0, SEEK_END);
+    if (!ours || self->file_bytes == 0) {
         s_begin_file (self);
     }
     return 0;

@@ -298,5 +298,41 @@ def test_access_init_prints_the_commands_that_revoke_older_keys(workspace: lib.W
     guarded.admin("put", "a", "1")
 
 
+def test_a_refused_backup_is_recorded_as_one_and_an_allowed_one_writes_no_other_line(workspace: lib.Workspace) -> None:
+    guarded, path = audited(workspace, groups="1,5")
+    backup = os.path.join(workspace.path, "backup")
+    for who, grant in (("alice", "all app"), ("bob", "operate"), ("carol", "all .")):
+        said = guarded.ask(guarded.add(who, grant), "snapshot", "save", backup, code=DENIED).err
+        check("needs admin on ." in said and "operate" not in said, said)
+    guarded.admin("--group", "5", "put", "a", "1")
+    guarded.ask(guarded.add("nightly", "admin ."), "--group", "5", "snapshot", "save", backup)
+    guarded.cluster.nodes[1].stop()
+    for who in ("alice", "bob", "carol"):
+        refused = [columns[1] for columns in shown(guarded, path, ".", "--who", who) if columns[3] == "DENIED"]
+        check_equal(refused, ["snapshot_take"] * (who == "carol") + ["snapshot_read"], f"what {who} was refused")
+    check_equal([columns[1] for columns in shown(guarded, path, ".", "--who", "nightly")], ["snapshot_take", "snapshot_read"])
+
+
+def test_dtctl_audit_says_that_a_deleted_or_truncated_file_lost_lines(workspace: lib.Workspace) -> None:
+    losses: list[Callable[[str], None]] = [os.remove, lambda path: os.truncate(path, 0), lambda path: os.truncate(path, 20)]
+    for number, lose in enumerate(losses):
+        path = os.path.join(workspace.path, f"audit{number}")
+        node = workspace.node(f"node{number}", audit_file=path)
+        node.ctl("put", "lost", "1")
+        until(lambda: '["lost"]' in content(path), "the write has its line")
+        earlier = workspace.file(f"earlier{number}", content(path).encode())
+        node.ctl("audit", "lost", path)
+        lose(path)
+        until(lambda: os.path.exists(path) and "audit_file_lost" in content(path), "the file tells of the loss")
+        node.restart()
+        node.ctl("put", "kept", "1")
+        node.stop()
+        check_equal(content(path).count('["kept"]'), 1, "lines after the loss")
+        for question in (["lost"], [".", "--who", "7"], ["lost", "--until", "2001"]):
+            check("may be missing" in node.ctl("audit", *question, path, code=12).err, str(question))
+        node.ctl("audit", "lost", "--since", "2999", path)
+        node.ctl("audit", "lost", "--until", "2001", earlier, path)
+
+
 if __name__ == "__main__":
     lib.main(globals())
