@@ -19,4 +19,8 @@ typedef struct {
 int client_open_following (dt_client_t **client_p, const dt_client_options_t *options,
                            const client_open_key_t *key, char *error, size_t error_bytes);
 
+// Whether the access rules denied the client its session, and it has had none since. Only for a
+// polled client, on the thread that runs it.
+bool client_open_is_denied (const dt_client_t *self);
+
 #endif // CLIENT_OPEN_H

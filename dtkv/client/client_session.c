@@ -14,12 +14,14 @@
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "dtkv/client/client_internal.h"
+#include "dtkv/client/client_open.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"
 #include "transport/protocol/protocol_request.h"
 
 #define SESSION_RETRY_MS   200
 #define SESSION_REFUSED_MS 1000
+#define SESSION_DOUBLINGS  6 // of that pause, while the access rules deny a session
 
 // --- which there are -----------------------------------------------------------------------------
 
@@ -117,6 +119,21 @@ static bool s_is_permanent (int code)
            code == DT_DENIED || code == DT_READ_ONLY || code == DT_MALFORMED || code == DT_INVALID;
 }
 
+// Each denied attempt is an entry in the group's log, and rules seldom change.
+static void s_back_off (client_session_t *self)
+{
+    int64_t now_ms = self->client->loop->now_ms;
+    uint32_t doublings = self->denials < SESSION_DOUBLINGS ? self->denials : SESSION_DOUBLINGS;
+    self->denials = doublings + 1;
+    self->retry_ms = now_ms + SESSION_REFUSED_MS;
+    self->due_ms = now_ms + ((int64_t) SESSION_REFUSED_MS << doublings);
+}
+
+bool client_open_is_denied (const dt_client_t *self)
+{
+    return self->session.denials > 0;
+}
+
 static void s_opened (void *user, const dt_result_t *result)
 {
     client_session_t *self = user;
@@ -125,6 +142,7 @@ static void s_opened (void *user, const dt_result_t *result)
     uint64_t id, ttl_ms;
     if (result->code == DT_SUCCESS && dt_result_session (result, &id, &ttl_ms) && id) {
         self->state = SESSION_OPEN;
+        self->denials = 0;
         self->ttl_ms = ttl_ms ? ttl_ms : client->options.session_ttl_ms;
         self->due_ms = client->loop->now_ms + (int64_t) self->ttl_ms / 3;
         self->renewed = atomic_load (&self->sequence);
@@ -145,6 +163,9 @@ static void s_opened (void *user, const dt_result_t *result)
     if (s_is_permanent (code)) {
         self->wanted = self == &client->session;
         self->due_ms = client->loop->now_ms + SESSION_REFUSED_MS;
+        if (code == DT_DENIED) {
+            s_back_off (self);
+        }
         s_fail_numbered (self, false, code, result->message);
     }
 }
@@ -218,6 +239,7 @@ static int64_t s_check_due (client_session_t *self)
             return CLIENT_NEVER;
         }
         self->state = SESSION_OPENING;
+        self->retry_ms = 0;
         if (!s_ask (self, DT_OPERATION_SESSION_OPEN, client->options.session_ttl_ms, s_opened)) {
             self->state = SESSION_FAILED;
             self->due_ms = client->loop->now_ms + SESSION_RETRY_MS;
@@ -244,6 +266,11 @@ int64_t client_session_check_due (dt_client_t *self)
 
 void client_session_want (client_session_t *self)
 {
+    if (self->state == SESSION_FAILED && self->retry_ms != 0) {
+        self->due_ms = self->retry_ms; // a write does not wait for the longer pause
+        self->retry_ms = 0;
+        client_check_soon (self->client);
+    }
     if (!self->wanted) {
         self->wanted = true;
         client_check_soon (self->client);
