@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
+#include "dtkv/client/client_open.h"
 #include "dtkv/etcd/etcd_store.h"
 
 static const char s_part[] = "gateway"; // in log lines
@@ -17,6 +18,7 @@ struct etcd_pulse {
     const dt_env_t *env;
     etcd_service_t *service; // NULL: it is freed once the store has answered
     bool asked;              // once at least: who was given a wrong endpoint is to hear of it
+    bool denied;             // the log has said that the gateway gets no session
     etcd_timer_t timer;      // does not run while the store is asked
 };
 
@@ -49,10 +51,26 @@ static void s_on_read (void *user, const dt_result_t *result)
     s_wait (self);
 }
 
+static void s_log_denial (etcd_pulse_t *self)
+{
+    const dt_client_t *client = etcd_store_client (self->service->store);
+    bool denied = client && client_open_is_denied (client);
+    if (denied && !self->denied) {
+        dt_log_warn (self->env, s_part,
+                     "the access rules deny this gateway a session, so writes without a login "
+                     "fail: its key was revoked, or its principal was removed or may not write. "
+                     "See dtctl access show");
+    } else if (!denied && self->denied) {
+        dt_log_info (self->env, s_part, "the access rules allow this gateway a session again");
+    }
+    self->denied = denied;
+}
+
 static void s_on_time (void *argument)
 {
     etcd_pulse_t *self = argument;
     etcd_store_t *store = self->service->store;
+    s_log_denial (self);
     if (self->asked && !self->service->need_leader && !self->service->leaderless) {
         s_wait (self);
         return;

@@ -13,7 +13,8 @@
 
 typedef struct etcd_pulse etcd_pulse_t;
 
-// Keeps etcd_service_set_led up to date, and says in the log when that changes.
+// Keeps etcd_service_set_led up to date, and says in the log when that changes. The log also says
+// when the access rules begin and cease to deny the gateway a session.
 etcd_pulse_t *etcd_pulse_new (const dt_env_t *env, etcd_service_t *service);
 
 // Accepts a NULL pulse.

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+import time
 
 import etcd_lib
 import lib
@@ -100,6 +101,32 @@ def test_it_stops_while_somebody_logs_in(workspace: Workspace) -> None:
     assert gateway.process
     gateway.process.terminate()
     check_equal(gateway.process.wait(30), 0, "its exit code")
+
+
+def test_a_gateway_whose_principal_was_removed_says_so_once_and_asks_less_often(workspace: Workspace) -> None:
+    etcd_lib.program(workspace)
+    guarded = Guarded(workspace)
+    guarded.admin("mkdir", "etcd")
+    key = guarded.add("gateway", "all etcd")
+    gateway = Gateway(workspace, guarded.cluster.endpoints, "dtetcd", "--key", key).start()
+    gateway.ctl("put", "a", "1")
+
+    def index() -> int:
+        return int(guarded.admin("status", "-o", "json").record()["commit_index"])
+
+    guarded.admin("access", "rm", "gateway")
+    check("permission denied" in gateway.ctl("put", "a", "2", code=1).err, "a write is refused")
+    lib.until(lambda: "deny this gateway a session" in gateway.log(), "the log names the cause")
+    # Each attempt is an entry. They pause for 1, 2 and 4 seconds; a slow machine only adds to that.
+    first, began = index(), time.monotonic()
+    lib.until(lambda: index() >= first + 3, "three more attempts", period_s=0.2)
+    check(time.monotonic() - began > 5, "the pauses grow")
+    guarded.admin("access", "add", "gateway")
+    guarded.admin("access", "grant", "gateway", "all", "etcd")
+    guarded.admin("access", "add", "gateway", key)
+    gateway.ctl("put", "a", "3")
+    lib.until(lambda: "a session again" in gateway.log(), "the log says that it is over")
+    check_equal(gateway.log().count("deny this gateway"), 1, "lines about the cause")
 
 
 if __name__ == "__main__":
