@@ -19,6 +19,7 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
+#include "dtkv/machine/dtkv_config.h"
 #include "tests/watch/watch_judge.h"
 
 enum { HISTORY_BYTES = 256 << 20, WATCH_ID = 1 };
@@ -124,6 +125,10 @@ static uint64_t s_replay (const char *path, uint64_t digest_at, watch_truth_t *t
             }
             dt_buffer_clear (&reply);
             dtkv_store_apply (store, &entry, &reply, &outcome);
+            dtkv_agreed_t agreed; // The group's level is part of the digest.
+            if (entry.type == DT_ENTRY_CONFIG && dtkv_config_read (&entry, &agreed)) {
+                dtkv_store_agree (store, &agreed);
+            }
             watch_truth_take (truth, store);
             digest = entry.index == digest_at ? dtkv_store_digest (store) : digest;
         }
