@@ -404,9 +404,11 @@ static void s_keep (s_port_t *self, s_client_t *client, size_t wanted)
         return;
     }
     const bool large = wanted > UNCLAIMED_BYTES_MAX;
-    zmtp_stream_keep (&client->stream, self->chunk, self->at, self->end,
-                      large ? self->end - self->at : wanted);
     zmtp_budget_release (&self->budget, &client->claim);
+    // A frame that need not wait gets its whole buffer now, which saves a second copy.
+    const bool waits = large && !zmtp_budget_has_room (&self->budget, wanted);
+    zmtp_stream_keep (&client->stream, self->chunk, self->at, self->end,
+                      waits ? self->end - self->at : wanted);
     if (large) {
         zmtp_budget_claim (&self->budget, &client->claim, wanted);
         s_set_deadline (self, client, 0); // its heartbeats cannot be read while it waits

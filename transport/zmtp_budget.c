@@ -6,6 +6,11 @@
 #define GRACE_NS             (2 * SECOND_NS)
 #define BYTES_PER_SECOND_MIN (INT64_C (256) * 1024)
 
+bool zmtp_budget_has_room (const zmtp_budget_t *self, size_t bytes)
+{
+    return !self->first && self->bytes + bytes <= self->bytes_max;
+}
+
 void zmtp_budget_claim (zmtp_budget_t *self, zmtp_claim_t *claim, size_t bytes)
 {
     dt_assert (claim->bytes == 0);

@@ -32,6 +32,9 @@ typedef struct {
     zmtp_claim_t *last;  // and the newest
 } zmtp_budget_t;
 
+// Whether a claim of this size would be granted at once.
+bool zmtp_budget_has_room (const zmtp_budget_t *self, size_t bytes);
+
 // Queue a claim for a connection that has none. Call zmtp_budget_grant afterwards.
 void zmtp_budget_claim (zmtp_budget_t *self, zmtp_claim_t *claim, size_t bytes);
 

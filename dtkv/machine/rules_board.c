@@ -475,13 +475,10 @@ void rules_reader_renew (rules_reader_t *self, dtkv_store_t *store)
     dtkv_store_guard_by (store, self->held && !made_here ? &self->held->access : NULL);
 }
 
-void rules_reader_note (rules_reader_t *self, dtkv_store_t *store, const dt_entry_t *entry)
+static __attribute__ ((cold, noinline)) void
+s_note_change (rules_reader_t *self, dtkv_store_t *store, const dt_entry_t *entry)
 {
     const dtkv_access_t *access = dtkv_store_own_access (store);
-    // A state that was restored counts its changes from the start, so the number may be the same.
-    if (__builtin_expect (self->noted == access->built_from && entry, 1) || !self->board) {
-        return;
-    }
     if (self->has_copy && !access->in_force && entry && entry->operation != DTKV_RULES_COPY) {
         s_drop_copy (self->board, self->group_id, entry->index);
     }
@@ -489,4 +486,12 @@ void rules_reader_note (rules_reader_t *self, dtkv_store_t *store, const dt_entr
     self->has_copy = access->in_force && access->source != 0;
     rules_board_note (self->board, self->group_id, store);
     rules_reader_renew (self, store);
+}
+
+void rules_reader_note (rules_reader_t *self, dtkv_store_t *store, const dt_entry_t *entry)
+{
+    // A state that was restored counts its changes from the start, so the number may be the same.
+    if ((self->noted != dtkv_store_own_access (store)->built_from || !entry) && self->board) {
+        s_note_change (self, store, entry);
+    }
 }

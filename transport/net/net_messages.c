@@ -91,7 +91,7 @@ void net_replies_send (net_replies_t **self_p, actor_t *from, actor_t *net)
     }
 }
 
-static bool s_same_client (const net_client_t *a, const net_client_t *b)
+static inline bool s_same_client (const net_client_t *a, const net_client_t *b)
 {
     return a->delimiter == b->delimiter && transport_route_equal (&a->route, &b->route);
 }
