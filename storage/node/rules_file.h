@@ -18,7 +18,9 @@
 
 #define RULES_FILE_NAME "access_rules"
 
-enum { RULES_FILE_VERSION = 1 };
+enum {
+    RULES_FILE_VERSION = 1,
+};
 
 // Append the file's record. DT_ERR_NOT_FOUND, DT_ERR_CORRUPT, DT_ERR_NEWER_FORMAT, DT_ERR_FOREIGN
 // (it is another cluster's), or an error of the disk; nothing is appended then.
