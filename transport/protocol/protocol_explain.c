@@ -32,11 +32,11 @@ typedef struct s_term s_term_t;
 
 struct s_term {
     const char *name;
-    s_kind_t kind;
     uint64_t limit;       // of a number; 0: 2^64 - 1
     const s_term_t *keys; // of a map
-    protocol_map_t map;   // which map it is
     uint64_t key;         // its own, in a map
+    s_kind_t kind;
+    protocol_map_t map; // which map it is
     bool added; // version 0.1.0 ignored this place: only strict checking looks at its type
 };
 
