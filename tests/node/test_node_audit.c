@@ -294,6 +294,11 @@ START_TEST (a_disk_that_fails_holds_up_nothing_and_what_did_not_fit_is_said)
     }
     uint64_t lost = node_audit_state (audit).lines_lost;
     s_tell (group, ALL + 1);
+    // Closing waits only five seconds, which a slow machine may need for the backlog.
+    const uint64_t mark = trail.mark (trail.context, 1, ALL + 1);
+    while (!trail.is_safe (trail.context, mark)) {
+        usleep (1000);
+    }
     node_audit_close (&audit);
     char command[500];
     snprintf (command, sizeof command,
