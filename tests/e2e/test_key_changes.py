@@ -9,6 +9,7 @@ import select
 import shutil
 import signal
 import subprocess
+import time
 from typing import Any
 
 import lib
@@ -109,12 +110,33 @@ def test_steps_out_of_order_and_incomplete_copies_are_refused(workspace: lib.Wor
         guarded.admin("put", "a", "1")
 
 
+def wait_for_lasting_links(cluster: lib.Cluster) -> None:
+    """Soon after their keys are noted, nodes connect again with them. Wait until that is over."""
+    ports = {f"{int(endpoint.rsplit(':', 1)[1]):04X}" for endpoint in cluster.peer.values()}
+
+    def links() -> set[tuple[str, str]]:
+        found = set()
+        for table in filter(os.path.exists, ("/proc/net/tcp", "/proc/net/tcp6")):
+            with open(table, encoding="ascii") as file:
+                found |= {(row[1], row[2]) for row in map(str.split, file) if row[3] == "01" and row[2][-4:] in ports}
+        return found
+
+    def last() -> bool:
+        before = links()
+        time.sleep(4)  # longer than a node waits before it makes a silent link again
+        return len(before) == 2 * len(ports) * (len(ports) - 1) and links() == before
+
+    lib.until(last, "the links between the nodes last")
+
+
 def test_a_script_without_the_switch_step_keeps_the_cluster_whole(workspace: lib.Workspace) -> None:
     """The procedure of version 0.2.0, with a check of every node after each reload."""
     guarded = Guarded(workspace, 3)
     nodes = guarded.cluster.nodes
     for number in nodes:
         lib.until(lambda number=number: any(f"note key of node={number}" in node.log() for node in nodes.values()), "keys are noted")
+    # Without the switch only links that exist survive the time between the last reloads.
+    wait_for_lasting_links(guarded.cluster)
 
     def reload_each() -> str:
         for node in nodes.values():
