@@ -138,6 +138,8 @@
     X (RULES_FORGOTTEN, "rules-forgotten", "a node does not read its file of access rules")        \
     X (RULES_ASKED_ONCE, "rules-asked-once",                                                       \
        "a node that knows the access rules does not ask for newer ones")                           \
+    X (SEEDS_NOT_ASKED, "seeds-not-asked",                                                         \
+       "a node asks only the nodes of its settings for the access rules")                          \
     X (STRANGERS_BELIEVED, "strangers-believed",                                                   \
        "a node that was taken out is heard as if it were still a member")                          \
     X (SUCCESSOR_FORGOTTEN, "successor-forgotten",                                                 \

@@ -78,6 +78,18 @@ enum { RAFT_GROUP_PART_CHANGED = 700 };
 // To a group, as short: there are newer rules of who may do what.
 enum { RAFT_GROUP_RULES = 701 };
 
+// To the keeper, from the group where the access rules are made: its configuration in force.
+enum { RAFT_GROUP_MEMBERS = 702 };
+
+typedef struct {
+    actor_message_t message;
+    uint32_t group_id;
+    raft_index_t index;       // The entry that has the configuration.
+    bool leads;               // This node leads the group.
+    uint32_t count;           // At most RAFT_CONFIG_NODES_MAX.
+    raft_node_info_t nodes[]; // The members whose addresses are known.
+} raft_group_members_t;
+
 // Create the actor on a host.
 raft_group_t *raft_group_new (actor_host_t *host, const raft_group_options_t *options);
 

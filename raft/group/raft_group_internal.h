@@ -19,6 +19,7 @@ enum { RAFT_GROUP_MET_MAX = 4 }; // leaders and candidates no configuration here
 typedef struct {
     raft_node_info_t *items; // owned
     uint32_t count;
+    raft_index_t index; // of the configuration's entry
 } raft_group_nodes_t;
 
 // What happened since the group began here, for its status.
@@ -117,6 +118,8 @@ enum { RAFT_GROUP_COOKIE_REPLAY = 0 }; // others: the node a FETCH is for
 bool raft_group_renew_rules (raft_group_t *self, bool first);
 // The guard has news, or the group has started.
 void raft_group_on_rules (raft_group_t *self);
+// Tell the keeper who the members are, if the rules are made in this group.
+void raft_group_tell_members (raft_group_t *self);
 // After each round of events: tell the guard once the group has caught up, if it waits for that.
 // Returns when to be called again at the latest.
 int64_t raft_group_follow_rules (raft_group_t *self);

@@ -168,7 +168,9 @@ void raft_group_new_config (raft_group_t *self, const raft_effect_t *effect)
     self->nodes_before = self->nodes;
     self->nodes.count = config->nodes_count;
     self->nodes.items = dt_memdup (config->nodes, config->nodes_count * sizeof config->nodes[0]);
+    self->nodes.index = effect->config.index;
     raft_group_tell_nodes (self);
+    raft_group_tell_members (self);
 }
 
 // --- entries for those who are behind ------------------------------------------------------------

@@ -6,6 +6,7 @@
 // they are made finds out by a linearizable read, the barrier.
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/dt_assert.h"
 #include "base/dt_hash.h"
@@ -63,9 +64,34 @@ bool raft_group_renew_rules (raft_group_t *self, bool first)
     return done;
 }
 
+static void s_free_message (actor_message_t *message)
+{
+    free (message);
+}
+
+void raft_group_tell_members (raft_group_t *self)
+{
+    const net_guard_t *guard = &self->options.guard;
+    if (!self->keeper || self->nodes.count == 0 || !guard->source ||
+        guard->source (guard->argument) != self->options.group_id) {
+        return;
+    }
+    size_t bytes = self->nodes.count * sizeof *self->nodes.items;
+    raft_group_members_t *members = dt_zalloc (1, sizeof *members + bytes);
+    members->message.type = RAFT_GROUP_MEMBERS;
+    members->message.free_fn = s_free_message;
+    members->group_id = self->options.group_id;
+    members->index = self->nodes.index;
+    members->leads = self->leader == self->options.node_id;
+    members->count = self->nodes.count;
+    memcpy (members->nodes, self->nodes.items, bytes);
+    actor_answer (self->actor, self->keeper, &members->message);
+}
+
 void raft_group_on_rules (raft_group_t *self)
 {
     const net_guard_t *guard = &self->options.guard;
+    raft_group_tell_members (self);
     self->barrier.is_wanted =
         guard->awaits && guard->awaits (guard->argument, self->options.group_id);
     // What a node remembers from before its start may be outdated, and is not worth an entry.

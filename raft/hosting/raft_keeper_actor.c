@@ -74,8 +74,11 @@ static void s_on_news (raft_keeper_t *self, const actor_message_t *message)
 {
     if (message->type == RAFT_GROUP_RULES) {
         raft_keeper_on_rules (self);
+    } else if (message->type == RAFT_GROUP_MEMBERS) {
+        raft_keeper_on_members (self, (const raft_group_members_t *) message);
     } else if (message->type == RAFT_GROUP_PART_CHANGED) {
         self->untold = true; // of many at once the others are told at once
+        raft_keeper_review_hubs (self);
     } else if (message->type == PEER_REACHED || message->type == PEER_LOST) {
         raft_keeper_on_reached (self, ((const peer_reached_t *) message)->node_id,
                                 message->type == PEER_REACHED);
@@ -136,9 +139,7 @@ static void s_run (void *argument)
 {
     raft_keeper_t *self = argument;
     self->begun_ns = fiber_now_ns ();
-    if (raft_keeper_hubs (self)) {
-        raft_keeper_name (self, 0, NULL);
-    }
+    raft_keeper_choose_hubs (self);
     raft_keeper_recall_rules (self);
     int64_t tidy_ns = FIBER_FOREVER;
     for (;;) {
@@ -251,6 +252,7 @@ void raft_keeper_destroy (raft_keeper_t **self_p)
         fiber_condition_destroy (&self->change_ended);
         fiber_condition_destroy (&self->catalog_free);
         dt_buffer_deinit (&self->rules.saved);
+        free (self->hubs);
         free (self->near);
         free (self);
     }

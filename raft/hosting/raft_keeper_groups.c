@@ -210,6 +210,9 @@ static void s_add (raft_keeper_t *self, const raft_keeper_request_t *request)
         raft_config_encode (&plan->config, &definition);
         rc = s_judge (self, group_id, &definition, &text);
     }
+    if (rc == 0 && s_state (self, group_id) == 0) {
+        rc = raft_keeper_may_found (self, request, &plan->config, &text);
+    }
     if (rc == 0 && !(plan->flags & PROTOCOL_GROUP_CHECK)) {
         rc = s_let_in (self, group_id, &definition, &text);
     }

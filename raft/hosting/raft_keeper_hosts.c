@@ -44,16 +44,6 @@ static void s_tell (raft_keeper_t *self, uint32_t node_id)
     raft_keeper_tell_rules (self, node_id);
 }
 
-const raft_config_t *raft_keeper_hubs (const raft_keeper_t *self)
-{
-    const raft_config_t *known = self->options->contacts;
-    if (!self->peers || !known || raft_config_is_sole_voter (known, self->options->node_id)) {
-        return NULL;
-    }
-    bool founds = raft_config_is_member (known, self->options->node_id);
-    return founds && !self->options->founds_no_group ? NULL : known;
-}
-
 static raft_keeper_near_t *s_near (const raft_keeper_t *self, uint32_t node_id)
 {
     for (uint32_t i = 0; i < self->near_count; i++) {
@@ -68,10 +58,9 @@ static raft_keeper_near_t *s_near (const raft_keeper_t *self, uint32_t node_id)
 // hub would not believe this node's rules either.
 void raft_keeper_tell_hubs (raft_keeper_t *self)
 {
-    const raft_config_t *hubs = raft_keeper_hubs (self);
-    for (uint32_t i = 0; hubs && i < hubs->nodes_count; i++) {
-        if (hubs->nodes[i].id != self->options->node_id && !s_near (self, hubs->nodes[i].id)) {
-            raft_keeper_tell_hosted (self, hubs->nodes[i].id);
+    for (uint32_t i = 0; i < self->hubs_count; i++) {
+        if (!s_near (self, self->hubs[i].id)) {
+            raft_keeper_tell_hosted (self, self->hubs[i].id);
         }
     }
 }
@@ -114,29 +103,6 @@ void raft_keeper_on_told (raft_keeper_t *self, uint32_t node_id)
 
 _Static_assert((int) RAFT_MESSAGE_VOTE == PEER_KIND_VOTE, "one number");
 
-void raft_keeper_name (raft_keeper_t *self, uint32_t node_id, const char *endpoint)
-{
-    const raft_config_t *known = raft_keeper_hubs (self);
-    uint32_t count = 0;
-    peer_nodes_t *nodes = peer_nodes_new (PEER_GROUP_OF_NODE, RAFT_CONFIG_NODES_MAX + 1);
-    for (uint32_t i = 0; known && i < known->nodes_count; i++) {
-        const raft_node_info_t *node = &known->nodes[i];
-        if (node->id != node_id && node->peer[0]) {
-            nodes->nodes[count].node_id = node->id;
-            // A node that joins believes them by its settings. One that is among them leaves it to
-            // its groups, so that a member that was removed is not heard any more.
-            nodes->nodes[count].member = !raft_config_is_member (known, self->options->node_id);
-            memcpy (nodes->nodes[count++].endpoint, node->peer, sizeof node->peer);
-        }
-    }
-    if (node_id) {
-        nodes->nodes[count].node_id = node_id;
-        memcpy (nodes->nodes[count++].endpoint, endpoint, sizeof nodes->nodes[0].endpoint);
-    }
-    nodes->count = count;
-    actor_answer (self->actor, self->peers, &nodes->message);
-}
-
 // Have a link made to who asks: perhaps no group here names it any more.
 static void s_name (raft_keeper_t *self, const raft_message_t *vote)
 {
@@ -172,9 +138,8 @@ void raft_keeper_turn_away (raft_keeper_t *self, const peer_message_t *asked)
 // One of the hubs, another one each time; NULL: there is none.
 static const raft_node_info_t *s_who_knows_more (raft_keeper_t *self)
 {
-    const raft_config_t *known = raft_keeper_hubs (self);
-    for (uint32_t i = 0; known && i < known->nodes_count; i++) {
-        const raft_node_info_t *node = &known->nodes[self->referred++ % known->nodes_count];
+    for (uint32_t i = 0; i < self->hubs_count; i++) {
+        const raft_node_info_t *node = &self->hubs[self->referred++ % self->hubs_count];
         if (node->service[0]) {
             return node;
         }

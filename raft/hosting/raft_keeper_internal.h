@@ -8,6 +8,7 @@
 #include "raft/group/raft_group_actor.h"
 #include "raft/hosting/raft_hosts.h"
 #include "raft/hosting/raft_keeper_actor.h"
+#include "raft/hosting/raft_seeds.h"
 #include "transport/net/net_messages.h"
 #include "transport/peer/peer_message.h"
 
@@ -18,6 +19,7 @@ enum {
     RAFT_KEEPER_TELLS_HOSTED = 1, // raft_hosts.h
     RAFT_KEEPER_TELLS_RULES = 2,  // net_guard_t.tell
     RAFT_KEEPER_ANSWERS = 3,      // net_guard_t.write_record
+    RAFT_KEEPER_TELLS_SEEDS = 4,  // raft_seeds.h
 };
 
 // What a keeper does so that its node knows the access rules: raft_keeper_rules.c.
@@ -28,7 +30,7 @@ typedef struct {
     int64_t answered_ns; // When a hub answered last.
     int64_t warn_ns;     // The log does not say again before this time that none does.
     int64_t save_ns;     // When the file is looked at next; FIBER_FOREVER: it is up to date.
-    dt_buffer_t saved;   // The record that the file holds.
+    dt_buffer_t saved;   // What the file holds.
     bool is_recalled;    // The file was read.
     bool is_saving;      // A fiber writes it.
     bool has_warned;     // The log says that the node still waits.
@@ -85,6 +87,10 @@ struct raft_keeper {
     bool full;                          // the disk had no room to note that
     bool untold;                        // others think that a group is here that is left over
     raft_keeper_rules_t rules;          // how it finds out about the access rules
+    raft_seeds_t seeds;                 // the members of the group where the rules are made
+    raft_node_info_t *hubs;             // owned; this node is not among them
+    uint32_t hubs_count;                // of hubs
+    bool uses_seeds;                    // the seeds are among the hubs
 };
 
 // raft_keeper_actor.c
@@ -118,6 +124,10 @@ void raft_keeper_settle (raft_keeper_t *self);
 void raft_keeper_recall_rules (raft_keeper_t *self);
 // Do what is due: ask other nodes, stop waiting for them, save the file. Returns when to call again.
 int64_t raft_keeper_follow_rules (raft_keeper_t *self);
+// Whether this node may begin a new group with this configuration: 0, or DT_ERR_NOT_READY with a
+// reason in *text. May wait for a few seconds.
+int raft_keeper_may_found (raft_keeper_t *self, const raft_keeper_request_t *request,
+                           const raft_config_t *config, const char **text);
 // The guard has news.
 void raft_keeper_on_rules (raft_keeper_t *self);
 // Append the question that goes with what this node hosts.
@@ -126,6 +136,22 @@ void raft_keeper_write_question (const raft_keeper_t *self, dt_buffer_t *questio
 void raft_keeper_tell_rules (raft_keeper_t *self, uint32_t node_id);
 // Take the part of another keeper's message that is about rules.
 void raft_keeper_hear_rules (raft_keeper_t *self, const peer_message_t *told);
+
+// raft_keeper_hubs.c
+// Choose the hubs by the settings and the seeds, and have links made to them.
+void raft_keeper_choose_hubs (raft_keeper_t *self);
+// Choose again if this node has entered or left the group where the rules are made.
+void raft_keeper_review_hubs (raft_keeper_t *self);
+bool raft_keeper_is_hub (const raft_keeper_t *self, uint32_t node_id);
+// Whether this node has a working replica of a group.
+bool raft_keeper_hosts (const raft_keeper_t *self, uint32_t group_id);
+// Have links made to the hubs, and to one more node (id 0: none).
+void raft_keeper_name (raft_keeper_t *self, uint32_t node_id, const char *endpoint);
+// Send the seeds to a node that has told what it hosts.
+void raft_keeper_tell_seeds (raft_keeper_t *self, uint32_t node_id);
+// Take seeds from another node, or from a group of this one.
+void raft_keeper_hear_seeds (raft_keeper_t *self, const peer_message_t *told);
+void raft_keeper_on_members (raft_keeper_t *self, const raft_group_members_t *members);
 
 // raft_keeper_hosts.c
 // A node is there, or not any more.
@@ -136,12 +162,7 @@ peer_message_t *raft_keeper_message (uint32_t node_id, uint8_t kind);
 void raft_keeper_tell_hosted (raft_keeper_t *self, uint32_t node_id);
 // A node has told what it hosts.
 void raft_keeper_on_told (raft_keeper_t *self, uint32_t node_id);
-// The nodes that all others tell what they host: those of the settings, where this node is not
-// one of them or begins no group with them. NULL: it does, or knows none.
-const raft_config_t *raft_keeper_hubs (const raft_keeper_t *self);
-// Have links made to the hubs, and to one more node (id 0: none).
-void raft_keeper_name (raft_keeper_t *self, uint32_t node_id, const char *endpoint);
-// Tell them what this node hosts, as far as they are not near.
+// Tell the hubs what this node hosts, as far as they are not near.
 void raft_keeper_tell_hubs (raft_keeper_t *self);
 // Whether the nodes of the settings, and those that are there, have all told what they host.
 bool raft_keeper_all_have_told (const raft_keeper_t *self);

@@ -5,15 +5,17 @@
 // has something better.
 // Questions are repeated, because messages get lost and because a hub has no link on which it could
 // push news to a node that shares no group with it.
+//
+// The node's file holds [ record, seeds ], two bins: what the guard has, and raft_seeds.h.
 
 #include <inttypes.h>
 #include <string.h>
 
-#include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_planted.h"
 #include "raft/hosting/raft_keeper_internal.h"
 #include "storage/node/rules_file.h"
+#include "transport/protocol/msgpack_writer.h"
 
 #define MS(n) (INT64_C (1000000) * (n))
 
@@ -24,6 +26,7 @@
 #define UNANSWERED_NS MS (10000) // Then the log says that the rules may be outdated.
 #define WARN_AGAIN_NS MS (600000)
 #define SAVE_AGAIN_NS MS (10000)
+#define FOUND_NS      MS (3000) // A new group waits so long for the node to learn the rules.
 
 enum {
     ELECTION_TIMEOUT_MS_DEFAULT = 1000,
@@ -43,6 +46,39 @@ static int64_t s_earlier (int64_t one_ns, int64_t other_ns)
 
 // --- the file ------------------------------------------------------------------------------------
 
+// Take the seeds from what the file holds, and find the guard's record in it.
+static int s_read_file (raft_keeper_t *self, msgpack_slice_t *record)
+{
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, self->rules.saved.data, self->rules.saved.bytes);
+    uint32_t elements = msgpack_cursor_array (&cursor);
+    msgpack_slice_t found = msgpack_cursor_bytes (&cursor);
+    msgpack_slice_t seeds = msgpack_cursor_bytes (&cursor);
+    if (elements != 2 || !msgpack_cursor_finished (&cursor) ||
+        !raft_seeds_read (&self->seeds, seeds.data, seeds.bytes)) {
+        self->seeds = (raft_seeds_t){0};
+        return DT_ERR_CORRUPT;
+    }
+    *record = found;
+    return 0;
+}
+
+// Nothing is appended while the guard is not sure.
+static void s_write_file (const raft_keeper_t *self, dt_buffer_t *out)
+{
+    const net_guard_t *guard = s_guard (self);
+    dt_buffer_t part = {0};
+    guard->write_record (guard->argument, NULL, 0, &part);
+    if (part.bytes > 0) {
+        msgpack_write_array (out, 2);
+        msgpack_write_bin (out, part.data, (uint32_t) part.bytes);
+        dt_buffer_clear (&part);
+        raft_seeds_write (&self->seeds, &part);
+        msgpack_write_bin (out, part.data, (uint32_t) part.bytes);
+    }
+    dt_buffer_deinit (&part);
+}
+
 void raft_keeper_recall_rules (raft_keeper_t *self)
 {
     const net_guard_t *guard = s_guard (self);
@@ -52,6 +88,8 @@ void raft_keeper_recall_rules (raft_keeper_t *self)
         return;
     }
     int rc = rules_file_load (self->vfs, self->options->cluster_id, &rules->saved);
+    msgpack_slice_t record = {0};
+    rc = rc ? rc : s_read_file (self, &record);
     if (rc != 0 && rc != DT_ERR_NOT_FOUND) {
         dt_log_warn (self->env, actor_name (self->actor),
                      "%s/" RULES_FILE_NAME " cannot be used (%s). The node gets the access rules "
@@ -59,16 +97,16 @@ void raft_keeper_recall_rules (raft_keeper_t *self)
                      self->options->data_name, dt_error_text (rc));
     }
     rules->is_recalled = true;
-    guard->recall (guard->argument, rules->saved.data, rules->saved.bytes);
+    guard->recall (guard->argument, record.data, record.bytes);
+    raft_keeper_review_hubs (self);
 }
 
 static void s_save (void *argument)
 {
     raft_keeper_t *self = argument;
     raft_keeper_rules_t *rules = &self->rules;
-    const net_guard_t *guard = s_guard (self);
     dt_buffer_t record = {0};
-    guard->write_record (guard->argument, NULL, 0, &record);
+    s_write_file (self, &record);
     bool is_saved =
         record.bytes == 0 || (record.bytes == rules->saved.bytes &&
                               memcmp (record.data, rules->saved.data, record.bytes) == 0);
@@ -145,6 +183,7 @@ static void s_answer (raft_keeper_t *self, uint32_t node_id, const msgpack_slice
     guard->write_record (guard->argument, question->data, question->bytes, &message->head);
     // Even an empty answer tells the other node that it would hear of a change.
     actor_answer (self->actor, self->peers, &message->message);
+    raft_keeper_tell_seeds (self, node_id);
 }
 
 void raft_keeper_hear_rules (raft_keeper_t *self, const peer_message_t *told)
@@ -154,13 +193,17 @@ void raft_keeper_hear_rules (raft_keeper_t *self, const peer_message_t *told)
     if (!self->rules.is_recalled) {
         return;
     }
-    // The peer actor lets a stranger say nothing but what it hosts.
-    dt_assert (!told->stranger || told->kind == RAFT_KEEPER_TELLS_HOSTED);
+    bool is_hub = raft_keeper_is_hub (self, told->node_id);
+    // A hub need not be a member of any group here. Other strangers only say what they host.
+    if (told->stranger && !is_hub && told->kind != RAFT_KEEPER_TELLS_HOSTED) {
+        return;
+    }
     if (told->kind == RAFT_KEEPER_TELLS_RULES) {
         guard->hear (guard->argument, told->data, told->bytes);
+    } else if (told->kind == RAFT_KEEPER_TELLS_SEEDS) {
+        raft_keeper_hear_seeds (self, told);
     } else if (told->kind == RAFT_KEEPER_ANSWERS) {
-        const raft_config_t *hubs = raft_keeper_hubs (self);
-        if (hubs && raft_config_is_member (hubs, told->node_id)) {
+        if (is_hub) {
             self->rules.answered_ns = fiber_now_ns ();
         }
         guard->hear_record (guard->argument, told->data, told->bytes);
@@ -171,15 +214,12 @@ void raft_keeper_hear_rules (raft_keeper_t *self, const peer_message_t *told)
 }
 
 // A node that does not host the group where the rules are made depends on its hubs, which may all
-// have been replaced.
+// have been replaced while it was down.
 static void s_warn_if_unanswered (raft_keeper_t *self, int64_t now_ns)
 {
     raft_keeper_rules_t *rules = &self->rules;
     const net_guard_t *guard = s_guard (self);
-    int failure;
-    if (rules->answered_ns == 0 ||
-        raft_node_group_state (self->node, guard->source (guard->argument), &failure) !=
-            RAFT_NODE_GROUP_CLOSED) {
+    if (rules->answered_ns == 0 || raft_keeper_hosts (self, guard->source (guard->argument))) {
         rules->answered_ns = now_ns;
     }
     if (now_ns - rules->answered_ns >= UNANSWERED_NS && now_ns >= rules->warn_ns) {
@@ -200,12 +240,13 @@ static int64_t s_ask_if_due (raft_keeper_t *self, int64_t now_ns)
         return FIBER_FOREVER;
     }
     if (now_ns >= rules->ask_near_ns) {
+        raft_keeper_review_hubs (self);
         for (uint32_t i = 0; i < self->near_count; i++) {
             raft_keeper_tell_hosted (self, self->near[i].node_id);
         }
         rules->ask_near_ns = now_ns + (is_sure ? ASK_NEAR_NS : ASK_UNSURE_NS);
     }
-    if (!raft_keeper_hubs (self)) {
+    if (self->hubs_count == 0) {
         return rules->ask_near_ns;
     }
     if (now_ns >= rules->ask_hubs_ns) {
@@ -272,6 +313,30 @@ static void s_stop_waiting_if_due (raft_keeper_t *self, int64_t now_ns)
                      "`members` runs, can be "
                      "reached, and has version 0.3.0 or later");
     }
+}
+
+// When nobody answers, a node takes a group with entries and without rules as a sign that there are
+// no rules. That would be wrong for a group which it began without ever having been told.
+int raft_keeper_may_found (raft_keeper_t *self, const raft_keeper_request_t *request,
+                           const raft_config_t *config, const char **text)
+{
+    uint32_t me = self->options->node_id;
+    const raft_config_t *contacts = self->options->contacts;
+    // A program that embeds a founder may add its first groups before the other founders run.
+    bool is_founding = request->question && (!contacts || raft_config_is_member (contacts, me));
+    if (!self->peers || is_founding || !raft_config_is_member (config, me)) {
+        return 0;
+    }
+    int64_t deadline_ns = fiber_now_ns () + FOUND_NS;
+    while (!raft_node_knows_rules (self->node)) {
+        if (fiber_now_ns () >= deadline_ns ||
+            fiber_sleep_until (fiber_now_ns () + ASK_UNSURE_NS) != 0) {
+            *text = "this node cannot begin a group before it knows whether there are access "
+                    "rules; check that it reaches a node of its setting `members`";
+            return DT_ERR_NOT_READY;
+        }
+    }
+    return 0;
 }
 
 int64_t raft_keeper_follow_rules (raft_keeper_t *self)

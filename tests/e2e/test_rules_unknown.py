@@ -95,6 +95,39 @@ def test_a_node_without_groups_asks_its_members_though_it_is_among_them(workspac
     check(not reads(guarded, nobody), "the stranger does not read")
 
 
+def test_a_node_among_its_members_hears_them_though_it_shares_a_group_with_another(workspace: lib.Workspace) -> None:
+    guarded = Guarded(workspace, spare=2)
+    cluster, alice = guarded.cluster, guarded.add("alice", "read far")
+    places = {number: f"{number}={cluster.peer[number]},{cluster.service[number]}" for number in (1, 2, 3)}
+    for number in (2, 3):
+        cluster.nodes[number] = cluster._node(number, groups="none", members=f"{places[1]} {places[number]}").start()
+    guarded.admin("group", "add", "103", "--voters", "2,3", "--node", places[2], "--node", places[3])
+    guarded.admin("mount", "far", "103")
+    guarded.admin("put", "far.password", "secret")
+    check(reads(guarded, alice), "Alice reads")
+    guarded.admin("access", "revoke", "alice", "read", "far")
+    until(lambda: not reads(guarded, alice), "the node hears that she may not")
+
+
+def test_a_node_follows_the_rules_when_all_its_members_are_replaced(workspace: lib.Workspace) -> None:
+    guarded = Guarded(workspace, spare=2)
+    cluster, alice = guarded.cluster, guarded.add("alice", "read far")
+    node = start_joiner(guarded, "none")
+    add_group_to_joiner(guarded)
+    cluster.nodes[3] = cluster._node(3, join="yes", members=f"1={cluster.peer[1]},{cluster.service[1]}")
+    cluster.nodes[3].start(wait=False)
+    guarded.admin("--timeout", "30s", "member", "replace", "1", "3", "--peer", cluster.peer[3], "--service",
+                  cluster.service[3])
+    cluster.nodes.pop(1).stop()
+    until(lambda: exit_code(guarded, alice, 3, "get", "far.password") == 0, "the new node knows who hosts the group")
+    guarded.admin("access", "revoke", "alice", "read", "far")
+    until(lambda: not reads(guarded, alice), "the node hears that she may not")
+    node.stop()
+    guarded.admin("access", "grant", "alice", "read", "far")
+    node.start()
+    until(lambda: reads(guarded, alice), "the node remembers whom to ask")
+
+
 def test_founders_without_groups_do_not_wait_for_rules(workspace: lib.Workspace) -> None:
     """With this election time, waiting for them would take a minute."""
     cluster = lib.Cluster(workspace, 2, spare=1, groups="none", election_time="20s")
@@ -119,6 +152,10 @@ def test_a_node_that_joins_and_is_told_nothing_serves_only_its_admin_socket(work
         for command in (("node", "settings"), ("--group", "103", "status")):
             ran = guarded.ask(nobody, "--timeout", "1s", *command, node=2, code=None)
             check(ran.code != 0 and "access rules" in ran.err, f"{command}: {ran.code}: {ran.err}")
+    # A group of its own would look like a sign that there are no rules.
+    ran = guarded.door(2, "--timeout", "5s", "group", "add", "105", "--voters", "2", "--node",
+                       f"2={guarded.cluster.peer[2]},ipc://{node.data_dir}/admin.sock", code=None)
+    check(ran.code != 0 and "cannot begin a group" in ran.err, f"{ran.code}: {ran.err}")
     guarded.cluster.nodes[1].start()
     until(lambda: exit_code(guarded, nobody, 2, "node", "settings") == DENIED, "the node is told")
 

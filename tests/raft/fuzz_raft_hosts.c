@@ -3,11 +3,19 @@
 
 #include "base/dt_assert.h"
 #include "raft/hosting/raft_hosts.h"
+#include "raft/hosting/raft_seeds.h"
 
 int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes);
 
 int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes)
 {
+    static raft_seeds_t seeds;
+    if (raft_seeds_read (&seeds, data, bytes)) {
+        dt_buffer_t written = {0};
+        raft_seeds_write (&seeds, &written);
+        dt_assert (raft_seeds_read (&seeds, written.data, written.bytes));
+        dt_buffer_deinit (&written);
+    }
     raft_hosts_t hosts = {0};
     msgpack_slice_t question;
     if (raft_hosts_question (data, bytes, &question)) {

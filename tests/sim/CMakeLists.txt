@@ -33,6 +33,7 @@ dt_program (dtsim_access SOURCES dtsim_access.c LINK dt_sim_access)
 dt_program (dtsim_access_planted
     SOURCES dtsim_access.c sim_main.c sim_planted.c
             ${PROJECT_SOURCE_DIR}/dtkv/machine/rules_board.c
+            ${PROJECT_SOURCE_DIR}/raft/hosting/raft_keeper_hubs.c
             ${PROJECT_SOURCE_DIR}/raft/hosting/raft_keeper_rules.c
     LINK dt_sim_access)
 target_compile_definitions (dtsim_access_planted PRIVATE DT_PLANTED_BUGS)
@@ -79,6 +80,8 @@ endforeach ()
 add_test (NAME dtsim_access_sample COMMAND dtsim_access --once --seeds 40)
 # Seed 18: a node without an address at its hubs was not answered for three seconds after a restart.
 add_test (NAME dtsim_access_regression_18 COMMAND dtsim_access --seed 18)
+# Seed 96: a node that had never been told the rules began a group, and then served it to everyone.
+add_test (NAME dtsim_access_regression_96 COMMAND dtsim_access --seed 96)
 add_test (NAME dtsim_sample COMMAND dtsim --seeds 120)
 file (STRINGS regressions.txt lines REGEX "^[0-9]+")
 foreach (line IN LISTS lines)
@@ -103,7 +106,7 @@ function (sim_planted program bug)
               COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/planted_seed.sh $<TARGET_FILE:${program}_planted>
                       $<TARGET_FILE:${program}> ${bug} 2000 ${ARGN})
 endfunction ()
-foreach (bug unknown-rules-are-none rules-forgotten rules-asked-once)
+foreach (bug unknown-rules-are-none rules-forgotten rules-asked-once seeds-not-asked)
     sim_planted (dtsim_access ${bug})
 endforeach ()
 foreach (bug ack-before-sync skip-directory-sync no-crc-chain retry-sync snapshot-without-sessions

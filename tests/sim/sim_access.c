@@ -73,6 +73,7 @@ struct s_world {
     uint32_t oldest;       // No node may go by an older version of the rules.
     s_request_t *requests; // [id - 1]
     size_t requests_count;
+    bool has_moved; // The joiner alone hosts the group where the rules are made.
 };
 
 static __attribute__ ((format (printf, 2, 3))) void s_fail (s_world_t *self, const char *format,
@@ -172,6 +173,9 @@ static uint32_t s_some_group (s_world_t *self, uint32_t node_id)
     if (node_id == LONER || node_id == RESTORED) {
         return LONE_GROUP;
     }
+    if (self->has_moved) {
+        return RULES_GROUP;
+    }
     return node_id == JOINER || s_chance (self, 2) ? SHARED_GROUP : RULES_GROUP;
 }
 
@@ -270,6 +274,10 @@ static void s_choose_groups (const s_world_t *self, uint32_t id, sim_node_option
         options->contacts = &self->founders;
         groups[options->groups_count++] = (sim_node_group_t){
             .group_id = id == LONER ? LONE_GROUP : SHARED_GROUP, .later = id == LONER};
+        if (id == JOINER) {
+            groups[options->groups_count++] =
+                (sim_node_group_t){.group_id = RULES_GROUP, .later = true};
+        }
     }
 }
 
@@ -409,9 +417,10 @@ static void s_commit_rules (s_world_t *self, int tries)
     }
     msgpack_write_text (&body, judge->rules[judge->changed]);
     msgpack_write_uint (&body, PROTOCOL_FLAG_PARENTS);
-    const s_request_t request = {
-        .node_id = 1, .group_id = RULES_GROUP, .operation = PROTOCOL_COMPARE_AND_SET};
-    if (s_administer (self, &request, FOUNDERS, &body, tries)) {
+    const s_request_t request = {.node_id = self->has_moved ? JOINER : 1,
+                                 .group_id = RULES_GROUP,
+                                 .operation = PROTOCOL_COMPARE_AND_SET};
+    if (s_administer (self, &request, self->has_moved ? JOINER : FOUNDERS, &body, tries)) {
         judge->acknowledged = judge->sent;
         self->totals->changes++;
     }
@@ -504,6 +513,52 @@ static void s_run_episode (s_world_t *self, uint32_t comes)
     s_check_at_rest (self);
 }
 
+static void s_change_members (s_world_t *self, const raft_config_t *config)
+{
+    dt_buffer_t body = {0};
+    raft_change_write (&body, config, PROTOCOL_CHANGE_AUTO_COMMIT, 0);
+    const s_request_t request = {
+        .node_id = 1, .group_id = RULES_GROUP, .operation = PROTOCOL_CONFIG_PREPARE};
+    s_insist (self, &request, FOUNDERS, &body);
+    s_pass_probing (self, SPREAD_MS);
+}
+
+// Replace all nodes that the loner's settings name. It must still hear of each change.
+static void s_run_move (s_world_t *self)
+{
+    raft_config_t *config = dt_memdup (&self->founders, sizeof *config);
+    dt_buffer_t body = {0};
+    raft_change_write (&body, config, 0, 0);
+    const s_request_t request = {
+        .node_id = JOINER, .group_id = RULES_GROUP, .operation = PROTOCOL_GROUP_ADD};
+    s_insist (self, &request, JOINER, &body);
+    s_describe (config, &config->observers, JOINER);
+    s_change_members (self, config);
+    *config = (raft_config_t){0};
+    s_describe (config, &config->voters, JOINER);
+    s_change_members (self, config);
+    free (config);
+    for (uint32_t id = 1; id <= FOUNDERS; id++) {
+        s_end (self, id);
+    }
+    self->has_moved = true;
+    for (int round = 0; round < 2 && !self->result->failure[0]; round++) {
+        bool restarts = s_chance (self, 2);
+        if (restarts) {
+            s_end (self, LONER);
+        }
+        sim_access_judge_change (&self->judge, &self->random);
+        s_commit_rules (self, RETRIES_MAX);
+        s_pass_probing (self, SPREAD_MS);
+        self->oldest = self->judge.acknowledged;
+        if (restarts) {
+            s_start (self, LONER);
+        }
+        s_pass_probing (self, 6 * ELECTION_MS);
+        s_check_at_rest (self);
+    }
+}
+
 // The backup of a group has the rules that held at its last write.
 static void s_run_restore (s_world_t *self)
 {
@@ -591,6 +646,9 @@ void sim_access_run (uint64_t seed, bool verbose, dt_buffer_t *events, void *tot
     uint64_t joiner_comes = (loner_comes + 1 + dt_random_below (&self->random, 2)) % (EPISODES / 2);
     for (uint64_t episode = 0; episode < EPISODES && !result->failure[0]; episode++) {
         s_run_episode (self, episode == loner_comes ? LONER : episode == joiner_comes ? JOINER : 0);
+    }
+    if (!result->failure[0] && s_chance (self, 2)) {
+        s_run_move (self);
     }
     if (!result->failure[0]) {
         s_run_restore (self);

@@ -3,7 +3,8 @@
 // Three founders host group 1, where the rules are made, and group 104. Node 4 joins with no group
 // and gets group 103 for itself. Node 5 joins group 104 only. An administrator changes the rules
 // while nodes are down or cut off, and clients with and without permissions ask every node all the
-// time. In the end group 103 is restored by itself as a new cluster.
+// time. In half of the runs group 1 then moves to node 5, and the founders are stopped for good. In
+// the end group 103 is restored by itself as a new cluster.
 //
 // The invariant: no request is served that the last committed rules forbid. A node that cannot
 // reach the others may go by older rules, but by none older than it had while it could.

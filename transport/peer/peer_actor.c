@@ -95,11 +95,12 @@ static bool s_may_say (const peer_part_t *part, bool believed)
     return believed || part->kind == PEER_KIND_VOTE;
 }
 
+// An answer comes from a node that this one has chosen to ask, so the asker judges it.
 static void s_deliver (peers_t *self, peer_link_t *peer, const peer_part_t *part, dt_blob_t *frame,
-                       int64_t now_ns)
+                       bool is_answer, int64_t now_ns)
 {
     bool believed = peer_table_believes (&self->table, peer, now_ns);
-    if (!s_may_say (part, believed)) {
+    if (!is_answer && !s_may_say (part, believed)) {
         peer->refused++;
         peer_disbelieve (peer, now_ns);
         return;
@@ -198,7 +199,7 @@ static void s_take_apart (peers_t *self, peer_link_t *peer, const transport_rout
                 transport_route_copy (&peer->route, route);
             }
             if (s_taken (life) || asks) {
-                s_deliver (self, peer, &part, blob, now_ns);
+                s_deliver (self, peer, &part, blob, false, now_ns);
             }
             continue;
         }
@@ -297,7 +298,7 @@ static bool s_take_answer (peers_t *self, peer_link_t *peer, dt_blob_t *blob, in
     if (header->cluster_id == self->links.cluster_id && header->from == peer->node_id &&
         header->to == self->links.node_id && peer_frame_next (&frame, &part) == 1 &&
         part.group == PEER_GROUP_OF_NODE) {
-        s_deliver (self, peer, &part, blob, now_ns);
+        s_deliver (self, peer, &part, blob, true, now_ns);
     }
     return true;
 }
