@@ -99,13 +99,18 @@ static char *s_record (pid_t pid, const char *file, int end, const char *prefix)
     return record;
 }
 
+// Is a signal in the set that /proc/PID/status lists after `prefix`?
+static bool s_has_signal (pid_t pid, const char *prefix, int number)
+{
+    char *line = s_record (pid, "status", '\n', prefix);
+    bool has = line && (strtoull (line + strlen (prefix), NULL, 16) >> (number - 1) & 1);
+    free (line);
+    return has;
+}
+
 bool dtctl_process_ignores_hangup (pid_t pid)
 {
-    static const char prefix[] = "SigIgn:";
-    char *line = s_record (pid, "status", '\n', prefix);
-    bool ignores = line && (strtoull (line + strlen (prefix), NULL, 16) >> (SIGHUP - 1) & 1);
-    free (line);
-    return ignores;
+    return s_has_signal (pid, "SigIgn:", SIGHUP);
 }
 
 bool dtctl_process_is_nohup (const char *program)
@@ -222,25 +227,50 @@ static bool s_signal (const dtctl_process_t *process, int number)
     return !refused;
 }
 
+// The parent of a process; NULL if the parent is not in the family.
+static const dtctl_process_t *s_parent (const dtctl_family_t *self, const dtctl_process_t *process)
+{
+    for (size_t i = 0; i < self->count; i++) {
+        if (self->items[i].pid == process->parent) {
+            return &self->items[i];
+        }
+    }
+    return NULL;
+}
+
 bool dtctl_family_is_starting (const dtctl_family_t *self, const dtctl_process_t *process)
 {
-    size_t i = 0;
-    while (i < self->count && self->items[i].pid != process->parent) {
-        i++;
-    }
-    return process->is_fork && i < self->count && self->items[i].state == 'D';
+    const dtctl_process_t *parent = s_parent (self, process);
+    return process->is_fork && parent && parent->state == 'D';
+}
+
+// A shell defers signals from just before it forks. If it is stopped and signalled there, it still
+// starts the program, and the program never gets the signal. Shells block SIGTERM around the fork,
+// which is visible. dash defers SIGINT slightly earlier, which is not: so with `awaits_sleep`, every
+// shell that is not asleep counts as well.
+static bool s_may_be_forking (const dtctl_process_t *process, bool awaits_sleep)
+{
+    bool runs = process->state == 'R' || process->state == 'D';
+    return (runs || process->state == 'T') && s_is_shell (process->pid) &&
+           ((runs && awaits_sleep) || s_has_signal (process->pid, "SigBlk:", SIGTERM));
 }
 
 // Stop all who run, as far as they can be. False: somebody did.
-static bool s_stop (const dtctl_family_t *self)
+static bool s_stop (const dtctl_family_t *self, bool awaits_sleep)
 {
     bool still = true;
     for (size_t i = 0; i < self->count; i++) {
         const dtctl_process_t *process = &self->items[i];
+        const dtctl_process_t *parent = s_parent (self, process);
         if (dtctl_family_is_starting (self, process)) {
             // It still takes signals as the shell does that starts it, and dash's forget them
             // there: a `sleep` that missed Ctrl-C would go on, and the shell would wait for it.
             s_signal (process, SIGCONT);
+            still = false;
+        } else if (s_may_be_forking (process, awaits_sleep)) {
+            still = !s_signal (process, SIGCONT) && still;
+        } else if (parent && s_may_be_forking (parent, awaits_sleep)) {
+            // A shell with job control would see its child stop, and begin its next command.
             still = false;
         } else if (process->state != 'T' && process->state != 't') {
             still = !s_signal (process, SIGSTOP) && still;
@@ -252,10 +282,12 @@ static bool s_stop (const dtctl_family_t *self)
 void dtctl_family_halt (dtctl_family_t *self, int64_t patience_ms)
 {
     int64_t end_ms = s_now_ms () + patience_ms;
+    // A shell in a loop of built-in commands never sleeps, and must not delay the signal for long.
+    int64_t sleep_end_ms = s_now_ms () + patience_ms / 10;
     dtctl_family_find (self);
     // One look may miss a process whose parent ended meanwhile.
     for (int quiet = 0; quiet < 2 && s_now_ms () < end_ms;) {
-        quiet = s_stop (self) ? quiet + 1 : 0;
+        quiet = s_stop (self, s_now_ms () < sleep_end_ms) ? quiet + 1 : 0;
         poll (NULL, 0, quiet ? 0 : S_LOOK_MS);
         dtctl_family_deinit (self);
         dtctl_family_find (self);

@@ -56,9 +56,9 @@ void dtctl_family_select (dtctl_family_t *self, pid_t ancestor);
 void dtctl_family_find (dtctl_family_t *self);
 
 // Find the family and have all of it stand still, so that nobody starts another one who would miss
-// what is sent to the rest. Who is just being started gets as far as its own program first.
-// dtctl_family_signal has them go on. Not waited for longer than patience_ms: some hang in the
-// kernel.
+// what is sent to the rest. Who is just being started gets as far as its own program first,
+// and a shell that is about to fork does so first. dtctl_family_signal has them go on. Not waited
+// for longer than patience_ms: some hang in the kernel.
 void dtctl_family_halt (dtctl_family_t *self, int64_t patience_ms);
 
 // Free what a family holds.

@@ -340,6 +340,31 @@ START_TEST (nobody_who_starts_meanwhile_misses_a_signal)
 }
 END_TEST
 
+// A shell blocks signals just before it forks. These shells stay in that state for a while: they
+// inherit the blocked signals, and dash unblocks them when it has started its first program.
+START_TEST (a_program_that_a_shell_is_about_to_start_misses_no_signal)
+{
+    const int number = _i == 0 ? SIGTERM : SIGINT;
+    dtctl_minder_t minder = s_start ("env --block-signal=TERM,INT dash -c 'echo >&9; i=0; "
+                                     "while [ $i -lt 20000 ]; do i=$((i + 1)); done; "
+                                     "sleep 60; :'; :",
+                                     60 * S_SECOND);
+    s_await_byte ();
+    dtctl_minder_signal (&minder, number);
+    ck_assert_int_eq (WTERMSIG (s_await_end (&minder).status), number);
+    ck_assert (s_all_gone (0));
+}
+END_TEST
+
+START_TEST (a_shell_that_never_sleeps_gets_its_signal)
+{
+    dtctl_minder_t minder = s_start ("echo >&9; while :; do :; done", 60 * S_SECOND);
+    s_await_byte ();
+    dtctl_minder_signal (&minder, SIGINT);
+    ck_assert_int_eq (WTERMSIG (s_await_end (&minder).status), SIGINT);
+}
+END_TEST
+
 static void s_forget (int number)
 {
     (void) number;
@@ -487,6 +512,8 @@ int main (void)
     tcase_add_test (tcase, a_signal_is_passed_on_as_it_is);
     tcase_add_test (tcase, an_interrupt_that_was_sent_reaches_what_a_shell_waits_for);
     tcase_add_test (tcase, nobody_who_starts_meanwhile_misses_a_signal);
+    tcase_add_loop_test (tcase, a_program_that_a_shell_is_about_to_start_misses_no_signal, 0, 2);
+    tcase_add_test (tcase, a_shell_that_never_sleeps_gets_its_signal);
     tcase_add_test (tcase, a_program_that_a_shell_is_just_starting_misses_no_signal);
     tcase_add_test (tcase, a_program_that_a_shell_just_put_into_the_background_misses_no_signal);
     tcase_add_test (tcase, a_signal_before_the_command_runs_is_the_commands);
