@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "base/dt_assert.h"
 #include "base/dt_calendar.h"
 #include "base/dt_escape.h"
 #include "dtkv/core/dtkv_access.h"
@@ -84,6 +85,8 @@ static void s_describe_object (dt_buffer_t *out, msgpack_cursor_t *cursor, size_
 void dtkv_act_describe (dt_buffer_t *details, uint32_t operation, msgpack_slice_t body)
 {
     enum { ARGUMENTS_MAX = 64 };
+    dt_assert (details);
+    dt_assert (body.data || body.bytes == 0);
     msgpack_cursor_t cursor;
     msgpack_cursor_init (&cursor, body.data, body.bytes);
     uint32_t count = msgpack_cursor_array (&cursor);
@@ -109,6 +112,7 @@ void dtkv_act_shorten (dt_buffer_t *details)
         details->bytes = REFUSED_BYTES_MAX;
         dt_buffer_printf (details, "...");
     }
+    dt_assert (details->bytes <= REFUSED_BYTES_MAX + strlen ("..."));
 }
 
 // --- lines ---------------------------------------------------------------------------------------
@@ -118,6 +122,12 @@ static const char s_act[] = "\",\"act\":\"";
 
 void dtkv_act_write (dt_buffer_t *out, const dtkv_act_t *act)
 {
+    dt_assert (act->operation);
+    // The operation's name is one of ours, and is the only text that is written without escaping.
+    dt_assert (!strpbrk (act->operation, "\"\\\n"));
+    dt_assert (act->name.data || act->name.bytes == 0);
+    dt_assert (act->details.data || act->details.bytes == 0);
+    const size_t start = out->bytes;
     char time[DT_CALENDAR_BYTES];
     dt_calendar_write (act->wall_ms, time);
     dt_buffer_printf (out,
@@ -137,11 +147,17 @@ void dtkv_act_write (dt_buffer_t *out, const dtkv_act_t *act)
     }
     dt_escape_json_bytes (out, act->details.data, act->details.bytes);
     dt_buffer_printf (out, ",\"code\":%" PRIu32 "}\n", act->code);
+
+    // The audit file relies on recognizing the line by its start, which holds no client's bytes.
+    bool of_entry;
+    bool is_line = dtkv_act_is_line (out->data + start, out->bytes - start, &of_entry);
+    dt_assert (is_line);
 }
 
 bool dtkv_act_is_line (const uint8_t *line, size_t bytes, bool *of_entry)
 {
     static const char no_entry[] = ",\"entry\":0,";
+    dt_assert (of_entry);
     const size_t act_at = strlen (s_time) + DT_CALENDAR_BYTES;
     if (bytes < act_at + strlen (s_act) || memcmp (line, s_time, strlen (s_time)) != 0 ||
         memcmp (line + act_at, s_act, strlen (s_act)) != 0) {

@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "base/dt_assert.h"
 #include "dtkv/core/dtkv_access_changes.h"
 #include "dtkv/core/dtkv_audit.h"
 #include "dtkv/core/dtkv_store_private.h"
@@ -59,6 +60,7 @@ static void s_add_value (s_finding_t *self, const uint8_t *value, size_t bytes)
 // The tree says what a quota is now. The request would not: a transaction has two branches.
 static void s_add_quota (s_finding_t *self, const dtkv_path_t *path)
 {
+    dt_assert (self->is_done); // a refused entry left the tree as it was
     const dtkv_node_t *node = dtkv_tree_find (&self->store->tree, path->data, path->bytes);
     s_add_path (self, node ? "quota " : "no quota ", path);
     if (node && dtkv_access_is_rule (node)) {
@@ -128,8 +130,11 @@ static void s_find_closed_session (s_finding_t *self)
 {
     const dtkv_store_t *store = self->store;
     const dtkv_closing_t *closing = &store->closing;
-    if (closing->index != self->index || !store->access.in_force ||
-        closing->principal == store->who->number) {
+    if (closing->index != self->index || !store->access.in_force) {
+        return;
+    }
+    dt_assert (store->who); // while rules are in force, every entry is applied for a principal
+    if (closing->principal == store->who->number) {
         return;
     }
     const dtkv_principal_t *owner = dtkv_access_numbered (&store->access, closing->principal);
@@ -146,7 +151,10 @@ static void s_find_closed_session (s_finding_t *self)
 static void s_tell (const s_finding_t *self, const dt_entry_t *entry, uint64_t key, int code)
 {
     const dtkv_store_t *store = self->store;
+    dt_assert (self->is_act);
+    dt_assert (store->tree.audit || store->on_act);
     const dtkv_principal_t *who = dtkv_access_who (&store->access, key);
+    dt_assert (who); // an unknown key is `anyone`
     const dtkv_act_t act = {
         .wall_ms = entry->wall_ms,
         .operation = protocol_operation_name (entry->operation),
@@ -158,6 +166,7 @@ static void s_tell (const s_finding_t *self, const dt_entry_t *entry, uint64_t k
         .details = {self->details.data, self->details.bytes},
         .code = (uint32_t) code,
     };
+    dt_assert (act.operation); // only writes get here, and each has a row
     if (store->tree.audit) {
         dtkv_audit_note_act (store->tree.audit, &act);
     } else {
@@ -168,6 +177,8 @@ static void s_tell (const s_finding_t *self, const dt_entry_t *entry, uint64_t k
 void dtkv_store_tell_act (const dtkv_store_t *self, const dt_entry_t *entry, uint64_t key,
                           const dtkv_outcome_t *outcome)
 {
+    dt_assert (entry->index > 0); // in an act, 0 means that no entry carried it
+    dt_assert (entry->index == self->applied_index);
     if ((!self->tree.audit && !self->on_act) || entry->type != DT_ENTRY_COMMAND ||
         !protocol_is (entry->operation, PROTOCOL_KIND_WRITE) || outcome->repeated ||
         outcome->code < 0) {
@@ -185,6 +196,7 @@ void dtkv_store_tell_act (const dtkv_store_t *self, const dt_entry_t *entry, uin
     if (!finding.is_done) {
         dtkv_act_shorten (&finding.details);
     }
+    dt_assert (finding.is_act || finding.details.bytes == 0); // nothing that was found is dropped
     if (finding.is_act) {
         s_tell (&finding, entry, key, outcome->code);
     }
