@@ -257,5 +257,5 @@ void raft_group_carry_out (raft_group_t *self)
             s_carry_out (self, &self->effects.items[i]);
         }
         raft_effects_clear (&self->effects);
-    } while (raft_group_take_queued_snapshots (self));
+    } while (self->backups.queued && raft_group_take_queued_snapshots (self));
 }

@@ -314,22 +314,31 @@ static void s_send (net_t *self, net_reply_frame_t *frame)
 }
 
 // Before the replies leave, so that a client never knows of an act that the witness does not.
-static void s_tell_witness (net_t *self, const net_replies_t *replies)
+static inline void s_tell_witness (net_t *self, const net_replies_t *replies)
 {
+    if (net_witnessed_is_empty (&replies->witnessed)) {
+        return;
+    }
     net_count (&self->counters.denied, replies->witnessed.denied);
     net_witnessed_tell (&replies->witnessed, &self->options.witness);
 }
 
-static void s_send_all (net_t *self)
+static void s_send_replies (net_t *self)
+{
+    s_tell_witness (self, self->replies);
+    for (uint32_t i = 0; i < self->replies->count; i++) {
+        s_send (self, &self->replies->frames[i]);
+    }
+    actor_message_t *message = &self->replies->message;
+    self->replies = NULL;
+    actor_message_free (&message);
+}
+
+// Most calls find nothing to send, so the check is made without a function call.
+static inline void s_send_all (net_t *self)
 {
     if (self->replies) {
-        s_tell_witness (self, self->replies);
-        for (uint32_t i = 0; i < self->replies->count; i++) {
-            s_send (self, &self->replies->frames[i]);
-        }
-        actor_message_t *message = &self->replies->message;
-        self->replies = NULL;
-        actor_message_free (&message);
+        s_send_replies (self);
     }
 }
 

@@ -67,7 +67,9 @@ static void s_free (actor_message_t *message)
     }
     free (self->frames);
     net_answered_deinit (&self->answered);
-    net_witnessed_deinit (&self->witnessed);
+    if (!net_witnessed_is_empty (&self->witnessed)) {
+        net_witnessed_deinit (&self->witnessed);
+    }
     free (self);
 }
 

@@ -50,6 +50,12 @@ static inline bool net_is_worth_witnessing (uint32_t operation, uint32_t code)
            net_is_administrative (operation);
 }
 
+// Whether nothing was noted. That is the usual case, and then no memory is held either.
+static inline bool net_witnessed_is_empty (const net_witnessed_t *self)
+{
+    return self->denied == 0 && !self->acts.data;
+}
+
 // Note a request of any kind, with the body of its reply.
 void net_witnessed_add (net_witnessed_t *self, const net_act_t *request, msgpack_slice_t reply);
 
