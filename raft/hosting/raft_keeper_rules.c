@@ -327,7 +327,8 @@ int raft_keeper_may_found (raft_keeper_t *self, const raft_keeper_request_t *req
     if (!self->peers || is_founding || !raft_config_is_member (config, me)) {
         return 0;
     }
-    int64_t deadline_ns = fiber_now_ns () + FOUND_NS;
+    // Clients try again by themselves. The program around the node asks only once.
+    int64_t deadline_ns = fiber_now_ns () + (request->question ? FOUND_NS : 0);
     while (!raft_node_knows_rules (self->node)) {
         if (fiber_now_ns () >= deadline_ns ||
             fiber_sleep_until (fiber_now_ns () + ASK_UNSURE_NS) != 0) {

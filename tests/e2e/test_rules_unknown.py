@@ -6,6 +6,8 @@ import os
 import shutil
 import time
 
+import zmq
+
 import lib
 from lib import check, check_equal, until
 from test_access import DENIED, Guarded
@@ -14,6 +16,7 @@ import dongting_client as dongting
 
 REFUSED = 76
 NOT_READY = 69
+GROUP_ADD = 52
 SLOW = 106  # needs the permission `operate`
 
 
@@ -153,9 +156,11 @@ def test_a_node_that_joins_and_is_told_nothing_serves_only_its_admin_socket(work
             ran = guarded.ask(nobody, "--timeout", "1s", *command, node=2, code=None)
             check(ran.code != 0 and "access rules" in ran.err, f"{command}: {ran.code}: {ran.err}")
     # A group of its own would look like a sign that there are no rules.
-    ran = guarded.door(2, "--timeout", "5s", "group", "add", "105", "--voters", "2", "--node",
-                       f"2={guarded.cluster.peer[2]},ipc://{node.data_dir}/admin.sock", code=None)
-    check(ran.code != 0 and "cannot begin a group" in ran.err, f"{ran.code}: {ran.err}")
+    with zmq.Context.instance().socket(zmq.DEALER) as admin:
+        admin.connect(f"ipc://{node.data_dir}/admin.sock")
+        places = [[2, guarded.cluster.peer[2], guarded.cluster.service[2]]]
+        admin.send(dongting.pack_request(1, GROUP_ADD, [[2], [], places], 105, 5000, None))
+        check(admin.poll(10000) and b"cannot begin a group" in admin.recv(), "the group is refused")
     guarded.cluster.nodes[1].start()
     until(lambda: exit_code(guarded, nobody, 2, "node", "settings") == DENIED, "the node is told")
 
