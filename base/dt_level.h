@@ -9,8 +9,8 @@
 //
 //     1  what the first release knows
 //     2  remove and batch_remove with the flag ABSENT_OK
-//     3  rules of who may do what (dtkv/core/dtkv_access.h)
-//     4  quotas (dtkv/core/dtkv_quotas.h)
+//     3  rules of who may do what (dtkv/core/tree/dtkv_access.h)
+//     4  quotas (dtkv/core/tree/dtkv_quotas.h)
 //     5  limits as settings of a group
 //     6  keys of nodes in a group's configuration
 //     7  observers that are to vote, in a group's configuration

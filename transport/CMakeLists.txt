@@ -20,14 +20,12 @@ dt_library (dt_transport_zmq
             security/pending_handshakes_linux.c
     LINK dt_resolver dt_protocol dt_security dt_base PkgConfig::ZMQ Threads::Threads)
 
-# Sockets that speak ZeroMQ's protocol without libzmq.
-dt_library (dt_zmtp_stream SOURCES zmtp_address.c zmtp_stream.c LINK dt_protocol dt_base)
+add_subdirectory (zmtp)
 
-# Not there for the client library alone: the port that needs no libzmq, and the actors that own the client port and the links to other nodes.
+# The client library alone needs no servers, and no actors for the client port and the links to other nodes.
 if (TARGET dt_actors)
-    dt_library (dt_transport_zmtp SOURCES port_zmtp.c zmtp_listener.c
-                zmtp_budget.c
-                LINK dt_zmtp_stream dt_transport_zmq)
+    add_subdirectory (tcp)
+    add_subdirectory (http)
     dt_library (dt_transport_actor
         SOURCES net/net_actor.c net/net_answers.c net/net_batch.c net/net_answered.c net/net_common.c net/net_crowd.c net/net_groups.c net/net_messages.c net/net_report.c net/net_shares.c net/net_slow.c peer/peer_actor.c peer/peer_identity.c peer/peer_link.c peer/peer_queue.c peer/peer_refusal.c peer/peer_table.c
                 net/net_witness.c

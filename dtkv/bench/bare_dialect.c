@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "dtkv/client/dt_client.h"
-#include "dtkv/core/dtkv_watch.h"
+#include "dtkv/core/watch/dtkv_watch.h"
 #include "transport/protocol/protocol_operation.h"
 #include "transport/protocol/protocol_reply.h"
 #include "transport/protocol/protocol_request.h"

@@ -6,7 +6,7 @@
 #include "dtkv/bench/dtbench_dealers.h"
 #include "dtkv/bench/dtbench_process.h"
 #include "dtkv/bench/dtbench_work.h"
-#include "dtkv/core/dtkv_watch.h"
+#include "dtkv/core/watch/dtkv_watch.h"
 #include "transport/protocol/protocol_operation.h"
 #include "transport/protocol/protocol_request.h"
 

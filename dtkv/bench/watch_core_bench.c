@@ -10,7 +10,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_random.h"
 #include "dtkv/bench/core_bench.h"
-#include "dtkv/core/dtkv_watch.h"
+#include "dtkv/core/watch/dtkv_watch.h"
 #include "transport/protocol/msgpack_cursor.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"

@@ -1,7 +1,7 @@
 // dtctl - the online command line client: reads the command line, runs one command.
 
-#include "dtkv/cli/dtctl.h"
 #include "base/dt_streams_posix.h"
+#include "dtkv/cli/dtctl.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -15,9 +15,9 @@
 #include "base/dt_memory.h"
 #include "base/dt_quantity.h"
 #include "base/dt_word.h"
-#include "dtkv/cli/dtctl_parse.h"
-#include "dtkv/cli/dtctl_path.h"
-#include "dtkv/cli/dtctl_text.h"
+#include "dtkv/cli/text/dtctl_parse.h"
+#include "dtkv/cli/text/dtctl_path.h"
+#include "dtkv/cli/text/dtctl_text.h"
 #include "transport/protocol/protocol_endpoint_list.h"
 
 #define S_ENDPOINT_DEFAULT "127.0.0.1"

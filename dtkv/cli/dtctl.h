@@ -13,11 +13,11 @@
 
 #include "base/dt_buffer.h"
 #include "base/dt_version.h"
-#include "dtkv/cli/dtctl_args.h"
-#include "dtkv/cli/dtctl_lines.h"
 #include "dtkv/cli/dtctl_open.h"
-#include "dtkv/cli/dtctl_output.h"
 #include "dtkv/cli/dtctl_writer.h"
+#include "dtkv/cli/text/dtctl_args.h"
+#include "dtkv/cli/text/dtctl_lines.h"
+#include "dtkv/cli/text/dtctl_output.h"
 #include "dtkv/client/dt_client.h"
 #include "dtkv/client/dt_client_past.h"
 

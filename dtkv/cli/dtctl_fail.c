@@ -5,8 +5,8 @@
 #include <unistd.h>
 
 #include "dtkv/cli/dtctl.h"
-#include "dtkv/cli/dtctl_path.h"
-#include "dtkv/cli/dtctl_text.h"
+#include "dtkv/cli/text/dtctl_path.h"
+#include "dtkv/cli/text/dtctl_text.h"
 
 static void s_complain (const char *format, va_list args)
 {

@@ -8,7 +8,7 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/cli/dtctl.h"
-#include "dtkv/cli/dtctl_target.h"
+#include "dtkv/cli/text/dtctl_target.h"
 
 char *dtctl_key_file_own (void)
 {

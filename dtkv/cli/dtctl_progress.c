@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "dtkv/cli/dtctl.h"
-#include "dtkv/cli/dtctl_text.h"
+#include "dtkv/cli/text/dtctl_text.h"
 
 enum {
     S_TERMINAL_PERIOD_MS = 200,

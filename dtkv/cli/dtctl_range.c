@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "dtkv/cli/dtctl_path.h"
+#include "dtkv/cli/text/dtctl_path.h"
 
 int dtctl_range_take (dtctl_range_t *self, dtctl_t *ctl, bool ends)
 {

@@ -10,9 +10,9 @@
 #include <unistd.h>
 
 #include "dtkv/cli/dtctl.h"
-#include "dtkv/cli/dtctl_parse.h"
-#include "dtkv/cli/dtctl_path.h"
-#include "dtkv/cli/dtctl_text.h"
+#include "dtkv/cli/text/dtctl_parse.h"
+#include "dtkv/cli/text/dtctl_path.h"
+#include "dtkv/cli/text/dtctl_text.h"
 
 // Does `/` mean the root, as it does elsewhere? Not if there is a key of that name: other programs'
 // keys may have been imported as they are.

@@ -15,7 +15,7 @@
 
 #include "dtkv/client/client_frame.h"
 #include "dtkv/client/client_secret.h"
-#include "transport/zmtp_stream.h"
+#include "transport/zmtp/zmtp_stream.h"
 
 enum {
     CLIENT_WIRE_MARKS = 2, // of one wire

@@ -13,7 +13,7 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/client/client_wire.h"
-#include "transport/zmtp_address.h"
+#include "transport/zmtp/zmtp_address.h"
 
 enum {
     SCRATCH_BYTES = 64 * 1024,

@@ -16,7 +16,7 @@ typedef struct {
     bool needs_key;       // that takes no client without a key
 } console_options_t;
 
-// Errors of http_listen, logged. env is borrowed.
+// Errors of tcp_listen, logged. env is borrowed.
 int console_start (console_t **self_p, const console_options_t *options, const dt_env_t *env);
 
 // Accepts NULL.

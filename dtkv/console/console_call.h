@@ -12,7 +12,7 @@
 #include "dtkv/console/console_condition.h"
 #include "dtkv/console/console_json.h"
 #include "dtkv/console/console_view.h"
-#include "dtkv/http/http_server.h"
+#include "transport/http/http_server.h"
 
 // The cluster as it was seen last, for all who ask soon after.
 typedef struct {

@@ -10,13 +10,13 @@
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
-#include "dtkv/core/dtkv_audit.h"
-#include "dtkv/core/dtkv_lock.h"
-#include "dtkv/core/dtkv_permit.h"
-#include "dtkv/core/dtkv_record.h"
-#include "dtkv/core/dtkv_result.h"
 #include "dtkv/core/dtkv_snapshot.h"
 #include "dtkv/core/dtkv_store_private.h"
+#include "dtkv/core/ops/dtkv_audit.h"
+#include "dtkv/core/ops/dtkv_lock.h"
+#include "dtkv/core/ops/dtkv_permit.h"
+#include "dtkv/core/tree/dtkv_record.h"
+#include "dtkv/core/tree/dtkv_result.h"
 
 struct dtkv_restore {
     dtkv_store_t *store; // owned until handed over
@@ -249,7 +249,7 @@ static s_take_t s_take_session (dtkv_restore_t *self, const uint8_t *data, size_
     const dtkv_sessions_t *sessions = &self->store->sessions;
     const uint64_t ttl_ms_max = record.wished ? DTKV_TTL_MS_MAX : DTKV_SESSION_TTL_MS_MAX;
     bool sound = record.sound && self->depth && record.ack > 0 &&
-                 record.wished == (record.id >= DTKV_SESSION_WISHED) &&
+                 record.wished == (record.id >= DTKV_SESSION_CLIENT_CHOSEN) &&
                  (!record.wished || record.replies == 0) &&
                  record.ttl_ms >= DTKV_SESSION_TTL_MS_MIN && record.ttl_ms <= ttl_ms_max &&
                  record.replies <= DTKV_SESSION_REPLIES_CEILING;

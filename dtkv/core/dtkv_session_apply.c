@@ -5,9 +5,9 @@
 // s_find, so who may use one is decided there.
 
 #include "base/dt_planted.h"
-#include "dtkv/core/dtkv_decoder.h"
-#include "dtkv/core/dtkv_expire.h"
 #include "dtkv/core/dtkv_store_private.h"
+#include "dtkv/core/ops/dtkv_decoder.h"
+#include "dtkv/core/ops/dtkv_expire.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"
 
@@ -70,7 +70,7 @@ int dtkv_decode_session_open_as (dtkv_request_t *request, dtkv_decoder_t *decode
     dtkv_decoder_open (decoder, 2);
     request->number = msgpack_cursor_uint (&decoder->cursor);
     request->lease_ms = msgpack_cursor_uint (&decoder->cursor);
-    if (request->number < DTKV_SESSION_WISHED) {
+    if (request->number < DTKV_SESSION_CLIENT_CHOSEN) {
         msgpack_cursor_fail (&decoder->cursor);
     }
     if (request->lease_ms < DTKV_SESSION_TTL_MS_MIN || request->lease_ms > DTKV_TTL_MS_MAX) {
@@ -179,7 +179,7 @@ void dtkv_store_write_once (dtkv_store_t *self, const dt_entry_t *entry, dt_buff
 {
     const dtkv_kept_reply_t *kept = NULL;
     dtkv_session_t *session = s_find (self, entry->session_id);
-    if (session && entry->session_seq && dtkv_session_is_wished (session)) {
+    if (session && entry->session_seq && dtkv_session_is_client_chosen (session)) {
         session = NULL; // another one may have had the id, and done this already
     }
     int code = session ? s_admit (self, entry, session, &kept) : DTKV_SESSION_UNKNOWN;

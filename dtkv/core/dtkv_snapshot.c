@@ -16,9 +16,9 @@
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
-#include "dtkv/core/dtkv_record.h"
 #include "dtkv/core/dtkv_store_private.h"
-#include "dtkv/core/dtkv_walk.h"
+#include "dtkv/core/tree/dtkv_record.h"
+#include "dtkv/core/tree/dtkv_walk.h"
 
 typedef enum {
     STAGE_HEADER,

@@ -15,14 +15,14 @@
 #include <stdint.h>
 
 #include "base/dt_buffer.h"
-#include "dtkv/core/dtkv_access.h"
-#include "dtkv/core/dtkv_act.h"
-#include "dtkv/core/dtkv_agreed.h"
-#include "dtkv/core/dtkv_history.h"
-#include "dtkv/core/dtkv_limits.h"
-#include "dtkv/core/dtkv_operation.h"
-#include "dtkv/core/dtkv_result.h"
-#include "dtkv/core/dtkv_tree.h"
+#include "dtkv/core/ops/dtkv_act.h"
+#include "dtkv/core/ops/dtkv_operation.h"
+#include "dtkv/core/tree/dtkv_access.h"
+#include "dtkv/core/tree/dtkv_agreed.h"
+#include "dtkv/core/tree/dtkv_history.h"
+#include "dtkv/core/tree/dtkv_limits.h"
+#include "dtkv/core/tree/dtkv_result.h"
+#include "dtkv/core/tree/dtkv_tree.h"
 #include "raft/machine/dt_machine.h"
 
 typedef struct dtkv_store dtkv_store_t;

@@ -8,10 +8,10 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
-#include "dtkv/core/dtkv_access_changes.h"
-#include "dtkv/core/dtkv_audit.h"
 #include "dtkv/core/dtkv_store_private.h"
-#include "dtkv/core/dtkv_visit.h"
+#include "dtkv/core/ops/dtkv_access_changes.h"
+#include "dtkv/core/ops/dtkv_audit.h"
+#include "dtkv/core/ops/dtkv_visit.h"
 #include "transport/protocol/protocol_operation.h"
 #include "transport/protocol/protocol_quota.h"
 

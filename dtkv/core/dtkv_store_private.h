@@ -4,11 +4,11 @@
 #ifndef DTKV_STORE_PRIVATE_H
 #define DTKV_STORE_PRIVATE_H
 
-#include "dtkv/core/dtkv_access.h"
-#include "dtkv/core/dtkv_session.h"
 #include "dtkv/core/dtkv_snapshot.h"
 #include "dtkv/core/dtkv_store.h"
-#include "dtkv/core/dtkv_tree.h"
+#include "dtkv/core/tree/dtkv_access.h"
+#include "dtkv/core/tree/dtkv_session.h"
+#include "dtkv/core/tree/dtkv_tree.h"
 
 // The session that an entry closed or tried to close. It is not a part of the state.
 typedef struct {

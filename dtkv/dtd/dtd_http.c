@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/http/http_server.h"
+#include "transport/http/http_server.h"
 
 enum {
     CONNECTIONS_MAX = 32,

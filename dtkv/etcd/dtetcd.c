@@ -15,15 +15,15 @@
 #include "base/dt_heap_posix.h"
 #include "base/dt_streams_posix.h"
 #include "base/dt_version.h"
+#include "dtkv/etcd/api/etcd_methods.h"
 #include "dtkv/etcd/dtetcd_listen.h"
 #include "dtkv/etcd/dtetcd_options.h"
-#include "dtkv/etcd/etcd_call_internal.h"
 #include "dtkv/etcd/etcd_gateway.h"
-#include "dtkv/etcd/etcd_loop_run.h"
-#include "dtkv/etcd/etcd_methods.h"
-#include "dtkv/etcd/etcd_store.h"
-#include "dtkv/etcd/etcd_tls.h"
-#include "dtkv/etcd/etcd_version.h"
+#include "dtkv/etcd/rpc/etcd_call_internal.h"
+#include "dtkv/etcd/rpc/etcd_version.h"
+#include "dtkv/etcd/store/etcd_store.h"
+#include "transport/tcp/tcp_loop_run.h"
+#include "transport/tcp/tcp_tls.h"
 
 static const char s_part[] = "dtetcd"; // in log lines
 
@@ -44,16 +44,16 @@ static const etcd_method_t *const s_tables[] = {
 };
 
 typedef struct {
-    etcd_source_t signals; // first
+    tcp_source_t signals; // first
     dt_env_t env;
     dtetcd_options_t options;
-    etcd_loop_t *loop;
+    tcp_loop_t *loop;
     etcd_store_t *store;
     etcd_gateway_t *gateway;
     int signal; // that asks it to stop; 0: none yet
 } dtetcd_t;
 
-static void s_on_signal (etcd_source_t *source, uint32_t events)
+static void s_on_signal (tcp_source_t *source, uint32_t events)
 {
     (void) events;
     struct signalfd_siginfo info;
@@ -73,8 +73,8 @@ static int s_take_signals (dtetcd_t *self)
     sigprocmask (SIG_BLOCK, &set, NULL);
     signal (SIGPIPE, SIG_IGN);
     self->signals =
-        (etcd_source_t){.fd = signalfd (-1, &set, SFD_CLOEXEC), .on_ready = s_on_signal};
-    return self->signals.fd < 0 ? -1 : etcd_loop_watch (self->loop, &self->signals, EPOLLIN);
+        (tcp_source_t){.fd = signalfd (-1, &set, SFD_CLOEXEC), .on_ready = s_on_signal};
+    return self->signals.fd < 0 ? -1 : tcp_loop_watch (self->loop, &self->signals, EPOLLIN);
 }
 
 // Read the certificates, again at SIGHUP: they are renewed while it runs.
@@ -82,11 +82,11 @@ static int s_read_certificates (dtetcd_t *self)
 {
     const dtetcd_options_t *options = &self->options;
     char why[256];
-    etcd_tls_t *tls = NULL;
+    tcp_tls_t *tls = NULL;
     int rc = !*options->cert
                  ? 0
-                 : etcd_tls_new (&tls,
-                                 &(etcd_tls_files_t){
+                 : tcp_tls_new (&tls,
+                                 &(tcp_tls_files_t){
                                      .cert = options->cert,
                                      .key = options->cert_key,
                                      .client_ca = *options->client_ca ? options->client_ca : NULL,
@@ -102,7 +102,7 @@ static int s_read_certificates (dtetcd_t *self)
 
 static int s_start (dtetcd_t *self)
 {
-    self->loop = etcd_loop_new ();
+    self->loop = tcp_loop_new ();
     if (!self->loop || s_take_signals (self) != 0) {
         dt_log_error (&self->env, s_part, "cannot start: %s", strerror (errno));
         return DT_ERR_IO;
@@ -157,7 +157,7 @@ static bool s_look_at_limits (dtetcd_t *self)
 static void s_serve (dtetcd_t *self)
 {
     for (bool looked = false; !self->signal; looked = looked || s_look_at_limits (self)) {
-        etcd_loop_turn (self->loop, TURN_MS);
+        tcp_loop_turn (self->loop, TURN_MS);
         if (self->signal == SIGHUP) {
             self->signal = 0;
             (void) s_read_certificates (self); // those that it has stay if these are no good
@@ -165,9 +165,9 @@ static void s_serve (dtetcd_t *self)
     }
     dt_log_info (&self->env, s_part, "%s: stopping", strsignal (self->signal));
     etcd_gateway_stop (self->gateway);
-    int64_t end_ms = etcd_loop_now_ms (self->loop) + STOP_MS;
-    while (etcd_gateway_connections (self->gateway) > 0 && etcd_loop_now_ms (self->loop) < end_ms) {
-        etcd_loop_turn (self->loop, 50);
+    int64_t end_ms = tcp_loop_now_ms (self->loop) + STOP_MS;
+    while (etcd_gateway_connections (self->gateway) > 0 && tcp_loop_now_ms (self->loop) < end_ms) {
+        tcp_loop_turn (self->loop, 50);
     }
     dt_log_info (&self->env, s_part, "stopped");
 }
@@ -184,7 +184,7 @@ static int s_run (dtetcd_t *self)
     }
     etcd_gateway_destroy (&self->gateway);
     etcd_store_close (&self->store);
-    etcd_loop_destroy (&self->loop);
+    tcp_loop_destroy (&self->loop);
     (void) dt_log_queue_stop (&lines, LAST_LINES_MS); // else its thread goes with the process
     return rc == 0               ? EXIT_SUCCESS
            : rc == DT_ERR_IN_USE ? EXIT_IN_USE

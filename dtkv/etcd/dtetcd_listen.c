@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "base/dt_error.h"
-#include "dtkv/http/http_listen.h"
+#include "transport/tcp/tcp_listen.h"
 
 static const char s_part[] = "dtetcd"; // in log lines
 
@@ -45,7 +45,7 @@ static int s_listen (dtetcd_listen_t *self, const char *url, size_t bytes,
     bytes -= bytes > 0 && url[bytes - 1] == '/';
     bool bare = !memchr (url, '/', bytes) && memchr (url, ':', bytes); // HOST:PORT
     size_t skip = bare ? 0 : secure ? 8 : 7;
-    char endpoint[DTETCD_URL_BYTES], address[HTTP_ADDRESS_BYTES];
+    char endpoint[DTETCD_URL_BYTES], address[TCP_ADDRESS_BYTES];
     if (bytes <= skip || (skip == 7 && memcmp (url, "http://", 7) != 0) || bytes > 300) {
         dt_log_error (env, s_part, "listen: %.*s is no URL like http://127.0.0.1:2379",
                       (int) (bytes < 100 ? bytes : 100), url);
@@ -60,7 +60,7 @@ static int s_listen (dtetcd_listen_t *self, const char *url, size_t bytes,
         return DT_ERR_USAGE;
     }
     snprintf (endpoint, sizeof endpoint, "tcp://%.*s", (int) (bytes - skip), url + skip);
-    int rc = http_listen (env, "listen", endpoint, &self->sockets[self->count], address);
+    int rc = tcp_listen (env, "listen", endpoint, &self->sockets[self->count], address);
     if (rc == 0) {
         self->secure[self->count] = secure;
         if (self->count++ == 0) {

@@ -27,7 +27,7 @@ static void s_wait_for_room (etcd_connection_t *self, bool waits)
 {
     if (self->waits_for_room != waits) {
         self->waits_for_room = waits;
-        etcd_loop_change (self->service->loop, &self->source, EPOLLIN | (waits ? EPOLLOUT : 0));
+        tcp_loop_change (self->service->loop, &self->source, EPOLLIN | (waits ? EPOLLOUT : 0));
     }
 }
 
@@ -71,7 +71,7 @@ static void s_on_more (void *owner)
     etcd_connection_t *self = owner;
     if (!self->flushes) {
         self->flushes = true;
-        etcd_loop_finish (self->service->loop, s_flush, self);
+        tcp_loop_finish (self->service->loop, s_flush, self);
     }
 }
 
@@ -86,9 +86,9 @@ static dt_buffer_t *s_gather (etcd_connection_t *self)
     }
     dt_buffer_t *sealed = &self->buffers->sealed;
     dt_buffer_clear (sealed);
-    self->ends = !etcd_tls_seal (self->tls, out->data, out->bytes, sealed) || self->ends;
+    self->ends = !tcp_tls_seal (self->tls, out->data, out->bytes, sealed) || self->ends;
     if (self->ends) {
-        etcd_tls_end (self->tls, sealed);
+        tcp_tls_end (self->tls, sealed);
     }
     return sealed;
 }
@@ -173,12 +173,12 @@ static void s_open (etcd_connection_t *self, const uint8_t *data, size_t bytes)
     }
     dt_buffer_t *plain = &self->buffers->plain;
     dt_buffer_clear (plain);
-    bool lasts = etcd_tls_open (self->tls, data, bytes, plain, &self->unsent);
+    bool lasts = tcp_tls_open (self->tls, data, bytes, plain, &self->unsent);
     if (plain->bytes > 0) {
         s_take (self, plain->data, plain->bytes);
     }
-    if (!lasts && etcd_tls_why (self->tls)) {
-        self->on_bad_tls (self->owner, self, etcd_tls_why (self->tls));
+    if (!lasts && tcp_tls_why (self->tls)) {
+        self->on_bad_tls (self->owner, self, tcp_tls_why (self->tls));
     }
     self->ends = self->ends || !lasts;
     if (self->unsent.bytes > 0 || self->ends) {
@@ -186,7 +186,7 @@ static void s_open (etcd_connection_t *self, const uint8_t *data, size_t bytes)
     }
 }
 
-static void s_on_ready (etcd_source_t *source, uint32_t events)
+static void s_on_ready (tcp_source_t *source, uint32_t events)
 {
     etcd_connection_t *self = (etcd_connection_t *) source;
     if (events & EPOLLOUT) {
@@ -195,7 +195,7 @@ static void s_on_ready (etcd_source_t *source, uint32_t events)
     if (!(events & (EPOLLIN | EPOLLHUP | EPOLLERR))) {
         return;
     }
-    self->heard_ms = etcd_loop_now_ms (self->service->loop);
+    self->heard_ms = tcp_loop_now_ms (self->service->loop);
     ssize_t bytes = ETCD_GATEWAY_IN_BYTES;
     for (int round = 0; round < ROUNDS_MAX && bytes == ETCD_GATEWAY_IN_BYTES; round++) {
         bytes = read (self->source.fd, self->buffers->in, ETCD_GATEWAY_IN_BYTES);
@@ -218,7 +218,7 @@ static void s_set (int fd, int level, int name, int value)
 }
 
 etcd_connection_t *etcd_connection_new (etcd_service_t *service, etcd_buffers_t *buffers,
-                                        etcd_tls_t *tls, int fd)
+                                        tcp_tls_t *tls, int fd)
 {
     s_set (fd, IPPROTO_TCP, TCP_NODELAY, 1);
     s_set (fd, SOL_SOCKET, SO_KEEPALIVE, 1);
@@ -226,13 +226,13 @@ etcd_connection_t *etcd_connection_new (etcd_service_t *service, etcd_buffers_t 
     s_set (fd, IPPROTO_TCP, TCP_KEEPINTVL, ALIVE_EVERY_S);
     s_set (fd, IPPROTO_TCP, TCP_USER_TIMEOUT, GONE_AFTER_MS);
     etcd_connection_t *self = dt_zalloc (1, sizeof *self);
-    self->source = (etcd_source_t){.fd = fd, .on_ready = s_on_ready};
+    self->source = (tcp_source_t){.fd = fd, .on_ready = s_on_ready};
     self->service = service;
     self->buffers = buffers;
-    self->tls = tls ? etcd_tls_link_new (tls) : NULL;
-    self->heard_ms = etcd_loop_now_ms (service->loop);
-    if (etcd_loop_watch (service->loop, &self->source, EPOLLIN) != 0) {
-        etcd_tls_link_destroy (&self->tls);
+    self->tls = tls ? tcp_tls_link_new (tls) : NULL;
+    self->heard_ms = tcp_loop_now_ms (service->loop);
+    if (tcp_loop_watch (service->loop, &self->source, EPOLLIN) != 0) {
+        tcp_tls_link_destroy (&self->tls);
         close (fd);
         free (self);
         return NULL;
@@ -247,21 +247,21 @@ static void s_free (void *argument)
 
 void etcd_connection_close (etcd_connection_t *self)
 {
-    etcd_loop_close (self->service->loop, &self->source);
+    tcp_loop_close (self->service->loop, &self->source);
     if (self->session) {
         self->session->type->destroy (self->session);
         self->session = NULL;
     }
-    etcd_tls_link_destroy (&self->tls);
+    tcp_tls_link_destroy (&self->tls);
     dt_buffer_deinit (&self->begun);
     dt_buffer_deinit (&self->unsent);
     self->on_closed (self->owner, self);
-    etcd_loop_finish (self->service->loop, s_free, self);
+    tcp_loop_finish (self->service->loop, s_free, self);
 }
 
 void etcd_connection_look (etcd_connection_t *self)
 {
-    int64_t silent_ms = etcd_loop_now_ms (self->service->loop) - self->heard_ms;
+    int64_t silent_ms = tcp_loop_now_ms (self->service->loop) - self->heard_ms;
     const etcd_session_t *session = self->session;
     if (session ? session->link.known > 0 || silent_ms <= session->type->idle_ms
                 : silent_ms <= BEGIN_MS) {

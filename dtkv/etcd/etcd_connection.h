@@ -4,9 +4,9 @@
 #define ETCD_CONNECTION_H
 
 #include "base/dt_buffer.h"
-#include "dtkv/etcd/etcd_loop_run.h"
-#include "dtkv/etcd/etcd_session.h"
-#include "dtkv/etcd/etcd_tls.h"
+#include "dtkv/etcd/rpc/etcd_session.h"
+#include "transport/tcp/tcp_loop_run.h"
+#include "transport/tcp/tcp_tls.h"
 
 // Buffers that all connections share, since one at a time reads or writes.
 typedef struct {
@@ -16,11 +16,11 @@ typedef struct {
 } etcd_buffers_t;
 
 typedef struct etcd_connection {
-    etcd_source_t source;               // first
+    tcp_source_t source;               // first
     struct etcd_connection *next, **at; // of the gateway
     etcd_service_t *service;
     etcd_buffers_t *buffers;
-    etcd_tls_link_t *tls;    // NULL: the socket has what is spoken
+    tcp_tls_link_t *tls;    // NULL: the socket has what is spoken
     etcd_session_t *session; // NULL: nobody knows yet what the client speaks
     dt_buffer_t begun;       // the bytes that do not tell it yet
     dt_buffer_t unsent;      // what the socket did not take
@@ -36,7 +36,7 @@ typedef struct etcd_connection {
 // Take over a socket that was accepted; with TLS unless that is NULL. NULL: it cannot be watched, and is
 // closed.
 etcd_connection_t *etcd_connection_new (etcd_service_t *service, etcd_buffers_t *buffers,
-                                        etcd_tls_t *tls, int fd);
+                                        tcp_tls_t *tls, int fd);
 
 // Close the socket, end all calls, call on_closed; the memory is freed at the end of the loop's turn.
 void etcd_connection_close (etcd_connection_t *self);

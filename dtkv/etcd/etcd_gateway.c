@@ -13,7 +13,7 @@
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "dtkv/etcd/etcd_connection.h"
-#include "dtkv/etcd/etcd_pulse.h"
+#include "dtkv/etcd/etcd_health_check.h"
 
 static const char s_part[] = "gateway"; // in log lines
 
@@ -28,7 +28,7 @@ enum {
 };
 
 typedef struct {
-    etcd_source_t source; // first
+    tcp_source_t source; // first
     struct etcd_gateway *gateway;
     bool secure;
 } s_listener_t;
@@ -36,15 +36,15 @@ typedef struct {
 struct etcd_gateway {
     const dt_env_t *env;
     etcd_service_t service;
-    etcd_pulse_t *pulse;
+    etcd_health_check_t *pulse;
     etcd_buffers_t buffers;
-    etcd_tls_t *tls; // NULL: none
+    tcp_tls_t *tls; // NULL: none
     s_listener_t listeners[LISTENERS_MAX];
     size_t listeners_count;
     etcd_connection_t *connections;
     size_t connections_max;
-    etcd_timer_t look;
-    etcd_timer_t retry;
+    tcp_timer_t look;
+    tcp_timer_t retry;
     int64_t full_logged_ms; // when the log last said that there are too many clients; 0: never
     int64_t tls_logged_ms;  // when it last said why one speaks no TLS
 };
@@ -54,7 +54,7 @@ struct etcd_gateway {
 // Whether the log may say something that it last said at *logged_ms.
 static bool s_is_due (const etcd_gateway_t *self, int64_t *logged_ms)
 {
-    int64_t now_ms = etcd_loop_now_ms (self->service.loop);
+    int64_t now_ms = tcp_loop_now_ms (self->service.loop);
     if (*logged_ms != 0 && now_ms - *logged_ms < LOG_MS) {
         return false;
     }
@@ -117,7 +117,7 @@ static void s_add (etcd_gateway_t *self, int fd, bool secure)
 static void s_watch_listeners (etcd_gateway_t *self, uint32_t events)
 {
     for (size_t i = 0; i < self->listeners_count; i++) {
-        etcd_loop_change (self->service.loop, &self->listeners[i].source, events);
+        tcp_loop_change (self->service.loop, &self->listeners[i].source, events);
     }
 }
 
@@ -126,7 +126,7 @@ static void s_on_retry (void *argument)
     s_watch_listeners (argument, EPOLLIN);
 }
 
-static void s_on_client (etcd_source_t *source, uint32_t events)
+static void s_on_client (tcp_source_t *source, uint32_t events)
 {
     (void) events;
     etcd_gateway_t *self = ((s_listener_t *) source)->gateway;
@@ -135,7 +135,7 @@ static void s_on_client (etcd_source_t *source, uint32_t events)
         if (fd < 0 && (errno == EMFILE || errno == ENFILE || errno == ENOMEM || errno == ENOBUFS)) {
             s_log_full (self, strerror (errno));
             s_watch_listeners (self, 0); // else this would come again at once, and again
-            etcd_timer_start (self->service.loop, &self->retry, RETRY_MS, s_on_retry, self);
+            tcp_timer_start (self->service.loop, &self->retry, RETRY_MS, s_on_retry, self);
             return;
         }
         if (fd < 0) {
@@ -158,7 +158,7 @@ static void s_on_look (void *argument)
         next = connection->next;
         etcd_connection_look (connection);
     }
-    etcd_timer_start (self->service.loop, &self->look, LOOK_MS, s_on_look, self);
+    tcp_timer_start (self->service.loop, &self->look, LOOK_MS, s_on_look, self);
 }
 
 // --- life ----------------------------------------------------------------------------------------
@@ -176,7 +176,7 @@ static size_t s_connections_max (void)
     return limit.rlim_cur > 2 * OTHER_FILES ? limit.rlim_cur - OTHER_FILES : OTHER_FILES;
 }
 
-etcd_gateway_t *etcd_gateway_new (const dt_env_t *env, etcd_loop_t *loop, etcd_store_t *store,
+etcd_gateway_t *etcd_gateway_new (const dt_env_t *env, tcp_loop_t *loop, etcd_store_t *store,
                                   const etcd_method_t *const *tables)
 {
     etcd_gateway_t *self = dt_zalloc (1, sizeof *self);
@@ -186,8 +186,8 @@ etcd_gateway_t *etcd_gateway_new (const dt_env_t *env, etcd_loop_t *loop, etcd_s
     etcd_arena_init (&self->service.arena);
     self->buffers.in = dt_malloc (ETCD_GATEWAY_IN_BYTES);
     self->connections_max = s_connections_max ();
-    self->pulse = etcd_pulse_new (env, &self->service);
-    etcd_timer_start (loop, &self->look, LOOK_MS, s_on_look, self);
+    self->pulse = etcd_health_check_new (env, &self->service);
+    tcp_timer_start (loop, &self->look, LOOK_MS, s_on_look, self);
     return self;
 }
 
@@ -199,7 +199,7 @@ int etcd_gateway_listen (etcd_gateway_t *self, int socket, bool secure)
     *listener = (s_listener_t){
         .source = {.fd = socket, .on_ready = s_on_client}, .gateway = self, .secure = secure};
     if (listen (socket, BACKLOG) != 0 ||
-        etcd_loop_watch (self->service.loop, &listener->source, EPOLLIN) != 0) {
+        tcp_loop_watch (self->service.loop, &listener->source, EPOLLIN) != 0) {
         dt_log_error (self->env, s_part, "cannot listen: %s", strerror (errno));
         close (socket);
         return DT_ERR_IO;
@@ -208,9 +208,9 @@ int etcd_gateway_listen (etcd_gateway_t *self, int socket, bool secure)
     return 0;
 }
 
-void etcd_gateway_set_tls (etcd_gateway_t *self, etcd_tls_t **tls_p)
+void etcd_gateway_set_tls (etcd_gateway_t *self, tcp_tls_t **tls_p)
 {
-    etcd_tls_destroy (&self->tls);
+    tcp_tls_destroy (&self->tls);
     self->tls = *tls_p;
     *tls_p = NULL;
 }
@@ -218,7 +218,7 @@ void etcd_gateway_set_tls (etcd_gateway_t *self, etcd_tls_t **tls_p)
 static void s_close_listeners (etcd_gateway_t *self)
 {
     while (self->listeners_count > 0) {
-        etcd_loop_close (self->service.loop, &self->listeners[--self->listeners_count].source);
+        tcp_loop_close (self->service.loop, &self->listeners[--self->listeners_count].source);
     }
 }
 
@@ -249,9 +249,9 @@ void etcd_gateway_destroy (etcd_gateway_t **self_p)
     while (self->connections) {
         etcd_connection_close (self->connections);
     }
-    etcd_pulse_destroy (&self->pulse);
-    etcd_timer_stop (&self->look);
-    etcd_timer_stop (&self->retry);
+    etcd_health_check_destroy (&self->pulse);
+    tcp_timer_stop (&self->look);
+    tcp_timer_stop (&self->retry);
     etcd_router_destroy ((etcd_router_t **) &self->service.router);
     etcd_arena_deinit (&self->service.arena);
     dt_buffer_deinit (&self->service.wire);
@@ -259,6 +259,6 @@ void etcd_gateway_destroy (etcd_gateway_t **self_p)
     dt_buffer_deinit (&self->buffers.out);
     dt_buffer_deinit (&self->buffers.plain);
     dt_buffer_deinit (&self->buffers.sealed);
-    etcd_tls_destroy (&self->tls);
+    tcp_tls_destroy (&self->tls);
     free (self);
 }

@@ -4,22 +4,22 @@
 #define ETCD_GATEWAY_H
 
 #include "base/dt_env.h"
-#include "dtkv/etcd/etcd_call.h"
-#include "dtkv/etcd/etcd_tls.h"
+#include "dtkv/etcd/rpc/etcd_call.h"
+#include "transport/tcp/tcp_tls.h"
 
 enum { ETCD_GATEWAY_IN_BYTES = 128 * 1024 }; // read at once
 
 typedef struct etcd_gateway etcd_gateway_t;
 
 // Serve the methods of these tables, which end with NULL and must stay.
-etcd_gateway_t *etcd_gateway_new (const dt_env_t *env, etcd_loop_t *loop, etcd_store_t *store,
+etcd_gateway_t *etcd_gateway_new (const dt_env_t *env, tcp_loop_t *loop, etcd_store_t *store,
                                   const etcd_method_t *const *tables);
 
 // Take clients from a socket that listens, which is the gateway's from then on. `secure`: they speak TLS.
 int etcd_gateway_listen (etcd_gateway_t *self, int socket, bool secure);
 
 // The certificates for TLS from now on; *tls_p is the gateway's then.
-void etcd_gateway_set_tls (etcd_gateway_t *self, etcd_tls_t **tls_p);
+void etcd_gateway_set_tls (etcd_gateway_t *self, tcp_tls_t **tls_p);
 
 // Take no more clients and no more calls. Calls that could last for ever end; others may finish.
 void etcd_gateway_stop (etcd_gateway_t *self);

@@ -5,7 +5,7 @@
 
 #include <stdbool.h>
 
-#include "dtkv/core/dtkv_agreed.h"
+#include "dtkv/core/tree/dtkv_agreed.h"
 #include "raft/machine/dt_machine.h"
 
 // What the members agreed on by an entry of the type CONFIG. False: nothing can be read there, and

@@ -4,7 +4,7 @@
 #define DTKV_MACHINE_H
 
 #include "dtkv/core/dtkv_store.h"
-#include "dtkv/core/dtkv_watch.h"
+#include "dtkv/core/watch/dtkv_watch.h"
 #include "dtkv/machine/rules_board.h"
 #include "raft/group/raft_memory.h"
 #include "raft/machine/dt_machine.h"

@@ -8,8 +8,8 @@
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
-#include "dtkv/core/dtkv_permit.h"
-#include "dtkv/core/dtkv_rules.h"
+#include "dtkv/core/ops/dtkv_permit.h"
+#include "dtkv/core/ops/dtkv_rules.h"
 #include "transport/protocol/protocol_operation.h"
 
 #define EDITION (UINT64_C (1) << 63) // no tree counts so many changes of its rules

@@ -1,6 +1,6 @@
 // rules_board - the access rules, as far as a node knows them.
 //
-// Rules are made in one group (dtkv/core/dtkv_access.h). The board holds the newest edition that
+// Rules are made in one group (dtkv/core/tree/dtkv_access.h). The board holds the newest edition that
 // this node has seen. Reads in other groups are judged by it, and so are requests about nodes and
 // groups. A leader copies it into its group's log before the next write. Keepers tell other nodes.
 //

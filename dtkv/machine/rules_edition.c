@@ -4,7 +4,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
-#include "dtkv/core/dtkv_rules.h"
+#include "dtkv/core/ops/dtkv_rules.h"
 #include "transport/protocol/msgpack_writer.h"
 
 enum { RECORD_ELEMENTS = 2, VERSION_ELEMENTS = 4 };

@@ -14,8 +14,8 @@
 #include "base/dt_error.h"
 #include "base/dt_heap_posix.h"
 #include "base/dt_memory.h"
-#include "dtkv/core/dtkv_level.h"
-#include "dtkv/core/dtkv_room.h"
+#include "dtkv/core/ops/dtkv_level.h"
+#include "dtkv/core/ops/dtkv_room.h"
 #include "dtkv/node/node_acts.h"
 #include "dtkv/node/node_cgroup.h"
 #include "dtkv/node/node_groups.h"
@@ -282,7 +282,7 @@ static void s_new_node (node_t *self)
         .machine_argument = self,
         .talk = node_machine_talk,
         .witness = {self->acts, node_acts_take_request},
-        .trail = self->audit ? node_audit_trail (self->audit) : (raft_trail_t){0},
+        .trail = self->audit ? node_audit_trail (self->audit) : (raft_side_effects_t){0},
         .guard = rules_board_guard (self->rules.board),
         .settings = self->config->steered ? *self->config->steered : (raft_node_settings_t){0},
     };

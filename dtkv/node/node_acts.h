@@ -1,6 +1,6 @@
 // node_acts - records who administered this node and its groups, and who tried to.
 //
-// Each act (dtkv/core/dtkv_act.h) becomes a line of the audit file or, without one, of the node's
+// Each act (dtkv/core/ops/dtkv_act.h) becomes a line of the audit file or, without one, of the node's
 // log. Requests that are not log entries come from the net actors (transport/net/net_witness.h).
 // Administrative log entries come from the state machines, which write them to an audit file
 // themselves.
@@ -12,7 +12,7 @@
 #define NODE_ACTS_H
 
 #include "base/dt_env.h"
-#include "dtkv/core/dtkv_act.h"
+#include "dtkv/core/ops/dtkv_act.h"
 #include "dtkv/machine/rules_board.h"
 #include "dtkv/node/node_audit.h"
 #include "transport/net/net_witness.h"

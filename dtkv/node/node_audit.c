@@ -528,9 +528,9 @@ static bool s_is_safe (void *context, uint64_t mark)
     return false;
 }
 
-raft_trail_t node_audit_trail (node_audit_t *self)
+raft_side_effects_t node_audit_trail (node_audit_t *self)
 {
-    return (raft_trail_t){self, s_has_room, s_mark, s_is_safe};
+    return (raft_side_effects_t){self, s_has_room, s_mark, s_is_safe};
 }
 
 void node_audit_reopen (node_audit_t *self)

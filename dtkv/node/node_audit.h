@@ -1,6 +1,6 @@
 // node_audit - the file that says who changed what, for all groups of a node (setting audit-file).
 //
-// State machines hand their lines over (dtkv/core/dtkv_audit.h), a thread writes them. Whatever the
+// State machines hand their lines over (dtkv/core/ops/dtkv_audit.h), a thread writes them. Whatever the
 // file lacks when the node ends is written at the next start, when the log is replayed; so a
 // snapshot stands for a part of the log only once the lines of that part are on the disk.
 //
@@ -13,8 +13,8 @@
 #define NODE_AUDIT_H
 
 #include "base/dt_env.h"
-#include "dtkv/core/dtkv_audit.h"
-#include "raft/machine/raft_trail.h"
+#include "dtkv/core/ops/dtkv_audit.h"
+#include "raft/machine/raft_side_effects.h"
 
 typedef struct node_audit node_audit_t;
 
@@ -43,7 +43,7 @@ dtkv_audit_t *node_audit_of_group (node_audit_t *self, uint32_t group_id);
 bool node_audit_take_act (node_audit_t *self, const dtkv_act_t *act);
 
 // What raft asks before it applies more, and before a snapshot counts.
-raft_trail_t node_audit_trail (node_audit_t *self);
+raft_side_effects_t node_audit_trail (node_audit_t *self);
 
 // Somebody has moved the file away: go on in a new one. Any thread.
 void node_audit_reopen (node_audit_t *self);

@@ -6,7 +6,7 @@
 
 #include "base/dt_calendar.h"
 #include "base/dt_memory.h"
-#include "dtkv/core/dtkv_audit.h"
+#include "dtkv/core/ops/dtkv_audit.h"
 
 void node_audit_trail_deinit (node_audit_trail_t *self)
 {

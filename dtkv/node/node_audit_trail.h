@@ -8,8 +8,8 @@
 //     directory  id of the data directory whose groups these are
 //     after      group, and the last entry of it that has its line in an earlier file
 //
-// So the newest file alone tells where to go on. The other lines: dtkv/core/dtkv_audit.h and
-// dtkv/core/dtkv_act.h.
+// So the newest file alone tells where to go on. The other lines: dtkv/core/ops/dtkv_audit.h and
+// dtkv/core/ops/dtkv_act.h.
 
 #ifndef NODE_AUDIT_TRAIL_H
 #define NODE_AUDIT_TRAIL_H

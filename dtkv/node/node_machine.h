@@ -3,8 +3,8 @@
 #ifndef NODE_MACHINE_H
 #define NODE_MACHINE_H
 
-#include "dtkv/core/dtkv_audit.h"
-#include "dtkv/core/dtkv_history.h"
+#include "dtkv/core/ops/dtkv_audit.h"
+#include "dtkv/core/tree/dtkv_history.h"
 #include "dtkv/machine/rules_board.h"
 #include "dtkv/node/node_acts.h"
 #include "dtkv/node/node_config.h"

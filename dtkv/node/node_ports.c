@@ -9,9 +9,9 @@
 #include "base/dt_error.h"
 #include "dtkv/node/node_keys.h"
 #include "transport/peer/peer_port_zmq.h"
-#include "transport/port_zmtp.h"
 #include "transport/security/curve_zmq.h"
 #include "transport/transport_context.h"
+#include "transport/zmtp/port_zmtp.h"
 
 static const char s_part[] = "node"; // in log lines
 

@@ -14,7 +14,7 @@
 #include "transport/peer/peer_port.h"
 #include "transport/security/zap_server_zmq.h"
 #include "transport/transport_port.h"
-#include "transport/zmtp_listener.h"
+#include "transport/zmtp/zmtp_listener.h"
 
 enum { NODE_ENDPOINT_BYTES = 256 }; // with its zero
 

@@ -9,7 +9,7 @@
 #include "base/dt_hash.h"
 #include "base/dt_level.h"
 #include "base/dt_memory.h"
-#include "dtkv/core/dtkv_tree.h"
+#include "dtkv/core/tree/dtkv_tree.h"
 #include "dtkv/machine/dtkv_machine.h"
 #include "dtkv/node/node_backup.h"
 #include "dtkv/node/node_spool.h"

@@ -48,7 +48,7 @@ void raft_commit_applied (raft_core_t *self, const raft_event_t *event, raft_eff
     (void) effects;
     raft_commit_note_applied (self, event->applied.index);
     self->due_ms = event->applied.due_ms;
-    raft_astray_note (self, &event->applied.mark);
+    raft_divergence_note (self, &event->applied.mark);
 }
 
 bool raft_commit_replays (const raft_core_t *self)

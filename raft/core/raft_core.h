@@ -152,7 +152,7 @@ typedef struct {
     int64_t suspended_ns;         // of the machine, as far as is known
     bool clocks_off;              // leader: too many voters' clocks differ from its own for a lease
     raft_index_t repair_until;    // see raft_recovered_t; 0: sound
-    raft_index_t astray;        // the state was wrong after this entry, see raft_astray.c; 0: sound
+    raft_index_t astray;        // the state was wrong after this entry, see raft_divergence.c; 0: sound
     raft_state_mark_t mark;     // what the state was lately
     raft_node_id_t transfer_to; // leader: a transfer is under way; 0: none
     bool asleep;                // see raft_sleep.c

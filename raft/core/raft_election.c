@@ -294,7 +294,7 @@ static const char *s_may_not_lead (const raft_core_t *self)
     if (self->stopping || self->install.index > 0 || self->repair_until > 0) {
         return "stopping, installing or repairing";
     }
-    if (self->now_ns < raft_astray_barred_until_ns (self)) {
+    if (self->now_ns < raft_divergence_barred_until_ns (self)) {
         return "its state is wrong";
     }
     if (self->durable != raft_log_last (self->log) || !raft_core_term_durable (self)) {
@@ -392,7 +392,7 @@ int64_t raft_election_deadline_ns (const raft_core_t *self)
         return self->election_ns;
     }
     // Overdue: the event that ends what is in the way comes by itself, but for the passing of time.
-    int64_t barred_ns = raft_astray_barred_until_ns (self);
+    int64_t barred_ns = raft_divergence_barred_until_ns (self);
     barred_ns = barred_ns > self->bound_until_ns ? barred_ns : self->bound_until_ns;
     return barred_ns > self->now_ns ? barred_ns : RAFT_NEVER_NS;
 }
@@ -424,7 +424,7 @@ static const char *s_refuses (raft_core_t *self, raft_node_id_t from, const raft
     if (self->repair_until > 0 && !dt_planted (DT_PLANTED_REPAIRING_VOTES)) {
         return "this node's log is being repaired";
     }
-    if (self->now_ns < raft_astray_barred_until_ns (self)) {
+    if (self->now_ns < raft_divergence_barred_until_ns (self)) {
         return "this node's state is wrong";
     }
     const raft_config_t *config = raft_core_config_now (self);

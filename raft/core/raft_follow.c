@@ -190,7 +190,7 @@ static void s_follow (raft_core_t *self, raft_message_t *message, raft_effects_t
         self->verified = verified;
     }
     raft_time_hear (self, append->cluster_time_ms);
-    raft_astray_hear (self, append->astray, effects);
+    raft_divergence_hear (self, append->astray, effects);
     if (dt_planted (DT_PLANTED_ACK_LAST_INDEX)) {
         self->verified = raft_log_last (self->log);
     }

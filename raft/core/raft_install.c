@@ -168,7 +168,7 @@ void raft_install_done (raft_core_t *self, const raft_event_t *event, raft_effec
     dt_assert (self->install.begun);
     dt_assert (event->snapshot_installed.index == self->install.index);
     raft_trace (self, DT_LOG_INFO, "snapshot installed index=%lu", self->install.index);
-    raft_astray_restored (self, self->install.index);
+    raft_divergence_restored (self, self->install.index);
     if (!self->install.beside_log) {
         self->verified = self->install.index; // committed, hence the leader's
     }

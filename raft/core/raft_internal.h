@@ -140,7 +140,7 @@ typedef struct {
     uint64_t read_round;                // last round begun for reads
     int64_t heartbeat_ns;               // when the next round begins at the latest
     bool renounced;                     // no lease any more in this term [LEASE-2]
-    bool judges;                        // states were compared: see raft_astray.c
+    bool judges;                        // states were compared: see raft_divergence.c
     bool disputed;                      // no majority agrees on the state: it was said
     int64_t leave_ns;                   // with a full disk: not handed over again before
     bool left;                          // it was handed over because this node goes
@@ -199,14 +199,14 @@ typedef struct {
 
 enum { RAFT_MARKS_KEPT = 16 };
 
-// See raft_astray.c.
+// See raft_divergence.c.
 typedef struct {
     raft_state_mark_t marks[RAFT_MARKS_KEPT]; // of the own state, newest first; index 0: none
     raft_index_t at;  // the state was wrong after this entry; 0: as far as is known it is right
     int64_t since_ns; // when this node heard of it
     raft_index_t restored; // it came from a leader at this entry: what is said of earlier ones is
                            // void
-} raft_astray_t;
+} raft_divergence_t;
 
 // The newest of the group's time that was heard: see raft_time.c.
 typedef struct {
@@ -347,7 +347,7 @@ struct raft_core {
     bool told_any_config;
     raft_index_t repair_until; // not 0: see raft_recovered_t
     raft_term_t repair_term;   // whose leader has said how far its log reaches
-    raft_astray_t astray;
+    raft_divergence_t astray;
 
     raft_reads_t reads;
     raft_replica_t replica;
@@ -414,19 +414,19 @@ void raft_repair_note_last (raft_core_t *self, raft_index_t last);
 // End the repair once the log is whole.
 void raft_repair_settle (raft_core_t *self, raft_effects_t *effects);
 
-// raft_astray.c: replicas whose states differ.
+// raft_divergence.c: replicas whose states differ.
 // Until when a node whose state is wrong takes no part in elections; in the past: it does.
-int64_t raft_astray_barred_until_ns (const raft_core_t *self);
+int64_t raft_divergence_barred_until_ns (const raft_core_t *self);
 // The machine has said what its state was.
-void raft_astray_note (raft_core_t *self, const raft_state_mark_t *mark);
+void raft_divergence_note (raft_core_t *self, const raft_state_mark_t *mark);
 // The leader says that this node's state was wrong after an entry.
-void raft_astray_hear (raft_core_t *self, raft_index_t at, raft_effects_t *effects);
+void raft_divergence_hear (raft_core_t *self, raft_index_t at, raft_effects_t *effects);
 // The state came anew from the leader, at an entry.
-void raft_astray_restored (raft_core_t *self, raft_index_t index);
+void raft_divergence_restored (raft_core_t *self, raft_index_t index);
 // A leader compares a peer's state with its own,
-void raft_astray_on_reply (raft_core_t *self, raft_peer_t *peer, const raft_append_reply_t *reply);
+void raft_divergence_on_reply (raft_core_t *self, raft_peer_t *peer, const raft_append_reply_t *reply);
 // and draws its conclusions.
-void raft_astray_settle (raft_core_t *self, raft_effects_t *effects);
+void raft_divergence_settle (raft_core_t *self, raft_effects_t *effects);
 
 // raft_propose.c
 raft_handler_fn raft_propose;

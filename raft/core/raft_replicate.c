@@ -130,7 +130,7 @@ void raft_replicate_on_reply (raft_core_t *self, const raft_message_t *message,
     peer->memory_room = reply->memory_room;
     raft_replica_on_reply (peer, reply);
     raft_clock_compare (self, peer, reply);
-    raft_astray_on_reply (self, peer, reply);
+    raft_divergence_on_reply (self, peer, reply);
     if (reply->round >= peer->round_acked) {
         peer->slept_round = reply->asleep ? reply->round : 0;
     }

@@ -69,7 +69,7 @@ static void s_tell_slow (raft_machine_host_t *self, const net_requests_t *reques
 }
 
 // --- digests to be compared ----------------------------------------------------------------------
-// Replicas are compared by what their state was after one entry (raft/core/raft_astray.c). So that
+// Replicas are compared by what their state was after one entry (raft/core/raft_divergence.c). So that
 // all take it after the same ones, the entries' own time decides, and the end of a burst.
 
 static void s_take_mark (raft_machine_host_t *self, uint64_t index)

@@ -10,7 +10,7 @@
 #include "actors/actor.h"
 #include "raft/core/raft_config.h"
 #include "raft/machine/raft_machine_talk.h"
-#include "raft/machine/raft_trail.h"
+#include "raft/machine/raft_side_effects.h"
 #include "storage/log/log_entry.h"
 #include "transport/net/net_messages.h"
 
@@ -117,7 +117,7 @@ typedef struct {
     const char *name;      // of the actor
     dt_machine_t *machine; // owned from here on
     raft_machine_talk_t talk;
-    raft_trail_t trail; // of its group
+    raft_side_effects_t trail; // of its group
     uint32_t group_id;
 } raft_machine_host_options_t;
 

@@ -15,7 +15,7 @@ struct raft_machine_host {
     const dt_env_t *env;             // borrowed
     dt_machine_t *machine;           // owned
     raft_machine_talk_t talk;        // with it
-    raft_trail_t trail;              // that it leaves
+    raft_side_effects_t trail;              // that it leaves
     uint32_t group_id;               //
     uint64_t trail_mark;             // of the snapshot being read
     machine_chunk_t *last_chunk;     // of it, kept back until the trail is safe; NULL: none

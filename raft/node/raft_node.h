@@ -10,7 +10,7 @@
 #include "actors/actor_system.h"
 #include "raft/group/raft_group_actor.h"
 #include "raft/machine/raft_machine_talk.h"
-#include "raft/machine/raft_trail.h"
+#include "raft/machine/raft_side_effects.h"
 #include "raft/node/raft_lanes.h"
 #include "storage/node/disk_reserve_actor.h"
 #include "storage/node/group_catalog.h"
@@ -109,7 +109,7 @@ typedef struct {
     const char *(*lacks_machine) (void *argument, const group_settings_t *settings);
     void *machine_argument;   // of both
     raft_machine_talk_t talk; // with all machines
-    raft_trail_t trail;       // that they leave together
+    raft_side_effects_t trail;       // that they leave together
     net_guard_t guard;        // who may do what
     raft_node_settings_t settings;
     net_witness_t witness; // who is told of administrative requests

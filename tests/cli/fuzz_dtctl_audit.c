@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
-#include "dtkv/cli/dtctl_audit_line.h"
+#include "dtkv/cli/access/dtctl_audit_line.h"
 
 int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes);
 

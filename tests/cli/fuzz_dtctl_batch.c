@@ -4,10 +4,10 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
-#include "dtkv/cli/dtctl_line.h"
-#include "dtkv/cli/dtctl_name.h"
-#include "dtkv/cli/dtctl_path.h"
-#include "dtkv/cli/dtctl_text.h"
+#include "dtkv/cli/files/dtctl_name.h"
+#include "dtkv/cli/text/dtctl_line.h"
+#include "dtkv/cli/text/dtctl_path.h"
+#include "dtkv/cli/text/dtctl_text.h"
 
 int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes);
 

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
-#include "dtkv/cli/dtctl_line.h"
-#include "dtkv/cli/dtctl_lines.h"
+#include "dtkv/cli/text/dtctl_line.h"
+#include "dtkv/cli/text/dtctl_lines.h"
 
 int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes);
 

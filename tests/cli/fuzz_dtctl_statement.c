@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
-#include "dtkv/cli/dtctl_statement.h"
+#include "dtkv/cli/data/dtctl_statement.h"
 
 int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes);
 

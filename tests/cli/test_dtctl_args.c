@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/dt_error.h"
-#include "dtkv/cli/dtctl_args.h"
+#include "dtkv/cli/text/dtctl_args.h"
 #include "tests/run_suite.h"
 
 static const dtctl_flag_t s_global[] = {

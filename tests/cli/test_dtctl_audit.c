@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "dtkv/cli/dtctl_audit_line.h"
+#include "dtkv/cli/access/dtctl_audit_line.h"
 #include "tests/run_suite.h"
 
 #define HEAD                                                                                       \

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "dtkv/cli/dtctl_bash.h"
+#include "dtkv/cli/shell/dtctl_bash.h"
 #include "tests/run_suite.h"
 
 static const char s_breaks[] = " \t\n\"'@><=;|&(:"; // as bash has them

@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "dtkv/cli/dtctl_completion.h"
+#include "dtkv/cli/shell/dtctl_completion.h"
 #include "tests/run_suite.h"
 
 static const dtctl_flag_t s_global[] = {

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/cli/dtctl_family.h"
+#include "dtkv/cli/run/dtctl_family.h"
 #include "tests/run_suite.h"
 
 // A line of /proc/PID/stat as far as it is read.

@@ -5,8 +5,8 @@
 
 #include "base/dt_error.h"
 #include "base/dt_random.h"
-#include "dtkv/cli/dtctl_line.h"
-#include "dtkv/cli/dtctl_text.h"
+#include "dtkv/cli/text/dtctl_line.h"
+#include "dtkv/cli/text/dtctl_text.h"
 #include "tests/run_suite.h"
 
 typedef struct {

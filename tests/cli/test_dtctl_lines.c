@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "base/dt_error.h"
-#include "dtkv/cli/dtctl_line.h"
-#include "dtkv/cli/dtctl_lines.h"
+#include "dtkv/cli/text/dtctl_line.h"
+#include "dtkv/cli/text/dtctl_lines.h"
 #include "tests/run_suite.h"
 
 enum { LINE_BYTES_MAX = 100 };

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "base/dt_random.h"
-#include "dtkv/cli/dtctl_name.h"
-#include "dtkv/cli/dtctl_path.h"
+#include "dtkv/cli/files/dtctl_name.h"
+#include "dtkv/cli/text/dtctl_path.h"
 #include "tests/run_suite.h"
 
 // The name of the file for a segment, as a string in `out`.

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "base/dt_error.h"
-#include "dtkv/cli/dtctl_output.h"
+#include "dtkv/cli/text/dtctl_output.h"
 #include "tests/run_suite.h"
 
 // Two records, written to a pipe; returns what came out. The caller frees it.

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/dt_error.h"
-#include "dtkv/cli/dtctl_path.h"
+#include "dtkv/cli/text/dtctl_path.h"
 #include "tests/run_suite.h"
 
 // Compare a buffer with a string.

@@ -2,7 +2,7 @@
 
 #include <check.h>
 
-#include "dtkv/cli/dtctl_stages.h"
+#include "dtkv/cli/cluster/dtctl_stages.h"
 #include "tests/run_suite.h"
 
 START_TEST (a_write_shows_disk_and_quorum_side_by_side)

@@ -5,8 +5,8 @@
 
 #include "base/dt_base64.h"
 #include "base/dt_error.h"
-#include "dtkv/cli/dtctl_statement.h"
-#include "dtkv/cli/dtctl_text.h"
+#include "dtkv/cli/data/dtctl_statement.h"
+#include "dtkv/cli/text/dtctl_text.h"
 #include "tests/run_suite.h"
 
 static dtctl_statements_t s_statements;

@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "dtkv/cli/dtctl_target.h"
+#include "dtkv/cli/text/dtctl_target.h"
 #include "tests/run_suite.h"
 
 // Each test stands in a directory of its own.

@@ -5,9 +5,9 @@
 #include "base/dt_base64.h"
 #include "base/dt_error.h"
 #include "base/dt_quantity.h"
-#include "dtkv/cli/dtctl_msgpack.h"
-#include "dtkv/cli/dtctl_parse.h"
-#include "dtkv/cli/dtctl_text.h"
+#include "dtkv/cli/text/dtctl_msgpack.h"
+#include "dtkv/cli/text/dtctl_parse.h"
+#include "dtkv/cli/text/dtctl_text.h"
 #include "tests/run_suite.h"
 
 typedef void (s_append_fn) (dt_buffer_t *out, const void *data, size_t bytes);

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "base/dt_buffer.h"
-#include "dtkv/cli/dtctl_walk.h"
+#include "dtkv/cli/files/dtctl_walk.h"
 #include "tests/run_suite.h"
 
 static char s_root[64];

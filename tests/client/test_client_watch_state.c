@@ -11,7 +11,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/client/client_body.h"
 #include "dtkv/client/client_watch_state.h"
-#include "dtkv/core/dtkv_watch.h"
+#include "dtkv/core/watch/dtkv_watch.h"
 #include "tests/client/client_fixture.h"
 #include "tests/dtkv/kv_program.h"
 #include "tests/dtkv/kv_request.h"

@@ -23,7 +23,7 @@ dt_test (test_dtkv_session_list SOURCES test_dtkv_session_list.c LINK dt_kv_mode
 
 dt_test (test_dtkv_guarded SOURCES test_dtkv_guarded.c LINK dt_kv_model)
 # The same with planted bugs, each of which they must find.
-file (GLOB core_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/dtkv/core/*.c)
+file (GLOB_RECURSE core_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/dtkv/core/*.c)
 add_library (dt_dtkv_planted OBJECT ${core_sources} ../sim/sim_planted.c)
 target_compile_definitions (dt_dtkv_planted PRIVATE DT_PLANTED_BUGS)
 foreach (test guarded watch)

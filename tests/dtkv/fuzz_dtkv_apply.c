@@ -8,7 +8,7 @@
 #include <stdint.h>
 
 #include "base/dt_assert.h"
-#include "dtkv/core/dtkv_audit.h"
+#include "dtkv/core/ops/dtkv_audit.h"
 #include "tests/dtkv/kv_program.h"
 #include "transport/protocol/msgpack_cursor.h"
 #include "transport/protocol/protocol_operation.h"

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
-#include "dtkv/core/dtkv_record.h"
+#include "dtkv/core/tree/dtkv_record.h"
 #include "tests/dtkv/kv_program.h"
 #include "tests/dtkv/kv_request.h"
 

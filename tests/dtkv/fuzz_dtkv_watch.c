@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
-#include "dtkv/core/dtkv_watch.h"
+#include "dtkv/core/watch/dtkv_watch.h"
 #include "tests/dtkv/kv_program.h"
 #include "tests/dtkv/kv_request.h"
 #include "transport/protocol/msgpack_cursor.h"

@@ -3,9 +3,9 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/core/dtkv_lock.h"
-#include "dtkv/core/dtkv_operation.h"
-#include "dtkv/core/dtkv_result.h"
+#include "dtkv/core/ops/dtkv_lock.h"
+#include "dtkv/core/ops/dtkv_operation.h"
+#include "dtkv/core/tree/dtkv_result.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"
 

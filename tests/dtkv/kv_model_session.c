@@ -4,10 +4,10 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/core/dtkv_operation.h"
-#include "dtkv/core/dtkv_path.h"
-#include "dtkv/core/dtkv_permit.h"
-#include "dtkv/core/dtkv_result.h"
+#include "dtkv/core/ops/dtkv_operation.h"
+#include "dtkv/core/ops/dtkv_permit.h"
+#include "dtkv/core/tree/dtkv_path.h"
+#include "dtkv/core/tree/dtkv_result.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"
 

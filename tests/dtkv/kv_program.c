@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "base/dt_assert.h"
-#include "dtkv/core/dtkv_request.h"
+#include "dtkv/core/ops/dtkv_request.h"
 #include "transport/protocol/msgpack_cursor.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"

@@ -1,6 +1,6 @@
 // Moves, increments and transactions of random programs.
 
-#include "dtkv/core/dtkv_operation.h"
+#include "dtkv/core/ops/dtkv_operation.h"
 #include "tests/dtkv/kv_program.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"

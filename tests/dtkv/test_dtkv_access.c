@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "dtkv/core/dtkv_access.h"
-#include "dtkv/core/dtkv_access_text.h"
-#include "dtkv/core/dtkv_operation.h"
-#include "dtkv/core/dtkv_result.h"
+#include "dtkv/core/ops/dtkv_operation.h"
+#include "dtkv/core/tree/dtkv_access.h"
+#include "dtkv/core/tree/dtkv_access_text.h"
+#include "dtkv/core/tree/dtkv_result.h"
 #include "tests/dtkv/access_model.h"
 #include "tests/dtkv/kv_program.h"
 #include "tests/dtkv/kv_request.h"

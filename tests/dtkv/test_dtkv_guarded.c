@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "dtkv/core/dtkv_access.h"
-#include "dtkv/core/dtkv_permit.h"
 #include "dtkv/core/dtkv_snapshot.h"
+#include "dtkv/core/ops/dtkv_permit.h"
+#include "dtkv/core/tree/dtkv_access.h"
 #include "tests/dtkv/kv_program.h"
 #include "tests/dtkv/kv_request.h"
 #include "tests/run_suite.h"

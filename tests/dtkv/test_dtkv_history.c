@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "dtkv/core/dtkv_history.h"
+#include "dtkv/core/tree/dtkv_history.h"
 #include "tests/dtkv/kv_program.h"
 #include "tests/dtkv/kv_request.h"
 #include "tests/run_suite.h"

@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "dtkv/core/dtkv_lock.h"
+#include "dtkv/core/ops/dtkv_lock.h"
 #include "tests/dtkv/kv_request.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/msgpack_writer.h"

@@ -2,8 +2,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "dtkv/core/dtkv_refusal.h"
-#include "dtkv/core/dtkv_tree.h"
+#include "dtkv/core/ops/dtkv_refusal.h"
+#include "dtkv/core/tree/dtkv_tree.h"
 #include "tests/dtkv/kv_request.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/msgpack_writer.h"

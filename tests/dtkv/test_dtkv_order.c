@@ -4,9 +4,9 @@
 
 #include "base/dt_memory.h"
 #include "base/dt_random.h"
-#include "dtkv/core/dtkv_order.h"
-#include "dtkv/core/dtkv_path.h"
-#include "dtkv/core/dtkv_table.h"
+#include "dtkv/core/tree/dtkv_order.h"
+#include "dtkv/core/tree/dtkv_path.h"
+#include "dtkv/core/tree/dtkv_table.h"
 #include "tests/run_suite.h"
 
 // A sorted array beside the order.

@@ -5,11 +5,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "dtkv/core/dtkv_access.h"
-#include "dtkv/core/dtkv_operation.h"
-#include "dtkv/core/dtkv_permit.h"
-#include "dtkv/core/dtkv_result.h"
-#include "dtkv/core/dtkv_rules.h"
+#include "dtkv/core/ops/dtkv_operation.h"
+#include "dtkv/core/ops/dtkv_permit.h"
+#include "dtkv/core/ops/dtkv_rules.h"
+#include "dtkv/core/tree/dtkv_access.h"
+#include "dtkv/core/tree/dtkv_result.h"
 #include "tests/dtkv/kv_request.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/protocol_operation.h"

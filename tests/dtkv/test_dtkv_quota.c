@@ -7,7 +7,7 @@
 
 #include "base/dt_level.h"
 #include "base/dt_random.h"
-#include "dtkv/core/dtkv_level.h"
+#include "dtkv/core/ops/dtkv_level.h"
 #include "tests/dtkv/kv_request.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/protocol.h"

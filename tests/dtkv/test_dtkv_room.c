@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 #include "base/dt_random.h"
-#include "dtkv/core/dtkv_room.h"
+#include "dtkv/core/ops/dtkv_room.h"
 #include "tests/dtkv/kv_request.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/protocol.h"

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/dt_level.h"
-#include "dtkv/core/dtkv_level.h"
+#include "dtkv/core/ops/dtkv_level.h"
 #include "tests/dtkv/kv_request.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/protocol.h"

@@ -9,9 +9,9 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
-#include "dtkv/core/dtkv_walk.h"
-#include "dtkv/core/dtkv_watch.h"
-#include "dtkv/core/dtkv_watch_registry.h"
+#include "dtkv/core/tree/dtkv_walk.h"
+#include "dtkv/core/watch/dtkv_watch.h"
+#include "dtkv/core/watch/dtkv_watch_registry.h"
 #include "tests/dtkv/kv_program.h"
 #include "tests/dtkv/kv_request.h"
 #include "tests/run_suite.h"

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/dt_random.h"
-#include "dtkv/core/dtkv_watch_range.h"
+#include "dtkv/core/watch/dtkv_watch_range.h"
 #include "tests/run_suite.h"
 
 enum { RANGES = 300, NAMES_MAX = 4 };

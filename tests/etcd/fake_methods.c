@@ -81,7 +81,7 @@ static void s_on_put (etcd_call_t *call, const ProtobufCMessage *message)
     for (int i = 0; i < PUTS_MAX; i++) {
         if (!s_puts[i]) {
             s_puts[i] = call;
-            etcd_loop_defer (etcd_call_loop (call), s_put_later, &s_puts[i]);
+            tcp_loop_defer (etcd_call_loop (call), s_put_later, &s_puts[i]);
             return;
         }
     }

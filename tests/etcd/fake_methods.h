@@ -9,7 +9,7 @@
 #ifndef FAKE_METHODS_H
 #define FAKE_METHODS_H
 
-#include "dtkv/etcd/etcd_call_internal.h"
+#include "dtkv/etcd/rpc/etcd_call_internal.h"
 
 extern const etcd_method_t *const fake_tables[];
 

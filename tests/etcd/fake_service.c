@@ -11,7 +11,7 @@ void fake_service_init (fake_service_t *self,
                         etcd_session_t *(*begin) (etcd_service_t *, void (*) (void *), void *) )
 {
     *self = (fake_service_t){0};
-    self->service.loop = etcd_loop_new ();
+    self->service.loop = tcp_loop_new ();
     self->service.router = etcd_router_new (fake_tables);
     etcd_arena_init (&self->service.arena);
     self->session = begin (&self->service, s_on_more, self);
@@ -22,7 +22,7 @@ void fake_service_deinit (fake_service_t *self)
     self->session->type->destroy (self->session);
     dt_assert (fake_calls == 0);
     dt_assert (self->service.held_bytes == 0);
-    etcd_loop_destroy (&self->service.loop);
+    tcp_loop_destroy (&self->service.loop);
     etcd_router_destroy ((etcd_router_t **) &self->service.router);
     etcd_arena_deinit (&self->service.arena);
     dt_buffer_deinit (&self->service.wire);
@@ -34,7 +34,7 @@ void fake_service_take (fake_service_t *self, const void *data, size_t bytes)
         self->ends = !self->session->type->take (self->session, data, bytes);
         self->more = true;
     }
-    etcd_loop_turn (self->service.loop, 0);
+    tcp_loop_turn (self->service.loop, 0);
 }
 
 void fake_service_give (fake_service_t *self, dt_buffer_t *out, size_t most)

@@ -3,9 +3,9 @@
 #ifndef FAKE_SERVICE_H
 #define FAKE_SERVICE_H
 
-#include "dtkv/etcd/etcd_loop_run.h"
-#include "dtkv/etcd/etcd_session.h"
+#include "dtkv/etcd/rpc/etcd_session.h"
 #include "tests/etcd/fake_methods.h"
+#include "transport/tcp/tcp_loop_run.h"
 
 typedef struct {
     etcd_service_t service;

@@ -6,10 +6,10 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
-#include "dtkv/etcd/etcd_arena.h"
-#include "dtkv/etcd/etcd_json.h"
-#include "dtkv/etcd/etcd_shape.h"
 #include "dtkv/etcd/proto/etcdserverpb.pb-c.h"
+#include "dtkv/etcd/rpc/etcd_arena.h"
+#include "dtkv/etcd/rpc/etcd_json.h"
+#include "dtkv/etcd/rpc/etcd_shape.h"
 
 int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes);
 

@@ -28,7 +28,7 @@ static int s_connect (void)
 {
     int ends[2];
     ck_assert_int_eq (socketpair (AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends), 0);
-    s_service = (etcd_service_t){.loop = etcd_loop_new (), .router = etcd_router_new (fake_tables)};
+    s_service = (etcd_service_t){.loop = tcp_loop_new (), .router = etcd_router_new (fake_tables)};
     etcd_arena_init (&s_service.arena);
     s_buffers = (etcd_buffers_t){.in = dt_malloc (ETCD_GATEWAY_IN_BYTES)};
     s_connection = etcd_connection_new (&s_service, &s_buffers, NULL, ends[0]);
@@ -43,7 +43,7 @@ static void s_end (int client)
     if (s_connection) {
         etcd_connection_close (s_connection);
     }
-    etcd_loop_destroy (&s_service.loop);
+    tcp_loop_destroy (&s_service.loop);
     etcd_router_destroy ((etcd_router_t **) &s_service.router);
     etcd_arena_deinit (&s_service.arena);
     free (s_buffers.in);
@@ -56,15 +56,15 @@ static void s_end (int client)
 static void s_say (int client, const char *text)
 {
     ck_assert_int_eq (write (client, text, strlen (text)), (ssize_t) strlen (text));
-    etcd_loop_turn (s_service.loop, 1000);
+    tcp_loop_turn (s_service.loop, 1000);
 }
 
 // Whether the connection is there after the client was silent for so long.
 static bool s_lasts (int64_t silent_ms)
 {
-    s_connection->heard_ms = etcd_loop_now_ms (s_service.loop) - silent_ms;
+    s_connection->heard_ms = tcp_loop_now_ms (s_service.loop) - silent_ms;
     etcd_connection_look (s_connection);
-    etcd_loop_turn (s_service.loop, 0);
+    tcp_loop_turn (s_service.loop, 0);
     return s_connection != NULL;
 }
 
@@ -105,7 +105,7 @@ START_TEST (who_has_a_call_stays)
     ck_assert_uint_eq (fake_calls, 1);
     ck_assert (s_lasts (INT64_C (24) * 3600 * 1000));
     close (client);
-    etcd_loop_turn (s_service.loop, 1000);
+    tcp_loop_turn (s_service.loop, 1000);
     ck_assert_ptr_null (s_connection);
     ck_assert_uint_eq (fake_calls, 0);
     s_end (-1);
@@ -119,7 +119,7 @@ START_TEST (who_does_not_read_costs_a_bounded_buffer)
     fake_blob_bytes = BLOB;
     s_say (client, "POST /v3/maintenance/snapshot HTTP/1.1\r\n\r\n");
     for (int i = 0; i < 100; i++) {
-        etcd_loop_turn (s_service.loop, 0);
+        tcp_loop_turn (s_service.loop, 0);
     }
     ck_assert_uint_gt (s_connection->unsent.bytes, 0);
     ck_assert_uint_le (s_connection->unsent.bytes + s_service.held_bytes, 2 * ETCD_CALL_WAITING_HIGH);
@@ -133,7 +133,7 @@ START_TEST (who_does_not_read_costs_a_bounded_buffer)
             memcpy (last, part + bytes - 4, 4);
         }
         got += bytes > 0 ? (size_t) bytes : 0;
-        etcd_loop_turn (s_service.loop, 0);
+        tcp_loop_turn (s_service.loop, 0);
     }
     ck_assert_uint_eq (fake_calls, 0);
     s_end (client);

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/dt_random.h"
-#include "dtkv/etcd/etcd_key.h"
+#include "dtkv/etcd/store/etcd_key.h"
 #include "tests/run_suite.h"
 
 static int s_compare (const uint8_t *a, size_t a_bytes, const uint8_t *b, size_t b_bytes)

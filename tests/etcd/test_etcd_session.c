@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/etcd/etcd_grpc.h"
 #include "dtkv/etcd/proto/etcdserverpb.pb-c.h"
+#include "dtkv/etcd/rpc/etcd_grpc.h"
 #include "tests/etcd/fake_service.h"
 #include "tests/run_suite.h"
 
@@ -357,7 +357,7 @@ START_TEST (a_call_that_lasts_too_long_is_ended)
     ck_assert (!client.answers[id].closed);
     fake_gone = 0;
     for (int i = 0; i < 1000 && fake_gone == 0; i++) {
-        etcd_loop_turn (client.service.service.loop, 10);
+        tcp_loop_turn (client.service.service.loop, 10);
     }
     s_talk (&client);
     ck_assert_str_eq (client.answers[id].status, "4");

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/etcd/etcd_txn_check.h"
+#include "dtkv/etcd/store/etcd_txn_check.h"
 #include "tests/run_suite.h"
 
 // Transactions as texts: "pa" puts a, "da" deletes it, "da-c" from a to before c, "da-" to the end of all

@@ -6,7 +6,7 @@
 
 #include "base/dt_memory.h"
 #include "base/dt_random.h"
-#include "dtkv/etcd/etcd_watch_state.h"
+#include "dtkv/etcd/api/etcd_watch_state.h"
 #include "tests/run_suite.h"
 
 enum { BYTES_MAX = 4096, EVENTS_MAX = 64 };

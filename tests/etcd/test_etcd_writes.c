@@ -3,7 +3,7 @@
 #include <check.h>
 
 #include "base/dt_random.h"
-#include "dtkv/etcd/etcd_writes.h"
+#include "dtkv/etcd/store/etcd_writes.h"
 #include "tests/run_suite.h"
 
 enum { NAMES = 8, WRITES_MAX = 5, ROUNDS = 20000 };

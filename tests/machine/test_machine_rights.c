@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "dtkv/core/dtkv_permit.h"
-#include "dtkv/core/dtkv_result.h"
-#include "dtkv/core/dtkv_rules.h"
+#include "dtkv/core/ops/dtkv_permit.h"
+#include "dtkv/core/ops/dtkv_rules.h"
+#include "dtkv/core/tree/dtkv_result.h"
 #include "dtkv/machine/session_machine.h"
 #include "tests/dtkv/kv_request.h"
 #include "tests/machine/tally.h"

@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "base/dt_error.h"
-#include "dtkv/core/dtkv_rules.h"
+#include "dtkv/core/ops/dtkv_rules.h"
 #include "dtkv/machine/rules_board.h"
 #include "tests/dtkv/kv_request.h"
 #include "tests/run_suite.h"

@@ -7,7 +7,7 @@
 #include "base/dt_buffer.h"
 #include "base/dt_error.h"
 #include "base/dt_random.h"
-#include "dtkv/core/dtkv_result.h"
+#include "dtkv/core/tree/dtkv_result.h"
 #include "dtkv/machine/session_machine.h"
 #include "tests/machine/tally.h"
 #include "tests/run_suite.h"

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
-#include "dtkv/core/dtkv_audit.h"
+#include "dtkv/core/ops/dtkv_audit.h"
 #include "dtkv/node/node_audit_trail.h"
 
 int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes);

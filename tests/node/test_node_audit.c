@@ -238,7 +238,7 @@ START_TEST (entries_without_lines_are_not_missing_behind_a_snapshot)
 {
     node_audit_t *audit;
     ck_assert_int_eq (s_open (&audit, 1), 0);
-    const raft_trail_t trail = node_audit_trail (audit);
+    const raft_side_effects_t trail = node_audit_trail (audit);
     s_tell (node_audit_of_group (audit, 1), 5);
     uint64_t mark = trail.mark (trail.context, 1, 900);
     while (!trail.is_safe (trail.context, mark)) {
@@ -276,7 +276,7 @@ START_TEST (a_disk_that_fails_holds_up_nothing_and_what_did_not_fit_is_said)
     signal (SIGXFSZ, SIG_IGN);
     ck_assert_int_eq (setrlimit (RLIMIT_FSIZE, &limit), 0);
     ck_assert_int_eq (s_open (&audit, 1), 0);
-    const raft_trail_t trail = node_audit_trail (audit);
+    const raft_side_effects_t trail = node_audit_trail (audit);
     dtkv_audit_t *group = node_audit_of_group (audit, 1);
     for (uint64_t index = 1; index <= ALL; index++) {
         while (!trail.has_room (trail.context)) {

@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "base/dt_env_posix.h"
-#include "dtkv/core/dtkv_limits.h"
-#include "dtkv/core/dtkv_operation.h"
-#include "dtkv/core/dtkv_result.h"
+#include "dtkv/core/ops/dtkv_operation.h"
+#include "dtkv/core/tree/dtkv_limits.h"
+#include "dtkv/core/tree/dtkv_result.h"
 #include "dtkv/node/node_machine.h"
 #include "dtkv/node/node_options.h"
 #include "tests/run_suite.h"

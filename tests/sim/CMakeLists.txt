@@ -40,7 +40,7 @@ target_compile_definitions (dtsim_access_planted PRIVATE DT_PLANTED_BUGS)
 
 dt_program (dtsim SOURCES dtsim.c LINK dt_sim_world)
 
-file (GLOB kv_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/dtkv/core/*.c)
+file (GLOB_RECURSE kv_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/dtkv/core/*.c)
 
 # The same with planted bugs: these objects stand before the archives' members of the same names.
 add_library (dt_sim_planted OBJECT

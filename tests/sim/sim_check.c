@@ -8,7 +8,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
-#include "dtkv/core/dtkv_permit.h"
+#include "dtkv/core/ops/dtkv_permit.h"
 #include "dtkv/machine/dtkv_config.h"
 #include "dtkv/machine/dtkv_machine.h"
 #include "tests/dtkv/kv_model.h"

@@ -6,8 +6,8 @@
 
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
-#include "dtkv/core/dtkv_lock.h"
-#include "dtkv/core/dtkv_operation.h"
+#include "dtkv/core/ops/dtkv_lock.h"
+#include "dtkv/core/ops/dtkv_operation.h"
 #include "transport/protocol/protocol_operation.h"
 #include "transport/protocol/protocol_quota.h"
 

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "dtkv/core/dtkv_access.h"
+#include "dtkv/core/tree/dtkv_access.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"
 #include "transport/protocol/protocol_operation.h"

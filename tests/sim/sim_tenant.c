@@ -2,8 +2,8 @@
 
 #include <inttypes.h>
 
-#include "dtkv/core/dtkv_result.h"
-#include "dtkv/core/dtkv_watch.h"
+#include "dtkv/core/tree/dtkv_result.h"
+#include "dtkv/core/watch/dtkv_watch.h"
 #include "tests/sim/sim_rules.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"

@@ -7,9 +7,9 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
-#include "dtkv/core/dtkv_operation.h"
-#include "dtkv/core/dtkv_result.h"
-#include "dtkv/core/dtkv_watch.h"
+#include "dtkv/core/ops/dtkv_operation.h"
+#include "dtkv/core/tree/dtkv_result.h"
+#include "dtkv/core/watch/dtkv_watch.h"
 #include "tests/watch/watch_judge.h"
 #include "transport/protocol/protocol_operation.h"
 

@@ -17,9 +17,9 @@
 #include "base/dt_error.h"
 #include "tests/run_suite.h"
 #include "transport/port_zmq_ledger.h"
-#include "transport/port_zmtp.h"
 #include "transport/transport_context.h"
-#include "transport/zmtp_listener.h"
+#include "transport/zmtp/port_zmtp.h"
+#include "transport/zmtp/zmtp_listener.h"
 
 #define WAIT_MS 20000
 

@@ -8,7 +8,7 @@
 
 #include "tests/run_suite.h"
 #include "tests/transport/zmtp_replay.h"
-#include "transport/zmtp_stream.h"
+#include "transport/zmtp/zmtp_stream.h"
 
 #define SIGNATURE "\xff\0\0\0\0\0\0\0\1\x7f"
 #define ZEROS_16  "\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0"

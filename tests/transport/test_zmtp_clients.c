@@ -14,8 +14,8 @@
 #include "base/dt_env_posix.h"
 #include "base/dt_error.h"
 #include "tests/run_suite.h"
-#include "transport/port_zmtp.h"
 #include "transport/security/zap_rules.h"
+#include "transport/zmtp/port_zmtp.h"
 
 #define WAIT_MS 20000
 #define HOUR_NS INT64_C (3600000000000)

@@ -14,8 +14,8 @@
 #include "base/dt_env_posix.h"
 #include "base/dt_error.h"
 #include "tests/run_suite.h"
-#include "transport/port_zmtp.h"
-#include "transport/zmtp_address.h"
+#include "transport/zmtp/port_zmtp.h"
+#include "transport/zmtp/zmtp_address.h"
 
 #define KIB       ((size_t) 1024)
 #define MIB       (1024 * KIB)

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "dtkv/core/dtkv_watch.h"
+#include "dtkv/core/watch/dtkv_watch.h"
 #include "tests/dtkv/kv_request.h"
 #include "tests/run_suite.h"
 #include "tests/watch/watch_judge.h"

@@ -1,0 +1,649 @@
+// dtctl_access - the command access: who may do what (docs/SECURITY.md).
+//
+// Rules are values below `@access`. Each is changed under the condition that nobody else has changed
+// it meanwhile.
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/dt_memory.h"
+#include "dtkv/cli/access/dtctl_admin_socket.h"
+#include "dtkv/cli/access/dtctl_rules.h"
+#include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/dtctl_key_file.h"
+#include "dtkv/core/ops/dtkv_own.h"
+#include "dtkv/core/tree/dtkv_access.h"
+#include "dtkv/core/tree/dtkv_access_text.h"
+#include "dtkv/core/tree/dtkv_path.h"
+#include "transport/protocol/protocol_operation.h"
+#include "transport/security/curve_key_read.h"
+#include "transport/security/key_file_posix.h"
+
+enum {
+    PATH_BYTES = 300,
+    TRIES = 10, // if others change the same rule
+    LINE_BYTES = 9000,
+};
+
+// --- one rule ------------------------------------------------------------------------------------
+
+typedef struct {
+    char path[PATH_BYTES];
+    dt_buffer_t text;
+    uint64_t version; // 0: it is not there
+} s_rule_t;
+
+static int s_name (dtctl_t *self, s_rule_t *rule, const char *name, bool is_role)
+{
+    bool sound = *name && strlen (name) < PATH_BYTES / 2;
+    for (const char *at = name; *at; at++) {
+        sound = sound && (unsigned char) *at > ' ' && *at != '.' && *at != 0x7f;
+    }
+    if (!sound) {
+        return dtctl_usage (self, "'%s': a name has neither dots nor blanks", name);
+    }
+    (void) snprintf (rule->path, sizeof rule->path, "%s.%.*s",
+                     is_role ? DTKV_ACCESS_PATH_ROLES : DTKV_ACCESS_PATH_WHO, PATH_BYTES / 2, name);
+    return 0;
+}
+
+// Read a rule that may not be there.
+static int s_read (dtctl_t *self, s_rule_t *rule)
+{
+    dt_result_t *result;
+    dt_node_t node;
+    dt_call_options_t options = dtctl_call_options (self, DT_META);
+    int code = dt_client_get (self->client, dt_text (rule->path), &options, &result);
+    dt_buffer_clear (&rule->text);
+    rule->version = 0;
+    if (code != DT_SUCCESS && code != DT_NOT_FOUND) {
+        return dtctl_fail_free ("access", dt_text (rule->path), code, &result);
+    }
+    if (code == DT_SUCCESS && dt_result_node (result, &node)) {
+        dt_buffer_append (&rule->text, node.value.data, node.value.bytes);
+        rule->version = node.meta.version;
+    }
+    dt_result_free (&result);
+    return 0;
+}
+
+// Write it if it is still what was read. *again: it is not.
+static int s_write (dtctl_t *self, s_rule_t *rule, bool *again)
+{
+    dt_result_t *result;
+    const dt_bytes_t value = dt_bytes (rule->text.data, rule->text.bytes);
+    const dt_condition_t condition = {
+        .compare = DT_COMPARE_VERSION,
+        .absent = rule->version == 0,
+        .number = rule->version,
+    };
+    dt_call_options_t options = dtctl_call_options (self, DT_PARENTS);
+    int code = dt_client_compare_and_set (self->client, dt_text (rule->path), &condition, &value,
+                                          &options, &result);
+    *again = code == DT_CAS_MISMATCH;
+    if (!*again && !dt_code_is_success (code)) {
+        return dtctl_fail_free ("access", dt_text (rule->path), code, &result);
+    }
+    dt_result_free (&result);
+    return 0;
+}
+
+static void s_show_rule (dtctl_t *self, const char *name, const void *data, size_t left)
+{
+    const char *at = data;
+    dtctl_output_begin (self->out);
+    dtctl_output_text (self->out, "name", name);
+    dtctl_output_bytes (self->out, "rules", at, left);
+    dtctl_output_end (self->out);
+    dtctl_output_simple (self->out, "%s\n", name);
+    while (left > 0) {
+        const char *end = memchr (at, '\n', left);
+        size_t bytes = end ? (size_t) (end - at) : left;
+        if (bytes > 0) {
+            dtctl_output_simple (self->out, "    ");
+            dtctl_output_simple_bytes (self->out, at, bytes);
+            dtctl_output_simple (self->out, "\n");
+        }
+        at += bytes + (end ? 1 : 0);
+        left -= bytes + (end ? 1 : 0);
+    }
+}
+
+typedef bool (s_edit_fn) (dt_buffer_t *text, const char *line);
+
+// Have a rule with a line, or without it. make: it may be new.
+static int s_edit (dtctl_t *self, const char *name, bool is_role, s_edit_fn *edit, const char *line,
+                   bool make)
+{
+    s_rule_t rule = {0};
+    int rc = s_name (self, &rule, name, is_role);
+    bool again = true;
+    for (int i = 0; rc == 0 && again && i < TRIES; i++) {
+        again = false;
+        rc = s_read (self, &rule);
+        if (rc == 0 && rule.version == 0 && !make) {
+            dtctl_complain ("access: there is no %s %s; dtctl access show lists all",
+                            is_role ? "role" : "principal", name);
+            rc = DTCTL_EXIT_NOT_FOUND;
+        } else if (rc == 0 && !(line ? edit (&rule.text, line) : rule.version == 0)) {
+            if (edit == dtctl_rules_remove) {
+                dtctl_complain ("note: nothing was revoked: %s%s has no line '%s'",
+                                is_role ? "role " : "", name, line);
+            }
+            break; // as it is wanted
+        } else if (rc == 0) {
+            rc = s_write (self, &rule, &again);
+        }
+    }
+    if (rc == 0 && again) {
+        dtctl_complain ("access: others change %s all the time; try again", name);
+        rc = DTCTL_EXIT_PRECONDITION;
+    }
+    dt_buffer_deinit (&rule.text);
+    return rc;
+}
+
+// --- keys ----------------------------------------------------------------------------------------
+
+// The line for the public key in a file of any kind.
+static int s_key_line_of_file (const char *path, char *line, size_t bytes)
+{
+    key_file_t file;
+    key_file_complaint_t why;
+    char text[CURVE_KEY_TEXT_BYTES];
+    if (key_file_load (&file, path, KEY_FILE_UNKNOWN, &why) != 0) {
+        dtctl_complain ("%s", why.text);
+        return DTCTL_EXIT_USAGE;
+    }
+    (void) snprintf (line, bytes, "key %s", curve_key_text (&file.own.pairs[0].public_key, text));
+    key_file_wipe (&file);
+    return 0;
+}
+
+// The line for a public key that is given as text or as a file.
+static int s_key_line (const char *from, char *line, size_t bytes)
+{
+    curve_key_t key;
+    char text[CURVE_KEY_TEXT_BYTES];
+    if (dtctl_key_file_is_meant (from) || curve_key_read (&key, from) != NULL) {
+        return s_key_line_of_file (from, line, bytes);
+    }
+    (void) snprintf (line, bytes, "key %s", curve_key_text (&key, text));
+    return 0;
+}
+
+// --- the first administrator ---------------------------------------------------------------------
+
+// Are there rules in force, or a directory of this name that somebody else made?
+static int s_look (dtctl_t *self, bool *is_there, bool *in_force)
+{
+    dt_result_t *result;
+    dt_node_t node;
+    dt_call_options_t options = dtctl_call_options (self, DT_META);
+    int code = dt_client_get (self->client, dt_text (DTKV_ACCESS_PATH), &options, &result);
+    *is_there = code == DT_SUCCESS && dt_result_node (result, &node);
+    *in_force = *is_there && node.meta.writer == DTKV_ACCESS_LOCAL;
+    if (code != DT_SUCCESS && code != DT_NOT_FOUND) {
+        return dtctl_fail_free ("access init", dt_text (DTKV_ACCESS_PATH), code, &result);
+    }
+    dt_result_free (&result);
+    return 0;
+}
+
+static int s_clear (dtctl_t *self)
+{
+    dt_result_t *result;
+    dt_call_options_t options = dtctl_call_options (self, DT_RECURSIVE | DT_ABSENT_OK);
+    int code = dt_client_remove (self->client, dt_text (DTKV_ACCESS_PATH), &options, &result);
+    if (!dt_code_is_success (code)) {
+        return dtctl_fail_free ("access init", dt_text (DTKV_ACCESS_PATH), code, &result);
+    }
+    dt_result_free (&result);
+    return 0;
+}
+
+// Make the directory, and see that it counts: only the local administrator's does.
+static int s_begin (dtctl_t *self)
+{
+    bool is_there, in_force;
+    int rc = s_look (self, &is_there, &in_force);
+    if (rc != 0 || in_force) {
+        return rc;
+    }
+    rc = is_there ? s_clear (self) : 0;
+    dt_result_t *result = NULL;
+    dt_call_options_t options = dtctl_call_options (self, 0);
+    int code =
+        rc ? rc : dt_client_mkdir (self->client, dt_text (DTKV_ACCESS_PATH), &options, &result);
+    if (rc == 0 && !dt_code_is_success (code)) {
+        return dtctl_fail_free ("access init", dt_text (DTKV_ACCESS_PATH), code, &result);
+    }
+    dt_result_free (&result);
+    rc = rc ? rc : s_look (self, &is_there, &in_force);
+    if (rc == 0 && !in_force) {
+        (void) s_clear (self);
+        dtctl_complain ("access init works by a node's own door only, as root or as the node's "
+                        "user: --endpoint ipc://DATA-DIR/admin.sock on its machine");
+        return DTCTL_EXIT_DENIED;
+    }
+    return rc;
+}
+
+// The key's file, *path for the caller to free: that which is there, or a new one. Whoever names one to
+// all commands means it here, too, or they would be refused from now on.
+static int s_own_key (dtctl_t *self, const char *file, char *line, size_t bytes, char **path)
+{
+    const char *named = dtctl_args_value (&self->args, "key");
+    file = file || !named || strcmp (named, "none") == 0 ? file : named;
+    *path = file ? dt_strdup (file) : dtctl_key_file_own ();
+    if (!*path) {
+        return dtctl_usage (self, "access init: which file? There is no home directory");
+    }
+    int rc = 0;
+    if (access (*path, F_OK) != 0 || dtctl_args_has (&self->args, "force")) {
+        rc = dtctl_key_make (self, *path);
+    }
+    return rc ? rc : s_key_line_of_file (*path, line, bytes);
+}
+
+static int s_show (dtctl_t *self, const char *name, bool is_role);
+static void s_note_older_keys (dtctl_t *self, const char *new_line);
+
+static int s_init (dtctl_t *self, const char *file)
+{
+    char line[PATH_BYTES];
+    char *key = NULL;
+    const char *name = dtctl_args_value (&self->args, "name");
+    name = name ? name : "admin";
+    s_rule_t rule;
+    int rc = s_name (self, &rule, name, false);
+    rc = rc ? rc : s_own_key (self, file, line, sizeof line, &key);
+    if (rc == 0) {
+        dtctl_admin_socket_find (self);
+        rc = dtctl_connect (self);
+    }
+    if (rc == 0) {
+        dtctl_admin_socket_lead (self, key);
+    }
+    free (key);
+    if (rc == 0 && dtctl_args_has (&self->args, "open")) {
+        // Before anything is in force: nobody is to be shut out for a moment.
+        bool is_there, in_force;
+        rc = s_look (self, &is_there, &in_force);
+        rc = rc || !is_there || in_force ? rc : s_clear (self);
+        rc = rc ? rc : s_edit (self, DTKV_ACCESS_ANYONE, false, dtctl_rules_add, "all .", true);
+    }
+    rc = rc ? rc : s_begin (self);
+    rc = rc ? rc : s_edit (self, name, false, dtctl_rules_add, line, true);
+    rc = rc ? rc : s_edit (self, name, false, dtctl_rules_add, "admin .", true);
+    if (rc == DTCTL_EXIT_UNAVAILABLE) {
+        dtctl_admin_socket_complain (self);
+    }
+    rc = rc ? rc : s_show (self, name, false);
+    if (rc == 0 && !dtctl_args_has (&self->args, "open")) {
+        dtctl_complain ("note: from now on only principals may do anything; dtctl access grant "
+                        "anyone VERB PATH says what all others may");
+    }
+    if (rc == 0) {
+        s_note_older_keys (self, line);
+    }
+    return rc;
+}
+
+// --- reading -------------------------------------------------------------------------------------
+
+static int s_show_all (dtctl_t *self, const char *folder, const char *title)
+{
+    dt_call_options_t options = dtctl_call_options (self, 0);
+    dt_list_t *list = dt_list_open (self->client, dt_text (folder), 0, &options);
+    dt_list_item_t item;
+    int code;
+    while ((code = dt_list_next (list, &item)) == DT_SUCCESS) {
+        char name[PATH_BYTES];
+        (void) snprintf (name, sizeof name, "%s%.*s", title, (int) item.name.bytes,
+                         (const char *) item.name.data);
+        s_show_rule (self, name, item.node.value.data, item.node.value.bytes);
+    }
+    int rc = dt_list_done (list) || code == DT_NOT_FOUND
+                 ? 0
+                 : dtctl_fail ("access show", dt_text (folder), code, dt_list_result (list));
+    dt_list_close (&list);
+    return rc;
+}
+
+static bool s_may_see_all (dtctl_t *self)
+{
+    dt_result_t *result;
+    dt_call_options_t options = dtctl_call_options (self, 0);
+    int code = dt_client_get (self->client, dt_text (DTKV_ACCESS_PATH_WHO), &options, &result);
+    dt_result_free (&result);
+    return code != DT_DENIED;
+}
+
+static int s_show_role (dtctl_t *self, const msgpack_slice_t *name)
+{
+    char text[PATH_BYTES];
+    const char *const title = "role ";
+    (void) snprintf (text, sizeof text, "%s%.*s", title, (int) name->bytes,
+                     (const char *) name->data);
+    s_rule_t role = {0};
+    int rc = s_name (self, &role, text + strlen (title), true);
+    rc = rc ? rc : s_read (self, &role);
+    if (rc == 0 && role.version != 0) {
+        s_show_rule (self, text, role.text.data, role.text.bytes);
+    }
+    dt_buffer_deinit (&role.text);
+    return rc;
+}
+
+// Show the rules of who asks, and of his roles.
+static int s_show_own (dtctl_t *self)
+{
+    dt_result_t *result;
+    dt_node_t node;
+    dt_call_options_t options = dtctl_call_options (self, 0);
+    int code = dt_client_get (self->client, dt_text (DTKV_OWN_PATH), &options, &result);
+    if (code != DT_SUCCESS || !dt_result_node (result, &node)) {
+        return dtctl_fail_free ("access show", dt_text (DTKV_ACCESS_PATH_WHO), code, &result);
+    }
+    char name[PATH_BYTES];
+    (void) snprintf (name, sizeof name, "%.*s", (int) node.value.bytes,
+                     (const char *) node.value.data);
+    dt_result_free (&result);
+    int rc = s_show (self, name, false);
+    s_rule_t own = {0};
+    rc = rc ? rc : s_name (self, &own, name, false);
+    rc = rc ? rc : s_read (self, &own);
+    dtkv_access_line_t line;
+    dtkv_access_text_t text = {.left = {own.text.data, own.text.bytes}, .of_copy = true};
+    while (rc == 0 && dtkv_access_text_next (&text, &DTKV_LIMITS_DEFAULT, &line)) {
+        if (line.kind == DTKV_ACCESS_ROLE) {
+            rc = s_show_role (self, &line.text);
+        }
+    }
+    dt_buffer_deinit (&own.text);
+    return rc;
+}
+
+static int s_show (dtctl_t *self, const char *name, bool is_role)
+{
+    if (!name && !s_may_see_all (self)) {
+        return s_show_own (self);
+    }
+    if (!name) {
+        int rc = s_show_all (self, DTKV_ACCESS_PATH_ROLES, "role ");
+        return rc ? rc : s_show_all (self, DTKV_ACCESS_PATH_WHO, "");
+    }
+    s_rule_t rule = {0};
+    int rc = s_name (self, &rule, name, is_role);
+    rc = rc ? rc : s_read (self, &rule);
+    if (rc == 0 && rule.version == 0) {
+        dtctl_complain ("access: there is no %s %s; it may do nothing",
+                        is_role ? "role" : "principal", name);
+        rc = DTCTL_EXIT_NOT_FOUND;
+    } else if (rc == 0) {
+        s_show_rule (self, name, rule.text.data, rule.text.bytes);
+    }
+    dt_buffer_deinit (&rule.text);
+    return rc;
+}
+
+// The verb and path of a grant, read as the nodes read them. False: they are none.
+static bool s_read_grant (const char *line, dtkv_access_line_t *grant, const char **why)
+{
+    dtkv_access_text_t text = {.left = {(const uint8_t *) line, strlen (line)}, .of_role = true};
+    bool read = dtkv_access_text_next (&text, &DTKV_LIMITS_DEFAULT, grant);
+    *why = text.why ? text.why : "nothing was given";
+    return read;
+}
+
+// What a rule grants of `wanted`, with its roles. These name no others.
+static int s_given (dtctl_t *self, const s_rule_t *rule, bool is_role,
+                    const dtkv_access_line_t *wanted, uint32_t *given)
+{
+    int rc = 0;
+    dtkv_access_line_t line;
+    dtkv_access_text_t text = {
+        .left = {rule->text.data, rule->text.bytes}, .of_role = is_role, .of_copy = true};
+    while (rc == 0 && dtkv_access_text_next (&text, &DTKV_LIMITS_DEFAULT, &line)) {
+        if (line.kind == DTKV_ACCESS_GRANT &&
+            dtkv_path_is_below (wanted->text.data, wanted->text.bytes, line.text.data,
+                                line.text.bytes)) {
+            *given |= line.rights;
+        } else if (line.kind == DTKV_ACCESS_ROLE) {
+            s_rule_t role = {0};
+            char name[PATH_BYTES];
+            (void) snprintf (name, sizeof name, "%.*s", (int) line.text.bytes,
+                             (const char *) line.text.data);
+            rc = s_name (self, &role, name, true);
+            rc = rc ? rc : s_read (self, &role);
+            rc = rc ? rc : s_given (self, &role, true, wanted, given);
+            dt_buffer_deinit (&role.text);
+        }
+    }
+    return rc;
+}
+
+static int s_check (dtctl_t *self, const char *name, const char *line)
+{
+    const char *why;
+    dtkv_access_line_t wanted;
+    if (!s_read_grant (line, &wanted, &why)) {
+        return dtctl_usage (self, "%s", why);
+    }
+    s_rule_t rule = {0};
+    uint32_t given = 0;
+    int rc = s_name (self, &rule, name, false);
+    rc = rc ? rc : s_read (self, &rule);
+    rc = rc ? rc : s_given (self, &rule, false, &wanted, &given);
+    dt_buffer_deinit (&rule.text);
+    if (rc != 0) {
+        return rc;
+    }
+    bool may = (given & wanted.rights) == wanted.rights;
+    dtctl_output_simple (self->out, "%s\n", may ? "yes" : "no");
+    dtctl_output_begin (self->out);
+    dtctl_output_text (self->out, "name", name);
+    dtctl_output_text (self->out, "grant", line);
+    dtctl_output_text (self->out, "allowed", may ? "yes" : "no");
+    dtctl_output_end (self->out);
+    return may ? 0 : DTCTL_EXIT_DENIED;
+}
+
+// --- older keys of administrators ----------------------------------------------------------------
+
+// Append a blank and a word, quoted if a shell would not take it as it is.
+static void s_append_word (dt_buffer_t *command, const char *word)
+{
+    static const char plain[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-.,:/@";
+    const char *quote = word[strspn (word, plain)] ? "'" : "";
+    dt_buffer_printf (command, " %s", quote);
+    for (; *word; word++) {
+        dt_buffer_append (command, *word == '\'' ? "'\\''" : word, *word == '\'' ? 4 : 1);
+    }
+    dt_buffer_printf (command, "%s", quote);
+}
+
+// Print the command that revokes each key of a principal, except for the new one.
+static void s_note_keys_of (dtctl_t *self, const char *name, const s_rule_t *rule,
+                            const char *new_line, bool *noted)
+{
+    dtkv_access_line_t line;
+    dtkv_access_text_t text = {.left = {rule->text.data, rule->text.bytes}, .of_copy = true};
+    while (dtkv_access_text_next (&text, &DTKV_LIMITS_DEFAULT, &line)) {
+        curve_key_t key;
+        char digits[CURVE_KEY_TEXT_BYTES];
+        memcpy (key.bytes, line.key, sizeof key.bytes);
+        if (line.kind != DTKV_ACCESS_KEY || strstr (new_line, curve_key_text (&key, digits))) {
+            continue;
+        }
+        if (!*noted) {
+            *noted = true;
+            dtctl_complain ("note: older administrator keys stay valid. If one was lost or stolen, "
+                            "revoke it with its command:");
+        }
+        dt_buffer_t command = {0};
+        dt_buffer_printf (&command, "dtctl --endpoint");
+        s_append_word (&command, self->endpoints);
+        dt_buffer_printf (&command, " access revoke");
+        s_append_word (&command, name);
+        dtctl_complain ("    %.*s key %s", (int) command.bytes, (const char *) command.data,
+                        digits);
+        dt_buffer_deinit (&command);
+    }
+}
+
+// `access init` is what people run after a key was lost, and it takes no key away. An administrator
+// is every principal with `admin .`, by a grant of its own or by a role.
+static void s_note_older_keys (dtctl_t *self, const char *new_line)
+{
+    const char *why;
+    dtkv_access_line_t wanted;
+    (void) s_read_grant ("admin .", &wanted, &why);
+    dt_call_options_t options = dtctl_call_options (self, 0);
+    dt_list_t *list = dt_list_open (self->client, dt_text (DTKV_ACCESS_PATH_WHO), 0, &options);
+    dt_list_item_t item;
+    bool noted = false;
+    int rc = 0;
+    while (rc == 0 && dt_list_next (list, &item) == DT_SUCCESS) {
+        char name[PATH_BYTES];
+        (void) snprintf (name, sizeof name, "%.*s", (int) item.name.bytes,
+                         (const char *) item.name.data);
+        s_rule_t rule = {0};
+        uint32_t given = 0;
+        dt_buffer_append (&rule.text, item.node.value.data, item.node.value.bytes);
+        rc = s_given (self, &rule, false, &wanted, &given);
+        if (rc == 0 && (given & PROTOCOL_RIGHT_ADMIN)) {
+            s_note_keys_of (self, name, &rule, new_line, &noted);
+        }
+        dt_buffer_deinit (&rule.text);
+    }
+    if (rc != 0 || !dt_list_done (list)) {
+        dtctl_complain (
+            "note: older administrator keys stay valid, and could not all be listed. "
+            "dtctl access show lists them; dtctl access revoke NAME key KEY revokes one");
+    }
+    dt_list_close (&list);
+}
+
+// --- the verbs -----------------------------------------------------------------------------------
+
+static int s_remove (dtctl_t *self, const char *name, bool is_role)
+{
+    s_rule_t rule;
+    dt_result_t *result;
+    int rc = s_name (self, &rule, name, is_role);
+    if (rc != 0) {
+        return rc;
+    }
+    dt_call_options_t options = dtctl_call_options (self, 0);
+    int code = dt_client_remove (self->client, dt_text (rule.path), &options, &result);
+    if (!dt_code_is_success (code)) {
+        return dtctl_fail_free ("access rm", dt_text (rule.path), code, &result);
+    }
+    dt_result_free (&result);
+    return 0;
+}
+
+// Join the words of a line: `read app.db`, `role billing`, `key FILE`.
+static int s_join (dtctl_t *self, size_t from, char line[LINE_BYTES])
+{
+    const char *verb = self->args.arguments[from];
+    const char *rest =
+        from + 1 < self->args.arguments_count ? self->args.arguments[from + 1] : NULL;
+    const char *why;
+    dtkv_access_line_t grant;
+    if (strcmp (verb, "key") == 0 && rest) {
+        return s_key_line (rest, line, LINE_BYTES);
+    }
+    if (snprintf (line, LINE_BYTES, "%s%s%s", verb, rest ? " " : "", rest ? rest : "") >=
+        LINE_BYTES) {
+        return dtctl_usage (self, "the path is too long");
+    }
+    bool role = strcmp (verb, "role") == 0 && rest && *rest;
+    return role || s_read_grant (line, &grant, &why) ? 0 : dtctl_usage (self, "%s", why);
+}
+
+// A role may be granted before it is made, or misspelt.
+static int s_note_role (dtctl_t *self, const char *name)
+{
+    s_rule_t role = {0};
+    int rc = s_name (self, &role, name, true);
+    rc = rc ? rc : s_read (self, &role);
+    if (rc == 0 && role.version == 0) {
+        dtctl_complain (
+            "note: there is no role %s; dtctl access grant --role %s VERB PATH makes it", name,
+            name);
+    }
+    dt_buffer_deinit (&role.text);
+    return rc;
+}
+
+// Show a rule that was changed: perhaps by somebody who took the right to see it from himself, and
+// must not take that for a refusal.
+static int s_show_changed (dtctl_t *self, const char *name, bool is_role)
+{
+    if (!s_may_see_all (self)) {
+        dtctl_complain ("note: it is done, and you may not see all rules any more; dtctl access "
+                        "init, on the leader's machine, makes an administrator");
+        return 0;
+    }
+    return s_show (self, name, is_role);
+}
+
+static int s_run (dtctl_t *self, const char *verb, const char *name, bool is_role)
+{
+    size_t count = self->args.arguments_count;
+    char line[LINE_BYTES];
+    bool adds = strcmp (verb, "add") == 0;
+    int rc = 0;
+    if (strcmp (verb, "show") == 0) {
+        rc = dtctl_connect (self);
+        return rc ? rc : s_show (self, name, is_role);
+    }
+    if (!name || (count < 3 && !adds && strcmp (verb, "rm") != 0)) {
+        return dtctl_usage (self, "access %s: of whom, and what?", verb);
+    }
+    if (adds && count > 2) {
+        rc = s_key_line (self->args.arguments[2], line, sizeof line);
+    } else if (count > 2) {
+        rc = s_join (self, 2, line);
+    }
+    rc = rc ? rc : dtctl_connect (self);
+    if (rc != 0) {
+        return rc;
+    }
+    if (strcmp (verb, "rm") == 0) {
+        return s_remove (self, name, is_role);
+    }
+    if (strcmp (verb, "check") == 0) {
+        return s_check (self, name, line);
+    }
+    bool takes = strcmp (verb, "revoke") == 0;
+    bool make = adds || is_role || strcmp (name, DTKV_ACCESS_ANYONE) == 0;
+    rc = s_edit (self, name, is_role, takes ? dtctl_rules_remove : dtctl_rules_add,
+                 count > 2 ? line : NULL, make && !takes);
+    rc = rc ? rc : s_show_changed (self, name, is_role);
+    bool roles = !takes && !adds && strcmp (self->args.arguments[2], "role") == 0;
+    return rc || !roles ? rc : s_note_role (self, self->args.arguments[3]);
+}
+
+int dtctl_access (dtctl_t *self)
+{
+    static const char *const verbs[] = {"add", "grant", "revoke", "show", "rm", "check"};
+    const char *verb = self->args.arguments[0];
+    const char *name = self->args.arguments_count > 1 ? self->args.arguments[1] : NULL;
+    if (strcmp (verb, "init") == 0) {
+        return s_init (self, name);
+    }
+    for (size_t i = 0; i < sizeof verbs / sizeof *verbs; i++) {
+        if (strcmp (verb, verbs[i]) == 0) {
+            return s_run (self, verb, name, dtctl_args_has (&self->args, "role"));
+        }
+    }
+    return dtctl_usage (self, "access %s: there are init, add, grant, revoke, show, rm and check",
+                        verb);
+}

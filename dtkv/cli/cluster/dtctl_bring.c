@@ -1,0 +1,115 @@
+// dtctl_bring - a node that is to join a group is given the group first, if it runs and has it not:
+// else it would not answer whoever leads.
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/dt_memory.h"
+#include "dtkv/cli/cluster/dtctl_group.h"
+#include "dtkv/cli/cluster/dtctl_nodes.h"
+
+// Where the node is: as the command line says, or else as the group knows it, or that of requests
+// that name none.
+static void s_locate (dtctl_nodes_t *work, const admin_change_t *change, dt_group_node_t *place)
+{
+    const dt_node_ids_t nobody = {0};
+    if (!dtctl_nodes_find (work, change->id) && (!change->peer || !change->service)) {
+        uint32_t group = work->group;
+        work->group = 0;
+        dtctl_nodes_learn (work, &nobody);
+        work->group = group;
+    }
+    const dt_group_node_t *known = dtctl_nodes_find (work, change->id);
+    if (known) {
+        *place = *known;
+    }
+    place->id = change->id;
+    if (change->peer) {
+        strncpy (place->peer, change->peer, sizeof place->peer - 1);
+    }
+    if (change->service) {
+        strncpy (place->service, change->service, sizeof place->service - 1);
+    }
+}
+
+// The group's state machine, if it was added with one: the node has to begin with it.
+static void s_name_machine (const dt_group_t *config, dt_group_plan_t *plan)
+{
+    for (uint32_t i = 0; i < config->settings_count; i++) {
+        if (strcmp (config->settings[i].name, "machine") == 0 && config->settings[i].given) {
+            plan->settings[plan->settings_count++] = config->settings[i];
+        }
+    }
+}
+
+// The configuration as it is: the node waits until it is added to that.
+static int s_give (dtctl_nodes_t *work, const dt_group_t *config, const dt_group_node_t *node)
+{
+    dt_group_plan_t *plan = dt_zalloc (1, sizeof *plan);
+    plan->voters = config->voters;
+    plan->observers = config->observers;
+    plan->members_count = config->members_count;
+    memcpy (plan->members, config->members, sizeof plan->members);
+    s_name_machine (config, plan);
+    const dtctl_question_t question = {.plan = plan, .wait_ms = work->ctl->timeout_ms};
+    int code = dtctl_nodes_do (work, node, &question, "is there", false);
+    free (plan);
+    return dt_code_is_success (code) || code == DT_TIMEOUT ? 0 : DTCTL_EXIT_PRECONDITION;
+}
+
+// The number of the group of requests that name none; 0: not known.
+static uint32_t s_default_group (dtctl_t *self)
+{
+    const dt_call_options_t options = dtctl_call_options (self, 0);
+    uint32_t group = 0;
+    dt_result_t *result = NULL;
+    dt_iterator_t items;
+    if (dt_code_is_success (dt_client_status (self->client, &options, &result)) &&
+        dt_result_status (result, &items)) {
+        for (dt_status_item_t item; dt_status_item_next (&items, &item);) {
+            if (item.name.bytes == 5 && memcmp (item.name.data, "group", 5) == 0) {
+                group = (uint32_t) item.number;
+            }
+        }
+    }
+    dt_result_free (&result);
+    return group;
+}
+
+// Whether somebody else answers where the node is said to be.
+static int s_check_identity (const dtctl_t *self, const dt_group_node_t *node,
+                             const dt_limits_t *found)
+{
+    if (found->node_id == node->id && found->cluster_id == self->limits.cluster_id) {
+        return 0;
+    }
+    dtctl_complain ("who answers at %s is node %" PRIu32 " of cluster %" PRIu64
+                    ", not node %" PRIu32 " of cluster %" PRIu64 ": nothing is changed",
+                    node->service, found->node_id, found->cluster_id, node->id,
+                    self->limits.cluster_id);
+    return DTCTL_EXIT_PRECONDITION;
+}
+
+int dtctl_group_bring (dtctl_t *self, const dt_group_t *config, admin_change_t *change,
+                       dt_group_node_t *place)
+{
+    dtctl_nodes_t *work = dt_zalloc (1, sizeof *work);
+    work->ctl = self;
+    work->group = self->group;
+    dtctl_nodes_know (work, config);
+    s_locate (work, change, place);
+    change->peer = place->peer[0] ? place->peer : NULL;
+    change->service = place->service[0] ? place->service : NULL;
+    work->group = work->group ? work->group : s_default_group (self);
+    dt_limits_t limits;
+    dtctl_hosted_t found;
+    bool answers = change->service && dtctl_nodes_identify (work, place, &limits);
+    int rc = answers ? s_check_identity (self, place, &limits) : 0;
+    if (rc == 0 && answers && work->group != 0 && !dtctl_args_has (&self->args, "dry-run") &&
+        dtctl_nodes_list (work, place, false, &found) && !found.state[0]) {
+        rc = s_give (work, config, place);
+    }
+    free (work);
+    return rc;
+}

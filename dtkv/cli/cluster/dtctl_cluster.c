@@ -1,0 +1,192 @@
+// dtctl_cluster - the command cluster: every node of the group asked for itself.
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "dtkv/admin/admin_group.h"
+#include "dtkv/admin/admin_level.h"
+#include "dtkv/admin/admin_node.h"
+#include "dtkv/cli/cluster/dtctl_group.h"
+#include "dtkv/cli/cluster/dtctl_level.h"
+
+enum { ASK_MS_MAX = 2000 }; // a dead node must not hold up the others
+
+// What decides whether a node can go back to an older version.
+typedef struct {
+    char version[sizeof ((dt_limits_t *) NULL)->server_version]; // empty: not known
+    uint32_t level; // the highest among all groups of the node; 0: not known
+} s_program_t;
+
+// Take what the node says of itself, if it is the one that is expected there: another would be shown
+// in its place. A client that lost its node turns to others, who speak for themselves.
+static void s_ask_status (dtctl_t *self, dt_client_t *client, uint32_t id, admin_node_t *state)
+{
+    dt_limits_t limits;
+    if (dt_client_limits (client, &limits) == DT_SUCCESS && limits.node_id != id) {
+        snprintf (state->why, sizeof state->why, "node %" PRIu32 " is there", limits.node_id);
+        return;
+    }
+    dt_call_options_t call = dtctl_call_options (self, 0);
+    call.timeout_ms = self->timeout_ms < ASK_MS_MAX ? self->timeout_ms : ASK_MS_MAX;
+    dt_result_t *result = NULL;
+    if (dt_code_is_success (dt_client_status (client, &call, &result)) && result->node_id == id) {
+        admin_node_read (state, result);
+    }
+    dt_result_free (&result);
+}
+
+// Ask the node that is said to be at an endpoint.
+static admin_node_t s_ask_node (dtctl_t *self, uint32_t id, const char *endpoint,
+                                s_program_t *program)
+{
+    admin_node_t state = {.role = "?", .disk = "?"};
+    dt_client_t *client;
+    dt_client_options_t options;
+    dt_client_options_init (&options);
+    uint32_t wait_ms = self->timeout_ms < ASK_MS_MAX ? self->timeout_ms : ASK_MS_MAX;
+    options.endpoints = endpoint;
+    options.name = "dtctl";
+    options.group = self->group;
+    options.timeout_ms = wait_ms;
+    options.connect_timeout_ms = wait_ms;
+    char error[DTCTL_ERROR_BYTES];
+    int code = dtctl_open (&self->secret, &client, &options, error, sizeof error);
+    if (code != DT_SUCCESS) {
+        snprintf (state.why, sizeof state.why, "%s", dtctl_is_telling (code, error) ? error : "");
+        return state;
+    }
+    s_ask_status (self, client, id, &state);
+    dt_limits_t limits;
+    if (state.answers && dt_client_limits (client, &limits) == DT_SUCCESS) {
+        snprintf (program->version, sizeof program->version, "%s", limits.server_version);
+        program->level = dtctl_level_of_node (self, client, id);
+    }
+    dt_client_close (&client);
+    return state;
+}
+
+// Ends the member's line, and adds fields to its record.
+static void s_show_program (dtctl_output_t *out, const s_program_t *program)
+{
+    bool known = program->level > 0;
+    const char *oldest = known ? admin_level_oldest_version (program->level, program->version) : "";
+    bool can_go_back = known && admin_level_can_go_back (program->level, program->version);
+    if (*program->version) {
+        dtctl_output_simple (out, "  version %s, %s%s", program->version,
+                             can_go_back ? "can go back to "
+                             : known     ? "cannot go back to an older one"
+                                         : "not known whether it can go back",
+                             can_go_back ? oldest : "");
+    }
+    dtctl_output_simple (out, "\n");
+    dtctl_output_text (out, "version", program->version);
+    dtctl_output_number (out, "level", program->level);
+    dtctl_output_bool (out, "can_go_back", can_go_back);
+    dtctl_output_text (out, "oldest_version", oldest);
+}
+
+static void s_show (dtctl_t *self, const dt_group_t *config, const dt_group_node_t *member,
+                    const admin_node_t *state, const s_program_t *program, uint64_t reach)
+{
+    dtctl_output_t *out = self->out;
+    uint64_t lag =
+        state->answers && reach > state->applied_index ? reach - state->applied_index : 0;
+    const char *role = admin_group_role (config, member->id);
+    if (state->answers && strcmp (state->role, "leader") == 0) {
+        role = "leader"; // it knows before the one that was asked first
+    }
+    if (state->answers) {
+        dtctl_output_simple (out,
+                             "%-4" PRIu32 " %-9s term %-5" PRIu64 " applied %-10" PRIu64
+                             " lag %-8" PRIu64 " %-16s %s",
+                             member->id, role, state->term, state->applied_index, lag,
+                             admin_node_health (state), member->service);
+    } else { // a lag of 0 would look like one that has everything
+        dtctl_output_simple (out, "%-4" PRIu32 " %-9s term %-5s applied %-10s lag %-8s %-16s %s",
+                             member->id, role, "?", "?", "?", admin_node_health (state),
+                             member->service);
+    }
+    dtctl_output_begin (out);
+    dtctl_output_number (out, "id", member->id);
+    dtctl_output_text (out, "role", role);
+    dtctl_output_bool (out, "answers", state->answers);
+    dtctl_output_number (out, "term", state->term);
+    dtctl_output_number (out, "commit_index", state->commit_index);
+    dtctl_output_number (out, "applied_index", state->applied_index);
+    dtctl_output_number (out, "lag", lag);
+    dtctl_output_id (out, "digest", state->digest);
+    dtctl_output_text (out, "health", admin_node_health (state));
+    dtctl_output_text (out, "service", member->service);
+    s_show_program (out, program);
+    dtctl_output_end (out);
+}
+
+static void s_complain (const dt_group_t *config, const dt_node_ids_t *well, bool full)
+{
+    int spare = admin_group_spare (config, well);
+    char outlook[64] = "no quorum: the group takes no writes";
+    if (spare < 0 && full) {
+        snprintf (outlook, sizeof outlook, "disks are full: removals are taken, and reads go on");
+    } else if (spare >= 0) {
+        snprintf (outlook, sizeof outlook, "%d more of the voters may fail", spare);
+    }
+    dtctl_complain ("not well: %" PRIu32 " of %" PRIu32 " nodes; %s",
+                    config->members_count - well->count, config->members_count, outlook);
+}
+
+// It works, so it is no failure: scripts go on.
+static void s_warn_of_insecure (const dt_group_t *config, const admin_node_t *states)
+{
+    char list[DT_GROUP_NODES_MAX * 12] = "";
+    for (uint32_t i = 0; i < config->members_count; i++) {
+        if (states[i].insecure) {
+            size_t used = strlen (list);
+            snprintf (list + used, sizeof list - used, "%s%" PRIu32, used ? ", " : "",
+                      config->members[i].id);
+        }
+    }
+    if (*list) {
+        dtctl_complain ("whoever reaches these nodes may read and change everything: %s (see "
+                        "cluster-key and insecure in dtd --help)",
+                        list);
+    }
+}
+
+int dtctl_cluster (dtctl_t *self)
+{
+    int rc;
+    dt_group_t *config = dtctl_group_config (self, &rc);
+    if (rc != 0) {
+        free (config);
+        return rc;
+    }
+    admin_node_t states[DT_GROUP_NODES_MAX];
+    s_program_t programs[DT_GROUP_NODES_MAX] = {0};
+    uint64_t reach = 0;
+    for (uint32_t i = 0; i < config->members_count; i++) {
+        const char *endpoint = config->members[i].service;
+        bool alone = config->members_count == 1 && !*endpoint; // then it never said where it is
+        states[i] = s_ask_node (self, config->members[i].id, alone ? self->endpoints : endpoint,
+                                &programs[i]);
+        reach = states[i].applied_index > reach ? states[i].applied_index : reach;
+    }
+    admin_nodes_compare (states, config->members_count);
+    dt_node_ids_t well = {0};
+    bool full = false;
+    for (uint32_t i = 0; i < config->members_count; i++) {
+        full = full || (states[i].answers && states[i].disk_full);
+        s_show (self, config, &config->members[i], &states[i], &programs[i], reach);
+        if (strcmp (admin_node_health (&states[i]), "ok") == 0) {
+            well.ids[well.count++] = config->members[i].id;
+        }
+    }
+    s_warn_of_insecure (config, states);
+    if (well.count < config->members_count) {
+        s_complain (config, &well, full);
+        rc = DTCTL_EXIT_UNAVAILABLE;
+    }
+    free (config);
+    return rc;
+}

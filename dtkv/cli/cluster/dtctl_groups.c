@@ -1,0 +1,294 @@
+// dtctl_groups - the command group: groups that come to nodes and leave them. Each node is asked
+// for itself, at its own endpoint; what is done already is done again without harm.
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/dt_error.h"
+#include "base/dt_memory.h"
+#include "dtkv/admin/admin_change.h"
+#include "dtkv/cli/cluster/dtctl_group.h"
+#include "dtkv/cli/cluster/dtctl_nodes.h"
+#include "dtkv/cli/text/dtctl_parse.h"
+
+enum { LEADER_POLL_MS = 100 };
+
+// The group may be on other nodes than the one of --group.
+static void s_know_all (dtctl_nodes_t *work)
+{
+    const dt_node_ids_t nobody = {0};
+    if (work->group) {
+        dtctl_nodes_learn (work, &nobody);
+    }
+}
+
+static int s_tell_absent (const dtctl_nodes_t *work)
+{
+    dtctl_complain ("group %" PRIu32 " is on none of the %" PRIu32 " nodes asked", work->group,
+                    work->count);
+    return DTCTL_EXIT_NOT_FOUND;
+}
+
+static int s_list (dtctl_nodes_t *work, const dt_group_t *config)
+{
+    (void) config;
+    uint32_t silent = 0;
+    bool here = work->group == 0;
+    s_know_all (work);
+    dtctl_hosted_t found;
+    for (uint32_t i = 0; i < work->count; i++) {
+        silent += !dtctl_nodes_list (work, &work->nodes[i], true, &found);
+        here = here || found.state[0];
+    }
+    if (silent > 0) {
+        return DTCTL_EXIT_UNAVAILABLE;
+    }
+    return here ? 0 : s_tell_absent (work);
+}
+
+// --- changing ------------------------------------------------------------------------------------
+
+// Wait until the group has a leader, so that whoever comes next can write.
+static int s_await_leader (const dtctl_nodes_t *work)
+{
+    uint64_t deadline_ms = dtctl_now_ms () + work->ctl->timeout_ms;
+    for (;;) {
+        for (uint32_t i = 0; i < work->count; i++) {
+            dtctl_hosted_t found;
+            if (admin_change_has (&work->voters, work->nodes[i].id) &&
+                dtctl_nodes_list (work, &work->nodes[i], false, &found) &&
+                strcmp (found.state, "leads") == 0) {
+                return 0;
+            }
+        }
+        if (dtctl_now_ms () >= deadline_ms) {
+            dtctl_complain ("group %" PRIu32 " has no leader yet: dtctl group status %" PRIu32,
+                            work->group, work->group);
+            return DTCTL_EXIT_UNAVAILABLE;
+        }
+        dtctl_nap (LEADER_POLL_MS);
+    }
+}
+
+static bool s_is_wanted (const dtctl_nodes_t *work, const dt_group_node_t *node)
+{
+    return admin_change_has (&work->voters, node->id) ||
+           admin_change_has (&work->observers, node->id) ||
+           admin_change_has (&work->waiting, node->id);
+}
+
+// Returns on how many it is not done; with `check` only how many refuse: who does not answer may
+// come back.
+static dtctl_left_t s_add_on_nodes (const dtctl_nodes_t *work, const dt_group_plan_t *plan,
+                                    bool check)
+{
+    const dtctl_question_t question = {.plan = plan, .wait_ms = work->ctl->timeout_ms};
+    bool show = !check || dtctl_args_has (&work->ctl->args, "dry-run");
+    dtctl_left_t left = {0};
+    for (uint32_t i = 0; i < work->count; i++) {
+        const dt_group_node_t *node = &work->nodes[i];
+        if (s_is_wanted (work, node)) {
+            int code =
+                dtctl_nodes_do (work, node, &question, check ? "can take it" : "is there", show);
+            dtctl_left_add (&left, check && code == DT_TIMEOUT ? 0 : code);
+        }
+    }
+    return left;
+}
+
+// What the group is to begin with. 0, or an exit code after complaining.
+static int s_take_plan (dtctl_nodes_t *work, const dt_group_t *config, dt_group_plan_t *plan)
+{
+    int rc = dtctl_nodes_take_ids (work, "voters", &work->voters);
+    rc = rc ? rc : dtctl_nodes_take_ids (work, "observers", &work->observers);
+    rc = rc ? rc : dtctl_nodes_take_ids (work, "waiting", &work->waiting);
+    rc = rc ? rc : dtctl_group_settings (work->ctl, 2, plan->settings, &plan->settings_count);
+    if (work->voters.count == 0) {
+        work->voters = config->voters;
+        work->observers = work->observers.count ? work->observers : config->observers;
+    }
+    if (rc == 0 && work->voters.count == 0) {
+        rc = dtctl_usage (work->ctl, "which nodes have a vote? Name them with --voters 1,2,3");
+    }
+    plan->voters = work->voters;
+    plan->observers = work->observers;
+    for (uint32_t i = 0; i < work->count; i++) {
+        bool waits = admin_change_has (&work->waiting, work->nodes[i].id);
+        if (s_is_wanted (work, &work->nodes[i]) && !waits && work->nodes[i].peer[0]) {
+            plan->members[plan->members_count++] = work->nodes[i];
+        }
+    }
+    return rc;
+}
+
+static int s_add_as_planned (dtctl_nodes_t *work, dt_group_plan_t *plan)
+{
+    // Ask all before the first is changed: a group that only some take is of no use.
+    plan->flags = DT_GROUP_CHECK;
+    dtctl_left_t left = s_add_on_nodes (work, plan, true);
+    if (left.count > 0) {
+        dtctl_complain ("group %" PRIu32 " is added nowhere", work->group);
+        return left.denied ? DTCTL_EXIT_DENIED : DTCTL_EXIT_PRECONDITION;
+    }
+    if (dtctl_args_has (&work->ctl->args, "dry-run")) {
+        return 0;
+    }
+    plan->flags = 0;
+    left = s_add_on_nodes (work, plan, false);
+    int rc = dtctl_nodes_tell_left (&left);
+    return rc ? rc : s_await_leader (work);
+}
+
+static int s_add (dtctl_nodes_t *work, const dt_group_t *config)
+{
+    dt_group_plan_t *plan = dt_zalloc (1, sizeof *plan);
+    int rc = s_take_plan (work, config, plan);
+    rc = rc ? rc : s_add_as_planned (work, plan);
+    free (plan);
+    return rc;
+}
+
+// Start the group on a node again, wait until it runs or has failed again, and say which. Returns
+// 0 if it runs, or may do so soon; else a code.
+static int s_restart_on (const dtctl_nodes_t *work, const dt_group_node_t *node)
+{
+    const dtctl_question_t question = {.call = dt_client_group_restart,
+                                       .wait_ms = work->ctl->timeout_ms};
+    uint64_t deadline_ms = dtctl_now_ms () + work->ctl->timeout_ms;
+    int code = dtctl_nodes_do (work, node, &question, "", false);
+    if (code == DT_TIMEOUT) {
+        dtctl_nodes_show_silent (work, node);
+    }
+    if (code != 0) {
+        return code;
+    }
+    for (;;) {
+        dtctl_hosted_t found;
+        bool answers = dtctl_nodes_list (work, node, false, &found);
+        bool starts = !answers || strcmp (found.state, "starts") == 0;
+        if (!starts || dtctl_now_ms () >= deadline_ms) {
+            bool failed = strcmp (found.state, "has failed") == 0;
+            dtctl_nodes_show (work, work->group, node->id,
+                              failed   ? "has failed again"
+                              : starts ? "starts again"
+                                       : "runs again",
+                              found.failure);
+            return failed ? DT_NOT_READY : 0;
+        }
+        dtctl_nap (LEADER_POLL_MS);
+    }
+}
+
+// On the nodes that are named, else on those where it has failed.
+static int s_restart (dtctl_nodes_t *work, const dt_group_t *config)
+{
+    (void) config;
+    s_know_all (work);
+    dt_node_ids_t ids = {0};
+    int rc = dtctl_nodes_take_ids (work, "on", &ids);
+    dtctl_left_t left = {0};
+    uint32_t done = 0;
+    bool here = ids.count > 0;
+    for (uint32_t i = 0; rc == 0 && i < work->count; i++) {
+        const dt_group_node_t *node = &work->nodes[i];
+        dtctl_hosted_t found = {0};
+        bool wanted = ids.count ? admin_change_has (&ids, node->id)
+                                : dtctl_nodes_list (work, node, false, &found) &&
+                                      strcmp (found.state, "has failed") == 0;
+        here = here || found.state[0];
+        if (wanted) {
+            done++;
+            dtctl_left_add (&left, s_restart_on (work, node));
+        }
+    }
+    if (rc == 0 && !here) {
+        return s_tell_absent (work);
+    }
+    if (rc == 0 && done == 0) {
+        dtctl_output_simple (work->ctl->out, "group %" PRIu32 " has failed on no node\n",
+                             work->group);
+    }
+    return rc ? rc : dtctl_nodes_tell_left (&left);
+}
+
+// --- the command ---------------------------------------------------------------------------------
+
+typedef struct {
+    const char *name;
+    bool about_one;                                             // takes an id
+    bool takes_settings;                                        // behind it
+    int (*run) (dtctl_nodes_t *work, const dt_group_t *config); // NULL: it asks the group itself
+    const char *flags[6];                                       // of the command's; up to a NULL
+} s_verb_t;
+
+static const s_verb_t s_verbs[] = {
+    {"ls", false, false, s_list, {"node"}},
+    {"status", true, false, s_list, {"node"}},
+    {"add", true, true, s_add, {"node", "voters", "observers", "waiting", "dry-run"}},
+    {"rm", true, false, dtctl_group_remove, {"node", "on", "snapshot", "dry-run"}},
+    {"restart", true, false, s_restart, {"node", "on"}},
+    {"set", true, true, NULL, {NULL}},
+    {"show", true, false, NULL, {NULL}},
+};
+
+static bool s_takes_flag (const s_verb_t *verb, const char *name)
+{
+    for (size_t i = 0; verb->flags[i]; i++) {
+        if (strcmp (verb->flags[i], name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+// The verb of the command line, with what it needs and without what means nothing to it: a
+// --dry-run that is passed over does harm. NULL after complaining.
+static const s_verb_t *s_find_verb (dtctl_t *self, uint64_t *id)
+{
+    const s_verb_t *verb = NULL;
+    size_t count = self->args.arguments_count;
+    for (size_t i = 0; i < sizeof s_verbs / sizeof s_verbs[0]; i++) {
+        verb = strcmp (s_verbs[i].name, self->args.arguments[0]) == 0 ? &s_verbs[i] : verb;
+    }
+    if (!verb || count < 1u + verb->about_one ||
+        (count > 1u + verb->about_one && !verb->takes_settings) ||
+        (verb->about_one &&
+         (dtctl_parse_number (self->args.arguments[1], UINT32_MAX, id) != 0 || *id == 0))) {
+        dtctl_usage (self, "group ls, group rm|status|restart|show ID, group add ID "
+                           "[KEY=VALUE...] or group set ID KEY=VALUE...; ids are from 1");
+        return NULL;
+    }
+    for (const dtctl_flag_t *flag = dtctl_group_flags; flag->name; flag++) {
+        if (dtctl_args_has (&self->args, flag->name) && !s_takes_flag (verb, flag->name)) {
+            dtctl_usage (self, "group %s takes no --%s", verb->name, flag->name);
+            return NULL;
+        }
+    }
+    return verb;
+}
+
+int dtctl_groups (dtctl_t *self)
+{
+    uint64_t id = 0;
+    const s_verb_t *verb = s_find_verb (self, &id);
+    if (!verb) {
+        return DTCTL_EXIT_USAGE;
+    }
+    if (!verb->run) { // about the group, not about nodes
+        self->group = (uint32_t) id;
+        return verb->takes_settings ? dtctl_group_set (self) : dtctl_group_show (self);
+    }
+    dtctl_nodes_t *work = dt_zalloc (1, sizeof *work);
+    work->group = (uint32_t) id;
+    dt_group_t *config = NULL;
+    bool alone = verb->run == s_list || verb->run == s_restart;
+    int rc = alone ? dtctl_nodes_begin_alone (work, self) : dtctl_nodes_begin (work, self, &config);
+    if (rc == 0) {
+        rc = verb->run (work, config);
+    }
+    free (config);
+    free (work);
+    return rc;
+}

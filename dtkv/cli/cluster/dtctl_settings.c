@@ -1,0 +1,102 @@
+// dtctl_settings - group set and group show: what a group does otherwise than its nodes are set.
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "dtkv/cli/cluster/dtctl_group.h"
+#include "dtkv/cli/cluster/dtctl_nodes.h"
+#include "dtkv/cli/text/dtctl_text.h"
+#include "transport/protocol/protocol_settings.h"
+
+int dtctl_group_settings (dtctl_t *self, size_t from, dt_group_setting_t *wanted, uint32_t *count)
+{
+    group_settings_t settings = {0};
+    for (size_t i = from; i < self->args.arguments_count; i++) {
+        const char *why;
+        if (protocol_settings_read_text (self->args.arguments[i], &settings, &why) != 0) {
+            return dtctl_usage (self, "%s: %s; `default`: as each node is set",
+                                self->args.arguments[i], why);
+        }
+    }
+    *count = 0;
+    for (int i = 0; i < GROUP_SETTINGS; i++) {
+        if ((settings.given | settings.taken) & (1u << i)) {
+            wanted[(*count)++] = (dt_group_setting_t){
+                .name = group_settings_table[i].name,
+                .value = settings.values[i],
+                .given = settings.given & (1u << i),
+            };
+        }
+    }
+    return 0;
+}
+
+int dtctl_group_set (dtctl_t *self)
+{
+    dt_group_setting_t wanted[DT_GROUP_SETTINGS_MAX];
+    uint32_t count;
+    int rc = dtctl_group_settings (self, 2, wanted, &count);
+    rc = rc ? rc : dtctl_connect (self);
+    if (rc != 0) {
+        return rc;
+    }
+    dt_result_t *result = NULL;
+    dt_call_options_t options = dtctl_call_options (self, 0);
+    int code = dt_client_group_set (self->client, wanted, count, &options, &result);
+    if (!dt_code_is_success (code)) {
+        return dtctl_fail_free ("group set", dt_bytes (NULL, 0), code, &result);
+    }
+    dt_result_free (&result);
+    return dtctl_group_show (self);
+}
+
+static void s_print_value (const group_setting_row_t *setting, uint64_t value, dt_buffer_t *text)
+{
+    if (setting->kind == GROUP_SETTING_NAME) {
+        char name[PROTOCOL_SETTING_NAME_BYTES];
+        protocol_setting_name_text (value, name);
+        dt_buffer_printf (text, "%s", value ? name : "by id");
+    } else if (setting->kind == GROUP_SETTING_LEASE && value <= setting->high) {
+        dt_buffer_printf (text, "%s", protocol_read_leases[value]);
+    } else if (setting->kind == GROUP_SETTING_SWITCH) {
+        dt_buffer_printf (text, "%s", value ? "yes" : "no");
+    } else if (setting->kind == GROUP_SETTING_SIZE) {
+        dtctl_text_size (text, value);
+    } else if (setting->kind == GROUP_SETTING_NUMBER) {
+        dt_buffer_printf (text, "%" PRIu64, value);
+    } else {
+        dt_buffer_printf (text, value % 1000 ? "%" PRIu64 "ms" : "%" PRIu64 "s",
+                          value % 1000 ? value : value / 1000);
+    }
+    dt_buffer_append (text, "", 1);
+}
+
+int dtctl_group_show (dtctl_t *self)
+{
+    int rc;
+    dt_group_t *group = dtctl_group_config (self, &rc);
+    for (uint32_t i = 0; rc == 0 && i < group->settings_count; i++) {
+        const dt_group_setting_t *setting = &group->settings[i];
+        const group_setting_row_t *row =
+            &group_settings_table[protocol_setting_find (setting->name, strlen (setting->name))];
+        const char *whose = setting->given ? "group" : "node";
+        dt_buffer_t value = {0};
+        s_print_value (row, setting->value, &value);
+        dtctl_output_simple (self->out, "%-18s %-10s of the %s\n", setting->name,
+                             (const char *) value.data, whose);
+        dtctl_output_begin (self->out);
+        dtctl_output_text (self->out, "setting", setting->name);
+        if (row->kind == GROUP_SETTING_NAME) {
+            dtctl_output_text (self->out, "value", (const char *) value.data);
+        } else {
+            dtctl_output_number (self->out, "value", setting->value);
+        }
+        dtctl_output_text (self->out, "of", whose);
+        dtctl_output_end (self->out);
+        dt_buffer_deinit (&value);
+    }
+    free (group);
+    return rc;
+}

@@ -1,0 +1,183 @@
+// dtctl_slow - the command slow, and the flag --trace: where the time of requests went.
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
+
+#include "base/dt_memory.h"
+#include "dtkv/cli/cluster/dtctl_nodes.h"
+#include "dtkv/cli/cluster/dtctl_stages.h"
+#include "dtkv/cli/text/dtctl_text.h"
+#include "transport/protocol/protocol_operation.h"
+#include "transport/protocol/protocol_slow.h"
+
+// --- a request of this command -------------------------------------------------------------------
+
+static int64_t s_now_us (void)
+{
+    struct timespec now;
+    clock_gettime (CLOCK_MONOTONIC, &now);
+    return (int64_t) now.tv_sec * 1000000 + now.tv_nsec / 1000;
+}
+
+int64_t dtctl_trace_begin (const dtctl_t *self, dt_call_options_t *options)
+{
+    options->want_stages = dtctl_args_has (&self->args, "trace");
+    return options->want_stages ? s_now_us () : 0;
+}
+
+void dtctl_trace_end (const char *what, int64_t began_us, const dt_result_t *result)
+{
+    dt_stages_t stages;
+    if (began_us == 0) {
+        return;
+    }
+    uint64_t whole_us = (uint64_t) (s_now_us () - began_us);
+    if (!result || !dt_result_stages (result, &stages)) {
+        dtctl_complain ("%s took %.2f ms; the node does not say where: it runs an older version, "
+                        "or did not begin with it",
+                        what, (double) whole_us / 1000);
+        return;
+    }
+    dt_buffer_t text = {0};
+    dtctl_stages_draw (&text, what, &stages, whole_us);
+    fprintf (stderr, "%.*s", (int) text.bytes, (const char *) text.data);
+    dt_buffer_deinit (&text);
+}
+
+// --- slow ----------------------------------------------------------------------------------------
+
+typedef struct {
+    uint32_t node;
+    protocol_slow_t slow;
+} s_item_t;
+
+typedef struct {
+    s_item_t *items; // owned
+    size_t count;
+} s_items_t;
+
+static int s_call (dt_client_t *client, const dt_call_options_t *options, dt_result_t **result_p)
+{
+    return dt_client_admin (client, DT_ADMIN_SLOW, dt_bytes (NULL, 0), options, result_p);
+}
+
+// Those of one group only, if it is named (group 0: of all).
+static bool s_take (s_items_t *self, uint32_t node, uint32_t group, const dt_result_t *result)
+{
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, result->body.data, result->body.bytes);
+    for (uint32_t left = msgpack_cursor_array (&cursor); left > 0 && cursor.rc == 0; left--) {
+        self->items = dt_realloc (self->items, (self->count + 1) * sizeof *self->items);
+        s_item_t *item = &self->items[self->count];
+        item->node = node;
+        protocol_slow_read (&cursor, &item->slow);
+        self->count += cursor.rc == 0 && (group == 0 || item->slow.group == group);
+    }
+    return cursor.rc == 0;
+}
+
+static int s_compare (const void *a, const void *b)
+{
+    uint64_t one_us = ((const s_item_t *) a)->slow.stages.answered_us;
+    uint64_t two_us = ((const s_item_t *) b)->slow.stages.answered_us;
+    return (one_us < two_us) - (one_us > two_us);
+}
+
+static dt_stages_t s_stages (const protocol_stages_t *stages)
+{
+    return (dt_stages_t){stages->taken_us, stages->durable_us, stages->agreed_us, stages->agreed_by,
+                         stages->answered_us};
+}
+
+static void s_show_simple (dtctl_t *self, const s_item_t *item, const char *operation)
+{
+    const protocol_slow_t *slow = &item->slow;
+    const dt_stages_t stages = s_stages (&slow->stages);
+    dt_buffer_t text = {0};
+    dtctl_text_time (&text, slow->time_ms);
+    dtctl_output_simple (self->out, "%.*s\t%.2f ms\tnode %" PRIu32 "\t%s ", (int) text.bytes,
+                         (const char *) text.data, (double) stages.answered_us / 1000, item->node,
+                         operation);
+    dtctl_output_simple_bytes (self->out, slow->path, slow->path_bytes);
+    if (slow->requests > 1) {
+        dtctl_output_simple (self->out, " and %" PRIu32 " more", slow->requests - 1);
+    }
+    dt_buffer_clear (&text);
+    dtctl_stages_tell (&text, &stages);
+    dtctl_output_simple (self->out, "\t%.*s", (int) text.bytes, (const char *) text.data);
+    if (!dt_code_is_success ((int) slow->code)) {
+        dtctl_output_simple (self->out, ": %s", dt_code_text ((int) slow->code));
+    }
+    dtctl_output_simple (self->out, "\n");
+    dt_buffer_deinit (&text);
+}
+
+static void s_show (dtctl_t *self, const s_item_t *item)
+{
+    const protocol_slow_t *slow = &item->slow;
+    const char *name = protocol_operation_name (slow->operation);
+    const char *operation = name ? name : "?";
+    s_show_simple (self, item, operation);
+    dtctl_output_begin (self->out);
+    dtctl_output_time (self->out, "time", slow->time_ms);
+    dtctl_output_number (self->out, "node", item->node);
+    dtctl_output_number (self->out, "group", slow->group);
+    dtctl_output_text (self->out, "operation", operation);
+    dtctl_output_bytes (self->out, "key", slow->path, slow->path_bytes);
+    dtctl_output_number (self->out, "requests", slow->requests);
+    dtctl_output_id (self->out, "principal", slow->principal);
+    dtctl_output_number (self->out, "code", slow->code);
+    dtctl_output_number (self->out, "took_us", slow->stages.answered_us);
+    dtctl_output_number (self->out, "taken_us", slow->stages.taken_us);
+    dtctl_output_number (self->out, "durable_us", slow->stages.durable_us);
+    dtctl_output_number (self->out, "agreed_us", slow->stages.agreed_us);
+    dtctl_output_number (self->out, "agreed_by", slow->stages.agreed_by);
+    dtctl_output_end (self->out);
+}
+
+// Ask each node. 0, or the exit code if none could be asked.
+static int s_gather (dtctl_nodes_t *work, s_items_t *items)
+{
+    const dtctl_question_t question = {.call = s_call, .wait_ms = DTCTL_NODES_ASK_MS};
+    int rc = DTCTL_EXIT_UNAVAILABLE;
+    for (uint32_t i = 0; i < work->count; i++) {
+        const dt_group_node_t *node = &work->nodes[i];
+        dt_result_t *result = NULL;
+        int code = dtctl_nodes_ask (work, node, &question, &result);
+        if (code == DT_DENIED) {
+            dt_result_free (&result);
+            return dtctl_fail_right ("slow", dt_bytes (NULL, 0), code, "operate");
+        }
+        if (dt_code_is_success (code) && s_take (items, node->id, work->ctl->group, result)) {
+            rc = 0;
+        } else {
+            dtctl_complain ("node %" PRIu32 ": %s", node->id,
+                            code == DT_UNKNOWN_OPERATION ? "it runs an older version, which does "
+                                                           "not keep slow requests"
+                                                         : dt_code_text (code));
+        }
+        dt_result_free (&result);
+    }
+    return rc;
+}
+
+int dtctl_slow (dtctl_t *self)
+{
+    uint64_t count = 20;
+    int rc = dtctl_take_number (self, "count", UINT32_MAX, &count);
+    dtctl_nodes_t *work = dt_zalloc (1, sizeof *work);
+    s_items_t items = {0};
+    rc = rc == 0 ? dtctl_nodes_begin_alone (work, self) : rc;
+    rc = rc == 0 ? s_gather (work, &items) : rc;
+    if (items.count > 0) {
+        qsort (items.items, items.count, sizeof *items.items, s_compare);
+    }
+    for (size_t i = 0; i < items.count && i < count && rc == 0; i++) {
+        s_show (self, &items.items[i]);
+    }
+    free (items.items);
+    free (work);
+    return rc;
+}

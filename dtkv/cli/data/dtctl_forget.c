@@ -1,0 +1,40 @@
+// dtctl_forget - the command forget: a group's history up to an index goes, on all nodes.
+
+#include <inttypes.h>
+
+#include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/text/dtctl_parse.h"
+#include "dtkv/client/dt_client_lease.h"
+
+int dtctl_forget (dtctl_t *self)
+{
+    uint64_t index;
+    const char *text = self->args.arguments[0];
+    if (dtctl_parse_number (text, UINT64_MAX, &index) != 0 || index == 0) {
+        return dtctl_usage (self, "'%s' is no index: give one that a write or dtctl info printed",
+                            text);
+    }
+    int rc = dtctl_connect (self);
+    if (rc != 0) {
+        return rc;
+    }
+    dt_call_options_t options = dtctl_write_options (self, 0);
+    dt_result_t *result;
+    int code = dt_client_forget (self->client, index, &options, &result);
+    if (code == DT_CLIENT_REQ_ERROR) {
+        dtctl_complain ("forget: index %" PRIu64 " is still to come", index);
+        dt_result_free (&result);
+        return DTCTL_EXIT_USAGE;
+    }
+    if (code != DT_SUCCESS && code != DT_COMPACTED) {
+        return dtctl_fail_free ("forget", dt_bytes (NULL, 0), code, &result);
+    }
+    const char *what = code == DT_SUCCESS ? "forgotten" : "forgotten before";
+    dtctl_output_simple (self->out, "%s, up to index %" PRIu64 "\n", what, index);
+    dtctl_output_begin (self->out);
+    dtctl_output_text (self->out, "result", what);
+    dtctl_output_number (self->out, "index", index);
+    dtctl_output_end (self->out);
+    dt_result_free (&result);
+    return DTCTL_EXIT_OK;
+}

@@ -1,0 +1,427 @@
+// dtctl_put - the commands that write one node: put, ttl, incr, mv, mkdir, cas.
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/dt_quantity.h"
+#include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/text/dtctl_text.h"
+#include "dtkv/client/dt_client_lease.h"
+#include "dtkv/client/dt_client_lock.h"
+
+// Begin to print what a write did; more fields may follow.
+static void s_report (dtctl_t *self, dt_bytes_t path, const char *what, const dt_result_t *result)
+{
+    if (result->index) {
+        dtctl_output_simple (self->out, "%s, index %" PRIu64 "\n", what, result->index);
+    } else {
+        dtctl_output_simple (self->out, "%s\n", what);
+    }
+    dtctl_output_begin (self->out);
+    dtctl_output_bytes (self->out, "key", path.data, path.bytes);
+    dtctl_output_text (self->out, "result", what);
+    dtctl_output_number (self->out, "index", result->index);
+}
+
+// Print what a write did that may show the previous node. A synchronous call's result is freed.
+static int s_done (dtctl_t *self, dt_bytes_t path, const char *what, dt_result_t **result_p)
+{
+    s_report (self, path, what, *result_p);
+    dt_node_t previous;
+    if (dtctl_args_has (&self->args, "previous")) {
+        if (dt_result_node (*result_p, &previous) && previous.has_value) {
+            dtctl_output_simple (self->out, "previous ");
+            dtctl_output_simple_bytes (self->out, previous.value.data, previous.value.bytes);
+            dtctl_output_simple (self->out, "\n");
+            dtctl_output_bytes (self->out, "previous", previous.value.data, previous.value.bytes);
+        } else {
+            dtctl_output_null (self->out, "previous");
+        }
+    }
+    dtctl_output_end (self->out);
+    dt_result_free (result_p);
+    if (strcmp (what, "created") == 0) {
+        dtctl_note_slashes (path);
+    }
+    return DTCTL_EXIT_OK;
+}
+
+static uint32_t s_flags (const dtctl_t *self)
+{
+    return (dtctl_args_has (&self->args, "parents") ? DT_PARENTS : 0u) |
+           (dtctl_args_has (&self->args, "previous") ? DT_PREVIOUS : 0u);
+}
+
+// How long a node of put and mkdir lives.
+typedef struct {
+    bool temporary;
+    uint64_t attach; // session with which a value goes that is everybody's; 0: none
+    uint64_t ttl_ms; // 0: as long as the session that owns it
+    uint32_t flags;  // DT_OWNED, DT_CONVERT
+} s_life_t;
+
+static uint32_t s_parents (const dtctl_t *self)
+{
+    return dtctl_args_has (&self->args, "parents") ? DT_PARENTS : 0u;
+}
+
+// Print the key that put --sequential created.
+static int s_done_sequential (dtctl_t *self, dt_result_t **result_p)
+{
+    dt_bytes_t path;
+    if (!dt_result_path (*result_p, &path)) {
+        dt_result_free (result_p);
+        return dtctl_fail_written ("put");
+    }
+    dtctl_output_simple_bytes (self->out, path.data, path.bytes);
+    dtctl_output_simple (self->out, "\n");
+    dtctl_output_begin (self->out);
+    dtctl_output_bytes (self->out, "key", path.data, path.bytes);
+    dtctl_output_text (self->out, "result", "created");
+    dtctl_output_number (self->out, "index", (*result_p)->index);
+    dtctl_output_end (self->out);
+    dtctl_note_slashes (path);
+    dt_result_free (result_p);
+    return DTCTL_EXIT_OK;
+}
+
+// Read how long a node is to live; *ttl_ms 0: for ever.
+static int s_take_ttl (dtctl_t *self, const char *text, uint64_t *ttl_ms)
+{
+    *ttl_ms = 0;
+    if (text && (dt_quantity_duration (text, ttl_ms) != 0 || *ttl_ms == 0)) {
+        return dtctl_usage (self, "%s is no time to live: give one like 500ms, 30s, 5m", text);
+    }
+    return 0;
+}
+
+static int s_take_life (dtctl_t *self, s_life_t *life)
+{
+    bool owned = dtctl_args_has (&self->args, "owned");
+    if (owned && !self->owner_session) {
+        return dtctl_usage (self, "--owned needs --session ID: dtctl session open prints one");
+    }
+    life->attach = 0;
+    int rc = s_take_ttl (self, dtctl_args_value (&self->args, "ttl"), &life->ttl_ms);
+    life->temporary = owned || life->ttl_ms > 0;
+    life->flags = (owned ? DT_OWNED : 0u) |
+                  (dtctl_args_has (&self->args, "convert") ? (uint32_t) DT_CONVERT : 0u);
+    return rc;
+}
+
+static bool s_ends_with_dot (const char *text)
+{
+    size_t bytes = strlen (text);
+    return bytes > 0 && text[bytes - 1] == '.';
+}
+
+static int s_put (const dtctl_t *self, dt_bytes_t path, dt_bytes_t value, const s_life_t *life,
+                  const dt_call_options_t *options, dt_result_t **result)
+{
+    if (life->attach) {
+        return dt_client_put_attached (self->client, path, value, life->attach, options, result);
+    }
+    return life->temporary
+               ? dt_client_put_temp (self->client, path, value, life->ttl_ms, options, result)
+               : dt_client_put (self->client, path, value, options, result);
+}
+
+int dtctl_put (dtctl_t *self)
+{
+    dt_bytes_t path;
+    dt_bytes_t value;
+    dt_buffer_t buffer = {0};
+    s_life_t life;
+    bool sequential = dtctl_args_has (&self->args, "sequential");
+    bool keep_ttl = dtctl_args_has (&self->args, "keep-ttl");
+    int rc = s_take_life (self, &life);
+    rc = rc == 0 ? dtctl_take_number (self, "attach", UINT64_MAX, &life.attach) : rc;
+    if (rc == 0 && life.attach && life.temporary) {
+        rc = dtctl_usage (self, "--attach: the key goes with that session; no --ttl, --owned");
+    }
+    if (rc == 0 && keep_ttl && (life.temporary || life.attach || life.flags)) {
+        rc =
+            dtctl_usage (self, "--keep-ttl leaves all else as it is: no --ttl, --owned, --convert");
+    }
+    if (rc == 0 && sequential && s_ends_with_dot (self->args.arguments[0])) {
+        rc = dtctl_usage (self, "--sequential: the number follows the beginning of a name, as in "
+                                "queue.job-");
+    }
+    rc = rc == 0 ? dtctl_connect (self) : rc;
+    if (rc == 0) {
+        rc = dtctl_take_path (self, self->args.arguments[0], false, &path);
+    }
+    if (rc == 0) {
+        rc = dtctl_take_value (self, 1, &buffer, &value);
+    }
+    if (rc == 0) {
+        uint32_t flags = s_flags (self) | life.flags | (sequential ? DT_SEQUENTIAL : 0u) |
+                         (keep_ttl ? DT_KEEP_TTL : 0u);
+        dt_call_options_t options = dtctl_write_options (self, flags);
+        dt_result_t *result;
+        int64_t began_us = dtctl_trace_begin (self, &options);
+        int code = s_put (self, path, value, &life, &options, &result);
+        dtctl_trace_end ("put", began_us, result);
+        if (code == DT_NOT_FOUND && life.attach) {
+            dtctl_complain ("put: session %" PRIu64 " has ended, or never was", life.attach);
+            dt_result_free (&result);
+            dt_buffer_deinit (&buffer);
+            return DTCTL_EXIT_NOT_FOUND;
+        }
+        rc = dt_code_is_success (code) && sequential ? s_done_sequential (self, &result)
+             : dt_code_is_success (code)
+                 ? s_done (self, path, code == DT_SUCCESS ? "created" : "replaced", &result)
+                 : dtctl_fail_free ("put", path, code, &result);
+    }
+    dt_buffer_deinit (&buffer);
+    return rc;
+}
+
+// ttl KEY: how long it still lives.
+static int s_show_left (dtctl_t *self)
+{
+    dt_bytes_t path;
+    int rc = dtctl_connect (self);
+    rc = rc == 0 ? dtctl_take_path (self, self->args.arguments[0], false, &path) : rc;
+    if (rc != 0) {
+        return rc;
+    }
+    dt_call_options_t options = dtctl_call_options (self, DT_META);
+    dt_result_t *result;
+    dt_node_t node;
+    int code = dt_client_get (self->client, path, &options, &result);
+    if (code == DT_SUCCESS && !dt_result_node (result, &node)) {
+        dt_result_free (&result);
+        return dtctl_fail_answer ("ttl");
+    }
+    if (code == DT_SUCCESS && !(node.flags & DT_NODE_TEMPORARY)) {
+        code = DT_NOT_TEMP_NODE;
+    }
+    if (code != DT_SUCCESS) {
+        return dtctl_fail_free ("ttl", path, code, &result);
+    }
+    uint64_t left_ms = dt_result_left_ms (result);
+    dt_result_free (&result);
+    if (left_ms == DT_LEFT_UNKNOWN) {
+        dtctl_complain ("ttl: the node is older than this dtctl and does not say");
+        return DTCTL_EXIT_ERROR;
+    }
+    dt_buffer_t text = {0};
+    dtctl_text_duration (&text, left_ms);
+    dtctl_output_simple (self->out, "%.*s\n", (int) text.bytes, (char *) text.data);
+    dt_buffer_deinit (&text);
+    dtctl_output_begin (self->out);
+    dtctl_output_bytes (self->out, "key", path.data, path.bytes);
+    dtctl_output_duration (self->out, "left", left_ms);
+    dtctl_output_end (self->out);
+    return DTCTL_EXIT_OK;
+}
+
+int dtctl_ttl (dtctl_t *self)
+{
+    if (self->args.arguments_count == 1) {
+        return s_show_left (self);
+    }
+    dt_bytes_t path;
+    uint64_t ttl_ms;
+    int rc = s_take_ttl (self, self->args.arguments[1], &ttl_ms);
+    rc = rc == 0 ? dtctl_connect (self) : rc;
+    if (rc == 0) {
+        rc = dtctl_take_path (self, self->args.arguments[0], false, &path);
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    dt_call_options_t options = dtctl_write_options (self, 0);
+    dt_result_t *result;
+    int code = dt_client_update_ttl (self->client, path, ttl_ms, &options, &result);
+    if (!dt_code_is_success (code)) {
+        return dtctl_fail_free ("ttl", path, code, &result);
+    }
+    s_report (self, path, "renewed", result);
+    dtctl_output_end (self->out);
+    dt_result_free (&result);
+    return DTCTL_EXIT_OK;
+}
+
+// Read the number to add.
+static int s_take_delta (dtctl_t *self, int64_t *delta)
+{
+    *delta = 1;
+    if (self->args.arguments_count < 2) {
+        return 0;
+    }
+    const char *text = self->args.arguments[1];
+    char *end;
+    errno = 0;
+    *delta = strtoll (text, &end, 10);
+    bool digits = strspn (text, "-0123456789") == strlen (text) && end > text && *end == 0;
+    return digits && errno == 0 ? 0 : dtctl_usage (self, "%s is no number of 64 bits", text);
+}
+
+int dtctl_increment (dtctl_t *self)
+{
+    dt_bytes_t path;
+    int64_t delta;
+    int rc = s_take_delta (self, &delta);
+    if (rc == 0) {
+        rc = dtctl_connect (self);
+    }
+    if (rc == 0) {
+        rc = dtctl_take_path (self, self->args.arguments[0], false, &path);
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    dt_call_options_t options = dtctl_write_options (self, s_parents (self));
+    dt_result_t *result;
+    int64_t number;
+    int code = dt_client_increment (self->client, path, delta, &options, &result);
+    if (!dt_code_is_success (code)) {
+        return dtctl_fail_free ("incr", path, code, &result);
+    }
+    if (!dt_result_number (result, &number)) {
+        dt_result_free (&result);
+        return dtctl_fail_written ("incr");
+    }
+    dtctl_output_simple (self->out, "%" PRId64 "\n", number);
+    dtctl_output_begin (self->out);
+    dtctl_output_bytes (self->out, "key", path.data, path.bytes);
+    dtctl_output_signed (self->out, "number", number);
+    dtctl_output_number (self->out, "index", result->index);
+    dtctl_output_end (self->out);
+    dt_result_free (&result);
+    return DTCTL_EXIT_OK;
+}
+
+static bool s_is_below (dt_bytes_t path, dt_bytes_t directory)
+{
+    const char *name = path.data;
+    return path.bytes > directory.bytes && name[directory.bytes] == '.' &&
+           memcmp (path.data, directory.data, directory.bytes) == 0;
+}
+
+int dtctl_move (dtctl_t *self)
+{
+    dt_bytes_t from;
+    dt_bytes_t to;
+    int rc = dtctl_connect (self);
+    if (rc == 0) {
+        rc = dtctl_take_path (self, self->args.arguments[0], false, &from);
+    }
+    if (rc == 0) {
+        rc = dtctl_take_path (self, self->args.arguments[1], false, &to);
+    }
+    if (rc == 0 && s_is_below (to, from)) {
+        rc = dtctl_usage (self, "%s is below %s: a directory does not move into itself",
+                          self->args.arguments[1], self->args.arguments[0]);
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    dt_call_options_t options = dtctl_write_options (self, s_parents (self));
+    dt_result_t *result;
+    int code = dt_client_move (self->client, from, to, &options, &result);
+    if (!dt_code_is_success (code)) {
+        bool source = code == DT_NOT_FOUND || code == DT_IS_TEMP_NODE || code == DT_IS_LOCK_NODE;
+        return dtctl_fail_free (source ? "mv" : "mv to", source ? from : to, code, &result);
+    }
+    s_report (self, to, "moved", result);
+    dtctl_output_end (self->out);
+    dt_result_free (&result);
+    return DTCTL_EXIT_OK;
+}
+
+int dtctl_mkdir (dtctl_t *self)
+{
+    dt_bytes_t path;
+    s_life_t life;
+    int rc = s_take_life (self, &life);
+    rc = rc == 0 ? dtctl_connect (self) : rc;
+    if (rc == 0) {
+        rc = dtctl_take_path (self, self->args.arguments[0], false, &path);
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    bool parents = dtctl_args_has (&self->args, "parents");
+    dt_call_options_t options = dtctl_write_options (self, s_parents (self) | life.flags);
+    dt_result_t *result;
+    int code = life.temporary
+                   ? dt_client_mkdir_temp (self->client, path, life.ttl_ms, &options, &result)
+                   : dt_client_mkdir (self->client, path, &options, &result);
+    if (code == DT_DIR_EXISTS && parents) {
+        // As mkdir -p: what was asked for is so.
+        return s_done (self, path, "exists", &result);
+    }
+    return dt_code_is_success (code) ? s_done (self, path, "created", &result)
+                                     : dtctl_fail_free ("mkdir", path, code, &result);
+}
+
+// Read the one condition of cas.
+static int s_take_condition (dtctl_t *self, dt_condition_t *condition)
+{
+    static const char *const names[] = {"value", "version", "index", "absent"};
+    const char *given = NULL;
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        if (dtctl_args_has (&self->args, names[i])) {
+            if (given) {
+                return dtctl_usage (self, "--%s and --%s: give one condition", given, names[i]);
+            }
+            given = names[i];
+        }
+    }
+    if (!given) {
+        return dtctl_usage (self, "the condition is missing: give --value, --version, --index or "
+                                  "--absent");
+    }
+    *condition = (dt_condition_t){0};
+    if (strcmp (given, "absent") == 0) {
+        condition->absent = true;
+    } else if (strcmp (given, "value") == 0) {
+        condition->value = dt_text (dtctl_args_value (&self->args, "value"));
+    } else {
+        condition->compare = strcmp (given, "version") == 0 ? DT_COMPARE_VERSION : DT_COMPARE_INDEX;
+        int rc = dtctl_take_number (self, given, UINT64_MAX, &condition->number);
+        if (rc == 0 && condition->number == 0) {
+            condition->absent = true;
+        }
+        return rc;
+    }
+    return 0;
+}
+
+int dtctl_cas (dtctl_t *self)
+{
+    dt_condition_t condition;
+    dt_bytes_t path;
+    dt_bytes_t value = {0};
+    dt_buffer_t buffer = {0};
+    bool remove = dtctl_args_has (&self->args, "remove");
+    int rc = s_take_condition (self, &condition);
+    if (rc == 0 && remove &&
+        (self->args.arguments_count > 1 || dtctl_args_has (&self->args, "file"))) {
+        rc = dtctl_usage (self, "--remove takes no new value");
+    }
+    if (rc == 0) {
+        rc = dtctl_connect (self);
+    }
+    if (rc == 0) {
+        rc = dtctl_take_path (self, self->args.arguments[0], false, &path);
+    }
+    if (rc == 0 && !remove) {
+        rc = dtctl_take_value (self, 1, &buffer, &value);
+    }
+    if (rc == 0) {
+        dt_call_options_t options = dtctl_write_options (self, s_flags (self));
+        dt_result_t *result;
+        int code = dt_client_compare_and_set (self->client, path, &condition,
+                                              remove ? NULL : &value, &options, &result);
+        rc = dt_code_is_success (code) ? s_done (self, path, remove ? "removed" : "set", &result)
+                                       : dtctl_fail_free ("cas", path, code, &result);
+    }
+    dt_buffer_deinit (&buffer);
+    return rc;
+}

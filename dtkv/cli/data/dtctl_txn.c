@@ -1,0 +1,444 @@
+// dtctl_txn - the command txn: a transaction from lines, a file or JSON, and what became of it.
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "dtkv/cli/data/dtctl_statement.h"
+#include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/text/dtctl_text.h"
+#include "dtkv/client/dt_client_lease.h"
+#include "dtkv/client/dt_client_txn.h"
+
+enum { S_ITEM_OVERHEAD = 32 }; // msgpack around a path and a value, generously
+
+static dt_bytes_t s_path (const dtctl_statements_t *self, const dtctl_statement_t *item)
+{
+    return dt_bytes (self->words.data + item->path_at, item->path_bytes);
+}
+
+static dt_bytes_t s_value (const dtctl_statements_t *self, const dtctl_statement_t *item)
+{
+    return dt_bytes (self->words.data + item->value_at, item->value_bytes);
+}
+
+// Reading ------------------------------------------------------------------------------------
+
+static int s_refuse (dtctl_t *self, const dtctl_statement_problem_t *problem)
+{
+    dt_buffer_t text = {0};
+    dt_buffer_printf (&text, "txn");
+    if (problem->line) {
+        dt_buffer_printf (&text, ", line %" PRIu64 ", column %zu", problem->line, problem->column);
+    }
+    dt_buffer_printf (&text, ": ");
+    // It may quote what was written.
+    dtctl_text_escape (&text, problem->problem, strlen (problem->problem));
+    int rc = dtctl_usage (self, "%.*s", (int) text.bytes, (char *) text.data);
+    dt_buffer_deinit (&text);
+    return rc;
+}
+
+static int s_read_input (dtctl_t *self, const char *file, dt_buffer_t *text)
+{
+    // Every byte may be written with four.
+    uint64_t limit = 4 * self->limits.frame_bytes_max;
+    static const char allowed[] = "a transaction may have as text";
+    return file ? dtctl_read_file (file, limit, allowed, text)
+                : dtctl_read_all (STDIN_FILENO, "standard input", limit, allowed, text);
+}
+
+// Read the transaction from where the command line says.
+static int s_read (dtctl_t *self, dtctl_statements_t *statements)
+{
+    const char *file = dtctl_args_value (&self->args, "file");
+    const char *const *lines = self->args.arguments;
+    size_t count = self->args.arguments_count;
+    dtctl_statement_problem_t problem = {0};
+    if (!file == (count == 0)) {
+        return dtctl_usage (self, "%s",
+                            file ? "the transaction is given twice, by --file and as "
+                                   "arguments"
+                                 : "the transaction is missing: give its lines as "
+                                   "arguments, --file FILE, or - for standard input");
+    }
+    if (!file && !(count == 1 && (strcmp (lines[0], "-") == 0 || lines[0][0] == '{'))) {
+        int rc = 0;
+        for (size_t i = 0; i < count && rc == 0; i++) {
+            rc = dtctl_statements_line (statements, lines[i], strlen (lines[i]), i + 1, &problem);
+        }
+        return rc ? s_refuse (self, &problem) : 0;
+    }
+    dt_buffer_t text = {0};
+    int rc = 0;
+    if (!file && lines[0][0] == '{') {
+        dt_buffer_append (&text, lines[0], strlen (lines[0]));
+    } else {
+        rc = s_read_input (self, file, &text);
+    }
+    if (rc == 0 && dtctl_statements_parse (statements, text.data, text.bytes, &problem) != 0) {
+        rc = s_refuse (self, &problem);
+    }
+    dt_buffer_deinit (&text);
+    return rc;
+}
+
+static void s_name (const dtctl_statement_t *item, char *name, size_t room)
+{
+    static const char *const sections[] = {"if", "then", "else"};
+    snprintf (name, room, "txn, %s, line %" PRIu64 ", %s", sections[item->section], item->line,
+              dtctl_verb_name (item->verb));
+}
+
+// Hold the transaction against the node's limits.
+static int s_check (dtctl_t *self, const dtctl_statements_t *statements)
+{
+    const dt_limits_t *limits = &self->limits;
+    uint64_t bytes = statements->words.bytes + statements->count * S_ITEM_OVERHEAD;
+    if (statements->count == 0) {
+        return dtctl_usage (self, "the transaction is empty");
+    }
+    if (statements->count > limits->batch_items_max) {
+        dtctl_complain ("txn: it has %zu conditions and operations, the node allows %" PRIu64
+                        "; make it several transactions",
+                        statements->count, limits->batch_items_max);
+        return DTCTL_EXIT_LIMIT;
+    }
+    if (bytes > limits->frame_bytes_max / 2) {
+        dtctl_complain ("txn: it has %" PRIu64 " bytes, at most %" PRIu64
+                        " go in one; make it several transactions",
+                        bytes, limits->frame_bytes_max / 2);
+        return DTCTL_EXIT_LIMIT;
+    }
+    for (size_t i = 0; i < statements->count; i++) {
+        const dtctl_statement_t *item = &statements->items[i];
+        bool reads = dtctl_verb_is_condition (item->verb) || item->verb == DTCTL_DO_GET ||
+                     item->verb == DTCTL_DO_LIST;
+        char where[64];
+        s_name (item, where, sizeof where);
+        int rc = dtctl_check_key (self, where, s_path (statements, item), reads);
+        if (rc == 0 && item->verb == DTCTL_DO_MOVE) {
+            rc = dtctl_check_key (self, where, s_value (statements, item), false);
+        } else if (rc == 0) {
+            rc = dtctl_check_value (self, where, s_value (statements, item));
+        }
+        if (rc != 0) {
+            return rc;
+        }
+    }
+    return 0;
+}
+
+// Sending ------------------------------------------------------------------------------------
+
+// A path as the node wants it: the root has no bytes.
+static dt_bytes_t s_sent_path (const dtctl_statements_t *self, const dtctl_statement_t *item)
+{
+    dt_bytes_t path = s_path (self, item);
+    bool root = path.bytes == 1 && *(const char *) path.data == '.';
+    return root ? dt_bytes (NULL, 0) : path;
+}
+
+// One that is more than equality with what is there.
+static void s_add_comparison (dt_txn_t *txn, const dtctl_statements_t *statements,
+                              const dtctl_statement_t *item)
+{
+    static const dt_txn_what_t whats[DTCTL_VERBS] = {
+        [DTCTL_IF_VALUE] = DT_TXN_VALUE,        [DTCTL_IF_VERSION] = DT_TXN_VERSION,
+        [DTCTL_IF_INDEX] = DT_TXN_MODIFY_INDEX, [DTCTL_IF_CREATE_INDEX] = DT_TXN_CREATE_INDEX,
+        [DTCTL_IF_OWNER] = DT_TXN_OWNER,
+    };
+    static const dt_txn_relation_t relations[DTCTL_RELATIONS] = {
+        DT_TXN_EQUAL, DT_TXN_EQUAL, DT_TXN_NOT_EQUAL, DT_TXN_LESS, DT_TXN_GREATER};
+    const dt_range_t all = {.to_end = true};
+    const dt_comparison_t comparison = {
+        .what = whats[item->verb],
+        .relation = relations[item->relation],
+        .number = item->number,
+        .value = s_value (statements, item),
+    };
+    if (item->children) {
+        dt_txn_compare_range (txn, s_sent_path (statements, item), &all, &comparison);
+    } else {
+        dt_txn_compare (txn, s_sent_path (statements, item), &comparison);
+    }
+}
+
+static void s_add_condition (dt_txn_t *txn, const dtctl_statements_t *statements,
+                             const dtctl_statement_t *item)
+{
+    dt_bytes_t path = s_sent_path (statements, item);
+    if (item->relation || item->children || item->verb == DTCTL_IF_OWNER) {
+        s_add_comparison (txn, statements, item);
+        return;
+    }
+    switch (item->verb) {
+    case DTCTL_IF_EXISTS:
+        dt_txn_if_exists (txn, path);
+        break;
+    case DTCTL_IF_ABSENT:
+        dt_txn_if_absent (txn, path);
+        break;
+    case DTCTL_IF_VALUE:
+        dt_txn_if_value (txn, path, s_value (statements, item));
+        break;
+    case DTCTL_IF_VERSION:
+        dt_txn_if_version (txn, path, item->number);
+        break;
+    case DTCTL_IF_INDEX:
+        dt_txn_if_modify_index (txn, path, item->number);
+        break;
+    case DTCTL_IF_CREATE_INDEX:
+        dt_txn_if_create_index (txn, path, item->number);
+        break;
+    case DTCTL_IF_CHILD_VERSION:
+        dt_txn_if_child_version (txn, path, item->number);
+        break;
+    default:
+        dt_txn_if_lock (txn, path, item->number);
+    }
+}
+
+static void s_add_operation (dt_txn_t *txn, const dtctl_statements_t *statements,
+                             const dtctl_statement_t *item)
+{
+    dt_bytes_t path = s_sent_path (statements, item);
+    dt_bytes_t value = s_value (statements, item);
+    uint32_t flags = (item->parents ? DT_PARENTS : 0u) | (item->recursive ? DT_RECURSIVE : 0u) |
+                     (item->previous ? DT_PREVIOUS : 0u);
+    switch (item->verb) {
+    case DTCTL_DO_GET:
+        dt_txn_get (txn, path, flags | DT_META);
+        break;
+    case DTCTL_DO_LIST:
+        dt_txn_list (txn, path, flags);
+        break;
+    case DTCTL_DO_PUT:
+        if (item->attach) {
+            dt_txn_put_attached (txn, path, value, item->attach, flags);
+        } else {
+            dt_txn_put (txn, path, value, flags);
+        }
+        break;
+    case DTCTL_DO_REMOVE:
+        dt_txn_remove (txn, path, flags);
+        break;
+    case DTCTL_DO_MKDIR:
+        dt_txn_mkdir (txn, path, flags);
+        break;
+    case DTCTL_DO_MOVE:
+        dt_txn_move (txn, path, value, flags);
+        break;
+    default:
+        dt_txn_increment (txn, path, (int64_t) item->number, flags);
+    }
+}
+
+static dt_txn_t *s_build (const dtctl_statements_t *statements)
+{
+    dt_txn_t *txn = dt_txn_new ();
+    bool in_else = false;
+    for (size_t i = 0; i < statements->count; i++) {
+        const dtctl_statement_t *item = &statements->items[i];
+        if (item->section == DTCTL_SECTION_IF) {
+            s_add_condition (txn, statements, item);
+            continue;
+        }
+        if (item->section == DTCTL_SECTION_ELSE && !in_else) {
+            in_else = true;
+            dt_txn_else (txn);
+        }
+        s_add_operation (txn, statements, item);
+    }
+    return txn;
+}
+
+// Printing -----------------------------------------------------------------------------------
+
+// The items of a list in a JSON array; each as a line in the simple form.
+static void s_print_list (dtctl_t *self, const dt_result_t *result)
+{
+    dt_iterator_t iterator;
+    dt_list_item_t item;
+    dt_buffer_t json = {0};
+    if (!dt_result_list (result, &iterator, NULL, NULL)) {
+        return;
+    }
+    while (dt_list_item_next (&iterator, &item)) {
+        bool directory = item.node.flags & DT_NODE_DIRECTORY;
+        dtctl_output_simple (self->out, "\t");
+        dtctl_output_simple_bytes (self->out, item.name.data, item.name.bytes);
+        dtctl_output_simple (self->out, directory ? ".\n" : "\n");
+        dt_buffer_printf (&json, "%s{\"name\":", json.bytes ? "," : "[");
+        dtctl_output_json_bytes (&json, item.name.data, item.name.bytes, self->hex);
+        dt_buffer_printf (&json, ",\"directory\":%s}", directory ? "true" : "false");
+    }
+    dt_buffer_printf (&json, json.bytes ? "]" : "[]");
+    if (dtctl_output_format (self->out) == DTCTL_FORMAT_JSON) {
+        dtctl_output_json (self->out, "items", json.data, json.bytes);
+    }
+    dt_buffer_deinit (&json);
+}
+
+// What became of one operation.
+static void s_print (dtctl_t *self, const dtctl_statements_t *statements,
+                     const dtctl_statement_t *item, size_t number, dt_result_t *result)
+{
+    dtctl_output_t *out = self->out;
+    dt_bytes_t path = s_path (statements, item);
+    bool json = dtctl_output_format (out) == DTCTL_FORMAT_JSON;
+    bool success = dt_code_is_success (result->code);
+    int64_t sum = 0;
+    dt_node_t node = {0};
+    bool counted = success && item->verb == DTCTL_DO_INCREMENT && dt_result_number (result, &sum);
+    bool has_node =
+        success && (item->verb == DTCTL_DO_GET || item->previous) && dt_result_node (result, &node);
+    bool listed = success && item->verb == DTCTL_DO_LIST;
+
+    dtctl_output_simple (out, "%zu\t%s\t", number, dtctl_verb_name (item->verb));
+    dtctl_output_simple_bytes (out, path.data, path.bytes);
+    dtctl_output_simple (out, "\t%s", dt_code_name (result->code));
+    if (counted) {
+        dtctl_output_simple (out, "\t%" PRId64, sum);
+    } else if (has_node && node.has_value) {
+        dtctl_output_simple (out, "\t");
+        dtctl_output_simple_bytes (out, node.value.data, node.value.bytes);
+    }
+    dtctl_output_simple (out, "\n");
+
+    dtctl_output_begin (out);
+    dtctl_output_number (out, "operation", number);
+    dtctl_output_text (out, "verb", dtctl_verb_name (item->verb));
+    dtctl_output_bytes (out, "path", path.data, path.bytes);
+    dtctl_output_text (out, "result", dt_code_name (result->code));
+    if (json && has_node) {
+        dtctl_record_node (self, &node, true);
+    } else if (counted) {
+        dtctl_output_signed (out, json ? "sum" : "value", sum);
+    } else if (has_node && node.has_value) {
+        dtctl_output_bytes (out, "value", node.value.data, node.value.bytes);
+    } else {
+        dtctl_output_null (out, "value");
+    }
+    if (listed) {
+        s_print_list (self, result);
+    }
+    dtctl_output_end (out);
+}
+
+// Print every operation of the branch taken. *failed is the place of the one that failed.
+// False: the answer could not be read.
+static bool s_print_branch (dtctl_t *self, const dtctl_statements_t *statements,
+                            dtctl_section_t section, dt_iterator_t *iterator,
+                            const dtctl_statement_t **failed)
+{
+    size_t number = 0;
+    dt_result_t result;
+    for (size_t i = 0; i < statements->count; i++) {
+        const dtctl_statement_t *item = &statements->items[i];
+        if (item->section != section) {
+            continue;
+        }
+        if (!dt_txn_result_next (iterator, &result)) {
+            return false;
+        }
+        bool tolerated = result.code == DT_NOT_FOUND || result.code == DT_DIR_EXISTS;
+        if (!dt_code_is_success (result.code) && result.code != DT_BATCH_ABORTED &&
+            (!tolerated || !*failed)) {
+            *failed = item;
+        }
+        s_print (self, statements, item, ++number, &result);
+    }
+    return true;
+}
+
+static void s_print_head (dtctl_t *self, bool succeeded, uint64_t index)
+{
+    const char *branch = succeeded ? "then" : "else";
+    dtctl_output_simple (self->out, "%s, index %" PRIu64 "\n", branch, index);
+    if (dtctl_output_format (self->out) == DTCTL_FORMAT_JSON) {
+        dtctl_output_begin (self->out);
+        dtctl_output_text (self->out, "branch", branch);
+        dtctl_output_bool (self->out, "succeeded", succeeded);
+        dtctl_output_number (self->out, "index", index);
+        dtctl_output_end (self->out);
+    }
+}
+
+static int s_send (dtctl_t *self, const dtctl_statements_t *statements)
+{
+    dt_result_t *result = NULL;
+    dt_iterator_t iterator;
+    bool succeeded = false;
+    dt_txn_t *txn = s_build (statements);
+    dt_call_options_t options =
+        dt_txn_writes (txn) ? dtctl_write_options (self, 0) : dtctl_call_options (self, 0);
+    int code = dt_client_transaction (self->client, txn, &options, &result);
+    bool done = dt_code_is_success (code);
+    dt_txn_destroy (&txn);
+    char action[64] = "txn";
+    bool readable = result && dt_result_txn (result, &succeeded, &iterator);
+    const dtctl_statement_t *failed = NULL;
+    if (readable) {
+        if (done) {
+            s_print_head (self, succeeded, result->index);
+        }
+        readable =
+            s_print_branch (self, statements, succeeded ? DTCTL_SECTION_THEN : DTCTL_SECTION_ELSE,
+                            &iterator, &failed);
+    }
+    int rc;
+    if (!done) {
+        if (failed) {
+            s_name (failed, action, sizeof action);
+        }
+        rc = dtctl_fail (action, failed ? s_path (statements, failed) : dt_bytes (NULL, 0), code,
+                         result);
+    } else {
+        rc = !readable ? dtctl_fail_written ("txn") : succeeded ? DTCTL_EXIT_OK : DTCTL_EXIT_ELSE;
+    }
+    dt_result_free (&result);
+    return rc;
+}
+
+// Print the transaction as it was understood, in the text form.
+static void s_print_back (dtctl_t *self, const dtctl_statements_t *statements)
+{
+    static const char *const sections[] = {"if", "then", "else"};
+    dt_buffer_t text = {0};
+    for (size_t i = 0; i < statements->count; i++) {
+        const dtctl_statement_t *item = &statements->items[i];
+        dt_buffer_clear (&text);
+        dtctl_statement_write (statements, item, &text);
+        dtctl_output_simple (self->out, "%s ", sections[item->section]);
+        dtctl_output_simple_raw (self->out, text.data, text.bytes);
+        dtctl_output_simple (self->out, "\n");
+        dtctl_output_begin (self->out);
+        dtctl_output_text (self->out, "section", sections[item->section]);
+        dtctl_output_bytes (self->out, "statement", text.data, text.bytes);
+        dtctl_output_end (self->out);
+    }
+    dt_buffer_deinit (&text);
+}
+
+int dtctl_transaction (dtctl_t *self)
+{
+    dtctl_statements_t statements;
+    dtctl_statements_init (&statements);
+    statements.separator = dtctl_args_has (&self->args, "tabs") ? '\t' : 0;
+    int rc = dtctl_connect (self);
+    if (rc == 0) {
+        rc = s_read (self, &statements);
+    }
+    if (rc == 0) {
+        rc = s_check (self, &statements);
+    }
+    if (rc == 0 && dtctl_args_has (&self->args, "dry-run")) {
+        s_print_back (self, &statements);
+    } else if (rc == 0) {
+        rc = s_send (self, &statements);
+    }
+    dtctl_statements_deinit (&statements);
+    return rc;
+}

@@ -1,0 +1,530 @@
+#include "dtkv/cli/etcd/dtctl_etcd.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "base/dt_assert.h"
+#include "base/dt_buffer.h"
+#include "base/dt_memory.h"
+#include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/etcd/dtctl_curl.h"
+#include "dtkv/etcd/proto/etcdserverpb.pb-c.h"
+
+enum {
+    S_FRAME_BYTES = 5, // before each message: 0 (not compressed), and its length in network order
+    S_ANSWER_BYTES_MAX = 1 << 30,
+    S_ERROR_BYTES = 600,
+    S_NO_STATUS = -1,
+    S_KEEPALIVE_S = 10,
+    S_CALL_WAIT_MS = 1,
+    S_CURL_REUSES = 0x080000, // since 8.0.0
+};
+
+typedef struct {
+    char *url;             // http[s]://HOST:PORT
+    char *user, *password; // NULL: no login
+} s_endpoint_t;
+
+struct dtctl_etcd {
+    const dtctl_curl_t *curl;
+    s_endpoint_t *endpoints;
+    size_t count, at; // how many, and who is asked
+    char *ca, *cert, *cert_key;
+    char *token; // of the login; NULL: none yet
+    uint32_t timeout_ms;
+    CURLM *multi;   // keeps the connection from call to call
+    CURL *easy;     // of the calls
+    bool connected; // that was used last, and not in vain
+    char error[S_ERROR_BYTES];
+};
+
+// One request and what has come for it.
+typedef struct {
+    dtctl_etcd_t *owner;
+    CURL *easy;
+    struct curl_slist *headers;
+    dt_buffer_t request, answer;
+    size_t taken;  // of the answer
+    int status;    // what the server says at the end, S_NO_STATUS before
+    char *message; // with it, percent-encoded; NULL: none
+    char transport[CURL_ERROR_SIZE];
+} s_exchange_t;
+
+struct dtctl_etcd_watch {
+    CURLM *multi;
+    s_exchange_t exchange;
+    bool ended;
+    CURLcode outcome; // once it has ended
+};
+
+// Endpoints
+// ------------------------------------------------------------------------------------------
+
+static char *s_unescape (const dtctl_curl_t *curl, const char *text, size_t bytes)
+{
+    char *plain = curl->easy_unescape (NULL, text, (int) bytes, NULL);
+    char *copy = dt_strdup (plain ? plain : "");
+    curl->free (plain);
+    return copy;
+}
+
+static s_endpoint_t s_endpoint (const dtctl_curl_t *curl, const char *text, size_t bytes)
+{
+    s_endpoint_t endpoint = {0};
+    const char *end = text + bytes;
+    const char *scheme_end = memmem (text, bytes, "://", 3);
+    const char *host = scheme_end ? scheme_end + 3 : text;
+    const char *at = memrchr (host, '@', (size_t) (end - host));
+    dt_buffer_t url = {0};
+    dt_buffer_printf (&url, "%.*s", scheme_end ? (int) (host - text) : 7,
+                      scheme_end ? text : "http://");
+    if (at) {
+        const char *colon = memchr (host, ':', (size_t) (at - host));
+        const char *user_end = colon ? colon : at;
+        endpoint.user = s_unescape (curl, host, (size_t) (user_end - host));
+        endpoint.password =
+            colon ? s_unescape (curl, colon + 1, (size_t) (at - colon - 1)) : dt_strdup ("");
+        host = at + 1;
+    }
+    while (end > host && end[-1] == '/') {
+        end--;
+    }
+    dt_buffer_append (&url, host, (size_t) (end - host));
+    dt_buffer_append (&url, "", 1);
+    endpoint.url = (char *) dt_buffer_detach (&url, &bytes);
+    return endpoint;
+}
+
+dtctl_etcd_t *dtctl_etcd_new (const dtctl_etcd_options_t *options)
+{
+    const dtctl_curl_t *curl = dtctl_curl ();
+    if (!curl) {
+        return NULL;
+    }
+    dtctl_etcd_t *self = dt_zalloc (1, sizeof *self);
+    self->curl = curl;
+    self->multi = curl->multi_init ();
+    self->easy = curl->easy_init ();
+    self->timeout_ms = options->timeout_ms;
+    self->ca = options->ca ? dt_strdup (options->ca) : NULL;
+    self->cert = options->cert ? dt_strdup (options->cert) : NULL;
+    self->cert_key = options->cert_key ? dt_strdup (options->cert_key) : NULL;
+    const char *rest = options->endpoints;
+    do {
+        size_t bytes = strcspn (rest, ",");
+        self->endpoints = dt_realloc (self->endpoints, (self->count + 1) * sizeof *self->endpoints);
+        self->endpoints[self->count++] = s_endpoint (curl, rest, bytes);
+        rest += bytes + (rest[bytes] == ',');
+    } while (*rest);
+    return self;
+}
+
+void dtctl_etcd_destroy (dtctl_etcd_t **self_p)
+{
+    dtctl_etcd_t *self = *self_p;
+    if (!self) {
+        return;
+    }
+    self->curl->easy_cleanup (self->easy);
+    self->curl->multi_cleanup (self->multi);
+    for (size_t i = 0; i < self->count; i++) {
+        free (self->endpoints[i].url);
+        free (self->endpoints[i].user);
+        free (self->endpoints[i].password);
+    }
+    free (self->endpoints);
+    free (self->ca);
+    free (self->cert);
+    free (self->cert_key);
+    free (self->token);
+    free (self);
+    *self_p = NULL;
+}
+
+const char *dtctl_etcd_error (const dtctl_etcd_t *self)
+{
+    return self->error;
+}
+
+// Exchanges
+// ------------------------------------------------------------------------------------------
+
+static size_t s_on_data (char *data, size_t one, size_t bytes, void *user)
+{
+    s_exchange_t *self = user;
+    (void) one;
+    if (self->answer.bytes + bytes > S_ANSWER_BYTES_MAX) {
+        return 0; // ends it
+    }
+    dt_buffer_append (&self->answer, data, bytes);
+    return bytes;
+}
+
+// The value of a header line, if it is the one of this name.
+static bool s_header (const char *line, size_t bytes, const char *name, const char **value,
+                      size_t *value_bytes)
+{
+    size_t name_bytes = strlen (name);
+    if (bytes <= name_bytes || strncasecmp (line, name, name_bytes) != 0 ||
+        line[name_bytes] != ':') {
+        return false;
+    }
+    const char *begin = line + name_bytes + 1, *end = line + bytes;
+    while (begin < end && *begin == ' ') {
+        begin++;
+    }
+    while (end > begin && (end[-1] == '\r' || end[-1] == '\n')) {
+        end--;
+    }
+    *value = begin;
+    *value_bytes = (size_t) (end - begin);
+    return true;
+}
+
+static size_t s_on_header (char *line, size_t one, size_t bytes, void *user)
+{
+    s_exchange_t *self = user;
+    const char *value;
+    size_t value_bytes;
+    (void) one;
+    if (s_header (line, bytes, "grpc-status", &value, &value_bytes)) {
+        char digits[8] = "";
+        memcpy (digits, value, value_bytes < 7 ? value_bytes : 7);
+        self->status = atoi (digits);
+    } else if (s_header (line, bytes, "grpc-message", &value, &value_bytes)) {
+        free (self->message);
+        self->message = s_unescape (self->owner->curl, value, value_bytes);
+    }
+    return bytes;
+}
+
+static void s_add_message (dt_buffer_t *out, const ProtobufCMessage *message)
+{
+    size_t bytes = protobuf_c_message_get_packed_size (message);
+    uint8_t *frame = dt_buffer_reserve (out, S_FRAME_BYTES + bytes);
+    frame[0] = 0;
+    for (int i = 0; i < 4; i++) {
+        frame[1 + i] = (uint8_t) (bytes >> (24 - 8 * i));
+    }
+    protobuf_c_message_pack (message, frame + S_FRAME_BYTES);
+    out->bytes += S_FRAME_BYTES + bytes;
+}
+
+// Take the next whole message that has come; NULL: there is none. *code is set if it is none of this type.
+static ProtobufCMessage *s_take_message (s_exchange_t *self, const ProtobufCMessageDescriptor *type,
+                                         int *code)
+{
+    const uint8_t *frame = self->answer.data + self->taken;
+    size_t left = self->answer.bytes - self->taken;
+    if (left < S_FRAME_BYTES) {
+        return NULL;
+    }
+    size_t bytes =
+        (size_t) frame[1] << 24 | (size_t) frame[2] << 16 | (size_t) frame[3] << 8 | frame[4];
+    if (frame[0] == 0 && left - S_FRAME_BYTES < bytes) {
+        return NULL;
+    }
+    ProtobufCMessage *message =
+        frame[0] == 0 ? protobuf_c_message_unpack (type, NULL, bytes, frame + S_FRAME_BYTES) : NULL;
+    if (!message) {
+        snprintf (self->owner->error, S_ERROR_BYTES,
+                  "%s does not speak etcd's API as it is known here",
+                  self->owner->endpoints[self->owner->at].url);
+        *code = DTCTL_ETCD_INVALID;
+        return NULL;
+    }
+    self->taken += S_FRAME_BYTES + bytes;
+    if (self->taken > self->answer.bytes / 2) { // what is moved was paid for by what was taken
+        self->answer.bytes -= self->taken;
+        memmove (self->answer.data, self->answer.data + self->taken, self->answer.bytes);
+        self->taken = 0;
+    }
+    return message;
+}
+
+// HTTP/2 without asking before, as gRPC wants it without TLS. Before 8.0.0 libcurl then begins it anew on a
+// connection that has it already, which fails; asked politely, it goes on there. Should it have to connect
+// again by this, the server refuses HTTP/1.1, and s_send repeats the call.
+static long s_http_version (const s_exchange_t *self, const char *url)
+{
+    const dtctl_etcd_t *owner = self->owner;
+    bool goes_on = self->easy == owner->easy && owner->connected &&
+                   owner->curl->version_info (CURLVERSION_NOW)->version_num < S_CURL_REUSES;
+    return strncmp (url, "https", 5) == 0 ? (long) CURL_HTTP_VERSION_2TLS
+           : goes_on                      ? (long) CURL_HTTP_VERSION_2
+                                          : (long) CURL_HTTP_VERSION_2_PRIOR_KNOWLEDGE;
+}
+
+// Prepare what is in self->request for the endpoint that is asked now.
+static void s_prepare (s_exchange_t *self, const char *method, uint32_t timeout_ms)
+{
+    dtctl_etcd_t *owner = self->owner;
+    const dtctl_curl_t *curl = owner->curl;
+    const char *url = owner->endpoints[owner->at].url;
+    dt_buffer_t text = {0};
+    self->status = S_NO_STATUS;
+    free (self->message);
+    self->message = NULL;
+    self->taken = 0;
+    dt_buffer_clear (&self->answer);
+    curl->slist_free_all (self->headers);
+    self->headers = curl->slist_append (NULL, "content-type: application/grpc");
+    self->headers = curl->slist_append (self->headers, "te: trailers");
+    self->headers = curl->slist_append (self->headers, "expect:");
+    if (owner->token) {
+        dt_buffer_printf (&text, "token: %s%c", owner->token, 0);
+        self->headers = curl->slist_append (self->headers, (char *) text.data);
+    }
+    dt_buffer_clear (&text);
+    dt_buffer_printf (&text, "%s/%s%c", url, method, 0);
+    curl->easy_setopt (self->easy, CURLOPT_URL, (char *) text.data);
+    curl->easy_setopt (self->easy, CURLOPT_HTTP_VERSION, s_http_version (self, url));
+    curl->easy_setopt (self->easy, CURLOPT_HTTPHEADER, self->headers);
+    curl->easy_setopt (self->easy, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t) self->request.bytes);
+    curl->easy_setopt (self->easy, CURLOPT_POSTFIELDS,
+                       self->request.data ? (char *) self->request.data : "");
+    curl->easy_setopt (self->easy, CURLOPT_WRITEFUNCTION, s_on_data);
+    curl->easy_setopt (self->easy, CURLOPT_WRITEDATA, self);
+    curl->easy_setopt (self->easy, CURLOPT_HEADERFUNCTION, s_on_header);
+    curl->easy_setopt (self->easy, CURLOPT_HEADERDATA, self);
+    curl->easy_setopt (self->easy, CURLOPT_ERRORBUFFER, self->transport);
+    curl->easy_setopt (self->easy, CURLOPT_CONNECTTIMEOUT_MS, (long) owner->timeout_ms);
+    curl->easy_setopt (self->easy, CURLOPT_TIMEOUT_MS, (long) timeout_ms);
+    curl->easy_setopt (self->easy, CURLOPT_NOSIGNAL, 1L);
+    curl->easy_setopt (self->easy, CURLOPT_NOPROXY, "*");
+    curl->easy_setopt (self->easy, CURLOPT_TCP_KEEPALIVE, 1L);
+    curl->easy_setopt (self->easy, CURLOPT_TCP_KEEPIDLE, (long) S_KEEPALIVE_S);
+    curl->easy_setopt (self->easy, CURLOPT_TCP_KEEPINTVL, (long) S_KEEPALIVE_S);
+    if (owner->ca) {
+        curl->easy_setopt (self->easy, CURLOPT_CAINFO, owner->ca);
+    }
+    if (owner->cert) {
+        curl->easy_setopt (self->easy, CURLOPT_SSLCERT, owner->cert);
+        curl->easy_setopt (self->easy, CURLOPT_SSLKEY,
+                           owner->cert_key ? owner->cert_key : owner->cert);
+    }
+    dt_buffer_deinit (&text);
+}
+
+static void s_exchange_deinit (s_exchange_t *self)
+{
+    self->owner->curl->slist_free_all (self->headers);
+    free (self->message);
+    dt_buffer_deinit (&self->request);
+    dt_buffer_deinit (&self->answer);
+}
+
+// gRPC's code for how it went, with self->owner->error if not well.
+static int s_outcome (s_exchange_t *self, CURLcode outcome)
+{
+    dtctl_etcd_t *owner = self->owner;
+    const char *url = owner->endpoints[owner->at].url;
+    long http = 0;
+    owner->curl->easy_getinfo (self->easy, CURLINFO_RESPONSE_CODE, &http);
+    if (outcome == CURLE_OK && self->status == 0) {
+        *owner->error = 0;
+        return 0;
+    }
+    if (outcome == CURLE_OK && self->status != S_NO_STATUS) {
+        snprintf (owner->error, S_ERROR_BYTES, "%s: %s", url,
+                  self->message ? self->message : "refused");
+        return self->status;
+    }
+    if (outcome == CURLE_OK) {
+        snprintf (owner->error, S_ERROR_BYTES, "%s does not speak etcd's v3 API (HTTP status %ld)",
+                  url, http);
+    } else {
+        snprintf (owner->error, S_ERROR_BYTES, "%s: %s", url,
+                  *self->transport ? self->transport : owner->curl->easy_strerror (outcome));
+    }
+    return DTCTL_ETCD_UNAVAILABLE;
+}
+
+// Have sockets read and written, then wait until there is more to do, at most so long. True: it has ended.
+//
+// libcurl 7.88 may hold back what it has read already until it is asked again, and tells nobody: while
+// something comes it is asked all the time.
+static bool s_turn (const dtctl_curl_t *curl, CURLM *multi, const dt_buffer_t *answer,
+                    uint32_t wait_ms, CURLcode *outcome)
+{
+    int running, waiting;
+    size_t bytes = answer->bytes;
+    curl->multi_perform (multi, &running);
+    const CURLMsg *said = curl->multi_info_read (multi, &waiting);
+    if (said && said->msg == CURLMSG_DONE) {
+        *outcome = said->data.result;
+        return true;
+    }
+    if (answer->bytes == bytes && wait_ms > 0) {
+        curl->multi_poll (multi, NULL, 0, (int) wait_ms, NULL);
+    }
+    return false;
+}
+
+// Calls
+// ------------------------------------------------------------------------------------------
+
+static int s_perform (s_exchange_t *self, const char *method)
+{
+    dtctl_etcd_t *owner = self->owner;
+    CURLcode outcome;
+    s_prepare (self, method, owner->timeout_ms);
+    owner->curl->multi_add_handle (owner->multi, self->easy);
+    while (!s_turn (owner->curl, owner->multi, &self->answer, S_CALL_WAIT_MS, &outcome)) {
+    }
+    owner->curl->multi_remove_handle (owner->multi, self->easy);
+    owner->connected = self->status != S_NO_STATUS;
+    return s_outcome (self, outcome);
+}
+
+// Log in, if the endpoint has a name for that and it was not done.
+static int s_login (dtctl_etcd_t *self)
+{
+    const s_endpoint_t *endpoint = &self->endpoints[self->at];
+    if (!endpoint->user || self->token) {
+        return 0;
+    }
+    s_exchange_t exchange = {.owner = self, .easy = self->easy};
+    Etcdserverpb__AuthenticateRequest request = ETCDSERVERPB__AUTHENTICATE_REQUEST__INIT;
+    request.name = endpoint->user;
+    request.password = endpoint->password;
+    s_add_message (&exchange.request, &request.base);
+    int code = s_perform (&exchange, "etcdserverpb.Auth/Authenticate");
+    if (code == 0) {
+        ProtobufCMessage *message =
+            s_take_message (&exchange, &etcdserverpb__authenticate_response__descriptor, &code);
+        if (message) {
+            self->token = dt_strdup (((Etcdserverpb__AuthenticateResponse *) message)->token);
+            protobuf_c_message_free_unpacked (message, NULL);
+        }
+    } else if (code == DTCTL_ETCD_PRECONDITION) {
+        code = 0; // logins are not enabled there, and not needed
+    }
+    s_exchange_deinit (&exchange);
+    return code;
+}
+
+// Send what is in the exchange: to the next endpoint if one does not serve, with a new login if the old one
+// has run out.
+static int s_send (s_exchange_t *self, const char *method)
+{
+    dtctl_etcd_t *owner = self->owner;
+    int code = 0;
+    for (size_t tries = owner->count + 1; tries > 0; tries--) {
+        code = s_login (owner);
+        if (code == 0) {
+            code = s_perform (self, method);
+        }
+        if (code == DTCTL_ETCD_UNAVAILABLE) {
+            owner->at = (owner->at + 1) % owner->count;
+        } else if (code == DTCTL_ETCD_UNAUTHENTICATED && owner->token) {
+            free (owner->token);
+            owner->token = NULL;
+        } else {
+            break;
+        }
+    }
+    return code;
+}
+
+int dtctl_etcd_call_many (dtctl_etcd_t *self, const char *method,
+                          const ProtobufCMessage *const *requests, size_t count,
+                          const ProtobufCMessageDescriptor *type, dtctl_etcd_answer_fn *each,
+                          void *context)
+{
+    s_exchange_t exchange = {.owner = self, .easy = self->easy};
+    for (size_t i = 0; i < count; i++) {
+        s_add_message (&exchange.request, requests[i]);
+    }
+    int code = s_send (&exchange, method);
+    ProtobufCMessage *answer;
+    while (code == 0 && (answer = s_take_message (&exchange, type, &code))) {
+        each (context, answer);
+        protobuf_c_message_free_unpacked (answer, NULL);
+    }
+    s_exchange_deinit (&exchange);
+    return code;
+}
+
+int dtctl_etcd_call (dtctl_etcd_t *self, const char *method, const ProtobufCMessage *request,
+                     const ProtobufCMessageDescriptor *type, ProtobufCMessage **answer)
+{
+    s_exchange_t exchange = {.owner = self, .easy = self->easy};
+    s_add_message (&exchange.request, request);
+    int code = s_send (&exchange, method);
+    if (code == 0) {
+        *answer = s_take_message (&exchange, type, &code);
+        if (!*answer && code == 0) {
+            snprintf (self->error, S_ERROR_BYTES, "%s: an answer without content",
+                      self->endpoints[self->at].url);
+            code = DTCTL_ETCD_UNAVAILABLE;
+        }
+    }
+    s_exchange_deinit (&exchange);
+    return code;
+}
+
+// Watches
+// ------------------------------------------------------------------------------------------
+
+dtctl_etcd_watch_t *dtctl_etcd_watch_new (dtctl_etcd_t *owner, const char *method,
+                                          const ProtobufCMessage *request)
+{
+    const dtctl_curl_t *curl = owner->curl;
+    dtctl_etcd_watch_t *self = dt_zalloc (1, sizeof *self);
+    self->multi = curl->multi_init ();
+    self->exchange = (s_exchange_t){.owner = owner, .easy = curl->easy_init ()};
+    s_add_message (&self->exchange.request, request);
+    s_prepare (&self->exchange, method, 0);
+    curl->multi_add_handle (self->multi, self->exchange.easy);
+    return self;
+}
+
+void dtctl_etcd_watch_destroy (dtctl_etcd_watch_t **self_p)
+{
+    dtctl_etcd_watch_t *self = *self_p;
+    if (!self) {
+        return;
+    }
+    const dtctl_curl_t *curl = self->exchange.owner->curl;
+    curl->multi_remove_handle (self->multi, self->exchange.easy);
+    curl->easy_cleanup (self->exchange.easy);
+    curl->multi_cleanup (self->multi);
+    s_exchange_deinit (&self->exchange);
+    free (self);
+    *self_p = NULL;
+}
+
+int dtctl_etcd_watch_next (dtctl_etcd_watch_t *self, uint32_t wait_ms,
+                           const ProtobufCMessageDescriptor *type, ProtobufCMessage **answer)
+{
+    s_exchange_t *exchange = &self->exchange;
+    dtctl_etcd_t *owner = exchange->owner;
+    uint64_t deadline_ms = dtctl_now_ms () + wait_ms;
+    int code = 0;
+    for (bool turned = false;; turned = true) {
+        *answer = s_take_message (exchange, type, &code);
+        if (*answer || code != 0) {
+            return code;
+        }
+        if (self->ended) {
+            code = s_outcome (exchange, self->outcome);
+            if (code == 0) {
+                snprintf (owner->error, S_ERROR_BYTES, "%s ended the stream",
+                          owner->endpoints[owner->at].url);
+            }
+            return code ? code : DTCTL_ETCD_UNAVAILABLE;
+        }
+        uint64_t now_ms = dtctl_now_ms ();
+        if (turned && (now_ms >= deadline_ms || dtctl_interrupted ())) {
+            return 0;
+        }
+        uint64_t left_ms = now_ms < deadline_ms ? deadline_ms - now_ms : 0;
+        bool begun = exchange->answer.bytes > exchange->taken;
+        self->ended = s_turn (owner->curl, self->multi, &exchange->answer,
+                              begun ? S_CALL_WAIT_MS : (uint32_t) left_ms, &self->outcome);
+    }
+}

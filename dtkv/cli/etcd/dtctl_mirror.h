@@ -1,0 +1,49 @@
+// dtctl_mirror - keeps one etcd equal to another one.
+//
+// It copies what is there, as it was at one revision, and follows the changes from then on. Both sides are
+// asked by etcd's API, so either may be a gateway of ours. What a revision changed is one transaction over
+// there, too, as far as MIRROR_BATCH_ITEMS allow. Everything may be done again: after a failure it begins at
+// `seen`, or with a new copy, which changes only what differs.
+
+#ifndef DTCTL_MIRROR_H
+#define DTCTL_MIRROR_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "dtkv/cli/dtctl_progress.h"
+#include "dtkv/cli/etcd/dtctl_etcd.h"
+#include "dtkv/cli/etcd/dtctl_mirror_batch.h"
+#include "dtkv/cli/etcd/dtctl_mirror_lease.h"
+
+typedef struct {
+    dtctl_etcd_t *from, *to; // borrowed
+    mirror_leases_t leases;
+    mirror_batch_t batch;
+    dtctl_progress_t *progress; // borrowed
+    int64_t seen;               // all up to this revision is over there; 0: it has to be copied
+    uint64_t keys;              // of the last copy
+    uint64_t bytes;             // of these keys' values
+    uint64_t changes;           // that were followed
+    char refusal[300];          // why a watch was ended; empty: it was not
+} mirror_t;
+
+// Make the other side as this one is. Returns 0, or gRPC's code, and mirror_error says why. Ends early, with 0 and
+// `seen` 0, when the user interrupts it.
+int mirror_copy (mirror_t *self);
+
+// The changes since then, one watch of them. mirror_follow returns after each answer or after wait_ms; as
+// mirror_copy. Whatever it fails with, open a new watch; a new copy is needed if `seen` is 0.
+dtctl_etcd_watch_t *mirror_watch (mirror_t *self);
+int mirror_follow (mirror_t *self, dtctl_etcd_watch_t *watch, uint32_t wait_ms);
+
+// Is everything over there that was here when this was called? *revision is that of this moment.
+// thorough: if the revision has risen, look at all keys to see whether one has changed.
+int mirror_is_equal (mirror_t *self, bool thorough, bool *equal, int64_t *revision);
+
+// Which side failed, and why.
+const char *mirror_error (const mirror_t *self);
+
+void mirror_deinit (mirror_t *self);
+
+#endif // DTCTL_MIRROR_H

@@ -1,0 +1,175 @@
+#include "dtkv/cli/etcd/dtctl_mirror_lease.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/dt_memory.h"
+#include "dtkv/cli/dtctl.h"
+#include "dtkv/etcd/proto/etcdserverpb.pb-c.h"
+
+enum { S_PERIOD_MS_MIN = 300, S_PERIOD_MS_MAX = 5000 };
+
+// Where a lease stands, or would stand.
+static size_t s_place (const mirror_leases_t *self, int64_t id)
+{
+    size_t low = 0, high = self->count;
+    while (low < high) {
+        size_t middle = (low + high) / 2;
+        if (self->items[middle].id < id) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
+static bool s_has (const mirror_leases_t *self, int64_t id)
+{
+    size_t place = s_place (self, id);
+    return place < self->count && self->items[place].id == id;
+}
+
+static void s_add (mirror_leases_t *self, int64_t id, int64_t ttl_s)
+{
+    size_t place = s_place (self, id);
+    if (self->count == self->capacity) {
+        self->capacity = self->capacity ? 2 * self->capacity : 64;
+        self->items = dt_realloc (self->items, self->capacity * sizeof *self->items);
+    }
+    memmove (&self->items[place + 1], &self->items[place],
+             (self->count - place) * sizeof *self->items);
+    self->items[place] = (mirror_lease_t){id, ttl_s};
+    self->count++;
+}
+
+int mirror_lease_need (mirror_leases_t *self, int64_t *id)
+{
+    if (*id == 0 || s_has (self, *id)) {
+        return 0;
+    }
+    ProtobufCMessage *answer = NULL;
+    Etcdserverpb__LeaseTimeToLiveRequest question = ETCDSERVERPB__LEASE_TIME_TO_LIVE_REQUEST__INIT;
+    question.id = *id;
+    int code = dtctl_etcd_call (self->from, "etcdserverpb.Lease/LeaseTimeToLive", &question.base,
+                                &etcdserverpb__lease_time_to_live_response__descriptor, &answer);
+    if (code != 0) {
+        return code;
+    }
+    const Etcdserverpb__LeaseTimeToLiveResponse *left = (const void *) answer;
+    int64_t ttl_s = left->ttl < 0 ? 0 : left->grantedttl;
+    protobuf_c_message_free_unpacked (answer, NULL);
+    if (ttl_s == 0) {
+        *id = 0;
+        return 0;
+    }
+    Etcdserverpb__LeaseGrantRequest grant = ETCDSERVERPB__LEASE_GRANT_REQUEST__INIT;
+    grant.id = *id;
+    grant.ttl = ttl_s;
+    code = dtctl_etcd_call (self->to, "etcdserverpb.Lease/LeaseGrant", &grant.base,
+                            &etcdserverpb__lease_grant_response__descriptor, &answer);
+    if (code == 0) {
+        protobuf_c_message_free_unpacked (answer, NULL);
+    } else if (code != DTCTL_ETCD_PRECONDITION) { // it is there, from a mirror before this one
+        return code;
+    }
+    s_add (self, *id, ttl_s);
+    self->next_ms = 0;
+    return 0;
+}
+
+static int s_by_id (const void *one, const void *other)
+{
+    int64_t a = *(const int64_t *) one, b = *(const int64_t *) other;
+    return (a > b) - (a < b);
+}
+
+// Take over what is new of these, and forget what is none of them: it has ended where it comes from.
+static int s_compare_to (mirror_leases_t *self, int64_t *ids, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        int64_t id = ids[i];
+        int code = mirror_lease_need (self, &id);
+        if (code != 0) {
+            return code;
+        }
+    }
+    size_t kept = 0;
+    qsort (ids, count, sizeof *ids, s_by_id);
+    for (size_t i = 0; i < self->count; i++) {
+        if (bsearch (&self->items[i].id, ids, count, sizeof *ids, s_by_id)) {
+            self->items[kept++] = self->items[i];
+        }
+    }
+    self->count = kept;
+    return 0;
+}
+
+static int s_compare (mirror_leases_t *self)
+{
+    ProtobufCMessage *answer = NULL;
+    Etcdserverpb__LeaseLeasesRequest request = ETCDSERVERPB__LEASE_LEASES_REQUEST__INIT;
+    int code = dtctl_etcd_call (self->from, "etcdserverpb.Lease/LeaseLeases", &request.base,
+                                &etcdserverpb__lease_leases_response__descriptor, &answer);
+    if (code != 0) {
+        return code;
+    }
+    const Etcdserverpb__LeaseLeasesResponse *leases = (const void *) answer;
+    int64_t *ids = dt_zalloc (leases->n_leases + 1, sizeof *ids);
+    for (size_t i = 0; i < leases->n_leases; i++) {
+        ids[i] = leases->leases[i]->id;
+    }
+    code = s_compare_to (self, ids, leases->n_leases);
+    free (ids);
+    protobuf_c_message_free_unpacked (answer, NULL);
+    return code;
+}
+
+static void s_on_renewed (void *context, const ProtobufCMessage *message)
+{
+    mirror_leases_t *self = context;
+    const Etcdserverpb__LeaseKeepAliveResponse *answer = (const void *) message;
+    size_t place = s_place (self, answer->id);
+    if (answer->ttl <= 0 && place < self->count && self->items[place].id == answer->id) {
+        self->lost = true;
+        self->count--;
+        memmove (&self->items[place], &self->items[place + 1],
+                 (self->count - place) * sizeof *self->items);
+    }
+}
+
+int mirror_leases_renew (mirror_leases_t *self)
+{
+    uint64_t now_ms = dtctl_now_ms ();
+    if (now_ms < self->next_ms) {
+        return 0;
+    }
+    // Those known stay alive while nobody can say which have ended.
+    int code = s_compare (self);
+    uint64_t period_ms = S_PERIOD_MS_MAX;
+    Etcdserverpb__LeaseKeepAliveRequest *requests = dt_zalloc (self->count + 1, sizeof *requests);
+    const ProtobufCMessage **pointers = dt_zalloc (self->count + 1, sizeof *pointers);
+    for (size_t i = 0; i < self->count; i++) {
+        etcdserverpb__lease_keep_alive_request__init (&requests[i]);
+        requests[i].id = self->items[i].id;
+        pointers[i] = &requests[i].base;
+        uint64_t third_ms = (uint64_t) self->items[i].ttl_s * 1000 / 3;
+        period_ms = third_ms < period_ms ? third_ms : period_ms;
+    }
+    if (self->count > 0) {
+        int renewed = dtctl_etcd_call_many (
+            self->to, "etcdserverpb.Lease/LeaseKeepAlive", pointers, self->count,
+            &etcdserverpb__lease_keep_alive_response__descriptor, s_on_renewed, self);
+        code = code ? code : renewed;
+    }
+    free (requests);
+    free (pointers);
+    self->next_ms = now_ms + (period_ms > S_PERIOD_MS_MIN ? period_ms : S_PERIOD_MS_MIN);
+    return code;
+}
+
+void mirror_leases_deinit (mirror_leases_t *self)
+{
+    free (self->items);
+    self->items = NULL;
+}

@@ -1,0 +1,228 @@
+#include "dtkv/cli/files/dtctl_restore_plan.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/dt_memory.h"
+#include "dtkv/core/tree/dtkv_access.h"
+#include "dtkv/core/tree/dtkv_path.h"
+#include "transport/protocol/protocol_quota.h"
+
+static void s_note (dt_buffer_t *place, const uint8_t *path, size_t bytes, bool *has)
+{
+    dt_buffer_clear (place);
+    dt_buffer_append (place, path, bytes);
+    *has = true;
+}
+
+static bool s_is_in (const dt_buffer_t *place, bool has, const uint8_t *path, size_t bytes)
+{
+    return has && dtkv_path_is_below (path, bytes, place->data, place->bytes);
+}
+
+// The store's own settings: who restored old rules with the data could lock himself out.
+static bool s_is_own (const dtctl_restore_plan_t *self, const uint8_t *path, size_t bytes)
+{
+    static const char *const tops[] = {DTKV_ACCESS_PATH, PROTOCOL_QUOTA_PATH};
+    bool own = false;
+    for (size_t i = 0; self->whole && !own && i < sizeof tops / sizeof *tops; i++) {
+        own = dtkv_path_is_below (path, bytes, (const uint8_t *) tops[i], strlen (tops[i]));
+    }
+    return own;
+}
+
+// --- the backup ----------------------------------------------------------------------------------
+
+static bool s_is_left_out (dtctl_restore_plan_t *self)
+{
+    const dt_buffer_t *path = &self->wanted_path;
+    if (s_is_in (&self->out, self->has_out, path->data, path->bytes)) {
+        return true;
+    }
+    const uint32_t flags = self->wanted->flags;
+    self->locks += (flags & DTKV_NODE_LOCK) != 0;
+    self->temporary += (flags & (DTKV_NODE_LOCK | DTKV_NODE_TEMPORARY)) == DTKV_NODE_TEMPORARY;
+    self->mounts += (flags & DTKV_NODE_MOUNT) != 0;
+    if ((flags & (DTKV_NODE_LOCK | DTKV_NODE_TEMPORARY)) == 0 &&
+        !s_is_own (self, path->data, path->bytes)) {
+        return false;
+    }
+    s_note (&self->out, path->data, path->bytes, &self->has_out);
+    return true;
+}
+
+// Go on to the next node that is to be there, or that was a mount point.
+static void s_next (dtctl_restore_plan_t *self)
+{
+    do {
+        self->wanted = dtkv_node_is_directory (self->top) ? dtkv_walk_next (&self->walk) : NULL;
+        dt_buffer_clear (&self->wanted_path);
+        dt_buffer_append (&self->wanted_path, self->walk.path.data, self->walk.path.bytes);
+    } while (self->wanted && s_is_left_out (self));
+}
+
+// --- steps ---------------------------------------------------------------------------------------
+
+static dtctl_restore_step_t *s_add (dtctl_restore_plan_t *self, dtctl_restore_kind_t kind,
+                                    const uint8_t *path, size_t bytes)
+{
+    if (self->count == self->capacity) {
+        self->capacity = self->capacity ? 2 * self->capacity : 64;
+        self->steps = dt_realloc (self->steps, self->capacity * sizeof *self->steps);
+    }
+    dtctl_restore_step_t *step = &self->steps[self->count++];
+    *step = (dtctl_restore_step_t){.kind = kind, .path_at = self->paths.bytes, .path_bytes = bytes};
+    dt_buffer_append (&self->paths, path, bytes);
+    return step;
+}
+
+// Have the node of the backup read last come to be, or be changed.
+static dtctl_restore_step_t *s_bring (dtctl_restore_plan_t *self, dtctl_restore_kind_t kind)
+{
+    const dtkv_node_t *node = self->wanted;
+    dtctl_restore_step_t *step =
+        s_add (self, kind, self->wanted_path.data, self->wanted_path.bytes);
+    step->directory = dtkv_node_is_directory (node);
+    if (!step->directory) {
+        step->value = dt_bytes (dtkv_node_value (node), node->value_bytes);
+    }
+    return step;
+}
+
+// The node of the backup read last has no counterpart in the cluster.
+static void s_bring_missing (dtctl_restore_plan_t *self)
+{
+    if (!dtkv_node_is_mount (self->wanted)) {
+        (void) s_bring (self, DTCTL_RESTORE_CREATE);
+    }
+    s_next (self);
+}
+
+static void s_remove (dtctl_restore_plan_t *self, dt_bytes_t path, const dt_node_t *node)
+{
+    dtctl_restore_step_t *step = s_add (self, DTCTL_RESTORE_REMOVE, path.data, path.bytes);
+    step->index = node->meta.modify_index;
+    step->directory = node->flags & DT_NODE_DIRECTORY;
+    if (step->directory) {
+        if (self->above_count == self->above_capacity) {
+            self->above_capacity = self->above_capacity ? 2 * self->above_capacity : 16;
+            self->above = dt_realloc (self->above, self->above_capacity * sizeof *self->above);
+        }
+        self->above[self->above_count++] = self->count - 1;
+    }
+}
+
+// Forget directories that what is read now does not stand in.
+static void s_leave (dtctl_restore_plan_t *self, dt_bytes_t path)
+{
+    while (self->above_count > 0) {
+        const dtctl_restore_step_t *step = &self->steps[self->above[self->above_count - 1]];
+        if (dtkv_path_is_below (path.data, path.bytes, self->paths.data + step->path_at,
+                                step->path_bytes)) {
+            return;
+        }
+        self->above_count--;
+    }
+}
+
+// Something stays, and so do the directories it is in.
+static void s_stay (dtctl_restore_plan_t *self, dt_bytes_t path)
+{
+    s_note (&self->stays, path.data, path.bytes, &self->has_stays);
+    while (self->above_count > 0) {
+        size_t at = self->above[--self->above_count];
+        self->steps[at].kind = DTCTL_RESTORE_NOTHING;
+        if (at + 1 < self->count && self->steps[at + 1].replaces) {
+            self->steps[at + 1].kind = DTCTL_RESTORE_NOTHING;
+            self->blocked++;
+        }
+    }
+}
+
+// --- the present ---------------------------------------------------------------------------------
+
+// Both are there.
+static void s_compare (dtctl_restore_plan_t *self, dt_bytes_t path, const dt_node_t *node)
+{
+    const bool was = dtkv_node_is_directory (self->wanted);
+    const bool is = node->flags & DT_NODE_DIRECTORY;
+    if (was != is) {
+        s_remove (self, path, node);
+        s_bring (self, DTCTL_RESTORE_CREATE)->replaces = true;
+    } else if (!is && (node->value.bytes != self->wanted->value_bytes ||
+                       memcmp (node->value.data ? node->value.data : (const void *) "",
+                               dtkv_node_value (self->wanted), node->value.bytes) != 0)) {
+        s_bring (self, DTCTL_RESTORE_SET)->index = node->meta.modify_index;
+    } else {
+        self->same++;
+    }
+}
+
+void dtctl_restore_plan_take (dtctl_restore_plan_t *self, dt_bytes_t path, const dt_node_t *node)
+{
+    if (s_is_in (&self->stays, self->has_stays, path.data, path.bytes)) {
+        return;
+    }
+    int order = -1;
+    while (self->wanted &&
+           (order = dtkv_path_compare (self->wanted_path.data, self->wanted_path.bytes, path.data,
+                                       path.bytes)) < 0) {
+        s_bring_missing (self);
+    }
+    const bool both = self->wanted && order == 0;
+    const bool is_directory = node->flags & DT_NODE_DIRECTORY;
+    bool lasts = (node->flags & (DT_NODE_LOCK | DT_NODE_TEMPORARY | DT_NODE_MOUNT)) == 0 &&
+                 !s_is_own (self, path.data, path.bytes);
+    if (self->keeps) { // a directory would go with what is new in it
+        lasts = lasts && both && (!is_directory || dtkv_node_is_directory (self->wanted));
+    }
+    s_leave (self, path);
+    if (both && dtkv_node_is_mount (self->wanted)) {
+        s_stay (self, path); // it lived in another group then, so the backup says nothing about it
+    } else if (!lasts) {
+        s_stay (self, path);
+        self->blocked += both;
+        if (both) {
+            s_note (&self->out, path.data, path.bytes, &self->has_out);
+        }
+    } else if (both) {
+        s_compare (self, path, node);
+    } else {
+        s_remove (self, path, node);
+    }
+    if (both) {
+        s_next (self);
+    }
+}
+
+void dtctl_restore_plan_end (dtctl_restore_plan_t *self)
+{
+    while (self->wanted) {
+        s_bring_missing (self);
+    }
+}
+
+// --- the whole -----------------------------------------------------------------------------------
+
+void dtctl_restore_plan_init (dtctl_restore_plan_t *self, const dtkv_node_t *top, bool whole,
+                              bool keeps)
+{
+    *self = (dtctl_restore_plan_t){.top = top, .whole = whole, .keeps = keeps, .wanted = top};
+    if (dtkv_node_is_directory (top)) {
+        dtkv_walk_init (&self->walk, dtkv_node_directory (top), NULL, 0);
+    }
+    if (s_is_left_out (self)) {
+        self->wanted = NULL; // and so is all below it
+    }
+}
+
+void dtctl_restore_plan_deinit (dtctl_restore_plan_t *self)
+{
+    dtkv_walk_deinit (&self->walk);
+    dt_buffer_deinit (&self->wanted_path);
+    dt_buffer_deinit (&self->out);
+    dt_buffer_deinit (&self->stays);
+    dt_buffer_deinit (&self->paths);
+    free (self->steps);
+    free (self->above);
+}

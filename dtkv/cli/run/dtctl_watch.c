@@ -1,0 +1,441 @@
+// dtctl_watch - the command watch: changes as they happen, printed or handed to a command.
+
+#include <errno.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "base/dt_quantity.h"
+#include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/dtctl_range.h"
+#include "dtkv/cli/run/dtctl_child.h"
+#include "dtkv/cli/text/dtctl_path.h"
+#include "dtkv/client/dt_client_mount.h"
+
+enum {
+    S_LOOK_MS = 200,               // at signals
+    S_MOUNTS_MS = 2000,            // for the list of mount points, which only serves a note
+    S_WINDOW_BYTES = 64 * 1024,    // so that --latest leaves out what a slow command missed
+    S_VALUE_BYTES_MAX = 64 * 1024, // of a value in a command's environment
+};
+
+// One change, or the end of a state, as it is told.
+typedef struct {
+    uint64_t index;
+    const char *kind;
+    const dt_watch_change_t *change; // NULL: none
+} s_news_t;
+
+typedef struct {
+    dtctl_t *ctl;
+    dt_watch_t *watch;
+    dt_watch_options_t options;
+    dtctl_range_t names; // of children, if only some are watched
+    uint64_t count_max;  // end once so many changes came; UINT64_MAX: never
+    uint64_t count;      //
+    bool in_state;       // the state is to come, or not complete
+    uint64_t until_ms;   // end then
+    bool runs;           // a command
+    bool together;       // it runs once for all that has piled up
+    uint64_t piled;      // changes it was not run for
+    dt_buffer_t value;   // of the last of them
+    bool noted;          // the mount points below the path
+    uint64_t done_index; // what was dealt with, command included, reaches up to here
+} s_run_t;
+
+// --- the command ---------------------------------------------------------------------------------
+
+static void s_set_environment (const char *name, const void *data, size_t bytes)
+{
+    if (bytes > S_VALUE_BYTES_MAX || memchr (data ? data : "", 0, bytes)) {
+        unsetenv (name); // no variable can hold it; the value is on standard input too
+        return;
+    }
+    char *text = strndup (data ? data : "", bytes);
+    setenv (name, text, 1);
+    free (text);
+}
+
+// The value as a file to read from.
+static int s_open_value (const dt_buffer_t *value)
+{
+    int fd = memfd_create ("value", 0);
+    size_t written = 0;
+    while (fd >= 0 && written < value->bytes) {
+        ssize_t bytes = write (fd, value->data + written, value->bytes - written);
+        if (bytes < 0 && errno != EINTR) {
+            close (fd);
+            return -1;
+        }
+        written += bytes > 0 ? (size_t) bytes : 0;
+    }
+    return fd < 0 || lseek (fd, 0, SEEK_SET) < 0 ? -1 : fd;
+}
+
+// Run the command for what has piled up and wait for its end. Its environment was set.
+static int s_run_command (s_run_t *self)
+{
+    char count[32];
+    dtctl_child_t child;
+    dtctl_supervisor_end_t end;
+    if (self->piled == 0) {
+        return 0;
+    }
+    snprintf (count, sizeof count, "%" PRIu64, self->piled);
+    setenv ("DONGTING_WATCH_COUNT", count, 1);
+    self->piled = 0;
+    int input = s_open_value (&self->value);
+    if (input < 0) {
+        dtctl_complain ("cannot hand over the value: %s", strerror (errno));
+        return DTCTL_EXIT_ERROR;
+    }
+    int rc = dtctl_child_start (
+        &child, &(dtctl_child_options_t){.args = &self->ctl->args, .first = 1, .input = input});
+    close (input);
+    if (rc != 0) {
+        return rc;
+    }
+    while (!dtctl_child_ended (&child, &end)) {
+        poll (&(struct pollfd){child.minder.fd, POLLIN, 0}, 1, S_LOOK_MS);
+    }
+    if (child.ended_by) {
+        raise (child.ended_by); // it was for dtctl, too
+    }
+    int code = dtctl_child_exit (&end);
+    if (code && !dtctl_interrupted ()) {
+        dtctl_complain ("the command ended with %d; --from %" PRIu64 " goes on with what it was "
+                        "run for",
+                        code, self->done_index);
+    }
+    return code;
+}
+
+static int s_pile (s_run_t *self, const s_news_t *news)
+{
+    char index[32];
+    const dt_watch_change_t *change = news->change;
+    if (!change) {
+        return 0;
+    }
+    snprintf (index, sizeof index, "%" PRIu64, news->index);
+    setenv ("DONGTING_WATCH_INDEX", index, 1);
+    setenv ("DONGTING_WATCH_CHANGE", news->kind, 1);
+    s_set_environment ("DONGTING_WATCH_PATH", change->path.data, change->path.bytes);
+    s_set_environment ("DONGTING_WATCH_VALUE", change->node.value.data, change->node.value.bytes);
+    dt_buffer_clear (&self->value);
+    dt_buffer_append (&self->value, change->node.value.data, change->node.value.bytes);
+    self->piled++;
+    return self->together ? 0 : s_run_command (self);
+}
+
+// --- printing ------------------------------------------------------------------------------------
+
+static void s_field (dtctl_t *ctl, const char *name, const dt_node_t *node)
+{
+    if (node && node->has_value) {
+        dtctl_output_bytes (ctl->out, name, node->value.data, node->value.bytes);
+    } else {
+        dtctl_output_null (ctl->out, name);
+    }
+}
+
+static void s_simple_value (dtctl_t *ctl, const dt_node_t *node)
+{
+    dtctl_output_simple (ctl->out, "\t");
+    dtctl_output_simple_bytes (ctl->out, node->value.data, node->value.bytes);
+}
+
+static void s_print (s_run_t *self, const s_news_t *news)
+{
+    static const dt_watch_change_t nothing;
+    dtctl_t *ctl = self->ctl;
+    const dt_watch_change_t *change = news->change ? news->change : &nothing;
+    const dt_node_t *node = change->removed ? &change->previous : &change->node;
+    bool previous = self->options.filters & DT_WATCH_PREVIOUS;
+    bool directory = node->flags & DT_NODE_DIRECTORY;
+    dtctl_output_simple (ctl->out, "%" PRIu64 " %s", news->index, news->kind);
+    if (news->change) {
+        dtctl_output_simple (ctl->out, " ");
+        dtctl_output_simple_bytes (ctl->out, change->path.data, change->path.bytes);
+        dtctl_output_simple (ctl->out, directory || change->path.bytes == 0 ? "." : "");
+        if (change->node.has_value || previous) {
+            s_simple_value (ctl, &change->node);
+        }
+        if (previous) {
+            s_simple_value (ctl, &change->previous);
+        }
+    }
+    dtctl_output_simple (ctl->out, "\n");
+
+    dtctl_output_begin (ctl->out);
+    dtctl_output_number (ctl->out, "index", news->index);
+    dtctl_output_text (ctl->out, "change", news->kind);
+    if (news->change) {
+        dtctl_output_bytes (ctl->out, "path", change->path.data, change->path.bytes);
+    } else {
+        dtctl_output_null (ctl->out, "path");
+    }
+    dtctl_output_bool (ctl->out, "created", change->created);
+    dtctl_output_bool (ctl->out, "directory", directory);
+    dtctl_output_number (ctl->out, "version", change->node.meta.version);
+    s_field (ctl, "value", &change->node);
+    if (previous) {
+        s_field (ctl, "previous", &change->previous);
+    }
+    dtctl_output_end (ctl->out);
+}
+
+// --- events --------------------------------------------------------------------------------------
+
+static int s_tell (s_run_t *self, const s_news_t *news)
+{
+    if (self->runs) {
+        return s_pile (self, news);
+    }
+    s_print (self, news);
+    return 0;
+}
+
+static int s_tell_changes (s_run_t *self, const dt_watch_event_t *event)
+{
+    bool state = event->kind == DT_WATCH_STATE;
+    dt_iterator_t changes = event->changes;
+    int rc = 0;
+    for (dt_watch_change_t change; rc == 0 && dt_watch_change_next (&changes, &change);) {
+        const char *kind = state ? "state" : change.removed ? "remove" : "put";
+        rc = s_tell (self, &(s_news_t){event->index, kind, &change});
+        self->count += !state;
+    }
+    return rc;
+}
+
+static int s_fail_gap (const dt_watch_event_t *event)
+{
+    if (event->code == DT_CLIENT_REQ_ERROR) {
+        dtctl_complain (
+            "cannot go on from %" PRIu64 ": the store has come to %" PRIu64
+            " only, so it was restored, or that is another one's index; --restart begins "
+            "with the present state",
+            event->index, event->oldest_index);
+        return DTCTL_EXIT_GAP;
+    }
+    dtctl_complain ("cannot go on from %" PRIu64 ": the nodes remember what came after %" PRIu64
+                    "; --restart begins again with the present state",
+                    event->index, event->oldest_index);
+    return DTCTL_EXIT_GAP;
+}
+
+// Whether a path below the watched one is in a child that --prefix selects.
+static bool s_is_selected (const s_run_t *self, dt_bytes_t below)
+{
+    dt_bytes_t prefix = self->names.range.from;
+    return !self->names.given || prefix.bytes == 0 ||
+           (below.bytes >= prefix.bytes && memcmp (below.data, prefix.data, prefix.bytes) == 0);
+}
+
+// Name the mount points whose subtrees the watch does not cover. The watch does not depend on this
+// list: a user who may not list the path gets no note.
+static void s_note_mounts (s_run_t *self)
+{
+    if (self->noted || self->options.depth != DT_WATCH_SUBTREE) {
+        return;
+    }
+    self->noted = true;
+    dt_bytes_t path = self->options.path;
+    dt_call_options_t options = dtctl_call_options (self->ctl, DT_RECURSIVE | DT_MOUNTS_ONLY);
+    options.timeout_ms = S_MOUNTS_MS;
+    dt_list_t *list = dt_list_open (self->ctl->client, path, 0, &options);
+    dt_list_item_t item;
+    uint32_t group;
+    while (dt_list_next (list, &item) == DT_SUCCESS) {
+        if (dt_node_group (&item.node, &group) && s_is_selected (self, item.name)) {
+            dtctl_complain ("note: %.*s%s%.*s is a mount point of group %" PRIu32
+                            ": this watch reports nothing behind it; watch it separately",
+                            (int) path.bytes, path.bytes ? (const char *) path.data : "",
+                            path.bytes ? "." : "", (int) item.name.bytes,
+                            (const char *) item.name.data, group);
+        }
+    }
+    dt_list_close (&list);
+}
+
+static int s_take_event (s_run_t *self, const dt_watch_event_t *event)
+{
+    switch (event->kind) {
+    case DT_WATCH_CHANGES:
+    case DT_WATCH_STATE:
+        return s_tell_changes (self, event);
+    case DT_WATCH_STATE_BEGIN:
+        self->in_state = true;
+        return s_tell (self, &(s_news_t){event->index, "state-begin", NULL});
+    case DT_WATCH_STATE_END:
+        self->in_state = false;
+        return s_tell (self, &(s_news_t){event->index, "state-end", NULL});
+    case DT_WATCH_PROGRESS:
+        return s_tell (self, &(s_news_t){event->index, "progress", NULL});
+    case DT_WATCH_AWAY:
+        dtctl_complain ("left the node: %s; looking for another, nothing is lost",
+                        dt_code_text (event->code));
+        return 0;
+    case DT_WATCH_GAP:
+        return s_fail_gap (event);
+    case DT_WATCH_ENDED:
+        return dtctl_fail_right ("watch", self->options.path, event->code,
+                                 self->options.filters & DT_WATCH_KEYS_ONLY ? "list" : "watch");
+    case DT_WATCH_READY:
+        s_note_mounts (self);
+        break;
+    }
+    return 0;
+}
+
+static int s_follow (s_run_t *self)
+{
+    dt_watch_event_t event;
+    dt_watch_status_t status;
+    self->in_state = self->options.initial;
+    for (;;) {
+        uint64_t now_ms = dtctl_now_ms ();
+        uint64_t left_ms = self->until_ms > now_ms ? self->until_ms - now_ms : 0;
+        uint64_t wait_ms = self->piled ? 0 : left_ms < S_LOOK_MS ? left_ms : S_LOOK_MS;
+        int code = dt_watch_next (self->watch, wait_ms, &event);
+        if (!self->piled) {
+            dt_watch_status (self->watch, &status);
+            self->done_index = status.index;
+        }
+        int rc = code == DT_SUCCESS ? s_take_event (self, &event) : s_run_command (self);
+        if (rc || dtctl_interrupted ()) {
+            return dtctl_interrupted () ? DTCTL_EXIT_SIGNAL : rc;
+        }
+        dtctl_output_flush (self->ctl->out);
+        if (!self->runs && dtctl_output_is_unread (self->ctl->out)) {
+            return DTCTL_EXIT_OK;
+        }
+        if (self->count >= self->count_max && !self->in_state) {
+            return s_run_command (self);
+        }
+        if (code != DT_SUCCESS && left_ms == 0) {
+            return self->count_max == UINT64_MAX ? DTCTL_EXIT_OK : DTCTL_EXIT_PRECONDITION;
+        }
+    }
+}
+
+// --- the command line ----------------------------------------------------------------------------
+
+static int s_take_depth (dtctl_t *ctl, dt_watch_depth_t *depth)
+{
+    static const char *const words[] = {"subtree", "node", "children"};
+    const char *text = dtctl_args_value (&ctl->args, "depth");
+    for (unsigned i = 0; text && i < 3; i++) {
+        if (strcmp (text, words[i]) == 0) {
+            *depth = (dt_watch_depth_t) i;
+            return 0;
+        }
+    }
+    return text ? dtctl_usage (ctl, "--depth %s: give subtree, children or node", text) : 0;
+}
+
+static int s_take_filters (dtctl_t *ctl, uint32_t *filters)
+{
+    const char *only = dtctl_args_value (&ctl->args, "only");
+    *filters = (dtctl_args_has (&ctl->args, "keys-only") ? DT_WATCH_KEYS_ONLY : 0u) |
+               (dtctl_args_has (&ctl->args, "previous") ? DT_WATCH_PREVIOUS : 0u);
+    if (only && strcmp (only, "put") != 0 && strcmp (only, "remove") != 0) {
+        return dtctl_usage (ctl, "--only %s: give put or remove", only);
+    }
+    *filters |= !only ? 0u : *only == 'p' ? DT_WATCH_NO_REMOVES : DT_WATCH_NO_PUTS;
+    return 0;
+}
+
+static int s_take_end (s_run_t *self)
+{
+    dtctl_t *ctl = self->ctl;
+    const char *text = dtctl_args_value (&ctl->args, "wait");
+    uint64_t wait_ms = 0;
+    self->count_max = self->until_ms = UINT64_MAX;
+    if (text && dt_quantity_duration (text, &wait_ms) != 0) {
+        return dtctl_usage (ctl, "--wait %s: give a duration such as 500ms or 10s", text);
+    }
+    self->until_ms = text ? dtctl_now_ms () + wait_ms : UINT64_MAX;
+    return dtctl_take_number (ctl, "count", UINT64_MAX - 1, &self->count_max);
+}
+
+static int s_take_options (s_run_t *self)
+{
+    dtctl_t *ctl = self->ctl;
+    dt_watch_options_t *options = &self->options;
+    *options = (dt_watch_options_t){
+        .latest = dtctl_args_has (&ctl->args, "latest"),
+        .initial = dtctl_args_has (&ctl->args, "initial"),
+        .resume = dtctl_args_has (&ctl->args, "from"),
+        .restart = dtctl_args_has (&ctl->args, "restart"),
+        .progress = dtctl_args_has (&ctl->args, "progress"),
+        .window_bytes = S_WINDOW_BYTES,
+    };
+    self->runs = ctl->args.arguments_count > 1;
+    self->together = dtctl_args_has (&ctl->args, "together");
+    int rc = s_take_depth (ctl, &options->depth);
+    rc = rc ? rc : s_take_filters (ctl, &options->filters);
+    rc = rc ? rc : s_take_end (self);
+    rc = rc ? rc : dtctl_take_number (ctl, "from", UINT64_MAX, &options->after_index);
+    rc = rc ? rc : dtctl_range_take (&self->names, ctl, false);
+    if (rc == 0 && self->names.given && options->depth == DT_WATCH_NODE) {
+        rc = dtctl_usage (ctl, "--prefix is about children, --depth node about none");
+    }
+    if (rc == 0 && options->initial && options->resume) {
+        rc = dtctl_usage (ctl, "--initial and --from exclude each other");
+    }
+    if (rc == 0 && self->together && !self->runs) {
+        rc = dtctl_usage (ctl, "--together is for a command, behind --");
+    }
+    if (rc == 0 && dtctl_output_format (ctl->out) == DTCTL_FORMAT_TABLE &&
+        self->count_max == UINT64_MAX && self->until_ms == UINT64_MAX) {
+        rc = dtctl_usage (ctl, "a table is printed at its end: give --count or --wait");
+    }
+    return rc;
+}
+
+// Who waits for changes of `/app/db` while everybody writes to app.db would wait for ever.
+static void s_note_slashes (dtctl_t *self, dt_bytes_t path)
+{
+    dt_result_t *result = NULL;
+    dt_call_options_t options = dtctl_call_options (self, 0);
+    if (dtctl_path_has_slashes_only (path.data, path.bytes) &&
+        dt_client_get (self->client, path, &options, &result) == DT_NOT_FOUND) {
+        dtctl_note_slashes (path);
+    }
+    dt_result_free (&result);
+}
+
+int dtctl_watch (dtctl_t *self)
+{
+    s_run_t run = {.ctl = self};
+    if (dtctl_args_has (&self->args, "list")) {
+        return dtctl_watch_list (self);
+    }
+    if (self->args.arguments_count == 0) {
+        return dtctl_usage (self, "watch needs a PATH; . is the root");
+    }
+    int rc = s_take_options (&run);
+    rc = rc ? rc : dtctl_connect (self);
+    rc = rc ? rc : dtctl_take_path (self, self->args.arguments[0], true, &run.options.path);
+    if (rc) {
+        dtctl_range_deinit (&run.names);
+        return rc;
+    }
+    s_note_slashes (self, run.options.path);
+    dtctl_catch_signals ();
+    int code = run.names.given
+                   ? dt_watch_range_new (&run.watch, self->client, &run.options, &run.names.range)
+                   : dt_watch_new (&run.watch, self->client, &run.options);
+    rc = code ? dtctl_fail ("watch", run.options.path, code, NULL) : s_follow (&run);
+    dt_watch_destroy (&run.watch);
+    dt_buffer_deinit (&run.value);
+    dtctl_range_deinit (&run.names);
+    return rc;
+}

@@ -1,0 +1,118 @@
+#include "dtkv/cli/text/dtctl_line.h"
+
+#include <stdbool.h>
+#include <string.h>
+
+#include "base/dt_error.h"
+#include "dtkv/cli/text/dtctl_row.h"
+#include "dtkv/cli/text/dtctl_text.h"
+#include "dtkv/cli/text/dtctl_words.h"
+
+static bool s_read_word (dtctl_words_t *self, size_t *at, size_t *bytes)
+{
+    dtctl_word_t word;
+    if (!dtctl_words_next (self, &word)) {
+        return false;
+    }
+    *at = word.at;
+    *bytes = word.bytes;
+    return true;
+}
+
+static bool s_read_verb (dtctl_words_t *self, dtctl_line_verb_t *verb)
+{
+    static const struct {
+        const char *name;
+        dtctl_line_verb_t verb;
+    } verbs[] = {{"put", DTCTL_LINE_PUT}, {"rm", DTCTL_LINE_REMOVE}, {"get", DTCTL_LINE_GET}};
+    size_t at;
+    size_t bytes;
+    if (!s_read_word (self, &at, &bytes)) {
+        *verb = DTCTL_LINE_NOTHING;
+        return !self->problem;
+    }
+    for (size_t i = 0; i < sizeof verbs / sizeof verbs[0]; i++) {
+        if (dtctl_text_is_name (self->out->data + at, bytes, verbs[i].name)) {
+            *verb = verbs[i].verb;
+            self->out->bytes = at;
+            return true;
+        }
+    }
+    self->place = self->start;
+    return dtctl_words_fail (self, "unknown verb; a line begins with put, rm or get");
+}
+
+static bool s_read_line (dtctl_words_t *self, dtctl_line_t *line)
+{
+    if (!s_read_verb (self, &line->verb)) {
+        return false;
+    }
+    if (line->verb == DTCTL_LINE_NOTHING) {
+        return true;
+    }
+    if (!s_read_word (self, &line->key_at, &line->key_bytes)) {
+        return self->problem ? false : dtctl_words_fail (self, "the key is missing");
+    }
+    dtctl_word_t value = {0};
+    if (line->verb == DTCTL_LINE_PUT && !dtctl_words_next_value (self, &value)) {
+        return self->problem ? false
+                             : dtctl_words_fail (self, "the value is missing; an empty one is ''");
+    }
+    line->value_at = value.at;
+    line->value_bytes = value.bytes;
+    size_t at;
+    size_t bytes;
+    if (s_read_word (self, &at, &bytes)) {
+        return dtctl_words_fail (self, "there is a word too much; quote what holds a blank");
+    }
+    return !self->problem;
+}
+
+static int s_parse (dtctl_words_t *reader, dtctl_line_t *line)
+{
+    dtctl_line_t result = {0};
+    size_t before = reader->out->bytes;
+    if (!s_read_line (reader, &result)) {
+        reader->out->bytes = before;
+        return DT_ERR_INVALID;
+    }
+    *line = result;
+    return 0;
+}
+
+int dtctl_line_parse (const void *data, size_t bytes, char separator, dt_buffer_t *words,
+                      dtctl_line_t *line, const char **problem, size_t *column)
+{
+    dtctl_words_t reader;
+    dtctl_words_init (&reader, data, bytes, words);
+    reader.row.separator = dtctl_row_separator (data, bytes, separator);
+    int rc = s_parse (&reader, line);
+    if (rc != 0) {
+        *problem = dtctl_words_cause (&reader);
+        *column = dtctl_words_column (&reader);
+    }
+    if (rc != 0 && !reader.row.separator && dtctl_row_may_have_tabs (data, bytes)) {
+        dtctl_words_init (&reader, data, bytes, words);
+        reader.row.separator = '\t';
+        rc = s_parse (&reader, line);
+    }
+    return rc;
+}
+
+bool dtctl_line_is_doubtful (const void *data, size_t bytes)
+{
+    dt_buffer_t words = {0};
+    dtctl_line_t line;
+    dtctl_line_t row;
+    const char *problem;
+    size_t column;
+    bool has_signs = bytes > 0 && memchr (data, '\t', bytes) &&
+                     (memchr (data, '#', bytes) || memchr (data, '\'', bytes));
+    bool doubtful =
+        has_signs && dtctl_line_parse (data, bytes, 0, &words, &line, &problem, &column) == 0 &&
+        dtctl_line_parse (data, bytes, '\t', &words, &row, &problem, &column) == 0 &&
+        (line.value_bytes != row.value_bytes ||
+         memcmp (words.data + line.value_at, words.data + row.value_at, row.value_bytes) != 0);
+    dt_buffer_deinit (&words);
+    return doubtful;
+}

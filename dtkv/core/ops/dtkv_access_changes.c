@@ -1,0 +1,115 @@
+#include "dtkv/core/ops/dtkv_access_changes.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/dt_memory.h"
+#include "dtkv/core/tree/dtkv_path.h"
+
+// The lines of a rule that are not empty, sorted.
+typedef struct {
+    msgpack_slice_t *items; // owned
+    size_t count;
+} s_lines_t;
+
+static int s_compare_texts (const void *one, const void *other)
+{
+    const msgpack_slice_t *a = one;
+    const msgpack_slice_t *b = other;
+    return dtkv_bytes_compare (a->data, a->bytes, b->data, b->bytes);
+}
+
+static s_lines_t s_lines_of (msgpack_slice_t text)
+{
+    s_lines_t lines = {dt_zalloc (text.bytes / 2 + 1, sizeof *lines.items), 0};
+    for (size_t at = 0; at < text.bytes;) {
+        const uint8_t *end = memchr (text.data + at, '\n', text.bytes - at);
+        size_t bytes = end ? (size_t) (end - text.data) - at : text.bytes - at;
+        if (bytes > 0) {
+            lines.items[lines.count++] = (msgpack_slice_t){text.data + at, bytes};
+        }
+        at += bytes + 1;
+    }
+    qsort (lines.items, lines.count, sizeof *lines.items, s_compare_texts);
+    return lines;
+}
+
+static void s_begin (dt_buffer_t *out, const char *words)
+{
+    dt_buffer_printf (out, "%s%s", out->bytes > 0 ? "; " : "", words);
+}
+
+// Name the lines that `others` lacks.
+static void s_describe_lines (dt_buffer_t *out, const char *verb, const dtkv_access_rule_t *rule,
+                              const s_lines_t *lines, const s_lines_t *others)
+{
+    bool first = true;
+    for (size_t i = 0; i < lines->count; i++) {
+        const msgpack_slice_t *line = &lines->items[i];
+        if (bsearch (line, others->items, others->count, sizeof *line, s_compare_texts)) {
+            continue;
+        }
+        if (first) {
+            s_begin (out, verb);
+            dt_buffer_printf (out, "%s", rule->is_role ? "role " : "");
+            dt_buffer_append (out, rule->name.data, rule->name.bytes);
+        }
+        dt_buffer_printf (out, "%s", first ? ": " : ", ");
+        dt_buffer_append (out, line->data, line->bytes);
+        first = false;
+    }
+}
+
+static void s_describe_presence (dt_buffer_t *out, const char *verb, const dtkv_access_rule_t *rule)
+{
+    s_begin (out, verb);
+    dt_buffer_printf (out, "%s", rule->is_role ? "role " : "principal ");
+    dt_buffer_append (out, rule->name.data, rule->name.bytes);
+}
+
+static void s_describe_texts (dt_buffer_t *out, const dtkv_access_rule_t *rule,
+                              msgpack_slice_t before, msgpack_slice_t after)
+{
+    if (s_compare_texts (&before, &after) == 0) {
+        return;
+    }
+    s_lines_t old_lines = s_lines_of (before);
+    s_lines_t new_lines = s_lines_of (after);
+    s_describe_lines (out, "granted ", rule, &new_lines, &old_lines);
+    s_describe_lines (out, "revoked from ", rule, &old_lines, &new_lines);
+    free (old_lines.items);
+    free (new_lines.items);
+}
+
+// In the order of dtkv_access_t.rules.
+static int s_compare_rules (const dtkv_access_rule_t *one, const dtkv_access_rule_t *other)
+{
+    if (one->is_role != other->is_role) {
+        return one->is_role ? -1 : 1;
+    }
+    return s_compare_texts (&one->name, &other->name);
+}
+
+void dtkv_access_describe_changes (dt_buffer_t *out, const dtkv_access_t *before,
+                                   const dtkv_access_t *after)
+{
+    if (before->in_force != after->in_force) {
+        s_begin (out, after->in_force ? "turned access rules on" : "turned access rules off");
+    }
+    uint32_t old_at = 0;
+    uint32_t new_at = 0;
+    while (old_at < before->rules_count || new_at < after->rules_count) {
+        int order = old_at == before->rules_count ? 1
+                    : new_at == after->rules_count
+                        ? -1
+                        : s_compare_rules (&before->rules[old_at], &after->rules[new_at]);
+        const dtkv_access_rule_t *rule = order < 0 ? &before->rules[old_at] : &after->rules[new_at];
+        if (order != 0) {
+            s_describe_presence (out, order < 0 ? "removed " : "added ", rule);
+        }
+        const msgpack_slice_t none = {(const uint8_t *) "", 0};
+        const msgpack_slice_t old_text = order <= 0 ? before->rules[old_at++].text : none;
+        const msgpack_slice_t new_text = order >= 0 ? after->rules[new_at++].text : none;
+        s_describe_texts (out, rule, old_text, new_text);
+    }
+}

@@ -1,0 +1,17 @@
+// dtkv_access_changes - what was granted and revoked between two states of the access rules.
+//
+//     added principal alice; granted alice: key 5f0c...; revoked from role reader: read app
+//
+// The rules are compared, not the requests, so it does not matter which operation changed them.
+
+#ifndef DTKV_ACCESS_CHANGES_H
+#define DTKV_ACCESS_CHANGES_H
+
+#include "base/dt_buffer.h"
+#include "dtkv/core/tree/dtkv_access.h"
+
+// Append the changes in words. Nothing is appended if there are none.
+void dtkv_access_describe_changes (dt_buffer_t *out, const dtkv_access_t *before,
+                                   const dtkv_access_t *after);
+
+#endif // DTKV_ACCESS_CHANGES_H

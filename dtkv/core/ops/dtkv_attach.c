@@ -1,0 +1,46 @@
+// put_attached: a value that ends with a session, while everybody may change it or remove it.
+
+#include "dtkv/core/ops/dtkv_decoder.h"
+#include "dtkv/core/ops/dtkv_ops.h"
+#include "transport/protocol/protocol.h"
+
+int dtkv_decode_put_attached (dtkv_request_t *request, dtkv_decoder_t *decoder)
+{
+    dtkv_decoder_open (decoder, 3);
+    dtkv_decoder_path (decoder, &request->path);
+    dtkv_decoder_value (decoder, &request->value);
+    request->number = msgpack_cursor_uint (&decoder->cursor);
+    request->flags = dtkv_decoder_flags (decoder);
+    return dtkv_decoder_close (decoder);
+}
+
+// Does a session own the node at the request's path already? Then it gets none more.
+static bool s_owns (const dtkv_context_t *self, const dtkv_request_t *request)
+{
+    const dtkv_node_t *node =
+        request->flags & PROTOCOL_FLAG_SEQUENTIAL
+            ? NULL
+            : dtkv_tree_find (self->tree, request->path.data, request->path.bytes);
+    return node && dtkv_node_lifetime (node).owner == request->number;
+}
+
+int dtkv_put_attached (dtkv_context_t *self, const dtkv_request_t *request)
+{
+    const uint64_t session = request->number;
+    if (session) {
+        if (!dtkv_session_for (self->sessions, session, self->now_ms, self->who)) {
+            // Not SESSION_UNKNOWN: that is about the session under which the write is done.
+            return dtkv_reply_nil (self, DTKV_NOT_FOUND);
+        }
+        if (dtkv_temporaries_owned (&self->tree->temporaries, session) >=
+                self->limits->session_nodes_max &&
+            !s_owns (self, request)) {
+            return dtkv_reply_nil (self, DTKV_TOO_MANY_OWNED);
+        }
+        self->lifetime =
+            (dtkv_lifetime_t){.owner = session, .deadline_ms = UINT64_MAX, .attached = true};
+    }
+    int code = dtkv_put_value (self, &request->path, request->value, request->flags);
+    self->lifetime = (dtkv_lifetime_t){0};
+    return code;
+}

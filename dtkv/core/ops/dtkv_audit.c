@@ -1,0 +1,489 @@
+#include "dtkv/core/ops/dtkv_audit.h"
+
+#include <string.h>
+
+#include "base/dt_escape.h"
+#include "dtkv/core/ops/dtkv_request.h"
+#include "dtkv/core/ops/dtkv_rules.h"
+#include "dtkv/core/ops/dtkv_transaction.h"
+#include "dtkv/core/ops/dtkv_visit.h"
+#include "dtkv/core/tree/dtkv_result.h"
+#include "transport/protocol/protocol_operation.h"
+
+enum { NUMBER_BYTES = 20 };
+
+// An answer as it is read, element by element.
+typedef struct {
+    msgpack_cursor_t cursor;
+    uint32_t left; // elements not read yet
+} s_answers_t;
+
+// What an operation did at its paths.
+typedef struct {
+    dtkv_audit_t *audit;
+    const dtkv_limits_t *limits;
+    int code;             // of the operation
+    msgpack_slice_t body; // of its answer
+    s_answers_t answers;  // of a batch: one for each item
+    uint32_t item;        // that the next one is about
+    bool many;            // it may end differently from path to path, or be several ones
+    bool failed;          // some of it did
+} s_deed_t;
+
+// --- text ----------------------------------------------------------------------------------------
+
+// In place, so that the lengths of literals are known: a line takes a third less.
+static inline __attribute__ ((always_inline)) void s_text (dt_buffer_t *out, const char *text)
+{
+    dt_buffer_append (out, text, strlen (text));
+}
+
+// printf would take longer than all the rest.
+static void s_number (dt_buffer_t *out, uint64_t number)
+{
+    char digits[NUMBER_BYTES];
+    size_t at = sizeof digits;
+    for (; number >= 100; number /= 100) {
+        uint64_t pair = number % 100;
+        digits[--at] = (char) ('0' + pair % 10);
+        digits[--at] = (char) ('0' + pair / 10);
+    }
+    if (number >= 10) {
+        digits[--at] = (char) ('0' + number % 10);
+        number /= 10;
+    }
+    digits[--at] = (char) ('0' + number);
+    dt_buffer_append (out, digits + at, sizeof digits - at);
+}
+
+static inline __attribute__ ((always_inline)) void s_field (dt_buffer_t *out, const char *name,
+                                                            uint64_t number)
+{
+    s_text (out, name);
+    s_number (out, number);
+}
+
+// The calendar is asked once a second.
+static void s_time (dtkv_audit_t *self, uint64_t wall_ms)
+{
+    uint64_t second = wall_ms / 1000 + 1;
+    if (second != self->second) {
+        dt_calendar_write (wall_ms, self->time);
+        self->second = second;
+    }
+    char *last = &self->time[DT_CALENDAR_BYTES - 2]; // digit
+    for (uint64_t i = 0, part = wall_ms % 1000; i < 3; i++, part /= 10) {
+        *last-- = (char) ('0' + part % 10);
+    }
+    dt_buffer_append (&self->line, self->time, sizeof self->time);
+}
+
+static void s_begin (dtkv_audit_t *self, const dtkv_applied_t *applied, const char *operation)
+{
+    dt_buffer_t *line = &self->line;
+    dt_buffer_clear (line);
+    dt_buffer_clear (&self->operations);
+    dt_buffer_clear (&self->codes);
+    dt_buffer_append (line, self->act.data, self->act.bytes);
+    s_text (line, "{\"time\":\"");
+    s_time (self, applied->entry->wall_ms);
+    s_field (line, "\",\"group\":", self->group_id);
+    s_field (line, ",\"index\":", applied->entry->index);
+    s_field (line, ",\"principal\":\"", applied->entry->principal);
+    s_text (line, "\",\"name\":");
+    if (applied->name.bytes > 0) {
+        dt_escape_json_bytes (line, applied->name.data, applied->name.bytes);
+    } else {
+        s_text (line, "null");
+    }
+    s_field (line, ",\"session\":", applied->entry->session_id);
+    s_text (line, ",\"operation\":\"");
+    s_text (line, operation);
+    s_text (line, "\",\"paths\":[");
+}
+
+static bool s_is_done (int code)
+{
+    return code == DTKV_SUCCESS || code == DTKV_SUCCESS_OVERWRITE;
+}
+
+static void s_add_path (dtkv_audit_t *self, const uint8_t *path, size_t bytes)
+{
+    bool first = self->line.data[self->line.bytes - 1] == '[';
+    dt_buffer_append (&self->line, ",", first ? 0 : 1);
+    dt_escape_json_bytes (&self->line, path, bytes);
+}
+
+// In lists of their own: what was done at a path, and how that ended.
+static void s_add_deed (dtkv_audit_t *self, uint16_t operation, int code)
+{
+    bool first = self->codes.bytes == 0;
+    s_text (&self->operations, first ? "\"" : ",\"");
+    s_text (&self->operations, protocol_operation_name (operation));
+    s_text (&self->operations, "\"");
+    s_field (&self->codes, first ? "" : ",", (uint64_t) (uint32_t) code);
+}
+
+static void s_end (dtkv_audit_t *self, const dtkv_applied_t *applied, bool nested, bool failed)
+{
+    dt_buffer_t *line = &self->line;
+    s_text (line, "]");
+    if (nested && self->operations.bytes > 0) {
+        s_text (line, ",\"operations\":[");
+        dt_buffer_append (line, self->operations.data, self->operations.bytes);
+        s_text (line, "]");
+    }
+    if (failed) {
+        s_text (line, ",\"codes\":[");
+        dt_buffer_append (line, self->codes.data, self->codes.bytes);
+        s_text (line, "]");
+    }
+    if (applied->first_index) {
+        s_field (line, ",\"repeats\":", applied->first_index);
+    }
+    s_field (line, ",\"code\":", (uint64_t) (uint32_t) applied->code);
+    s_text (line, "}\n");
+    self->known = applied->entry->index;
+    self->take (self, line->data, line->bytes);
+}
+
+static void s_note_path (dt_buffer_t *paths, const uint8_t *path, uint32_t bytes)
+{
+    dt_buffer_append (paths, &bytes, sizeof bytes);
+    dt_buffer_append (paths, path, bytes);
+}
+
+// The path that was noted at *at, which moves on to the next.
+static msgpack_slice_t s_next_path (const dt_buffer_t *paths, size_t *at)
+{
+    uint32_t bytes;
+    memcpy (&bytes, paths->data + *at, sizeof bytes);
+    *at += sizeof bytes + bytes;
+    return (msgpack_slice_t){paths->data + *at - bytes, bytes};
+}
+
+// --- what an operation did -----------------------------------------------------------------------
+
+static void s_open_answers (s_answers_t *self, msgpack_slice_t body)
+{
+    msgpack_cursor_init (&self->cursor, body.data, body.bytes);
+    bool many = msgpack_cursor_kind (&self->cursor) == MSGPACK_KIND_ARRAY;
+    self->left = many ? msgpack_cursor_array (&self->cursor) : 0;
+}
+
+// The next [ code, body ]. False: the answer does not tell.
+static bool s_next_answer (s_answers_t *self, int *code, msgpack_slice_t *body)
+{
+    if (self->left == 0 || msgpack_cursor_array (&self->cursor) != 2) {
+        return false;
+    }
+    self->left--;
+    *code = (int) msgpack_cursor_uint_max (&self->cursor, DTKV_RESULT_COUNT);
+    *body = msgpack_cursor_object (&self->cursor, MSGPACK_DEPTH_MAX - 2);
+    return self->cursor.rc == 0;
+}
+
+static void s_on_place (void *context, const dtkv_place_t *place)
+{
+    s_deed_t *self = context;
+    int code = self->code;
+    msgpack_slice_t body = self->body;
+    while (self->item <= place->item && s_next_answer (&self->answers, &code, &body)) {
+        self->item++;
+    }
+    msgpack_slice_t path = {place->path.data, place->path.bytes};
+    if ((place->flags & PROTOCOL_FLAG_SEQUENTIAL) &&
+        s_is_done (code)) { // the answer has the whole name
+        msgpack_cursor_t cursor;
+        msgpack_cursor_init (&cursor, body.data, body.bytes);
+        path = msgpack_cursor_kind (&cursor) == MSGPACK_KIND_BYTES ? msgpack_cursor_bytes (&cursor)
+                                                                   : path;
+    }
+    s_add_path (self->audit, path.data, path.bytes);
+    if (self->many) {
+        s_add_deed (self->audit, place->operation, code);
+        self->failed |= !s_is_done (code);
+    }
+}
+
+// The values that went with the next range. Its directory would not tell who removed a key: most of
+// what is in there has stayed.
+static void s_tell_range (const s_deed_t *self)
+{
+    dtkv_audit_t *audit = self->audit;
+    for (msgpack_slice_t path; (path = s_next_path (&audit->ranges, &audit->ranges_told)).bytes;) {
+        s_add_path (audit, path.data, path.bytes);
+        if (self->many) {
+            s_add_deed (audit, PROTOCOL_RANGE_REMOVE, self->code);
+        }
+    }
+}
+
+// An operation that is no transaction and has no guards.
+static void s_tell_deed (s_deed_t *self, uint16_t operation, const dtkv_request_t *request)
+{
+    if (operation == PROTOCOL_RANGE_REMOVE &&
+        self->audit->ranges_told < self->audit->ranges.bytes) {
+        s_tell_range (self);
+        return;
+    }
+    self->item = 0;
+    self->answers = (s_answers_t){0};
+    if (operation == PROTOCOL_BATCH_PUT || operation == PROTOCOL_BATCH_REMOVE) {
+        s_open_answers (&self->answers, self->body);
+    }
+    dtkv_visit (operation, request, self->limits, s_on_place, self);
+}
+
+typedef struct {
+    s_deed_t deed;
+    s_answers_t answers; // of the operations
+    int code;            // of the transaction
+} s_transaction_t;
+
+static void s_tell_transaction (s_deed_t *deed, const dtkv_request_t *request);
+
+// The answer of a nested transaction is what a bin holds.
+static msgpack_slice_t s_unpack (msgpack_slice_t body)
+{
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, body.data, body.bytes);
+    return msgpack_cursor_kind (&cursor) == MSGPACK_KIND_BYTES ? msgpack_cursor_bytes (&cursor)
+                                                               : (msgpack_slice_t){0};
+}
+
+static void s_on_operation (void *context, uint16_t operation, msgpack_slice_t body)
+{
+    s_transaction_t *self = context;
+    self->deed.code = self->code;
+    self->deed.body = (msgpack_slice_t){0};
+    (void) s_next_answer (&self->answers, &self->deed.code, &self->deed.body);
+    dtkv_request_t request;
+    if (protocol_is (operation, PROTOCOL_KIND_WRITE) &&
+        !dtkv_request_decode (&request, operation, body.data, body.bytes, self->deed.limits)) {
+        if (operation == PROTOCOL_TRANSACTION) { // nests no deeper than it was checked for
+            self->deed.body = s_unpack (self->deed.body);
+            s_tell_transaction (&self->deed, &request);
+        } else {
+            s_tell_deed (&self->deed, operation, &request);
+        }
+    }
+}
+
+static void s_on_condition (void *context, msgpack_slice_t path)
+{
+    (void) context;
+    (void) path; // was not changed
+}
+
+// The branch that was carried out, or both if none was.
+static void s_tell_transaction (s_deed_t *deed, const dtkv_request_t *request)
+{
+    s_transaction_t self = {.deed = *deed, .code = deed->code};
+    s_answers_t answer;
+    s_open_answers (&answer, deed->body);
+    if (answer.left == 2) {
+        bool hold = msgpack_cursor_bool (&answer.cursor);
+        s_open_answers (&self.answers, msgpack_cursor_object (&answer.cursor, MSGPACK_DEPTH_MAX));
+        dtkv_transaction_visit_branch (request->items, hold, s_on_operation, &self);
+    } else {
+        dtkv_transaction_visit (request->items, s_on_condition, s_on_operation, &self);
+    }
+    deed->failed = self.deed.failed;
+}
+
+// Without its guards, in place. Returns 0, or what is wrong with it.
+static int s_decode (const dt_entry_t *entry, const dtkv_limits_t *limits, uint16_t *operation,
+                     dtkv_request_t *request)
+{
+    *operation = entry->operation;
+    int code =
+        dtkv_request_decode (request, *operation, entry->payload, entry->payload_bytes, limits);
+    if (!code && *operation == PROTOCOL_GUARDED) {
+        const msgpack_slice_t body = request->body;
+        *operation = request->operation;
+        code = dtkv_request_decode (request, *operation, body.data, body.bytes, limits);
+    }
+    return code;
+}
+
+static void s_tell_gone (dtkv_audit_t *self)
+{
+    for (size_t at = 0; at < self->gone.bytes;) {
+        const msgpack_slice_t path = s_next_path (&self->gone, &at);
+        s_add_path (self, path.data, path.bytes);
+    }
+}
+
+static bool s_is_of_tree (uint16_t operation)
+{
+    return protocol_is (operation, PROTOCOL_KIND_WRITE) && !protocol_is_of_sessions (operation) &&
+           operation != PROTOCOL_COMMAND && operation != PROTOCOL_FORGET;
+}
+
+static const char *s_name (uint16_t operation)
+{
+    const char *name = protocol_operation_name (operation);
+    return name ? name : operation == DTKV_RULES_COPY ? "rules_copy" : "unknown";
+}
+
+static void s_tell_write (dtkv_audit_t *self, const dtkv_applied_t *applied,
+                          const dtkv_limits_t *limits)
+{
+    uint16_t asked = applied->entry->operation;
+    s_begin (self, applied, s_name (asked));
+    s_tell_gone (self);
+    if (asked == DTKV_RULES_COPY) {
+        s_add_path (self, (const uint8_t *) DTKV_ACCESS_PATH, strlen (DTKV_ACCESS_PATH));
+    }
+    // What a transaction removed before it failed is there again.
+    self->ranges_told = s_is_done (applied->code) ? 0 : self->ranges.bytes;
+    s_deed_t deed = {
+        .audit = self, .limits = limits, .code = applied->code, .body = applied->reply};
+    dtkv_request_t request;
+    uint16_t operation = asked;
+    if (s_is_of_tree (asked) && !s_decode (applied->entry, limits, &operation, &request)) {
+        deed.many =
+            operation != asked || request.item_count > 0 || operation == PROTOCOL_TRANSACTION;
+        if (operation == PROTOCOL_TRANSACTION) {
+            s_tell_transaction (&deed, &request);
+        } else {
+            s_tell_deed (&deed, operation, &request);
+        }
+    }
+    s_end (self, applied, operation != asked || operation == PROTOCOL_TRANSACTION,
+           deed.failed && s_is_done (applied->code));
+}
+
+// --- from outside --------------------------------------------------------------------------------
+
+void dtkv_audit_deinit (dtkv_audit_t *self)
+{
+    dt_buffer_deinit (&self->gone);
+    dt_buffer_deinit (&self->ranges);
+    dt_buffer_deinit (&self->act);
+    dt_buffer_deinit (&self->line);
+    dt_buffer_deinit (&self->operations);
+    dt_buffer_deinit (&self->codes);
+}
+
+void dtkv_audit_note_gone (dtkv_audit_t *self, const uint8_t *path, uint32_t bytes)
+{
+    s_note_path (&self->gone, path, bytes);
+}
+
+void dtkv_audit_note_in_range (dtkv_audit_t *self, const uint8_t *path, uint32_t bytes)
+{
+    s_note_path (&self->ranges, path, bytes);
+}
+
+void dtkv_audit_end_range (dtkv_audit_t *self)
+{
+    s_note_path (&self->ranges, (const uint8_t *) "", 0);
+}
+
+void dtkv_audit_note_act (dtkv_audit_t *self, const dtkv_act_t *act)
+{
+    dtkv_act_write (&self->act, act);
+}
+
+// Clients say all the time that they and their locks are still there.
+static bool s_is_sign_of_life (const dtkv_applied_t *applied)
+{
+    uint16_t operation = applied->entry->operation;
+    return applied->code == DTKV_SUCCESS &&
+           (operation == PROTOCOL_SESSION_KEEPALIVE || operation == PROTOCOL_LOCK_RENEW);
+}
+
+// Before a backup, dtctl renews the session INT64_MAX, which cannot exist. It wants only the rules
+// that a leader puts in front of any write.
+static bool s_is_empty_write (const dtkv_applied_t *applied)
+{
+    const dt_entry_t *entry = applied->entry;
+    if (entry->operation != PROTOCOL_SESSION_KEEPALIVE || applied->code != DTKV_SESSION_UNKNOWN) {
+        return false;
+    }
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, entry->payload, entry->payload_bytes);
+    return msgpack_cursor_array (&cursor) > 0 && msgpack_cursor_uint (&cursor) == INT64_MAX;
+}
+
+void dtkv_audit_tell (dtkv_audit_t *self, const dtkv_applied_t *applied,
+                      const dtkv_limits_t *limits)
+{
+    const dt_entry_t *entry = applied->entry;
+    if (entry->index <= self->known || applied->code < 0) {
+        // Its line is there, or the machine stops before it.
+    } else if (entry->type == DT_ENTRY_CLOCK && self->gone.bytes > 0) {
+        s_begin (self, applied, "expire");
+        s_tell_gone (self);
+        s_end (self, applied, false, false);
+    } else if (entry->type == DT_ENTRY_COMMAND && !s_is_sign_of_life (applied) &&
+               !s_is_empty_write (applied)) {
+        s_tell_write (self, applied, limits);
+    }
+    dt_buffer_clear (&self->gone);
+    dt_buffer_clear (&self->ranges);
+    dt_buffer_clear (&self->act);
+}
+
+static void s_write_place (dt_buffer_t *out, uint32_t group_id, uint64_t index, uint64_t wall_ms)
+{
+    char time[DT_CALENDAR_BYTES];
+    dt_calendar_write (wall_ms, time);
+    s_text (out, "{\"time\":\"");
+    dt_buffer_append (out, time, sizeof time);
+    s_field (out, "\",\"group\":", group_id);
+    s_field (out, ",\"index\":", index);
+}
+
+void dtkv_audit_write_missing (dt_buffer_t *out, uint32_t group_id, uint64_t from, uint64_t to,
+                               uint64_t wall_ms)
+{
+    s_write_place (out, group_id, to, wall_ms);
+    s_field (out, ",\"missing_from\":", from);
+    s_text (out, "}\n");
+}
+
+void dtkv_audit_write_complete (dt_buffer_t *out, uint32_t group_id, uint64_t index,
+                                uint64_t wall_ms)
+{
+    s_write_place (out, group_id, index, wall_ms);
+    s_text (out, ",\"complete\":true}\n");
+}
+
+// Read a name and the number behind it.
+static bool s_take_field (const uint8_t **at, const uint8_t *end, const char *name,
+                          uint64_t *number)
+{
+    size_t bytes = strlen (name);
+    if ((size_t) (end - *at) <= bytes || memcmp (*at, name, bytes) != 0) {
+        return false;
+    }
+    const uint8_t *first = *at += bytes;
+    *number = 0;
+    while (*at < end && **at >= '0' && **at <= '9') {
+        uint64_t digit = (uint64_t) (*(*at)++ - '0');
+        if (*number > (UINT64_MAX - digit) / 10) {
+            return false;
+        }
+        *number = *number * 10 + digit;
+    }
+    return *at > first;
+}
+
+bool dtkv_audit_read_place (const uint8_t *line, size_t bytes, uint32_t *group_id, uint64_t *index)
+{
+    enum { TIME_AT = 9 }; // behind {"time":"
+    const uint8_t *at = line + TIME_AT + DT_CALENDAR_BYTES;
+    uint64_t group = 0;
+    uint64_t entry = 0;
+    if (bytes <= TIME_AT + DT_CALENDAR_BYTES || memcmp (line, "{\"time\":\"", TIME_AT) != 0 ||
+        line[bytes - 1] != '}' || !s_take_field (&at, line + bytes, "\",\"group\":", &group) ||
+        !s_take_field (&at, line + bytes, ",\"index\":", &entry) || group > UINT32_MAX) {
+        return false;
+    }
+    *group_id = (uint32_t) group;
+    *index = entry;
+    return true;
+}

@@ -1,0 +1,170 @@
+#include "dtkv/core/ops/dtkv_compare.h"
+
+#include "dtkv/core/ops/dtkv_lock.h"
+#include "dtkv/core/tree/dtkv_result.h"
+
+// Of what a condition holds, where the body, the list and the item are arrays already and the
+// request is one around them; and of what its operand holds.
+enum { ITEM_DEPTH = MSGPACK_REQUEST_DEPTH_MAX - 4, OPERAND_DEPTH = ITEM_DEPTH - 1 };
+
+// --- reading -------------------------------------------------------------------------------------
+
+static bool s_skip (msgpack_cursor_t *cursor, uint32_t elements, unsigned depth)
+{
+    bool unknown = false;
+    for (; elements && cursor->rc == 0; elements--) {
+        unknown |= msgpack_cursor_take_unknown (cursor, depth);
+    }
+    return unknown;
+}
+
+// [ what, relation, number or value ], and for all children of a range [ ..., from, to ]
+static void s_read_comparison (dtkv_compare_t *self, msgpack_cursor_t *cursor)
+{
+    const uint32_t required = self->kind == DTKV_IF_ALL_COMPARE ? 5 : 3;
+    const uint32_t elements = msgpack_cursor_array (cursor);
+    if (elements < required) {
+        msgpack_cursor_fail (cursor);
+        return;
+    }
+    self->what = (dtkv_what_t) msgpack_cursor_uint_max (cursor, DTKV_WHAT_OWNER);
+    self->relation = (dtkv_relation_t) msgpack_cursor_uint_max (cursor, DTKV_RELATION_GREATER);
+    if (self->what == DTKV_WHAT_VALUE) {
+        self->value = msgpack_cursor_bytes (cursor);
+    } else {
+        self->number = msgpack_cursor_uint (cursor);
+    }
+    if (self->kind == DTKV_IF_ALL_COMPARE) {
+        dtkv_range_read (&self->range, cursor);
+    }
+    self->unknown = s_skip (cursor, elements - required, OPERAND_DEPTH);
+}
+
+dtkv_compare_t dtkv_compare_read (msgpack_cursor_t *cursor)
+{
+    dtkv_compare_t self = {0};
+    uint32_t left = msgpack_cursor_array (cursor);
+    self.kind = (dtkv_if_t) msgpack_cursor_uint_max (cursor, DTKV_IF_ALL_COMPARE);
+    self.path = msgpack_cursor_bytes (cursor);
+    if (left < (self.kind > DTKV_IF_ABSENT ? 3 : 2)) {
+        msgpack_cursor_fail (cursor);
+        return self;
+    }
+    left -= 2;
+    if (left > 0) {
+        left--;
+        if (self.kind <= DTKV_IF_ABSENT) { // These kinds take no operand.
+            self.unknown = s_skip (cursor, 1, ITEM_DEPTH);
+        } else if (self.kind >= DTKV_IF_COMPARE) {
+            s_read_comparison (&self, cursor);
+        } else if (self.kind == DTKV_IF_VALUE) {
+            self.value = msgpack_cursor_bytes (cursor);
+        } else {
+            self.number = msgpack_cursor_uint (cursor);
+        }
+    }
+    self.unknown |= s_skip (cursor, left, ITEM_DEPTH);
+    return self;
+}
+
+// --- judging -------------------------------------------------------------------------------------
+
+static bool s_stands (int order, dtkv_relation_t relation)
+{
+    switch (relation) {
+    case DTKV_RELATION_EQUAL:
+        return order == 0;
+    case DTKV_RELATION_NOT_EQUAL:
+        return order != 0;
+    case DTKV_RELATION_LESS:
+        return order < 0;
+    default:
+        return order > 0;
+    }
+}
+
+// What is not there has no value, and whatever else one may ask of it is 0.
+static bool s_compares (const dtkv_compare_t *self, const dtkv_node_t *node)
+{
+    uint64_t number = 0;
+    switch (self->what) {
+    case DTKV_WHAT_VALUE:
+        return node && !dtkv_node_is_directory (node) &&
+               s_stands (dtkv_bytes_compare (dtkv_node_value (node), node->value_bytes,
+                                             self->value.data, self->value.bytes),
+                         self->relation);
+    case DTKV_WHAT_VERSION:
+        number = node ? node->version : 0;
+        break;
+    case DTKV_WHAT_MODIFY_INDEX:
+        number = node ? node->modify_index : 0;
+        break;
+    case DTKV_WHAT_CREATE_INDEX:
+        number = node ? node->create_index : 0;
+        break;
+    case DTKV_WHAT_OWNER:
+        number = node ? dtkv_node_lifetime (node).owner : 0;
+        break;
+    }
+    return s_stands ((number > self->number) - (number < self->number), self->relation);
+}
+
+// A range without children is like one node that is not there.
+static int s_judge_all (const dtkv_compare_t *self, const dtkv_node_t *directory,
+                        uint64_t *looks_left, bool *holds)
+{
+    dtkv_position_t at;
+    dtkv_position_t end;
+    const dtkv_order_t *children = directory && dtkv_node_is_directory (directory)
+                                       ? &dtkv_node_directory (directory)->children
+                                       : NULL;
+    uint64_t count = children ? dtkv_range_find (&self->range, children, &at, &end) : 0;
+    if (count > *looks_left) {
+        return DTKV_BATCH_TOO_LARGE;
+    }
+    *looks_left -= count;
+    *holds = count > 0 || s_compares (self, NULL);
+    for (; count > 0 && *holds; count--) {
+        *holds = s_compares (self, dtkv_order_at (children, at));
+        at = dtkv_order_next (children, at);
+    }
+    return 0;
+}
+
+static bool s_holds (const dtkv_compare_t *self, const dtkv_tree_t *tree, const dtkv_node_t *node)
+{
+    if (!node) {
+        return self->kind == DTKV_IF_ABSENT;
+    }
+    switch (self->kind) {
+    case DTKV_IF_EXISTS:
+        return true;
+    case DTKV_IF_VERSION:
+        return node->version == self->number;
+    case DTKV_IF_MODIFY_INDEX:
+        return node->modify_index == self->number;
+    case DTKV_IF_VALUE:
+        return !dtkv_node_is_directory (node) &&
+               dtkv_bytes_compare (dtkv_node_value (node), node->value_bytes, self->value.data,
+                                   self->value.bytes) == 0;
+    case DTKV_IF_CHILD_VERSION:
+        return dtkv_node_is_directory (node) && dtkv_node_child_version (node) == self->number;
+    case DTKV_IF_CREATE_INDEX:
+        return node->create_index == self->number;
+    case DTKV_IF_LOCK_TOKEN:
+        return dtkv_lock_holds (tree, self->path.data, self->path.bytes, self->number);
+    default:
+        return false; // ABSENT
+    }
+}
+
+int dtkv_compare_judge (const dtkv_compare_t *self, const dtkv_tree_t *tree, uint64_t *looks_left,
+                        bool *holds)
+{
+    const dtkv_node_t *node = dtkv_tree_find (tree, self->path.data, self->path.bytes);
+    if (self->kind == DTKV_IF_ALL_COMPARE) {
+        return s_judge_all (self, node, looks_left, holds);
+    }
+    *holds = self->kind == DTKV_IF_COMPARE ? s_compares (self, node) : s_holds (self, tree, node);
+    return 0;
+}

@@ -1,0 +1,147 @@
+// get, batch_get, and how a node is shown in a reply.
+
+#include <string.h>
+
+#include "dtkv/core/ops/dtkv_decoder.h"
+#include "dtkv/core/ops/dtkv_ops.h"
+#include "transport/protocol/msgpack_writer.h"
+#include "transport/protocol/protocol.h"
+
+enum { META_ELEMENTS = 9 }; // and how long the node still lives
+
+static uint8_t *s_put_meta (uint8_t *place, const dtkv_node_t *node, const uint64_t *left_ms)
+{
+    place = msgpack_put_array (place, META_ELEMENTS + (left_ms ? 1 : 0));
+    place = msgpack_put_uint (place, node->create_index);
+    place = msgpack_put_uint (place, node->modify_index);
+    place = msgpack_put_uint (place, node->version);
+    place = msgpack_put_uint (place, dtkv_node_child_version (node));
+    place = msgpack_put_uint (place, node->create_ms);
+    place = msgpack_put_uint (place, node->modify_ms);
+    place = msgpack_put_uint (place, node->writer);
+    const dtkv_lifetime_t lifetime = dtkv_node_lifetime (node);
+    place = msgpack_put_uint (place, lifetime.owner);
+    place = msgpack_put_uint (place, lifetime.ttl_ms);
+    return left_ms ? msgpack_put_uint (place, *left_ms) : place;
+}
+
+static void s_reply_node (dt_buffer_t *reply, const dtkv_node_t *node, uint32_t flags,
+                          const uint64_t *left_ms)
+{
+    size_t room = (META_ELEMENTS + 5) * MSGPACK_HEADER_BYTES_MAX + node->value_bytes;
+    uint8_t *start = dt_buffer_reserve (reply, room);
+    uint8_t *place = msgpack_put_array (start, flags & PROTOCOL_FLAG_META ? 3 : 2);
+    place = msgpack_put_uint (place, node->flags);
+    if (dtkv_node_is_directory (node)) {
+        place = msgpack_put_nil (place);
+    } else {
+        place = msgpack_put_bin (place, node->value_bytes);
+        memcpy (place, dtkv_node_value (node), node->value_bytes);
+        place += node->value_bytes;
+    }
+    if (flags & PROTOCOL_FLAG_META) {
+        place = s_put_meta (place, node, left_ms);
+    }
+    reply->bytes += (size_t) (place - start);
+}
+
+void dtkv_reply_node (dt_buffer_t *reply, const dtkv_node_t *node, uint32_t flags)
+{
+    s_reply_node (reply, node, flags, NULL);
+}
+
+// A node ends when its own time has come, or its session's.
+static uint64_t s_left_ms (const dtkv_view_t *view, const dtkv_node_t *node)
+{
+    const dtkv_lifetime_t lifetime = dtkv_node_lifetime (node);
+    const dtkv_session_t *owner =
+        lifetime.owner ? dtkv_sessions_find (view->sessions, lifetime.owner, 0) : NULL;
+    uint64_t end_ms = owner && owner->deadline_ms < lifetime.deadline_ms ? owner->deadline_ms
+                                                                         : lifetime.deadline_ms;
+    return end_ms > view->now_ms ? end_ms - view->now_ms : 0;
+}
+
+void dtkv_show_node (const dtkv_view_t *view, const dtkv_node_t *node, uint32_t flags,
+                     dt_buffer_t *reply)
+{
+    if ((flags & PROTOCOL_FLAG_META) && view->shows_left && dtkv_node_is_temporary (node)) {
+        const uint64_t left_ms = s_left_ms (view, node);
+        s_reply_node (reply, node, flags, &left_ms);
+    } else {
+        s_reply_node (reply, node, flags, NULL);
+    }
+}
+
+bool dtkv_reply_previous (dtkv_context_t *self, const dtkv_node_t *node, uint32_t flags)
+{
+    if (!(flags & PROTOCOL_FLAG_PREVIOUS)) {
+        msgpack_write_nil (self->body);
+        return true;
+    }
+    if (self->body->bytes + node->value_bytes > self->body_bytes_max) {
+        return false;
+    }
+    dtkv_reply_node (self->body, node, flags);
+    return true;
+}
+
+int dtkv_reply_nil (dtkv_context_t *self, int code)
+{
+    msgpack_write_nil (self->body);
+    return code;
+}
+
+int dtkv_decode_get (dtkv_request_t *request, dtkv_decoder_t *decoder)
+{
+    return dtkv_decoder_one (decoder, request);
+}
+
+int dtkv_get (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
+{
+    const dtkv_node_t *node = dtkv_tree_find (view->tree, request->path.data, request->path.bytes);
+    if (!node) {
+        msgpack_write_nil (reply);
+        return DTKV_NOT_FOUND;
+    }
+    dtkv_show_node (view, node, request->flags, reply);
+    return DTKV_SUCCESS;
+}
+
+int dtkv_decode_batch_get (dtkv_request_t *request, dtkv_decoder_t *decoder)
+{
+    return dtkv_decoder_many (decoder, request, false);
+}
+
+static void s_get_item (const dtkv_view_t *view, dtkv_request_t *request, size_t reply_bytes_max,
+                        dt_buffer_t *reply)
+{
+    dtkv_path_t path = {0};
+    const dtkv_node_t *node = NULL;
+    int code = dtkv_request_item (request, &path, NULL, view->limits);
+    if (!code) {
+        node = dtkv_tree_find (view->tree, path.data, path.bytes);
+        code = node ? DTKV_SUCCESS : DTKV_NOT_FOUND;
+    }
+    if (node && reply->bytes + node->value_bytes > reply_bytes_max) {
+        node = NULL;
+        code = DTKV_BATCH_TOO_LARGE;
+    }
+    msgpack_write_array (reply, 2);
+    msgpack_write_uint (reply, (uint64_t) code);
+    if (node) {
+        dtkv_show_node (view, node, request->flags, reply);
+    } else {
+        msgpack_write_nil (reply);
+    }
+}
+
+int dtkv_batch_get (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
+{
+    dtkv_request_t items = *request;
+    size_t reply_bytes_max = reply->bytes + view->limits->reply_bytes_max;
+    msgpack_write_array (reply, request->item_count);
+    for (uint32_t i = 0; i < request->item_count; i++) {
+        s_get_item (view, &items, reply_bytes_max, reply);
+    }
+    return DTKV_SUCCESS;
+}

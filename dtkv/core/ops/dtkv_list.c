@@ -1,0 +1,207 @@
+// list: a page of a directory, or how many nodes there are.
+
+#include <string.h>
+
+#include "dtkv/core/ops/dtkv_decoder.h"
+#include "dtkv/core/ops/dtkv_ops.h"
+#include "dtkv/core/ops/dtkv_page.h"
+#include "dtkv/core/tree/dtkv_walk.h"
+#include "transport/protocol/msgpack_writer.h"
+#include "transport/protocol/protocol.h"
+
+// A page being written.
+typedef struct {
+    const dtkv_view_t *view;
+    const dtkv_request_t *request;
+    dt_buffer_t *reply;
+    dtkv_page_t page;
+    uint64_t counted; // with COUNT_ONLY, instead of items
+    uint64_t looks;   // nodes it may still look at
+    dt_buffer_t last; // name of the last node looked at
+    bool more;        // there are nodes behind it
+} s_page_t;
+
+static void s_set_last (s_page_t *self, const uint8_t *name, size_t bytes)
+{
+    dt_buffer_clear (&self->last);
+    dt_buffer_append (&self->last, name, bytes);
+}
+
+// Add an item. False: the page is full, and the item is not in it.
+static bool s_add (s_page_t *self, const uint8_t *name, size_t bytes, const dtkv_node_t *node)
+{
+    bool keys_only = self->request->flags & PROTOCOL_FLAG_KEYS_ONLY;
+    size_t before = self->reply->bytes;
+    if (!dtkv_page_has_room (&self->page)) {
+        self->more = true;
+        return false;
+    }
+    msgpack_write_array (self->reply, keys_only ? 1 : 2);
+    msgpack_write_bin (self->reply, name, (uint32_t) bytes);
+    if (!keys_only) {
+        dtkv_show_node (self->view, node, self->request->flags, self->reply);
+    }
+    if (!dtkv_page_keep (&self->page, before)) {
+        self->more = true;
+        return false;
+    }
+    s_set_last (self, name, bytes);
+    return true;
+}
+
+// Look at a node, and add it if it is of the kind asked for. False: the page ends before it.
+static bool s_look (s_page_t *self, const uint8_t *name, size_t bytes, const dtkv_node_t *node)
+{
+    uint32_t flags = self->request->flags;
+    if (!(flags & PROTOCOL_FLAG_DIRECTORIES_ONLY)) {
+        if (flags & PROTOCOL_FLAG_COUNT_ONLY) { // of mount points, which are few
+            self->counted++;
+            return true;
+        }
+        return s_add (self, name, bytes, node);
+    }
+    if (self->looks == 0) {
+        self->more = true;
+        return false;
+    }
+    self->looks--;
+    if (!dtkv_node_is_directory (node)) {
+        s_set_last (self, name, bytes);
+        return true;
+    }
+    if (flags & PROTOCOL_FLAG_COUNT_ONLY) {
+        self->counted++;
+        s_set_last (self, name, bytes);
+        return true;
+    }
+    return s_add (self, name, bytes, node);
+}
+
+static void s_fill_children (s_page_t *self, const dtkv_directory_t *directory)
+{
+    const dtkv_order_t *children = &directory->children;
+    dtkv_position_t position = {0};
+    msgpack_slice_t after = self->request->after;
+    if (after.bytes && dtkv_order_find (children, after.data, after.bytes, &position)) {
+        position = dtkv_order_next (children, position);
+    }
+    for (const dtkv_node_t *node; (node = dtkv_order_at (children, position));) {
+        if (!s_look (self, dtkv_node_name (node), node->name_bytes, node)) {
+            return;
+        }
+        position = dtkv_order_next (children, position);
+    }
+}
+
+static void s_fill_subtree (s_page_t *self, const dtkv_directory_t *directory)
+{
+    dtkv_walk_t walk;
+    dtkv_walk_init (&walk, directory, NULL, 0);
+    if (self->request->after.bytes) {
+        dtkv_walk_seek (&walk, self->request->after.data, self->request->after.bytes);
+    }
+    for (const dtkv_node_t *node; (node = dtkv_walk_next (&walk));) {
+        if (!s_look (self, walk.path.data, walk.path.bytes, node)) {
+            break;
+        }
+    }
+    dtkv_walk_deinit (&walk);
+}
+
+// The mount points of the subtree, found without a walk through it.
+static void s_fill_mounts (s_page_t *self)
+{
+    const dtkv_tree_t *tree = self->view->tree;
+    const dtkv_request_t *request = self->request;
+    const dtkv_path_t *top = &request->path;
+    uint32_t skip = top->bytes ? top->bytes + 1 : 0;
+    uint32_t i = dtkv_mounts_before (&tree->mounts, top->data, top->bytes);
+    for (; i < tree->mounts.count; i++) {
+        const dtkv_mount_t *mount = &tree->mounts.items[i];
+        if (!dtkv_path_is_below (mount->path, mount->path_bytes, top->data, top->bytes)) {
+            return;
+        }
+        const uint8_t *name = mount->path + skip;
+        uint32_t bytes = mount->path_bytes - skip;
+        bool nested = memchr (name, '.', bytes);
+        bool seen = request->after.bytes &&
+                    dtkv_path_compare (name, bytes, request->after.data, request->after.bytes) <= 0;
+        if (seen || (nested && !(request->flags & PROTOCOL_FLAG_RECURSIVE))) {
+            continue;
+        }
+        if (!s_look (self, name, bytes, dtkv_tree_find (tree, mount->path, mount->path_bytes))) {
+            return;
+        }
+    }
+}
+
+static void s_page (const dtkv_view_t *view, const dtkv_request_t *request,
+                    const dtkv_directory_t *directory, dt_buffer_t *reply)
+{
+    s_page_t page = {
+        .view = view, .request = request, .reply = reply, .looks = view->limits->list_items_max};
+    msgpack_write_array (reply, 3);
+    dtkv_page_open (&page.page, reply, request->items_max, request->bytes_max);
+    if (request->flags & PROTOCOL_FLAG_MOUNTS_ONLY) {
+        s_fill_mounts (&page);
+    } else if (request->flags & PROTOCOL_FLAG_RECURSIVE) {
+        s_fill_subtree (&page, directory);
+    } else {
+        s_fill_children (&page, directory);
+    }
+    dtkv_page_close (&page.page);
+    if (page.more) {
+        msgpack_write_bin (reply, page.last.data, (uint32_t) page.last.bytes);
+    } else {
+        msgpack_write_nil (reply);
+    }
+    msgpack_write_uint (reply, page.page.count + page.counted);
+    dt_buffer_deinit (&page.last);
+}
+
+static void s_count (const dtkv_request_t *request, const dtkv_directory_t *directory,
+                     dt_buffer_t *reply)
+{
+    msgpack_write_array (reply, 3);
+    msgpack_write_array (reply, 0);
+    msgpack_write_nil (reply);
+    msgpack_write_uint (reply, request->flags & PROTOCOL_FLAG_RECURSIVE
+                                   ? directory->descendants
+                                   : directory->children.nodes);
+}
+
+int dtkv_decode_list (dtkv_request_t *request, dtkv_decoder_t *decoder)
+{
+    dtkv_decoder_open (decoder, 1);
+    dtkv_decoder_path (decoder, &request->path);
+    request->flags = dtkv_decoder_flags (decoder);
+    request->items_max = dtkv_decoder_page (decoder, decoder->limits->list_items_max);
+    request->bytes_max = dtkv_decoder_page (decoder, decoder->limits->list_bytes_max);
+    if (dtkv_decoder_more (decoder)) {
+        dtkv_path_t after;
+        request->after = msgpack_cursor_bytes (&decoder->cursor);
+        if (dtkv_path_parse (&after, request->after.data, request->after.bytes, decoder->limits) ||
+            (after.depth > 1 && !(request->flags & PROTOCOL_FLAG_RECURSIVE))) {
+            dtkv_decoder_refuse (decoder, DTKV_INVALID_CURSOR);
+        }
+    }
+    return dtkv_decoder_close (decoder);
+}
+
+int dtkv_list (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
+{
+    const dtkv_node_t *node = dtkv_tree_find (view->tree, request->path.data, request->path.bytes);
+    uint32_t flags = request->flags;
+    if (!node || !dtkv_node_is_directory (node)) {
+        msgpack_write_nil (reply);
+        return node ? DTKV_PARENT_NOT_DIR : DTKV_NOT_FOUND;
+    }
+    // How many directories or mount points there are nobody keeps: they are counted.
+    if ((flags & PROTOCOL_FLAG_COUNT_ONLY) &&
+        !(flags & (PROTOCOL_FLAG_DIRECTORIES_ONLY | PROTOCOL_FLAG_MOUNTS_ONLY))) {
+        s_count (request, dtkv_node_directory (node), reply);
+    } else {
+        s_page (view, request, dtkv_node_directory (node), reply);
+    }
+    return DTKV_SUCCESS;
+}

@@ -1,0 +1,153 @@
+// mount, unmount: a subtree begins to live in another group, or in this one again.
+//
+// Neither knows of the other group: whoever mounts makes the directory there first, and before an
+// unmount it is mounted away there (docs/PROTOCOL.md, "Mount points"). Both are done again without
+// harm.
+
+#include "dtkv/core/ops/dtkv_decoder.h"
+#include "dtkv/core/ops/dtkv_ops.h"
+#include "dtkv/core/ops/dtkv_quota.h"
+#include "dtkv/core/ops/dtkv_route.h"
+#include "transport/protocol/protocol.h"
+
+static void s_create (dtkv_context_t *self, dtkv_directory_t *parent, const dtkv_path_t *path,
+                      uint32_t group)
+{
+    dt_buffer_t value = {0};
+    dtkv_mount_write (group, &value);
+    dtkv_node_t *node = dtkv_node_new_value (dtkv_path_name (path), dtkv_path_name_bytes (path),
+                                             value.data, value.bytes);
+    node->flags |= DTKV_NODE_MOUNT;
+    dtkv_tree_create (self->tree, &self->change, parent, path, node);
+    dt_buffer_deinit (&value);
+}
+
+// May a mount point take the place of a node that is none? 0, or why not.
+static int s_may_replace (const dtkv_context_t *self, const dtkv_node_t *node,
+                          const dtkv_path_t *path, uint32_t flags)
+{
+    if (dtkv_node_is_lock (node)) {
+        return DTKV_IS_LOCK_NODE;
+    }
+    if (!dtkv_node_is_directory (node)) {
+        return DTKV_VALUE_EXISTS;
+    }
+    if (dtkv_node_is_temporary (node)) {
+        return DTKV_IS_TEMP_NODE;
+    }
+    const dtkv_directory_t *directory = dtkv_node_directory (node);
+    if (directory->descendants && !(flags & PROTOCOL_FLAG_RECURSIVE)) {
+        return DTKV_HAS_CHILDREN;
+    }
+    if (directory->descendants + 1 > self->removals_left) {
+        return DTKV_BATCH_TOO_LARGE;
+    }
+    if (dtkv_lock_below (self->tree, directory)) {
+        return DTKV_IS_LOCK_NODE;
+    }
+    if (dtkv_mounts_below (&self->tree->mounts, path->data, path->bytes)) {
+        return DTKV_MOUNT_POINT;
+    }
+    return dtkv_tree_temporary_above (node->parent) ? DTKV_UNDER_TEMP_DIR : 0;
+}
+
+static size_t s_value_bytes (uint32_t group)
+{
+    dt_buffer_t value = {0};
+    dtkv_mount_write (group, &value);
+    const size_t bytes = value.bytes;
+    dt_buffer_deinit (&value);
+    return bytes;
+}
+
+// The directory for a mount point where nothing is. It must not end with one above it: nobody would
+// find what is in the other group.
+static int s_make_parent (dtkv_context_t *self, const dtkv_request_t *request,
+                          dtkv_directory_t **parent)
+{
+    const dtkv_load_t load = {
+        .nodes = 1,
+        .bytes = s_value_bytes ((uint32_t) request->number),
+    };
+    self->lifetime = (dtkv_lifetime_t){.ttl_ms = 1}; // as what may not be below a temporary one
+    int code = dtkv_make_parent (self, &request->path, request->flags, &load, parent);
+    self->lifetime = (dtkv_lifetime_t){0};
+    return code;
+}
+
+int dtkv_decode_mount (dtkv_request_t *request, dtkv_decoder_t *decoder)
+{
+    dtkv_decoder_open (decoder, 2);
+    dtkv_decoder_path (decoder, &request->path);
+    request->number = msgpack_cursor_uint_max (&decoder->cursor, UINT32_MAX);
+    request->flags = dtkv_decoder_flags (decoder);
+    return dtkv_decoder_close (decoder);
+}
+
+int dtkv_mount (dtkv_context_t *self, const dtkv_request_t *request)
+{
+    const dtkv_path_t *path = &request->path;
+    uint32_t group = (uint32_t) request->number;
+    if (path->bytes == 0) {
+        return dtkv_reply_nil (self, DTKV_INVALID_KEY);
+    }
+    dtkv_node_t *node = dtkv_tree_find (self->tree, path->data, path->bytes);
+    if (node && dtkv_node_is_mount (node)) {
+        const dtkv_mount_t *mount =
+            dtkv_mounts_above (&self->tree->mounts, path->data, path->bytes);
+        return mount->group == group ? dtkv_reply_nil (self, DTKV_SUCCESS)
+                                     : dtkv_reply_moved (self->body, mount);
+    }
+    int code = node ? s_may_replace (self, node, path, request->flags) : 0;
+    if (!code && self->tree->mounts.count >= self->limits->batch_items_max) {
+        code = DTKV_BATCH_TOO_LARGE;
+    }
+    if (!code && node) {
+        code = dtkv_quota_judge_value (self, node, path, s_value_bytes (group));
+    }
+    dtkv_directory_t *parent = node ? node->parent : NULL;
+    if (!code && !node) {
+        code = s_make_parent (self, request, &parent);
+    }
+    if (code) {
+        return dtkv_reply_nil (self, code);
+    }
+    if (node) {
+        dtkv_tree_remove (self->tree, &self->change, node, path);
+    }
+    s_create (self, parent, path, group);
+    return dtkv_reply_nil (self, DTKV_SUCCESS);
+}
+
+int dtkv_decode_unmount (dtkv_request_t *request, dtkv_decoder_t *decoder)
+{
+    dtkv_decoder_open (decoder, 1);
+    dtkv_decoder_path (decoder, &request->path);
+    request->any_group = !dtkv_decoder_more (decoder);
+    if (!request->any_group) {
+        request->number = msgpack_cursor_uint_max (&decoder->cursor, UINT32_MAX);
+    }
+    return dtkv_decoder_close (decoder);
+}
+
+int dtkv_unmount (dtkv_context_t *self, const dtkv_request_t *request)
+{
+    const dtkv_path_t *path = &request->path;
+    dtkv_node_t *node = dtkv_tree_find (self->tree, path->data, path->bytes);
+    if (!node) {
+        return dtkv_reply_nil (self, DTKV_NOT_FOUND);
+    }
+    if (!dtkv_node_is_mount (node)) {
+        return dtkv_reply_nil (self,
+                               dtkv_node_is_directory (node) ? DTKV_DIR_EXISTS : DTKV_VALUE_EXISTS);
+    }
+    const dtkv_mount_t *mount = dtkv_mounts_above (&self->tree->mounts, path->data, path->bytes);
+    if (!request->any_group && request->number != mount->group) {
+        return dtkv_reply_moved (self->body, mount);
+    }
+    dtkv_directory_t *parent = node->parent;
+    dtkv_tree_remove (self->tree, &self->change, node, path);
+    dtkv_tree_create (self->tree, &self->change, parent, path,
+                      dtkv_node_new_directory (dtkv_path_name (path), dtkv_path_name_bytes (path)));
+    return dtkv_reply_nil (self, DTKV_SUCCESS);
+}

@@ -1,0 +1,80 @@
+#include "dtkv/core/ops/dtkv_operation.h"
+
+#include "dtkv/core/ops/dtkv_ops.h"
+#include "dtkv/core/ops/dtkv_transaction.h"
+#include "transport/protocol/msgpack_writer.h"
+#include "transport/protocol/protocol_operation.h"
+
+// What carries out an operation, by its number.
+typedef struct {
+    dtkv_write_fn *write;
+    dtkv_read_fn *read;
+} s_handler_t;
+
+static const s_handler_t s_handlers[] = {[PROTOCOL_SESSION_LIST] = {.read = dtkv_session_list},
+                                         [PROTOCOL_SESSION_NODES] = {.read = dtkv_session_nodes},
+                                         [PROTOCOL_SESSION_GET] = {.read = dtkv_session_get},
+#define HANDLER_WRITE(name)                    .write = dtkv_##name
+#define HANDLER_READ(name)                     .read = dtkv_##name
+#define HANDLER(NAME, number, name, kind, ...) [number] = {HANDLER_##kind (name)},
+                                         PROTOCOL_TREE_TABLE (HANDLER)
+#undef HANDLER
+};
+
+static s_handler_t s_handler (uint16_t operation)
+{
+    bool known = operation < sizeof s_handlers / sizeof *s_handlers;
+    return known ? s_handlers[operation] : (s_handler_t){0};
+}
+
+int dtkv_run_write (dtkv_context_t *self, uint16_t operation, const dtkv_request_t *request)
+{
+    dtkv_write_fn *write = s_handler (operation).write;
+    return write ? write (self, request) : dtkv_reply_nil (self, DTKV_CLIENT_REQ_ERROR);
+}
+
+int dtkv_run_read (const dtkv_view_t *view, uint16_t operation, const dtkv_request_t *request,
+                   dt_buffer_t *reply)
+{
+    dtkv_read_fn *read = s_handler (operation).read;
+    if (!read) {
+        msgpack_write_nil (reply);
+        return DTKV_CLIENT_REQ_ERROR;
+    }
+    return read (view, request, reply);
+}
+
+bool dtkv_operation_known (uint32_t operation)
+{
+    switch (operation) {
+#define KNOWN(NAME, ...) case PROTOCOL_##NAME:
+        PROTOCOL_TREE_TABLE (KNOWN)
+        PROTOCOL_SESSION_TABLE (KNOWN)
+        PROTOCOL_WATCH_TABLE (KNOWN)
+#undef KNOWN
+        return true;
+    default:
+        return false;
+    }
+}
+
+bool dtkv_operation_writes (uint16_t operation, const void *body, size_t bytes)
+{
+    return operation == PROTOCOL_TRANSACTION ? dtkv_transaction_writes (body, bytes)
+                                             : protocol_is (operation, PROTOCOL_KIND_WRITE);
+}
+
+int dtkv_operation_validate (uint16_t operation, const void *body, size_t bytes,
+                             const dtkv_limits_t *limits)
+{
+    dtkv_request_t request;
+    return dtkv_request_decode (&request, operation, body, bytes, limits);
+}
+
+int dtkv_operation_admit (uint16_t operation, const void *body, size_t bytes,
+                          const dtkv_limits_t *limits)
+{
+    dtkv_request_t request;
+    int code = dtkv_request_decode (&request, operation, body, bytes, limits);
+    return code == 0 && request.unknown ? PROTOCOL_HAS_UNKNOWN : code;
+}

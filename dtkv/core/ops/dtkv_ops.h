@@ -1,0 +1,127 @@
+// dtkv_ops - the operations on the tree, one file per topic.
+//
+// What the protocol's table calls `put` is carried out by dtkv_put, and its body read by
+// dtkv_decode_put (dtkv_decoder.h). Each returns a dtkv_result_t and appends exactly one msgpack
+// object to the reply, whatever the code: nil where there is nothing to say.
+
+#ifndef DTKV_OPS_H
+#define DTKV_OPS_H
+
+#include "base/dt_buffer.h"
+#include "dtkv/core/ops/dtkv_lock.h"
+#include "dtkv/core/ops/dtkv_permit.h"
+#include "dtkv/core/ops/dtkv_request.h"
+#include "dtkv/core/tree/dtkv_history.h"
+#include "dtkv/core/tree/dtkv_result.h"
+#include "dtkv/core/tree/dtkv_tree.h"
+#include "transport/protocol/protocol_operation.h"
+
+// What a write works on.
+typedef struct {
+    dtkv_tree_t *tree;
+    const dtkv_limits_t *limits;
+    dtkv_change_t change;
+    dt_buffer_t *body;      // reply
+    dt_buffer_t *why;       // becomes a text, with its zero, if a code does not say it all
+    size_t body_bytes_max;  // a previous node that would bring the reply above it is refused;
+                            // SIZE_MAX: none would
+    uint64_t parents_left;  // missing directories the request may still create
+    uint64_t removals_left; // nodes the request may still remove recursively
+    uint64_t ranged_left;   // values of ranges it may still remove
+    uint64_t session;       // on behalf of which it is done; 0: none
+    uint64_t now_ms;        // cluster time
+    const dtkv_sessions_t *sessions; // which of them live
+    const dtkv_principal_t *who;     // for whom it is done; NULL: he is not judged
+    dtkv_lifetime_t lifetime;        // of the node that a put or mkdir creates, and of a value that
+                                     // is attached in place of what was there
+} dtkv_context_t;
+
+// What a read works on.
+typedef struct {
+    const dtkv_tree_t *tree;
+    const dtkv_limits_t *limits;
+    const dtkv_sessions_t *sessions;
+    const dtkv_history_t *history;
+    struct dtkv_pasts *pasts; // what was found in it; NULL: the past is not to be had
+    uint64_t applied_index;
+    uint64_t now_ms;             // cluster time
+    bool shows_left;             // META says how long temporary nodes still live
+    const dtkv_permit_t *permit; // by which who asks is judged; NULL: he is not
+} dtkv_view_t;
+
+typedef int (dtkv_write_fn) (dtkv_context_t *self, const dtkv_request_t *request);
+typedef int (dtkv_read_fn) (const dtkv_view_t *view, const dtkv_request_t *request,
+                            dt_buffer_t *reply);
+
+// dtkv_get, dtkv_put ...: one for each row of the table, a read or a write.
+#define DTKV_DECLARE_READ(name)                     dtkv_read_fn dtkv_##name;
+#define DTKV_DECLARE_WRITE(name)                    dtkv_write_fn dtkv_##name;
+#define DTKV_DECLARE(NAME, number, name, kind, ...) DTKV_DECLARE_##kind (name)
+PROTOCOL_TREE_TABLE (DTKV_DECLARE)
+#undef DTKV_DECLARE
+#undef DTKV_DECLARE_READ
+#undef DTKV_DECLARE_WRITE
+dtkv_read_fn dtkv_session_list;
+dtkv_read_fn dtkv_session_nodes;
+dtkv_read_fn dtkv_session_get;
+
+// One decoded operation by its number (dtkv_operation.c).
+int dtkv_run_write (dtkv_context_t *self, uint16_t operation, const dtkv_request_t *request);
+int dtkv_run_read (const dtkv_view_t *view, uint16_t operation, const dtkv_request_t *request,
+                   dt_buffer_t *reply);
+
+// What several operations do with one node.
+int dtkv_put_value (dtkv_context_t *self, const dtkv_path_t *path, msgpack_slice_t value,
+                    uint32_t flags);
+int dtkv_make_directory (dtkv_context_t *self, const dtkv_path_t *path, uint32_t flags);
+int dtkv_remove_node (dtkv_context_t *self, const dtkv_path_t *path, uint32_t flags);
+
+// What is to come to be at a path, beside directories that are missing above it.
+typedef struct {
+    uint64_t nodes;          // with the one at the path
+    uint64_t bytes;          // of their names and values, but for the name at the path
+    uint64_t suffix_bytes;   // that this name gets yet
+    const dtkv_path_t *from; // where all this stands now, to leave it; NULL: it is new
+} dtkv_load_t;
+
+// The directory in which a path that is not the root may be created; missing ones are made if flags
+// say so. 0, or why not, and then nothing was made.
+int dtkv_make_parent (dtkv_context_t *self, const dtkv_path_t *path, uint32_t flags,
+                      const dtkv_load_t *load, dtkv_directory_t **parent);
+
+// Writes on temporary nodes by put and mkdir: what their flags KEEP_TTL and CONVERT allow. 0, or
+// why not.
+int dtkv_may_put_temporary (const dtkv_context_t *self, const dtkv_node_t *node, uint32_t flags);
+int dtkv_mkdir_permanent (dtkv_context_t *self, dtkv_node_t *node, const dtkv_path_t *path,
+                          uint32_t flags);
+
+// May the request change this node? True unless another session owns it.
+bool dtkv_may_change (const dtkv_context_t *self, const dtkv_node_t *node);
+
+// The reply is to be made of replies, each of which may hold a node: bound it as a whole.
+static inline void dtkv_bound_reply (dtkv_context_t *self)
+{
+    if (self->body_bytes_max == SIZE_MAX) {
+        self->body_bytes_max = self->body->bytes + self->limits->reply_bytes_max;
+    }
+}
+
+// Append the items of something that is all or nothing and came to nothing.
+void dtkv_reply_aborted (dtkv_context_t *self, uint32_t count, uint32_t failed, int code);
+
+// Append a node as the protocol shows it, with META if flags say so.
+void dtkv_reply_node (dt_buffer_t *reply, const dtkv_node_t *node, uint32_t flags);
+
+// The same for a read, whose META says how long a temporary node still lives. Replies to writes
+// must not: they are kept for sessions, and with them part of the state.
+void dtkv_show_node (const dtkv_view_t *view, const dtkv_node_t *node, uint32_t flags,
+                     dt_buffer_t *reply);
+
+// Append the node as it was before a write if flags ask for it, else nil. False: the reply would
+// become too large; nothing was appended.
+bool dtkv_reply_previous (dtkv_context_t *self, const dtkv_node_t *node, uint32_t flags);
+
+// Append nil and return the code.
+int dtkv_reply_nil (dtkv_context_t *self, int code);
+
+#endif // DTKV_OPS_H

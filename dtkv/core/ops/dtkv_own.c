@@ -1,0 +1,57 @@
+#include "dtkv/core/ops/dtkv_own.h"
+
+#include <string.h>
+
+#include "dtkv/core/ops/dtkv_ops.h"
+#include "dtkv/core/tree/dtkv_access_text.h"
+#include "transport/protocol/protocol_operation.h"
+
+static bool s_equal (msgpack_slice_t name, const void *data, size_t bytes)
+{
+    return name.bytes == bytes && memcmp (name.data, data, bytes) == 0;
+}
+
+static bool s_names_role (const dtkv_permit_t *permit, msgpack_slice_t role)
+{
+    dt_buffer_t path = {0};
+    dt_buffer_printf (&path, DTKV_ACCESS_PATH_WHO ".");
+    dt_buffer_append (&path, permit->who->name, permit->who->name_bytes);
+    const dtkv_node_t *node = dtkv_tree_find (permit->tree, path.data, path.bytes);
+    dt_buffer_deinit (&path);
+    dtkv_access_line_t line;
+    dtkv_access_text_t text = {.of_copy = true};
+    if (node && dtkv_access_is_rule (node)) {
+        text.left = (msgpack_slice_t){dtkv_node_value (node), node->value_bytes};
+    }
+    while (dtkv_access_text_next (&text, permit->limits, &line)) {
+        if (line.kind == DTKV_ACCESS_ROLE && s_equal (line.text, role.data, role.bytes)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool dtkv_own_rule (const dtkv_permit_t *permit, const dtkv_path_t *path)
+{
+    msgpack_slice_t name;
+    const dtkv_principal_t *who = permit->who;
+    return (dtkv_access_name_below (path, DTKV_ACCESS_PATH_WHO, &name) &&
+            s_equal (name, who->name, who->name_bytes)) ||
+           (dtkv_access_name_below (path, DTKV_ACCESS_PATH_ROLES, &name) &&
+            s_names_role (permit, name));
+}
+
+bool dtkv_own_name (const dtkv_permit_t *permit, uint16_t operation, const dtkv_request_t *request,
+                    dt_buffer_t *reply)
+{
+    static const char path[] = DTKV_OWN_PATH;
+    if (operation != PROTOCOL_GET || request->path.bytes != strlen (path) ||
+        memcmp (request->path.data, path, strlen (path)) != 0) {
+        return false;
+    }
+    const dtkv_principal_t *who = permit->who;
+    dtkv_node_t *node = dtkv_node_new_value ("self", strlen ("self"), who->name, who->name_bytes);
+    dtkv_reply_node (reply, node, request->flags);
+    dtkv_node_destroy (&node);
+    return true;
+}

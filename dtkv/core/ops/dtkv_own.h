@@ -1,0 +1,24 @@
+// dtkv_own - what every principal may read of the rules: his own.
+//
+// These are his value below `@access.who` and those of the roles that it names. A refusal tells him
+// to look there. `@access.self`, which is no node of the tree, reads as his name: a client knows its
+// key only.
+
+#ifndef DTKV_OWN_H
+#define DTKV_OWN_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "dtkv/core/ops/dtkv_permit.h"
+
+#define DTKV_OWN_PATH DTKV_ACCESS_PATH ".self"
+
+// Is this his rule, there or not?
+bool dtkv_own_rule (const dtkv_permit_t *permit, const dtkv_path_t *path);
+
+// Answer a get of `@access.self`. False, and nothing is appended: the request is another one.
+bool dtkv_own_name (const dtkv_permit_t *permit, uint16_t operation, const dtkv_request_t *request,
+                    dt_buffer_t *reply);
+
+#endif // DTKV_OWN_H

@@ -1,0 +1,329 @@
+#include "dtkv/core/ops/dtkv_permit.h"
+
+#include <string.h>
+
+#include "base/dt_error.h"
+#include "base/dt_planted.h"
+#include "dtkv/core/ops/dtkv_own.h"
+#include "dtkv/core/ops/dtkv_visit.h"
+#include "dtkv/core/tree/dtkv_access_text.h"
+#include "dtkv/core/tree/dtkv_result.h"
+#include "transport/protocol/protocol_operation.h"
+#include "transport/protocol/protocol_quota.h"
+
+_Static_assert((int) DTKV_DENIED == -(int) DT_ERR_DENIED, "one number");
+
+enum {
+    CHANGES = PROTOCOL_RIGHT_WRITE | PROTOCOL_RIGHT_LOCK | PROTOCOL_RIGHT_ADMIN,
+    PATH_SHOWN = 200, // bytes of one in a text
+    TOP_BYTES = sizeof DTKV_ACCESS_PATH - 1,
+    QUOTA_BYTES = sizeof PROTOCOL_QUOTA_PATH - 1,
+};
+
+typedef struct {
+    const dtkv_permit_t *permit;
+    int code; // of the first place that is refused
+    uint16_t operation;
+    uint64_t bytes; // put below @access
+    uint32_t made;  // principals that come to be
+} s_judge_t;
+
+// --- texts ---------------------------------------------------------------------------------------
+
+// How many bytes of well-formed UTF-8 a letter has; 0: it is none.
+static size_t s_letter (const uint8_t *data, size_t left)
+{
+    size_t bytes = *data < 0x80 ? 1 : *data >= 0xf0 ? 4 : *data >= 0xe0 ? 3 : 2;
+    if (*data < 0x20 || *data == 0x7f || (*data >= 0x80 && *data < 0xc2) || *data > 0xf4 ||
+        bytes > left) {
+        return 0;
+    }
+    for (size_t i = 1; i < bytes; i++) {
+        if ((data[i] & 0xc0) != 0x80) {
+            return 0;
+        }
+    }
+    return bytes;
+}
+
+// A path or name, for people: it may hold any bytes.
+static void s_say (dt_buffer_t *why, const uint8_t *data, size_t bytes)
+{
+    size_t shown = bytes < PATH_SHOWN ? bytes : PATH_SHOWN;
+    for (size_t at = 0; at < shown;) {
+        size_t letter = s_letter (data + at, shown - at);
+        dt_buffer_append (why, letter ? (const void *) (data + at) : "?", letter ? letter : 1);
+        at += letter ? letter : 1;
+    }
+    if (shown < bytes) {
+        dt_buffer_printf (why, "...");
+    }
+}
+
+static int s_end (const dtkv_permit_t *self, int code)
+{
+    dt_buffer_append (self->why, "", 1);
+    return code;
+}
+
+static int s_deny (const dtkv_permit_t *self, uint32_t right, const uint8_t *path, size_t bytes)
+{
+    const dtkv_principal_t *who = self->who;
+    const char *verb = dtkv_access_verb (right);
+    dt_buffer_clear (self->why);
+    s_say (self->why, who->name, who->name_bytes);
+    if (!dtkv_access_may_anything (who)) {
+        dt_buffer_printf (self->why, who->number == DTKV_ACCESS_NOBODY
+                                         ? ", without a principal's key, may do nothing (dtctl "
+                                           "access add)"
+                                         : " may do nothing (dtctl access grant)");
+        return s_end (self, DTKV_DENIED);
+    }
+    dt_buffer_printf (self->why, " may not %s", verb);
+    if (right == PROTOCOL_RIGHT_OPERATE) {
+        dt_buffer_printf (self->why, " this cluster; needs %s", verb);
+    } else if (bytes == 0) {
+        dt_buffer_printf (self->why, " everything; needs %s on .", verb);
+    } else {
+        dt_buffer_printf (self->why, " ");
+        s_say (self->why, path, bytes);
+        dt_buffer_printf (self->why, "; needs %s on it or above", verb);
+    }
+    dt_buffer_printf (self->why, " (dtctl access show ");
+    s_say (self->why, who->name, who->name_bytes);
+    dt_buffer_printf (self->why, ")");
+    return s_end (self, DTKV_DENIED);
+}
+
+static int s_refuse (const dtkv_permit_t *self, int code, const char *text)
+{
+    dt_buffer_clear (self->why);
+    dt_buffer_printf (self->why, "%s", text);
+    return s_end (self, code);
+}
+
+// --- rights --------------------------------------------------------------------------------------
+
+int dtkv_permit_path (const dtkv_permit_t *self, uint32_t rights, const uint8_t *path, size_t bytes)
+{
+    if (dtkv_access_may (self->access, self->who, rights, path, bytes)) {
+        return 0;
+    }
+    // Name the least that is missing.
+    uint32_t right = 1;
+    while (!(rights & right) || dtkv_access_may (self->access, self->who, right, path, bytes)) {
+        right <<= 1;
+    }
+    return s_deny (self, right, path, bytes);
+}
+
+int dtkv_permit_anything (const dtkv_permit_t *self)
+{
+    return dtkv_access_may_anything (self->who) ? 0 : s_deny (self, PROTOCOL_RIGHT_LIST, NULL, 0);
+}
+
+// Does somebody have rights on whatever may have to be made for a path? Saves looking for it.
+static bool s_may_make_all (const dtkv_permit_t *self, const dtkv_place_t *place)
+{
+    const uint8_t *path = place->path.data;
+    const uint8_t *dot = memchr (path, '.', place->right_bytes);
+    size_t bytes = dot ? (size_t) (dot - path) : place->right_bytes;
+    return dtkv_access_may (self->access, self->who, place->rights, path, bytes);
+}
+
+// The topmost directory that has to be made for a path; its own length if none has.
+static size_t s_topmost (const dtkv_tree_t *tree, const dtkv_path_t *path)
+{
+    size_t missing = path->bytes;
+    size_t bytes = path->parent_bytes;
+    while (bytes > 0 && !dtkv_tree_find (tree, path->data, bytes)) {
+        const uint8_t *dot = memrchr (path->data, '.', bytes);
+        missing = bytes;
+        bytes = dot ? (size_t) (dot - path->data) : 0;
+    }
+    return missing;
+}
+
+// --- what is put below @access -------------------------------------------------------------------
+
+static bool s_is_name (msgpack_slice_t name)
+{
+    for (size_t at = 0; at < name.bytes;) {
+        size_t letter = s_letter (name.data + at, name.bytes - at);
+        if (letter == 0 || name.data[at] == ' ') {
+            return false;
+        }
+        at += letter;
+    }
+    return true;
+}
+
+// Who has a key already, if it is not this one; NULL: nobody.
+static const dtkv_principal_t *s_other_owner (const dtkv_permit_t *self, uint64_t key,
+                                              msgpack_slice_t name)
+{
+    const dtkv_principal_t *owner = dtkv_access_who (self->access, key);
+    bool same = owner->name_bytes == name.bytes && memcmp (owner->name, name.data, name.bytes) == 0;
+    bool has = self->access->in_force && owner->number != DTKV_ACCESS_NOBODY;
+    return has && !same ? owner : NULL;
+}
+
+static int s_judge_text (const dtkv_permit_t *self, msgpack_slice_t name, bool of_role,
+                         const msgpack_slice_t *value)
+{
+    dtkv_access_line_t line;
+    dtkv_access_text_t text = {.left = *value, .of_role = of_role};
+    while (dtkv_access_text_next (&text, self->limits, &line)) {
+        const dtkv_principal_t *owner =
+            line.kind == DTKV_ACCESS_KEY ? s_other_owner (self, line.number, name) : NULL;
+        if (owner) {
+            dt_buffer_clear (self->why);
+            dt_buffer_printf (self->why, "line %u: ", text.line);
+            s_say (self->why, owner->name, owner->name_bytes);
+            dt_buffer_printf (self->why, " has this key");
+            return s_end (self, DTKV_CLIENT_REQ_ERROR);
+        }
+    }
+    if (!text.why) {
+        return 0;
+    }
+    dt_buffer_clear (self->why);
+    dt_buffer_printf (self->why, "line %u: %s", text.line, text.why);
+    return s_end (self, DTKV_CLIENT_REQ_ERROR);
+}
+
+static int s_judge_value (s_judge_t *judge, const dtkv_place_t *place)
+{
+    const dtkv_permit_t *self = judge->permit;
+    const dtkv_path_t *path = &place->path;
+    msgpack_slice_t name;
+    bool of_role = dtkv_access_name_below (path, DTKV_ACCESS_PATH_ROLES, &name);
+    if ((!of_role && !dtkv_access_name_below (path, DTKV_ACCESS_PATH_WHO, &name)) ||
+        !s_is_name (name)) {
+        return s_refuse (self, DTKV_CLIENT_REQ_ERROR,
+                         "rules stand in @access.roles.NAME and @access.who.NAME; a name has "
+                         "neither blanks nor control characters");
+    }
+    judge->made += !of_role && !dtkv_tree_find (self->tree, path->data, path->bytes);
+    if (judge->made > 1) { // they would be known by the same number
+        return s_refuse (self, DTKV_CLIENT_REQ_ERROR, "one request makes one principal at most");
+    }
+    judge->bytes += path->bytes + place->value->bytes;
+    if (self->access->bytes + judge->bytes > DTKV_ACCESS_BYTES_MAX) {
+        return s_refuse (self, DTKV_VALUE_TOO_LONG,
+                         "all rules together have room for 1 MiB; put into roles what many have");
+    }
+    return s_judge_text (self, name, of_role, place->value);
+}
+
+static bool s_changes_rules (const dtkv_place_t *place)
+{
+    switch (place->operation) {
+    case PROTOCOL_PUT:
+    case PROTOCOL_MKDIR:
+    case PROTOCOL_REMOVE:
+    case PROTOCOL_BATCH_PUT:
+    case PROTOCOL_BATCH_REMOVE:
+    case PROTOCOL_COMPARE_AND_SET:
+        return !(place->flags & (PROTOCOL_FLAG_SEQUENTIAL | PROTOCOL_FLAG_CONVERT));
+    default:
+        return false;
+    }
+}
+
+// A change at or below @access, by somebody who may write there.
+static int s_judge_rules (s_judge_t *judge, const dtkv_place_t *place)
+{
+    const dtkv_permit_t *self = judge->permit;
+    const dtkv_path_t *path = &place->path;
+    // Without the directory everybody may do everything: no remote slip of the hand can do that.
+    if (path->bytes == TOP_BYTES && self->who->number != DTKV_ACCESS_LOCAL) {
+        return s_refuse (self, DTKV_DENIED,
+                         "only the local administrator may change @access itself, by dtctl access "
+                         "on a node's machine");
+    }
+    int code = dtkv_permit_path (self, PROTOCOL_RIGHT_ADMIN, path->data, path->bytes);
+    if (!code && self->access->source && path->bytes > TOP_BYTES) {
+        return s_refuse (self, DTKV_CLIENT_REQ_ERROR,
+                         "these rules are a copy of another group's (@access.copy says which): "
+                         "change them there");
+    }
+    if (!code && !s_changes_rules (place)) {
+        code = s_refuse (self, DTKV_CLIENT_REQ_ERROR,
+                         "rules are changed by put, mkdir, remove, their batches and "
+                         "compare_and_set, and by nothing else");
+    }
+    return code || !place->value ? code : s_judge_value (judge, place);
+}
+
+// --- what is put below @quota --------------------------------------------------------------------
+
+static bool s_changes_below (const dtkv_place_t *place, const char *top, size_t top_bytes)
+{
+    return (place->rights & CHANGES) && dtkv_path_is_below (place->path.data, place->path.bytes,
+                                                            (const uint8_t *) top, top_bytes);
+}
+
+// Who may only write must not lift his own limits: a quota is the administrator's of its path. What
+// is no single quota is about all of them.
+static int s_judge_quota (const dtkv_permit_t *self, const dtkv_place_t *place)
+{
+    const uint8_t *path = place->path.data;
+    dt_buffer_t of = {0};
+    if (place->right_bytes > QUOTA_BYTES) {
+        (void) protocol_quota_name_read (path + QUOTA_BYTES + 1,
+                                         place->right_bytes - QUOTA_BYTES - 1, &of);
+    }
+    int code = dtkv_permit_path (self, PROTOCOL_RIGHT_ADMIN, of.data, of.bytes);
+    dt_buffer_deinit (&of);
+    return code ? code
+                : dtkv_permit_path (self, place->rights & ~(uint32_t) CHANGES, path,
+                                    place->right_bytes);
+}
+
+// --- the whole -----------------------------------------------------------------------------------
+
+// Whoever mounts has the directory made in the other group first, which has nothing above it yet.
+static bool s_may_mount (const dtkv_permit_t *self, const dtkv_place_t *place)
+{
+    return place->operation == PROTOCOL_MKDIR && !(place->flags & PROTOCOL_FLAG_SEQUENTIAL) &&
+           dtkv_access_may (self->access, self->who, PROTOCOL_RIGHT_ADMIN, place->path.data,
+                            place->path.bytes);
+}
+
+static void s_judge (void *context, const dtkv_place_t *place)
+{
+    s_judge_t *judge = context;
+    const dtkv_permit_t *self = judge->permit;
+    const dtkv_path_t *path = &place->path;
+    if (judge->code ||
+        (dt_planted (DT_PLANTED_ACCESS_NOT_NESTED) && place->operation != judge->operation)) {
+        return;
+    }
+    bool gets = place->operation == PROTOCOL_GET || place->operation == PROTOCOL_BATCH_GET;
+    if (gets && place->operation == judge->operation && dtkv_own_rule (self, path)) {
+        return;
+    }
+    if (s_changes_below (place, PROTOCOL_QUOTA_PATH, QUOTA_BYTES)) {
+        judge->code = s_judge_quota (self, place);
+        return;
+    }
+    bool makes = place->creates && (place->flags & PROTOCOL_FLAG_PARENTS);
+    if (!makes || !s_may_make_all (self, place)) {
+        judge->code = dtkv_permit_path (self, place->rights, path->data, place->right_bytes);
+        if (!judge->code && makes && !s_may_mount (self, place)) {
+            judge->code = dtkv_permit_path (self, place->rights & CHANGES, path->data,
+                                            s_topmost (self->tree, path));
+        }
+    }
+    if (!judge->code && s_changes_below (place, DTKV_ACCESS_PATH, TOP_BYTES)) {
+        judge->code = s_judge_rules (judge, place);
+    }
+}
+
+int dtkv_permit (const dtkv_permit_t *self, uint16_t operation, const dtkv_request_t *request)
+{
+    s_judge_t judge = {.permit = self, .operation = operation};
+    dtkv_visit (operation, request, self->limits, s_judge, &judge);
+    return judge.code;
+}

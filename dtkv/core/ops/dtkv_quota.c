@@ -1,0 +1,198 @@
+#include "dtkv/core/ops/dtkv_quota.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "base/dt_escape.h"
+#include "dtkv/core/tree/dtkv_access.h"
+
+enum { SHOWN_MAX = 200 }; // bytes of a path, in a text
+
+// By how much the subtree of a quota changes.
+typedef struct {
+    int64_t nodes;
+    int64_t bytes;
+} s_growth_t;
+
+static bool s_is_free (const dtkv_path_t *path, size_t bytes)
+{
+    static const char *const free_paths[] = {PROTOCOL_QUOTA_PATH, DTKV_ACCESS_PATH};
+    for (size_t i = 0; i < 2; i++) {
+        if (dtkv_path_is_below (path->data, bytes, (const uint8_t *) free_paths[i],
+                                strlen (free_paths[i]))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+// The names of a path behind its first bytes, which are a path themselves.
+static s_growth_t s_names (const dtkv_path_t *path, size_t behind)
+{
+    size_t at = behind > 0 ? behind + 1 : 0;
+    s_growth_t growth = {1, (int64_t) (path->bytes - at)};
+    for (; at < path->bytes; at++) {
+        growth.nodes += path->data[at] == '.';
+        growth.bytes -= path->data[at] == '.';
+    }
+    return growth;
+}
+
+static s_growth_t s_grow (const dtkv_quota_t *quota, size_t there, const dtkv_path_t *path,
+                          const dtkv_load_t *load)
+{
+    s_growth_t growth = s_names (path, there > quota->path_bytes ? there : quota->path_bytes);
+    growth.nodes += (int64_t) load->nodes - 1;
+    growth.bytes += (int64_t) (load->bytes + load->suffix_bytes);
+    const dtkv_path_t *from = load->from;
+    if (from && from->bytes > quota->path_bytes &&
+        dtkv_path_is_below (from->data, from->bytes, quota->path, quota->path_bytes)) {
+        growth.nodes -= (int64_t) load->nodes;
+        growth.bytes -= (int64_t) load->bytes + dtkv_path_name_bytes (from);
+    }
+    return growth;
+}
+
+static bool s_fits (int64_t growth, uint64_t used, uint64_t most)
+{
+    return growth <= 0 || used + (uint64_t) growth <= most;
+}
+
+static void s_say_used (dt_buffer_t *why, const char *before, uint64_t used, uint64_t most,
+                        const char *of)
+{
+    if (most != PROTOCOL_QUOTA_NONE) {
+        dt_buffer_printf (why, "%s%" PRIu64 " of %" PRIu64 " %s", before, used, most, of);
+    }
+}
+
+static int s_refuse (const dtkv_context_t *self, const dtkv_quota_t *quota, const dtkv_used_t *used)
+{
+    dt_buffer_t *why = self->why;
+    if (why) {
+        dt_buffer_clear (why);
+        dt_buffer_printf (why, "the quota of ");
+        if (quota->path_bytes > 0) {
+            dt_escape (why, quota->path,
+                       quota->path_bytes < SHOWN_MAX ? quota->path_bytes : SHOWN_MAX, "");
+        } else {
+            dt_buffer_printf (why, "the group");
+        }
+        s_say_used (why, ": ", used->keys, quota->limits.keys_max, "keys");
+        s_say_used (why, quota->limits.keys_max == PROTOCOL_QUOTA_NONE ? ": " : ", ", used->bytes,
+                    quota->limits.bytes_max, "bytes");
+        dt_buffer_printf (why, " are used");
+        dt_buffer_append (why, "", 1);
+    }
+    return DTKV_OVER_QUOTA;
+}
+
+// The directory of a path that stands at another one or above it; both so long.
+static const dtkv_directory_t *s_climb (const dtkv_directory_t *directory, size_t *bytes,
+                                        size_t above_bytes)
+{
+    while (*bytes > above_bytes) {
+        *bytes -= directory->node.name_bytes;
+        *bytes -= *bytes > 0; // the dot
+        directory = directory->node.parent;
+    }
+    return directory;
+}
+
+// A subtree brings with it what the quotas at and below its new path allow, or more.
+static int s_judge_moved (const dtkv_context_t *self, const dtkv_path_t *from,
+                          const dtkv_path_t *to)
+{
+    const dtkv_quotas_t *quotas = &self->tree->quotas;
+    int code = 0;
+    dt_buffer_t path = {0};
+    const dtkv_quota_t *end = quotas->items + quotas->count;
+    const dtkv_quota_t *quota =
+        quotas->items + dtkv_quotas_from (quotas, to->data, to->bytes, false);
+    for (; !code && quota < end &&
+           dtkv_path_is_below (quota->path, quota->path_bytes, to->data, to->bytes);
+         quota++) {
+        // What will stand there stands as deep below where it comes from.
+        dt_buffer_clear (&path);
+        dt_buffer_append (&path, from->data, from->bytes);
+        dt_buffer_append (&path, quota->path + to->bytes, quota->path_bytes - to->bytes);
+        const dtkv_used_t used = dtkv_tree_used (self->tree, path.data, path.bytes);
+        if (used.keys > quota->limits.keys_max || used.bytes > quota->limits.bytes_max) {
+            code = s_refuse (self, quota, &(dtkv_used_t){0});
+        }
+    }
+    dt_buffer_deinit (&path);
+    return code;
+}
+
+int dtkv_quota_judge_new (const dtkv_context_t *self, const dtkv_directory_t *directory,
+                          size_t directory_bytes, const dtkv_path_t *path, const dtkv_load_t *load)
+{
+    const dtkv_quotas_t *quotas = &self->tree->quotas;
+    if (quotas->count == 0 ||
+        s_is_free (path, load->suffix_bytes ? path->parent_bytes : path->bytes)) {
+        return 0;
+    }
+    const size_t there = directory_bytes;
+    const dtkv_quota_t *quota = dtkv_quotas_above (quotas, path->data, path->parent_bytes);
+    for (; quota; quota = quota->above) {
+        dtkv_used_t used = {0};
+        if (quota->path_bytes <= there) {
+            directory = s_climb (directory, &directory_bytes, quota->path_bytes);
+            used = (dtkv_used_t){directory->descendants, directory->below_bytes};
+        }
+        const s_growth_t growth = s_grow (quota, there, path, load);
+        if (!s_fits (growth.nodes, used.keys, quota->limits.keys_max) ||
+            !s_fits (growth.bytes, used.bytes, quota->limits.bytes_max)) {
+            return s_refuse (self, quota, &used);
+        }
+    }
+    return load->from ? s_judge_moved (self, load->from, path) : 0;
+}
+
+int dtkv_quota_judge_value (const dtkv_context_t *self, const dtkv_node_t *node,
+                            const dtkv_path_t *path, size_t value_bytes)
+{
+    const dtkv_quotas_t *quotas = &self->tree->quotas;
+    if (quotas->count == 0) {
+        return 0;
+    }
+    const int64_t growth =
+        (int64_t) value_bytes - (int64_t) (dtkv_node_subtree_bytes (node) - node->name_bytes);
+    if (growth <= 0 || s_is_free (path, path->bytes)) {
+        return 0;
+    }
+    const dtkv_directory_t *directory = node->parent;
+    size_t directory_bytes = path->parent_bytes;
+    const dtkv_quota_t *quota = dtkv_quotas_above (quotas, path->data, directory_bytes);
+    for (; quota; quota = quota->above) {
+        directory = s_climb (directory, &directory_bytes, quota->path_bytes);
+        const dtkv_used_t used = {directory->descendants, directory->below_bytes};
+        if (!s_fits (growth, used.bytes, quota->limits.bytes_max)) {
+            return s_refuse (self, quota, &used);
+        }
+    }
+    return 0;
+}
+
+int dtkv_quota_judge_text (const dtkv_context_t *self, const dtkv_path_t *path,
+                           msgpack_slice_t value)
+{
+    protocol_quota_t quota;
+    dt_buffer_t of = {0};
+    const bool sound =
+        protocol_quota_read (value.data, value.bytes, &quota) &&
+        protocol_quota_name_read (dtkv_path_name (path), dtkv_path_name_bytes (path), &of);
+    dt_buffer_deinit (&of);
+    if (sound) {
+        return 0;
+    }
+    if (self->why) {
+        dt_buffer_clear (self->why);
+        dt_buffer_printf (self->why, "a quota has the lines `keys NUMBER`, `bytes NUMBER` or both, "
+                                     "and perhaps `warn PERCENT`; its name is the path with / for "
+                                     "dots. dtctl quota set writes it");
+        dt_buffer_append (self->why, "", 1);
+    }
+    return DTKV_INVALID_VALUE;
+}

@@ -1,0 +1,32 @@
+// dtkv_refusal - why a request is not even proposed, for whoever wrote the client: what is wrong,
+// the limit, and where it stands.
+
+#include "dtkv/core/ops/dtkv_refusal.h"
+
+#include "dtkv/core/tree/dtkv_result.h"
+#include "transport/protocol/protocol.h"
+#include "transport/protocol/protocol_operation.h"
+
+const char *dtkv_refusal_text (uint32_t operation, int code)
+{
+    const protocol_row_t *row = protocol_row (operation);
+    switch (code) {
+    case PROTOCOL_HAS_UNKNOWN:
+    case DTKV_CLIENT_REQ_ERROR:
+        return row ? row->form : protocol_code_text (DTKV_CLIENT_REQ_ERROR);
+    case DTKV_INVALID_KEY:
+        return "a path is names with a dot between them; none may be empty";
+    case DTKV_KEY_TOO_LONG:
+        return "the path is longer than key_bytes_max or has more names than depth_max (see "
+               "dtctl info)";
+    case DTKV_VALUE_TOO_LONG:
+        return "the value is longer than value_bytes_max (see dtctl info)";
+    case DTKV_BATCH_TOO_LARGE:
+        return "more than batch_items_max items in a request (see dtctl info), or a million in its "
+               "ranges: send several";
+    case DTKV_INVALID_TTL:
+        return "a time is 1 ms to 100 years, the time to live of a session 1 s to 24 h";
+    default:
+        return protocol_code_text ((uint32_t) code);
+    }
+}

@@ -1,0 +1,73 @@
+#include "dtkv/core/ops/dtkv_room.h"
+
+#include "dtkv/core/ops/dtkv_operation.h"
+#include "dtkv/core/ops/dtkv_request.h"
+#include "dtkv/core/ops/dtkv_transaction.h"
+#include "transport/protocol/protocol_operation.h"
+
+static void s_add_condition (void *context, msgpack_slice_t path)
+{
+    (void) context;
+    (void) path;
+}
+
+static void s_add_operation (void *context, uint16_t operation, msgpack_slice_t body)
+{
+    raft_room_t *most = context;
+    raft_room_t needed = dtkv_operation_writes (operation, NULL, 0)
+                             ? dtkv_room_needed (operation, body.data, body.bytes)
+                             : RAFT_ROOM_REMOVALS;
+    *most = needed < *most ? needed : *most;
+}
+
+// What the operation alone does not say: its content has to be read. Guards take a transaction, and
+// transactions nest as deep as decoding lets them: this nests no deeper.
+static raft_room_t s_by_content (uint16_t operation, const uint8_t *body, size_t bytes)
+{
+    const dtkv_limits_t limits = DTKV_LIMITS_WIDEST;
+    dtkv_request_t request;
+    if (dtkv_request_decode (&request, operation, body, bytes, &limits) != 0) {
+        return RAFT_ROOM_ANY;
+    }
+    raft_room_t most = RAFT_ROOM_REMOVALS;
+    if (operation == PROTOCOL_GUARDED) {
+        s_add_operation (&most, request.operation, request.body);
+    } else if (operation == PROTOCOL_TRANSACTION) {
+        dtkv_transaction_visit (request.items, s_add_condition, s_add_operation, &most);
+    } else if (!request.value_nil) {
+        most = RAFT_ROOM_ANY;
+    }
+    return most;
+}
+
+raft_room_t dtkv_room_needed (uint16_t operation, const uint8_t *body, size_t bytes)
+{
+    switch (operation) {
+    case PROTOCOL_REMOVE:
+    case PROTOCOL_BATCH_REMOVE:
+    case PROTOCOL_RANGE_REMOVE:
+    case PROTOCOL_UPDATE_TTL:
+    case PROTOCOL_UNLOCK:
+    case PROTOCOL_LOCK_RENEW:
+    case PROTOCOL_SESSION_CLOSE:
+    case PROTOCOL_SESSION_KEEPALIVE:
+    case PROTOCOL_FORGET:
+    case PROTOCOL_UNMOUNT:
+        return RAFT_ROOM_REMOVALS;
+    case PROTOCOL_MKDIR:
+    case PROTOCOL_MKDIR_TEMP:
+    case PROTOCOL_MOVE:
+    case PROTOCOL_INCREMENT:
+    case PROTOCOL_LOCK:
+    case PROTOCOL_SESSION_OPEN:
+    case PROTOCOL_SESSION_OPEN_AS:
+    case PROTOCOL_MOUNT:
+        return RAFT_ROOM_SMALL;
+    case PROTOCOL_COMPARE_AND_SET: // may remove
+    case PROTOCOL_TRANSACTION:
+    case PROTOCOL_GUARDED:
+        return s_by_content (operation, body, bytes);
+    default:
+        return RAFT_ROOM_ANY;
+    }
+}

@@ -1,0 +1,79 @@
+#include "dtkv/core/ops/dtkv_route.h"
+
+#include <string.h>
+
+#include "dtkv/core/ops/dtkv_visit.h"
+#include "dtkv/core/tree/dtkv_result.h"
+#include "transport/protocol/msgpack_writer.h"
+#include "transport/protocol/protocol.h"
+#include "transport/protocol/protocol_operation.h"
+
+// A path of the request and the mount point it goes through; NULL: it belongs here.
+typedef struct {
+    msgpack_slice_t path;
+    const dtkv_mount_t *mount;
+} s_place_t;
+
+typedef struct {
+    const dtkv_mounts_t *mounts;
+    s_place_t first;
+    s_place_t other; // in another group than the first
+    bool any;        // first is known
+    bool spans;      // so is other
+} s_route_t;
+
+static bool s_same_group (const dtkv_mount_t *a, const dtkv_mount_t *b)
+{
+    return a && b ? a->group == b->group : a == b;
+}
+
+static void s_add (void *context, const dtkv_place_t *place)
+{
+    s_route_t *self = context;
+    const dtkv_path_t *path = &place->path;
+    const s_place_t found = {{path->data, path->bytes},
+                             dtkv_mounts_above (self->mounts, path->data, place->home_bytes)};
+    if (!self->any) {
+        self->first = found;
+        self->any = true;
+    } else if (!self->spans && !s_same_group (found.mount, self->first.mount)) {
+        self->other = found;
+        self->spans = true;
+    }
+}
+
+int dtkv_reply_moved (dt_buffer_t *reply, const dtkv_mount_t *mount)
+{
+    msgpack_write_array (reply, 2);
+    msgpack_write_bin (reply, mount->path, mount->path_bytes);
+    msgpack_write_uint (reply, mount->group);
+    return DTKV_MOVED;
+}
+
+static void s_reply_place (dt_buffer_t *reply, const s_place_t *place)
+{
+    msgpack_write_array (reply, 2);
+    msgpack_write_bin (reply, place->path.data, (uint32_t) place->path.bytes);
+    if (place->mount) {
+        msgpack_write_uint (reply, place->mount->group);
+    } else {
+        msgpack_write_nil (reply);
+    }
+}
+
+int dtkv_route (const dtkv_tree_t *tree, uint16_t operation, const dtkv_request_t *request,
+                const dtkv_limits_t *limits, dt_buffer_t *reply)
+{
+    if (__builtin_expect (tree->mounts.count == 0, 1)) {
+        return 0;
+    }
+    s_route_t route = {.mounts = &tree->mounts};
+    dtkv_visit (operation, request, limits, s_add, &route);
+    if (route.spans) {
+        msgpack_write_array (reply, 2);
+        s_reply_place (reply, &route.first);
+        s_reply_place (reply, &route.other);
+        return DTKV_SPANS_GROUPS;
+    }
+    return route.first.mount ? dtkv_reply_moved (reply, route.first.mount) : 0;
+}

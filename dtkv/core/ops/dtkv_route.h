@@ -1,0 +1,23 @@
+// dtkv_route - does a request belong to this group? It does if none of its paths goes through a
+// mount point.
+//
+// The question is asked once for a whole request, before anything of it is done: what is answered
+// with MOVED or SPANS_GROUPS did nothing.
+
+#ifndef DTKV_ROUTE_H
+#define DTKV_ROUTE_H
+
+#include "base/dt_buffer.h"
+#include "dtkv/core/ops/dtkv_request.h"
+#include "dtkv/core/tree/dtkv_tree.h"
+
+// 0: it does; nothing is appended. DTKV_MOVED, with [ mount-point, group ]: all its paths go
+// through mount points of one group. DTKV_SPANS_GROUPS, with two of its paths and their groups: it
+// cannot be done anywhere.
+int dtkv_route (const dtkv_tree_t *tree, uint16_t operation, const dtkv_request_t *request,
+                const dtkv_limits_t *limits, dt_buffer_t *reply);
+
+// Append [ mount-point, group ] and return DTKV_MOVED.
+int dtkv_reply_moved (dt_buffer_t *reply, const dtkv_mount_t *mount);
+
+#endif // DTKV_ROUTE_H

@@ -1,0 +1,176 @@
+// session_list, session_nodes, session_get: which sessions there are, and what one of them owns.
+
+#include <stdlib.h>
+
+#include "base/dt_memory.h"
+#include "dtkv/core/ops/dtkv_decoder.h"
+#include "dtkv/core/ops/dtkv_ops.h"
+#include "transport/protocol/msgpack_writer.h"
+
+// [ session-id, ttl-ms, left-ms, owned ]
+static void s_write_session (const dtkv_view_t *view, const dtkv_session_t *session,
+                             dt_buffer_t *reply)
+{
+    uint64_t end_ms = session->deadline_ms;
+    msgpack_write_array (reply, 4);
+    msgpack_write_uint (reply, session->id);
+    msgpack_write_uint (reply, session->ttl_ms);
+    msgpack_write_uint (reply, end_ms > view->now_ms ? end_ms - view->now_ms : 0);
+    msgpack_write_uint (reply, dtkv_temporaries_owned (&view->tree->temporaries, session->id));
+}
+
+// [ after ?, items-max ? ]
+int dtkv_decode_session_list (dtkv_request_t *request, dtkv_decoder_t *decoder)
+{
+    dtkv_decoder_open (decoder, 0);
+    request->number = dtkv_decoder_optional (decoder, UINT64_MAX);
+    request->items_max = dtkv_decoder_page (decoder, decoder->limits->list_items_max);
+    return dtkv_decoder_close (decoder);
+}
+
+int dtkv_session_list (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
+{
+    const dtkv_session_t *first = dtkv_sessions_behind (view->sessions, request->number);
+    const dtkv_session_t *session = first;
+    uint32_t count = 0;
+    uint64_t last = 0;
+    for (; session && count < request->items_max; count++) {
+        last = session->opened;
+        session = dtkv_sessions_next (session);
+    }
+    msgpack_write_array (reply, 2);
+    msgpack_write_array (reply, count);
+    for (const dtkv_session_t *at = first; count > 0; count--) {
+        s_write_session (view, at, reply);
+        at = dtkv_sessions_next (at);
+    }
+    if (session) {
+        msgpack_write_uint (reply, last);
+    } else {
+        msgpack_write_nil (reply);
+    }
+    return DTKV_SUCCESS;
+}
+
+// The lowest paths of those that were added: a page. A session may own 10 000 nodes whose paths
+// have 8 KiB each, so no more than two pages are held at a time.
+typedef struct {
+    dt_buffer_t *paths; // owned, and so is each
+    uint32_t count;
+    size_t bytes; // of all of them
+    bool more;    // some were left out
+    uint32_t items_max;
+    size_t bytes_max;
+} s_page_t;
+
+static int s_compare (const void *a, const void *b)
+{
+    const dt_buffer_t *one = a;
+    const dt_buffer_t *other = b;
+    return dtkv_bytes_compare (one->data, one->bytes, other->data, other->bytes);
+}
+
+// Leave out what is behind the page. It holds one path at least.
+static void s_cut (s_page_t *self)
+{
+    uint32_t keep = 0;
+    size_t bytes = 0;
+    qsort (self->paths, self->count, sizeof *self->paths, s_compare);
+    while (keep < self->count && keep < self->items_max &&
+           (keep == 0 || bytes + self->paths[keep].bytes <= self->bytes_max)) {
+        bytes += self->paths[keep++].bytes;
+    }
+    for (uint32_t i = keep; i < self->count; i++) {
+        dt_buffer_deinit (&self->paths[i]);
+        self->more = true;
+    }
+    self->count = keep;
+    self->bytes = bytes;
+}
+
+static void s_add (s_page_t *self, const dtkv_node_t *node, msgpack_slice_t after)
+{
+    dt_buffer_t path = {0};
+    dtkv_node_path (node, &path);
+    if (dtkv_bytes_compare (path.data, path.bytes, after.data, after.bytes) <= 0) {
+        dt_buffer_deinit (&path);
+        return;
+    }
+    self->paths[self->count++] = path;
+    self->bytes += path.bytes;
+    if (self->count == 2 * self->items_max || self->bytes > 2 * self->bytes_max) {
+        s_cut (self);
+    }
+}
+
+// [ session-id, after ?, items-max ? ]
+int dtkv_decode_session_nodes (dtkv_request_t *request, dtkv_decoder_t *decoder)
+{
+    dtkv_decoder_open (decoder, 1);
+    request->number = msgpack_cursor_uint (&decoder->cursor);
+    dtkv_decoder_after (decoder, request);
+    request->items_max = dtkv_decoder_page (decoder, decoder->limits->list_items_max);
+    request->bytes_max = decoder->limits->list_bytes_max;
+    return dtkv_decoder_close (decoder);
+}
+
+// Append [ path ... ] and next.
+static void s_write_nodes (const dtkv_view_t *view, const dtkv_request_t *request,
+                           dt_buffer_t *reply)
+{
+    s_page_t page = {.items_max = (uint32_t) request->items_max, .bytes_max = request->bytes_max};
+    page.paths = dt_zalloc (2 * (size_t) page.items_max, sizeof *page.paths);
+    const dtkv_temporary_t *owned = dtkv_temporaries_of (&view->tree->temporaries, request->number);
+    for (; owned; owned = owned->behind) {
+        s_add (&page, owned->node, request->after);
+    }
+    s_cut (&page);
+    msgpack_write_array (reply, page.count);
+    for (uint32_t i = 0; i < page.count; i++) {
+        msgpack_write_bin (reply, page.paths[i].data, (uint32_t) page.paths[i].bytes);
+    }
+    if (page.more) {
+        const dt_buffer_t *last = &page.paths[page.count - 1];
+        msgpack_write_bin (reply, last->data, (uint32_t) last->bytes);
+    } else {
+        msgpack_write_nil (reply);
+    }
+    for (uint32_t i = 0; i < page.count; i++) {
+        dt_buffer_deinit (&page.paths[i]);
+    }
+    free (page.paths);
+}
+
+int dtkv_session_nodes (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
+{
+    if (!dtkv_sessions_find (view->sessions, request->number, view->now_ms)) {
+        msgpack_write_nil (reply);
+        return DTKV_SESSION_UNKNOWN;
+    }
+    msgpack_write_array (reply, 2);
+    s_write_nodes (view, request, reply);
+    return DTKV_SUCCESS;
+}
+
+int dtkv_decode_session_get (dtkv_request_t *request, dtkv_decoder_t *decoder)
+{
+    return dtkv_decode_session_nodes (request, decoder);
+}
+
+// Whose session it is may ask about it, and who operates the cluster about all.
+int dtkv_session_get (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
+{
+    const dtkv_permit_t *permit = view->permit;
+    bool all = !permit ||
+               dtkv_access_may (permit->access, permit->who, PROTOCOL_RIGHT_OPERATE, NULL, 0);
+    const dtkv_session_t *session = dtkv_session_for (view->sessions, request->number,
+                                                      view->now_ms, all ? NULL : permit->who);
+    if (!session) {
+        msgpack_write_nil (reply);
+        return DTKV_SESSION_UNKNOWN;
+    }
+    msgpack_write_array (reply, 3);
+    s_write_session (view, session, reply);
+    s_write_nodes (view, request, reply);
+    return DTKV_SUCCESS;
+}

@@ -1,0 +1,159 @@
+#include "dtkv/core/ops/dtkv_visit.h"
+
+#include "dtkv/core/ops/dtkv_transaction.h"
+#include "transport/protocol/protocol_operation.h"
+
+typedef struct {
+    dtkv_place_fn *place;
+    void *context;
+    const dtkv_limits_t *limits;
+    uint32_t item; // of a batch: being visited
+} s_visit_t;
+
+// What the answer tells takes the right to know it, and flags change what is done.
+static uint32_t s_rights (uint16_t operation, uint32_t flags)
+{
+    const protocol_row_t *row = protocol_row (operation);
+    uint32_t rights = row->right;
+    switch (operation) {
+    case PROTOCOL_LIST:
+    case PROTOCOL_RANGE_LIST:
+        return flags & (PROTOCOL_FLAG_KEYS_ONLY | PROTOCOL_FLAG_COUNT_ONLY) ? PROTOCOL_RIGHT_LIST
+                                                                            : rights;
+    case PROTOCOL_UNLOCK:
+        return flags & PROTOCOL_FLAG_FORCE ? PROTOCOL_RIGHT_ADMIN : rights;
+    case PROTOCOL_COMPARE_AND_SET:
+    case PROTOCOL_INCREMENT:
+    case PROTOCOL_MOVE: // else who may write would fetch what he may not read
+        return rights | PROTOCOL_RIGHT_READ;
+    default:
+        break;
+    }
+    if (row->kind == PROTOCOL_KIND_WRITE) {
+        rights |= flags & PROTOCOL_FLAG_PREVIOUS ? PROTOCOL_RIGHT_READ : 0;
+        // The number in the name counts what came and went in the directory.
+        rights |= flags & PROTOCOL_FLAG_SEQUENTIAL ? PROTOCOL_RIGHT_LIST : 0;
+    }
+    return rights;
+}
+
+static void s_visit_path (const s_visit_t *self, uint16_t operation, uint32_t flags,
+                          const dtkv_path_t *path, const msgpack_slice_t *value)
+{
+    bool made_up = (flags & PROTOCOL_FLAG_SEQUENTIAL) &&
+                   protocol_row (operation)->entry == PROTOCOL_ENTRY_SEQUENTIAL;
+    const dtkv_place_t place = {
+        .operation = operation,
+        .flags = flags,
+        .item = self->item,
+        .path = *path,
+        // A mount point itself can be asked to go, and a name yet to be made up is beside the path.
+        .home_bytes = protocol_names_entry (operation, flags) ? path->parent_bytes : path->bytes,
+        .rights = s_rights (operation, flags),
+        .right_bytes = made_up ? path->parent_bytes : path->bytes,
+        .creates = protocol_is (operation, PROTOCOL_KIND_WRITE) && operation != PROTOCOL_MOVE,
+        .value = value,
+    };
+    self->place (self->context, &place);
+}
+
+static void s_visit_target (const s_visit_t *self, const dtkv_request_t *request)
+{
+    const dtkv_place_t place = {
+        .operation = PROTOCOL_MOVE,
+        .flags = request->flags,
+        .path = request->to,
+        .home_bytes = request->to.bytes,
+        .rights = PROTOCOL_RIGHT_WRITE,
+        .right_bytes = request->to.bytes,
+        .creates = true,
+    };
+    self->place (self->context, &place);
+}
+
+// What is asked of a place by a guard or a condition.
+static void s_visit_asked (const s_visit_t *self, uint16_t operation, msgpack_slice_t path,
+                           uint32_t rights)
+{
+    const dtkv_place_t place = {
+        .operation = operation,
+        .path = {.data = path.data, .bytes = (uint32_t) path.bytes},
+        .home_bytes = (uint32_t) path.bytes,
+        .rights = rights,
+        .right_bytes = (uint32_t) path.bytes,
+    };
+    self->place (self->context, &place);
+}
+
+static void s_visit_items (s_visit_t *self, uint16_t operation, dtkv_request_t request)
+{
+    for (self->item = 0; self->item < request.item_count; self->item++) {
+        dtkv_path_t path;
+        msgpack_slice_t value;
+        if (!dtkv_request_item (&request, &path, &value, self->limits)) {
+            s_visit_path (self, operation, request.flags, &path,
+                          request.with_values ? &value : NULL);
+        }
+    }
+    self->item = 0;
+}
+
+static void s_visit_guards (const s_visit_t *self, dtkv_request_t request)
+{
+    for (uint32_t i = 0; i < request.item_count; i++) {
+        msgpack_slice_t path;
+        uint64_t token;
+        dtkv_request_guard (&request, &path, &token);
+        s_visit_asked (self, PROTOCOL_GUARDED, path, PROTOCOL_RIGHT_LOCK);
+    }
+}
+
+static void s_visit_condition (void *context, msgpack_slice_t path)
+{
+    s_visit_asked (context, PROTOCOL_TRANSACTION, path, PROTOCOL_RIGHT_READ);
+}
+
+static void s_visit_operation (void *context, uint16_t operation, msgpack_slice_t body);
+
+static void s_visit_request (s_visit_t *self, uint16_t operation, const dtkv_request_t *request)
+{
+    switch (operation) {
+    case PROTOCOL_TRANSACTION:
+        dtkv_transaction_visit (request->items, s_visit_condition, s_visit_operation, self);
+        break;
+    case PROTOCOL_GUARDED:
+        s_visit_guards (self, *request);
+        s_visit_operation (self, request->operation, request->body);
+        break;
+    case PROTOCOL_BATCH_GET:
+    case PROTOCOL_BATCH_PUT:
+    case PROTOCOL_BATCH_REMOVE:
+        s_visit_items (self, operation, *request);
+        break;
+    case PROTOCOL_MOVE:
+        s_visit_path (self, operation, request->flags, &request->path, NULL);
+        s_visit_target (self, request);
+        break;
+    default: // whatever is new has one path, or is seen at the root
+        s_visit_path (self, operation, request->flags, &request->path,
+                      request->value.data ? &request->value : NULL);
+    }
+}
+
+// Inside a transaction or behind guards. This nests no deeper than transactions may behind guards,
+// which the request was checked for.
+static void s_visit_operation (void *context, uint16_t operation, msgpack_slice_t body)
+{
+    s_visit_t *self = context;
+    dtkv_request_t request;
+    if (!dtkv_request_decode (&request, operation, body.data, body.bytes, self->limits)) {
+        s_visit_request (self, operation, &request);
+    }
+}
+
+void dtkv_visit (uint16_t operation, const dtkv_request_t *request, const dtkv_limits_t *limits,
+                 dtkv_place_fn *place, void *context)
+{
+    s_visit_t self = {place, context, limits, 0};
+    s_visit_request (&self, operation, request);
+}

@@ -1,0 +1,48 @@
+#include "dtkv/core/tree/dtkv_digest.h"
+
+#include <endian.h>
+
+#include "base/dt_hash.h"
+
+#define SEED_PATH  0x6b763170617468ULL
+#define SEED_VALUE 0x6b763176616c75ULL
+#define SEED_WORDS 0x6b7631776f7264ULL
+
+// Hashed where they stand: to copy a few words takes as long as the rest.
+uint64_t dtkv_digest_words (uint64_t *words, size_t count, const void *data, size_t bytes)
+{
+    words[count - 1] = dt_hash64 (data, bytes, SEED_VALUE);
+    for (size_t i = 0; i < count; i++) {
+        words[i] = htole64 (words[i]);
+    }
+    return dt_hash64 (words, count * sizeof words[0], SEED_WORDS);
+}
+
+uint64_t dtkv_digest_node (const uint8_t *path, size_t path_bytes, const dtkv_node_t *node)
+{
+    enum { FOR_EVER = 10, WORDS = 13 }; // of a permanent node, and with a lifetime
+    const dtkv_lifetime_t lifetime = dtkv_node_lifetime (node);
+    uint64_t words[WORDS] = {
+        dt_hash64 (path, path_bytes, SEED_PATH),
+        node->create_index,
+        node->modify_index,
+        node->version,
+        dtkv_node_child_version (node),
+        node->create_ms,
+        node->modify_ms,
+        node->writer,
+        node->flags,
+        lifetime.owner,
+        lifetime.ttl_ms,
+        lifetime.deadline_ms,
+    };
+    return dtkv_digest_words (words, dtkv_node_is_temporary (node) ? WORDS : FOR_EVER,
+                              dtkv_node_value (node), node->value_bytes);
+}
+
+uint64_t dtkv_digest_state (uint64_t tree, uint64_t sessions, uint64_t applied_index,
+                            uint64_t cluster_time_ms)
+{
+    uint64_t words[] = {tree, sessions, applied_index, cluster_time_ms, 0};
+    return dtkv_digest_words (words, sizeof words / sizeof words[0], NULL, 0);
+}

@@ -1,0 +1,316 @@
+#include "dtkv/core/tree/dtkv_history.h"
+
+#include <stdlib.h>
+
+#include "base/dt_assert.h"
+#include "base/dt_copy.h"
+#include "base/dt_memory.h"
+#include "dtkv/core/ops/dtkv_ops.h"
+#include "dtkv/core/tree/dtkv_node.h"
+#include "transport/protocol/msgpack_cursor.h"
+#include "transport/protocol/msgpack_writer.h"
+#include "transport/protocol/protocol.h"
+
+enum {
+    CHUNK_BYTES_MAX = 64 * 1024,
+    CHUNKS_MIN = 16, // of a full history, which loses one at a time
+    LINE_BYTES = 64, // records begin at a multiple
+    EVENTS_START = 256,
+};
+
+struct dtkv_history_chunk {
+    dtkv_history_chunk_t *behind; // the next newer one
+    uint64_t last;                // position behind its last event
+    size_t bytes;                 // room
+    size_t used;                  // a multiple of LINE_BYTES
+    uint8_t data[] __attribute__ ((aligned (LINE_BYTES)));
+};
+
+void dtkv_history_init (dtkv_history_t *self, uint64_t bytes_max, dtkv_history_share_t *share)
+{
+    *self = (dtkv_history_t){.bytes_max = bytes_max, .share = share};
+}
+
+uint64_t dtkv_history_bound (const dtkv_history_t *self)
+{
+    if (!self->share) {
+        return self->bytes_max;
+    }
+    uint64_t total = self->share->bytes_max;
+    total = total > self->bytes_max ? total : self->bytes_max;
+    unsigned others =
+        atomic_load_explicit (&self->share->sharers, memory_order_relaxed) - self->shares;
+    uint64_t part = total / (others + 1);
+    part = part > DTKV_HISTORY_PART_MIN ? part : DTKV_HISTORY_PART_MIN;
+    return part < self->bytes_max ? part : self->bytes_max;
+}
+
+// Be counted among those that share, or not.
+static void s_share (dtkv_history_t *self, bool shares)
+{
+    if (self->share && self->shares != shares) {
+        self->shares = shares;
+        atomic_fetch_add (&self->share->sharers, shares ? 1 : -1);
+    }
+}
+
+static void s_free_chunks (dtkv_history_t *self)
+{
+    s_share (self, false);
+    while (self->oldest) {
+        dtkv_history_chunk_t *chunk = self->oldest;
+        self->oldest = chunk->behind;
+        free (chunk);
+    }
+    self->newest = NULL;
+    self->chunk_bytes = 0;
+}
+
+void dtkv_history_rest (dtkv_history_t *self, bool rests, uint64_t floor)
+{
+    dt_assert (!self->recording);
+    s_free_chunks (self);
+    self->first = self->next;
+    self->floor = floor;
+    self->rests = rests;
+    s_share (self, rests);
+}
+
+void dtkv_history_deinit (dtkv_history_t *self)
+{
+    s_free_chunks (self);
+    free (self->events);
+    dt_buffer_deinit (&self->record);
+    *self = (dtkv_history_t){0};
+}
+
+static dtkv_history_chunk_t *s_chunk_with_room (dtkv_history_t *self, size_t bytes)
+{
+    dtkv_history_chunk_t *chunk = self->newest;
+    if (chunk && chunk->bytes - chunk->used >= bytes) {
+        return chunk;
+    }
+    size_t room = dtkv_history_bound (self) / CHUNKS_MIN / LINE_BYTES * LINE_BYTES;
+    room = room < CHUNK_BYTES_MAX ? room : CHUNK_BYTES_MAX;
+    room = room > bytes ? room : bytes;
+    chunk = dt_malloc_aligned (LINE_BYTES, sizeof *chunk + room);
+    *chunk = (dtkv_history_chunk_t){.bytes = room, .last = self->next};
+    if (self->newest) {
+        self->newest->behind = chunk;
+    } else {
+        self->oldest = chunk;
+    }
+    self->newest = chunk;
+    self->chunk_bytes += room;
+    return chunk;
+}
+
+static uint32_t s_add_image (dtkv_history_t *self, const dtkv_node_t *node)
+{
+    size_t from = self->record.bytes;
+    if (node) {
+        dtkv_reply_node (&self->record, node, PROTOCOL_FLAG_META);
+    }
+    return (uint32_t) (self->record.bytes - from);
+}
+
+void dtkv_history_begin (dtkv_history_t *self, const uint8_t *path, size_t path_bytes,
+                         const dtkv_node_t *before)
+{
+    dt_assert (!self->recording);
+    self->recording = true;
+    dt_buffer_clear (&self->record);
+    dt_buffer_reserve (&self->record, sizeof (dtkv_event_t));
+    self->record.bytes = sizeof (dtkv_event_t); // written by the end
+    dt_buffer_append (&self->record, path, path_bytes);
+    self->path_bytes = (uint32_t) path_bytes;
+    self->before_bytes = s_add_image (self, before);
+}
+
+static void s_grow (dtkv_history_t *self)
+{
+    uint64_t capacity = self->capacity ? self->capacity * 2 : EVENTS_START;
+    const dtkv_event_t **events = dt_malloc (capacity * sizeof *events);
+    for (uint64_t i = self->first; i < self->next; i++) {
+        events[i & (capacity - 1)] = dtkv_history_at (self, i);
+    }
+    free (self->events);
+    self->events = events;
+    self->capacity = capacity;
+}
+
+void dtkv_history_end (dtkv_history_t *self, uint64_t index, const dtkv_node_t *after)
+{
+    dt_assert (self->recording);
+    self->recording = false;
+    if (self->next - self->first == self->capacity) {
+        s_grow (self);
+    }
+    uint32_t after_bytes = s_add_image (self, after);
+    size_t bytes = (self->record.bytes + LINE_BYTES - 1) / LINE_BYTES * LINE_BYTES;
+    dt_buffer_reserve (&self->record, LINE_BYTES); // whole lines are copied
+    dtkv_history_chunk_t *chunk = s_chunk_with_room (self, bytes);
+    uint8_t *place = chunk->data + chunk->used;
+    dtkv_event_t event = {
+        .index = index,
+        .position = self->next,
+        .path = place + sizeof event,
+        .path_bytes = self->path_bytes,
+        .before_bytes = self->before_bytes,
+        .after_bytes = after_bytes,
+        .kind = after ? DTKV_EVENT_PUT : DTKV_EVENT_REMOVE,
+    };
+    memcpy (self->record.data, &event, sizeof event);
+    // Most of it is never read: it must not push the tree out of the cache.
+    dt_copy_past_cache (place, self->record.data, bytes);
+    self->events[self->next & (self->capacity - 1)] = (const dtkv_event_t *) place;
+    chunk->used += bytes;
+    chunk->last = ++self->next;
+}
+
+void dtkv_history_drop_last (dtkv_history_t *self, uint64_t events)
+{
+    dt_assert (events <= self->next - self->first);
+    dt_assert (!self->recording);
+    self->next -= events;
+    // Their bytes stay until the chunk goes; a chunk claims no events that are not there any more.
+    for (dtkv_history_chunk_t *chunk = self->oldest; chunk; chunk = chunk->behind) {
+        if (chunk->last > self->next) {
+            chunk->last = self->next;
+        }
+    }
+}
+
+uint64_t dtkv_history_bytes (const dtkv_history_t *self)
+{
+    // What is free in the newest chunk does not count: a small history would keep nothing.
+    size_t unused = self->newest ? self->newest->bytes - self->newest->used : 0;
+    return self->chunk_bytes - unused + (self->next - self->first) * sizeof *self->events;
+}
+
+static void s_drop_oldest_chunk (dtkv_history_t *self)
+{
+    dtkv_history_chunk_t *chunk = self->oldest;
+    if (chunk == self->newest) {
+        chunk->used = 0; // for what comes next
+        return;
+    }
+    self->oldest = chunk->behind;
+    self->chunk_bytes -= chunk->bytes;
+    free (chunk);
+}
+
+void dtkv_history_forget (dtkv_history_t *self, uint64_t index)
+{
+    self->forgotten = index > self->forgotten ? index : self->forgotten;
+}
+
+void dtkv_history_trim (dtkv_history_t *self)
+{
+    s_share (self, self->rests || dtkv_history_bytes (self) > DTKV_HISTORY_PART_MIN / 2);
+    uint64_t bound = dtkv_history_bound (self);
+    while (self->first < self->next && dtkv_history_bytes (self) > bound) {
+        if (self->oldest->last > self->first) {
+            self->floor = dtkv_history_at (self, self->oldest->last - 1)->index;
+            self->first = self->oldest->last;
+        }
+        // What the next chunk has of the same entry goes too.
+        while (self->first < self->next &&
+               dtkv_history_at (self, self->first)->index == self->floor) {
+            self->first++;
+        }
+        s_drop_oldest_chunk (self);
+    }
+}
+
+uint64_t dtkv_history_find (const dtkv_history_t *self, uint64_t index)
+{
+    uint64_t low = self->first;
+    uint64_t high = self->next;
+    while (low < high) {
+        uint64_t middle = low + (high - low) / 2;
+        if (dtkv_history_at (self, middle)->index > index) {
+            high = middle;
+        } else {
+            low = middle + 1;
+        }
+    }
+    return low;
+}
+
+void dtkv_history_check (const dtkv_history_t *self)
+{
+    size_t bytes = 0;
+    uint64_t last = 0;
+    dt_assert (!self->recording);
+    dt_assert (self->first <= self->next);
+    for (const dtkv_history_chunk_t *chunk = self->oldest; chunk; chunk = chunk->behind) {
+        dt_assert (chunk->used <= chunk->bytes);
+        dt_assert (chunk->last >= last);
+        dt_assert (chunk->last <= self->next);
+        last = chunk->last;
+        bytes += chunk->bytes;
+    }
+    dt_assert (bytes == self->chunk_bytes);
+    uint64_t index = self->floor;
+    for (uint64_t i = self->first; i < self->next; i++) {
+        const dtkv_event_t *event = dtkv_history_at (self, i);
+        dt_assert (event->index >= index);
+        dt_assert (event->index > self->floor);
+        dt_assert ((event->kind == DTKV_EVENT_PUT) == (event->after_bytes > 0));
+        dt_assert (event->kind == DTKV_EVENT_PUT || event->before_bytes > 0);
+        index = event->index;
+    }
+}
+
+// --- images --------------------------------------------------------------------------------------
+
+void dtkv_image_write (dt_buffer_t *out, const uint8_t *image, size_t bytes, bool with_value,
+                       bool with_meta)
+{
+    if (bytes == 0) {
+        msgpack_write_nil (out);
+        return;
+    }
+    if (with_value && with_meta) {
+        dt_buffer_append (out, image, bytes);
+        return;
+    }
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, image, bytes);
+    msgpack_cursor_array (&cursor);
+    msgpack_slice_t flags = msgpack_cursor_object (&cursor, 0);
+    msgpack_slice_t value = msgpack_cursor_object (&cursor, 0);
+    msgpack_slice_t meta = msgpack_cursor_object (&cursor, 1);
+    dt_assert (msgpack_cursor_finished (&cursor));
+    msgpack_write_array (out, with_meta ? 3 : 2);
+    dt_buffer_append (out, flags.data, flags.bytes);
+    if (with_value) {
+        dt_buffer_append (out, value.data, value.bytes);
+    } else {
+        msgpack_write_nil (out);
+    }
+    if (with_meta) {
+        dt_buffer_append (out, meta.data, meta.bytes);
+    }
+}
+
+uint64_t dtkv_image_modify_index (const uint8_t *image, size_t bytes)
+{
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, image, bytes);
+    msgpack_cursor_array (&cursor);
+    msgpack_cursor_skip (&cursor, 0);
+    msgpack_cursor_skip (&cursor, 0);
+    msgpack_cursor_array (&cursor);
+    msgpack_cursor_uint (&cursor);
+    return msgpack_cursor_uint (&cursor);
+}
+
+uint32_t dtkv_image_flags (const uint8_t *image, size_t bytes)
+{
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, image, bytes);
+    msgpack_cursor_array (&cursor);
+    return (uint32_t) msgpack_cursor_uint (&cursor);
+}

@@ -1,0 +1,16 @@
+#include "dtkv/core/tree/dtkv_range.h"
+
+uint64_t dtkv_range_find (const dtkv_range_t *self, const dtkv_order_t *children,
+                          dtkv_position_t *begin, dtkv_position_t *end)
+{
+    *end = (dtkv_position_t){.leaf = children->count};
+    if (!self->to_end) {
+        if (dtkv_bytes_compare (self->from.data, self->from.bytes, self->to.data, self->to.bytes) >=
+            0) {
+            return 0;
+        }
+        dtkv_order_find (children, self->to.data, self->to.bytes, end);
+    }
+    dtkv_order_find (children, self->from.data, self->from.bytes, begin);
+    return dtkv_order_between (children, *begin, *end);
+}

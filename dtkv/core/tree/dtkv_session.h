@@ -1,0 +1,146 @@
+// dtkv_session - sessions: each write of a client carried out exactly once (docs/PROTOCOL.md
+// section 5) [RAFT-32].
+//
+// A session's id is the index of the entry that opened it, or one that was wished for, which is
+// higher than any index. Its replies are kept from its acknowledged sequence number on. It expires
+// when cluster time reaches its deadline, whether or not it has been removed yet (dtkv_expire.h).
+
+#ifndef DTKV_SESSION_H
+#define DTKV_SESSION_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/dt_buffer.h"
+#include "dtkv/core/tree/dtkv_access.h"
+#include "dtkv/core/tree/dtkv_limits.h"
+#include "dtkv/core/tree/dtkv_session_owners.h"
+
+// Ids that are wished for begin here: no log has so many entries.
+#define DTKV_SESSION_CLIENT_CHOSEN (1ull << 63)
+
+typedef struct {
+    uint64_t seq;   // 0: the slot is free
+    uint64_t index; // entry that carried it out
+    uint32_t code;  // dtkv_result_t
+    uint32_t bytes; // of body; 0: nil
+    uint8_t *body;  // owned; NULL: nil
+    uint64_t digest;
+} dtkv_kept_reply_t;
+
+typedef struct dtkv_session dtkv_session_t;
+
+struct dtkv_session {
+    uint64_t id;             // `opened`, or what was wished for
+    uint64_t opened;         // index of the entry that did
+    uint64_t principal;      // whose it is; 0: of all who proved nothing (dtkv_access.h)
+    uint64_t ttl_ms;         // cluster time it lives without being used
+    uint64_t deadline_ms;    // cluster time at which it expires
+    uint64_t ack;            // lowest seq whose reply is kept, from 1
+    uint64_t changed_index;  // entry that last changed it
+    uint64_t digest;         // what it adds to the sessions' digest; owes: its place in `owing`
+    uint64_t replies_digest; // sum over the replies, a part of what it is worth
+    uint64_t bytes;          // of the kept replies, overhead counted
+    dtkv_kept_reply_t *ring; // owned; slot: seq modulo capacity
+    uint32_t ring_capacity;  // power of 2, or 0
+    uint32_t replies;        // kept
+    uint32_t heap_slot;      // where it stands in dtkv_sessions_t.heap
+    bool dead;               // closed or expired; kept for the snapshot only
+    bool owes;               // its digest, until somebody asks
+    dtkv_session_t *before;  // in the order in which they were opened
+    dtkv_session_t *behind;
+    dt_buffer_t *image; // owned: its record for the snapshot, from before it changed; or NULL
+};
+
+typedef struct {
+    const dtkv_limits_t *limits; // borrowed
+    dtkv_session_t **slots;      // owned: open addressing by id
+    uint32_t slots_capacity;     // power of 2
+    uint32_t count;              // sessions, the dead not counted
+    dtkv_session_t **heap;       // owned: binary heap by (deadline, id)
+    uint32_t heap_capacity;
+    uint32_t wished;       // of count: with an id that was wished for
+    dtkv_session_t *first; // opened first, the dead included
+    dtkv_session_t *last;
+    dtkv_session_owners_t owners;
+    uint64_t bytes;           // of all kept replies
+    uint64_t digest;          // sum over the sessions that do not owe theirs
+    dtkv_session_t **owing;   // owned: those who do; NULL: none ever did
+    uint32_t owing_count;     //
+    bool snapshot;            // a snapshot is under way
+    uint64_t snapshot_index;  // of it: later sessions are not in it
+    uint64_t snapshot_passed; // of it: when the last session written was opened
+    dtkv_session_t *cursor;   // of it: session to write next; NULL at the end
+} dtkv_sessions_t;
+
+void dtkv_sessions_init (dtkv_sessions_t *self, const dtkv_limits_t *limits);
+void dtkv_sessions_deinit (dtkv_sessions_t *self);
+
+// The session that expires first, or has; NULL if there is none.
+dtkv_session_t *dtkv_sessions_first (const dtkv_sessions_t *self);
+
+// The live session of that id; NULL if it does not exist or has expired by now.
+dtkv_session_t *dtkv_sessions_find (const dtkv_sessions_t *self, uint64_t id, uint64_t now_ms);
+
+// The same if whoever asks may use it; `who` NULL: everybody may. Of somebody else's session nothing
+// is told, not even that it lives.
+dtkv_session_t *dtkv_session_for (const dtkv_sessions_t *self, uint64_t id, uint64_t now_ms,
+                                  const dtkv_principal_t *who);
+
+static inline bool dtkv_session_is_client_chosen (const dtkv_session_t *self)
+{
+    return self->id != self->opened;
+}
+
+// The live or just expired session opened first behind an entry; NULL at the end. May take a walk.
+const dtkv_session_t *dtkv_sessions_behind (const dtkv_sessions_t *self, uint64_t opened);
+
+// The one opened next; NULL at the end.
+const dtkv_session_t *dtkv_sessions_next (const dtkv_session_t *session);
+
+// Open a session at an entry, with an id that no other one has. DTKV_TOO_MANY_SESSIONS or 0.
+int dtkv_sessions_open (dtkv_sessions_t *self, uint64_t id, uint64_t index, uint64_t ttl_ms,
+                        uint64_t now_ms);
+
+// Give a session that is new to a principal.
+void dtkv_sessions_give (dtkv_sessions_t *self, dtkv_session_t *session, uint64_t principal);
+
+// Close a session.
+void dtkv_sessions_close (dtkv_sessions_t *self, dtkv_session_t *session);
+
+// Move the deadline of a live session on to now + ttl.
+void dtkv_sessions_touch (dtkv_sessions_t *self, dtkv_session_t *session, uint64_t index,
+                          uint64_t now_ms);
+
+// Forget the replies below `ack`. A lower ack than before is nothing.
+void dtkv_sessions_ack (dtkv_sessions_t *self, dtkv_session_t *session, uint64_t index,
+                        uint64_t ack);
+
+// May this seq be carried out? 0: yes. Otherwise DTKV_SESSION_SEQ_STALE or
+// DTKV_SESSION_WINDOW_FULL. *kept is the first reply if it was carried out before, NULL if not.
+int dtkv_sessions_admit (const dtkv_sessions_t *self, const dtkv_session_t *session, uint64_t seq,
+                         const dtkv_kept_reply_t **kept);
+
+// Keep the reply of an admitted seq that was carried out now. A body that is nil takes no room.
+void dtkv_sessions_keep (dtkv_sessions_t *self, dtkv_session_t *session, uint64_t seq,
+                         uint64_t index, int code, const uint8_t *body, size_t bytes);
+
+// For snapshots. Begin: sessions as they are at `index`, in constant time. Next: append the next
+// session's record as it was then; false at the end. End: in any state.
+void dtkv_sessions_snapshot_begin (dtkv_sessions_t *self, uint64_t index);
+bool dtkv_sessions_snapshot_next (dtkv_sessions_t *self, dt_buffer_t *out);
+void dtkv_sessions_snapshot_end (dtkv_sessions_t *self);
+
+// For restores: add a session out of a snapshot, opened later than all before, without replies.
+dtkv_session_t *dtkv_sessions_add (dtkv_sessions_t *self, uint64_t id, uint64_t opened,
+                                   uint64_t ttl_ms, uint64_t deadline_ms, uint64_t ack);
+
+// The sum over all sessions; and the same, computed anew from every reply: for checks.
+uint64_t dtkv_sessions_digest (dtkv_sessions_t *self);
+uint64_t dtkv_sessions_digest_recompute (const dtkv_sessions_t *self);
+
+// Assert the whole invariant.
+void dtkv_sessions_check (const dtkv_sessions_t *self);
+
+#endif // DTKV_SESSION_H

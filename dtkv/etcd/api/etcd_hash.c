@@ -1,0 +1,131 @@
+// Three steps: the cluster says how far it is, the node lists the keys page by page once it is as far,
+// and its status says where its past ends. No more than a page is kept.
+
+#include "dtkv/etcd/api/etcd_hash.h"
+
+#include "base/dt_hash.h"
+#include "dtkv/client/dt_client_range.h"
+#include "dtkv/etcd/api/etcd_unary.h"
+#include "dtkv/etcd/rpc/etcd_error.h"
+#include "dtkv/etcd/store/etcd_rows.h"
+#include "dtkv/etcd/store/etcd_store.h"
+
+typedef struct {
+    etcd_unary_t unary;   // first
+    etcd_store_t *store;  // as the caller sees it
+    etcd_store_t *source; // of the pages
+    uint64_t revision;    // that is hashed
+    uint64_t present;     // how far the cluster was
+    uint64_t hash;        // of the pages so far
+} s_hash_t;
+
+// Is there nothing more to do? Then whoever still listens was told why, and it is freed.
+static bool s_is_over (s_hash_t *self, int code)
+{
+    if (self->unary.call && dt_code_is_success (code)) {
+        return false;
+    }
+    if (self->unary.call) {
+        etcd_error_end (self->unary.call, etcd_error_of (code));
+    }
+    free (self);
+    return true;
+}
+
+static void s_on_status (void *user, const dt_result_t *result)
+{
+    s_hash_t *self = user;
+    if (s_is_over (self, result->code)) {
+        return;
+    }
+    Etcdserverpb__HashKVResponse answer = ETCDSERVERPB__HASH_KVRESPONSE__INIT;
+    Etcdserverpb__ResponseHeader header;
+    etcd_store_header (self->store, &header, self->present);
+    answer.header = &header;
+    answer.hash = (uint32_t) (self->hash ^ self->hash >> 32);
+    answer.compact_revision = (int64_t) etcd_store_status_number (result, "history_from");
+    etcd_call_reply (self->unary.call, &answer.base);
+    free (self);
+}
+
+static uint64_t s_add (uint64_t hash, const Mvccpb__KeyValue *row)
+{
+    const int64_t numbers[] = {row->create_revision, row->mod_revision, row->version, row->lease};
+    for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) {
+        hash = dt_hash_mix (hash ^ (uint64_t) numbers[i]);
+    }
+    hash = dt_hash64 (row->key.data, row->key.len, hash);
+    return dt_hash64 (row->value.data, row->value.len, hash);
+}
+
+static void s_ask_page (s_hash_t *self, dt_bytes_t from);
+
+static void s_on_page (void *user, const dt_result_t *result)
+{
+    s_hash_t *self = user;
+    if (result->code == DT_DENIED && self->source != self->store) {
+        // The gateway's key may not read, a login may. That one asks whichever node it likes.
+        self->source = self->store;
+        self->hash = 1;
+        s_ask_page (self, dt_bytes (NULL, 0));
+        return;
+    }
+    if (s_is_over (self, result->code)) {
+        return;
+    }
+    etcd_rows_t rows;
+    dt_bytes_t next;
+    uint64_t count;
+    etcd_rows_init (&rows, NULL);
+    bool more = etcd_rows_take (&rows, result, &next, &count) && next.bytes > 0;
+    for (size_t i = 0; i < rows.count; i++) {
+        self->hash = s_add (self->hash, &rows.rows[i]);
+    }
+    etcd_rows_deinit (&rows);
+    if (more) {
+        s_ask_page (self, next);
+    } else {
+        ETCD_STORE_ASK (etcd_store_home (self->store), s_on_status, self, dt_client_status_async,
+                        NULL);
+    }
+}
+
+static void s_ask_page (s_hash_t *self, dt_bytes_t from)
+{
+    dt_range_t range = {.from = from, .to_end = true, .index = self->revision};
+    dt_call_options_t options = {
+        .flags = DT_ABSENT_OK | DT_META, .read_mode = DT_READ_STALE, .min_index = self->present};
+    ETCD_STORE_ASK (self->source, s_on_page, self, dt_client_range_list_async,
+                    etcd_store_root (self->store), &range, &options);
+}
+
+static void s_on_present (void *user, const dt_result_t *result)
+{
+    s_hash_t *self = user;
+    if (s_is_over (self, result->code == DT_NOT_FOUND ? DT_SUCCESS : result->code)) {
+        return;
+    }
+    if (self->revision > result->index) {
+        etcd_error_end (self->unary.call, ETCD_ERROR_FUTURE_REVISION);
+        free (self);
+        return;
+    }
+    self->present = result->index;
+    self->revision = self->revision ? self->revision : self->present;
+    s_ask_page (self, dt_bytes (NULL, 0));
+}
+
+void etcd_hash_kv (etcd_call_t *call, const ProtobufCMessage *message)
+{
+    int64_t revision = ((const Etcdserverpb__HashKVRequest *) message)->revision;
+    etcd_store_t *store = etcd_store_of (call);
+    if (!store) {
+        return;
+    }
+    s_hash_t *self = etcd_unary_new (call, sizeof *self);
+    self->store = store;
+    self->source = etcd_store_home (store);
+    self->revision = revision > 0 ? (uint64_t) revision : 0;
+    self->hash = 1;
+    ETCD_STORE_ASK (store, s_on_present, self, dt_client_get_async, etcd_store_root (store), NULL);
+}

@@ -1,0 +1,48 @@
+// The gateway serves as long as it answers. How its cluster is, /health says.
+
+#include "dtkv/etcd/api/etcd_methods.h"
+
+#include "dtkv/etcd/proto/healthpb.pb-c.h"
+
+// Only the gateway as a whole is known by name: by none.
+static void s_check (etcd_call_t *call, const ProtobufCMessage *message)
+{
+    const Grpc__Health__V1__HealthCheckRequest *request =
+        (const Grpc__Health__V1__HealthCheckRequest *) message;
+    if (*request->service) {
+        etcd_call_end (call, ETCD_NOT_FOUND, "unknown service");
+        return;
+    }
+    Grpc__Health__V1__HealthCheckResponse answer = GRPC__HEALTH__V1__HEALTH_CHECK_RESPONSE__INIT;
+    answer.status = GRPC__HEALTH__V1__HEALTH_CHECK_RESPONSE__SERVING_STATUS__SERVING;
+    etcd_call_reply (call, &answer.base);
+}
+
+// Says it once, and again if it changed: which it does only when the gateway ends, and the call with it.
+static void s_watch (etcd_call_t *call, const ProtobufCMessage *message)
+{
+    const Grpc__Health__V1__HealthCheckRequest *request =
+        (const Grpc__Health__V1__HealthCheckRequest *) message;
+    Grpc__Health__V1__HealthCheckResponse answer = GRPC__HEALTH__V1__HEALTH_CHECK_RESPONSE__INIT;
+    answer.status = *request->service
+                        ? GRPC__HEALTH__V1__HEALTH_CHECK_RESPONSE__SERVING_STATUS__SERVICE_UNKNOWN
+                        : GRPC__HEALTH__V1__HEALTH_CHECK_RESPONSE__SERVING_STATUS__SERVING;
+    etcd_call_answer (call, &answer.base);
+}
+
+const etcd_method_t etcd_health_methods[] = {
+    {
+        .path = "/grpc.health.v1.Health/Check",
+        .request = &grpc__health__v1__health_check_request__descriptor,
+        .answer = &grpc__health__v1__health_check_response__descriptor,
+        .on_message = s_check,
+    },
+    {
+        .path = "/grpc.health.v1.Health/Watch",
+        .request = &grpc__health__v1__health_check_request__descriptor,
+        .answer = &grpc__health__v1__health_check_response__descriptor,
+        .streams = true,
+        .on_message = s_watch,
+    },
+    {0},
+};

@@ -1,0 +1,248 @@
+// Maintenance: what the gateway's own node says of itself, and who leads.
+
+#include "dtkv/admin/admin_node.h"
+#include "dtkv/etcd/api/etcd_hash.h"
+#include "dtkv/etcd/api/etcd_methods.h"
+#include "dtkv/etcd/api/etcd_unary.h"
+#include "dtkv/etcd/rpc/etcd_error.h"
+#include "dtkv/etcd/rpc/etcd_version.h"
+#include "dtkv/etcd/store/etcd_store.h"
+#include "transport/protocol/msgpack_writer.h"
+
+enum { S_PAGE_BYTES = 4096 };
+
+typedef struct {
+    etcd_unary_t unary;
+    etcd_store_t *store;
+} s_ask_t;
+
+// Ask the node for its status on behalf of a call.
+static void s_ask (etcd_call_t *call, etcd_store_done_t *done)
+{
+    etcd_store_t *store = etcd_store_of (call);
+    if (store) {
+        s_ask_t *self = etcd_unary_new (call, sizeof *self);
+        self->store = store;
+        ETCD_STORE_ASK (etcd_store_home (store), done, self, dt_client_status_async, NULL);
+    }
+}
+
+// What it said, and who is to be told. NULL: nobody, or it was an error.
+static etcd_call_t *s_read (s_ask_t *self, const dt_result_t *result, admin_node_t *node)
+{
+    *node = (admin_node_t){0};
+    if (self->unary.call && !dt_code_is_success (result->code)) {
+        etcd_error_end (self->unary.call, etcd_error_of (result->code));
+        return NULL;
+    }
+    admin_node_read (node, result);
+    return self->unary.call;
+}
+
+// --- Status --------------------------------------------------------------------------------------
+
+static void s_on_status (void *user, const dt_result_t *result)
+{
+    s_ask_t *self = user;
+    admin_node_t node;
+    etcd_call_t *call = s_read (self, result, &node);
+    if (call) {
+        Etcdserverpb__StatusResponse answer = ETCDSERVERPB__STATUS_RESPONSE__INIT;
+        Etcdserverpb__ResponseHeader header;
+        char *errors[2];
+        etcd_store_header (self->store, &header, node.applied_index);
+        answer.header = &header;
+        answer.version = ETCD_VERSION;
+        // As etcd's file, with the past, in whole pages and never of none: people divide by it.
+        answer.dbsizeinuse = (int64_t) (etcd_store_status_number (result, "bytes") +
+                                        etcd_store_status_number (result, "history_bytes"));
+        answer.dbsize = (answer.dbsizeinuse / S_PAGE_BYTES + 1) * S_PAGE_BYTES;
+        answer.leader = node.leader;
+        answer.raftindex = node.commit_index;
+        answer.raftterm = node.term;
+        answer.raftappliedindex = node.applied_index;
+        answer.islearner = strcmp (node.role, "observer") == 0;
+        answer.errors = errors;
+        if (node.leader == 0) {
+            errors[answer.n_errors++] = "etcdserver: no leader";
+        }
+        if (strcmp (admin_node_health (&node), "ok") != 0) {
+            errors[answer.n_errors++] = (char *) admin_node_health (&node);
+        }
+        etcd_call_reply (call, &answer.base);
+    }
+    free (self);
+}
+
+static void s_status (etcd_call_t *call, const ProtobufCMessage *message)
+{
+    (void) message;
+    s_ask (call, s_on_status);
+}
+
+// --- Hash ----------------------------------------------------------------------------------------
+
+static uint32_t s_fold (uint64_t digest)
+{
+    return (uint32_t) (digest ^ digest >> 32);
+}
+
+static void s_on_hash (void *user, const dt_result_t *result)
+{
+    s_ask_t *self = user;
+    admin_node_t node;
+    etcd_call_t *call = s_read (self, result, &node);
+    if (call) {
+        Etcdserverpb__HashResponse answer = ETCDSERVERPB__HASH_RESPONSE__INIT;
+        Etcdserverpb__ResponseHeader header;
+        etcd_store_header (self->store, &header, node.applied_index);
+        answer.header = &header;
+        answer.hash = s_fold (node.digest);
+        etcd_call_reply (call, &answer.base);
+    }
+    free (self);
+}
+
+static void s_hash (etcd_call_t *call, const ProtobufCMessage *message)
+{
+    (void) message;
+    s_ask (call, s_on_hash);
+}
+
+// --- Alarm ---------------------------------------------------------------------------------------
+
+// Alarms are what is so at the moment: they come and go with it, and cannot be set or taken away.
+static void s_on_alarm (void *user, const dt_result_t *result)
+{
+    s_ask_t *self = user;
+    admin_node_t node;
+    etcd_call_t *call = s_read (self, result, &node);
+    if (call) {
+        Etcdserverpb__AlarmResponse answer = ETCDSERVERPB__ALARM_RESPONSE__INIT;
+        Etcdserverpb__ResponseHeader header;
+        Etcdserverpb__AlarmMember alarms[2] = {ETCDSERVERPB__ALARM_MEMBER__INIT,
+                                               ETCDSERVERPB__ALARM_MEMBER__INIT};
+        Etcdserverpb__AlarmMember *order[2];
+        const struct {
+            bool is;
+            Etcdserverpb__AlarmType type;
+        } known[] = {{node.disk_full, ETCDSERVERPB__ALARM_TYPE__NOSPACE},
+                     {node.astray, ETCDSERVERPB__ALARM_TYPE__CORRUPT}};
+        for (size_t i = 0; i < 2; i++) {
+            if (known[i].is) {
+                alarms[i].memberid = result->node_id;
+                alarms[i].alarm = known[i].type;
+                order[answer.n_alarms++] = &alarms[i];
+            }
+        }
+        etcd_store_header (self->store, &header, node.applied_index);
+        answer.header = &header;
+        answer.alarms = order;
+        etcd_call_reply (call, &answer.base);
+    }
+    free (self);
+}
+
+static void s_alarm (etcd_call_t *call, const ProtobufCMessage *message)
+{
+    const Etcdserverpb__AlarmRequest *request = (const Etcdserverpb__AlarmRequest *) message;
+    if (request->action == ETCDSERVERPB__ALARM_REQUEST__ALARM_ACTION__ACTIVATE) {
+        etcd_call_end (call, ETCD_UNIMPLEMENTED,
+                       "etcdserver: alarms are raised by what is wrong, not by requests");
+    } else {
+        s_ask (call, s_on_alarm);
+    }
+}
+
+// --- what there is nothing to do for ---------------------------------------------------------------
+
+static void s_defragment (etcd_call_t *call, const ProtobufCMessage *message)
+{
+    (void) message;
+    etcd_store_t *store = etcd_store_of (call);
+    if (store) {
+        Etcdserverpb__DefragmentResponse answer = ETCDSERVERPB__DEFRAGMENT_RESPONSE__INIT;
+        Etcdserverpb__ResponseHeader header;
+        etcd_store_header (store, &header, 0);
+        answer.header = &header;
+        etcd_call_reply (call, &answer.base);
+    }
+}
+
+static void s_snapshot (etcd_call_t *call, const ProtobufCMessage *message)
+{
+    (void) message;
+    etcd_call_end (
+        call, ETCD_UNIMPLEMENTED,
+        "etcdserver: snapshots are taken with `dtctl snapshot save`, and are no files of etcd");
+}
+
+// --- MoveLeader ----------------------------------------------------------------------------------
+
+static void s_on_moved (void *user, const dt_result_t *result)
+{
+    s_ask_t *self = user;
+    etcd_call_t *call = self->unary.call;
+    if (call && dt_code_is_success (result->code)) {
+        Etcdserverpb__MoveLeaderResponse answer = ETCDSERVERPB__MOVE_LEADER_RESPONSE__INIT;
+        Etcdserverpb__ResponseHeader header;
+        etcd_store_header (self->store, &header, 0);
+        answer.header = &header;
+        etcd_call_reply (call, &answer.base);
+    } else if (call) {
+        bool bad = result->code == DT_BAD_CHANGE || result->code == DT_NOT_CAUGHT_UP ||
+                   result->code == DT_CLIENT_REQ_ERROR || result->code == DT_MALFORMED;
+        etcd_error_end (call,
+                        bad ? ETCD_ERROR_BAD_LEADER_TRANSFEREE : etcd_error_of (result->code));
+    }
+    free (self);
+}
+
+static void s_move_leader (etcd_call_t *call, const ProtobufCMessage *message)
+{
+    uint64_t target = ((const Etcdserverpb__MoveLeaderRequest *) message)->targetid;
+    if (target == 0 || target > UINT32_MAX) {
+        etcd_error_end (call, ETCD_ERROR_BAD_LEADER_TRANSFEREE);
+        return;
+    }
+    etcd_store_t *store = etcd_store_of (call);
+    if (!store) {
+        return;
+    }
+    s_ask_t *self = etcd_unary_new (call, sizeof *self);
+    self->store = store;
+    dt_buffer_t body = {0};
+    msgpack_write_array (&body, 1);
+    msgpack_write_uint (&body, target);
+    ETCD_STORE_ASK (store, s_on_moved, self, dt_client_admin_async, DT_ADMIN_TRANSFER_LEADER,
+                    dt_bytes (body.data, body.bytes), NULL);
+    dt_buffer_deinit (&body);
+}
+
+#define S_METHOD(name, json, type, function)                                                       \
+    {                                                                                              \
+        .path = "/etcdserverpb.Maintenance/" name, .json_path = (json),                            \
+        .request = &etcdserverpb__##type##request__descriptor,                                     \
+        .answer = &etcdserverpb__##type##response__descriptor, .on_message = (function),           \
+        .on_gone = etcd_unary_gone,                                                                \
+    }
+
+const etcd_method_t etcd_maintenance_methods[] = {
+    S_METHOD ("Alarm", "/v3/maintenance/alarm", alarm_, s_alarm),
+    S_METHOD ("Status", "/v3/maintenance/status", status_, s_status),
+    S_METHOD ("Defragment", "/v3/maintenance/defragment", defragment_, s_defragment),
+    S_METHOD ("Hash", "/v3/maintenance/hash", hash_, s_hash),
+    // etcd gives both the same path in JSON, and answers Hash there.
+    S_METHOD ("HashKV", NULL, hash_kv, etcd_hash_kv),
+    {
+        .path = "/etcdserverpb.Maintenance/Snapshot",
+        .json_path = "/v3/maintenance/snapshot",
+        .request = &etcdserverpb__snapshot_request__descriptor,
+        .answer = &etcdserverpb__snapshot_response__descriptor,
+        .streams = true,
+        .on_message = s_snapshot,
+        .on_gone = etcd_unary_gone,
+    },
+    S_METHOD ("MoveLeader", "/v3/maintenance/transfer-leadership", move_leader_, s_move_leader),
+    {0},
+};

@@ -1,0 +1,19 @@
+// etcd_methods - the tables of all methods, each in the file of its name. A row with a NULL path ends
+// one. dtetcd.c serves those that it lists.
+
+#ifndef ETCD_METHODS_H
+#define ETCD_METHODS_H
+
+#include "dtkv/etcd/rpc/etcd_call.h"
+
+extern const etcd_method_t etcd_auth_methods[];
+extern const etcd_method_t etcd_cluster_methods[];
+extern const etcd_method_t etcd_election_methods[];
+extern const etcd_method_t etcd_health_methods[];
+extern const etcd_method_t etcd_kv_methods[];
+extern const etcd_method_t etcd_lease_methods[];
+extern const etcd_method_t etcd_lock_methods[];
+extern const etcd_method_t etcd_maintenance_methods[];
+extern const etcd_method_t etcd_watch_methods[];
+
+#endif // ETCD_METHODS_H

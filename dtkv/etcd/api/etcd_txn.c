@@ -1,0 +1,193 @@
+// Transactions, and puts that depend on what is there.
+
+#include "dtkv/etcd/api/etcd_kv.h"
+#include "dtkv/etcd/api/etcd_unary.h"
+#include "dtkv/etcd/store/etcd_txn_check.h"
+#include "dtkv/etcd/store/etcd_txn_plan.h"
+
+enum {
+    S_ATTEMPTS_MAX = 100, // while others change a value that is to be kept
+};
+
+typedef struct {
+    etcd_unary_t unary;
+    etcd_store_t *store;
+    Etcdserverpb__TxnRequest *request; // owned
+    bool is_put;                       // of one put, and answered as that
+    etcd_txn_plan_t plan;
+    const dt_result_t *result; // kept while ranges are completed
+    uint64_t revisions;        // of values that are kept, at the last attempt
+    uint32_t attempts;
+} s_txn_t;
+
+static void s_destroy (s_txn_t *self)
+{
+    etcd_txn_plan_deinit (&self->plan);
+    if (self->result) {
+        etcd_store_let_go (self->result);
+    }
+    etcdserverpb__txn_request__free_unpacked (self->request, NULL);
+    free (self);
+}
+
+static void s_fail (s_txn_t *self, etcd_error_t error)
+{
+    if (self->unary.call) {
+        etcd_error_end (self->unary.call, error);
+    }
+    s_destroy (self);
+}
+
+static void s_answer (s_txn_t *self)
+{
+    Etcdserverpb__ResponseHeader header;
+    Etcdserverpb__TxnResponse *answer = etcd_txn_plan_answer (&self->plan);
+    etcd_store_header (self->store, &header, self->result->index);
+    if (self->unary.call && self->is_put) {
+        Etcdserverpb__PutResponse *put = answer->responses[0]->response_put;
+        put->header = &header;
+        etcd_call_reply (self->unary.call, &put->base);
+    } else if (self->unary.call) {
+        answer->header = &header;
+        etcd_call_reply (self->unary.call, &answer->base);
+    }
+    s_destroy (self);
+}
+
+// --- after the transaction -------------------------------------------------------------------------
+
+static void s_complete (s_txn_t *self);
+
+static void s_on_completed (void *user, bool done, etcd_error_t error)
+{
+    s_txn_t *self = user;
+    if (done) {
+        s_complete (self);
+    } else { // of all errors only this one does not say that nothing was written
+        s_fail (self, self->plan.writes.count > 0 ? ETCD_ERROR_TIMEOUT : error);
+    }
+}
+
+static void s_complete (s_txn_t *self)
+{
+    etcd_txn_read_t *read = etcd_txn_plan_next (&self->plan, false);
+    if (read && self->unary.call) {
+        read->whole = true;
+        etcd_range_fetch (&read->range, s_on_completed, self);
+    } else {
+        s_answer (self);
+    }
+}
+
+static void s_begin (s_txn_t *self);
+
+// A key is missing, or has changed since its value was read: which one, that shows when it is read again.
+static bool s_may_have_changed (s_txn_t *self, int code)
+{
+    uint64_t revisions;
+    bool failed = code == DT_PARENT_NOT_DIR || code == DT_PARENT_DIR_NOT_EXISTS;
+    if (!failed || !self->unary.call || !etcd_txn_plan_keeps (&self->plan, &revisions) ||
+        (self->attempts > 0 && revisions == self->revisions)) {
+        return false;
+    }
+    self->revisions = revisions;
+    return self->attempts++ < S_ATTEMPTS_MAX;
+}
+
+static void s_on_done (void *user, const dt_result_t *result)
+{
+    s_txn_t *self = user;
+    if (!dt_code_is_success (result->code)) {
+        if (s_may_have_changed (self, result->code)) {
+            etcd_txn_plan_deinit (&self->plan);
+            s_begin (self);
+        } else {
+            s_fail (self, result->code == DT_INVALID ? ETCD_ERROR_TOO_DEEP
+                                                     : etcd_error_of (result->code));
+        }
+        return;
+    }
+    etcd_store_keep (result);
+    self->result = result;
+    if (etcd_txn_plan_take (&self->plan, result)) {
+        s_complete (self);
+    } else {
+        s_fail (self, ETCD_ERROR_INTERNAL);
+    }
+}
+
+// --- before it -------------------------------------------------------------------------------------
+
+static void s_prepare (s_txn_t *self);
+
+static void s_on_read (void *user, bool done, etcd_error_t error)
+{
+    s_txn_t *self = user;
+    if (done) {
+        s_prepare (self);
+    } else {
+        s_fail (self, error);
+    }
+}
+
+static void s_prepare (s_txn_t *self)
+{
+    etcd_txn_read_t *read = etcd_txn_plan_next (&self->plan, true);
+    if (read) {
+        read->whole = true;
+        etcd_range_fetch (&read->range, s_on_read, self);
+        return;
+    }
+    dt_txn_t *txn = etcd_txn_plan_build (&self->plan);
+    ETCD_STORE_ASK (self->store, s_on_done, self, dt_client_transaction_async, txn, NULL);
+    dt_txn_destroy (&txn);
+}
+
+static void s_begin (s_txn_t *self)
+{
+    etcd_txn_plan_init (&self->plan, self->store, self->request);
+    s_prepare (self);
+}
+
+// --- requests --------------------------------------------------------------------------------------
+
+static void s_start (etcd_call_t *call, const Etcdserverpb__TxnRequest *request, bool is_put)
+{
+    etcd_store_t *store = etcd_store_of (call);
+    if (!store) {
+        return;
+    }
+    s_txn_t *self = etcd_unary_new (call, sizeof *self);
+    self->store = store;
+    self->is_put = is_put;
+    // The message is gone when this returns, and the answer has the request's shape.
+    size_t bytes = etcdserverpb__txn_request__get_packed_size (request);
+    uint8_t *packed = dt_malloc (bytes);
+    etcdserverpb__txn_request__pack (request, packed);
+    self->request = etcdserverpb__txn_request__unpack (NULL, bytes, packed);
+    free (packed);
+    s_begin (self);
+}
+
+void etcd_txn (etcd_call_t *call, const ProtobufCMessage *message)
+{
+    const Etcdserverpb__TxnRequest *request = (const Etcdserverpb__TxnRequest *) message;
+    etcd_error_t error;
+    if (etcd_txn_check (request, &error)) {
+        s_start (call, request, false);
+    } else {
+        etcd_error_end (call, error);
+    }
+}
+
+void etcd_txn_put (etcd_call_t *call, const ProtobufCMessage *message)
+{
+    Etcdserverpb__RequestOp put = ETCDSERVERPB__REQUEST_OP__INIT;
+    Etcdserverpb__RequestOp *operations[] = {&put};
+    Etcdserverpb__TxnRequest request = ETCDSERVERPB__TXN_REQUEST__INIT;
+    put.request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_PUT;
+    put.request_put = (Etcdserverpb__PutRequest *) message;
+    request.success = operations;
+    request.n_success = 1;
+    s_start (call, &request, true);
+}

@@ -1,0 +1,488 @@
+// A stream's requests are answered in their order. First the store is asked how far it is, once for all that
+// have come by then: that is the revision a watch "from now on" begins behind, and what a progress answer
+// promises. What a watch waits for comes by etcd_feed.h, what its client is told by etcd_watch_state.h.
+//
+// A client that does not read is sent no more: a watch that has something to say then leaves its feed, and
+// reads on from where it was once there is room. So it costs the gateway no more than ETCD_CALL_WAITING_HIGH
+// and an answer; the rest waits in the nodes' history. What it asks for is charged to its call as long as it
+// is kept.
+
+#include "dtkv/etcd/api/etcd_methods.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/dt_assert.h"
+#include "base/dt_memory.h"
+#include "dtkv/client/dt_client_watch.h"
+#include "dtkv/etcd/api/etcd_feed.h"
+#include "dtkv/etcd/api/etcd_watch_state.h"
+#include "dtkv/etcd/rpc/etcd_error.h"
+#include "dtkv/etcd/store/etcd_store.h"
+
+enum {
+    S_FRAGMENT_BYTES = 2 * 1024 * 1024, // etcd's limit of a request, and what gRPC adds
+    S_NOTIFY_MS = 5000,                 // between answers that say how far a watch is
+    S_REQUEST_BYTES = 256,              // of memory for one, beside what is in it
+    S_RETRY_MS = 200,                   // the store did not say how far it is
+};
+
+typedef struct s_stream s_stream_t;
+
+// What a client asked for, until it is its turn.
+typedef struct s_request {
+    struct s_request *next;
+    Etcdserverpb__WatchRequest *message; // owned
+    size_t bytes;                        // that are charged for it
+} s_request_t;
+
+typedef struct s_progress {
+    struct s_progress *next;
+    int64_t revision; // to be told once every watch was sent all up to it
+} s_progress_t;
+
+// A watch of the stream, with where its changes come from.
+typedef struct s_reader {
+    etcd_reader_t reader; // first
+    s_stream_t *stream;
+    etcd_watch_t *watch;
+    dt_buffer_t key, range_end;
+    uint32_t filters;
+    struct s_reader *paused_next; // of the stream
+    bool paused;                  // its client has to read first
+} s_reader_t;
+
+struct s_stream {
+    etcd_call_t *call; // NULL: the client has gone
+    etcd_store_t *store;
+    etcd_watch_state_t state;
+    s_request_t *first, **end; // requests
+    size_t waiting, asked;     // how many these are, how many of them wait for the answer under way
+    s_progress_t *progress, **progress_end;
+    size_t behind; // watches that were not sent everything up to the first of these
+    s_reader_t *paused;
+    tcp_timer_t retry, notify;
+};
+
+// Count what is kept for the client, or with a sign of -1 what is not any more.
+static void s_charge (s_stream_t *self, int sign, size_t bytes)
+{
+    if (self->call) {
+        etcd_call_charge (self->call, sign * (ptrdiff_t) bytes);
+    }
+}
+
+// --- readers -------------------------------------------------------------------------------------
+
+// Was it not sent yet all that the first progress to be told promises?
+static bool s_is_behind (const s_stream_t *self, const etcd_watch_t *watch)
+{
+    return self->progress && watch->next <= self->progress->revision;
+}
+
+static void s_join (s_reader_t *self)
+{
+    etcd_feed_range_t range = {
+        .key = dt_bytes (self->key.data, self->key.bytes),
+        .range_end = dt_bytes (self->range_end.data, self->range_end.bytes),
+        .filters = self->filters,
+    };
+    etcd_feed_join (self->stream->store, &self->reader, &range, self->watch->next);
+    if (s_is_behind (self->stream, self->watch)) {
+        etcd_feed_ask (&self->reader);
+    }
+}
+
+static void s_pause (s_reader_t *self)
+{
+    etcd_feed_leave (&self->reader);
+    self->paused = true;
+    self->paused_next = self->stream->paused;
+    self->stream->paused = self;
+}
+
+// With its watch, and a feed that has its range once more.
+static size_t s_reader_bytes (const s_reader_t *self)
+{
+    return sizeof *self + sizeof *self->watch + 2 * (self->key.bytes + self->range_end.bytes);
+}
+
+static void s_free_reader (s_reader_t *self)
+{
+    s_charge (self->stream, -1, s_reader_bytes (self));
+    etcd_feed_leave (&self->reader);
+    if (self->paused) {
+        s_reader_t **at = &self->stream->paused;
+        while (*at != self) {
+            at = &(*at)->paused_next;
+        }
+        *at = self->paused_next;
+    }
+    dt_buffer_deinit (&self->key);
+    dt_buffer_deinit (&self->range_end);
+    free (self);
+}
+
+// --- progress on request -------------------------------------------------------------------------
+
+// Find out who has yet to be sent something before the first progress can be told.
+static void s_count_behind (s_stream_t *self)
+{
+    self->behind = 0;
+    for (size_t i = 0; self->progress && i < self->state.count; i++) {
+        etcd_watch_t *watch = self->state.items[i];
+        s_reader_t *reader = watch->user;
+        if (reader->reader.feed) {
+            etcd_watch_state_passed (watch, etcd_feed_position (&reader->reader));
+        }
+        if (s_is_behind (self, watch)) {
+            self->behind++;
+            if (reader->reader.feed) {
+                etcd_feed_ask (&reader->reader);
+            }
+        }
+    }
+}
+
+static void s_tell_progress (s_stream_t *self)
+{
+    while (self->progress && self->behind == 0) {
+        s_progress_t *progress = self->progress;
+        self->progress = progress->next;
+        self->progress_end = self->progress ? self->progress_end : &self->progress;
+        etcd_watch_state_progress (&self->state, progress->revision);
+        free (progress);
+        s_charge (self, -1, sizeof *progress);
+        s_count_behind (self);
+    }
+}
+
+// A watch that was behind may have caught up.
+static void s_moved_on (s_stream_t *self, bool was_behind, const etcd_watch_t *watch)
+{
+    if (was_behind && !s_is_behind (self, watch)) {
+        self->behind--;
+        s_tell_progress (self);
+    }
+}
+
+static void s_want_progress (s_stream_t *self, int64_t revision)
+{
+    s_progress_t *progress = dt_zalloc (1, sizeof *progress);
+    progress->revision = revision;
+    s_charge (self, 1, sizeof *progress);
+    bool first = !self->progress;
+    *self->progress_end = progress;
+    self->progress_end = &progress->next;
+    if (first) {
+        s_count_behind (self);
+        s_tell_progress (self);
+    }
+}
+
+// --- what happens --------------------------------------------------------------------------------
+
+static void s_on_changed (etcd_reader_t *reader, int64_t revision, Mvccpb__Event **events,
+                          size_t count)
+{
+    s_reader_t *self = (s_reader_t *) reader;
+    s_stream_t *stream = self->stream;
+    if (etcd_call_is_full (stream->call)) {
+        s_pause (self);
+        return;
+    }
+    bool behind = s_is_behind (stream, self->watch);
+    etcd_watch_state_events (&stream->state, self->watch, revision, events, count);
+    s_moved_on (stream, behind, self->watch);
+}
+
+static void s_on_passed (etcd_reader_t *reader, int64_t revision)
+{
+    s_reader_t *self = (s_reader_t *) reader;
+    bool behind = s_is_behind (self->stream, self->watch);
+    etcd_watch_state_passed (self->watch, revision);
+    if (s_is_behind (self->stream, self->watch)) {
+        etcd_feed_ask (reader);
+    }
+    s_moved_on (self->stream, behind, self->watch);
+}
+
+static void s_cancel (s_reader_t *self, int64_t compacted, const char *reason)
+{
+    s_stream_t *stream = self->stream;
+    etcd_watch_t *watch = self->watch;
+    bool behind = s_is_behind (stream, watch);
+    s_free_reader (self);
+    etcd_watch_state_cancel (&stream->state, watch, 0, compacted, reason);
+    if (behind) {
+        stream->behind--;
+        s_tell_progress (stream);
+    }
+}
+
+static void s_on_lost (etcd_reader_t *reader, int64_t compacted, int code)
+{
+    s_cancel ((s_reader_t *) reader, compacted,
+              compacted ? NULL : etcd_error_text (etcd_error_of (code)));
+}
+
+static const etcd_reader_calls_t s_calls = {s_on_changed, s_on_passed, s_on_lost};
+
+static void s_on_notify (void *argument)
+{
+    s_stream_t *self = argument;
+    for (size_t i = 0; i < self->state.count; i++) {
+        etcd_watch_t *watch = self->state.items[i];
+        s_reader_t *reader = watch->user;
+        if (watch->notify && reader->reader.feed && !etcd_call_is_full (self->call)) {
+            etcd_watch_state_notify (&self->state, watch, etcd_feed_position (&reader->reader));
+        }
+    }
+    tcp_timer_start (etcd_call_loop (self->call), &self->notify, S_NOTIFY_MS, s_on_notify, self);
+}
+
+// --- what is asked for ---------------------------------------------------------------------------
+
+static uint32_t s_filters (const Etcdserverpb__WatchCreateRequest *request)
+{
+    uint32_t filters = request->prev_kv ? DT_WATCH_PREVIOUS : 0;
+    for (size_t i = 0; i < request->n_filters; i++) {
+        switch (request->filters[i]) {
+        case ETCDSERVERPB__WATCH_CREATE_REQUEST__FILTER_TYPE__NOPUT:
+            filters |= DT_WATCH_NO_PUTS;
+            break;
+        case ETCDSERVERPB__WATCH_CREATE_REQUEST__FILTER_TYPE__NODELETE:
+            filters |= DT_WATCH_NO_REMOVES;
+            break;
+        default:
+            break;
+        }
+    }
+    return filters;
+}
+
+static void s_create (s_stream_t *self, int64_t revision, Etcdserverpb__WatchCreateRequest *request)
+{
+    etcd_watch_t *watch = etcd_watch_state_create (&self->state, revision, request);
+    if (!watch) {
+        return;
+    }
+    s_reader_t *reader = dt_zalloc (1, sizeof *reader);
+    reader->reader.calls = &s_calls;
+    reader->stream = self;
+    reader->watch = watch;
+    reader->filters = s_filters (request);
+    // No key stands for the first one there can be.
+    dt_buffer_append (&reader->key, request->key.len ? (const char *) request->key.data : "",
+                      request->key.len ? request->key.len : 1);
+    dt_buffer_append (&reader->range_end, request->range_end.data, request->range_end.len);
+    watch->user = reader;
+    s_charge (self, 1, s_reader_bytes (reader));
+    if (s_is_behind (self, watch)) {
+        self->behind++;
+    }
+    s_join (reader);
+    if (watch->notify && !tcp_timer_runs (&self->notify)) {
+        tcp_timer_start (etcd_call_loop (self->call), &self->notify, S_NOTIFY_MS, s_on_notify,
+                          self);
+    }
+}
+
+static void s_carry_out (s_stream_t *self, int64_t revision,
+                         const Etcdserverpb__WatchRequest *request)
+{
+    etcd_watch_t *watch;
+    switch (request->request_union_case) {
+    case ETCDSERVERPB__WATCH_REQUEST__REQUEST_UNION_CREATE_REQUEST:
+        s_create (self, revision, request->create_request);
+        break;
+    case ETCDSERVERPB__WATCH_REQUEST__REQUEST_UNION_CANCEL_REQUEST:
+        watch = etcd_watch_state_find (&self->state, request->cancel_request->watch_id);
+        if (watch) {
+            s_cancel (watch->user, 0, NULL);
+        }
+        break;
+    case ETCDSERVERPB__WATCH_REQUEST__REQUEST_UNION_PROGRESS_REQUEST:
+        s_want_progress (self, revision);
+        break;
+    default:
+        break; // etcd takes no notice either
+    }
+}
+
+static void s_free_request (s_stream_t *self)
+{
+    s_request_t *request = self->first;
+    self->first = request->next;
+    self->end = self->first ? self->end : &self->first;
+    self->waiting--;
+    s_charge (self, -1, request->bytes);
+    etcdserverpb__watch_request__free_unpacked (request->message, NULL);
+    free (request);
+}
+
+static void s_free_stream (s_stream_t *self)
+{
+    while (self->first) {
+        s_free_request (self);
+    }
+    free (self);
+}
+
+static int64_t s_last_revision (const s_stream_t *self)
+{
+    Etcdserverpb__ResponseHeader header;
+    etcd_store_header (self->store, &header, 0);
+    return header.revision;
+}
+
+static void s_ask (void *argument);
+
+static void s_on_revision (void *user, const dt_result_t *result)
+{
+    s_stream_t *self = user;
+    size_t asked = self->asked;
+    self->asked = 0;
+    if (!self->call) {
+        s_free_stream (self);
+        return;
+    }
+    int64_t revision = (int64_t) result->index;
+    if (result->code == DT_DENIED) {
+        revision = s_last_revision (self); // each watch will hear whether it may be
+    }
+    if (revision == 0) {
+        tcp_timer_start (etcd_call_loop (self->call), &self->retry, S_RETRY_MS, s_ask, self);
+        return;
+    }
+    for (; asked; asked--) {
+        s_carry_out (self, revision, self->first->message);
+        s_free_request (self);
+    }
+    if (self->waiting) {
+        s_ask (self);
+    }
+}
+
+// Ask how far the store is. Whatever is said about the directory, it has an index.
+static void s_ask (void *argument)
+{
+    s_stream_t *self = argument;
+    self->asked = self->waiting;
+    ETCD_STORE_ASK (self->store, s_on_revision, self, dt_client_get_async,
+                    etcd_store_root (self->store), NULL);
+}
+
+// --- the method ----------------------------------------------------------------------------------
+
+static void s_on_answer (void *context, int64_t revision, Etcdserverpb__WatchResponse *answer)
+{
+    const s_stream_t *self = context;
+    Etcdserverpb__ResponseHeader header;
+    etcd_store_header (self->store, &header, (uint64_t) revision);
+    answer->header = &header;
+    etcd_call_answer (self->call, &answer->base);
+}
+
+static s_stream_t *s_open (etcd_call_t *call)
+{
+    etcd_store_t *store = etcd_store_of (call);
+    if (!store) {
+        return NULL;
+    }
+    s_stream_t *self = dt_zalloc (1, sizeof *self);
+    self->call = call;
+    self->store = store;
+    self->end = &self->first;
+    self->progress_end = &self->progress;
+    etcd_watch_state_init (&self->state, S_FRAGMENT_BYTES, s_on_answer, self);
+    etcd_call_set_context (call, self);
+    return self;
+}
+
+static Etcdserverpb__WatchRequest *s_copy (const ProtobufCMessage *message)
+{
+    size_t bytes = protobuf_c_message_get_packed_size (message);
+    uint8_t *packed = dt_malloc (bytes);
+    protobuf_c_message_pack (message, packed);
+    Etcdserverpb__WatchRequest *copy = etcdserverpb__watch_request__unpack (NULL, bytes, packed);
+    free (packed);
+    dt_assert (copy);
+    return copy;
+}
+
+static void s_on_message (etcd_call_t *call, const ProtobufCMessage *message)
+{
+    s_stream_t *self = etcd_call_context (call);
+    self = self ? self : s_open (call);
+    if (!self) {
+        return;
+    }
+    s_request_t *request = dt_zalloc (1, sizeof *request);
+    request->message = s_copy (message);
+    request->bytes = S_REQUEST_BYTES + protobuf_c_message_get_packed_size (message);
+    s_charge (self, 1, request->bytes);
+    *self->end = request;
+    self->end = &request->next;
+    self->waiting++;
+    if (!self->asked && !tcp_timer_runs (&self->retry)) {
+        s_ask (self);
+    }
+}
+
+// A client that has nothing more to ask for still listens.
+static void s_on_end (etcd_call_t *call)
+{
+    (void) call;
+}
+
+static void s_on_gone (etcd_call_t *call)
+{
+    s_stream_t *self = etcd_call_context (call);
+    if (!self) {
+        return;
+    }
+    self->call = NULL;
+    tcp_timer_stop (&self->retry);
+    tcp_timer_stop (&self->notify);
+    for (size_t i = 0; i < self->state.count; i++) {
+        s_reader_t *reader = self->state.items[i]->user;
+        reader->paused = false; // the list of these is not needed any more
+        s_free_reader (reader);
+    }
+    etcd_watch_state_deinit (&self->state);
+    while (self->progress) {
+        s_progress_t *progress = self->progress;
+        self->progress = progress->next;
+        free (progress);
+    }
+    if (!self->asked) {
+        s_free_stream (self);
+    }
+}
+
+static void s_on_room (etcd_call_t *call)
+{
+    s_stream_t *self = etcd_call_context (call);
+    while (self->paused) {
+        s_reader_t *reader = self->paused;
+        self->paused = reader->paused_next;
+        reader->paused = false;
+        s_join (reader);
+    }
+}
+
+const etcd_method_t etcd_watch_methods[] = {
+    {
+        .path = "/etcdserverpb.Watch/Watch",
+        .json_path = "/v3/watch",
+        .request = &etcdserverpb__watch_request__descriptor,
+        .answer = &etcdserverpb__watch_response__descriptor,
+        .streams = true,
+        .on_message = s_on_message,
+        .on_end = s_on_end,
+        .on_gone = s_on_gone,
+        .on_room = s_on_room,
+    },
+    {0},
+};

@@ -1,0 +1,220 @@
+#include "dtkv/etcd/api/etcd_watch_state.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/dt_assert.h"
+#include "base/dt_memory.h"
+#include "dtkv/etcd/store/etcd_key.h"
+
+void etcd_watch_state_init (etcd_watch_state_t *self, size_t bytes_max,
+                            etcd_watch_answer_fn *answer, void *context)
+{
+    *self = (etcd_watch_state_t){.answer = answer, .context = context, .bytes_max = bytes_max};
+}
+
+void etcd_watch_state_deinit (etcd_watch_state_t *self)
+{
+    for (size_t i = 0; i < self->count; i++) {
+        free (self->items[i]);
+    }
+    free (self->items);
+    *self = (etcd_watch_state_t){0};
+}
+
+// --- the table -----------------------------------------------------------------------------------
+
+// Where the watch of this id stands, or would stand.
+static size_t s_place (const etcd_watch_state_t *self, int64_t id)
+{
+    size_t low = 0;
+    size_t high = self->count;
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+        if (self->items[middle]->id < id) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
+etcd_watch_t *etcd_watch_state_find (const etcd_watch_state_t *self, int64_t id)
+{
+    size_t place = s_place (self, id);
+    return place < self->count && self->items[place]->id == id ? self->items[place] : NULL;
+}
+
+static void s_insert (etcd_watch_state_t *self, etcd_watch_t *watch)
+{
+    if (self->count == self->capacity) {
+        self->capacity = self->capacity ? 2 * self->capacity : 4;
+        self->items = dt_realloc (self->items, self->capacity * sizeof *self->items);
+    }
+    size_t place = s_place (self, watch->id);
+    memmove (self->items + place + 1, self->items + place,
+             (self->count - place) * sizeof *self->items);
+    self->items[place] = watch;
+    self->count++;
+}
+
+static void s_remove (etcd_watch_state_t *self, etcd_watch_t *watch)
+{
+    size_t place = s_place (self, watch->id);
+    dt_assert (place < self->count && self->items[place] == watch);
+    self->count--;
+    memmove (self->items + place, self->items + place + 1,
+             (self->count - place) * sizeof *self->items);
+    free (watch);
+}
+
+// --- making --------------------------------------------------------------------------------------
+
+static bool s_is_empty (const Etcdserverpb__WatchCreateRequest *request)
+{
+    const ProtobufCBinaryData *from = &request->key;
+    const ProtobufCBinaryData *to = &request->range_end;
+    if (etcd_key_span (to->data, to->len) != ETCD_KEY_BOUNDS) {
+        return false;
+    }
+    size_t shorter = from->len < to->len ? from->len : to->len;
+    int order = shorter ? memcmp (from->data, to->data, shorter) : 0;
+    return order > 0 || (order == 0 && from->len >= to->len);
+}
+
+// The texts are those of etcd, which clients may compare.
+static const char *s_refusal (const etcd_watch_state_t *self,
+                              const Etcdserverpb__WatchCreateRequest *request)
+{
+    if (s_is_empty (request)) {
+        return "mvcc: watcher range is empty";
+    }
+    return request->watch_id && etcd_watch_state_find (self, request->watch_id)
+               ? "mvcc: duplicate watch ID provided on the WatchStream"
+               : NULL;
+}
+
+static int64_t s_choose_id (etcd_watch_state_t *self, int64_t wish)
+{
+    if (wish && wish != ETCD_WATCH_NONE) {
+        return wish;
+    }
+    while (etcd_watch_state_find (self, self->next_id)) {
+        self->next_id++;
+    }
+    return self->next_id++;
+}
+
+etcd_watch_t *etcd_watch_state_create (etcd_watch_state_t *self, int64_t revision,
+                                       const Etcdserverpb__WatchCreateRequest *request)
+{
+    Etcdserverpb__WatchResponse answer = ETCDSERVERPB__WATCH_RESPONSE__INIT;
+    const char *refusal = s_refusal (self, request);
+    answer.created = true;
+    if (refusal) {
+        answer.watch_id = ETCD_WATCH_NONE;
+        answer.canceled = true;
+        answer.cancel_reason = (char *) refusal;
+        self->answer (self->context, revision, &answer);
+        return NULL;
+    }
+    etcd_watch_t *watch = dt_zalloc (1, sizeof *watch);
+    watch->id = s_choose_id (self, request->watch_id);
+    watch->next = request->start_revision > 0 ? request->start_revision : revision + 1;
+    watch->awaited = watch->next > revision + 1 ? watch->next : 0;
+    watch->fragment = request->fragment;
+    watch->notify = request->progress_notify;
+    s_insert (self, watch);
+    answer.watch_id = watch->id;
+    self->answer (self->context, revision, &answer);
+    return watch;
+}
+
+// --- events --------------------------------------------------------------------------------------
+
+// What an event takes in an answer: itself, its tag, and a length of at most 5 bytes.
+static size_t s_weight (const Mvccpb__Event *event)
+{
+    return protobuf_c_message_get_packed_size (&event->base) + 6;
+}
+
+// How many of the events go into one answer: one at least.
+static size_t s_portion (const etcd_watch_state_t *self, Mvccpb__Event **events, size_t count)
+{
+    size_t bytes = s_weight (events[0]);
+    size_t portion = 1;
+    while (portion < count && (bytes += s_weight (events[portion])) <= self->bytes_max) {
+        portion++;
+    }
+    return portion;
+}
+
+void etcd_watch_state_events (etcd_watch_state_t *self, etcd_watch_t *watch, int64_t revision,
+                              Mvccpb__Event **events, size_t count)
+{
+    if (revision < watch->next) {
+        return;
+    }
+    watch->next = revision + 1;
+    watch->quiet = false;
+    while (count) {
+        Etcdserverpb__WatchResponse answer = ETCDSERVERPB__WATCH_RESPONSE__INIT;
+        size_t portion = watch->fragment ? s_portion (self, events, count) : count;
+        answer.watch_id = watch->id;
+        answer.events = events;
+        answer.n_events = portion;
+        events += portion;
+        count -= portion;
+        answer.fragment = count > 0; // more of this revision follows
+        self->answer (self->context, revision, &answer);
+    }
+}
+
+// --- progress ------------------------------------------------------------------------------------
+
+void etcd_watch_state_passed (etcd_watch_t *watch, int64_t revision)
+{
+    watch->next = revision >= watch->next ? revision + 1 : watch->next;
+}
+
+void etcd_watch_state_notify (etcd_watch_state_t *self, etcd_watch_t *watch, int64_t revision)
+{
+    bool quiet = watch->quiet;
+    watch->quiet = true;
+    // Until the store is where a watch begins, its feed stands at a revision that is still to come.
+    if (watch->notify && quiet && revision >= watch->awaited) {
+        Etcdserverpb__WatchResponse answer = ETCDSERVERPB__WATCH_RESPONSE__INIT;
+        answer.watch_id = watch->id;
+        self->answer (self->context, revision, &answer);
+    }
+}
+
+void etcd_watch_state_progress (etcd_watch_state_t *self, int64_t revision)
+{
+    Etcdserverpb__WatchResponse answer = ETCDSERVERPB__WATCH_RESPONSE__INIT;
+    answer.watch_id = ETCD_WATCH_NONE;
+    self->answer (self->context, revision, &answer);
+}
+
+// --- the end -------------------------------------------------------------------------------------
+
+void etcd_watch_state_cancel (etcd_watch_state_t *self, etcd_watch_t *watch, int64_t revision,
+                              int64_t compacted, const char *reason)
+{
+    Etcdserverpb__WatchResponse answer = ETCDSERVERPB__WATCH_RESPONSE__INIT;
+    answer.watch_id = watch->id;
+    answer.canceled = true;
+    answer.compact_revision = compacted;
+    answer.cancel_reason = reason ? (char *) reason : answer.cancel_reason;
+    s_remove (self, watch);
+    self->answer (self->context, revision, &answer);
+}
+
+void etcd_watch_state_check (const etcd_watch_state_t *self)
+{
+    for (size_t i = 0; i < self->count; i++) {
+        dt_assert (i == 0 || self->items[i - 1]->id < self->items[i]->id);
+        dt_assert (self->items[i]->next > 0);
+    }
+}

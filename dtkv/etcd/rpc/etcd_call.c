@@ -1,0 +1,378 @@
+#include "dtkv/etcd/rpc/etcd_call_internal.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/dt_assert.h"
+#include "base/dt_memory.h"
+#include "dtkv/etcd/rpc/etcd_error.h"
+#include "dtkv/etcd/rpc/etcd_shape.h"
+
+enum {
+    KEPT_BYTES = 16 * 1024, // of a buffer, for the next call in its place
+    SMALL_BYTES = 4096,     // an answer that is sent however much its connection holds
+};
+
+// --- what is held --------------------------------------------------------------------------------
+
+static void s_account (etcd_call_t *self)
+{
+    size_t held = self->in.bytes + self->out.bytes - self->taken + self->charged;
+    self->link->held_bytes += held - self->held;
+    self->link->service->held_bytes += held - self->held;
+    self->held = held;
+}
+
+static bool s_is_full (const etcd_link_t *link)
+{
+    return link->held_bytes > ETCD_LINK_BYTES_MAX ||
+           link->service->held_bytes > ETCD_GATEWAY_BYTES_MAX;
+}
+
+static void s_refuse_full (etcd_call_t *self)
+{
+    etcd_call_refuse (self, ETCD_RESOURCE_EXHAUSTED, "%s",
+                      etcd_error_text (ETCD_ERROR_TOO_MANY_REQUESTS));
+}
+
+bool etcd_call_keep (etcd_call_t *self, const void *data, size_t bytes)
+{
+    if (s_is_full (self->link)) {
+        s_refuse_full (self);
+        return false;
+    }
+    dt_buffer_append (&self->in, data, bytes);
+    s_account (self);
+    return true;
+}
+
+void etcd_call_drop (etcd_call_t *self, size_t bytes)
+{
+    dt_assert (bytes <= self->in.bytes);
+    self->in.bytes -= bytes;
+    if (self->in.bytes > 0) {
+        memmove (self->in.data, self->in.data + bytes, self->in.bytes);
+    }
+    s_account (self);
+}
+
+void etcd_call_charge (etcd_call_t *self, ptrdiff_t bytes)
+{
+    dt_assert (bytes >= 0 || (size_t) -bytes <= self->charged);
+    self->charged += (size_t) bytes;
+    s_account (self);
+}
+
+// Is more waiting for the client than so much, or than there is room for?
+static bool s_is_above (const etcd_call_t *self, size_t bytes)
+{
+    return etcd_call_waiting (self) > (s_is_full (self->link) ? 0 : bytes);
+}
+
+bool etcd_call_is_full (const etcd_call_t *self)
+{
+    return self->full;
+}
+
+void etcd_call_take (etcd_call_t *self, size_t bytes)
+{
+    dt_assert (bytes <= self->out.bytes - self->taken);
+    self->taken += bytes;
+    if (self->taken == self->out.bytes) {
+        self->taken = 0;
+        dt_buffer_clear (&self->out);
+    }
+    s_account (self);
+    if (self->full && !s_is_above (self, ETCD_CALL_WAITING_LOW)) {
+        self->full = false;
+        if (self->known && self->route->method->on_room) {
+            self->route->method->on_room (self);
+        }
+    }
+}
+
+// --- life ----------------------------------------------------------------------------------------
+
+void etcd_call_init (etcd_call_t *self, etcd_link_t *link, const etcd_carrier_t *carrier)
+{
+    self->link = link;
+    self->carrier = carrier;
+    link->calls++;
+}
+
+static void s_need_no_leader (etcd_call_t *self)
+{
+    if (self->at) {
+        *self->at = self->next;
+        if (self->next) {
+            self->next->at = self->at;
+        }
+        self->at = NULL;
+    }
+}
+
+static void s_forget (etcd_call_t *self, etcd_code_t code)
+{
+    if (self->known) {
+        self->known = false;
+        self->link->known--;
+        self->route->tally->ended[code]++;
+        tcp_timer_stop (&self->limit);
+    }
+}
+
+// A method that has the call hears that it is gone.
+static void s_tell_gone (etcd_call_t *self, etcd_code_t code)
+{
+    if (self->known) {
+        s_forget (self, code);
+        if (self->route->method->on_gone) {
+            self->route->method->on_gone (self);
+        }
+    }
+}
+
+static void s_keep_buffer (dt_buffer_t *buffer)
+{
+    dt_buffer_clear (buffer);
+    if (buffer->capacity > KEPT_BYTES) {
+        dt_buffer_deinit (buffer);
+    }
+}
+
+void etcd_call_deinit (etcd_call_t *self)
+{
+    s_tell_gone (self, ETCD_CANCELLED);
+    tcp_timer_stop (&self->limit);
+    s_need_no_leader (self);
+    s_keep_buffer (&self->in);
+    s_keep_buffer (&self->out);
+    self->taken = 0;
+    self->charged = 0;
+    s_account (self);
+    self->link->calls--;
+    free (self->token);
+    free (self->text);
+    *self = (etcd_call_t){.in = self->in, .out = self->out};
+}
+
+void etcd_call_free (etcd_call_t *self)
+{
+    dt_buffer_deinit (&self->in);
+    dt_buffer_deinit (&self->out);
+}
+
+// --- what the client says ------------------------------------------------------------------------
+
+bool etcd_call_admit (etcd_call_t *self, const etcd_route_t *route)
+{
+    self->route = route;
+    if (self->link->service->stops) {
+        etcd_call_refuse (self, ETCD_UNAVAILABLE, "%s", etcd_error_text (ETCD_ERROR_STOPPED));
+        return false;
+    }
+    if (self->link->calls > ETCD_LINK_CALLS_MAX || s_is_full (self->link)) {
+        s_refuse_full (self);
+        return false;
+    }
+    return true;
+}
+
+static void s_on_limit (void *call)
+{
+    etcd_call_refuse (call, ETCD_DEADLINE_EXCEEDED, "context deadline exceeded");
+}
+
+void etcd_call_set_limit (etcd_call_t *self, int64_t limit_ms)
+{
+    tcp_timer_start (self->link->service->loop, &self->limit, limit_ms, s_on_limit, self);
+}
+
+static void s_refuse_unled (etcd_call_t *self)
+{
+    s_need_no_leader (self);
+    etcd_call_refuse (self, ETCD_UNAVAILABLE, "%s", etcd_error_text (ETCD_ERROR_NO_LEADER));
+}
+
+void etcd_call_need_leader (etcd_call_t *self)
+{
+    etcd_service_t *service = self->link->service;
+    if (service->leaderless) {
+        s_refuse_unled (self);
+    } else if (self->route->method->streams) {
+        self->next = service->need_leader;
+        self->at = &service->need_leader;
+        if (self->next) {
+            self->next->at = &self->next;
+        }
+        service->need_leader = self;
+    }
+}
+
+void etcd_service_set_led (etcd_service_t *self, bool led)
+{
+    self->leaderless = !led;
+    while (!led && self->need_leader) {
+        s_refuse_unled (self->need_leader);
+    }
+}
+
+static void s_make_known (etcd_call_t *self)
+{
+    if (!self->known) {
+        self->known = true;
+        self->link->known++;
+        self->route->tally->begun++;
+    }
+}
+
+void etcd_call_hear_message (etcd_call_t *self, const ProtobufCMessage *message)
+{
+    if (self->ended) {
+        return;
+    }
+    if (self->heard && !self->route->method->on_end) {
+        etcd_call_refuse (self, ETCD_INTERNAL, "a second message of a call that has one");
+        return;
+    }
+    // Who goes on asking takes no answers, or asks faster than the cluster answers.
+    if (self->heard && (self->full || self->charged > 0) && s_is_full (self->link)) {
+        s_refuse_full (self);
+        return;
+    }
+    self->heard = true;
+    s_make_known (self);
+    self->route->method->on_message (self, message);
+}
+
+void etcd_call_hear (etcd_call_t *self, const void *data, size_t bytes)
+{
+    if (self->ended) {
+        return;
+    }
+    if (bytes > ETCD_REQUEST_BYTES_MAX) {
+        etcd_call_refuse (self, ETCD_INVALID_ARGUMENT, "%s",
+                          etcd_error_text (ETCD_ERROR_REQUEST_TOO_LARGE));
+        return;
+    }
+    const ProtobufCMessageDescriptor *type = self->route->method->request;
+    etcd_arena_t *arena = &self->link->service->arena;
+    ProtobufCMessage *message = NULL;
+    if (!self->route->nests || etcd_shape_is_good (type, data, bytes)) {
+        message = protobuf_c_message_unpack (type, &arena->allocator, bytes, data);
+    }
+    if (message) {
+        etcd_call_hear_message (self, message);
+    } else {
+        etcd_call_refuse (self, ETCD_INTERNAL, "grpc: error unmarshalling request: it is no %s",
+                          type->name);
+    }
+    etcd_arena_clear (arena);
+}
+
+void etcd_call_hear_end (etcd_call_t *self)
+{
+    if (self->ended) {
+        return;
+    }
+    if (self->route->method->on_end) {
+        s_make_known (self);
+        self->route->method->on_end (self);
+    } else if (!self->heard) {
+        etcd_call_refuse (self, ETCD_INTERNAL, "a call without its message");
+    }
+}
+
+// --- what the client hears -----------------------------------------------------------------------
+
+static void s_end (etcd_call_t *self, etcd_code_t code, const char *text)
+{
+    self->ended = true;
+    self->charged = 0;
+    self->code = code;
+    self->text = text ? dt_strdup (text) : NULL;
+    self->form->end (self);
+    s_account (self);
+}
+
+void etcd_call_refuse (etcd_call_t *self, etcd_code_t code, const char *format, ...)
+{
+    if (self->ended) {
+        return;
+    }
+    char text[256];
+    va_list arguments;
+    va_start (arguments, format);
+    vsnprintf (text, sizeof text, format, arguments);
+    va_end (arguments);
+    s_tell_gone (self, code);
+    s_end (self, code, text);
+}
+
+void etcd_call_stop (etcd_call_t *self)
+{
+    const etcd_method_t *method = self->route ? self->route->method : NULL;
+    if (method && (method->streams || method->on_end)) {
+        etcd_call_refuse (self, ETCD_UNAVAILABLE, "%s", etcd_error_text (ETCD_ERROR_STOPPED));
+    }
+}
+
+void etcd_call_answer (etcd_call_t *self, const ProtobufCMessage *answer)
+{
+    dt_assert (self->known);
+    dt_assert (answer->descriptor == self->route->method->answer);
+    self->form->answer (self, answer);
+    s_account (self);
+    self->full = self->full || s_is_above (self, ETCD_CALL_WAITING_HIGH);
+}
+
+void etcd_call_end (etcd_call_t *self, etcd_code_t code, const char *text)
+{
+    dt_assert (self->known);
+    dt_assert (code == ETCD_OK || text);
+    s_forget (self, code);
+    s_end (self, code, text);
+}
+
+void etcd_call_reply (etcd_call_t *self, const ProtobufCMessage *answer)
+{
+    // Thousands of calls may have been let in before the first of their answers came. This one may have
+    // written something, which only that error leaves open; clients repeat a read after it.
+    if (s_is_full (self->link) && protobuf_c_message_get_packed_size (answer) > SMALL_BYTES) {
+        etcd_error_end (self, ETCD_ERROR_TIMEOUT);
+        return;
+    }
+    etcd_call_answer (self, answer);
+    etcd_call_end (self, ETCD_OK, NULL);
+}
+
+size_t etcd_call_waiting (const etcd_call_t *self)
+{
+    return self->out.bytes - self->taken;
+}
+
+void *etcd_call_context (const etcd_call_t *self)
+{
+    return self->context;
+}
+
+void etcd_call_set_context (etcd_call_t *self, void *context)
+{
+    self->context = context;
+}
+
+const char *etcd_call_token (const etcd_call_t *self)
+{
+    return self->token;
+}
+
+tcp_loop_t *etcd_call_loop (const etcd_call_t *self)
+{
+    return self->link->service->loop;
+}
+
+etcd_store_t *etcd_call_store (const etcd_call_t *self)
+{
+    return self->link->service->store;
+}

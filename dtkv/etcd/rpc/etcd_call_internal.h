@@ -1,0 +1,139 @@
+// etcd_call_internal - a call as those see it who carry it. Methods need etcd_call.h only.
+//
+//     HTTP/2, HTTP/1.1     -> form: gRPC, JSON     -> call           -> method
+//     (etcd_carrier_t)        (etcd_form_t)           (this file)
+//
+// A form makes messages of the bytes of a request, and appends answers to `out` as bytes. The carrier
+// sends what is in `out`, and at the end what the code says. The memory of a call is its carrier's.
+
+#ifndef ETCD_CALL_INTERNAL_H
+#define ETCD_CALL_INTERNAL_H
+
+#include "base/dt_buffer.h"
+#include "dtkv/etcd/rpc/etcd_arena.h"
+#include "dtkv/etcd/rpc/etcd_call.h"
+#include "dtkv/etcd/rpc/etcd_router.h"
+
+enum {
+    ETCD_REQUEST_BYTES_MAX = 1536 * 1024, // as etcd's default
+    ETCD_MESSAGE_BYTES_MAX = 2048 * 1024, // of what is read in order to refuse it in etcd's words
+    // What clients have not taken of answers, requests that are not whole, and what methods keep for
+    // streams. Above it new calls are refused, and those that would hold more are ended.
+    ETCD_LINK_BYTES_MAX = 256 * 1024 * 1024,     // of one connection
+    ETCD_GATEWAY_BYTES_MAX = 1024 * 1024 * 1024, // of all
+    ETCD_LINK_CALLS_MAX = 100000,                // of one connection at a time
+};
+
+// What all calls of a gateway share.
+typedef struct {
+    tcp_loop_t *loop;
+    etcd_store_t *store;
+    const etcd_router_t *router;
+    etcd_arena_t arena; // of the message that a method looks at
+    dt_buffer_t wire;   // of a message that came as JSON
+    size_t held_bytes;  // of all connections, see ETCD_GATEWAY_BYTES_MAX
+    size_t connections;
+    etcd_call_t *need_leader; // streams that end when there is none
+    bool leaderless;          // calls that need one are refused
+    bool stops;               // no new calls
+} etcd_service_t;
+
+// The cluster has a leader, or it has none.
+void etcd_service_set_led (etcd_service_t *self, bool led);
+
+// What the calls of a connection share.
+typedef struct {
+    etcd_service_t *service;
+    size_t held_bytes; // see ETCD_LINK_BYTES_MAX
+    size_t calls;      // that exist
+    size_t known;      // that methods have
+} etcd_link_t;
+
+typedef struct {
+    // The request's body, in pieces of any size; then its end. Not after the call has ended.
+    void (*hear) (etcd_call_t *call, const uint8_t *data, size_t bytes);
+    void (*hear_end) (etcd_call_t *call);
+    const char *type; // content-type of its answers
+    bool trailers;    // code and text stand behind the answer, as gRPC has it
+    // Append an answer to `out` and have the carrier send it.
+    void (*answer) (etcd_call_t *call, const ProtobufCMessage *answer);
+    // The answer ends with `code` and `text`.
+    void (*end) (etcd_call_t *call);
+} etcd_form_t;
+
+typedef struct {
+    // `out` has grown, or the answer has ended.
+    void (*send) (etcd_call_t *call);
+} etcd_carrier_t;
+
+struct etcd_call {
+    etcd_link_t *link;
+    const etcd_carrier_t *carrier;
+    const etcd_form_t *form;   // NULL: not known yet
+    const etcd_route_t *route; // NULL: it has no method
+    void *context;             // the method's
+    char *token;               // owned; NULL: none
+    tcp_timer_t limit;        // of time
+    dt_buffer_t in;            // of the request, not understood yet
+    dt_buffer_t out;           // of the answer
+    size_t taken;              // of `out`, by the carrier
+    size_t charged;            // by the method
+    size_t held;               // bytes of these three that the link counts
+    etcd_call_t *next, **at;   // among those that need a leader; at is NULL: it is none of them
+    char *text;                // owned; why it ended, NULL: no reason
+    etcd_code_t code;          // how it ended
+    uint16_t status;           // of HTTP
+    bool heard;                // the method has had a message
+    bool known;                // the method has the call: on_gone or etcd_call_end is to come
+    bool ended;                // nothing is added to `out`
+    bool head_only;            // HEAD: the carrier sends nothing of `out`
+    bool full;                 // on_room is to come
+};
+
+// --- for carriers --------------------------------------------------------------------------------
+
+// Begin a call; its memory is all zero, or as etcd_call_deinit left it.
+void etcd_call_init (etcd_call_t *self, etcd_link_t *link, const etcd_carrier_t *carrier);
+
+// The carrier has sent so much more of `out`. May call on_room.
+void etcd_call_take (etcd_call_t *self, size_t bytes);
+
+// The gateway stops: end the call if it may last for ever. Others may finish.
+void etcd_call_stop (etcd_call_t *self);
+
+// The call is over, for whatever reason: the method is told, if it does not know.
+void etcd_call_deinit (etcd_call_t *self);
+
+// Free what a call that was deinited keeps for the next one in its place.
+void etcd_call_free (etcd_call_t *self);
+
+// --- for forms -----------------------------------------------------------------------------------
+
+// Give the call to a method, if there is room for one more. False: it was refused.
+bool etcd_call_admit (etcd_call_t *self, const etcd_route_t *route);
+
+// End the call if it lasts longer.
+void etcd_call_set_limit (etcd_call_t *self, int64_t limit_ms);
+
+// End the call if the cluster has no leader; a stream also once that is so.
+void etcd_call_need_leader (etcd_call_t *self);
+
+// A message of the client: as protobuf, or in the service's arena, which is cleared. Nothing if the
+// call has ended.
+void etcd_call_hear (etcd_call_t *self, const void *data, size_t bytes);
+void etcd_call_hear_message (etcd_call_t *self, const ProtobufCMessage *message);
+
+// The client has said everything.
+void etcd_call_hear_end (etcd_call_t *self);
+
+// The gateway itself ends the call; the method is told that it is gone. Nothing if it has ended.
+void etcd_call_refuse (etcd_call_t *self, etcd_code_t code, const char *format, ...)
+    __attribute__ ((format (printf, 3, 4)));
+
+// Keep bytes of a request that are not understood yet. False: too many are kept; it was refused.
+bool etcd_call_keep (etcd_call_t *self, const void *data, size_t bytes);
+
+// The first so many of them are understood.
+void etcd_call_drop (etcd_call_t *self, size_t bytes);
+
+#endif // ETCD_CALL_INTERNAL_H

@@ -1,0 +1,84 @@
+#include "dtkv/etcd/rpc/etcd_error.h"
+
+#include "base/dt_assert.h"
+
+typedef struct {
+    etcd_code_t code;
+    const char *text;
+} s_row_t;
+
+static const s_row_t s_rows[] = {
+#define S_ROW(name, code, text) {ETCD_##code, text},
+    ETCD_ERROR_TABLE (S_ROW)
+#undef S_ROW
+};
+
+etcd_code_t etcd_error_code (etcd_error_t error)
+{
+    return s_rows[error].code;
+}
+
+const char *etcd_error_text (etcd_error_t error)
+{
+    return s_rows[error].text;
+}
+
+void etcd_error_end (etcd_call_t *call, etcd_error_t error)
+{
+    etcd_call_end (call, s_rows[error].code, s_rows[error].text);
+}
+
+// Clients repeat what is UNAVAILABLE, so only what may pass becomes that.
+etcd_error_t etcd_error_of (int dt_code)
+{
+    dt_assert (!dt_code_is_success (dt_code));
+    switch (dt_code) {
+    case DT_PARENT_NOT_DIR: // etcd_txn_plan.c has it so
+    case DT_PARENT_DIR_NOT_EXISTS:
+        return ETCD_ERROR_KEY_NOT_FOUND;
+    case DT_KEY_TOO_LONG:
+    case DT_VALUE_TOO_LONG:
+    case DT_BATCH_TOO_LARGE:
+    case DT_TOO_BIG:
+        return ETCD_ERROR_REQUEST_TOO_LARGE;
+    case DT_NOT_FOUND: // a key that is not there is no failure; what a key is to be attached to may be
+    case DT_SESSION_UNKNOWN:
+        return ETCD_ERROR_LEASE_NOT_FOUND;
+    case DT_TOO_MANY_SESSIONS:
+        return ETCD_ERROR_TOO_MANY_LEASES;
+    case DT_TOO_MANY_OWNED:
+        return ETCD_ERROR_TOO_MANY_LEASED;
+    case DT_INVALID_TTL:
+        return ETCD_ERROR_LEASE_TTL_TOO_LARGE;
+    case DT_COMPACTED:
+        return ETCD_ERROR_COMPACTED;
+    case DT_OVER_QUOTA:
+    case DT_NO_SPACE:
+    case DT_NO_MEMORY:
+        return ETCD_ERROR_NO_SPACE;
+    case DT_BUSY:
+    case DT_SESSION_WINDOW_FULL:
+        return ETCD_ERROR_TOO_MANY_REQUESTS;
+    case DT_NOT_LEADER:
+    case DT_NOT_READY:
+        return ETCD_ERROR_NO_LEADER;
+    case DT_TIMEOUT:
+    case DT_OUTCOME_UNKNOWN:
+        return ETCD_ERROR_TIMEOUT;
+    case DT_STOPPING:
+    case DT_CLOSED:
+        return ETCD_ERROR_STOPPED;
+    case DT_DISK_FAILED:
+        return ETCD_ERROR_UNHEALTHY;
+    case DT_DENIED:
+        return ETCD_ERROR_PERMISSION_DENIED;
+    case DT_CORRUPT:
+        return ETCD_ERROR_CORRUPT;
+    case DT_READ_ONLY:
+        return ETCD_ERROR_READ_ONLY;
+    case DT_UNKNOWN_OPERATION:
+        return ETCD_ERROR_OLD_NODES;
+    default:
+        return ETCD_ERROR_INTERNAL;
+    }
+}

@@ -1,0 +1,68 @@
+// etcd_error - the errors of etcd's API: clients know them by their exact texts.
+
+#ifndef ETCD_ERROR_H
+#define ETCD_ERROR_H
+
+#include "dtkv/client/dt_client.h"
+#include "dtkv/etcd/rpc/etcd_call.h"
+
+// X (name, code, text): those of etcd 3.4 that can happen here, then our own for what etcd does not have.
+#define ETCD_ERROR_TABLE(X)                                                                        \
+    X (EMPTY_KEY, INVALID_ARGUMENT, "etcdserver: key is not provided")                             \
+    X (KEY_NOT_FOUND, INVALID_ARGUMENT, "etcdserver: key not found")                               \
+    X (VALUE_PROVIDED, INVALID_ARGUMENT, "etcdserver: value is provided")                          \
+    X (LEASE_PROVIDED, INVALID_ARGUMENT, "etcdserver: lease is provided")                          \
+    X (TOO_MANY_OPERATIONS, INVALID_ARGUMENT, "etcdserver: too many operations in txn request")    \
+    X (DUPLICATE_KEY, INVALID_ARGUMENT, "etcdserver: duplicate key given in txn request")          \
+    X (COMPACTED, OUT_OF_RANGE, "etcdserver: mvcc: required revision has been compacted")          \
+    X (FUTURE_REVISION, OUT_OF_RANGE, "etcdserver: mvcc: required revision is a future revision")  \
+    X (NO_SPACE, RESOURCE_EXHAUSTED, "etcdserver: mvcc: database space exceeded")                  \
+    X (LEASE_NOT_FOUND, NOT_FOUND, "etcdserver: requested lease not found")                        \
+    X (LEASE_EXISTS, FAILED_PRECONDITION, "etcdserver: lease already exists")                      \
+    X (LEASE_TTL_TOO_LARGE, OUT_OF_RANGE, "etcdserver: too large lease TTL")                       \
+    X (MEMBER_NOT_FOUND, NOT_FOUND, "etcdserver: member not found")                                \
+    X (MEMBER_BAD_URLS, INVALID_ARGUMENT, "etcdserver: given member URLs are invalid")             \
+    X (MEMBER_NOT_LEARNER, FAILED_PRECONDITION, "etcdserver: can only promote a learner member")   \
+    X (REQUEST_TOO_LARGE, INVALID_ARGUMENT, "etcdserver: request is too large")                    \
+    X (TOO_MANY_REQUESTS, RESOURCE_EXHAUSTED, "etcdserver: too many requests")                     \
+    X (ROOT_USER_NOT_EXIST, FAILED_PRECONDITION, "etcdserver: root user does not exist")           \
+    X (USER_NOT_FOUND, FAILED_PRECONDITION, "etcdserver: user name not found")                     \
+    X (ROLE_NOT_FOUND, FAILED_PRECONDITION, "etcdserver: role name not found")                     \
+    X (AUTH_FAILED, INVALID_ARGUMENT,                                                              \
+       "etcdserver: authentication failed, invalid user ID or password")                           \
+    X (PERMISSION_DENIED, PERMISSION_DENIED, "etcdserver: permission denied")                      \
+    X (AUTH_NOT_ENABLED, FAILED_PRECONDITION, "etcdserver: authentication is not enabled")         \
+    X (INVALID_AUTH_TOKEN, UNAUTHENTICATED, "etcdserver: invalid auth token")                      \
+    X (NO_LEADER, UNAVAILABLE, "etcdserver: no leader")                                            \
+    X (NOT_LEADER, FAILED_PRECONDITION, "etcdserver: not leader")                                  \
+    X (STOPPED, UNAVAILABLE, "etcdserver: server stopped")                                         \
+    X (TIMEOUT, UNAVAILABLE, "etcdserver: request timed out")                                      \
+    X (UNHEALTHY, UNAVAILABLE, "etcdserver: unhealthy cluster")                                    \
+    X (CORRUPT, DATA_LOSS, "etcdserver: corrupt cluster")                                          \
+    X (BAD_LEADER_TRANSFEREE, FAILED_PRECONDITION, "etcdserver: bad leader transferee")            \
+    X (UNKNOWN_COMPARISON, INVALID_ARGUMENT, "etcdserver: unknown comparison in txn request")      \
+    X (TOO_DEEP, INVALID_ARGUMENT, "etcdserver: transactions nest 3 deep at most")                 \
+    X (TOO_MANY_LEASES, RESOURCE_EXHAUSTED, "etcdserver: too many leases")                         \
+    X (TOO_MANY_LEASED, RESOURCE_EXHAUSTED, "etcdserver: too many keys of one lease")              \
+    X (READ_ONLY, FAILED_PRECONDITION, "etcdserver: the store is read-only")                       \
+    X (OLD_NODES, UNIMPLEMENTED, "etcdserver: nodes of the cluster are too old for this request")  \
+    X (USE_ACCESS, UNIMPLEMENTED,                                                                  \
+       "etcdserver: users, roles and what they may are set and shown with `dtctl access`")         \
+    X (INTERNAL, INTERNAL, "etcdserver: the store refused the gateway's request")
+
+typedef enum {
+#define ETCD_ERROR_ENUM(name, code, text) ETCD_ERROR_##name,
+    ETCD_ERROR_TABLE (ETCD_ERROR_ENUM)
+#undef ETCD_ERROR_ENUM
+} etcd_error_t;
+
+etcd_code_t etcd_error_code (etcd_error_t error);
+const char *etcd_error_text (etcd_error_t error);
+
+// What a code of the store that is no success means to a client of etcd.
+etcd_error_t etcd_error_of (int dt_code);
+
+// End a call with it.
+void etcd_error_end (etcd_call_t *call, etcd_error_t error);
+
+#endif // ETCD_ERROR_H

@@ -1,0 +1,261 @@
+#include "dtkv/etcd/rpc/etcd_web.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "dtkv/etcd/proto/etcdserverpb.pb-c.h"
+#include "dtkv/etcd/rpc/etcd_error.h"
+#include "dtkv/etcd/rpc/etcd_json.h"
+#include "dtkv/etcd/rpc/etcd_metrics.h"
+#include "dtkv/etcd/rpc/etcd_version.h"
+
+enum { HEALTH_MS = 1000 }; // for the cluster to answer
+
+static const char s_range[] = "/etcdserverpb.KV/Range"; // what /health asks by
+
+const char *etcd_web_status_text (int status)
+{
+    static const struct {
+        int status;
+        const char *text;
+    } rows[] = {
+        {200, "OK"},
+        {400, "Bad Request"},
+        {401, "Unauthorized"},
+        {403, "Forbidden"},
+        {404, "Not Found"},
+        {405, "Method Not Allowed"},
+        {408, "Request Timeout"},
+        {409, "Conflict"},
+        {412, "Precondition Failed"},
+        {413, "Content Too Large"},
+        {417, "Expectation Failed"},
+        {429, "Too Many Requests"},
+        {431, "Request Header Fields Too Large"},
+        {500, "Internal Server Error"},
+        {501, "Not Implemented"},
+        {503, "Service Unavailable"},
+        {504, "Gateway Timeout"},
+        {505, "HTTP Version Not Supported"},
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        if (rows[i].status == status) {
+            return rows[i].text;
+        }
+    }
+    return "Unknown";
+}
+
+static uint16_t s_status (etcd_code_t code)
+{
+    static const uint16_t statuses[] = {
+        [ETCD_OK] = 200,
+        [ETCD_CANCELLED] = 408,
+        [ETCD_UNKNOWN] = 500,
+        [ETCD_INVALID_ARGUMENT] = 400,
+        [ETCD_DEADLINE_EXCEEDED] = 504,
+        [ETCD_NOT_FOUND] = 404,
+        [ETCD_ALREADY_EXISTS] = 409,
+        [ETCD_PERMISSION_DENIED] = 403,
+        [ETCD_RESOURCE_EXHAUSTED] = 429,
+        [ETCD_FAILED_PRECONDITION] = 412,
+        [ETCD_ABORTED] = 409,
+        [ETCD_OUT_OF_RANGE] = 400,
+        [ETCD_UNIMPLEMENTED] = 501,
+        [ETCD_INTERNAL] = 500,
+        [ETCD_UNAVAILABLE] = 503,
+        [ETCD_DATA_LOSS] = 500,
+        [ETCD_UNAUTHENTICATED] = 401,
+    };
+    return statuses[code];
+}
+
+// --- methods in JSON -----------------------------------------------------------------------------
+
+static void s_answer (etcd_call_t *call, const ProtobufCMessage *answer)
+{
+    if (!call->route->method->streams) { // it leaves with the end
+        etcd_json_write (&call->out, answer);
+        return;
+    }
+    dt_buffer_printf (&call->out, "{\"result\":");
+    etcd_json_write (&call->out, answer);
+    dt_buffer_append (&call->out, "}\n", 2);
+    call->carrier->send (call);
+}
+
+static void s_write_error (etcd_call_t *call)
+{
+    const char *text = call->text ? call->text : "";
+    if (call->route && call->route->method->streams && call->heard) {
+        dt_buffer_printf (&call->out,
+                          "{\"error\":{\"grpc_code\":%d,\"http_code\":%d,\"message\":", call->code,
+                          s_status (call->code));
+        etcd_json_write_text (&call->out, text, strlen (text));
+        dt_buffer_printf (&call->out, ",\"http_status\":\"%s\"}}\n",
+                          etcd_web_status_text (s_status (call->code)));
+        return;
+    }
+    dt_buffer_printf (&call->out, "{\"error\":");
+    etcd_json_write_text (&call->out, text, strlen (text));
+    dt_buffer_printf (&call->out, ",\"message\":");
+    etcd_json_write_text (&call->out, text, strlen (text));
+    dt_buffer_printf (&call->out, ",\"code\":%d}", call->code);
+}
+
+static void s_end (etcd_call_t *call)
+{
+    if (call->code != ETCD_OK) {
+        call->status = s_status (call->code);
+        s_write_error (call);
+    }
+    call->carrier->send (call);
+}
+
+static void s_hear (etcd_call_t *call, const uint8_t *data, size_t bytes)
+{
+    if (bytes > ETCD_WEB_BODY_BYTES_MAX - call->in.bytes) {
+        etcd_call_refuse (call, ETCD_INVALID_ARGUMENT, "%s",
+                          etcd_error_text (ETCD_ERROR_REQUEST_TOO_LARGE));
+    } else {
+        (void) etcd_call_keep (call, data, bytes);
+    }
+}
+
+// A message of each value in the body: a method that takes one has the first, and needs none.
+static void s_hear_end (etcd_call_t *call)
+{
+    const etcd_method_t *method = call->route->method;
+    dt_buffer_t *wire = &call->link->service->wire;
+    const char *text = call->in.data ? (const char *) call->in.data : "";
+    etcd_json_t json = {.at = text, .end = text + call->in.bytes};
+    bool more = etcd_json_has_more (&json) || !method->on_end;
+    while (more && !call->ended) {
+        dt_buffer_clear (wire);
+        if (json.at < json.end && !etcd_json_read (&json, method->request, wire)) {
+            etcd_call_refuse (call, ETCD_INVALID_ARGUMENT, "%s", json.why);
+            return;
+        }
+        etcd_call_hear (call, wire->data, wire->bytes);
+        more = method->on_end && etcd_json_has_more (&json);
+    }
+    if (!call->ended) {
+        etcd_call_hear_end (call);
+    }
+}
+
+static const etcd_form_t s_json = {
+    .hear = s_hear,
+    .hear_end = s_hear_end,
+    .type = "application/json",
+    .answer = s_answer,
+    .end = s_end,
+};
+
+// --- health --------------------------------------------------------------------------------------
+
+// The cluster is well if it can be read: one key, which need not be there.
+static void s_ask_health (etcd_call_t *call)
+{
+    Etcdserverpb__RangeRequest range = ETCDSERVERPB__RANGE_REQUEST__INIT;
+    range.key = (ProtobufCBinaryData){.len = 6, .data = (uint8_t *) "health"};
+    range.count_only = true;
+    etcd_call_hear_message (call, &range.base);
+}
+
+static void s_answer_nothing (etcd_call_t *call, const ProtobufCMessage *answer)
+{
+    (void) call;
+    (void) answer;
+}
+
+static void s_hear_nothing (etcd_call_t *call, const uint8_t *data, size_t bytes)
+{
+    (void) call;
+    (void) data;
+    (void) bytes;
+}
+
+static void s_end_health (etcd_call_t *call)
+{
+    call->status = call->code == ETCD_OK ? 200 : 503;
+    dt_buffer_printf (&call->out, "{\"health\":\"%s\"}", call->code == ETCD_OK ? "true" : "false");
+    call->carrier->send (call);
+}
+
+static const etcd_form_t s_health = {
+    .hear = s_hear_nothing,
+    .hear_end = s_ask_health,
+    .type = "application/json",
+    .answer = s_answer_nothing,
+    .end = s_end_health,
+};
+
+// --- pages ---------------------------------------------------------------------------------------
+
+static const etcd_form_t s_text = {.type = "text/plain; charset=utf-8"};
+static const etcd_form_t s_version = {.type = "application/json"};
+static const etcd_form_t s_metrics = {.type = "text/plain; version=0.0.4; charset=utf-8"};
+
+static void s_show (etcd_call_t *call, int status, const etcd_form_t *form, const char *text)
+{
+    call->form = form;
+    call->status = (uint16_t) status;
+    dt_buffer_append (&call->out, text, strlen (text));
+    call->ended = true;
+    call->carrier->send (call);
+}
+
+void etcd_web_fail (etcd_call_t *call, int status)
+{
+    char text[64];
+    snprintf (text, sizeof text, "%s\n", etcd_web_status_text (status));
+    s_show (call, status, &s_text, text);
+}
+
+static bool s_is (etcd_http_text_t text, const char *wanted)
+{
+    return text.bytes == strlen (wanted) && memcmp (text.data, wanted, text.bytes) == 0;
+}
+
+// Answer one of the pages that are no methods. False: there is none of this name.
+static bool s_show_page (etcd_call_t *call, etcd_http_text_t path)
+{
+    if (s_is (path, "/version")) {
+        s_show (call, 200, &s_version,
+                "{\"etcdserver\":\"" ETCD_VERSION "\",\"etcdcluster\":\"" ETCD_VERSION_CLUSTER
+                "\"}");
+    } else if (s_is (path, "/metrics")) {
+        etcd_metrics_write (&call->out, call->link->service);
+        s_show (call, 200, &s_metrics, "");
+    } else {
+        return false;
+    }
+    return true;
+}
+
+void etcd_web_begin (etcd_call_t *call, etcd_http_text_t verb, etcd_http_text_t path, bool of_page)
+{
+    const etcd_router_t *router = call->link->service->router;
+    bool health = s_is (path, "/health");
+    const etcd_route_t *route = health ? etcd_router_find (router, s_range, strlen (s_range))
+                                       : etcd_router_find_json (router, path.data, path.bytes);
+    call->head_only = s_is (verb, "HEAD");
+    bool get = call->head_only || s_is (verb, "GET");
+    if (of_page) {
+        // Browsers let pages of any site send requests to this machine, and any of them could write.
+        s_show (call, 403, &s_text,
+                "pages in browsers are not served: other sites could read and write\n");
+    } else if (!route && get && s_show_page (call, path)) {
+        return;
+    } else if (!route) {
+        etcd_web_fail (call, 404);
+    } else if (health ? !get : !s_is (verb, "POST")) {
+        etcd_web_fail (call, 405);
+    } else {
+        call->form = health ? &s_health : &s_json;
+        if (etcd_call_admit (call, route) && health) {
+            etcd_call_set_limit (call, HEALTH_MS);
+        }
+    }
+}

@@ -1,0 +1,20 @@
+// etcd_web - what clients ask by plain HTTP: methods in JSON, /version, /health, /metrics.
+
+#ifndef ETCD_WEB_H
+#define ETCD_WEB_H
+
+#include "dtkv/etcd/rpc/etcd_call_internal.h"
+#include "dtkv/etcd/rpc/etcd_http_head.h"
+
+enum { ETCD_WEB_BODY_BYTES_MAX = 4 * 1024 * 1024 }; // 2 MiB as base64, and what is around it
+
+// The call is for this path. `of_page`: a page in a browser asks.
+void etcd_web_begin (etcd_call_t *call, etcd_http_text_t verb, etcd_http_text_t path, bool of_page);
+
+// Answer with a status and its name: the request cannot be understood.
+void etcd_web_fail (etcd_call_t *call, int status);
+
+// The name of a status: "Not Found".
+const char *etcd_web_status_text (int status);
+
+#endif // ETCD_WEB_H

@@ -1,0 +1,171 @@
+#include "dtkv/etcd/store/etcd_rows.h"
+
+#include <stdlib.h>
+
+#include "base/dt_memory.h"
+#include "dtkv/etcd/store/etcd_store.h"
+
+#define S_KEY     ETCDSERVERPB__RANGE_REQUEST__SORT_TARGET__KEY
+#define S_NONE    ETCDSERVERPB__RANGE_REQUEST__SORT_ORDER__NONE
+#define S_DESCEND ETCDSERVERPB__RANGE_REQUEST__SORT_ORDER__DESCEND
+
+static bool s_filters (const Etcdserverpb__RangeRequest *wish)
+{
+    return wish->min_mod_revision || wish->max_mod_revision || wish->min_create_revision ||
+           wish->max_create_revision;
+}
+
+void etcd_rows_init (etcd_rows_t *self, const Etcdserverpb__RangeRequest *request)
+{
+    static const Etcdserverpb__RangeRequest all = ETCDSERVERPB__RANGE_REQUEST__INIT;
+    *self = (etcd_rows_t){.wish = request ? *request : all};
+    self->wish.key = (ProtobufCBinaryData){0};
+    self->wish.range_end = (ProtobufCBinaryData){0};
+}
+
+void etcd_rows_deinit (etcd_rows_t *self)
+{
+    free (self->rows);
+    free (self->order);
+    *self = (etcd_rows_t){0};
+}
+
+bool etcd_rows_reverse (const Etcdserverpb__RangeRequest *request)
+{
+    return request->sort_target == S_KEY && request->sort_order == S_DESCEND;
+}
+
+uint32_t etcd_rows_wanted (const etcd_rows_t *self)
+{
+    const Etcdserverpb__RangeRequest *wish = &self->wish;
+    bool sorts = wish->sort_target != S_KEY;
+    if (wish->limit <= 0 || (sorts && wish->sort_order != S_NONE) || s_filters (wish)) {
+        return UINT32_MAX;
+    }
+    // As etcd does it: who names a target and no order has those sorted that the limit lets in, and one more.
+    uint64_t wanted = (uint64_t) wish->limit + sorts;
+    uint64_t left = wanted > self->count ? wanted - self->count : 0;
+    return left < UINT32_MAX ? (uint32_t) left : UINT32_MAX;
+}
+
+bool etcd_rows_need_values (const etcd_rows_t *self)
+{
+    return !self->wish.keys_only ||
+           self->wish.sort_target == ETCDSERVERPB__RANGE_REQUEST__SORT_TARGET__VALUE;
+}
+
+bool etcd_rows_passes (const Etcdserverpb__RangeRequest *wish, const Mvccpb__KeyValue *row)
+{
+    return (!wish->max_mod_revision || row->mod_revision <= wish->max_mod_revision) &&
+           row->mod_revision >= wish->min_mod_revision &&
+           (!wish->max_create_revision || row->create_revision <= wish->max_create_revision) &&
+           row->create_revision >= wish->min_create_revision;
+}
+
+static void s_add (etcd_rows_t *self, dt_bytes_t key, const dt_node_t *node)
+{
+    if (self->count == self->capacity) {
+        self->capacity = self->capacity ? self->capacity * 2 : 16;
+        self->rows = dt_realloc (self->rows, self->capacity * sizeof *self->rows);
+    }
+    Mvccpb__KeyValue *row = &self->rows[self->count];
+    etcd_store_key_value (row, key, node);
+    if (etcd_rows_passes (&self->wish, row)) {
+        self->count++;
+    }
+}
+
+bool etcd_rows_take (etcd_rows_t *self, const dt_result_t *page, dt_bytes_t *next, uint64_t *count)
+{
+    dt_iterator_t items;
+    if (!dt_result_list (page, &items, next, count)) {
+        return false;
+    }
+    dt_list_item_t item;
+    dt_bytes_t key;
+    while (dt_list_item_next (&items, &item)) {
+        if (item.has_node && item.node.has_value && etcd_store_key_of_name (item.name, &key)) {
+            s_add (self, key, &item.node);
+        }
+    }
+    return !items.malformed;
+}
+
+static int s_compare_numbers (int64_t a, int64_t b)
+{
+    return (a > b) - (a < b);
+}
+
+static int s_compare_values (const ProtobufCBinaryData *a, const ProtobufCBinaryData *b)
+{
+    size_t common = a->len < b->len ? a->len : b->len;
+    int order = common > 0 ? memcmp (a->data, b->data, common) : 0;
+    return order ? order : s_compare_numbers ((int64_t) a->len, (int64_t) b->len);
+}
+
+static int s_compare (const void *left, const void *right, void *argument)
+{
+    const Mvccpb__KeyValue *a = *(Mvccpb__KeyValue *const *) left;
+    const Mvccpb__KeyValue *b = *(Mvccpb__KeyValue *const *) right;
+    const Etcdserverpb__RangeRequest *wish = argument;
+    int order = 0;
+    switch (wish->sort_target) {
+    case ETCDSERVERPB__RANGE_REQUEST__SORT_TARGET__VERSION:
+        order = s_compare_numbers (a->version, b->version);
+        break;
+    case ETCDSERVERPB__RANGE_REQUEST__SORT_TARGET__CREATE:
+        order = s_compare_numbers (a->create_revision, b->create_revision);
+        break;
+    case ETCDSERVERPB__RANGE_REQUEST__SORT_TARGET__MOD:
+        order = s_compare_numbers (a->mod_revision, b->mod_revision);
+        break;
+    case ETCDSERVERPB__RANGE_REQUEST__SORT_TARGET__VALUE:
+        order = s_compare_values (&a->value, &b->value);
+        break;
+    default:
+        break;
+    }
+    if (wish->sort_order == S_DESCEND) {
+        order = -order;
+    }
+    // Equal ones stay in the order of their keys.
+    return order ? order : (a > b) - (a < b);
+}
+
+Mvccpb__KeyValue **etcd_rows_order (etcd_rows_t *self)
+{
+    self->order = dt_realloc (self->order, (self->count + 1) * sizeof *self->order);
+    for (size_t i = 0; i < self->count; i++) {
+        self->order[i] = &self->rows[i];
+    }
+    return self->order;
+}
+
+void etcd_rows_answer (etcd_rows_t *self, Etcdserverpb__RangeResponse *answer)
+{
+    answer->kvs = etcd_rows_order (self);
+    if (self->wish.sort_target != S_KEY) {
+        qsort_r (self->order, self->count, sizeof *self->order, s_compare, &self->wish);
+    }
+    answer->n_kvs = self->count;
+    if (self->wish.limit > 0 && self->count > (uint64_t) self->wish.limit) {
+        answer->n_kvs = (size_t) self->wish.limit;
+        self->cut = true;
+    }
+    answer->more = self->cut;
+    for (size_t i = 0; self->wish.keys_only && i < answer->n_kvs; i++) {
+        self->order[i]->value = (ProtobufCBinaryData){0};
+    }
+}
+
+void etcd_rows_answer_deleted (etcd_rows_t *self, const dt_result_t *removal,
+                               Etcdserverpb__DeleteRangeResponse *answer)
+{
+    dt_bytes_t next;
+    uint64_t count;
+    if (etcd_rows_take (self, removal, &next, &count)) {
+        answer->deleted = (int64_t) count;
+        answer->prev_kvs = etcd_rows_order (self);
+        answer->n_prev_kvs = self->count;
+    }
+}

@@ -1,0 +1,536 @@
+#include "dtkv/etcd/store/etcd_store.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/epoll.h>
+
+#include "base/dt_assert.h"
+#include "base/dt_memory.h"
+#include "dtkv/client/client_open.h"
+#include "dtkv/client/dt_client_group.h"
+#include "dtkv/client/dt_client_lease.h"
+#include "dtkv/client/dt_client_poll.h"
+#include "dtkv/etcd/rpc/etcd_error.h"
+#include "dtkv/etcd/store/etcd_key.h"
+#include "dtkv/etcd/store/etcd_login.h"
+#include "dtkv/etcd/store/etcd_members.h"
+#include "transport/protocol/protocol_operation.h"
+#include "transport/tcp/tcp_loop_run.h"
+
+enum {
+    S_INLINE_BYTES = 384, // a longer answer takes an allocation more
+    S_IN_FLIGHT_MAX = 100000,
+    S_IN_FLIGHT_BYTES_MAX = 256 * 1024 * 1024,
+};
+
+struct etcd_store_ask {
+    struct etcd_store_ask *next; // among those that are answered
+    etcd_store_t *store;
+    etcd_store_done_t *done;
+    void *user;
+    dt_result_t result; // points into `bytes`
+    uint8_t *bytes;     // `inline_bytes`, or owned
+    bool handed_out;    // `done` runs
+    bool kept;          // longer than that
+    uint8_t inline_bytes[S_INLINE_BYTES];
+};
+
+struct etcd_store {
+    tcp_source_t source; // first; the client's descriptor
+    tcp_loop_t *loop;
+    dt_client_t *client;    // NULL once it is closed
+    etcd_store_t *home;     // asks the gateway's own node only; may be this one
+    etcd_store_t *own_home; // owned; NULL: it is this one, or another store's
+    etcd_logins_t *logins;  // owned; NULL: there are none
+    char *client_url;       // owned
+    etcd_store_ask_t *answered, **answered_end; // and not handed out yet
+    bool has_asked;                             // since the client ran
+    bool attends;                               // the loop will, at the end of its turn
+    size_t root_bytes;
+    dt_buffer_t path; // the root, a dot and the name of the key asked for last
+    uint64_t kept_bytes;
+    uint64_t cluster;  // its id; 0: not known yet
+    uint64_t revision; // the highest heard of
+    uint64_t term;     // of the last leader heard of
+    uint32_t writer;   // the node that answered the last write: it leads
+    uint32_t member;   // without a home: that node; 0: not known yet
+    bool asks_term;    // the answer is under way
+    bool asks_member;  // likewise
+    etcd_feeds_t *feeds;
+};
+
+// --- answers -------------------------------------------------------------------------------------
+
+static void s_attend (void *store);
+
+static void s_attend_soon (etcd_store_t *self)
+{
+    if (!self->attends) {
+        self->attends = true;
+        tcp_loop_defer (self->loop, s_attend, self);
+    }
+}
+
+etcd_store_ask_t *etcd_store_ask (etcd_store_t *self, etcd_store_done_t *done, void *user)
+{
+    self->has_asked = true;
+    s_attend_soon (self);
+    etcd_store_ask_t *ask = dt_malloc (sizeof *ask);
+    ask->next = NULL;
+    ask->store = self;
+    ask->done = done;
+    ask->user = user;
+    ask->bytes = ask->inline_bytes;
+    ask->handed_out = false;
+    ask->kept = false;
+    return ask;
+}
+
+static void s_send (etcd_store_ask_t *ask)
+{
+    etcd_store_t *self = ask->store;
+    *self->answered_end = ask;
+    self->answered_end = &ask->next;
+    s_attend_soon (self);
+}
+
+static dt_bytes_t s_copy (uint8_t **to, dt_bytes_t bytes)
+{
+    dt_bytes_t copy = dt_bytes (*to, bytes.bytes);
+    if (bytes.bytes > 0) {
+        memcpy (*to, bytes.data, bytes.bytes);
+        *to += bytes.bytes;
+    }
+    return copy;
+}
+
+void etcd_store_answered (void *user, const dt_result_t *result)
+{
+    etcd_store_ask_t *ask = user;
+    size_t bytes = result->body.bytes + result->message.bytes + result->leader_address.bytes;
+    if (bytes > sizeof ask->inline_bytes) {
+        ask->bytes = dt_malloc (bytes);
+    }
+    uint8_t *to = ask->bytes;
+    ask->result = *result;
+    ask->result.tail_bytes = 0;
+    ask->result.body = s_copy (&to, result->body);
+    ask->result.message = s_copy (&to, result->message);
+    ask->result.leader_address = s_copy (&to, result->leader_address);
+    s_send (ask);
+}
+
+void etcd_store_asked (etcd_store_ask_t *ask, int rc)
+{
+    if (rc) {
+        ask->result = (dt_result_t){.code = rc, .outcome = DT_OUTCOME_NOT_DONE};
+        s_send (ask);
+    }
+}
+
+static void s_hear (etcd_store_t *self, const dt_result_t *result);
+
+static void s_ask_destroy (etcd_store_ask_t *ask)
+{
+    if (ask->bytes != ask->inline_bytes) {
+        free (ask->bytes);
+    }
+    free (ask);
+}
+
+static etcd_store_ask_t *s_ask_of (const dt_result_t *result)
+{
+    return (etcd_store_ask_t *) ((uint8_t *) result - offsetof (etcd_store_ask_t, result));
+}
+
+void etcd_store_keep (const dt_result_t *result)
+{
+    etcd_store_ask_t *ask = s_ask_of (result);
+    ask->kept = true;
+    ask->store->kept_bytes += result->body.bytes;
+}
+
+uint64_t etcd_store_kept_bytes (const etcd_store_t *self)
+{
+    return self->kept_bytes;
+}
+
+void etcd_store_let_go (const dt_result_t *result)
+{
+    etcd_store_ask_t *ask = s_ask_of (result);
+    ask->kept = false;
+    ask->store->kept_bytes -= result->body.bytes;
+    if (!ask->handed_out) {
+        s_ask_destroy (ask);
+    }
+}
+
+static void s_hand_out (etcd_store_t *self)
+{
+    etcd_store_ask_t *ask = self->answered;
+    self->answered = NULL;
+    self->answered_end = &self->answered;
+    while (ask) {
+        etcd_store_ask_t *next = ask->next;
+        s_hear (self, &ask->result);
+        ask->handed_out = true;
+        ask->done (ask->user, &ask->result);
+        ask->handed_out = false;
+        if (!ask->kept) {
+            s_ask_destroy (ask);
+        }
+        ask = next;
+    }
+}
+
+static void s_run_client (etcd_store_t *self)
+{
+    self->has_asked = false;
+    int rc = dt_client_run (self->client);
+    dt_assert (rc == 0);
+}
+
+static void s_on_ready (tcp_source_t *source, uint32_t events)
+{
+    (void) events;
+    s_run_client ((etcd_store_t *) source);
+}
+
+// Requests leave before anything is written to clients: the nodes work meanwhile.
+static void s_attend (void *store)
+{
+    etcd_store_t *self = store;
+    self->attends = false;
+    if (!self->client) { // closed; this turn may have an event for it yet
+        tcp_loop_finish (self->loop, free, self);
+        return;
+    }
+    if (self->has_asked) {
+        s_run_client (self);
+    }
+    s_hand_out (self);
+}
+
+// --- who leads -----------------------------------------------------------------------------------
+
+static void s_on_group (void *user, const dt_result_t *result)
+{
+    etcd_store_t *self = user;
+    dt_group_t group;
+    self->asks_term = false;
+    if (dt_code_is_success (result->code) && dt_result_group (result, &group) &&
+        group.term > self->term) {
+        self->term = group.term;
+    }
+}
+
+static void s_ask_term (etcd_store_t *self)
+{
+    if (!self->asks_term && self->client) {
+        self->asks_term = true;
+        ETCD_STORE_ASK (self, s_on_group, self, dt_client_admin_async, DT_ADMIN_CONFIG_GET,
+                        dt_bytes (NULL, 0), NULL);
+    }
+}
+
+static bool s_is_write (const dt_result_t *result)
+{
+    return protocol_is (result->operation, PROTOCOL_KIND_WRITE) &&
+           result->operation != DT_OPERATION_TRANSACTION;
+}
+
+// Headers tell what the last answers said. Who answers a write leads: if that is another node than before,
+// there is a new term.
+static void s_hear (etcd_store_t *self, const dt_result_t *result)
+{
+    dt_limits_t limits;
+    if (result->index > self->revision) {
+        self->revision = result->index;
+    }
+    if (self->cluster == 0 && self->client && dt_client_limits (self->client, &limits) == 0) {
+        self->cluster = limits.cluster_id;
+    }
+    if (result->outcome == DT_OUTCOME_DONE && result->node_id != self->writer &&
+        s_is_write (result)) {
+        self->writer = result->node_id;
+        s_ask_term (self);
+    }
+}
+
+// --- the gateway's own node ------------------------------------------------------------------------
+
+static void s_on_status (void *user, const dt_result_t *result)
+{
+    etcd_store_t *self = user;
+    self->asks_member = false;
+    if (dt_code_is_success (result->code)) {
+        self->member = result->node_id;
+    }
+}
+
+uint32_t etcd_store_member (const etcd_store_t *self)
+{
+    return self->home->member;
+}
+
+static void s_ask_member (etcd_store_t *self)
+{
+    if (self->member == 0 && !self->asks_member) {
+        self->asks_member = true;
+        ETCD_STORE_ASK (self, s_on_status, self, dt_client_status_async, NULL);
+    }
+}
+
+etcd_store_t *etcd_store_home (etcd_store_t *self)
+{
+    s_ask_member (self->home);
+    return self->home;
+}
+
+// --- opening and closing ---------------------------------------------------------------------------
+
+static etcd_store_t *s_new (tcp_loop_t *loop, dt_client_t *client, const char *root)
+{
+    etcd_store_t *self = dt_zalloc (1, sizeof *self);
+    self->loop = loop;
+    self->client = client;
+    self->source = (tcp_source_t){.fd = dt_client_fd (client), .on_ready = s_on_ready};
+    self->answered_end = &self->answered;
+    self->root_bytes = strlen (root);
+    dt_buffer_append (&self->path, root, self->root_bytes);
+    dt_buffer_append (&self->path, ".", 1);
+    self->home = self;
+    return self;
+}
+
+static int s_connect (dt_client_t **client_p, const dt_client_options_t *client_options,
+                      const etcd_store_options_t *options, char *error, size_t error_bytes)
+{
+    if (options->key_file && options->key.bytes > 0) {
+        const client_open_key_t login = {.text = options->key,
+                                         .file = options->key_file,
+                                         .cluster_keys_only = true,
+                                         .polled = true};
+        return client_open_following (client_p, client_options, &login, error, error_bytes);
+    }
+    const dt_client_key_t key = {options->key_file, options->key};
+    return dt_client_open_polled (client_p, client_options,
+                                  key.file || key.text.bytes > 0 ? &key : NULL, error, error_bytes);
+}
+
+// A client of the first endpoint alone, if there are more. It waits for nobody.
+static int s_connect_home (dt_client_t **client_p, dt_client_options_t client_options,
+                           const etcd_store_options_t *options, char *error, size_t error_bytes)
+{
+    *client_p = NULL;
+    size_t bytes = options->endpoints ? strcspn (options->endpoints, ", \t") : 0;
+    if (options->home || bytes == 0 || options->endpoints[bytes] == 0) {
+        return 0;
+    }
+    char *first = dt_memdup (options->endpoints, bytes + 1);
+    first[bytes] = 0;
+    client_options.endpoints = first;
+    client_options.connect_timeout_ms = 0;
+    client_options.session = false;
+    int rc = s_connect (client_p, &client_options, options, error, error_bytes);
+    free (first);
+    return rc;
+}
+
+int etcd_store_open (etcd_store_t **self_p, tcp_loop_t *loop, const etcd_store_options_t *options,
+                     char *error, size_t error_bytes)
+{
+    *self_p = NULL;
+    dt_client_options_t client_options;
+    dt_client_options_init (&client_options);
+    client_options.endpoints = options->endpoints;
+    client_options.name = "dtetcd";
+    client_options.connect_timeout_ms = options->connect_timeout_ms;
+    client_options.session = true;
+    client_options.nonblocking = true;
+    client_options.in_flight_max = S_IN_FLIGHT_MAX;
+    client_options.in_flight_bytes_max = S_IN_FLIGHT_BYTES_MAX;
+    dt_client_t *client;
+    dt_client_t *home;
+    int rc = s_connect (&client, &client_options, options, error, error_bytes);
+    if (rc) {
+        return rc;
+    }
+    rc = s_connect_home (&home, client_options, options, error, error_bytes);
+    if (rc) {
+        dt_client_close (&client);
+        return rc;
+    }
+    etcd_store_t *self = s_new (loop, client, options->root);
+    self->own_home = home ? s_new (loop, home, options->root) : NULL;
+    self->home = options->home ? options->home : self->own_home ? self->own_home : self;
+    if (tcp_loop_watch (loop, &self->source, EPOLLIN) != 0 ||
+        (home && tcp_loop_watch (loop, &self->own_home->source, EPOLLIN) != 0)) {
+        snprintf (error, error_bytes, "%s", strerror (errno));
+        etcd_store_close (&self);
+        return DT_INVALID;
+    }
+    self->client_url = dt_strdup (options->client_url);
+    s_ask_member (self->home);
+    s_ask_term (self);
+    if (options->announce) {
+        etcd_members_announce (self);
+    }
+    self->logins = etcd_logins_new (self, options);
+    *self_p = self;
+    return 0;
+}
+
+void etcd_store_close (etcd_store_t **self_p)
+{
+    etcd_store_t *self = *self_p;
+    if (!self) {
+        return;
+    }
+    // Whoever is answered and asks again is told DT_CLOSED.
+    etcd_logins_destroy (&self->logins);
+    etcd_store_close (&self->own_home);
+    dt_client_t *client = self->client;
+    self->client = NULL;
+    dt_client_close (&client);
+    self->source.fd = -1;
+    while (self->answered) {
+        s_hand_out (self);
+    }
+    dt_buffer_deinit (&self->path);
+    free (self->client_url);
+    s_attend_soon (self); // to be freed
+    *self_p = NULL;
+}
+
+dt_client_t *etcd_store_client (etcd_store_t *self)
+{
+    return self->client;
+}
+
+tcp_loop_t *etcd_store_loop (etcd_store_t *self)
+{
+    return self->loop;
+}
+
+etcd_feeds_t **etcd_store_feeds (etcd_store_t *self)
+{
+    return &self->feeds;
+}
+
+const char *etcd_store_client_url (const etcd_store_t *self)
+{
+    return self->client_url;
+}
+
+etcd_store_t *etcd_store_of (etcd_call_t *call)
+{
+    etcd_store_t *self = etcd_call_store (call);
+    const char *token = etcd_call_token (call);
+    if (!token || !self->logins) {
+        return self;
+    }
+    self = etcd_login_store (self->logins, token);
+    if (!self) {
+        etcd_error_end (call, ETCD_ERROR_INVALID_AUTH_TOKEN);
+    }
+    return self;
+}
+
+etcd_logins_t *etcd_store_logins (etcd_store_t *self)
+{
+    return self->logins;
+}
+
+// --- keys and values -------------------------------------------------------------------------------
+
+dt_bytes_t etcd_store_root (const etcd_store_t *self)
+{
+    return dt_bytes (self->path.data, self->root_bytes);
+}
+
+dt_bytes_t etcd_store_path (etcd_store_t *self, const void *key, size_t bytes)
+{
+    self->path.bytes = self->root_bytes + 1;
+    etcd_key_encode (&self->path, key, bytes);
+    return dt_bytes (self->path.data, self->path.bytes);
+}
+
+bool etcd_store_key_of_name (dt_bytes_t name, dt_bytes_t *key)
+{
+    *key = name;
+    return etcd_key_decode ((uint8_t *) name.data, &key->bytes);
+}
+
+bool etcd_store_key (const etcd_store_t *self, dt_bytes_t path, dt_buffer_t *key)
+{
+    size_t start = self->root_bytes + 1;
+    if (path.bytes <= start || memcmp (path.data, self->path.data, start) != 0) {
+        return false;
+    }
+    size_t bytes = path.bytes - start;
+    dt_buffer_reserve (key, bytes);
+    uint8_t *place = key->data + key->bytes;
+    memcpy (place, (const uint8_t *) path.data + start, bytes);
+    if (!etcd_key_decode (place, &bytes)) {
+        return false;
+    }
+    key->bytes += bytes;
+    return true;
+}
+
+uint64_t etcd_store_status_number (const dt_result_t *result, const char *name)
+{
+    dt_iterator_t items;
+    dt_status_item_t item;
+    if (dt_result_status (result, &items)) {
+        while (dt_status_item_next (&items, &item)) {
+            if (item.name.bytes == strlen (name) &&
+                memcmp (item.name.data, name, strlen (name)) == 0) {
+                return item.number;
+            }
+        }
+    }
+    return 0;
+}
+
+uint64_t etcd_store_session (int64_t lease)
+{
+    return lease == 0 ? 0 : DT_SESSION_WISHED | (uint64_t) (lease > 0 ? lease : 0);
+}
+
+int64_t etcd_store_lease (const dt_node_t *node)
+{
+    uint64_t session = node->meta.owner_session;
+    bool is_lease = (node->flags & DT_NODE_ATTACHED) && (session & DT_SESSION_WISHED);
+    return is_lease ? (int64_t) (session & ~DT_SESSION_WISHED) : 0;
+}
+
+static ProtobufCBinaryData s_binary (dt_bytes_t bytes)
+{
+    return (ProtobufCBinaryData){.len = bytes.bytes, .data = (uint8_t *) bytes.data};
+}
+
+void etcd_store_key_value (Mvccpb__KeyValue *to, dt_bytes_t key, const dt_node_t *node)
+{
+    mvccpb__key_value__init (to);
+    to->key = s_binary (key);
+    to->value = s_binary (node->value);
+    to->create_revision = (int64_t) node->meta.create_index;
+    to->mod_revision = (int64_t) node->meta.modify_index;
+    to->version = (int64_t) node->meta.version;
+    to->lease = etcd_store_lease (node);
+}
+
+// --- headers ---------------------------------------------------------------------------------------
+
+void etcd_store_header (const etcd_store_t *self, Etcdserverpb__ResponseHeader *header,
+                        uint64_t revision)
+{
+    etcdserverpb__response_header__init (header);
+    header->cluster_id = self->cluster;
+    header->member_id = etcd_store_member (self);
+    header->revision = (int64_t) (revision ? revision : self->revision);
+    header->raft_term = self->term;
+}

@@ -1,0 +1,131 @@
+// etcd_store - the cluster, as the gateway's methods ask it.
+//
+// Requests leave by the C client, which the loop runs (dt_client_poll.h): those of one turn together, at its
+// end. Answers are copied, and handed out when the client has returned. A method asks so:
+//
+//     static void s_on_got (void *user, const dt_result_t *result) { ... }
+//
+//     ETCD_STORE_ASK (store, s_on_got, context, dt_client_get_async, path, &options);
+//
+// s_on_got runs exactly once, on the loop, never before the statement has ended; also when the client
+// refused the request, or while the store closes. A call may have gone by then: `user` is the method's,
+// and knows (etcd_unary.h does that for methods that answer once).
+
+#ifndef ETCD_STORE_H
+#define ETCD_STORE_H
+
+#include "base/dt_buffer.h"
+#include "dtkv/client/dt_client.h"
+#include "dtkv/etcd/proto/etcdserverpb.pb-c.h"
+#include "dtkv/etcd/rpc/etcd_call.h"
+
+typedef struct {
+    // Of nodes, as dt_client_options_t has them; NULL: those in the key file. The first one is the
+    // gateway's own node: it is the member that answers.
+    const char *endpoints;
+    const char *key_file;   // of the client library; NULL: none
+    dt_bytes_t key; // of a login: its key as text; key_file then only gives the cluster keys
+    const char *root;       // path of the directory that has the keys: "etcd"
+    const char *client_url; // where clients reach this gateway: "http://db1:2379"
+    // Have all gateways name it in their member lists, for its node. Only if clients everywhere can
+    // reach it: they go to what the list says.
+    bool announce;
+    etcd_store_t *home;          // of another store that has the same node; NULL: it gets its own
+    uint32_t connect_timeout_ms; // etcd_store_open waits this long for a node; 0: it does not
+} etcd_store_options_t;
+
+// Connect. Otherwise a code as dt_client_open gives, and `error` says what is wrong.
+int etcd_store_open (etcd_store_t **self_p, tcp_loop_t *loop, const etcd_store_options_t *options,
+                     char *error, size_t error_bytes);
+
+// All that was asked and is not answered yet is answered within this call. Before the loop is destroyed.
+// Accepts a NULL store.
+void etcd_store_close (etcd_store_t **self_p);
+
+// The store as the login of a call sees it: the gateway's own without one. NULL: the call has a token that
+// is not valid, and was ended.
+etcd_store_t *etcd_store_of (etcd_call_t *call);
+
+// Who may log in; NULL: nobody, the cluster has no keys.
+typedef struct etcd_logins etcd_logins_t;
+etcd_logins_t *etcd_store_logins (etcd_store_t *self);
+
+// --- asking --------------------------------------------------------------------------------------
+
+typedef void (etcd_store_done_t) (void *user, const dt_result_t *result);
+typedef struct etcd_store_ask etcd_store_ask_t;
+
+// For ETCD_STORE_ASK and the like: a question that will be answered; what the client says to it, which is
+// its callback and user; what the client's function returned.
+etcd_store_ask_t *etcd_store_ask (etcd_store_t *self, etcd_store_done_t *done, void *user);
+void etcd_store_answered (void *ask, const dt_result_t *result);
+void etcd_store_asked (etcd_store_ask_t *ask, int rc);
+
+// Call a function of the C client that ends with a callback and its user.
+#define ETCD_STORE_ASK(store, done, user, function, ...)                                           \
+    do {                                                                                           \
+        etcd_store_ask_t *ask_ = etcd_store_ask ((store), (done), (user));                         \
+        dt_client_t *client_ = etcd_store_client (store);                                          \
+        etcd_store_asked (ask_, client_                                                            \
+                                    ? function (client_, __VA_ARGS__, etcd_store_answered, ask_)   \
+                                    : DT_CLOSED);                                                  \
+    } while (0)
+
+// An answer lives until `done` returns, or longer: what is kept has to be let go.
+void etcd_store_keep (const dt_result_t *result);
+void etcd_store_let_go (const dt_result_t *result);
+
+// Of the bodies of all answers that are kept.
+uint64_t etcd_store_kept_bytes (const etcd_store_t *self);
+
+// NULL while the store closes.
+dt_client_t *etcd_store_client (etcd_store_t *self);
+tcp_loop_t *etcd_store_loop (etcd_store_t *self);
+
+// The store as the gateway's own node alone tells of it, for what is about that node.
+etcd_store_t *etcd_store_home (etcd_store_t *self);
+
+// A number in a node's answer to dt_client_status; 0: it has none of this name.
+uint64_t etcd_store_status_number (const dt_result_t *result, const char *name);
+
+// That node's number; 0: it has not answered yet.
+uint32_t etcd_store_member (const etcd_store_t *self);
+
+// Where clients reach this gateway.
+const char *etcd_store_client_url (const etcd_store_t *self);
+
+// --- keys and values -----------------------------------------------------------------------------
+
+// The directory of all keys.
+dt_bytes_t etcd_store_root (const etcd_store_t *self);
+
+// The path of a key. Valid until the next call of this function.
+dt_bytes_t etcd_store_path (etcd_store_t *self, const void *key, size_t bytes);
+
+// Append the key that lives at a path. False: none does.
+bool etcd_store_key (const etcd_store_t *self, dt_bytes_t path, dt_buffer_t *key);
+
+// The key that a name below the root stands for. It is decoded where it stands, so it has to be of an answer
+// to ETCD_STORE_ASK, or the caller's own. False: no key's.
+bool etcd_store_key_of_name (dt_bytes_t name, dt_bytes_t *key);
+
+// A lease's session, and the lease of a node that is attached to one; 0: none.
+uint64_t etcd_store_session (int64_t lease);
+int64_t etcd_store_lease (const dt_node_t *node);
+
+// What is at a key, pointing into both. The node has meta.
+void etcd_store_key_value (Mvccpb__KeyValue *to, dt_bytes_t key, const dt_node_t *node);
+
+// --- watches -------------------------------------------------------------------------------------
+
+// Where etcd_feed.h keeps the watches of this store's nodes; it makes and frees them.
+typedef struct etcd_feeds etcd_feeds_t;
+etcd_feeds_t **etcd_store_feeds (etcd_store_t *self);
+
+// --- headers -------------------------------------------------------------------------------------
+
+// Fill an answer's header. revision: dt_result_t.index of what is answered; 0: the last one heard of.
+void etcd_store_header (const etcd_store_t *self, Etcdserverpb__ResponseHeader *header,
+                        uint64_t revision);
+
+#endif // ETCD_STORE_H

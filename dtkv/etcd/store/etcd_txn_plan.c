@@ -1,0 +1,468 @@
+#include "dtkv/etcd/store/etcd_txn_plan.h"
+
+#include <stdlib.h>
+
+#include "base/dt_memory.h"
+#include "dtkv/client/dt_client_lease.h"
+#include "dtkv/client/dt_client_txn.h"
+
+#define S_IS(operation, NAME)                                                                      \
+    ((operation)->request_case == ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_##NAME)
+
+// --- reads -----------------------------------------------------------------------------------------
+
+static void s_add_read (etcd_txn_plan_t *self, const Etcdserverpb__RequestOp *operation)
+{
+    etcd_txn_read_t *read = &self->reads[self->count];
+    read->operation = operation;
+    if (S_IS (operation, RANGE)) {
+        read->first = operation->request_range->revision > 0;
+        etcd_range_init (&read->range, self->store, operation->request_range);
+    } else if (S_IS (operation, PUT) && operation->request_put->ignore_value) {
+        Etcdserverpb__RangeRequest wish = ETCDSERVERPB__RANGE_REQUEST__INIT;
+        wish.key = operation->request_put->key;
+        read->first = true;
+        etcd_range_init (&read->range, self->store, &wish);
+    } else {
+        return;
+    }
+    self->count++;
+}
+
+static size_t s_count (const Etcdserverpb__TxnRequest *request);
+
+static size_t s_count_branch (Etcdserverpb__RequestOp *const *operations, size_t count)
+{
+    size_t sum = count;
+    for (size_t i = 0; i < count; i++) {
+        sum += S_IS (operations[i], TXN) ? s_count (operations[i]->request_txn) : 0;
+    }
+    return sum;
+}
+
+static size_t s_count (const Etcdserverpb__TxnRequest *request)
+{
+    return s_count_branch (request->success, request->n_success) +
+           s_count_branch (request->failure, request->n_failure);
+}
+
+static void s_add_reads (etcd_txn_plan_t *self, const Etcdserverpb__TxnRequest *request);
+
+static void s_add_branch_reads (etcd_txn_plan_t *self, Etcdserverpb__RequestOp *const *operations,
+                                size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (S_IS (operations[i], TXN)) {
+            s_add_reads (self, operations[i]->request_txn);
+        } else {
+            s_add_read (self, operations[i]);
+        }
+    }
+}
+
+static void s_add_reads (etcd_txn_plan_t *self, const Etcdserverpb__TxnRequest *request)
+{
+    s_add_branch_reads (self, request->success, request->n_success);
+    s_add_branch_reads (self, request->failure, request->n_failure);
+}
+
+void etcd_txn_plan_init (etcd_txn_plan_t *self, etcd_store_t *store,
+                         const Etcdserverpb__TxnRequest *request)
+{
+    *self = (etcd_txn_plan_t){.store = store, .request = request};
+    self->reads = dt_zalloc (s_count (request) + 1, sizeof *self->reads);
+    s_add_reads (self, request);
+}
+
+void etcd_txn_plan_deinit (etcd_txn_plan_t *self)
+{
+    for (size_t i = 0; i < self->count; i++) {
+        etcd_range_deinit (&self->reads[i].range);
+    }
+    free (self->reads);
+    etcd_writes_deinit (&self->writes);
+    void *const *memory = (void *const *) self->memory.data;
+    for (size_t i = 0; i < self->memory.bytes / sizeof *memory; i++) {
+        free (memory[i]);
+    }
+    dt_buffer_deinit (&self->memory);
+    *self = (etcd_txn_plan_t){0};
+}
+
+// Operations are looked at in the order of their reads, now and then with some left out.
+static etcd_txn_read_t *s_read_of (etcd_txn_plan_t *self, const Etcdserverpb__RequestOp *operation)
+{
+    while (self->reads[self->recent].operation != operation) {
+        self->recent = (self->recent + 1) % self->count;
+    }
+    return &self->reads[self->recent];
+}
+
+etcd_txn_read_t *etcd_txn_plan_next (etcd_txn_plan_t *self, bool first)
+{
+    for (size_t i = 0; i < self->count; i++) {
+        const etcd_txn_read_t *read = &self->reads[i];
+        if (read->first == first && !read->whole && (first || read->answer)) {
+            return &self->reads[i];
+        }
+    }
+    return NULL;
+}
+
+static bool s_keeps (const Etcdserverpb__RequestOp *operation)
+{
+    return S_IS (operation, PUT) && operation->request_put->ignore_value;
+}
+
+bool etcd_txn_plan_keeps (const etcd_txn_plan_t *self, uint64_t *revisions)
+{
+    bool keeps = false;
+    *revisions = 0;
+    for (size_t i = 0; i < self->count; i++) {
+        const etcd_rows_t *rows = &self->reads[i].range.rows;
+        if (s_keeps (self->reads[i].operation)) {
+            keeps = true;
+            *revisions =
+                *revisions * 31 + (rows->count ? (uint64_t) rows->rows[0].mod_revision : 0);
+        }
+    }
+    return keeps;
+}
+
+// --- the store's transaction -----------------------------------------------------------------------
+
+#define S_TARGET(NAME)   ETCDSERVERPB__COMPARE__COMPARE_TARGET__##NAME
+#define S_RELATION(NAME) ETCDSERVERPB__COMPARE__COMPARE_RESULT__##NAME
+#define S_UNION(NAME)    ETCDSERVERPB__COMPARE__TARGET_UNION_##NAME
+
+// What etcd's comparison is to the store. A number or value of another kind than the target's counts as none.
+static dt_comparison_t s_comparison (const Etcdserverpb__Compare *compare)
+{
+    static const struct {
+        dt_txn_what_t what;
+        int given;
+    } targets[] = {
+        [S_TARGET (VERSION)] = {DT_TXN_VERSION, S_UNION (VERSION)},
+        [S_TARGET (CREATE)] = {DT_TXN_CREATE_INDEX, S_UNION (CREATE_REVISION)},
+        [S_TARGET (MOD)] = {DT_TXN_MODIFY_INDEX, S_UNION (MOD_REVISION)},
+        [S_TARGET (VALUE)] = {DT_TXN_VALUE, S_UNION (VALUE)},
+        [S_TARGET (LEASE)] = {DT_TXN_OWNER, S_UNION (LEASE)},
+    };
+    static const dt_txn_relation_t relations[] = {
+        [S_RELATION (EQUAL)] = DT_TXN_EQUAL,
+        [S_RELATION (GREATER)] = DT_TXN_GREATER,
+        [S_RELATION (LESS)] = DT_TXN_LESS,
+        [S_RELATION (NOT_EQUAL)] = DT_TXN_NOT_EQUAL,
+    };
+    dt_comparison_t comparison = {
+        .what = targets[compare->target].what,
+        .relation = relations[compare->result],
+    };
+    if ((int) compare->target_union_case != targets[compare->target].given) {
+        return comparison;
+    }
+    if (comparison.what == DT_TXN_VALUE) {
+        comparison.value = dt_bytes (compare->value.data, compare->value.len);
+    } else if (compare->version <
+               0) { // all numbers of the union stand there; the store's begin at 0
+        bool holds =
+            compare->result == S_RELATION (GREATER) || compare->result == S_RELATION (NOT_EQUAL);
+        comparison.relation = holds ? DT_TXN_NOT_EQUAL : DT_TXN_EQUAL;
+        comparison.number = UINT64_MAX; // nothing has it
+    } else if (comparison.what == DT_TXN_OWNER) {
+        comparison.number = etcd_store_session (compare->lease);
+    } else {
+        comparison.number = (uint64_t) compare->version;
+    }
+    return comparison;
+}
+
+static void s_add_compare (etcd_txn_plan_t *self, dt_txn_t *txn,
+                           const Etcdserverpb__Compare *compare)
+{
+    dt_comparison_t comparison = s_comparison (compare);
+    if (compare->range_end.len == 0) {
+        dt_txn_compare (txn, etcd_store_path (self->store, compare->key.data, compare->key.len),
+                        &comparison);
+        return;
+    }
+    dt_buffer_t names = {0};
+    dt_range_t range = etcd_range_of (&compare->key, &compare->range_end, &names);
+    dt_txn_compare_range (txn, etcd_store_root (self->store), &range, &comparison);
+    dt_buffer_deinit (&names);
+}
+
+static void s_add_put (dt_txn_t *txn, dt_bytes_t path, dt_bytes_t value,
+                       const Etcdserverpb__PutRequest *request)
+{
+    uint32_t flags = DT_PARENTS | (request->prev_kv ? DT_PREVIOUS | DT_META : 0);
+    if (request->ignore_lease) {
+        dt_txn_put (txn, path, value, flags | DT_KEEP_TTL);
+    } else if (request->lease) {
+        dt_txn_put_attached (txn, path, value, etcd_store_session (request->lease), flags);
+    } else {
+        dt_txn_put (txn, path, value, flags);
+    }
+}
+
+// Fail, and all with it, where a value is or nothing: it gets no child. Nor does a directory in the end, as
+// what is removed from it is not there.
+static void s_add_failure (dt_txn_t *txn, dt_bytes_t path)
+{
+    dt_buffer_t child = {0};
+    dt_buffer_append (&child, path.data, path.bytes);
+    dt_buffer_append (&child, ".--", 3);
+    dt_txn_put (txn, dt_bytes (child.data, child.bytes - 1), dt_text (""), 0);
+    dt_txn_remove (txn, dt_bytes (child.data, child.bytes), 0);
+    dt_buffer_deinit (&child);
+}
+
+// A put that keeps something of what is there stands in a transaction of its own, behind the condition
+// that it is still there, with the value that was read.
+static void s_add_keeping (etcd_txn_plan_t *self, dt_txn_t *txn,
+                           const Etcdserverpb__RequestOp *operation)
+{
+    const Etcdserverpb__PutRequest *request = operation->request_put;
+    dt_bytes_t path = etcd_store_path (self->store, request->key.data, request->key.len);
+    dt_bytes_t value = dt_bytes (request->value.data, request->value.len);
+    dt_comparison_t there = {.what = DT_TXN_MODIFY_INDEX, .relation = DT_TXN_GREATER};
+    if (request->ignore_value) {
+        const etcd_rows_t *rows = &s_read_of (self, operation)->range.rows;
+        there.relation = DT_TXN_EQUAL;
+        there.number = rows->count ? (uint64_t) rows->rows[0].mod_revision : UINT64_MAX;
+        value = rows->count ? dt_bytes (rows->rows[0].value.data, rows->rows[0].value.len) : value;
+    }
+    dt_txn_t *inner = dt_txn_new ();
+    dt_txn_compare (inner, path, &there);
+    s_add_put (inner, path, value, request);
+    dt_txn_else (inner);
+    s_add_failure (inner, path);
+    dt_txn_nested (txn, inner);
+    dt_txn_destroy (&inner);
+}
+
+static dt_txn_t *s_build (etcd_txn_plan_t *self, const Etcdserverpb__TxnRequest *request);
+
+static void s_add_operation (etcd_txn_plan_t *self, dt_txn_t *txn,
+                             const Etcdserverpb__RequestOp *operation)
+{
+    dt_bytes_t root = etcd_store_root (self->store);
+    if (S_IS (operation, RANGE)) {
+        const etcd_txn_read_t *read = s_read_of (self, operation);
+        dt_range_t range = etcd_range_next (&read->range);
+        if (!read->first) {
+            dt_txn_range_list (txn, root, &range, etcd_range_flags (&read->range));
+        }
+    } else if (S_IS (operation, PUT)) {
+        const Etcdserverpb__PutRequest *request = operation->request_put;
+        if (request->ignore_value || request->ignore_lease) {
+            s_add_keeping (self, txn, operation);
+        } else {
+            s_add_put (txn, etcd_store_path (self->store, request->key.data, request->key.len),
+                       dt_bytes (request->value.data, request->value.len), request);
+        }
+    } else if (S_IS (operation, DELETE_RANGE)) {
+        const Etcdserverpb__DeleteRangeRequest *request = operation->request_delete_range;
+        dt_buffer_t names = {0};
+        dt_range_t range = etcd_range_of (&request->key, &request->range_end, &names);
+        dt_txn_range_remove (txn, root, &range,
+                             DT_ABSENT_OK | (request->prev_kv ? DT_PREVIOUS | DT_META : 0));
+        dt_buffer_deinit (&names);
+    } else {
+        dt_txn_t *inner = s_build (self, operation->request_txn);
+        dt_txn_nested (txn, inner);
+        dt_txn_destroy (&inner);
+    }
+}
+
+static dt_txn_t *s_build (etcd_txn_plan_t *self, const Etcdserverpb__TxnRequest *request)
+{
+    dt_txn_t *txn = dt_txn_new ();
+    for (size_t i = 0; i < request->n_compare; i++) {
+        s_add_compare (self, txn, request->compare[i]);
+    }
+    for (size_t i = 0; i < request->n_success; i++) {
+        s_add_operation (self, txn, request->success[i]);
+    }
+    dt_txn_else (txn);
+    for (size_t i = 0; i < request->n_failure; i++) {
+        s_add_operation (self, txn, request->failure[i]);
+    }
+    return txn;
+}
+
+dt_txn_t *etcd_txn_plan_build (etcd_txn_plan_t *self)
+{
+    return s_build (self, self->request);
+}
+
+// --- the answer ------------------------------------------------------------------------------------
+
+// Zeroed memory that lives as long as the plan.
+static void *s_take (etcd_txn_plan_t *self, size_t bytes)
+{
+    void *memory = dt_zalloc (1, bytes);
+    dt_buffer_append (&self->memory, &memory, sizeof memory);
+    return memory;
+}
+
+// As in etcd, with a revision and nothing else: Kubernetes takes the version of an object from there.
+static Etcdserverpb__ResponseHeader *s_header (etcd_txn_plan_t *self, uint64_t revision)
+{
+    Etcdserverpb__ResponseHeader *header = s_take (self, sizeof *header);
+    etcdserverpb__response_header__init (header);
+    header->revision = (int64_t) revision;
+    return header;
+}
+
+// A range of the past was read before; any other has its first page here.
+static bool s_take_range (etcd_txn_plan_t *self, const Etcdserverpb__RequestOp *operation,
+                          dt_iterator_t *items, uint64_t index, Etcdserverpb__ResponseOp *to)
+{
+    etcd_txn_read_t *read = s_read_of (self, operation);
+    dt_result_t page;
+    if (!read->first) {
+        if (!dt_txn_result_next (items, &page)) {
+            return false;
+        }
+        page.index = index;
+        read->whole = etcd_range_take (&read->range, &page);
+        read->range.writes = &self->writes;
+        read->range.earlier = self->writes.count;
+    }
+    read->answer = s_take (self, sizeof *read->answer);
+    etcdserverpb__range_response__init (read->answer);
+    read->answer->header = s_header (self, index);
+    to->response_case = ETCDSERVERPB__RESPONSE_OP__RESPONSE_RESPONSE_RANGE;
+    to->response_range = read->answer;
+    return true;
+}
+
+static void s_note_write (etcd_txn_plan_t *self, const ProtobufCBinaryData *key,
+                          const ProtobufCBinaryData *range_end)
+{
+    if (self->count > 0) { // else nobody asks
+        dt_buffer_t names = {0};
+        dt_range_t range = etcd_range_of (key, range_end, &names);
+        etcd_writes_add (&self->writes, &range);
+        dt_buffer_deinit (&names);
+    }
+}
+
+static void s_take_put (etcd_txn_plan_t *self, const Etcdserverpb__PutRequest *request,
+                        const dt_result_t *result, Etcdserverpb__ResponseOp *to)
+{
+    Etcdserverpb__PutResponse *answer = s_take (self, sizeof *answer);
+    etcdserverpb__put_response__init (answer);
+    answer->header = s_header (self, result->index);
+    dt_node_t node;
+    if (request->prev_kv && dt_result_node (result, &node)) {
+        answer->prev_kv = s_take (self, sizeof *answer->prev_kv);
+        etcd_store_key_value (answer->prev_kv, dt_bytes (request->key.data, request->key.len),
+                              &node);
+    }
+    to->response_case = ETCDSERVERPB__RESPONSE_OP__RESPONSE_RESPONSE_PUT;
+    to->response_put = answer;
+}
+
+static void s_take_removal (etcd_txn_plan_t *self, const dt_result_t *result,
+                            Etcdserverpb__ResponseOp *to)
+{
+    Etcdserverpb__DeleteRangeResponse *answer = s_take (self, sizeof *answer);
+    etcdserverpb__delete_range_response__init (answer);
+    answer->header = s_header (self, result->index);
+    etcd_rows_t rows;
+    etcd_rows_init (&rows, NULL);
+    etcd_rows_answer_deleted (&rows, result, answer);
+    // The answer points at them.
+    dt_buffer_append (&self->memory, &rows.rows, sizeof rows.rows);
+    dt_buffer_append (&self->memory, &rows.order, sizeof rows.order);
+    to->response_case = ETCDSERVERPB__RESPONSE_OP__RESPONSE_RESPONSE_DELETE_RANGE;
+    to->response_delete_range = answer;
+}
+
+static Etcdserverpb__TxnResponse *s_take_txn (etcd_txn_plan_t *self,
+                                              const Etcdserverpb__TxnRequest *request,
+                                              const dt_result_t *result);
+
+// A put that depends on what is there stands in a transaction of its own.
+static bool s_unwrap (const Etcdserverpb__RequestOp *operation, dt_result_t *result)
+{
+    dt_iterator_t items;
+    bool wrapped = S_IS (operation, PUT) &&
+                   (operation->request_put->ignore_value || operation->request_put->ignore_lease);
+    dt_result_t inner = *result;
+    return !wrapped ||
+           (dt_result_txn (&inner, NULL, &items) && dt_txn_result_next (&items, result));
+}
+
+static bool s_take_operation (etcd_txn_plan_t *self, const Etcdserverpb__RequestOp *operation,
+                              dt_iterator_t *items, uint64_t index, Etcdserverpb__ResponseOp *to)
+{
+    if (S_IS (operation, RANGE)) {
+        return s_take_range (self, operation, items, index, to);
+    }
+    dt_result_t result;
+    if (!dt_txn_result_next (items, &result) || !s_unwrap (operation, &result)) {
+        return false;
+    }
+    result.index = index;
+    if (S_IS (operation, PUT)) {
+        s_note_write (self, &operation->request_put->key, &(ProtobufCBinaryData){0});
+        s_take_put (self, operation->request_put, &result, to);
+    } else if (S_IS (operation, DELETE_RANGE)) {
+        s_note_write (self, &operation->request_delete_range->key,
+                      &operation->request_delete_range->range_end);
+        s_take_removal (self, &result, to);
+    } else {
+        to->response_case = ETCDSERVERPB__RESPONSE_OP__RESPONSE_RESPONSE_TXN;
+        to->response_txn = s_take_txn (self, operation->request_txn, &result);
+        return to->response_txn != NULL;
+    }
+    return true;
+}
+
+// NULL: it is no answer to this request.
+static Etcdserverpb__TxnResponse *s_take_txn (etcd_txn_plan_t *self,
+                                              const Etcdserverpb__TxnRequest *request,
+                                              const dt_result_t *result)
+{
+    dt_iterator_t items;
+    bool succeeded;
+    if (!dt_result_txn (result, &succeeded, &items)) {
+        return NULL;
+    }
+    size_t count = succeeded ? request->n_success : request->n_failure;
+    Etcdserverpb__RequestOp **operations = succeeded ? request->success : request->failure;
+    Etcdserverpb__TxnResponse *answer = s_take (self, sizeof *answer);
+    Etcdserverpb__ResponseOp *responses = s_take (self, (count + 1) * sizeof *responses);
+    etcdserverpb__txn_response__init (answer);
+    answer->header = s_header (self, result->index);
+    answer->succeeded = succeeded;
+    answer->responses = s_take (self, (count + 1) * sizeof *answer->responses);
+    answer->n_responses = count;
+    for (size_t i = 0; i < count; i++) {
+        answer->responses[i] = &responses[i];
+        etcdserverpb__response_op__init (&responses[i]);
+        if (!s_take_operation (self, operations[i], &items, result->index, &responses[i])) {
+            return NULL;
+        }
+    }
+    return answer;
+}
+
+bool etcd_txn_plan_take (etcd_txn_plan_t *self, const dt_result_t *result)
+{
+    self->answer = s_take_txn (self, self->request, result);
+    return self->answer != NULL;
+}
+
+Etcdserverpb__TxnResponse *etcd_txn_plan_answer (etcd_txn_plan_t *self)
+{
+    for (size_t i = 0; i < self->count; i++) {
+        if (self->reads[i].answer) {
+            etcd_range_answer (&self->reads[i].range, self->reads[i].answer);
+        }
+    }
+    return self->answer;
+}

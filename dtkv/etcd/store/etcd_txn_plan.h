@@ -1,0 +1,56 @@
+// etcd_txn_plan - a transaction of etcd as one of the store, and the store's answer as one of etcd's.
+//
+// Some things cannot be said in one request. They are `reads`:
+//
+// - A range within the transaction comes as its first page. If that is not all, the rest is fetched as of the
+//   transaction's index (etcd_writes.h), and the answer waits for it.
+// - A range of a past revision is read before the transaction is sent: the past does not change.
+// - So is a value that a put is to keep. The put depends on its revision then; if that has changed meanwhile
+//   the whole transaction fails, and is planned anew.
+
+#ifndef ETCD_TXN_PLAN_H
+#define ETCD_TXN_PLAN_H
+
+#include "dtkv/etcd/store/etcd_range.h"
+
+typedef struct {
+    const Etcdserverpb__RequestOp *operation; // that it is for
+    etcd_range_t range;
+    Etcdserverpb__RangeResponse *answer; // its place there; NULL: it is in no branch that was taken
+    bool first;                          // it is read before the transaction is sent
+    bool whole;                          // nothing more is to be fetched
+} etcd_txn_read_t;
+
+typedef struct {
+    etcd_store_t *store;
+    const Etcdserverpb__TxnRequest *request; // borrowed
+    etcd_txn_read_t *reads;                  // in the order of their operations; owned
+    size_t count;
+    size_t recent;        // that was looked for
+    etcd_writes_t writes; // in the branches that were taken, if there are reads
+    Etcdserverpb__TxnResponse *answer;
+    dt_buffer_t memory; // void *, of the answer
+} etcd_txn_plan_t;
+
+// The request stays where it is until deinit.
+void etcd_txn_plan_init (etcd_txn_plan_t *self, etcd_store_t *store,
+                         const Etcdserverpb__TxnRequest *request);
+void etcd_txn_plan_deinit (etcd_txn_plan_t *self);
+
+// The next range to fetch; NULL: all are there. Before the transaction, those that have to be first; after
+// etcd_txn_plan_take what is missing of the others.
+etcd_txn_read_t *etcd_txn_plan_next (etcd_txn_plan_t *self, bool first);
+
+// Does a put keep a value that was read? Then `revisions` tells whether it is still the same one.
+bool etcd_txn_plan_keeps (const etcd_txn_plan_t *self, uint64_t *revisions);
+
+// The store's transaction, once what has to be first is there. The caller's.
+dt_txn_t *etcd_txn_plan_build (etcd_txn_plan_t *self);
+
+// Take what the store answered. It has to stay where it is. False: it is not what was asked for.
+bool etcd_txn_plan_take (etcd_txn_plan_t *self, const dt_result_t *result);
+
+// The answer but for its header, once all ranges are there. It lives as long as the plan.
+Etcdserverpb__TxnResponse *etcd_txn_plan_answer (etcd_txn_plan_t *self);
+
+#endif // ETCD_TXN_PLAN_H

@@ -1,0 +1,1 @@
+dt_library (dt_http SOURCES http_server.c LINK dt_tcp dt_base PkgConfig::MICROHTTPD Threads::Threads)

@@ -1,0 +1,189 @@
+#include "transport/tcp/tcp_tls.h"
+
+#include <limits.h>
+#include <openssl/err.h>
+#include <openssl/ssl.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/dt_assert.h"
+#include "base/dt_error.h"
+#include "base/dt_memory.h"
+
+enum { RECORD_BYTES = 16 * 1024 }; // that TLS encrypts at once, at most
+
+struct tcp_tls {
+    SSL_CTX *context;
+};
+
+struct tcp_tls_link {
+    SSL *ssl;
+    BIO *in, *out;   // its; what came from the socket, what is to go there
+    const char *why; // see tcp_tls_why
+};
+
+// --- certificates --------------------------------------------------------------------------------
+
+// gRPC wants to be asked for by name: its clients refuse a server that does not choose h2.
+static int s_choose_protocol (SSL *ssl, const unsigned char **chosen, unsigned char *bytes,
+                              const unsigned char *offered, unsigned offered_bytes, void *context)
+{
+    static const unsigned char known[] = "\x02h2\x08http/1.1";
+    (void) ssl;
+    (void) context;
+    unsigned char *found = NULL;
+    int rc = SSL_select_next_proto (&found, bytes, known, sizeof known - 1, offered, offered_bytes);
+    *chosen = found;
+    return rc == OPENSSL_NPN_NEGOTIATED ? SSL_TLSEXT_ERR_OK : SSL_TLSEXT_ERR_NOACK;
+}
+
+// A key under a passphrase is refused: OpenSSL would ask for it on the terminal.
+static int s_no_passphrase (char *to, int bytes, int writes, void *user)
+{
+    (void) to;
+    (void) bytes;
+    (void) writes;
+    (void) user;
+    return 0;
+}
+
+static bool s_require_clients (SSL_CTX *context, const char *file)
+{
+    STACK_OF (X509_NAME) *names = SSL_load_client_CA_file (file);
+    if (!names || SSL_CTX_load_verify_locations (context, file, NULL) != 1) {
+        sk_X509_NAME_pop_free (names, X509_NAME_free);
+        return false;
+    }
+    SSL_CTX_set_client_CA_list (context, names);
+    SSL_CTX_set_verify (context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, NULL);
+    return true;
+}
+
+// The file that is no good; NULL: all are.
+static const char *s_load (SSL_CTX *context, const tcp_tls_files_t *files)
+{
+    if (SSL_CTX_use_certificate_chain_file (context, files->cert) != 1) {
+        return files->cert;
+    }
+    if (SSL_CTX_use_PrivateKey_file (context, files->key, SSL_FILETYPE_PEM) != 1) {
+        return files->key;
+    }
+    return files->client_ca && !s_require_clients (context, files->client_ca) ? files->client_ca
+                                                                              : NULL;
+}
+
+int tcp_tls_new (tcp_tls_t **self_p, const tcp_tls_files_t *files, char *why, size_t why_bytes)
+{
+    static const unsigned char name[] = "dtetcd";
+    *self_p = NULL;
+    SSL_CTX *context = SSL_CTX_new (TLS_server_method ());
+    dt_assert (context);
+    SSL_CTX_set_min_proto_version (context, TLS1_2_VERSION);
+    SSL_CTX_set_options (context, SSL_OP_NO_RENEGOTIATION | SSL_OP_CIPHER_SERVER_PREFERENCE);
+    SSL_CTX_set_mode (context, SSL_MODE_RELEASE_BUFFERS);
+    SSL_CTX_set_alpn_select_cb (context, s_choose_protocol, NULL);
+    SSL_CTX_set_default_passwd_cb (context, s_no_passphrase);
+    SSL_CTX_set_session_id_context (context, name, sizeof name - 1);
+    ERR_clear_error ();
+    const char *bad = s_load (context, files);
+    if (bad) {
+        unsigned long error = ERR_peek_last_error ();
+        const char *reason = ERR_reason_error_string (error);
+        snprintf (why, why_bytes, "%s is of no use for https: %s", bad,
+                  reason ? reason : "it cannot be read");
+        ERR_clear_error ();
+        SSL_CTX_free (context);
+        return DT_ERR_USAGE;
+    }
+    *self_p = dt_zalloc (1, sizeof **self_p);
+    (*self_p)->context = context;
+    return 0;
+}
+
+void tcp_tls_destroy (tcp_tls_t **self_p)
+{
+    if (*self_p) {
+        SSL_CTX_free ((*self_p)->context);
+        free (*self_p);
+        *self_p = NULL;
+    }
+}
+
+// --- connections ---------------------------------------------------------------------------------
+
+tcp_tls_link_t *tcp_tls_link_new (tcp_tls_t *tls)
+{
+    tcp_tls_link_t *self = dt_zalloc (1, sizeof *self);
+    self->ssl = SSL_new (tls->context);
+    self->in = BIO_new (BIO_s_mem ());
+    self->out = BIO_new (BIO_s_mem ());
+    dt_assert (self->ssl && self->in && self->out);
+    SSL_set_bio (self->ssl, self->in, self->out);
+    SSL_set_accept_state (self->ssl);
+    return self;
+}
+
+void tcp_tls_link_destroy (tcp_tls_link_t **self_p)
+{
+    if (*self_p) {
+        SSL_free ((*self_p)->ssl);
+        free (*self_p);
+        *self_p = NULL;
+    }
+}
+
+static void s_take_out (tcp_tls_link_t *self, dt_buffer_t *sealed)
+{
+    char *data = NULL;
+    long bytes = BIO_get_mem_data (self->out, &data);
+    if (bytes > 0) {
+        dt_buffer_append (sealed, data, (size_t) bytes);
+        (void) BIO_reset (self->out);
+    }
+}
+
+bool tcp_tls_open (tcp_tls_link_t *self, const uint8_t *data, size_t bytes, dt_buffer_t *plain,
+                    dt_buffer_t *sealed)
+{
+    dt_assert (bytes <= INT_MAX);
+    int put = BIO_write (self->in, data, (int) bytes);
+    dt_assert (put == (int) bytes);
+    ERR_clear_error ();
+    int got = 0;
+    do {
+        uint8_t *to = dt_buffer_reserve (plain, RECORD_BYTES);
+        got = SSL_read (self->ssl, to, RECORD_BYTES);
+        plain->bytes += got > 0 ? (size_t) got : 0;
+    } while (got > 0);
+    int error = SSL_get_error (self->ssl, got);
+    if (error == SSL_ERROR_SSL && !SSL_is_init_finished (self->ssl)) {
+        self->why = ERR_reason_error_string (ERR_peek_last_error ());
+    }
+    s_take_out (self, sealed);
+    return error == SSL_ERROR_WANT_READ;
+}
+
+const char *tcp_tls_why (const tcp_tls_link_t *self)
+{
+    return self->why;
+}
+
+bool tcp_tls_seal (tcp_tls_link_t *self, const uint8_t *data, size_t bytes, dt_buffer_t *sealed)
+{
+    dt_assert (bytes <= INT_MAX);
+    ERR_clear_error ();
+    // Memory is never full: it is all or nothing.
+    bool good = bytes == 0 || SSL_write (self->ssl, data, (int) bytes) == (int) bytes;
+    s_take_out (self, sealed);
+    return good;
+}
+
+void tcp_tls_end (tcp_tls_link_t *self, dt_buffer_t *sealed)
+{
+    ERR_clear_error ();
+    if (SSL_is_init_finished (self->ssl)) {
+        (void) SSL_shutdown (self->ssl);
+        s_take_out (self, sealed);
+    }
+    ERR_clear_error ();
+}

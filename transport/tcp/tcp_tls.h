@@ -1,0 +1,44 @@
+// tcp_tls - TLS between a socket and what is spoken on it, by OpenSSL. It sees no socket: bytes go in
+// and come out.
+
+#ifndef TCP_TLS_H
+#define TCP_TLS_H
+
+#include <stdbool.h>
+
+#include "base/dt_buffer.h"
+
+typedef struct tcp_tls tcp_tls_t;           // certificates
+typedef struct tcp_tls_link tcp_tls_link_t; // one connection
+
+typedef struct {
+    const char *cert,
+        *key; // files: the server's certificate with those that vouch for it, and its key
+    const char
+        *client_ca; // file: clients need a certificate that one of these vouches for; NULL: none
+} tcp_tls_files_t;
+
+// Read the files, which need not stay. DT_ERR_USAGE: one of them is no good; `why` says which.
+int tcp_tls_new (tcp_tls_t **self_p, const tcp_tls_files_t *files, char *why, size_t why_bytes);
+
+// Connections that there are go on. Accepts NULL.
+void tcp_tls_destroy (tcp_tls_t **self_p);
+
+tcp_tls_link_t *tcp_tls_link_new (tcp_tls_t *tls);
+void tcp_tls_link_destroy (tcp_tls_link_t **self_p);
+
+// Bytes from the socket: append what they say to `plain`, and what is to be sent in reply to `sealed`.
+// False: the client has ended, or it speaks no TLS that is good here; tcp_tls_why says why not.
+bool tcp_tls_open (tcp_tls_link_t *self, const uint8_t *data, size_t bytes, dt_buffer_t *plain,
+                    dt_buffer_t *sealed);
+
+// Why no connection came about, in static words; NULL: it did, or nothing was wrong.
+const char *tcp_tls_why (const tcp_tls_link_t *self);
+
+// Append bytes for the client to `sealed`, as the socket is to carry them.
+bool tcp_tls_seal (tcp_tls_link_t *self, const uint8_t *data, size_t bytes, dt_buffer_t *sealed);
+
+// Append that this was all.
+void tcp_tls_end (tcp_tls_link_t *self, dt_buffer_t *sealed);
+
+#endif // TCP_TLS_H
