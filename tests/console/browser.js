@@ -44,10 +44,10 @@ async function whoWasSlowerIsTold() {
   await value.fill('mine');
   const answer = await fetch(`${addresses[1]}v1/keys/app/db/url`, { method: 'PUT', body: 'theirs' });
   assert.equal(answer.status, 204);
-  await see('Somebody has changed this key while you edit');
+  await see('Another client has changed this key. When you save');
   await page.getByRole('button', { name: 'Save' }).click();
   await page.locator('dialog del', { hasText: 'theirs' }).waitFor();
-  await page.getByRole('button', { name: 'Take theirs' }).click();
+  await page.getByRole('button', { name: 'Discard my changes' }).click();
   await reads('theirs');
 }
 
@@ -61,7 +61,7 @@ async function textStaysText() {
 async function largeDirectoriesAreQuick() {
   await open('keys/many/');
   await see(/^100\s000$/);
-  const list = page.getByRole('group', { name: 'What is in this directory' });
+  const list = page.getByRole('group', { name: 'Directory contents' });
   await list.getByRole('link', { name: 'key-000000' }).focus();
   await page.keyboard.press('End');
   await page.keyboard.press('ArrowDown');
@@ -83,10 +83,10 @@ async function changesAreSeen() {
 
 async function aLeaderThatDiesIsSeen(line) {
   await open('cluster', 2);
-  await see('Node 1 leads.');
+  await see('Node 1 is the leader.');
   process.stdout.write('kill\n');
   await line;
-  await see(/Node [23] leads\./);
+  await see(/Node [23] is the leader\./);
   await page.locator('.lamp.bad').waitFor();
   await open('keys/app/db/url', 2);
   await page.getByRole('textbox', { name: 'Value' }).fill('still writes');
@@ -94,9 +94,9 @@ async function aLeaderThatDiesIsSeen(line) {
   await see('Saved.');
   await open('cluster', 2);
   await page.getByRole('button', { name: 'Change node 1 in group 1' }).click();
-  await page.getByRole('button', { name: 'Remove it' }).click();
+  await page.getByRole('button', { name: 'Remove from group' }).click();
   await page.getByRole('row', { name: /voters 1, 2, 3 2, 3/ }).waitFor();
-  await page.getByRole('button', { name: 'Do it' }).click();
+  await page.getByRole('button', { name: 'Apply' }).click();
   await page.getByRole('button', { name: 'Change node 1 in group 1' }).waitFor({ state: 'detached' });
 }
 

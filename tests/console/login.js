@@ -12,8 +12,8 @@ const { browser, context } = await launch(program);
 async function logIn(hash) {
   const page = await context.newPage();
   await page.goto(`${address}#/${hash}`);
-  await page.getByLabel('Key file').setInputFiles(keyFile);
-  await page.getByLabel('Key file').waitFor({ state: 'detached' });
+  await page.getByLabel('Client key file').setInputFiles(keyFile);
+  await page.getByLabel('Client key file').waitFor({ state: 'detached' });
   return page;
 }
 

@@ -20,7 +20,7 @@ export const key = {
   forget: () => sessionStorage.removeItem(KEY),
   /** Keep a client's key file until the tab is closed. @param {File} file */
   async take(file) {
-    if (file.size > 65536) throw new Error('that is no key file: it is too long');
+    if (file.size > 65536) throw new Error('This is not a client key file: it is larger than 64 KiB.');
     const bytes = new Uint8Array(await file.arrayBuffer());
     sessionStorage.setItem(KEY, btoa(String.fromCharCode(...bytes)));
   },
@@ -45,7 +45,7 @@ export async function ask(method, path, { body, headers, signal } = {}) {
     answer = await fetch(`/v1/${path}`, { method, body, signal, headers: withKey(headers) });
   } catch (error) {
     if (signal?.aborted) throw error;
-    throw new Refusal(0, { error: 'AWAY', text: 'This node does not answer. Open the page of another one.' });
+    throw new Refusal(0, { error: 'AWAY', text: 'This node is not responding. Open the console of another node.' });
   }
   if (!answer.ok) {
     const refusal = new Refusal(answer.status, await answer.json().catch(() => ({})));
@@ -79,12 +79,12 @@ export function cut(text) {
 }
 
 /**
- * Hear a watch until `signal` ends it; goes on by itself where it was cut off.
+ * Follow a watch until `signal` ends it. After a disconnect it resumes from the last event.
  * @param {string} path behind /v1/watch/, with its question mark
  * @param {AbortSignal} signal
- * @param {(event: string, data: any) => void} heard also told `away` when nobody answers
+ * @param {(event: string, data: any) => void} onEvent also called with `away` when the node does not respond
  */
-export async function watch(path, signal, heard) {
+export async function watch(path, signal, onEvent) {
   let last = '';
   while (!signal.aborted) {
     try {
@@ -97,13 +97,13 @@ export async function watch(path, signal, heard) {
         rest = found.rest;
         for (const event of found.events) {
           if (event.id) last = event.id;
-          heard(event.event, JSON.parse(event.data));
+          onEvent(event.event, JSON.parse(event.data));
           if (event.event === 'ended') return;
         }
       }
     } catch (error) {
       if (signal.aborted) return;
-      heard('away', { text: /** @type {Error} */ (error).message });
+      onEvent('away', { text: /** @type {Error} */ (error).message });
       if (error instanceof Refusal && error.status >= 400 && error.status < 500) return;
     }
     await new Promise((done) => { setTimeout(done, 1000); });

@@ -35,9 +35,9 @@ function askForKey() {
       }
     },
   });
-  return h('div.login', {}, h('h1', {}, 'Who are you?'),
-    h('p', {}, 'This cluster has a key. Choose your key file, as dtctl key new wrote it; it stays in this tab and is gone when you close it.'),
-    h('label', {}, 'Key file', file));
+  return h('div.login', {}, h('h1', {}, 'Sign in'),
+    h('p', {}, 'This cluster requires a client key. Choose the file that "dtctl key new" created. The browser keeps it only until you close this tab.'),
+    h('label', {}, 'Client key file', file));
 }
 
 async function show() {

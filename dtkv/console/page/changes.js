@@ -8,7 +8,7 @@ const KEPT = 500;
 const TEXT_MAX = 200;
 
 /** @param {any} value */
-const brief = (value) => (value === undefined ? '' : value.text === undefined ? '(no text)'
+const brief = (value) => (value === undefined ? '' : value.text === undefined ? '(binary)'
   : value.text.length > TEXT_MAX ? `${value.text.slice(0, TEXT_MAX)}…` : value.text);
 
 /** @param {any} change @param {number} index */
@@ -24,12 +24,12 @@ function line(change, index) {
 
 /** @param {string} path @param {AbortSignal} signal */
 export async function showChanges(path, signal) {
-  const list = h('ol.changes', { 'aria-label': 'Changes, the newest first' });
+  const list = h('ol.changes', { 'aria-label': 'Changes, newest first' });
   const state = h('p.dim', { role: 'status' }, 'Connecting …');
   let paused = false;
   /** @type {HTMLElement[]} */
   let kept = [];
-  const wanted = h('input', { type: 'search', placeholder: 'Only with this text', 'aria-label': 'Only changes with this text' });
+  const wanted = h('input', { type: 'search', placeholder: 'Filter', 'aria-label': 'Filter changes by text' });
   const fits = (/** @type {HTMLElement} */ item) => { item.hidden = !(item.textContent ?? '').toLowerCase().includes(wanted.value.toLowerCase()); };
   wanted.addEventListener('input', () => [...list.children].forEach((item) => fits(/** @type {HTMLElement} */ (item))));
 
@@ -44,7 +44,7 @@ export async function showChanges(path, signal) {
     onclick() {
       paused = !paused;
       pause.setAttribute('aria-pressed', String(paused));
-      pause.textContent = paused ? 'Go on' : 'Pause';
+      pause.textContent = paused ? 'Resume' : 'Pause';
       add(kept);
       kept = [];
     },
@@ -52,21 +52,21 @@ export async function showChanges(path, signal) {
 
   watch(`${path}?previous`, signal, (event, data) => {
     if (event === 'ready') state.textContent = 'Waiting for changes.';
-    if (event === 'away' || event === 'ended') state.textContent = `${data.detail || data.text}${event === 'away' ? ' Trying again; nothing is lost.' : ''}`;
-    if (event === 'missed') state.textContent = 'Too much happened at once: some changes are not shown.';
+    if (event === 'away' || event === 'ended') state.textContent = `${data.detail || data.text}${event === 'away' ? ' Reconnecting; the watch will resume where it stopped.' : ''}`;
+    if (event === 'missed') state.textContent = 'Changes arrived too quickly, so some are not shown.';
     if (event === 'end') state.textContent = 'Waiting for changes.';
     if (event !== 'change') return;
     const items = data.changes.map((/** @type {any} */ change) => line(change, data.index));
     if (paused) {
       kept = [...kept, ...items].slice(-KEPT);
-      state.textContent = `Paused, ${count(kept.length)} wait.`;
+      state.textContent = `Paused. Changes waiting: ${count(kept.length)}.`;
     } else {
       state.textContent = '';
       add(items);
     }
   });
 
-  const where = h('input', { value: path ? shown(path) : '', placeholder: 'everything', 'aria-label': 'Path' });
+  const where = h('input', { value: path ? shown(path) : '', placeholder: 'All keys', 'aria-label': 'Path' });
   return h('div', {}, h('h1', {}, 'Changes'),
     h('form.tools', {
       onsubmit(/** @type {Event} */ event) {

@@ -43,11 +43,11 @@ async function propose(title, route, change) {
           go.disabled = false;
         }
       },
-    }, 'Do it');
+    }, 'Apply');
     return [
       table(heads, names.map((name, place) => {
         const changed = before[place][1] !== after[place][1];
-        return row(heads, [name === 'tolerates' ? 'failures survived' : name, before[place][1],
+        return row(heads, [name === 'tolerates' ? 'failures tolerated' : name, before[place][1],
           changed ? h('strong', {}, after[place][1]) : after[place][1]]);
       })),
       plan.note && h('p.notice', {}, plan.note), wrong,
@@ -59,10 +59,10 @@ async function propose(title, route, change) {
 function actions(group, member) {
   const voter = group.leader === member.id || member.role === 'voter';
   const choices = [
-    voter && group.leader !== member.id && { text: 'Have it lead', route: 'cluster/leader', change: {} },
-    !voter && { text: 'Make it a voter', route: 'cluster/members', change: { do: 'promote' } },
-    voter && { text: 'Make it an observer', route: 'cluster/members', change: { do: 'demote' } },
-    { text: 'Remove it', route: 'cluster/members', change: { do: 'remove' } },
+    voter && group.leader !== member.id && { text: 'Make leader', route: 'cluster/leader', change: {} },
+    !voter && { text: 'Promote to voter', route: 'cluster/members', change: { do: 'promote' } },
+    voter && { text: 'Demote to observer', route: 'cluster/members', change: { do: 'demote' } },
+    { text: 'Remove from group', route: 'cluster/members', change: { do: 'remove' } },
   ].filter((choice) => choice !== false);
   return h('button.quiet', {
     type: 'button',
@@ -86,18 +86,18 @@ function add(group) {
       const input = h('input', { required: true, ...properties });
       return { input, label: h('label', {}, text, input) };
     };
-    const id = field('Its number', { type: 'number', min: 1, autofocus: true });
-    const peer = field('Where other nodes reach it', { placeholder: 'tcp://10.0.0.4:9331' });
-    const service = field('Where clients reach it', { placeholder: 'tcp://10.0.0.4:9332' });
+    const id = field('Node id', { type: 'number', min: 1, autofocus: true });
+    const peer = field('Peer endpoint (for other nodes)', { placeholder: 'tcp://10.0.0.4:9331' });
+    const service = field('Client endpoint', { placeholder: 'tcp://10.0.0.4:9332' });
     const submit = (/** @type {Event} */ event) => {
       event.preventDefault();
       close();
       propose(`Add node ${id.input.value}`, 'cluster/members',
         { group: group.group, do: 'add', node: Number(id.input.value), peer: peer.input.value.trim(), service: service.input.value.trim() });
     };
-    return [h('p.dim', {}, 'Start it first, with the members of this cluster in its settings. It observes until it has caught up; then the group makes it a voter by itself.'),
+    return [h('p.dim', {}, 'Start the new node first, with "join = yes" and the current nodes in "members". It joins as an observer and is promoted to voter automatically when it has caught up.'),
       h('form', { onsubmit: submit }, id.label, peer.label, service.label,
-        h('div.buttons', {}, h('button.main', {}, 'Go on'), h('button', { type: 'button', onclick: close }, 'Cancel')))];
+        h('div.buttons', {}, h('button.main', {}, 'Continue'), h('button', { type: 'button', onclick: close }, 'Cancel')))];
   });
 }
 
@@ -114,12 +114,12 @@ function differs(group) {
 }
 
 /** @param {any} node */
-const lamp = (node) => h(`span.lamp${node.answers ? '.good' : '.bad'}`, {}, node.answers ? 'answers' : 'silent');
+const lamp = (node) => h(`span.lamp${node.answers ? '.good' : '.bad'}`, {}, node.answers ? 'up' : 'unreachable');
 
 /** What may still fail, with the members as they are. @param {any} group */
 function outlook({ spare }) {
-  if (spare < 0) return h('strong.bad', {}, 'Too few voters are well.');
-  return spare === 1 ? 'One more voter may fail.' : `${spare || 'No'} more voters may fail.`;
+  if (spare < 0) return h('strong.bad', {}, 'Too few voters are healthy for a quorum.');
+  return `The group can tolerate ${spare || 'no'} more voter ${spare === 1 ? 'failure' : 'failures'}.`;
 }
 
 /** What a member is, or is to become. @param {any} group @param {any} member */
@@ -127,34 +127,34 @@ function part(group, member) {
   if (member.id === group.leader) return 'leader';
   if (!member.succeeds) return member.role;
   const other = group.members.find((/** @type {any} */ each) => each.id === member.succeeds);
-  return other === member || other?.role !== 'observer' ? 'observer, to vote' : `observer, in the place of ${other.id}`;
+  return other === member || other?.role !== 'observer' ? 'observer, becoming a voter' : `observer, replacing node ${other.id}`;
 }
 
 /** @param {any} cluster */
 function draw(cluster) {
-  const nodes = ['Node', 'State', 'Version', 'Clients', 'Other nodes'];
-  const members = ['Node', 'Role', 'Health', '#Lag', '#Applied', '#Term', 'Disk', ''];
+  const nodes = ['Node', 'State', 'Version', 'Client endpoint', 'Peer endpoint'];
+  const members = ['Node', 'Role', 'Health', '#Lag', '#Applied index', '#Term', 'Disk', ''];
   return [
     h('h1', {}, `Cluster ${cluster.cluster_id}`),
     table(nodes, cluster.nodes.map((/** @type {any} */ node) => row(nodes, [
       h('strong', {}, String(node.id)), lamp(node), node.version ?? '', node.service,
       node.peer + (node.insecure ? ' (not encrypted)' : '')]))),
     cluster.nodes.some((/** @type {any} */ node) => node.insecure) &&
-      h('p.notice', {}, 'Others reach a node of this cluster without a key: see docs/SECURITY.md.'),
+      h('p.notice', {}, 'A node of this cluster accepts connections from other machines without authentication or encryption. See docs/SECURITY.md.'),
     ...cluster.groups.map((/** @type {any} */ group) => h('section', {},
       h('h2', {}, `Group ${group.group}`),
-      h('p', {}, group.leader ? `Node ${group.leader} leads. ` : h('strong.bad', {}, 'Nobody leads: writes wait. '),
+      h('p', {}, group.leader ? `Node ${group.leader} is the leader. ` : h('strong.bad', {}, 'There is no leader, so writes are blocked. '),
         outlook(group),
-        group.changing && ' Its members are being changed.', ' ',
+        group.changing && ' A membership change is in progress.', ' ',
         h('button.quiet', { type: 'button', onclick: () => add(group) }, 'Add a node')),
-      differs(group) && h('p.notice', { role: 'alert' }, 'Replicas differ at the same change. The odd one out gets the state anew; see docs/OPERATIONS.md.'),
+      differs(group) && h('p.notice', { role: 'alert' }, 'Replicas have different data at the same index. The diverged replica is repaired from a snapshot. See docs/TROUBLESHOOTING.md.'),
       table(members, group.members.map((/** @type {any} */ member) => row(members, [
         h('strong', {}, String(member.id)), part(group, member),
         member.health === 'ok' ? 'ok' : h('span.bad', {}, member.health),
         member.answers ? count(member.lag) : '', member.answers ? count(member.applied_index) : '',
         member.answers ? count(member.term) : '', member.disk ?? '', actions(group, member)]))))),
     cluster.groups_there > cluster.groups.length &&
-      h('p.dim', {}, `${count(cluster.groups_there - cluster.groups.length)} more groups: dtctl group ls lists them.`),
+      h('p.dim', {}, `${count(cluster.groups_there - cluster.groups.length)} more groups are not shown. Run "dtctl group ls" to list all groups.`),
   ];
 }
 
@@ -162,11 +162,11 @@ function draw(cluster) {
 export async function showCluster(_path, signal) {
   const view = h('div.cluster');
   let last = '';
-  const look = async () => {
+  const refresh = async () => {
     try {
       const cluster = await get('cluster', signal);
       const text = JSON.stringify(cluster);
-      // Nothing moves under the hands of whoever points at something.
+      // Redraw only after a change, so that buttons do not move under the pointer.
       if (text !== last) {
         const at = [...view.querySelectorAll('button')].indexOf(document.activeElement);
         view.replaceChildren(...draw(cluster).filter(Boolean));
@@ -181,8 +181,8 @@ export async function showCluster(_path, signal) {
       view.prepend(h('p.notice.away', { role: 'alert' }, /** @type {Error} */ (error).message));
     }
   };
-  await look();
-  const timer = setInterval(() => document.hidden || look(), EVERY_MS);
+  await refresh();
+  const timer = setInterval(() => document.hidden || refresh(), EVERY_MS);
   signal.addEventListener('abort', () => clearInterval(timer));
   return view;
 }

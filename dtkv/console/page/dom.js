@@ -30,7 +30,7 @@ export const stored = (text) => h('bdi', {}, visible(text));
 
 /** Tell something that needs no answer, in the corner. @param {string} text @param {any} [action] a button, perhaps */
 export function tell(text, action) {
-  const place = /** @type {HTMLElement} */ (document.getElementById('told'));
+  const place = /** @type {HTMLElement} */ (document.getElementById('toasts'));
   const note = h('p', {}, text, action);
   const end = () => note.remove();
   if (action) action.addEventListener('click', end);

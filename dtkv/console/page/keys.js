@@ -43,7 +43,7 @@ export async function showKeys(path, signal) {
     next = '';
     const found = sought;
     const list = longList({
-      label: found ? 'What was found' : 'What is in this directory',
+      label: found ? 'Search results' : 'Directory contents',
       draw: (/** @type {any} */ item) => entry(item, found ? shown(item.path.slice(directory.length)) : item.name, item.path === open),
       failed: (error) => place.prepend(h('p.error', {}, error.message)),
       async more() {
@@ -53,7 +53,7 @@ export async function showKeys(path, signal) {
         next = page.next ?? '';
         ended = page.next === null;
         const there = list.items.length + page.items.length;
-        if (there === 0 && ended) sum.textContent = found ? 'Nothing found.' : 'Nothing here yet.';
+        if (there === 0 && ended) sum.textContent = found ? 'No matches.' : 'This directory is empty.';
         else if (ended || found) sum.textContent = `${count(there)}${ended ? '' : ' and more'}`;
         else if (list.items.length === 0) sum.textContent = count((await get(`keys/${directory}?count`, stop.signal)).count);
         return page.items;
@@ -63,7 +63,7 @@ export async function showKeys(path, signal) {
     list.show();
   }
 
-  const search = h('input', { type: 'search', placeholder: 'Search below', 'aria-label': 'Search names below this directory' });
+  const search = h('input', { type: 'search', placeholder: 'Search names', 'aria-label': 'Search names below this directory' });
   let waits = 0;
   search.addEventListener('input', () => {
     clearTimeout(waits);
@@ -90,7 +90,7 @@ export async function showKeys(path, signal) {
   requestAnimationFrame(fill);
 
   const value = open ? await showValue(panel, open, signal)
-    : panel.append(h('p.empty', {}, 'Choose a key to read it. Arrows move, Enter opens, Left goes up.'));
+    : panel.append(h('p.empty', {}, 'Select a key to see its value. Keyboard: Up and Down move, Enter opens, Left goes to the parent directory.'));
   // One connection tells of both: what comes and goes here, and the key that is open.
   let later = 0;
   watch(`${directory}?depth=children&names`, signal, (event, data) => {
@@ -111,7 +111,7 @@ function create(directory) {
   dialog('New key', (close) => {
     const where = h('input', { required: true, autofocus: true, 'aria-describedby': 'becomes' });
     const text = h('textarea', { rows: 6 });
-    const becomes = h('p.dim', { id: 'becomes' }, 'Slashes and dots part names: missing directories are made.');
+    const becomes = h('p.dim', { id: 'becomes' }, 'Separate path components with slashes or dots. Missing directories are created.');
     const wrong = h('p.error', { role: 'alert' });
     where.addEventListener('input', () => { becomes.textContent = shown(directory + typed(where.value)); });
     const submit = async (/** @type {Event} */ event) => {
@@ -123,7 +123,7 @@ function create(directory) {
         location.hash = `#/keys/${path}`;
       } catch (error) {
         const refusal = /** @type {import('./api.js').Refusal} */ (error);
-        wrong.textContent = refusal.status === 412 ? 'There is such a key already.' : refusal.message;
+        wrong.textContent = refusal.status === 412 ? 'This key already exists.' : refusal.message;
       }
     };
     return [h('form', { onsubmit: submit }, h('label', {}, 'Name', where), becomes, h('label', {}, 'Value', text), wrong,
@@ -141,7 +141,7 @@ async function remove(directory) {
     return;
   }
   dialog('Remove this directory?', (close) => [
-    h('p', {}, stored(shown(directory)), there ? ` and the ${count(there)} below it will be gone. This can't be undone here.` : ' is empty.'),
+    h('p', {}, stored(shown(directory)), there ? ` and everything in it (keys and directories: ${count(there)}) will be removed. The console cannot undo this.` : ' is empty.'),
     h('div.buttons', {}, h('button.danger', {
       type: 'button',
       async onclick() {

@@ -2,7 +2,7 @@
 
 import { h } from './dom.js';
 
-const ROOM = 10; // rows drawn above and below those that are seen
+const OVERSCAN = 10; // rows drawn above and below those that are seen
 
 /**
  * @template T
@@ -26,8 +26,8 @@ export function longList({ label, draw, more, failed }) {
 
   function show() {
     const each = height();
-    const first = Math.max(0, Math.floor(box.scrollTop / each) - ROOM);
-    const end = Math.min(items.length, first + Math.ceil(box.clientHeight / each) + 2 * ROOM);
+    const first = Math.max(0, Math.floor(box.scrollTop / each) - OVERSCAN);
+    const end = Math.min(items.length, first + Math.ceil(box.clientHeight / each) + 2 * OVERSCAN);
     const kept = rows.contains(document.activeElement) ? focused : -1;
     space.style.height = `${items.length * each}px`;
     rows.style.transform = `translateY(${first * each}px)`;

@@ -8,7 +8,7 @@ import { count, moment, shown, size, span } from './format.js';
 const link = (path) => h('a', { href: `#/keys/${path}` }, stored(shown(path)));
 
 /** Stages of a slow request, in the order in which they come. */
-const STAGES = [['waited', 'waited its turn'], ['disk', 'until it was on disk'], ['quorum', 'until a quorum had it'], ['apply', 'until it was answered']];
+const STAGES = [['waited', 'in the queue'], ['disk', 'writing to disk'], ['quorum', 'waiting for a quorum'], ['apply', 'applying and replying']];
 
 /**
  * A list that comes in pages, as a table.
@@ -39,14 +39,14 @@ async function paged(route, heads, cells, none, signal) {
 
 /** @param {string} path @param {AbortSignal} signal */
 export async function showLocks(path, signal) {
-  const heads = ['Lock', 'Turn', 'Mode', 'Session', '#Token', '#Left', 'Says'];
+  const heads = ['Lock', 'State', 'Mode', 'Session', '#Fencing token', '#Expires in', 'Value'];
   return h('div', {}, h('h1', {}, 'Locks'), await paged(`locks/${path}`, heads, (lock) => {
     const lines = (/** @type {(contender: any) => any} */ part) => h('div.stack', {}, lock.contenders.map((/** @type {any} */ contender) => h('div', {}, part(contender))));
-    return [link(`${lock.path}/`), lines((who) => (who.holds ? h('strong', {}, 'holds') : 'waits')), lines((who) => who.mode),
+    return [link(`${lock.path}/`), lines((who) => (who.holds ? h('strong', {}, 'holding') : 'waiting')), lines((who) => who.mode),
       lines((who) => h('a', { href: `#/sessions/${who.session}` }, String(who.session))), lines((who) => (who.holds ? count(who.token) : '–')),
-      lines((who) => (who.left_ms === undefined ? 'as its session' : span(Number(who.left_ms)))),
+      lines((who) => (who.left_ms === undefined ? 'with its session' : span(Number(who.left_ms)))),
       lines((who) => stored(who.value?.text ?? ''))];
-  }, 'Nobody holds a lock, and nobody waits for one.', signal));
+  }, 'No client holds or waits for a lock.', signal));
 }
 
 /** @param {string} id @param {AbortSignal} signal */
@@ -54,11 +54,11 @@ export async function showSessions(id, signal) {
   if (id) {
     const session = await get(`sessions/${id}`, signal);
     return h('div', {}, h('h1', {}, `Session ${session.session}`),
-      h('p', {}, `Lives ${span(Number(session.left_ms))} more if nothing is heard of it; ${span(Number(session.ttl_ms))} after each sign of life.`),
-      h('h2', {}, 'What it owns'),
-      session.keys.length ? h('ul', {}, session.keys.map((/** @type {any} */ key) => h('li', {}, link(key.path)))) : h('p.empty', {}, 'Nothing.'));
+      h('p', {}, `Expires in ${span(Number(session.left_ms))} unless it is renewed. Its time to live is ${span(Number(session.ttl_ms))}.`),
+      h('h2', {}, 'Owned keys'),
+      session.keys.length ? h('ul', {}, session.keys.map((/** @type {any} */ key) => h('li', {}, link(key.path)))) : h('p.empty', {}, 'None.'));
   }
-  const heads = ['Session', '#Lives on', '#Time to live', '#Owns'];
+  const heads = ['Session', '#Expires in', '#Time to live', '#Owned keys'];
   return h('div', {}, h('h1', {}, 'Sessions'), await paged('sessions', heads, (session) => [
     h('a', { href: `#/sessions/${session.session}` }, String(session.session)),
     span(Number(session.left_ms)), span(Number(session.ttl_ms)), count(session.owned)], 'No client has a session.', signal));
@@ -70,11 +70,11 @@ const used = (used, max, text, what) => (max === null ? text(used)
 
 /** @param {string} path @param {AbortSignal} signal */
 export async function showQuotas(path, signal) {
-  const heads = ['Below', 'State', 'Keys', 'Bytes'];
+  const heads = ['Directory', 'State', 'Keys', 'Bytes'];
   return h('div', {}, h('h1', {}, 'Quotas'), await paged(`quotas/${path}`, heads, (quota) => [
     link(quota.path), quota.state === 'ok' ? 'ok' : h('strong.bad', {}, quota.state),
     used(quota.keys, quota.keys_max, count, 'keys used'), used(quota.bytes, quota.bytes_max, size, 'bytes used')],
-  'No quota is set: dtctl quota sets one.', signal));
+  'No quotas are set. Use "dtctl quota set" to add one.', signal));
 }
 
 /** How long each stage took. @param {any} slow */
@@ -91,11 +91,11 @@ export function stages(slow) {
 /** @param {string} _path @param {AbortSignal} signal */
 export async function showSlow(_path, signal) {
   const { items } = await get('slow?limit=100', signal);
-  const heads = ['When', 'Request', '#Took', 'Where the time went', 'Node'];
+  const heads = ['Time', 'Request', '#Latency', 'Time per stage', 'Node'];
   const longest = Math.max(...items.map((/** @type {any} */ item) => item.took_us));
   return h('div', {}, h('h1', {}, 'Slowest requests of the last hour'),
     h('p.legend', {}, STAGES.map(([kind, text]) => h('span', {}, h(`i.${kind}`), text))),
-    items.length === 0 ? h('p.empty', {}, 'None so far.') : table(heads, items.map((/** @type {any} */ slow) => {
+    items.length === 0 ? h('p.empty', {}, 'No slow requests were recorded.') : table(heads, items.map((/** @type {any} */ slow) => {
       const parts = stages(slow);
       const bar = h('div.bar', { role: 'img', 'aria-label': parts.map((part, place) => `${span(part / 1000)} ${STAGES[place][1]}`).join(', ') },
         parts.map((part, place) => {

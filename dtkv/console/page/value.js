@@ -40,7 +40,7 @@ export async function showValue(panel, path, signal) {
         if (index === null) location.hash = `#/keys/${path}`;
         await load();
       } catch (error) {
-        tell(error instanceof Refusal && error.status === 412 ? 'Somebody has changed it since: look first.' : /** @type {Error} */ (error).message);
+        tell(error instanceof Refusal && error.status === 412 ? 'Another client has changed this key in the meantime. Check its current value first.' : /** @type {Error} */ (error).message);
       }
     },
   }, 'Undo'));
@@ -53,8 +53,8 @@ export async function showValue(panel, path, signal) {
       if (signal.aborted) return;
       node = null;
       const gone = error instanceof Refusal && error.status === 404;
-      panel.replaceChildren(h('p.empty', { role: 'alert' }, gone ? 'This key is not there.' : /** @type {Error} */ (error).message),
-        ...(gone ? [h('button', { type: 'button', onclick: past }, 'What was here before')] : []));
+      panel.replaceChildren(h('p.empty', { role: 'alert' }, gone ? 'This key does not exist.' : /** @type {Error} */ (error).message),
+        ...(gone ? [h('button', { type: 'button', onclick: past }, 'Show history')] : []));
       return;
     }
     if (node.value === undefined) location.replace(`#/keys/${path}/`); // a directory
@@ -77,10 +77,10 @@ export async function showValue(panel, path, signal) {
   /** Somebody else was quicker. @param {string} mine */
   async function conflict(mine) {
     const theirs = await get(`keys/${path}?meta`).catch(() => null);
-    dialog('Somebody else changed this key meanwhile', (close) => [
-      theirs ? changes(theirs.value.text ?? '(bytes that are no text)', mine) : h('p', {}, 'It was removed.'),
+    dialog('Another client changed this key while you were editing', (close) => [
+      theirs ? changes(theirs.value.text ?? '(binary data)', mine) : h('p', {}, 'The key was removed.'),
       h('div.buttons', {},
-        theirs && h('button', { type: 'button', onclick() { close(); load(); } }, 'Take theirs'),
+        theirs && h('button', { type: 'button', onclick() { close(); load(); } }, 'Discard my changes'),
         h('button.main', {
           type: 'button',
           async onclick() {
@@ -89,8 +89,8 @@ export async function showValue(panel, path, signal) {
             if (theirs) return save(mine);
             return write(mine, null).then(load, (problem) => tell(problem.message));
           },
-        }, 'Write mine all the same'),
-        h('button', { type: 'button', autofocus: true, onclick: close }, 'Go on editing'))]);
+        }, 'Overwrite with my value'),
+        h('button', { type: 'button', autofocus: true, onclick: close }, 'Keep editing'))]);
   }
 
   async function past() {
@@ -103,7 +103,7 @@ export async function showValue(panel, path, signal) {
       const before = history.items.slice(place + 1).find((/** @type {any} */ item) => !item.removed);
       const text = version.removed ? '' : version.value.text;
       shownPast.replaceChildren(
-        text === undefined ? h('p', {}, `${size(version.bytes)} that are no text.`) : changes(before?.value.text ?? '', text),
+        text === undefined ? h('p', {}, `${size(version.bytes)} of binary data.`) : changes(before?.value.text ?? '', text),
         ...(version.removed || (node && version.index === node.index) ? [] : [h('button', {
           type: 'button',
           async onclick() {
@@ -111,14 +111,14 @@ export async function showValue(panel, path, signal) {
             if (node) return save(version.value.text ?? bytes(version.value));
             return write(bytes(version.value), null).then(load, (problem) => tell(problem.message));
           },
-        }, 'Bring this back')]));
+        }, 'Restore this version')]));
     };
     const dialogOf = dialog('History', (close) => [
-      history.items.length === 0 && h('p', {}, 'The node remembers nothing of this key.'),
+      history.items.length === 0 && h('p', {}, 'This node has no history for this key.'),
       h('ol.versions', {}, history.items.map((/** @type {any} */ item, /** @type {number} */ place) => h('li', {},
         h('button.quiet', { type: 'button', onclick: () => pick(place) },
-          item.removed ? `Removed, change ${count(item.index)}` : `${moment(item.modify_time_ms)}, version ${item.version}, ${size(item.bytes)}`)))),
-      !history.complete && history.items.length > 0 && h('p.dim', {}, 'What was before is not remembered.'),
+          item.removed ? `Removed at index ${count(item.index)}` : `${moment(item.modify_time_ms)}, version ${item.version}, ${size(item.bytes)}`)))),
+      !history.complete && history.items.length > 0 && h('p.dim', {}, 'Older versions are no longer in the history.'),
       shownPast,
       h('div.buttons', {}, h('button', { type: 'button', autofocus: true, onclick: close }, 'Close'))]);
     if (history.items.length > 0) pick(0);
@@ -131,7 +131,7 @@ export async function showValue(panel, path, signal) {
       await load();
       undoable('Removed.', node ? null : old, null);
     } catch (error) {
-      tell(error instanceof Refusal && error.status === 412 ? 'Somebody has changed it since: look first.' : /** @type {Error} */ (error).message);
+      tell(error instanceof Refusal && error.status === 412 ? 'Another client has changed this key in the meantime. Check its current value first.' : /** @type {Error} */ (error).message);
     }
   }
 
@@ -161,7 +161,7 @@ export async function showValue(panel, path, signal) {
       h('a.back', { href: `#/keys/${path.replace(/[^/]+$/, '')}` }, 'Back to the directory'),
       h('h1', {}, stored(name(last))),
       h('p.error', { role: 'alert', hidden: true }),
-      area || h('p.empty', {}, text === undefined ? `${size(node.bytes)} that are no text.` : `${size(node.bytes)} of text: too much to edit here.`),
+      area || h('p.empty', {}, text === undefined ? `${size(node.bytes)} of binary data.` : `${size(node.bytes)} of text, which is too large to edit here.`),
       h('div.tools', {}, area && button,
         h('button', { type: 'button', onclick: past }, 'History'),
         h('button', {
@@ -172,17 +172,17 @@ export async function showValue(panel, path, signal) {
             setTimeout(() => URL.revokeObjectURL(link.href), 10000);
           },
         }, 'Download'),
-        h('button', { type: 'button', onclick: () => file.click() }, 'Replace by a file'), file,
+        h('button', { type: 'button', onclick: () => file.click() }, 'Upload file'), file,
         h('button.quiet', { type: 'button', onclick: remove }, 'Remove')),
       h('dl', {}, [
         ['Path', stored(shown(path))],
         ['Kind', node.kind],
         ['Size', size(node.bytes)],
         ['Version', count(node.version)],
-        ['Changed', `${moment(node.modify_time_ms)}, change ${count(node.index)}`],
-        ['Created', `${moment(node.create_time_ms)}, change ${count(node.create_index)}`],
+        ['Modified', `${moment(node.modify_time_ms)}, index ${count(node.index)}`],
+        ['Created', `${moment(node.create_time_ms)}, index ${count(node.create_index)}`],
         ['Written by', node.writer_name ?? node.writer],
-        node.left_ms !== undefined && ['Ends in', span(Number(node.left_ms))],
+        node.left_ms !== undefined && ['Expires in', span(Number(node.left_ms))],
         node.owner_session && ['Owned by', h('a', { href: `#/sessions/${node.owner_session}` }, `session ${node.owner_session}`)],
       ].filter(Boolean).flatMap((/** @type {any} */ [what, is]) => [h('dt', {}, what), h('dd', {}, is)])));
   }
@@ -197,7 +197,7 @@ export async function showValue(panel, path, signal) {
         return;
       }
       const note = /** @type {HTMLElement} */ (panel.querySelector('.error'));
-      note.textContent = 'Somebody has changed this key while you edit. Saving shows you both.';
+      note.textContent = 'Another client has changed this key. When you save, you can compare both values.';
       note.hidden = false;
     },
   };
