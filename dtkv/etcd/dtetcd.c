@@ -102,7 +102,7 @@ static int s_read_certificates (dtetcd_t *self)
 
 static int s_start (dtetcd_t *self)
 {
-    self->loop = tcp_loop_new ();
+    self->loop = tcp_loop_new (&self->env);
     if (!self->loop || s_take_signals (self) != 0) {
         dt_log_error (&self->env, s_part, "cannot start: %s", strerror (errno));
         return DT_ERR_IO;

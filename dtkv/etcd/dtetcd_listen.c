@@ -11,6 +11,8 @@
 
 static const char s_part[] = "dtetcd"; // in log lines
 
+enum { BACKLOG = 4096 }; // after a failure, all clients reconnect at once
+
 // Whether only this machine reaches it.
 static bool s_is_near (int fd)
 {
@@ -60,7 +62,7 @@ static int s_listen (dtetcd_listen_t *self, const char *url, size_t bytes,
         return DT_ERR_USAGE;
     }
     snprintf (endpoint, sizeof endpoint, "tcp://%.*s", (int) (bytes - skip), url + skip);
-    int rc = tcp_listen (env, "listen", endpoint, &self->sockets[self->count], address);
+    int rc = tcp_listen (env, "listen", endpoint, BACKLOG, &self->sockets[self->count], address);
     if (rc == 0) {
         self->secure[self->count] = secure;
         if (self->count++ == 0) {

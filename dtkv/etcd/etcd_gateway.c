@@ -20,7 +20,6 @@ static const char s_part[] = "gateway"; // in log lines
 enum {
     LISTENERS_MAX = 8,
     ACCEPTED_MAX = 64, // in one turn
-    BACKLOG = 4096,    // clients that all come back at once after a failure
     OTHER_FILES = 100, // descriptors that are not clients'
     LOOK_MS = 5000,    // between looks at connections without a use
     LOG_MS = 10000,    // between lines that say the same
@@ -198,8 +197,7 @@ int etcd_gateway_listen (etcd_gateway_t *self, int socket, bool secure)
     s_listener_t *listener = &self->listeners[self->listeners_count];
     *listener = (s_listener_t){
         .source = {.fd = socket, .on_ready = s_on_client}, .gateway = self, .secure = secure};
-    if (listen (socket, BACKLOG) != 0 ||
-        tcp_loop_watch (self->service.loop, &listener->source, EPOLLIN) != 0) {
+    if (tcp_loop_watch (self->service.loop, &listener->source, EPOLLIN) != 0) {
         dt_log_error (self->env, s_part, "cannot listen: %s", strerror (errno));
         close (socket);
         return DT_ERR_IO;

@@ -19,7 +19,7 @@ dt_test (test_etcd_writes SOURCES test_etcd_writes.c LINK dt_etcd_store)
 dt_test (test_etcd_watch_state SOURCES test_etcd_watch_state.c LINK dt_etcd_live dt_base)
 
 # Below the methods, with methods that answer by themselves.
-dt_library (dt_etcd_fake SOURCES fake_methods.c fake_service.c LINK dt_etcd_net)
+dt_library (dt_etcd_fake SOURCES fake_methods.c fake_service.c LINK dt_etcd_net dt_base_posix)
 dt_test (test_etcd_forms SOURCES test_etcd_forms.c LINK dt_etcd_fake)
 dt_test (test_etcd_session SOURCES test_etcd_session.c LINK dt_etcd_fake)
 dt_test (test_etcd_connection SOURCES test_etcd_connection.c LINK dt_etcd_fake)

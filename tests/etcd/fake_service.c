@@ -1,6 +1,18 @@
 #include "tests/etcd/fake_service.h"
 
+#include <unistd.h>
+
 #include "base/dt_assert.h"
+#include "base/dt_env_posix.h"
+
+const dt_env_t *fake_env (void)
+{
+    static dt_env_t env;
+    if (!env.now_ns) {
+        dt_env_posix_init (&env, STDERR_FILENO, DT_LOG_ERROR);
+    }
+    return &env;
+}
 
 static void s_on_more (void *owner)
 {
@@ -11,7 +23,7 @@ void fake_service_init (fake_service_t *self,
                         etcd_session_t *(*begin) (etcd_service_t *, void (*) (void *), void *) )
 {
     *self = (fake_service_t){0};
-    self->service.loop = tcp_loop_new ();
+    self->service.loop = tcp_loop_new (fake_env ());
     self->service.router = etcd_router_new (fake_tables);
     etcd_arena_init (&self->service.arena);
     self->session = begin (&self->service, s_on_more, self);

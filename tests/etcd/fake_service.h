@@ -14,6 +14,9 @@ typedef struct {
     bool ends; // it will not take any more
 } fake_service_t;
 
+// The real clock, for loops of tests.
+const dt_env_t *fake_env (void);
+
 // Begin a session, by etcd_http1_new or etcd_http2_new.
 void fake_service_init (fake_service_t *self,
                         etcd_session_t *(*begin) (etcd_service_t *, void (*) (void *), void *) );

@@ -9,7 +9,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/etcd/etcd_connection.h"
 #include "dtkv/etcd/etcd_gateway.h"
-#include "tests/etcd/fake_methods.h"
+#include "tests/etcd/fake_service.h"
 #include "tests/run_suite.h"
 
 static etcd_service_t s_service;
@@ -28,7 +28,8 @@ static int s_connect (void)
 {
     int ends[2];
     ck_assert_int_eq (socketpair (AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends), 0);
-    s_service = (etcd_service_t){.loop = tcp_loop_new (), .router = etcd_router_new (fake_tables)};
+    s_service = (etcd_service_t){.loop = tcp_loop_new (fake_env ()),
+                                 .router = etcd_router_new (fake_tables)};
     etcd_arena_init (&s_service.arena);
     s_buffers = (etcd_buffers_t){.in = dt_malloc (ETCD_GATEWAY_IN_BYTES)};
     s_connection = etcd_connection_new (&s_service, &s_buffers, NULL, ends[0]);

@@ -336,7 +336,7 @@ int http_server_start (http_server_t **self_p, const http_options_t *options, co
     self->env = env;
     self->options = *options;
     int listener;
-    int rc = tcp_listen (env, options->what, options->endpoint, &listener, self->address);
+    int rc = tcp_listen (env, options->what, options->endpoint, 128, &listener, self->address);
     if (rc != 0) {
         free (self);
         return rc;

@@ -5,7 +5,6 @@
 #include <netinet/in.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 #include "base/dt_error.h"
@@ -13,15 +12,19 @@
 
 static const char s_part[] = "http"; // in log lines
 
-static int s_listen_at (const struct addrinfo *address)
+int tcp_listen_at (const struct sockaddr *address, socklen_t bytes, int backlog,
+                   void (*prepare) (int fd))
 {
     int one = 1;
     int none = 0;
-    int fd = socket (address->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    int fd = socket (address->sa_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (fd >= 0) {
         (void) setsockopt (fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof one);
         (void) setsockopt (fd, IPPROTO_IPV6, IPV6_V6ONLY, &none, sizeof none);
-        if (bind (fd, address->ai_addr, address->ai_addrlen) == 0 && listen (fd, 128) == 0) {
+        if (prepare) {
+            prepare (fd);
+        }
+        if (bind (fd, address, bytes) == 0 && listen (fd, backlog) == 0) {
             return fd;
         }
         int error = errno;
@@ -31,15 +34,15 @@ static int s_listen_at (const struct addrinfo *address)
     return -1;
 }
 
-// Listen at the first address of a host, NULL: all of this machine. -1: errno says why, or *rc
-// does, in the words of getaddrinfo.
-static int s_listen_for (const char *host, const char *port, int family, int *rc)
+// Listen at the first address of a host, or at all local addresses if host is NULL. On failure,
+// returns -1 and the reason is in *rc (a code of getaddrinfo) or else in errno.
+static int s_listen_for (const char *host, const char *port, int family, int backlog, int *rc)
 {
     struct addrinfo hints = {
         .ai_family = family, .ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE};
     struct addrinfo *address = NULL;
     *rc = getaddrinfo (host, port, &hints, &address);
-    int fd = *rc == 0 ? s_listen_at (address) : -1;
+    int fd = *rc == 0 ? tcp_listen_at (address->ai_addr, address->ai_addrlen, backlog, NULL) : -1;
     int error = errno;
     if (address) {
         freeaddrinfo (address);
@@ -48,7 +51,7 @@ static int s_listen_for (const char *host, const char *port, int family, int *rc
     return fd;
 }
 
-static void s_name (int fd, char name[TCP_ADDRESS_BYTES])
+void tcp_listen_name (int fd, bool any_as_ipv4, char name[TCP_ADDRESS_BYTES])
 {
     struct sockaddr_storage address;
     socklen_t bytes = sizeof address;
@@ -57,14 +60,14 @@ static void s_name (int fd, char name[TCP_ADDRESS_BYTES])
         (void) getnameinfo ((struct sockaddr *) &address, bytes, host, sizeof host, port,
                             sizeof port, NI_NUMERICHOST | NI_NUMERICSERV);
     }
-    bool everywhere = strcmp (host, "::") == 0; // as IPv4 calls it, which more programs know
+    bool everywhere = any_as_ipv4 && strcmp (host, "::") == 0;
     bool v6 = strchr (host, ':') && !everywhere;
     snprintf (name, TCP_ADDRESS_BYTES, "%s%s%s:%s", v6 ? "[" : "", everywhere ? "0.0.0.0" : host,
               v6 ? "]" : "", port);
 }
 
-int tcp_listen (const dt_env_t *env, const char *what, const char *endpoint, int *socket,
-                 char address[TCP_ADDRESS_BYTES])
+int tcp_listen (const dt_env_t *env, const char *what, const char *endpoint, int backlog,
+                int *socket, char address[TCP_ADDRESS_BYTES])
 {
     char host[PROTOCOL_HOST_BYTES];
     if (!protocol_endpoint_host (endpoint, host)) {
@@ -76,9 +79,9 @@ int tcp_listen (const dt_env_t *env, const char *what, const char *endpoint, int
     bool everywhere = strcmp (host, "*") == 0;
     const char *port = strrchr (endpoint, ':') + 1;
     port = strcmp (port, "*") == 0 ? "0" : port;
-    int fd = everywhere ? s_listen_for (NULL, port, AF_INET6, &rc) : -1; // IPv4 as well
+    int fd = everywhere ? s_listen_for (NULL, port, AF_INET6, backlog, &rc) : -1; // IPv4 as well
     if (fd < 0) {
-        fd = s_listen_for (everywhere ? NULL : host, port, AF_UNSPEC, &rc);
+        fd = s_listen_for (everywhere ? NULL : host, port, AF_UNSPEC, backlog, &rc);
     }
     if (fd < 0) {
         int error = errno;
@@ -86,7 +89,7 @@ int tcp_listen (const dt_env_t *env, const char *what, const char *endpoint, int
                       endpoint, rc ? gai_strerror (rc) : strerror (error));
         return rc == 0 && error == EADDRINUSE ? DT_ERR_IN_USE : DT_ERR_INVALID;
     }
-    s_name (fd, address);
+    tcp_listen_name (fd, true, address);
     *socket = fd;
     return 0;
 }

@@ -2,7 +2,6 @@
 
 #include <stdlib.h>
 #include <sys/epoll.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "base/dt_assert.h"
@@ -18,6 +17,7 @@ typedef struct {
 } s_task_t;
 
 struct tcp_loop {
+    const dt_env_t *env; // for its clock
     int epoll;
     int64_t now_ms;
     tcp_timers_t timers;
@@ -26,22 +26,21 @@ struct tcp_loop {
     dt_buffer_t running;  // those that have their turn
 };
 
-static int64_t s_now_ms (void)
+static int64_t s_now_ms (const tcp_loop_t *self)
 {
-    struct timespec now;
-    clock_gettime (CLOCK_MONOTONIC, &now);
-    return now.tv_sec * INT64_C (1000) + now.tv_nsec / 1000000;
+    return self->env->now_ns (self->env) / 1000000;
 }
 
-tcp_loop_t *tcp_loop_new (void)
+tcp_loop_t *tcp_loop_new (const dt_env_t *env)
 {
     int epoll = epoll_create1 (EPOLL_CLOEXEC);
     if (epoll < 0) {
         return NULL;
     }
     tcp_loop_t *self = dt_zalloc (1, sizeof *self);
+    self->env = env;
     self->epoll = epoll;
-    self->now_ms = s_now_ms ();
+    self->now_ms = s_now_ms (self);
     tcp_timers_init (&self->timers, self->now_ms);
     return self;
 }
@@ -152,9 +151,9 @@ void tcp_timer_start (tcp_loop_t *loop, tcp_timer_t *self, int64_t delay_ms,
 void tcp_loop_turn (tcp_loop_t *self, int wait_ms)
 {
     struct epoll_event events[EVENTS_MAX];
-    wait_ms = s_has_tasks (self) ? 0 : tcp_timers_wait_ms (&self->timers, s_now_ms (), wait_ms);
+    wait_ms = s_has_tasks (self) ? 0 : tcp_timers_wait_ms (&self->timers, s_now_ms (self), wait_ms);
     int count = epoll_wait (self->epoll, events, EVENTS_MAX, wait_ms);
-    self->now_ms = s_now_ms ();
+    self->now_ms = s_now_ms (self);
     for (int i = 0; i < count; i++) {
         tcp_source_t *source = events[i].data.ptr;
         if (source->fd >= 0) { // not closed meanwhile

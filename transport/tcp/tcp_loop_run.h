@@ -3,6 +3,7 @@
 #ifndef TCP_LOOP_RUN_H
 #define TCP_LOOP_RUN_H
 
+#include "base/dt_env.h"
 #include "transport/tcp/tcp_loop.h"
 
 // A descriptor that the loop looks after. It stands within what it belongs to, which is freed by
@@ -12,8 +13,8 @@ typedef struct tcp_source {
     void (*on_ready) (struct tcp_source *self, uint32_t events); // EPOLLIN and the like
 } tcp_source_t;
 
-// NULL: the process may have no more descriptors.
-tcp_loop_t *tcp_loop_new (void);
+// env is borrowed. NULL: the process is out of file descriptors.
+tcp_loop_t *tcp_loop_new (const dt_env_t *env);
 
 // Run what is deferred, and end. Accepts a NULL loop.
 void tcp_loop_destroy (tcp_loop_t **self_p);

@@ -1,6 +1,5 @@
 #include "transport/zmtp/zmtp_listener.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/in.h>
@@ -10,6 +9,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "transport/tcp/tcp_listen.h"
 #include "transport/zmtp/zmtp_address.h"
 
 static const char s_ipc[] = "ipc://";
@@ -30,22 +30,12 @@ static bool s_is_everywhere (const char *endpoint)
 
 static void s_name (zmtp_listener_t *self, const char *endpoint)
 {
-    zmtp_address_t address = {0};
-    socklen_t bytes = sizeof address;
-    char host[INET6_ADDRSTRLEN] = "";
-    if (self->local || getsockname (self->fd, &address.any, &bytes) != 0) {
+    if (self->local) {
         snprintf (self->endpoint, sizeof self->endpoint, "%s", endpoint);
-    } else if (address.any.sa_family == AF_INET) {
-        inet_ntop (AF_INET, &address.ipv4.sin_addr, host, sizeof host);
-        snprintf (self->endpoint, sizeof self->endpoint, "tcp://%s:%u", host,
-                  ntohs (address.ipv4.sin_port));
     } else {
-        // Everywhere is called 0.0.0.0, which programs without IPv6 can connect to as well.
-        bool everywhere = s_is_everywhere (endpoint);
-        inet_ntop (AF_INET6, &address.ipv6.sin6_addr, host, sizeof host);
-        snprintf (self->endpoint, sizeof self->endpoint, "tcp://%s%s%s:%u", everywhere ? "" : "[",
-                  everywhere ? "0.0.0.0" : host, everywhere ? "" : "]",
-                  ntohs (address.ipv6.sin6_port));
+        char address[TCP_ADDRESS_BYTES];
+        tcp_listen_name (self->fd, s_is_everywhere (endpoint), address);
+        snprintf (self->endpoint, sizeof self->endpoint, "tcp://%s", address);
     }
 }
 
@@ -59,9 +49,9 @@ static void s_set (int fd)
     static const struct {
         int level, name, value;
     } options[] = {
-        {SOL_SOCKET, SO_REUSEADDR, 1},    {SOL_SOCKET, SO_KEEPALIVE, 1},
-        {IPPROTO_TCP, TCP_NODELAY, 1},    {IPPROTO_TCP, TCP_KEEPIDLE, 30},
-        {IPPROTO_TCP, TCP_KEEPINTVL, 10}, {IPPROTO_TCP, TCP_KEEPCNT, 3},
+        {SOL_SOCKET, SO_KEEPALIVE, 1},   {IPPROTO_TCP, TCP_NODELAY, 1},
+        {IPPROTO_TCP, TCP_KEEPIDLE, 30}, {IPPROTO_TCP, TCP_KEEPINTVL, 10},
+        {IPPROTO_TCP, TCP_KEEPCNT, 3},
     };
     for (size_t i = 0; i < sizeof options / sizeof *options; i++) {
         (void) setsockopt (fd, options[i].level, options[i].name, &options[i].value, sizeof (int));
@@ -70,27 +60,11 @@ static void s_set (int fd)
 
 static int s_bind (const zmtp_address_t *address, socklen_t bytes, int backlog)
 {
-    int family = address->any.sa_family;
-    int fd = socket (family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-    if (fd < 0) {
-        return -1;
-    }
-    if (family == AF_UNIX) {
+    bool local = address->any.sa_family == AF_UNIX;
+    if (local) {
         (void) unlink (address->path.sun_path); // of a process that is gone
-    } else {
-        s_set (fd);
     }
-    int both = 0;
-    if (family == AF_INET6) {
-        (void) setsockopt (fd, IPPROTO_IPV6, IPV6_V6ONLY, &both, sizeof both);
-    }
-    if (bind (fd, &address->any, bytes) != 0 || listen (fd, backlog) != 0) {
-        int why = errno;
-        close (fd);
-        errno = why;
-        return -1;
-    }
-    return fd;
+    return tcp_listen_at (&address->any, bytes, backlog, local ? NULL : s_set);
 }
 
 // An IPv6 socket takes both; where there is no IPv6, the other one has to do.

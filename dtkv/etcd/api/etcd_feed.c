@@ -5,7 +5,6 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "base/dt_assert.h"
 #include "base/dt_hash.h"
@@ -17,7 +16,7 @@
 enum {
     S_QUEUE_BYTES_MAX = 8 * 1024 * 1024, // waiting for the loop; beyond that the watch begins anew
     S_BUCKETS = 4096,
-    S_STUCK_S = 10, // for so long the same changes may be lost on their way from a node
+    S_STUCK_MS = 10000, // for so long the same changes may be lost on their way from a node
 };
 
 // One event of the client library, with the bytes it points to behind it.
@@ -41,7 +40,7 @@ struct etcd_feed {
     bool dead; // to be freed
 
     uint64_t lost_after; // the revision behind which changes were last lost on their way
-    time_t lost_s;       // when that began; 0: never
+    int64_t lost_ms;     // when that began; 0: never
 
     // What the watch has left.
     s_told_t *first, **end;
@@ -90,13 +89,12 @@ static bool s_is_stuck (etcd_feed_t *self, const dt_watch_event_t *event)
     if (event->kind != DT_WATCH_AWAY || event->code != DT_LAGGED) {
         return false;
     }
-    struct timespec now;
-    clock_gettime (CLOCK_MONOTONIC, &now);
-    if (self->lost_s == 0 || event->index != self->lost_after) {
+    int64_t now_ms = tcp_loop_now_ms (self->loop);
+    if (self->lost_ms == 0 || event->index != self->lost_after) {
         self->lost_after = event->index;
-        self->lost_s = now.tv_sec;
+        self->lost_ms = now_ms;
     }
-    return now.tv_sec - self->lost_s >= S_STUCK_S;
+    return now_ms - self->lost_ms >= S_STUCK_MS;
 }
 
 static void s_on_event (void *user, dt_watch_t *watch, const dt_watch_event_t *event)

@@ -13,11 +13,6 @@ static const s_row_t s_rows[] = {
 #undef S_ROW
 };
 
-etcd_code_t etcd_error_code (etcd_error_t error)
-{
-    return s_rows[error].code;
-}
-
 const char *etcd_error_text (etcd_error_t error)
 {
     return s_rows[error].text;

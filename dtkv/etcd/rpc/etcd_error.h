@@ -56,7 +56,6 @@ typedef enum {
 #undef ETCD_ERROR_ENUM
 } etcd_error_t;
 
-etcd_code_t etcd_error_code (etcd_error_t error);
 const char *etcd_error_text (etcd_error_t error);
 
 // What a code of the store that is no success means to a client of etcd.

@@ -48,12 +48,6 @@ uint32_t etcd_rows_wanted (const etcd_rows_t *self)
     return left < UINT32_MAX ? (uint32_t) left : UINT32_MAX;
 }
 
-bool etcd_rows_need_values (const etcd_rows_t *self)
-{
-    return !self->wish.keys_only ||
-           self->wish.sort_target == ETCDSERVERPB__RANGE_REQUEST__SORT_TARGET__VALUE;
-}
-
 bool etcd_rows_passes (const Etcdserverpb__RangeRequest *wish, const Mvccpb__KeyValue *row)
 {
     return (!wish->max_mod_revision || row->mod_revision <= wish->max_mod_revision) &&

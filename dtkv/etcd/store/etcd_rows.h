@@ -28,9 +28,6 @@ bool etcd_rows_reverse (const Etcdserverpb__RangeRequest *request);
 // How many more are needed at most; 0: none. UINT32_MAX: all, as they are to be sorted or filtered.
 uint32_t etcd_rows_wanted (const etcd_rows_t *self);
 
-// Must the store send values?
-bool etcd_rows_need_values (const etcd_rows_t *self);
-
 // Does a row pass the request's filters?
 bool etcd_rows_passes (const Etcdserverpb__RangeRequest *request, const Mvccpb__KeyValue *row);
 
