@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/dt_escape.h"
+#include "base/dt_text.h"
 
 static const char *const s_level_names[] = {"debug", "info", "warn", "error"};
 

@@ -3,30 +3,9 @@
 #include <stdbool.h>
 #include <string.h>
 
-static const char s_hex[] = "0123456789abcdef";
+#include "base/dt_text.h"
 
-size_t dt_utf8_length (const uint8_t *data, size_t bytes)
-{
-    uint8_t first = data[0];
-    if (first < 0x80) {
-        return 1;
-    }
-    size_t length = first >= 0xf0 ? 4 : first >= 0xe0 ? 3 : 2;
-    if (first < 0xc2 || first > 0xf4 || bytes < length) {
-        return 0;
-    }
-    for (size_t i = 1; i < length; i++) {
-        if ((data[i] & 0xc0) != 0x80) {
-            return 0;
-        }
-    }
-    // The second byte tells overlong forms, surrogates and what lies above U+10FFFF.
-    if ((first == 0xe0 && data[1] < 0xa0) || (first == 0xed && data[1] > 0x9f) ||
-        (first == 0xf0 && data[1] < 0x90) || (first == 0xf4 && data[1] > 0x8f)) {
-        return 0;
-    }
-    return length;
-}
+static const char s_hex[] = "0123456789abcdef";
 
 // The code point of a well-formed sequence of two or three bytes.
 static uint32_t s_code_point (const uint8_t *data, size_t length)

@@ -12,10 +12,6 @@
 
 #include "base/dt_buffer.h"
 
-// Length of the well-formed UTF-8 sequence [RFC 3629] that some bytes (one at least) begin with; 0:
-// there is none.
-size_t dt_utf8_length (const uint8_t *data, size_t bytes);
-
 // Length of the layout control that the bytes begin with; 0 if they begin with something else.
 // Layout controls are invisible and change how the text around them is shown: the characters with
 // the Unicode property Bidi_Control, and the line and paragraph separators.

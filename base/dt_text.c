@@ -1,9 +1,52 @@
 #include "base/dt_text.h"
 
-#include <stdbool.h>
 #include <string.h>
 
 #include "base/dt_error.h"
+
+size_t dt_utf8_lenient_length (const uint8_t *data, size_t bytes)
+{
+    uint8_t first = data[0];
+    if (first < 0x80) {
+        return 1;
+    }
+    size_t length = first >= 0xf0 ? 4 : first >= 0xe0 ? 3 : 2;
+    if (first < 0xc2 || first > 0xf4 || bytes < length) {
+        return 0;
+    }
+    for (size_t i = 1; i < length; i++) {
+        if ((data[i] & 0xc0) != 0x80) {
+            return 0;
+        }
+    }
+    return length;
+}
+
+size_t dt_utf8_length (const uint8_t *data, size_t bytes)
+{
+    size_t length = dt_utf8_lenient_length (data, bytes);
+    if (length < 3) {
+        return length;
+    }
+    // The second byte reveals overlong forms, surrogates and code points above U+10FFFF.
+    bool forbidden = (data[0] == 0xe0 && data[1] < 0xa0) || (data[0] == 0xed && data[1] > 0x9f) ||
+                     (data[0] == 0xf0 && data[1] < 0x90) || (data[0] == 0xf4 && data[1] > 0x8f);
+    return forbidden ? 0 : length;
+}
+
+bool dt_utf8_is_valid (const void *data, size_t bytes)
+{
+    const uint8_t *place = data;
+    while (bytes > 0) {
+        size_t length = dt_utf8_length (place, bytes);
+        if (length == 0) {
+            return false;
+        }
+        place += length;
+        bytes -= length;
+    }
+    return true;
+}
 
 static void s_append_character (dt_buffer_t *out, uint32_t code)
 {

@@ -1,4 +1,4 @@
-// dt_text - the text in a file, whatever an editor saved it as. Pure.
+// dt_text - UTF-8 checks, and the text in a file, whatever an editor saved it as. Pure.
 //
 // UTF-8 stays as it is, without its byte order mark; bytes that are none pass through. UTF-16 is
 // known by its byte order mark, or by the zeros between its first letters, and becomes UTF-8.
@@ -6,10 +6,22 @@
 #ifndef DT_TEXT_H
 #define DT_TEXT_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
 #include "base/dt_buffer.h"
+
+// Length of the well-formed UTF-8 sequence [RFC 3629] at the start of `data`, or 0 if there is none.
+// `bytes` must be at least 1.
+size_t dt_utf8_length (const uint8_t *data, size_t bytes);
+
+// As dt_utf8_length, but also accepts surrogates, overlong forms of three and four bytes, and code
+// points above U+10FFFF. Only for checks whose released result must not change.
+size_t dt_utf8_lenient_length (const uint8_t *data, size_t bytes);
+
+// True if all the bytes are well-formed UTF-8.
+bool dt_utf8_is_valid (const void *data, size_t bytes);
 
 typedef enum {
     DT_TEXT_UNKNOWN, // fewer than four bytes came

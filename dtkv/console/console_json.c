@@ -5,6 +5,7 @@
 
 #include "base/dt_base64.h"
 #include "base/dt_escape.h"
+#include "base/dt_text.h"
 #include "dtkv/client/dt_client.h"
 #include "dtkv/console/console_path.h"
 

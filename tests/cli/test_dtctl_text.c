@@ -5,6 +5,7 @@
 #include "base/dt_base64.h"
 #include "base/dt_error.h"
 #include "base/dt_quantity.h"
+#include "base/dt_text.h"
 #include "dtkv/cli/text/dtctl_msgpack.h"
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/cli/text/dtctl_text.h"
@@ -34,11 +35,22 @@ START_TEST (utf8_is_told_from_what_only_looks_like_it)
                                       "\xe0\x80\xaf", "\xed\xa0\x80", "\xf4\x90\x80\x80",
                                       "\xff",         "a\xc3(",       "\xf0\x8f\xbf\xbf"};
     for (size_t i = 0; i < sizeof good / sizeof good[0]; i++) {
-        ck_assert (dtctl_text_is_utf8 (good[i], strlen (good[i])));
+        ck_assert (dt_utf8_is_valid (good[i], strlen (good[i])));
     }
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
-        ck_assert (!dtctl_text_is_utf8 (bad[i], strlen (bad[i])));
+        ck_assert (!dt_utf8_is_valid (bad[i], strlen (bad[i])));
     }
+}
+END_TEST
+
+// Version 0.2.0 accepted these in the names of principals, and its logs must replay the same way.
+START_TEST (the_lenient_check_accepts_surrogates_and_long_overlong_forms)
+{
+    ck_assert_uint_eq (dt_utf8_lenient_length ((const uint8_t *) "\xed\xa0\x80", 3), 3);
+    ck_assert_uint_eq (dt_utf8_lenient_length ((const uint8_t *) "\xe0\x80\xaf", 3), 3);
+    ck_assert_uint_eq (dt_utf8_lenient_length ((const uint8_t *) "\xf4\x90\x80\x80", 4), 4);
+    ck_assert_uint_eq (dt_utf8_lenient_length ((const uint8_t *) "\xc0\xaf", 2), 0);
+    ck_assert_uint_eq (dt_utf8_lenient_length ((const uint8_t *) "\xe2\x82\xac", 2), 0);
 }
 END_TEST
 
@@ -269,6 +281,7 @@ int main (void)
 {
     TCase *tcase = tcase_create ("text");
     tcase_add_test (tcase, utf8_is_told_from_what_only_looks_like_it);
+    tcase_add_test (tcase, the_lenient_check_accepts_surrogates_and_long_overlong_forms);
     tcase_add_test (tcase, escaped_bytes_stay_on_one_line_and_cannot_steer_a_terminal);
     tcase_add_test (tcase, base64_gives_the_vectors_of_its_rfc);
     tcase_add_test (tcase, hex_gives_two_digits_for_each_byte);

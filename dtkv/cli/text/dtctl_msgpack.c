@@ -2,6 +2,7 @@
 
 #include <math.h>
 
+#include "base/dt_text.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "transport/protocol/msgpack_cursor.h"
 
@@ -48,7 +49,7 @@ static void s_scalar (dt_buffer_t *out, const uint8_t *place)
 static void s_bytes (dt_buffer_t *out, msgpack_slice_t slice)
 {
     dt_buffer_t text = {0};
-    if (!dtctl_text_is_utf8 (slice.data, slice.bytes)) {
+    if (!dt_utf8_is_valid (slice.data, slice.bytes)) {
         dtctl_text_escape (&text, slice.data, slice.bytes);
         slice = (msgpack_slice_t){text.data, text.bytes};
     }

@@ -13,6 +13,7 @@
 #include "base/dt_error.h"
 #include "base/dt_escape.h"
 #include "base/dt_memory.h"
+#include "base/dt_text.h"
 #include "dtkv/cli/text/dtctl_text.h"
 
 enum {
@@ -305,7 +306,7 @@ void dtctl_output_json_bytes (dt_buffer_t *out, const void *data, size_t bytes, 
         dt_base64_write (out, data, bytes);
     }
     dt_buffer_append (out, "\"", 1);
-    if (dtctl_text_is_utf8 (data, bytes)) {
+    if (dt_utf8_is_valid (data, bytes)) {
         dt_buffer_printf (out, ",\"text\":");
         dtctl_text_json (out, data, bytes);
     }

@@ -7,20 +7,6 @@
 #include "base/dt_error.h"
 #include "base/dt_escape.h"
 
-bool dtctl_text_is_utf8 (const void *data, size_t bytes)
-{
-    const uint8_t *place = data;
-    while (bytes > 0) {
-        size_t length = dt_utf8_length (place, bytes);
-        if (length == 0) {
-            return false;
-        }
-        place += length;
-        bytes -= length;
-    }
-    return true;
-}
-
 bool dtctl_text_is_name (const void *word, size_t bytes, const char *name)
 {
     const char *text = word;

@@ -9,9 +9,6 @@
 
 #include "base/dt_buffer.h"
 
-// True if the bytes are well-formed UTF-8 [RFC 3629]: no surrogates, no overlong forms.
-bool dtctl_text_is_utf8 (const void *data, size_t bytes);
-
 // True if a word is this name, whatever its capitals. `name` is in small letters.
 bool dtctl_text_is_name (const void *word, size_t bytes, const char *name);
 

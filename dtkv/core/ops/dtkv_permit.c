@@ -4,6 +4,7 @@
 
 #include "base/dt_error.h"
 #include "base/dt_planted.h"
+#include "base/dt_text.h"
 #include "dtkv/core/ops/dtkv_own.h"
 #include "dtkv/core/ops/dtkv_visit.h"
 #include "dtkv/core/tree/dtkv_access_text.h"
@@ -30,20 +31,11 @@ typedef struct {
 
 // --- texts ---------------------------------------------------------------------------------------
 
-// How many bytes of well-formed UTF-8 a letter has; 0: it is none.
+// Length of the printable character at `data`, or 0. The check is the lenient one because it decides
+// whether a log entry may create a principal: every version must decide that the same way.
 static size_t s_letter (const uint8_t *data, size_t left)
 {
-    size_t bytes = *data < 0x80 ? 1 : *data >= 0xf0 ? 4 : *data >= 0xe0 ? 3 : 2;
-    if (*data < 0x20 || *data == 0x7f || (*data >= 0x80 && *data < 0xc2) || *data > 0xf4 ||
-        bytes > left) {
-        return 0;
-    }
-    for (size_t i = 1; i < bytes; i++) {
-        if ((data[i] & 0xc0) != 0x80) {
-            return 0;
-        }
-    }
-    return bytes;
+    return *data < 0x20 || *data == 0x7f ? 0 : dt_utf8_lenient_length (data, left);
 }
 
 // A path or name, for people: it may hold any bytes.

@@ -4,6 +4,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_base64.h"
 #include "base/dt_escape.h"
+#include "base/dt_text.h"
 #include "dtkv/etcd/rpc/etcd_json.h"
 
 void etcd_json_write_text (dt_buffer_t *out, const char *text, size_t bytes)
