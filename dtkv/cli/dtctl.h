@@ -261,6 +261,7 @@ int dtctl_session_list (dtctl_t *self);
 
 // Milliseconds that only go forward.
 uint64_t dtctl_now_ms (void);
+int64_t dtctl_now_ns (void);
 
 // The commands
 // -------------------------------------------------------------------------------------

@@ -6,9 +6,9 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
+#include "base/dt_env_posix.h"
 #include "dtkv/cli/dtctl.h"
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/cli/text/dtctl_path.h"
@@ -264,9 +264,14 @@ void dtctl_catch_signals (void)
     sigaction (SIGTERM, &action, NULL);
 }
 
+int64_t dtctl_now_ns (void)
+{
+    dt_env_t env;
+    dt_env_posix_init (&env, -1, DT_LOG_ERROR);
+    return env.now_ns (&env);
+}
+
 uint64_t dtctl_now_ms (void)
 {
-    struct timespec now;
-    clock_gettime (CLOCK_MONOTONIC, &now);
-    return (uint64_t) now.tv_sec * 1000 + (uint64_t) now.tv_nsec / 1000000;
+    return (uint64_t) dtctl_now_ns () / 1000000;
 }

@@ -9,13 +9,6 @@
 #include "dtkv/cli/text/dtctl_msgpack.h"
 #include "dtkv/cli/text/dtctl_text.h"
 
-static uint64_t s_now_ns (void)
-{
-    struct timespec now;
-    clock_gettime (CLOCK_MONOTONIC, &now);
-    return (uint64_t) now.tv_sec * 1000000000 + (uint64_t) now.tv_nsec;
-}
-
 static void s_wait_ms (uint64_t wait_ms)
 {
     struct timespec wait = {(time_t) (wait_ms / 1000), (long) (wait_ms % 1000) * 1000000};
@@ -42,9 +35,9 @@ int dtctl_ping (dtctl_t *self)
         }
         dt_call_options_t options = dtctl_call_options (self, 0);
         dt_result_t *result;
-        uint64_t start_ns = s_now_ns ();
+        int64_t start_ns = dtctl_now_ns ();
         int code = dt_client_ping (self->client, &options, &result);
-        double round_trip_ms = (double) (s_now_ns () - start_ns) / 1e6;
+        double round_trip_ms = (double) (dtctl_now_ns () - start_ns) / 1e6;
         if (!dt_code_is_success (code)) {
             return dtctl_fail_free ("ping", dt_text (self->endpoints), code, &result);
         }

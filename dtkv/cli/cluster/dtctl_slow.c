@@ -3,7 +3,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 
 #include "base/dt_memory.h"
 #include "dtkv/cli/cluster/dtctl_nodes.h"
@@ -14,17 +13,10 @@
 
 // --- a request of this command -------------------------------------------------------------------
 
-static int64_t s_now_us (void)
-{
-    struct timespec now;
-    clock_gettime (CLOCK_MONOTONIC, &now);
-    return (int64_t) now.tv_sec * 1000000 + now.tv_nsec / 1000;
-}
-
 int64_t dtctl_trace_begin (const dtctl_t *self, dt_call_options_t *options)
 {
     options->want_stages = dtctl_args_has (&self->args, "trace");
-    return options->want_stages ? s_now_us () : 0;
+    return options->want_stages ? dtctl_now_ns () / 1000 : 0;
 }
 
 void dtctl_trace_end (const char *what, int64_t began_us, const dt_result_t *result)
@@ -33,7 +25,7 @@ void dtctl_trace_end (const char *what, int64_t began_us, const dt_result_t *res
     if (began_us == 0) {
         return;
     }
-    uint64_t whole_us = (uint64_t) (s_now_us () - began_us);
+    uint64_t whole_us = (uint64_t) (dtctl_now_ns () / 1000 - began_us);
     if (!result || !dt_result_stages (result, &stages)) {
         dtctl_complain ("%s took %.2f ms; the node does not say where: it runs an older version, "
                         "or did not begin with it",
