@@ -7,7 +7,7 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/cli/dtctl_key_file.h"
-#include "dtkv/client/client_open.h"
+#include "dtkv/client/open/client_open.h"
 #include "transport/security/key_file_posix.h"
 
 int dtctl_secret_init (dtctl_secret_t *self, const char *named, key_file_complaint_t *why)

@@ -3,13 +3,22 @@ include (GNUInstallDirs)
 file (RELATIVE_PATH DT_PC_PREFIX /${CMAKE_INSTALL_LIBDIR}/pkgconfig /)
 include (CMakePackageConfigHelpers)
 
-# Compiled once, for both libraries.
+# Compiled once, for both libraries. The layers are listed lowest first.
 add_library (dt_client_objects OBJECT
-    client_hints.c
-    dt_client.c client_call.c client_command.c client_complete.c client_doubt.c client_election.c client_endpoints.c client_files.c client_fork.c client_frame.c client_gather.c client_group.c client_hello.c client_io.c client_lease.c client_link.c
-    client_key_file.c
-    client_list.c client_lock_call.c client_lock_object.c client_lock_state.c client_loop.c client_loops.c client_members.c client_mount.c client_nearest.c client_past.c client_places.c client_plan.c client_range.c client_refuse.c client_reply.c client_result.c client_route.c client_secret.c client_session.c client_submit.c
-    client_sync.c client_temp.c client_txn.c client_watch_body.c client_watch_object.c client_watch_piece.c client_watch_state.c client_wire_plain.c client_wire_zmq.c)
+    wire/client_code.c wire/client_endpoints.c wire/client_files.c wire/client_frame.c wire/client_key_file.c
+    wire/client_plan.c wire/client_result.c wire/client_secret.c wire/client_wire_plain.c wire/client_wire_zmq.c
+    connection/client_fork.c connection/client_hello.c connection/client_hints.c connection/client_link.c
+    connection/client_loop.c connection/client_loops.c connection/client_members.c connection/client_nearest.c
+    request/client_complete.c request/client_doubt.c request/client_hooks.c request/client_io.c request/client_places.c
+    request/client_refuse.c request/client_reply.c request/client_route.c request/client_session.c
+    request/client_submit.c request/client_word.c
+    calls/client_call.c calls/client_command.c calls/client_gather.c calls/client_group.c calls/client_lease.c
+    calls/client_list.c calls/client_lock_call.c calls/client_mount.c calls/client_past.c calls/client_range.c
+    calls/client_sync.c calls/client_temp.c calls/client_txn.c
+    coordination/client_election.c coordination/client_lock_object.c coordination/client_lock_state.c
+    coordination/client_objects.c coordination/client_watch_body.c coordination/client_watch_object.c
+    coordination/client_watch_piece.c coordination/client_watch_state.c
+    open/dt_client.c)
 target_compile_options (dt_client_objects PRIVATE -fvisibility=hidden)
 target_link_libraries (dt_client_objects PRIVATE PkgConfig::ZMQ)
 

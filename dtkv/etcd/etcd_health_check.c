@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/client/client_open.h"
+#include "dtkv/client/open/client_open.h"
 #include "dtkv/etcd/store/etcd_store.h"
 
 static const char s_part[] = "gateway"; // in log lines

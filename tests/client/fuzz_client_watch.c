@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
-#include "dtkv/client/client_watch_state.h"
+#include "dtkv/client/coordination/client_watch_state.h"
 
 int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes);
 

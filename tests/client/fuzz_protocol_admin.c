@@ -1,7 +1,7 @@
 // fuzz_protocol_admin - hostile bytes as bodies of admin requests and replies.
 
 #include "base/dt_assert.h"
-#include "dtkv/client/client_plan.h"
+#include "dtkv/client/wire/client_plan.h"
 #include "raft/group/raft_change.h"
 
 int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes);

@@ -5,8 +5,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "dtkv/client/client_endpoints.h"
 #include "dtkv/client/dt_client_lock_object.h"
+#include "dtkv/client/wire/client_endpoints.h"
 #include "tests/client/client_fixture.h"
 
 static void s_expect (const char *list, const char *why)

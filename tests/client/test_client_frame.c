@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "dtkv/client/client_frame.h"
+#include "dtkv/client/wire/client_frame.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/protocol_request.h"
 

@@ -8,7 +8,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "dtkv/client/client_secret.h"
+#include "dtkv/client/wire/client_secret.h"
 #include "tests/client/client_fixture.h"
 #include "transport/security/curve_zmq.h"
 

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/dt_random.h"
-#include "dtkv/client/client_lock_state.h"
+#include "dtkv/client/coordination/client_lock_state.h"
 #include "dtkv/client/dt_client_types.h"
 #include "tests/client/client_fixture.h"
 

@@ -7,10 +7,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "dtkv/client/client_places.h"
 #include "dtkv/client/dt_client_lock_object.h"
 #include "dtkv/client/dt_client_mount.h"
 #include "dtkv/client/dt_client_watch.h"
+#include "dtkv/client/request/client_places.h"
 #include "dtkv/node/dt_server.h"
 #include "tests/client/client_fixture.h"
 #include "tests/run_suite.h"

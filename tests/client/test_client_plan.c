@@ -3,7 +3,7 @@
 #include <check.h>
 #include <string.h>
 
-#include "dtkv/client/client_plan.h"
+#include "dtkv/client/wire/client_plan.h"
 #include "raft/group/raft_change.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/msgpack_writer.h"

@@ -12,8 +12,8 @@
 #include <unistd.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/client/client_wire.h"
 #include "dtkv/client/dt_client_poll.h"
+#include "dtkv/client/wire/client_wire.h"
 #include "tests/client/client_fixture.h"
 
 enum { PATIENCE_MS = 10000, LARGE_BYTES = 900 * 1000 };

@@ -9,8 +9,8 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
-#include "dtkv/client/client_body.h"
-#include "dtkv/client/client_watch_state.h"
+#include "dtkv/client/coordination/client_watch_state.h"
+#include "dtkv/client/wire/client_body.h"
 #include "dtkv/core/watch/dtkv_watch.h"
 #include "tests/client/client_fixture.h"
 #include "tests/dtkv/kv_program.h"

@@ -7,10 +7,10 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
-#include "dtkv/client/client_open.h"
 #include "dtkv/client/dt_client_group.h"
 #include "dtkv/client/dt_client_lease.h"
 #include "dtkv/client/dt_client_poll.h"
+#include "dtkv/client/open/client_open.h"
 #include "dtkv/etcd/rpc/etcd_error.h"
 #include "dtkv/etcd/store/etcd_key.h"
 #include "dtkv/etcd/store/etcd_login.h"

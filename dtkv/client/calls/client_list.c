@@ -1,0 +1,265 @@
+// A cursor over a directory, page by page; over a subtree also through its mount points, each by a
+// cursor of its own in the group behind it. Paths grow with each, so they end.
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/dt_buffer.h"
+#include "base/dt_memory.h"
+#include "dtkv/client/dt_client_mount.h"
+#include "dtkv/client/dt_client_range.h"
+#include "dtkv/client/request/client_internal.h"
+#include "dtkv/client/request/client_places.h"
+#include "dtkv/client/wire/client_body.h"
+
+struct dt_list {
+    dt_client_t *client;
+    dt_call_options_t options;
+    dt_buffer_t path;
+    uint32_t items_max;
+    dt_range_t range;       // of children; names: in bounds
+    bool ranged;            // only these
+    dt_buffer_t bounds;     // from, and behind it to
+    dt_result_t *page;      // read last
+    dt_iterator_t iterator; // in page
+    uint64_t left_ms;       // of the item given last, if it is of this group
+    dt_bytes_t after;       // where the next page begins; in page
+    bool started;           // a page was read
+    bool done;
+    client_places_t mounts; // of the subtree, if items do not say it themselves
+    dt_buffer_t name;       // of the mount point entered, and behind it of the item below it
+    size_t mount_bytes;     // of that, the mount point's
+    dt_list_t *below;       // what is behind it; NULL: none is entered
+    dt_buffer_t groups;     // read from, each once, 4 bytes
+};
+
+dt_list_t *dt_list_open (dt_client_t *client, dt_bytes_t path, uint32_t page_items_max,
+                         const dt_call_options_t *options)
+{
+    dt_list_t *self = dt_zalloc (1, sizeof *self);
+    self->client = client;
+    if (options) {
+        self->options = *options;
+    }
+    if (path.bytes) {
+        dt_buffer_append (&self->path, path.data, path.bytes);
+    }
+    self->items_max = page_items_max;
+    self->left_ms = DT_LEFT_UNKNOWN;
+    return self;
+}
+
+dt_list_t *dt_list_range_open (dt_client_t *client, dt_bytes_t path, const dt_range_t *range,
+                               const dt_call_options_t *options)
+{
+    dt_list_t *self = dt_list_open (client, path, range->items_max, options);
+    self->options.flags &= ~(uint32_t) DT_RECURSIVE;
+    self->ranged = true;
+    self->range = *range;
+    size_t to_bytes = range->to_end ? 0 : range->to.bytes;
+    dt_buffer_append (&self->bounds, range->from.data, range->from.bytes);
+    dt_buffer_append (&self->bounds, range->to.data, to_bytes);
+    self->range.from = dt_bytes (self->bounds.data, range->from.bytes);
+    self->range.to = dt_bytes (to_bytes ? self->bounds.data + range->from.bytes : NULL, to_bytes);
+    return self;
+}
+
+// The page of a range that follows the present one.
+static int s_fetch_range (dt_list_t *self, dt_result_t **result_p)
+{
+    dt_range_t range = self->range;
+    if (self->started && range.reverse) {
+        range.to = self->after;
+        range.to_end = false;
+    } else if (self->started) {
+        range.from = self->after;
+    }
+    return dt_client_range_list (self->client, dt_bytes (self->path.data, self->path.bytes), &range,
+                                 &self->options, result_p);
+}
+
+static bool s_enters_mounts (const dt_list_t *self)
+{
+    return (self->options.flags & DT_RECURSIVE) && !(self->options.flags & DT_MOUNTS_ONLY) &&
+           (self->options.group == 0 || self->options.group == self->client->options.group);
+}
+
+// Names alone do not tell mount points: ask for them first.
+static int s_fetch_mounts (dt_list_t *self)
+{
+    dt_call_options_t options = self->options;
+    options.flags = DT_RECURSIVE | DT_MOUNTS_ONLY | DT_KEYS_ONLY;
+    dt_list_t *mounts =
+        dt_list_open (self->client, dt_bytes (self->path.data, self->path.bytes), 0, &options);
+    dt_list_item_t item;
+    int code;
+    client_places_deinit (&self->mounts);
+    while ((code = dt_list_next (mounts, &item)) == DT_SUCCESS) {
+        client_places_learn (&self->mounts, item.name, 1);
+    }
+    code = dt_list_done (mounts) ? DT_SUCCESS : code;
+    dt_list_close (&mounts);
+    return code;
+}
+
+static void s_note_group (dt_list_t *self, const void *group)
+{
+    for (size_t i = 0; i < self->groups.bytes; i += sizeof (uint32_t)) {
+        if (memcmp (self->groups.data + i, group, sizeof (uint32_t)) == 0) {
+            return;
+        }
+    }
+    dt_buffer_append (&self->groups, group, sizeof (uint32_t));
+}
+
+// Fetch the page after the present one, which stays if that fails.
+static int s_fetch (dt_list_t *self)
+{
+    dt_page_t page = {self->items_max, 0, self->after};
+    dt_result_t *result;
+    int code = DT_SUCCESS;
+    if (!self->started && s_enters_mounts (self) && (self->options.flags & DT_KEYS_ONLY)) {
+        code = s_fetch_mounts (self);
+    }
+    if (code != DT_SUCCESS) {
+        return code;
+    }
+    code = self->ranged
+               ? s_fetch_range (self, &result)
+               : dt_client_list (self->client, dt_bytes (self->path.data, self->path.bytes), &page,
+                                 &self->options, &result);
+    dt_iterator_t iterator;
+    dt_bytes_t after;
+    if (code == DT_SUCCESS && !dt_result_list (result, &iterator, &after, NULL)) {
+        code = DT_MALFORMED;
+    }
+    if (code != DT_SUCCESS && self->started) {
+        dt_result_free (&result);
+        return code;
+    }
+    dt_result_free (&self->page);
+    if (code != DT_SUCCESS) {
+        self->page = result; // it says why
+        return code;
+    }
+    self->page = result;
+    self->iterator = iterator;
+    self->after = after;
+    self->started = true;
+    s_note_group (self, &result->group);
+    return DT_SUCCESS;
+}
+
+// The next item of the group that has the path.
+static int s_next (dt_list_t *self, dt_list_item_t *item)
+{
+    while (!self->done) {
+        if (self->started && client_list_item_next (&self->iterator, item, &self->left_ms)) {
+            return DT_SUCCESS;
+        }
+        if (self->started && self->iterator.malformed) {
+            return DT_MALFORMED;
+        }
+        if (self->started && self->after.bytes == 0) {
+            self->done = true;
+            break;
+        }
+        int code = s_fetch (self);
+        if (code) {
+            return code;
+        }
+    }
+    return DT_NOT_FOUND;
+}
+
+static void s_enter (dt_list_t *self, const dt_list_item_t *item)
+{
+    dt_buffer_t path = {0};
+    dt_call_options_t options = self->options;
+    options.min_index = 0; // of this group
+    if (self->path.bytes) {
+        dt_buffer_append (&path, self->path.data, self->path.bytes);
+        dt_buffer_append (&path, ".", 1);
+    }
+    dt_buffer_append (&path, item->name.data, item->name.bytes);
+    dt_buffer_clear (&self->name);
+    dt_buffer_append (&self->name, item->name.data, item->name.bytes);
+    dt_buffer_append (&self->name, ".", 1);
+    self->mount_bytes = self->name.bytes;
+    self->below =
+        dt_list_open (self->client, dt_bytes (path.data, path.bytes), self->items_max, &options);
+    dt_buffer_deinit (&path);
+}
+
+// The next item behind the mount point entered. DT_NOT_FOUND: there is none.
+static int s_next_below (dt_list_t *self, dt_list_item_t *item)
+{
+    int code = dt_list_next (self->below, item);
+    if (code == DT_SUCCESS) {
+        self->name.bytes = self->mount_bytes;
+        dt_buffer_append (&self->name, item->name.data, item->name.bytes);
+        item->name = dt_bytes (self->name.data, self->name.bytes);
+    } else if (code == DT_NOT_FOUND) { // the end, or somebody removed its directory there
+        for (size_t i = 0; i < self->below->groups.bytes; i += sizeof (uint32_t)) {
+            s_note_group (self, self->below->groups.data + i);
+        }
+        dt_list_close (&self->below);
+    }
+    return code;
+}
+
+int dt_list_next (dt_list_t *self, dt_list_item_t *item)
+{
+    if (self->below) {
+        int code = s_next_below (self, item);
+        if (code != DT_NOT_FOUND) {
+            return code;
+        }
+    }
+    int code = s_next (self, item);
+    if (code == DT_SUCCESS && s_enters_mounts (self)) {
+        uint32_t group;
+        bool mount = item->has_node ? dt_node_group (&item->node, &group)
+                                    : client_places_find (&self->mounts, item->name) != 0;
+        if (mount) {
+            s_enter (self, item);
+        }
+    }
+    return code;
+}
+
+uint64_t dt_list_left_ms (const dt_list_t *self)
+{
+    return self->below ? dt_list_left_ms (self->below) : self->left_ms;
+}
+
+bool dt_list_done (const dt_list_t *self)
+{
+    return self->done;
+}
+
+uint32_t dt_list_parts (const dt_list_t *self)
+{
+    return self->groups.bytes ? (uint32_t) (self->groups.bytes / sizeof (uint32_t)) : 1;
+}
+
+const dt_result_t *dt_list_result (const dt_list_t *self)
+{
+    return self->below ? dt_list_result (self->below) : self->page;
+}
+
+void dt_list_close (dt_list_t **self_p)
+{
+    dt_list_t *self = *self_p;
+    if (self) {
+        dt_list_close (&self->below);
+        client_places_deinit (&self->mounts);
+        dt_result_free (&self->page);
+        dt_buffer_deinit (&self->path);
+        dt_buffer_deinit (&self->name);
+        dt_buffer_deinit (&self->groups);
+        dt_buffer_deinit (&self->bounds);
+        free (self);
+        *self_p = NULL;
+    }
+}

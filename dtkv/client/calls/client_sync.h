@@ -1,0 +1,27 @@
+// client_sync - waiting for the callback of an asynchronous call.
+
+#ifndef CLIENT_SYNC_H
+#define CLIENT_SYNC_H
+
+#include <stdatomic.h>
+
+#include "dtkv/client/dt_client.h"
+
+// On the stack of the caller.
+typedef struct {
+    _Atomic (uint32_t) done;
+    int code;
+    dt_result_t **result_p; // NULL: only the code is asked for
+} client_waiter_t;
+
+// Before the submission; DT_INVALID: this thread may not wait.
+int client_waiter_init (client_waiter_t *self, dt_client_t *client, dt_result_t **result_p);
+// The callback, with the waiter as its user.
+void client_waiter_done (void *user, const dt_result_t *result);
+// Wait, with what the submission returned; the result's code.
+int client_waiter_wait (client_waiter_t *self, int submitted);
+
+// The result and all it points to, in one allocation.
+dt_result_t *client_result_copy (const dt_result_t *result);
+
+#endif // CLIENT_SYNC_H

@@ -1,0 +1,240 @@
+#include "dtkv/client/coordination/client_watch_body.h"
+
+#include <string.h>
+
+#include "dtkv/client/wire/client_body.h"
+
+enum { WATCH = 1, ITEM_DEPTH = 4 };
+
+void client_watch_write_open (dt_buffer_t *out, uint32_t window_bytes)
+{
+    msgpack_write_array (out, 1);
+    msgpack_write_uint (out, window_bytes);
+}
+
+void client_watch_write_ack (dt_buffer_t *out, uint64_t stream, uint64_t seq)
+{
+    msgpack_write_array (out, 2);
+    msgpack_write_uint (out, stream);
+    msgpack_write_uint (out, seq);
+}
+
+void client_watch_write_ask (dt_buffer_t *out, uint64_t stream)
+{
+    msgpack_write_array (out, 2);
+    msgpack_write_uint (out, stream);
+    msgpack_write_array (out, 0);
+}
+
+void client_watch_write_close (dt_buffer_t *out, uint64_t stream)
+{
+    msgpack_write_array (out, 2);
+    msgpack_write_uint (out, stream);
+    msgpack_write_nil (out);
+}
+
+void client_watch_write_add (dt_buffer_t *out, uint64_t stream, const dt_watch_options_t *options,
+                             const dt_range_t *range, bool initial, const uint64_t *after)
+{
+    static const uint8_t depths[] = {
+        [DT_WATCH_SUBTREE] = 2, [DT_WATCH_NODE] = 0, [DT_WATCH_CHILDREN] = 1};
+    msgpack_write_array (out, 2);
+    msgpack_write_uint (out, stream);
+    msgpack_write_array (out, 1);
+    msgpack_write_array (out, range ? 5 : 3);
+    msgpack_write_uint (out, WATCH);
+    msgpack_write_bin (out, options->path.data, (uint32_t) options->path.bytes);
+    msgpack_write_map (out, 4 + (after != NULL));
+    msgpack_write_uint (out, 1);
+    msgpack_write_uint (out, depths[options->depth]);
+    msgpack_write_uint (out, 2);
+    msgpack_write_uint (out, options->latest);
+    if (after) {
+        msgpack_write_uint (out, 3);
+        msgpack_write_uint (out, *after);
+    }
+    msgpack_write_uint (out, 4);
+    msgpack_write_bool (out, initial);
+    msgpack_write_uint (out, 5);
+    msgpack_write_uint (out, options->filters);
+    if (range) {
+        msgpack_write_bin (out, range->from.data, (uint32_t) range->from.bytes);
+        if (range->to_end) {
+            msgpack_write_nil (out);
+        } else {
+            msgpack_write_bin (out, range->to.data, (uint32_t) range->to.bytes);
+        }
+    }
+}
+
+static void s_skip (msgpack_cursor_t *cursor, uint32_t elements)
+{
+    for (; elements && !cursor->rc; elements--) {
+        msgpack_cursor_skip (cursor, ITEM_DEPTH);
+    }
+}
+
+// An array of at least so many elements; how many more it has.
+static uint32_t s_array (msgpack_cursor_t *cursor, uint32_t elements)
+{
+    uint32_t count = msgpack_cursor_array (cursor);
+    if (count < elements) {
+        msgpack_cursor_fail (cursor);
+        return 0;
+    }
+    return count - elements;
+}
+
+// [ [ watch, code, oldest ? ] ]
+bool client_watch_read_added (dt_bytes_t body, int *code, uint64_t *oldest)
+{
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, body.data, body.bytes);
+    uint32_t others = s_array (&cursor, 1);
+    uint32_t left = s_array (&cursor, 2);
+    uint64_t watch = msgpack_cursor_uint (&cursor);
+    *code = (int) msgpack_cursor_uint_max (&cursor, INT32_MAX);
+    *oldest = left ? msgpack_cursor_uint (&cursor) : 0;
+    s_skip (&cursor, left ? left - 1 : 0);
+    return others == 0 && watch == WATCH && msgpack_cursor_finished (&cursor);
+}
+
+// [ watch, index, operation, path, node ?, previous ? ]
+void client_watch_read_change (msgpack_cursor_t *cursor, uint64_t *index, dt_watch_change_t *change)
+{
+    memset (change, 0, sizeof *change);
+    uint32_t left = s_array (cursor, 4);
+    uint64_t watch = msgpack_cursor_uint (cursor);
+    *index = msgpack_cursor_uint (cursor);
+    uint64_t operation = msgpack_cursor_uint (cursor);
+    msgpack_slice_t path = msgpack_cursor_bytes (cursor);
+    change->path = dt_bytes (path.data, path.bytes);
+    change->removed = operation == 2;
+    if (left) {
+        change->has_node = client_read_node (cursor, &change->node, NULL);
+        left--;
+    }
+    change->created = change->has_node && change->node.meta.version == 1;
+    if (left) {
+        change->has_previous = client_read_node (cursor, &change->previous, NULL);
+        change->created = change->has_node && !change->has_previous;
+        left--;
+    }
+    s_skip (cursor, left);
+    // The operation says what the node says.
+    if (watch != WATCH || operation < 1 || operation > 2 || change->has_node == change->removed) {
+        msgpack_cursor_fail (cursor);
+    }
+}
+
+bool dt_watch_change_next (dt_iterator_t *changes, dt_watch_change_t *change)
+{
+    if (changes->left == 0 || changes->malformed) {
+        return false;
+    }
+    msgpack_cursor_t cursor;
+    uint64_t index;
+    msgpack_cursor_init (&cursor, changes->place, (size_t) (changes->end - changes->place));
+    client_watch_read_change (&cursor, &index, change);
+    changes->place = cursor.place;
+    changes->malformed = cursor.rc != 0;
+    changes->left--;
+    return !changes->malformed;
+}
+
+static void s_read_items (msgpack_cursor_t *cursor, client_push_t *push)
+{
+    const uint8_t *start = cursor->place;
+    uint64_t last = 0;
+    for (uint32_t i = 0; i < push->count && !cursor->rc; i++) {
+        dt_watch_change_t change;
+        uint64_t index;
+        client_watch_read_change (cursor, &index, &change);
+        if (index < last || (push->kind == CLIENT_PUSH_STATE && change.removed)) {
+            msgpack_cursor_fail (cursor); // entries come in their order, states of what is there
+        }
+        last = index;
+    }
+    push->items = dt_bytes (start, (size_t) (cursor->place - start));
+}
+
+// Notices are about the one watch there is.
+static void s_read_notice (msgpack_cursor_t *cursor, client_push_t *push)
+{
+    bool ended = push->kind == CLIENT_PUSH_ENDED;
+    uint32_t left = s_array (cursor, ended ? 3 : 2);
+    uint64_t watch = msgpack_cursor_uint (cursor);
+    push->code = ended ? (int) msgpack_cursor_uint_max (cursor, INT32_MAX) : 0;
+    push->index = msgpack_cursor_uint (cursor);
+    s_skip (cursor, left);
+    if (push->count != 1 || watch != WATCH) {
+        msgpack_cursor_fail (cursor);
+    }
+}
+
+// [ 0, stream-id, keepalive-ms ] or [ kind, seq, [ item ... ], applied-index ]
+bool client_watch_read_push (dt_bytes_t body, client_push_t *push)
+{
+    msgpack_cursor_t cursor;
+    memset (push, 0, sizeof *push);
+    msgpack_cursor_init (&cursor, body.data, body.bytes);
+    uint32_t left = s_array (&cursor, 3);
+    push->kind = (client_push_kind_t) msgpack_cursor_uint_max (&cursor, CLIENT_PUSH_ANEW);
+    push->seq = msgpack_cursor_uint (&cursor);
+    if (push->kind == CLIENT_PUSH_OPENED) {
+        msgpack_cursor_uint (&cursor);
+        s_skip (&cursor, left);
+        return msgpack_cursor_finished (&cursor);
+    }
+    push->count = msgpack_cursor_array (&cursor);
+    switch (push->kind) {
+    case CLIENT_PUSH_CHANGES:
+    case CLIENT_PUSH_CHANGES_MORE:
+    case CLIENT_PUSH_STATE:
+        s_read_items (&cursor, push);
+        break;
+    case CLIENT_PUSH_STATE_END:
+    case CLIENT_PUSH_ENDED:
+    case CLIENT_PUSH_ANEW:
+        s_read_notice (&cursor, push);
+        break;
+    case CLIENT_PUSH_PROGRESS:
+    case CLIENT_PUSH_CUT_OFF:
+        s_skip (&cursor, push->count);
+        break;
+    default:
+        return false;
+    }
+    push->applied = left ? msgpack_cursor_uint (&cursor) : 0;
+    s_skip (&cursor, left ? left - 1 : 0);
+    return msgpack_cursor_finished (&cursor);
+}
+
+// [ [ watch, 43, index, mount-point, group ] ], in a push between kind, seq and applied-index
+bool client_watch_read_moved (dt_bytes_t body, bool pushed, dt_bytes_t *mount, uint32_t *group)
+{
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, body.data, body.bytes);
+    if (pushed) {
+        s_array (&cursor, 3);
+        if (msgpack_cursor_uint (&cursor) != CLIENT_PUSH_ENDED) {
+            return false;
+        }
+        msgpack_cursor_uint (&cursor);
+    }
+    s_array (&cursor, 1);
+    s_array (&cursor, 5);
+    uint64_t watch = msgpack_cursor_uint (&cursor);
+    if (watch != WATCH || msgpack_cursor_uint (&cursor) != DT_MOVED) {
+        return false;
+    }
+    msgpack_cursor_uint (&cursor);
+    msgpack_slice_t path = msgpack_cursor_bytes (&cursor);
+    uint32_t number = (uint32_t) msgpack_cursor_uint_max (&cursor, UINT32_MAX);
+    if (cursor.rc) {
+        return false;
+    }
+    *mount = dt_bytes (path.data, path.bytes);
+    *group = number;
+    return true;
+}

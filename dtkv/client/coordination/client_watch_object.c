@@ -1,0 +1,610 @@
+// dt_watch_t: carries between nodes and client_watch_state.
+//
+// The I/O thread alone sends, receives and moves the state on; a user's thread takes events from it
+// under the watch's mutex and pokes the I/O thread when that lets it do something earlier than it
+// means to. Requests go straight to the connection the stream belongs to, past slots and lanes.
+//
+// A request's id is the stream's tag, which no two streams of a client share, and the number of the
+// watch with what was sent.
+
+#include <stdlib.h>
+
+#include "base/dt_memory.h"
+#include "dtkv/client/connection/client_fork.h"
+#include "dtkv/client/coordination/client_objects.h"
+#include "dtkv/client/coordination/client_watch_state.h"
+#include "dtkv/client/request/client_refuse.h"
+#include "dtkv/client/request/client_route.h"
+#include "dtkv/client/request/client_submit.h"
+#include "dtkv/client/wire/client_body.h"
+#include "transport/protocol/protocol_operation.h"
+#include "transport/protocol/protocol_request.h"
+
+#define NO_NUMBER UINT32_MAX
+
+enum {
+    WINDOW_BYTES = 1 << 20,
+    WINDOW_BYTES_MIN = 4096,
+    WINDOW_BYTES_MAX = 8 << 20,
+    STALE_MS = 3000,
+    PATH_BYTES_MAX = 65535,
+};
+
+#define FOREVER_MS (UINT64_C (100) * 365 * 86400 * 1000)
+
+struct dt_watch {
+    // Constant.
+    dt_watch_callback_t *callback;
+    void *user;
+    bool follow; // to other groups
+    uint32_t process;
+
+    // Under mutex.
+    pthread_mutex_t mutex;
+    pthread_cond_t changed;
+    client_watch_state_t state;
+    dt_client_t *client; // NULL: closed
+    int64_t due_ms;      // when the I/O thread looks at it
+    bool mute;           // its callback must not run any more
+    bool telling;        // a callback runs
+
+    // Under the client's lock.
+    dt_watch_t *next_poked;
+    bool poked;
+    bool destroyed; // by its user; the I/O thread frees it
+
+    // The I/O thread's.
+    uint32_t group;      // that is asked
+    uint32_t number;     // in the client's table
+    uint32_t tag;        // of its stream
+    client_lane_t lane;  // for the choice of a node only
+    uint32_t link;       // of its stream
+    uint32_t link_epoch; //
+    bool given_up;       // to be freed once its stream can be ended
+};
+
+static bool s_earlier (int64_t *due_ms, int64_t other_ms)
+{
+    bool earlier = other_ms < *due_ms;
+    *due_ms = earlier ? other_ms : *due_ms;
+    return earlier;
+}
+
+// --- requests ------------------------------------------------------------------------------------
+
+typedef struct {
+    uint32_t operation;
+    uint32_t limit_ms;
+} s_request_t;
+
+static const s_request_t s_requests[] = {
+    [CLIENT_WATCH_SEND_NONE] = {PROTOCOL_WATCH_REMOVE, CLIENT_WATCH_ACK_LIMIT_MS},
+    [CLIENT_WATCH_SEND_OPEN] = {PROTOCOL_WATCH_OPEN, CLIENT_WATCH_OPEN_LIMIT_MS},
+    [CLIENT_WATCH_SEND_ADD] = {PROTOCOL_WATCH_ADD, CLIENT_WATCH_OPEN_LIMIT_MS},
+    [CLIENT_WATCH_SEND_ACK] = {PROTOCOL_WATCH_ACK, CLIENT_WATCH_ACK_LIMIT_MS},
+};
+
+// NONE stands for the end of a stream, whose answer nobody waits for.
+static bool s_send (dt_client_t *client, uint32_t number, uint64_t id, uint32_t group,
+                    client_watch_send_t send, uint32_t stale_ms, const dt_buffer_t *body)
+{
+    bool ack = send == CLIENT_WATCH_SEND_ACK;
+    protocol_request_t request = {
+        .id = id,
+        .operation = s_requests[send].operation,
+        .group = group,
+        .timeout_ms = s_requests[send].limit_ms,
+        .body = {body->data, body->bytes},
+        .read_mode = ack || send == CLIENT_WATCH_SEND_NONE ? PROTOCOL_READ_STALE : 0,
+        .max_age_ms = ack ? stale_ms : 0,
+    };
+    dt_buffer_t frame = {0};
+    protocol_header_write_strict (&frame, client->task.client_id);
+    protocol_request_write (&frame, &request);
+    bool sent = client_link_say (client->loop, number, &frame);
+    client->counters.frames_sent += sent;
+    client->counters.bytes_sent += sent ? frame.bytes : 0;
+    dt_buffer_deinit (&frame);
+    return sent;
+}
+
+static void s_end_stream (dt_client_t *client, uint32_t link, uint32_t group, uint64_t stream)
+{
+    dt_buffer_t body = {0};
+    client_watch_write_close (&body, stream);
+    s_send (client, link, 0, group, CLIENT_WATCH_SEND_NONE, 0, &body);
+    dt_buffer_deinit (&body);
+}
+
+// --- the I/O thread ------------------------------------------------------------------------------
+
+static bool s_is_linked (const dt_watch_t *self)
+{
+    const client_link_t *link = &self->client->loop->links[self->link];
+    return link->state == LINK_READY && link->epoch == self->link_epoch;
+}
+
+// The stream is not wanted any more: spare the node the rest, and turn to the next one.
+static void s_leave (dt_watch_t *self)
+{
+    if (self->state.stream && s_is_linked (self)) {
+        s_end_stream (self->client, self->link, self->group, self->state.stream);
+    }
+    self->state.stream = 0;
+    self->tag = 0;
+    self->lane.link = (self->link + 1) % self->client->loop->link_count;
+}
+
+// A connected node to open a stream at.
+static bool s_choose (dt_watch_t *self)
+{
+    int link = client_link_for_lane (self->client->loop, &self->lane);
+    if (link >= 0) {
+        self->link = (uint32_t) link;
+        self->link_epoch = self->client->loop->links[link].epoch;
+    }
+    return link >= 0;
+}
+
+static bool s_send_next (dt_watch_t *self, client_watch_send_t send)
+{
+    dt_client_t *client = self->client;
+    dt_buffer_t body = {0};
+    if (send == CLIENT_WATCH_SEND_OPEN) {
+        client->watch_tags = client->watch_tags % (CLIENT_WATCH_TAGS - 1) + 1;
+        self->tag = client->task.number * CLIENT_WATCH_TAGS + client->watch_tags;
+    }
+    client_watch_state_write (&self->state, send, &body);
+    uint64_t id = (uint64_t) self->tag << 32 | CLIENT_ID_IS_WATCH | self->number << 2 | send;
+    bool sent =
+        s_send (client, self->link, id, self->group, send, self->state.options.stale_ms, &body);
+    dt_buffer_deinit (&body);
+    return sent;
+}
+
+// Under mutex: send what is due; without a stream to the node chosen, if there is one. False: a
+// stream was left, and another node is to be chosen.
+static bool s_serve (dt_watch_t *self, bool chosen)
+{
+    client_watch_state_t *state = &self->state;
+    int64_t now_ms = self->client->loop->now_ms;
+    client_watch_send_t send;
+    do {
+        if (client_watch_state_is_served (state) && !s_is_linked (self)) {
+            client_watch_state_lost (state, now_ms, DT_TIMEOUT);
+        }
+        bool served = client_watch_state_is_served (state);
+        if (!served && self->tag) {
+            s_leave (self);
+            return false;
+        }
+        send = client_watch_state_next (state, now_ms, served || chosen);
+        if (send && !s_send_next (self, send)) {
+            client_watch_state_lost (state, now_ms, DT_TIMEOUT);
+        }
+    } while (send || (self->tag && !client_watch_state_is_served (state)));
+    self->due_ms = client_watch_state_due (state);
+    return true;
+}
+
+// Give one event to the callback. False: there is none, or no callback.
+static bool s_tell (dt_watch_t *self)
+{
+    dt_watch_event_t event;
+    pthread_mutex_lock (&self->mutex);
+    self->telling = self->callback && !self->mute && client_watch_state_take (&self->state, &event);
+    bool tells = self->telling;
+    pthread_mutex_unlock (&self->mutex);
+    if (tells) {
+        dt_client_t *client = self->client;
+        client->calling = true;
+        self->callback (self->user, self, &event);
+        client->calling = false;
+        pthread_mutex_lock (&self->mutex);
+        self->telling = false;
+        pthread_cond_broadcast (&self->changed);
+        pthread_mutex_unlock (&self->mutex);
+    }
+    return tells;
+}
+
+static void s_note_due (dt_client_t *client, int64_t due_ms)
+{
+    if (s_earlier (&client->watches_due_ms, due_ms)) {
+        s_earlier (&client->timer_ms, due_ms);
+    }
+}
+
+static void s_free (dt_watch_t *self)
+{
+    client_watch_state_deinit (&self->state);
+    pthread_mutex_destroy (&self->mutex);
+    pthread_cond_destroy (&self->changed);
+    free (self);
+}
+
+// Free a watch that was given up, with its stream. One that is being opened has no name yet by
+// which the node could be told to end it: then later.
+static void s_release (dt_watch_t *self)
+{
+    dt_client_t *client = self->client;
+    const client_watch_state_t *state = &self->state;
+    self->given_up = true;
+    if (state->phase == CLIENT_WATCH_OPENING && s_is_linked (self) &&
+        client->loop->now_ms < state->answer_ms && !client->stop) {
+        s_note_due (client, state->answer_ms);
+        return;
+    }
+    if (self->number != NO_NUMBER) {
+        client->watches[self->number] = NULL;
+        client->watch_free = self->number < client->watch_free ? self->number : client->watch_free;
+    }
+    if (self->tag) {
+        s_leave (self);
+    }
+    s_free (self);
+}
+
+// Bring one watch up to date.
+static void s_run (dt_watch_t *self)
+{
+    dt_client_t *client = self->client;
+    if (self->given_up) {
+        s_release (self);
+        return;
+    }
+    bool again;
+    do {
+        // Takes the client's lock, which a thread in a batch holds while it takes the mutex.
+        bool chosen = !self->tag && s_choose (self);
+        pthread_mutex_lock (&self->mutex);
+        again = !s_serve (self, chosen);
+        int64_t due_ms = self->due_ms;
+        pthread_cond_broadcast (&self->changed);
+        pthread_mutex_unlock (&self->mutex);
+        if (!again) {
+            s_note_due (client, due_ms);
+        }
+        while (s_tell (self)) {
+            again = true;
+        }
+    } while (again);
+}
+
+// Give a new watch its number.
+static void s_join (dt_client_t *client, dt_watch_t *watch)
+{
+    uint32_t number = client->watch_free;
+    while (number < client->watch_count && client->watches[number]) {
+        number++;
+    }
+    if (number == client->watch_count) {
+        client->watch_count = client->watch_count ? 2 * client->watch_count : 8;
+        client->watches =
+            dt_realloc (client->watches, client->watch_count * sizeof *client->watches);
+        memset (client->watches + number, 0,
+                (client->watch_count - number) * sizeof *client->watches);
+    }
+    client->watches[number] = watch;
+    client->watch_free = number + 1;
+    watch->number = number;
+}
+
+static dt_watch_t *s_take_poked (dt_client_t *client, bool *destroyed)
+{
+    pthread_mutex_lock (&client->lock);
+    dt_watch_t *watch = client->watches_poked;
+    if (watch) {
+        client->watches_poked = watch->next_poked;
+        watch->poked = false;
+        *destroyed = watch->destroyed;
+    }
+    pthread_mutex_unlock (&client->lock);
+    return watch;
+}
+
+void client_watches_check (dt_client_t *self)
+{
+    dt_watch_t *watch;
+    bool destroyed;
+    while ((watch = s_take_poked (self, &destroyed))) {
+        if (destroyed) {
+            s_release (watch);
+            continue;
+        }
+        if (watch->number == NO_NUMBER) {
+            s_join (self, watch);
+        }
+        s_run (watch);
+    }
+    if (self->loop->links_changes == self->watches_links &&
+        self->loop->now_ms < self->watches_due_ms) {
+        return;
+    }
+    self->watches_links = self->loop->links_changes;
+    self->watches_due_ms = CLIENT_NEVER;
+    for (uint32_t i = 0; i < self->watch_count; i++) {
+        if (self->watches[i]) {
+            s_run (self->watches[i]);
+        }
+    }
+}
+
+// Turn to the group where the watched path lives, if the node says that it is another one.
+static bool s_turn (dt_watch_t *self, client_watch_send_t sent, const dt_result_t *reply)
+{
+    dt_client_t *client = self->client;
+    dt_bytes_t mount;
+    uint32_t group;
+    bool pushed = sent == CLIENT_WATCH_SEND_OPEN;
+    if (!self->follow || reply->code || (!pushed && sent != CLIENT_WATCH_SEND_ADD) ||
+        !client_watch_read_moved (reply->body, pushed, &mount, &group)) {
+        return false;
+    }
+    client_route_learn (client, mount, group);
+    s_leave (self);
+    self->group = group ? group : client->options.group;
+    return true;
+}
+
+bool client_watches_reply (dt_client_t *self, uint32_t link, uint64_t id, const dt_result_t *reply)
+{
+    uint32_t number = ((uint32_t) id & ~CLIENT_ID_IS_WATCH) >> 2;
+    client_watch_send_t sent = (client_watch_send_t) (id & 3);
+    bool known = (id & CLIENT_ID_IS_WATCH) && number < self->watch_count && self->watches[number];
+    dt_watch_t *watch = known ? self->watches[number] : NULL;
+    if (!watch || watch->tag != id >> 32 || watch->link != link) {
+        return false; // of a stream that was left
+    }
+    pthread_mutex_lock (&watch->mutex);
+    if (s_turn (watch, sent, reply)) {
+        client_watch_state_moved (&watch->state, self->loop->now_ms);
+    } else {
+        client_watch_state_reply (&watch->state, self->loop->now_ms, self->loop->link_count, sent,
+                                  reply);
+    }
+    pthread_mutex_unlock (&watch->mutex);
+    s_run (watch);
+    return true;
+}
+
+static void s_close (dt_watch_t *self)
+{
+    pthread_mutex_lock (&self->mutex);
+    if (self->tag) {
+        s_leave (self);
+    }
+    client_watch_state_end (&self->state, DT_CLOSED);
+    pthread_cond_broadcast (&self->changed);
+    pthread_mutex_unlock (&self->mutex);
+    while (s_tell (self)) {
+    }
+    pthread_mutex_lock (&self->mutex);
+    self->client = NULL;
+    pthread_mutex_unlock (&self->mutex);
+}
+
+void client_watches_close (dt_client_t *self)
+{
+    dt_watch_t *watch;
+    bool destroyed;
+    while ((watch = s_take_poked (self, &destroyed))) {
+        if (destroyed) {
+            s_release (watch);
+        } else if (watch->number == NO_NUMBER) {
+            s_join (self, watch);
+        }
+    }
+    for (uint32_t i = 0; i < self->watch_count; i++) {
+        if (self->watches[i] && self->watches[i]->given_up) {
+            s_release (self->watches[i]);
+        } else if (self->watches[i]) {
+            s_close (self->watches[i]);
+        }
+    }
+    while ((watch = s_take_poked (self, &destroyed))) { // by its callback, just now
+        if (destroyed) {
+            s_free (watch);
+        }
+    }
+    free (self->watches);
+    self->watches = NULL;
+    self->watch_count = 0;
+}
+
+// --- any thread ----------------------------------------------------------------------------------
+
+// Have the I/O thread look at the watch.
+static void s_poke (dt_client_t *client, dt_watch_t *watch, bool destroyed)
+{
+    bool entered = client_enter (client);
+    watch->destroyed = destroyed;
+    if (!watch->poked) {
+        watch->poked = true;
+        watch->next_poked = client->watches_poked;
+        client->watches_poked = watch;
+    }
+    client_poke (client);
+    client_exit (client, entered);
+}
+
+static bool s_are_valid (const dt_watch_options_t *options)
+{
+    return (options->path.data || options->path.bytes == 0) &&
+           options->path.bytes <= PATH_BYTES_MAX && options->depth <= DT_WATCH_CHILDREN &&
+           options->filters < 2 * DT_WATCH_PREVIOUS &&
+           (options->window_bytes == 0 || (options->window_bytes >= WINDOW_BYTES_MIN &&
+                                           options->window_bytes <= WINDOW_BYTES_MAX));
+}
+
+// range NULL: of the path's children all.
+static int s_new (dt_watch_t **watch_p, dt_client_t *client, const dt_watch_options_t *options,
+                  const dt_range_t *range)
+{
+    *watch_p = NULL;
+    if (client_is_inherited (client->process)) {
+        return client_refuse (DT_CLOSED, CLIENT_NO_CHILD);
+    }
+    if (!s_are_valid (options)) {
+        return client_refuse (DT_INVALID, "the path is too long, or an option is out of its range");
+    }
+    dt_watch_options_t filled = *options;
+    filled.window_bytes = options->window_bytes ? options->window_bytes : WINDOW_BYTES;
+    filled.stale_ms = options->stale_ms ? options->stale_ms : STALE_MS;
+    dt_watch_t *self = dt_zalloc (1, sizeof *self);
+    self->callback = options->callback;
+    self->process = client->process;
+    self->user = options->user;
+    self->follow = options->group == 0 || options->group == client->options.group;
+    self->group = self->follow ? client_route_of (client, options->path) : options->group;
+    self->client = client;
+    self->number = NO_NUMBER;
+    self->lane.link = UINT32_MAX; // the node that worked last
+    pthread_mutex_init (&self->mutex, NULL);
+    pthread_condattr_t attributes;
+    pthread_condattr_init (&attributes);
+    pthread_condattr_setclock (&attributes, CLOCK_MONOTONIC);
+    pthread_cond_init (&self->changed, &attributes);
+    pthread_condattr_destroy (&attributes);
+    client_watch_state_init (&self->state, &filled, client->task.client_id ^ (uintptr_t) self);
+    if (range) {
+        client_watch_state_set_range (&self->state, range);
+    }
+    s_poke (client, self, false);
+    *watch_p = self;
+    return DT_SUCCESS;
+}
+
+static bool s_is_valid_range (const dt_range_t *range, const dt_watch_options_t *options)
+{
+    return client_bytes_valid (range->from) && range->from.bytes <= PATH_BYTES_MAX &&
+           (range->to_end ||
+            (client_bytes_valid (range->to) && range->to.bytes <= PATH_BYTES_MAX)) &&
+           options->depth != DT_WATCH_NODE;
+}
+
+int dt_watch_new (dt_watch_t **watch_p, dt_client_t *client, const dt_watch_options_t *options)
+{
+    return s_new (watch_p, client, options, NULL);
+}
+
+int dt_watch_range_new (dt_watch_t **watch_p, dt_client_t *client,
+                        const dt_watch_options_t *options, const dt_range_t *range)
+{
+    if (!range || !s_is_valid_range (range, options)) {
+        *watch_p = NULL;
+        return client_refuse (DT_INVALID, "a name of the range is too long, or it is of one node");
+    }
+    return s_new (watch_p, client, options, range);
+}
+
+void dt_watch_destroy (dt_watch_t **self_p)
+{
+    dt_watch_t *self = *self_p;
+    if (!self) {
+        return;
+    }
+    *self_p = NULL;
+    if (client_is_inherited (self->process)) {
+        return;
+    }
+    pthread_mutex_lock (&self->mutex);
+    dt_client_t *client = self->client;
+    bool own = client && client_on_io_thread (client);
+    self->mute = true;
+    bool left = client && self->telling && client_leave_batch (client, &self->mutex);
+    while (self->telling && !own) {
+        pthread_cond_wait (&self->changed, &self->mutex);
+    }
+    pthread_mutex_unlock (&self->mutex);
+    if (client) {
+        s_poke (client, self, true); // the I/O thread frees it
+    } else {
+        s_free (self);
+    }
+    if (left) {
+        dt_client_batch_begin (client);
+    }
+}
+
+// Under mutex, which is given back for a while: have the I/O thread look at the watch if there is
+// something to send earlier than it means to. False: there is not.
+static bool s_hasten (dt_watch_t *self)
+{
+    dt_client_t *client = self->client;
+    if (!client || !s_earlier (&self->due_ms, client_watch_state_due (&self->state))) {
+        return false;
+    }
+    pthread_mutex_unlock (&self->mutex);
+    s_poke (client, self, false);
+    pthread_mutex_lock (&self->mutex);
+    return true;
+}
+
+int dt_watch_next (dt_watch_t *self, uint64_t wait_ms, dt_watch_event_t *event)
+{
+    if (client_is_inherited (self->process)) {
+        return client_refuse (DT_CLOSED, CLIENT_NO_CHILD);
+    }
+    int64_t until_ms = client_now_ms () + (int64_t) (wait_ms < FOREVER_MS ? wait_ms : FOREVER_MS);
+    struct timespec until = {until_ms / 1000, until_ms % 1000 * 1000000};
+    pthread_mutex_lock (&self->mutex);
+    dt_client_t *client = self->client;
+    int code = self->callback ? client_refuse (DT_INVALID, "the watch has a callback")
+               : client       ? client_may_wait (client)
+                              : DT_SUCCESS;
+    while (code == DT_SUCCESS && !client_watch_state_take (&self->state, event)) {
+        if (self->state.phase == CLIENT_WATCH_OVER) {
+            code = DT_CLOSED;
+        } else if (client_now_ms () >= until_ms) {
+            code = DT_TIMEOUT;
+        } else if (!s_hasten (self)) { // the node may wait for word that the last event was taken
+            pthread_cond_timedwait (&self->changed, &self->mutex, &until);
+        }
+    }
+    s_hasten (self);
+    pthread_mutex_unlock (&self->mutex);
+    return code;
+}
+
+int dt_watch_restart (dt_watch_t *self)
+{
+    if (client_is_inherited (self->process)) {
+        return client_refuse (DT_CLOSED, CLIENT_NO_CHILD);
+    }
+    pthread_mutex_lock (&self->mutex);
+    bool restarts = client_watch_state_restart (&self->state, client_now_ms ());
+    dt_client_t *client = self->client;
+    pthread_mutex_unlock (&self->mutex);
+    if (restarts && client) {
+        s_poke (client, self, false);
+    }
+    return restarts ? DT_SUCCESS : client_refuse (DT_INVALID, "there was no gap");
+}
+
+void dt_watch_ask (dt_watch_t *self)
+{
+    if (client_is_inherited (self->process)) {
+        return;
+    }
+    pthread_mutex_lock (&self->mutex);
+    client_watch_state_ask (&self->state);
+    s_hasten (self);
+    pthread_mutex_unlock (&self->mutex);
+}
+
+void dt_watch_status (dt_watch_t *self, dt_watch_status_t *status)
+{
+    if (client_is_inherited (self->process)) {
+        *status = (dt_watch_status_t){.code = DT_CLOSED};
+        return;
+    }
+    pthread_mutex_lock (&self->mutex);
+    const client_watch_state_t *state = &self->state;
+    *status = (dt_watch_status_t){.index = state->taken,
+                                  .applied_index = state->applied,
+                                  .waiting_bytes = state->waiting_bytes,
+                                  .served = state->phase == CLIENT_WATCH_LIVE,
+                                  .code = state->code};
+    pthread_mutex_unlock (&self->mutex);
+}

@@ -1,0 +1,469 @@
+// The end of an attempt: result, next attempt, or "outcome unknown".
+//
+// What may be done after an attempt depends on what is known about it:
+//     refused (the node says that it did nothing)   any request may be sent again
+//     lost (no answer, or "perhaps")                only SLOT_SAFE ones: reads, numbered writes
+// A write of which any attempt was lost is never reported as certainly not done.
+
+#include <stdio.h>
+
+#include "base/dt_assert.h"
+#include "dtkv/client/request/client_complete.h"
+#include "dtkv/client/request/client_doubt.h"
+#include "dtkv/client/request/client_route.h"
+#include "dtkv/client/request/client_session.h"
+#include "dtkv/client/request/client_submit.h"
+#include "transport/protocol/msgpack_writer.h"
+#include "transport/protocol/protocol_operation.h"
+
+enum { EXPLANATION_BYTES = 1024 };
+
+static void s_set_due (dt_client_t *self, uint32_t number, int64_t due_ms)
+{
+    atomic_store_explicit (&self->due_ms[number], due_ms, memory_order_relaxed);
+    if (due_ms < self->due_ms_next) {
+        self->due_ms_next = due_ms;
+    }
+}
+
+static client_frame_t *s_frame (const client_slot_t *slot)
+{
+    return atomic_load_explicit (&slot->frame, memory_order_acquire);
+}
+
+static void s_free_slot (dt_client_t *self, uint32_t number)
+{
+    client_slot_t *slot = &self->slots[number];
+    client_frame_t *frame = s_frame (slot);
+    uint32_t group = frame->key.group;
+    // A request that did not leave must not: the node answers an unknown operation, to nobody.
+    if (client_frame_state (frame) != FRAME_SENT) {
+        frame->data[slot->offset + CLIENT_OPERATION_OFFSET] = CLIENT_OPERATION_VOID;
+    }
+    client_frame_release (frame);
+    self->own.bytes -= slot->bytes;
+    uint8_t flags = slot->flags;
+    uint64_t sequence = slot->sequence;
+    slot->generation = client_next_generation (slot->generation);
+    atomic_store_explicit (&self->due_ms[number], CLIENT_NEVER, memory_order_relaxed);
+    atomic_store_explicit (&slot->frame, NULL, memory_order_relaxed);
+    client_free_push (self, flags & SLOT_INTERNAL ? &self->reserved : &self->own.free, number);
+    if (sequence) {
+        client_session_completed (client_session_of (self, group), sequence);
+    }
+}
+
+// A code that only later versions know; from 64 on nothing is certain then.
+static bool s_is_unheard_of (int code)
+{
+    return code >= DT_MALFORMED && code < DT_CLOSED && strcmp (dt_code_name (code), "UNKNOWN") == 0;
+}
+
+static dt_outcome_t s_outcome (int code, uint8_t flags)
+{
+    if (dt_code_is_success (code)) {
+        return DT_OUTCOME_DONE;
+    }
+    bool perhaps = code == DT_DISK_FAILED || s_is_unheard_of (code);
+    if (code == DT_OUTCOME_UNKNOWN || (perhaps && (flags & SLOT_WRITE))) {
+        return DT_OUTCOME_UNCERTAIN;
+    }
+    return DT_OUTCOME_NOT_DONE;
+}
+
+void client_complete (dt_client_t *self, uint32_t number, dt_result_t *result)
+{
+    client_slot_t *slot = &self->slots[number];
+    result->operation = slot->operation;
+    result->group = s_frame (slot)->key.group;
+    result->outcome = s_outcome (result->code, slot->flags);
+    if (slot->flags & SLOT_WRITE && !(slot->flags & SLOT_INTERNAL) &&
+        result->outcome != DT_OUTCOME_NOT_DONE) {
+        atomic_fetch_add_explicit (&self->writes, 1, memory_order_relaxed);
+    }
+    dt_callback_t *callback = slot->callback;
+    void *user = slot->user;
+    s_free_slot (self, number);
+    self->counters.completed++;
+    if (callback) {
+        self->calling = true;
+        callback (user, result);
+        self->calling = false;
+    }
+}
+
+void client_complete_code (dt_client_t *self, uint32_t number, int code, const char *message)
+{
+    dt_result_t result = {.code = code, .message = dt_text (message)};
+    client_complete (self, number, &result);
+}
+
+// Complete with a code that says "not done", unless an earlier attempt may have done it.
+static void s_complete_refused (dt_client_t *self, uint32_t number, dt_result_t *result)
+{
+    if (self->slots[number].flags & SLOT_MAYBE) {
+        result->code = DT_OUTCOME_UNKNOWN;
+    }
+    client_complete (self, number, result);
+}
+
+int64_t client_backoff_ms (dt_client_t *self, const client_slot_t *slot)
+{
+    uint64_t base = 2ULL << slot->attempts;
+    return (int64_t) (base + dt_random_below (&self->random, base));
+}
+
+bool client_retry (dt_client_t *self, uint32_t number, int64_t delay_ms)
+{
+    client_slot_t *slot = &self->slots[number];
+    if (self->loop->now_ms + delay_ms >= slot->deadline_ms) {
+        return false;
+    }
+    if (slot->attempts < CLIENT_ATTEMPTS_MAX) {
+        slot->attempts++;
+    }
+    if (delay_ms == 0) {
+        client_resend (self, number);
+        return true;
+    }
+    slot->flags |= SLOT_WAITING;
+    slot->generation = client_next_generation (slot->generation);
+    s_set_due (self, number, self->loop->now_ms + delay_ms);
+    return true;
+}
+
+// A write that goes to another group gets a number of that group's session. False: there is none.
+static bool s_number_anew (dt_client_t *self, client_slot_t *slot)
+{
+    client_session_t *session = client_session_need (self, slot->group);
+    if (!session || client_session_span (session) >= self->session_bits) {
+        return false;
+    }
+    slot->sequence = atomic_fetch_add_explicit (&session->sequence, 1, memory_order_relaxed);
+    return true;
+}
+
+void client_resend (dt_client_t *self, uint32_t number)
+{
+    client_slot_t *slot = &self->slots[number];
+    client_frame_t *from = s_frame (slot);
+    client_key_t key = from->key;
+    key.again = key.session;
+    key.group = slot->group;
+    bool sent_on = (key.session && slot->sequence == 0) || key.group != from->key.group;
+    if (sent_on && key.session && !s_number_anew (self, slot)) {
+        client_complete_code (self, number, DT_BUSY,
+                              "too much is waiting for the group it lives in");
+        return;
+    }
+    client_lane_t *lane = client_lanes_find (&self->own.lanes, &key);
+    if (!lane) {
+        client_complete_code (self, number, DT_INVALID, "too many groups and principals");
+        return;
+    }
+    uint8_t *place =
+        client_lane_reserve (lane, slot->bytes + CLIENT_ROUTE_BYTES, self->task.client_id);
+    if (sent_on) {
+        size_t bytes = client_route_rewrite (slot, from->data + slot->offset, place);
+        self->own.bytes += (int64_t) bytes - slot->bytes;
+        slot->bytes = (uint32_t) bytes;
+    } else {
+        memcpy (place, from->data + slot->offset, slot->bytes);
+    }
+    if (client_frame_state (from) != FRAME_SENT) {
+        from->data[slot->offset + CLIENT_OPERATION_OFFSET] = CLIENT_OPERATION_VOID;
+    }
+    slot->generation = client_next_generation (slot->generation);
+    msgpack_put_fix_uint64 (place + 1, client_slot_id (self, number));
+    int64_t left_ms = slot->deadline_ms - self->loop->now_ms;
+    msgpack_put_fix_uint32 (place + slot->timeout_offset, left_ms > 1 ? (uint32_t) left_ms : 1);
+    slot->offset = (uint32_t) (place - lane->open->data);
+    slot->flags &= (uint8_t) ~SLOT_WAITING;
+    client_lane_commit (lane, slot->bytes);
+    atomic_store_explicit (&slot->frame, lane->open, memory_order_release);
+    client_frame_release (from);
+    client_side_mark (&self->own, lane);
+    self->counters.retries++;
+    int64_t due_ms = slot->deadline_ms;
+    if ((slot->flags & SLOT_SAFE) &&
+        self->loop->now_ms + self->options.attempt_timeout_ms < due_ms) {
+        due_ms = self->loop->now_ms + self->options.attempt_timeout_ms;
+    }
+    s_set_due (self, number, due_ms);
+}
+
+// The attempt may have been carried out. False: it must not be sent again.
+static bool s_note_lost (dt_client_t *self, uint32_t number)
+{
+    client_slot_t *slot = &self->slots[number];
+    if (slot->flags & SLOT_WRITE) {
+        slot->flags |= SLOT_MAYBE;
+    }
+    if (!(slot->flags & SLOT_SAFE)) {
+        return false;
+    }
+    if (slot->sequence == 0) {
+        return true;
+    }
+    const client_frame_t *frame = s_frame (slot);
+    const client_session_t *session = client_session_of (self, frame->key.group);
+    return frame->session_id == atomic_load_explicit (&session->id, memory_order_relaxed);
+}
+
+// Why a request found no node that takes it: the message given, or that a node does not let the client
+// in, or that the node it was sent on to cannot be reached, or that a host is unknown.
+static dt_bytes_t s_explain (const dt_client_t *self, const client_slot_t *slot, dt_bytes_t message,
+                             char text[EXPLANATION_BYTES])
+{
+    const resolver_name_t *name = client_links_unknown (self->loop);
+    const client_link_t *refused = client_links_refused (self->loop);
+    if (refused) {
+        snprintf (text, EXPLANATION_BYTES, "%s: %s", refused->address, refused->refusal);
+        return dt_text (text);
+    }
+    if (client_hints_explain (&self->hints, self->loop, s_frame (slot)->key.group, text,
+                              EXPLANATION_BYTES)) {
+        return dt_text (text);
+    }
+    if (!name) {
+        return message;
+    }
+    snprintf (text, EXPLANATION_BYTES, CLIENT_HOST_UNKNOWN, name->host,
+              resolver_name_unknown (name));
+    return dt_text (text);
+}
+
+static void s_redirect (dt_client_t *self, uint32_t number, dt_result_t *result, uint32_t link)
+{
+    client_slot_t *slot = &self->slots[number];
+    const client_key_t *key = &s_frame (slot)->key;
+    int leader = client_link_of_leader (self->loop, result->leader_node_id, result->leader_address);
+    int64_t delay_ms = 0;
+    self->counters.redirects++;
+    client_hints_note (&self->hints, key->group, result, leader, self->loop->now_ms);
+    if (client_hints_is_unreachable (&self->hints, self->loop, key->group)) {
+        // One of the endpoints given may lead to that node by another way. Its hello will tell.
+        client_links_start_all (self->loop);
+    }
+    if (leader >= 0 && (uint32_t) leader != link) {
+        client_link_prefer (self, key, (uint32_t) leader);
+        // Two nodes that name each other must not be asked in a tight loop.
+        delay_ms = slot->attempts < 3 ? 0 : client_backoff_ms (self, slot);
+    } else {
+        client_link_leave (self, key, link);
+        delay_ms = 10 + client_backoff_ms (self, slot);
+    }
+    if (!client_retry (self, number, delay_ms)) {
+        char text[EXPLANATION_BYTES];
+        result->message = s_explain (self, slot, result->message, text);
+        s_complete_refused (self, number, result);
+    }
+}
+
+// The session is gone: the request was not carried out now, and goes to the next session if it
+// was not before.
+static void s_session_unknown (dt_client_t *self, uint32_t number, dt_result_t *result)
+{
+    uint64_t session_id = s_frame (&self->slots[number])->session_id;
+    client_session_t *session = client_session_of (self, s_frame (&self->slots[number])->key.group);
+    if (self->slots[number].flags & SLOT_MAYBE) {
+        s_complete_refused (self, number, result);
+    } else if (!client_retry (self, number, 1)) {
+        client_complete (self, number, result);
+    }
+    client_session_lost (session, session_id);
+}
+
+// What changes one node must not be done by another, which the next attempt might reach.
+static bool s_is_final (const dt_client_t *self, const client_slot_t *slot,
+                        const dt_result_t *result)
+{
+    bool others = self->loop->given > 1 || result->leader_address.bytes > 0;
+    return others && protocol_is (slot->operation, PROTOCOL_KIND_NODE) &&
+           !(slot->flags & SLOT_SAFE);
+}
+
+void client_answered (dt_client_t *self, uint32_t number, dt_result_t *result, uint32_t link)
+{
+    client_slot_t *slot = &self->slots[number];
+    int64_t delay_ms = 0;
+    if (s_is_final (self, slot, result)) {
+        client_complete (self, number, result);
+        return;
+    }
+    switch (result->code) {
+    case DT_NOT_LEADER:
+        s_redirect (self, number, result, link);
+        return;
+    case DT_UNKNOWN_GROUP:
+        if (result->leader_address.bytes > 0) { // of a node that has it
+            s_redirect (self, number, result, link);
+            return;
+        }
+        if (slot->strangers + 1u <
+            self->loop->link_count) { // nodes without a common group know little
+            slot->strangers++;
+            client_link_leave (self, &s_frame (slot)->key, link);
+            if (client_retry (self, number, 0)) {
+                return;
+            }
+        }
+        // fallthrough
+    case DT_MOVED:
+    case DT_SPANS_GROUPS:
+        if (client_route_answered (self, number, result)) {
+            return;
+        }
+        break;
+    case DT_SESSION_UNKNOWN:
+        if (!slot->sequence) {
+            break;
+        }
+        s_session_unknown (self, number, result);
+        return;
+    case DT_SESSION_SEQ_STALE:
+        if (slot->sequence) {
+            s_complete_refused (self, number, result);
+            return;
+        }
+        break;
+    case DT_OUTCOME_UNKNOWN:
+    case DT_DISK_FAILED:
+        if (!(slot->flags & SLOT_SAFE) || !s_note_lost (self, number)) {
+            break;
+        }
+        if (result->code == DT_DISK_FAILED) {
+            client_link_leave (self, &s_frame (slot)->key, link);
+        }
+        delay_ms = client_backoff_ms (self, slot);
+        break;
+    case DT_NOT_READY: // others may know more
+    case DT_STOPPING:
+    case DT_TOO_STALE:
+        client_link_leave (self, &s_frame (slot)->key, link);
+        delay_ms = client_backoff_ms (self, slot);
+        break;
+    case DT_BUSY:
+        delay_ms = client_backoff_ms (self, slot);
+        break;
+    case DT_SESSION_WINDOW_FULL:
+        delay_ms = slot->sequence ? client_backoff_ms (self, slot) : 0;
+        break;
+    default:
+        break;
+    }
+    if (delay_ms && client_retry (self, number, delay_ms)) {
+        return;
+    }
+    if (result->code >= 64 || delay_ms) {
+        s_complete_refused (self, number, result);
+    } else {
+        client_complete (self, number, result);
+    }
+}
+
+void client_lost (dt_client_t *self, uint32_t number)
+{
+    if (!s_note_lost (self, number)) {
+        client_complete_code (self, number, DT_OUTCOME_UNKNOWN,
+                              "the connection was lost before the reply");
+    } else if (!client_retry (self, number, 0)) {
+        bool maybe = self->slots[number].flags & SLOT_MAYBE;
+        client_complete_code (self, number, maybe ? DT_OUTCOME_UNKNOWN : DT_TIMEOUT,
+                              "the connection was lost before the reply");
+    }
+}
+
+void client_lost_link (dt_client_t *self, uint32_t link, uint32_t epoch)
+{
+    self->counters.disconnects++;
+    for (uint32_t number = 0; number < self->slot_count; number++) {
+        const client_slot_t *slot = &self->slots[number];
+        client_frame_t *frame = atomic_load_explicit (&slot->frame, memory_order_acquire);
+        if (frame && client_frame_state (frame) == FRAME_SENT && frame->link == link &&
+            frame->link_epoch == epoch && !(slot->flags & SLOT_WAITING)) {
+            client_lost (self, number);
+        }
+    }
+}
+
+static void s_expire (dt_client_t *self, uint32_t number)
+{
+    const client_slot_t *slot = &self->slots[number];
+    bool under_way =
+        client_frame_state (s_frame (slot)) == FRAME_SENT && !(slot->flags & SLOT_WAITING);
+    bool changes = (slot->flags & SLOT_WRITE) || !(slot->flags & SLOT_SAFE);
+    bool unknown = (slot->flags & SLOT_MAYBE) || (changes && under_way);
+    char text[EXPLANATION_BYTES];
+    dt_result_t result = {
+        .code = unknown ? DT_OUTCOME_UNKNOWN : DT_TIMEOUT,
+        .message = s_explain (self, slot, dt_text ("no answer within the time limit"), text),
+    };
+    self->counters.timeouts++;
+    client_complete (self, number, &result);
+}
+
+// A node that is connected but silent: ask another one, where that is safe.
+static void s_end_silence (dt_client_t *self, uint32_t number)
+{
+    client_slot_t *slot = &self->slots[number];
+    client_frame_t *frame = s_frame (slot);
+    if (self->loop->link_count < 2 || client_frame_state (frame) != FRAME_SENT) {
+        s_set_due (self, number, slot->deadline_ms);
+        return;
+    }
+    if (!(slot->flags & SLOT_SAFE)) {
+        int64_t due_ms = client_doubt (self, frame);
+        s_set_due (self, number, due_ms < slot->deadline_ms ? due_ms : slot->deadline_ms);
+        return;
+    }
+    client_link_leave (self, &frame->key, frame->link);
+    client_lost (self, number);
+}
+
+static void s_check_slot (dt_client_t *self, uint32_t number)
+{
+    const client_slot_t *slot = &self->slots[number];
+    client_frame_t *frame = s_frame (slot);
+    if (!frame || client_frame_state (frame) == FRAME_FILLING) {
+        // Just being submitted: it is ours with the next round.
+        self->due_ms_next = self->loop->now_ms;
+    } else if (self->loop->now_ms >= slot->deadline_ms) {
+        s_expire (self, number);
+    } else if (slot->flags & SLOT_WAITING) {
+        client_resend (self, number);
+    } else {
+        s_end_silence (self, number);
+    }
+}
+
+// A pass over one word per slot costs less than a timer per request: requests rarely come due,
+// and passes are only made when the earliest of them does.
+void client_check_due (dt_client_t *self)
+{
+    self->due_ms_next = CLIENT_NEVER;
+    for (uint32_t number = 0; number < self->slot_count; number++) {
+        int64_t due_ms = atomic_load_explicit (&self->due_ms[number], memory_order_relaxed);
+        if (due_ms <= self->loop->now_ms) {
+            s_check_slot (self, number);
+        } else if (due_ms < self->due_ms_next) {
+            self->due_ms_next = due_ms;
+        }
+    }
+}
+
+void client_complete_all (dt_client_t *self)
+{
+    for (uint32_t number = 0; number < self->slot_count; number++) {
+        const client_slot_t *slot = &self->slots[number];
+        client_frame_t *frame = s_frame (slot);
+        if (!frame) {
+            continue;
+        }
+        bool under_way = client_frame_state (frame) == FRAME_SENT && !(slot->flags & SLOT_WAITING);
+        bool changes = (slot->flags & SLOT_WRITE) || !(slot->flags & SLOT_SAFE);
+        bool unknown = (slot->flags & SLOT_MAYBE) || (changes && under_way);
+        client_complete_code (self, number, unknown ? DT_OUTCOME_UNKNOWN : DT_CLOSED,
+                              "the client was closed");
+    }
+}

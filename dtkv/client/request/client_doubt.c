@@ -1,0 +1,83 @@
+// A write that must not be sent a second time, and a node that says nothing about it.
+//
+// A leader that lives answers when it gives up leading. One that stands still, or is cut off, does
+// not, and others lead soon. So another node is asked who leads: if that is somebody else by now,
+// no answer is to come, and whoever waits hears at once that the outcome is unknown. A write that
+// only takes long, at a leader that still leads, is waited for.
+
+#include "dtkv/client/request/client_doubt.h"
+#include "dtkv/client/dt_client_group.h"
+#include "dtkv/client/request/client_complete.h"
+#include "dtkv/client/request/client_route.h"
+#include "dtkv/client/request/client_submit.h"
+#include "transport/protocol/msgpack_writer.h"
+
+enum {
+    ASK_AGAIN_MS = 300, // while the old leader is still the one that is known
+    ASK_TIMEOUT_MS = 1000,
+};
+
+static void s_give_up (dt_client_t *self, const client_doubt_t *doubt)
+{
+    for (uint32_t number = 0; number < self->slot_count; number++) {
+        const client_slot_t *slot = &self->slots[number];
+        const client_frame_t *frame = atomic_load_explicit (&slot->frame, memory_order_acquire);
+        if (frame && client_frame_state (frame) == FRAME_SENT && frame->link == doubt->link &&
+            frame->link_epoch == doubt->link_epoch && frame->key.group == doubt->group &&
+            !frame->key.home && !(slot->flags & SLOT_WAITING)) {
+            client_link_leave (self, &frame->key, frame->link);
+            client_lost (self, number);
+        }
+    }
+}
+
+static void s_answered (void *user, const dt_result_t *result)
+{
+    dt_client_t *self = user;
+    client_doubt_t doubt = self->doubt;
+    self->doubt.asking = false;
+    if (result->code != DT_SUCCESS) {
+        return;
+    }
+    dt_group_t group;
+    if (dt_result_group (result, &group) && group.leader != 0 &&
+        group.leader != self->loop->links[doubt.link].node_id) {
+        s_give_up (self, &doubt);
+    }
+}
+
+// Whom to ask: another one each time, of those that work if there are any.
+static uint32_t s_whom (const dt_client_t *self, uint32_t silent)
+{
+    uint32_t whom = (silent + 1) % self->loop->link_count;
+    for (uint32_t i = self->loop->link_count; i > 0; i--) {
+        uint32_t other = (self->doubt.asked + i) % self->loop->link_count;
+        whom = other != silent && self->loop->links[other].state == LINK_READY ? other : whom;
+    }
+    return whom;
+}
+
+int64_t client_doubt (dt_client_t *self, const client_frame_t *frame)
+{
+    if (self->doubt.asking || self->loop->link_count < 2 || frame->key.home) {
+        return self->loop->now_ms + ASK_AGAIN_MS;
+    }
+    dt_call_options_t options = {.group = frame->key.group, .timeout_ms = ASK_TIMEOUT_MS};
+    client_call_t call = {DT_ADMIN_CONFIG_GET,
+                          SLOT_SAFE | SLOT_INTERNAL | SLOT_ASIDE,
+                          &options,
+                          s_answered,
+                          self,
+                          {0}};
+    client_request_t request;
+    uint8_t *place;
+    if (client_request_begin (&request, self, &call, 1, &place) == 0) {
+        uint32_t whom = s_whom (self, frame->link);
+        self->doubt =
+            (client_doubt_t){true, frame->link, frame->link_epoch, frame->key.group, whom};
+        request.lane->link = whom;
+        place = msgpack_put_nil (place);
+        client_request_end (&request, &call, place);
+    }
+    return self->loop->now_ms + ASK_AGAIN_MS;
+}

@@ -1,0 +1,14 @@
+// client_doubt - writes that must not be sent again, at a node that does not answer.
+
+#ifndef CLIENT_DOUBT_H
+#define CLIENT_DOUBT_H
+
+#include "dtkv/client/request/client_internal.h"
+
+enum { CLIENT_DOUBT_MS = 1000 }; // silence after which another node is asked who leads
+
+// Ask it, about a frame that was sent: what waits for a node that leads no more is ended by the
+// answer. Returns when to look at the request again.
+int64_t client_doubt (dt_client_t *self, const client_frame_t *frame);
+
+#endif // CLIENT_DOUBT_H

@@ -1,0 +1,24 @@
+// client_io - a client's part of the I/O thread's round.
+
+#ifndef CLIENT_IO_H
+#define CLIENT_IO_H
+
+#include "dtkv/client/request/client_internal.h"
+
+// Take what other threads asked for, do what time asks for, and send. True: look again next round.
+bool client_io_run (dt_client_t *self);
+
+// Send what the own lanes hold. True if anything left.
+bool client_io_send (dt_client_t *self);
+
+// When it must run again, if nothing happens.
+int64_t client_io_due (const dt_client_t *self);
+
+// Receive at most `messages_max` messages from a link and hand each reply to its client
+// (client_reply.c). Returns the number of messages.
+int client_receive (client_loop_t *self, uint32_t link, int messages_max);
+
+// What a loop calls for its clients (client_hooks.c).
+extern const client_loop_hooks_t client_loop_hooks;
+
+#endif // CLIENT_IO_H

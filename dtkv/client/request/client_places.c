@@ -1,0 +1,112 @@
+#include "dtkv/client/request/client_places.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/dt_memory.h"
+
+void client_places_deinit (client_places_t *self)
+{
+    for (size_t i = 0; i < self->count; i++) {
+        free (self->items[i].path);
+    }
+    free (self->items);
+    *self = (client_places_t){0};
+}
+
+static int s_compare (const client_place_t *place, const uint8_t *path, size_t bytes)
+{
+    size_t common = place->path_bytes < bytes ? place->path_bytes : bytes;
+    int order = common ? memcmp (place->path, path, common) : 0;
+    return order ? order : (place->path_bytes > bytes) - (place->path_bytes < bytes);
+}
+
+// Where a path stands or would stand.
+static size_t s_search (const client_places_t *self, const uint8_t *path, size_t bytes, bool *found)
+{
+    size_t low = 0;
+    size_t high = self->count;
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+        if (s_compare (&self->items[middle], path, bytes) < 0) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    *found = low < self->count && s_compare (&self->items[low], path, bytes) == 0;
+    return low;
+}
+
+typedef bool (s_goes_fn) (const client_place_t *place, const void *what);
+
+static void s_forget (client_places_t *self, s_goes_fn *goes, const void *what)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < self->count; i++) {
+        if (goes (&self->items[i], what)) {
+            free (self->items[i].path);
+        } else {
+            self->items[kept++] = self->items[i];
+        }
+    }
+    self->count = kept;
+}
+
+static bool s_is_below (const client_place_t *place, const void *what)
+{
+    const dt_bytes_t *top = what;
+    return place->path_bytes >= top->bytes && memcmp (place->path, top->data, top->bytes) == 0 &&
+           (place->path_bytes == top->bytes || place->path[top->bytes] == '.');
+}
+
+static bool s_leads_to (const client_place_t *place, const void *what)
+{
+    return place->group == *(const uint32_t *) what;
+}
+
+void client_places_forget (client_places_t *self, dt_bytes_t path)
+{
+    s_forget (self, s_is_below, &path);
+}
+
+void client_places_forget_group (client_places_t *self, uint32_t group)
+{
+    s_forget (self, s_leads_to, &group);
+}
+
+void client_places_learn (client_places_t *self, dt_bytes_t path, uint32_t group)
+{
+    bool found;
+    size_t i = s_search (self, path.data, path.bytes, &found);
+    if (path.bytes == 0 || (found && self->items[i].group == group)) {
+        return;
+    }
+    client_places_forget (self, path);
+    if (self->count == CLIENT_PLACES_MAX) {
+        client_places_deinit (self); // nodes say it again
+    }
+    if (self->count == self->capacity) {
+        self->capacity = self->capacity ? self->capacity * 2 : 8;
+        self->items = dt_realloc (self->items, self->capacity * sizeof self->items[0]);
+    }
+    i = s_search (self, path.data, path.bytes, &found);
+    memmove (self->items + i + 1, self->items + i, (self->count - i) * sizeof self->items[0]);
+    self->items[i] = (client_place_t){dt_memdup (path.data, path.bytes), path.bytes, group};
+    self->count++;
+}
+
+uint32_t client_places_find (const client_places_t *self, dt_bytes_t path)
+{
+    const uint8_t *data = path.data;
+    for (size_t bytes = path.bytes; bytes > 0;) {
+        bool found;
+        size_t i = s_search (self, data, bytes, &found);
+        if (found) {
+            return self->items[i].group;
+        }
+        const uint8_t *dot = memrchr (data, '.', bytes);
+        bytes = dot ? (size_t) (dot - data) : 0;
+    }
+    return 0;
+}

@@ -1,0 +1,45 @@
+// client_route - which group a request goes to, and over which link.
+
+#ifndef CLIENT_ROUTE_H
+#define CLIENT_ROUTE_H
+
+#include "dtkv/client/request/client_submit.h"
+#include "transport/protocol/protocol_operation.h"
+
+// One more of the paths a request is about. `entry`: it is about the name in its directory.
+void client_route_add (dt_client_t *self, client_route_t *route, dt_bytes_t path, bool entry);
+
+// The only path of a request, or one of several of the same kind.
+static inline void client_route_call (dt_client_t *self, client_call_t *call, dt_bytes_t path)
+{
+    uint32_t flags = call->options ? call->options->flags : 0;
+    client_route_add (self, &call->route, path, protocol_names_entry (call->operation, flags));
+}
+
+// The group a request goes to, with the paths of its guards; *follow: whether it is to be sent on
+// when that is not where its paths live.
+uint32_t client_route_group (dt_client_t *self, const client_call_t *call,
+                             const dt_call_options_t *options, bool *follow);
+
+// A node answered that the request belongs elsewhere, or that there is no such group: send it on.
+// False: the result is final; *result says more then.
+bool client_route_answered (dt_client_t *self, uint32_t slot, dt_result_t *result);
+
+// Copy the slot's request to `place` for slot->group and, if it is not 0, under slot->sequence.
+// Sets slot->timeout_offset; returns how many bytes it has, CLIENT_ROUTE_BYTES more at most.
+enum { CLIENT_ROUTE_BYTES = 16 };
+size_t client_route_rewrite (client_slot_t *slot, const uint8_t *from, uint8_t *place);
+
+// The group where a path lives, as far as is known.
+uint32_t client_route_of (dt_client_t *self, dt_bytes_t path);
+
+// A node said what is behind a mount point; 0: it is none any more.
+void client_route_learn (dt_client_t *self, dt_bytes_t mount, uint32_t group);
+
+// Let the lanes of a key, first attempts and later ones, use a link.
+void client_link_prefer (dt_client_t *self, const client_key_t *key, uint32_t link);
+
+// Let the lanes of a key try another link than `link`, where they use that one.
+void client_link_leave (dt_client_t *self, const client_key_t *key, uint32_t link);
+
+#endif // CLIENT_ROUTE_H
