@@ -3,7 +3,7 @@
 
 # put_rate SECONDS: puts per second, 2000 in flight, over keys that are there.
 put_rate () {
-    "$bin/bench/dtbench" --endpoint "$endpoint" --key-count 1000000 --op put --no-preload --duration "$1" --warmup 1 \
+    "$bin/bench/dtbench" --endpoint "$endpoint" --key-count "$keys" --op put --no-preload --duration "$1" --warmup 1 \
         --timeout 30000 --json 2> /dev/null > "$work/result" || die "puts failed"
     python3 -c 'import json, sys; print (round (json.load (open (sys.argv[1]))["throughput"]))' "$work/result"
 }
@@ -19,7 +19,7 @@ follower () { ask members -o json | sed -n 's/.*"id":\([0-9]*\),"role":"voter".*
 
 echo
 fresh_nodes
-"$bin/bench/dtbench" --endpoint "$endpoint" --preload 1000000 --key-count 1000000 --op get --duration 1 --warmup 0 > /dev/null 2>&1
+"$bin/bench/dtbench" --endpoint "$endpoint" --preload "$keys" --key-count "$keys" --op get --duration 1 --warmup 0 > /dev/null 2>&1
 until ask snapshot take > /dev/null 2>&1; do sleep 0.2; done # one may be under way
 before=$(put_rate "$seconds")
 stopped=$(follower)
@@ -68,7 +68,7 @@ before=$(put_rate "$seconds")
 unset "running[dead - 1]"
 newcomer $((nodes + 1))
 read -r during ms <<< "$(puts_until_caught_up $((nodes + 1)) member replace "$dead" $((nodes + 1)))"
-echo "an empty node takes a dead one's place and catches up with 1 M keys in $ms ms while puts go on at $during/s," \
+echo "an empty node replaces a dead node and catches up with $keys keys in $ms ms while puts continue at $during/s," \
     "$(percent "$during" "$before") % of $before/s before"
 
 # One more joins.
@@ -77,5 +77,5 @@ newcomer $((nodes + 2))
 before=$(put_rate "$seconds")
 read -r during ms <<< "$(puts_until_caught_up $((nodes + 2)) member add $((nodes + 2)) --observer)"
 after=$(put_rate "$seconds")
-echo "an empty node joins and catches up with 1 M keys in $ms ms while puts go on at $during/s," \
+echo "an empty node joins and catches up with $keys keys in $ms ms while puts continue at $during/s," \
     "$(percent "$during" "$before") % of $before/s before, $(percent "$during" "$after") % of the $after/s of a cluster with one more node to write"

@@ -1,3 +1,28 @@
+# Test programs are most of the build. Line numbers are enough debug information for them (the debug preset has all),
+# and mold links them several times faster than the default linker. The product is not affected by either.
+add_compile_options ($<$<CONFIG:Release>:-g1>)
+include (CheckLinkerFlag)
+check_linker_flag (C -fuse-ld=mold DT_HAS_MOLD)
+if (DT_HAS_MOLD)
+    add_link_options (-fuse-ld=mold)
+endif ()
+
+# What end-to-end tests find by its path in the build directory: the product, the demos, and the helpers that the
+# folders below add.
+add_custom_target (e2e_programs)
+function (add_e2e_programs folder)
+    get_property (targets DIRECTORY ${folder} PROPERTY BUILDSYSTEM_TARGETS)
+    if (targets)
+        add_dependencies (e2e_programs ${targets})
+    endif ()
+    get_property (folders DIRECTORY ${folder} PROPERTY SUBDIRECTORIES)
+    list (REMOVE_ITEM folders ${CMAKE_CURRENT_SOURCE_DIR})
+    foreach (inner IN LISTS folders)
+        add_e2e_programs (${inner})
+    endforeach ()
+endfunction ()
+add_e2e_programs (${PROJECT_SOURCE_DIR})
+
 # Tests follow the folders; tests/<folder>/CMakeLists.txt lists what that folder is tested by.
 foreach (folder IN LISTS DT_FOLDERS)
     if (EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/CMakeLists.txt)

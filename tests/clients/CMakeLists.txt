@@ -9,6 +9,7 @@ target_compile_options (clients_names PRIVATE -fno-sanitize=all)
 target_link_options (clients_names PRIVATE -fno-sanitize=all)
 target_link_libraries (clients_names PRIVATE ${CMAKE_DL_LIBS})
 add_dependencies (clients_runner clients_names)
+add_dependencies (e2e_programs clients_names)
 
 add_test (NAME clients_c
           COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/suite.py --build ${CMAKE_BINARY_DIR}
@@ -37,6 +38,13 @@ add_test (NAME clients_vectors
           COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/vectors.py ${CMAKE_BINARY_DIR})
 set_tests_properties (clients_vectors PROPERTIES LABELS e2e TIMEOUT 300)
 
-add_test (NAME clients_beyond_cases
-          COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_beyond_cases.py ${CMAKE_BINARY_DIR})
-set_tests_properties (clients_beyond_cases PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
+# The benchmarks need Redis, so they are a test of their own.
+set (beyond /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_beyond_cases.py ${CMAKE_BINARY_DIR})
+set (benchmarks test_the_benchmark_of_python_goes_to_its_end test_the_benchmark_of_javascript_goes_to_its_end)
+add_test (NAME clients_beyond_cases COMMAND ${beyond} --except ${benchmarks})
+add_test (NAME clients_benchmarks COMMAND ${beyond} ${benchmarks})
+set_tests_properties (clients_beyond_cases clients_benchmarks PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
+
+dt_schedule ("^clients_benchmarks$" LABEL extended)
+dt_schedule ("^clients_(c|js)$" COST 70)
+dt_schedule ("_guarded$|^clients_js_installed$" COST 30)

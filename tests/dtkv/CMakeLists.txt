@@ -24,11 +24,11 @@ dt_test (test_dtkv_session_list SOURCES test_dtkv_session_list.c LINK dt_kv_mode
 dt_test (test_dtkv_guarded SOURCES test_dtkv_guarded.c LINK dt_kv_model)
 # The same with planted bugs, each of which they must find.
 file (GLOB_RECURSE core_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/dtkv/core/*.c)
-add_library (dt_dtkv_planted OBJECT ${core_sources} ../sim/sim_planted.c)
+add_library (dt_dtkv_planted OBJECT ${core_sources}) # tests/sim uses it too
 target_compile_definitions (dt_dtkv_planted PRIVATE DT_PLANTED_BUGS)
 foreach (test guarded watch)
     dt_program (test_dtkv_${test}_planted
-        SOURCES test_dtkv_${test}.c $<TARGET_OBJECTS:dt_dtkv_planted>
+        SOURCES test_dtkv_${test}.c ../sim/sim_planted.c $<TARGET_OBJECTS:dt_dtkv_planted>
         LINK dt_kv_model)
     dt_link_check (test_dtkv_${test}_planted)
     target_compile_definitions (test_dtkv_${test}_planted PRIVATE DT_PLANTED_BUGS)
@@ -39,6 +39,7 @@ foreach (bug access-not-nested snapshot-without-rules session-of-all)
 endforeach ()
 add_test (NAME dtkv_planted_access-of-the-past COMMAND test_dtkv_watch_planted)
 set_tests_properties (dtkv_planted_access-of-the-past PROPERTIES ENVIRONMENT DT_PLANTED=access-of-the-past)
+dt_schedule ("^dtkv_planted_" LABEL extended)
 dt_test (test_dtkv_permit SOURCES test_dtkv_permit.c LINK dt_kv_model)
 dt_test (test_dtkv_orphans SOURCES test_dtkv_orphans.c LINK dt_kv_model)
 dt_test (test_dtkv_access SOURCES test_dtkv_access.c LINK dt_kv_model)

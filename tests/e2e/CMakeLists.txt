@@ -1,7 +1,7 @@
 # End-to-end tests: real processes, each with its own temporary directory and ports.
 find_package (Python3 REQUIRED COMPONENTS Interpreter)
 
-foreach (name access alarms audit backup cluster completion console debian debug dtctl dtctl_output dtctl_watch group_moves groups import_export keys kv lanes lib lin metrics names one_endpoint package page proxy quota restore room service settings shell sleep slow stalled_disk start_stop
+foreach (name access alarms audit backup cluster completion console debian debug dtctl dtctl_output dtctl_watch group_moves groups import_export keys kv lanes lib lin names one_endpoint package page proxy quota restore room service settings shell sleep slow stalled_disk start_stop
               handshakes key_changes
               founders
               dtctl_careful dtctl_typed)
@@ -31,6 +31,7 @@ target_link_libraries (fake_names PRIVATE ${CMAKE_DL_LIBS})
 # A libzmq without encryption for test_security.py.
 add_library (fake_plain MODULE ${PROJECT_SOURCE_DIR}/tests/fake_plain.c)
 target_link_libraries (fake_plain PRIVATE ${CMAKE_DL_LIBS})
+add_dependencies (e2e_programs fake_names fake_plain)
 
 # Disks that fail, lose or share what is on them.
 foreach (name damaged_disk power_cut salvage)
@@ -39,3 +40,25 @@ foreach (name damaged_disk power_cut salvage)
                       ${CMAKE_BINARY_DIR})
     set_tests_properties (e2e_${name} PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
 endforeach ()
+
+# One function needs Prometheus, so it is a test of its own.
+set (metrics ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_metrics.py ${CMAKE_BINARY_DIR})
+set (promtool test_prometheus_has_nothing_to_say_against_the_names)
+add_test (NAME e2e_metrics COMMAND ${metrics} --except ${promtool})
+add_test (NAME e2e_metrics_promtool COMMAND ${metrics} ${promtool})
+set_tests_properties (e2e_metrics e2e_metrics_promtool PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
+
+# One short run of each benchmark script. A script that has no function in test_benchmarks.py fails.
+file (GLOB scripts CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR}/scripts ${PROJECT_SOURCE_DIR}/scripts/bench*)
+list (FILTER scripts EXCLUDE REGEX "[.~]")
+foreach (script IN LISTS scripts)
+    string (REPLACE - _ name ${script})
+    add_test (NAME script_${name}
+              COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_benchmarks.py ${CMAKE_BINARY_DIR} test_${name})
+    set_tests_properties (script_${name} PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 600)
+endforeach ()
+
+dt_schedule ("^script_bench" LABEL extended ALONE)
+dt_schedule ("^e2e_(alarms|debian|metrics_promtool|package|page)$" LABEL extended)
+dt_schedule ("^e2e_(cluster|faults|groups|lin|lock)$" COST 100)
+dt_schedule ("^e2e_(access|audit|backup|bad_input|debian|import_export|page|quota|security)$" COST 30)

@@ -8,14 +8,16 @@ A test file holds functions test_* that take a Workspace, and ends with
 Each function gets a workspace of its own: a temporary directory and the processes it started, all
 gone when the function ends. Nodes listen on ports the kernel chose. Programs are looked for below
 the build directory given as the first argument (default: build/release); further arguments choose
-tests by name. Python's standard library only.
+tests by name, or after --except the tests to leave out. Python's standard library only.
 """
 
 import collections
 import ctypes
+import errno
 import json
 import os
 import re
+import secrets
 import shutil
 import signal
 import socket
@@ -230,16 +232,31 @@ class Node:
         return process
 
 
+_port_claims = []
+
+
 def free_ports(count):
-    """Ports of 127.0.0.1 that nobody listens on; all are held until all are known."""
-    sockets = [socket.socket() for _ in range(count)]
-    try:
-        for each in sockets:
-            each.bind(("127.0.0.1", 0))
-        return [each.getsockname()[1] for each in sockets]
-    finally:
-        for each in sockets:
-            each.close()
+    """Ports of 127.0.0.1 that nobody listens on, reserved until this process ends.
+
+    Tests run side by side, and a port is unbound before its node starts and while the node is down.
+    So the ports lie below those that the kernel and the demos hand out, and tests claim each one by
+    binding an abstract unix socket that is named after it."""
+    ports = []
+    while len(ports) < count:
+        port = 10000 + secrets.randbelow(9900)
+        claim = socket.socket(socket.AF_UNIX)
+        try:
+            claim.bind(f"\0dongting-test-port-{port}")
+            with socket.socket() as probe:
+                probe.bind(("127.0.0.1", port))
+        except OSError as error:
+            claim.close()
+            if error.errno != errno.EADDRINUSE:
+                raise
+        else:
+            _port_claims.append(claim)
+            ports.append(port)
+    return ports
 
 
 class Cluster:
@@ -385,8 +402,9 @@ def main(names):
     arguments = sys.argv[1:]
     build = os.path.abspath(arguments[0] if arguments else os.path.join(ROOT, "build/release"))
     chosen = arguments[1:]
+    leaves_out = chosen[:1] == ["--except"]
     tests = [(name, value) for name, value in names.items()
-             if name.startswith("test_") and (not chosen or name in chosen)]
+             if name.startswith("test_") and (not chosen or (name in chosen) != leaves_out)]
     check(tests, f"no such test: {chosen}")
     signal.signal(signal.SIGTERM, _interrupted)
     for name in [key for key in os.environ if key.startswith(("DTD_", "DTCTL_"))]:

@@ -13,9 +13,7 @@ from lib import check, check_equal, until
 
 
 def free_port():
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
+    return lib.free_ports(1)[0]
 
 
 def start(workspace, port, *arguments, code=0, data="data"):

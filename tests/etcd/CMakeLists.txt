@@ -1,5 +1,5 @@
 # What people run on etcd. The gateway is asked, and by some of it etcd itself: what the tests expect is so there.
-foreach (test etcdctl python_etcd3 clientv3 patroni import_etcd etcdctl_of_etcd python_etcd3_of_etcd)
+foreach (test python_etcd3 clientv3 patroni import_etcd etcdctl_of_etcd python_etcd3_of_etcd)
     string (REPLACE _of_etcd "" name ${test})
     add_test (NAME etcd_${test} # by the Python that has Debian's packages
               COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py ${CMAKE_BINARY_DIR})
@@ -8,6 +8,14 @@ foreach (test etcdctl python_etcd3 clientv3 patroni import_etcd etcdctl_of_etcd 
         set_tests_properties (etcd_${test} PROPERTIES ENVIRONMENT TEST_PEER=etcd)
     endif ()
 endforeach ()
+
+# One function needs a real etcd beside the gateway, so it is a test of its own.
+set (etcdctl /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_etcdctl.py ${CMAKE_BINARY_DIR})
+set (mirror test_a_mirror_is_made_both_ways)
+add_test (NAME etcd_etcdctl COMMAND ${etcdctl} --except ${mirror})
+add_test (NAME etcd_etcdctl_mirror COMMAND ${etcdctl} ${mirror})
+set_tests_properties (etcd_etcdctl etcd_etcdctl_mirror PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
+dt_schedule ("^etcd_(clientv3|patroni|import_etcd|etcdctl_mirror|.*_of_etcd)$" LABEL extended)
 
 # Left out where the gateway is.
 if (NOT TARGET dt_etcd_key)
@@ -33,3 +41,6 @@ foreach (name same_as_etcd live edges locks watch_faults logins as_a_process his
     add_test (NAME etcd_${name} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py ${CMAKE_BINARY_DIR})
     set_tests_properties (etcd_${name} PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
 endforeach ()
+dt_schedule ("^etcd_(same_as_etcd|live|edges|locks|history)$" LABEL extended) # these need etcd or Go
+dt_schedule ("^etcd_(edges|history|watch_faults)$" COST 30)
+dt_schedule ("^etcd_floods$" COST 200 ALONE) # it moves gigabytes against a deadline

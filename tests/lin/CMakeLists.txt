@@ -11,3 +11,4 @@ dt_test (test_lin_random SOURCES test_lin_random.c LINK dt_lin)
 dt_fuzz (fuzz_lin_history SOURCES fuzz_lin_history.c LINK dt_lin)
 
 dt_program (lin_load SOURCES lin_load.c lin_load_client.c LINK dt_lin dt_client Threads::Threads)
+add_dependencies (e2e_programs lin_check lin_load)

@@ -18,5 +18,5 @@ set_target_properties (dt_server_header_alone PROPERTIES INCLUDE_DIRECTORIES ${P
 if (NOT DT_SANITIZE AND NOT DT_FUZZ)
     add_test (NAME install_and_build COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/install_and_build.sh ${CMAKE_BINARY_DIR})
     add_test (NAME fetch_content COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/fetch_content.sh)
-    set_tests_properties (install_and_build fetch_content PROPERTIES LABELS e2e TIMEOUT 300)
+    set_tests_properties (install_and_build fetch_content PROPERTIES LABELS "e2e;extended" TIMEOUT 300)
 endif ()

@@ -22,3 +22,8 @@ foreach (shell sync asyncio)
                       ${CMAKE_CURRENT_SOURCE_DIR}/runner.py ${shell})
     set_tests_properties (clients_python_${shell} clients_python_${shell}_guarded PROPERTIES LABELS e2e TIMEOUT 300)
 endforeach ()
+
+dt_schedule ("^python_" LABEL script)
+dt_schedule ("^python_install$" LABEL extended)
+dt_schedule ("^clients_python_" COST 70)
+dt_schedule ("_guarded$" COST 30)

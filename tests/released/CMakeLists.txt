@@ -36,3 +36,6 @@ endforeach ()
 add_test (NAME released_formats
           COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_formats.py ${CMAKE_BINARY_DIR})
 set_tests_properties (released_formats PROPERTIES LABELS e2e TIMEOUT 120)
+
+dt_schedule ("^released_" LABEL extended)
+dt_schedule ("^released_(clients|mixture|programs)_" COST 100)

@@ -40,18 +40,15 @@ target_compile_definitions (dtsim_access_planted PRIVATE DT_PLANTED_BUGS)
 
 dt_program (dtsim SOURCES dtsim.c LINK dt_sim_world)
 
-file (GLOB_RECURSE kv_sources CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/dtkv/core/*.c)
-
 # The same with planted bugs: these objects stand before the archives' members of the same names.
 add_library (dt_sim_planted OBJECT
     sim_main.c
     ${PROJECT_SOURCE_DIR}/storage/log/log_record.c
     ${PROJECT_SOURCE_DIR}/storage/log/log_sector.c
-    ${PROJECT_SOURCE_DIR}/storage/log/log_store_flush.c
-    ${kv_sources})
+    ${PROJECT_SOURCE_DIR}/storage/log/log_store_flush.c)
 target_compile_definitions (dt_sim_planted PRIVATE DT_PLANTED_BUGS)
 dt_program (dtsim_planted
-    SOURCES dtsim.c sim_planted.c $<TARGET_OBJECTS:dt_sim_planted>
+    SOURCES dtsim.c sim_planted.c $<TARGET_OBJECTS:dt_sim_planted> $<TARGET_OBJECTS:dt_dtkv_planted>
             ${PROJECT_SOURCE_DIR}/storage/log/log_recovery_verdict.c
     LINK dt_sim_world)
 target_compile_definitions (dtsim_planted PRIVATE DT_PLANTED_BUGS)
@@ -60,7 +57,7 @@ add_library (dt_raft_planted OBJECT sim_planted.c ${PROJECT_SOURCE_DIR}/raft/gro
 target_compile_definitions (dt_raft_planted PRIVATE DT_PLANTED_BUGS)
 set (raft_planted $<TARGET_OBJECTS:dt_raft_planted> $<TARGET_OBJECTS:dt_raft_core_planted>)
 dt_program (dtsim_cluster_planted
-    SOURCES dtsim_cluster.c ${raft_planted} $<TARGET_OBJECTS:dt_sim_planted>
+    SOURCES dtsim_cluster.c ${raft_planted} $<TARGET_OBJECTS:dt_sim_planted> $<TARGET_OBJECTS:dt_dtkv_planted>
             ${PROJECT_SOURCE_DIR}/raft/snapshot/raft_snapshot_receive.c
             ${PROJECT_SOURCE_DIR}/storage/node/group_catalog.c
             ${PROJECT_SOURCE_DIR}/storage/node/hard_state_slots.c
@@ -128,3 +125,8 @@ foreach (bug ack-before-sync skip-directory-sync no-crc-chain rot-cut-off retry-
              access-not-nested access-of-the-past snapshot-without-rules session-of-all)
     sim_planted (dtsim ${bug})
 endforeach ()
+
+dt_schedule ("^dtsim_" LABEL simulation)
+dt_schedule ("planted|shrinks" LABEL extended)
+dt_schedule ("_sample$|_in_two_processes$" COST 10)
+dt_schedule ("^dtsim_cluster_planted_(move-not-counted|older-vote-believed|retry-sync|vote-before-durable|watch-initial-gap)$" COST 30)

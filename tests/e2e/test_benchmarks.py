@@ -1,0 +1,89 @@
+"""Each benchmark script runs to its end and prints its figures. The runs are too short to measure anything."""
+
+import os
+import re
+import shutil
+
+import lib
+from lib import check, check_equal
+
+NUMBER = r"[\d,.]+"
+
+
+def output_of(workspace, script, *arguments):
+    build_flag = "--build-dir" if script == "bench" else "--build"
+    command = [os.path.join(lib.ROOT, "scripts", script), build_flag, workspace.build, *arguments]
+    return lib.run(command, env={"TMPDIR": workspace.path}, wait_s=550).text
+
+
+def check_lines(text, pattern, count=1):
+    check_equal(len(re.findall(pattern, text, re.M)), count, f"lines /{pattern}/ in\n{text}\n")
+
+
+def test_bench(workspace):
+    short = ("--seconds", "1", "--warmup", "0", "--keys", "10000")
+    row = r"^\| (put|get)[^|]*\| [1-9][\d,]*/s \|"
+    text = output_of(workspace, "bench", *short)
+    check_lines(text, row, 6)
+    check_lines(text, r"^restart after kill -9, .* \d+ ms")
+    text = output_of(workspace, "bench", "--nodes", "3", *short)
+    check_lines(text, row, 5)
+    check_lines(text, r"catches up with 10000 keys in \d+ ms", 2)
+
+
+def test_bench_busy_groups(workspace):
+    short = ("--groups", "26", "--pending", "100", "--runs", "1", "--seconds", "1", "--warmup", "0")
+    text = output_of(workspace, "bench-busy-groups", *short)
+    check_lines(text, rf"^100 in flight: one group {NUMBER} puts/s, 26 groups {NUMBER}")
+    if "not measured" in text:
+        lib.leave_out("a stalled disk", "freezing a disk needs root and loop devices")
+    else:
+        check_lines(text, rf"p50 {NUMBER} ms, p99 {NUMBER} ms", 4)
+
+
+def test_bench_etcd(workspace):
+    if not (shutil.which("etcd") and os.path.isdir("/usr/share/gocode/src/go.etcd.io/etcd")):
+        raise lib.Skipped("etcd-server or golang-etcd-server-dev is not installed")
+    text = output_of(workspace, "bench-etcd", "--rounds", "1", "--seconds", "1", "--keys", "1000")
+    check_lines(text, rf"{NUMBER} times as many as etcd", 5)
+    check_lines(text, rf"^  (etcd|Dongting) +{NUMBER} MiB", 2)
+
+
+def test_bench_failover(workspace):
+    text = output_of(workspace, "bench-failover", "--kills", "2")
+    check_lines(text, rf"^2 kills, .* longest {NUMBER}$")
+
+
+def test_bench_groups(workspace):
+    text = output_of(workspace, "bench-groups", "--groups", "10", "--seconds", "1")
+    check_lines(text, r"^first (write|read) of a sleeping group", 2)
+    check_lines(text, rf"^after kill -9 .* all after {NUMBER} s")
+
+
+def test_bench_lanes(workspace):
+    short = (
+        "--groups",
+        "4",
+        "--pending",
+        "100",
+        "--rounds",
+        "1",
+        "--seconds",
+        "1",
+        "--warmup",
+        "1",
+    )
+    text = output_of(workspace, "bench-lanes", "--lanes", "1", "2", *short)
+    check_lines(text, rf"^[12] lanes: .* {NUMBER} puts/s at most", 2)
+
+
+def test_bench_redis(workspace):
+    if not shutil.which("redis-server"):
+        raise lib.Skipped("redis-server is not installed")
+    text = output_of(workspace, "bench-redis", "--rounds", "1", "--seconds", "1")
+    check_lines(text, rf"connections: {NUMBER} times Redis", 5)
+    check(" 0.00 times" not in text, text)
+
+
+if __name__ == "__main__":
+    lib.main(globals())
