@@ -247,17 +247,17 @@ static s_take_t s_take_session (dtkv_restore_t *self, const uint8_t *data, size_
     }
     dtkv_record_read_session (data, &record);
     const dtkv_sessions_t *sessions = &self->store->sessions;
-    const uint64_t ttl_ms_max = record.wished ? DTKV_TTL_MS_MAX : DTKV_SESSION_TTL_MS_MAX;
+    const uint64_t ttl_ms_max = record.client_chosen ? DTKV_TTL_MS_MAX : DTKV_SESSION_TTL_MS_MAX;
     bool sound = record.sound && self->depth && record.ack > 0 &&
-                 record.wished == (record.id >= DTKV_SESSION_CLIENT_CHOSEN) &&
-                 (!record.wished || record.replies == 0) &&
+                 record.client_chosen == (record.id >= DTKV_SESSION_CLIENT_CHOSEN) &&
+                 (!record.client_chosen || record.replies == 0) &&
                  record.ttl_ms >= DTKV_SESSION_TTL_MS_MIN && record.ttl_ms <= ttl_ms_max &&
                  record.replies <= DTKV_SESSION_REPLIES_CEILING;
     if (!sound || (record.owned && !self->header.guarded)) {
         return DT_ERR_CORRUPT;
     }
     size_t whole = DTKV_SESSION_BYTES + (record.owned ? DTKV_OWNER_BYTES : 0) +
-                   (record.wished ? DTKV_OPENED_BYTES : 0);
+                   (record.client_chosen ? DTKV_OPENED_BYTES : 0);
     uint64_t principal = 0;
     if (bytes < whole) {
         return 0;
@@ -269,7 +269,7 @@ static s_take_t s_take_session (dtkv_restore_t *self, const uint8_t *data, size_
         }
     }
     const uint64_t opened =
-        record.wished ? dtkv_record_read_word (data + whole - DTKV_OPENED_BYTES) : record.id;
+        record.client_chosen ? dtkv_record_read_word (data + whole - DTKV_OPENED_BYTES) : record.id;
     if (opened == 0 || opened > self->header.applied_index ||
         (sessions->last && sessions->last->opened >= opened) ||
         dtkv_sessions_find (sessions, record.id, 0)) {

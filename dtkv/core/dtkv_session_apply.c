@@ -63,7 +63,7 @@ int dtkv_decode_session_open (dtkv_request_t *request, dtkv_decoder_t *decoder)
     return dtkv_decoder_close (decoder);
 }
 
-// An id that was wished for is none that the store gives, now or later: who had a session that ended
+// A client-chosen id is never one that the store gives, now or later: who had a session that ended
 // must not take another one's for it.
 int dtkv_decode_session_open_as (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {

@@ -112,11 +112,6 @@ dtkv_snapshot_t *dtkv_snapshot_new (dtkv_store_t *store)
     return self;
 }
 
-uint64_t dtkv_snapshot_index (const dtkv_snapshot_t *self)
-{
-    return self->header.applied_index;
-}
-
 // Write and free the overlay's first node.
 static void s_write_copy (dtkv_snapshot_t *self, dt_buffer_t *out)
 {

@@ -22,9 +22,6 @@ typedef struct dtkv_restore dtkv_restore_t;
 // a snapshot under way already.
 dtkv_snapshot_t *dtkv_snapshot_new (dtkv_store_t *store);
 
-// The index whose state the stream shows.
-uint64_t dtkv_snapshot_index (const dtkv_snapshot_t *self);
-
 // Append the next run of the stream to `out`: whole records until at least bytes_max bytes were
 // added, so one record more than that at most. Sets *done when the stream is complete; must not be
 // called after that (asserted).

@@ -105,7 +105,7 @@ bool dtkv_store_is_guarded (const dtkv_store_t *self)
 
 bool dtkv_store_attaches (const dtkv_store_t *self)
 {
-    return self->tree.temporaries.attached > 0 || self->sessions.wished > 0;
+    return self->tree.temporaries.attached > 0 || self->sessions.client_chosen > 0;
 }
 
 static dtkv_permit_t s_permit (const dtkv_store_t *self, const dtkv_access_t *access,

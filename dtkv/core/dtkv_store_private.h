@@ -52,7 +52,7 @@ void dtkv_store_renew_quotas (dtkv_store_t *self);
 // Does the state say who may do what, or whose sessions are? Older programs would not heed it.
 bool dtkv_store_is_guarded (const dtkv_store_t *self);
 
-// Is a node attached to a session, or has a session an id that was wished for? Older programs know of
+// Is a node attached to a session, or has a session a client-chosen id? Older programs know of
 // neither.
 bool dtkv_store_attaches (const dtkv_store_t *self);
 

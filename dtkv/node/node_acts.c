@@ -173,27 +173,12 @@ static bool s_is_within_limit (node_acts_t *self, uint64_t key, uint32_t code)
 
 // --- which requests are acts ---------------------------------------------------------------------
 
-// Monitoring and the console send these all the time, and they change nothing.
-static bool s_only_looks (uint32_t operation)
-{
-    switch (operation) {
-    case PROTOCOL_SLOW:
-    case PROTOCOL_REPORT:
-    case PROTOCOL_NODE_SETTINGS:
-    case PROTOCOL_SESSION_LIST:
-    case PROTOCOL_SESSION_NODES:
-    case PROTOCOL_WATCH_LIST:
-        return true;
-    default:
-        return false;
-    }
-}
-
 bool node_acts_records (uint32_t operation, uint32_t code)
 {
     // After NOT_LEADER the client asks the leader, which records the outcome.
     return net_is_administrative (operation) && code != (uint32_t) -DT_ERR_NOT_LEADER &&
-           (!s_only_looks (operation) || code == (uint32_t) -DT_ERR_DENIED);
+           (protocol_row (operation)->audit != PROTOCOL_AUDIT_DENIED ||
+            code == (uint32_t) -DT_ERR_DENIED);
 }
 
 // A backup gets one line, not one for each piece. A client that skips the first piece gets one too.

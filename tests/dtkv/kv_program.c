@@ -368,7 +368,7 @@ uint16_t kv_program_write (kv_program_t *self)
     return PROTOCOL_COMPARE_AND_SET;
 }
 
-// Few ids, so that they are taken now and then, and wished for again.
+// Few ids, so that they are taken now and then, and chosen again.
 static uint16_t s_body_session_open_as (kv_program_t *self, uint64_t slot)
 {
     const uint64_t id = (s_chance (self, 1, 50) ? 0 : 1ull << 63) | s_below (self, 4);

@@ -81,11 +81,11 @@ START_TEST (what_is_wrong_is_said_with_its_line)
     ck_assert_str_eq (s_wrong ("", false), "");
     ck_assert_str_eq (s_wrong ("read a.b\n\nall .\nrole x\noperate\nkey " KEY_A "\n", false), "");
     ck_assert_str_eq (s_wrong ("read a\n\nread a..b", false),
-                      "3 behind a verb stands a path, or . for everything");
+                      "3 a permission must be followed by a path, or by . for everything");
     ck_assert_str_eq (s_wrong ("read", false),
-                      "1 behind a verb stands a path, or . for everything");
+                      "1 a permission must be followed by a path, or by . for everything");
     ck_assert_str_eq (s_wrong ("operate x", true),
-                      "1 operate is about nodes and groups: it has no path");
+                      "1 operate applies to nodes and groups and takes no path");
     ck_assert_str_eq (s_wrong ("key 12", false), "1 a key is 64 hex digits, in lower case");
     ck_assert_str_eq (s_wrong ("role a.b", false), "1 a role is one name without a dot");
     ck_assert_int_eq (s_wrong ("role a", true)[0], '1');

@@ -1,4 +1,4 @@
-// Nodes attached to a session, sessions whose id was wished for, and forgetting.
+// Nodes attached to a session, sessions with a client-chosen id, and forgetting.
 
 #include <check.h>
 #include <stdio.h>
@@ -125,7 +125,7 @@ START_TEST (one_transaction_attaches_to_several_sessions_or_to_none_of_them)
 }
 END_TEST
 
-START_TEST (session_with_an_id_wished_for_is_open_once_and_numbers_no_writes)
+START_TEST (session_with_a_client_chosen_id_is_open_once_and_numbers_no_writes)
 {
     assert_apply (SESSION_OPEN_AS, "[7 5000]", CLIENT_REQ_ERROR); // the store's own may come to it
     assert_apply (SESSION_OPEN_AS, "[" ONE " 999]", INVALID_TTL);
@@ -202,7 +202,7 @@ int main (void)
     tcase_add_test (tcase, put_that_attaches_to_nothing_takes_the_node_out);
     tcase_add_test (tcase, attaching_has_its_refusals);
     tcase_add_test (tcase, one_transaction_attaches_to_several_sessions_or_to_none_of_them);
-    tcase_add_test (tcase, session_with_an_id_wished_for_is_open_once_and_numbers_no_writes);
+    tcase_add_test (tcase, session_with_a_client_chosen_id_is_open_once_and_numbers_no_writes);
     tcase_add_test (tcase, sessions_are_listed_as_they_were_opened_whatever_their_ids);
     tcase_add_test (tcase, one_call_tells_all_of_a_session);
     tcase_add_test (tcase, what_is_forgotten_is_compacted_for_good);

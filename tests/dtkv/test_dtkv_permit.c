@@ -511,7 +511,7 @@ START_TEST (a_wrong_rule_is_refused_with_its_line)
                       DTKV_CLIENT_REQ_ERROR);
     ck_assert_int_eq (kv_batch_put (&s_kv, "@access.who.c= @access.who.d=", 0),
                       DTKV_CLIENT_REQ_ERROR);
-    ck_assert_str_eq (s_why (), "one request makes one principal at most");
+    ck_assert_str_eq (s_why (), "a request can create only one principal");
 }
 END_TEST
 

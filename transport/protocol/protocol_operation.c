@@ -2,14 +2,31 @@
 
 #include "transport/protocol/protocol.h"
 
+// Columns that must agree. The compiler checks them, so that no new operation escapes the audit.
+#define CHECK(NAME, number, name, kind, right, entry, level, paths, inside, audit, space, body)    \
+    _Static_assert((PROTOCOL_AUDIT_##audit != PROTOCOL_AUDIT_NO) ==                                \
+                       (PROTOCOL_KIND_##kind == PROTOCOL_KIND_WRITE ||                             \
+                        PROTOCOL_RIGHT_##right >= PROTOCOL_RIGHT_OPERATE),                         \
+                   #name ": exactly the writes and the administrative operations are audited");    \
+    _Static_assert(PROTOCOL_KIND_##kind == PROTOCOL_KIND_WRITE ||                                  \
+                       (PROTOCOL_SPACE_##space == PROTOCOL_SPACE_NONE &&                           \
+                        !(PROTOCOL_INSIDE_##inside & PROTOCOL_INSIDE_GUARDED)),                    \
+                   #name ": only a write needs space or can be guarded");
+PROTOCOL_OPERATION_TABLE (CHECK)
+#undef CHECK
+
 const protocol_row_t protocol_rows[PROTOCOL_ROWS] = {
-#define ROW(NAME, number, name, kind, right, entry, level, body)                                   \
+#define ROW(NAME, number, name, kind, right, entry, level, paths, inside, audit, space, body)      \
     [number] = {                                                                                   \
         #name,                                                                                     \
         #name " takes " body,                                                                      \
         PROTOCOL_KIND_##kind,                                                                      \
         PROTOCOL_RIGHT_##right,                                                                    \
         PROTOCOL_ENTRY_##entry,                                                                    \
+        PROTOCOL_PATHS_##paths,                                                                    \
+        PROTOCOL_INSIDE_##inside,                                                                  \
+        PROTOCOL_AUDIT_##audit,                                                                    \
+        PROTOCOL_SPACE_##space,                                                                    \
     },
     PROTOCOL_OPERATION_TABLE (ROW)
 #undef ROW

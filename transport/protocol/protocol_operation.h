@@ -1,20 +1,24 @@
 // protocol_operation - every operation of the client protocol, one row each.
 //
-// Whatever else lists operations is made from these rows or checked against them: who takes a
-// request, which right it needs, where it is sent on to, the client library's numbers, what a
-// refusal says, docs/PROTOCOL.md. The README here tells how to add one.
+// A row has all that the code needs to know about an operation apart from its decoder and its
+// handler. Every other list of operations is made from these rows or checked against them, also the
+// client library's numbers and docs/PROTOCOL.md. README.md in this folder says how to add one.
 //
-// X (NAME, number, name, kind, right, entry, level, "body")
+// X (NAME, number, name, kind, right, entry, level, paths, inside, audit, space, "body")
 //
-//     number   1 .. 255, never used again
-//     name     for people and in logs; dtkv_<name> carries it out
-//     kind     who takes it: PROTOCOL_KIND_...
-//     right    what its sender must be allowed to do: PROTOCOL_RIGHT_...
-//     entry    when its path is the name of an entry, and the request belongs where the directory
-//              lives that holds it: PROTOCOL_ENTRY_...
-//     level    what all members must know before it stands in their log: DT_LEVEL_... A new write,
-//              or a read that transactions take, has a new one; what no log ever holds, FIRST
-//     body     its form, and behind a semicolon what numbers it takes
+//     number   1 .. 255. A number is never used again.
+//     name     For people and logs. The function dtkv_<name> carries out an operation of the tree.
+//     kind     Which part of a node takes the request: PROTOCOL_KIND_...
+//     right    The permission that the client needs: PROTOCOL_RIGHT_...
+//     entry    Whether the request goes to the group of the path's parent: PROTOCOL_ENTRY_...
+//     level    The feature level that all members need before it may be in their log: DT_LEVEL_...
+//              A new write, or a new read that transactions accept, gets a new level. An operation
+//              that is never in a log has FIRST.
+//     paths    Which arguments are paths: PROTOCOL_PATHS_...
+//     inside   Which other requests may contain it: PROTOCOL_INSIDE_...
+//     audit    When it is recorded: PROTOCOL_AUDIT_...
+//     space    How much it may add to memory and disk: PROTOCOL_SPACE_...
+//     body     Its form. After a semicolon: limits on its numbers.
 
 #ifndef PROTOCOL_OPERATION_H
 #define PROTOCOL_OPERATION_H
@@ -50,97 +54,184 @@ typedef enum {
     PROTOCOL_ENTRY_SEQUENTIAL, // with the flag SEQUENTIAL: the name is yet to be made up
 } protocol_entry_t;
 
+// Access rules, mount points and the audit file see exactly these paths (dtkv_visit.h).
+typedef enum {
+    PROTOCOL_PATHS_NONE,    // Its permission is checked at the root.
+    PROTOCOL_PATHS_ONE,     // The first argument.
+    PROTOCOL_PATHS_TWO,     // The first argument, and the second, which is written to.
+    PROTOCOL_PATHS_ITEMS,   // One in each item of the first argument.
+    PROTOCOL_PATHS_GUARDS,  // One in each guard, and those of the write that it contains.
+    PROTOCOL_PATHS_NESTED,  // One in each condition, and those of the operations that it contains.
+    PROTOCOL_PATHS_WATCHES, // One in each watch. The watch code checks each by itself.
+} protocol_paths_t;
+
+// Bits.
+typedef enum {
+    PROTOCOL_INSIDE_NO = 0,
+    PROTOCOL_INSIDE_TRANSACTION = 1, // It must give the same result on every replica.
+    PROTOCOL_INSIDE_GUARDED = 2,     // It must be a write.
+    PROTOCOL_INSIDE_BOTH = PROTOCOL_INSIDE_TRANSACTION | PROTOCOL_INSIDE_GUARDED,
+} protocol_inside_t;
+
+typedef enum {
+    PROTOCOL_AUDIT_NO,     // A read that any client may send.
+    PROTOCOL_AUDIT_YES,    // A write or an administrative act, whatever its result is.
+    PROTOCOL_AUDIT_FAILED, // A renewal, which clients send all the time: only if it fails.
+    PROTOCOL_AUDIT_DENIED, // A read that monitoring sends all the time: only without permission.
+} protocol_audit_t;
+
+// This decides which writes a group still accepts when memory or disk run out.
+typedef enum {
+    PROTOCOL_SPACE_NONE,    // It adds nothing.
+    PROTOCOL_SPACE_SMALL,   // It adds a name at most.
+    PROTOCOL_SPACE_ANY,     // It may add values of any size.
+    PROTOCOL_SPACE_CONTENT, // It depends on the arguments.
+} protocol_space_t;
+
 // clang-format off
 
 // A node.
 #define PROTOCOL_NODE_TABLE(X) \
-    X (PING,                1, ping,              PORT,   NONE,    NO,         FIRST,    "nil") \
-    X (HELLO,               2, hello,             PORT,   NONE,    NO,         FIRST,    "[ protocol-version, features, client-name ? ]") \
-    X (SLOW,              106, slow,              PORT,   OPERATE, NO,         FIRST,    "[ items-max ? ]") \
-    X (REPORT,            107, report,            PORT,   OPERATE, NO,         FIRST,    "nil") \
-    X (GROUP_ADD,          52, group_add,         NODE,   OPERATE, NO,         FIRST,    "[ [ voter ... ], [ observer ... ], [ [ node, peer, " \
-                                                                                         "service ] ... ], add-flags ?, settings ? ]") \
-    X (GROUP_REMOVE,       53, group_remove,      NODE,   OPERATE, NO,         FIRST,    "nil") \
-    X (GROUP_LIST,         55, group_list,        NODE,   NONE,    NO,         FIRST,    "nil") \
-    X (GROUP_RESTART,      58, group_restart,     NODE,   OPERATE, NO,         FIRST,    "nil") \
-    X (NODE_SETTINGS,     119, node_settings,     NODE,   OPERATE, NO,         FIRST,    "nil") \
-    X (NODE_SET,          120, node_set,          NODE,   OPERATE, NO,         FIRST,    "[ [ [ name, text or nil ] ... ], keep ? ]")
+    X (PING,                1, ping,              PORT,   NONE,    NO,         FIRST,    NONE,    NO,          NO,     NONE,    \
+       "nil") \
+    X (HELLO,               2, hello,             PORT,   NONE,    NO,         FIRST,    NONE,    NO,          NO,     NONE,    \
+       "[ protocol-version, features, client-name ? ]") \
+    X (SLOW,              106, slow,              PORT,   OPERATE, NO,         FIRST,    NONE,    NO,          DENIED, NONE,    \
+       "[ items-max ? ]") \
+    X (REPORT,            107, report,            PORT,   OPERATE, NO,         FIRST,    NONE,    NO,          DENIED, NONE,    \
+       "nil") \
+    X (GROUP_ADD,          52, group_add,         NODE,   OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
+       "[ [ voter ... ], [ observer ... ], [ [ node, peer, service ] ... ], add-flags ?, settings ? ]") \
+    X (GROUP_REMOVE,       53, group_remove,      NODE,   OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
+       "nil") \
+    X (GROUP_LIST,         55, group_list,        NODE,   NONE,    NO,         FIRST,    NONE,    NO,          NO,     NONE,    \
+       "nil") \
+    X (GROUP_RESTART,      58, group_restart,     NODE,   OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
+       "nil") \
+    X (NODE_SETTINGS,     119, node_settings,     NODE,   OPERATE, NO,         FIRST,    NONE,    NO,          DENIED, NONE,    \
+       "nil") \
+    X (NODE_SET,          120, node_set,          NODE,   OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
+       "[ [ [ name, text or nil ] ... ], keep ? ]")
 
 // A group, whatever its state machine.
 #define PROTOCOL_GROUP_TABLE(X) \
-    X (TRANSFER_LEADER,    44, transfer_leader,   ADMIN,  OPERATE, NO,         FIRST,    "[ node ? ]") \
-    X (STATUS,             46, status,            ADMIN,  NONE,    NO,         FIRST,    "nil") \
-    X (CONFIG_PREPARE,     47, config_prepare,    ADMIN,  OPERATE, NO,         FIRST,    "[ [ voter ... ], [ observer ... ], [ [ node, peer, " \
-                                                                                         "service, succeeds ? ] ... ], change-flags ?, [ ] ?, made-from ? ]") \
-    X (CONFIG_COMMIT,      48, config_commit,     ADMIN,  OPERATE, NO,         FIRST,    "[ joint-index ? ]") \
-    X (CONFIG_ABORT,       49, config_abort,      ADMIN,  OPERATE, NO,         FIRST,    "[ joint-index ? ]") \
-    X (CONFIG_GET,         57, config_get,        ADMIN,  NONE,    NO,         FIRST,    "nil") \
-    X (CONFIG_SET,         59, config_set,        ADMIN,  OPERATE, NO,         FIRST,    "[ [ name, number or nil ] ... ]") \
-    X (SNAPSHOT_READ,      99, snapshot_read,     ADMIN,  ADMIN,   NO,         FIRST,    "[ index, offset ]") \
-    X (SNAPSHOT_TAKE,     100, snapshot_take,     ADMIN,  OPERATE, NO,         FIRST,    "nil")
+    X (TRANSFER_LEADER,    44, transfer_leader,   ADMIN,  OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
+       "[ node ? ]") \
+    X (STATUS,             46, status,            ADMIN,  NONE,    NO,         FIRST,    NONE,    NO,          NO,     NONE,    \
+       "nil") \
+    X (CONFIG_PREPARE,     47, config_prepare,    ADMIN,  OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
+       "[ [ voter ... ], [ observer ... ], [ [ node, peer, service, succeeds ? ] ... ], change-flags ?, [ ] ?, " \
+       "made-from ? ]") \
+    X (CONFIG_COMMIT,      48, config_commit,     ADMIN,  OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
+       "[ joint-index ? ]") \
+    X (CONFIG_ABORT,       49, config_abort,      ADMIN,  OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
+       "[ joint-index ? ]") \
+    X (CONFIG_GET,         57, config_get,        ADMIN,  NONE,    NO,         FIRST,    NONE,    NO,          NO,     NONE,    \
+       "nil") \
+    X (CONFIG_SET,         59, config_set,        ADMIN,  OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
+       "[ [ name, number or nil ] ... ]") \
+    X (SNAPSHOT_READ,      99, snapshot_read,     ADMIN,  ADMIN,   NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
+       "[ index, offset ]") \
+    X (SNAPSHOT_TAKE,     100, snapshot_take,     ADMIN,  OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
+       "nil")
 
 // Sessions, which every group keeps.
 #define PROTOCOL_SESSION_TABLE(X) \
-    X (SESSION_OPEN,       90, session_open,      WRITE,  NONE,    NO,         FIRST,    "[ ttl-ms ]") \
-    X (SESSION_CLOSE,      91, session_close,     WRITE,  NONE,    NO,         FIRST,    "[ session-id ]") \
-    X (SESSION_KEEPALIVE,  92, session_keepalive, WRITE,  NONE,    NO,         FIRST,    "[ session-id ]") \
-    X (SESSION_LIST,      103, session_list,      READ,   OPERATE, NO,         FIRST,    "[ after ?, items-max ? ]") \
-    X (SESSION_NODES,     104, session_nodes,     READ,   OPERATE, NO,         FIRST,    "[ session-id, after ?, items-max ? ]") \
-    X (SESSION_OPEN_AS,   114, session_open_as,   WRITE,  NONE,    NO,         ATTACHED, "[ session-id, ttl-ms ]; the id is 2^63 or more") \
-    X (SESSION_GET,       115, session_get,       READ,   NONE,    NO,         FIRST,    "[ session-id, after ?, items-max ? ]")
+    X (SESSION_OPEN,       90, session_open,      WRITE,  NONE,    NO,         FIRST,    NONE,    NO,          YES,    SMALL,   \
+       "[ ttl-ms ]") \
+    X (SESSION_CLOSE,      91, session_close,     WRITE,  NONE,    NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
+       "[ session-id ]") \
+    X (SESSION_KEEPALIVE,  92, session_keepalive, WRITE,  NONE,    NO,         FIRST,    NONE,    NO,          FAILED, NONE,    \
+       "[ session-id ]") \
+    X (SESSION_LIST,      103, session_list,      READ,   OPERATE, NO,         FIRST,    NONE,    NO,          DENIED, NONE,    \
+       "[ after ?, items-max ? ]") \
+    X (SESSION_NODES,     104, session_nodes,     READ,   OPERATE, NO,         FIRST,    NONE,    NO,          DENIED, NONE,    \
+       "[ session-id, after ?, items-max ? ]") \
+    X (SESSION_OPEN_AS,   114, session_open_as,   WRITE,  NONE,    NO,         ATTACHED, NONE,    NO,          YES,    SMALL,   \
+       "[ session-id, ttl-ms ]; the id is 2^63 or more") \
+    X (SESSION_GET,       115, session_get,       READ,   NONE,    NO,         FIRST,    NONE,    NO,          NO,     NONE,    \
+       "[ session-id, after ?, items-max ? ]")
 
 // The state machine of an application.
 #define PROTOCOL_MACHINE_TABLE(X) \
-    X (COMMAND,            68, command,           WRITE,  WRITE,   NO,         FIRST,    "[ number, bytes ]") \
-    X (QUERY,              69, query,             READ,   READ,    NO,         FIRST,    "[ number, bytes ]")
+    X (COMMAND,            68, command,           WRITE,  WRITE,   NO,         FIRST,    NONE,    GUARDED,     YES,    ANY,     \
+       "[ number, bytes ]") \
+    X (QUERY,              69, query,             READ,   READ,    NO,         FIRST,    NONE,    NO,          NO,     NONE,    \
+       "[ number, bytes ]")
 
 // The tree. To list names only takes the right LIST; what is guarded, its own right too.
 #define PROTOCOL_TREE_TABLE(X) \
-    X (GET,                 5, get,               READ,   READ,    NO,         FIRST,    "[ path, flags ? ]") \
-    X (PUT,                 6, put,               WRITE,  WRITE,   SEQUENTIAL, FIRST,    "[ path, value, flags ? ]") \
-    X (REMOVE,             70, remove,            WRITE,  WRITE,   YES,        FIRST,    "[ path, flags ? ]") \
-    X (MKDIR,              71, mkdir,             WRITE,  WRITE,   SEQUENTIAL, FIRST,    "[ path, flags ? ]") \
-    X (LIST,               72, list,              READ,   READ,    NO,         FIRST,    "[ path, flags ?, items-max ?, bytes-max ?, after ? ]") \
-    X (BATCH_GET,          73, batch_get,         READ,   READ,    NO,         FIRST,    "[ [ path ... ], flags ? ]") \
-    X (BATCH_PUT,          74, batch_put,         WRITE,  WRITE,   SEQUENTIAL, FIRST,    "[ [ [ path, value ] ... ], flags ? ]") \
-    X (BATCH_REMOVE,       75, batch_remove,      WRITE,  WRITE,   YES,        FIRST,    "[ [ path ... ], flags ? ]") \
-    X (COMPARE_AND_SET,    76, compare_and_set,   WRITE,  WRITE,   NO,         FIRST,    "[ path, condition, expected or nil, value or nil, flags ? ]") \
-    X (PUT_TEMP,           80, put_temp,          WRITE,  WRITE,   SEQUENTIAL, FIRST,    "[ path, value, ttl-ms, flags ? ]") \
-    X (MKDIR_TEMP,         81, mkdir_temp,        WRITE,  WRITE,   SEQUENTIAL, FIRST,    "[ path, ttl-ms, flags ? ]") \
-    X (UPDATE_TTL,         82, update_ttl,        WRITE,  WRITE,   NO,         FIRST,    "[ path, ttl-ms ]") \
-    X (LOCK,               83, lock,              WRITE,  LOCK,    NO,         FIRST,    "[ path, mode, wait-ms, lease-ms ?, value ?, permits ?, " \
-                                                                                         "flags ? ]; mode 0 to 2") \
-    X (UNLOCK,             84, unlock,            WRITE,  LOCK,    NO,         FIRST,    "[ path, token, flags ? ]") \
-    X (LOCK_RENEW,         86, lock_renew,        WRITE,  LOCK,    NO,         FIRST,    "[ path, token, lease-ms ? ]") \
-    X (MOVE,               87, move,              WRITE,  WRITE,   YES,        FIRST,    "[ from, to, flags ? ]") \
-    X (INCREMENT,          88, increment,         WRITE,  WRITE,   NO,         FIRST,    "[ path, delta, flags ? ]") \
-    X (TRANSACTION,        89, transaction,       WRITE,  WRITE,   NO,         FIRST,    "[ [ condition ... ], [ [ operation, body ] ... ], " \
-                                                                                         "[ [ operation, body ] ... ] ?, flags ? ]") \
-    X (GUARDED,            94, guarded,           WRITE,  LOCK,    NO,         FIRST,    "[ [ [ lock-path, token ] ... ], operation, body ]; " \
-                                                                                         "1 to 16 guards, and a write that is no session's, " \
-                                                                                         "lock's or guarded itself") \
-    X (GET_AT,             96, get_at,            READ,   READ,    NO,         FIRST,    "[ path, index, flags ? ]") \
-    X (DIFF,               97, diff,              READ,   READ,    NO,         FIRST,    "[ path, from-index, to-index ?, flags ?, items-max ?, " \
-                                                                                         "after ? ]") \
-    X (MOUNT,             101, mount,             WRITE,  ADMIN,   YES,        FIRST,    "[ path, group, flags ? ]") \
-    X (UNMOUNT,           102, unmount,           WRITE,  ADMIN,   YES,        FIRST,    "[ path, group ? ]") \
-    X (QUOTA_LIST,        105, quota_list,        READ,   LIST,    NO,         FIRST,    "[ path, items-max ?, after ? ]") \
-    X (RANGE_LIST,        108, range_list,        READ,   READ,    NO,         RANGES,   "[ path, from or nil, to or nil, flags ?, items-max ?, " \
-                                                                                         "bytes-max ?, index ? ]") \
-    X (RANGE_REMOVE,      109, range_remove,      WRITE,  WRITE,   NO,         RANGES,   "[ path, from or nil, to or nil, flags ? ]") \
-    X (PUT_ATTACHED,      113, put_attached,      WRITE,  WRITE,   SEQUENTIAL, ATTACHED, "[ path, value, session-id, flags ? ]") \
-    X (FORGET,            116, forget,            WRITE,  OPERATE, NO,         ATTACHED, "[ index ]")
+    X (GET,                 5, get,               READ,   READ,    NO,         FIRST,    ONE,     TRANSACTION, NO,     NONE,    \
+       "[ path, flags ? ]") \
+    X (PUT,                 6, put,               WRITE,  WRITE,   SEQUENTIAL, FIRST,    ONE,     BOTH,        YES,    ANY,     \
+       "[ path, value, flags ? ]") \
+    X (REMOVE,             70, remove,            WRITE,  WRITE,   YES,        FIRST,    ONE,     BOTH,        YES,    NONE,    \
+       "[ path, flags ? ]") \
+    X (MKDIR,              71, mkdir,             WRITE,  WRITE,   SEQUENTIAL, FIRST,    ONE,     BOTH,        YES,    SMALL,   \
+       "[ path, flags ? ]") \
+    X (LIST,               72, list,              READ,   READ,    NO,         FIRST,    ONE,     TRANSACTION, NO,     NONE,    \
+       "[ path, flags ?, items-max ?, bytes-max ?, after ? ]") \
+    X (BATCH_GET,          73, batch_get,         READ,   READ,    NO,         FIRST,    ITEMS,   TRANSACTION, NO,     NONE,    \
+       "[ [ path ... ], flags ? ]") \
+    X (BATCH_PUT,          74, batch_put,         WRITE,  WRITE,   SEQUENTIAL, FIRST,    ITEMS,   BOTH,        YES,    ANY,     \
+       "[ [ [ path, value ] ... ], flags ? ]") \
+    X (BATCH_REMOVE,       75, batch_remove,      WRITE,  WRITE,   YES,        FIRST,    ITEMS,   BOTH,        YES,    NONE,    \
+       "[ [ path ... ], flags ? ]") \
+    X (COMPARE_AND_SET,    76, compare_and_set,   WRITE,  WRITE,   NO,         FIRST,    ONE,     BOTH,        YES,    CONTENT, \
+       "[ path, condition, expected or nil, value or nil, flags ? ]") \
+    X (PUT_TEMP,           80, put_temp,          WRITE,  WRITE,   SEQUENTIAL, FIRST,    ONE,     BOTH,        YES,    ANY,     \
+       "[ path, value, ttl-ms, flags ? ]") \
+    X (MKDIR_TEMP,         81, mkdir_temp,        WRITE,  WRITE,   SEQUENTIAL, FIRST,    ONE,     BOTH,        YES,    SMALL,   \
+       "[ path, ttl-ms, flags ? ]") \
+    X (UPDATE_TTL,         82, update_ttl,        WRITE,  WRITE,   NO,         FIRST,    ONE,     BOTH,        YES,    NONE,    \
+       "[ path, ttl-ms ]") \
+    X (LOCK,               83, lock,              WRITE,  LOCK,    NO,         FIRST,    ONE,     NO,          YES,    SMALL,   \
+       "[ path, mode, wait-ms, lease-ms ?, value ?, permits ?, flags ? ]; mode 0 to 2") \
+    X (UNLOCK,             84, unlock,            WRITE,  LOCK,    NO,         FIRST,    ONE,     NO,          YES,    NONE,    \
+       "[ path, token, flags ? ]") \
+    X (LOCK_RENEW,         86, lock_renew,        WRITE,  LOCK,    NO,         FIRST,    ONE,     NO,          FAILED, NONE,    \
+       "[ path, token, lease-ms ? ]") \
+    X (MOVE,               87, move,              WRITE,  WRITE,   YES,        FIRST,    TWO,     BOTH,        YES,    SMALL,   \
+       "[ from, to, flags ? ]") \
+    X (INCREMENT,          88, increment,         WRITE,  WRITE,   NO,         FIRST,    ONE,     BOTH,        YES,    SMALL,   \
+       "[ path, delta, flags ? ]") \
+    X (TRANSACTION,        89, transaction,       WRITE,  WRITE,   NO,         FIRST,    NESTED,  BOTH,        YES,    CONTENT, \
+       "[ [ condition ... ], [ [ operation, body ] ... ], [ [ operation, body ] ... ] ?, flags ? ]") \
+    X (GUARDED,            94, guarded,           WRITE,  LOCK,    NO,         FIRST,    GUARDS,  NO,          YES,    CONTENT, \
+       "[ [ [ lock-path, token ] ... ], operation, body ]; 1 to 16 guards, and a write that is no session's, lock's or " \
+       "guarded itself") \
+    X (GET_AT,             96, get_at,            READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
+       "[ path, index, flags ? ]") \
+    X (DIFF,               97, diff,              READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
+       "[ path, from-index, to-index ?, flags ?, items-max ?, after ? ]") \
+    X (MOUNT,             101, mount,             WRITE,  ADMIN,   YES,        FIRST,    ONE,     GUARDED,     YES,    SMALL,   \
+       "[ path, group, flags ? ]") \
+    X (UNMOUNT,           102, unmount,           WRITE,  ADMIN,   YES,        FIRST,    ONE,     GUARDED,     YES,    NONE,    \
+       "[ path, group ? ]") \
+    X (QUOTA_LIST,        105, quota_list,        READ,   LIST,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
+       "[ path, items-max ?, after ? ]") \
+    X (RANGE_LIST,        108, range_list,        READ,   READ,    NO,         RANGES,   ONE,     TRANSACTION, NO,     NONE,    \
+       "[ path, from or nil, to or nil, flags ?, items-max ?, bytes-max ?, index ? ]") \
+    X (RANGE_REMOVE,      109, range_remove,      WRITE,  WRITE,   NO,         RANGES,   ONE,     BOTH,        YES,    NONE,    \
+       "[ path, from or nil, to or nil, flags ? ]") \
+    X (PUT_ATTACHED,      113, put_attached,      WRITE,  WRITE,   SEQUENTIAL, ATTACHED, ONE,     BOTH,        YES,    ANY,     \
+       "[ path, value, session-id, flags ? ]") \
+    X (FORGET,            116, forget,            WRITE,  OPERATE, NO,         ATTACHED, NONE,    GUARDED,     YES,    NONE,    \
+       "[ index ]")
 
 // Watches of the tree.
 #define PROTOCOL_WATCH_TABLE(X) \
-    X (WATCH_OPEN,         77, watch_open,        STREAM, NONE,    NO,         FIRST,    "[ window-bytes ?, flags ? ] or nil; flags 0") \
-    X (WATCH_REMOVE,       78, watch_remove,      STREAM, NONE,    NO,         FIRST,    "[ stream-id, [ watch ... ] or nil ]; at most 4096 watches") \
-    X (WATCH_ADD,          79, watch_add,         STREAM, WATCH,   NO,         FIRST,    "[ stream-id, [ [ watch, path, " \
-                                                                                         "watch-options ?, from ?, to ? ] ... ] ]; " \
-                                                                                         "at most 4096 watches, depth 0 to 2, mode 0 or 1, " \
-                                                                                         "initial true or false, filters 0 to 15, overflow 0 or 1") \
-    X (WATCH_ACK,          95, watch_ack,         STREAM, NONE,    NO,         FIRST,    "[ stream-id, seq ]") \
-    X (WATCH_LIST,         98, watch_list,        STREAM, OPERATE, NO,         FIRST,    "nil")
+    X (WATCH_OPEN,         77, watch_open,        STREAM, NONE,    NO,         FIRST,    NONE,    NO,          NO,     NONE,    \
+       "[ window-bytes ?, flags ? ] or nil; flags 0") \
+    X (WATCH_REMOVE,       78, watch_remove,      STREAM, NONE,    NO,         FIRST,    NONE,    NO,          NO,     NONE,    \
+       "[ stream-id, [ watch ... ] or nil ]; at most 4096 watches") \
+    X (WATCH_ADD,          79, watch_add,         STREAM, WATCH,   NO,         FIRST,    WATCHES, NO,          NO,     NONE,    \
+       "[ stream-id, [ [ watch, path, watch-options ?, from ?, to ? ] ... ] ]; at most 4096 watches, depth 0 to 2, mode " \
+       "0 or 1, initial true or false, filters 0 to 15, overflow 0 or 1") \
+    X (WATCH_ACK,          95, watch_ack,         STREAM, NONE,    NO,         FIRST,    NONE,    NO,          NO,     NONE,    \
+       "[ stream-id, seq ]") \
+    X (WATCH_LIST,         98, watch_list,        STREAM, OPERATE, NO,         FIRST,    NONE,    NO,          DENIED, NONE,    \
+       "nil")
 
 // clang-format on
 
@@ -165,6 +256,10 @@ typedef struct {
     uint8_t kind;     // protocol_kind_t
     uint8_t right;    // protocol_right_t
     uint8_t entry;    // protocol_entry_t
+    uint8_t paths;    // protocol_paths_t
+    uint8_t inside;   // protocol_inside_t
+    uint8_t audit;    // protocol_audit_t
+    uint8_t space;    // protocol_space_t
 } protocol_row_t;
 
 // By number. Each request is looked up several times, so that is done in place.
@@ -186,6 +281,12 @@ static inline bool protocol_is (uint32_t operation, protocol_kind_t kind)
 {
     const protocol_row_t *row = protocol_row (operation);
     return row && row->kind == kind;
+}
+
+// Whether a transaction, or a guarded write, may contain the operation. False for unknown ones.
+static inline bool protocol_may_be_inside (uint64_t operation, protocol_inside_t outer)
+{
+    return operation < PROTOCOL_ROWS && (protocol_rows[operation].inside & outer);
 }
 
 // Does it open a session, end it or keep it alive? Such a write is carried out under no session.

@@ -317,8 +317,8 @@ static void s_tell_gone (dtkv_audit_t *self)
 
 static bool s_is_of_tree (uint16_t operation)
 {
-    return protocol_is (operation, PROTOCOL_KIND_WRITE) && !protocol_is_of_sessions (operation) &&
-           operation != PROTOCOL_COMMAND && operation != PROTOCOL_FORGET;
+    return protocol_is (operation, PROTOCOL_KIND_WRITE) &&
+           protocol_row (operation)->paths != PROTOCOL_PATHS_NONE;
 }
 
 static const char *s_name (uint16_t operation)
@@ -390,9 +390,8 @@ void dtkv_audit_note_act (dtkv_audit_t *self, const dtkv_act_t *act)
 // Clients say all the time that they and their locks are still there.
 static bool s_is_sign_of_life (const dtkv_applied_t *applied)
 {
-    uint16_t operation = applied->entry->operation;
-    return applied->code == DTKV_SUCCESS &&
-           (operation == PROTOCOL_SESSION_KEEPALIVE || operation == PROTOCOL_LOCK_RENEW);
+    const protocol_row_t *row = protocol_row (applied->entry->operation);
+    return applied->code == DTKV_SUCCESS && row && row->audit == PROTOCOL_AUDIT_FAILED;
 }
 
 // Before a backup, dtctl renews the session INT64_MAX, which cannot exist. It wants only the rules

@@ -21,6 +21,7 @@ typedef struct {
     int code;      // first thing wrong with the content
     const dtkv_limits_t *limits;
     uint32_t flags_all; // that the operation takes
+    uint8_t paths;      // how many it has read
     bool unknown;       // there are elements that this version does not know
 } dtkv_decoder_t;
 
@@ -68,6 +69,7 @@ static inline bool dtkv_decoder_bytes (dtkv_decoder_t *self, int code, msgpack_s
 static inline void dtkv_decoder_path (dtkv_decoder_t *self, dtkv_path_t *path)
 {
     msgpack_slice_t slice;
+    self->paths++;
     if (dtkv_decoder_bytes (self, DTKV_INVALID_KEY, &slice)) {
         int code = dtkv_path_parse (path, slice.data, slice.bytes, self->limits);
         if (code) {

@@ -1,54 +1,9 @@
 // get, batch_get, and how a node is shown in a reply.
 
-#include <string.h>
-
 #include "dtkv/core/ops/dtkv_decoder.h"
 #include "dtkv/core/ops/dtkv_ops.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"
-
-enum { META_ELEMENTS = 9 }; // and how long the node still lives
-
-static uint8_t *s_put_meta (uint8_t *place, const dtkv_node_t *node, const uint64_t *left_ms)
-{
-    place = msgpack_put_array (place, META_ELEMENTS + (left_ms ? 1 : 0));
-    place = msgpack_put_uint (place, node->create_index);
-    place = msgpack_put_uint (place, node->modify_index);
-    place = msgpack_put_uint (place, node->version);
-    place = msgpack_put_uint (place, dtkv_node_child_version (node));
-    place = msgpack_put_uint (place, node->create_ms);
-    place = msgpack_put_uint (place, node->modify_ms);
-    place = msgpack_put_uint (place, node->writer);
-    const dtkv_lifetime_t lifetime = dtkv_node_lifetime (node);
-    place = msgpack_put_uint (place, lifetime.owner);
-    place = msgpack_put_uint (place, lifetime.ttl_ms);
-    return left_ms ? msgpack_put_uint (place, *left_ms) : place;
-}
-
-static void s_reply_node (dt_buffer_t *reply, const dtkv_node_t *node, uint32_t flags,
-                          const uint64_t *left_ms)
-{
-    size_t room = (META_ELEMENTS + 5) * MSGPACK_HEADER_BYTES_MAX + node->value_bytes;
-    uint8_t *start = dt_buffer_reserve (reply, room);
-    uint8_t *place = msgpack_put_array (start, flags & PROTOCOL_FLAG_META ? 3 : 2);
-    place = msgpack_put_uint (place, node->flags);
-    if (dtkv_node_is_directory (node)) {
-        place = msgpack_put_nil (place);
-    } else {
-        place = msgpack_put_bin (place, node->value_bytes);
-        memcpy (place, dtkv_node_value (node), node->value_bytes);
-        place += node->value_bytes;
-    }
-    if (flags & PROTOCOL_FLAG_META) {
-        place = s_put_meta (place, node, left_ms);
-    }
-    reply->bytes += (size_t) (place - start);
-}
-
-void dtkv_reply_node (dt_buffer_t *reply, const dtkv_node_t *node, uint32_t flags)
-{
-    s_reply_node (reply, node, flags, NULL);
-}
 
 // A node ends when its own time has come, or its session's.
 static uint64_t s_left_ms (const dtkv_view_t *view, const dtkv_node_t *node)
@@ -66,9 +21,9 @@ void dtkv_show_node (const dtkv_view_t *view, const dtkv_node_t *node, uint32_t 
 {
     if ((flags & PROTOCOL_FLAG_META) && view->shows_left && dtkv_node_is_temporary (node)) {
         const uint64_t left_ms = s_left_ms (view, node);
-        s_reply_node (reply, node, flags, &left_ms);
+        dtkv_pack_node (reply, node, flags, &left_ms);
     } else {
-        s_reply_node (reply, node, flags, NULL);
+        dtkv_pack_node (reply, node, flags, NULL);
     }
 }
 

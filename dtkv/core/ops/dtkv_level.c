@@ -15,7 +15,7 @@ enum { INNER_DEPTH = MSGPACK_REQUEST_DEPTH_MAX - 2 };
 
 // By number of operation, whatever its body is.
 static const uint8_t s_levels[] = {
-#define LEVEL(NAME, number, name, kind, right, entry, level, body) [number] = DT_LEVEL_##level,
+#define LEVEL(NAME, number, name, kind, right, entry, level, ...) [number] = DT_LEVEL_##level,
     PROTOCOL_OPERATION_TABLE (LEVEL)
 #undef LEVEL
 };

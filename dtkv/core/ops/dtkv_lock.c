@@ -544,23 +544,6 @@ int dtkv_lock_renew (dtkv_context_t *self, const dtkv_request_t *request)
 
 // --- guards --------------------------------------------------------------------------------------
 
-// What may be done under guards: a write of the tree that is about no lock.
-static bool s_may_be_guarded (uint64_t operation)
-{
-    const protocol_row_t *row =
-        operation <= UINT16_MAX ? protocol_row ((uint32_t) operation) : NULL;
-    switch (operation) {
-    case PROTOCOL_LOCK:
-    case PROTOCOL_UNLOCK:
-    case PROTOCOL_LOCK_RENEW:
-    case PROTOCOL_GUARDED:
-        return false;
-    default:
-        return row && row->kind == PROTOCOL_KIND_WRITE &&
-               !protocol_is_of_sessions ((uint32_t) operation);
-    }
-}
-
 static void s_read_guards (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
     msgpack_cursor_t *cursor = &decoder->cursor;
@@ -590,7 +573,8 @@ int dtkv_decode_guarded (dtkv_request_t *request, dtkv_decoder_t *decoder)
     uint64_t operation = msgpack_cursor_uint (&decoder->cursor);
     request->body = msgpack_cursor_object (&decoder->cursor, DTKV_INNER_DEPTH);
     int code = dtkv_decoder_close (decoder);
-    if (code == DTKV_CLIENT_REQ_ERROR || !s_may_be_guarded (operation)) {
+    if (code == DTKV_CLIENT_REQ_ERROR ||
+        !protocol_may_be_inside (operation, PROTOCOL_INSIDE_GUARDED)) {
         return DTKV_CLIENT_REQ_ERROR;
     }
     request->operation = (uint16_t) operation;

@@ -12,6 +12,7 @@
 #include "dtkv/core/ops/dtkv_permit.h"
 #include "dtkv/core/ops/dtkv_request.h"
 #include "dtkv/core/tree/dtkv_history.h"
+#include "dtkv/core/tree/dtkv_pack.h"
 #include "dtkv/core/tree/dtkv_result.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 #include "transport/protocol/protocol_operation.h"
@@ -109,10 +110,7 @@ static inline void dtkv_bound_reply (dtkv_context_t *self)
 // Append the items of something that is all or nothing and came to nothing.
 void dtkv_reply_aborted (dtkv_context_t *self, uint32_t count, uint32_t failed, int code);
 
-// Append a node as the protocol shows it, with META if flags say so.
-void dtkv_reply_node (dt_buffer_t *reply, const dtkv_node_t *node, uint32_t flags);
-
-// The same for a read, whose META says how long a temporary node still lives. Replies to writes
+// Append a node for a read, whose META says how long a temporary node still lives. Replies to writes
 // must not: they are kept for sessions, and with them part of the state.
 void dtkv_show_node (const dtkv_view_t *view, const dtkv_node_t *node, uint32_t flags,
                      dt_buffer_t *reply);

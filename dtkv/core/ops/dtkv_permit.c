@@ -193,17 +193,17 @@ static int s_judge_value (s_judge_t *judge, const dtkv_place_t *place)
     if ((!of_role && !dtkv_access_name_below (path, DTKV_ACCESS_PATH_WHO, &name)) ||
         !s_is_name (name)) {
         return s_refuse (self, DTKV_CLIENT_REQ_ERROR,
-                         "rules stand in @access.roles.NAME and @access.who.NAME; a name has "
-                         "neither blanks nor control characters");
+                         "rules belong in @access.roles.NAME or @access.who.NAME, and NAME must "
+                         "not contain spaces or control characters");
     }
     judge->made += !of_role && !dtkv_tree_find (self->tree, path->data, path->bytes);
     if (judge->made > 1) { // they would be known by the same number
-        return s_refuse (self, DTKV_CLIENT_REQ_ERROR, "one request makes one principal at most");
+        return s_refuse (self, DTKV_CLIENT_REQ_ERROR, "a request can create only one principal");
     }
     judge->bytes += path->bytes + place->value->bytes;
     if (self->access->bytes + judge->bytes > DTKV_ACCESS_BYTES_MAX) {
         return s_refuse (self, DTKV_VALUE_TOO_LONG,
-                         "all rules together have room for 1 MiB; put into roles what many have");
+                         "the access rules would exceed 1 MiB; move shared permissions into roles");
     }
     return s_judge_text (self, name, of_role, place->value);
 }
@@ -242,8 +242,8 @@ static int s_judge_rules (s_judge_t *judge, const dtkv_place_t *place)
     }
     if (!code && !s_changes_rules (place)) {
         code = s_refuse (self, DTKV_CLIENT_REQ_ERROR,
-                         "rules are changed by put, mkdir, remove, their batches and "
-                         "compare_and_set, and by nothing else");
+                         "access rules can be changed only with put, mkdir, remove, batch_put, "
+                         "batch_remove and compare_and_set");
     }
     return code || !place->value ? code : s_judge_value (judge, place);
 }

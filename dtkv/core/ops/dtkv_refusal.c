@@ -15,17 +15,17 @@ const char *dtkv_refusal_text (uint32_t operation, int code)
     case DTKV_CLIENT_REQ_ERROR:
         return row ? row->form : protocol_code_text (DTKV_CLIENT_REQ_ERROR);
     case DTKV_INVALID_KEY:
-        return "a path is names with a dot between them; none may be empty";
+        return "a path consists of names separated by dots; none may be empty";
     case DTKV_KEY_TOO_LONG:
         return "the path is longer than key_bytes_max or has more names than depth_max (see "
                "dtctl info)";
     case DTKV_VALUE_TOO_LONG:
         return "the value is longer than value_bytes_max (see dtctl info)";
     case DTKV_BATCH_TOO_LARGE:
-        return "more than batch_items_max items in a request (see dtctl info), or a million in its "
-               "ranges: send several";
+        return "the request has more than batch_items_max items (see dtctl info), or its ranges "
+               "cover more than a million keys: split it into several requests";
     case DTKV_INVALID_TTL:
-        return "a time is 1 ms to 100 years, the time to live of a session 1 s to 24 h";
+        return "a time to live must be between 1 ms and 100 years, or for a session 1 s and 24 h";
     default:
         return protocol_code_text ((uint32_t) code);
     }

@@ -34,6 +34,7 @@ int dtkv_request_decode (dtkv_request_t *self, uint16_t operation, const void *b
     dtkv_decoder_t decoder = {.limits = limits, .flags_all = s_flags_all (operation)};
     msgpack_cursor_init (&decoder.cursor, body, bytes);
     int code = s_decoders[operation](self, &decoder);
+    self->paths = decoder.paths;
     self->unknown = decoder.unknown;
     return code;
 }

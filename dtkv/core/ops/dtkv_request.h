@@ -44,6 +44,7 @@ typedef struct {
     bool with_values;         // of a batch: each item is [ path, value ]
     bool writes;              // transaction
     bool nests;               // transaction: it holds another one
+    uint8_t paths;            // how many arguments were read as paths
     bool unknown;             // it has elements that this version does not know
 } dtkv_request_t;
 

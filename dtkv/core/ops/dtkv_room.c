@@ -1,6 +1,5 @@
 #include "dtkv/core/ops/dtkv_room.h"
 
-#include "dtkv/core/ops/dtkv_operation.h"
 #include "dtkv/core/ops/dtkv_request.h"
 #include "dtkv/core/ops/dtkv_transaction.h"
 #include "transport/protocol/protocol_operation.h"
@@ -14,9 +13,7 @@ static void s_add_condition (void *context, msgpack_slice_t path)
 static void s_add_operation (void *context, uint16_t operation, msgpack_slice_t body)
 {
     raft_room_t *most = context;
-    raft_room_t needed = dtkv_operation_writes (operation, NULL, 0)
-                             ? dtkv_room_needed (operation, body.data, body.bytes)
-                             : RAFT_ROOM_REMOVALS;
+    raft_room_t needed = dtkv_room_needed (operation, body.data, body.bytes);
     *most = needed < *most ? needed : *most;
 }
 
@@ -42,30 +39,13 @@ static raft_room_t s_by_content (uint16_t operation, const uint8_t *body, size_t
 
 raft_room_t dtkv_room_needed (uint16_t operation, const uint8_t *body, size_t bytes)
 {
-    switch (operation) {
-    case PROTOCOL_REMOVE:
-    case PROTOCOL_BATCH_REMOVE:
-    case PROTOCOL_RANGE_REMOVE:
-    case PROTOCOL_UPDATE_TTL:
-    case PROTOCOL_UNLOCK:
-    case PROTOCOL_LOCK_RENEW:
-    case PROTOCOL_SESSION_CLOSE:
-    case PROTOCOL_SESSION_KEEPALIVE:
-    case PROTOCOL_FORGET:
-    case PROTOCOL_UNMOUNT:
+    const protocol_row_t *row = protocol_row (operation);
+    switch (row ? row->space : PROTOCOL_SPACE_ANY) {
+    case PROTOCOL_SPACE_NONE:
         return RAFT_ROOM_REMOVALS;
-    case PROTOCOL_MKDIR:
-    case PROTOCOL_MKDIR_TEMP:
-    case PROTOCOL_MOVE:
-    case PROTOCOL_INCREMENT:
-    case PROTOCOL_LOCK:
-    case PROTOCOL_SESSION_OPEN:
-    case PROTOCOL_SESSION_OPEN_AS:
-    case PROTOCOL_MOUNT:
+    case PROTOCOL_SPACE_SMALL:
         return RAFT_ROOM_SMALL;
-    case PROTOCOL_COMPARE_AND_SET: // may remove
-    case PROTOCOL_TRANSACTION:
-    case PROTOCOL_GUARDED:
+    case PROTOCOL_SPACE_CONTENT:
         return s_by_content (operation, body, bytes);
     default:
         return RAFT_ROOM_ANY;

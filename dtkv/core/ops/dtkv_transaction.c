@@ -50,33 +50,6 @@ msgpack_cursor_t dtkv_transaction_inside (const dtkv_transaction_item_t *item)
     return cursor;
 }
 
-// What a transaction may be made of: whatever is about the tree alone and the same on all replicas.
-static bool s_takes (uint16_t operation)
-{
-    switch (operation) {
-    case PROTOCOL_GET:
-    case PROTOCOL_PUT:
-    case PROTOCOL_REMOVE:
-    case PROTOCOL_MKDIR:
-    case PROTOCOL_LIST:
-    case PROTOCOL_BATCH_GET:
-    case PROTOCOL_BATCH_PUT:
-    case PROTOCOL_BATCH_REMOVE:
-    case PROTOCOL_COMPARE_AND_SET:
-    case PROTOCOL_PUT_TEMP:
-    case PROTOCOL_PUT_ATTACHED:
-    case PROTOCOL_MKDIR_TEMP:
-    case PROTOCOL_UPDATE_TTL:
-    case PROTOCOL_MOVE:
-    case PROTOCOL_INCREMENT:
-    case PROTOCOL_RANGE_LIST:
-    case PROTOCOL_RANGE_REMOVE:
-        return true;
-    default:
-        return false;
-    }
-}
-
 // --- scanning ------------------------------------------------------------------------------------
 
 // What stands in a transaction, with those that are nested.
@@ -117,7 +90,7 @@ static bool s_scan_operation (const s_scan_t *self, const dtkv_transaction_item_
     if (item->operation == PROTOCOL_TRANSACTION) {
         return s_scan_nested (self, item);
     }
-    if (!s_takes (item->operation) ||
+    if (!protocol_may_be_inside (item->operation, PROTOCOL_INSIDE_TRANSACTION) ||
         dtkv_request_decode (&request, item->operation, item->body.data, item->body.bytes,
                              self->limits) == DTKV_CLIENT_REQ_ERROR) {
         return false;
@@ -242,7 +215,7 @@ static uint32_t s_level (const dtkv_transaction_item_t *item, unsigned nested)
     if (item->operation == PROTOCOL_TRANSACTION) {
         return DT_LEVEL_ATTACHED;
     }
-    return s_takes (item->operation)
+    return protocol_may_be_inside (item->operation, PROTOCOL_INSIDE_TRANSACTION)
                ? dtkv_operation_level (item->operation, item->body.data, item->body.bytes)
                : DT_LEVEL_FIRST;
 }

@@ -1,5 +1,6 @@
 #include "dtkv/core/ops/dtkv_visit.h"
 
+#include "base/dt_assert.h"
 #include "dtkv/core/ops/dtkv_transaction.h"
 #include "transport/protocol/protocol_operation.h"
 
@@ -10,7 +11,7 @@ typedef struct {
     uint32_t item; // of a batch: being visited
 } s_visit_t;
 
-// What the answer tells takes the right to know it, and flags change what is done.
+// A write needs the permission to read if its reply shows data. Flags can change what is needed.
 static uint32_t s_rights (uint16_t operation, uint32_t flags)
 {
     const protocol_row_t *row = protocol_row (operation);
@@ -24,7 +25,7 @@ static uint32_t s_rights (uint16_t operation, uint32_t flags)
         return flags & PROTOCOL_FLAG_FORCE ? PROTOCOL_RIGHT_ADMIN : rights;
     case PROTOCOL_COMPARE_AND_SET:
     case PROTOCOL_INCREMENT:
-    case PROTOCOL_MOVE: // else who may write would fetch what he may not read
+    case PROTOCOL_MOVE: // or a client could move a key to where it may read it
         return rights | PROTOCOL_RIGHT_READ;
     default:
         break;
@@ -40,8 +41,8 @@ static uint32_t s_rights (uint16_t operation, uint32_t flags)
 static void s_visit_path (const s_visit_t *self, uint16_t operation, uint32_t flags,
                           const dtkv_path_t *path, const msgpack_slice_t *value)
 {
-    bool made_up = (flags & PROTOCOL_FLAG_SEQUENTIAL) &&
-                   protocol_row (operation)->entry == PROTOCOL_ENTRY_SEQUENTIAL;
+    const protocol_row_t *row = protocol_row (operation);
+    bool made_up = (flags & PROTOCOL_FLAG_SEQUENTIAL) && row->entry == PROTOCOL_ENTRY_SEQUENTIAL;
     const dtkv_place_t place = {
         .operation = operation,
         .flags = flags,
@@ -51,16 +52,17 @@ static void s_visit_path (const s_visit_t *self, uint16_t operation, uint32_t fl
         .home_bytes = protocol_names_entry (operation, flags) ? path->parent_bytes : path->bytes,
         .rights = s_rights (operation, flags),
         .right_bytes = made_up ? path->parent_bytes : path->bytes,
-        .creates = protocol_is (operation, PROTOCOL_KIND_WRITE) && operation != PROTOCOL_MOVE,
+        .creates = row->kind == PROTOCOL_KIND_WRITE && row->paths != PROTOCOL_PATHS_TWO,
         .value = value,
     };
     self->place (self->context, &place);
 }
 
-static void s_visit_target (const s_visit_t *self, const dtkv_request_t *request)
+static void s_visit_target (const s_visit_t *self, uint16_t operation,
+                            const dtkv_request_t *request)
 {
     const dtkv_place_t place = {
-        .operation = PROTOCOL_MOVE,
+        .operation = operation,
         .flags = request->flags,
         .path = request->to,
         .home_bytes = request->to.bytes,
@@ -115,28 +117,38 @@ static void s_visit_condition (void *context, msgpack_slice_t path)
 
 static void s_visit_operation (void *context, uint16_t operation, msgpack_slice_t body);
 
+// There is no default case, so the compiler asks for every kind of paths. The assertions catch a
+// decoder that reads more paths than its row declares, which would escape the access rules.
 static void s_visit_request (s_visit_t *self, uint16_t operation, const dtkv_request_t *request)
 {
-    switch (operation) {
-    case PROTOCOL_TRANSACTION:
-        dtkv_transaction_visit (request->items, s_visit_condition, s_visit_operation, self);
+    const msgpack_slice_t *value = request->value.data ? &request->value : NULL;
+    switch ((protocol_paths_t) protocol_row (operation)->paths) {
+    case PROTOCOL_PATHS_NONE:
+        dt_assert (request->paths == 0);
+        s_visit_path (self, operation, request->flags, &request->path, value); // the root
         break;
-    case PROTOCOL_GUARDED:
+    case PROTOCOL_PATHS_ONE:
+        dt_assert (request->paths <= 1);
+        s_visit_path (self, operation, request->flags, &request->path, value);
+        break;
+    case PROTOCOL_PATHS_TWO:
+        dt_assert (request->paths <= 2);
+        s_visit_path (self, operation, request->flags, &request->path, NULL);
+        s_visit_target (self, operation, request);
+        break;
+    case PROTOCOL_PATHS_ITEMS:
+        dt_assert (request->paths == 0);
+        s_visit_items (self, operation, *request);
+        break;
+    case PROTOCOL_PATHS_GUARDS:
         s_visit_guards (self, *request);
         s_visit_operation (self, request->operation, request->body);
         break;
-    case PROTOCOL_BATCH_GET:
-    case PROTOCOL_BATCH_PUT:
-    case PROTOCOL_BATCH_REMOVE:
-        s_visit_items (self, operation, *request);
+    case PROTOCOL_PATHS_NESTED:
+        dtkv_transaction_visit (request->items, s_visit_condition, s_visit_operation, self);
         break;
-    case PROTOCOL_MOVE:
-        s_visit_path (self, operation, request->flags, &request->path, NULL);
-        s_visit_target (self, request);
-        break;
-    default: // whatever is new has one path, or is seen at the root
-        s_visit_path (self, operation, request->flags, &request->path,
-                      request->value.data ? &request->value : NULL);
+    case PROTOCOL_PATHS_WATCHES:
+        dt_assert (!"watches are not decoded into a dtkv_request_t");
     }
 }
 

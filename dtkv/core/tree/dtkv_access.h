@@ -32,7 +32,7 @@ struct dtkv_tree;
 enum {
     DTKV_ACCESS_BYTES_MAX = 1024 * 1024, // of all names and values
     DTKV_ACCESS_NOBODY = 0,              // who asks has proved nothing
-    DTKV_ACCESS_LOCAL = 1,               // the administrator at the node's own door
+    DTKV_ACCESS_LOCAL = 1,               // the administrator at the node's admin socket
 };
 
 typedef struct {

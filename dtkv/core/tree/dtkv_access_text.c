@@ -59,7 +59,7 @@ static int s_digit (uint8_t byte)
 
 static const char *s_read_key (msgpack_slice_t rest, dtkv_access_line_t *line)
 {
-    static const char *const why = "a key is 64 hex digits, in lower case";
+    static const char *const why = "a client key is 64 hex digits, in lower case";
     uint8_t *key = line->key;
     if (rest.bytes != 2 * KEY_BYTES) {
         return why;
@@ -73,7 +73,7 @@ static const char *s_read_key (msgpack_slice_t rest, dtkv_access_line_t *line)
     }
     line->kind = DTKV_ACCESS_KEY;
     line->number = curve_key_number (key);
-    return line->number > 1 ? NULL : "no key begins with so many zeros";
+    return line->number > 1 ? NULL : "a client key cannot begin with so many zeros";
 }
 
 static const char *s_read_role (msgpack_slice_t rest, dtkv_access_line_t *line)
@@ -93,12 +93,12 @@ static const char *s_read_grant (msgpack_slice_t verb, msgpack_slice_t rest,
     }
     if (at == VERBS) {
         return "a line begins with list, read, watch, write, lock, all, admin or operate; "
-               "a principal's also with role or key";
+               "a principal's line may also begin with role or key";
     }
     line->kind = DTKV_ACCESS_GRANT;
     line->rights = s_verbs[at].rights;
     if (line->rights == PROTOCOL_RIGHT_OPERATE) {
-        return rest.bytes ? "operate is about nodes and groups: it has no path" : NULL;
+        return rest.bytes ? "operate applies to nodes and groups and takes no path" : NULL;
     }
     if (s_is (rest, ".")) {
         return NULL;
@@ -106,7 +106,7 @@ static const char *s_read_grant (msgpack_slice_t verb, msgpack_slice_t rest,
     // Left out by mistake it must not mean everything.
     dtkv_path_t path;
     if (rest.bytes == 0 || dtkv_path_parse (&path, rest.data, rest.bytes, limits) != 0) {
-        return "behind a verb stands a path, or . for everything";
+        return "a permission must be followed by a path, or by . for everything";
     }
     line->rights &= ~(uint32_t) PROTOCOL_RIGHT_OPERATE;
     line->text = rest;

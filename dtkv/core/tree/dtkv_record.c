@@ -3,13 +3,13 @@
 //     header   "DTKVSNAP", u32 version, u32 bytes of the header (80), u64 applied index,
 //              u64 cluster time ms, u64 nodes without the root, u64 sessions; then what was agreed
 //              on (dtkv_agreed.h): u32 flags (1: guarded, 2: quotas, 4: attached nodes, or
-//              sessions with an id wished for), u32 x 5: longest key, longest value, depth, items of
+//              sessions with a client-chosen id), u32 x 5: longest key, longest value, depth, items of
 //              a batch, 0; then u64 index up to which the history was forgotten
 //     node     u8 1, u8 flags, u16 depth, u16 name bytes, u16 0, u32 value bytes,
 //              u64 x 10: create index, modify index, version, child version, create ms, modify ms,
 //              writer, owner session, ttl ms, deadline (cluster time); then name and value
-//     session  u8 2, u8 flags (1: owned, 2: its id was wished for), 2 bytes 0, u32 replies,
-//              u64 x 4: id, ttl ms, deadline ms, ack; if owned: u64 principal; if wished for: u64
+//     session  u8 2, u8 flags (1: owned, 2: client-chosen id), 2 bytes 0, u32 replies,
+//              u64 x 4: id, ttl ms, deadline ms, ack; if owned: u64 principal; if chosen: u64
 //              index at which it was opened; then for each reply, seqs rising: u64 seq, u64 index,
 //              u32 code, u32 bytes, body
 //     end      u8 3, 7 bytes 0, u64 digest of the state (dtkv_digest_state)
@@ -18,7 +18,7 @@
 // what is in it, and a node's parent is the last directory seen one level above it; then the
 // sessions in the order in which they were opened; then the end.
 //
-// A state in which nothing is attached, wished for or forgotten is written as version 4, with a
+// A state in which nothing is attached, client-chosen or forgotten is written as version 4, with a
 // header of 72 bytes; if nothing was agreed on either, as version 3, with one of 48 bytes, and if
 // there are no rules of who may do what (dtkv_access.h) either, as version 2, in which no session is
 // owned. Older programs read these, and must not read what they would not heed.
@@ -32,7 +32,7 @@
 
 enum {
     OWNED = 1 << 8, // in the first word of a session
-    WISHED = 2 << 8,
+    CLIENT_CHOSEN = 2 << 8,
     GUARDED = 1, // in that of what was agreed on
     QUOTAS = 2,
     ATTACHED = 4,
@@ -169,7 +169,7 @@ void dtkv_record_write_session (const dtkv_session_t *session, dt_buffer_t *out)
 {
     uint8_t *place = dt_buffer_reserve (out, DTKV_SESSION_BYTES);
     place = s_put_32 (place, DTKV_RECORD_SESSION | (session->principal ? OWNED : 0) |
-                                 (dtkv_session_is_client_chosen (session) ? WISHED : 0));
+                                 (dtkv_session_is_client_chosen (session) ? CLIENT_CHOSEN : 0));
     place = s_put_32 (place, session->replies);
     place = s_put_64 (place, session->id);
     place = s_put_64 (place, session->ttl_ms);
@@ -281,9 +281,9 @@ void dtkv_record_read_node (const uint8_t *data, dtkv_node_record_t *record)
 void dtkv_record_read_session (const uint8_t *data, dtkv_session_record_t *record)
 {
     *record = (dtkv_session_record_t){
-        .sound = (s_get_32 (data) & ~(uint32_t) (OWNED | WISHED)) == DTKV_RECORD_SESSION,
+        .sound = (s_get_32 (data) & ~(uint32_t) (OWNED | CLIENT_CHOSEN)) == DTKV_RECORD_SESSION,
         .owned = s_get_32 (data) & OWNED,
-        .wished = s_get_32 (data) & WISHED,
+        .client_chosen = s_get_32 (data) & CLIENT_CHOSEN,
         .replies = s_get_32 (data + 4),
         .id = s_get_64 (data + 8),
         .ttl_ms = s_get_64 (data + 16),

@@ -18,7 +18,7 @@ enum {
     DTKV_RECORD_END = 3,
 
     DTKV_SNAPSHOT_VERSION = 5,
-    DTKV_SNAPSHOT_AGREED = 4,  // of a state in which nothing is attached, wished for or forgotten,
+    DTKV_SNAPSHOT_AGREED = 4,  // of a state with nothing attached, client-chosen or forgotten,
     DTKV_SNAPSHOT_GUARDED = 3, // in which nothing was agreed on either,
     DTKV_SNAPSHOT_OPEN = 2,    // and that nobody guards
     DTKV_HEADER_BYTES = 48,
@@ -27,7 +27,7 @@ enum {
     DTKV_NODE_BYTES = 92,    // before name and value
     DTKV_SESSION_BYTES = 40, // before the replies
     DTKV_OWNER_BYTES = 8,    // of a session that has one, behind that
-    DTKV_OPENED_BYTES = 8,   // of one with an id that was wished for, behind that
+    DTKV_OPENED_BYTES = 8,   // of one with a client-chosen id, behind that
     DTKV_REPLY_BYTES = 24,   // before the body
     DTKV_END_BYTES = 16,
     DTKV_REPLY_BODY_CEILING = 256 * 1024 * 1024,
@@ -41,7 +41,7 @@ typedef struct {
     uint64_t nodes;    // the root not counted
     uint64_t sessions; // records that follow
     dtkv_agreed_t agreed;
-    bool attached;      // nodes are attached to sessions, or sessions have an id wished for
+    bool attached;      // nodes are attached to sessions, or sessions have a client-chosen id
     uint64_t forgotten; // up to which entry the history was dropped for good
 } dtkv_header_t;
 
@@ -66,7 +66,7 @@ typedef struct {
 typedef struct {
     bool sound;       // the bytes that hold nothing are 0
     bool owned;       // whose it is follows it
-    bool wished;      // then when it was opened, which the id does not say
+    bool client_chosen;      // then when it was opened, which the id does not say
     uint32_t replies; // that follow it
     uint64_t id;
     uint64_t ttl_ms;

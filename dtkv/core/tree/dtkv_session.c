@@ -350,7 +350,7 @@ dtkv_session_t *dtkv_sessions_add (dtkv_sessions_t *self, uint64_t id, uint64_t 
     *(self->last ? &self->last->behind : &self->first) = session;
     self->last = session;
     self->count++;
-    self->wished += dtkv_session_is_client_chosen (session);
+    self->client_chosen += dtkv_session_is_client_chosen (session);
     dtkv_session_owners_add (&self->owners, session->principal);
     s_heap_up (self, session);
     s_digest_again (self, session);
@@ -400,7 +400,7 @@ void dtkv_sessions_close (dtkv_sessions_t *self, dtkv_session_t *session)
     s_table_remove (self, session->id);
     s_heap_remove (self, session);
     self->count--;
-    self->wished -= dtkv_session_is_client_chosen (session);
+    self->client_chosen -= dtkv_session_is_client_chosen (session);
     dtkv_session_owners_remove (&self->owners, session->principal);
     s_digest_drop (self, session);
     self->bytes -= session->bytes;
@@ -585,7 +585,7 @@ static void s_check_session (const dtkv_sessions_t *self, const dtkv_session_t *
 void dtkv_sessions_check (const dtkv_sessions_t *self)
 {
     uint32_t count = 0;
-    uint32_t wished = 0;
+    uint32_t client_chosen = 0;
     uint64_t bytes = 0;
     const dtkv_session_t *before = NULL;
     for (const dtkv_session_t *session = self->first; session; session = session->behind) {
@@ -596,13 +596,13 @@ void dtkv_sessions_check (const dtkv_sessions_t *self)
         if (!session->dead) {
             s_check_session (self, session);
             bytes += session->bytes;
-            wished += dtkv_session_is_client_chosen (session);
+            client_chosen += dtkv_session_is_client_chosen (session);
             count++;
         }
     }
     dt_assert (before == self->last);
     dt_assert (count == self->count);
-    dt_assert (wished == self->wished);
+    dt_assert (client_chosen == self->client_chosen);
     dt_assert (bytes == self->bytes);
     uint64_t digest = self->digest;
     for (uint32_t i = 0; i < self->owing_count; i++) {

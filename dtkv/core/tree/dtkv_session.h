@@ -1,7 +1,7 @@
 // dtkv_session - sessions: each write of a client carried out exactly once (docs/PROTOCOL.md
 // section 5) [RAFT-32].
 //
-// A session's id is the index of the entry that opened it, or one that was wished for, which is
+// A session's id is the index of the entry that opened it, or one that the client chose, which is
 // higher than any index. Its replies are kept from its acknowledged sequence number on. It expires
 // when cluster time reaches its deadline, whether or not it has been removed yet (dtkv_expire.h).
 
@@ -17,7 +17,7 @@
 #include "dtkv/core/tree/dtkv_limits.h"
 #include "dtkv/core/tree/dtkv_session_owners.h"
 
-// Ids that are wished for begin here: no log has so many entries.
+// Client-chosen ids begin here: no log has so many entries.
 #define DTKV_SESSION_CLIENT_CHOSEN (1ull << 63)
 
 typedef struct {
@@ -32,7 +32,7 @@ typedef struct {
 typedef struct dtkv_session dtkv_session_t;
 
 struct dtkv_session {
-    uint64_t id;             // `opened`, or what was wished for
+    uint64_t id;             // `opened`, or what the client chose
     uint64_t opened;         // index of the entry that did
     uint64_t principal;      // whose it is; 0: of all who proved nothing (dtkv_access.h)
     uint64_t ttl_ms;         // cluster time it lives without being used
@@ -60,7 +60,7 @@ typedef struct {
     uint32_t count;              // sessions, the dead not counted
     dtkv_session_t **heap;       // owned: binary heap by (deadline, id)
     uint32_t heap_capacity;
-    uint32_t wished;       // of count: with an id that was wished for
+    uint32_t client_chosen;       // of count: with a client-chosen id
     dtkv_session_t *first; // opened first, the dead included
     dtkv_session_t *last;
     dtkv_session_owners_t owners;
