@@ -331,6 +331,7 @@ static bool s_woken_leader_serves_old (void)
     s_world_t world;
     s_init (&world);
     s_put (&world, "key", "old");
+    s_wait (&world, s_never, 200); // so that all nodes know that there are no access rules
     s_node_t *first = s_leader (&world);
     first->frozen = true;
     for (uint32_t id = 1; id <= NODES; id++) {
