@@ -57,7 +57,8 @@ bool console_call_flag (console_call_t *self, const char *name, bool *flag)
     for (size_t at = 0; good && at < values.bytes; at += strlen ((char *) values.data + at) + 1) {
         const char *value = (char *) values.data + at;
         bool before = *flag;
-        if (!s_read_flag (value, flag)) {
+        console_word_t word;
+        if (!s_read_flag (console_path_word (&word, value), flag)) {
             console_refuse (self, 400, DT_INVALID, "%s must be true or false, not '%.60s'", name,
                             value);
             good = false;
@@ -94,6 +95,8 @@ bool console_call_number (console_call_t *self, const char *name, uint64_t max, 
     if (!text) {
         return true;
     }
+    console_word_t word;
+    text = console_path_word (&word, text);
     errno = 0;
     char *end;
     uint64_t found = strtoull (text, &end, 10);

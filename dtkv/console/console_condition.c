@@ -44,9 +44,16 @@ static bool s_names (const char *list, const char *tag, bool weak)
 bool console_condition_is_list (const char *text)
 {
     s_element_t element;
+    bool found = false;
     while (s_next (&text, &element)) {
+        found = true;
     }
-    return *text == 0;
+    return found && *text == 0;
+}
+
+bool console_condition_mixes_star (const char *text)
+{
+    return s_names (text, "", false) && text[strspn (text, "* \t,")] != 0;
 }
 
 console_verdict_t console_condition_judge (const console_condition_t *self, uint64_t index,

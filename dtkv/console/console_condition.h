@@ -25,7 +25,10 @@ typedef enum {
 console_verdict_t console_condition_judge (const console_condition_t *self, uint64_t index,
                                            bool reads);
 
-// Whether a header's text consists of entity tags and stars only.
+// Whether a header's text consists of entity tags and stars only, and has at least one.
 bool console_condition_is_list (const char *text);
+
+// Whether a header's text has a star and something else, which the star would hide.
+bool console_condition_mixes_star (const char *text);
 
 #endif // CONSOLE_CONDITION_H

@@ -1,5 +1,7 @@
 #include "dtkv/console/console_path.h"
 
+#include <string.h>
+
 #include <ctype.h>
 
 static int s_digit (char c)
@@ -51,4 +53,17 @@ void console_path_write (dt_buffer_t *out, const void *path, size_t bytes)
             dt_buffer_printf (out, "%%%02X", place[i]);
         }
     }
+}
+
+const char *console_path_word (console_word_t *word, const char *text)
+{
+    dt_buffer_t decoded = {0};
+    if (text && *text && console_path_decode (&decoded, text) &&
+        decoded.bytes < sizeof word->text && !memchr (decoded.data, 0, decoded.bytes)) {
+        memcpy (word->text, decoded.data, decoded.bytes);
+        word->text[decoded.bytes] = 0;
+        text = word->text;
+    }
+    dt_buffer_deinit (&decoded);
+    return text;
 }

@@ -14,6 +14,15 @@
 // then some of it is there.
 bool console_path_decode (dt_buffer_t *out, const char *text);
 
+// Room for a flag, a number or a keyword in a query.
+typedef struct {
+    char text[64];
+} console_word_t;
+
+// Decode a short percent-encoded text into *word and return it. A text that is NULL, too long or
+// badly encoded is returned as it is.
+const char *console_path_word (console_word_t *word, const char *text);
+
 // Append the path of the key that the rest of an address names. *directory: it ended with a slash,
 // or was empty, which is the root. False as above.
 bool console_path_read (dt_buffer_t *path, const char *text, bool *directory);

@@ -10,6 +10,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/client/dt_client_watch.h"
 #include "dtkv/console/console_routes.h"
+#include "dtkv/console/console_path.h"
 
 enum {
     WATCHES_MAX = 32,
@@ -180,6 +181,8 @@ static bool s_read_depth (console_call_t *call, dt_watch_depth_t *depth)
     if (!console_call_parameter (call, "depth", &text)) {
         return false;
     }
+    console_word_t word;
+    text = console_path_word (&word, text);
     if (!text || strcmp (text, "subtree") == 0) {
         *depth = DT_WATCH_SUBTREE;
     } else if (strcmp (text, "node") == 0) {
@@ -204,6 +207,8 @@ static bool s_read_id (console_call_t *call, uint32_t *group, uint64_t *index)
     if (!id) {
         return true;
     }
+    console_word_t word;
+    id = console_path_word (&word, id);
     if (sscanf (id, "%9" SCNu32 ".%18" SCNu64 "%n", group, index, &end) != 2 || id[end] ||
         *group == 0) {
         console_refuse (call, 400, DT_INVALID, "after is the id of an event, like 1.5021");

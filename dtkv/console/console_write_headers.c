@@ -47,7 +47,10 @@ bool console_write_headers_check (console_call_t *call)
         return s_refuse (call, 400,
                          "If-Unmodified-Since is not supported: send If-Match with the key's ETag");
     }
-    // A malformed If-Match matches nothing, so it already stops the write.
+    if (call->condition.match && console_condition_mixes_star (call->condition.match)) {
+        return s_refuse (call, 400, "If-Match must be either * or ETags, not both");
+    }
+    // Any other malformed If-Match matches nothing, so it already stops the write.
     if (call->condition.none_match && !console_condition_is_list (call->condition.none_match)) {
         return s_refuse (call, 400, "If-None-Match must be * or ETags in double quotes");
     }

@@ -189,6 +189,8 @@ def test_every_line_of_a_condition_counts(workspace: lib.Workspace) -> None:
             check_equal(http_.ask_lines(method, key, 'If-None-Match: "0"', f"if-none-match: {last}"), 412, method)
         check_equal(http_.ask_lines(method, key, 'If-Match: "0"', 'If-Match: "99999"'), 412, method)
         check_equal(http_.ask_lines(method, key, "If-None-Match: " + tag.strip('"')), 400, "a tag without quotes")
+        for line in ('If-Match: *, "1"', 'If-Match: "1", *', "If-Match: *x", "If-None-Match: ", "If-None-Match: ,"):
+            check_equal(http_.ask_lines(method, key, line), 400, line)
     check_equal(http_.ask_lines("GET", key, 'If-None-Match: "0"', f"If-None-Match: {tag}"), 304)
     check_equal(http_.get(key).body, b"old")
     check_equal(http_.ask_lines("PUT", key, 'If-Match: "0"', f"If-Match: {tag}"), 204)
@@ -266,8 +268,9 @@ def test_flags_are_read_by_their_values(workspace: lib.Workspace) -> None:
     http_.put("/v1/keys/app/db/url", b"x")
     node.ctl("quota", "set", "app", "--keys", "100")
     node.ctl("put", "short", "1", "--ttl", "1h")
-    for off in ("false", "False", "0", "no", "OFF", "0&recursive=false"):
+    for off in ("false", "False", "0", "no", "OFF", "0&recursive=false", "%66alse"):
         check_equal(http_.error("DELETE", f"/v1/keys/app/?recursive={off}"), "409 HAS_CHILDREN")
+    check_equal([http_.get(f"/v1/keys/app/?{query}").status for query in ("limit=%31", "recursive=%00")], [200, 400])
     check_equal(http_.put("/v1/keys/short?keep_ttl=false", b"2").status, 409)
     check_equal(http_.put("/v1/keys/short?keep_ttl=true", b"2").status, 204)
     reads = [("/v1/keys/app/db/url", "meta"), ("/v1/quotas/", "near"), ("/v1/keys/app/", "recursive"),
