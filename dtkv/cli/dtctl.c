@@ -162,6 +162,15 @@ static int s_take_consistency (dtctl_t *self)
     return 0;
 }
 
+// Whether the command works without a node, and therefore without a client key.
+static bool s_needs_no_node (const dtctl_t *self)
+{
+    dtctl_run_fn *run = self->command ? self->command->run : NULL;
+    return self->offline || run == dtctl_key || run == dtctl_audit ||
+           (run == dtctl_snapshot && self->args.arguments_count > 0 &&
+            strcmp (self->args.arguments[0], "status") == 0);
+}
+
 // Was the same key named, or none?
 static bool s_has_key_of (const dtctl_t *self, const dtctl_t *other)
 {
@@ -176,7 +185,7 @@ static int s_take_secret (dtctl_t *self)
 {
     key_file_complaint_t why;
     const char *endpoint = dtctl_args_value (&self->args, "endpoint");
-    const char *named = dtctl_args_value (&self->args, "key");
+    const char *named = s_needs_no_node (self) ? "none" : dtctl_args_value (&self->args, "key");
     if (named && self->shell && s_has_key_of (self, self->shell)) {
         dtctl_secret_copy (&self->secret, &self->shell->secret);
     } else if (dtctl_secret_init (&self->secret, named, &why) != 0) {

@@ -62,6 +62,14 @@ def test_files_are_made_for_their_owner_only(workspace: lib.Workspace) -> None:
     check_equal(sorted(os.listdir(workspace.path)), [".config", "alice.key", "cluster.key"], "what is left")
 
 
+def test_commands_that_need_no_node_do_not_read_the_client_key(workspace: lib.Workspace) -> None:
+    open(os.path.join(workspace.path, "empty"), "wb").close()
+    for arguments in (["key", "new-cluster", "c.key"], ["--version"], ["audit", "app", "empty"], ["snapshot", "status", "empty"]):
+        ran = lib.run([workspace.program("dtctl"), *arguments], code=None, cwd=workspace.path, env={"DTCTL_KEY": "missing.key"})
+        check("missing.key" not in ran.err and ran.code != 2, f"{arguments}: {ran.err}")
+    check("secret-key" in read(workspace, "c.key"), "the cluster key was made")
+
+
 def test_a_key_is_not_lost_by_mistake(workspace: lib.Workspace) -> None:
     key(workspace, "new-cluster", "a.key")
     before = read(workspace, "a.key")
