@@ -58,7 +58,10 @@ static const char *s_read_value (dt_zpl_t *self, char *text)
 {
     self->value = text;
     if (*text != '"' && *text != '\'') {
-        s_end_at (text, text + strcspn (text, "#"));
+        s_end_at (text, text + strlen (text));
+        if (!self->is_whole_value || !self->is_whole_value (self->name, text)) {
+            s_end_at (text, text + strcspn (text, "#"));
+        }
         // From U+2018 to U+201F.
         bool curly = s_begins (text, "\xe2\x80") && (text[2] & 0xf8) == 0x98;
         return curly ? "these quotes are a typesetter's: write \" instead" : NULL;

@@ -18,6 +18,9 @@ typedef struct {
     unsigned line;     // number of the line read last, from 1
     const char *name;  // what stands there,
     const char *value; // "": nothing does
+    // Set after dt_zpl_begin, or NULL: whether all of `text`, which has no quotes, is the value of
+    // `name`, so that a "#" in it begins no comment.
+    bool (*is_whole_value) (const char *name, const char *text);
 } dt_zpl_t;
 
 // Begin with the text of a file (base/dt_text.h), which are written to and need room for a zero

@@ -205,10 +205,26 @@ static int s_finish (const reading_t *self)
     return 0;
 }
 
+// Whether a value is a list of keys in Z85, where "#" is a digit.
+static bool s_is_z85_list (const char *name, const char *text)
+{
+    const char *suffix = strrchr (name, '-');
+    while (suffix && strcmp (suffix, "-key") == 0 &&
+           strcspn (text, ", \t") == CURVE_KEY_Z85_BYTES - 1) {
+        text += CURVE_KEY_Z85_BYTES - 1;
+        if (*text != ',') {
+            return *text == 0;
+        }
+        text += 1 + strspn (text + 1, " ");
+    }
+    return false;
+}
+
 static int s_read_lines (reading_t *self, char *text, size_t bytes)
 {
     dt_zpl_t lines;
     const char *wrong = dt_zpl_begin (&lines, text, bytes);
+    lines.is_whole_value = s_is_z85_list;
     while (!wrong && dt_zpl_next (&lines, &wrong)) {
         self->line = lines.line;
         if (dt_zpl_is_part (&lines)) {

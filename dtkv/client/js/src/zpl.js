@@ -2,13 +2,14 @@
 // base/dt_text.h:
 //
 //     line  = [ name [ "=" value ] ] [ "#" comment ]
-//     value = text in double or single quotes, or any text without "#"
+//     value = text in double or single quotes, or any text without "#", or keys in Z85 without quotes
 
 import { Buffer } from 'node:buffer';
 
 /** @typedef {{ number: number, name: string, value?: string }} Line a line without a value begins a section */
 
 const LINE = /^([^ \t\u00a0=#"']+)[ \t\u00a0]*(?:=[ \t\u00a0]*(.*)|#.*)?$/s;
+const BARE_KEYS = /^(?!["'])[^, \t]{40}(, *[^, \t]{40})*$/; // "#" is a digit of Z85, and begins no comment here
 
 /** @param {string} text */
 const trim = (text) => text.replace(/^[ \t\u00a0]+|[ \t\u00a0]+$/g, '');
@@ -28,9 +29,10 @@ export function decodeText(bytes) {
   return text;
 }
 
-/** @param {string} text after the equals sign @param {(why: string) => Error} wrong */
-function readValue(text, wrong) {
+/** @param {string} name @param {string} text after the equals sign @param {(why: string) => Error} wrong */
+function readValue(name, text, wrong) {
   if (/^[\u2018-\u201f]/.test(text)) throw wrong('these are typographic quotes; write " instead');
+  if (name.endsWith('-key') && BARE_KEYS.test(text)) return text;
   if (!/^["']/.test(text)) return trim(text.split('#')[0]);
   const end = text.indexOf(text[0], 1);
   if (end < 0) throw wrong('the closing quote is missing');
@@ -48,6 +50,6 @@ export function* lines(text) {
     if ([...line].some((letter) => letter < ' ' && letter !== '\t')) throw wrong('it has a control character');
     const [, name, value] = LINE.exec(line) ?? [];
     if (!name) throw wrong('it does not have the form: name = value');
-    yield { number, name, value: value === undefined ? undefined : readValue(value, wrong) };
+    yield { number, name, value: value === undefined ? undefined : readValue(name, value, wrong) };
   }
 }

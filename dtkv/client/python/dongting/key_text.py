@@ -1,7 +1,7 @@
 """Parses the text of a client key file, in every form that the C library accepts (transport/security/key_file.h). Pure.
 
     line  = [ name [ "=" value ] ] [ "#" comment ]
-    value = text in double or single quotes, or text without quotes up to a "#"
+    value = text in double or single quotes, or text without quotes up to a "#", or keys in Z85 without quotes
 
 A name without a value begins a section. The client's key pair is in the section `curve`. No message shows a key.
 """
@@ -43,7 +43,7 @@ def _decode(data: bytes) -> str:
     return text
 
 
-def _read_value(text: str) -> str:
+def _read_value(name: str, text: str) -> str:
     if text[:1] in ("'", '"'):
         value, quote, rest = text[1:].partition(text[0])
         if not quote:
@@ -53,7 +53,7 @@ def _read_value(text: str) -> str:
         return value
     if "\u2018" <= text[:1] <= "\u201f":
         raise ValueError('these are typographic quotes; write " instead')
-    if all(len(word) == 40 and set(word) <= set(Z85) for word in re.split(", *", text)):
+    if name.endswith("-key") and all(len(word) == 40 and set(word) <= set(Z85) for word in re.split(", *", text)):
         return text  # "#" is a digit of Z85 here, not the start of a comment
     return text.partition("#")[0].rstrip(BLANKS)
 
@@ -65,7 +65,7 @@ def _read_line(line: str) -> Tuple[str, Optional[str]]:
     found = re.fullmatch(f"([^{BLANKS}=#\"']+)[{BLANKS}]*(?:=[{BLANKS}]*(.*)|#.*)?", line)
     if not found:
         raise ValueError("expected: name = value")
-    return found[1], None if found[2] is None else _read_value(found[2])
+    return found[1], None if found[2] is None else _read_value(found[1], found[2])
 
 
 def _read_key(name: str, text: str) -> bytes:
