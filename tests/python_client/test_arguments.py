@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Conditions and options of the Python client are honoured, or the call raises before anything is sent."""
 
+import asyncio
 import inspect
 import unittest
 from typing import Any
@@ -32,6 +33,24 @@ class Conditions(unittest.TestCase):
         for then in (None, do.put("a", "1"), [7], [If.absent("a")]):
             with self.assertRaisesRegex(TypeError, "then must"):
                 wrong.transaction([], then)
+
+    def test_a_future_is_not_taken_for_an_empty_list(self) -> None:
+        loop = asyncio.new_event_loop()
+        self.addCleanup(loop.close)
+        future: Any = loop.create_future()
+        future.set_result([If.absent("a")])
+        call: Any
+        for call in (do.get_many, do.remove_many, do.put_many, lambda given: do.transaction(given, []),
+                     lambda given: do.transaction([], given), lambda given: View(Options()).using(guards=given)):
+            with self.assertRaisesRegex(TypeError, "not Future"):
+                call(future)
+
+    def test_and_and_or_warn_that_they_drop_a_condition_or_operation(self) -> None:
+        first: Any
+        for first in (If.exists("a"), do.put("a", "1")):
+            with self.assertWarnsRegex(RuntimeWarning, "Put them in a list") as caught:
+                self.assertIs(first or None, first)
+            self.assertEqual(caught.filename, __file__)
 
     def test_a_condition_without_its_operand_raises(self) -> None:
         for make in (wrong.If.version, wrong.If.modified, wrong.If.value):
@@ -106,6 +125,7 @@ class Arguments(unittest.TestCase):
         for call in (lambda: Lock(engine, "l", lease=0), lambda: Lock(engine, "l", permits=-1),
                      lambda: Watch(engine, "w", after=-1), lambda: Listing(engine, Options(), "d", limit=-1),
                      lambda: do.put("a", "1", ttl=float("inf")), lambda: do.open_session(-1, 5), lambda: do.count("d", at=-1),
+                     lambda: do.count("d", at=0), lambda: Listing(engine, Options(), "d", at=0),
                      lambda: View(Options()).using(timeout=float("nan")), lambda: View(Options()).using(stale=-1),
                      lambda: Engine(self.world, ["a"], session_ttl=0)):
             with self.assertRaises(ValueError):

@@ -209,6 +209,17 @@ def test_a_cancelled_first_write_leaves_its_session_usable(workspace: lib.Worksp
     run(workspace, work)
 
 
+def test_a_store_that_is_closed_after_a_cancelled_first_write_leaves_no_session(workspace: lib.Workspace) -> None:
+    async def work(other: aio.Store, endpoint: str) -> None:
+        async def no_session() -> bool:
+            return await other.run(leaks.sessions()) == 0
+        for cancellation in everywhere():
+            async with aio.connect(endpoint, **leaks.PATIENT) as store:
+                await cancellation.run(store.put("x", "1"))
+        await until(no_session, "all sessions are closed")
+    run(workspace, work)
+
+
 def test_a_cancelled_wait_lost_does_not_take_the_loss(workspace: lib.Workspace) -> None:
     async def work(store: aio.Store, _: str) -> None:
         for cancellation in everywhere():

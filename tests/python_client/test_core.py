@@ -172,6 +172,27 @@ class Writes(unittest.TestCase):
             write.result()
         self.assertIsNone(read.result())
 
+    def test_wait_lost_reports_the_sessions_that_own_keys_in_any_group(self) -> None:
+        owned = do.put("m.x", "1", owned=True)
+        write: Any
+        for write, owns in ((do.put("m.x", "1"), False), (owned, True), (do.mkdir("m.d", owned=True), True),
+                            (do.transaction([], [owned]), True)):
+            def answer(asked: Asked) -> Answer:
+                if asked.operation == do.SESSION_KEEPALIVE:
+                    return [31 if asked.group else 0, 0, None]
+                return [0, 7, [True, []]] if asked.group else [43, 0, [b"m", 103]]
+            world = World("a", answer=answer)
+            waits = [world.start(world.engine.wait_lost(60, path)) for path in ("", "", "m.x", "m.x", "other")]
+            world.do(write)
+            world.run(61)
+            self.assertEqual([wait.result() for wait in waits], [owns, owns, True, True, False])
+            self.assertFalse(world.result(world.engine.wait_lost(1, "")))
+
+    def test_wait_lost_reports_nothing_while_there_never_was_a_session(self) -> None:
+        world = World("a")
+        world.up.clear()
+        self.assertFalse(world.result(world.engine.wait_lost(30, "")))
+
     def test_a_write_that_waits_to_be_sent_again_may_have_happened_when_the_store_is_closed(self) -> None:
         world = World("a", answer=lambda asked: [77, 0, None])
         write = world.start(world.engine.do(do.put("x", "1")))

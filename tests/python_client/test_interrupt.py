@@ -5,6 +5,7 @@ Python runs signal handlers when a function begins, after a call into C, and whi
 one call and raises KeyboardInterrupt at the next such point inside the package, so also just after the answer arrived.
 """
 
+import gc
 import itertools
 import os
 import sys
@@ -121,6 +122,21 @@ def test_an_interrupted_reader_of_a_listing_continues_where_it_was(workspace: li
             interruption.run(lambda: found.extend(nodes))
             found.extend(nodes)
             lib.check_equal([node.name for node in found], ["a", "b"], f"the names after {interruption.where}")
+
+
+def test_an_interrupted_connect_leaves_no_descriptor_to_the_garbage_collector(workspace: lib.Workspace) -> None:
+    endpoint = workspace.node().endpoint
+    gc.collect()
+    before = leaks.descriptors()
+    gc.disable()
+    try:
+        for interruption in everywhere():
+            store = interruption.run(lambda: dongting.connect(endpoint, **leaks.PATIENT))
+            if store:
+                store.close()
+            lib.until(lambda: leaks.descriptors() <= before, f"the descriptors are closed after {interruption.where}")
+    finally:
+        gc.enable()
 
 
 def test_an_interrupted_connect_or_close_leaves_no_thread_and_no_session(workspace: lib.Workspace) -> None:

@@ -55,6 +55,24 @@ def test_green_threads_share_a_store(workspace: lib.Workspace) -> None:
         lib.until(lambda: node.ctl("ls").text == "", "the store was closed at exit")
 
 
+def test_a_store_that_is_collected_in_the_hub_closes_quietly(workspace: lib.Workspace) -> None:
+    program = """
+import gc, sys, time, dongting
+gc.disable()
+cycle = [dongting.connect(sys.argv[1], timeout=60, connect_timeout=60, session_ttl=3600)]
+cycle.append(cycle)
+cycle[0].put("mine", "1", owned=True)
+del cycle
+in_hub(gc.collect)
+time.sleep(0.001)
+"""
+    node = workspace.node()
+    for patch in ("import eventlet.hubs; eventlet.monkey_patch(); in_hub = lambda f: eventlet.hubs.get_hub().schedule_call_global(0, f)",
+                  "import gevent.monkey; gevent.monkey.patch_all(); in_hub = gevent.get_hub().loop.run_callback"):
+        python(patch + program, node.endpoint)
+        lib.until(lambda: node.ctl("ls").text == "", "the store was closed")
+
+
 def test_stores_in_several_threads_do_not_mix_their_requests(workspace: lib.Workspace) -> None:
     program = """
 import sys, threading, dongting

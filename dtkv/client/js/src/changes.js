@@ -63,9 +63,9 @@ export class Changes {
     });
   }
 
-  /** Resolves when a node serves it: later changes are told. @param {{ signal?: AbortSignal }} [options] */
-  async ready(options) {
-    const signal = signalOfWait('ready', options);
+  /** Resolves when a node serves it: later changes are told. Takes `{ signal }`. */
+  async ready() {
+    const signal = signalOfWait('ready', arguments);
     signal?.throwIfAborted();
     while (!this.#watch.served && !this.#watch.over) await this.#more(signal);
     this.#check();
@@ -77,12 +77,11 @@ export class Changes {
   }
 
   /**
-   * A wait that `signal` aborts takes no change: the next call gets it.
-   * @param {{ signal?: AbortSignal }} [options]
+   * Takes `{ signal }`. A wait that it aborts takes no change: the next call gets it.
    * @returns {Promise<IteratorResult<Change<any>, undefined>>}
    */
-  async next(options) {
-    const signal = signalOfWait('next', options);
+  async next() {
+    const signal = signalOfWait('next', arguments);
     while (!this.#watch.over) {
       signal?.throwIfAborted();
       const event = this.#client.enter(() => this.#watch.take());

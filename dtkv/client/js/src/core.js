@@ -74,6 +74,7 @@ export class Core {
   /** @type {Set<Call>} */ #waiting = new Set(); // for any node
   /** @type {Set<Call>} */ #resting = new Set(); // before the next attempt
   #id = 0;
+  #closing = false;
   closed = false;
   // What nodes say in their greeting.
   client = 0n;
@@ -138,8 +139,10 @@ export class Core {
   route(call) {
     const { group, paths, session, write, plain } = call.request;
     call.group = session?.group ?? group ?? this.locate(paths ?? []);
-    if (write && !plain) (session ?? this.session(call.group)).take(call);
-    else this.send(call);
+    if (!write || plain) this.send(call);
+    else if (session) session.take(call);
+    else if (this.#closing) this.cancel(call, new DongtingError(codes.CLOSED)); // nobody would close a new session
+    else this.session(call.group).take(call);
   }
 
   /** @param {Call} call */
@@ -365,6 +368,7 @@ export class Core {
 
   /** End everything; `done` is called once the cluster knows, or cannot be told. @param {() => void} done */
   close(done) {
+    this.#closing = true;
     const open = [...this.open];
     let left = open.length + 1;
     const closed = () => {

@@ -1,9 +1,10 @@
 // The store's operations: what is asked, and how the answer reads.
 
 import { Buffer } from 'node:buffer';
+import process from 'node:process';
 import { decode } from '@msgpack/msgpack';
 import { DongtingError, codes } from './errors.js';
-import { checkObject, checkOptions, isWhole, know, unlessIndex } from './options.js';
+import { checkObject, checkOptions, checkSurplus, isWhole, itemsOf, know, unlessIndex } from './options.js';
 import { encode, exact, toBytes, toText } from './wire.js';
 
 /** @import { Options, Value, Path, Condition, Expected, Range } from '../index.js' */
@@ -175,6 +176,7 @@ const done = (body, code, index) => ({ index });
 
 /** @param {Path} path @param {Value} bytes @param {Options & { session?: bigint }} options */
 export function put(path, bytes, options = {}) {
+  checkSurplus(arguments, 2);
   const { ttl, owned, sequential, session } = options;
   const at = text(path);
   const temporary = ttl !== undefined || owned;
@@ -191,6 +193,7 @@ export function put(path, bytes, options = {}) {
 
 /** @param {Path} path @param {Options} options */
 export function mkdir(path, options = {}) {
+  checkSurplus(arguments, 1);
   options = unlessIndex(options);
   const { ttl, owned, sequential } = options;
   const at = text(path);
@@ -207,6 +210,7 @@ export function mkdir(path, options = {}) {
 
 /** @param {Path} path @param {Options} options */
 export function remove(path, options = {}) {
+  checkSurplus(arguments, 1);
   options = unlessIndex(options);
   const at = text(path);
   return {
@@ -222,6 +226,7 @@ export function remove(path, options = {}) {
 
 /** @param {Path} path @param {Range} range @param {Options} options */
 export function removeRange(path, range, options = {}) {
+  checkSurplus(arguments, 2);
   const at = text(path);
   if (options.recursive) throw new TypeError('of a range only values are removed: not with recursive');
   const bounds = ends(range);
@@ -245,12 +250,14 @@ export function removeRange(path, range, options = {}) {
 
 /** @param {Path} from @param {Path} to @param {Options} options */
 export function move(from, to, options = {}) {
+  checkSurplus(arguments, 2);
   const paths = [text(from), text(to)];
   return { number: 87, body: [...paths, making('move', options)], paths: paths.map(parent), write: true, read: done };
 }
 
 /** @param {Path} path @param {Options} options */
 export function get(path, options = {}) {
+  checkSurplus(arguments, 1);
   options = unlessIndex(options);
   const at = text(path);
   return {
@@ -266,6 +273,7 @@ export function get(path, options = {}) {
 
 /** @param {Path} path @param {Options} options */
 export function stat(path, options = {}) {
+  checkSurplus(arguments, 1);
   options = unlessIndex(options);
   const at = text(path);
   return {
@@ -281,6 +289,7 @@ export function stat(path, options = {}) {
 
 /** @param {Path} path @param {number | bigint} delta @param {Options} options */
 export function increment(path, delta = 1, options = {}) {
+  checkSurplus(arguments, 2);
   const at = text(path);
   return {
     number: 88,
@@ -294,6 +303,7 @@ export function increment(path, delta = 1, options = {}) {
 
 /** @param {Path} path @param {number} ttl in ms @param {Options} options */
 export function touch(path, ttl, options = {}) {
+  checkSurplus(arguments, 2);
   const at = text(path);
   flags('touch', options);
   return { number: 82, body: [at, whole(ttl, 'a ttl')], paths: [at], write: true, read: done };
@@ -320,6 +330,7 @@ function operandOf(name, operand) {
 
 /** @param {Path} path @param {Expected} expected @param {Value | null} bytes @param {Options} options */
 export function compareAndSet(path, expected, bytes, options = {}) {
+  checkSurplus(arguments, 3);
   const at = text(path);
   const [condition, operand] = expectation(expected);
   return {
@@ -335,8 +346,9 @@ export function compareAndSet(path, expected, bytes, options = {}) {
 
 /** @param {Path[]} paths @param {Options} options */
 export function getMany(paths, options = {}) {
+  checkSurplus(arguments, 1);
   options = unlessIndex(options);
-  const all = paths.map(text);
+  const all = itemsOf(paths, 'paths', 'an array').map(text);
   return {
     number: 73,
     body: [all, flags('getMany', options)],
@@ -351,10 +363,21 @@ export function getMany(paths, options = {}) {
   };
 }
 
+/** The paths and values that putMany was given. @param {any} entries @returns {[Path, Value][]} */
+function pairsOf(entries) {
+  const isRecord = Object.prototype.toString.call(entries) === '[object Object]' && !(Symbol.iterator in entries);
+  if (isRecord && !(Symbol.asyncIterator in entries)) return Object.entries(entries);
+  const pairs = itemsOf(entries, 'entries', 'an object, a Map or an array of [path, value] pairs');
+  const wrong = pairs.findIndex((pair) => !Array.isArray(pair) || pair.slice(2).some((more) => more !== undefined));
+  if (wrong < 0) return pairs;
+  throw new TypeError(`entry ${wrong + 1} must be a [path, value] pair; to give each key its own options, use a transaction of op.put`);
+}
+
 /** @param {Iterable<[Path, Value]> | Record<string, Value>} entries @param {Options} options */
 export function putMany(entries, options = {}) {
+  checkSurplus(arguments, 1);
   options = unlessIndex(options);
-  const pairs = Symbol.iterator in entries ? [...entries] : Object.entries(entries);
+  const pairs = pairsOf(entries);
   const paths = pairs.map(([path]) => text(path));
   const items = pairs.map(([, bytes], i) => [paths[i], data(bytes)]);
   return {
@@ -369,8 +392,9 @@ export function putMany(entries, options = {}) {
 
 /** @param {Path[]} paths @param {Options} options */
 export function removeMany(paths, options = {}) {
+  checkSurplus(arguments, 1);
   options = unlessIndex(options);
-  const all = paths.map(text);
+  const all = itemsOf(paths, 'paths', 'an array').map(text);
   return {
     number: 75,
     body: [all, flags('removeMany', options) | ATOMIC],
@@ -399,8 +423,23 @@ function comparison(name, operand) {
   return [fields.indexOf(name), relations.indexOf(relation), operandOf(name, given)];
 }
 
+let warnedOfRange = false;
+
+/** It cannot be an error, because programs for 0.2.0 write `range: undefined` for a condition on one key. */
+function warnOfUndefinedRange() {
+  if (warnedOfRange) return;
+  warnedOfRange = true;
+  process.emitWarning(
+    'a condition has "range: undefined", so it checks the key at its path and none of its children; ' +
+      'write "range: {}" to check all children, or leave "range" out',
+    { code: 'DONGTING_UNDEFINED_RANGE' },
+  );
+}
+
 /** @param {Condition & { range?: Range }} condition */
-function holds({ path, range, ...asked }) {
+function holds(condition) {
+  const { path, range, ...asked } = condition;
+  if (range === undefined && 'range' in condition) warnOfUndefinedRange();
   const [[name, operand] = ['', undefined], ...more] = Object.entries(asked);
   if (!name || more.length) throw new TypeError('a condition asks one thing; there may be several');
   if (range !== undefined) return [9, text(path), [...comparison(name, operand), ...ends(range)]];
@@ -432,6 +471,7 @@ function checkBranches(branches) {
  * @param {Options} options
  */
 export function transaction(branches, options = {}) {
+  checkSurplus(arguments, 1);
   options = unlessIndex(options);
   checkBranches(branches);
   if (options.parents !== undefined && !options.parents) throw new TypeError('give "parents" to the operations of a transaction');
@@ -465,10 +505,13 @@ export function transaction(branches, options = {}) {
  * @param {Uint8Array} [after] the page before, as it said
  */
 export function list(path, options = {}, after = undefined) {
+  checkSurplus(arguments, 1);
   if (Number.isInteger(options)) [options, after] = [{}, undefined]; // the index and the array of map
   const { values = true, meta, count, mounts, range, reverse, at: past, limit: most } = options;
   const limit = most === Infinity ? undefined : most;
   if (meta && !values) throw new TypeError('options "meta" and "values: false" contradict each other');
+  // A node would read 0 as "now", whereas getAt reads the state before the first write.
+  if (Number(past) === 0) throw new TypeError('option "at" must be the index of a write, which is 1 or more; omit it to read the current state');
   const at = text(path);
   const what = count ? COUNT_ONLY : mounts ? MOUNTS_ONLY | KEYS_ONLY : meta ? META : values ? 0 : KEYS_ONLY;
   const how = flags('list', options) | what | (reverse ? REVERSE : 0);
@@ -498,6 +541,7 @@ const kinds = ['', 'created', 'removed', 'changed'];
  * @param {Path} path @param {number} from @param {number} to @param {Options} options @param {Uint8Array} [after]
  */
 export function diff(path, from, to = 0, options = {}, after = undefined) {
+  checkSurplus(arguments, 3);
   const at = text(path);
   return {
     number: 97,
@@ -519,11 +563,13 @@ export function diff(path, from, to = 0, options = {}, after = undefined) {
 
 /** The value at an older index. @param {Path} path @param {number} index @param {Options} options */
 export function getAt(path, index, options = {}) {
+  checkSurplus(arguments, 2);
   return { ...get(path), number: 96, body: [text(path), whole(index, 'an index'), flags('getAt', options)] };
 }
 
 /** @param {number} index @param {Options} options */
 export function forget(index, options = {}) {
+  checkSurplus(arguments, 1);
   options = unlessIndex(options);
   flags('forget', options);
   return { number: 116, body: [whole(index, 'an index')], paths: [], write: true, read: done };
@@ -531,6 +577,7 @@ export function forget(index, options = {}) {
 
 /** @param {number | bigint} number @param {number} ttl in ms @param {Options} options */
 export function openSession(number, ttl, options = {}) {
+  checkSurplus(arguments, 2);
   flags('openSession', options);
   /** @type {Operation<bigint>['read']} */
   const read = ([id]) => BigInt(id);
@@ -539,25 +586,28 @@ export function openSession(number, ttl, options = {}) {
 
 /** No write, in that it may be sent again. @param {bigint} id @param {Options} options */
 export function keepSession(id, options = {}) {
+  checkSurplus(arguments, 1);
   options = unlessIndex(options);
   flags('keepSession', options);
-  return { number: 92, body: [id], paths: [], write: false, read: () => undefined };
+  return { number: 92, body: [whole(id, 'a session id')], paths: [], write: false, read: () => undefined };
 }
 
 /** @param {bigint} id @param {Options} options */
 export function closeSession(id, options = {}) {
+  checkSurplus(arguments, 1);
   options = unlessIndex(options);
   flags('closeSession', options);
-  return { number: 91, body: [id], paths: [], write: true, plain: true, read: done };
+  return { number: 91, body: [whole(id, 'a session id')], paths: [], write: true, plain: true, read: done };
 }
 
 /** A session with a page of its paths. @param {bigint} id @param {Options} options @param {Uint8Array} [after] */
 export function sessionInfo(id, options = {}, after = undefined) {
+  checkSurplus(arguments, 1);
   if (Number.isInteger(options)) [options, after] = [{}, undefined]; // the index and the array of map
   flags('sessionInfo', options);
   return {
     number: 115,
-    body: [id, after],
+    body: [whole(id, 'a session id'), after],
     paths: [],
     write: false,
     /** @type {Operation<{ ttl: number, left: number, paths: string[], next: Uint8Array | null }>['read']} */
@@ -567,6 +617,7 @@ export function sessionInfo(id, options = {}, after = undefined) {
 
 /** @param {number} number @param {Uint8Array | string} bytes @param {boolean} write @param {Options} options */
 export function command(number, bytes, write, options = {}) {
+  checkSurplus(arguments, 3);
   flags(write ? 'command' : 'query', options);
   return {
     number: write ? 68 : 69,
@@ -580,6 +631,7 @@ export function command(number, bytes, write, options = {}) {
 
 /** @param {Options} options @returns {Operation<Record<string, unknown>>} */
 export function status(options = {}) {
+  checkSurplus(arguments, 0);
   flags('status', options);
   return { number: 46, body: [], paths: [], write: false, read: (body) => body };
 }

@@ -98,13 +98,38 @@ export function checkOptions(call, options, names) {
 }
 
 /**
- * The options of a store's method that has one argument before them. As the callback of map or forEach, the method
- * gets an index and the array there, which are not options. A number alone stays an error: it may be meant as a timeout.
- * @param {IArguments} given all arguments of the method @returns {any}
+ * Throws if an object comes after the options, where it would be ignored. Arrays are let through, because map and
+ * forEach pass one to their callback.
+ * @param {ArrayLike<any>} given all arguments of the call @param {number} place of its options, from 0
  */
-export function optionsAfterOne(given) {
-  const options = given[1];
-  return options === undefined || (typeof options === 'number' && given[2]?.[options] === given[0]) ? {} : options;
+export function checkSurplus(given, place) {
+  for (let i = place + 1; i < given.length; i++) {
+    const surplus = given[i];
+    if (typeof surplus !== 'object' || surplus === null || Array.isArray(surplus) || ArrayBuffer.isView(surplus)) continue;
+    throw new TypeError(`argument ${i + 1} would be ignored: put all options in one object, as argument ${place + 1}`);
+  }
+}
+
+/**
+ * The options among a method's arguments. As the callback of map or forEach, a method with one argument gets an index
+ * and the array there, which are not options. A number alone stays an error: it may be meant as a timeout.
+ * @param {ArrayLike<any>} given all arguments of the method @param {number} place of its options, from 0 @returns {any}
+ */
+export function optionsAt(given, place) {
+  const options = given[place];
+  if (place === 1 && typeof options === 'number' && given[2]?.[options] === given[0]) return {};
+  checkSurplus(given, place);
+  return options === undefined ? {} : options;
+}
+
+/**
+ * The items of a collection. Text is refused, and so are promises and asynchronous iterables, which would seem empty.
+ * @param {any} value @param {string} what @param {string} form @returns {any[]}
+ */
+export function itemsOf(value, what, form) {
+  if (!isBytes(value) && typeof value?.[Symbol.iterator] === 'function') return Array.from(value);
+  const hint = value?.then || value?.[Symbol.asyncIterator] ? '; await it first' : '';
+  throw new TypeError(`${what} must be ${form}, not ${shown(value)}${hint}`);
 }
 
 /**
@@ -116,12 +141,13 @@ export const unlessIndex = (options) => (Number.isInteger(options) ? /** @type {
 /**
  * The signal for a wait on a watch. Callers of an iterator's next, and of a callback of then, may pass any value, so
  * only an argument that tries to limit the wait is read as options.
- * @param {string} call @param {any} given @returns {AbortSignal | undefined}
+ * @param {string} call @param {IArguments} given all arguments of the call @returns {AbortSignal | undefined}
  */
 export function signalOfWait(call, given) {
-  if (!['signal', 'timeout', 'aborted'].some((name) => name in Object(given))) return undefined;
-  checkOptions(call, given, ['signal']);
-  return given.signal;
+  if (![...given].some((each) => ['signal', 'timeout', 'aborted'].some((name) => name in Object(each)))) return undefined;
+  const options = optionsAt(given, 0);
+  checkOptions(call, options, ['signal']);
+  return options.signal;
 }
 
 /**

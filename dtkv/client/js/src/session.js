@@ -26,6 +26,7 @@ export class Session {
   #until = 0; // it lives at the cluster for certain
   /** @type {Alarm | undefined} */ #beat = undefined;
   /** @type {Alarm | undefined} */ #end = undefined;
+  /** @type {Alarm | undefined} */ #patience = undefined; // of the closers
   /** Another write that keeps it alive, and has to succeed. @type {Pick<Request, 'operation' | 'body'> | undefined} */
   renewal = undefined;
 
@@ -90,6 +91,7 @@ export class Session {
       this.#opening = undefined;
       if (!reply || reply.code) {
         for (const call of this.#queue) this.core.settle(call, error, reply);
+        if (this.over) this.#closed();
         return;
       }
       this.id = exact(reply.body[0]);
@@ -161,24 +163,33 @@ export class Session {
       // If the request to open it has left, its answer closes the session. Otherwise it need not leave.
       const opening = this.#opening;
       if (opening && !opening.link?.flight.has(opening.id)) this.core.settle(opening, new DongtingError(codes.CLOSED));
+      else if (opening) this.#linger();
       if (this.id) this.#say();
     }
     if (this.#closers) this.#closers.push(done);
     else done();
   }
 
-  /** Tell the cluster. Callers wait for CLOSE_MS at most; the request is repeated until the session would expire anyway. */
+  /** Let callers of `close` wait for the cluster, for CLOSE_MS at most. Closing the store waits too. */
+  #linger() {
+    if (this.#closers) return;
+    this.#closers = [];
+    this.#patience = this.core.alarms.after(CLOSE_MS, () => this.#closed());
+    this.core.open.add(this);
+  }
+
+  #closed() {
+    const closers = this.#closers ?? [];
+    this.#closers = undefined;
+    this.core.alarms.cancel(this.#patience);
+    this.core.open.delete(this);
+    for (const closer of closers) closer();
+  }
+
+  /** Tell the cluster. The request is repeated until the session would expire anyway. */
   #say() {
-    const { core } = this;
-    const closers = (this.#closers = /** @type {(() => void)[]} */ ([]));
-    const done = () => {
-      core.alarms.cancel(patience);
-      core.open.delete(this);
-      this.#closers = undefined;
-      for (const closer of closers.splice(0)) closer();
-    };
-    const patience = core.alarms.after(CLOSE_MS, done);
-    core.open.add(this); // closing the store waits for it too
-    core.submit({ operation: SESSION_CLOSE, body: encode([this.id]), group: this.group, timeout: this.ttl, done });
+    this.#linger();
+    const done = () => this.#closed();
+    this.core.submit({ operation: SESSION_CLOSE, body: encode([this.id]), group: this.group, timeout: this.ttl, done });
   }
 }

@@ -8,7 +8,7 @@ import { DongtingError, codes } from './errors.js';
 import { keyOfFile, keyOfText } from './key_source.js';
 import { acquire, contender } from './lock.js';
 import * as op from './operations.js';
-import { checkOptions, guardsOf, optionsAfterOne, ownOptions } from './options.js';
+import { checkOptions, guardsOf, optionsAt, ownOptions } from './options.js';
 import { encode, toText } from './wire.js';
 
 /** @import { ConnectOptions, ListOptions, LockOptions, Options, Path, Store as Interface } from '../index.js' */
@@ -76,10 +76,13 @@ export class Store extends EventEmitter {
   /**
    * @template T
    * @param {(own: any) => Operation<T>} make is given the operation's own options; called here so that whatever is wrong rejects
-   * @param {Options} [options]
+   * @param {ArrayLike<any>} given all arguments of the method
+   * @param {number} place of the options among them
    * @returns {Promise<T>}
    */
-  async #run(make, options = {}) {
+  async #run(make, given, place) {
+    /** @type {Options} */
+    const options = optionsAt(given, place);
     const operation = make(ownOptions(options));
     const { number, body, paths, write, plain, also, read } = operation;
     const guards = guardsOf(options);
@@ -103,22 +106,22 @@ export class Store extends EventEmitter {
 
   /** @type {Interface<any>['get']} */
   get(path) {
-    return this.#run((own) => op.get(path, own), optionsAfterOne(arguments));
+    return this.#run((own) => op.get(path, own), arguments, 1);
   }
 
   /** @type {Interface<any>['getAt']} */
-  getAt(path, index, options) {
-    return this.#run((own) => op.getAt(path, index, own), options);
+  getAt(path, index) {
+    return this.#run((own) => op.getAt(path, index, own), arguments, 2);
   }
 
   /** @type {Interface<any>['getMany']} */
   getMany(paths) {
-    return this.#run((own) => op.getMany(paths, own), optionsAfterOne(arguments));
+    return this.#run((own) => op.getMany(paths, own), arguments, 1);
   }
 
   /** @type {Interface<any>['stat']} */
   stat(path) {
-    return this.#run((own) => op.stat(path, own), optionsAfterOne(arguments));
+    return this.#run((own) => op.stat(path, own), arguments, 1);
   }
 
   /** What the group that has a directory says of it, page by page. @param {Path} path @param {Parameters<typeof op.list>[1] & {}} options */
@@ -127,7 +130,7 @@ export class Store extends EventEmitter {
     let page = { items: [] };
     while (page.next !== null) {
       const after = page.next;
-      page = await this.#run((own) => op.list(path, own, after), options);
+      page = await this.#run((own) => op.list(path, own, after), [options], 0);
       yield* unlessAborted(page.items, options.signal);
     }
   }
@@ -148,7 +151,7 @@ export class Store extends EventEmitter {
 
   /** @type {Interface<any>['list']} */
   async *list(path) {
-    const options = optionsAfterOne(arguments);
+    const options = optionsAt(arguments, 1);
     checkOptions('list', ownOptions(options), [...LISTING, 'limit']);
     let { limit: left = Infinity } = options;
     if (left === 0) return;
@@ -160,128 +163,129 @@ export class Store extends EventEmitter {
 
   /** @type {Interface<any>['count']} */
   async count(path) {
-    const options = optionsAfterOne(arguments);
+    const options = optionsAt(arguments, 1);
     checkOptions('count', ownOptions(options), LISTING);
-    return (await this.#run((own) => op.list(path, { ...own, count: true }), options)).count;
+    return (await this.#run((own) => op.list(path, { ...own, count: true }), [options], 0)).count;
   }
 
   /** @type {Interface<any>['diff']} */
-  async *diff(path, from, to, options) {
+  async *diff(path, from, to) {
+    const options = optionsAt(arguments, 3);
     /** @type {{ items: any[], next?: Uint8Array | null }} */
     let page = { items: [] };
     while (page.next !== null) {
       const after = page.next;
-      page = await this.#run((own) => op.diff(path, from, to, own, after), options);
-      yield* unlessAborted(page.items, options?.signal);
+      page = await this.#run((own) => op.diff(path, from, to, own, after), [options], 0);
+      yield* unlessAborted(page.items, options.signal);
     }
   }
 
   /** @type {Interface<any>['put']} */
-  put(path, value, options) {
-    return this.#run((own) => op.put(path, value, own), options);
+  put(path, value) {
+    return this.#run((own) => op.put(path, value, own), arguments, 2);
   }
 
   /** @type {Interface<any>['putMany']} */
   putMany(entries) {
-    return this.#run((own) => op.putMany(entries, own), optionsAfterOne(arguments));
+    return this.#run((own) => op.putMany(entries, own), arguments, 1);
   }
 
   /** @type {Interface<any>['mkdir']} */
   mkdir(path) {
-    return this.#run((own) => op.mkdir(path, own), optionsAfterOne(arguments));
+    return this.#run((own) => op.mkdir(path, own), arguments, 1);
   }
 
   /** @type {Interface<any>['remove']} */
   remove(path) {
-    return this.#run((own) => op.remove(path, own), optionsAfterOne(arguments));
+    return this.#run((own) => op.remove(path, own), arguments, 1);
   }
 
   /** @type {Interface<any>['removeMany']} */
   removeMany(paths) {
-    return this.#run((own) => op.removeMany(paths, own), optionsAfterOne(arguments));
+    return this.#run((own) => op.removeMany(paths, own), arguments, 1);
   }
 
   /** @type {Interface<any>['removeRange']} */
-  removeRange(path, range, options) {
-    return this.#run((own) => op.removeRange(path, range, own), options);
+  removeRange(path, range) {
+    return this.#run((own) => op.removeRange(path, range, own), arguments, 2);
   }
 
   /** @type {Interface<any>['move']} */
-  move(from, to, options) {
-    return this.#run((own) => op.move(from, to, own), options);
+  move(from, to) {
+    return this.#run((own) => op.move(from, to, own), arguments, 2);
   }
 
   /** @type {Interface<any>['compareAndSet']} */
-  compareAndSet(path, expected, value, options) {
-    return this.#run((own) => op.compareAndSet(path, expected, value, own), options);
+  compareAndSet(path, expected, value) {
+    return this.#run((own) => op.compareAndSet(path, expected, value, own), arguments, 3);
   }
 
   /** @type {Interface<any>['increment']} */
-  increment(path, delta, options) {
-    return this.#run((own) => op.increment(path, delta, own), options);
+  increment(path, delta) {
+    return this.#run((own) => op.increment(path, delta, own), arguments, 2);
   }
 
   /** @type {Interface<any>['touch']} */
-  touch(path, ttl, options) {
-    return this.#run((own) => op.touch(path, ttl, own), options);
+  touch(path, ttl) {
+    return this.#run((own) => op.touch(path, ttl, own), arguments, 2);
   }
 
   /** @type {Interface<any>['transaction']} */
   transaction(branches) {
-    return this.#run((own) => op.transaction(/** @type {any} */ (branches), own), optionsAfterOne(arguments));
+    return this.#run((own) => op.transaction(/** @type {any} */ (branches), own), arguments, 1);
   }
 
   /** @type {Interface<any>['forget']} */
   forget(index) {
-    return this.#run((own) => op.forget(index, own), optionsAfterOne(arguments));
+    return this.#run((own) => op.forget(index, own), arguments, 1);
   }
 
   /** @type {Interface<any>['openSession']} */
-  openSession(number, ttl, options) {
-    return this.#run((own) => op.openSession(number, ttl, own), options);
+  openSession(number, ttl) {
+    return this.#run((own) => op.openSession(number, ttl, own), arguments, 2);
   }
 
   /** @type {Interface<any>['keepSession']} */
   keepSession(id) {
-    return this.#run((own) => op.keepSession(id, own), optionsAfterOne(arguments));
+    return this.#run((own) => op.keepSession(id, own), arguments, 1);
   }
 
   /** @type {Interface<any>['closeSession']} */
   closeSession(id) {
-    return this.#run((own) => op.closeSession(id, own), optionsAfterOne(arguments));
+    return this.#run((own) => op.closeSession(id, own), arguments, 1);
   }
 
   /** @type {Interface<any>['sessionInfo']} */
   async sessionInfo(id) {
-    const options = optionsAfterOne(arguments);
-    let page = await this.#run((own) => op.sessionInfo(id, own), options);
+    const options = optionsAt(arguments, 1);
+    let page = await this.#run((own) => op.sessionInfo(id, own), [options], 0);
     const { ttl, left, paths } = page;
     while (page.next) {
       const after = page.next;
-      page = await this.#run((own) => op.sessionInfo(id, own, after), options);
+      page = await this.#run((own) => op.sessionInfo(id, own, after), [options], 0);
       paths.push(...page.paths);
     }
     return { ttl, left, paths };
   }
 
   /** @type {Interface<any>['command']} */
-  command(number, bytes, options) {
-    return this.#run((own) => op.command(number, bytes, true, own), options);
+  command(number, bytes) {
+    return this.#run((own) => op.command(number, bytes, true, own), arguments, 2);
   }
 
   /** @type {Interface<any>['query']} */
-  query(number, bytes, options) {
-    return this.#run((own) => op.command(number, bytes, false, own), options);
+  query(number, bytes) {
+    return this.#run((own) => op.command(number, bytes, false, own), arguments, 2);
   }
 
   /** @type {Interface<any>['status']} */
-  status(options) {
-    return this.#run((own) => op.status(own), options);
+  status() {
+    return this.#run((own) => op.status(own), arguments, 0);
   }
 
   /** @type {Interface<any>['watch']} */
   watch(path) {
-    const options = optionsAfterOne(arguments);
+    const options = optionsAt(arguments, 1);
     checkOptions('watch', options, ['depth', 'range', 'initial', 'after', 'previous', 'values', 'encoding', 'signal']);
     return new Changes(this.#client, op.text(path), { ...options, encoding: options.encoding === undefined ? this.#encoding : options.encoding });
   }
@@ -302,19 +306,19 @@ export class Store extends EventEmitter {
 
   /** @type {Interface<any>['lock']} */
   async lock(path) {
-    const options = optionsAfterOne(arguments);
+    const options = optionsAt(arguments, 1);
     return /** @type {any} */ (await this.#lock(path, true, options));
   }
 
   /** @type {Interface<any>['tryLock']} */
   async tryLock(path) {
-    const options = optionsAfterOne(arguments);
+    const options = optionsAt(arguments, 1);
     return this.#lock(path, false, options);
   }
 
   /** @type {Interface<any>['lead']} */
   async *lead(path) {
-    const options = optionsAfterOne(arguments);
+    const options = optionsAt(arguments, 1);
     for (;;) {
       const lock = await this.lock(path, options);
       try {
@@ -327,7 +331,7 @@ export class Store extends EventEmitter {
 
   /** @type {Interface<any>['holders']} */
   async holders(path) {
-    const options = optionsAfterOne(arguments);
+    const options = optionsAt(arguments, 1);
     checkOptions('holders', ownOptions(options), []);
     const { encoding = this.#encoding } = options;
     const holders = [];
@@ -356,7 +360,7 @@ export function address(endpoint) {
 
 /** @param {string | string[] | undefined} endpoints @param {ConnectOptions} options */
 export async function connect(endpoints, options = {}) {
-  options = optionsAfterOne(arguments);
+  options = optionsAt(arguments, 1);
   checkOptions('connect', options, ['key', 'keyFile', 'encoding', 'group', 'timeout', 'ttl', 'signal']);
   const { timeout = 10000, ttl = 10000, signal } = options;
   signal?.throwIfAborted();

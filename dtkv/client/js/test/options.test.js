@@ -1,6 +1,9 @@
 // A condition or an option is honoured or throws. The store here has no node: a call that got through would time out.
 
 import assert from 'node:assert/strict';
+import { Buffer } from 'node:buffer';
+import { once } from 'node:events';
+import process from 'node:process';
 import { after, test } from 'node:test';
 import { connect, op as typed } from '../src/index.js';
 import { Store } from '../src/store.js';
@@ -40,6 +43,46 @@ test('every call refuses unknown names, wrong types and options that are not an 
       await assert.rejects(call(name, options), TypeError, `${name} ${JSON.stringify(options)}`);
     }
   }
+});
+
+test('options that come one place too late are refused', async () => {
+  for (const [name, before] of Object.entries(calls)) {
+    for (const options of [{}, undefined]) {
+      const late = async () => {
+        const result = store[name](...before, options, { guard: lock });
+        return Symbol.asyncIterator in result ? result.next() : result;
+      };
+      await assert.rejects(late, /would be ignored/, name);
+      if (name in op && name !== 'command') assert.throws(() => op[name](...before, options, { ttl: 5 }), /would be ignored/, name);
+    }
+  }
+  await assert.rejects(/** @type {any} */ (connect)('ipc://none', {}, { ttl: 5000 }), /would be ignored/);
+  const watch = store.watch('k');
+  await assert.rejects(watch.next(undefined, { signal: AbortSignal.abort() }), /would be ignored/);
+  watch.close();
+});
+
+test('what is not a collection is refused', async () => {
+  const stream = { async *[Symbol.asyncIterator]() {} };
+  for (const wrong of [Promise.resolve([]), stream, stream[Symbol.asyncIterator](), 5, '', 'ab', Buffer.alloc(0), null, () => [], new Array(1)]) {
+    for (const name of ['putMany', 'getMany', 'removeMany']) await assert.rejects(store[name](wrong), TypeError, name);
+    assert.throws(() => op.transaction({ if: wrong, then }), TypeError);
+  }
+  for (const entry of ['ab', ['k'], ['k', 'v', { ttl: 5000 }], { k: 'v' }]) assert.throws(() => op.putMany([entry]), TypeError);
+  const pairs = new Map([['k', 'v']]);
+  for (const same of [pairs, pairs.entries(), [...pairs]]) assert.deepEqual(op.putMany(same).body, op.putMany({ k: 'v' }).body);
+  assert.deepEqual(op.getMany(pairs.keys()).body, op.getMany(['k']).body);
+});
+
+test('index 0 is not taken for the current state', async () => {
+  for (const name of ['list', 'count']) for (const at of [0, 0n]) await assert.rejects(call(name, { at }), /1 or more/);
+});
+
+test('a condition whose range is undefined is about one key, with a warning', async () => {
+  const warned = once(process, 'warning');
+  const { body } = op.transaction({ if: [{ path: 'd', range: undefined, version: 1 }], then });
+  assert.deepEqual(body, op.transaction({ if: [{ path: 'd', version: 1 }], then }).body);
+  assert.equal((await warned)[0].code, 'DONGTING_UNDEFINED_RANGE');
 });
 
 test('an operation may be the callback of map or Array.from', () => {

@@ -72,6 +72,31 @@ test('closing waits for a release that is under way', () => {
   assert(world.core.closed);
 });
 
+test('closing waits for a session that is being opened, and closes it', () => {
+  const world = new World([A]).up(A);
+  const { call } = world.submit();
+  const [opening] = world.frames(A).flat().filter(({ operation }) => operation === 90);
+  world.core.cancel(call, new Error('aborted'));
+  world.core.close(() => {});
+  assert(!world.core.closed);
+  world.greet(opening);
+  const [closing] = world.asked(A);
+  assert.deepEqual([closing.operation, closing.body], [91, [101]]);
+  world.answer(closing, 0);
+  assert(world.core.closed);
+});
+
+test('a write that is refused while the store closes opens no new session', () => {
+  const world = new World([A]).up(A);
+  const { outcome } = world.submit();
+  world.asked(A);
+  const [write] = world.asked(A);
+  world.core.close(() => {});
+  world.answer(write, codes.SESSION_UNKNOWN);
+  world.asked(A);
+  assert.deepEqual([outcome.error.code, world.sessions], ['CLOSED', 101]);
+});
+
 test('a lock that is given up during an outage leaves no request waiting', () => {
   const world = new World([A]);
   const session = new Session(world.core, 1, 9000, () => {});

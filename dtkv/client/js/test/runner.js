@@ -50,7 +50,7 @@ function condition([kind, path, operand, relation, given, range]) {
   const at = { path: bytes(path) };
   if (kind === 'compare') {
     const comparison = { [words[relation]]: operand === 'value' ? bytes(given) : BigInt(given) };
-    return /** @type {any} */ ({ ...at, [words[operand] ?? operand]: comparison, range: range && within(range) });
+    return /** @type {any} */ ({ ...at, [words[operand] ?? operand]: comparison, ...(range && { range: within(range) }) });
   }
   if (kind === 'value') return { ...at, value: bytes(operand) };
   return kind === 'version' ? { ...at, version: Number(operand) } : { ...at, exists: kind === 'exists' };

@@ -192,9 +192,11 @@ class Store(View):
         return await self._runner.wait(self._runner.engine.do(request, self._options))
 
     async def wait_lost(self, timeout: float = FOREVER, path: do.Text = "") -> bool:
-        """Wait until the session has ended that owns what was put with owned=True, as after a long cut: put it again.
+        """Wait until keys written with owned=True are lost because their session has ended, as after a long outage.
 
-        False: it goes on, after so many seconds. path: any of what is owned, if it lives in another group.
+        Returns True if that happened, so write the keys again, and False after `timeout` seconds. The store has one
+        session for each group. Without `path`, the call reports any session that owns keys. With `path`, it reports
+        only the session of the group that holds that path.
         """
         engine = self._runner.engine
         return await self._runner.wait(engine.wait_lost(timeout, path), lambda lost: engine.keep_loss(lost, path))

@@ -1,5 +1,6 @@
 """Checks of the options that callers pass. A value that cannot be honoured raises, and the message names it. Pure."""
 
+import inspect
 import math
 import operator
 from typing import Any, Iterable, List, Type, TypeVar
@@ -49,11 +50,22 @@ def to_ms(seconds: Any, name: str = "ttl") -> int:
     return max(1, round(float(seconds) * 1000))
 
 
+def to_items(name: str, items: Iterable[T], example: str) -> Iterable[T]:
+    """An iterable that is a collection. Text is refused, and so is a future, which is an empty iterable once it is done."""
+    if isinstance(items, (list, tuple)):
+        return items
+    if inspect.isawaitable(items):
+        raise TypeError(f"{name} must be a list such as [{example}], not {type(items).__name__}: await it first")
+    if isinstance(items, (str, bytes)) or not (hasattr(items, "__iter__") or hasattr(items, "__getitem__")):
+        raise TypeError(f"{name} must be a list such as [{example}], not {type(items).__name__}")
+    return items
+
+
 def to_list(name: str, items: Iterable[Any], kind: Type[T], example: str) -> List[T]:
     """The items of any iterable, which is read only once. Each item must be an instance of `kind`."""
-    if isinstance(items, (str, bytes, dict)) or not hasattr(items, "__iter__"):
+    if isinstance(items, dict):
         raise TypeError(f"{name} must be a list such as [{example}], not {type(items).__name__}")
-    found = list(items)
+    found = list(to_items(name, items, example))
     for item in found:
         if not isinstance(item, kind):
             raise TypeError(f"{name} must hold items such as {example}, not {type(item).__name__}")

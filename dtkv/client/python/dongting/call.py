@@ -100,6 +100,7 @@ class Call:
                 return Reply(TIMEOUT if late else BUSY, 0, None, {3: why})
             if self.session.ended.known:  # without a session it would happen each time it arrives
                 return Reply(SESSION_UNKNOWN, 0, None, {})
+            self.session.owns_keys |= self.request.owns
             options = {1: number, 2: self.session.id, 3: self.session.ack}
         link = await engine.links.choose(self.group, self.deadline)
         self.link = link

@@ -1,5 +1,6 @@
 """The core of a store: whatever shell runs it gives it time and messages, and awaits what it returns. Pure."""
 
+from collections import Counter
 from typing import Any, Dict, List, NamedTuple, Optional, Sequence, Set, Tuple, TypeVar
 
 from . import operations
@@ -17,6 +18,8 @@ T = TypeVar("T")
 
 UNDER_WAY = 1000  # requests at a time; others wait here, as a node drops answers that are not read soon
 GOODBYE_S = 1.0  # at most, for closing sessions
+OPENING_S = 0.75  # the part of GOODBYE_S that may be spent waiting for a session that is being opened
+ANY_GROUP = -1  # the scope of a wait_lost without a path; other scopes are groups
 
 
 class Options(NamedTuple):
@@ -44,7 +47,9 @@ class Engine:
         self._gate = Gate(self.kernel, UNDER_WAY)
         self._naps: Set[Promise[None]] = set()
         self._lanes: Dict[bytes, Set[int]] = {}              # by path of a lock: those taken
-        self._unreported: Set[int] = set()                   # groups whose lost session wait_lost has yet to report
+        self._unreported: Set[int] = set()                   # scopes with a loss that wait_lost has yet to report
+        self._losses: Counter[int] = Counter()               # by scope: how many sessions have been lost
+        self._next_loss: Promise[None] = Promise(self.kernel)
 
     def run(self, now: float) -> float:
         """Do what can be done at this time, and send it. Returns when there is more."""
@@ -56,8 +61,6 @@ class Engine:
         """The session of a group. Lanes but 0 are for locks that this store holds several times."""
         session = self._sessions.get((group, lane))
         if session is None or session.ended.known:
-            if lane == 0 and session and session.id and not session.end_reported:
-                self._unreported.add(group)
             session = self._sessions[group, lane] = Session(self, group, self.session_ttl)
         return session
 
@@ -81,23 +84,37 @@ class Engine:
         if not self._lanes[path]:
             del self._lanes[path]
 
-    def _group_of(self, path: Text) -> int:
-        return self.places.route([operations.to_path(path)]) or self.group
+    def session_ended(self, session: Session) -> None:
+        """An open session has ended. Only lane 0 owns keys: the other lanes hold locks, which report their own loss."""
+        if self._sessions.get((session.group, 0)) is not session:
+            return
+        scopes = [session.group, ANY_GROUP] if session.owns_keys or session.group == self.group else [session.group]
+        self._unreported.update(scopes)
+        self._losses.update(scopes)
+        self._next_loss.resolve(None)
+        self._next_loss = Promise(self.kernel)
+
+    def _scope(self, path: Text) -> int:
+        """The sessions that `wait_lost` is asked about. The answer changes when a mount point is learned."""
+        key = operations.to_path(path)
+        return (self.places.route([key]) or self.group) if key else ANY_GROUP
 
     async def wait_lost(self, timeout: float, path: Text) -> bool:
-        """Wait for the end of the session. A session that ended while nobody waited is reported by the next call."""
-        group, deadline = self._group_of(path), self.kernel.now + to_seconds("timeout", timeout)
-        session = self.session(group, 0)
-        if group not in self._unreported and not await self.kernel.wait(session.ended, deadline):
-            return False
-        session.end_reported = session.ended.known
-        self._unreported.discard(group)
-        return True
+        """Wait for the end of a session. A session that ended while nobody waited is reported by the next call."""
+        deadline, before = self.kernel.now + to_seconds("timeout", timeout), self._losses.copy()
+        while True:
+            scope = self._scope(path)
+            # The count tells every concurrent caller, although the first one takes the unreported loss.
+            if scope in self._unreported or self._losses[scope] > before[scope] or self.closed:
+                self._unreported.discard(scope)
+                return True
+            if not await self.kernel.wait(self._next_loss, deadline):
+                return False
 
     def keep_loss(self, lost: bool, path: Text) -> None:
         """The caller of `wait_lost` did not see its result: the next call reports the loss."""
         if lost:
-            self._unreported.add(self._group_of(path))
+            self._unreported.add(self._scope(path))
 
     async def ask(self, request: Request[Any], options: Options = Options(), lane: int = 0) -> Reply:
         """The outcome of a request, whatever its code."""
@@ -153,16 +170,23 @@ class Engine:
         if self.closed:
             return
         self.closed = True
-        sessions = [session for session in self._sessions.values() if session.is_open()]
-        self.links.give_up()
+        began = self.kernel.now
+        self._next_loss.resolve(None)
         for nap in self._naps:
             nap.resolve(None)
+        sessions = [session for session in self._sessions.values() if not session.ended.known]
+        for session in sessions:
+            if not session.id and self.links.ready():  # a node may be opening it, and closing it takes its id
+                await self.kernel.wait(session.ended, began + OPENING_S)
+        self.links.give_up()
+        left = max(GOODBYE_S - OPENING_S, began + GOODBYE_S - self.kernel.now)
         goodbyes: List[Promise[Any]] = []
         for session in sessions:
-            # Only the leader does it, and who leads may have changed.
-            goodbyes += [self.kernel.spawn(self.links.ask(link, SESSION_CLOSE, [session.id], session.group, GOODBYE_S))
-                         for link in self.links.ready()]
-            session.end()
+            if session.id:
+                # Only the leader does it, and who leads may have changed.
+                goodbyes += [self.kernel.spawn(self.links.ask(link, SESSION_CLOSE, [session.id], session.group, left))
+                             for link in self.links.ready()]
+                session.end()
         for goodbye in goodbyes:
             await goodbye
         self.links.close()

@@ -4,13 +4,14 @@
 Paths are names joined by dots, text or bytes. Values are bytes; text becomes UTF-8.
 """
 
+import warnings
 from typing import (Any, Callable, Dict, Generic, Iterable, List, Literal, Mapping, NamedTuple, Optional, Sequence,
                     Tuple, TypeVar, Union, get_args)
 
 import msgpack
 
 from . import errors
-from .arguments import to_default_flag, to_flag, to_list, to_ms, to_number
+from .arguments import to_default_flag, to_flag, to_items, to_list, to_ms, to_number
 
 T = TypeVar("T")
 Text = Union[str, bytes]
@@ -43,14 +44,22 @@ class Reply(NamedTuple):
     extras: Dict[int, Any]
 
 
+def _warn_of_truth_test(what: str) -> bool:
+    """`a and b` drops one of the two. Raising would break `if condition:`, which Python asks in the same way."""
+    warnings.warn(f"`and` and `or` do not combine {what}s: Python keeps one of them and drops the other. Put them in a "
+                  "list, [a, b], which means a and b. For a or b, nest a transaction in `otherwise`. To test for a "
+                  f"missing {what}, write `is None`.", RuntimeWarning, stacklevel=3)
+    return True
+
+
 class Request(Generic[T]):
     """One operation: what is sent, where it belongs, and what its answer means."""
 
-    __slots__ = ("operation", "body", "places", "read", "good", "reads", "numbered", "apart")
+    __slots__ = ("operation", "body", "places", "read", "good", "reads", "numbered", "apart", "owns")
 
     def __init__(self, operation: int, body: Optional[Sequence[Any]], read: Callable[[Reply], T], *,
                  places: Sequence[bytes] = (), good: Sequence[int] = (0, 3), reads: bool = False, numbered: bool = True,
-                 apart: "Optional[Callable[[], List[Request[Any]]]]" = None) -> None:
+                 apart: "Optional[Callable[[], List[Request[Any]]]]" = None, owns: bool = False) -> None:
         self.operation = operation
         self.body = body
         self.read = read      # the answer's meaning; asked only if its code is good
@@ -59,6 +68,10 @@ class Request(Generic[T]):
         self.reads = reads    # it changes nothing, or nothing more by being sent again
         self.numbered = numbered  # False: a write that no session makes happen once, so it is not sent again
         self.apart = apart    # requests whose results make the same list, for paths in different groups
+        self.owns = owns      # it may create a key that the store's session owns
+
+    def __bool__(self) -> bool:
+        return _warn_of_truth_test("operation")
 
 
 class Node(NamedTuple):
@@ -159,7 +172,7 @@ def to_paths(paths: Iterable[Text]) -> List[bytes]:
     """A single text has letters, each of which would be taken for a path."""
     if isinstance(paths, (str, bytes)):
         raise TypeError(f"{paths!r} is one path: give a list of them")
-    return [to_path(path) for path in paths]
+    return [to_path(path) for path in to_items("paths", paths, '"a.b"')]
 
 
 def to_value(value: Text) -> bytes:
@@ -258,7 +271,9 @@ def _listing(key: bytes, flags: int, within: Optional[Range], at: Optional[int],
              after: Optional[bytes] = None) -> Tuple[int, List[Any]]:
     """Operation and body. Only list goes below the children, and only range_list goes backwards or into the past."""
     limit = to_number("limit", limit or 0)
-    at = None if at is None else to_number("at", at)  # 0 means now
+    at = None if at is None else to_number("at", at)
+    if at == 0:  # a node would read it as "now", whereas get(at=0) reads the state before the first write
+        raise ValueError("at must be the index of a write, which is 1 or more; omit it to read the current state")
     if within is None and at is None and not flags & REVERSE:
         return LIST, [key, flags, limit or None, None, after]
     if flags & RECURSIVE:
@@ -312,7 +327,8 @@ def put(path: Text, value: Text, *, ttl: Optional[float] = None, owned: bool = F
         return Request(PUT_ATTACHED, [key, to_value(value), to_number("session", session), flags], _index, places=[key])
     if ttl is None and not owned:
         return Request(PUT, [key, to_value(value), flags], _index, places=[key])
-    return Request(PUT_TEMP, [key, to_value(value), 0 if ttl is None else to_ms(ttl), flags], _index, places=[key])
+    return Request(PUT_TEMP, [key, to_value(value), 0 if ttl is None else to_ms(ttl), flags], _index, places=[key],
+                   owns=bool(owned))
 
 
 def put_next(path: Text, value: Text, *, parents: bool = True) -> Request[str]:
@@ -379,7 +395,7 @@ def mkdir(path: Text, *, ttl: Optional[float] = None, owned: bool = False, exist
         return Request(MKDIR, [key, _parents(parents)], _index, places=[key], good=good)
     body = [key, 0 if ttl is None else to_ms(ttl), _parents(parents) | OWNED * owned]
     if exist_ok:
-        return Request(MKDIR_TEMP, body, _index, places=[key], good=good)
+        return Request(MKDIR_TEMP, body, _index, places=[key], good=good, owns=owned)
 
     # On its own, mkdir_temp would change the time to live of an existing directory before it answers DIR_EXISTS.
     def read(reply: Reply) -> int:
@@ -388,7 +404,8 @@ def mkdir(path: Text, *, ttl: Optional[float] = None, owned: bool = False, exist
         found = to_node(key, reply.body[1][0][1])
         code = VALUE_EXISTS if not found.is_directory else DIR_EXISTS if found.is_temporary else NOT_TEMP_NODE
         raise errors.error_of(code, subject=to_text(key))
-    return Request(TRANSACTION, [[If.absent(key).body], [[MKDIR_TEMP, body]], [[GET, [key]]]], read, places=[key], good=good)
+    return Request(TRANSACTION, [[If.absent(key).body], [[MKDIR_TEMP, body]], [[GET, [key]]]], read, places=[key], good=good,
+                   owns=owned)
 
 
 def move(source: Text, target: Text, *, parents: bool = True) -> Request[int]:
@@ -411,6 +428,8 @@ def _errors(keys: Sequence[bytes]) -> Callable[[Reply], List[Optional[errors.Don
 def put_many(values: Mapping[Text, Text], *, atomic: bool = True,
              parents: bool = True) -> Request[List[Optional[errors.DongtingError]]]:
     """Set many values, all or none. With atomic=False each for itself: returns an error or None for each."""
+    if not hasattr(values, "values"):
+        raise TypeError(f"values must be a dict of paths and values, not {type(values).__name__}")
     keys = [to_path(path) for path in values]
     pairs = [[key, to_value(value)] for key, value in zip(keys, values.values())]
     return Request(BATCH_PUT, [pairs, ATOMIC * to_default_flag("atomic", atomic) | _parents(parents)], _errors(keys), places=keys)
@@ -490,6 +509,9 @@ class If:
         self.path = to_path(path)
         self.body = [kind, self.path] if operand is None else [kind, self.path, operand]
 
+    def __bool__(self) -> bool:
+        return _warn_of_truth_test("condition")
+
     @classmethod
     def exists(cls, path: Text) -> "If":
         return cls(0, path)
@@ -551,13 +573,13 @@ def transaction(conditions: Iterable[If], then: Iterable[Request[Any]],
                  for request in branch] for branch in (then, otherwise)]
     places = [condition.path for condition in conditions] + [place for request in both for place in request.places]
     return Request(TRANSACTION, [[condition.body for condition in conditions], *branches], read, places=places,
-                   reads=all(request.reads for request in both))
+                   reads=all(request.reads for request in both), owns=any(request.owns for request in both))
 
 
 def guarded(guards: Sequence[Tuple[bytes, int]], request: Request[T]) -> Request[T]:
     """The same write, carried out only while these locks are held under these tokens."""
     return Request(GUARDED, [[list(guard) for guard in guards], request.operation, request.body], request.read,
-                   places=[path for path, _ in guards] + list(request.places), good=request.good)
+                   places=[path for path, _ in guards] + list(request.places), good=request.good, owns=request.owns)
 
 
 def blamed(request: Request[Any], reply: Reply) -> str:

@@ -5,22 +5,35 @@ The functions of `select` are looked up when they are used, so that eventlet and
 
 import os
 import select
-from typing import List, Set, Tuple
+from itertools import chain, starmap
+from typing import List, Optional, Set
+
+
+class _Pipe(List[int]):
+    """The two ends of a pipe. They are closed with the last reference, so never under a thread that is writing."""
+
+    def __del__(self) -> None:
+        for fd in self:
+            os.close(fd)
 
 
 class Poller:
-    """Its pipe is closed only when nobody is left who might call `wake`."""
-
-    _pipe: Tuple[int, ...] = ()  # stays empty if the process has no descriptors left
-
     def __init__(self) -> None:
-        self._pipe = os.pipe()
-        os.set_blocking(self._pipe[1], False)
+        self._pipe: Optional[_Pipe] = None  # between `open` and `close`
         self._pid = os.getpid()
         self._fds: Set[int] = set()
         # eventlet removes poll(). Its select() has no limit on descriptor numbers, unlike the system's.
         self._poll = select.poll() if hasattr(select, "poll") else None
+
+    def open(self) -> None:
+        self._pipe = _Pipe()
+        # One call into C makes and stores the descriptors, so no signal handler runs while nobody owns them.
+        self._pipe.extend(chain.from_iterable(starmap(os.pipe, [()])))
+        os.set_blocking(self._pipe[1], False)
         self.add(self._pipe[0])
+
+    def close(self) -> None:
+        self._pipe = None
 
     def add(self, fd: int) -> None:
         self._fds.add(fd)
@@ -34,23 +47,26 @@ class Poller:
 
     def wait(self, seconds: float) -> List[int]:
         """The added descriptors that are readable. The list is empty after `wake`, or when the time is over."""
+        pipe = self._pipe
+        if not pipe:
+            return []
         if self._poll:
             ready = [fd for fd, _ in self._poll.poll(seconds * 1000 + 0.999)]
         else:
             ready = list(select.select(list(self._fds), [], [], seconds)[0])
-        if self._pipe[0] in ready:
-            ready.remove(self._pipe[0])
+        if pipe[0] in ready:
+            ready.remove(pipe[0])
             if os.getpid() == self._pid:  # a green thread in a forked child must not consume the parent's wake-up
-                os.read(self._pipe[0], 4096)
+                os.read(pipe[0], 4096)
         return ready
 
     def wake(self) -> None:
         """Any thread may call this."""
+        pipe = self._pipe
         try:
-            os.write(self._pipe[1], b"!")
+            if pipe:
+                os.write(pipe[1], b"!")
         except BlockingIOError:  # enough wake-ups are pending
             pass
-
-    def __del__(self) -> None:
-        for fd in self._pipe:
-            os.close(fd)
+        finally:
+            del pipe  # the traceback of an interruption must not keep it open

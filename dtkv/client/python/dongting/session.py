@@ -14,7 +14,7 @@ from .operations import SESSION_KEEPALIVE, SESSION_OPEN, Reply, to_text
 if TYPE_CHECKING:
     from .engine import Engine
 
-UNKNOWN = 31
+UNKNOWN, CLOSED = 31, 131
 WINDOW = 1024  # numbers at once, unless the node says otherwise
 
 
@@ -25,7 +25,7 @@ class Session:
         self.ttl = ttl
         self.ended: Promise[None] = Promise(engine.kernel)  # lost or closed, with all it owned
         self.refusal: Optional[Reply] = None                # why it was not opened
-        self.end_reported = False                           # wait_lost has told the program that it ended
+        self.owns_keys = False                              # a write with owned=True was sent in it
         self.ack = 1
         self._next = 1
         self._settled: Set[int] = set()
@@ -63,6 +63,8 @@ class Session:
 
     def end(self) -> None:
         """It is gone, or to be used no more. Writes that wait for a number go to the next one."""
+        if self.is_open():
+            self._engine.session_ended(self)
         self.ended.resolve(None)
         for promise in self._queue:
             promise.resolve(0)
@@ -77,6 +79,10 @@ class Session:
             return
         self.id, ttl_ms = reply.body
         self.ttl = ttl_ms / 1000
+        if self._engine.closed:  # the engine has waited for the id only to close the session
+            self.refusal = Reply(CLOSED, 0, None, {})
+            self.end()
+            return
         self._admit()
         renewed = 0
         while not self.ended.known:

@@ -6,7 +6,7 @@ import os
 from typing import Any, Callable, Dict, Iterable, List, Optional, Sequence, Tuple, TypeVar, Union
 
 from . import clock
-from .arguments import to_number, to_seconds
+from .arguments import to_items, to_number, to_seconds
 from .endpoints import split_endpoints
 from .engine import Options
 from .errors import Closed
@@ -158,7 +158,7 @@ class View:
                 raise ValueError(f"stale must be 0 or more seconds, not {stale}")
         if min_index is not None:
             changes["min_index"] = to_number("min_index", min_index)
-        added = [_to_guard(guard) for guard in guards]
+        added = [_to_guard(guard) for guard in to_items("guards", guards, "lock")]
         kept = [guard for guard in self._options.guards if guard[0] not in dict(added)]
         view = copy.copy(self)
         view._origin = self

@@ -44,7 +44,7 @@ class Sockets:
         post: may be called from any thread, and has the engine's thread run a callback.
         """
         self.links: Links  # set by the shell, before anything is opened
-        self._context = zmq.Context()
+        self._context: Any = None  # a zmq.Context from the first connection on, so a failed `connect` leaves none
         self._key_file = key_file
         self._key_failed = False  # the last handshake failed, so the key file is read again before the next one
         self._added, self._removed, self._post = added, removed, post
@@ -107,6 +107,8 @@ class Sockets:
             self.links.lost(address, str(error))
 
     def _make_pair(self, address: str, target: str) -> Pair:
+        if self._context is None:
+            self._context = zmq.Context()
         dealer = self._context.socket(zmq.DEALER)
         try:
             self._configure(dealer, self._routes[address], target)
@@ -224,4 +226,5 @@ class Sockets:
     def end(self) -> None:
         for address in list(self._pairs):
             self.close(address)
-        self._context.term()
+        if self._context is not None:
+            self._context.term()

@@ -6,7 +6,9 @@ So whatever a call takes is taken inside a `try` that gives it back, and is retu
 
 from __future__ import annotations
 
+import atexit
 import inspect
+import sys
 import threading
 import weakref
 from collections import deque
@@ -52,6 +54,7 @@ class Runner(Process):
         self._thread = threading.Thread(target=self._main, name="dongting", daemon=True)
 
     def start(self) -> None:
+        self._poller.open()
         self._thread.start()
 
     def _is_done(self) -> bool:
@@ -79,6 +82,8 @@ class Runner(Process):
             task.fail(OutcomeUnknown(self.why) if self.why else Closed())  # after a failure nobody knows what was under way
         self.engine.kernel.run(clock.now())
         self._sockets.end()
+        self._poller.close()
+        atexit.unregister(self.stop)
 
     def _turn(self) -> None:
         while self._queue:
@@ -168,6 +173,16 @@ class Runner(Process):
                 pass
             if self._thread.is_alive():
                 self._thread.join()
+            self._poller.close()  # the thread may never have started
+
+    def stop_unused(self) -> None:
+        """The finalizer of a store. It runs wherever garbage is collected, and the hub of green threads must not wait."""
+        greenlet = sys.modules.get("greenlet")
+        if greenlet is None or greenlet.getcurrent().parent is None:  # a hub is never a main greenlet
+            self.stop()
+        elif self.is_here():
+            atexit.register(self.stop)
+            self.post(self._close)
 
 
 def _doing(make: Callable[P, Request[T]]) -> Callable[Concatenate[Store, P], T]:
@@ -202,16 +217,18 @@ class Store(View):
     def __init__(self, runner: Runner, options: Options) -> None:
         super().__init__(options)
         self._runner = runner
-        self._finalizer = weakref.finalize(self, runner.stop)  # at exit, too
+        self._finalizer = weakref.finalize(self, runner.stop_unused)  # at exit, too
 
     def run(self, request: Request[T]) -> T:
         """Carry out what a function of `dongting.do` made."""
         return self._runner.wait(self._runner.engine.do(request, self._options))
 
     def wait_lost(self, timeout: float = FOREVER, path: do.Text = "") -> bool:
-        """Wait until the session has ended that owns what was put with owned=True, as after a long cut: put it again.
+        """Wait until keys written with owned=True are lost because their session has ended, as after a long outage.
 
-        False: it goes on, after so many seconds. path: any of what is owned, if it lives in another group.
+        Returns True if that happened, so write the keys again, and False after `timeout` seconds. The store has one
+        session for each group. Without `path`, the call reports any session that owns keys. With `path`, it reports
+        only the session of the group that holds that path.
         """
         engine = self._runner.engine
         return self._runner.wait(engine.wait_lost(timeout, path), lambda lost: engine.keep_loss(lost, path))
