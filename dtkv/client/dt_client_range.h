@@ -1,10 +1,10 @@
-// dt_client_range - the children of one directory between two names: listed in order or from the
-// last one back, removed together, watched.
+// dt_client_range - range operations on the children of one directory: list them (forward or in
+// reverse), delete them together, or watch them.
 //
-//     // All that begins with `user-`: from there to before the first name that begins otherwise.
+//     // All names that begin with `user-`. In byte order, '.' follows '-'.
 //     dt_range_t range = {.from = dt_text ("user-"), .to = dt_text ("user.")};
 //
-// Names are compared byte by byte. The ends of a range may be any bytes, whether or not a child has
+// Names are compared byte by byte. The bounds of a range may be any bytes; no child needs to have
 // such a name.
 
 #ifndef DT_CLIENT_RANGE_H
@@ -18,37 +18,37 @@ extern "C" {
 #endif
 
 typedef struct {
-    dt_bytes_t from;    // the first name that may be in it; no bytes: from the start
-    dt_bytes_t to;      // the first one behind it: it and what follows are not in it
-    bool to_end;        // to the end; `to` is not looked at
+    dt_bytes_t from;    // lower bound, inclusive; empty: from the first child
+    dt_bytes_t to;      // upper bound, exclusive
+    bool to_end;        // there is no upper bound; `to` is ignored
     bool reverse;       // list: the last child first
-    uint64_t index;     // list: the children as they were once this entry was applied; 0: now
-    uint32_t items_max; // list: of the page; 0: the node's limit (10 000)
-    uint32_t bytes_max; // list: the same; 0: 1 MiB
+    uint64_t index;     // list: read the state as of this log index; 0: the current state
+    uint32_t items_max; // list: most items in a page; 0: the node's limit (10 000)
+    uint32_t bytes_max; // list: most bytes in a page; 0: 1 MiB
 } dt_range_t;
 
-// A page of the children of the directory at `path` that are in the range; a directory among them
-// shows as one. Read it with dt_result_list and dt_list_item_next: `count` is how many there are in
-// the range in all, and `next`, if it has bytes, what to put into range.from for the next page, into
-// range.to with `reverse`. To have all pages of one moment, put the first result's index into
-// range.index; DT_COMPACTED: the node does not remember that index any more.
+// List one page of the children of the directory `path` that are in the range. A subdirectory
+// appears as one item. Read the page with dt_result_list and dt_list_item_next. `count` is the
+// number of children in the whole range. If `next` is not empty, put it into range.from to get the
+// next page, or into range.to with `reverse`. To read all pages from the same state, put the first
+// result's index into range.index. DT_COMPACTED: the node no longer has the history for that index.
 //
 // Flags: DT_KEYS_ONLY, DT_META, DT_COUNT_ONLY (an empty page, with `count`), DT_ABSENT_OK (a
-// directory that is not there is empty, instead of DT_NOT_FOUND).
+// missing directory counts as empty, instead of DT_NOT_FOUND).
 DT_PUBLIC int dt_client_range_list_async (dt_client_t *self, dt_bytes_t path,
                                           const dt_range_t *range, const dt_call_options_t *options,
                                           dt_callback_t *callback, void *user);
 DT_PUBLIC int dt_client_range_list (dt_client_t *self, dt_bytes_t path, const dt_range_t *range,
                                     const dt_call_options_t *options, dt_result_t **result_p);
 
-// The same page by page: a cursor as of dt_list_open, to be read with dt_list_next (dt_client.h).
+// The same as a cursor over all pages, like dt_list_open. Read it with dt_list_next (dt_client.h).
 DT_PUBLIC dt_list_t *dt_list_range_open (dt_client_t *self, dt_bytes_t path,
                                          const dt_range_t *range, const dt_call_options_t *options);
 
-// Remove the values among them, all or none; directories stay. dt_result_list gives how many they
-// were as `count`, and with DT_PREVIOUS the nodes as they were. None is no failure.
-// DT_BATCH_TOO_LARGE: there are more than a million, and nothing happened. DT_ABSENT_OK as
-// above.
+// Delete the keys in the range atomically; subdirectories stay. dt_result_list gives the number of
+// deleted keys as `count` and, with DT_PREVIOUS, the keys as they were. An empty range is not an
+// error. DT_BATCH_TOO_LARGE: there are more than a million, and nothing was deleted. DT_ABSENT_OK
+// works as above.
 DT_PUBLIC int dt_client_range_remove_async (dt_client_t *self, dt_bytes_t path,
                                             const dt_range_t *range,
                                             const dt_call_options_t *options,
@@ -56,15 +56,15 @@ DT_PUBLIC int dt_client_range_remove_async (dt_client_t *self, dt_bytes_t path,
 DT_PUBLIC int dt_client_range_remove (dt_client_t *self, dt_bytes_t path, const dt_range_t *range,
                                       const dt_call_options_t *options, dt_result_t **result_p);
 
-// The same in a transaction (dt_client.h), where range.index is 0.
+// The same in a transaction (dt_client.h). range.index must be 0.
 DT_PUBLIC void dt_txn_range_list (dt_txn_t *self, dt_bytes_t path, const dt_range_t *range,
                                   uint32_t flags);
 DT_PUBLIC void dt_txn_range_remove (dt_txn_t *self, dt_bytes_t path, const dt_range_t *range,
                                     uint32_t flags);
 
-// As dt_watch_new (dt_client_watch.h), of the children of options->path in the range only, with what
-// is below them; with DT_WATCH_CHILDREN without. The node at the path itself is not watched. Of the
-// range only `from`, `to` and `to_end` count.
+// Like dt_watch_new (dt_client_watch.h), but watches only the children of options->path that are in
+// the range, and everything below them. With DT_WATCH_CHILDREN it watches only those children. The
+// directory itself is not watched. Only `from`, `to` and `to_end` of the range are used.
 DT_PUBLIC int dt_watch_range_new (dt_watch_t **watch_p, dt_client_t *client,
                                   const dt_watch_options_t *options, const dt_range_t *range);
 

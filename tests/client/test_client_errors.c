@@ -24,12 +24,12 @@ START_TEST (a_wrong_list_of_nodes_is_quoted)
     s_expect ("a:1;b:2", "endpoints: 'tcp://a:1;b:2': an IPv6 address stands in brackets, like "
                          "tcp://[::1]:9332");
     s_expect ("a:1, b:x", "endpoints: 'tcp://b:x': its port is no number up to 65535");
-    s_expect ("a:0", "endpoints: 'tcp://a:0': its port is no number from 1 to 65535");
+    s_expect ("a:0", "endpoints: 'tcp://a:0': its port is not a number from 1 to 65535");
     s_expect ("a:1 :7", "endpoints: 'tcp://:7': it has no host");
     s_expect ("udp://a:1", "endpoints: 'udp://a:1': it does not begin with tcp://");
     s_expect ("1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17", "endpoints: 'tcp://1:9332': its host is "
                                                            "neither a name nor an address");
-    s_expect ("a b c d e f g h i j k l m n o p q", "endpoints: more than 16");
+    s_expect ("a b c d e f g h i j k l m n o p q", "endpoints: at most 16 are allowed");
 }
 END_TEST
 
@@ -59,11 +59,12 @@ START_TEST (a_refused_call_says_why)
     ck_assert_int_eq (dt_client_get (client, dt_text ("a"), &call, NULL), DT_INVALID);
     ck_assert_str_eq (dt_client_why (), "timeout_ms is over 600000");
     ck_assert_int_eq (dt_client_get (client, dt_bytes (NULL, 3), NULL, NULL), DT_INVALID);
-    ck_assert_str_eq (dt_client_why (), "an argument is NULL, or out of its range");
+    ck_assert_str_eq (dt_client_why (), "an argument is NULL or out of range");
     dt_client_batch_begin (client);
     ck_assert_int_eq (dt_client_ping (client, NULL, NULL), DT_INVALID);
     dt_client_batch_flush (client);
-    ck_assert_str_eq (dt_client_why (), "a call that waits, in a callback or in a batch");
+    ck_assert_str_eq (dt_client_why (),
+                      "a blocking call is not allowed in a callback or in a batch");
     dt_client_close (&client);
     fake_server_destroy (&server);
 }

@@ -130,7 +130,8 @@ START_TEST (the_thread_that_runs_it_cannot_wait_for_it)
     options.in_flight_max = 1;
     s_heard_t heard = s_open (&options);
     ck_assert_int_eq (dt_client_ping (heard.client, NULL, NULL), DT_INVALID);
-    ck_assert_str_eq (dt_client_why (), "a call that waits, on the thread that runs the client");
+    ck_assert_str_eq (dt_client_why (),
+                      "a blocking call is not allowed on the thread that runs a polled client");
     for (unsigned count = 1; count <= 2; count++) {
         s_put (&heard, dt_text ("1"), NULL);
         ck_assert_int_eq (dt_client_ping_async (heard.client, NULL, NULL, NULL), DT_BUSY);
@@ -276,7 +277,7 @@ START_TEST (a_port_that_speaks_something_else_is_named)
     dt_client_t *client;
     ck_assert_int_eq (dt_client_open_polled (&client, &options, NULL, error, sizeof error),
                       DT_MALFORMED);
-    ck_assert_ptr_nonnull (strstr (error, "is that a node's endpoint for clients?"));
+    ck_assert_ptr_nonnull (strstr (error, "is this a node's endpoint for clients?"));
     pthread_join (thread, NULL);
     close (listener);
 }

@@ -1,4 +1,4 @@
-// Sessions with an id that was wished for, what is attached to them, and forgetting.
+// Sessions with a client-chosen id, keys attached to them, and compaction of the history.
 
 #include "dtkv/client/dt_client_lease.h"
 #include "dtkv/client/request/client_refuse.h"

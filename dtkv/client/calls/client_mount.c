@@ -120,8 +120,9 @@ static int s_find (s_mount_t *self)
         }
         self->holder = group;
     }
-    return s_refuse (self, DT_BAD_CHANGE,
-                     "a mount point above it is being changed: finish that first");
+    return s_refuse (
+        self, DT_BAD_CHANGE,
+        "a mount point above this path is being changed; finish that mount or unmount first");
 }
 
 static int s_begin (s_mount_t *self, dt_client_t *client, dt_bytes_t path,
@@ -131,8 +132,9 @@ static int s_begin (s_mount_t *self, dt_client_t *client, dt_bytes_t path,
     if (options) {
         self->options = *options;
     }
-    return client_bytes_valid (path) && path.bytes ? s_find (self)
-                                                   : client_refuse (DT_INVALID, "it has no path");
+    return client_bytes_valid (path) && path.bytes
+               ? s_find (self)
+               : client_refuse (DT_INVALID, "the path of a mount point must not be empty");
 }
 
 static int s_end (s_mount_t *self, int code, dt_result_t **result_p)
@@ -186,7 +188,7 @@ static int s_prepare (s_mount_t *self, uint32_t group, bool *left)
     }
     *left = mount.bytes == self->path.bytes && moved_to == 0;
     return *left ? DT_SUCCESS
-                 : s_refuse (self, DT_BAD_CHANGE, "in group %u %.*s is a mount point of its own",
+                 : s_refuse (self, DT_BAD_CHANGE, "group %u already has a mount point at %.*s",
                              group, (int) (mount.bytes < 100 ? mount.bytes : 100),
                              (const char *) mount.data);
 }
@@ -203,7 +205,8 @@ static int s_mount (s_mount_t *self, uint32_t group)
         return code;
     }
     if (holder == group) {
-        return s_refuse (self, DT_BAD_CHANGE, "it lives in group %u without a mount point", group);
+        return s_refuse (self, DT_BAD_CHANGE,
+                         "the path already lives in group %u without a mount point", group);
     }
     code = s_prepare (self, group, &left);
     if (code) {
@@ -227,7 +230,7 @@ int dt_client_mount (dt_client_t *self, dt_bytes_t path, uint32_t group,
 {
     s_mount_t mount;
     int code = group ? s_begin (&mount, self, path, options)
-                     : client_refuse (DT_INVALID, "it names no group");
+                     : client_refuse (DT_INVALID, "the group to mount must not be 0");
     if (!group) {
         mount.result = NULL;
     }

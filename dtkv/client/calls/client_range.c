@@ -1,4 +1,4 @@
-// Requests about the children of a directory between two names.
+// Range operations on the children of a directory.
 
 #include "dtkv/client/dt_client_range.h"
 #include "dtkv/client/request/client_refuse.h"
@@ -11,8 +11,8 @@ static uint8_t *s_put_name (uint8_t *place, dt_bytes_t name, bool given)
     return given ? client_put_bytes (place, name) : msgpack_put_nil (place);
 }
 
-// Begin a body of so many elements: [ path, from or nil, to or nil, flags. The others are for the
-// caller to write.
+// Begin a body with this many elements: [ path, from or nil, to or nil, flags. The caller writes
+// the remaining elements.
 static int s_begin (client_request_t *request, dt_client_t *self, client_call_t *call,
                     dt_bytes_t path, const dt_range_t *range, uint32_t elements, uint8_t **place)
 {

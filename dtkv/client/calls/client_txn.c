@@ -335,7 +335,9 @@ int dt_client_transaction_async (dt_client_t *self, const dt_txn_t *txn,
                                  void *user)
 {
     if (!txn || txn->invalid) {
-        return client_refuse (DT_INVALID, "a part of the transaction is not valid");
+        return client_refuse (
+            DT_INVALID,
+            "the transaction is NULL, or an invalid condition or operation was added to it");
     }
     // One that only reads is a read: not numbered, and sent again freely.
     client_call_t call = {DT_OPERATION_TRANSACTION,

@@ -1,4 +1,4 @@
-// Hello: what a node says of itself and its limits, to each client.
+// The hello request, by which a node reports its identity and limits to each client.
 
 #include <stdio.h>
 #include <string.h>
@@ -8,8 +8,8 @@
 #include "transport/protocol/protocol_operation.h"
 #include "transport/protocol/protocol_request.h"
 
-// The lower half of the id of a client's own hello; the upper one is his number. That of a
-// connection's is CLIENT_HELLO_ID.
+// The id of a client's own hello: its number in the upper half, and the lower half of
+// CLIENT_HELLO_ID. A connection's hello has CLIENT_HELLO_ID itself.
 static uint64_t s_id (const client_task_t *client)
 {
     return (uint64_t) client->number << 32 | (uint32_t) CLIENT_HELLO_ID;
@@ -78,12 +78,13 @@ void client_hello_answered (client_loop_t *self, uint32_t number, const dt_resul
     }
     int code = s_read (self, result, &hello);
     if (code) {
-        client_link_fail (self, number, code, "hello: the node speaks another protocol");
+        client_link_fail (self, number, code, "hello: the node uses an incompatible protocol");
         return;
     }
     bool is_given = number < self->given;
     if (!is_given && self->cluster_id && hello.cluster_id != self->cluster_id) {
-        client_link_fail (self, number, DT_TIMEOUT, "a node of another cluster is there");
+        client_link_fail (self, number, DT_TIMEOUT,
+                          "the node at this address belongs to another cluster");
         return;
     }
     self->cluster_id = is_given ? hello.cluster_id : self->cluster_id;

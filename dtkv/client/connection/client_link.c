@@ -252,7 +252,7 @@ static void s_refuse (client_loop_t *self, uint32_t number, client_end_t end)
         refusal = self->refusal;
     }
     self->links[number].refusal = refusal;
-    if (end == CLIENT_END_STRANGE) {
+    if (end == CLIENT_END_MALFORMED) {
         s_fail (self, number, DT_MALFORMED, CLIENT_NO_NODE);
     } else {
         s_fail (self, number, DT_TIMEOUT, "cannot connect");
@@ -278,7 +278,7 @@ static void s_fail_handshake (client_loop_t *self, uint32_t number, client_end_t
 }
 
 // What it means that a node which hung up greets as it does.
-static client_end_t s_explain_greeting (const client_loop_t *self, client_wire_news_t news,
+static client_end_t s_explain_greeting (const client_loop_t *self, client_wire_status_t news,
                                         client_end_t end)
 {
     bool encrypts = self->secret.count > 0;
@@ -309,7 +309,7 @@ void client_link_look (client_loop_t *self, const struct epoll_event *event)
     client_link_t *link = &self->links[number];
     while (link->wire && link->epoch == event->data.u64 >> 32) { // not of a wire that is gone
         client_end_t end = CLIENT_END_ELSE;
-        client_wire_news_t news = link->wire->look (link->wire, event, &end);
+        client_wire_status_t news = link->wire->look (link->wire, event, &end);
         if (news == CLIENT_WIRE_QUIET) {
             return;
         }

@@ -16,11 +16,11 @@ enum {
     MESSAGES_PER_ROUND = 16, // of one link, before requests are sent
     ROUNDS_PER_POLL = 64,    // a busy thread looks at all sockets at least that often
     ROUNDS_PER_TURN = 8,     // until a program that polls gets its thread back
-    LINGER_MS = 100,         // for what was said last
+    LINGER_MS = 100,         // for the last frames to leave
     SLEEP_MS_MAX = 60000,
 };
 
-// Marks in the epoll that are no wire's.
+// Tags of the epoll events that do not belong to a wire.
 #define WAKE_MARK  UINT64_MAX
 #define TIMER_MARK (UINT64_MAX - 1)
 
@@ -192,8 +192,8 @@ static void s_poll (client_loop_t *self, int wait_ms)
     }
 }
 
-// How long it may sleep; not at all if another thread has something by now. Who comes later finds
-// `sleeping`.
+// How long the loop may sleep; 0 if another thread has work for it by now. A thread that comes
+// later sees `sleeping` and wakes it.
 static int s_fall_asleep (client_loop_t *self)
 {
     atomic_store (&self->sleeping, true);
@@ -204,7 +204,7 @@ static int s_fall_asleep (client_loop_t *self)
     return called || wait_ms < 0 ? 0 : wait_ms > SLEEP_MS_MAX ? SLEEP_MS_MAX : (int) wait_ms;
 }
 
-// Clients of which the time has come are looked at.
+// Activate the clients whose timers are due.
 static void s_check_clients (client_loop_t *self)
 {
     self->due_ms = CLIENT_NEVER;
@@ -262,7 +262,7 @@ void client_loop_end (client_loop_t *self)
 void *client_loop_run (void *loop)
 {
     client_loop_t *self = loop;
-    client_loops_settle (); // the number of the thread is there
+    client_loops_settle (); // until self->thread is set
     atomic_store (&self->runner, pthread_self ());
     for (unsigned rounds = 0; !atomic_load (&self->stop); rounds++) {
         if (!s_round (self)) {
@@ -276,7 +276,8 @@ void *client_loop_run (void *loop)
     return NULL;
 }
 
-// A timer that fires too early costs a round, setting it a system call: it is only ever brought forward.
+// A timer that fires early costs one round, and setting it costs a system call. So it is only ever
+// moved to an earlier time.
 static void s_arm (client_loop_t *self, int wait_ms)
 {
     if (self->now_ms + wait_ms < self->armed_ms) {

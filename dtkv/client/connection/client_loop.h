@@ -60,7 +60,7 @@ enum {
 // The lower half of the id of a request for a group's members; the upper half is the group.
 #define CLIENT_MEMBERS_ID UINT32_C (0xfffffffe)
 #define CLIENT_NEVER      INT64_MAX
-#define CLIENT_NO_NODE    "what it sent cannot be read: is that a node's endpoint for clients?"
+#define CLIENT_NO_NODE    "the reply cannot be parsed; is this a node's endpoint for clients?"
 // The frame limit until a node has reported its own.
 #define CLIENT_FRAME_BYTES_DEFAULT (8u << 20)
 
@@ -139,7 +139,7 @@ typedef struct {
     resolver_name_t *name; // of its host; NULL: never needed
     client_wire_t *wire;   // owned; NULL: none
     int64_t asked_ns;      // when the request that measures the round trip was sent; 0: none
-    int64_t distance_ns;   // the round-trip time
+    int64_t round_trip_ns; // the round-trip time
     int64_t begun_ms;      // when the link began to connect
     int64_t due_ms;        // end of CONNECTING, HELLO or BACKOFF; else CLIENT_NEVER
 } client_link_t;

@@ -34,7 +34,8 @@ static bool s_is_same (const client_loop_config_t *a, const client_loop_config_t
     return same;
 }
 
-// Who opens a client in a callback waits on the loop that runs it: he needs another one.
+// A callback that opens a client blocks the loop that runs it, so the new client needs another
+// loop.
 static client_loop_t *s_find (const client_loop_config_t *config)
 {
     client_loop_t *loop = s_loops;
@@ -93,7 +94,9 @@ static const char *s_start (client_loop_t *self)
         atomic_store (&self->sleeping, true);
         return NULL;
     }
-    return s_start_thread (self) ? NULL : "the process may have no more threads (ulimit -u)";
+    return s_start_thread (self)
+               ? NULL
+               : "cannot start the I/O thread: the process is at its thread limit (ulimit -u)";
 }
 
 static client_loop_t *s_new (const client_task_t *client, const client_loop_config_t *config,
@@ -115,7 +118,7 @@ static client_loop_t *s_new (const client_task_t *client, const client_loop_conf
 
 static void s_add (client_loop_t *self, client_task_t *client)
 {
-    // A number rests as long as possible: answers to whom had it before may be on their way.
+    // A number is reused as late as possible: replies to its previous client may still arrive.
     do {
         self->last_number = (self->last_number + 1) % CLIENT_LOOP_CLIENTS_MAX;
     } while (self->taken[self->last_number]);

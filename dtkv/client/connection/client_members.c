@@ -1,10 +1,10 @@
-// Where the members of a group are: one endpoint is enough to find the others.
+// Discovery of a group's members: one endpoint is enough to find the others.
 //
-// Each connection asks once it works, and one of them again and again, as members come, go and move. The
-// question is no request of the program's: it goes straight to the connection, as hello does, and if
-// no answer comes the next one does. Endpoints that the options name stay whatever is said, since
-// what nodes call each other may lead nowhere from here: behind another network's door, or to a
-// node of another cluster that has the same address there (client_link_hello).
+// Each connection asks for the members when it becomes ready, and one connection asks periodically,
+// because members join, leave and move. Like hello, the request bypasses the clients' slots and is
+// not retried. The configured endpoints are always kept, because the addresses that nodes report
+// may be useless here: they may be in another network, or lead to a node of another cluster (see
+// client_hello_answered).
 
 #include <stdio.h>
 #include <string.h>
@@ -111,7 +111,7 @@ static bool s_is_member (const client_link_t *link, const dt_group_t *group)
     return false;
 }
 
-// What was learned of this group's members and holds no more is forgotten, unless it is in use.
+// Forget the addresses that no longer belong to a member of this group, unless they are in use.
 static void s_forget (client_loop_t *self, uint32_t number, const dt_group_t *group)
 {
     for (uint32_t i = self->given; i < self->link_count; i++) {

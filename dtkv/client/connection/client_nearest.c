@@ -1,8 +1,8 @@
 // Reads at a node of the program's choice, or at the one that answers soonest.
 //
-// How far a node is away is measured by what the loop asks anyway: hello, and who the members are. Who
-// wants the nearest has connections to all of them. A node that does not answer, or sends reads on,
-// is left alone for a while, and others answer.
+// Round-trip times are measured on the requests that the loop sends anyway: hello and the list of
+// members. To find the nearest node, the loop connects to all nodes. A node that does not answer,
+// or that redirects reads, is avoided for a while.
 
 #include <time.h>
 
@@ -23,7 +23,7 @@ void client_nearest_asked (client_link_t *link)
 void client_nearest_answered (client_link_t *link)
 {
     if (link->asked_ns) {
-        link->distance_ns = s_now_ns () - link->asked_ns;
+        link->round_trip_ns = s_now_ns () - link->asked_ns;
         link->asked_ns = 0;
     }
 }
@@ -34,10 +34,10 @@ static bool s_is_better (const client_link_t *link, const client_link_t *best)
     if (!best || best->state != LINK_READY) {
         return !best || link->state == LINK_READY;
     }
-    return link->state == LINK_READY && link->distance_ns < best->distance_ns;
+    return link->state == LINK_READY && link->round_trip_ns < best->round_trip_ns;
 }
 
-// Connect wherever nobody knows which node is there.
+// Connect to every address whose node id is not known yet.
 static void s_find_out (client_loop_t *self)
 {
     for (uint32_t i = 0; i < self->link_count; i++) {
@@ -61,7 +61,7 @@ int client_nearest_choose (client_loop_t *self, uint32_t node)
     if (!best) {
         s_find_out (self);
     }
-    // The nearest is one of those that are there: nobody waits for a connection to find out.
+    // The nearest node is chosen among the connected ones: a read does not wait for a measurement.
     bool waits = best && best->state != LINK_READY;
     return !best || (waits && node == DT_NEAREST_NODE) ? CLIENT_NO_CHOICE
            : waits                                     ? -1

@@ -467,7 +467,9 @@ int dt_lock_new (dt_lock_t **lock_p, dt_client_t *client, const dt_lock_options_
                  (options->lease_ms == 0 ||
                   (options->lease_ms >= LEASE_MS_MIN && options->lease_ms <= LEASE_MS_MAX));
     if (!valid) {
-        return client_refuse (DT_INVALID, "the lock has no path, or an option is out of its range");
+        return client_refuse (DT_INVALID,
+                              "invalid lock options: the path must have 1 to 65535 bytes, lease_ms "
+                              "must be 0 or 100 to 86400000, and mode and value must be valid");
     }
     if (!client->options.session) {
         return client_refuse (DT_INVALID, "a lock needs a client with a session");

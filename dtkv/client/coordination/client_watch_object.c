@@ -446,7 +446,10 @@ static int s_new (dt_watch_t **watch_p, dt_client_t *client, const dt_watch_opti
         return client_refuse (DT_CLOSED, CLIENT_NO_CHILD);
     }
     if (!s_are_valid (options)) {
-        return client_refuse (DT_INVALID, "the path is too long, or an option is out of its range");
+        return client_refuse (
+            DT_INVALID,
+            "invalid watch options: the path may have at most 65535 bytes, window_bytes must be 0 "
+            "or 4096 to 8388608, and depth and filters must be valid");
     }
     dt_watch_options_t filled = *options;
     filled.window_bytes = options->window_bytes ? options->window_bytes : WINDOW_BYTES;
@@ -493,7 +496,8 @@ int dt_watch_range_new (dt_watch_t **watch_p, dt_client_t *client,
 {
     if (!range || !s_is_valid_range (range, options)) {
         *watch_p = NULL;
-        return client_refuse (DT_INVALID, "a name of the range is too long, or it is of one node");
+        return client_refuse (DT_INVALID, "a range watch needs a range with bounds of at most "
+                                          "65535 bytes, and a depth other than DT_WATCH_NODE");
     }
     return s_new (watch_p, client, options, range);
 }
@@ -550,9 +554,11 @@ int dt_watch_next (dt_watch_t *self, uint64_t wait_ms, dt_watch_event_t *event)
     struct timespec until = {until_ms / 1000, until_ms % 1000 * 1000000};
     pthread_mutex_lock (&self->mutex);
     dt_client_t *client = self->client;
-    int code = self->callback ? client_refuse (DT_INVALID, "the watch has a callback")
-               : client       ? client_may_wait (client)
-                              : DT_SUCCESS;
+    int code = self->callback
+                   ? client_refuse (DT_INVALID,
+                                    "dt_watch_next cannot be used on a watch that has a callback")
+               : client ? client_may_wait (client)
+                        : DT_SUCCESS;
     while (code == DT_SUCCESS && !client_watch_state_take (&self->state, event)) {
         if (self->state.phase == CLIENT_WATCH_OVER) {
             code = DT_CLOSED;
@@ -579,7 +585,9 @@ int dt_watch_restart (dt_watch_t *self)
     if (restarts && client) {
         s_poke (client, self, false);
     }
-    return restarts ? DT_SUCCESS : client_refuse (DT_INVALID, "there was no gap");
+    return restarts
+               ? DT_SUCCESS
+               : client_refuse (DT_INVALID, "a watch can be restarted only after DT_WATCH_GAP");
 }
 
 void dt_watch_ask (dt_watch_t *self)

@@ -42,20 +42,20 @@ static const char *s_check_options (const dt_client_options_t *options)
         return "name: longer than 64 bytes";
     }
     if (options->timeout_ms < 1 || options->timeout_ms > CLIENT_TIMEOUT_MS_MAX) {
-        return "timeout_ms: not in 1 .. 600000";
+        return "timeout_ms: must be between 1 and 600000";
     }
     if (options->attempt_timeout_ms < 1) {
         return "attempt_timeout_ms: must not be 0";
     }
     if (options->in_flight_max < 1 || options->in_flight_max > 1000000) {
-        return "in_flight_max: not in 1 .. 1000000";
+        return "in_flight_max: must be between 1 and 1000000";
     }
     if (options->in_flight_bytes_max < 1 << 20 || options->in_flight_bytes_max > 1ULL << 40) {
-        return "in_flight_bytes_max: not in 1 MiB .. 1 TiB";
+        return "in_flight_bytes_max: must be between 1 MiB and 1 TiB";
     }
     if (options->session &&
         (options->session_ttl_ms < 1000 || options->session_ttl_ms > 86400000)) {
-        return "session_ttl_ms: not in 1000 .. 86400000";
+        return "session_ttl_ms: must be between 1000 and 86400000";
     }
     return NULL;
 }
@@ -352,11 +352,12 @@ int dt_client_run (dt_client_t *self)
         return client_refuse (DT_CLOSED, CLIENT_NO_CHILD);
     }
     if (!self->loop->config.polled) {
-        return client_refuse (DT_INVALID, "the client has a thread that runs it");
+        return client_refuse (
+            DT_INVALID, "dt_client_run needs a client that was opened with dt_client_open_polled");
     }
     if (client_on_io_thread (self) || client_in_batch (self)) {
-        return client_refuse (DT_INVALID,
-                              "the client is run in one of its callbacks, or in a batch");
+        return client_refuse (
+            DT_INVALID, "dt_client_run cannot be called in the client's callbacks or in a batch");
     }
     client_loop_turn (self->loop);
     return DT_SUCCESS;

@@ -10,6 +10,7 @@
 #include "base/dt_assert.h"
 #include "dtkv/client/request/client_complete.h"
 #include "dtkv/client/request/client_doubt.h"
+#include "dtkv/client/request/client_refuse.h"
 #include "dtkv/client/request/client_route.h"
 #include "dtkv/client/request/client_session.h"
 #include "dtkv/client/request/client_submit.h"
@@ -152,13 +153,14 @@ void client_resend (dt_client_t *self, uint32_t number)
     key.group = slot->group;
     bool sent_on = (key.session && slot->sequence == 0) || key.group != from->key.group;
     if (sent_on && key.session && !s_number_anew (self, slot)) {
-        client_complete_code (self, number, DT_BUSY,
-                              "too much is waiting for the group it lives in");
+        client_complete_code (
+            self, number, DT_BUSY,
+            "too many writes are waiting for the group that holds this path; try again later");
         return;
     }
     client_lane_t *lane = client_lanes_find (&self->own.lanes, &key);
     if (!lane) {
-        client_complete_code (self, number, DT_INVALID, "too many groups and principals");
+        client_complete_code (self, number, DT_INVALID, CLIENT_TOO_MANY_LANES);
         return;
     }
     uint8_t *place =

@@ -1,9 +1,10 @@
-// A write that must not be sent a second time, and a node that says nothing about it.
+// Writes in doubt: they must not be retried, and their node does not answer.
 //
-// A leader that lives answers when it gives up leading. One that stands still, or is cut off, does
-// not, and others lead soon. So another node is asked who leads: if that is somebody else by now,
-// no answer is to come, and whoever waits hears at once that the outcome is unknown. A write that
-// only takes long, at a leader that still leads, is waited for.
+// A running leader answers its pending writes when it steps down. A leader that is frozen or
+// partitioned does not, and another node soon takes over. So the client asks another node who
+// leads. If the leader has changed, no reply will come, and the caller learns at once that the
+// outcome is unknown. If the leader is the same, the write is only slow, and the client keeps
+// waiting.
 
 #include "dtkv/client/request/client_doubt.h"
 #include "dtkv/client/dt_client_group.h"
@@ -46,15 +47,15 @@ static void s_answered (void *user, const dt_result_t *result)
     }
 }
 
-// Whom to ask: another one each time, of those that work if there are any.
-static uint32_t s_whom (const dt_client_t *self, uint32_t silent)
+// The link to ask: a different one each time, and a READY one if possible.
+static uint32_t s_choose_link (const dt_client_t *self, uint32_t silent)
 {
-    uint32_t whom = (silent + 1) % self->loop->link_count;
+    uint32_t link = (silent + 1) % self->loop->link_count;
     for (uint32_t i = self->loop->link_count; i > 0; i--) {
         uint32_t other = (self->doubt.asked + i) % self->loop->link_count;
-        whom = other != silent && self->loop->links[other].state == LINK_READY ? other : whom;
+        link = other != silent && self->loop->links[other].state == LINK_READY ? other : link;
     }
-    return whom;
+    return link;
 }
 
 int64_t client_doubt (dt_client_t *self, const client_frame_t *frame)
@@ -72,10 +73,10 @@ int64_t client_doubt (dt_client_t *self, const client_frame_t *frame)
     client_request_t request;
     uint8_t *place;
     if (client_request_begin (&request, self, &call, 1, &place) == 0) {
-        uint32_t whom = s_whom (self, frame->link);
+        uint32_t link = s_choose_link (self, frame->link);
         self->doubt =
-            (client_doubt_t){true, frame->link, frame->link_epoch, frame->key.group, whom};
-        request.lane->link = whom;
+            (client_doubt_t){true, frame->link, frame->link_epoch, frame->key.group, link};
+        request.lane->link = link;
         place = msgpack_put_nil (place);
         client_request_end (&request, &call, place);
     }

@@ -7,8 +7,8 @@
 
 enum { CLIENT_DOUBT_MS = 1000 }; // silence after which another node is asked who leads
 
-// Ask it, about a frame that was sent: what waits for a node that leads no more is ended by the
-// answer. Returns when to look at the request again.
+// Ask another node who leads, for a frame that was sent and not answered. If the leader has
+// changed, the requests that wait for the old one end. Returns when to check the request again.
 int64_t client_doubt (dt_client_t *self, const client_frame_t *frame);
 
 #endif // CLIENT_DOUBT_H

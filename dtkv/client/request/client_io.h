@@ -5,7 +5,7 @@
 
 #include "dtkv/client/request/client_internal.h"
 
-// Take what other threads asked for, do what time asks for, and send. True: look again next round.
+// Take the requests of other threads, handle due timers, and send. True: run again next round.
 bool client_io_run (dt_client_t *self);
 
 // Send what the own lanes hold. True if anything left.

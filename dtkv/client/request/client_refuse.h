@@ -3,8 +3,10 @@
 #ifndef CLIENT_REFUSE_H
 #define CLIENT_REFUSE_H
 
-#define CLIENT_NO_BYTES "an argument is NULL, or out of its range"
+#define CLIENT_NO_BYTES "an argument is NULL or out of range"
 #define CLIENT_NO_FLAGS "this call takes no flags"
+#define CLIENT_TOO_MANY_LANES                                                                      \
+    "the client has used too many combinations of group and principal; open another client"
 
 // Note for this thread why a call ends, as static text.
 void client_note_why (const char *why);

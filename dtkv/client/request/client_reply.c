@@ -156,7 +156,7 @@ int client_receive (client_loop_t *self, uint32_t number, int messages_max)
     int count = 0;
     while (count < messages_max && (link->state == LINK_READY || link->state == LINK_HELLO)) {
         client_message_t message;
-        client_wire_news_t news = link->wire->receive (link->wire, &message);
+        client_wire_status_t news = link->wire->receive (link->wire, &message);
         if (news == CLIENT_WIRE_QUIET) {
             break;
         }

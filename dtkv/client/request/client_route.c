@@ -215,8 +215,9 @@ bool client_route_answered (dt_client_t *self, uint32_t number, dt_result_t *res
     int64_t delay_ms = at_once ? 0 : client_backoff_ms (self, slot);
     // One more try needs time for its answer: a write that is under way at the end may have happened.
     if (self->loop->now_ms + 2 * delay_ms >= slot->deadline_ms) {
-        result->message = dt_text ("a mount point is being changed, or was left half way: mount or "
-                                   "unmount it again");
+        result->message =
+            dt_text ("a mount or unmount is in progress or was interrupted; if it was "
+                     "interrupted, run it again");
         return false;
     }
     if (slot->sequence) {

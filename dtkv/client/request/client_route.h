@@ -33,7 +33,7 @@ size_t client_route_rewrite (client_slot_t *slot, const uint8_t *from, uint8_t *
 // The group where a path lives, as far as is known.
 uint32_t client_route_of (dt_client_t *self, dt_bytes_t path);
 
-// A node said what is behind a mount point; 0: it is none any more.
+// A node has reported the group of a mount point; 0: it is no longer a mount point.
 void client_route_learn (dt_client_t *self, dt_bytes_t mount, uint32_t group);
 
 // Let the lanes of a key, first attempts and later ones, use a link.

@@ -39,10 +39,13 @@ int client_may_wait (dt_client_t *self)
         return client_refuse (DT_CLOSED, CLIENT_NO_CHILD);
     }
     if (client_on_io_thread (self) || client_in_batch (self)) {
-        return client_refuse (DT_INVALID, "a call that waits, in a callback or in a batch");
+        return client_refuse (DT_INVALID,
+                              "a blocking call is not allowed in a callback or in a batch");
     }
     return atomic_load_explicit (&self->loop->thread, memory_order_relaxed) == pthread_self ()
-               ? client_refuse (DT_INVALID, "a call that waits, on the thread that runs the client")
+               ? client_refuse (
+                     DT_INVALID,
+                     "a blocking call is not allowed on the thread that runs a polled client")
                : 0;
 }
 
@@ -338,7 +341,7 @@ static void s_split_window (client_request_t *self)
 static const char *s_refuse_guards (const client_call_t *call, const dt_call_options_t *options)
 {
     if (options->guard_count > GUARDS_MAX) {
-        return "more than 16 guards";
+        return "a write may have at most 16 guards";
     }
     if (options->guard_count && !(call->flags & SLOT_WRITE)) {
         return "only writes take guards";
@@ -417,7 +420,8 @@ int client_request_begin (client_request_t *self, dt_client_t *client, const cli
     size_t bytes = PREFIX_BYTES_MAX + OPTIONS_BYTES_MAX + s_guards_room (options) + body_bytes;
     if (bytes + CLIENT_HEADER_SESSION_BYTES >
         atomic_load_explicit (&client->frame_bytes_max, memory_order_relaxed)) {
-        return client_refuse (DT_TOO_BIG, "longer than the node takes in one frame");
+        return client_refuse (
+            DT_TOO_BIG, "the request is larger than the node takes in one frame (frame_bytes_max)");
     }
     bool own = client_on_io_thread (client);
     bool follow;
@@ -425,7 +429,8 @@ int client_request_begin (client_request_t *self, dt_client_t *client, const cli
     uint32_t group = client_route_group (client, call, options, &follow);
     client_session_t *session = numbered ? client_session_need (client, group) : NULL;
     if (numbered && !session) {
-        return client_refuse (DT_INVALID, "sessions in too many groups");
+        return client_refuse (
+            DT_INVALID, "the client already has sessions in 1024 other groups, which is the limit");
     }
     self->client = client;
     self->options = options;
@@ -443,7 +448,7 @@ int client_request_begin (client_request_t *self, dt_client_t *client, const cli
     self->lane = client_lanes_find (&self->side->lanes, &key);
     if (!self->lane) {
         s_give_back (self, call);
-        return client_refuse (DT_INVALID, "too many groups and principals");
+        return client_refuse (DT_INVALID, CLIENT_TOO_MANY_LANES);
     }
     self->flags = call->flags | (follow ? SLOT_FOLLOW : 0);
     self->sequence = 0;

@@ -18,7 +18,7 @@ static const char *s_refuse (const char *address, size_t bytes)
     const char *why = protocol_endpoint_refuse (address, bytes);
     const char *colon = memrchr (address, ':', bytes);
     bool has_port = strncmp (address, "tcp://", 6) != 0 || strtoul (colon + 1, NULL, 10) > 0;
-    return why || has_port ? why : "its port is no number from 1 to 65535";
+    return why || has_port ? why : "its port is not a number from 1 to 65535";
 }
 
 static bool s_add (client_endpoints_t *self, const char *address, size_t bytes, char *why,
@@ -31,7 +31,7 @@ static bool s_add (client_endpoints_t *self, const char *address, size_t bytes, 
         return false;
     }
     if (self->count == CLIENT_ENDPOINTS_MAX) {
-        snprintf (why, why_bytes, "endpoints: more than %d", CLIENT_ENDPOINTS_MAX);
+        snprintf (why, why_bytes, "endpoints: at most %d are allowed", CLIENT_ENDPOINTS_MAX);
         return false;
     }
     memcpy (self->addresses[self->count], address, bytes);

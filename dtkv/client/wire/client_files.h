@@ -1,7 +1,7 @@
 // client_files - whether the process may still open files.
 //
-// libzmq ends the process when it finds no descriptor for a thread of its own, and says nothing when
-// it finds none for a connection. So they are looked for first.
+// libzmq aborts the process when it gets no descriptor for one of its threads, and fails silently
+// when it gets none for a connection. So the client checks first.
 
 #ifndef CLIENT_FILES_H
 #define CLIENT_FILES_H
@@ -15,7 +15,7 @@ enum {
 
 #define CLIENT_NO_FILES "the process has no file descriptor left (ulimit -n)"
 
-// Could it open so many more, at this moment?
+// Whether the process could open `count` more descriptors now.
 bool client_files_left (unsigned count);
 
 #endif // CLIENT_FILES_H

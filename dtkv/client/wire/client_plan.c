@@ -119,7 +119,8 @@ static void s_settings (msgpack_cursor_t *cursor, void *value)
         }
         int at =
             cursor->rc == 0 ? protocol_setting_find ((const char *) name.data, name.bytes) : -1;
-        // One of a later version is not shown, nor what an older one does not know.
+        // Settings that only a later version knows are skipped. Those that an older node lacks are
+        // absent.
         if (at >= 0 && group->settings_count < DT_GROUP_SETTINGS_MAX) {
             group->settings[group->settings_count++] =
                 (dt_group_setting_t){group_settings_table[at].name, number, given};
@@ -127,11 +128,11 @@ static void s_settings (msgpack_cursor_t *cursor, void *value)
     }
 }
 
-// A group as a node tells of it.
+// The reply to config_get.
 typedef struct {
     dt_group_t group; // first: its fields are read in their places
     dt_node_ids_t readers;
-} s_told_t;
+} s_reply_t;
 
 bool client_plan_read (msgpack_slice_t body, dt_group_t *group)
 {
@@ -145,17 +146,17 @@ bool client_plan_read (msgpack_slice_t body, dt_group_t *group)
         FIELD (auto_commit, s_switch), FIELD (voters, s_ids),
         FIELD (observers, s_ids),      FIELD (next_voters, s_ids),
         FIELD (next_observers, s_ids), {"members", s_members, 0},
-        {"settings", s_settings, 0},   {"readers", s_ids, offsetof (s_told_t, readers)},
+        {"settings", s_settings, 0},   {"readers", s_ids, offsetof (s_reply_t, readers)},
     };
 #undef FIELD
-    s_told_t told = {0};
+    s_reply_t reply = {0};
     msgpack_cursor_t cursor;
     msgpack_cursor_init (&cursor, body.data, body.bytes);
-    s_read_map (&cursor, fields, sizeof fields / sizeof *fields, &told);
-    *group = told.group;
+    s_read_map (&cursor, fields, sizeof fields / sizeof *fields, &reply);
+    *group = reply.group;
     for (uint32_t i = 0; i < group->members_count; i++) {
-        for (uint32_t j = 0; j < told.readers.count; j++) {
-            group->members[i].reads |= group->members[i].id == told.readers.ids[j];
+        for (uint32_t j = 0; j < reply.readers.count; j++) {
+            group->members[i].reads |= group->members[i].id == reply.readers.ids[j];
         }
     }
     return msgpack_cursor_finished (&cursor);

@@ -15,16 +15,17 @@ const char *client_secret_refusal (const client_secret_t *self, client_end_t end
     bool encrypts = self->count > 0;
     switch (end) {
     case CLIENT_END_KEY:
-        return encrypts ? "the key may be wrong: the cluster-key in its file is not this node's"
+        return encrypts ? "the key may be wrong: the cluster-key in the client's key file does not "
+                          "match this node's"
                         : NULL;
     case CLIENT_END_REFUSED:
         return encrypts
                    ? "the node does not know this client's key; have it added (dtctl access add)"
-                   : "the node does not let this user in";
+                   : "the node does not allow this user to connect";
     case CLIENT_END_MECHANISM:
         return encrypts ? "the node's connections are not encrypted; leave the key out"
                         : "the node's connections are encrypted; a key is needed";
-    case CLIENT_END_STRANGE:
+    case CLIENT_END_MALFORMED:
     case CLIENT_END_ELSE:
         break;
     }

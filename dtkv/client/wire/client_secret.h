@@ -1,5 +1,5 @@
-// client_secret - who a client is to nodes that encrypt their connections, whom it trusts, and what
-// it means when a connection does not come about. Pure.
+// client_secret - a client's own key and the cluster keys that it trusts, and the reasons why a
+// handshake fails. Pure.
 
 #ifndef CLIENT_SECRET_H
 #define CLIENT_SECRET_H
@@ -17,13 +17,13 @@ typedef struct {
 // How a connection ended before it worked.
 typedef enum {
     CLIENT_END_KEY,       // as if the node had another key: it just hangs up
-    CLIENT_END_REFUSED,   // who asks is not let in
+    CLIENT_END_REFUSED,   // the node does not accept this client
     CLIENT_END_MECHANISM, // one side encrypts, the other does not
-    CLIENT_END_STRANGE,   // who is there speaks something else
-    CLIENT_END_ELSE,      // nobody is there, or it is not known why
+    CLIENT_END_MALFORMED, // the peer uses another protocol
+    CLIENT_END_ELSE,      // nothing listens there, or the reason is unknown
 } client_end_t;
 
-// Take the keys of a client's file over.
+// Copy the keys from a client's key file.
 void client_secret_take (client_secret_t *self, const key_file_t *file);
 
 // Why a node turned the client away, with the remedy, as static text; NULL: it did not.

@@ -1,8 +1,8 @@
-// client_wire - one connection to a node, from its making to its end. It is never made again.
+// client_wire - one connection to a node, from connect to close. A wire never reconnects.
 //
-// Two kinds behind one table. That of libzmq encrypts, and its thread goes on reading while a callback
-// takes its time. The plain one has no thread: a request and its reply wake nobody on their way
-// (docs/adr/0026-a-client-in-the-loop-of-its-program.md). Nothing blocks but closing.
+// There are two implementations. The one with libzmq can encrypt, and libzmq's thread keeps reading
+// during a slow callback. The plain one has no thread, so a request and its reply cause no thread
+// switch (docs/adr/0026-a-client-in-the-loop-of-its-program.md). Only closing blocks.
 //
 // A wire puts its descriptors into the epoll of its loop, and takes them out again: a forked child may
 // keep them open. Their events have `mark` or `mark + 1` in data.u64.
@@ -35,11 +35,11 @@ typedef struct {
 
 typedef enum {
     CLIENT_WIRE_QUIET,
-    CLIENT_WIRE_OPENED,  // both sides have said who they are: it carries messages
-    CLIENT_WIRE_ENDED,   // what came before can still be received
-    CLIENT_WIRE_MESSAGE, // one has come
-    CLIENT_WIRE_STRANGE, // something has come that no node sends
-} client_wire_news_t;
+    CLIENT_WIRE_OPENED,    // the handshake is complete: the wire carries messages
+    CLIENT_WIRE_ENDED,     // what came before can still be received
+    CLIENT_WIRE_MESSAGE,   // one has come
+    CLIENT_WIRE_MALFORMED, // the peer sent something that no node sends
+} client_wire_status_t;
 
 // It outlives its wire, which a callback may end.
 typedef struct {
@@ -61,13 +61,13 @@ static inline void client_message_release (client_message_t *self)
 typedef struct client_wire client_wire_t;
 
 struct client_wire {
-    // Take up an event, again and again until QUIET. Else OPENED, or ENDED: then *end says how, if it
-    // never was open.
-    client_wire_news_t (*look) (client_wire_t *self, const struct epoll_event *event,
-                                client_end_t *end);
+    // Handle an epoll event; call it until it returns QUIET. It may return OPENED or ENDED first.
+    // If the wire ends without having been open, *end says why.
+    client_wire_status_t (*look) (client_wire_t *self, const struct epoll_event *event,
+                                  client_end_t *end);
 
-    // Once it is open: QUIET, STRANGE, or MESSAGE, which is the caller's to release.
-    client_wire_news_t (*receive) (client_wire_t *self, client_message_t *message);
+    // Once it is open: QUIET, MALFORMED, or MESSAGE, which is the caller's to release.
+    client_wire_status_t (*receive) (client_wire_t *self, client_message_t *message);
 
     // Once it is open. With an arena the bytes are in it, and need not be copied. False: they will
     // certainly not arrive.
@@ -89,8 +89,8 @@ client_wire_t *client_wire_zmq_new (const client_wire_options_t *options, void *
 // A socket that speaks ZeroMQ's protocol itself, without encryption.
 client_wire_t *client_wire_plain_new (const client_wire_options_t *options);
 
-// One that only hears how a port greets, and says nothing about itself: OPENED if it is plain, ENDED with
-// CLIENT_END_MECHANISM if it encrypts.
+// A probe that only reads the greeting of a port and does not identify itself: OPENED if the port
+// is plain, ENDED with CLIENT_END_MECHANISM if it encrypts.
 client_wire_t *client_wire_ask_new (const client_wire_options_t *options);
 
 #endif // CLIENT_WIRE_H

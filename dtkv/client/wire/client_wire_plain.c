@@ -115,14 +115,14 @@ static int s_next (s_wire_t *self, zmtp_item_t *item, int *reads)
     return 0;
 }
 
-static client_wire_news_t s_receive (client_wire_t *base, client_message_t *message)
+static client_wire_status_t s_receive (client_wire_t *base, client_message_t *message)
 {
     s_wire_t *self = (s_wire_t *) base;
     zmtp_item_t item;
     int rc;
     int reads = 0;
     while ((rc = s_next (self, &item, &reads)) == 1 && item.kind == ZMTP_NOTHING) {
-        if (!self->full) { // who asks for a PONG and takes none gets no more
+        if (!self->full) { // a peer that does not read its PONGs gets no more
             zmtp_stream_add (&self->stream, self->answer.data, self->answer.bytes);
         }
     }
@@ -130,7 +130,7 @@ static client_wire_news_t s_receive (client_wire_t *base, client_message_t *mess
         return CLIENT_WIRE_QUIET;
     }
     if (rc < 0 || item.kind != ZMTP_MESSAGE || item.delimiter) {
-        return CLIENT_WIRE_STRANGE;
+        return CLIENT_WIRE_MALFORMED;
     }
     message->data = item.data;
     message->bytes = item.bytes;
@@ -139,9 +139,9 @@ static client_wire_news_t s_receive (client_wire_t *base, client_message_t *mess
     return CLIENT_WIRE_MESSAGE;
 }
 
-static client_wire_news_t s_shake_hands (s_wire_t *self, client_end_t *end)
+static client_wire_status_t s_shake_hands (s_wire_t *self, client_end_t *end)
 {
-    static const client_end_t ends[] = {[ZMTP_STRANGE] = CLIENT_END_STRANGE,
+    static const client_end_t ends[] = {[ZMTP_STRANGE] = CLIENT_END_MALFORMED,
                                         [ZMTP_ENCRYPTED] = CLIENT_END_MECHANISM,
                                         [ZMTP_REFUSED] = CLIENT_END_REFUSED,
                                         [ZMTP_FAILED] = CLIENT_END_ELSE};
@@ -158,8 +158,8 @@ static client_wire_news_t s_shake_hands (s_wire_t *self, client_end_t *end)
     return rc < 0 || self->ends ? CLIENT_WIRE_ENDED : CLIENT_WIRE_QUIET;
 }
 
-static client_wire_news_t s_look (client_wire_t *base, const struct epoll_event *event,
-                                  client_end_t *end)
+static client_wire_status_t s_look (client_wire_t *base, const struct epoll_event *event,
+                                    client_end_t *end)
 {
     s_wire_t *self = (s_wire_t *) base;
     if (event->events & EPOLLOUT) {
@@ -173,7 +173,7 @@ static client_wire_news_t s_look (client_wire_t *base, const struct epoll_event 
     return self->ends ? CLIENT_WIRE_ENDED : CLIENT_WIRE_QUIET;
 }
 
-// --- life ----------------------------------------------------------------------------------------
+// --- opening and closing -------------------------------------------------------------------------
 
 static int64_t s_now_ms (void)
 {

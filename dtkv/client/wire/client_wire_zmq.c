@@ -4,8 +4,8 @@
 // with it: replies of an old connection can never follow those of a new one, a DEALER that libzmq
 // gave up after a protocol error is gone as well, and what was in flight is known to be lost.
 //
-// The descriptor of a socket tells of commands, not of messages, and any call may take the commands
-// away. So nobody sleeps unless the last thing he asked a socket was whether it has a message.
+// A socket's descriptor signals commands, not messages, and any call on the socket may consume the
+// commands. So the loop sleeps only if its last call on each socket was a check for a message.
 
 #include <errno.h>
 #include <stdio.h>
@@ -93,8 +93,8 @@ static client_end_t s_end (int event, uint32_t value)
     }
 }
 
-static client_wire_news_t s_look (client_wire_t *base, const struct epoll_event *event,
-                                  client_end_t *end)
+static client_wire_status_t s_look (client_wire_t *base, const struct epoll_event *event,
+                                    client_end_t *end)
 {
     s_wire_t *self = (s_wire_t *) base;
     uint32_t value = 0;
@@ -112,14 +112,14 @@ static client_wire_news_t s_look (client_wire_t *base, const struct epoll_event 
 
 // --- messages ------------------------------------------------------------------------------------
 
-static client_wire_news_t s_receive (client_wire_t *base, client_message_t *message)
+static client_wire_status_t s_receive (client_wire_t *base, client_message_t *message)
 {
     s_wire_t *self = (s_wire_t *) base;
     zmq_msg_init (&message->part);
     self->touched = s_take (self->dealer, &message->part);
     if (!self->touched || zmq_msg_more (&message->part)) {
         zmq_msg_close (&message->part);
-        return self->touched ? CLIENT_WIRE_STRANGE : CLIENT_WIRE_QUIET;
+        return self->touched ? CLIENT_WIRE_MALFORMED : CLIENT_WIRE_QUIET;
     }
     message->data = zmq_msg_data (&message->part);
     message->bytes = zmq_msg_size (&message->part);
@@ -162,7 +162,7 @@ static bool s_settle (client_wire_t *base)
     return self->touched;
 }
 
-// --- life ----------------------------------------------------------------------------------------
+// --- opening and closing -------------------------------------------------------------------------
 
 static void s_close_socket (const s_wire_t *self, void *socket, int linger_ms)
 {
