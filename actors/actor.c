@@ -214,8 +214,3 @@ bool actor_stopping (const actor_t *self)
 {
     return fiber_group_stopping (self->group);
 }
-
-size_t actor_mailbox_count (const actor_t *self)
-{
-    return atomic_load_explicit (&self->requests, memory_order_relaxed);
-}

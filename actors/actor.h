@@ -84,9 +84,6 @@ fiber_group_t *actor_group (actor_t *self);
 actor_host_t *actor_host_of (actor_t *self);
 bool actor_stopping (const actor_t *self);
 
-// Requests waiting in the mailbox. Any thread.
-size_t actor_mailbox_count (const actor_t *self);
-
 // A message leaves for another host. By the host.
 void actor_expect (actor_message_t *message);
 

@@ -15,7 +15,7 @@
 //     6  keys of nodes in a group's configuration
 //     7  observers that are to vote, in a group's configuration
 //     8  range_remove, and range_list in transactions
-//     9  nodes attached to a session, sessions with an id wished for, forget; transactions in
+//     9  keys attached to a session, sessions with a client-chosen id, forget; transactions in
 //        transactions, and conditions that compare or are about children
 //
 // The numbers stand in logs and snapshots. Whoever needs a new one adds a line and raises DT_LEVEL.

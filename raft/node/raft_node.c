@@ -480,13 +480,3 @@ const raft_core_t *raft_node_core (const raft_node_t *self, uint32_t group_id)
     }
     return NULL;
 }
-
-dt_machine_t *raft_node_machine (raft_node_t *self, uint32_t group_id)
-{
-    for (size_t i = 0; i < self->groups_count; i++) {
-        if (self->groups[i]->group_id == group_id) {
-            return raft_machine_host_machine (self->groups[i]->machine);
-        }
-    }
-    return NULL;
-}

@@ -216,9 +216,6 @@ bool raft_node_stop_step (raft_node_t *self);
 // Free the node after the system was joined. Accepts NULL.
 void raft_node_destroy (raft_node_t **self_p);
 
-// The machine of a group, for tests and the simulator, while no host runs. NULL: no such group.
-dt_machine_t *raft_node_machine (raft_node_t *self, uint32_t group_id);
-
 // The consensus of a group, for the simulator, while no host runs. NULL: no such group, or it has
 // not recovered yet.
 const raft_core_t *raft_node_core (const raft_node_t *self, uint32_t group_id);

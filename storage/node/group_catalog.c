@@ -403,9 +403,3 @@ int group_catalog_failure (const group_catalog_t *self)
 {
     return self->failed;
 }
-
-const char *group_state_name (group_state_t state)
-{
-    static const char *const names[] = {"none", "creating", "serving", "removing", "removed"};
-    return names[state];
-}

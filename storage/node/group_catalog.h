@@ -102,6 +102,4 @@ int group_catalog_move_many (group_catalog_t *self, vfs_t *vfs, const uint32_t *
 // The error of the disk that ended all changes; 0: none.
 int group_catalog_failure (const group_catalog_t *self);
 
-const char *group_state_name (group_state_t state);
-
 #endif // GROUP_CATALOG_H
