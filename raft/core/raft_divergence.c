@@ -1,19 +1,18 @@
-// A replica that went astray: its state is not what its log says. It is found out, and given the
-// state anew.
+// Detects and repairs diverged replicas: replicas whose state does not match their log.
 //
-// Replicas that applied the same entries have the same digest. The machines tell theirs at moments
-// that the entries decide, and when they come to rest (raft_machine_actor.c); followers tell it
-// their leader, which compares it with its own. Where a majority of the voters agrees, whoever
-// differs from it went astray. It answers no reads, neither votes nor counts, applies nothing more,
-// and is sent a snapshot; its log, which has checksums of its own, goes on meanwhile. A leader that
-// went astray gives up leading first. Where no majority agrees nobody knows who is right: it is
-// said, and left to people.
+// Replicas that have applied the same entries have the same digest. Each state machine reports its
+// digest at indexes that the entries determine, and when it becomes idle (raft_machine_actor.c).
+// Followers send their digests to the leader, which compares them with its own. If a majority of the
+// voters agrees, any replica that differs from that majority has diverged. It then serves no reads,
+// does not vote or count towards a quorum, applies no more entries, and is sent a snapshot. Its log
+// has its own checksums and is still replicated meanwhile. A diverged leader steps down first. If no
+// majority agrees, the correct state is unknown: the leader logs an error and an operator decides.
 //
-// If nobody leads for long, the others may need this node's vote, or entries that only its log has.
-// So it takes part again, and if it comes to lead, it serves nobody, brings the others up to date,
-// and hands over to one of them.
+// If the group has no leader for a long time, the others may need the diverged node's vote, or
+// entries that only its log has. So the node takes part in elections again. If it wins, it serves no
+// clients, brings the others up to date, and transfers leadership to one of them.
 //
-// None of this is durable: whoever starts anew is compared anew.
+// None of this is stored on disk: a node that restarts is compared again.
 
 #include <string.h>
 
@@ -23,7 +22,8 @@
 #include "raft/core/raft_quorum.h"
 #include "raft/core/raft_trace.h"
 
-enum { BARRED_TIMEOUTS = 5 }; // without a leader, before it takes part again
+// Election timeouts without a leader after which a diverged node takes part in elections again.
+enum { BARRED_TIMEOUTS = 5 };
 
 int64_t raft_divergence_barred_until_ns (const raft_core_t *self)
 {
@@ -37,11 +37,11 @@ int64_t raft_divergence_barred_until_ns (const raft_core_t *self)
 
 void raft_divergence_note (raft_core_t *self, const raft_state_mark_t *mark)
 {
-    raft_divergence_t *astray = &self->astray;
-    if (mark->index > astray->marks[0].index && astray->at == 0) {
-        memmove (&astray->marks[1], &astray->marks[0],
-                 (RAFT_MARKS_KEPT - 1) * sizeof astray->marks[0]);
-        astray->marks[0] = *mark;
+    raft_divergence_t *divergence = &self->astray;
+    if (mark->index > divergence->marks[0].index && divergence->at == 0) {
+        memmove (&divergence->marks[1], &divergence->marks[0],
+                 (RAFT_MARKS_KEPT - 1) * sizeof divergence->marks[0]);
+        divergence->marks[0] = *mark;
     }
 }
 
@@ -55,7 +55,7 @@ static const raft_state_mark_t *s_find (const raft_core_t *self, raft_index_t in
     return NULL;
 }
 
-static void s_go_astray (raft_core_t *self, raft_index_t at, raft_effects_t *effects)
+static void s_mark_diverged (raft_core_t *self, raft_index_t at, raft_effects_t *effects)
 {
     raft_trace (
         self, DT_LOG_ERROR,
@@ -71,7 +71,7 @@ static void s_go_astray (raft_core_t *self, raft_index_t at, raft_effects_t *eff
 void raft_divergence_hear (raft_core_t *self, raft_index_t at, raft_effects_t *effects)
 {
     if (self->astray.at == 0 && at > self->astray.restored) {
-        s_go_astray (self, at, effects);
+        s_mark_diverged (self, at, effects);
     }
 }
 
@@ -86,25 +86,26 @@ void raft_divergence_restored (raft_core_t *self, raft_index_t index)
 
 // --- a leader ------------------------------------------------------------------------------------
 
-// Whoever differs from a majority knows it once it is told, and then says so itself.
-static void s_note_told (raft_peer_t *peer, const raft_append_reply_t *reply)
+// A peer learns from the leader that it has diverged, and then reports it in every reply.
+static void s_note_reported (raft_peer_t *peer, const raft_append_reply_t *reply)
 {
     if (reply->astray > 0) {
         peer->astray = reply->astray;
     } else if (peer->waits_for_state) {
-        peer->astray = 0; // it has the state anew, or began a new life
+        peer->astray = 0; // It has installed a snapshot, or has restarted.
         peer->differs = 0;
         peer->compared = 0;
     }
     peer->waits_for_state = reply->astray > 0;
 }
 
-void raft_divergence_on_reply (raft_core_t *self, raft_peer_t *peer, const raft_append_reply_t *reply)
+void raft_divergence_on_reply (raft_core_t *self, raft_peer_t *peer,
+                               const raft_append_reply_t *reply)
 {
     if (self->astray.at > 0) {
         return;
     }
-    s_note_told (peer, reply);
+    s_note_reported (peer, reply);
     const raft_state_mark_t *own = s_find (self, reply->mark.index);
     if (!own || reply->mark.index <= peer->compared ||
         dt_planted (DT_PLANTED_STATES_NOT_COMPARED)) {
@@ -121,7 +122,7 @@ void raft_divergence_on_reply (raft_core_t *self, raft_peer_t *peer, const raft_
     self->lead.judges = true;
 }
 
-// Who is known to have the leader's state after an entry, and who not.
+// Sort the nodes that were compared at entry `after` or later by whether they match the leader.
 static void s_sort (const raft_core_t *self, raft_index_t after, raft_node_list_t *agree,
                     raft_node_list_t *differ)
 {
@@ -134,7 +135,7 @@ static void s_sort (const raft_core_t *self, raft_index_t after, raft_node_list_
     }
 }
 
-// Whether those who have the same state as a peer, which is not the leader's, are a majority.
+// Whether a majority of the voters shares the state of peer `by`, which differs from the leader's.
 static bool s_outvoted (const raft_core_t *self, const raft_peer_t *by)
 {
     raft_node_list_t agree = {0};
@@ -162,7 +163,7 @@ static void s_judge (raft_core_t *self, raft_peer_t *peer, raft_effects_t *effec
         peer->astray = peer->differs;
         peer->owed = true;
     } else if (s_outvoted (self, peer)) {
-        s_go_astray (self, peer->compared, effects);
+        s_mark_diverged (self, peer->compared, effects);
         raft_election_follow (self, self->hard_state.term, 0, effects);
     } else if (result == RAFT_VOTE_LOST && !self->lead.disputed) {
         self->lead.disputed = true;

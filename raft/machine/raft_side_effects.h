@@ -1,5 +1,6 @@
-// raft_side_effects - what machines tell the world while they apply entries, and what of it must be safe
-// before the log may forget these.
+// raft_side_effects - output that state machines produce while they apply entries, such as audit
+// records. It must be on disk before the log is compacted past those entries, because they cannot be
+// applied again after that.
 
 #ifndef RAFT_SIDE_EFFECTS_H
 #define RAFT_SIDE_EFFECTS_H
@@ -7,14 +8,15 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-// Never wait. A zeroed one: there is no such thing.
+// None of these functions may block. A zeroed struct means that there are no side effects.
 typedef struct {
-    void *context;
-    // False: apply nothing for a moment, else more is told than can be kept.
+    void *context; // Passed to each function.
+    // Whether more output can be buffered. While this is false, the caller applies no entries.
     bool (*has_room) (void *context);
-    // All entries of a group up to this one were applied: how much was told so far.
+    // Report that a group has applied all entries up to `index`. Returns a mark that stands for all
+    // output so far.
     uint64_t (*mark) (void *context, uint32_t group_id, uint64_t index);
-    // Is that much on the disk? If not, it is brought there.
+    // Whether all output up to `mark` is on disk. If it is not, this call asks for it to be written.
     bool (*is_safe) (void *context, uint64_t mark);
 } raft_side_effects_t;
 
