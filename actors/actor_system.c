@@ -147,11 +147,12 @@ int actor_system_watch (actor_system_t *self)
         int64_t silent_ns = actor_host_silent_ns (host);
         if (silent_ns > SILENT_NS && !self->silent[i]) {
             self->silent[i] = true;
-            dt_log_error (self->env, "watchdog", "host %s has not turned for %d ms",
+            dt_log_error (self->env, "watchdog", "thread %s has been stuck for %d ms",
                           actor_host_name (host), (int) (silent_ns / 1000000));
         } else if (silent_ns < SILENT_NS && self->silent[i]) {
             self->silent[i] = false;
-            dt_log_warn (self->env, "watchdog", "host %s turns again", actor_host_name (host));
+            dt_log_warn (self->env, "watchdog", "thread %s is running again",
+                         actor_host_name (host));
         }
         actor_host_ping (host);
     }

@@ -50,7 +50,7 @@ static void s_append (dt_log_queue_t *self, const dt_log_line_t *line)
 static void s_append_gap (dt_log_queue_t *self)
 {
     char text[80];
-    snprintf (text, sizeof text, "log: %llu lines were dropped, since nobody took them in time",
+    snprintf (text, sizeof text, "log: %llu lines were dropped because the output was too slow",
               (unsigned long long) self->lost);
     self->lost = 0;
     s_append (self, &(dt_log_line_t){self->env->wall_ms (self->env), 0, DT_LOG_WARN, text});

@@ -171,7 +171,7 @@ static void s_show (transport_port_t *base, const curve_pair_t *pair)
         zmq_errno = zmq_errno ? zmq_errno : zmq_edge_rebind (socket, listener->endpoint);
         if (zmq_errno != 0) {
             dt_log_error (self->env, "transport",
-                          "cannot listen on %s with another key: %s; start the node again",
+                          "cannot listen on %s with the new key: %s; restart the node",
                           listener->endpoint, zmq_strerror (zmq_errno));
         }
     }

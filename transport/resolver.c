@@ -125,7 +125,8 @@ static void s_begin (resolver_t *self, s_lookup_t *lookup, resolver_name_t *name
     pthread_sigmask (SIG_SETMASK, &before, NULL);
     lookup->used = rc == 0;
     if (rc != 0) {
-        snprintf (lookup->answer.why, sizeof lookup->answer.why, "no thread: %s", strerror (rc));
+        snprintf (lookup->answer.why, sizeof lookup->answer.why, "cannot start a thread: %s",
+                  strerror (rc));
         resolver_name_answered (name, &lookup->answer, now_ns);
     }
 }

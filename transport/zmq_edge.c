@@ -277,7 +277,8 @@ int zmq_edge_bind_failed (const dt_env_t *env, const char *endpoint, int zmq_err
     switch (zmq_errno) {
     case EADDRINUSE:
         dt_log_error (env, "transport",
-                      "cannot listen on %s: another process does; stop it or choose another port",
+                      "cannot listen on %s: another process is using it; stop that process or "
+                      "choose another port",
                       endpoint);
         return DT_ERR_IN_USE;
     case EACCES:

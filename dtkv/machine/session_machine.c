@@ -136,7 +136,8 @@ static int s_check (const dt_machine_t *machine, uint32_t operation, const uint8
     case PROTOCOL_SESSION_GET:
         return dtkv_operation_admit ((uint16_t) operation, body, bytes, &self->options.limits);
     default:
-        *text = "this group has a state machine of its own: it takes command and query";
+        *text = "this group runs a custom state machine, which accepts only the operations command "
+                "and query";
         return DT_ERR_UNKNOWN_OPERATION;
     }
 }

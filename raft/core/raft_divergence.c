@@ -57,11 +57,10 @@ static const raft_state_mark_t *s_find (const raft_core_t *self, raft_index_t in
 
 static void s_mark_diverged (raft_core_t *self, raft_index_t at, raft_effects_t *effects)
 {
-    raft_trace (
-        self, DT_LOG_ERROR,
-        "this node's state differs from the others' after entry %lu: it serves nobody until "
-        "it has the state anew",
-        at);
+    raft_trace (self, DT_LOG_ERROR,
+                "this node's state differs from the others' after entry %lu: it serves no clients "
+                "until it has received a snapshot",
+                at);
     self->astray.at = at;
     self->astray.since_ns = self->now_ns;
     raft_read_fail (self, 0, DT_ERR_NOT_LEADER, effects);
@@ -78,8 +77,8 @@ void raft_divergence_hear (raft_core_t *self, raft_index_t at, raft_effects_t *e
 void raft_divergence_restored (raft_core_t *self, raft_index_t index)
 {
     if (self->astray.at > 0) {
-        raft_trace (self, DT_LOG_WARN, "this node has the state of the others again, at entry %lu",
-                    index);
+        raft_trace (self, DT_LOG_WARN,
+                    "this node's state matches the other nodes again, as of entry %lu", index);
     }
     self->astray = (raft_divergence_t){.restored = index};
 }
@@ -156,10 +155,10 @@ static void s_judge (raft_core_t *self, raft_peer_t *peer, raft_effects_t *effec
     s_sort (self, peer->differs, &agree, &differ);
     raft_vote_result_t result = raft_quorum_votes (raft_core_config_now (self), &agree, &differ);
     if (result == RAFT_VOTE_WON) {
-        raft_trace (self, DT_LOG_ERROR,
-                    "the state of node %u differs from the others' after entry %lu: it is sent the "
-                    "state anew",
-                    peer->id, peer->differs);
+        raft_trace (
+            self, DT_LOG_ERROR,
+            "the state of node %u differs from the others' after entry %lu: sending it a snapshot",
+            peer->id, peer->differs);
         peer->astray = peer->differs;
         peer->owed = true;
     } else if (s_outvoted (self, peer)) {
@@ -168,9 +167,9 @@ static void s_judge (raft_core_t *self, raft_peer_t *peer, raft_effects_t *effec
     } else if (result == RAFT_VOTE_LOST && !self->lead.disputed) {
         self->lead.disputed = true;
         raft_trace (self, DT_LOG_ERROR,
-                    "the states of nodes differ after entry %lu (node %u has another one than this "
-                    "node), and no majority agrees: look at them with dtctl cluster, and replace "
-                    "those that are wrong",
+                    "the states of nodes differ after entry %lu (node %u differs from this node), "
+                    "and no majority agrees: compare them with dtctl cluster, and replace the "
+                    "nodes that are wrong",
                     peer->differs, peer->id);
     }
 }

@@ -51,12 +51,10 @@ static void s_tell (raft_core_t *self, raft_effects_t *effects)
 
 void raft_membership_foreign (raft_core_t *self, raft_effects_t *effects)
 {
-    raft_core_fail (
-        self, DT_ERR_FOREIGN,
-        "the group knows this node by another data directory: start it with that one; "
-        "if it is lost, so is what this node had acknowledged: let a node with a new id "
-        "take its place",
-        effects);
+    raft_core_fail (self, DT_ERR_FOREIGN,
+                    "the group knows this node by another data directory: start it with that one; "
+                    "if that directory is lost, replace this node with one that has a new id",
+                    effects);
 }
 
 // Another configuration is in force.
@@ -142,7 +140,7 @@ static int s_may_change (const raft_core_t *self, const char **why)
         return DT_ERR_NOT_LEADER;
     }
     if (!self->ready || self->transfer.to != 0) {
-        *why = "the leader has just begun, or is handing over";
+        *why = "the leader was just elected, or is transferring leadership; try again";
         return DT_ERR_NOT_READY;
     }
     if (s_latest (self)->index > self->commit || self->change.waits) {
@@ -184,7 +182,7 @@ static int s_judge_target (const raft_core_t *self, const raft_config_t *target,
         return DT_ERR_CHANGE_BUSY;
     }
     if (raft_config_validate (target) != 0 || raft_config_is_joint (target)) {
-        *why = "not a valid plain configuration";
+        *why = "the requested configuration is invalid, or is a joint configuration";
         return DT_ERR_BAD_CHANGE;
     }
     return 0;
@@ -205,12 +203,12 @@ static int s_judge_voters (raft_core_t *self, const raft_change_t *change, const
             return DT_ERR_NOT_CAUGHT_UP;
         }
         if (!raft_membership_is_caught_up (self, id)) {
-            *why = "an observer that is to become voter has not caught up";
+            *why = "an observer that is to become a voter has not caught up yet";
             return DT_ERR_NOT_CAUGHT_UP;
         }
     }
     if (!change->force && !raft_membership_lives (self, &target->voters)) {
-        *why = "no quorum of the new voters is alive";
+        *why = "a majority of the new voters is not reachable";
         return DT_ERR_NO_QUORUM;
     }
     return 0;
@@ -321,7 +319,8 @@ static void s_set (raft_core_t *self, void *request, const raft_change_t *change
     raft_node_id_t node;
     int rc = raft_core_judge_level (self, change->level, &node);
     if (rc != 0) {
-        s_answer (request, rc, 0, "a member may not know such a setting", effects);
+        s_answer (request, rc, 0,
+                  "a member may run an older version that does not support this setting", effects);
         return;
     }
     raft_config_t next = latest->config;
@@ -365,7 +364,7 @@ static void s_leave (raft_core_t *self, void *request, const raft_change_t *chan
         return;
     }
     if (change->joint_index != 0 && change->joint_index != latest->index) {
-        s_answer (request, DT_ERR_BAD_CHANGE, 0, "another change than the one meant is under way",
+        s_answer (request, DT_ERR_BAD_CHANGE, 0, "a different change of members is under way",
                   effects);
         return;
     }

@@ -25,8 +25,8 @@ void raft_origin_tell_stranger (raft_core_t *self, raft_node_id_t from)
     if (self->origin_stranger != from) { // it will ask again and again
         self->origin_stranger = from;
         raft_trace (self, DT_LOG_WARN,
-                    "refuse votes to=%u: node %u was restored from another backup than this one; "
-                    "restore all nodes of a cluster from the same",
+                    "refuse votes to=%u: node %u was restored from another backup than this node; "
+                    "restore all nodes of a cluster from the same backup",
                     from, from);
     }
 }
@@ -37,10 +37,11 @@ bool raft_origin_hear (raft_core_t *self, raft_node_id_t leader, uint64_t origin
     if (raft_origin_differs (self, origin)) {
         raft_trace (self, DT_LOG_ERROR, "the leader, node %u, was restored from another backup",
                     leader);
-        raft_core_fail (self, DT_ERR_FOREIGN,
-                        "this node was restored from another backup than the group's other nodes: "
-                        "take its data directory away and restore it from theirs",
-                        effects);
+        raft_core_fail (
+            self, DT_ERR_FOREIGN,
+            "this node was restored from another backup than the group's other nodes: move its "
+            "data directory away and restore it from the backup that they used",
+            effects);
         return false;
     }
     self->origin = self->origin ? self->origin : origin;

@@ -63,7 +63,7 @@ void raft_retire_on_gone (raft_core_t *self, const raft_message_t *message, raft
     }
     self->asking = false;
     self->retired = true;
-    raft_trace (self, DT_LOG_WARN, "retire: %s; dtctl group rm --on takes it away here",
+    raft_trace (self, DT_LOG_WARN, "retire: %s; remove it from this node with dtctl group rm --on",
                 index == 0 ? "the group was removed from a majority of its nodes"
-                           : "the group goes on without this node");
+                           : "this node is no longer a member of the group");
 }

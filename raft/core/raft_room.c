@@ -37,9 +37,9 @@ void raft_room_note (raft_core_t *self, const raft_event_t *event)
         // Its leader has to know, but is not woken up for it: the next request does that.
         self->ack_due = self->ack_due || (self->role == RAFT_FOLLOWER && !self->sleep.asleep);
         if (self->memory_room == RAFT_ROOM_ANY) {
-            raft_trace (self, DT_LOG_INFO, "memory has room again");
+            raft_trace (self, DT_LOG_INFO, "memory is no longer full");
         } else {
-            raft_trace (self, DT_LOG_WARN, "memory is full: there is room for %s only",
+            raft_trace (self, DT_LOG_WARN, "memory is full: only %s are accepted",
                         self->memory_room == RAFT_ROOM_SMALL ? "small writes" : "removals");
         }
     }

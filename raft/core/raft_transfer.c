@@ -142,7 +142,7 @@ static int s_judge (raft_core_t *self, raft_node_id_t target, const char **why)
         return DT_ERR_NOT_LEADER;
     }
     if (!self->ready) {
-        *why = "the leader has just begun";
+        *why = "the leader was just elected; try again";
         return DT_ERR_NOT_READY;
     }
     if (target == 0) {
@@ -150,7 +150,7 @@ static int s_judge (raft_core_t *self, raft_node_id_t target, const char **why)
         return DT_ERR_NOT_READY;
     }
     if (self->transfer.to != 0 || self->transfer.waits) {
-        *why = "leadership is being handed over already";
+        *why = "a leadership transfer is already in progress";
         return DT_ERR_BUSY;
     }
     raft_peer_t *peer = raft_peers_find (self, target);

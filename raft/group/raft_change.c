@@ -77,8 +77,8 @@ const char *raft_change_read (msgpack_slice_t body, raft_plan_t *plan)
     return elements >= 3 && msgpack_cursor_finished (&cursor) &&
                    raft_config_validate (&plan->config) == 0
                ? NULL
-               : "not a configuration: at least one voter, no node twice, ids from 1, endpoints of "
-                 "at most 95 bytes";
+               : "invalid configuration: it needs at least one voter, unique node ids of 1 or "
+                 "more, and endpoints of at most 95 bytes";
 }
 
 void raft_change_write (dt_buffer_t *body, const raft_config_t *config, uint32_t flags,
@@ -113,11 +113,12 @@ const char *raft_change_judge (const raft_config_t *config, const raft_config_t 
         for (int j = 0; j < 2; j++) {
             if (strcmp (endpoints[j], before[j]) != 0 && *endpoints[j] &&
                 !protocol_endpoint_is_address (endpoints[j], strlen (endpoints[j]))) {
-                return "the address of a node looks like tcp://HOST:PORT, as others reach it";
+                return "invalid node address: an address looks like tcp://HOST:PORT and must be "
+                       "reachable from the other nodes";
             }
         }
         if (!*node->peer && config->nodes_count > 1) {
-            return "a node of the group has no address for other nodes yet; it gets one by dtctl "
+            return "a node of the group has no address for peer traffic yet; set one with dtctl "
                    "member add ID --peer ENDPOINT --service ENDPOINT";
         }
     }
@@ -159,8 +160,8 @@ const char *raft_change_judge_places (const raft_config_t *config, const raft_co
             const raft_node_info_t *other = &config->nodes[j];
             if (j != i && (s_is_at (other, peer) || s_is_at (other, service)) &&
                 s_lives (core, other->id)) {
-                return "another member is at that address, and lives: dtctl members shows where "
-                       "each is";
+                return "another member is at that address and is running; dtctl members lists the "
+                       "addresses";
             }
         }
     }

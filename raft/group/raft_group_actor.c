@@ -119,8 +119,7 @@ static void s_propose (raft_group_t *self, net_requests_t *requests)
 {
     if (!raft_group_renew_rules (self, false)) {
         raft_group_refuse_all (self, requests, DT_ERR_NOT_READY,
-                               "who may do what in this group is being brought up to date; try "
-                               "again soon");
+                               "the group's access rules are being updated; try again soon");
         return;
     }
     raft_bound_t bound;
@@ -206,10 +205,9 @@ static void s_on_applied (raft_group_t *self, const machine_applied_t *applied)
         return; // of the state that is being replaced, or that the core is still to be told of
     }
     if (applied->stopped) {
-        raft_group_fail (
-            self, DT_ERR_FOREIGN,
-            "its state machine cannot apply an entry of the log: is it the one, and the "
-            "version, that the other nodes run?");
+        raft_group_fail (self, DT_ERR_FOREIGN,
+                         "its state machine cannot apply a log entry; check that this node runs "
+                         "the same state machine and version as the other nodes");
         return;
     }
     self->applied = applied->index;
@@ -385,8 +383,8 @@ void raft_group_fail (raft_group_t *self, int rc, const char *why)
         return;
     }
     dt_log_error (self->env, actor_name (self->actor),
-                  "group %u has failed: %s (%s); this node's other groups go on without it. Find "
-                  "the reason above, then start it again: dtctl group restart %u",
+                  "group %u has failed: %s (%s); this node's other groups keep running. Fix the "
+                  "cause logged above, then run: dtctl group restart %u",
                   self->options.group_id, why, dt_error_text (rc), self->options.group_id);
 }
 

@@ -31,13 +31,13 @@ static void s_describe_clocks (const raft_group_t *self, const raft_status_t *st
     uint32_t count = raft_core_peers (self->core, peers, RAFT_CONFIG_NODES_MAX);
     for (uint32_t i = 0; i < count && i < RAFT_CONFIG_NODES_MAX; i++) {
         if (peers[i].clock_off) {
-            dt_buffer_printf (text, "node %" PRIu32 " gains %" PRId64 " ppm, ", peers[i].id,
+            dt_buffer_printf (text, "node %" PRIu32 " drifts %" PRId64 " ppm, ", peers[i].id,
                               peers[i].clock_ppm);
         }
     }
     dt_buffer_printf (text, "%s",
                       status->clocks_off ? "no leases"
-                      : text->bytes > 0  ? "leases rest on the others"
+                      : text->bytes > 0  ? "leases rely on the other nodes"
                                          : "ok");
     dt_buffer_append (text, "", 1);
 }
@@ -150,7 +150,8 @@ static void s_on_prepare (raft_group_t *self, net_requests_t *requests)
     why = why ? why : raft_change_judge (target, at ? &at->config : NULL);
     why = why ? why : raft_change_judge_places (target, self->core);
     if (!self->peers && target->nodes_count > 1) {
-        why = "this node has no endpoint for other nodes: give it the setting replicate";
+        why = "this node has no endpoint for other nodes: configure the setting replicate and "
+              "restart it";
     }
     if (why) {
         raft_group_refuse_all (self, requests, DT_ERR_BAD_CHANGE, why);
@@ -221,8 +222,8 @@ static void s_on_set (raft_group_t *self, net_requests_t *requests)
     group_settings_t fixed = group_settings_for (&change.settings, GROUP_SETTING_FOR_BIRTH);
     if (fixed.given | fixed.taken) {
         raft_group_refuse_all (self, requests, DT_ERR_BAD_CHANGE,
-                               "a group keeps the state machine it was added with; add another "
-                               "group for another machine");
+                               "the state machine of a group cannot be changed; add a new group "
+                               "for a different state machine");
         return;
     }
     change.level = group_settings_level (&change.settings);

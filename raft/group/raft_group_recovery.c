@@ -90,10 +90,9 @@ static bool s_does_without (const raft_group_t *self, const snapshot_loaded_t *l
     if (loaded->rc != DT_ERR_CORRUPT || loaded->found || !s_may_repair (self, loaded)) {
         return false;
     }
-    dt_log_error (
-        self->env, actor_name (self->actor),
-        "REPAIR: none of the group's snapshots verifies; the state comes from the log, or "
-        "from the others");
+    dt_log_error (self->env, actor_name (self->actor),
+                  "REPAIR: none of the group's snapshots verifies; the state will be rebuilt from "
+                  "the log or from other nodes");
     return true;
 }
 
@@ -234,15 +233,16 @@ static void s_compare_with_given (const raft_group_t *self)
     const raft_node_info_t *moved = s_moved (given, &at->config);
     if (before.bytes != now.bytes || memcmp (before.data, now.data, now.bytes) != 0) {
         dt_log_warn (self->env, actor_name (self->actor),
-                     "the members given to this node are not the group's: given %.*s; by entry "
-                     "%" PRIu64
-                     " of the log, which counts, %.*s. Correct `members` and `observers`",
+                     "the members configured on this node differ from the group's: configured "
+                     "%.*s; log entry %" PRIu64
+                     ", which takes precedence, has %.*s. Correct `members` and `observers`",
                      (int) before.bytes, (const char *) before.data, at->index, (int) now.bytes,
                      (const char *) now.data);
     } else if (moved) {
         dt_log_warn (self->env, actor_name (self->actor),
-                     "the address given for node %" PRIu32 ", %s, is not the group's: by entry "
-                     "%" PRIu64 " of the log, which counts, %s. Correct `members`",
+                     "the address configured for node %" PRIu32
+                     ", %s, differs from the group's: log entry %" PRIu64
+                     ", which takes precedence, has %s. Correct `members`",
                      moved->id, moved->peer, at->index,
                      raft_config_node (&at->config, moved->id)->peer);
     }

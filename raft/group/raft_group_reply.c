@@ -62,9 +62,10 @@ void raft_group_refuse_newer (raft_group_t *self, const net_requests_t *requests
     char text[192];
     snprintf (text, sizeof text,
               rc == DT_ERR_UNKNOWN_OPERATION
-                  ? "node %" PRIu32 " runs an older version that does not know this: upgrade it"
-                  : "node %" PRIu32 " has not been heard, and may run an older version that does "
-                    "not know this: start it, or take it out of the group",
+                  ? "node %" PRIu32
+                    " runs an older version that does not support this request: upgrade it"
+                  : "node %" PRIu32 " has not answered, and may run an older version that does not "
+                                    "support this request: start it, or remove it from the group",
               node);
     raft_group_refuse (self, requests, at, at + 1, rc, text);
 }

@@ -94,7 +94,7 @@ static void s_on_news (raft_keeper_t *self, const actor_message_t *message)
         }
         if (raft_hosts_take (&self->hosts, told->node_id, told->data, told->bytes) != 0) {
             dt_log_warn (self->env, actor_name (self->actor),
-                         "what node %u says it hosts cannot be read and is ignored", told->node_id);
+                         "ignoring a malformed list of hosted groups from node %u", told->node_id);
         } else {
             raft_keeper_on_told (self, told->node_id);
         }

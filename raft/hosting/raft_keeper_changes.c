@@ -74,8 +74,8 @@ static bool s_has_room (const raft_keeper_t *self, uint32_t group_id, const char
         of_group += change->request.asked->group_id == group_id;
     }
     *text = of_group >= CHANGES_OF_GROUP_MAX
-                ? "earlier changes of this group are not finished: perhaps its disk hangs"
-                : "too many changes of groups are not finished: perhaps a disk hangs";
+                ? "earlier changes to this group have not finished; check whether its disk hangs"
+                : "too many changes to groups have not finished; check whether a disk hangs";
     return all < CHANGES_MAX && of_group < CHANGES_OF_GROUP_MAX;
 }
 
@@ -97,7 +97,8 @@ void raft_keeper_begin (raft_keeper_t *self, raft_keeper_request_t *request)
     }
     *place = change;
     if (!fiber_start (actor_group (self->actor), "change", s_carry_out, change, NULL)) {
-        raft_keeper_refuse (self, &change->request, DT_ERR_BUSY, "no memory for one more change");
+        raft_keeper_refuse (self, &change->request, DT_ERR_BUSY,
+                            "not enough memory for another change");
         s_end (change);
     }
 }
@@ -136,7 +137,7 @@ static void s_settle (void *argument)
         }
         if (rc != 0) {
             dt_log_error (self->env, actor_name (self->actor),
-                          "that groups have begun cannot be noted in the catalog (%s)",
+                          "cannot record in the catalog that groups have started (%s)",
                           dt_error_text (rc));
         }
     }

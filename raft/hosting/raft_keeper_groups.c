@@ -45,7 +45,8 @@ static int s_may_start (const raft_keeper_t *self, uint32_t group_id, bool *has,
     int rc = group_steps_has_hard_state (self->vfs, group_id, has);
     if (rc == 0 && served && !*has) {
         rc = DT_ERR_CORRUPT; // [DISK-13]
-        *text = "the group was here before, but its hard_state is missing: its data is lost";
+        *text = "the group was on this node before, but its hard_state file is missing: its data "
+                "is lost";
     }
     return rc;
 }
@@ -113,14 +114,14 @@ static int s_judge (const raft_keeper_t *self, uint32_t group_id, const dt_buffe
 {
     const group_entry_t *entry = group_catalog_find (self->catalog, group_id);
     if (entry && (entry->state == GROUP_REMOVING || entry->state == GROUP_REMOVED)) {
-        *text = "this node has had a group of this id and never takes it again; use another id, or "
-                "another node";
+        *text = "this node once had a group with this id and never takes it again; use another id "
+                "or another node";
         return DT_ERR_DENIED;
     }
     if (entry && (entry->bytes != definition->bytes ||
                   memcmp (entry->definition, definition->data, definition->bytes) != 0)) {
-        *text = "the group is on this node already, and began with other members, addresses or "
-                "settings (dtctl group set changes those)";
+        *text = "the group already exists on this node and was created with different members, "
+                "addresses or settings (change them with dtctl group set)";
         return DT_ERR_BAD_CHANGE;
     }
     *text = s_disk_text;
@@ -146,7 +147,7 @@ static int s_let_in (raft_keeper_t *self, uint32_t group_id, const dt_buffer_t *
 {
     int rc = s_enter (self, group_id, definition);
     if (rc == DT_ERR_TOO_BIG) {
-        *text = "this node has as many groups as it can keep";
+        *text = "this node already hosts the maximum number of groups";
     }
     if (rc == 0 && !s_is_open (self, group_id)) {
         rc = s_open (self, group_id, text);
@@ -181,7 +182,8 @@ static const char *s_judge_config (const raft_keeper_t *self, const raft_config_
     const char *text =
         raft_change_judge (config, raft_config_is_member (config, me) ? NULL : config);
     if (!text && !self->options->peer_port && !raft_config_is_sole_voter (config, me)) {
-        text = "this node has no endpoint for other nodes: give it the setting replicate";
+        text = "this node has no endpoint for other nodes: configure the setting replicate and "
+               "restart it";
     }
     return text;
 }
@@ -304,7 +306,7 @@ static void s_restart (raft_keeper_t *self, const raft_keeper_request_t *request
         rc = s_open (self, group_id, &text);
     }
     if (rc == 0) {
-        dt_log_info (self->env, actor_name (self->actor), "group %u starts again", group_id);
+        dt_log_info (self->env, actor_name (self->actor), "group %u is restarting", group_id);
         s_accept (self, request, NULL);
     } else {
         raft_keeper_refuse (self, request, rc, text);
@@ -325,11 +327,11 @@ static const char *s_hint (const raft_keeper_t *self, uint32_t group_id,
                            raft_node_group_state_t state)
 {
     if (state == RAFT_NODE_GROUP_RETIRED) {
-        return "the others go on without this node, or have removed the group: take it away here, "
-               "dtctl group rm --on";
+        return "this node is no longer a member, or the group was removed: remove it from this "
+               "node with dtctl group rm --on";
     }
     return raft_keeper_is_changing (self, group_id)
-               ? "it is being added, removed or started again; if that takes long, perhaps its "
+               ? "it is being added, removed or restarted; if that takes long, check whether its "
                  "disk hangs"
                : "";
 }

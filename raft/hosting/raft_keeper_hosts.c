@@ -181,19 +181,20 @@ void raft_keeper_refer (raft_keeper_t *self, const raft_keeper_request_t *reques
     net_answer_t answer = {.code = DT_ERR_UNKNOWN_GROUP,
                            .text = "this node has no such group, and knows no node that has it"};
     if (host) {
-        answer.text = "this node has no such group; the one named here has it";
+        answer.text = "this node has no such group; the node named in this reply has it";
         answer.leader_id = host->node_id;
         answer.leader_address = host->service[0] ? host->service : NULL;
     } else {
         const raft_node_info_t *node = s_who_knows_more (self);
         if (node) {
-            answer.text = "this node has no such group; the one named here may know who has it";
+            answer.text =
+                "this node has no such group; the node named in this reply may know where it is";
             answer.leader_id = node->id;
             answer.leader_address = node->service;
         } else if (s_may_hear_more (self)) {
             answer.code = DT_ERR_NOT_READY;
-            answer.text = "this node has no such group, and has just begun: it has not heard yet "
-                          "what others have";
+            answer.text = "this node has no such group; it has just started and does not know yet "
+                          "which groups the other nodes have";
         }
     }
     raft_keeper_reply (self, request, &answer);

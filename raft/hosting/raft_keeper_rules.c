@@ -225,9 +225,9 @@ static void s_warn_if_unanswered (raft_keeper_t *self, int64_t now_ns)
     if (now_ns - rules->answered_ns >= UNANSWERED_NS && now_ns >= rules->warn_ns) {
         rules->warn_ns = now_ns + WARN_AGAIN_NS;
         dt_log_warn (self->env, actor_name (self->actor),
-                     "no node of the setting `members` has answered for %" PRId64
-                     " s, so this node may not learn of new or changed access rules. Name a node "
-                     "there that runs, can be reached, and has version 0.3.0 or later",
+                     "no node in the setting `members` has answered for %" PRId64
+                     " s, so this node may not learn of new or changed access rules. List a node "
+                     "there that is running, is reachable, and has version 0.3.0 or later",
                      (now_ns - rules->answered_ns) / MS (1000));
     }
 }
@@ -303,7 +303,7 @@ static void s_stop_waiting_if_due (raft_keeper_t *self, int64_t now_ns)
         if (grace_ns > 0) {
             dt_log_info (self->env, actor_name (self->actor),
                          "no other node has confirmed the access rules; until one does, this node "
-                         "goes by what its disk and its groups say");
+                         "uses the rules from its own disk and groups");
         }
     } else if (!rules->has_warned && now_ns - self->begun_ns >= WARN_NS) {
         rules->has_warned = true;
@@ -332,8 +332,8 @@ int raft_keeper_may_found (raft_keeper_t *self, const raft_keeper_request_t *req
     while (!raft_node_knows_rules (self->node)) {
         if (fiber_now_ns () >= deadline_ns ||
             fiber_sleep_until (fiber_now_ns () + ASK_UNSURE_NS) != 0) {
-            *text = "this node cannot begin a group before it knows whether there are access "
-                    "rules; check that it reaches a node of its setting `members`";
+            *text = "this node cannot create a group before it knows whether there are access "
+                    "rules; check that it can reach a node in its setting `members`";
             return DT_ERR_NOT_READY;
         }
     }

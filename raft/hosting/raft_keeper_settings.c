@@ -28,9 +28,11 @@ void raft_keeper_ask_settings (raft_keeper_t *self, const raft_keeper_request_t 
     };
     fiber_backend_real_t *backend = actor_host_backend (actor_host_of (self->actor));
     if (!question.settings->answer) {
-        raft_keeper_reply (self, request,
-                           &(net_answer_t){.code = DT_ERR_UNKNOWN_OPERATION,
-                                           .text = "the settings of this node are its program's"});
+        raft_keeper_reply (
+            self, request,
+            &(net_answer_t){
+                .code = DT_ERR_UNKNOWN_OPERATION,
+                .text = "the settings of this node are managed by the application that embeds it"});
         return;
     }
     if (backend) {

@@ -270,7 +270,7 @@ static void s_read_snapshot (s_check_t *self, unsigned replica, dt_machine_snaps
     dt_buffer_bytes (out, &after);
     self->idle = after == before ? self->idle + 1 : 0;
     if (self->idle > IDLE_MAX) {
-        s_fail (self, "snapshot_next adds nothing any more, and is not done");
+        s_fail (self, "snapshot_next returned no data but did not report that it is done");
     }
 }
 
@@ -315,7 +315,8 @@ static void s_go_on_snapshot (s_check_t *self)
     }
     s_end_snapshot (self, BUSY, &self->reading);
     if (s_compare (self,
-                   "snapshots of one state, the second read in pieces while entries were applied,",
+                   "two snapshots of the same state (the second was read in pieces while entries "
+                   "were applied)",
                    self->expected, self->read)) {
         dt_buffer_t *old = self->snapshot;
         self->snapshot = self->read;
@@ -363,9 +364,8 @@ static void s_replay (s_check_t *self, uint32_t from, const char *after)
         int number = s_give (self, RESTARTED, machine, step, self->replies[RESTARTED]);
         if (number != step->number || s_hash (self->replies[RESTARTED]) != step->reply ||
             s_digest (self, RESTARTED, machine) != step->digest) {
-            s_fail (self,
-                    "after a restart %s, step %u is answered otherwise, or its digest differs",
-                    after, i);
+            s_fail (self, "after a restart %s, step %u gives a different reply or digest", after,
+                    i);
         }
     }
 }

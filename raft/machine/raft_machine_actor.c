@@ -238,7 +238,7 @@ static void s_stop (raft_machine_host_t *self, const machine_apply_t *apply, uin
         self->stopped = true;
         self->applied = from - 1;
         dt_log_error (self->env, actor_name (self->actor),
-                      "the state machine stops at entry %llu (operation %u)",
+                      "the state machine cannot apply entry %llu (operation %u) and has stopped",
                       (unsigned long long) from, log_batch_entry (apply->batch, from)->operation);
         s_tell_applied (self, true);
     }

@@ -428,7 +428,7 @@ static const char *s_late (const raft_node_t *self)
     if (self->stop_order) {
         return actor_name (self->stop_order[self->stop_next]);
     }
-    return s_nets_drained (self) ? "the keeper of groups"
+    return s_nets_drained (self) ? "the actor that manages groups"
                                  : "the network: requests are still unanswered";
 }
 

@@ -231,15 +231,14 @@ static void s_on_restored (snapshot_disk_t *self, const machine_restored_t *rest
     if (rc != 0 && rc != DT_ERR_NEWER_FORMAT) { // its checksums are right
         dt_log_error (
             owner->env, actor_name (owner->actor),
-            "snapshot %llu is whole, but the group's state machine does not take it: this "
-            "program gives the group another machine than the one that wrote it. Start "
-            "the right program; nothing is lost",
+            "snapshot %llu is intact, but the group's state machine rejects it: it was written by "
+            "a different state machine. Start the program that wrote it; nothing is lost",
             (unsigned long long) self->info.index);
         rc = DT_ERR_FOREIGN;
     }
     if (rc == 0 && restored->digest != self->info.state_digest) {
         dt_log_error (owner->env, actor_name (owner->actor),
-                      "snapshot %llu does not give the state it was taken of",
+                      "snapshot %llu does not restore the state that it was taken from",
                       (unsigned long long) self->info.index);
         rc = DT_ERR_CORRUPT;
     }

@@ -54,7 +54,7 @@ static void s_answer (snapshot_serving_t *self, const net_requests_t *requests)
                           : DT_ERR_NOT_FOUND;
     }
     if (rc != 0) {
-        const char *missing = "this node has no such snapshot, or not any more: take one";
+        const char *missing = "this node has no such snapshot, or has deleted it: take a new one";
         net_replies_add (replies, requests, 0,
                          &(net_answer_t){
                              .code = s_code (rc),

@@ -115,7 +115,7 @@ static void s_give_up (snapshot_receiver_t *self, const char *why)
         return;
     }
     dt_log_info (owner->env, actor_name (owner->actor),
-                 "snapshot %llu of node %u given up after %llu of %llu bytes: %s",
+                 "snapshot %llu from node %u abandoned after %llu of %llu bytes: %s",
                  (unsigned long long) self->meta->index, self->from,
                  (unsigned long long) self->next, (unsigned long long) self->total, why);
     snapshot_writer_abort (&self->writer);
@@ -125,7 +125,7 @@ static void s_fail (snapshot_receiver_t *self, const peer_message_t *message, in
 {
     raft_snapshots_t *owner = self->snapshots;
     dt_log_warn (owner->env, actor_name (owner->actor),
-                 "snapshot %llu of node %u cannot be taken in: %s",
+                 "snapshot %llu from node %u cannot be stored: %s",
                  (unsigned long long) self->meta->index, message->node_id, dt_error_text (rc));
     snapshot_writer_abort (&self->writer);
     s_reply_ended (self, message,
@@ -225,7 +225,7 @@ static void s_begin (snapshot_receiver_t *self, const peer_message_t *message,
 {
     if (self->writer) {
         s_note_ended (self, &(s_ended_t){.transfer = self->transfer, .replaced = true});
-        s_give_up (self, "another one has begun");
+        s_give_up (self, "another transfer has started");
     }
     self->transfer = chunk->transfer;
     self->from = message->node_id;
@@ -288,7 +288,7 @@ static void s_handle (snapshot_receiver_t *self, const peer_message_t *message)
         return;
     }
     dt_log_warn (owner->env, actor_name (owner->actor),
-                 "piece of a snapshot of node %u ignored, %zu bytes: %s", message->node_id,
+                 "ignoring a snapshot chunk from node %u, %zu bytes: %s", message->node_id,
                  message->bytes, dt_error_text (rc));
     if (rc == DT_ERR_CORRUPT && self->writer && message->node_id == self->from) {
         s_acknowledge (self, message, true);
@@ -308,7 +308,7 @@ static void s_run (void *argument)
                      ? fiber_channel_take (self->messages, &item, fiber_now_ns () + idle_ns)
                      : fiber_channel_try_take (self->messages, &item);
         if (rc == DT_ERR_TIMEOUT) {
-            s_give_up (self, "nothing more has come");
+            s_give_up (self, "no more data arrived");
             continue;
         }
         if (rc != 0) {
@@ -319,7 +319,7 @@ static void s_run (void *argument)
         self->queued_bytes -= message->bytes + QUEUED_EXTRA_BYTES;
         peer_message_destroy (&message);
     }
-    s_give_up (self, "the node stops");
+    s_give_up (self, "the node is stopping");
     self->runs = false;
     raft_snapshots_fiber_ended (self->snapshots);
 }

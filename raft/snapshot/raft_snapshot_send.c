@@ -289,7 +289,7 @@ static void s_report (snapshot_sender_t *self, int rc)
     dt_log (owner->env, rc ? DT_LOG_WARN : DT_LOG_INFO, actor_name (owner->actor),
             "snapshot %llu to node %u, %llu of %llu bytes: %s",
             (unsigned long long) self->info.index, self->node_id, (unsigned long long) self->acked,
-            (unsigned long long) self->info.total_bytes, rc ? dt_error_text (rc) : "it is there");
+            (unsigned long long) self->info.total_bytes, rc ? dt_error_text (rc) : "delivered");
     snapshot_sent_t *sent = raft_snapshots_message_new (SNAPSHOT_SENT);
     sent->node_id = self->node_id;
     sent->term = self->term;

@@ -16,42 +16,43 @@
 #include "storage/vfs/vfs_posix.h"
 
 static const char s_help[] =
-    "dtutl - look into the data directory of a stopped node. Nothing is ever modified.\n"
+    "dtutl - inspect the data directory of a stopped node. dtutl never modifies anything.\n"
     "\n"
     "usage: dtutl dump|verify WHAT --data-dir DIR [--group G] [-o simple|json]\n"
-    "       dtutl verify snapshot FILE        one that dtctl snapshot save made\n"
+    "       dtutl verify snapshot FILE        a file from dtctl snapshot save\n"
     "       dtutl dump log --data-dir DIR [--from INDEX] [--to INDEX] ...\n"
     "       dtutl help\n"
     "\n"
-    "  dump      print what is there, one line per object\n"
+    "  dump      print the contents, one line per object\n"
     "  verify    read everything and check it, one line per object; shows progress on a terminal\n"
     "\n"
     "WHAT is one of\n"
-    "  identity     whose directory it is\n"
+    "  identity     the cluster and node that the directory belongs to\n"
     "  hard-state   term, vote and commit index of each group\n"
-    "  snapshot     the snapshots of each group, verified in both cases\n"
-    "  log          each group's log: segments and entries, or the verdict of recovery\n"
+    "  snapshot     the snapshots of each group, verified by dump too\n"
+    "  log          each group's log: segments and entries, or (verify) what a start would find\n"
     "  index        the index files of the logs (derived; a bad one can be deleted)\n"
-    "  all          all of these\n"
+    "  all          all of the above\n"
     "\n"
     "options\n"
     "  --data-dir DIR        the node's data directory\n"
     "  --group G             this raft group only; default: all groups\n"
     "  -o, --output FORMAT   simple: `kind name=value ...`; json: one object per line, \"schema\": "
     "1\n"
-    "  --from I, --to I      dump log: entries from index I on, up to index I\n"
-    "  -h, --help            this text\n"
-    "  -v, --version         which version this is\n"
+    "  --from I, --to I      dump log: first and last index to print\n"
+    "  -h, --help            show this help\n"
+    "  -v, --version         show the version\n"
     "\n"
-    "Bytes (payloads, configurations) are printed as text, with \\xNN for what is none; in JSON "
-    "as\n"
-    "base64 in NAME_base64 and, if they are UTF-8, as text in NAME. Identifiers, but for the\n"
-    "cluster's, and digests are 16 hexadecimal digits. In JSON, numbers above 2^53 are strings.\n"
+    "Payloads and configurations are printed as text, with \\xNN for other bytes. JSON has them\n"
+    "as base64 in NAME_base64 and, if they are UTF-8, as text in NAME. Digests and identifiers,\n"
+    "except the cluster id, are 16 hexadecimal digits. In JSON, numbers above 2^53 are strings.\n"
     "\n"
     "exit codes\n"
-    "  0  all is well (a torn last write of a log is: the next start cuts it off)\n"
-    "  1  the disk, a permission, a newer format    2  wrong usage\n"
-    "  3  no such directory, group or file          9  something is damaged, missing or foreign\n"
+    "  0  no damage (a torn last write of a log is not damage: the next start removes it)\n"
+    "  1  disk error, permission denied, or a format newer than this version\n"
+    "  2  wrong usage\n"
+    "  3  no such directory, group or file\n"
+    "  9  something is damaged or missing, or belongs to another node or cluster\n"
     " 10  the directory is in use: stop the node first\n"
     "\n"
     "examples\n"
@@ -84,7 +85,7 @@ static int s_set_output (dtutl_t *self, const char *value)
 {
     self->json = strcmp (value, "json") == 0;
     if (!self->json && strcmp (value, "simple") != 0) {
-        return s_usage ("--output is simple or json, not", value);
+        return s_usage ("--output must be simple or json, not", value);
     }
     return 0;
 }
@@ -99,7 +100,7 @@ static int s_set_group (dtutl_t *self, const char *value)
 {
     uint64_t number;
     if (!s_parse_number (value, UINT32_MAX, &number)) {
-        return s_usage ("--group is a number up to 4294967295, not", value);
+        return s_usage ("--group must be a number up to 4294967295, not", value);
     }
     self->one_group = true;
     self->group = (uint32_t) number;
@@ -110,14 +111,14 @@ static int s_set_from (dtutl_t *self, const char *value)
 {
     return s_parse_number (value, UINT64_MAX, &self->from)
                ? 0
-               : s_usage ("--from is the index of an entry, not", value);
+               : s_usage ("--from must be the index of a log entry, not", value);
 }
 
 static int s_set_to (dtutl_t *self, const char *value)
 {
     return s_parse_number (value, UINT64_MAX, &self->to)
                ? 0
-               : s_usage ("--to is the index of an entry, not", value);
+               : s_usage ("--to must be the index of a log entry, not", value);
 }
 
 static const struct {
@@ -179,21 +180,22 @@ static int s_parse (dtutl_t *self, int argc, char **argv)
         } else if (!self->file && strcmp (self->what, "snapshot") == 0) {
             self->file = argv[i];
         } else {
-            rc = s_usage ("too many words", argv[i]);
+            rc = s_usage ("too many arguments", argv[i]);
         }
         if (rc) {
             return rc;
         }
     }
     if (!verb || (strcmp (verb, "dump") != 0 && strcmp (verb, "verify") != 0)) {
-        return s_usage ("say dump or verify", verb);
+        return s_usage ("expected the command dump or verify", verb);
     }
     self->verify = strcmp (verb, "verify") == 0;
     if (!self->what) {
-        return s_usage ("say what: identity, hard-state, snapshot, log, index or all", NULL);
+        return s_usage ("name what to read: identity, hard-state, snapshot, log, index or all",
+                        NULL);
     }
     if (self->data_dir && self->file) {
-        return s_usage ("either --data-dir or a file", self->file);
+        return s_usage ("give either --data-dir or a file, not both", self->file);
     }
     return self->data_dir || self->file ? 0 : s_usage ("--data-dir is missing", NULL);
 }
@@ -326,7 +328,8 @@ int main (int argc, char **argv)
         return rc;
     }
     if (!s_known (&self)) {
-        return s_usage ("identity, hard-state, snapshot, log, index or all, not", self.what);
+        return s_usage ("expected identity, hard-state, snapshot, log, index or all, not",
+                        self.what);
     }
     dt_env_posix_init (&self.env, STDERR_FILENO, DT_LOG_ERROR);
     rc = vfs_posix_new (self.file ? "." : self.data_dir, &self.env, &posix);

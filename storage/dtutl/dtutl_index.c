@@ -81,7 +81,7 @@ static int s_check_points (dtutl_t *self, const char *directory, const dtutl_seg
             got == sizeof record_bytes && log_record_decode_header (record_bytes, &scope, &record);
         bool marker = valid && record.entry.type == LOG_RECORD_MARKER;
         if (!valid || record.entry.index + marker != point->index) {
-            *why = "a point leads to no record of its entry";
+            *why = "an index position does not lead to the record of its entry";
             rc = DT_ERR_CORRUPT;
         }
     }
@@ -132,7 +132,7 @@ static int s_load (dtutl_t *self, const char *directory, uint64_t seq,
         bool sane = key->last_index >= key->first_index &&
                     key->last_index - key->first_index < LOG_INDEX_FILE_BYTES_MAX * 64ull;
         if (!sane || !log_index_decode (index, key, data, bytes)) {
-            *why = "it is damaged, or of an earlier life of its segment";
+            *why = "it is damaged, or belongs to an earlier use of its segment file";
             rc = DT_ERR_CORRUPT;
         }
     }
@@ -165,7 +165,7 @@ static void s_show_file (dtutl_t *self, uint32_t group, const char *directory, u
     dtutl_exit_t before = self->result;
     dtutl_add_result (self, object, rc, rc == DT_ERR_CORRUPT ? why : NULL);
     if (rc == DT_ERR_CORRUPT) {
-        dtutl_add_text (object, "note", "not used; the node rebuilds it, it can be deleted");
+        dtutl_add_text (object, "note", "not used; it can be deleted, and the node rebuilds it");
         self->result = strcmp (self->what, "all") == 0 ? before : self->result;
     }
     dtutl_emit (self, object);

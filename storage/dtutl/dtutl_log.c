@@ -133,7 +133,7 @@ static int s_read_header (dtutl_t *self, const char *directory, dtutl_segment_t 
         rc = log_segment_header_decode (block, &header, &segment->why);
     }
     if (rc == 0 && header.seq != segment->seq) {
-        segment->why = "the header is of another segment than the name says";
+        segment->why = "the header's segment number does not match the file name";
         rc = DT_ERR_CORRUPT;
     }
     if (rc) {

@@ -86,7 +86,7 @@ static int s_check_header (log_recovery_t *self, const uint8_t *block, uint64_t 
     }
     if (header->seq != seq) {
         return log_recovery_corrupt (self, seq, 0, 0,
-                                     "the header is of another segment than the name says");
+                                     "the header's segment number does not match the file name");
     }
     return 0;
 }
@@ -151,8 +151,9 @@ static int s_load_chain (log_recovery_t *self, uint64_t *seq)
         if (self->segment_count > 1) {
             const log_segment_header_t *next = &self->segments[1]->header;
             if (header->salt != next->salt || header->first_index > next->first_index) {
-                return log_recovery_corrupt (self, next->seq, 0, 0,
-                                             "the segment does not continue the one it names");
+                return log_recovery_corrupt (
+                    self, next->seq, 0, 0,
+                    "the segment does not continue the previous segment that its header names");
             }
         }
         bool oldest = (header->flags & LOG_SEGMENT_RESTART) != 0 ||
@@ -327,8 +328,9 @@ static int s_scan_sealed (log_recovery_t *self, log_segment_t *segment,
         }
     }
     if (segment->last_term != next->prev_term) {
-        return log_recovery_corrupt (self, next->seq, 0, next->first_index,
-                                     "the segment continues an entry of another term");
+        return log_recovery_corrupt (
+            self, next->seq, 0, next->first_index,
+            "the segment's header has the wrong term for the previous entry");
     }
     return 0;
 }

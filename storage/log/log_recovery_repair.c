@@ -157,7 +157,7 @@ static int s_repair_tail (log_recovery_t *self, const log_segment_t *segment)
 static int s_unstable (log_recovery_t *self, const log_segment_t *segment, const log_run_t *run)
 {
     return log_recovery_corrupt (self, segment->header.seq, run->position, 0,
-                                 "a second read gave something else");
+                                 "a second read returned different data");
 }
 
 // Go over records up to entry `upto`, or to the end of the log if it comes first. What was gone

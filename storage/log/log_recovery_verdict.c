@@ -162,7 +162,8 @@ int log_recovery_judge_tail (log_recovery_t *self, log_segment_t *segment, const
     if (survey.written_end == run->position) {
         return 0;
     }
-    const char *why = result == LOG_RUN_BAD ? run->why : "a record is missing before others";
+    const char *why =
+        result == LOG_RUN_BAD ? run->why : "a record is missing in the middle of the log";
     if (dt_planted (DT_PLANTED_ROT_CUT_OFF)) {
         return s_cut_off (self, segment, run, &survey, why);
     }
@@ -225,7 +226,7 @@ int log_recovery_check_bounds (log_recovery_t *self)
     self->restart = last->last_index < snapshot || term != options->snapshot_term;
     if (self->restart && hint > snapshot) {
         return log_recovery_corrupt (self, last->header.seq, 0, snapshot,
-                                     "the log contradicts the snapshot below what was committed");
+                                     "the log and the snapshot disagree about a committed entry");
     }
     return 0;
 }

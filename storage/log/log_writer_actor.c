@@ -260,7 +260,8 @@ static void s_on_repaired (log_writer_t *self)
         return;
     }
     dt_log_info (self->env, actor_name (self->actor),
-                 "REPAIR done: the log under %s is whole again; this node votes and counts",
+                 "REPAIR done: the log under %s is complete again; this node votes and counts "
+                 "towards the quorum",
                  self->directory);
 }
 

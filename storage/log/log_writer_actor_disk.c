@@ -15,15 +15,14 @@ void log_writer_fail (log_writer_t *self, int rc)
     self->failed = true;
     if (rc == DT_ERR_NO_SPACE) {
         dt_log_warn (self->env, actor_name (self->actor),
-                     "the disk under %s is full and the node stops: writes that wait for space are "
-                     "given up",
+                     "the disk under %s is full and the node is stopping: writes that wait for "
+                     "space are abandoned",
                      self->directory);
     } else {
-        dt_log_error (
-            self->env, actor_name (self->actor),
-            "the disk under %s failed (%s): the group stops; start it again when the disk is good: "
-            "dtctl group restart",
-            self->directory, dt_error_text (rc));
+        dt_log_error (self->env, actor_name (self->actor),
+                      "the disk under %s failed (%s): the group stops; when the disk works again, "
+                      "run dtctl group restart",
+                      self->directory, dt_error_text (rc));
     }
     log_writer_failed_t *failed = log_writer_message_new (LOG_WRITER_FAILED);
     failed->rc = rc;
@@ -37,13 +36,12 @@ void log_writer_tell_full (log_writer_t *self, bool on)
     }
     self->full = on;
     if (on) {
-        dt_log_warn (
-            self->env, actor_name (self->actor),
-            "no space left for the log under %s: writes are refused, reads go on; free space "
-            "on that disk",
-            self->directory);
+        dt_log_warn (self->env, actor_name (self->actor),
+                     "no space left for the log under %s: writes are refused, reads continue; free "
+                     "some space on that disk",
+                     self->directory);
     } else {
-        dt_log_info (self->env, actor_name (self->actor), "space for the log again");
+        dt_log_info (self->env, actor_name (self->actor), "there is space for the log again");
     }
     log_writer_full_t *full = log_writer_message_new (LOG_WRITER_FULL);
     full->on = on;

@@ -82,11 +82,10 @@ static int s_scan (log_writer_t *self, const log_writer_open_t *open, log_writer
     if (rc != DT_ERR_CORRUPT || log_store_first (self->store) > open->snapshot_index) {
         return rc;
     }
-    dt_log_warn (
-        self->env, actor_name (self->actor),
-        "the log under %s is damaged in a part that the snapshot covers: what is before %llu "
-        "is given up",
-        self->directory, (unsigned long long) open->snapshot_index);
+    dt_log_warn (self->env, actor_name (self->actor),
+                 "the log under %s is damaged in a part that the snapshot covers: discarding the "
+                 "entries before %llu",
+                 self->directory, (unsigned long long) open->snapshot_index);
     log_batch_unref (&opened->configs);
     opened->terms_count = 0;
     free (opened->terms);
@@ -150,7 +149,7 @@ static void s_say_opened (log_writer_t *self, const char *path, int rc, const lo
                 (unsigned long long) report->first_index, (unsigned long long) report->last_index,
                 (unsigned long long) report->entries,
                 report->verdict == LOG_VERDICT_TORN      ? "an unfinished last write was cut off"
-                : report->verdict == LOG_VERDICT_CORRUPT ? "kept of a damaged log"
+                : report->verdict == LOG_VERDICT_CORRUPT ? "the intact part of a damaged log"
                                                          : "clean");
     }
 }
@@ -162,9 +161,9 @@ static void s_say_repair (log_writer_t *self, uint64_t last)
         snprintf (until, sizeof until, "%llu", (unsigned long long) self->repair_until);
     }
     dt_log_error (self->env, actor_name (self->actor),
-                  "REPAIR: the log under %s lost entries: it ends at %llu, entries up to %s may "
-                  "have been acknowledged. This node neither votes nor counts until it has them "
-                  "back from the others",
+                  "REPAIR: the log under %s lost entries: it ends at %llu, but entries up to %s "
+                  "may have been acknowledged. This node does not vote or count towards the quorum "
+                  "until it has fetched them from other nodes",
                   self->directory, (unsigned long long) last, until);
 }
 

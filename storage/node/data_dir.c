@@ -83,8 +83,8 @@ static void s_count_entry (void *argument, const char *name, bool is_directory)
 static int s_refuse_content (data_dir_t *self, const char *name)
 {
     dt_log_error (self->env, "data",
-                  "%s is not empty (it has '%s') but has no identity file: it is no data "
-                  "directory, or has lost it; name another directory",
+                  "%s is not empty (it contains '%s') but has no identity file: it is not a data "
+                  "directory, or the file was lost; choose another directory",
                   self->name, name);
     return DT_ERR_FOREIGN;
 }
@@ -115,9 +115,9 @@ static int s_initialise (data_dir_t *self, bool is_new, bool restored)
     }
     if (!is_new) {
         dt_log_error (self->env, "data",
-                      "%s is empty, expected the data of node %u of cluster %llu: if its disk "
-                      "was lost, remove the node from its groups and add it under a new id; if the "
-                      "node has never run, say that it is new",
+                      "%s is empty, expected the data of node %u of cluster %llu: if its disk was "
+                      "lost, remove the node from its groups and add it under a new id; if the "
+                      "node has never run, start it as a new node",
                       self->name, self->identity.node_id,
                       (unsigned long long) self->identity.cluster_id);
         return DT_ERR_NOT_FOUND;
@@ -166,9 +166,9 @@ static int s_open_existing (data_dir_t *self, const data_dir_identity_t *found)
     if (rc == DT_ERR_NOT_FOUND) {
         // The identity is written last: what it stands beside was there.
         dt_log_error (self->env, "data",
-                      "%s has an identity file but not its directory '%s': what node %u promised "
-                      "is lost, so it must not vote; restore the directory from where it went, or "
-                      "replace the node by one with a new number (dtctl member replace)",
+                      "%s has an identity file, but its directory '%s' is missing: the votes and "
+                      "log of node %u are lost, so it must not vote; restore the directory, or "
+                      "replace the node with one that has a new id (dtctl member replace)",
                       self->name, s_groups, self->identity.node_id);
         return DT_ERR_CORRUPT;
     }
@@ -237,11 +237,11 @@ int data_dir_open (const data_dir_options_t *options, data_dir_t **self_p)
     }
     rc = self->vfs->ops->lock (self->vfs, "", VFS_WRITE);
     if (rc == DT_ERR_IN_USE) {
-        dt_log_error (self->env, "data",
-                      "%s is in use by another process, on this machine or on another one that "
-                      "shares the directory, expected to be free for node %u: stop the other "
-                      "process or name another directory",
-                      self->name, options->node_id);
+        dt_log_error (
+            self->env, "data",
+            "%s is in use by another process, on this machine or on one that shares the directory, "
+            "so node %u cannot use it: stop the other process or choose another directory",
+            self->name, options->node_id);
     } else if (rc) {
         s_refuse (self, rc, "the directory cannot be locked");
     } else {

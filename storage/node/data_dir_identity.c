@@ -53,15 +53,15 @@ int data_dir_identity_decode (const uint8_t *data, size_t bytes, data_dir_identi
                               const char **why)
 {
     if (bytes != DATA_DIR_IDENTITY_BYTES) {
-        *why = "the identity file has not the size it must have";
+        *why = "the identity file has the wrong size";
         return DT_ERR_CORRUPT;
     }
     if (memcmp (data, "DTNODEID", 8) != 0) {
-        *why = "the identity file is no identity file";
+        *why = "the identity file has an unknown format";
         return DT_ERR_CORRUPT;
     }
     if (bytes_get_u32 (data + 12) != s_identity_crc (data)) {
-        *why = "checksum of the identity file";
+        *why = "the identity file has a wrong checksum";
         return DT_ERR_CORRUPT;
     }
     if (bytes_get_u32 (data + 8) > DATA_DIR_VERSION) {

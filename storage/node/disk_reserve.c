@@ -77,7 +77,7 @@ int disk_reserve_keep (disk_reserve_t *self)
     }
     unsigned whole_and_short = WHOLE | IS_SHORT; // else it was given meanwhile
     if (atomic_compare_exchange_strong (&self->state, &whole_and_short, WHOLE)) {
-        dt_log_info (self->options.env, "disk", "there is space again: all writes are taken");
+        dt_log_info (self->options.env, "disk", "there is space again: all writes are accepted");
     }
     return 0;
 }
@@ -93,10 +93,9 @@ bool disk_reserve_give (disk_reserve_t *self, vfs_t *vfs)
         after = IS_SHORT | (before & WHOLE ? GIVING : 0);
     } while (!atomic_compare_exchange_weak (&self->state, &before, after));
     if (!(before & IS_SHORT)) {
-        dt_log_warn (
-            self->options.env, "disk",
-            "no space left on the disk: writes are refused, but for removals and small ones; reads "
-            "go on; free space on it");
+        dt_log_warn (self->options.env, "disk",
+                     "no space left on the disk: writes are refused, except removals and small "
+                     "writes; reads continue; free some space on the disk");
     }
     if (!(before & WHOLE)) {
         return false;

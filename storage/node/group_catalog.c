@@ -91,16 +91,16 @@ static int s_refuse (const char **why, int rc, const char *text)
 static int s_check_header (const uint8_t *data, size_t bytes, const char **why)
 {
     if (bytes < HEADER_BYTES || memcmp (data, s_magic, 8) != 0) {
-        return s_refuse (why, DT_ERR_CORRUPT, "the catalog of groups is no catalog");
+        return s_refuse (why, DT_ERR_CORRUPT, "the catalog of groups has an unknown format");
     }
     if (bytes_get_u32 (data + 12) != s_crc (data, bytes)) {
-        return s_refuse (why, DT_ERR_CORRUPT, "checksum of the catalog of groups");
+        return s_refuse (why, DT_ERR_CORRUPT, "the catalog of groups has a wrong checksum");
     }
     if (bytes_get_u32 (data + 8) > GROUP_CATALOG_VERSION) {
         return s_refuse (why, DT_ERR_NEWER_FORMAT, "the catalog of groups has a newer format");
     }
     if (bytes_get_u32 (data + 28) > GROUP_CATALOG_ENTRIES_MAX) {
-        return s_refuse (why, DT_ERR_CORRUPT, "the catalog of groups names too many");
+        return s_refuse (why, DT_ERR_CORRUPT, "the catalog of groups lists too many groups");
     }
     return 0;
 }
@@ -150,7 +150,7 @@ int group_catalog_decode (const uint8_t *data, size_t bytes, group_catalog_t **s
     }
     if (!sound || place != end) {
         group_catalog_destroy (&self);
-        return s_refuse (why, DT_ERR_CORRUPT, "an entry of the catalog of groups");
+        return s_refuse (why, DT_ERR_CORRUPT, "the catalog of groups has an invalid entry");
     }
     *self_p = self;
     return 0;
@@ -172,7 +172,7 @@ static int s_read (vfs_t *vfs, uint8_t **data, size_t *bytes, const char **why)
     const uint64_t most = HEADER_BYTES + (uint64_t) GROUP_CATALOG_ENTRIES_MAX * ENTRY_BYTES +
                           (uint64_t) GROUP_CATALOG_LIVE_MAX * GROUP_DEFINITION_BYTES_MAX;
     if (rc == 0 && size > most) {
-        rc = s_refuse (why, DT_ERR_CORRUPT, "the catalog of groups is longer than it can be");
+        rc = s_refuse (why, DT_ERR_CORRUPT, "the catalog of groups is too large");
     }
     if (rc == 0) {
         *data = dt_malloc (size + 1);
@@ -207,7 +207,7 @@ int group_catalog_load (vfs_t *vfs, uint64_t cluster_id, uint32_t node_id, group
     free (data);
     if (rc == 0 && (self->cluster_id != cluster_id || self->node_id != node_id)) {
         group_catalog_destroy (&self);
-        rc = s_refuse (why, DT_ERR_FOREIGN, "the catalog of groups is another node's");
+        rc = s_refuse (why, DT_ERR_FOREIGN, "the catalog of groups belongs to another node");
     }
     if (rc == 0 && dt_planted (DT_PLANTED_REMOVED_FORGOTTEN)) {
         s_forget_removed (self);

@@ -184,7 +184,7 @@ static int s_load (const hard_state_options_t *options, vfs_file_t *file, loaded
         return s_refuse (options, rc, "start the version that wrote it, or a later one");
     }
     if (rc == DT_ERR_FOREIGN) {
-        return s_refuse (options, rc, "its cluster, group or node is not this one");
+        return s_refuse (options, rc, "it belongs to another cluster, group or node");
     }
     if (rc) {
         return rc;
@@ -193,8 +193,8 @@ static int s_load (const hard_state_options_t *options, vfs_file_t *file, loaded
     return loaded->newest >= 0
                ? 0
                : s_refuse (options, DT_ERR_CORRUPT,
-                           "term and vote are lost: what can still be read may be older; replace "
-                           "the node under a new id");
+                           "term and vote are lost: the copies that can still be read may be out "
+                           "of date; replace the node under a new id");
 }
 
 static int s_write_slot (hard_state_t *self, const hard_state_value_t *value, uint64_t generation,
@@ -208,8 +208,9 @@ static int s_write_slot (hard_state_t *self, const hard_state_value_t *value, ui
                                           (uint64_t) slot * HARD_STATE_SLOT_BYTES);
     if (rc) {
         self->failed = DT_ERR_DISK_FAILED;
-        dt_log_error (self->env, "hard state", "%s: writing failed: %s; no vote is given any more",
-                      self->path, dt_error_text (rc));
+        dt_log_error (self->env, "hard state",
+                      "%s: writing failed: %s; this node no longer votes in this group", self->path,
+                      dt_error_text (rc));
     }
     return self->failed;
 }

@@ -99,7 +99,7 @@ int snapshot_header_decode (const uint8_t *data, size_t bytes, snapshot_header_t
         return rc;
     }
     if (bytes != header_bytes || s_block_crc (0, data, bytes) != crc) {
-        return s_corrupt (why, "checksum of the header");
+        return s_corrupt (why, "wrong checksum of the header");
     }
     if (rc) {
         return rc;
@@ -137,13 +137,13 @@ int snapshot_chunk_verify (const uint8_t *chunk, uint32_t salt, uint32_t number,
                            uint32_t body_bytes, const char **why)
 {
     if (bytes_get_u32 (chunk) != CHUNK_MAGIC) {
-        return s_corrupt (why, "no chunk where one must be");
+        return s_corrupt (why, "a chunk is missing");
     }
     if (bytes_get_u32 (chunk + 8) != number || bytes_get_u32 (chunk + 12) != body_bytes) {
-        return s_corrupt (why, "number or size of a chunk");
+        return s_corrupt (why, "wrong number or size of a chunk");
     }
     if (bytes_get_u32 (chunk + 4) != dt_crc32c (salt, chunk + 8, 8 + (size_t) body_bytes)) {
-        return s_corrupt (why, "checksum of a chunk");
+        return s_corrupt (why, "wrong checksum of a chunk");
     }
     return 0;
 }
@@ -203,7 +203,7 @@ int snapshot_trailer_decode (const uint8_t *data, const snapshot_header_t *heade
         return s_corrupt (why, "no trailer: the file is incomplete");
     }
     if (bytes_get_u32 (data + 12) != s_block_crc (header->salt, data, SNAPSHOT_TRAILER_BYTES)) {
-        return s_corrupt (why, "checksum of the trailer");
+        return s_corrupt (why, "wrong checksum of the trailer");
     }
     if (bytes_get_u32 (data + 8) > SNAPSHOT_VERSION) {
         *why = "newer format version";
@@ -218,7 +218,7 @@ int snapshot_trailer_decode (const uint8_t *data, const snapshot_header_t *heade
         .file_bytes = bytes_get_u64 (data + 48),
     };
     if (trailer->header_crc != header->crc) {
-        return s_corrupt (why, "trailer of another snapshot");
+        return s_corrupt (why, "the trailer belongs to another snapshot");
     }
     if (!s_trailer_fits (trailer, header, file_bytes)) {
         return s_corrupt (why, "sizes in the trailer do not fit the file");

@@ -65,7 +65,7 @@ static int s_foreign (snapshot_reader_t *self)
                   "move it away",
                   self->path, found->group_id, (unsigned long long) found->cluster_id,
                   wanted->group_id, (unsigned long long) wanted->cluster_id);
-    self->why = "of another group or cluster";
+    self->why = "it belongs to another group or cluster";
     return DT_ERR_FOREIGN;
 }
 
@@ -192,8 +192,8 @@ int snapshot_reader_open_copy (vfs_t *vfs, const dt_env_t *env, const char *path
     store->readonly = true;
     int rc = snapshot_reader_open_path (store, path, 0, 0, self, &report);
     if (rc == DT_ERR_CORRUPT) {
-        dt_log_error (env, "snapshot", "%s is no snapshot, or damaged: %s (offset %llu)", path,
-                      report.why, (unsigned long long) report.offset);
+        dt_log_error (env, "snapshot", "%s is not a snapshot, or is damaged: %s (offset %llu)",
+                      path, report.why, (unsigned long long) report.offset);
     }
     if (rc == 0) {
         store->identity = (*self)->header.identity; // for log lines
@@ -242,7 +242,7 @@ static int s_next (snapshot_reader_t *self, const uint8_t **data, size_t *bytes)
 {
     if (self->position == self->trailer.total_bytes) {
         if (self->in_order && self->digest != self->trailer.content_digest) {
-            self->why = "digest of the content";
+            self->why = "wrong digest of the content";
             return DT_ERR_CORRUPT;
         }
         *bytes = 0;

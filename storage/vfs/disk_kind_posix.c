@@ -6,10 +6,10 @@
 // Numbers that linux/magic.h does not have.
 enum { LUSTRE_MAGIC = 0x0BD00BD0, GPFS_MAGIC = 0x47504653 };
 
-static const char s_memory[] = "it is memory, and all data is lost when the machine restarts";
-static const char s_network[] =
-    "it belongs to other machines: each write waits for the network, and only locks of files keep "
-    "two nodes from using one directory";
+static const char s_memory[] =
+    "it is held in memory, so all data is lost when the machine restarts";
+static const char s_network[] = "it is a network file system: each write waits for the network, "
+                                "and only file locks keep two nodes from using the same directory";
 
 const char *disk_kind_objection (uint64_t type)
 {
@@ -30,8 +30,8 @@ const char *disk_kind_objection (uint64_t type)
     case GPFS_MAGIC:
         return s_network;
     case FUSE_SUPER_MAGIC:
-        return "a program serves it (FUSE), perhaps from another machine: what that promises of "
-               "syncs and locks is all there is";
+        return "it is a FUSE file system, perhaps a remote one: syncs and locks are only as "
+               "reliable as the program that provides it";
     default:
         return NULL;
     }
@@ -44,7 +44,7 @@ void disk_kind_warn (const char *directory, const dt_env_t *env)
                           ? disk_kind_objection ((uint64_t) status.f_type & UINT32_MAX)
                           : NULL;
     if (why) {
-        dt_log_warn (env, "disk", "%s is on a file system that data should not be on: %s",
+        dt_log_warn (env, "disk", "%s is on a file system that is not suitable for data: %s",
                      directory, why);
     }
 }

@@ -72,8 +72,9 @@ static const char *s_reason (int error, int directory, const char *path, char re
     const char *said = strerror (error); // of this thread
     if (error == EACCES && fstatat (directory, *path ? path : ".", &status, 0) == 0 &&
         status.st_uid != geteuid ()) {
-        snprintf (reason, REASON_BYTES, "%s: it belongs to user %u, and this process is user %u",
-                  said, (unsigned) status.st_uid, (unsigned) geteuid ());
+        snprintf (reason, REASON_BYTES,
+                  "%s: it belongs to user %u, and this process runs as user %u", said,
+                  (unsigned) status.st_uid, (unsigned) geteuid ());
     } else {
         snprintf (reason, REASON_BYTES, "%s", said);
     }
@@ -393,8 +394,8 @@ static int s_lock_file (vfs_posix_t *self, int directory, int flags, int *fd)
         return DT_ERR_IN_USE;
     }
     dt_log_warn (self->env, "disk",
-                 "the file system of %s cannot lock files (%s): nothing keeps another machine that "
-                 "shares the directory from using it, too",
+                 "the file system of %s cannot lock files (%s): nothing prevents another machine "
+                 "that shares the directory from using it at the same time",
                  self->root, strerror (errno));
     return 0;
 }

@@ -90,7 +90,7 @@ START_TEST (who_hangs_holds_up_nobody_and_is_told_what_is_missing)
     ck_assert (dt_log_queue_stop (&queue, WAIT_MS));
     ck_assert_int_eq (taker->count, put - 10 + 1);
     ck_assert_str_eq (taker->lines[taker->count - 1],
-                      "log: 10 lines were dropped, since nobody took them in time");
+                      "log: 10 lines were dropped because the output was too slow");
     s_free (taker);
 }
 END_TEST

@@ -21,7 +21,7 @@ static void s_expect (const char *list, const char *why)
 START_TEST (a_wrong_list_of_nodes_is_quoted)
 {
     s_expect ("", "endpoints: none given");
-    s_expect ("a:1;b:2", "endpoints: 'tcp://a:1;b:2': an IPv6 address stands in brackets, like "
+    s_expect ("a:1;b:2", "endpoints: 'tcp://a:1;b:2': an IPv6 address must be in brackets, like "
                          "tcp://[::1]:9332");
     s_expect ("a:1, b:x", "endpoints: 'tcp://b:x': its port is no number up to 65535");
     s_expect ("a:0", "endpoints: 'tcp://a:0': its port is not a number from 1 to 65535");

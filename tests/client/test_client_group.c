@@ -110,7 +110,7 @@ START_TEST (state_machine_of_a_group_stays)
         ck_assert_int_eq (dt_client_group_set (s_client, &changes[i], 1, NULL, &result),
                           DT_BAD_CHANGE);
         ck_assert_ptr_nonnull (
-            memmem (result->message.data, result->message.bytes, "keeps the state machine", 23));
+            memmem (result->message.data, result->message.bytes, "cannot be changed", 17));
         dt_result_free (&result);
     }
 }

@@ -151,7 +151,7 @@ def test_a_snapshot_goes_through_pipes_and_comes_back(workspace):
     for part in (len(whole) - 1, len(whole) // 2, 100, 1, 0):
         cut = workspace.file("cut", whole[:part])
         said = _restore(workspace.node("other", start=False), cut, code=9)
-        check("is no snapshot, or damaged" in said, f"of {part} bytes: {said}")
+        check("is not a snapshot, or is damaged" in said, f"of {part} bytes: {said}")
 
 
 def test_a_backup_replaces_files_only_and_is_its_owners(workspace):

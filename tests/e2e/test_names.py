@@ -55,7 +55,7 @@ def test_a_cluster_by_name_needs_no_name_server_once_it_runs(workspace: Workspac
     cluster.nodes[gone].stop()
     rest = cluster.nodes[cluster.leader(but=gone)]
     rest.ctl("--timeout", "2s", "put", "k", "while its links connect again")
-    rest.wait_log(f"node {gone} .* the link is made anew")
+    rest.wait_log(f"node {gone} .* ms: reconnecting")
     rest.ctl("--timeout", "2s", "put", "k", "with other links")
     names.answer()
     cluster.nodes[gone].start()

@@ -160,7 +160,7 @@ def test_a_node_that_joins_and_is_told_nothing_serves_only_its_admin_socket(work
         admin.connect(f"ipc://{node.data_dir}/admin.sock")
         places = [[2, guarded.cluster.peer[2], guarded.cluster.service[2]]]
         admin.send(dongting.pack_request(1, GROUP_ADD, [[2], [], places], 105, 5000, None))
-        check(admin.poll(10000) and b"cannot begin a group" in admin.recv(), "the group is refused")
+        check(admin.poll(10000) and b"cannot create a group" in admin.recv(), "the group is refused")
     guarded.cluster.nodes[1].start()
     until(lambda: exit_code(guarded, nobody, 2, "node", "settings") == DENIED, "the node is told")
 
@@ -191,7 +191,7 @@ def test_a_node_that_restarts_alone_goes_by_the_rules_it_had(workspace: lib.Work
     node.restart()
     check(reads(guarded, alice) and not reads(guarded, nobody), "only Alice reads")
     check_equal(exit_code(guarded, alice, 2, "node", "settings"), DENIED)
-    node.wait_log("no node of the setting `members` has answered")
+    node.wait_log("no node in the setting `members` has answered")
     # A damaged file opens nothing: the group has a copy of older rules.
     node.stop()
     with open(remembered, "r+b") as file:

@@ -64,7 +64,7 @@ def test_who_is_turned_away_is_in_the_log_once(workspace: lib.Workspace) -> None
     for _ in range(3):
         check_equal(guarded.ask(path, "get", "a", code=None).code, DENIED, "with a key that nobody was given")
         check_equal(guarded.ask("none", "get", "a", code=None).code, DENIED, "without a key")
-    for line in (f"refused who connects from 127.0.0.1 with key {public}", "ended before they were encrypted.* needs a key"):
+    for line in (f"refused a connection from 127.0.0.1 with key {public}", "ended before they were encrypted.* needs a client key"):
         node.wait_log(line)
         check_equal(len(re.findall(line, node.log())), 1, f"lines /{line}/ in the first ten seconds")
 

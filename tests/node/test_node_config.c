@@ -98,7 +98,7 @@ START_TEST (where_a_node_listens_may_be_written_short)
         ck_assert_str_eq (s_read (cases[i][0], cases[i][1]), cases[i][2]);
     }
     s_refuse ("service", "", "service has no value");
-    s_refuse ("service", ":7000", "all addresses of this machine are *");
+    s_refuse ("service", ":7000", "use * for all addresses of this machine");
     s_refuse ("service", "::1:7000", "in brackets");
     s_refuse ("service", "127.0.0.1", "no port");
     s_refuse ("service", "127.0.0.1:70000", "up to 65535");

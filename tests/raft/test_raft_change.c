@@ -75,7 +75,7 @@ START_TEST (node_that_others_cannot_reach_is_refused)
 {
     raft_config_t config;
     const char *why = s_read ("", "tcp://b:9332", &config);
-    ck_assert (why && strstr (why, "no address for other nodes"));
+    ck_assert (why && strstr (why, "no address for peer traffic"));
 }
 END_TEST
 

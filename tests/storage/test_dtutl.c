@@ -426,7 +426,7 @@ START_TEST (damaged_identity_is_corrupt)
     s_flip ("identity", 20);
     ck_assert_int_eq (s_run ("dump identity --data-dir %D -o json"), 9);
     json_t *identity = s_object ("identity", 0);
-    ck_assert_str_eq (s_text (identity, "why"), "checksum of the identity file");
+    ck_assert_str_eq (s_text (identity, "why"), "the identity file has a wrong checksum");
     json_decref (identity);
     ck_assert_int_eq (s_run ("dump log --data-dir %D -o json"), 9);
     json_t *entry = s_object ("entry", 0); // the log is readable all the same

@@ -140,8 +140,9 @@ START_TEST (a_refusal_names_the_owner)
         quiet_env_init (&quiet);
         bool refused = (geteuid () != 0 || setuid (65534) == 0) &&
                        vfs_posix_new ("/root", &quiet, &other) == DT_ERR_PERMISSION;
-        _exit (refused && quiet_env_said ("it belongs to user 0, and this process is user") ? 0
-                                                                                            : 1);
+        _exit (refused && quiet_env_said ("it belongs to user 0, and this process runs as user")
+                   ? 0
+                   : 1);
     }
     int status = 0;
     ck_assert_int_eq (waitpid (pid, &status, 0), pid);
@@ -299,7 +300,7 @@ START_TEST (disks_that_forget_or_are_elsewhere_are_objected_to)
     ck_assert_ptr_null (disk_kind_objection (EXT4_SUPER_MAGIC));
     ck_assert_ptr_null (disk_kind_objection (XFS_SUPER_MAGIC));
     ck_assert_ptr_nonnull (strstr (disk_kind_objection (TMPFS_MAGIC), "memory"));
-    ck_assert_ptr_nonnull (strstr (disk_kind_objection (NFS_SUPER_MAGIC), "other machines"));
+    ck_assert_ptr_nonnull (strstr (disk_kind_objection (NFS_SUPER_MAGIC), "network file system"));
     ck_assert_ptr_nonnull (strstr (disk_kind_objection (FUSE_SUPER_MAGIC), "FUSE"));
 }
 END_TEST

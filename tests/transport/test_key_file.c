@@ -228,8 +228,8 @@ START_TEST (what_is_wrong_is_told_by_name_and_without_the_key)
         {secret, cut, "line 6: secret-key: it was cut"},
         {secret, "", "secret-key: it is empty"},
         {"    secret-key = ", "    secret-key ", "line 6: "},
-        {"curve\n", "other\n", "an old pair"},
-        {"curve-old", "curve", "another one above"},
+        {"curve\n", "other\n", "an old key pair"},
+        {"curve-old", "curve", "a different value appears earlier"},
         {"\"cluster\"", "clutser", "kind is neither"},
         {"metadata", "metadata\ncluster-key = \"x,y\"", "cluster-key: it was cut"},
         {"metadata", "metadata\nname = 'a\"b'", "a quote"},
@@ -253,7 +253,7 @@ START_TEST (a_key_for_something_else_is_told_by_name)
 {
     key_file_t cluster = s_new (KEY_FILE_CLUSTER), client = s_new (KEY_FILE_CLIENT);
     ck_assert_int_eq (key_file_check (&cluster, KEY_FILE_CLIENT, &s_why), DT_ERR_INVALID);
-    ck_assert_ptr_nonnull (strstr (s_why.text, "the key of a cluster"));
+    ck_assert_ptr_nonnull (strstr (s_why.text, "it is a cluster key"));
     ck_assert_int_eq (key_file_check (&client, KEY_FILE_CLUSTER, &s_why), DT_ERR_INVALID);
     ck_assert_ptr_nonnull (strstr (s_why.text, "the key of a client"));
     ck_assert_int_eq (key_file_check (&client, KEY_FILE_CLIENT, &s_why), 0);
@@ -333,7 +333,7 @@ START_TEST (a_file_that_cannot_be_used_is_named)
     s_save (&file, 0600);
     ck_assert_int_eq (key_file_load (&s_file, s_path, KEY_FILE_CLUSTER, &s_why), DT_ERR_INVALID);
     ck_assert_ptr_nonnull (strstr (s_why.text, s_path));
-    ck_assert_ptr_nonnull (strstr (s_why.text, "is not that of its secret-key"));
+    ck_assert_ptr_nonnull (strstr (s_why.text, "does not match its secret-key"));
 }
 END_TEST
 

@@ -258,7 +258,7 @@ START_TEST (a_second_process_with_a_nodes_id_is_refused_on_both_sides)
     s_pair (&one, &two, &(peer_fixture_options_t){.dead_after_ms = 300});
     peer_fixture_node_t *copy = peer_fixture_start (&(peer_fixture_options_t){.node_id = 2});
     peer_fixture_name (copy, 0, 1, peer_fixture_endpoint (one));
-    peer_fixture_wait (peer_fixture_logged ("node 2 is claimed by two processes: life",
+    peer_fixture_wait (peer_fixture_logged ("node 2 is claimed by two processes: incarnation",
                                             "does not and is refused"));
     peer_fixture_wait (
         peer_fixture_logged ("node 1 refuses this node", "node 2 is claimed by two processes"));
@@ -285,7 +285,7 @@ START_TEST (a_node_that_does_not_answer_at_its_address_is_told_so)
     void *nobody = s_listener (endpoint); // listens, but is no node
     peer_fixture_name (one, 0, 2, endpoint);
     peer_fixture_name (two, 0, 1, peer_fixture_endpoint (one));
-    peer_fixture_wait (peer_fixture_logged ("node 2 sends, but nobody answers for it", endpoint));
+    peer_fixture_wait (peer_fixture_logged ("from node 2 because nobody answers for it", endpoint));
     peer_fixture_wait (peer_fixture_logged ("node 1 refuses this node", "nobody answers"));
     peer_fixture_seen_t seen;
     peer_fixture_seen (one, 0, &seen);
@@ -361,7 +361,8 @@ START_TEST (a_node_of_another_cluster_is_refused_on_both_sides)
         peer_fixture_start (&(peer_fixture_options_t){.node_id = 2, .cluster_id = 99});
     peer_fixture_name (one, 0, 2, peer_fixture_endpoint (two));
     peer_fixture_name (two, 0, 1, peer_fixture_endpoint (one));
-    peer_fixture_wait (peer_fixture_logged ("node 2 of cluster 99 sends", "cluster 1: refused"));
+    peer_fixture_wait (
+        peer_fixture_logged ("refused node 2 of cluster 99", "belongs to cluster 1;"));
     peer_fixture_wait (peer_fixture_logged ("node 1 at", "refuses this node: it belongs to "
                                                          "cluster 1, this node to cluster 99"));
     peer_fixture_seen_t seen;

@@ -142,10 +142,11 @@ static bool s_take_share (net_t *self, const net_client_t *client, uint64_t id, 
         return true;
     }
     net_count (&self->counters.busy, 1);
-    net_refuse (self, client, id, DT_ERR_BUSY,
-                answer == NET_SHARE_WRITES
-                    ? "more writes a second than a client may send here (client-writes-max)"
-                    : "more requests in flight than a client may have here (client-in-flight-max)");
+    net_refuse (
+        self, client, id, DT_ERR_BUSY,
+        answer == NET_SHARE_WRITES
+            ? "this client is over its rate limit for writes on this node (client-writes-max)"
+            : "this client has too many requests in flight on this node (client-in-flight-max)");
     return false;
 }
 
@@ -191,7 +192,7 @@ static void s_on_request (net_t *self, const net_client_t *client,
     }
     if (!group) {
         net_refuse (self, client, request->id, DT_ERR_UNKNOWN_GROUP,
-                    "this node has no such group; hello lists those it has");
+                    "this node has no such group; the reply to hello lists its groups");
         return;
     }
     uint16_t kind = 0;
@@ -212,7 +213,7 @@ static void s_on_request (net_t *self, const net_client_t *client,
         net_common_in_flight_max (self->common)) {
         net_count (&self->counters.busy, 1);
         net_refuse (self, client, request->id, DT_ERR_BUSY,
-                    "too many requests in flight on this node (in_flight_max); try again");
+                    "too many requests in flight on this node (in-flight-max); try again");
         return;
     }
     if (net_common_limits (self->common) && !s_take_share (self, client, request->id, kind)) {

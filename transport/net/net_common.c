@@ -88,7 +88,8 @@ static void s_log_slow (net_common_t *self, const protocol_slow_t *slow, int64_t
     dt_buffer_t text = {0};
     net_slow_describe (slow, &text);
     if (self->slow_left_out > 0) {
-        dt_buffer_printf (&text, "; %llu more before it", (unsigned long long) self->slow_left_out);
+        dt_buffer_printf (&text, "; %llu earlier slow requests were not logged",
+                          (unsigned long long) self->slow_left_out);
     }
     dt_log_warn (self->env, "net", "slow request: %.*s", (int) text.bytes, text.data);
     dt_buffer_deinit (&text);

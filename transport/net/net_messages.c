@@ -138,7 +138,7 @@ dt_buffer_t *net_replies_frame (net_replies_t *self, const net_client_t *client)
 
 bool net_reply_frame_shorten (net_reply_frame_t *self)
 {
-    static const char why[] = "this client has yet to take too many replies; ask again";
+    static const char why[] = "this client has too many unread replies; try again";
     int code = self->reads == self->replies ? DT_ERR_BUSY : DT_ERR_OUTCOME_UNKNOWN;
     dt_buffer_t shorter = {0};
     uint32_t replies = 0;

@@ -282,8 +282,9 @@ static void s_watch_silence (peer_link_t *self, int64_t now_ns)
 {
     if (self->reached && !peer_link_connected (self, now_ns)) {
         self->reached = false;
-        dt_log_warn (self->links->env, "peers", "node %" PRIu32 " was not heard for %" PRId64 " ms",
-                     self->node_id, self->links->dead_after_ns / MS (1));
+        dt_log_warn (self->links->env, "peers",
+                     "no message from node %" PRIu32 " for %" PRId64 " ms", self->node_id,
+                     self->links->dead_after_ns / MS (1));
     }
 }
 
@@ -298,8 +299,7 @@ static void s_watch_refusals (peer_link_t *self, int64_t now_ns)
     bool failed = !self->made && now_ns - self->made_ns >= self->remake_wait_ns;
     if (control || bulk || failed) {
         dt_log_info (links->env, "peers",
-                     "node %" PRIu32 " at %s took nothing for %" PRId64
-                     " ms: the link is made anew",
+                     "node %" PRIu32 " at %s has accepted no data for %" PRId64 " ms: reconnecting",
                      self->node_id, self->endpoint, self->remake_wait_ns / MS (1));
         s_make_anew (self, now_ns);
     }

@@ -495,8 +495,8 @@ static void s_take_keys (peer_port_t *base, const curve_keyring_t *keys)
     }
     if (zmq_errno != 0) {
         dt_log_error (self->env, "transport",
-                      "cannot listen on %s with another key: %s; start the node again",
-                      self->endpoint, zmq_strerror (zmq_errno));
+                      "cannot listen on %s with the new key: %s; restart the node", self->endpoint,
+                      zmq_strerror (zmq_errno));
     }
 }
 

@@ -37,33 +37,33 @@ static void s_log_foreign (const peer_links_t *links, peer_refusal_code_t code,
     switch (code) {
     case PEER_REFUSAL_VERSION:
         dt_log_error (links->env, "peers",
-                      "a node speaks version %" PRIu64 " of the peer protocol, this node version "
-                      "%d: refused; run versions that fit each other",
+                      "refused a node that speaks version %" PRIu64
+                      " of the peer protocol: this node speaks version %d; run compatible versions",
                       frame->version, PEER_PROTOCOL_VERSION);
         break;
     case PEER_REFUSAL_CLUSTER:
         dt_log_error (links->env, "peers",
-                      "node %" PRIu32 " of cluster %" PRIu64
-                      " sends to this node of cluster %" PRIu64
-                      ": refused; check cluster ids and addresses in both configurations",
+                      "refused node %" PRIu32 " of cluster %" PRIu64
+                      ": this node belongs to cluster %" PRIu64
+                      "; check the cluster ids and addresses in both configurations",
                       header->from, header->cluster_id, links->cluster_id);
         break;
     case PEER_REFUSAL_ADDRESSEE:
         dt_log_error (links->env, "peers",
-                      "node %" PRIu32 " takes this node, %" PRIu32 ", for node %" PRIu32
+                      "node %" PRIu32 " mistakes this node, %" PRIu32 ", for node %" PRIu32
                       ": refused; check the addresses in its configuration",
                       header->from, links->node_id, header->to);
         break;
     case PEER_REFUSAL_CLAIMED:
         dt_log_error (links->env, "peers",
-                      "node %" PRIu32 " is claimed by two processes: this one and another one that "
-                      "sends to it, which is refused; stop one of them",
+                      "node %" PRIu32 " is claimed by two processes: this one, and another one "
+                                      "whose messages are refused; stop one of them",
                       links->node_id);
         break;
     default:
         dt_log_error (links->env, "peers",
-                      "bytes came that are no frame of a node; who else connects to the "
-                      "replicate endpoint?");
+                      "received data that is not in the peer protocol; check what else connects to "
+                      "the replicate endpoint");
         break;
     }
 }
@@ -147,15 +147,15 @@ void peer_refuse_life (peer_link_t *peer, const transport_route_t *route,
     }
     if (claimed) {
         dt_log_error (links->env, "peers",
-                      "node %" PRIu32 " is claimed by two processes: life %016" PRIx64
-                      " answers at %s, life %016" PRIx64 " does not and is refused; stop it",
+                      "node %" PRIu32 " is claimed by two processes: incarnation %016" PRIx64
+                      " answers at %s; incarnation %016" PRIx64
+                      " does not and is refused; stop that process",
                       peer->node_id, peer->identity.boot_id,
-                      peer->endpoint[0] ? peer->endpoint : "an address not known here",
-                      header->boot_id);
+                      peer->endpoint[0] ? peer->endpoint : "an unknown address", header->boot_id);
     } else {
         dt_log_error (links->env, "peers",
-                      "node %" PRIu32 " sends, but nobody answers for it at %s: refused; is that "
-                      "its address?",
+                      "refused messages from node %" PRIu32
+                      " because nobody answers for it at %s; check that this is its address",
                       peer->node_id, peer->endpoint);
     }
 }
@@ -164,13 +164,13 @@ void peer_refuse_life (peer_link_t *peer, const transport_route_t *route,
 void peer_refuse_key (peer_link_t *peer, const transport_route_t *route, int64_t now_ns)
 {
     if (s_permits (&peer->refusal_ns, REFUSAL_EVERY_NS, now_ns)) {
-        s_tell (peer->links, route, PEER_REFUSAL_KEY, "this node is known by a key of its own", 0);
+        s_tell (peer->links, route, PEER_REFUSAL_KEY, "this node id has its own node key", 0);
     }
     if (s_lasts (peer->links, &peer->strange_since_ns, &peer->strange_ns, now_ns) &&
         s_permits (&peer->refuse_log_ns, LOG_EVERY_NS, now_ns)) {
         dt_log_error (peer->links->env, "peers",
-                      "somebody who has the cluster's key, but not that of node %" PRIu32
-                      ", claims to be that node: refused",
+                      "refused a peer that claims to be node %" PRIu32
+                      ": it has the cluster key, but not the node key of that node",
                       peer->node_id);
     }
 }
@@ -178,7 +178,7 @@ void peer_refuse_key (peer_link_t *peer, const transport_route_t *route, int64_t
 void peer_advise_key (peer_link_t *peer, const transport_route_t *route, int64_t now_ns)
 {
     if (s_permits (&peer->refusal_ns, LOG_EVERY_NS, now_ns)) {
-        s_tell (peer->links, route, PEER_REFUSAL_KEY, "this node is known by a newer key", 0);
+        s_tell (peer->links, route, PEER_REFUSAL_KEY, "this node id has a newer node key", 0);
     }
 }
 
@@ -186,8 +186,8 @@ void peer_disbelieve (peer_link_t *peer, int64_t now_ns)
 {
     if (s_permits (&peer->refuse_log_ns, LOG_EVERY_NS, now_ns)) {
         dt_log_warn (peer->links->env, "peers",
-                     "node %" PRIu32 " is not heard: it is no member of this node's groups, and no "
-                     "member calls it one",
+                     "ignoring node %" PRIu32
+                     ": it is not a member of this node's groups, and no member reports it as one",
                      peer->node_id);
     }
 }
@@ -218,36 +218,37 @@ void peer_refused_us (peer_link_t *peer, const uint8_t *data, size_t bytes, int6
         break;
     case PEER_REFUSAL_ADDRESSEE:
         dt_log_error (links->env, "peers",
-                      "who is at %s refuses this node: it is node %" PRIu64 ", not node %" PRIu32
+                      "the node at %s refuses this node: it is node %" PRIu64 ", not node %" PRIu32
                       "; check the addresses in the configuration",
                       peer->endpoint, refusal.expected, peer->node_id);
         break;
     case PEER_REFUSAL_CLAIMED:
         dt_log_error (links->env, "peers",
                       "node %" PRIu32 " refuses this node: node %" PRIu32
-                      " is claimed by two processes, and the other one, life %016" PRIx64
+                      " is claimed by two processes, and the other one, incarnation %016" PRIx64
                       ", answers at the address the cluster has for it; stop one of them",
                       peer->node_id, links->node_id, refusal.expected);
         break;
     case PEER_REFUSAL_UNPROVEN:
-        dt_log_error (links->env, "peers",
-                      "node %" PRIu32 " refuses this node: nobody answers at the address the "
-                      "cluster has for node %" PRIu32
-                      "; is this node's replicate endpoint that one?",
-                      peer->node_id, links->node_id);
+        dt_log_error (
+            links->env, "peers",
+            "node %" PRIu32
+            " refuses this node: nobody answers at the address the cluster has for node %" PRIu32
+            "; check that it matches this node's replicate endpoint",
+            peer->node_id, links->node_id);
         break;
     case PEER_REFUSAL_KEY:
         dt_log_error (links->env, "peers",
                       "node %" PRIu32 " refuses this node: the group knows node %" PRIu32
-                      " by another key than that in node.key of this data directory; put the file "
-                      "back, or let a node with a new number take its place (dtctl member replace)",
+                      " by another key than that in node.key of this data directory; restore that "
+                      "file, or replace the node with one that has a new id (dtctl member replace)",
                       peer->node_id, links->node_id);
         break;
     case PEER_REFUSAL_VERSION:
         dt_log_error (
             links->env, "peers",
             "node %" PRIu32 " at %s refuses this node: it speaks version %" PRIu64
-            " of the peer protocol, this node version %d; run versions that fit each other",
+            " of the peer protocol, and this node speaks version %d; run compatible versions",
             peer->node_id, peer->endpoint, refusal.expected, PEER_PROTOCOL_VERSION);
         break;
     default:

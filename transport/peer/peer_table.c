@@ -135,8 +135,9 @@ static void s_tell_all (peer_table_t *self, const peer_link_t *peer, bool restar
 void peer_table_reached (peer_table_t *self, peer_link_t *peer, bool new_life)
 {
     if (!peer->reached || new_life) {
-        dt_log_info (self->links->env, "peers", "node %" PRIu32 " is there, life %016" PRIx64,
-                     peer->node_id, peer->identity.boot_id);
+        dt_log_info (self->links->env, "peers",
+                     "node %" PRIu32 " is reachable, incarnation %016" PRIx64, peer->node_id,
+                     peer->identity.boot_id);
     }
     peer->reached = true;
     peer->silent = false;

@@ -22,7 +22,7 @@
     X (SLEEP_AFTER, "sleep-after", DURATION, 0, 86400000, 0, RAFT, DT_LEVEL_FIRST,                 \
        "a time from 0s (the group never sleeps) to 24h")                                           \
     X (READ_LEASE, "read-lease", LEASE, 0, 2, 1, RAFT, DT_LEVEL_FIRST,                             \
-       "leader (all others ask it), yes, or no: linearizable reads always ask a quorum")           \
+       "leader, yes, or no: linearizable reads use a lease on the leader, any replica, or none")   \
     X (SNAPSHOT_AFTER, "snapshot-after", SIZE, 64 * GROUP_SETTINGS_KIB, GROUP_SETTINGS_TIB, 0,     \
        RAFT, DT_LEVEL_FIRST, "a size from 64KiB to 1TiB of log")                                   \
     X (HISTORY_BYTES_MAX, "history-bytes-max", SIZE, 64 * GROUP_SETTINGS_KIB, GROUP_SETTINGS_TIB,  \
@@ -35,7 +35,7 @@
     X (VALUE_BYTES_MAX, "value-bytes-max", SIZE, GROUP_SETTINGS_KIB, 4096 * GROUP_SETTINGS_KIB,    \
        1024 * GROUP_SETTINGS_KIB, MACHINE, DT_LEVEL_LIMITS, "a size from 1KiB to 4MiB")            \
     X (DEPTH_MAX, "depth-max", NUMBER, 8, 1024, 128, MACHINE, DT_LEVEL_LIMITS,                     \
-       "a number of names from 8 to 1024")                                                         \
+       "a number of path components from 8 to 1024")                                               \
     X (BATCH_ITEMS_MAX, "batch-items-max", NUMBER, 100, 100000, 10000, MACHINE, DT_LEVEL_LIMITS,   \
        "a number from 100 to 100000")
 

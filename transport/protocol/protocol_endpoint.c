@@ -80,11 +80,11 @@ static const char *s_refuse_tcp (const char *text, size_t bytes)
         return "it has no port";
     }
     if (!s_is_port (colon + 1, (size_t) (end - colon - 1))) {
-        return "its port is no number up to 65535";
+        return "its port is not a number up to 65535";
     }
     size_t host_bytes = (size_t) (colon - text);
     if (host_bytes == 0) {
-        return "it has no host; all addresses of this machine are *";
+        return "it has no host; use * for all addresses of this machine";
     }
     if (text[0] == '[') {
         return bracket == colon - 1 && s_is_ipv6 (text + 1, host_bytes - 2, &address)
@@ -92,7 +92,7 @@ static const char *s_refuse_tcp (const char *text, size_t bytes)
                    : "there is no IPv6 address between its brackets";
     }
     if (memchr (text, ':', host_bytes)) {
-        return "an IPv6 address stands in brackets, like tcp://[::1]:9332";
+        return "an IPv6 address must be in brackets, like tcp://[::1]:9332";
     }
     bool good = (host_bytes == 1 && text[0] == '*') || s_is_host (text, host_bytes);
     return good ? NULL : "its host is neither a name nor an address";
@@ -101,7 +101,7 @@ static const char *s_refuse_tcp (const char *text, size_t bytes)
 const char *protocol_endpoint_refuse (const char *text, size_t bytes)
 {
     if (s_begins (text, bytes, s_ipc)) {
-        return bytes > SCHEME_BYTES ? NULL : "it has no name behind ipc://";
+        return bytes > SCHEME_BYTES ? NULL : "it has no path after ipc://";
     }
     return s_begins (text, bytes, s_tcp) ? s_refuse_tcp (text + SCHEME_BYTES, bytes - SCHEME_BYTES)
                                          : "it does not begin with tcp://";

@@ -203,7 +203,7 @@ static bool s_bad_key (s_reader_t *self, const char *word, const msgpack_cursor_
     msgpack_cursor_t cursor = *at;
     dt_buffer_printf (self->out, "`%.*s`: ", s_word (word), word);
     if (self->cursor.rc != 0) {
-        dt_buffer_printf (self->out, "a key comes twice");
+        dt_buffer_printf (self->out, "a map key appears twice");
         return false;
     }
     if (msgpack_cursor_kind (&cursor) == MSGPACK_KIND_BYTES) {
@@ -417,7 +417,7 @@ static bool s_array (s_reader_t *self, const char *name, const char *form)
     }
     for (; left > 0; left--) {
         if (msgpack_cursor_take_unknown (&self->cursor, MSGPACK_DEPTH_MAX) && !any) {
-            dt_buffer_printf (self->out, "there are more elements than are known here");
+            dt_buffer_printf (self->out, "there are more elements than this node expects");
             return false;
         }
     }
@@ -437,7 +437,7 @@ static bool s_nothing (s_reader_t *self)
 {
     for (uint32_t left = msgpack_cursor_array (&self->cursor); left > 0; left--) {
         if (msgpack_cursor_take_unknown (&self->cursor, MSGPACK_DEPTH_MAX) && self->strict) {
-            dt_buffer_printf (self->out, "there are arguments");
+            dt_buffer_printf (self->out, "this operation takes no arguments");
             return false;
         }
     }
@@ -475,14 +475,14 @@ void protocol_explain_request (dt_buffer_t *out, const protocol_frame_t *frame)
         dt_buffer_printf (out, "there is no request in the message");
     } else if (whole.rc != 0) {
         dt_buffer_printf (out,
-                          "a request is cut short, nested more than %d deep, or has an object "
-                          "of a kind that is not used here (ext)",
+                          "a request is truncated, is nested more than %d deep, or contains an "
+                          "unsupported msgpack type (ext)",
                           MSGPACK_REQUEST_DEPTH_MAX);
     } else if (frame->header_refused ? s_map (&self, "header", &s_header)
                                      : s_array (&self, "request", REQUEST_FORM)) {
-        dt_buffer_printf (out,
-                          "a session-seq without a session-id: this write would be carried out "
-                          "each time it comes");
+        dt_buffer_printf (
+            out,
+            "session-seq needs a session-id: without it, a retry would apply this write again");
     }
     dt_buffer_printf (out, "; a request is " REQUEST_FORM "%s",
                       frame->failed ? "; the rest of the message was dropped" : "");

@@ -9,7 +9,7 @@
 #define NAME_AND_COMMA(id, name, ...) name ", "
 
 const char protocol_settings_rule[] = "a group has the settings " GROUP_SETTINGS_TABLE (
-    NAME_AND_COMMA) "and no others; a node has more (dtd --help)";
+    NAME_AND_COMMA) "and no others; for the settings of a node, see dtd --help";
 
 int protocol_setting_find (const char *name, size_t bytes)
 {
@@ -100,7 +100,7 @@ static int s_read_pair (msgpack_cursor_t *cursor, group_settings_t *settings, co
 int protocol_settings_read (msgpack_slice_t body, group_settings_t *settings, const char **why)
 {
     *settings = (group_settings_t){0};
-    *why = "not a list of settings, each with its value";
+    *why = "expected a list of settings, each with a value";
     msgpack_cursor_t cursor;
     msgpack_cursor_init (&cursor, body.data, body.bytes);
     uint32_t pairs = msgpack_cursor_array (&cursor);

@@ -151,7 +151,7 @@ size_t zmtp_put_envelope (const zmtp_t *self, uint8_t prefix[ZMTP_PREFIX_BYTES_M
 static int s_on_oldest (zmtp_t *self, zmtp_item_t *item)
 {
     if (self->is_dealer) {
-        return s_refuse (item, "it does not greet as a node does");
+        return s_refuse (item, "its ZMTP greeting is not that of a node");
     }
     self->old_frames = true;
     self->stage = ZMTP_IDENTITY;
@@ -191,7 +191,7 @@ static int s_on_revision (zmtp_t *self, const uint8_t *data, size_t bytes, zmtp_
         return s_want (item, 1);
     }
     if (data[0] < s_revision && self->is_dealer) {
-        return s_refuse (item, "it does not greet as a node does");
+        return s_refuse (item, "its ZMTP greeting is not that of a node");
     }
     if (data[0] < s_revision) {
         self->old_frames = data[0] == 0;
@@ -218,7 +218,7 @@ static int s_on_greeting (zmtp_t *self, const uint8_t *data, size_t bytes, zmtp_
     if (memcmp (data + MECHANISM, s_null, sizeof s_null) != 0) {
         bool encrypts = memcmp (data + MECHANISM, s_curve, sizeof s_curve) == 0;
         item->fault = encrypts ? ZMTP_ENCRYPTED : ZMTP_STRANGE;
-        return s_refuse (item, "it wants another mechanism than NULL");
+        return s_refuse (item, "it requests a security mechanism other than NULL");
     }
     if (self->is_dealer) {
         s_greet (answer);
@@ -236,7 +236,7 @@ static int s_on_socket (zmtp_t *self, const uint8_t *data, size_t bytes, zmtp_it
         return s_want (item, 1);
     }
     if (data[0] != SOCKET_REQ && data[0] != SOCKET_DEALER && data[0] != SOCKET_ROUTER) {
-        return s_refuse (item, "its socket is no DEALER, REQ or ROUTER");
+        return s_refuse (item, "its socket is not a DEALER, REQ or ROUTER");
     }
     self->stage = ZMTP_IDENTITY;
     return s_take (item, 1);
@@ -251,7 +251,7 @@ static int s_on_identity (zmtp_t *self, const uint8_t *data, size_t bytes, zmtp_
         return rc;
     }
     if (frame.bytes > 255 || frame.flags) {
-        return s_refuse (item, "its first frame is no identity");
+        return s_refuse (item, "its first frame is not an identity");
     }
     if (bytes < frame.header + frame.bytes) {
         return s_want (item, frame.header + frame.bytes);
@@ -315,16 +315,16 @@ static int s_on_command (zmtp_t *self, const uint8_t *data, size_t bytes, zmtp_i
     if (self->stage == ZMTP_READY) {
         if (s_is_named (data, bytes, "ERROR")) {
             item->fault = s_is_named (data + 6, bytes - 6, "400") ? ZMTP_REFUSED : ZMTP_FAILED;
-            return s_refuse (item, "it says ERROR");
+            return s_refuse (item, "it sent an ERROR command");
         }
         if (!s_is_named (data, bytes, "READY") || !s_is_ready (self, data, bytes)) {
-            return s_refuse (item, "it is no DEALER, REQ or ROUTER that is ready");
+            return s_refuse (item, "it did not send READY as a DEALER, REQ or ROUTER");
         }
         self->stage = ZMTP_TRAFFIC;
     } else if (s_is_named (data, bytes, "PING") && bytes >= 7) {
         size_t context = bytes - 7;
         if (context > PING_CONTEXT_BYTES_MAX) {
-            return s_refuse (item, "a PING with too much in it");
+            return s_refuse (item, "a PING that is too long");
         }
         self->patience_ms = ((uint32_t) data[5] << 8 | data[6]) * PING_TTL_UNIT_MS;
         dt_buffer_append (answer, (uint8_t[]){COMMAND, (uint8_t) (5 + context)}, 2);
@@ -384,10 +384,10 @@ static int s_on_frame (zmtp_t *self, const uint8_t *data, size_t bytes, zmtp_ite
     }
     bool command = frame.flags & COMMAND;
     if (command && (frame.flags & MORE || frame.bytes > ZMTP_COMMAND_BYTES_MAX)) {
-        return s_refuse (item, "a command that is none");
+        return s_refuse (item, "a malformed command");
     }
     if (!command && self->stage != ZMTP_TRAFFIC) {
-        return s_refuse (item, "it does not say who it is");
+        return s_refuse (item, "it sent data before completing the handshake");
     }
     if (!command && self->dropping) {
         return s_drop (self, &frame, item);

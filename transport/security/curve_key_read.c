@@ -5,7 +5,7 @@
 static const char s_z85[] =
     "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ.-:+=^!/*?&<>()[]{}@%$#";
 
-static const char s_strange[] = "it has a character that is in no key";
+static const char s_strange[] = "it contains a character that is not valid in a key";
 
 static const char *s_read_hex (curve_key_t *key, const char *text)
 {
@@ -33,7 +33,7 @@ static const char *s_read_z85 (curve_key_t *key, const char *text)
             word = word * 85 + (uint64_t) (digit - s_z85);
         }
         if (word > UINT32_MAX) {
-            return "it is no key: a character was changed";
+            return "it is not a valid key: a character was changed";
         }
         for (int j = 3; j >= 0; j--, word >>= 8) {
             key->bytes[i + j] = (uint8_t) word;
@@ -53,8 +53,8 @@ const char *curve_key_read (curve_key_t *key, const char *text)
     }
     return length == 0 ? "it is empty"
            : length < CURVE_KEY_Z85_BYTES - 1
-               ? "it was cut: a key has 40 characters, in quotes, or 64 hex digits"
-               : "it is no key: that has 40 characters or 64 hex digits";
+               ? "it is truncated: a key has 40 characters, in quotes, or 64 hex digits"
+               : "it is not a key: a key has 40 characters or 64 hex digits";
 }
 
 const char *curve_key_z85 (const curve_key_t *key, char text[CURVE_KEY_Z85_BYTES])

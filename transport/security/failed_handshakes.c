@@ -18,12 +18,13 @@ void failed_handshakes_add (failed_handshakes_t *self, const dt_env_t *env, cons
                      : self->quiet_ns > QUIET_MAX_NS / 2 ? QUIET_MAX_NS
                                                          : 2 * self->quiet_ns;
     self->told_ns = now_ns;
-    dt_log_warn (env, "transport",
-                 "%" PRIu64 " connections ended before they %s, the last one at %s: who connects "
-                 "there needs %s",
-                 self->untold, encrypted ? "were encrypted" : "could say anything", endpoint,
-                 encrypted ? "a key, and the public key of this cluster (dtctl key)"
-                           : "no key, since nothing is encrypted there (dtctl --key none), and a "
-                             "program that speaks ZeroMQ");
+    dt_log_warn (
+        env, "transport",
+        "%" PRIu64
+        " connections ended before they %s, the last one at %s: a client of that endpoint needs %s",
+        self->untold, encrypted ? "were encrypted" : "completed the handshake", endpoint,
+        encrypted ? "a client key and the public key of this cluster (dtctl key)"
+                  : "no key, because the endpoint is not encrypted (dtctl --key none), and must "
+                    "speak ZeroMQ");
     self->untold = 0;
 }

@@ -96,7 +96,7 @@ static int s_read_key (const reading_t *self, curve_key_t *key, bool is_there, c
     curve_key_t read;
     const char *wrong = curve_key_read (&read, value);
     if (!wrong && is_there && curve_key_compare (key, &read) != 0) {
-        wrong = "there is another one above; are these two files in one?";
+        wrong = "a different value appears earlier; were two files concatenated?";
     }
     if (!wrong) {
         *key = read;
@@ -190,7 +190,7 @@ static int s_finish (const reading_t *self)
     }
     if (own->count == 0) {
         return key_file_complain (self->why, self->has_public[1]
-                                                 ? "it has an old pair of keys and no new one"
+                                                 ? "it has an old key pair but no new one"
                                                  : "there is no key in it");
     }
     // A copy that ends after the new pair would otherwise look like a finished rotation.
@@ -247,7 +247,7 @@ int key_file_parse (key_file_t *self, const void *data, size_t bytes, key_file_c
 {
     memset (self, 0, sizeof *self);
     if (bytes > KEY_FILE_BYTES_MAX) {
-        return key_file_complain (why, "it is over %d bytes, which no file with keys is",
+        return key_file_complain (why, "it is over %d bytes, which is too large for a key file",
                                   KEY_FILE_BYTES_MAX);
     }
     dt_text_t decoder = {0};
@@ -257,7 +257,7 @@ int key_file_parse (key_file_t *self, const void *data, size_t bytes, key_file_c
     int rc = dt_text_decode (&decoder, data, bytes, &text);
     rc = rc ? rc : dt_text_end (&decoder, &text);
     if (rc != 0) {
-        rc = key_file_complain (why, "it is no text that is known here; save it as UTF-8");
+        rc = key_file_complain (why, "unknown text encoding; save it as UTF-8");
     } else {
         reading_t reading = {.file = self, .why = why};
         rc = s_read_lines (&reading, (char *) text.data, text.bytes);
@@ -276,19 +276,20 @@ int key_file_check (const key_file_t *self, key_file_kind_t wanted, key_file_com
         return 0;
     }
     if (wanted == KEY_FILE_CLIENT && self->kind == KEY_FILE_CLUSTER) {
-        return key_file_complain (why, "it is the key of a cluster, which only nodes may have; a "
-                                       "client's is made by: dtctl key new FILE --cluster KEY");
+        return key_file_complain (why, "it is a cluster key, which only nodes may have; create a "
+                                       "client key with: dtctl key new FILE --cluster KEY");
     }
     if (wanted == KEY_FILE_CLUSTER && self->kind == KEY_FILE_CLIENT) {
-        return key_file_complain (why, "it is the key of a client; a cluster's is made by: dtctl "
-                                       "key new-cluster FILE");
+        return key_file_complain (why, "it is the key of a client, but a cluster key is needed; "
+                                       "create one with: dtctl key new-cluster FILE");
     }
     if (self->is_public) {
         return key_file_complain (why, "it is the public half of a key: it has no secret-key");
     }
     if (wanted == KEY_FILE_CLIENT && self->cluster_key_count == 0) {
-        return key_file_complain (why, "it has no cluster-key, by which the nodes are known; "
-                                       "dtctl key show tells it from the cluster's file");
+        return key_file_complain (why,
+                                  "it has no cluster-key, which is needed to authenticate the "
+                                  "nodes; run dtctl key show on the cluster key file to get it");
     }
     return 0;
 }
@@ -337,10 +338,10 @@ void key_file_format (const key_file_t *self, dt_buffer_t *out)
     // A buffer that grows leaves secrets behind.
     dt_buffer_reserve (out, KEY_FILE_BYTES_MAX);
     dt_buffer_printf (out, "# %s\n",
-                      self->is_public ? "The public half of a key: anybody may have it."
+                      self->is_public ? "The public half of a key: it is safe to share."
                       : self->kind == KEY_FILE_CLUSTER
-                          ? "Secret: who has this file is a node of the cluster, and reads all."
-                          : "Secret: who has this file is its owner. Keep it to yourself.");
+                          ? "Secret: anyone with this file can act as a node and read all data."
+                          : "Secret: anyone with this file can act as its owner. Keep it private.");
     s_format_metadata (self, out);
     for (size_t i = 0; i < count; i++) {
         s_format_pair (self, i, out);

@@ -52,7 +52,7 @@ static int s_load (key_file_t *self, int fd, key_file_kind_t wanted, const char 
     rc = rc ? rc : key_file_check (self, wanted, &reason);
     for (size_t i = 0; rc == 0 && !self->is_public && i < self->own.count; i++) {
         if (!curve_zmq_is_pair (&self->own.pairs[i])) {
-            rc = key_file_complain (&reason, "its public-key is not that of its secret-key");
+            rc = key_file_complain (&reason, "its public-key does not match its secret-key");
         }
     }
     if (rc != 0) {

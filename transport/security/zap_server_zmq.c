@@ -75,11 +75,11 @@ static void s_log_refusal (zap_server_t *self, zap_domain_t domain, const zap_re
     if (untold > 0) {
         snprintf (others, sizeof others, " (%" PRIu64 " more since the last such line)", untold);
     }
-    dt_log_warn (self->env, "transport", "%s: refused who connects from %s with key %s: %s%s",
+    dt_log_warn (self->env, "transport", "%s: refused a connection from %s with key %s: %s%s",
                  zap_domain_name (domain), request->address,
                  request->curve ? curve_key_text (&request->key, text) : "none",
-                 domain == ZAP_NODES ? "it is no key of this cluster's nodes"
-                                     : "it belongs to nobody here",
+                 domain == ZAP_NODES ? "it is not a cluster key or node key of this cluster"
+                                     : "it is not registered to any principal",
                  others);
 }
 
@@ -327,7 +327,7 @@ int zap_server_start (zap_server_t **self_p, void *context, const dt_env_t *env)
             return 0;
         }
     }
-    dt_log_error (env, "transport", "nobody can judge who connects: %s", zmq_strerror (errno));
+    dt_log_error (env, "transport", "cannot authenticate connections: %s", zmq_strerror (errno));
     if (self->socket) {
         zmq_close (self->socket);
     }

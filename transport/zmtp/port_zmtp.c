@@ -188,7 +188,7 @@ static void s_refuse (s_port_t *self, s_client_t *client, const char *why)
         failed_handshakes_add (&self->failed, self->env, self->listeners[client->listener].endpoint,
                                false);
     }
-    dt_log_debug (self->env, "transport", "a client's connection was ended: %s", why);
+    dt_log_debug (self->env, "transport", "closed a client's connection: %s", why);
     s_end (self, client);
 }
 
@@ -300,7 +300,7 @@ static void s_tick (s_port_t *self)
         s_client_t *client = self->clients[i];
         const char *why = client ? s_why_expired (self, client, now_ns) : NULL;
         if (why) {
-            dt_log_debug (self->env, "transport", "a client's connection was ended: %s", why);
+            dt_log_debug (self->env, "transport", "closed a client's connection: %s", why);
             s_end (self, client);
         }
     }
@@ -313,7 +313,7 @@ static void s_on_readable (s_port_t *self, s_client_t *client)
     ptrdiff_t bytes = zmtp_stream_read (&client->stream, &self->scratch, &self->chunk);
     if (bytes < 0 && client->stream.zmtp.stage == ZMTP_GREETING) {
         // A libzmq that encrypts may read this port's mechanism, and go, before it has sent its own.
-        s_refuse (self, client, "it left on hearing of the mechanism NULL");
+        s_refuse (self, client, "it disconnected on learning that this endpoint is not encrypted");
     } else if (bytes < 0) {
         s_end (self, client);
     } else if (bytes > 0) {
