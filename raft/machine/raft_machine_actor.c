@@ -259,7 +259,8 @@ static void s_foresee_entries (raft_machine_host_t *self, const machine_apply_t 
 // Whoever writes the trail down is slower than the machine.
 static void s_await_room (raft_machine_host_t *self)
 {
-    while (self->trail.has_room && !self->trail.has_room (self->trail.context)) {
+    while (self->side_effects.has_room &&
+           !self->side_effects.has_room (self->side_effects.context)) {
         raft_machine_send_replies (self);
         if (fiber_sleep_until (self->env->now_ns (self->env) + TRAIL_MS * INT64_C (1000000)) != 0) {
             return; // the node stops
@@ -470,7 +471,7 @@ raft_machine_host_t *raft_machine_host_new (actor_host_t *host,
     self->env = actor_host_env (host);
     self->machine = options->machine;
     self->talk = options->talk;
-    self->trail = options->trail;
+    self->side_effects = options->trail;
     self->group_id = options->group_id;
     self->push_at_ns = FIBER_FOREVER;
     self->rest_ns = FIBER_FOREVER;

@@ -15,13 +15,13 @@ struct raft_machine_host {
     const dt_env_t *env;             // borrowed
     dt_machine_t *machine;           // owned
     raft_machine_talk_t talk;        // with it
-    raft_side_effects_t trail;              // that it leaves
+    raft_side_effects_t side_effects; // of applied entries, such as audit records
     uint32_t group_id;               //
-    uint64_t trail_mark;             // of the snapshot being read
-    machine_chunk_t *last_chunk;     // of it, kept back until the trail is safe; NULL: none
+    uint64_t side_effects_mark;      // must be on disk before the snapshot being read is complete
+    machine_chunk_t *last_chunk;     // of that snapshot, held back until then; NULL: none
     actor_t *group, *snapshot, *net; // whom it talks to
     dt_machine_snapshot_t *reading;  // the snapshot being read; NULL: none
-    actor_t **nets;                  // owned: those that opened streams, by number of their doors
+    actor_t **nets;                  // owned: those that opened streams, by their number
     size_t nets_count;               //
     net_replies_t *replies;          // not sent yet; NULL: none
     const net_passed_t *passed;      // of the requests being answered; NULL: nobody knows
@@ -84,10 +84,10 @@ void raft_machine_end_streams (raft_machine_host_t *self);
 // Begin to read a snapshot of the state as it is. Takes the message.
 void raft_machine_snapshot_begin (raft_machine_host_t *self, machine_snapshot_t *snapshot);
 
-// Hand the snapshot actor the next chunk. The last one is kept back until the trail is safe.
+// Hand the snapshot actor the next chunk. The last one is held back until side effects are on disk.
 void raft_machine_snapshot_next (raft_machine_host_t *self);
 
-// Hand over a last chunk that was kept back, if the trail is safe by now.
+// Hand over a last chunk that was held back, if the side effects are on disk by now.
 void raft_machine_finish_snapshot (raft_machine_host_t *self);
 
 // Stop reading the snapshot, whole or not.

@@ -16,21 +16,22 @@ void raft_machine_snapshot_begin (raft_machine_host_t *self, machine_snapshot_t 
     dt_assert (!self->reading);
     dt_assert (self->machine->ops->applied (self->machine) == snapshot->meta.index);
     self->reading = self->machine->ops->snapshot_begin (self->machine);
-    if (self->trail.mark) {
-        self->trail_mark =
-            self->trail.mark (self->trail.context, self->group_id, snapshot->meta.index);
+    if (self->side_effects.mark) {
+        self->side_effects_mark = self->side_effects.mark (self->side_effects.context,
+                                                           self->group_id, snapshot->meta.index);
     }
     snapshot->digest = self->machine->ops->digest (self->machine);
     snapshot->message.type = MACHINE_SNAPSHOT_BEGUN;
     actor_answer (self->actor, self->snapshot, &snapshot->message);
 }
 
-// Once the snapshot is whole the log may forget what it stands for: no sooner than the trail of that
-// is on the disk, since nobody could leave it again.
+// A complete snapshot lets the log be compacted. That must wait until the side effects of those
+// entries are on disk, because the entries could not be applied again to reproduce them.
 void raft_machine_finish_snapshot (raft_machine_host_t *self)
 {
     if (self->last_chunk &&
-        (!self->trail.is_safe || self->trail.is_safe (self->trail.context, self->trail_mark))) {
+        (!self->side_effects.is_safe ||
+         self->side_effects.is_safe (self->side_effects.context, self->side_effects_mark))) {
         actor_message_t *message = &self->last_chunk->message;
         self->last_chunk = NULL;
         actor_answer (self->actor, self->snapshot, message);

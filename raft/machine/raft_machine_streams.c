@@ -7,7 +7,7 @@
 #include "base/dt_memory.h"
 #include "raft/machine/raft_machine_internal.h"
 
-// How a client is named to the machine: its route, the door it came by, the size of the route's
+// How a client is named to the machine: its route, the socket it came through, the size of the route's
 // envelope, and whether it sends a delimiter.
 enum { NAME_TAIL = 3 };
 
@@ -51,10 +51,10 @@ static uint64_t s_now_ms (const raft_machine_host_t *self)
     return (uint64_t) (self->env->now_ns (self->env) / 1000000);
 }
 
-// Machines know clients by bytes, which say at which door: it is noted whose that is.
-static void s_note_net (raft_machine_host_t *self, uint8_t door, actor_t *net)
+// A client's name contains its socket number. Record which net actor owns that socket.
+static void s_note_net (raft_machine_host_t *self, uint8_t socket_number, actor_t *net)
 {
-    size_t number = door / TRANSPORT_DOORS_MAX;
+    size_t number = socket_number / TRANSPORT_DOORS_MAX;
     if (number >= self->nets_count) {
         self->nets = dt_realloc (self->nets, (number + 1) * sizeof *self->nets);
         memset (&self->nets[self->nets_count], 0,

@@ -44,7 +44,7 @@ static int s_fill (const disk_reserve_t *self, vfs_file_t *file)
     return rc ? rc : close_rc;
 }
 
-// An earlier life has left it, or it is made: then only if that takes the last room from nobody.
+// Reuse the file from an earlier run, or create it if that does not use up the last free space.
 static int s_open (const disk_reserve_t *self, vfs_file_t **file)
 {
     vfs_t *vfs = self->options.vfs;

@@ -59,7 +59,7 @@ static void s_start_node (int i, const char *members)
 
 static void s_set_up (void)
 {
-    strcpy (s_place, "/tmp/dt-astray-XXXXXX");
+    strcpy (s_place, "/tmp/dt-diverg-XXXXXX");
     ck_assert_ptr_nonnull (mkdtemp (s_place));
     char members[1024] = "";
     size_t used = 0;
@@ -153,7 +153,7 @@ static void s_expect_everywhere (uint64_t value)
     }
 }
 
-START_TEST (follower_that_went_astray_gets_the_state_of_the_others)
+START_TEST (follower_that_diverged_gets_the_state_of_the_others)
 {
     s_lead (1);
     s_add (1);
@@ -164,7 +164,7 @@ START_TEST (follower_that_went_astray_gets_the_state_of_the_others)
 }
 END_TEST
 
-START_TEST (leader_that_went_astray_gives_up_leading_and_gets_the_state_of_the_others)
+START_TEST (leader_that_diverged_gives_up_leading_and_gets_the_state_of_the_others)
 {
     s_lead (WRONG);
     s_add (WRONG);
@@ -174,13 +174,12 @@ END_TEST
 
 int main (void)
 {
-    TCase *tcase = tcase_create ("astray");
+    TCase *tcase = tcase_create ("divergence");
     tcase_set_timeout (tcase, 120);
     tcase_add_checked_fixture (tcase, s_set_up, s_tear_down);
-    tcase_add_test (tcase, follower_that_went_astray_gets_the_state_of_the_others);
-    tcase_add_test (tcase,
-                    leader_that_went_astray_gives_up_leading_and_gets_the_state_of_the_others);
-    Suite *suite = suite_create ("astray");
+    tcase_add_test (tcase, follower_that_diverged_gets_the_state_of_the_others);
+    tcase_add_test (tcase, leader_that_diverged_gives_up_leading_and_gets_the_state_of_the_others);
+    Suite *suite = suite_create ("divergence");
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }

@@ -1,4 +1,4 @@
-// Machines that go astray: their state is another one than the log says. In seeds that are run with
+// State machines that diverge: their state does not match the log. In seeds that are run with
 // --strays.
 //
 // One machine of a group of three or more voters at a time. Its snapshots are as wrong as itself,
@@ -44,7 +44,7 @@ void cluster_stray (cluster_t *self)
     if (at && at->config.voters.count >= 3 && s_all_are_right (self)) {
         node->wrong = ++self->strayed;
         node->wrong_from = node->handed + 1;
-        cluster_say (self, "the machine of node %u goes astray at %lu", node->id, node->wrong_from);
+        cluster_say (self, "the machine of node %u diverges at %lu", node->id, node->wrong_from);
     }
     s_next (self);
 }

@@ -51,7 +51,7 @@ static void s_beat (raft_term_t term, uint64_t round, raft_index_t index, bool n
     s_hear (message);
 }
 
-// Node 1 of three, with entries 1 .. LAST of term 1 on its disk from an earlier life in that term.
+// Node 1 of three, with entries 1 .. LAST of term 1 on its disk from an earlier incarnation in that term.
 // Its leader has shown it that they agree up to an index.
 static void s_open_with (raft_index_t agreed, raft_index_t repair_until, uint32_t level)
 {

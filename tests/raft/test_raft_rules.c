@@ -448,7 +448,7 @@ START_TEST (commit_rests_on_no_disk_that_lost_something) // [DISK-12, RAFT-29]
     ck_assert_uint_lt (s_status ().commit, LAST + 1);
     s_ack (3, (raft_append_reply_t){.match = LAST + 1, .directory_id = DIRECTORY + 9});
     ck_assert_uint_lt (s_status ().commit, LAST + 1);
-    s_ack (2, (raft_append_reply_t){.match = LAST + 1}); // perhaps of its earlier life
+    s_ack (2, (raft_append_reply_t){.match = LAST + 1}); // perhaps of its earlier incarnation
     ck_assert_uint_lt (s_status ().commit, LAST + 1);
     s_tick_at (now_ms + TIMEOUT_MS / 10);
     s_ack (2, (raft_append_reply_t){.match = LAST + 1});
@@ -624,7 +624,7 @@ END_TEST
 
 // --- members -------------------------------------------------------------------------------------
 
-// The answer to a wish for other voters: this node, and perhaps one or two more.
+// The answer to a request for other voters: this node, and perhaps one or two more.
 static int s_change (raft_node_id_t second, raft_node_id_t third)
 {
     raft_config_t target = {0};

@@ -261,7 +261,7 @@ def test_the_level_is_not_raised_while_a_member_is_down(workspace: Workspace) ->
 
     def names_the_silent_node() -> bool:
         ran = _raise_level(cluster)
-        return ran.code == 6 and "not raised: node 3 has not been heard" in ran.text
+        return ran.code == 6 and "not raised: node 3 has not answered" in ran.text
 
     until(names_the_silent_node, "the refusal names node 3", period_s=0.2)
     check_equal(cluster.status(2)["level"], 1)

@@ -112,7 +112,7 @@ START_TEST (one_that_is_needed_while_a_piece_is_written_is_short)
 }
 END_TEST
 
-// Take the ready spare, and give its file back as one that told its life everywhere.
+// Take the ready spare, and give its file back as one that records its incarnation in every sector.
 static void s_recycle (void)
 {
     log_spare_t spare;

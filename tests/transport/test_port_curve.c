@@ -1,4 +1,4 @@
-// Encrypted listeners of the clients' port, and the node's own door: who is let in, and as whom.
+// Encrypted listeners of the clients' port, and the admin socket: who is let in, and as whom.
 
 #include <arpa/inet.h>
 #include <check.h>
@@ -36,8 +36,8 @@ static void *s_context, *s_clients; // of the node and of those who connect
 static zap_server_t *s_judge;
 static transport_port_t *s_port;
 static curve_pair_t s_cluster, s_alice, s_bob;
-static char s_folder[] = "/tmp/dt-door-XXXXXX";
-static char s_door[64]; // the unix socket's endpoint
+static char s_folder[] = "/tmp/dt-sock-XXXXXX";
+static char s_admin_socket[64]; // the unix socket's endpoint
 
 static void s_take_log (const dt_env_t *self, dt_log_level_t level, const char *line)
 {
@@ -77,13 +77,13 @@ static void s_set_up (bool watched)
     ck_assert_int_eq (curve_zmq_make_pair (&s_bob), 0);
     ck_assert_int_eq (zap_server_start (&s_judge, s_context, &s_env), 0);
     s_let_in (KEY_REFUSED);
-    strcpy (s_folder, "/tmp/dt-door-XXXXXX");
+    strcpy (s_folder, "/tmp/dt-sock-XXXXXX");
     ck_assert_ptr_nonnull (mkdtemp (s_folder));
-    snprintf (s_door, sizeof s_door, "ipc://%s/admin.sock", s_folder);
+    snprintf (s_admin_socket, sizeof s_admin_socket, "ipc://%s/admin.sock", s_folder);
     const port_zmq_listener_t listeners[] = {
         [OPEN] = {.endpoint = "tcp://127.0.0.1:*"},
         [KEYED] = {.endpoint = "tcp://127.0.0.1:*", .pair = &s_cluster, .domain = "clients"},
-        [LOCAL] = {.endpoint = s_door, .domain = "local"},
+        [LOCAL] = {.endpoint = s_admin_socket, .domain = "local"},
     };
     const port_zmq_options_t options = {.listeners = listeners,
                                         .listeners_count = 3,
@@ -108,7 +108,7 @@ static void s_teardown (void)
     zap_server_stop (&s_judge);
     zmq_ctx_term (s_clients);
     zmq_ctx_term (s_context);
-    unlink (s_door + strlen ("ipc://"));
+    unlink (s_admin_socket + strlen ("ipc://"));
     ck_assert_int_eq (rmdir (s_folder), 0);
 }
 
@@ -178,7 +178,7 @@ START_TEST (each_is_who_his_key_says)
 }
 END_TEST
 
-START_TEST (a_door_where_many_come_does_not_shut_the_other)
+START_TEST (a_busy_listener_does_not_starve_the_other)
 {
     void *alice = s_connect (KEYED, &s_alice, &s_cluster);
     void *crowd = s_connect (OPEN, NULL, NULL);
@@ -314,9 +314,9 @@ START_TEST (whoever_calls_himself_the_administrator_is_nobody)
 }
 END_TEST
 
-// --- the node's own door -------------------------------------------------------------------------
+// --- the admin socket ----------------------------------------------------------------------------
 
-START_TEST (at_the_door_the_nodes_own_user_is_the_administrator)
+START_TEST (at_the_admin_socket_the_nodes_own_user_is_the_administrator)
 {
     void *me = s_connect (LOCAL, NULL, NULL);
     ck_assert_uint_eq (s_talk (me), ZAP_ADMINISTRATOR);
@@ -330,7 +330,7 @@ static int s_knock_as_another (void)
     pid_t child = fork ();
     if (child == 0) {
         struct sockaddr_un address = {.sun_family = AF_UNIX};
-        strcpy (address.sun_path, s_door + strlen ("ipc://"));
+        strcpy (address.sun_path, s_admin_socket + strlen ("ipc://"));
         int fd = socket (AF_UNIX, SOCK_STREAM, 0);
         bool other = setgid (OTHER_USER) == 0 && setuid (OTHER_USER) == 0;
         _exit (!other                                                            ? 2
@@ -342,7 +342,7 @@ static int s_knock_as_another (void)
     return WEXITSTATUS (status);
 }
 
-START_TEST (at_the_door_another_user_finds_no_way_in)
+START_TEST (at_the_admin_socket_another_user_finds_no_way_in)
 {
     if (geteuid () != 0) {
         return; // only root can be somebody else
@@ -358,12 +358,12 @@ int main (void)
     tcase_set_timeout (tests, 60);
     tcase_add_checked_fixture (tests, s_setup, s_teardown);
     tcase_add_test (tests, each_is_who_his_key_says);
-    tcase_add_test (tests, a_door_where_many_come_does_not_shut_the_other);
+    tcase_add_test (tests, a_busy_listener_does_not_starve_the_other);
     tcase_add_test (tests, who_has_no_right_key_is_refused_and_told_in_the_log);
     tcase_add_test (tests, a_frame_of_just_the_limit_passes_encrypted);
     tcase_add_test (tests, whoever_calls_himself_the_administrator_is_nobody);
-    tcase_add_test (tests, at_the_door_the_nodes_own_user_is_the_administrator);
-    tcase_add_test (tests, at_the_door_another_user_finds_no_way_in);
+    tcase_add_test (tests, at_the_admin_socket_the_nodes_own_user_is_the_administrator);
+    tcase_add_test (tests, at_the_admin_socket_another_user_finds_no_way_in);
     suite_add_tcase (suite, tests);
     TCase *planted = tcase_create ("planted"); // who is watched must not lose the judge
     tcase_set_timeout (planted, 60);

@@ -261,7 +261,7 @@ START_TEST (the_kernel_says_who_is_the_administrator)
 {
     char folder[] = "/tmp/dt-port-XXXXXX", endpoint[64];
     ck_assert_ptr_nonnull (mkdtemp (folder));
-    snprintf (endpoint, sizeof endpoint, "ipc://%s/door", folder);
+    snprintf (endpoint, sizeof endpoint, "ipc://%s/sock", folder);
     s_port->close (&s_port);
     s_open (&(port_zmq_listener_t){.endpoint = endpoint, .domain = zap_domain_name (ZAP_LOCAL)});
     void *context = zmq_ctx_new ();

@@ -36,7 +36,7 @@ static void s_seal (net_t *self, net_served_t *group, net_batch_t *batch)
     net_requests_t *requests = net_batch_take (batch);
     int64_t now_ns = self->env->now_ns (self->env);
     requests->deadline_ns = now_ns + (int64_t) batch->timeout_ms * INT64_C (1000000);
-    requests->group_life = group->life;
+    requests->group_life = group->incarnation;
     requests->worth_ns = net_common_worth_ns (self->common, now_ns);
     requests->net = self->actor;
     uint32_t count = requests->count;
@@ -44,7 +44,7 @@ static void s_seal (net_t *self, net_served_t *group, net_batch_t *batch)
     int rc = actor_send (self->actor, group->group.actor, &requests->message);
     if (rc == 0) {
         if (writes) {
-            net_crowd_sent (&self->crowd, &group->writer, count, fiber_now_ns ());
+            net_crowd_sent (&self->write_batching, &group->writer, count, fiber_now_ns ());
         }
         return;
     }
@@ -89,7 +89,7 @@ static void s_add (net_t *self, net_served_t *group, uint16_t kind, const net_cl
 static bool s_waits (const net_t *self, const net_served_t *group, bool idle)
 {
     const net_batch_t *writes = &group->batches[WRITES];
-    return writes->requests && net_crowd_waits (&self->crowd, &group->writer,
+    return writes->requests && net_crowd_waits (&self->write_batching, &group->writer,
                                                 &(net_offer_t){
                                                     .count = writes->requests->count,
                                                     .bytes = writes->bytes,
@@ -100,7 +100,7 @@ static bool s_waits (const net_t *self, const net_served_t *group, bool idle)
 
 static void s_seal_all (net_t *self, bool idle)
 {
-    net_crowd_pass_stuck (&self->crowd, fiber_now_ns ());
+    net_crowd_pass_stuck (&self->write_batching, fiber_now_ns ());
     net_served_t *group = self->filling;
     self->filling = NULL;
     self->filling_count = 0;
@@ -374,11 +374,11 @@ static void s_join (net_t *self, net_reply_frame_t *frame)
 // The group whose requests are answered; NULL: it was removed meanwhile, and they with it.
 static net_served_t *s_whose (net_t *self, const net_replies_t *replies)
 {
-    if (replies->group_life == self->keeper.life) {
+    if (replies->group_life == self->keeper.incarnation) {
         return &self->keeper;
     }
     net_served_t *group = net_find_group (self, replies->group_id);
-    return group && group->life == replies->group_life ? group : NULL;
+    return group && group->incarnation == replies->group_life ? group : NULL;
 }
 
 static void s_on_mail (net_t *self, actor_message_t *message)
@@ -399,7 +399,8 @@ static void s_on_mail (net_t *self, actor_message_t *message)
         dt_assert (group->in_flight >= replies->replies);
         net_count_in_flight (self, group, -(int64_t) replies->replies);
         if (replies->writes > 0) {
-            net_crowd_answered (&self->crowd, &group->writer, replies->writes, fiber_now_ns ());
+            net_crowd_answered (&self->write_batching, &group->writer, replies->writes,
+                                fiber_now_ns ());
             s_list (self, group); // more may have gathered
         }
     }
@@ -474,7 +475,7 @@ net_t *net_new (actor_host_t *host, const net_options_t *options)
     self->env = actor_host_env (host);
     self->options = *options;
     self->common = options->common;
-    self->crowd.always = options->writes_gather;
+    self->write_batching.always = options->writes_gather;
     self->actor = actor_new (host, &(actor_options_t){
                                        .name = options->name,
                                        .run = s_run,

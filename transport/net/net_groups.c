@@ -20,7 +20,7 @@ void net_add_group (net_t *self, const net_group_t *group)
     memmove (&self->groups[place + 1], &self->groups[place], after * sizeof *self->groups);
     memmove (&self->ids[place + 1], &self->ids[place], after * sizeof *self->ids);
     self->groups[place] = dt_zalloc (1, sizeof *self->groups[place]);
-    *self->groups[place] = (net_served_t){.group = *group, .life = ++self->lives};
+    *self->groups[place] = (net_served_t){.group = *group, .incarnation = ++self->incarnations};
     self->ids[place] = group->group_id;
 }
 
@@ -40,7 +40,7 @@ void net_set_keeper (net_t *self, actor_t *keeper)
 {
     self->keeper = (net_served_t){
         .group = {.actor = keeper, .check = s_check_for_keeper},
-        .life = ++self->lives,
+        .incarnation = ++self->incarnations,
     };
 }
 
@@ -86,7 +86,7 @@ void net_remove_group (net_t *self, uint32_t group_id)
         net_common_forget_shares (self->common);
     }
     net_count_in_flight (self, group, -(int64_t) group->in_flight);
-    net_crowd_leave (&self->crowd, &group->writer);
+    net_crowd_leave (&self->write_batching, &group->writer);
     s_unlist (self, group);
     s_empty_group (group);
     free (group);

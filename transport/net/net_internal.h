@@ -17,7 +17,7 @@ typedef struct net_served net_served_t;
 
 struct net_served {
     net_group_t group;
-    uint32_t life;                  // of all that were ever added, this one's number
+    uint32_t incarnation;           // tells it apart from earlier groups with the same id
     bool closing;                   // new requests are refused
     size_t in_flight;               // accepted and not yet answered
     net_writer_t writer;            // its writes that are on their way
@@ -42,8 +42,8 @@ struct net {
     net_served_t *filling;   // those whose batches may be sent
     uint32_t filling_count;  // of them
     net_served_t keeper;     // answers requests about the groups; actor NULL: there is none
-    uint32_t lives;          // groups ever added
-    net_crowd_t crowd;       // of groups that write
+    uint32_t incarnations;   // groups ever added
+    net_crowd_t write_batching; // across the groups that write
     net_common_t *common;    // borrowed: what is counted for the node
     size_t told_in_flight;   // there
     size_t others_in_flight; // as they have told at the begin of the round

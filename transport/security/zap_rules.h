@@ -4,7 +4,7 @@
 // |---------|----------------------------------|------------------------------------------------|
 // | clients | for clients, encrypted           | as the table of clients' keys says             |
 // | nodes   | for nodes, encrypted             | as the table of nodes' keys says               |
-// | local   | the node's own door: unix socket | root and the node's own user are the           |
+// | local   | the admin socket (a unix socket) | root and the node's own user are the           |
 // |         |                                  | administrator, others nobody: the kernel says  |
 //
 // Everything else is refused: a listener that was given a domain by mistake is shut, not open.

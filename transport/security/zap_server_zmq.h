@@ -25,7 +25,7 @@ typedef struct {
     uint64_t unencrypted; // connections that ended before they were encrypted
 } zap_counters_t;
 
-// Start it; nobody is let in but by the local door, until there are tables. context and env outlive
+// Start it. Until there are key tables, only the admin socket admits clients. context and env outlive
 // it. DT_ERR_IO: no socket or thread, logged.
 int zap_server_start (zap_server_t **self_p, void *context, const dt_env_t *env);
 

@@ -38,10 +38,10 @@ enum {
 
 #define GREETING_NS (INT64_C (5000000000)) // for a client to say that it is one
 
-// What epoll tells and a route holds. life 0: a listener or the timer.
+// What epoll tells and a route holds. incarnation 0: a listener or the timer.
 typedef struct {
     uint32_t place;
-    uint32_t life;
+    uint32_t incarnation;
 } s_key_t;
 
 typedef struct {
@@ -71,7 +71,7 @@ typedef struct {
     s_client_t **clients;                // owned, by place; NULL: free
     uint32_t places;                     // of them
     uint32_t free_place;                 // the lowest that may be free
-    uint32_t lives;                      // of clients so far
+    uint32_t incarnations;               // of clients so far
     struct epoll_event events[EVENTS];   // told, some of them not looked at yet
     int events_count, events_at;         //
     s_client_t *reading;                 // whose bytes are being parsed; NULL: nobody's
@@ -129,7 +129,7 @@ static void s_set_deadline (s_port_t *self, s_client_t *client, int64_t deadline
 static s_client_t *s_find (const s_port_t *self, s_key_t key)
 {
     s_client_t *client = key.place < self->places ? self->clients[key.place] : NULL;
-    return client && client->key.life == key.life ? client : NULL;
+    return client && client->key.incarnation == key.incarnation ? client : NULL;
 }
 
 static void s_stop_reading (s_port_t *self)
@@ -231,12 +231,12 @@ static uint32_t s_take_place (s_port_t *self)
 static void s_begin (s_port_t *self, uint32_t listener, int fd, uint64_t who)
 {
     s_client_t *client = dt_zalloc (1, sizeof *client);
-    self->lives += self->lives == UINT32_MAX ? 2 : 1; // 0 is nobody's
+    self->incarnations += self->incarnations == UINT32_MAX ? 2 : 1; // 0 is reserved
     client->stream.fd = fd;
     client->listener = listener;
     client->who = who;
     client->events = EPOLLIN;
-    client->key = (s_key_t){s_take_place (self), self->lives};
+    client->key = (s_key_t){s_take_place (self), self->incarnations};
     self->clients[client->key.place] = client;
     zmtp_init (&client->stream.zmtp, self->options.frame_bytes_max, &self->answer);
     s_set_deadline (self, client, self->env->now_ns (self->env) + GREETING_NS);
@@ -330,9 +330,9 @@ static void s_on_event (s_port_t *self, const struct epoll_event *event)
 {
     s_key_t key;
     memcpy (&key, &event->data, sizeof key);
-    if (key.life == 0 && key.place == TIMER) {
+    if (key.incarnation == 0 && key.place == TIMER) {
         s_tick (self);
-    } else if (key.life == 0) {
+    } else if (key.incarnation == 0) {
         s_accept (self, key.place);
     } else {
         s_client_t *client = s_find (self, key); // it may have ended since
@@ -480,7 +480,7 @@ static int s_send (transport_port_t *base, const transport_route_t *route, bool 
     if (transport_route_connection_bytes (route) == sizeof key) {
         memcpy (&key, route->data, sizeof key);
     }
-    s_client_t *client = key.life ? s_find (self, key) : NULL;
+    s_client_t *client = key.incarnation ? s_find (self, key) : NULL;
     if (!client || client->stream.broken) {
         self->counters.gone++;
         return DT_ERR_NOT_FOUND;
