@@ -3,9 +3,15 @@ dt_test (test_protocol SOURCES test_protocol.c LINK dt_protocol dt_msgpack)
 dt_test (test_protocol_endpoint_list SOURCES test_protocol_endpoint_list.c LINK dt_protocol)
 dt_test (test_protocol_explain SOURCES test_protocol_explain.c LINK dt_protocol)
 foreach (port zmq zmtp)
-    dt_test (test_port_${port} SOURCES test_port_zmq.c LINK dt_transport_zmtp dt_base_posix Threads::Threads)
+    dt_test (test_port_${port} SOURCES test_port_zmq.c port_fixture.c
+             LINK dt_transport_zmtp dt_base_posix Threads::Threads)
+    dt_test (test_port_${port}_endpoints SOURCES test_port_endpoints.c port_fixture.c
+             LINK dt_transport_zmtp dt_base_posix Threads::Threads)
 endforeach ()
 target_compile_definitions (test_port_zmtp PRIVATE PORT_ZMTP)
+target_compile_definitions (test_port_zmtp_endpoints PRIVATE PORT_ZMTP)
+dt_test (test_port_libzmq SOURCES test_port_libzmq.c port_fixture.c
+         LINK dt_transport_zmtp dt_base_posix Threads::Threads)
 dt_test (test_zmtp_clients SOURCES test_zmtp_clients.c LINK dt_transport_zmtp dt_base_posix Threads::Threads)
 dt_test (test_zmtp_limits SOURCES test_zmtp_limits.c LINK dt_transport_zmtp dt_base_posix)
 

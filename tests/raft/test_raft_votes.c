@@ -1,0 +1,150 @@
+// One core: whom it votes for and follows, also after a restore from a backup.
+
+#include <check.h>
+
+#include "base/dt_error.h"
+#include "tests/raft/one_core.h"
+#include "tests/run_suite.h"
+
+// Node 1 of three new voters.
+static void s_new_of_three (void)
+{
+    raft_core_options_t options = {.node_id = 1, .bootstrap = &bootstrap, .is_new = true};
+    bootstrap = raft_config_sole (1);
+    raft_node_list_add (&bootstrap.voters, 2);
+    raft_node_list_add (&bootstrap.voters, 3);
+    core = raft_core_new (&options);
+    raft_effects_init (&effects);
+    one_core_step_at (0, (raft_event_t){.kind = RAFT_EVENT_START});
+}
+
+static void s_ask_vote (raft_node_id_t from, raft_term_t term)
+{
+    raft_message_t *message = raft_message_new (RAFT_MESSAGE_VOTE);
+    message->from = from;
+    message->to = 1;
+    message->term = term;
+    message->vote =
+        (raft_vote_t){.campaign_term = term, .bootstrap_hash = raft_config_hash (&bootstrap)};
+    one_core_step_at (1, (raft_event_t){.kind = RAFT_EVENT_MESSAGE, .message = message});
+}
+
+// The first answer to a vote; NULL: there is none.
+static const raft_message_t *s_vote_answer (void)
+{
+    const raft_effect_t *send = one_core_find (RAFT_EFFECT_SEND);
+    return send && send->message->kind == RAFT_MESSAGE_VOTE_REPLY ? send->message : NULL;
+}
+
+START_TEST (vote_is_told_though_another_candidate_was_refused_meanwhile)
+{
+    s_new_of_three ();
+    s_ask_vote (2, 1);
+    s_ask_vote (3, 1); // the disk is busy with the vote for node 2
+    one_core_step_at (2,
+                      (raft_event_t){.kind = RAFT_EVENT_HARD_STATE_DURABLE, .hard_state = {1, 2}});
+    const raft_message_t *answer = s_vote_answer ();
+    ck_assert_ptr_nonnull (answer);
+    ck_assert_uint_eq (answer->to, 2);
+    ck_assert (answer->vote_reply.granted);
+    one_core_end ();
+}
+END_TEST
+
+// Node 1 of two that were restored from something, with nothing written since.
+static void s_new_restored (uint64_t origin)
+{
+    bootstrap = raft_config_sole (1);
+    raft_node_list_add (&bootstrap.voters, 2);
+    core = raft_core_new (&(raft_core_options_t){.node_id = 1,
+                                                 .recovered = {.hard_state = {3, 0},
+                                                               .snapshot_index = 10,
+                                                               .snapshot_term = 3,
+                                                               .snapshot_origin = origin,
+                                                               .snapshot_config_index = 10,
+                                                               .snapshot_config = &bootstrap}});
+    raft_effects_init (&effects);
+    one_core_step_at (0, (raft_event_t){.kind = RAFT_EVENT_START});
+}
+
+static bool s_would_vote_for (uint64_t origin)
+{
+    raft_message_t *message = raft_message_new (RAFT_MESSAGE_VOTE);
+    message->from = 2;
+    message->to = 1;
+    message->term = 3;
+    message->vote = (raft_vote_t){.campaign_term = 4,
+                                  .last_index = 10,
+                                  .last_term = 3,
+                                  .bootstrap_hash = origin,
+                                  .pre = true};
+    one_core_step_at (60000, (raft_event_t){.kind = RAFT_EVENT_MESSAGE, .message = message});
+    for (size_t i = 0; i < effects.count; i++) {
+        const raft_effect_t *effect = &effects.items[i];
+        if (effect->kind == RAFT_EFFECT_SEND && effect->message->kind == RAFT_MESSAGE_VOTE_REPLY) {
+            return effect->message->vote_reply.granted;
+        }
+    }
+    ck_abort_msg ("no answer");
+}
+
+START_TEST (candidate_restored_from_another_backup_gets_no_vote)
+{
+    s_new_restored (5);
+    ck_assert (!s_would_vote_for (6));
+    ck_assert (s_would_vote_for (5));
+    ck_assert (s_would_vote_for (0)); // the first release says nothing
+    one_core_end ();
+    s_new_restored (0);
+    ck_assert (s_would_vote_for (6));
+    one_core_end ();
+}
+END_TEST
+
+static void s_hear_leader (uint64_t origin)
+{
+    raft_message_t *message = raft_message_new (RAFT_MESSAGE_APPEND);
+    message->from = 2;
+    message->to = 1;
+    message->term = 4;
+    message->append =
+        (raft_append_t){.prev_index = 10, .prev_term = 3, .round = 1, .origin = origin};
+    one_core_step_at (1, (raft_event_t){.kind = RAFT_EVENT_MESSAGE, .message = message});
+}
+
+START_TEST (leader_restored_from_another_backup_is_not_followed)
+{
+    s_new_restored (5);
+    s_hear_leader (5);
+    s_hear_leader (0);
+    raft_status_t status;
+    raft_core_status (core, &status);
+    ck_assert_int_eq (status.role, RAFT_FOLLOWER);
+    s_hear_leader (6);
+    raft_core_status (core, &status);
+    ck_assert_int_eq (status.role, RAFT_FAILED);
+    ck_assert_int_eq (status.failed_rc, DT_ERR_FOREIGN);
+    one_core_end ();
+}
+END_TEST
+
+START_TEST (origin_is_learnt_from_the_leader)
+{
+    s_new_restored (0);
+    s_hear_leader (6);
+    ck_assert_uint_eq (raft_core_origin (core), 6);
+    one_core_end ();
+}
+END_TEST
+
+int main (void)
+{
+    TCase *tcase = tcase_create ("votes");
+    tcase_add_test (tcase, vote_is_told_though_another_candidate_was_refused_meanwhile);
+    tcase_add_test (tcase, candidate_restored_from_another_backup_gets_no_vote);
+    tcase_add_test (tcase, leader_restored_from_another_backup_is_not_followed);
+    tcase_add_test (tcase, origin_is_learnt_from_the_leader);
+    Suite *suite = suite_create ("raft_votes");
+    suite_add_tcase (suite, tcase);
+    return run_suite (suite);
+}

@@ -1,0 +1,135 @@
+// What only the port on libzmq has: its ledger of unread replies, its threads and its context.
+
+#include <check.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <unistd.h>
+#include <zmq.h>
+
+#include "base/dt_error.h"
+#include "tests/run_suite.h"
+#include "tests/transport/port_fixture.h"
+#include "transport/port_zmq_ledger.h"
+#include "transport/transport_context.h"
+
+START_TEST (ledger_settles_accounts_when_bodies_come_back)
+{
+    port_zmq_ledger_t *ledger = port_zmq_ledger_new (100, 250, 1);
+    transport_route_t a = {.bytes = 1, .data = {'a'}}, b = {.bytes = 1, .data = {'b'}};
+    port_zmq_account_t *account = port_zmq_ledger_admit (ledger, &a, 200);
+    ck_assert_ptr_nonnull (account); // over its limit, but nothing waits
+    void *first = port_zmq_ledger_enter (account, 200);
+    ck_assert_ptr_null (port_zmq_ledger_admit (ledger, &a, 1));
+    ck_assert_ptr_null (port_zmq_ledger_admit (ledger, &b, 60)); // over the total
+    account = port_zmq_ledger_admit (ledger, &b, 50);
+    void *second = port_zmq_ledger_enter (account, 50);
+    ck_assert_ptr_nonnull (port_zmq_ledger_admit (ledger, &b, 0));
+    port_zmq_ledger_return (malloc (1), first);
+    ck_assert_uint_eq (port_zmq_ledger_bytes (ledger), 50);
+    ck_assert_ptr_nonnull (port_zmq_ledger_admit (ledger, &a, 100));
+    ck_assert_ptr_null (port_zmq_ledger_admit (ledger, &b, 51));
+    port_zmq_ledger_destroy (&ledger);
+    port_zmq_ledger_return (malloc (1), second); // after the ledger
+}
+END_TEST
+
+START_TEST (ledger_keeps_a_reserve_for_clients_that_read)
+{
+    port_zmq_ledger_t *ledger = port_zmq_ledger_new (200, 400, 1);
+    port_zmq_ledger_keep_reserve (ledger);
+    transport_route_t routes[3];
+    void *hints[2];
+    for (uint8_t i = 0; i < 3; i++) {
+        routes[i] = (transport_route_t){.bytes = 1, .data = {i}};
+    }
+    for (int i = 0; i < 2; i++) {
+        hints[i] = port_zmq_ledger_enter (port_zmq_ledger_admit (ledger, &routes[i], 150), 150);
+    }
+    ck_assert_ptr_null (port_zmq_ledger_admit (ledger, &routes[0], 1));
+    ck_assert_ptr_nonnull (port_zmq_ledger_admit (ledger, &routes[2], 100));
+    port_zmq_ledger_return (NULL, hints[0]);
+    port_zmq_ledger_return (NULL, hints[1]);
+    port_zmq_ledger_destroy (&ledger);
+}
+END_TEST
+
+START_TEST (ledger_keeps_busy_accounts_over_thousands_of_others)
+{
+    port_zmq_ledger_t *ledger = port_zmq_ledger_new (100, 1 << 20, 1);
+    transport_route_t busy = {.bytes = 4, .data = "busy"};
+    void *hint = port_zmq_ledger_enter (port_zmq_ledger_admit (ledger, &busy, 100), 100);
+    void *hints[500];
+    for (uint32_t i = 0; i < 10000; i++) {
+        transport_route_t route = {.bytes = 5};
+        memcpy (route.data, &i, sizeof i);
+        port_zmq_account_t *account = port_zmq_ledger_admit (ledger, &route, 10);
+        ck_assert_ptr_nonnull (account);
+        if (i < 500) {
+            hints[i] = port_zmq_ledger_enter (account, 10);
+        }
+        ck_assert_ptr_null (port_zmq_ledger_admit (ledger, &busy, 1));
+    }
+    for (int i = 0; i < 500; i++) {
+        port_zmq_ledger_return (NULL, hints[i]);
+    }
+    port_zmq_ledger_return (NULL, hint);
+    ck_assert_uint_eq (port_zmq_ledger_bytes (ledger), 0);
+    port_zmq_ledger_destroy (&ledger);
+}
+END_TEST
+
+START_TEST (a_port_is_served_by_the_threads_it_was_given)
+{
+    void *context = transport_zmq_context_new (&port_fixture_env, 1, 4);
+    const port_zmq_listener_t listener = {.endpoint = "tcp://127.0.0.1:*"};
+    port_zmq_options_t options = {.listeners = &listener, .listeners_count = 1, .io_threads = 2};
+    transport_port_t *port = NULL;
+    ck_assert_int_eq (port_zmq_new (&port, context, &port_fixture_env, &options),
+                      DT_ERR_IO); // no second one
+    options.io_threads = 1;
+    ck_assert_int_eq (port_zmq_new (&port, context, &port_fixture_env, &options), 0);
+    port->close (&port);
+    zmq_ctx_term (context);
+}
+END_TEST
+
+START_TEST (context_says_when_files_are_too_few)
+{
+    struct rlimit limit = {.rlim_cur = 300, .rlim_max = 300};
+    ck_assert_int_eq (setrlimit (RLIMIT_NOFILE, &limit), 0); // of this test's process only
+    void *context = transport_zmq_context_new (&port_fixture_env, 1, 1000);
+    ck_assert_ptr_nonnull (context);
+    ck_assert_ptr_nonnull (strstr (port_fixture_log, "may open 300 files"));
+    ck_assert_ptr_nonnull (strstr (port_fixture_log, "3792"));
+    zmq_ctx_term (context);
+}
+END_TEST
+
+START_TEST (environment_loses_zsys_and_nothing_else)
+{
+    setenv ("ZSYS_SNDHWM", "1", 1);
+    setenv ("ZSYS_LINGER", "1", 1);
+    setenv ("ZSYSTEM", "1", 1);
+    transport_environment_clear ();
+    ck_assert_ptr_null (getenv ("ZSYS_SNDHWM"));
+    ck_assert_ptr_null (getenv ("ZSYS_LINGER"));
+    ck_assert_str_eq (getenv ("ZSYSTEM"), "1");
+}
+END_TEST
+
+int main (void)
+{
+    Suite *suite = suite_create ("port_libzmq");
+    TCase *tests = tcase_create ("libzmq");
+    tcase_set_timeout (tests, 60);
+    tcase_add_checked_fixture (tests, port_fixture_setup, port_fixture_teardown);
+    tcase_add_test (tests, ledger_settles_accounts_when_bodies_come_back);
+    tcase_add_test (tests, ledger_keeps_a_reserve_for_clients_that_read);
+    tcase_add_test (tests, ledger_keeps_busy_accounts_over_thousands_of_others);
+    tcase_add_test (tests, a_port_is_served_by_the_threads_it_was_given);
+    tcase_add_test (tests, context_says_when_files_are_too_few);
+    tcase_add_test (tests, environment_loses_zsys_and_nothing_else);
+    suite_add_tcase (suite, tests);
+    return run_suite (suite);
+}
