@@ -188,7 +188,7 @@ END_TEST
 START_TEST (snapshot_that_forgets_is_found)
 {
     s_expect (TALLY_FORGETS, "differ");
-    s_expect (TALLY_FORGETS_LEASES, "differs");
+    s_expect (TALLY_FORGETS_LEASES, "a different reply or digest");
 }
 END_TEST
 

@@ -340,7 +340,7 @@ START_TEST (identity_without_the_groups_is_refused)
     s_make ();
     ck_assert_int_eq (s_vfs->ops->rmdir (s_vfs, "groups"), 0);
     ck_assert_int_eq (s_open_as (0xabc, 2, true), DT_ERR_CORRUPT);
-    ck_assert (quiet_env_said ("not its directory 'groups'"));
+    ck_assert (quiet_env_said ("its directory 'groups' is missing"));
     ck_assert (quiet_env_said ("dtctl member replace"));
 }
 END_TEST

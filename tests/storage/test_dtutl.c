@@ -387,7 +387,7 @@ START_TEST (damaged_snapshot_is_corrupt_and_says_where)
     s_flip ("groups/7/snapshots/00000000000000000010-00000000000000000003.snapshot", 4096 + 18);
     ck_assert_int_eq (s_run ("verify snapshot --data-dir %D -o json"), 9);
     json_t *snapshot = s_object ("snapshot", 0);
-    ck_assert_str_eq (s_text (snapshot, "why"), "checksum of a chunk");
+    ck_assert_str_eq (s_text (snapshot, "why"), "wrong checksum of a chunk");
     ck_assert_int_eq (s_integer (snapshot, "offset"), 4096);
     json_decref (snapshot);
 }

@@ -302,7 +302,7 @@ static void s_open_without_descriptors (void *argument)
     struct rlimit now;
     ck_assert_int_eq (getrlimit (RLIMIT_NOFILE, &now), 0);
     ck_assert_uint_eq (now.rlim_cur, s_files.rlim_cur); // it waited
-    ck_assert (quiet_env_said ("no descriptor is left to open d/f"));
+    ck_assert (quiet_env_said ("no file descriptor is left to open d/f"));
     ck_assert_int_eq (file->ops->close (file), 0);
     ck_assert_int_eq (s_vfs->ops->sync_directory (s_vfs, "d"), 0);
 }

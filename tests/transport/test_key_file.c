@@ -100,12 +100,12 @@ START_TEST (what_is_no_key_is_told_why)
         const char *text, *why;
     } cases[] = {
         {"", "empty"},
-        {"JTKVSB%%)wK0E.X)V>+}o?pNmC{O&4W4b!Ni{Lh", "cut"},
-        {"JTKVSB%%)wK0E.X)V>+}o?pNmC{O&4W4b!Ni{Lh66", "no key"},
+        {"JTKVSB%%)wK0E.X)V>+}o?pNmC{O&4W4b!Ni{Lh", "truncated"},
+        {"JTKVSB%%)wK0E.X)V>+}o?pNmC{O&4W4b!Ni{Lh66", "not a key"},
         {"JTKVSB%%)wK0E.X)V>+}o?pNmC{O&4W4b!Ni{Lh~", "character"},
         {"#####B%%)wK0E.X)V>+}o?pNmC{O&4W4b!Ni{Lh6", "changed"},
         {"00112233445566778899aabbccddeeff00112233445566778899aabbccddeefg", "character"},
-        {"00112233445566778899aabbccddeeff00112233445566778899aabbccddeeff0", "no key"},
+        {"00112233445566778899aabbccddeeff00112233445566778899aabbccddeeff0", "not a key"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         curve_key_t key;
@@ -225,13 +225,13 @@ START_TEST (what_is_wrong_is_told_by_name_and_without_the_key)
     const struct {
         const char *from, *to, *why;
     } cases[] = {
-        {secret, cut, "line 6: secret-key: it was cut"},
+        {secret, cut, "line 6: secret-key: it is truncated"},
         {secret, "", "secret-key: it is empty"},
         {"    secret-key = ", "    secret-key ", "line 6: "},
         {"curve\n", "other\n", "an old key pair"},
         {"curve-old", "curve", "a different value appears earlier"},
         {"\"cluster\"", "clutser", "kind is neither"},
-        {"metadata", "metadata\ncluster-key = \"x,y\"", "cluster-key: it was cut"},
+        {"metadata", "metadata\ncluster-key = \"x,y\"", "cluster-key: it is truncated"},
         {"metadata", "metadata\nname = 'a\"b'", "a quote"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {

@@ -377,7 +377,7 @@ START_TEST (a_frame_for_another_node_is_refused_on_both_sides)
     peer_fixture_node_t *one = peer_fixture_start (&(peer_fixture_options_t){.node_id = 1});
     peer_fixture_node_t *two = peer_fixture_start (&(peer_fixture_options_t){.node_id = 2});
     peer_fixture_name (two, 0, 3, peer_fixture_endpoint (one));
-    peer_fixture_wait (peer_fixture_logged ("node 2 takes this node, 1, for node 3", "refused"));
+    peer_fixture_wait (peer_fixture_logged ("node 2 mistakes this node, 1, for node 3", "refused"));
     peer_fixture_wait (peer_fixture_logged ("it is node 1, not node 3", "check the addresses"));
 }
 END_TEST

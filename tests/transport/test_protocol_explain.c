@@ -62,13 +62,14 @@ static const case_t s_bodies[] = {
     {PROTOCOL_WATCH_ADD,
      HEX ("\x92\x03\x91\x93\x01\xa1p\x82\x01\x01\xa1"
           "1\x01"),
-     "`watch-options`: a key comes twice"},
+     "`watch-options`: a map key appears twice"},
     {PROTOCOL_WATCH_OPEN, HEX ("\xc0"), NULL},
     {PROTOCOL_WATCH_OPEN, HEX ("\x92\x00\x01"), NULL}, // flags of a later version, in their place
     {PROTOCOL_SESSION_LIST, HEX ("\x91\xa1p"), "`after` is a text or bytes and not a whole number"},
     {PROTOCOL_GROUP_REMOVE, HEX ("\xc0"), NULL},
     {PROTOCOL_GROUP_REMOVE, HEX ("\x90"), NULL},
-    {PROTOCOL_GROUP_REMOVE, HEX ("\x91\x07"), "there are arguments; group_remove takes nil"},
+    {PROTOCOL_GROUP_REMOVE, HEX ("\x91\x07"),
+     "this operation takes no arguments; group_remove takes nil"},
     {PROTOCOL_CONFIG_SET, HEX ("\x92\x92\xa1n\x01\x92\xa1m\xc0"), NULL},
     {250, HEX ("\x91\x07"), NULL},
 };

@@ -49,7 +49,7 @@ static const s_dialog_t s_dialogs[] = {
             SIGNATURE NULL_3_0 "\4\x1c\5READY\13sOCKET-tYPE\0\0\0\6DEALER\0\1x", "1:x\n", OURS_3),
     DIALOG ("a subscriber in other letters",
             SIGNATURE NULL_3_0 "\4\x19\5READY\13socket-type\0\0\0\3SUB",
-            "end: it is no DEALER, REQ or ROUTER that is ready\n", OURS_3),
+            "end: it did not send READY as a DEALER, REQ or ROUTER\n", OURS_3),
     DIALOG ("no Socket-Type", SIGNATURE NULL_3_0 "\4\6\5READY\0\1x", "1:x\n", OURS_3),
     DIALOG ("PING between the frames of a message",
             SIGNATURE NULL_3_0 READY "\1\0\4\11\4PING\0\x64hi\0\1x\4\7\4PONGhi\4\7\4PING\0\0",
@@ -61,12 +61,14 @@ static const s_dialog_t s_dialogs[] = {
     DIALOG ("1.0 with a long identity", "\xff\0\0\0\0\0\0\0\3\0me\2\0x", "1:x\n", SIGNATURE),
     DIALOG ("a key where none is needed", SIGNATURE "\3\1CURVE", "",
             SIGNATURE "\3\1NULL" ZEROS_16 ZEROS_16 ZEROS_16),
-    DIALOG ("HTTP", "GET / HTTP/1.1\r\n\r\n", "end: its first frame is no identity\n", SIGNATURE),
+    DIALOG ("HTTP", "GET / HTTP/1.1\r\n\r\n", "end: its first frame is not an identity\n",
+            SIGNATURE),
     DIALOG ("a subscriber", SIGNATURE NULL_3_0 "\4\x19\5READY\13Socket-Type\0\0\0\3SUB",
-            "end: it is no DEALER, REQ or ROUTER that is ready\n", OURS_3),
+            "end: it did not send READY as a DEALER, REQ or ROUTER\n", OURS_3),
     DIALOG ("a message before READY", SIGNATURE NULL_3_0 "\0\1x",
-            "end: it does not say who it is\n", OURS_3),
-    DIALOG ("ERROR", SIGNATURE NULL_3_0 "\4\7\5ERROR\0", "failed: it says ERROR\n", OURS_3),
+            "end: it sent data before completing the handshake\n", OURS_3),
+    DIALOG ("ERROR", SIGNATURE NULL_3_0 "\4\7\5ERROR\0", "failed: it sent an ERROR command\n",
+            OURS_3),
     DIALOG ("a frame over the limit", SIGNATURE NULL_3_0 READY "\2\0\0\0\0\0\0\3\xe9",
             "end: a frame over the limit\n", OURS_3),
     DIALOG ("a size beyond all memory",
@@ -76,7 +78,7 @@ static const s_dialog_t s_dialogs[] = {
             OURS_3),
     DIALOG ("a property that is too long for its command",
             SIGNATURE NULL_3_0 "\4\x0c\5READY\1x\0\0\1\0",
-            "end: it is no DEALER, REQ or ROUTER that is ready\n", OURS_3),
+            "end: it did not send READY as a DEALER, REQ or ROUTER\n", OURS_3),
 };
 enum { DIALOGS = sizeof s_dialogs / sizeof *s_dialogs };
 
@@ -84,7 +86,7 @@ enum { DIALOGS = sizeof s_dialogs / sizeof *s_dialogs };
 #define OPENING      SIGNATURE "\3"
 #define DEALERS_3    OPENING "\1NULL" ZEROS_16 ZEROS_16 ZEROS_16 READY
 #define ZEROS_47     ZEROS_16 ZEROS_16 "\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0"
-#define NO_NODE      "end: it does not greet as a node does\n"
+#define NO_NODE      "end: its ZMTP greeting is not that of a node\n"
 
 // What a DEALER hears.
 static const s_dialog_t s_answers[] = {
@@ -99,21 +101,21 @@ static const s_dialog_t s_answers[] = {
     DIALOG ("an envelope, which it never sent", OURS_3 "\1\2id\0\1x", "dropped\n", DEALERS_3),
     DIALOG ("half a greeting gets no mechanism", SIGNATURE "\3\1NULL" ZEROS_16, "", OPENING),
     DIALOG ("one that encrypts", SIGNATURE "\3\1CURVE" ZEROS_47,
-            "encrypted: it wants another mechanism than NULL\n", OPENING),
+            "encrypted: it requests a security mechanism other than NULL\n", OPENING),
     DIALOG ("an unknown mechanism", SIGNATURE "\3\1CURVED" ZEROS_47,
-            "end: it wants another mechanism than NULL\n", OPENING),
+            "end: it requests a security mechanism other than NULL\n", OPENING),
     DIALOG ("one that does not let it in",
             SIGNATURE NULL_3_0 "\4\12\5ERROR\3"
                                "400",
-            "refused: it says ERROR\n", DEALERS_3),
+            "refused: it sent an ERROR command\n", DEALERS_3),
     DIALOG ("one that cannot say",
             SIGNATURE NULL_3_0 "\4\12\5ERROR\3"
                                "500",
-            "failed: it says ERROR\n", DEALERS_3),
+            "failed: it sent an ERROR command\n", DEALERS_3),
     DIALOG ("an ERROR without a reason", SIGNATURE NULL_3_0 "\4\6\5ERROR",
-            "failed: it says ERROR\n", DEALERS_3),
+            "failed: it sent an ERROR command\n", DEALERS_3),
     DIALOG ("REQ", SIGNATURE NULL_3_0 READY_REQ,
-            "end: it is no DEALER, REQ or ROUTER that is ready\n", DEALERS_3),
+            "end: it did not send READY as a DEALER, REQ or ROUTER\n", DEALERS_3),
     DIALOG ("2.0", SIGNATURE "\1\6\0\0", NO_NODE, OPENING),
     DIALOG ("1.0", "\xff\0\0\0\0\0\0\0\3\0me", NO_NODE, OPENING),
     DIALOG ("HTTP", "HTTP/1.1 400 Bad Request\r\n\r\n", NO_NODE, OPENING),

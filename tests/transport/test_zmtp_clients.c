@@ -148,7 +148,7 @@ static void s_count_told (const dt_env_t *self, dt_log_level_t level, const char
 {
     (void) self;
     (void) level;
-    s_told += strstr (line, "ended before they could say anything") != NULL;
+    s_told += strstr (line, "ended before they completed the handshake") != NULL;
 }
 
 START_TEST (who_leaves_on_hearing_the_mechanism_is_in_the_log_and_who_only_knocks_is_not)
