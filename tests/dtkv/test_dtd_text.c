@@ -114,8 +114,8 @@ START_TEST (what_is_wrong_with_a_file_is_named_with_its_line)
         size_t bytes;
         const char *why;
     } cases[] = {
-        {"a\0 = b", 6, "0: it is no text"},
-        {"abc\0", 4, "0: it is no text"},
+        {"a\0 = b", 6, "0: it is not text"},
+        {"abc\0", 4, "0: it is not text"},
         {"a = b\r\nc: d\r\n", 13, "a=b;2: it does not look like"},
         {"a b\n", 4, "1: it does not look like"},
         {"= b\n", 4, "1: it does not look like"},
