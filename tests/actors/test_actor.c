@@ -345,10 +345,10 @@ START_TEST (host_that_does_not_turn_is_named_until_it_turns_again)
     }
     atomic_store (&watched.ahead_ns, INT64_C (6000000000));
     actor_system_watch (system);
-    ck_assert (s_watched_has (&watched, "error watchdog: host disk has not turned for 6"));
-    ck_assert (!s_watched_has (&watched, "host idle"));
+    ck_assert (s_watched_has (&watched, "error watchdog: thread disk has been stuck for 6"));
+    ck_assert (!s_watched_has (&watched, "thread idle"));
     atomic_store (&hanging.released, true);
-    while (!s_watched_has (&watched, "warn watchdog: host disk turns again")) {
+    while (!s_watched_has (&watched, "warn watchdog: thread disk is running again")) {
         actor_system_watch (system);
         zclock_sleep (1);
     }

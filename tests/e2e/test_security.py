@@ -337,7 +337,7 @@ def test_who_belongs_to_an_encrypted_cluster(workspace: lib.Workspace) -> None:
     tell_leader("--timeout", "20s", "member", "remove", str(follower))
     start = len(away.log())
     away.start(wait=False)
-    away.wait_log("retire: the group goes on without this node|config index=.* voters=3 .*next_voters=0", start)
+    away.wait_log("retire: this node is no longer a member of the group|config index=.* voters=3 .*next_voters=0", start)
 
 
 def test_a_node_is_known_by_a_key_of_its_own(workspace: lib.Workspace) -> None:

@@ -76,7 +76,7 @@ def test_a_plain_node_tells_of_clients_that_encrypt(workspace: lib.Workspace) ->
     node.ctl("key", "new", paths[1], "--cluster", paths[0])
     for _ in range(3):
         check_equal(node.ctl("--key", paths[1], "get", "a", code=None).code, DENIED, "with a key")
-    line = "ended before they could say anything.* needs no key"
+    line = "ended before they completed the handshake.* needs no key"
     node.wait_log(line)
     check_equal(len(re.findall(line, node.log())), 1, f"lines /{line}/ in the first ten seconds")
 
@@ -88,7 +88,7 @@ def test_so_it_does_if_they_hang_up_first(workspace: lib.Workspace) -> None:
         client.sendall(b"\xff" + bytes(8) + b"\x7f\x03")  # signature and revision
         with client.makefile("rb") as heard:
             check(b"NULL" in heard.read(64), "the node's mechanism")
-    node.wait_log("ended before they could say anything.* needs no key")
+    node.wait_log("ended before they completed the handshake.* needs no key")
 
 
 def test_a_node_without_the_clusters_key_has_no_say(workspace: lib.Workspace) -> None:
