@@ -242,5 +242,24 @@ def test_a_node_that_changed_its_key_as_a_follower_keeps_it_as_the_leader(worksp
         check_equal(notes(start), [], "changes of its key by node 2")
 
 
+def test_a_node_outside_the_first_group_changes_its_key_again_and_again(workspace: lib.Workspace) -> None:
+    guarded = Guarded(workspace, spare=1)
+    cluster = guarded.cluster
+    node = cluster._node(2, groups="none", join="yes", members=f"1={cluster.peer[1]},{cluster.service[1]}").start()
+
+    def renews() -> bool:
+        workspace.file("node2/new-key")
+        start = len(node.log())
+        node.process.send_signal(signal.SIGHUP)
+        return bool(node.wait_log("(this node has a new key)|not all nodes know", start).group(1))
+
+    for _ in range(2):
+        lib.until(renews, "a new key without any group", period_s=0.2)
+    guarded.admin("group", "add", "5", "--voters", "2", "--node", f"2={cluster.peer[2]},{cluster.service[2]}")
+    for value in ("1", "2"):
+        lib.until(renews, "a new key with a group of its own", period_s=0.2)
+        guarded.admin("-g", "5", "put", "a", value)
+
+
 if __name__ == "__main__":
     lib.main(globals())

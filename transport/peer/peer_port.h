@@ -76,8 +76,8 @@ struct peer_port {
     // Links are made anew one after the other. NULL: as above.
     void (*renew) (peer_port_t *self, bool all_know);
 
-    // Whether every node that there is a link to takes frames by the newest of them, so that nobody
-    // needs the one before. NULL: as above.
+    // Whether every pinned node that there is a link to takes frames by the newest of them, so that
+    // nobody needs the one before. NULL: as above.
     bool (*renewed) (peer_port_t *self);
 
     // As in transport_port.h.

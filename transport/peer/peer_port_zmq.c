@@ -451,12 +451,25 @@ static void s_renew (peer_port_t *base, bool all_know)
     }
 }
 
+static bool s_is_pinned (const s_port_t *self, uint32_t node_id)
+{
+    for (size_t i = 0; i < self->keys.pins_count; i++) {
+        if (self->keys.pins[i].node_id == node_id) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool s_renewed (peer_port_t *base)
 {
     s_port_t *self = s_self (base);
     const curve_key_t *newest = &self->keys.own.pairs[0].public_key;
     for (int i = 0; i < self->links_count; i++) {
         const s_link_t *link = &self->links[i];
+        if (!s_is_pinned (self, link->node_id)) {
+            continue; // It shares no group with this node, so it never learns this node's key.
+        }
         if (!link->took || link->refused_ns != 0 || curve_key_compare (&link->shown, newest) != 0) {
             return false;
         }
