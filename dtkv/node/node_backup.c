@@ -23,13 +23,14 @@ static const char s_part[] = "backup"; // in log lines
 
 // --- snapshots -----------------------------------------------------------------------------------
 
-// Settings are a part of the group's configuration; whose members do not matter any more.
+// Take the settings of a configuration. Its members only tell whether this copy was kept up to date.
 static void s_note_settings (node_backup_t *self, const uint8_t *data, size_t bytes)
 {
     raft_config_t *config = dt_malloc (sizeof *config);
     if (raft_config_decode (data, bytes, config) == 0) {
         self->settings = config->settings;
         self->level = config->level;
+        self->is_leftover = self->node_id != 0 && !raft_config_is_member (config, self->node_id);
     }
     free (config);
 }
@@ -330,6 +331,7 @@ static int s_load_directory (node_backup_t *self, const node_config_t *config, u
         return rc;
     }
     self->cluster_id = identity.cluster_id;
+    self->node_id = identity.node_id;
     rc = s_new_machine (self, config, env);
     rc = rc ? rc : s_load_newest (self, vfs, env, identity);
     if (rc == DT_ERR_CORRUPT && salvage) {

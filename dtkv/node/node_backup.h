@@ -25,6 +25,8 @@ typedef struct {
     group_settings_t settings;
     uint32_t level; // that its entries ask for (base/dt_level.h)
     bool added;     // The node's settings do not name the group, so it keeps its own state machine.
+    uint32_t node_id; // The node whose data directory it is; 0: it is a snapshot file.
+    bool is_leftover; // That node is not a member of the group's last configuration there.
 } node_backup_t;
 
 // Is it a directory, and so perhaps of several groups?

@@ -313,6 +313,29 @@ static void s_note_restored (restore_t *self)
     }
 }
 
+// A node keeps its copy of a group that it has left, with the data and the access rules of that
+// time. The default of the setting `groups` names group 1, so only the flag counts as asking for it.
+static int s_check_leftover (const restore_t *self, const char *path)
+{
+    const node_backup_t *backup = &self->backup;
+    if (!backup->is_leftover) {
+        return 0;
+    }
+    dt_log_warn (self->env, s_part,
+                 "node %" PRIu32 " is not a member of group %" PRIu32 " as of entry %" PRIu64
+                 ", the last one in %s. This copy lacks later writes, and may have access rules "
+                 "that were revoked since",
+                 backup->node_id, backup->group_id, backup->index, path);
+    if (self->config->restores_named_only) {
+        return 0;
+    }
+    dt_log_error (self->env, s_part,
+                  "the leftover copy of group %" PRIu32 " is not restored: use the directory of a "
+                  "member, or list the groups that you want in --groups, with or without this one",
+                  backup->group_id);
+    return DT_ERR_INVALID;
+}
+
 // `group` NULL: the backup is one file, of whatever group.
 static int s_restore_group (restore_t *self, const char *path, const node_backup_group_t *group)
 {
@@ -320,6 +343,9 @@ static int s_restore_group (restore_t *self, const char *path, const node_backup
     int rc = node_backup_load (backup, self->config, path, group, self->salvage, self->env);
     if (rc == 0) {
         rc = s_check_cluster (self);
+    }
+    if (rc == 0) {
+        rc = s_check_leftover (self, path);
     }
     uint64_t index = backup->index;
     if (rc == 0 && index > 0) {

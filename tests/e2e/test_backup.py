@@ -452,5 +452,23 @@ def test_a_restore_to_another_group_names_that_group(workspace):
     check_equal(node.ctl("ls", "-k", "m").lines, ["x"])
 
 
+def test_the_leftover_copy_of_a_removed_node_is_restored_only_by_name(workspace):
+    cluster = lib.Cluster(workspace).start()
+    cluster.ctl("group", "add", "2")
+    cluster.ctl("put", "k", "old")
+    cluster.ctl("member", "remove", "3")
+    removed = cluster.nodes[3]
+    removed.wait_log(r"group 1: config index=\d+ voters=2 observers=0 next_voters=0")
+    cluster.ctl("put", "k", "new")
+    removed.stop()
+    said = _restore(workspace.node("refused", start=False), removed.data_dir, code=1)
+    check("node 3 is not a member of group 1" in said and "is complete" not in said, said)
+    said = _restore(workspace.node("without", start=False), removed.data_dir, groups="2")
+    check("group 1 is left out" in said and "not a member" not in said, said)
+    named = workspace.node("named", start=False, groups="1,2")
+    check("node 3 is not a member of group 1" in _restore(named, removed.data_dir), "a warning")
+    check_equal(named.start().ctl("get", "k").out, b"old")
+
+
 if __name__ == "__main__":
     lib.main(globals())
