@@ -28,6 +28,7 @@
 #include "dtkv/node/node_plan.h"
 #include "dtkv/node/node_ports.h"
 #include "dtkv/node/node_rules.h"
+#include "dtkv/node/node_wrong_directory.h"
 #include "raft/hosting/raft_keeper_actor.h"
 #include "raft/node/raft_node.h"
 #include "storage/node/data_dir.h"
@@ -110,6 +111,9 @@ static int s_open_data_dir (node_t *self)
     }
     if (rc == 0) {
         disk_kind_warn (self->config->data_dir, self->env);
+        rc = node_wrong_directory_check (self->config, self->env);
+    }
+    if (rc == 0) {
         rc = s_choose_cluster_id (self);
     }
     if (rc == 0) {
@@ -129,6 +133,13 @@ static int s_open_data_dir (node_t *self)
                                self->cluster_id);
     }
     return rc;
+}
+
+static void s_on_wrong_directory (void *argument, uint32_t witness_id)
+{
+    const node_t *self = argument;
+    node_wrong_directory_mark (self->config, self->env, witness_id);
+    fiber_fatal (DT_ERR_FOREIGN, "this node runs with the wrong data directory");
 }
 
 static int s_open_audit (node_t *self)
@@ -276,6 +287,9 @@ static void s_new_node (node_t *self)
         .catalog = self->groups.catalog,
         .service = s_known_endpoint (self),
         .insecure = node_is_insecure (self),
+        // A node that joins founds nothing, and its group refuses a wrong directory.
+        .on_wrong_directory = self->config->join ? NULL : s_on_wrong_directory,
+        .wrong_directory_argument = self,
         .level = dtkv_request_level,
         .new_machine = s_new_machine,
         .lacks_machine = s_lacks_machine,

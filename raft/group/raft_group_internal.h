@@ -97,6 +97,7 @@ struct raft_group {
     raft_group_nodes_t nodes;                 // of the configuration told last by the core
     raft_group_nodes_t nodes_before;          // of the one before: those who left are still told so
     bool nodes_told;                          // the core heard which nodes are there
+    int64_t wrong_directory_log_ns;           // A wrong directory is not logged before then.
     group_settings_t machine_settings;        // the machine was told last
     raft_node_id_t leader;                    // 0: not known
     raft_room_t memory_room;                  // the core was told last

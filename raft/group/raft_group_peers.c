@@ -8,6 +8,8 @@
 #include "base/dt_memory.h"
 #include "raft/group/raft_group_internal.h"
 
+#define WRONG_DIRECTORY_LOG_NS (10 * INT64_C (1000000000)) // between two log lines
+
 // --- messages ------------------------------------------------------------------------------------
 
 void raft_group_send (raft_group_t *self, const raft_message_t *message)
@@ -51,8 +53,44 @@ static void s_meet (raft_group_t *self, const raft_node_info_t *sender)
     raft_group_tell_nodes (self);
 }
 
+// Founders that lost their disks may have founded the group a second time. Their terms and indexes
+// mean nothing here: following such a leader would overwrite committed entries. Replies pass,
+// because the core judges their data directory itself [RAFT-29].
+static bool s_is_from_wrong_directory (const raft_group_t *self, const peer_message_t *peer)
+{
+    if (peer->directory_id == 0 || peer->kind == RAFT_MESSAGE_VOTE_REPLY ||
+        peer->kind == RAFT_MESSAGE_APPEND_REPLY) {
+        return false;
+    }
+    for (uint32_t i = 0; i < self->nodes.count; i++) {
+        const raft_node_info_t *node = &self->nodes.items[i];
+        if (node->id == peer->node_id) {
+            return node->directory_id != 0 && node->directory_id != peer->directory_id;
+        }
+    }
+    return false;
+}
+
+static void s_ignore_wrong_directory (raft_group_t *self, peer_message_t *peer)
+{
+    int64_t now_ns = self->env->now_ns (self->env);
+    if (now_ns >= self->wrong_directory_log_ns) {
+        self->wrong_directory_log_ns = now_ns + WRONG_DIRECTORY_LOG_NS;
+        dt_log_error (self->env, actor_name (self->actor),
+                      "node %u is ignored: it runs with another data directory than group %u has "
+                      "recorded for it. Stop that node, and keep this node's data directory",
+                      peer->node_id, self->options.group_id);
+    }
+    actor_message_t *message = &peer->message;
+    actor_message_free (&message);
+}
+
 void raft_group_on_peer (raft_group_t *self, peer_message_t *peer)
 {
+    if (s_is_from_wrong_directory (self, peer)) {
+        s_ignore_wrong_directory (self, peer);
+        return;
+    }
     if (self->core &&
         (peer->kind == RAFT_MESSAGE_SNAPSHOT_CHUNK || peer->kind == RAFT_MESSAGE_SNAPSHOT_REPLY)) {
         s_on_snapshot_message (self, peer);
@@ -122,6 +160,7 @@ static void s_add_node (const raft_group_t *self, const raft_node_info_t *info, 
         node->node_id = info->id;
         node->member = member;
         node->key = info->key;
+        node->directory_id = info->directory_id;
         memcpy (node->endpoint, info->peer, sizeof node->endpoint);
     }
 }

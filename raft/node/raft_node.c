@@ -65,15 +65,19 @@ static void s_new_network (raft_node_t *self, const raft_node_options_t *options
         self->nets[i] = s_new_net (self, options, (uint8_t) i);
     }
     if (options->peer_port) {
-        self->peers = peers_new (options->peers, &(peers_options_t){
-                                                     .name = "peers",
-                                                     .port = options->peer_port,
-                                                     .cluster_id = options->cluster_id,
-                                                     .node_id = options->node_id,
-                                                     .own = options->node_key,
-                                                     .boot_id = options->boot_id,
-                                                     .silent_after_ms = s_silent_ms (options),
-                                                 });
+        const peers_options_t wanted = {
+            .name = "peers",
+            .port = options->peer_port,
+            .cluster_id = options->cluster_id,
+            .node_id = options->node_id,
+            .own = options->node_key,
+            .boot_id = options->boot_id,
+            .silent_after_ms = s_silent_ms (options),
+            .directory_id = options->directory_id,
+            .on_wrong_directory = options->on_wrong_directory,
+            .argument = options->wrong_directory_argument,
+        };
+        self->peers = peers_new (options->peers, &wanted);
     }
 }
 

@@ -113,6 +113,9 @@ typedef struct {
     net_guard_t guard;        // who may do what
     raft_node_settings_t settings;
     net_witness_t witness; // who is told of administrative requests
+    // See peers_wrong_directory_fn. May be NULL.
+    void (*on_wrong_directory) (void *argument, uint32_t witness_id);
+    void *wrong_directory_argument;
 } raft_node_options_t;
 
 // Create the actors of a node on hosts that do not run yet.

@@ -2,10 +2,14 @@
 
 Mixed versions, upgrades and restored backups of an older version are in tests/released/test_level.py."""
 
-from collections.abc import Collection
+import shutil
+from collections.abc import Callable, Collection
 
 import lib
 from lib import Cluster, Node, Workspace, check, check_equal, until
+from test_access import Guarded
+
+WRONG_DIRECTORY = 1  # dtd's exit code
 
 
 def _highest_level(node: Node) -> int:
@@ -75,6 +79,65 @@ def test_cluster_shows_the_version_of_each_member_that_answers(workspace: Worksp
     check_equal([record["version"] for record in records], [version, version, ""])
     check_equal((records[2]["level"], records[2]["can_go_back"], records[2]["oldest_version"]), (0, False, ""))
     check_equal(cluster.ctl("cluster", code=6).text.count(f"version {version}, "), 2)
+
+
+def _found_again(cluster: Cluster, ctl: Callable[..., lib.Ran]) -> None:
+    """Nodes 2 and 3 lose their disks while node 1 is down, and get ahead of it in terms and entries."""
+    ctl("put", "kept", "original")
+    until(lambda: cluster.nodes[1].log().count(" config index=") > 1, "directories are recorded")
+    until(lambda: ctl("transfer-leader", "1", code=None).code == 0, "node 1 has everything")
+    cluster.nodes[1].stop()
+    for number in (2, 3):
+        cluster.nodes[number].kill()
+        shutil.rmtree(cluster.nodes[number].data_dir)
+    for number in (2, 3):
+        cluster.nodes[number].start(wait=False)
+    for number in (2, 3, 2, 3, 2, 3):
+        until(lambda to=str(number): ctl("transfer-leader", to, code=None).code == 0, "a new term")
+        for _ in range(3):
+            ctl("put", "kept", "impostor")
+
+
+def _check_that_they_stop(cluster: Cluster, ctl: Callable[..., lib.Ran]) -> None:
+    intact = cluster.nodes[1].start(wait=False)
+    emptied = [cluster.nodes[number] for number in (2, 3)]
+    for node in emptied:
+        check_equal(node.process.wait(30), WRONG_DIRECTORY, f"exit code of {node.name}")
+        check("node 1 reports that the group knows this node by another data directory" in node.log(), node.log())
+    check_equal(ctl("get", "kept", "--consistency", "stale").text, "original")
+    intact.stop()
+    for node in emptied:
+        node.process = None
+        check_equal(node.start(wait=False).process.wait(30), WRONG_DIRECTORY, "exit code while node 1 is down")
+        check("wrong-directory records" in node.log(), node.log())
+        node.process = None
+
+
+def test_founders_that_lost_their_disks_stop_when_they_meet_an_intact_one(workspace: Workspace) -> None:
+    cluster = Cluster(workspace).start()
+    _found_again(cluster, cluster.ctl)
+    _check_that_they_stop(cluster, cluster.ctl)
+
+
+def test_encrypted_founders_that_lost_their_disks_stop_too(workspace: Workspace) -> None:
+    guarded = Guarded(workspace, 3)
+    _found_again(guarded.cluster, guarded.admin)
+    _check_that_they_stop(guarded.cluster, guarded.admin)
+
+
+def test_an_intact_founder_follows_no_leader_that_lost_its_disk(workspace: Workspace) -> None:
+    """With `join yes` the emptied nodes do not stop, so node 1 hears their leader for as long as it runs."""
+    cluster = Cluster(workspace).start()
+    _found_again(cluster, cluster.ctl)
+    for number in (2, 3):
+        cluster.nodes[number].stop()
+        cluster.nodes[number].start(wait=False, join="yes", members=f"1={cluster.peer[1]},{cluster.service[1]}")
+    cluster.ctl("put", "kept", "impostor")
+    intact = cluster.nodes[1].start(wait=False)
+    intact.wait_log(r"node [23] is ignored: it runs with another data directory")
+    for number in (2, 3):
+        cluster.nodes[number].kill()
+    check_equal(cluster.ctl("get", "kept", "--consistency", "stale").text, "original")
 
 
 if __name__ == "__main__":

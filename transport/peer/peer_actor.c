@@ -37,6 +37,8 @@ struct peers {
     bool readable;             // something has come, or may have
     atomic_bool own_is_known;  // see peers_own_is_known
     peers_counters_t counters; //
+    peers_wrong_directory_fn *on_wrong_directory; // NULL once it has been called
+    void *argument;                               // of on_wrong_directory
 };
 
 // --- what groups say ---------------------------------------------------------------------------
@@ -97,7 +99,7 @@ static bool s_may_say (const peer_part_t *part, bool believed)
 
 // An answer comes from a node that this one has chosen to ask, so the asker judges it.
 static void s_deliver (peers_t *self, peer_link_t *peer, const peer_part_t *part, dt_blob_t *frame,
-                       bool is_answer, int64_t now_ns)
+                       bool is_answer, uint64_t directory_id, int64_t now_ns)
 {
     bool believed = peer_table_believes (&self->table, peer, now_ns);
     if (!is_answer && !s_may_say (part, believed)) {
@@ -120,6 +122,7 @@ static void s_deliver (peers_t *self, peer_link_t *peer, const peer_part_t *part
     message->term = part->term;
     message->kind = part->kind;
     message->stranger = !believed;
+    message->directory_id = directory_id;
     message->blob = dt_blob_ref (frame);
     message->data = part->data;
     message->bytes = part->bytes;
@@ -181,6 +184,18 @@ static void s_hear (peers_t *self, peer_link_t *peer, const peer_frame_t *frame,
     }
 }
 
+// The witness's incarnation need not be proven: with encryption it cannot be, because the witness
+// refuses this node's new key. Only a member is believed, so a removed node cannot stop this one.
+// If a group here has recorded the witness, both share a history and the witness merely lags.
+static void s_check_directory (peers_t *self, const peer_link_t *witness, uint64_t recorded)
+{
+    if (recorded != 0 && recorded != self->links.directory_id && witness->memberships > 0 &&
+        witness->directory_id == 0 && self->on_wrong_directory) {
+        self->on_wrong_directory (self->argument, witness->node_id);
+        self->on_wrong_directory = NULL;
+    }
+}
+
 static void s_take_apart (peers_t *self, peer_link_t *peer, const transport_route_t *route,
                           peer_frame_t *frame, peer_life_t life, dt_blob_t *blob, int64_t now_ns)
 {
@@ -188,8 +203,15 @@ static void s_take_apart (peers_t *self, peer_link_t *peer, const transport_rout
         s_hear (self, peer, frame, life == PEER_LIFE_NEW, now_ns);
     }
     peer_part_t part;
+    uint64_t directory_id = 0; // see peer_message_t
     int rc;
     while ((rc = peer_frame_next (frame, &part)) == 1) {
+        if (part.group == 0 && part.kind == PEER_LINK_DIRECTORIES) {
+            const peer_directories_t told = peer_directories_read (&part);
+            directory_id = told.receiver == 0 ? told.sender : 0;
+            s_check_directory (self, peer, told.receiver);
+            continue;
+        }
         if (part.group != 0) {
             // A node without an address here cannot prove that it has restarted. It may ask for
             // the access rules all the same, or it could serve nobody until its old life times out.
@@ -199,7 +221,7 @@ static void s_take_apart (peers_t *self, peer_link_t *peer, const transport_rout
                 transport_route_copy (&peer->route, route);
             }
             if (s_taken (life) || asks) {
-                s_deliver (self, peer, &part, blob, false, now_ns);
+                s_deliver (self, peer, &part, blob, false, directory_id, now_ns);
             }
             continue;
         }
@@ -298,7 +320,7 @@ static bool s_take_answer (peers_t *self, peer_link_t *peer, dt_blob_t *blob, in
     if (header->cluster_id == self->links.cluster_id && header->from == peer->node_id &&
         header->to == self->links.node_id && peer_frame_next (&frame, &part) == 1 &&
         part.group == PEER_GROUP_OF_NODE) {
-        s_deliver (self, peer, &part, blob, true, now_ns);
+        s_deliver (self, peer, &part, blob, true, 0, now_ns);
     }
     return true;
 }
@@ -412,6 +434,8 @@ peers_t *peers_new (actor_host_t *host, const peers_options_t *options)
     peers_t *self = dt_zalloc (1, sizeof *self);
     self->host = host;
     self->port = options->port;
+    self->on_wrong_directory = options->on_wrong_directory;
+    self->argument = options->argument;
     uint32_t dead_after_ms =
         options->dead_after_ms ? options->dead_after_ms : DEAD_AFTER_MS_DEFAULT;
     uint32_t silent_after_ms = options->silent_after_ms ? options->silent_after_ms : dead_after_ms;
@@ -425,6 +449,7 @@ peers_t *peers_new (actor_host_t *host, const peers_options_t *options)
         .node_id = options->node_id,
         .boot_id = options->boot_id,
         .own = options->own,
+        .directory_id = options->directory_id,
         .bytes_max = options->bytes_max ? options->bytes_max : BYTES_MAX_DEFAULT,
         .dead_after_ns = MS ((int64_t) dead_after_ms),
         .silent_after_ns = MS ((int64_t) silent_after_ms),

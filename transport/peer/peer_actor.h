@@ -23,6 +23,11 @@
 
 typedef struct peers peers_t;
 
+// A member of this node's groups, which has never taken part in them here, has recorded another
+// data directory for this node's id. So this node has lost its data, and the groups that it has now
+// are not the original ones. Called once, on the actor's fiber.
+typedef void (peers_wrong_directory_fn) (void *argument, uint32_t witness_id);
+
 typedef struct {
     const char *name;  // of the actor
     peer_port_t *port; // owned from here on
@@ -34,6 +39,9 @@ typedef struct {
     uint32_t dead_after_ms; // nothing heard this long: not connected; sends refused this long: link
                             // made anew; 0: 3000
     uint32_t silent_after_ms; // nothing heard this long: the groups are told; 0: dead_after_ms
+    uint64_t directory_id;    // of this node's data directory; 0: it is not told
+    peers_wrong_directory_fn *on_wrong_directory; // may be NULL
+    void *argument;                               // of on_wrong_directory
 } peers_options_t;
 
 peers_t *peers_new (actor_host_t *host, const peers_options_t *options);

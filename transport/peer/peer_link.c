@@ -215,6 +215,11 @@ static bool s_pack (peer_link_t *self, peer_channel_t channel, int64_t now_ns)
                                   .boot_id = links->boot_id,
                                   .epoch = self->epoch,
                               });
+    // A node whose directory is not recorded here must be able to judge each frame by itself.
+    if (links->directory_id != 0 && (link || self->directory_id == 0)) {
+        peer_directories_write (frame, &(peer_directories_t){.sender = links->directory_id,
+                                                             .receiver = self->directory_id});
+    }
     if (link) {
         s_pack_link_parts (self, frame, now_ns);
     }

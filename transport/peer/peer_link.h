@@ -38,6 +38,7 @@ typedef struct {
     curve_key_t own;                    // the newest key of this node; all zero: it has none
     bool renews;                        // some group knows this node by another one
     dt_random_t random;                 // jitter
+    uint64_t directory_id;              // of this node's data directory; 0: it is not told
 } peer_links_t;
 
 typedef struct {
@@ -46,6 +47,8 @@ typedef struct {
     uint32_t references;                        // groups that name the node
     uint32_t memberships;                       // of them, those it is a member of
     int64_t former_until_ns;                    // it was one: its last words may be on their way
+    uint64_t directory_id;                      // of its data directory; 0: no group has it
+    uint32_t directory_groups;                  // groups that have recorded its data directory
     peer_known_t known;                         // its own keys, by configurations
     uint64_t who;                               // what the connection of its last frame proves
     peer_known_by_t known_by;                   // what its last frame came by; NONE: the cluster's

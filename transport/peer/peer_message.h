@@ -68,6 +68,9 @@ typedef struct {
     dt_blob_t *blob;         // owned reference: memory of the second part; may be NULL
     const uint8_t *data;     // sending: second part of the body; receiving: the whole body; in blob
     size_t bytes;            // of data
+    // Receiving: the id of the sender's data directory if none of the sender's groups has recorded
+    // this node's; otherwise 0.
+    uint64_t directory_id;
 } peer_message_t;
 
 // Create an empty message; freed with actor_message_free, or by itself.
@@ -82,6 +85,7 @@ typedef struct {
     char endpoint[PEER_ENDPOINT_BYTES_MAX + 1]; // of its peer port, "tcp://host:port"
     bool member;                                // now; others are only sent to
     curve_key_t key;                            // by which it is known; all zero: it has none yet
+    uint64_t directory_id;                      // of its data directory; 0: not recorded yet
 } peer_node_t;
 
 // The nodes a group talks to from now on, this node excepted; replaces what the group said before.

@@ -159,6 +159,25 @@ uint32_t peer_members_read (const peer_part_t *part, uint32_t members[PEER_MEMBE
     return count;
 }
 
+void peer_directories_write (dt_buffer_t *frame, const peer_directories_t *directories)
+{
+    uint8_t body[2 * MSGPACK_HEADER_BYTES_MAX];
+    uint8_t *place = msgpack_put_uint (body, directories->sender);
+    size_t bytes = (size_t) (msgpack_put_uint (place, directories->receiver) - body);
+    peer_part_write (frame, 0, PEER_LINK_DIRECTORIES, 0, bytes);
+    dt_buffer_append (frame, body, bytes);
+}
+
+peer_directories_t peer_directories_read (const peer_part_t *part)
+{
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, part->data, part->bytes);
+    peer_directories_t directories;
+    directories.sender = msgpack_cursor_uint (&cursor);
+    directories.receiver = msgpack_cursor_uint (&cursor);
+    return cursor.rc == 0 ? directories : (peer_directories_t){0};
+}
+
 void peer_key_write (dt_buffer_t *frame, const curve_key_t *key)
 {
     peer_part_write (frame, 0, PEER_LINK_KEY, 0, sizeof key->bytes);

@@ -30,7 +30,8 @@ enum {
     X (PROBE, 2, "probe")                                                                          \
     X (PROBE_ANSWER, 3, "probe-answer")                                                            \
     X (MEMBERS, 4, "members")                                                                      \
-    X (KEY, 5, "key")
+    X (KEY, 5, "key")                                                                              \
+    X (DIRECTORIES, 6, "directories")
 
 typedef enum {
 #define PEER_LINK_ENUM(NAME, number, name) PEER_LINK_##NAME = number,
@@ -108,6 +109,17 @@ void peer_key_write (dt_buffer_t *frame, const curve_key_t *key);
 
 // Read it. False: it is none.
 bool peer_key_read (const peer_part_t *part, curve_key_t *key);
+
+// The ids of two data directories, as the sender of a frame knows them [RAFT-29].
+typedef struct {
+    uint64_t sender;   // The sender's own.
+    uint64_t receiver; // The one that its groups have recorded for the receiver; 0: none.
+} peer_directories_t;
+
+void peer_directories_write (dt_buffer_t *frame, const peer_directories_t *directories);
+
+// All zero if the part is malformed.
+peer_directories_t peer_directories_read (const peer_part_t *part);
 
 // Why a sender is refused, told on the connection its frame came by.
 typedef struct {

@@ -169,7 +169,13 @@ static peer_named_t s_name (peer_table_t *self, peer_group_t *group, const peer_
     if (tell && (peer->silent || peer_link_connected (peer, now_ns))) {
         s_tell (self, group, peer, false);
     }
-    return (peer_named_t){node->node_id, peer_known_add (&peer->known, &node->key)};
+    bool has_directory = node->member && node->directory_id != 0;
+    if (has_directory) {
+        peer->hello_due = peer->hello_due || peer->directory_id != node->directory_id;
+        peer->directory_id = node->directory_id;
+        peer->directory_groups++;
+    }
+    return (peer_named_t){node->node_id, peer_known_add (&peer->known, &node->key), has_directory};
 }
 
 static void s_unname (peer_table_t *self, const peer_named_t *named)
@@ -178,6 +184,9 @@ static void s_unname (peer_table_t *self, const peer_named_t *named)
     dt_assert (peer);
     dt_assert (peer->references > 0);
     peer_known_drop (&peer->known, named->key);
+    if (named->has_directory && --peer->directory_groups == 0) {
+        peer->directory_id = 0;
+    }
     if (--peer->references == 0) {
         peer_link_close (peer);
         self->strangers++;

@@ -12,7 +12,8 @@
 
 typedef struct {
     uint32_t node_id;
-    uint8_t key; // its place in peer_link_t.known
+    uint8_t key;        // its place in peer_link_t.known
+    bool has_directory; // The group counts in peer_link_t.directory_groups.
 } peer_named_t;
 
 typedef struct {

@@ -1,0 +1,56 @@
+#include "dtkv/node/node_wrong_directory.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/dt_error.h"
+#include "dtkv/node/node_file.h"
+
+#define MARK_NAME "wrong-directory"
+
+static const char s_part[] = "node"; // in log lines
+
+static void s_log_remedy (const dt_env_t *env)
+{
+    dt_log_error (env, s_part,
+                  "if the original data directory is lost, let a node with a new id take this "
+                  "one's place (dtctl member replace). If a majority of the nodes lost theirs, "
+                  "restore a new cluster from an intact node's directory (dtd --restore DIR)");
+}
+
+void node_wrong_directory_mark (const node_config_t *config, const dt_env_t *env,
+                                uint32_t witness_id)
+{
+    dt_log_error (env, s_part,
+                  "node %u reports that the group knows this node by another data directory: "
+                  "start it with that one. %s was created later and does not have the cluster's "
+                  "data or access rules, so this node stops",
+                  witness_id, config->data_dir);
+    s_log_remedy (env);
+    dt_buffer_t text = {0};
+    dt_buffer_printf (&text, "Node %u has recorded another data directory for node %u.\n",
+                      witness_id, config->node_id);
+    if (node_file_write (config->data_dir, MARK_NAME, &text) != 0) {
+        dt_log_error (env, s_part, "cannot write %s/" MARK_NAME ": %s; do not restart this node",
+                      config->data_dir, strerror (errno));
+    }
+    dt_buffer_deinit (&text);
+}
+
+int node_wrong_directory_check (const node_config_t *config, const dt_env_t *env)
+{
+    char path[PATH_MAX + sizeof MARK_NAME];
+    snprintf (path, sizeof path, "%s/" MARK_NAME, config->data_dir);
+    if (access (path, F_OK) != 0) {
+        return 0;
+    }
+    dt_log_error (env, s_part,
+                  "cannot start: %s records that the group knows this node by another data "
+                  "directory: start it with that one",
+                  path);
+    s_log_remedy (env);
+    return DT_ERR_FOREIGN;
+}
