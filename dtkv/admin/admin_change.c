@@ -148,7 +148,7 @@ static int s_add (const dt_group_t *now, const admin_change_t *change, dt_group_
     bool known = admin_change_belongs (now, change->id);
     dt_group_node_t *member = s_member (target, change->id);
     if (!member) {
-        return s_fail (why, "the group has 32 nodes already");
+        return s_fail (why, "the group already has 32 nodes, which is the limit");
     }
     if (!known && (!change->peer || !change->service)) {
         return s_fail (why,
@@ -156,8 +156,7 @@ static int s_add (const dt_group_t *now, const admin_change_t *change, dt_group_
                        "for clients");
     }
     if (change->kind == ADMIN_CHANGE_ADD_OBSERVER && admin_change_succeeds (now, change->id)) {
-        return s_fail (why, "it becomes a voter once it has caught up: dtctl config abort has it "
-                            "stay an observer");
+        return s_fail (why, "it will become a voter once it has caught up; to keep it an observer, run dtctl config abort");
     }
     bool same = s_locate (change, member) && admin_change_has (&now->observers, change->id);
     if (admin_change_has (&target->voters, change->id)) {
@@ -168,7 +167,7 @@ static int s_add (const dt_group_t *now, const admin_change_t *change, dt_group_
     }
     if (!admin_change_has (&target->observers, change->id) &&
         !s_put_in (&target->observers, change->id)) {
-        return s_fail (why, "the group has 32 observers already");
+        return s_fail (why, "the group already has 32 observers, which is the limit");
     }
     return same ? 1 : 0;
 }
@@ -176,7 +175,7 @@ static int s_add (const dt_group_t *now, const admin_change_t *change, dt_group_
 static int s_give_vote (dt_group_plan_t *target, uint32_t id, const char **why)
 {
     s_take_out (&target->observers, id);
-    return s_put_in (&target->voters, id) ? 0 : s_fail (why, "the group has 32 voters already");
+    return s_put_in (&target->voters, id) ? 0 : s_fail (why, "the group already has 32 voters, which is the limit");
 }
 
 static int s_add_voter (const dt_group_t *now, const admin_change_t *change,
@@ -209,7 +208,7 @@ static int s_remove (const dt_group_t *now, const admin_change_t *change, dt_gro
         return 1;
     }
     if (votes && now->voters.count == 1) {
-        return s_fail (why, "it is the only voter: add and promote another first");
+        return s_fail (why, "it is the only voter: add and promote another node first");
     }
     s_take_out (&target->voters, change->id);
     s_take_out (&target->observers, change->id);
@@ -222,13 +221,13 @@ static int s_succeed (const dt_group_t *now, const admin_change_t *change, dt_gr
     if (!admin_change_has (&now->observers, change->replaced)) {
         return admin_change_has (&now->observers, change->id)
                    ? 1
-                   : s_fail (why, "the node it is to replace is no observer of the group");
+                   : s_fail (why, "the node to be replaced is not an observer of the group");
     }
     if (admin_change_succeeds (now, change->id)) {
         return admin_change_succeeds (now, change->id) == change->replaced
                    ? 1
                    : s_fail (why,
-                             "it is to take another node's place: dtctl config abort ends that");
+                             "it is about to replace another node; to cancel that, run dtctl config abort");
     }
     int rc = s_add (now, change, target, why);
     if (rc >= 0) {
@@ -247,7 +246,7 @@ static int s_replace (const dt_group_t *now, const admin_change_t *change, dt_gr
     if (!leaves) {
         return is_voter || admin_change_has (&now->observers, change->id)
                    ? 1
-                   : s_fail (why, "the node it is to replace does not belong to the group");
+                   : s_fail (why, "the node to be replaced does not belong to the group");
     }
     int rc = is_voter ? 0 : s_add (now, change, target, why);
     if (rc < 0) {
@@ -268,10 +267,10 @@ int admin_change_target (const dt_group_t *now, const admin_change_t *change,
     memset (target, 0, sizeof *target);
     *why = NULL;
     if (now->joint) {
-        return s_fail (why, "a change is under way: see dtctl config commit and abort");
+        return s_fail (why, "another membership change is under way; finish it with dtctl config commit, or cancel it with dtctl config abort");
     }
     if (change->id == 0) {
-        return s_fail (why, "node ids are from 1");
+        return s_fail (why, "node ids start at 1");
     }
     target->index = now->index;
     target->voters = now->voters;
@@ -293,5 +292,5 @@ int admin_change_target (const dt_group_t *now, const admin_change_t *change,
     case ADMIN_CHANGE_REPLACE:
         return s_replace (now, change, target, why);
     }
-    return s_fail (why, "no such change");
+    return s_fail (why, "unknown kind of change");
 }

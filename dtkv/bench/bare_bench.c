@@ -73,7 +73,7 @@ static void s_ask (s_bench_t *self, s_link_t *link, bare_ask_t what)
 
 static void s_on_heard (s_bench_t *self, s_link_t *link, bare_heard_t heard)
 {
-    s_need (heard != BARE_WRONG, "a wrong answer");
+    s_need (heard != BARE_WRONG, "wrong reply");
     self->awaited -= heard != BARE_NOTHING;
     uint64_t now_ns = dtbench_now_ns ();
     if (heard == BARE_ANSWER && now_ns < self->until_ns) {
@@ -85,7 +85,7 @@ static void s_on_heard (s_bench_t *self, s_link_t *link, bare_heard_t heard)
 static void s_read (s_bench_t *self, s_link_t *link)
 {
     ssize_t got = read (link->fd, link->in + link->in_bytes, sizeof link->in - link->in_bytes);
-    s_need (got > 0, "the connection has ended");
+    s_need (got > 0, "the connection was closed");
     link->in_bytes += (size_t) got;
     size_t at = 0;
     for (size_t taken = 1; taken > 0 && at < link->in_bytes; at += taken) {
@@ -105,7 +105,7 @@ static void s_await (s_bench_t *self)
     while (self->awaited > 0) {
         struct epoll_event events[EVENTS_MAX];
         int ready = epoll_wait (self->epoll, events, EVENTS_MAX, SILENCE_MS);
-        s_need (ready > 0, "nothing comes");
+        s_need (ready > 0, "timed out waiting for a reply");
         for (int i = 0; i < ready; i++) {
             s_read (self, events[i].data.ptr);
         }

@@ -70,7 +70,7 @@ static void *s_connect (void *context, const char *address, const char *key)
 {
     void *dealer = zmq_socket (context, ZMQ_DEALER);
     if (!dealer) {
-        s_fail ("no socket", zmq_strerror (zmq_errno ()));
+        s_fail ("cannot create a socket", zmq_strerror (zmq_errno ()));
     }
     int zero = 0, ipv6 = strchr (address, '[') != NULL;
     zmq_setsockopt (dealer, ZMQ_LINGER, &zero, sizeof zero);
@@ -102,7 +102,7 @@ static void s_make_room (void *context, uint32_t count)
         limit.rlim_cur = limit.rlim_max < need ? limit.rlim_max : need;
         (void) setrlimit (RLIMIT_NOFILE, &limit);
         if (limit.rlim_cur < need) {
-            s_fail ("--connections", "the process may not open so many files (ulimit -n)");
+            s_fail ("--connections", "the open file limit is too low (ulimit -n)");
         }
     }
     if (zmq_ctx_set (context, ZMQ_MAX_SOCKETS, (int) count + SOCKETS_BESIDES) != 0) {

@@ -13,39 +13,39 @@ static const char s_help[] =
     "       dtbench probe [options]     measure the machine: raw echo and disk\n"
     "\n"
     "  --endpoint LIST     tcp://host:port, several with commas (tcp://127.0.0.1:9332)\n"
-    "  --key FILE          key for nodes that encrypt (dtctl key new)\n"
-    "  --group N           raft group; 0: the node's first (0)\n"
-    "  --groups N          puts of --plain go to N groups in turn, --group being the first (1)\n"
+    "  --key FILE          client key, if the cluster requires one (dtctl key new)\n"
+    "  --group N           raft group; 0: the node's first group (0)\n"
+    "  --groups N          with --plain: spread puts over N groups, starting at --group (1)\n"
     "  --op put|get        (put); with --plain or --connections also mixed or list\n"
     "       mixed           gets and puts\n"
     "       list            pages of keys with their values\n"
-    "       watch           with --connections: a put, until all of them know of it\n"
-    "  --reads PERCENT     gets of --op mixed (90)\n"
+    "       watch           with --connections: time a put until every watcher has seen it\n"
+    "  --reads PERCENT     share of gets in --op mixed (90)\n"
     "  --list-items N      entries in a page of --op list (100)\n"
     "  --value-size N      bytes (256)\n"
-    "  --key-count N       keys benchmark.key0 .. (10000)\n"
+    "  --key-count N       number of keys, named benchmark.key0 and so on (10000)\n"
     "  --max-pending N     requests in flight, over all clients (2000)\n"
-    "  --clients N         client objects, a connection and an I/O thread each (1)\n"
+    "  --clients N         client objects, each with a connection and an I/O thread (1)\n"
     "  --async | --sync    callbacks, or a thread per request (async)\n"
     "  --threads N         threads of --sync (1)\n"
-    "  --rate R            open loop: R requests a second, timed from when they were due\n"
-    "  --plain             one request per message to one endpoint, the leader's\n"
-    "  --connections N     so many of these in one thread, a request in flight on each\n"
-    "  --session           writes are exactly once\n"
-    "  --duration S        seconds measured (10)\n"
-    "  --warmup S          seconds before (3)\n"
-    "  --timeout MS        of a request (5000)\n"
-    "  --preload N         write N keys first; gets write --key-count keys without it\n"
-    "  --no-preload        write none, for gets of what is there\n"
-    "  --seed N            of the choice of keys (1)\n"
-    "  --pid PID           the node's process, for its CPU and memory\n"
+    "  --rate R            open loop: R requests per second; latency counts from the due time\n"
+    "  --plain             no client library: one request per message, sent to the leader\n"
+    "  --connections N     N plain connections in one thread, each with one request in flight\n"
+    "  --session           use a session, so that each write is applied exactly once\n"
+    "  --duration S        seconds to measure (10)\n"
+    "  --warmup S          seconds to run before measuring (3)\n"
+    "  --timeout MS        request timeout (5000)\n"
+    "  --preload N         write N keys first; the default for reads is --key-count\n"
+    "  --no-preload        write no keys first; read the keys of an earlier run\n"
+    "  --seed N            seed for the random choice of keys (1)\n"
+    "  --pid PID           process id of the node, to report its CPU and memory use\n"
     "  --probe             run the probe first and print ratios\n"
     "  --probe-seconds S   length of each part of the probe (3)\n"
-    "  --dir DIR           where the probe writes (.)\n"
+    "  --dir DIR           directory for the probe's disk test (.)\n"
     "  --json              one JSON object on stdout\n"
-    "  --want-rate R       exit code 4 if fewer than R requests a second were answered\n"
-    "  --want-p99 MS       exit code 4 if one in a hundred took longer\n"
-    "  --version           say which version this is\n"
+    "  --want-rate R       exit code 4 if fewer than R requests per second were answered\n"
+    "  --want-p99 MS       exit code 4 if the 99th percentile latency is above MS\n"
+    "  --version           print the version\n"
     "\n"
     "Exit code: 0, 1 if any request failed, 2 for wrong usage, 3 if no node answers, 4 too slow.\n";
 
@@ -266,19 +266,19 @@ static bool s_set (dtbench_options_t *self, int option, const char *value)
 static int s_check (const dtbench_options_t *self)
 {
     if (self->sync && (self->rate > 0 || self->plain)) {
-        fprintf (stderr, "dtbench: --sync excludes --rate and --plain\n");
+        fprintf (stderr, "dtbench: --sync cannot be combined with --rate or --plain\n");
         return -1;
     }
     if (self->plain && (self->rate > 0 || self->session)) {
-        fprintf (stderr, "dtbench: --plain excludes --rate and --session\n");
+        fprintf (stderr, "dtbench: --plain cannot be combined with --rate or --session\n");
         return -1;
     }
     if (self->plain && strchr (self->endpoint, ',')) {
-        fprintf (stderr, "dtbench: plain connections take one endpoint, the leader's\n");
+        fprintf (stderr, "dtbench: --plain and --connections take only one endpoint; use the leader's\n");
         return -1;
     }
     if (self->connections && self->clients > 1) {
-        fprintf (stderr, "dtbench: --connections excludes --clients\n");
+        fprintf (stderr, "dtbench: --connections cannot be combined with --clients\n");
         return -1;
     }
     if (self->op > DTBENCH_GET && !self->plain) {
@@ -291,11 +291,11 @@ static int s_check (const dtbench_options_t *self)
         return -1;
     }
     if (self->groups > 1 && (!self->plain || self->op != DTBENCH_PUT || self->group == 0)) {
-        fprintf (stderr, "dtbench: --groups needs --plain, --group and puts\n");
+        fprintf (stderr, "dtbench: --groups needs --plain, --group and --op put\n");
         return -1;
     }
     if (self->pending_max < self->clients) {
-        fprintf (stderr, "dtbench: --max-pending is below --clients\n");
+        fprintf (stderr, "dtbench: --max-pending must be at least --clients\n");
         return -1;
     }
     return 0;
@@ -332,7 +332,7 @@ int dtbench_options_parse (dtbench_options_t *self, int argc, char **argv)
             return -1;
         }
         if (!s_set_flag (self, option) && !s_set (self, option, optarg)) {
-            fprintf (stderr, "dtbench: --%s: wrong value \"%s\"\n", s_options[place].name, optarg);
+            fprintf (stderr, "dtbench: --%s: invalid value \"%s\"\n", s_options[place].name, optarg);
             return -1;
         }
     }
@@ -340,7 +340,7 @@ int dtbench_options_parse (dtbench_options_t *self, int argc, char **argv)
         if (strcmp (argv[optind], "probe") == 0) {
             self->probe = self->probe_only = true;
         } else if (strcmp (argv[optind], "run")) {
-            fprintf (stderr, "dtbench: no command \"%s\"; see --help\n", argv[optind]);
+            fprintf (stderr, "dtbench: unknown command \"%s\"; see --help\n", argv[optind]);
             return -1;
         }
     }

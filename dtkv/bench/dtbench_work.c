@@ -209,7 +209,7 @@ static void *s_plain_loop (void *user)
 static void s_start_thread (dtbench_runner_t *runner, void *(*loop) (void *), void *user)
 {
     if (pthread_create (&runner->thread, NULL, loop, user)) {
-        fprintf (stderr, "dtbench: no more threads\n");
+        fprintf (stderr, "dtbench: cannot create a thread\n");
         exit (3);
     }
     runner->has_thread = true;

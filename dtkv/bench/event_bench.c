@@ -195,7 +195,7 @@ static void s_on_push (void *argument, const protocol_reply_t *reply)
     round->seq = msgpack_cursor_uint (&cursor);
     uint32_t count = msgpack_cursor_array (&cursor);
     if (reply->code != 0 || (kind != DTKV_PUSH_EVENTS && kind != DTKV_PUSH_PROGRESS)) {
-        s_fail ("a push that is not expected, kind", kind);
+        s_fail ("unexpected push message, kind", kind);
     }
     uint64_t took_ns = dtbench_now_ns () - round->begun_ns;
     for (uint32_t i = 0; i < count; i++) {
@@ -207,7 +207,7 @@ static void s_on_push (void *argument, const protocol_reply_t *reply)
         uint64_t index = msgpack_cursor_uint (&inside);
         round->index = round->index ? round->index : index;
         if (index != round->index) {
-            s_fail ("a change of another write, entry", index);
+            s_fail ("received the change of a different write, entry", index);
         }
         dt_histogram_add (round->times, took_ns);
         round->items++;
@@ -247,7 +247,7 @@ static void s_collect (s_bench_t *self, zmq_pollitem_t *polls, const uint64_t *s
     while (round->items < wanted || wanted == 0) {
         int ready = zmq_poll (polls, count, wanted ? TIMEOUT_MS : 0);
         if (ready <= 0 && wanted) {
-            s_fail ("changes do not come; so many did", round->items);
+            s_fail ("timed out waiting for changes; number received", round->items);
         }
         if (ready <= 0) {
             return;
@@ -288,7 +288,7 @@ static void s_watch (s_bench_t *self)
         while (!answer.came && s_receive (writer, 0, s_on_answer, &answer)) {
         }
         if (answer.index != round.index || round.items != all) {
-            s_fail ("watchers heard of another write, entry", round.index);
+            s_fail ("watchers saw a different write, entry", round.index);
         }
     }
     printf ("a write to %llu watches on %u connections\n", (unsigned long long) all,
@@ -345,7 +345,7 @@ static void s_make_nodes (s_bench_t *self, void *dealer, s_load_t *load, uint64_
         uint32_t from = made;
         uint64_t ttl_ms = (end_ns - dtbench_now_ns ()) / 1000000;
         if (ttl_ms > SPREAD_MS) {
-            s_fail ("making the nodes takes too long; so many were made", made);
+            s_fail ("timed out creating the keys; number created", made);
         }
         for (; made < self->options->nodes && made < from + FRAME_REQUESTS; made++) {
             char path[40];
@@ -360,7 +360,7 @@ static void s_make_nodes (s_bench_t *self, void *dealer, s_load_t *load, uint64_
         s_send (self, dealer);
         while (load->answered < made) {
             if (!s_receive (dealer, 0, s_on_load, load)) {
-                s_fail ("no answer; so many came", load->answered);
+                s_fail ("timed out waiting for replies; number received", load->answered);
             }
         }
     }
@@ -393,7 +393,7 @@ static void s_write_until (s_bench_t *self, void *dealer, s_load_t *load, uint64
     }
     while (load->answered < sent) {
         if (!s_receive (dealer, 0, s_on_load, load)) {
-            s_fail ("no answer; so many came", load->answered);
+            s_fail ("timed out waiting for replies; number received", load->answered);
         }
     }
 }
@@ -417,7 +417,7 @@ static void s_expire (s_bench_t *self)
     s_write_until (self, dealer, &load, end_ns + 60000000000u, all - self->options->nodes);
     uint64_t took_ns = dtbench_now_ns () - begun_ns;
     if (load.nodes != all - self->options->nodes) {
-        s_fail ("nodes did not end; so many are there", load.nodes);
+        s_fail ("keys did not expire; number left", load.nodes);
     }
     printf ("%u temporary nodes ended together, in %.0f ms; %u other writes a second\n",
             self->options->nodes, (double) took_ns / 1e6, self->options->rate);

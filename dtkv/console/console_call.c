@@ -19,7 +19,7 @@ bool console_call_allows (console_call_t *self, const char *const *names)
 {
     const char *foreign = http_request_foreign (self->request, names);
     if (foreign) {
-        console_refuse (self, 400, DT_INVALID, "%.60s means nothing here", foreign);
+        console_refuse (self, 400, DT_INVALID, "unknown parameter '%.60s' for this route", foreign);
     }
     return !foreign;
 }
@@ -101,7 +101,7 @@ bool console_call_number (console_call_t *self, const char *name, uint64_t max, 
     char *end;
     uint64_t found = strtoull (text, &end, 10);
     if (*text < '0' || *text > '9' || *end || errno || found > max) {
-        console_refuse (self, 400, DT_INVALID, "%s is a number up to %" PRIu64, name, max);
+        console_refuse (self, 400, DT_INVALID, "%s must be a number up to %" PRIu64, name, max);
         return false;
     }
     *number = found;

@@ -20,7 +20,7 @@ static void s_lead_to_directory (console_call_t *self)
     console_path_write (&place, self->path.data, self->path.bytes);
     dt_buffer_append (&place, "/", 2);
     http_answer_header (self->answer, "Location", (char *) place.data);
-    console_refuse (self, 307, DT_DIR_EXISTS, "ask for it with a slash at the end");
+    console_refuse (self, 307, DT_DIR_EXISTS, "this is a directory; request it with a slash at the end");
     dt_buffer_deinit (&place);
 }
 
@@ -43,7 +43,7 @@ static void s_show (console_call_t *self, const dt_result_t *result, bool meta)
         return;
     }
     if (!meta && !node.has_value && past) {
-        console_refuse (self, 409, DT_DIR_EXISTS, "it was a directory then");
+        console_refuse (self, 409, DT_DIR_EXISTS, "the path was a directory at that index");
         return;
     }
     if (!meta && (!node.has_value || console_is_directory (&node))) {
@@ -98,7 +98,7 @@ void console_keys_get (console_call_t *self)
     if (dt_code_is_success (code)) {
         s_show (self, result, meta);
     } else if (code == DT_CLIENT_REQ_ERROR && past) {
-        console_refuse (self, 400, code, "the store has not come so far");
+        console_refuse (self, 400, code, "that index is in the future");
     } else {
         console_fail (self, code, result);
     }
@@ -236,7 +236,7 @@ void console_keys_put (console_call_t *self)
         return;
     }
     if (self->directory && body->bytes > 0) {
-        console_refuse (self, 400, DT_INVALID, "a directory has no value: leave the slash out");
+        console_refuse (self, 400, DT_INVALID, "a directory has no value; remove the slash at the end to write a key");
         return;
     }
     s_carry_out (self, &(s_write_t){.what = self->directory ? S_MKDIR : S_PUT,

@@ -115,7 +115,7 @@ static void s_fail (console_call_t *self, int code, const dt_result_t *result)
 {
     if (code == DT_PARENT_NOT_DIR) {
         console_refuse (self, 409, code,
-                        "a value is in the way: ask for it without a slash at the end");
+                        "this is a key, not a directory; request it without a slash at the end");
     } else {
         console_fail (self, code, result);
     }

@@ -16,13 +16,13 @@ enum {
 };
 
 static const char s_no_quorum[] =
-    "no quorum of these voters is alive: it is refused without \"force\"";
+    "a quorum of the new voters is not reachable, so the change is refused without \"force\"";
 
 static const char s_later[] =
-    "the group does this once the node has caught up; until then it observes";
+    "the group makes this change once the node has caught up; until then the node is an observer";
 
 static const char s_later_if_known[] =
-    "the group does this once the node has caught up, unless a member is of an older version";
+    "the group makes this change once the node has caught up, unless a member runs an older version";
 
 // --- what is asked -------------------------------------------------------------------------------
 
@@ -89,8 +89,8 @@ static void s_lead (console_call_t *call, uint32_t group, uint32_t node, bool dr
         s_answer (call, !dry_run,
                   s_show_lists (config->leader, &config->voters, &config->observers),
                   s_show_lists (leader, &config->voters, &config->observers),
-                  !votes        ? "it is no voter: it cannot lead"
-                  : leader == 0 ? "whoever is fit will lead"
+                  !votes        ? "the node is not a voter, so it cannot become the leader"
+                  : leader == 0 ? "the group chooses a suitable voter as its leader"
                                 : NULL);
     } else {
         console_fail (call, code, result);
@@ -114,7 +114,7 @@ void console_lead (console_call_t *call)
                         "dry_run", &dry_run) != 0 ||
         group < 0 || group > UINT32_MAX || node < 0 || node > UINT32_MAX) {
         console_refuse (call, 400, DT_INVALID, "%s",
-                        *error.text ? error.text : "group and node are numbers from 1");
+                        *error.text ? error.text : "group and node must be numbers, starting at 1");
     } else {
         s_lead (call, (uint32_t) group, (uint32_t) node, dry_run);
     }
@@ -169,14 +169,13 @@ static int s_confirm_succession (console_call_t *call, const s_wish_t *wish)
     int code = console_view_config (&asker, wish->group, config, &result);
     if (!dt_code_is_success (code)) {
         console_refuse (call, 503, code,
-                        "node %u observes; whether it will replace node %u is not known: ask again",
+                        "node %u is an observer; it is not known whether it will replace node %u, so repeat the request",
                         change->id, change->replaced);
     } else if (admin_change_belongs (config, change->replaced) &&
                admin_change_succeeds (config, change->id) != change->replaced) {
         code = DT_BAD_CHANGE;
         console_refuse (call, 409, code,
-                        "a member is of an older version: node %u observes, but node %u stays; "
-                        "remove it once the new one has caught up",
+                        "a member runs an older version: node %u is an observer, but node %u stays a member; remove the old node once the new one has caught up",
                         change->id, change->replaced);
     }
     dt_result_free (&result);
@@ -230,7 +229,7 @@ static int s_try (console_call_t *call, const s_wish_t *wish, dt_group_t *config
         s_answer (call, fits == 1 || !wish->dry_run,
                   s_show_lists (config->leader, &config->voters, &config->observers),
                   s_show_lists (config->leader, &plan->voters, &observers),
-                  fits == 1 ? "it is so already" : s_note (&asker, wish, config, plan));
+                  fits == 1 ? "nothing to change: the group already has this configuration" : s_note (&asker, wish, config, plan));
     } else if (code != DT_CHANGE_BUSY && code != DT_NOT_READY) {
         console_fail (call, code, result);
     }
@@ -305,10 +304,10 @@ void console_members (console_call_t *call)
                         &service, "dry_run", &dry_run, "force", &force) != 0) {
         why = error.text;
     } else if (!s_read_kind (what, &wish.change.kind)) {
-        why = "do is add, observe, promote, demote, remove or replace";
+        why = "\"do\" must be add, observe, promote, demote, remove or replace";
     } else if (group < 0 || group > UINT32_MAX || node < 1 || node > UINT32_MAX || by < 0 ||
                by > UINT32_MAX || (by > 0) != (wish.change.kind == ADMIN_CHANGE_REPLACE)) {
-        why = "group and node are numbers from 1, and so is by, which replace alone has";
+        why = "\"group\", \"node\" and \"by\" must be numbers, starting at 1; \"by\" is required for replace and not allowed otherwise";
     }
     why = why ? why : s_read_endpoint (peer, peer_endpoint, &wish.change.peer);
     why = why ? why : s_read_endpoint (service, service_endpoint, &wish.change.service);

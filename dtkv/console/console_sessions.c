@@ -119,7 +119,7 @@ static void s_show_one (console_call_t *call)
         return;
     }
     if (id == 0 || *end || call->path.data[0] == '-') {
-        console_refuse (call, 400, DT_INVALID, "a session is a number");
+        console_refuse (call, 400, DT_INVALID, "a session id must be a number");
         return;
     }
     admin_session_t session;

@@ -190,7 +190,7 @@ static bool s_read_depth (console_call_t *call, dt_watch_depth_t *depth)
     } else if (strcmp (text, "children") == 0) {
         *depth = DT_WATCH_CHILDREN;
     } else {
-        console_refuse (call, 400, DT_INVALID, "depth is node, children or subtree");
+        console_refuse (call, 400, DT_INVALID, "depth must be node, children or subtree");
         return false;
     }
     return true;
@@ -211,7 +211,7 @@ static bool s_read_id (console_call_t *call, uint32_t *group, uint64_t *index)
     id = console_path_word (&word, id);
     if (sscanf (id, "%9" SCNu32 ".%18" SCNu64 "%n", group, index, &end) != 2 || id[end] ||
         *group == 0) {
-        console_refuse (call, 400, DT_INVALID, "after is the id of an event, like 1.5021");
+        console_refuse (call, 400, DT_INVALID, "after must be an event id, like 1.5021");
         return false;
     }
     return true;
@@ -233,7 +233,7 @@ void console_watch (console_call_t *call)
     }
     if (atomic_fetch_add (call->watches, 1) >= WATCHES_MAX) {
         atomic_fetch_sub (call->watches, 1);
-        console_refuse (call, 503, DT_TOO_MANY_WATCHES, "%d are open here", WATCHES_MAX);
+        console_refuse (call, 503, DT_TOO_MANY_WATCHES, "the console already has %d open watches, which is its limit", WATCHES_MAX);
         return;
     }
     s_stream_t *self = dt_zalloc (1, sizeof *self);

@@ -130,9 +130,8 @@ static void s_close (dtd_gate_t *self, struct rlimit *limit)
         self->deaf[crowded] = true;
         s_hold_back (self, limit, 0);
         dt_log_error (self->env, "dtd",
-                      "%s have all descriptors but the %llu that were held back: who connects now "
-                      "is not heard until some leave (ulimit -n, LimitNOFILE=)",
-                      crowded == 0 ? "clients" : "connections to the endpoint for nodes",
+                      "%s have all descriptors in use except the %llu reserved ones; new connections wait until others close. Raise the open file limit (ulimit -n, LimitNOFILE=)",
+                      crowded == 0 ? "clients" : "connections to the peer endpoint",
                       (unsigned long long) s_room (limit));
     }
 }
@@ -146,7 +145,7 @@ static void s_open (dtd_gate_t *self, struct rlimit *limit, rlim_t held_back)
             self->deaf[i] = false;
         }
     }
-    dt_log_info (self->env, "dtd", "there is room for connections again");
+    dt_log_info (self->env, "dtd", "accepting new connections again");
 }
 
 void dtd_gate_watch (dtd_gate_t *self)

@@ -147,12 +147,12 @@ static void s_open (dtd_log_t *self)
         return; // whoever waits for it tells
     }
     if (fd >= 0) {
-        (void) s_say (self, DT_LOG_INFO, "dtd: the log goes on here");
+        (void) s_say (self, DT_LOG_INFO, "dtd: the log continues here");
     } else {
         self->fd = first ? STDERR_FILENO : self->fd;
         char text[1000];
         snprintf (text, sizeof text, "dtd: cannot open log file %.800s%s: %s",
-                  self->config->log_file, first ? "" : " anew", strerror (error));
+                  self->config->log_file, first ? "" : " again", strerror (error));
         (void) s_say (self, DT_LOG_ERROR, text);
     }
 }

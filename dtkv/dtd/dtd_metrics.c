@@ -97,7 +97,7 @@ static int s_page (void *argument, const char *path, dt_buffer_t *body)
     if (strcmp (path, "/livez") == 0) {
         return s_say_alive (self, body);
     }
-    dt_buffer_printf (body, "there are /metrics, /livez and /readyz\n");
+    dt_buffer_printf (body, "not found; use /metrics, /livez or /readyz\n");
     return 404;
 }
 

@@ -70,10 +70,10 @@ static const char *s_complaint (const dt_status_item_t *item)
         return "the disk is full";
     }
     if (s_is (item->name, "repairing") && item->number != 0) {
-        return "it repairs its log";
+        return "the replica is repairing its log";
     }
     if (s_is (item->name, "astray") && item->number != 0) {
-        return "its state differed from the others' and is on its way anew";
+        return "the replica has diverged and is waiting for a snapshot";
     }
     return NULL;
 }

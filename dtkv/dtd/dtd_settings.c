@@ -78,7 +78,7 @@ static void s_settle (dtd_settings_t *self)
 static void s_remark (dtd_settings_t *self, const char *path, const char *what)
 {
     node_complaint_t remark;
-    (void) node_complain (&remark, "%.200s is left out: %s", path, what);
+    (void) node_complain (&remark, "%.200s is ignored: %s", path, what);
     dt_buffer_append (&self->config->remarks, remark.text, strlen (remark.text) + 1);
 }
 
@@ -100,7 +100,7 @@ static void s_read_kept (dtd_settings_t *self)
             continue;
         }
         if (!node_setting_is_live (i)) {
-            (void) node_complain (&why, "%s takes a restart", node_setting_name (i));
+            (void) node_complain (&why, "%s cannot be changed at run time", node_setting_name (i));
             s_remark (self, path, why.text);
         } else if (node_setting_read (i, &kept.values[i], &why) != 0) {
             s_remark (self, path, why.text);
@@ -152,17 +152,17 @@ static int s_read_wish (msgpack_cursor_t *cursor, node_texts_t wanted[2], bool k
         msgpack_cursor_skip (cursor, PROTOCOL_DEPTH_MAX);
     }
     if (elements < 2 || cursor->rc != 0) {
-        return node_complain (why, "node_set takes names and texts");
+        return node_complain (why, "node_set expects pairs of a name and a text value");
     }
     int at = node_setting_find ((const char *) name.data, name.bytes);
     if (at < 0) {
         const char *near = node_setting_near ((const char *) name.data, name.bytes);
         return node_complain (
-            why, near ? "there is no setting '%.*s'; is %s meant?" : "there is no setting '%.*s'",
+            why, near ? "there is no setting '%.*s'; did you mean %s?" : "there is no setting '%.*s'",
             name.bytes < 64 ? (int) name.bytes : 64, (const char *) name.data, near);
     }
     if (!node_setting_is_live (at)) {
-        return node_complain (why, "%s takes a restart: change it where the node has it from",
+        return node_complain (why, "%s cannot be changed at run time: change the flag, variable or file, then restart",
                               node_setting_name (at));
     }
     if (back) {
@@ -175,7 +175,7 @@ static int s_read_wish (msgpack_cursor_t *cursor, node_texts_t wanted[2], bool k
     value[text.bytes] = 0;
     int rc = strlen (value) == text.bytes
                  ? node_setting_read (at, &value, why)
-                 : node_complain (why, "%s: a zero byte is in the value", node_setting_name (at));
+                 : node_complain (why, "%s: the value contains a zero byte", node_setting_name (at));
     if (rc == 0) {
         s_replace (&wanted[FOR_NOW], at, keep ? NULL : value, NODE_SOURCE_SET);
     }
@@ -296,12 +296,12 @@ static void s_take (dtd_settings_t *self, const node_texts_t *read)
         const node_texts_t *before = live ? &self->given : &self->config->texts;
         bool differs = strcmp (before->values[i], read->values[i]) != 0;
         if (differs && !live) {
-            dt_log_warn (self->env, "dtd", "%s has changed in the settings: that takes a restart",
+            dt_log_warn (self->env, "dtd", "%s has changed in the configuration; restart the node to apply it",
                          name);
         } else if (differs && s_whose (self, i) != &self->given) {
             dt_log_warn (
                 self->env, "dtd",
-                "%s has changed in the settings: it holds after `dtctl node set %s default`", name,
+                "%s has changed in the configuration, but a value set at run time overrides it; to apply it, run `dtctl node set %s default`", name,
                 name);
         }
         if (live) {
@@ -317,7 +317,7 @@ void dtd_settings_reload (dtd_settings_t *self)
     int rc = dtd_config_read (&read, self->argc, self->argv, &why);
     pthread_mutex_lock (&self->lock);
     if (rc != 0) {
-        dt_log_error (self->env, "dtd", "%s; the node goes on with the settings it has", why.text);
+        dt_log_error (self->env, "dtd", "%s; the node keeps its current settings", why.text);
     } else {
         s_take (self, &read.texts);
         s_settle (self);

@@ -58,7 +58,7 @@ static int s_read_settings (dt_server_t *self, const dt_server_options_t *option
         const dt_server_setting_t *setting = &options->settings[i];
         int at = setting->name ? node_setting_find (setting->name, strlen (setting->name)) : -1;
         if (at < 0 || !setting->value) {
-            return node_complain (why, "no such setting, or no value: %.100s",
+            return node_complain (why, "unknown setting, or a setting without a value: %.100s",
                                   setting->name ? setting->name : "(NULL)");
         }
         int rc = node_setting_set (&self->texts, at, setting->value, NODE_SOURCE_FLAG, why);

@@ -99,7 +99,7 @@ static void s_bound_memory (node_t *self)
             node_memory_for_states (node_memory_found (""), self->config->history_bytes_total);
     }
     self->memory.bytes_max = bytes_max;
-    dt_log_info (self->env, s_part, "memory for data: %llu MiB at most (memory-max)",
+    dt_log_info (self->env, s_part, "memory limit for data: %llu MiB (memory-max)",
                  (unsigned long long) bytes_max >> 20);
 }
 
@@ -212,8 +212,7 @@ static void s_tell_alone (const node_t *self, const node_group_t *group)
 {
     if (*self->config->replicate && !group->existed && group->first->voters.count == 1) {
         dt_log_warn (self->env, s_part,
-                     "group %u begins with this node alone: `members` names no other. Do not let "
-                     "others begin it as well; dtctl member add brings them in",
+                     "group %u begins with this node alone, because `members` lists no other node. Do not start the same group separately on other nodes; add them with dtctl member add",
                      group->group_id);
     }
 }

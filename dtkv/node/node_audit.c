@@ -140,8 +140,7 @@ static void s_skip (dtkv_audit_t *audit, uint64_t index)
     audit->known = index;
     dt_log_warn (
         self->env, s_part,
-        "group %u came as a snapshot: %s says which entries it lacks; files of other nodes "
-        "may have them",
+        "group %u was restored from a snapshot, so %s lacks some entries and records the gap; the audit files of other nodes may have them",
         audit->group_id, self->path);
 }
 
@@ -194,8 +193,7 @@ static void s_fail (node_audit_t *self, const char *what, int error)
 {
     if (!atomic_exchange (&self->failing, true)) {
         dt_log_error (self->env, s_part,
-                      "%s %s: %s. Writes go on; their lines wait in memory, and beyond %d MiB are "
-                      "missing in this file: make room, or let the node write to it",
+                      "%s %s: %s. Client writes continue. Up to %d MiB of audit lines wait in memory; further lines are lost. Free disk space, or check the file's permissions",
                       what, self->path, strerror (error), WAITING_BYTES >> 20);
     }
 }
@@ -234,7 +232,7 @@ static void s_change_file (node_audit_t *self, int fd)
     size_t begun = self->trail.begun.bytes;
     if ((begun > 0 && ftruncate (self->fd, lseek (self->fd, 0, SEEK_END) - (off_t) begun) != 0) ||
         fdatasync (self->fd) != 0) {
-        s_fail (self, "cannot finish the old", errno);
+        s_fail (self, "cannot finish writing the previous", errno);
     }
     self->done -= begun;
     node_audit_trail_rest (&self->trail);
@@ -253,12 +251,12 @@ static void s_reopen (node_audit_t *self)
     }
     int fd = node_audit_file_open (self->path, &why);
     if (fd < 0) {
-        dt_log_error (self->env, s_part, "cannot open %s anew, the old file goes on: %s",
+        dt_log_error (self->env, s_part, "cannot reopen %s; still writing to the old file: %s",
                       self->path, why);
         return;
     }
     s_change_file (self, fd);
-    dt_log_info (self->env, s_part, "%s goes on in a new file", self->path);
+    dt_log_info (self->env, s_part, "%s continues in a new file", self->path);
 }
 
 // The new file shows that it does not follow an ordinary rotation.
@@ -285,7 +283,7 @@ static void s_begin_after_truncation (node_audit_t *self)
     node_audit_trail_rest (&self->trail);
     s_begin_file (self);
     s_note_loss (self, "the audit file was truncated while in use");
-    dt_log_warn (self->env, s_part, "audit file %s was truncated; it now says that lines are lost",
+    dt_log_warn (self->env, s_part, "audit file %s was truncated; the file now records that lines were lost",
                  self->path);
 }
 
@@ -328,7 +326,7 @@ static bool s_follow_file (node_audit_t *self)
 // The disk takes lines again: say which ones it did not.
 static void s_recover (node_audit_t *self)
 {
-    dt_log_info (self->env, s_part, "%s is written again", self->path);
+    dt_log_info (self->env, s_part, "writing to %s works again", self->path);
     pthread_mutex_lock (&self->lock);
     for (size_t i = 0; i < self->groups_count; i++) {
         s_group_t *group = self->groups[i];
@@ -607,7 +605,7 @@ int node_audit_open (node_audit_t **self_p, const node_audit_options_t *options)
     const char *why = "";
     int rc = s_open (self, &why);
     if (rc != 0) {
-        dt_log_error (self->env, s_part, "cannot go on in audit-file %s: %s", self->path, why);
+        dt_log_error (self->env, s_part, "cannot append to audit-file %s: %s", self->path, why);
         s_free (self);
         return rc;
     }

@@ -26,9 +26,9 @@ int node_audit_file_open (const char *path, const char **why)
     if (fd < 0 || fstat (fd, &file) != 0) {
         *why = strerror (errno);
     } else if (!S_ISREG (file.st_mode)) {
-        *why = "it is no regular file, and nobody could go on behind its last line";
+        *why = "it is not a regular file, so the node could not find its last line after a restart";
     } else if (flock (fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
-        *why = "another node writes to it";
+        *why = "another node is writing to it";
         close (fd);
         return DT_ERR_IN_USE;
     } else {
@@ -128,7 +128,7 @@ static void s_read_rotated (const char *path, uint64_t directory_id, const dt_en
     }
     int fd = newest.name ? openat (dirfd (folder), newest.name, O_RDONLY | O_CLOEXEC) : -1;
     if (fd >= 0 && s_read (fd, trail) == 0) {
-        dt_log_info (env, "audit", "%s goes on behind %s", path, newest.name);
+        dt_log_info (env, "audit", "%s continues after %s", path, newest.name);
     }
     if (folder) {
         closedir (folder);
@@ -158,7 +158,7 @@ static bool s_may_be_cut (int fd, uint64_t bytes)
 static int s_cut (int fd, const char *path, const dt_env_t *env, uint64_t bytes, uint64_t sound)
 {
     if (bytes > sound) {
-        dt_log_info (env, "audit", "%s: cut %llu bytes behind the last whole line", path,
+        dt_log_info (env, "audit", "%s: removed %llu bytes after the last complete line", path,
                      (unsigned long long) (bytes - sound));
     }
     return bytes > sound ? ftruncate (fd, (off_t) sound) : 0;
@@ -174,16 +174,16 @@ int node_audit_file_read (int fd, const char *path, uint64_t directory_id, const
         return DT_ERR_IO;
     }
     if (trail->newer) {
-        *why = "a later version of this program wrote it: start that one, or name another file";
+        *why = "a later version of this program wrote it; run that version, or choose another file";
         return DT_ERR_NEWER_FORMAT;
     }
     uint64_t bytes = (uint64_t) file.st_size;
     if (trail->lines == 0 && (trail->sound > 0 || !s_may_be_cut (fd, bytes))) {
-        *why = "what stands there is no audit trail: name another file";
+        *why = "its content is not an audit log; choose another file";
         return DT_ERR_FOREIGN;
     }
     if (s_cut (fd, path, env, bytes, trail->sound) != 0) {
-        *why = "its last line is not whole, and cannot be cut";
+        *why = "its last line is incomplete and cannot be removed";
         return DT_ERR_IO;
     }
     if (trail->lines == 0) {

@@ -61,8 +61,7 @@ static int s_feed (node_backup_t *self, snapshot_reader_t *reader, const snapsho
     }
     if (rc == 0 && refused != 0 && refused != DT_ERR_NEWER_FORMAT) { // its checksums are right
         dt_log_error (env, s_part,
-                      "the backup of group %" PRIu32 " is of another state machine than this "
-                      "program has for it: restore it with the application it comes from",
+                      "the backup of group %" PRIu32 " belongs to a different state machine than this program uses for that group; restore it with the application that created it",
                       self->group_id);
         return DT_ERR_INVALID;
     }
@@ -89,9 +88,7 @@ static int s_new_machine (node_backup_t *self, const node_config_t *config, cons
 {
     if (self->added && node_machine_lack (config, &self->settings)) {
         dt_log_error (env, s_part,
-                      "group %" PRIu32 " was added with a state machine that this program does not "
-                      "have: restore it with the application it comes from, or leave it out by "
-                      "naming the other groups in --groups",
+                      "group %" PRIu32 " was added with a state machine that this program does not have; restore it with the application that created it, or skip it by listing only the other groups in --groups",
                       self->group_id);
         return DT_ERR_INVALID;
     }
@@ -119,8 +116,7 @@ static int s_load_file (node_backup_t *self, const node_config_t *config, const 
         rc = rc ? rc : s_feed (self, reader, &info, env);
     } else {
         dt_log_error (env, s_part,
-                      "%s is of group %" PRIu32 ", which is none of this node's: name it, --groups "
-                      "%" PRIu32,
+                      "%s is a backup of group %" PRIu32 ", which this node is not configured to host; add --groups %" PRIu32,
                       path, self->group_id, self->group_id);
         rc = DT_ERR_INVALID;
     }
@@ -201,7 +197,7 @@ static void s_print_time (uint64_t wall_ms, char *text, size_t bytes)
     struct tm parts;
     if (wall_ms == 0 || !gmtime_r (&seconds, &parts) ||
         strftime (text, bytes, "%Y-%m-%dT%H:%M:%SZ", &parts) == 0) {
-        snprintf (text, bytes, "a time that is not known");
+        snprintf (text, bytes, "an unknown time");
     }
 }
 
@@ -210,18 +206,18 @@ static int s_tell_lost (const node_backup_t *self, const log_report_t *report, c
 {
     char kept[32];
     char lost[32];
-    char until[64] = " and later, if there were any,";
+    char until[64] = " and later (if any)";
     if (self->index == 0) {
         dt_log_error (env, s_part,
-                      "of group %" PRIu32
-                      " nothing is left: leave it out, --groups with the others",
+                      "nothing is left of group %" PRIu32
+                      "; to skip it, list only the other groups in --groups",
                       self->group_id);
         return DT_ERR_CORRUPT;
     }
     if (report->lost_until <= self->index) {
         dt_log_info (env, s_part,
                      "the log of group %" PRIu32 " is damaged, but the snapshot at entry %" PRIu64
-                     " has all of its entries: nothing is missing",
+                     " covers all of its entries: nothing is missing",
                      self->group_id, self->index);
         return 0;
     }
@@ -231,8 +227,7 @@ static int s_tell_lost (const node_backup_t *self, const log_report_t *report, c
         snprintf (until, sizeof until, " to %" PRIu64 " at most", report->lost_until);
     }
     dt_log_warn (env, s_part,
-                 "LOST: group %" PRIu32 " is brought back as it was at entry %" PRIu64 " of %s; "
-                 "entries %" PRIu64 "%s are lost, the last of them of %s",
+                 "LOST: group %" PRIu32 " is brought back as it was at entry %" PRIu64 ", written at %s; entries %" PRIu64 "%s are lost; the last of them was written at %s",
                  self->group_id, self->index, kept, self->index + 1, until, lost);
     return 0;
 }
@@ -306,7 +301,7 @@ static int s_load_saved (node_backup_t *self, const node_config_t *config, uint3
     snprintf (name, sizeof name, "group-%" PRIu32 ".snapshot", group_id);
     int rc = s_load_file (self, config, name, env, vfs);
     if (rc == DT_ERR_NOT_FOUND) {
-        dt_log_error (env, s_part, "%s is missing, and there is no data directory either", name);
+        dt_log_error (env, s_part, "%s is missing, and the backup is not a data directory either", name);
     } else if (rc == 0 && self->group_id != group_id) {
         dt_log_error (env, s_part, "%s is a backup of group %" PRIu32 ": rename or remove it", name,
                       self->group_id);
@@ -378,16 +373,15 @@ static bool s_is_compressed (const char *path)
 static const char *s_remedy (int rc, const char *path, bool directory, bool salvage)
 {
     if (rc == DT_ERR_CORRUPT && !directory && s_is_compressed (path)) {
-        return "it is compressed: unpack it first, or into a pipe to --restore -";
+        return "it is compressed; decompress it first, or pipe the decompressed data to --restore -";
     }
     if (rc == DT_ERR_IN_USE) {
         return "stop that node first";
     }
     if (rc == DT_ERR_CORRUPT && directory && !salvage) {
-        return "take a backup, or another node's directory; with --salvage as well, what stands "
-               "before the damage is brought back, and the rest is lost";
+        return "use a backup or another node's data directory, or add --salvage to restore the data before the damage and lose the rest";
     }
-    return "take another backup";
+    return "use another backup";
 }
 
 int node_backup_load (node_backup_t *self, const node_config_t *config, const char *path,
@@ -413,8 +407,7 @@ int node_backup_load (node_backup_t *self, const node_config_t *config, const ch
     if (rc != 0 && rc != DT_ERR_INVALID && self->added) {
         dt_log_error (env, s_part,
                       "group %" PRIu32
-                      " cannot be restored; to leave it out, name the other groups "
-                      "in --groups",
+                      " cannot be restored; to skip it, list only the other groups in --groups",
                       group_id);
     }
     vfs_posix_destroy (&vfs);

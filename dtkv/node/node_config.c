@@ -80,110 +80,87 @@ const int node_settings_count = SETTINGS;
 
 static const node_setting_t s_settings[SETTINGS] = {
     [SET_DATA_DIR] = {"data-dir", KIND_PATH, "./data", 0, 0, NULL,
-                      "directory of everything the node keeps; made if it is missing"},
+                      "Directory for all of the node's data. It is created if it does not exist."},
     [SET_SERVICE] =
         {"service", KIND_ENDPOINT, "tcp://127.0.0.1:9332", 0, 1, NULL,
-         "endpoint for clients; tcp://*:9332 serves every network: only on trusted ones"},
+         "Endpoint for clients. tcp://*:9332 listens on all interfaces; use that only with a cluster key or on a trusted network."},
     [SET_REPLICATE] = {"replicate", KIND_ENDPOINT, "", 0, 0, NULL,
-                       "endpoint for other nodes, like tcp://10.0.0.1:9331; empty: there are none"},
+                       "Endpoint for other nodes, like tcp://10.0.0.1:9331. Empty: the node runs alone."},
     [SET_CLUSTER_KEY] = {"cluster-key", KIND_PATH, "", 0, 0, NULL,
-                         "file with the secret key of the cluster's nodes, the same on each: all "
-                         "connections are encrypted; dtctl key new-cluster makes one; empty: none"},
+                         "File with the cluster key, the same on every node. With it, connections from clients and nodes are encrypted. Create it with `dtctl key new-cluster`. Empty: no encryption."},
     [SET_INSECURE] = {"insecure", KIND_CHOICE, "warn", 0, 0, s_insecure,
-                      "endpoints that other machines reach, without a cluster-key; no: the node "
-                      "does not start; yes: that is meant"},
+                      "What to do if other machines can reach the node and there is no cluster key. warn: log a warning; no: refuse to start; yes: start without a warning."},
     [SET_ADMIN_SOCKET] = {"admin-socket", KIND_PATH, "", 0, 0, NULL,
-                          "unix socket by which root and the node's own user reach it without a "
-                          "key; empty: admin.sock in data-dir"},
+                          "Unix socket through which root and the node's user can administer the node without a client key. Empty: admin.sock in data-dir."},
     [SET_MEMBERS] = {"members", KIND_MEMBERS, "", 0, 0, NULL,
-                     "voters a new group begins with: 1=PEER,SERVICE 2=PEER,SERVICE ...; "
-                     "empty: this node alone"},
+                     "Initial voters of a new group, as `1=PEER,SERVICE 2=PEER,SERVICE ...`: each node's id, peer endpoint and client endpoint. Empty: only this node."},
     [SET_OBSERVERS] = {"observers", KIND_MEMBERS, "", 0, 0, NULL,
-                       "observers a new group begins with, in the same form"},
+                       "Initial observers (non-voting replicas) of a new group, in the same format as members."},
     [SET_JOIN] = {"join", KIND_CHOICE, "no", 0, 0, s_no_yes,
-                  "yes: this node begins nothing and waits until the cluster of `members` adds it"},
+                  "yes: create no groups, and wait to be added to the cluster listed in members. no: start new groups with the configured members."},
     [SET_ELECTION_TIMEOUT] = {"election-time", KIND_DURATION, "1s", 50, 60000, NULL,
-                              "silence of a leader after which another is elected, at least"},
+                              "Election timeout: the minimum time without hearing from the leader before a new election starts."},
     [SET_HEARTBEAT] = {"heartbeat", KIND_DURATION, "100ms", 5, 6000, NULL,
-                       "how often a leader shows that it lives"},
+                       "Interval between the leader's heartbeats. At most a third of election-time."},
     [SET_SLEEP_AFTER] = {"sleep-after", KIND_DURATION, "3s", 0, 86400000, NULL,
-                         "a group without requests for this long sends no heartbeats until the "
-                         "next one comes; 0s: never"},
+                         "A group that has had no requests for this long stops sending heartbeats until the next request. 0s: never stop."},
     [SET_READ_LEASE] = {"read-lease", KIND_CHOICE, "yes", 0, 0, protocol_read_leases,
-                        "yes: whoever is read a lot answers linearizable reads without asking; "
-                        "leader: it alone does; no: they always ask a quorum"},
-    [SET_NODE_ID] = {"node-id", KIND_NUMBER, "1", 1, UINT32_MAX, NULL, "number of this node"},
+                        "Who may serve linearizable reads from a lease. yes: the leader and busy replicas; leader: only the leader; no: every read checks with a quorum."},
+    [SET_NODE_ID] = {"node-id", KIND_NUMBER, "1", 1, UINT32_MAX, NULL, "Id of this node, unique in the cluster."},
     [SET_CLUSTER_ID] = {"cluster-id", KIND_NUMBER, "0", 0, UINT64_MAX, NULL,
-                        "number of the cluster; 0: drawn when the data directory is made"},
+                        "Id of the cluster, the same on every node. 0: choose a random id when the data directory is created (only for a node that starts alone)."},
     [SET_GROUPS] = {"groups", KIND_GROUPS, "1", 1, UINT32_MAX, NULL,
-                    "raft groups of this node, like 1,5,100-199; the first is the default one; "
-                    "none: it waits for `dtctl group add`"},
+                    "Raft groups that this node hosts, like 1,5,100-199. The first is the default group. none: start without groups and wait for `dtctl group add`."},
     [SET_PLACEMENT] = {"placement", KIND_CHOICE, "auto", 1, RAFT_LANES_MAX, s_placements,
-                       "compact: everything on one thread; spread: one thread a subsystem; a "
-                       "number: groups on so many threads; auto: as processors and groups ask"},
+                       "How work is divided among threads. compact: one thread for everything; spread: one thread per subsystem; a number: that many threads for groups; auto: choose by the number of processors and groups."},
     [SET_IO_THREADS] = {"io-threads", KIND_NUMBER, "0", 0, NODE_IO_THREADS_MAX, NULL,
-                        "threads that carry and encrypt what clients and this node say to each "
-                        "other; half as many more serve other nodes; 0: by the processors, and "
-                        "none for plain connections on less than 8"},
+                        "Number of ZeroMQ threads that carry and encrypt client traffic. Half as many again serve peer traffic. 0: choose by the number of processors; with fewer than 8 processors, unencrypted connections use no extra thread."},
     [SET_DISK] = {"disk", KIND_CHOICE, "auto", 0, 0, s_disks,
-                  "how the log reaches the disk; auto: io_uring where the kernel lets us"},
+                  "How the Raft log is written: io_uring, thread (blocking calls on a separate thread), or auto (io_uring if the kernel allows it)."},
     [SET_SEGMENT_BYTES] =
         {"segment-size", KIND_SIZE, "64MiB", 64 * KIB, 1024 * MIB, NULL,
-         "size of a log file at most, a multiple of 4KiB; a new log begins with 64KiB"},
+         "Maximum size of one file of the Raft log, a multiple of 4KiB. A new log starts with a file of 64KiB."},
     [SET_SNAPSHOT_AFTER] =
         {"snapshot-after", KIND_SIZE, "512MiB", 64 * KIB, 1024 * 1024 * MIB, NULL,
-         "log written since the last snapshot before the next is taken, at most; "
-         "less while there is little data"},
+         "Take a snapshot after at most this much log has been written since the last one. A group with little data takes it sooner."},
     [SET_CATCH_UP_RATE] = {"catch-up-rate", KIND_SIZE, "64MiB", MIB, 1024 * 1024 * MIB, NULL,
-                           "a second: how fast nodes that are behind are sent snapshots, all "
-                           "together, and each the log from the disk; the log half again as fast "
-                           "as it grows at least"},
+                           "Bytes per second sent to lagging nodes. The limit applies to all snapshots together, and separately to each node's log, which is always sent at least 1.5 times as fast as it grows."},
     [SET_CLIENT_IN_FLIGHT_MAX] = {"client-in-flight-max", KIND_NUMBER, "0", 0, 10000000, NULL,
-                                  "the same of one client: who has one key, or one connection "
-                                  "without; 0: as many as of all"},
+                                  "Maximum number of unanswered requests per client. A client is one client key, or one connection if there are no client keys. 0: only in-flight-max applies."},
     [SET_CLIENT_WRITES_MAX] = {"client-writes-max", KIND_NUMBER, "0", 0, 10000000, NULL,
-                               "writes of one client a second; more are answered BUSY; 0: any "
-                               "number"},
+                               "Rate limit for writes per client and second. Further writes are answered with BUSY. 0: no limit."},
     [SET_IN_FLIGHT_MAX] = {"in-flight-max", KIND_NUMBER, "200000", 1, 10000000, NULL,
-                           "requests accepted and not yet answered; more are answered BUSY"},
+                           "Maximum number of unanswered requests on this node. Further requests are answered with BUSY."},
     [SET_SESSIONS_MAX] = {"sessions-max", KIND_NUMBER, "100000", 1, 1000000, NULL,
-                          "sessions of a group"},
+                          "Maximum number of sessions per group."},
     [SET_MEMORY_MAX] = {"memory-max", KIND_SIZE, "0", 0, 1024 * 1024 * MIB, NULL,
-                        "memory for the data of all groups; beyond it only removals and small "
-                        "writes are taken; 0: about half of what the machine or container has"},
+                        "Memory limit for the data of all groups. Above it, only removals and small writes are accepted. 0: about half of the memory of the machine or container."},
     [SET_HISTORY_BYTES_MAX] = {"history-bytes-max", KIND_SIZE, "16MiB", 0, 1024 * 1024 * MIB, NULL,
-                               "memory for the last changes of a group, which watches are served "
-                               "from; 0: none, and no watches"},
+                               "Memory for each group's history of recent changes, which watches are served from. 0: no history and no watches."},
     [SET_HISTORY_BYTES_TOTAL] = {"history-bytes-total", KIND_SIZE, "64MiB", 64 * KIB,
                                  1024 * 1024 * MIB, NULL,
-                                 "the same for all groups: each that is written to may use an "
-                                 "equal part of it (or of its own maximum, if that is more), at "
-                                 "least 64KiB"},
+                                 "Memory for the histories of all groups together. Each group that receives writes may use an equal share of this value (or of its own history-bytes-max, if that is larger), and at least 64KiB."},
     [SET_WATCHES_MAX] = {"watches-max", KIND_NUMBER, "1000000", 0, 100000000, NULL,
-                         "watches of a group on this node"},
+                         "Maximum number of watches per group on this node."},
     [SET_MAX_CLIENTS] = {"max-clients", KIND_NUMBER, "10000", 1, 100000, NULL,
-                         "connections to make room for (open files)"},
+                         "Number of client connections to reserve file descriptors for."},
     [SET_STOP_TIMEOUT] = {"stop-timeout", KIND_DURATION, "30s", 100, 600000, NULL,
-                          "how long an orderly stop may take"},
+                          "Maximum time for a graceful shutdown."},
     [SET_AUDIT_FILE] = {"audit-file", KIND_PATH, "", 0, 0, NULL,
-                        "who changed what: a JSON line for each write; `dtctl audit` reads it; "
-                        "empty: none"},
+                        "File for the audit log, which has one JSON line for each write. Read it with `dtctl audit`. Empty: no audit log."},
     [SET_LOG_LEVEL] = {"log-level", KIND_CHOICE, "info", 0, 0, s_levels,
-                       "least level that is logged"},
+                       "Lowest level that is logged: debug, info, warn or error."},
     [SET_LOG_FORMAT] = {"log-format", KIND_CHOICE, "text", 0, 0, s_formats,
-                        "json: each line is an object, for programs"},
+                        "Format of log lines: text, or json (one object per line)."},
     [SET_LOG_FILE] = {"log-file", KIND_PATH, "", 0, 0, NULL,
-                      "where log lines go; empty: standard error"},
-    [SET_PID_FILE] = {"pid-file", KIND_PATH, "", 0, 0, NULL, "file to write the process id to"},
+                      "File for log lines. Empty: standard error."},
+    [SET_PID_FILE] = {"pid-file", KIND_PATH, "", 0, 0, NULL, "File to write the process id to. Empty: none."},
     [SET_METRICS] = {"metrics", KIND_ENDPOINT, "", 0, 2, NULL,
-                     "endpoint for monitoring over HTTP, like tcp://127.0.0.1:9333: /metrics, "
-                     "/livez, /readyz; empty: none"},
+                     "HTTP endpoint for monitoring, like tcp://127.0.0.1:9333. It serves /metrics, /livez and /readyz. Empty: disabled."},
     [SET_CONSOLE] = {"console", KIND_ENDPOINT, "", 0, 2, NULL,
-                     "endpoint of this machine, like tcp://127.0.0.1:9334, for a browser and for "
-                     "curl: a page, and the cluster's keys over HTTP; empty: none"},
+                     "Local HTTP endpoint for the web console and the HTTP API, like tcp://127.0.0.1:9334. Empty: disabled."},
     [SET_SLOW_REQUEST] = {"slow-request", KIND_DURATION, "100ms", 0, 3600000, NULL,
-                          "requests that take longer are told in the log, with where the time "
-                          "went, in one line a second at most; 0s: none; dtctl slow shows them"},
+                          "Log requests that take longer than this, with the time spent in each stage (at most one line per second). `dtctl slow` lists slow requests. 0s: log none."},
 };
 
 int node_complain (node_complaint_t *why, const char *format, ...)
@@ -286,7 +263,7 @@ static int s_check_groups (const node_config_t *self, node_complaint_t *why)
     int rc = 0;
     for (size_t i = 1; rc == 0 && i < self->groups_count; i++) {
         if (sorted[i] == sorted[i - 1]) {
-            rc = node_complain (why, "groups: %u stands there twice", sorted[i]);
+            rc = node_complain (why, "groups: %u is listed twice", sorted[i]);
         }
     }
     free (sorted);
@@ -311,7 +288,7 @@ static int s_parse_group (node_config_t *self, char *part, node_complaint_t *why
     if (rc == 0 && last < first) {
         rc = node_complain (why, "groups: %s-%s ends before it begins", part, rest);
     } else if (rc == 0 && last - first >= NODE_GROUPS_MAX - self->groups_count) {
-        rc = node_complain (why, "groups: more than %d", NODE_GROUPS_MAX);
+        rc = node_complain (why, "groups: a node can host at most %d groups", NODE_GROUPS_MAX);
     }
     for (uint64_t id = first; rc == 0 && id <= last; id++) {
         self->groups[self->groups_count++] = (uint32_t) id;
@@ -333,7 +310,7 @@ static int s_parse_groups (node_config_t *self, const char *text, node_complaint
     }
     free (copy);
     if (rc == 0 && self->groups_count == 0) {
-        rc = node_complain (why, "groups: '%s' names none", text);
+        rc = node_complain (why, "groups: '%s' lists no group; write `none` to start without groups", text);
     }
     return rc == 0 ? s_check_groups (self, why) : rc;
 }
@@ -368,8 +345,7 @@ static int s_convert_cluster (node_config_t *self, const node_texts_t *texts,
     self->members = dt_zalloc (1, sizeof *self->members);
     if (self->heartbeat_ms * 3 > self->election_timeout_ms) {
         return node_complain (
-            why, "heartbeat: at most a third of election-time, or a lost one elects another "
-                 "leader");
+            why, "heartbeat: must be at most a third of election-time, or one lost heartbeat could start an election");
     }
     int rc = s_add_members (self, texts, SET_MEMBERS, why);
     if (rc == 0) {
@@ -380,16 +356,15 @@ static int s_convert_cluster (node_config_t *self, const node_texts_t *texts,
     }
     bool named = self->members->voters.count > 0;
     if (!named && self->members->observers.count > 0) {
-        return node_complain (why, "observers: name the voters too, by members");
+        return node_complain (why, "observers: also list the voters in `members`");
     }
     if (self->join && !named) {
-        return node_complain (why, "join: name nodes of the cluster to join, by members");
+        return node_complain (why, "join: list the nodes of the cluster to join in `members`");
     }
     if (self->join && raft_config_is_member (self->members, self->node_id)) {
         return node_complain (
             why,
-            "join: node %u (node-id) is named among the members; a node that joins is none "
-            "yet",
+            "join: node %u (node-id) is listed in `members`, but a joining node must not be",
             self->node_id);
     }
     if ((named || self->join) && !*self->replicate) {
@@ -398,10 +373,10 @@ static int s_convert_cluster (node_config_t *self, const node_texts_t *texts,
     }
     if ((named || self->join) && self->cluster_id == 0) {
         return node_complain (why,
-                              "cluster-id: give all nodes of a cluster the same number, not 0");
+                              "cluster-id: set the same number, other than 0, on all nodes of the cluster");
     }
     if (named && !self->join && !raft_config_is_member (self->members, self->node_id)) {
-        return node_complain (why, "members: node %u (node-id) is not among them", self->node_id);
+        return node_complain (why, "members: node %u (node-id) is not in the list; add it, or set `join` to yes", self->node_id);
     }
     if (!named && !self->join) {
         raft_node_info_t me = {.id = self->node_id};
@@ -463,9 +438,7 @@ static int s_convert (node_config_t *self, node_texts_t *texts, node_complaint_t
     self->console = dt_strdup (texts->values[SET_CONSOLE]);
     if (!node_listen_is_near (self->console)) {
         return node_complain (why,
-                              "console: others reach %s, and HTTP does not encrypt: listen on "
-                              "tcp://127.0.0.1:9334; from elsewhere use ssh -L "
-                              "9334:127.0.0.1:9334 to this machine",
+                              "console: other machines can reach %s, and HTTP does not encrypt. Listen on tcp://127.0.0.1:9334, and connect from other machines with ssh -L 9334:127.0.0.1:9334",
                               self->console);
     }
     bool lanes = numbers[SET_PLACEMENT] >= NODE_VALUE_NUMBER;

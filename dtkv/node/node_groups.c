@@ -71,10 +71,7 @@ static int s_see_catalog_lost (const s_work_t *work)
         return rc == DT_ERR_NOT_FOUND ? 0 : rc;
     }
     dt_log_error (work->env, s_part,
-                  "%s/groups/%s is there, but the file " GROUP_CATALOG_NAME ", which says what "
-                  "becomes of it, is missing: restore that file as it was, or replace the node "
-                  "under a new id. If this is a backup just restored, name all its groups in the "
-                  "setting groups",
+                  "%s/groups/%s exists, but the file " GROUP_CATALOG_NAME ", which lists this node's groups, is missing. Restore that file, or replace the node under a new id. If you have just restored a backup, list all of its groups in the setting `groups`",
                   work->config->data_dir, stranger.name);
     return DT_ERR_CORRUPT;
 }
@@ -116,14 +113,14 @@ static int s_finish_removals (const s_work_t *work)
             rc = s_finish_removal (work, entry->group_id);
         }
     }
-    return rc == 0 ? 0 : s_say (work, rc, "the removal of a group cannot be finished");
+    return rc == 0 ? 0 : s_say (work, rc, "cannot finish removing a group");
 }
 
 static int s_settle (const s_work_t *work)
 {
     size_t left;
     int rc = group_steps_settle (work->groups->catalog, work->vfs, &left);
-    return rc == 0 ? 0 : s_say (work, rc, "the creation of a group cannot be finished");
+    return rc == 0 ? 0 : s_say (work, rc, "cannot finish creating a group");
 }
 
 // --- the groups of the settings ------------------------------------------------------------------
@@ -151,13 +148,13 @@ static int s_enter (const s_work_t *work)
         dt_buffer_deinit (&definition);
     }
     free (ids);
-    return rc == 0 ? 0 : s_say (work, rc, "the groups of the settings cannot be entered");
+    return rc == 0 ? 0 : s_say (work, rc, "cannot record the groups from the setting `groups`");
 }
 
 static int s_make_directories (const s_work_t *work)
 {
     int rc = group_steps_make_directories (work->groups->catalog, work->vfs);
-    return rc == 0 ? 0 : s_say (work, rc, "the directories of new groups cannot be made");
+    return rc == 0 ? 0 : s_say (work, rc, "cannot create the directories of new groups");
 }
 
 // --- what is hosted ------------------------------------------------------------------------------
@@ -179,9 +176,7 @@ static int s_check_hard_state (const s_work_t *work, uint32_t group_id)
         work->groups->lost++;
         dt_log_error (
             work->env, s_part,
-            "group %u was here before, but %s/groups/%u/hard_state is missing: its data "
-            "is lost; restore it and start the group again (dtctl group restart %u), or let "
-            "another node take this one's place (dtctl member replace)",
+            "this node hosted group %u, but %s/groups/%u/hard_state is missing, so its data is lost. Restore the data and restart the group (dtctl group restart %u), or replace this node (dtctl member replace)",
             group_id, work->config->data_dir, group_id, group_id);
     }
     return rc;
@@ -201,7 +196,7 @@ static int s_read_definition (const s_work_t *work, const group_entry_t *entry,
     }
     free (*config);
     *config = NULL;
-    return s_say (work, DT_ERR_CORRUPT, "a group of the catalog has no configuration");
+    return s_say (work, DT_ERR_CORRUPT, "a group in the catalog has no configuration");
 }
 
 static int s_host (const s_work_t *work, const group_entry_t *entry, bool named)
@@ -230,8 +225,7 @@ static int s_host_named (const s_work_t *work)
         const group_entry_t *entry = group_catalog_find (work->groups->catalog, group_id);
         if (entry->state == GROUP_REMOVED) {
             dt_log_warn (work->env, s_part,
-                         "group %u was removed from this node and does not come back, though the "
-                         "setting groups names it: take it out there",
+                         "group %u was removed from this node and will not be started; remove it from the setting `groups`",
                          group_id);
         } else {
             rc = s_host (work, entry, true);
@@ -248,7 +242,7 @@ static int s_host_others (const s_work_t *work)
     for (size_t i = 0; rc == 0 && i < count; i++) {
         if (entries[i].state != GROUP_REMOVED && !s_is_named (work->config, entries[i].group_id)) {
             dt_log_info (work->env, s_part,
-                         "group %u is hosted here, though the setting groups does not name it",
+                         "group %u is hosted on this node, although the setting `groups` does not list it",
                          entries[i].group_id);
             rc = s_host (work, &entries[i], false);
         }
@@ -285,7 +279,7 @@ int node_groups_load (node_groups_t *self, vfs_t *vfs, const dt_env_t *env,
     }
     if (rc == 0 && self->count > RAFT_NODE_GROUPS_MAX) {
         rc = DT_ERR_TOO_BIG;
-        dt_log_error (env, s_part, "%s: %zu groups to host, at most %d", config->data_dir,
+        dt_log_error (env, s_part, "%s: %zu groups to host, but the limit is %d", config->data_dir,
                       self->count, RAFT_NODE_GROUPS_MAX);
     }
     return rc;

@@ -65,10 +65,7 @@ static int s_load (const node_config_t *config, const curve_keyring_t *before,
     if (exposed && config->insecure == NODE_INSECURE_NO) {
         return node_complain (
             why,
-            "insecure: others reach %s, where everybody could read and change everything. Make a "
-            "key "
-            "for all nodes of the cluster (dtctl key new-cluster FILE) and name it: --cluster-key "
-            "FILE. Or, on a network where you trust everybody: --insecure yes",
+            "insecure: other machines can reach %s, and any client could read and change all data. Create a cluster key (dtctl key new-cluster FILE) and start every node with --cluster-key FILE. If you trust the whole network, use --insecure yes",
             exposed);
     }
     return *config->cluster_key ? s_read (config->cluster_key, before, keys, state, why) : 0;
@@ -87,7 +84,7 @@ int node_keys_reload (const node_config_t *config, const dt_env_t *env,
     char text[CURVE_KEY_TEXT_BYTES];
     int rc = s_load (config, before, keys, &state, why);
     if (rc == 0) {
-        dt_log_info (env, "node", "cluster-key was read again: shows %s%s",
+        dt_log_info (env, "node", "cluster-key was read again: this node presents %s%s",
                      curve_key_text (&keys->pairs[0].public_key, text), state);
     }
     return rc;
@@ -103,15 +100,13 @@ int node_keys_begin (const node_config_t *config, const dt_env_t *env, curve_key
     if (rc != 0) {
         dt_log_error (env, "node", "%s", why.text);
     } else if (*state) {
-        dt_log_info (env, "node", "cluster-key is being changed: shows %s%s",
+        dt_log_info (env, "node", "cluster-key is being rotated: this node presents %s%s",
                      curve_key_text (&keys->pairs[0].public_key, text), state);
     } else if (exposed && config->insecure == NODE_INSECURE_YES) {
-        dt_log_info (env, "node", "whoever reaches %s may do everything (insecure yes)", exposed);
+        dt_log_info (env, "node", "whoever reaches %s has full access (insecure yes)", exposed);
     } else if (exposed) {
         dt_log_warn (env, "node",
-                     "WHOEVER REACHES %s MAY READ AND CHANGE EVERYTHING. Give the cluster a key "
-                     "(dtctl key new-cluster FILE, then --cluster-key FILE on each node), or say "
-                     "that everybody there is trusted (--insecure yes)",
+                     "WHOEVER REACHES %s CAN READ AND CHANGE ALL DATA. Create a cluster key (dtctl key new-cluster FILE, then --cluster-key FILE on each node), or confirm that you trust the whole network (--insecure yes)",
                      exposed);
     }
     return rc;

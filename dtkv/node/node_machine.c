@@ -33,12 +33,11 @@ int node_machines_check (const dt_server_machine_t *machines, size_t count, node
         size_t bytes = machine->name ? strlen (machine->name) : 0;
         if (bytes == 0 || bytes > SESSION_MACHINE_NAME_BYTES_MAX || !machine->create) {
             return node_complain (why,
-                                  "machines: number %zu needs a name of 1 to %d bytes and a "
-                                  "function that creates it",
+                                  "machines: entry %zu needs a name of 1 to %d bytes and a create function",
                                   i + 1, SESSION_MACHINE_NAME_BYTES_MAX);
         }
         if (machine->last != 0 && (machine->group == 0 || machine->last < machine->group)) {
-            return node_complain (why, "machines: %.63s is for groups %u to %u, which are none",
+            return node_complain (why, "machines: %.63s is for groups %u to %u, which is not a valid range",
                                   machine->name, machine->group, machine->last);
         }
         for (size_t j = 0; j < i; j++) {
@@ -73,7 +72,7 @@ const char *node_machine_lack (const node_config_t *config, const group_settings
     uint64_t wanted = settings->values[GROUP_SETTING_MACHINE];
     return wanted == 0 || s_exists (config, wanted)
                ? NULL
-               : "this node's program has no state machine of this name; dtd has `tree`";
+               : "this node's program has no state machine with this name; dtd has only `tree`";
 }
 
 static const dt_server_machine_t *s_find (const node_config_t *config, uint32_t group_id)
@@ -108,8 +107,7 @@ static const dt_server_machine_t *s_choose (const node_config_t *config, uint32_
         char name[PROTOCOL_SETTING_NAME_BYTES];
         protocol_setting_name_text (wanted, name);
         dt_log_error (env, "groups",
-                      "group %u was added with the state machine %s, which this program does not "
-                      "have: start the right one",
+                      "group %u was added with the state machine %s, which this program does not have; start the application that provides it",
                       group_id, name);
     }
     return s_find (config, group_id);

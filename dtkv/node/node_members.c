@@ -36,13 +36,10 @@ static int s_read_endpoint (s_part_t part, char endpoint[RAFT_ENDPOINT_BYTES_MAX
         protocol_endpoint_read (part.start, part.bytes, endpoint, RAFT_ENDPOINT_BYTES_MAX + 1);
     if (reason) {
         return s_fail (why,
-                       "a node needs two endpoints like tcp://host:port (or ipc://@name on one "
-                       "machine), of at most 95 bytes: for other nodes, and for clients");
+                       "a node needs two endpoints, one for other nodes and one for clients, like tcp://host:port (or ipc://@name on one machine), each of at most 95 bytes");
     }
     if (!protocol_endpoint_is_address (endpoint, strlen (endpoint))) {
-        return s_fail (why, "others cannot go there: write the machine's name or address, like "
-                            "1=tcp://10.0.0.1:9331,tcp://10.0.0.1:9332 (replicate and service, "
-                            "where it listens, may stay as they are)");
+        return s_fail (why, "other machines cannot connect to this address; use the machine's name or address, like 1=tcp://10.0.0.1:9331,tcp://10.0.0.1:9332 (the listen addresses in replicate and service can stay as they are)");
     }
     return 0;
 }
@@ -53,7 +50,7 @@ static int s_read_node (s_part_t *part, raft_node_info_t *node, const char **why
     const char *place = part->start;
     uint64_t id;
     if (dt_quantity_digits (&place, UINT32_MAX, &id) != 0 || *place != '=' || id == 0) {
-        return s_fail (why, "a node looks like 1=tcp://host:9331,tcp://host:9332; ids are from 1");
+        return s_fail (why, "write a node as 1=tcp://host:9331,tcp://host:9332; node ids start at 1");
     }
     *node = (raft_node_info_t){.id = (raft_node_id_t) id};
     place++;
@@ -70,7 +67,7 @@ static int s_add (const raft_node_info_t *node, bool observer, raft_config_t *co
                   const char **why)
 {
     if (raft_config_is_member (config, node->id)) {
-        return s_fail (why, "this node stands there twice");
+        return s_fail (why, "this node is listed twice");
     }
     raft_node_list_t *list = observer ? &config->observers : &config->voters;
     if (!raft_node_list_add (list, node->id) || !raft_config_describe (config, node)) {

@@ -62,7 +62,7 @@ int node_own_key_load (const node_config_t *config, const dt_env_t *env, curve_k
     int rc = s_load (config, own, &why);
     if (rc == DT_ERR_NOT_FOUND) {
         rc = s_make (config, own);
-        (void) key_file_complain (&why, "cannot make %s/node.key: %s", config->data_dir,
+        (void) key_file_complain (&why, "cannot create %s/node.key: %s", config->data_dir,
                                   strerror (errno));
     }
     if (rc != 0) {
@@ -85,8 +85,7 @@ int node_own_key_renew (const node_config_t *config, const dt_env_t *env, bool i
     }
     if (own->count > 1 && !is_known) {
         curve_wipe (own, sizeof *own);
-        return node_complain (why, "new-key: not all nodes know this one by its last new key yet; "
-                                   "reload again when all are there");
+        return node_complain (why, "new-key: the previous change of the node key has not reached all nodes yet; reload again when all nodes are running");
     }
     if (s_make (config, own) != 0) {
         int error = errno;
@@ -95,7 +94,7 @@ int node_own_key_renew (const node_config_t *config, const dt_env_t *env, bool i
     }
     (void) unlink (wish);
     dt_log_info (env, s_part,
-                 "this node has a new key, %s; it shows it when all its groups know it",
+                 "this node has a new key, %s; it will use this node key once all its groups have recorded it",
                  curve_key_text (&own->pairs[0].public_key, text));
     return 0;
 }

@@ -35,8 +35,7 @@ static void s_name_door (const node_config_t *config, const dt_env_t *env,
                        : snprintf (path, sizeof path, "%s%s/admin.sock", here, folder);
     if (bytes >= (int) sizeof path) {
         dt_log_warn (env, s_part,
-                     "no door for this machine's administrator: a path of %d bytes is too long for "
-                     "a unix socket; name one of at most %zu by admin-socket",
+                     "cannot create the admin socket: its path has %d bytes, which is too long for a unix socket; set admin-socket to a path of at most %zu bytes",
                      bytes, sizeof path - 1);
         *endpoint = 0;
         return;
@@ -129,8 +128,7 @@ static int s_open_clients (node_ports_t *self, const node_config_t *config,
         snprintf (self->door, sizeof self->door, "%s", name (self->clients[0], DOOR));
         if (*door && !*self->door) {
             dt_log_warn (env, s_part,
-                         "no door for this machine's administrator; name a place where a unix "
-                         "socket can be by admin-socket");
+                         "cannot create the admin socket; set admin-socket to a path where a unix socket can be created");
         }
     }
     return rc;
@@ -143,8 +141,7 @@ int node_ports_open (node_ports_t *self, const node_config_t *config, const node
     *self = (node_ports_t){.shared = {.fd = -1}};
     if (keys->count > 0 && !curve_zmq_exists ()) {
         dt_log_error (env, s_part,
-                      "cluster-key: the ZeroMQ library of this machine cannot encrypt; install one "
-                      "that was built with CURVE, as those of the distributions are");
+                      "cluster-key: the installed ZeroMQ library cannot encrypt; install one that was built with CURVE support, such as your distribution's package");
         return DT_ERR_USAGE;
     }
     int sockets = (int) config->max_clients + SOCKETS + FRONT_SOCKETS * ((int) threads->fronts - 1);

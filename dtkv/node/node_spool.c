@@ -67,7 +67,7 @@ static int s_copy (int source, const char *backup, int fd, const char *directory
         if (count < 0 && errno != EINTR) {
             rc = s_complain (env, "cannot read", backup);
         } else if (count > 0 && !s_write_all (fd, piece, (size_t) count)) {
-            rc = s_complain (env, "cannot keep the backup in", directory);
+            rc = s_complain (env, "cannot store a temporary copy of the backup in", directory);
         }
     }
     free (piece);
@@ -87,11 +87,11 @@ int node_spool_open (node_spool_t *self, const char *backup, const char *directo
         return s_complain (env, "cannot open", backup);
     }
     self->fd = s_make_nameless (directory);
-    int rc = self->fd < 0 ? s_complain (env, "cannot make a file in", directory)
+    int rc = self->fd < 0 ? s_complain (env, "cannot create a file in", directory)
                           : s_copy (source, backup, self->fd, directory, env);
     snprintf (self->path, sizeof self->path, "/proc/self/fd/%d", self->fd);
     if (rc == 0 && access (self->path, R_OK) != 0) {
-        rc = s_complain (env, "a backup from a pipe takes /proc to be mounted:", self->path);
+        rc = s_complain (env, "restoring from a pipe requires /proc to be mounted; cannot read", self->path);
     }
     if (!is_input) {
         close (source);

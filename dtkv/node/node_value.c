@@ -58,7 +58,7 @@ int node_value_number (const node_setting_t *setting, const char *text, const ch
 {
     uint64_t value;
     if (s_read (setting->kind, text, &value) != 0) {
-        return node_complain (why, "%s: '%s' is not a value like %s", setting->name, text, example);
+        return node_complain (why, "%s: '%s' is not a valid value; an example is %s", setting->name, text, example);
     }
     if (value < setting->low || value > setting->high) {
         char low[32];
@@ -66,7 +66,7 @@ int node_value_number (const node_setting_t *setting, const char *text, const ch
         s_print_bound (setting->kind, setting->low, low);
         s_print_bound (setting->kind, setting->high, high);
         return node_complain (
-            why, "%s: %s is outside of %s .. %s%s", setting->name, text, low, high,
+            why, "%s: %s is outside of the range %s .. %s%s", setting->name, text, low, high,
             setting->kind == KIND_DURATION ? "; a number without a unit is in seconds" : "");
     }
     *number = value;
@@ -113,7 +113,7 @@ static int s_parse_choice (const node_setting_t *setting, char **text, uint64_t 
         size_t used = strlen (list);
         snprintf (list + used, sizeof list - used, ", or a number up to %" PRIu64, setting->high);
     }
-    return node_complain (why, "%s: '%s' is none of: %s", setting->name, *text, list);
+    return node_complain (why, "%s: '%s' is not one of: %s", setting->name, *text, list);
 }
 
 // The address of a page, as the node logs it, says where it listens, too.
@@ -137,8 +137,7 @@ static int s_parse_endpoint (const node_setting_t *setting, char **text, node_co
     if (reason) {
         return node_complain (
             why,
-            "%s: '%.100s' is no endpoint like tcp://127.0.0.1:9332, with a port up "
-            "to 65535: %s",
+            "%s: '%.100s' is not a valid endpoint (like tcp://127.0.0.1:9332, with a port up to 65535): %s",
             setting->name, *text, reason);
     }
     if (**text) {
@@ -166,7 +165,7 @@ static int s_strip (const node_setting_t *setting, char **text, node_complaint_t
         return 0;
     }
     if (setting->kind == KIND_PATH) {
-        return node_complain (why, "%s: '%.200s' has blanks, quotes or a line's end around it",
+        return node_complain (why, "%s: '%.200s' has spaces, quotes or a line break around it; remove them",
                               setting->name, *text);
     }
     char *bare = dt_memdup (start, bytes + 1);
@@ -184,7 +183,7 @@ int node_value_read (const node_setting_t *setting, char **text, uint64_t *numbe
         return rc;
     }
     if (!**text && *setting->preset) {
-        return node_complain (why, "%s has no value: leave it out, or give one like %s",
+        return node_complain (why, "%s has no value; omit the setting, or give a value like %s",
                               setting->name, setting->preset);
     }
     switch (setting->kind) {
