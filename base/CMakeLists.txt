@@ -6,6 +6,6 @@ dt_library (dt_base
 # The edges of the pure part: files that talk to the operating system.
 dt_library (dt_base_posix
     SOURCES dt_env_posix.c dt_heap_posix.c dt_log_line_posix.c dt_log_queue_posix.c dt_streams_posix.c
-            dt_file_watch_posix.c
+            dt_file_watch_posix.c dt_settings_posix.c
     LINK dt_base)
 target_link_libraries (dt_base_posix PRIVATE Threads::Threads) # only for the queue of log lines

@@ -1,7 +1,5 @@
 #include "dtkv/dtd/dtd_config.h"
 
-#include <ctype.h>
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,212 +7,82 @@
 
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
-#include "base/dt_text.h"
-#include "base/dt_zpl.h"
+#include "base/dt_settings_posix.h"
 #include "dtkv/dtd/dtd_environment.h"
 #include "dtkv/node/node_members.h"
 
-extern char **environ;
-
-enum {
-    FILE_BYTES_MAX = 64 * 1024,
-    NAME_WIDTH = 17, // of a setting
-};
+enum { NAME_WIDTH = 17 }; // of a setting
 
 // --- sources -------------------------------------------------------------------------------------
 
-// Who knows what was meant reads on from there.
-static void s_hint (node_complaint_t *why, const char *name, size_t bytes)
+typedef struct {
+    dt_settings_t settings;
+    node_texts_t *texts;
+    node_complaint_t *why;
+    dtd_config_t *config; // NULL while only a file is read
+} s_reader_t;
+
+static int s_find (const char *name, size_t bytes, dt_source_t source)
 {
-    const char *near = node_setting_near (name, bytes);
-    size_t used = strlen (why->text);
-    snprintf (why->text + used, sizeof why->text - used, near ? "; is %s meant?" : "%s",
-              near ? near : "; dtd --help lists the settings");
+    (void) source;
+    return node_setting_find (name, bytes);
 }
 
-static int s_read_lines (node_texts_t *texts, const char *path, char *text, size_t bytes,
-                         node_complaint_t *why)
+static int s_set (void *context, int at, const char *value, dt_source_t source)
 {
-    dt_zpl_t lines;
-    const char *reason = dt_zpl_begin (&lines, text, bytes);
-    while (!reason && dt_zpl_next (&lines, &reason)) {
-        int at = node_setting_find (lines.name, strlen (lines.name));
-        if (at < 0) {
-            (void) node_complain (why, "%s, line %u: unknown key '%.60s'", path, lines.line,
-                                  lines.name);
-            s_hint (why, lines.name, strlen (lines.name));
-            return DT_ERR_USAGE;
-        }
-        int rc = node_setting_set (texts, at, lines.value, NODE_SOURCE_FILE, why);
-        if (rc != 0) {
-            return rc;
-        }
-    }
-    return !reason      ? 0
-           : lines.line ? node_complain (why, "%s, line %u: %s", path, lines.line, reason)
-                        : node_complain (why, "configuration file %s: %s", path, reason);
+    s_reader_t *reader = context;
+    node_source_t from = source == DT_SOURCE_FILE   ? NODE_SOURCE_FILE
+                         : source == DT_SOURCE_FLAG ? NODE_SOURCE_FLAG
+                                                    : NODE_SOURCE_ENVIRONMENT;
+    return node_setting_set (reader->texts, at, value, from, reader->why);
 }
 
-static int s_read_text (node_texts_t *texts, const char *path, const char *bytes, size_t count,
-                        node_complaint_t *why)
+// An unknown variable may be another program's, so it only causes a warning. A list of members under
+// a wrong name is an error, because the node would otherwise start a cluster of its own.
+static int s_other_variable (void *context, const char *variable)
 {
-    dt_text_t decoder = {0};
-    dt_buffer_t text = {0};
-    int rc = dt_text_decode (&decoder, bytes, count, &text);
-    rc = rc ? rc : dt_text_end (&decoder, &text);
-    if (rc != 0) {
-        rc = node_complain (
-            why, "configuration file %s: it is no text that is known here; save it as UTF-8", path);
-    } else {
-        dt_buffer_reserve (&text, 1);
-        rc = s_read_lines (texts, path, (char *) text.data, text.bytes, why);
+    s_reader_t *reader = context;
+    node_complaint_t *why = reader->why;
+    const char *name = variable + strlen ("DTD_");
+    int bytes = (int) strcspn (name, "=");
+    const char *value = name + bytes + 1;
+    if (strncasecmp (name, "config=", strlen ("config=")) == 0) {
+        reader->config->config_file = value;
+        return 0;
     }
-    dt_buffer_deinit (&text);
-    return rc;
-}
-
-int dtd_config_read_file (node_texts_t *texts, const char *path, node_complaint_t *why)
-{
-    FILE *file = fopen (path, "rb");
-    if (!file) {
-        return node_complain (why, "cannot read configuration file %s: %s", path, strerror (errno));
+    if (dtd_environment_is_foreign (variable)) {
+        return 0;
     }
-    char *text = dt_malloc (FILE_BYTES_MAX + 2);
-    size_t bytes = fread (text, 1, FILE_BYTES_MAX + 1, file);
-    int rc = 0;
-    if (ferror (file)) { // a directory can be opened, not read
-        rc = node_complain (why, "cannot read configuration file %s: %s", path, strerror (errno));
-    } else if (bytes > FILE_BYTES_MAX) {
-        rc = node_complain (why, "configuration file %s is over %d bytes", path, FILE_BYTES_MAX);
-    } else {
-        rc = s_read_text (texts, path, text, bytes, why);
-    }
-    fclose (file);
-    free (text);
-    return rc;
-}
-
-// A variable that is no setting may be another program's: it is told, and passed over. But without
-// its list of members, whatever that is called, a node would begin a cluster alone.
-static int s_pass_over (dtd_config_t *self, const char *name, size_t bytes, const char *value,
-                        node_complaint_t *why)
-{
     raft_config_t *members = dt_zalloc (1, sizeof *members);
     const char *at, *reason;
     bool names_members =
         node_members_parse (value, false, members, &at, &reason) == 0 && members->voters.count > 0;
     free (members);
     if (names_members) {
-        return node_complain (why,
-                              "DTD_%.*s names members, but is no setting; is DTD_MEMBERS meant?",
-                              (int) bytes, name);
+        return node_complain (why, "DTD_%.*s is not a setting; did you mean DTD_MEMBERS?", bytes,
+                              name);
     }
-    (void) node_complain (why, "the environment's DTD_%.*s is no setting", (int) bytes, name);
-    s_hint (why, name, bytes);
-    dt_buffer_append (&self->remarks, why->text, strlen (why->text) + 1);
+    (void) node_complain (why, "ignoring the variable DTD_%.*s, which is not a setting", bytes,
+                          name);
+    (void) dt_settings_suggest (&reader->settings, name, (size_t) bytes);
+    dt_buffer_append (&reader->config->remarks, why->text, strlen (why->text) + 1);
     return 0;
 }
 
-static int s_read_environment (dtd_config_t *self, node_texts_t *texts, node_complaint_t *why)
+static const dt_settings_t *s_reader_init (s_reader_t *self, node_texts_t *texts,
+                                           node_complaint_t *why)
 {
-    for (char **variable = environ; *variable; variable++) {
-        const char *value = strchr (*variable, '=');
-        if (strncmp (*variable, "DTD_", 4) != 0 || !value) {
-            continue;
-        }
-        const char *name = *variable + 4;
-        size_t bytes = (size_t) (value++ - name);
-        int at = node_setting_find (name, bytes);
-        int rc = 0;
-        if (bytes == strlen ("config") && strncasecmp (name, "config", bytes) == 0) {
-            self->config_file = value;
-        } else if (at >= 0) {
-            rc = node_setting_set (texts, at, value, NODE_SOURCE_ENVIRONMENT, why);
-        } else if (!dtd_environment_is_foreign (*variable)) {
-            rc = s_pass_over (self, name, bytes, value, why);
-        }
-        if (rc != 0) {
-            return rc;
-        }
-    }
-    return 0;
+    self->settings = (dt_settings_t){"dtd", s_find,    node_setting_near, s_set, s_other_variable,
+                                     self,  why->text, sizeof why->text};
+    self->texts = texts;
+    self->why = why;
+    return &self->settings;
 }
 
-static bool s_read_switch (dtd_config_t *self, const char *flag)
+int dtd_config_read_file (node_texts_t *texts, const char *path, node_complaint_t *why)
 {
-    const struct {
-        const char *name;
-        bool *target;
-    } switches[] = {
-        {"--check-config", &self->check_config},
-        {"--print-config", &self->print_config},
-        {"--help", &self->help},
-        {"-h", &self->help},
-        {"--version", &self->version},
-        {"-v", &self->version},
-        {"-V", &self->version},
-        {"--salvage", &self->salvage},
-    };
-    for (size_t i = 0; i < sizeof switches / sizeof *switches; i++) {
-        if (strcmp (flag, switches[i].name) == 0) {
-            *switches[i].target = true;
-            return true;
-        }
-    }
-    return false;
-}
-
-// Flags that name a file and are no settings of the node.
-static const char **s_find_file (dtd_config_t *self, const char *flag, size_t bytes)
-{
-    if (bytes == 6 && strncmp (flag, "config", 6) == 0) {
-        return &self->config_file;
-    }
-    return bytes == 7 && strncmp (flag, "restore", 7) == 0 ? &self->restore : NULL;
-}
-
-static int s_read_flag (dtd_config_t *self, node_texts_t *texts, const char *flag, const char *next,
-                        bool *took_next, node_complaint_t *why)
-{
-    const char *equals = strchr (flag, '=');
-    size_t bytes = equals ? (size_t) (equals - flag) : strlen (flag);
-    const char **file = s_find_file (self, flag, bytes);
-    int at = node_setting_find (flag, bytes);
-    if (at < 0 && !file) {
-        (void) node_complain (why, "unknown flag '--%.60s'", flag);
-        s_hint (why, flag, bytes);
-        return DT_ERR_USAGE;
-    }
-    *took_next = !equals;
-    const char *value = equals ? equals + 1 : next;
-    if (!value || (!equals && strncmp (value, "--", 2) == 0)) {
-        return node_complain (why, "--%s needs a value", flag);
-    }
-    if (file) {
-        *file = value;
-        return 0;
-    }
-    return node_setting_set (texts, at, value, NODE_SOURCE_FLAG, why);
-}
-
-static int s_read_flags (dtd_config_t *self, node_texts_t *texts, int argc, char **argv,
-                         node_complaint_t *why)
-{
-    int rc = 0;
-    for (int i = 1; rc == 0 && i < argc; i++) {
-        if (s_read_switch (self, argv[i])) { // again
-            continue;
-        }
-        // etcd and Consul take -data-dir, too.
-        const char *flag = argv[i] + 1 + (argv[i][0] == '-' && argv[i][1] == '-');
-        if (argv[i][0] != '-' || !isalpha ((unsigned char) *flag)) {
-            return node_complain (why, "unexpected argument '%s'; see dtd --help", argv[i]);
-        }
-        bool took_next = false;
-        rc = s_read_flag (self, texts, flag, argv[i + 1], &took_next, why);
-        i += took_next;
-    }
-    return rc;
+    s_reader_t reader = {0};
+    return dt_settings_read_file (s_reader_init (&reader, texts, why), path);
 }
 
 // Whoever looks for the data by the file, as dtd --restore does, would find another directory.
@@ -225,7 +93,7 @@ static void s_compare_data_dirs (dtd_config_t *self, const node_texts_t *file)
     const char *there = file->values[at];
     node_complaint_t remark;
     if (here && there && strcmp (here, there) != 0) {
-        (void) node_complain (&remark, "data-dir is %.200s, though %.60s says %.200s", here,
+        (void) node_complain (&remark, "data-dir is %.200s, although %.60s says %.200s", here,
                               self->config_file, there);
         dt_buffer_append (&self->remarks, remark.text, strlen (remark.text) + 1);
     }
@@ -253,18 +121,31 @@ int dtd_config_read (dtd_config_t *self, int argc, char **argv, node_complaint_t
 {
     *self = (dtd_config_t){0};
     node_texts_t *texts = &self->texts;
-    for (int i = 1; i < argc; i++) {
-        (void) s_read_switch (self, argv[i]);
-    }
+    const dt_settings_flag_t flags[] = {
+        {"--check-config", .on = &self->check_config},
+        {"--print-config", .on = &self->print_config},
+        {"--help", .on = &self->help},
+        {"-h", .on = &self->help},
+        {"--version", .on = &self->version},
+        {"-v", .on = &self->version},
+        {"-V", .on = &self->version},
+        {"--salvage", .on = &self->salvage},
+        {"config", .value = &self->config_file},
+        {"restore", .value = &self->restore},
+        {0},
+    };
+    dt_settings_read_switches (flags, argc, argv);
     if (self->help || self->version) { // whatever the settings are
         return 0;
     }
-    int rc = s_read_environment (self, texts, why);
+    s_reader_t reader = {.config = self};
+    int rc = dt_settings_read_environment (s_reader_init (&reader, texts, why), "DTD_");
     if (rc == 0) {
-        rc = s_read_flags (self, texts, argc, argv, why);
+        rc = dt_settings_read_flags (&reader.settings, flags, argc, argv);
     }
     if (rc == 0 && self->salvage && !self->restore) {
-        rc = node_complain (why, "--salvage goes with --restore DIR, the damaged data directory");
+        rc = node_complain (
+            why, "--salvage requires --restore DIR, where DIR is the damaged data directory");
     }
     if (rc == 0 && self->config_file && *self->config_file) {
         rc = s_read_file_below (self, why);
@@ -325,20 +206,17 @@ void dtd_config_help (void)
         "usage: dtd [--config FILE] [--SETTING VALUE]...\n"
         "       dtd --restore BACKUP [--salvage] [--config FILE] [--SETTING VALUE]...\n"
         "       dtd --check-config | --print-config | --help | --version\n\n"
-        "Runs one node: keeps a tree of keys and values durably under data-dir and serves it to\n"
-        "clients on ZeroMQ (docs/PROTOCOL.md). Stop it with SIGTERM: what it accepted is "
-        "answered.\n\n"
-        "A flag beats the environment (DTD_DATA_DIR for data-dir), that the file (ZPL: lines like\n"
-        "`data-dir = ./data`, what --print-config prints), that the "
-        "default.\n\n"
-        "--restore makes data-dir, which must be empty, out of a group's snapshot, and ends: for a "
-        "new\n"
-        "cluster, with a cluster-id of its own. BACKUP may also be -, standard input, or the data\n"
-        "directory of a node that does not run; with --salvage a damaged one: what stands before "
-        "the\n"
-        "damage is brought back. Every group of a directory is restored, unless the flag --groups\n"
-        "names only some.\n"
-        "docs/OPERATIONS.md says how.\n\nsettings:\n");
+        "Runs one node of a Dongting cluster. It stores a tree of keys and values in data-dir and\n"
+        "serves it to clients. On SIGTERM it answers the requests it has accepted, then exits.\n\n"
+        "Precedence, highest first: flag, environment (DTD_DATA_DIR for data-dir), configuration\n"
+        "file, default. The file has lines like `data-dir = ./data`. --print-config prints all\n"
+        "settings in that format; --check-config only validates them. See docs/SETTINGS.md.\n\n"
+        "--restore fills data-dir, which must be empty, from a backup and exits. The result is a\n"
+        "new cluster and needs a new cluster-id. BACKUP is a snapshot file, - for standard input,\n"
+        "a directory of snapshots, or the data directory of a stopped node. All groups in a\n"
+        "directory are restored, unless --groups lists only some. With --salvage, the data\n"
+        "directory may be damaged: the data before the damage is restored. See docs/BACKUP.md.\n"
+        "\nsettings:\n");
     for (int i = 0; i < node_settings_count; i++) {
         printf ("  --%-*s %s (%s%s)\n", NAME_WIDTH, node_setting_name (i), node_setting_help (i),
                 *node_setting_preset (i) ? "default " : "default: empty", node_setting_preset (i));
@@ -350,8 +228,8 @@ void dtd_config_help (void)
             "      --members \"1=tcp://127.0.0.1:9331,tcp://127.0.0.1:9332 "
             "2=tcp://127.0.0.1:9341,tcp://127.0.0.1:9342 ...\"\n"
             "  DTD_SERVICE=tcp://127.0.0.1:7000 dtd --data-dir ./a --groups 1,2\n"
-            "\nexit codes: 0 stopped in order, 1 failed, 2 usage or configuration, 9 data corrupt, "
-            "10 in use\n");
+            "\nexit codes: 0 clean shutdown, 1 failure, 2 wrong usage or configuration,\n"
+            "9 corrupt data, 10 data directory or address in use\n");
 }
 
 void dtd_config_deinit (dtd_config_t *self)

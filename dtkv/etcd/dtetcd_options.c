@@ -1,7 +1,6 @@
 #include "dtkv/etcd/dtetcd_options.h"
 
 #include <ctype.h>
-#include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,20 +9,16 @@
 #include "base/dt_env.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
-#include "base/dt_text.h"
+#include "base/dt_settings_posix.h"
 #include "base/dt_word.h"
-#include "base/dt_zpl.h"
 
-enum { FILE_BYTES_MAX = 64 * 1024, NAME_BYTES = 32, NAME_WIDTH = 10 };
+enum { NAME_WIDTH = 10 };
 
-typedef struct {
-    const char *name; // as in the struct: cert_key is --cert-key
-    const char *preset, *help;
-    size_t at; // in dtetcd_options_t
-} s_setting_t;
-
-static const s_setting_t s_settings[] = {
-#define S_ROW(name, preset, help) {#name, preset, help, offsetof (dtetcd_options_t, name)},
+static const struct {
+    const char *name, *preset, *help;
+    size_t offset; // in dtetcd_options_t
+} s_settings[] = {
+#define S_ROW(member, name, preset, help) {name, preset, help, offsetof (dtetcd_options_t, member)},
     DTETCD_SETTINGS (S_ROW)
 #undef S_ROW
 };
@@ -41,173 +36,70 @@ __attribute__ ((format (printf, 1, 2))) static int s_complain (const char *forma
     return DT_ERR_USAGE;
 }
 
-static char **s_value (dtetcd_options_t *self, const s_setting_t *setting)
+static char **s_value (dtetcd_options_t *self, int row)
 {
-    return (char **) ((char *) self + setting->at);
+    return (char **) ((char *) self + s_settings[row].offset);
 }
 
-// The name as flags and files have it, or the environment.
-static void s_spell (const s_setting_t *setting, bool environment, char name[NAME_BYTES])
+// The environment spells cert-key as CERT_KEY.
+static int s_spell (char letter, dt_source_t source)
 {
-    snprintf (name, NAME_BYTES, "%s%s", environment ? "DTETCD_" : "", setting->name);
-    for (char *at = name; *at; at++) {
-        *at = environment ? (char) toupper ((unsigned char) *at) : *at == '_' ? '-' : *at;
-    }
+    return source != DT_SOURCE_ENVIRONMENT ? letter : letter == '-' ? '_' : toupper (letter);
 }
 
-static const s_setting_t *s_find (const char *name, size_t bytes)
+static int s_find (const char *name, size_t bytes, dt_source_t source)
 {
-    for (size_t i = 0; i < SETTINGS; i++) {
-        char known[NAME_BYTES];
-        s_spell (&s_settings[i], false, known);
-        if (strlen (known) == bytes && memcmp (known, name, bytes) == 0) {
-            return &s_settings[i];
+    for (int row = 0; row < SETTINGS; row++) {
+        const char *known = s_settings[row].name;
+        size_t same = 0;
+        while (same < bytes && known[same] && name[same] == s_spell (known[same], source)) {
+            same++;
+        }
+        if (same == bytes && !known[same]) {
+            return row;
         }
     }
-    return NULL;
+    return -1;
 }
 
-// What was meant, for who mistyped it.
-static const char *s_near (const char *name, size_t bytes, char hint[64])
+static const char *s_near (const char *name, size_t bytes)
 {
-    char names[SETTINGS][NAME_BYTES];
-    const char *candidates[SETTINGS + 1] = {0};
-    for (size_t i = 0; i < SETTINGS; i++) {
-        s_spell (&s_settings[i], false, names[i]);
-        candidates[i] = names[i];
+    const char *names[SETTINGS + 1] = {0};
+    for (int row = 0; row < SETTINGS; row++) {
+        names[row] = s_settings[row].name;
     }
-    char word[NAME_BYTES];
-    snprintf (word, sizeof word, "%.*s", (int) (bytes < sizeof word ? bytes : sizeof word), name);
-    const char *near = dt_word_nearest (word, candidates);
-    snprintf (hint, 64, near ? "is %s meant?" : "dtetcd --help lists the settings", near);
-    return hint;
+    char word[32];
+    snprintf (word, sizeof word, "%.*s", (int) bytes, name);
+    return dt_word_nearest (word, names);
 }
 
-// Set what no stronger source has set.
-static void s_set (dtetcd_options_t *self, const s_setting_t *setting, const char *text)
+// Sources are read strongest first, so a value stays. Only a later flag replaces an earlier one.
+static int s_set (void *context, int row, const char *text, dt_source_t source)
 {
-    char **value = s_value (self, setting);
-    if (!*value) {
+    char **value = s_value (context, row);
+    if (!*value || source == DT_SOURCE_FLAG) {
+        free (*value);
         *value = dt_strdup (text);
     }
-}
-
-// --- sources -------------------------------------------------------------------------------------
-
-static int s_read_flags (dtetcd_options_t *self, int argc, char **argv, const char **file)
-{
-    for (int i = 1; i < argc; i++) {
-        const char *flag = argv[i] + strspn (argv[i], "-"); // etcd takes -name, too
-        if (flag == argv[i] || flag > argv[i] + 2 || !*flag) {
-            return s_complain ("unexpected argument '%s'; see dtetcd --help", argv[i]);
-        }
-        const char *equals = strchr (flag, '=');
-        size_t bytes = equals ? (size_t) (equals - flag) : strlen (flag);
-        const s_setting_t *setting = s_find (flag, bytes);
-        bool names_file = bytes == 6 && memcmp (flag, "config", 6) == 0;
-        char hint[64];
-        if (!setting && !names_file) {
-            return s_complain ("unknown flag '%s'; %s", argv[i], s_near (flag, bytes, hint));
-        }
-        const char *value = equals ? equals + 1 : argv[++i];
-        if (!value || (!equals && strncmp (value, "--", 2) == 0)) {
-            return s_complain ("--%.*s needs a value", (int) bytes, flag);
-        }
-        if (names_file) {
-            *file = value;
-            continue;
-        }
-        free (*s_value (self, setting)); // the last one counts
-        *s_value (self, setting) = dt_strdup (value);
-    }
     return 0;
-}
-
-static void s_read_environment (dtetcd_options_t *self)
-{
-    for (size_t i = 0; i < SETTINGS; i++) {
-        char name[NAME_BYTES];
-        s_spell (&s_settings[i], true, name);
-        const char *value = getenv (name);
-        if (value) {
-            s_set (self, &s_settings[i], value);
-        }
-    }
-}
-
-static int s_read_lines (dtetcd_options_t *self, const char *path, dt_buffer_t *text)
-{
-    dt_zpl_t lines;
-    dt_buffer_reserve (text, 1);
-    const char *why = dt_zpl_begin (&lines, (char *) text->data, text->bytes);
-    while (!why && dt_zpl_next (&lines, &why)) {
-        const s_setting_t *setting = s_find (lines.name, strlen (lines.name));
-        char hint[64];
-        if (!setting) {
-            return s_complain ("%s, line %u: unknown key '%.60s'; %s", path, lines.line, lines.name,
-                               s_near (lines.name, strlen (lines.name), hint));
-        }
-        s_set (self, setting, lines.value);
-    }
-    return why ? s_complain ("%s, line %u: %s", path, lines.line, why) : 0;
-}
-
-static int s_read_file (dtetcd_options_t *self, const char *path)
-{
-    FILE *file = fopen (path, "rb");
-    char *bytes = dt_malloc (FILE_BYTES_MAX + 1);
-    errno = 0;
-    size_t count = file ? fread (bytes, 1, FILE_BYTES_MAX + 1, file) : 0;
-    bool failed = !file || ferror (file);
-    int error = errno;
-    if (file) {
-        fclose (file);
-    }
-    dt_text_t decoder = {0};
-    dt_buffer_t text = {0};
-    int rc = 0;
-    if (failed) {
-        rc = s_complain ("cannot read configuration file %s: %s", path, strerror (error));
-    } else if (count > FILE_BYTES_MAX) {
-        rc = s_complain ("configuration file %s is over %d bytes", path, FILE_BYTES_MAX);
-    } else if (dt_text_decode (&decoder, bytes, count, &text) != 0 ||
-               dt_text_end (&decoder, &text) != 0) {
-        rc = s_complain ("configuration file %s is no text; save it as UTF-8", path);
-    } else {
-        rc = s_read_lines (self, path, &text);
-    }
-    free (bytes);
-    dt_buffer_deinit (&text);
-    return rc;
-}
-
-// --- all of them ---------------------------------------------------------------------------------
-
-static bool s_has (int argc, char **argv, const char *letter, const char *word)
-{
-    for (int i = 1; i < argc; i++) {
-        if (strcmp (argv[i], letter) == 0 || strcmp (argv[i], word) == 0) {
-            return true;
-        }
-    }
-    return false;
 }
 
 static int s_check (const dtetcd_options_t *self)
 {
     if (!*self->cert != !*self->cert_key) {
-        return s_complain ("--cert and --cert-key go together");
+        return s_complain ("--cert and --cert-key must be given together");
     }
     if (*self->client_ca && !*self->cert) {
-        return s_complain ("--client-ca goes with --cert and --cert-key");
+        return s_complain ("--client-ca requires --cert and --cert-key");
     }
     if (strcmp (self->insecure, "warn") != 0 && strcmp (self->insecure, "no") != 0 &&
         strcmp (self->insecure, "yes") != 0) {
-        return s_complain ("insecure is warn, no or yes, not '%.60s'", self->insecure);
+        return s_complain ("insecure must be warn, no or yes, not '%.60s'", self->insecure);
     }
     dt_log_level_t level;
     if (!dt_log_level_parse (self->log_level, &level)) {
-        return s_complain ("log-level is debug, info, warn or error, not '%.60s'", self->log_level);
+        return s_complain ("log-level must be debug, info, warn or error, not '%.60s'",
+                           self->log_level);
     }
     return 0;
 }
@@ -215,41 +107,50 @@ static int s_check (const dtetcd_options_t *self)
 int dtetcd_options_read (dtetcd_options_t *self, int argc, char **argv)
 {
     *self = (dtetcd_options_t){0};
-    self->help = s_has (argc, argv, "-h", "--help");
-    self->version = s_has (argc, argv, "-v", "--version") || s_has (argc, argv, "-V", "--version");
+    const char *file = getenv ("DTETCD_CONFIG");
+    const dt_settings_flag_t flags[] = {
+        {"--help", .on = &self->help},
+        {"-h", .on = &self->help},
+        {"--version", .on = &self->version},
+        {"-v", .on = &self->version},
+        {"-V", .on = &self->version},
+        {"config", .value = &file},
+        {0},
+    };
+    dt_settings_read_switches (flags, argc, argv);
     if (self->help || self->version) { // whatever the settings are
         return 0;
     }
-    const char *file = getenv ("DTETCD_CONFIG");
-    int rc = s_read_flags (self, argc, argv, &file);
+    char error[1024];
+    const dt_settings_t settings = {"dtetcd", s_find, s_near, s_set,
+                                    NULL,     self,   error,  sizeof error};
+    int rc = dt_settings_read_flags (&settings, flags, argc, argv);
     if (rc == 0) {
-        s_read_environment (self);
+        rc = dt_settings_read_environment (&settings, "DTETCD_");
     }
     if (rc == 0 && file && *file) {
-        rc = s_read_file (self, file);
+        rc = dt_settings_read_file (&settings, file);
     }
-    for (size_t i = 0; i < SETTINGS; i++) {
-        s_set (self, &s_settings[i], s_settings[i].preset);
+    for (int row = 0; row < SETTINGS; row++) {
+        (void) s_set (self, row, s_settings[row].preset, DT_SOURCE_FILE);
     }
-    return rc ? rc : s_check (self);
+    return rc ? s_complain ("%s", error) : s_check (self);
 }
 
 void dtetcd_options_help (void)
 {
-    printf ("usage: dtetcd [--config FILE] [--SETTING VALUE]...\n"
-            "       dtetcd --help | --version\n\n"
-            "Serves etcd's v3 API, gRPC and JSON, out of a Dongting cluster: programs written for "
-            "etcd\n"
-            "work with it unchanged (docs/ETCD.md). Stop it with SIGTERM: calls that it has are "
-            "answered.\n\n"
-            "A flag beats the environment (DTETCD_ROOT for root), that the file (ZPL: lines like\n"
-            "`root = etcd`), that the default.\n\nsettings:\n");
-    for (size_t i = 0; i < SETTINGS; i++) {
-        const s_setting_t *setting = &s_settings[i];
-        char name[NAME_BYTES];
-        s_spell (setting, false, name);
-        printf ("  --%-*s %s (%s%s)\n", NAME_WIDTH, name, setting->help,
-                *setting->preset ? "default " : "default: empty", setting->preset);
+    printf (
+        "usage: dtetcd [--config FILE] [--SETTING VALUE]...\n"
+        "       dtetcd --help | --version\n\n"
+        "Serves etcd's v3 API (gRPC and JSON) from a Dongting cluster, so that programs written\n"
+        "for etcd run unchanged (docs/ETCD.md). On SIGTERM it finishes its calls, then exits.\n\n"
+        "Precedence, highest first: flag, environment (DTETCD_ROOT for root), configuration\n"
+        "file, default. The file has lines like `root = etcd`. See docs/SETTINGS.md.\n"
+        "\nsettings:\n");
+    for (int row = 0; row < SETTINGS; row++) {
+        const char *preset = s_settings[row].preset;
+        printf ("  --%-*s %s (%s%s)\n", NAME_WIDTH, s_settings[row].name, s_settings[row].help,
+                *preset ? "default " : "default: empty", preset);
     }
     printf (
         "\nexamples:\n"
@@ -262,8 +163,8 @@ void dtetcd_options_help (void)
 
 void dtetcd_options_deinit (dtetcd_options_t *self)
 {
-    for (size_t i = 0; i < SETTINGS; i++) {
-        free (*s_value (self, &s_settings[i]));
-        *s_value (self, &s_settings[i]) = NULL;
+    for (int row = 0; row < SETTINGS; row++) {
+        free (*s_value (self, row));
+        *s_value (self, row) = NULL;
     }
 }

@@ -1,34 +1,44 @@
 // dtetcd_options - the settings of dtetcd, and where they come from.
 //
-// A flag (--root DIR) beats the environment (DTETCD_ROOT), that beats the file (ZPL: root = DIR), that
-// beats the default.
+// Precedence, highest first: flag (--root DIR), environment (DTETCD_ROOT), configuration file
+// (root = DIR), default.
 
 #ifndef DTETCD_OPTIONS_H
 #define DTETCD_OPTIONS_H
 
 #include <stdbool.h>
 
-// X (name, preset, what --help says): every setting.
+// X (member, name, default, help) for every setting.
 #define DTETCD_SETTINGS(X)                                                                         \
-    X (listen, "http://127.0.0.1:2379", "URLs at which clients are served, https:// with cert")    \
-    X (advertise, "", "URL by which others reach this gateway; empty: the first of listen")        \
-    X (endpoint, "tcp://127.0.0.1:9332", "nodes of the cluster, the nearest first")                \
-    X (key, "", "file with the key for a cluster that wants one (dtctl key new)")                  \
-    X (root, "etcd", "directory of the store that has the keys")                                   \
-    X (cert, "", "file with the certificate for https, and those that vouch for it")               \
-    X (cert_key, "", "file with its private key")                                                  \
-    X (client_ca, "", "file with certificates: clients need one that these vouch for")             \
-    X (insecure, "warn", "whoever reaches it may do everything: warn, no (do not start), yes")     \
-    X (log_level, "info", "debug, info, warn, error")
+    X (listen, "listen", "http://127.0.0.1:2379",                                                  \
+       "URLs to serve clients on, separated by commas. https:// URLs require cert.")               \
+    X (advertise, "advertise", "",                                                                 \
+       "URL that clients use to reach this gateway. Empty: the first URL in listen.")              \
+    X (endpoint, "endpoint", "tcp://127.0.0.1:9332",                                               \
+       "Client endpoints of the cluster's nodes, separated by commas, nearest first.")             \
+    X (key, "key", "",                                                                             \
+       "File with the gateway's client key, if the cluster requires one. Create it with `dtctl "   \
+       "key new`.")                                                                                \
+    X (root, "root", "etcd", "Directory in the store that holds the etcd keys.")                   \
+    X (cert, "cert", "",                                                                           \
+       "File with the TLS certificate for https, followed by its intermediate certificates.")      \
+    X (cert_key, "cert-key", "", "File with the private key of the TLS certificate.")              \
+    X (client_ca, "client-ca", "",                                                                 \
+       "File with CA certificates. If set, clients must present a certificate signed by one of "   \
+       "them.")                                                                                    \
+    X (insecure, "insecure", "warn",                                                               \
+       "What to do if other machines can use the gateway without authentication. warn: log a "     \
+       "warning; no: refuse to start; yes: start without a warning.")                              \
+    X (log_level, "log-level", "info", "Lowest level that is logged: debug, info, warn or error.")
 
 typedef struct {
-#define DTETCD_MEMBER(name, preset, help) char *name; // owned, never NULL once read
+#define DTETCD_MEMBER(member, ...) char *member; // owned, never NULL once read
     DTETCD_SETTINGS (DTETCD_MEMBER)
 #undef DTETCD_MEMBER
     bool help, version; // print and exit
 } dtetcd_options_t;
 
-// Read all sources. DT_ERR_USAGE: something is wrong; said on standard error, with the remedy.
+// Read all sources. DT_ERR_USAGE: a setting is wrong; the reason is on standard error.
 int dtetcd_options_read (dtetcd_options_t *self, int argc, char **argv);
 
 void dtetcd_options_help (void);
