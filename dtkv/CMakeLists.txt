@@ -15,7 +15,7 @@ dt_library (dt_dtkv
 add_subdirectory (node)
 
 # The node process.
-dt_library (dt_dtd_text SOURCES dtd/dtd_environment.c dtd/dtd_metrics_names.c dtd/dtd_metrics_text.c LINK dt_base)
+dt_library (dt_dtd_text SOURCES dtd/dtd_environment.c dtd/dtd_metrics_names.c LINK dt_http_metrics dt_base)
 dt_program (dtd
     SOURCES dtd/dtd.c dtd/dtd_config.c dtd/dtd_connections.c dtd/dtd_gate.c dtd/dtd_http.c dtd/dtd_log.c dtd/dtd_metrics.c dtd/dtd_metrics_groups.c
             dtd/dtd_metrics_process.c dtd/dtd_metrics_threads.c dtd/dtd_notify.c dtd/dtd_pid_file.c dtd/dtd_reach.c dtd/dtd_report.c dtd/dtd_settings.c

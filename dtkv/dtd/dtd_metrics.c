@@ -8,9 +8,10 @@
 #include "dtkv/client/dt_client.h"
 #include "dtkv/dtd/dtd_http.h"
 #include "dtkv/dtd/dtd_metrics_groups.h"
+#include "dtkv/dtd/dtd_metrics_names.h"
 #include "dtkv/dtd/dtd_metrics_process.h"
-#include "dtkv/dtd/dtd_metrics_text.h"
 #include "dtkv/dtd/dtd_reach.h"
+#include "transport/http/http_metrics.h"
 
 enum {
     ANSWER_MS = 1000, // of the node to one question; less than before the client asks another node
@@ -107,6 +108,8 @@ int dtd_metrics_start (dtd_metrics_t **self_p, const node_config_t *config, cons
     dtd_metrics_t *self = dt_zalloc (1, sizeof *self);
     self->process = (metrics_process_t){config, node, log, env->wall_ms (env)};
     self->env = env;
+    self->text.prefix = "dongting_";
+    self->text.help = metrics_help;
     // As clients do, where that takes no key: it is they who must be served.
     dtd_reach (*config->cluster_key ? node_door (node) : node_endpoint (node), self->service);
     int rc = dtd_http_start (&self->http, config->metrics, s_page, self, env);

@@ -5,7 +5,7 @@
 
 #include "base/dt_env.h"
 #include "dtkv/client/dt_client.h"
-#include "dtkv/dtd/dtd_metrics_text.h"
+#include "transport/http/http_metrics.h"
 
 // Ask for every group that the node hosts; those whose turn comes after the deadline count as down.
 // Appended to complaints: a line for each reason why a group does not serve.

@@ -6,7 +6,6 @@
 #include <string.h>
 #include <sys/resource.h>
 #include <sys/statvfs.h>
-#include <unistd.h>
 
 #include "dtkv/dtd/dtd_connections.h"
 #include "dtkv/dtd/dtd_metrics_threads.h"
@@ -17,24 +16,6 @@ enum { OPERATIONS = 256 };
 static void s_add (metrics_text_t *text, const char *name, double value)
 {
     metrics_text_add (text, name, strlen (name), "", value);
-}
-
-static double s_seconds (struct timeval time)
-{
-    return (double) time.tv_sec + (double) time.tv_usec / 1e6;
-}
-
-static double s_resident_bytes (void)
-{
-    unsigned long whole = 0, resident = 0;
-    FILE *file = fopen ("/proc/self/statm", "re");
-    if (file) {
-        if (fscanf (file, "%lu %lu", &whole, &resident) != 2) {
-            resident = 0;
-        }
-        fclose (file);
-    }
-    return (double) resident * (double) sysconf (_SC_PAGESIZE);
 }
 
 static double s_open_files (void)
@@ -62,15 +43,11 @@ static void s_add_audit (metrics_text_t *text, const metrics_process_t *self)
 
 static void s_add_process (metrics_text_t *text, const metrics_process_t *self)
 {
-    struct rusage usage;
     struct rlimit files;
     struct statvfs disk;
-    getrusage (RUSAGE_SELF, &usage);
     metrics_text_add (text, "build_info", 10, "version=\"" NODE_VERSION "\"", 1);
     s_add (text, "process_start_time_seconds", (double) self->start_ms / 1000);
-    s_add (text, "process_cpu_seconds_total",
-           s_seconds (usage.ru_utime) + s_seconds (usage.ru_stime));
-    s_add (text, "process_resident_memory_bytes", s_resident_bytes ());
+    metrics_text_add_process (text);
     s_add (text, "process_open_fds", s_open_files ());
     if (getrlimit (RLIMIT_NOFILE, &files) == 0) {
         s_add (text, "process_max_fds", (double) files.rlim_cur);

@@ -5,8 +5,8 @@
 #define DTD_METRICS_PROCESS_H
 
 #include "dtkv/dtd/dtd_log.h"
-#include "dtkv/dtd/dtd_metrics_text.h"
 #include "dtkv/node/node.h"
+#include "transport/http/http_metrics.h"
 
 typedef struct {
     const node_config_t *config; // all borrowed

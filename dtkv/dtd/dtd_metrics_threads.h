@@ -4,7 +4,7 @@
 #ifndef DTD_METRICS_THREADS_H
 #define DTD_METRICS_THREADS_H
 
-#include "dtkv/dtd/dtd_metrics_text.h"
+#include "transport/http/http_metrics.h"
 
 // Adds a sample for each name; threads of one name count as one. Without /proc there are none.
 void metrics_add_threads (metrics_text_t *text);

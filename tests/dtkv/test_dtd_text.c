@@ -8,25 +8,29 @@
 
 #include "base/dt_zpl.h"
 #include "dtkv/dtd/dtd_environment.h"
-#include "dtkv/dtd/dtd_metrics_text.h"
+#include "dtkv/dtd/dtd_metrics_names.h"
 #include "tests/run_suite.h"
+#include "transport/http/http_metrics.h"
 
 START_TEST (samples_of_a_metric_stand_together)
 {
     metrics_text_t *text = calloc (1, sizeof *text);
+    text->prefix = "dongting_";
+    text->help = metrics_help;
     dt_buffer_t out = {0};
     metrics_text_add (text, "groups", 6, "group=\"1\"", 1);
     metrics_text_add (text, "b-c_total", 9, "", 18446744073709551615.0);
     metrics_text_add (text, "groups", 6, "group=\"2\"", 0.5);
     metrics_text_write (text, &out);
     dt_buffer_append (&out, "", 1);
-    ck_assert_str_eq ((char *) out.data, "# HELP dongting_groups Groups that the node hosts.\n"
-                                         "# TYPE dongting_groups gauge\n"
-                                         "dongting_groups{group=\"1\"} 1\n"
-                                         "dongting_groups{group=\"2\"} 0.5\n"
-                                         "# HELP dongting_b_c_total A number that the group's state machine tells.\n"
-                                         "# TYPE dongting_b_c_total counter\n"
-                                         "dongting_b_c_total 1.844674407370955e+19\n");
+    ck_assert_str_eq ((char *) out.data,
+                      "# HELP dongting_groups Groups that the node hosts.\n"
+                      "# TYPE dongting_groups gauge\n"
+                      "dongting_groups{group=\"1\"} 1\n"
+                      "dongting_groups{group=\"2\"} 0.5\n"
+                      "# HELP dongting_b_c_total A value reported by the group's state machine.\n"
+                      "# TYPE dongting_b_c_total counter\n"
+                      "dongting_b_c_total 1.844674407370955e+19\n");
     ck_assert_uint_eq (text->count, 0);
     dt_buffer_deinit (&out);
     free (text);
@@ -36,6 +40,8 @@ END_TEST
 START_TEST (too_many_metrics_are_left_out)
 {
     metrics_text_t *text = calloc (1, sizeof *text);
+    text->prefix = "dongting_";
+    text->help = metrics_help;
     dt_buffer_t out = {0};
     char name[16];
     for (int i = 0; i < METRICS_MAX + 10; i++) {

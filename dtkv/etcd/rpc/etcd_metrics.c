@@ -1,10 +1,9 @@
 #include "dtkv/etcd/rpc/etcd_metrics.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/resource.h>
-#include <unistd.h>
+
+#include "transport/http/http_metrics.h"
 
 static const char *const s_codes[ETCD_CODES] = {
     "OK",       "Canceled",        "Unknown",          "InvalidArgument",   "DeadlineExceeded",
@@ -13,75 +12,56 @@ static const char *const s_codes[ETCD_CODES] = {
     "DataLoss", "Unauthenticated",
 };
 
-static void s_head (dt_buffer_t *out, const char *name, const char *type, const char *help)
+static const char *s_help (const char *name)
 {
-    dt_buffer_printf (out, "# HELP %s %s\n# TYPE %s %s\n", name, help, name, type);
-}
-
-static void s_gauge (dt_buffer_t *out, const char *name, const char *help, uint64_t value)
-{
-    s_head (out, name, "gauge", help);
-    dt_buffer_printf (out, "%s %" PRIu64 "\n", name, value);
-}
-
-// Labels that say which method: "/etcdserverpb.KV/Range" is Range of etcdserverpb.KV.
-static void s_write_method (dt_buffer_t *out, const etcd_method_t *method)
-{
-    static const char *const types[] = {"unary", "server_stream", "client_stream", "bidi_stream"};
-    const char *name = strrchr (method->path, '/') + 1;
-    dt_buffer_printf (out, "grpc_method=\"%s\",grpc_service=\"%.*s\",grpc_type=\"%s\"", name,
-                      (int) (name - method->path) - 2, method->path + 1,
-                      types[(method->on_end ? 2 : 0) + method->streams]);
-}
-
-static void s_write_calls (dt_buffer_t *out, const etcd_router_t *router)
-{
-    s_head (out, "grpc_server_started_total", "counter", "Calls that methods were given.");
-    for (const etcd_route_t *route = NULL; (route = etcd_router_next (router, route));) {
-        dt_buffer_printf (out, "grpc_server_started_total{");
-        s_write_method (out, route->method);
-        dt_buffer_printf (out, "} %" PRIu64 "\n", route->tally->begun);
-    }
-    s_head (out, "grpc_server_handled_total", "counter", "Calls that have ended, by how they did.");
-    for (const etcd_route_t *route = NULL; (route = etcd_router_next (router, route));) {
-        for (int code = 0; code < ETCD_CODES; code++) {
-            if (route->tally->ended[code] > 0) {
-                dt_buffer_printf (out, "grpc_server_handled_total{grpc_code=\"%s\",",
-                                  s_codes[code]);
-                s_write_method (out, route->method);
-                dt_buffer_printf (out, "} %" PRIu64 "\n", route->tally->ended[code]);
-            }
+    static const char *const rows[][2] = {
+        {"dtetcd_connections", "Open client connections."},
+        {"dtetcd_held_bytes", "Bytes buffered for incomplete requests and unread responses."},
+        {"grpc_server_started_total", "Calls started, by method."},
+        {"grpc_server_handled_total", "Calls completed, by method and status code."},
+        {"process_cpu_seconds_total", "CPU time used by the process."},
+        {"process_resident_memory_bytes", "Resident memory of the process."},
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        if (strcmp (rows[i][0], name) == 0) {
+            return rows[i][1];
         }
     }
+    return "";
 }
 
-static void s_write_process (dt_buffer_t *out)
+static void s_add (metrics_text_t *text, const char *name, const char *labels, uint64_t value)
 {
-    struct rusage usage = {0};
-    (void) getrusage (RUSAGE_SELF, &usage);
-    s_head (out, "process_cpu_seconds_total", "counter",
-            "Processor time that the process has used.");
-    dt_buffer_printf (out, "process_cpu_seconds_total %.3f\n",
-                      (double) (usage.ru_utime.tv_sec + usage.ru_stime.tv_sec) +
-                          (double) (usage.ru_utime.tv_usec + usage.ru_stime.tv_usec) / 1e6);
-    unsigned long long pages = 0;
-    FILE *file = fopen ("/proc/self/statm", "re");
-    if (file && fscanf (file, "%*u %llu", &pages) == 1) {
-        s_gauge (out, "process_resident_memory_bytes",
-                 "Memory of the machine that the process takes.",
-                 pages * (uint64_t) sysconf (_SC_PAGESIZE));
-    }
-    if (file) {
-        fclose (file);
+    metrics_text_add (text, name, strlen (name), labels, (double) value);
+}
+
+// The path "/etcdserverpb.KV/Range" is the method Range of the service etcdserverpb.KV.
+static void s_add_calls (metrics_text_t *text, const etcd_route_t *route)
+{
+    static const char *const types[] = {"unary", "server_stream", "client_stream", "bidi_stream"};
+    const etcd_method_t *method = route->method;
+    const char *name = strrchr (method->path, '/') + 1;
+    char labels[200], with_code[256];
+    snprintf (labels, sizeof labels, "grpc_method=\"%s\",grpc_service=\"%.*s\",grpc_type=\"%s\"",
+              name, (int) (name - method->path) - 2, method->path + 1,
+              types[(method->on_end ? 2 : 0) + method->streams]);
+    s_add (text, "grpc_server_started_total", labels, route->tally->begun);
+    for (int code = 0; code < ETCD_CODES; code++) {
+        if (route->tally->ended[code] > 0) {
+            snprintf (with_code, sizeof with_code, "grpc_code=\"%s\",%s", s_codes[code], labels);
+            s_add (text, "grpc_server_handled_total", with_code, route->tally->ended[code]);
+        }
     }
 }
 
 void etcd_metrics_write (dt_buffer_t *out, const etcd_service_t *service)
 {
-    s_gauge (out, "dtetcd_connections", "Clients' connections.", service->connections);
-    s_gauge (out, "dtetcd_held_bytes",
-             "Requests that are not whole, and answers that clients have not taken.",
-             service->held_bytes);
-    s_write_calls (out, service->router);
-    s_write_process (out);
+    metrics_text_t text = {.prefix = "", .help = s_help};
+    s_add (&text, "dtetcd_connections", "", service->connections);
+    s_add (&text, "dtetcd_held_bytes", "", service->held_bytes);
+    for (const etcd_route_t *route = NULL; (route = etcd_router_next (service->router, route));) {
+        s_add_calls (&text, route);
+    }
+    metrics_text_add_process (&text);
+    metrics_text_write (&text, out);
 }

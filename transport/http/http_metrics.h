@@ -1,8 +1,8 @@
-// dtd_metrics_text - metrics in Prometheus's text format 0.0.4, where all samples of a metric have
-// to stand together, though they are gathered group by group. Pure.
+// http_metrics - a /metrics page in Prometheus's text format 0.0.4. Samples may be added in any
+// order; the format requires those of one metric to be written together.
 
-#ifndef DTD_METRICS_TEXT_H
-#define DTD_METRICS_TEXT_H
+#ifndef HTTP_METRICS_H
+#define HTTP_METRICS_H
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -18,18 +18,20 @@ enum {
 
 typedef struct {
     char name[METRICS_NAME_BYTES];
-    bool spreads;        // it is a histogram
+    bool is_histogram;
     dt_buffer_t samples; // lines
 } metric_t;
 
 typedef struct {
+    const char *prefix;                     // Put before every name. Set by the owner.
+    const char *(*help) (const char *name); // The help text of a metric. Set by the owner.
     metric_t metrics[METRICS_MAX];
     size_t count;
     size_t last; // the metric that got a sample last: the next group's come in the same order
 } metrics_text_t;
 
-// Add a sample "dongting_<name>{<labels>} value"; labels may be "". What no name may hold becomes
-// an underscore. What it says is told by dtd_metrics_names.h; one that ends in _total is a counter.
+// Add a sample "<prefix><name>{<labels>} value"; labels may be "". Characters that a name may not
+// contain become underscores. A name that ends in _total is a counter, any other a gauge.
 void metrics_text_add (metrics_text_t *self, const char *name, size_t name_bytes,
                        const char *labels, double value);
 
@@ -37,7 +39,10 @@ void metrics_text_add (metrics_text_t *self, const char *name, size_t name_bytes
 void metrics_text_add_histogram (metrics_text_t *self, const char *name, const char *labels,
                                  const dt_histogram_t *histogram);
 
+// Add process_cpu_seconds_total and process_resident_memory_bytes.
+void metrics_text_add_process (metrics_text_t *self);
+
 // Append everything, in the order in which the metrics came, and empty it.
 void metrics_text_write (metrics_text_t *self, dt_buffer_t *out);
 
-#endif // DTD_METRICS_TEXT_H
+#endif // HTTP_METRICS_H

@@ -1,10 +1,10 @@
-#include "dtkv/dtd/dtd_metrics_text.h"
+#include "transport/http/http_metrics.h"
 
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
-
-#include "dtkv/dtd/dtd_metrics_names.h"
+#include <sys/resource.h>
+#include <unistd.h>
 
 static void s_clean (char *to, const char *name, size_t bytes)
 {
@@ -44,8 +44,8 @@ void metrics_text_add (metrics_text_t *self, const char *name, size_t name_bytes
     metric_t *metric = s_find (self, clean);
     if (metric) {
         bool labelled = *labels;
-        dt_buffer_printf (&metric->samples, "dongting_%s%s%s%s %.16g\n", clean, labelled ? "{" : "",
-                          labels, labelled ? "}" : "", value);
+        dt_buffer_printf (&metric->samples, "%s%s%s%s%s %.16g\n", self->prefix, clean,
+                          labelled ? "{" : "", labels, labelled ? "}" : "", value);
     }
 }
 
@@ -60,7 +60,7 @@ void metrics_text_add_histogram (metrics_text_t *self, const char *name, const c
     if (!metric) {
         return;
     }
-    metric->spreads = true;
+    metric->is_histogram = true;
     uint64_t ends_ns[ENDS], counts[ENDS];
     for (int i = 0; i < ENDS; i++) {
         ends_ns[i] = ends_us[i] * 1000;
@@ -69,17 +69,36 @@ void metrics_text_add_histogram (metrics_text_t *self, const char *name, const c
     unsigned long long count = dt_histogram_below (histogram, ends_ns, counts, ENDS);
     const char *comma = *labels ? "," : "";
     for (int i = 0; i < ENDS; i++) {
-        dt_buffer_printf (&metric->samples, "dongting_%s_bucket{%s%sle=\"%g\"} %llu\n", name,
+        dt_buffer_printf (&metric->samples, "%s%s_bucket{%s%sle=\"%g\"} %llu\n", self->prefix, name,
                           labels, comma, (double) ends_us[i] / 1e6, (unsigned long long) counts[i]);
     }
-    dt_buffer_printf (&metric->samples, "dongting_%s_bucket{%s%sle=\"+Inf\"} %llu\n", name, labels,
-                      comma, count);
+    dt_buffer_printf (&metric->samples, "%s%s_bucket{%s%sle=\"+Inf\"} %llu\n", self->prefix, name,
+                      labels, comma, count);
     const char *open = *labels ? "{" : "";
     const char *close = *labels ? "}" : "";
-    dt_buffer_printf (&metric->samples, "dongting_%s_sum%s%s%s %.9g\n", name, open, labels, close,
-                      sum);
-    dt_buffer_printf (&metric->samples, "dongting_%s_count%s%s%s %llu\n", name, open, labels, close,
-                      count);
+    dt_buffer_printf (&metric->samples, "%s%s_sum%s%s%s %.9g\n", self->prefix, name, open, labels,
+                      close, sum);
+    dt_buffer_printf (&metric->samples, "%s%s_count%s%s%s %llu\n", self->prefix, name, open, labels,
+                      close, count);
+}
+
+void metrics_text_add_process (metrics_text_t *self)
+{
+    static const char cpu[] = "process_cpu_seconds_total";
+    static const char memory[] = "process_resident_memory_bytes";
+    struct rusage usage = {0};
+    (void) getrusage (RUSAGE_SELF, &usage);
+    metrics_text_add (self, cpu, strlen (cpu), "",
+                      (double) (usage.ru_utime.tv_sec + usage.ru_stime.tv_sec) +
+                          (double) (usage.ru_utime.tv_usec + usage.ru_stime.tv_usec) / 1e6);
+    unsigned long pages = 0;
+    FILE *file = fopen ("/proc/self/statm", "re");
+    if (file) {
+        pages = fscanf (file, "%*u %lu", &pages) == 1 ? pages : 0;
+        fclose (file);
+    }
+    metrics_text_add (self, memory, strlen (memory), "",
+                      (double) pages * (double) sysconf (_SC_PAGESIZE));
 }
 
 void metrics_text_write (metrics_text_t *self, dt_buffer_t *out)
@@ -88,12 +107,12 @@ void metrics_text_write (metrics_text_t *self, dt_buffer_t *out)
         metric_t *metric = &self->metrics[i];
         size_t bytes = strlen (metric->name);
         bool counts = bytes > 6 && strcmp (metric->name + bytes - 6, "_total") == 0;
-        dt_buffer_printf (out, "# HELP dongting_%s %s\n# TYPE dongting_%s %s\n", metric->name,
-                          metrics_help (metric->name), metric->name,
-                          metric->spreads ? "histogram"
-                          : counts        ? "counter"
-                                          : "gauge");
-        metric->spreads = false;
+        dt_buffer_printf (out, "# HELP %s%s %s\n# TYPE %s%s %s\n", self->prefix, metric->name,
+                          self->help (metric->name), self->prefix, metric->name,
+                          metric->is_histogram ? "histogram"
+                          : counts             ? "counter"
+                                               : "gauge");
+        metric->is_histogram = false;
         dt_buffer_append (out, metric->samples.data, metric->samples.bytes);
         dt_buffer_deinit (&metric->samples);
     }
