@@ -274,7 +274,8 @@ static int s_check (const dtbench_options_t *self)
         return -1;
     }
     if (self->plain && strchr (self->endpoint, ',')) {
-        fprintf (stderr, "dtbench: --plain and --connections take only one endpoint; use the leader's\n");
+        fprintf (stderr,
+                 "dtbench: --plain and --connections take only one endpoint; use the leader's\n");
         return -1;
     }
     if (self->connections && self->clients > 1) {
@@ -332,7 +333,8 @@ int dtbench_options_parse (dtbench_options_t *self, int argc, char **argv)
             return -1;
         }
         if (!s_set_flag (self, option) && !s_set (self, option, optarg)) {
-            fprintf (stderr, "dtbench: --%s: invalid value \"%s\"\n", s_options[place].name, optarg);
+            fprintf (stderr, "dtbench: --%s: invalid value \"%s\"\n", s_options[place].name,
+                     optarg);
             return -1;
         }
     }

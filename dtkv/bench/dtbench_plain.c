@@ -99,6 +99,16 @@ static void s_send (plain_t *self, uint32_t number, uint64_t now_ns)
     self->in_flight++;
 }
 
+// The number in a name like key123.
+static uint32_t s_key_of (dt_bytes_t name)
+{
+    uint32_t key = 0;
+    for (size_t i = strlen ("key"); i < name.bytes; i++) {
+        key = key * 10 + (uint32_t) (((const char *) name.data)[i] - '0');
+    }
+    return key;
+}
+
 // A page holds names after the one that was asked for, in their order, with whole values.
 static int s_check_page (const dtbench_worker_t *worker, const dt_result_t *result)
 {
@@ -117,7 +127,7 @@ static int s_check_page (const dtbench_worker_t *worker, const dt_result_t *resu
         size_t shorter = last.bytes < item.name.bytes ? last.bytes : item.name.bytes;
         int order = shorter ? memcmp (last.data, item.name.data, shorter) : 0;
         if (order > 0 || (order == 0 && last.bytes >= item.name.bytes) ||
-            item.node.value.bytes != options->value_bytes) {
+            !dtbench_value_matches (options, s_key_of (item.name), item.node.value)) {
             return DTBENCH_CODE_WRONG_VALUE;
         }
         last = item.name;

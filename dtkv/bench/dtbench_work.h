@@ -32,7 +32,6 @@ typedef struct {
     dt_histogram_t latencies;         // of the measured phase
     uint64_t failures[DTBENCH_CODES]; // of both phases, by code
     _Atomic (uint64_t) done;          // requests completed, whatever their result
-    uint64_t checks;                  // values of gets, so far
     uint8_t *value;                   // being put
 } dtbench_worker_t;
 
@@ -49,7 +48,10 @@ void dtbench_fill_value (const dtbench_options_t *options, uint32_t key, uint8_t
 // Count a result in. start_ns: when the request was sent, or was due.
 void dtbench_count (dtbench_worker_t *self, int code, uint64_t start_ns, uint64_t now_ns);
 
-// Look at a get's value; the size always, the content now and then. The code to count.
+// Whether every byte of a value is what dtbench_fill_value writes for the key.
+bool dtbench_value_matches (const dtbench_options_t *options, uint32_t key, dt_bytes_t value);
+
+// Compare a get's value with what was written. Returns the code to count.
 int dtbench_check_value (dtbench_worker_t *self, const dt_result_t *result, uint32_t key);
 
 typedef struct dtbench_work dtbench_work_t;

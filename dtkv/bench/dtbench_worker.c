@@ -5,9 +5,6 @@
 #include "base/dt_memory.h"
 #include "dtkv/bench/dtbench_work.h"
 
-// Every so many values of gets are compared byte by byte.
-#define CHECK_EVERY 64
-
 void dtbench_worker_init (dtbench_worker_t *self, const dtbench_options_t *options,
                           _Atomic (uint32_t) *phase, uint32_t number)
 {
@@ -65,6 +62,24 @@ void dtbench_count (dtbench_worker_t *self, int code, uint64_t start_ns, uint64_
     atomic_store_explicit (&self->done, done + 1, memory_order_relaxed);
 }
 
+bool dtbench_value_matches (const dtbench_options_t *options, uint32_t key, dt_bytes_t value)
+{
+    if (value.bytes != options->value_bytes) {
+        return false;
+    }
+    const uint8_t *data = value.data;
+    uint64_t difference = 0;
+    size_t place = 0;
+    for (; place + sizeof (uint64_t) <= value.bytes; place += sizeof (uint64_t)) {
+        uint64_t word;
+        memcpy (&word, data + place, sizeof word);
+        difference |= word ^ s_word (key, place);
+    }
+    uint64_t last = s_word (key, place);
+    return difference == 0 &&
+           (place == value.bytes || memcmp (&last, data + place, value.bytes - place) == 0);
+}
+
 int dtbench_check_value (dtbench_worker_t *self, const dt_result_t *result, uint32_t key)
 {
     dt_node_t node;
@@ -72,14 +87,8 @@ int dtbench_check_value (dtbench_worker_t *self, const dt_result_t *result, uint
         return result->code;
     }
     if (!dt_result_node (result, &node) || !node.has_value ||
-        node.value.bytes != self->options->value_bytes) {
+        !dtbench_value_matches (self->options, key, node.value)) {
         return DTBENCH_CODE_WRONG_VALUE;
-    }
-    if (++self->checks % CHECK_EVERY == 0) {
-        dtbench_fill_value (self->options, key, self->value);
-        if (memcmp (self->value, node.value.data, node.value.bytes)) {
-            return DTBENCH_CODE_WRONG_VALUE;
-        }
     }
     return result->code;
 }

@@ -391,6 +391,20 @@ def test_every_load_of_the_benchmark_is_answered(workspace):
     check("needs --connections" in lib.run([*bench, "--op", "watch"], code=2).err, "watchers have connections of their own")
 
 
+def test_dtbench_fails_every_read_of_a_value_with_one_wrong_byte(workspace):
+    node = workspace.node()
+    bench = [workspace.program("dtkv/bench/dtbench"), "--endpoint", node.endpoint, "--json", "--duration", "0.2",
+             "--warmup", "0", "--value-size", "13", "--connections", "2"]
+    lib.run([*bench, "--op", "get", "--key-count", "2"])
+    for load, name in (("list", "key1"), ("get", "key0")):  # a list starts after key0
+        good = node.ctl("get", f"benchmark.{name}").out
+        for place in (0, 12):  # in a whole word, and in the rest
+            bad = good[:place] + bytes([good[place] ^ 1]) + good[place + 1:]
+            node.ctl("put", f"benchmark.{name}", "-f", workspace.file("bad", bad))
+            record = lib.run([*bench, "--op", load, "--key-count", "1", "--no-preload"], code=1).record()
+            check(record["failed"] > 0 and record["requests"] == 0, f"{load}, byte {place}: {record}")
+
+
 def test_revert_brings_a_subtree_back_or_does_nothing(workspace):
     node = workspace.node()
     for key, value in (("app.a", "1"), ("app.b.c", "2"), ("app.b.d", "3"), ("app.turns", "value"), ("other", "1")):
