@@ -211,9 +211,11 @@ static const char *s_known_endpoint (const node_t *self)
 static void s_tell_alone (const node_t *self, const node_group_t *group)
 {
     if (*self->config->replicate && !group->existed && group->first->voters.count == 1) {
-        dt_log_warn (self->env, s_part,
-                     "group %u begins with this node alone, because `members` lists no other node. Do not start the same group separately on other nodes; add them with dtctl member add",
-                     group->group_id);
+        dt_log_warn (
+            self->env, s_part,
+            "group %u begins with this node alone, because `members` lists no other node. Do not "
+            "start the same group separately on other nodes; add them with dtctl member add",
+            group->group_id);
     }
 }
 
@@ -295,7 +297,7 @@ static void s_new_node (node_t *self)
         .machine_argument = self,
         .talk = node_machine_talk,
         .witness = {self->acts, node_acts_take_request},
-        .trail = self->audit ? node_audit_trail (self->audit) : (raft_side_effects_t){0},
+        .trail = self->audit ? node_audit_side_effects (self->audit) : (raft_side_effects_t){0},
         .guard = rules_board_guard (self->rules.board),
         .settings = self->config->steered ? *self->config->steered : (raft_node_settings_t){0},
     };
@@ -415,9 +417,9 @@ const char *node_endpoint (const node_t *self)
     return self->ports.service;
 }
 
-const char *node_door (const node_t *self)
+const char *node_admin_socket (const node_t *self)
 {
-    return self->ports.door;
+    return self->ports.admin_socket;
 }
 
 bool node_is_insecure (const node_t *self)

@@ -65,7 +65,7 @@ struct node_audit {
     off_t file_bytes;         // its size, unless somebody truncated it
     dt_file_watch_t watch;    // whether that is still the file at `path`
     bool lacks_file;          // it is not, and the log has said that a new one cannot be made
-    node_audit_trail_t trail; // what the file holds
+    node_audit_progress_t progress; // what the file holds
     dt_buffer_t batch;        // lines being written
     size_t done;              // bytes of them
     uint64_t batch_end;       // of `taken`, behind them
@@ -138,10 +138,10 @@ static void s_skip (dtkv_audit_t *audit, uint64_t index)
     group->told = index;
     pthread_mutex_unlock (&self->lock);
     audit->known = index;
-    dt_log_warn (
-        self->env, s_part,
-        "group %u was restored from a snapshot, so %s lacks some entries and records the gap; the audit files of other nodes may have them",
-        audit->group_id, self->path);
+    dt_log_warn (self->env, s_part,
+                 "group %u was restored from a snapshot, so %s lacks some entries and records the "
+                 "gap; the audit files of other nodes may have them",
+                 audit->group_id, self->path);
 }
 
 // Where a group stands, or would.
@@ -192,17 +192,19 @@ dtkv_audit_t *node_audit_of_group (node_audit_t *self, uint32_t group_id)
 static void s_fail (node_audit_t *self, const char *what, int error)
 {
     if (!atomic_exchange (&self->failing, true)) {
-        dt_log_error (self->env, s_part,
-                      "%s %s: %s. Client writes continue. Up to %d MiB of audit lines wait in memory; further lines are lost. Free disk space, or check the file's permissions",
-                      what, self->path, strerror (error), WAITING_BYTES >> 20);
+        dt_log_error (
+            self->env, s_part,
+            "%s %s: %s. Client writes continue. Up to %d MiB of audit lines wait in memory; "
+            "further lines are lost. Free disk space, or check the file's permissions",
+            what, self->path, strerror (error), WAITING_BYTES >> 20);
     }
 }
 
 static void s_begin_file (node_audit_t *self)
 {
     dt_buffer_t lines = {0};
-    node_audit_trail_begin (&self->trail, self->node_id, self->directory_id,
-                            (uint64_t) self->env->wall_ms (self->env), &lines);
+    node_audit_progress_begin (&self->progress, self->node_id, self->directory_id,
+                               (uint64_t) self->env->wall_ms (self->env), &lines);
     if (self->batch.bytes > self->done) {
         dt_buffer_append (&lines, self->batch.data + self->done, self->batch.bytes - self->done);
     }
@@ -229,13 +231,13 @@ static void s_change_file (node_audit_t *self, int fd)
     s_end_last_line (self, fd);
     // A line of which the old file took a part only goes to the new one. The new file says where
     // this one ends: that has to be true after a power cut, too.
-    size_t begun = self->trail.begun.bytes;
+    size_t begun = self->progress.begun.bytes;
     if ((begun > 0 && ftruncate (self->fd, lseek (self->fd, 0, SEEK_END) - (off_t) begun) != 0) ||
         fdatasync (self->fd) != 0) {
         s_fail (self, "cannot finish writing the previous", errno);
     }
     self->done -= begun;
-    node_audit_trail_rest (&self->trail);
+    node_audit_progress_drop_partial (&self->progress);
     close (self->fd);
     self->fd = fd;
     self->watch = (dt_file_watch_t){0};
@@ -279,11 +281,12 @@ static bool s_is_truncated (const node_audit_t *self)
 static void s_begin_after_truncation (node_audit_t *self)
 {
     s_end_last_line (self, self->fd);
-    self->done -= self->trail.begun.bytes; // a line that was written in part is written again
-    node_audit_trail_rest (&self->trail);
+    self->done -= self->progress.begun.bytes; // a line that was written in part is written again
+    node_audit_progress_drop_partial (&self->progress);
     s_begin_file (self);
     s_note_loss (self, "the audit file was truncated while in use");
-    dt_log_warn (self->env, s_part, "audit file %s was truncated; the file now records that lines were lost",
+    dt_log_warn (self->env, s_part,
+                 "audit file %s was truncated; the file now records that lines were lost",
                  self->path);
 }
 
@@ -348,7 +351,8 @@ static bool s_write (node_audit_t *self)
         int error = errno;
         atomic_store (&self->busy_from_ns, 0);
         if (bytes > 0) {
-            node_audit_trail_feed (&self->trail, self->batch.data + self->done, (size_t) bytes);
+            node_audit_progress_feed (&self->progress, self->batch.data + self->done,
+                                      (size_t) bytes);
             self->done += (size_t) bytes;
             self->file_bytes += bytes;
         } else if (bytes == 0 || error != EINTR) {
@@ -373,7 +377,7 @@ static bool s_sync (node_audit_t *self)
     return true;
 }
 
-// --- the thread: its life ------------------------------------------------------------------------
+// --- the thread: start and stop ------------------------------------------------------------------
 
 // What there is to do.
 typedef struct {
@@ -526,7 +530,7 @@ static bool s_is_safe (void *context, uint64_t mark)
     return false;
 }
 
-raft_side_effects_t node_audit_trail (node_audit_t *self)
+raft_side_effects_t node_audit_side_effects (node_audit_t *self)
 {
     return (raft_side_effects_t){self, s_has_room, s_mark, s_is_safe};
 }
@@ -557,7 +561,7 @@ static void s_free (node_audit_t *self)
     if (self->fd >= 0) {
         close (self->fd);
     }
-    node_audit_trail_deinit (&self->trail);
+    node_audit_progress_deinit (&self->progress);
     dt_buffer_deinit (&self->batch);
     dt_buffer_deinit (&self->waiting);
     pthread_mutex_destroy (&self->lock);
@@ -573,18 +577,19 @@ static int s_open (node_audit_t *self, const char **why)
         return self->fd;
     }
     int rc = node_audit_file_read (self->fd, self->path, self->directory_id, self->env,
-                                   &self->trail, why);
+                                   &self->progress, why);
     if (rc != 0) {
         return rc;
     }
     // Lines of another data directory say nothing about this one's log.
-    bool ours = self->trail.directory_id == self->directory_id || self->trail.directory_id == 0;
+    bool ours =
+        self->progress.directory_id == self->directory_id || self->progress.directory_id == 0;
     if (!ours) {
-        self->trail.count = 0;
+        self->progress.count = 0;
     }
-    for (size_t i = 0; i < self->trail.count; i++) {
-        s_group_t *group = s_group (self, self->trail.places[i].group_id);
-        group->told = group->audit.known = self->trail.places[i].index;
+    for (size_t i = 0; i < self->progress.count; i++) {
+        s_group_t *group = s_group (self, self->progress.places[i].group_id);
+        group->told = group->audit.known = self->progress.places[i].index;
     }
     self->file_bytes = lseek (self->fd, 0, SEEK_END);
     if (!ours || self->file_bytes == 0) {

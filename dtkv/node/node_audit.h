@@ -43,7 +43,7 @@ dtkv_audit_t *node_audit_of_group (node_audit_t *self, uint32_t group_id);
 bool node_audit_take_act (node_audit_t *self, const dtkv_act_t *act);
 
 // What raft asks before it applies more, and before a snapshot counts.
-raft_side_effects_t node_audit_trail (node_audit_t *self);
+raft_side_effects_t node_audit_side_effects (node_audit_t *self);
 
 // Somebody has moved the file away: go on in a new one. Any thread.
 void node_audit_reopen (node_audit_t *self);

@@ -16,7 +16,7 @@
 
 enum {
     PIECE_BYTES = 256 * 1024,
-    FIRST_BYTES = 120, // of a file: they name its data directory
+    FIRST_LINE_BYTES_MAX = 16 * 1024 * 1024, // bounds what is read of a file that is not ours
 };
 
 int node_audit_file_open (const char *path, const char **why)
@@ -49,7 +49,7 @@ bool node_audit_file_is_at (int fd, const char *path)
 
 // Read a file from its beginning to its end, or to where it is damaged. What is not zipped is read
 // as it is. Takes the descriptor over.
-static int s_read (int fd, node_audit_trail_t *trail)
+static int s_read (int fd, node_audit_progress_t *progress)
 {
     gzFile file = gzdopen (fd, "rb");
     if (!file) {
@@ -60,7 +60,7 @@ static int s_read (int fd, node_audit_trail_t *trail)
     int bytes;
     (void) gzbuffer (file, PIECE_BYTES);
     while ((bytes = gzread (file, piece, PIECE_BYTES)) > 0) {
-        node_audit_trail_feed (trail, piece, (size_t) bytes);
+        node_audit_progress_feed (progress, piece, (size_t) bytes);
     }
     free (piece);
     (void) gzclose_r (file);
@@ -91,12 +91,19 @@ static bool s_is_of (int folder, const char *name, uint64_t directory_id)
 {
     int fd = openat (folder, name, O_RDONLY | O_CLOEXEC);
     gzFile file = fd >= 0 ? gzdopen (fd, "rb") : NULL;
-    char line[FIRST_BYTES + 1] = "";
+    node_audit_progress_t first = {0};
+    char piece[4096];
+    for (size_t read = 0; file && first.sound == 0 && read < FIRST_LINE_BYTES_MAX &&
+                          gzgets (file, piece, sizeof piece);
+         read += sizeof piece) {
+        node_audit_progress_feed (&first, (const uint8_t *) piece, strlen (piece));
+    }
     if (file) {
-        (void) gzread (file, line, FIRST_BYTES);
         (void) gzclose_r (file);
     }
-    return node_audit_trail_directory (line) == directory_id;
+    bool ours = first.directory_id == directory_id;
+    node_audit_progress_deinit (&first);
+    return ours;
 }
 
 static void s_find_newest (DIR *folder, const char *base, uint64_t directory_id,
@@ -116,7 +123,7 @@ static void s_find_newest (DIR *folder, const char *base, uint64_t directory_id,
 }
 
 static void s_read_rotated (const char *path, uint64_t directory_id, const dt_env_t *env,
-                            node_audit_trail_t *trail)
+                            node_audit_progress_t *progress)
 {
     const char *slash = strrchr (path, '/');
     char *name = dt_strdup (slash ? path : ".");
@@ -127,7 +134,7 @@ static void s_read_rotated (const char *path, uint64_t directory_id, const dt_en
         s_find_newest (folder, slash ? slash + 1 : path, directory_id, &newest);
     }
     int fd = newest.name ? openat (dirfd (folder), newest.name, O_RDONLY | O_CLOEXEC) : -1;
-    if (fd >= 0 && s_read (fd, trail) == 0) {
+    if (fd >= 0 && s_read (fd, progress) == 0) {
         dt_log_info (env, "audit", "%s continues after %s", path, newest.name);
     }
     if (folder) {
@@ -165,31 +172,31 @@ static int s_cut (int fd, const char *path, const dt_env_t *env, uint64_t bytes,
 }
 
 int node_audit_file_read (int fd, const char *path, uint64_t directory_id, const dt_env_t *env,
-                          node_audit_trail_t *trail, const char **why)
+                          node_audit_progress_t *progress, const char **why)
 {
     struct stat file;
     int copy = fcntl (fd, F_DUPFD_CLOEXEC, 3);
-    if (copy < 0 || fstat (fd, &file) != 0 || s_read (copy, trail) != 0) {
+    if (copy < 0 || fstat (fd, &file) != 0 || s_read (copy, progress) != 0) {
         *why = "it cannot be read";
         return DT_ERR_IO;
     }
-    if (trail->newer) {
+    if (progress->newer) {
         *why = "a later version of this program wrote it; run that version, or choose another file";
         return DT_ERR_NEWER_FORMAT;
     }
     uint64_t bytes = (uint64_t) file.st_size;
-    if (trail->lines == 0 && (trail->sound > 0 || !s_may_be_cut (fd, bytes))) {
+    if (progress->lines == 0 && (progress->sound > 0 || !s_may_be_cut (fd, bytes))) {
         *why = "its content is not an audit log; choose another file";
         return DT_ERR_FOREIGN;
     }
-    if (s_cut (fd, path, env, bytes, trail->sound) != 0) {
+    if (s_cut (fd, path, env, bytes, progress->sound) != 0) {
         *why = "its last line is incomplete and cannot be removed";
         return DT_ERR_IO;
     }
-    if (trail->lines == 0) {
-        node_audit_trail_rest (trail);
-        s_read_rotated (path, directory_id, env, trail);
+    if (progress->lines == 0) {
+        node_audit_progress_drop_partial (progress);
+        s_read_rotated (path, directory_id, env, progress);
     }
-    node_audit_trail_rest (trail);
+    node_audit_progress_drop_partial (progress);
     return 0;
 }

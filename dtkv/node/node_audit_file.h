@@ -5,7 +5,7 @@
 #define NODE_AUDIT_FILE_H
 
 #include "base/dt_env.h"
-#include "dtkv/node/node_audit_trail.h"
+#include "dtkv/node/node_audit_progress.h"
 
 // Open or make a file to append lines to, which nobody else writes to meanwhile. The descriptor, or
 // the error; *why says what is wrong.
@@ -16,8 +16,8 @@ bool node_audit_file_is_at (int fd, const char *path);
 
 // Read what stands there and cut a last line that a crash has left half written. If there is
 // nothing, read the newest of the rotated files beside it, zipped or not, that is of this data
-// directory. *trail is empty at first. 0, or the error; *why says what is wrong.
+// directory. *progress is empty at first. 0, or the error; *why says what is wrong.
 int node_audit_file_read (int fd, const char *path, uint64_t directory_id, const dt_env_t *env,
-                          node_audit_trail_t *trail, const char **why);
+                          node_audit_progress_t *progress, const char **why);
 
 #endif // NODE_AUDIT_FILE_H

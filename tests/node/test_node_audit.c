@@ -16,7 +16,7 @@
 #include "base/dt_env_posix.h"
 #include "base/dt_error.h"
 #include "dtkv/node/node_audit.h"
-#include "dtkv/node/node_audit_trail.h"
+#include "dtkv/node/node_audit_progress.h"
 #include "tests/run_suite.h"
 
 #define FIRST                                                                                      \
@@ -76,24 +76,49 @@ static void s_expect (uint64_t directory_id, uint64_t one, uint64_t two)
     node_audit_close (&audit);
 }
 
-START_TEST (a_trail_is_read_the_same_in_pieces_of_any_size)
+START_TEST (a_file_is_read_the_same_in_pieces_of_any_size)
 {
     static const char text[] = FIRST "\"after\":[[2,7],[5,9]]}\n" LINE (1, 3) LINE (2, 8) "{\"time";
     for (size_t piece = 1; piece < sizeof text; piece++) {
-        node_audit_trail_t trail = {0};
+        node_audit_progress_t progress = {0};
         for (size_t at = 0; at < sizeof text - 1; at += piece) {
             size_t left = sizeof text - 1 - at;
-            node_audit_trail_feed (&trail, (const uint8_t *) text + at,
-                                   left < piece ? left : piece);
+            node_audit_progress_feed (&progress, (const uint8_t *) text + at,
+                                      left < piece ? left : piece);
         }
-        ck_assert_uint_eq (trail.directory_id, 0xaa);
-        ck_assert_uint_eq (node_audit_trail_index (&trail, 1), 3);
-        ck_assert_uint_eq (node_audit_trail_index (&trail, 2), 8);
-        ck_assert_uint_eq (node_audit_trail_index (&trail, 5), 9);
-        ck_assert_uint_eq (node_audit_trail_index (&trail, 6), 0);
-        ck_assert_uint_eq (trail.sound, strlen (text) - 6);
-        node_audit_trail_deinit (&trail);
+        ck_assert_uint_eq (progress.directory_id, 0xaa);
+        ck_assert_uint_eq (node_audit_progress_index (&progress, 1), 3);
+        ck_assert_uint_eq (node_audit_progress_index (&progress, 2), 8);
+        ck_assert_uint_eq (node_audit_progress_index (&progress, 5), 9);
+        ck_assert_uint_eq (node_audit_progress_index (&progress, 6), 0);
+        ck_assert_uint_eq (progress.sound, strlen (text) - 6);
+        node_audit_progress_deinit (&progress);
     }
+}
+END_TEST
+
+START_TEST (a_first_line_with_many_groups_is_read_back)
+{
+    node_audit_progress_t old = {0}, next = {0};
+    dt_buffer_t text = {0};
+    dt_buffer_printf (&text, FIRST "\"after\":[[4294967295,9223372036854775807]");
+    for (int group = 1; group <= 2000; group++) {
+        dt_buffer_printf (&text, ",[%d,%d]", group, group + 7);
+    }
+    // Neither a damaged first line nor an impossible index changes what is known.
+    dt_buffer_printf (&text, "]}\n" FIRST "\"after\":[[1,\n" LINE (2, 9223372036854775808));
+    node_audit_progress_feed (&old, text.data, text.bytes);
+    dt_buffer_clear (&text);
+    node_audit_progress_begin (&old, 1, old.directory_id, 0, &text);
+    node_audit_progress_feed (&next, text.data, text.bytes);
+    ck_assert (!next.newer);
+    ck_assert_uint_eq (next.directory_id, 0xaa);
+    ck_assert_uint_eq (next.count, 2001);
+    ck_assert_uint_eq (node_audit_progress_index (&next, 2), 9);
+    ck_assert_uint_eq (node_audit_progress_index (&next, UINT32_MAX), INT64_MAX);
+    dt_buffer_deinit (&text);
+    node_audit_progress_deinit (&old);
+    node_audit_progress_deinit (&next);
 }
 END_TEST
 
@@ -238,10 +263,10 @@ START_TEST (entries_without_lines_are_not_missing_behind_a_snapshot)
 {
     node_audit_t *audit;
     ck_assert_int_eq (s_open (&audit, 1), 0);
-    const raft_side_effects_t trail = node_audit_trail (audit);
+    const raft_side_effects_t effects = node_audit_side_effects (audit);
     s_tell (node_audit_of_group (audit, 1), 5);
-    uint64_t mark = trail.mark (trail.context, 1, 900);
-    while (!trail.is_safe (trail.context, mark)) {
+    uint64_t mark = effects.mark (effects.context, 1, 900);
+    while (!effects.is_safe (effects.context, mark)) {
         usleep (1000);
     }
     ck_assert_ptr_nonnull (strstr (s_content (), "\"index\":900,\"complete\":true}\n"));
@@ -276,17 +301,17 @@ START_TEST (a_disk_that_fails_holds_up_nothing_and_what_did_not_fit_is_said)
     signal (SIGXFSZ, SIG_IGN);
     ck_assert_int_eq (setrlimit (RLIMIT_FSIZE, &limit), 0);
     ck_assert_int_eq (s_open (&audit, 1), 0);
-    const raft_side_effects_t trail = node_audit_trail (audit);
+    const raft_side_effects_t effects = node_audit_side_effects (audit);
     dtkv_audit_t *group = node_audit_of_group (audit, 1);
     for (uint64_t index = 1; index <= ALL; index++) {
-        while (!trail.has_room (trail.context)) {
+        while (!effects.has_room (effects.context)) {
             usleep (1000);
         }
         s_tell_much (group, index);
     }
     ck_assert (node_audit_state (audit).failing);
     ck_assert_uint_gt (node_audit_state (audit).lines_lost, 0);
-    ck_assert (trail.is_safe (trail.context, trail.mark (trail.context, 1, ALL)));
+    ck_assert (effects.is_safe (effects.context, effects.mark (effects.context, 1, ALL)));
     limit.rlim_cur = before;
     ck_assert_int_eq (setrlimit (RLIMIT_FSIZE, &limit), 0);
     while (node_audit_state (audit).failing) {
@@ -295,8 +320,8 @@ START_TEST (a_disk_that_fails_holds_up_nothing_and_what_did_not_fit_is_said)
     uint64_t lost = node_audit_state (audit).lines_lost;
     s_tell (group, ALL + 1);
     // Closing waits only five seconds, which a slow machine may need for the backlog.
-    const uint64_t mark = trail.mark (trail.context, 1, ALL + 1);
-    while (!trail.is_safe (trail.context, mark)) {
+    const uint64_t mark = effects.mark (effects.context, 1, ALL + 1);
+    while (!effects.is_safe (effects.context, mark)) {
         usleep (1000);
     }
     node_audit_close (&audit);
@@ -371,7 +396,8 @@ int main (void)
 {
     TCase *tcase = tcase_create ("node_audit");
     tcase_add_checked_fixture (tcase, s_begin, s_end);
-    tcase_add_test (tcase, a_trail_is_read_the_same_in_pieces_of_any_size);
+    tcase_add_test (tcase, a_file_is_read_the_same_in_pieces_of_any_size);
+    tcase_add_test (tcase, a_first_line_with_many_groups_is_read_back);
     tcase_add_test (tcase, a_torn_last_line_is_cut);
     tcase_add_test (tcase, the_line_of_an_act_is_cut_with_the_torn_line_of_its_entry);
     tcase_add_test (tcase, behind_the_first_zero_a_power_cut_left_nothing_sure);
