@@ -13,7 +13,7 @@
 
 extern char **environ;
 
-enum { FILE_BYTES_MAX = 64 * 1024 };
+enum { FILE_BYTES_MAX = 64 * 1024, HELP_COLUMNS = 94 };
 
 #define FAIL(self, ...) (snprintf ((self)->error, (self)->error_bytes, __VA_ARGS__), DT_ERR_USAGE)
 
@@ -145,4 +145,17 @@ int dt_settings_read_file (const dt_settings_t *self, const char *path)
     free (bytes);
     dt_buffer_deinit (&text);
     return rc;
+}
+
+void dt_settings_print_help (const char *name, const char *preset, const char *help)
+{
+    printf ("  --%s (default%s%s)\n", name, *preset ? " " : ": empty", preset);
+    while (*help) {
+        int bytes = (int) strnlen (help, HELP_COLUMNS);
+        while (bytes > 1 && help[bytes] && help[bytes] != ' ') {
+            bytes--;
+        }
+        printf ("      %.*s\n", bytes, help);
+        help += bytes + (help[bytes] == ' ');
+    }
 }

@@ -1,6 +1,6 @@
 // dt_settings_posix - reads a program's settings from flags, the environment and a file.
 //
-// The program owns its table and its values, and decides which source wins. Every function returns
+// The program owns its table and its values, and decides which source wins. Reading returns
 // 0, or DT_ERR_USAGE after writing a message to `error`.
 
 #ifndef DT_SETTINGS_POSIX_H
@@ -48,5 +48,8 @@ int dt_settings_read_file (const dt_settings_t *self, const char *path);
 
 // Add to the message in `error` what an unknown name may mean.
 int dt_settings_suggest (const dt_settings_t *self, const char *name, size_t bytes);
+
+// Print the entry of a setting for --help, with its text wrapped at 100 columns.
+void dt_settings_print_help (const char *name, const char *preset, const char *help);
 
 #endif // DT_SETTINGS_POSIX_H

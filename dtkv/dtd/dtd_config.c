@@ -218,8 +218,8 @@ void dtd_config_help (void)
         "directory may be damaged: the data before the damage is restored. See docs/BACKUP.md.\n"
         "\nsettings:\n");
     for (int i = 0; i < node_settings_count; i++) {
-        printf ("  --%-*s %s (%s%s)\n", NAME_WIDTH, node_setting_name (i), node_setting_help (i),
-                *node_setting_preset (i) ? "default " : "default: empty", node_setting_preset (i));
+        dt_settings_print_help (node_setting_name (i), node_setting_preset (i),
+                                node_setting_help (i));
     }
     printf ("\nexamples:\n"
             "  dtd --data-dir ./data\n"

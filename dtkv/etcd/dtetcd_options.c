@@ -12,8 +12,6 @@
 #include "base/dt_settings_posix.h"
 #include "base/dt_word.h"
 
-enum { NAME_WIDTH = 10 };
-
 static const struct {
     const char *name, *preset, *help;
     size_t offset; // in dtetcd_options_t
@@ -148,9 +146,7 @@ void dtetcd_options_help (void)
         "file, default. The file has lines like `root = etcd`. See docs/SETTINGS.md.\n"
         "\nsettings:\n");
     for (int row = 0; row < SETTINGS; row++) {
-        const char *preset = s_settings[row].preset;
-        printf ("  --%-*s %s (%s%s)\n", NAME_WIDTH, s_settings[row].name, s_settings[row].help,
-                *preset ? "default " : "default: empty", preset);
+        dt_settings_print_help (s_settings[row].name, s_settings[row].preset, s_settings[row].help);
     }
     printf (
         "\nexamples:\n"

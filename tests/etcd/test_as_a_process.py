@@ -73,6 +73,22 @@ def test_addresses_are_taken_as_people_write_them(workspace: Workspace) -> None:
     lib.run([program(workspace), "--endpoint", node.endpoint, "--listen", "unix://here:0"], code=2)
 
 
+def test_a_flag_overrides_the_environment_which_overrides_the_file(workspace: Workspace) -> None:
+    """No value is a valid level, so the error shows which one was used."""
+    path = workspace.file("dtetcd.zpl", "log-level = file\n")
+    both = {"DTETCD_CONFIG": path, "DTETCD_LOG_LEVEL": "variable"}
+    for arguments, env, expected in (
+        (["--config", path], {}, "not 'file'"),
+        ([], {"DTETCD_CONFIG": path}, "not 'file'"),
+        ([], both, "not 'variable'"),
+        (["-log-level", "first", "--log-level=last"], both, "not 'last'"),
+        (["--log-levl", "x"], both, "did you mean log-level?"),
+        (["--log-level"], both, "--log-level needs a value"),
+    ):
+        ran = lib.run([program(workspace), *arguments], code=2, env=env)
+        check(expected in ran.err, f"{arguments}: {ran.err}")
+
+
 def test_a_level_of_the_log_that_does_not_exist_is_refused(workspace: Workspace) -> None:
     gateway = Gateway(workspace, workspace.node().endpoint, "dtetcd", "--log-level", "verbose")
     check("log-level" in lib.run(gateway.arguments(), code=2).err, "it is named")

@@ -10,6 +10,12 @@ dt_test (test_node_groups SOURCES test_node_groups.c LINK dt_node dt_storage_qui
 dt_test (test_node_restore SOURCES test_node_restore.c LINK dt_node dt_storage_quiet dt_storage_sim)
 dt_test (test_dt_server SOURCES test_dt_server.c LINK dt_node dt_client)
 
+# docs/SETTINGS.md is generated from the tables that this program prints.
+dt_program (settings_table SOURCES settings_table.c LINK dt_node)
+find_package (Python3 REQUIRED COMPONENTS Interpreter)
+add_test (NAME reference_settings
+          COMMAND ${Python3_EXECUTABLE} -B ${PROJECT_SOURCE_DIR}/scripts/make-reference --check ${CMAKE_BINARY_DIR} SETTINGS.md)
+
 # The public header is C and C++ of its own: nothing else of the house is included.
 add_library (dt_server_header_alone OBJECT header_alone.c)
 set_target_properties (dt_server_header_alone PROPERTIES INCLUDE_DIRECTORIES ${PROJECT_SOURCE_DIR}/dtkv/node)
