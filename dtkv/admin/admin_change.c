@@ -156,7 +156,8 @@ static int s_add (const dt_group_t *now, const admin_change_t *change, dt_group_
                        "for clients");
     }
     if (change->kind == ADMIN_CHANGE_ADD_OBSERVER && admin_change_succeeds (now, change->id)) {
-        return s_fail (why, "it will become a voter once it has caught up; to keep it an observer, run dtctl config abort");
+        return s_fail (why, "it will become a voter once it has caught up; to keep it an observer, "
+                            "run dtctl config abort");
     }
     bool same = s_locate (change, member) && admin_change_has (&now->observers, change->id);
     if (admin_change_has (&target->voters, change->id)) {
@@ -175,7 +176,9 @@ static int s_add (const dt_group_t *now, const admin_change_t *change, dt_group_
 static int s_give_vote (dt_group_plan_t *target, uint32_t id, const char **why)
 {
     s_take_out (&target->observers, id);
-    return s_put_in (&target->voters, id) ? 0 : s_fail (why, "the group already has 32 voters, which is the limit");
+    return s_put_in (&target->voters, id)
+               ? 0
+               : s_fail (why, "the group already has 32 voters, which is the limit");
 }
 
 static int s_add_voter (const dt_group_t *now, const admin_change_t *change,
@@ -226,8 +229,8 @@ static int s_succeed (const dt_group_t *now, const admin_change_t *change, dt_gr
     if (admin_change_succeeds (now, change->id)) {
         return admin_change_succeeds (now, change->id) == change->replaced
                    ? 1
-                   : s_fail (why,
-                             "it is about to replace another node; to cancel that, run dtctl config abort");
+                   : s_fail (why, "it is about to replace another node; to cancel that, run dtctl "
+                                  "config abort");
     }
     int rc = s_add (now, change, target, why);
     if (rc >= 0) {
@@ -267,7 +270,8 @@ int admin_change_target (const dt_group_t *now, const admin_change_t *change,
     memset (target, 0, sizeof *target);
     *why = NULL;
     if (now->joint) {
-        return s_fail (why, "another membership change is under way; finish it with dtctl config commit, or cancel it with dtctl config abort");
+        return s_fail (why, "another membership change is under way; finish it with dtctl config "
+                            "commit, or cancel it with dtctl config abort");
     }
     if (change->id == 0) {
         return s_fail (why, "node ids start at 1");

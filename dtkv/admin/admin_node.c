@@ -26,7 +26,7 @@ static void s_take_item (admin_node_t *self, const dt_status_item_t *item)
         bool *place;
     } truths[] = {
         {"disk_full", &self->disk_full}, {"repairing", &self->repairing},
-        {"insecure", &self->insecure},   {"astray", &self->astray},
+        {"insecure", &self->insecure},   {"astray", &self->diverged},
         {"ready", &self->ready},
     };
     const struct {
@@ -86,15 +86,15 @@ const char *admin_node_health (const admin_node_t *self)
     if (!self->answers) {
         return self->why[0] ? self->why : "does not answer";
     }
-    if (self->disk_full && !self->astray && !self->differs) {
+    if (self->disk_full && !self->diverged && !self->differs) {
         return "disk full";
     }
     if (strcmp (self->disk, "ok") != 0) {
         return self->disk;
     }
-    return self->astray || self->differs ? "state differs"
-           : self->repairing             ? "repairing"
-           : self->ready                 ? "ok"
-           : self->leader == 0           ? "knows no leader"
-                                         : "begins";
+    return self->diverged || self->differs ? "state differs"
+           : self->repairing               ? "repairing"
+           : self->ready                   ? "ok"
+           : self->leader == 0             ? "knows no leader"
+                                           : "begins";
 }

@@ -24,7 +24,7 @@ typedef struct {
     bool disk_full;
     bool repairing;
     bool insecure;          // whoever reaches it may do everything
-    bool astray;            // it knows that its state is wrong, and waits for another
+    bool diverged;          // it knows that its state is wrong, and waits for another
     admin_state_t compared; // what its state was lately
     bool differs;           // that is not what the others had
 } admin_node_t;

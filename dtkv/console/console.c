@@ -81,11 +81,10 @@ static const s_route_t *s_find_route (console_call_t *call, const char **rest)
     if (allowed.bytes > 0) {
         dt_buffer_append (&allowed, "", 1);
         http_answer_header (call->answer, "Allow", (char *) allowed.data);
-        console_refuse (call, 405, DT_INVALID, "method %.20s is not allowed here; use %s",
-                        method, (char *) allowed.data);
+        console_refuse (call, 405, DT_INVALID, "method %.20s is not allowed here; use %s", method,
+                        (char *) allowed.data);
     } else {
-        console_refuse (call, 404, DT_NOT_FOUND,
-                        "no such route; see docs/HTTP.md");
+        console_refuse (call, 404, DT_NOT_FOUND, "no such route; see docs/HTTP.md");
     }
     dt_buffer_deinit (&allowed);
     return NULL;
@@ -122,7 +121,8 @@ static void s_answer_route (console_call_t *call)
     if (call->request->refused) {
         console_refuse (call, call->request->refused,
                         call->request->refused == 413 ? DT_VALUE_TOO_LONG : DT_BUSY,
-                        "the request body is over the limit of %d bytes, or too many large bodies are being sent at once",
+                        "the request body is over the limit of %d bytes, or too many large bodies "
+                        "are being sent at once",
                         BODY_BYTES_MAX);
         return;
     }
@@ -143,8 +143,7 @@ static void s_answer_page (console_call_t *call)
         page++;
     }
     if (!page->name) {
-        console_refuse (call, 404, DT_NOT_FOUND,
-                        "no such route; see docs/HTTP.md");
+        console_refuse (call, 404, DT_NOT_FOUND, "no such route; see docs/HTTP.md");
         return;
     }
     http_answer_header (call->answer, "ETag", page->tag);

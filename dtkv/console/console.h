@@ -1,7 +1,7 @@
 // console - a cluster by HTTP: a page for the browser, and an interface for curl (docs/HTTP.md).
 //
-// It asks the cluster as any client does, on threads of its own, and has no rights that who asks does
-// not have.
+// It asks the cluster as any client does, on threads of its own, and has only the permissions of
+// the caller.
 
 #ifndef CONSOLE_H
 #define CONSOLE_H

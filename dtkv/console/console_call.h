@@ -16,7 +16,7 @@
 
 // The cluster as it was seen last, for all who ask soon after.
 typedef struct {
-    pthread_mutex_t lock; // one looks, the others wait for what he sees
+    pthread_mutex_t lock; // one thread queries, the others wait for its result
     uint64_t who;         // number of the client; 0: nothing was seen
     uint64_t group;
     int64_t at_ns;

@@ -163,7 +163,8 @@ int console_clients_take (console_clients_t *self, const char *authorization, co
     dt_buffer_append (&key, endpoint, strlen (endpoint) + 1);
     if (self->needs_key && !s_read_key (authorization, &key)) {
         snprintf (error, CONSOLE_ERROR_BYTES,
-                  "a key is needed: send the client key file, base64-encoded, in the header Authorization: Bearer");
+                  "a key is needed: send the client key file, base64-encoded, in the header "
+                  "Authorization: Bearer");
         s_wipe (&key);
         return DT_DENIED;
     }
@@ -182,7 +183,9 @@ int console_clients_take (console_clients_t *self, const char *authorization, co
     }
     s_wipe (&key);
     if (code == DT_SUCCESS && !*client) {
-        snprintf (error, CONSOLE_ERROR_BYTES, "all %d connections from the console to the cluster are in use; try again later", CLIENTS_MAX);
+        snprintf (error, CONSOLE_ERROR_BYTES,
+                  "all %d connections from the console to the cluster are in use; try again later",
+                  CLIENTS_MAX);
         return DT_BUSY;
     }
     return code;

@@ -1,7 +1,7 @@
 // console_clients - connections to the cluster, one for each key that somebody showed; and to single
 // nodes, which are asked for themselves.
 //
-// Who asks has the rights of his own key and no others: the console has none to lend.
+// A caller has only the permissions of its own client key. The console has none of its own.
 
 #ifndef CONSOLE_CLIENTS_H
 #define CONSOLE_CLIENTS_H

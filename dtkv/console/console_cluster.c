@@ -1,7 +1,7 @@
 // console_cluster - the cluster as JSON.
 //
 // Pages look every few seconds, and several may be open: one view serves all who ask within a second
-// with the same rights.
+// with the same permissions.
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -88,7 +88,7 @@ static json_t *s_show_node (const console_node_t *node)
         *node->version ? json_string (node->version) : json_null (), "insecure", node->insecure);
 }
 
-// The name of who asks; null: he has none.
+// The caller's name, or null if it has none.
 static json_t *s_show_principal (dt_client_t *client)
 {
     // Without a majority, too, and soon.

@@ -30,7 +30,8 @@ const char *console_guard_refuse (const console_guard_t *self, bool page)
     static const char scheme[] = "http://";
     size_t skipped = sizeof scheme - 1;
     if (self->host && !s_is_here (self->host)) {
-        return "use localhost or 127.0.0.1 as the host; other names are refused to prevent DNS rebinding";
+        return "use localhost or 127.0.0.1 as the host; other names are refused to prevent DNS "
+               "rebinding";
     }
     if (self->origin && (!self->host || strncmp (self->origin, scheme, skipped) != 0 ||
                          strcasecmp (self->origin + skipped, self->host) != 0)) {

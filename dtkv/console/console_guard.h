@@ -1,7 +1,7 @@
 // console_guard - whether a request comes from our own page, or from no page at all. Pure.
 //
 // A browser lets pages of any site send requests to this machine. They must not work here, and no
-// name that somebody points at 127.0.0.1 may make his page one of ours (DNS rebinding).
+// name that somebody points at 127.0.0.1 may make a foreign page count as ours (DNS rebinding).
 
 #ifndef CONSOLE_GUARD_H
 #define CONSOLE_GUARD_H

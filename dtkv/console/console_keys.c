@@ -20,7 +20,8 @@ static void s_lead_to_directory (console_call_t *self)
     console_path_write (&place, self->path.data, self->path.bytes);
     dt_buffer_append (&place, "/", 2);
     http_answer_header (self->answer, "Location", (char *) place.data);
-    console_refuse (self, 307, DT_DIR_EXISTS, "this is a directory; request it with a slash at the end");
+    console_refuse (self, 307, DT_DIR_EXISTS,
+                    "this is a directory; request it with a slash at the end");
     dt_buffer_deinit (&place);
 }
 
@@ -236,7 +237,8 @@ void console_keys_put (console_call_t *self)
         return;
     }
     if (self->directory && body->bytes > 0) {
-        console_refuse (self, 400, DT_INVALID, "a directory has no value; remove the slash at the end to write a key");
+        console_refuse (self, 400, DT_INVALID,
+                        "a directory has no value; remove the slash at the end to write a key");
         return;
     }
     s_carry_out (self, &(s_write_t){.what = self->directory ? S_MKDIR : S_PUT,

@@ -22,7 +22,7 @@ typedef struct {
     dt_buffer_t after; // name behind which the page begins
     dt_buffer_t match; // empty: everything does
     bool names, values, recursive;
-} s_wish_t;
+} s_query_t;
 
 typedef struct {
     json_t *items;
@@ -60,26 +60,26 @@ static void s_write_path (const console_call_t *self, dt_bytes_t name, dt_buffer
     dt_buffer_append (path, name.data, name.bytes);
 }
 
-static void s_add (const console_call_t *self, const s_wish_t *wish, const dt_list_item_t *item,
+static void s_add (const console_call_t *self, const s_query_t *query, const dt_list_item_t *item,
                    s_page_t *page)
 {
     size_t before = page->paths.bytes;
     s_write_path (self, item->name, &page->paths);
-    if (wish->match.bytes > 0 && !wish->names) { // the node is fetched later
+    if (query->match.bytes > 0 && !query->names) { // the node is fetched later
         page->ends[page->found++] = page->paths.bytes;
         return;
     }
     dt_bytes_t path = dt_bytes (page->paths.data + before, page->paths.bytes - before);
     json_array_append_new (page->items,
                            item->has_node
-                               ? console_json_node (path, &item->node, wish->values, UINT64_MAX)
+                               ? console_json_node (path, &item->node, query->values, UINT64_MAX)
                                : console_json_key (path, false));
     page->paths.bytes = before;
     page->found++;
 }
 
 // Fetch the nodes of the paths found. Returns a code, after answering if it is no success.
-static int s_fetch_found (console_call_t *self, const s_wish_t *wish, s_page_t *page)
+static int s_fetch_found (console_call_t *self, const s_query_t *query, s_page_t *page)
 {
     dt_bytes_t *paths = dt_zalloc (page->found + 1, sizeof *paths);
     size_t start = 0;
@@ -100,7 +100,7 @@ static int s_fetch_found (console_call_t *self, const s_wish_t *wish, s_page_t *
         for (size_t i = 0; i < page->found && dt_batch_item_next (&nodes, &node); i++) {
             if (node.has_node) {
                 json_array_append_new (page->items, console_json_node (paths[i], &node.node,
-                                                                       wish->values, UINT64_MAX));
+                                                                       query->values, UINT64_MAX));
             } else if (node.code == DT_BATCH_TOO_LARGE) { // so are the values
                 json_array_append_new (page->items, console_json_key (paths[i], false));
             } // else it was removed meanwhile
@@ -121,16 +121,17 @@ static void s_fail (console_call_t *self, int code, const dt_result_t *result)
     }
 }
 
-// Take one of the node's pages, as far as there is room. wish->after is then where the next one
+// Take one of the node's pages, as far as there is room. query->after is then where the next one
 // begins, empty at the end. Returns a code, after answering if it is no success.
-static int s_take_page (console_call_t *self, s_wish_t *wish, s_page_t *page, uint64_t *looks)
+static int s_take_page (console_call_t *self, s_query_t *query, s_page_t *page, uint64_t *looks)
 {
-    bool searches = wish->match.bytes > 0;
-    uint64_t left = searches ? ITEMS_MAX : wish->limit - page->found;
-    const dt_call_options_t options = {.flags = (searches || wish->names ? DT_KEYS_ONLY : DT_META) |
-                                                (searches || wish->recursive ? DT_RECURSIVE : 0u)};
+    bool searches = query->match.bytes > 0;
+    uint64_t left = searches ? ITEMS_MAX : query->limit - page->found;
+    const dt_call_options_t options = {.flags =
+                                           (searches || query->names ? DT_KEYS_ONLY : DT_META) |
+                                           (searches || query->recursive ? DT_RECURSIVE : 0u)};
     const dt_page_t wanted = {.items_max = (uint32_t) left,
-                              .after = dt_bytes (wish->after.data, wish->after.bytes)};
+                              .after = dt_bytes (query->after.data, query->after.bytes)};
     dt_result_t *result = NULL;
     dt_iterator_t items;
     dt_list_item_t item;
@@ -146,24 +147,24 @@ static int s_take_page (console_call_t *self, s_wish_t *wish, s_page_t *page, ui
     }
     while (dt_list_item_next (&items, &item)) {
         ++*looks;
-        if (!searches || s_matches (&wish->match, item.name)) {
-            s_add (self, wish, &item, page);
+        if (!searches || s_matches (&query->match, item.name)) {
+            s_add (self, query, &item, page);
         }
-        if (page->found == wish->limit && items.left > 0) {
+        if (page->found == query->limit && items.left > 0) {
             next = item.name;
             break;
         }
     }
     page->index = result->index;
-    dt_buffer_clear (&wish->after);
-    dt_buffer_append (&wish->after, next.data, next.bytes);
+    dt_buffer_clear (&query->after);
+    dt_buffer_append (&query->after, next.data, next.bytes);
     dt_result_free (&result);
     return DT_SUCCESS;
 }
 
-static void s_answer (console_call_t *self, const s_wish_t *wish, const s_page_t *page)
+static void s_answer (console_call_t *self, const s_query_t *query, const s_page_t *page)
 {
-    dt_bytes_t next = dt_bytes (wish->after.data, wish->after.bytes);
+    dt_bytes_t next = dt_bytes (query->after.data, query->after.bytes);
     console_answer_json (self, 200,
                          json_pack ("{s:o, s:I, s:o, s:O}", "path",
                                     console_json_path (console_call_path (self), true), "index",
@@ -172,23 +173,23 @@ static void s_answer (console_call_t *self, const s_wish_t *wish, const s_page_t
                                     "items", page->items));
 }
 
-static void s_show_page (console_call_t *self, s_wish_t *wish)
+static void s_show_page (console_call_t *self, s_query_t *query)
 {
     s_page_t page = {.items = json_array (),
-                     .ends = dt_zalloc (wish->limit + 1, sizeof *page.ends)};
+                     .ends = dt_zalloc (query->limit + 1, sizeof *page.ends)};
     uint64_t looks = 0;
     int pages = 0;
     int code;
     do {
-        code = s_take_page (self, wish, &page, &looks);
+        code = s_take_page (self, query, &page, &looks);
         pages++;
-    } while (dt_code_is_success (code) && wish->after.bytes > 0 && page.found < wish->limit &&
-             (wish->match.bytes > 0 ? looks < LOOKS_MAX : !wish->values && pages < PAGES_MAX));
-    if (dt_code_is_success (code) && wish->match.bytes > 0 && !wish->names) {
-        code = s_fetch_found (self, wish, &page);
+    } while (dt_code_is_success (code) && query->after.bytes > 0 && page.found < query->limit &&
+             (query->match.bytes > 0 ? looks < LOOKS_MAX : !query->values && pages < PAGES_MAX));
+    if (dt_code_is_success (code) && query->match.bytes > 0 && !query->names) {
+        code = s_fetch_found (self, query, &page);
     }
     if (dt_code_is_success (code)) {
-        s_answer (self, wish, &page);
+        s_answer (self, query, &page);
     }
     json_decref (page.items);
     dt_buffer_deinit (&page.paths);
@@ -215,24 +216,24 @@ void console_list (console_call_t *self)
     // A request with meta=false comes here too.
     static const char *const parameters[] = {"limit",     "after", "names", "values", "match",
                                              "recursive", "count", "meta",  NULL};
-    s_wish_t wish = {.limit = ITEMS_PRESET};
+    s_query_t query = {.limit = ITEMS_PRESET};
     bool count;
-    if (console_call_allows (self, parameters) && console_call_flag (self, "names", &wish.names) &&
-        console_call_flag (self, "values", &wish.values) &&
-        console_call_flag (self, "recursive", &wish.recursive) &&
+    if (console_call_allows (self, parameters) && console_call_flag (self, "names", &query.names) &&
+        console_call_flag (self, "values", &query.values) &&
+        console_call_flag (self, "recursive", &query.recursive) &&
         console_call_flag (self, "count", &count) &&
-        console_call_number (self, "limit", ITEMS_MAX, &wish.limit) &&
-        console_call_place (self, "after", &wish.after) &&
-        console_call_text (self, "match", &wish.match)) {
-        wish.limit = wish.limit ? wish.limit : 1;
-        if (count && wish.match.bytes > 0) {
+        console_call_number (self, "limit", ITEMS_MAX, &query.limit) &&
+        console_call_place (self, "after", &query.after) &&
+        console_call_text (self, "match", &query.match)) {
+        query.limit = query.limit ? query.limit : 1;
+        if (count && query.match.bytes > 0) {
             console_refuse (self, 400, DT_INVALID, "count cannot be combined with match");
         } else if (count) {
-            s_show_count (self, wish.recursive);
+            s_show_count (self, query.recursive);
         } else {
-            s_show_page (self, &wish);
+            s_show_page (self, &query);
         }
     }
-    dt_buffer_deinit (&wish.after);
-    dt_buffer_deinit (&wish.match);
+    dt_buffer_deinit (&query.after);
+    dt_buffer_deinit (&query.match);
 }

@@ -21,8 +21,8 @@ static const char s_no_quorum[] =
 static const char s_later[] =
     "the group makes this change once the node has caught up; until then the node is an observer";
 
-static const char s_later_if_known[] =
-    "the group makes this change once the node has caught up, unless a member runs an older version";
+static const char s_later_if_known[] = "the group makes this change once the node has caught up, "
+                                       "unless a member runs an older version";
 
 // --- what is asked -------------------------------------------------------------------------------
 
@@ -127,55 +127,57 @@ typedef struct {
     uint32_t group;
     admin_change_t change;
     bool dry_run, force;
-} s_wish_t;
+} s_request_t;
 
 // Whether the group has yet to see a new voter catch up.
-static bool s_is_awaited (const console_asker_t *asker, const s_wish_t *wish)
+static bool s_is_awaited (const console_asker_t *asker, const s_request_t *request)
 {
     dt_group_t *config = dt_zalloc (1, sizeof *config);
     dt_result_t *result = NULL;
-    int code = console_view_config (asker, wish->group, config, &result);
+    int code = console_view_config (asker, request->group, config, &result);
     bool awaited =
-        dt_code_is_success (code) && admin_change_succeeds (config, wish->change.id) != 0;
+        dt_code_is_success (code) && admin_change_succeeds (config, request->change.id) != 0;
     dt_result_free (&result);
     free (config);
     return awaited;
 }
 
 // What should be known of a change that is made, or would be; NULL: nothing.
-static const char *s_note (const console_asker_t *asker, const s_wish_t *wish,
+static const char *s_note (const console_asker_t *asker, const s_request_t *request,
                            const dt_group_t *config, const dt_group_plan_t *plan)
 {
     if (plan->flags & DT_GROUP_SUCCEED) {
-        return wish->dry_run ? s_later_if_known : s_later;
+        return request->dry_run ? s_later_if_known : s_later;
     }
-    bool joins = !admin_change_has (&config->voters, wish->change.id) &&
-                 admin_change_has (&plan->voters, wish->change.id);
-    if (!joins || wish->force) {
+    bool joins = !admin_change_has (&config->voters, request->change.id) &&
+                 admin_change_has (&plan->voters, request->change.id);
+    if (!joins || request->force) {
         return admin_group_lives (config, &plan->voters) ? NULL : s_no_quorum;
     }
-    return wish->dry_run || s_is_awaited (asker, wish) ? s_later : NULL;
+    return request->dry_run || s_is_awaited (asker, request) ? s_later : NULL;
 }
 
 // A group with a member of an older version takes the new observer, and notes nothing of the one
 // that is to leave. Waiting for the new one here, as dtctl does, would outlast a request. Returns a
 // code, after answering if it is no success.
-static int s_confirm_succession (console_call_t *call, const s_wish_t *wish)
+static int s_confirm_succession (console_call_t *call, const s_request_t *request)
 {
     const console_asker_t asker = console_call_asker (call);
-    const admin_change_t *change = &wish->change;
+    const admin_change_t *change = &request->change;
     dt_group_t *config = dt_zalloc (1, sizeof *config);
     dt_result_t *result = NULL;
-    int code = console_view_config (&asker, wish->group, config, &result);
+    int code = console_view_config (&asker, request->group, config, &result);
     if (!dt_code_is_success (code)) {
         console_refuse (call, 503, code,
-                        "node %u is an observer; it is not known whether it will replace node %u, so repeat the request",
+                        "node %u is an observer; it is not known whether it will replace node %u, "
+                        "so repeat the request",
                         change->id, change->replaced);
     } else if (admin_change_belongs (config, change->replaced) &&
                admin_change_succeeds (config, change->id) != change->replaced) {
         code = DT_BAD_CHANGE;
         console_refuse (call, 409, code,
-                        "a member runs an older version: node %u is an observer, but node %u stays a member; remove the old node once the new one has caught up",
+                        "a member runs an older version: node %u is an observer, but node %u stays "
+                        "a member; remove the old node once the new one has caught up",
                         change->id, change->replaced);
     }
     dt_result_free (&result);
@@ -191,14 +193,14 @@ static void s_nap (void)
 
 // Change the configuration as it is now. DT_CHANGE_BUSY: another one may have come in between, or is
 // still under way. Other codes are answered.
-static int s_try (console_call_t *call, const s_wish_t *wish, dt_group_t *config,
+static int s_try (console_call_t *call, const s_request_t *request, dt_group_t *config,
                   dt_group_plan_t *plan)
 {
     const console_asker_t asker = console_call_asker (call);
-    const dt_call_options_t options = {.group = wish->group};
+    const dt_call_options_t options = {.group = request->group};
     dt_result_t *result = NULL;
     const char *why = NULL;
-    int code = console_view_config (&asker, wish->group, config, &result);
+    int code = console_view_config (&asker, request->group, config, &result);
     if (!dt_code_is_success (code)) {
         console_fail_free (call, code, &result);
         return code;
@@ -206,30 +208,31 @@ static int s_try (console_call_t *call, const s_wish_t *wish, dt_group_t *config
     if ((config->joint && config->auto_commit) || admin_change_may_vanish (config)) {
         return DT_CHANGE_BUSY;
     }
-    admin_change_t change = wish->change;
-    if (!wish->force && admin_change_is_succession (config, &change)) {
+    admin_change_t change = request->change;
+    if (!request->force && admin_change_is_succession (config, &change)) {
         change.kind = ADMIN_CHANGE_SUCCEED;
     }
     int fits = admin_change_target (config, &change, plan, &why);
     if (fits < 0) {
-        console_refuse (call, 409, DT_BAD_CHANGE, "node %u: %s", wish->change.id, why);
+        console_refuse (call, 409, DT_BAD_CHANGE, "node %u: %s", request->change.id, why);
         return DT_BAD_CHANGE;
     }
-    if (fits == 0 && !wish->dry_run) {
-        plan->flags |= DT_GROUP_AUTO_COMMIT | (wish->force ? DT_GROUP_FORCE : DT_GROUP_PATIENT);
+    if (fits == 0 && !request->dry_run) {
+        plan->flags |= DT_GROUP_AUTO_COMMIT | (request->force ? DT_GROUP_FORCE : DT_GROUP_PATIENT);
         code = dt_client_group_change (call->client, plan, &options, &result);
         if (dt_code_is_success (code) && (plan->flags & DT_GROUP_SUCCEED) &&
-            !dt_code_is_success (s_confirm_succession (call, wish))) {
+            !dt_code_is_success (s_confirm_succession (call, request))) {
             dt_result_free (&result);
             return DT_BAD_CHANGE;
         }
     }
     if (dt_code_is_success (code)) {
         const dt_node_ids_t observers = admin_change_observers (plan);
-        s_answer (call, fits == 1 || !wish->dry_run,
+        s_answer (call, fits == 1 || !request->dry_run,
                   s_show_lists (config->leader, &config->voters, &config->observers),
                   s_show_lists (config->leader, &plan->voters, &observers),
-                  fits == 1 ? "nothing to change: the group already has this configuration" : s_note (&asker, wish, config, plan));
+                  fits == 1 ? "nothing to change: the group already has this configuration"
+                            : s_note (&asker, request, config, plan));
     } else if (code != DT_CHANGE_BUSY && code != DT_NOT_READY) {
         console_fail (call, code, result);
     }
@@ -237,16 +240,16 @@ static int s_try (console_call_t *call, const s_wish_t *wish, dt_group_t *config
     return code == DT_NOT_READY ? DT_CHANGE_BUSY : code;
 }
 
-static void s_change (console_call_t *call, const s_wish_t *wish)
+static void s_change (console_call_t *call, const s_request_t *request)
 {
     int64_t start_ns = call->env->now_ns (call->env);
     dt_group_t *config = dt_zalloc (1, sizeof *config);
     dt_group_plan_t *plan = dt_zalloc (1, sizeof *plan);
-    int code = s_try (call, wish, config, plan);
+    int code = s_try (call, request, config, plan);
     while (code == DT_CHANGE_BUSY &&
            call->env->now_ns (call->env) - start_ns < PATIENCE_MS * INT64_C (1000000)) {
         s_nap ();
-        code = s_try (call, wish, config, plan);
+        code = s_try (call, request, config, plan);
     }
     if (code == DT_CHANGE_BUSY) {
         console_fail (call, code, NULL);
@@ -298,28 +301,29 @@ void console_members (console_call_t *call)
     if (!console_call_allows (call, parameters) || !s_read_body (call, &body)) {
         return;
     }
-    s_wish_t wish = {0};
+    s_request_t request = {0};
     if (json_unpack_ex (body, &error, 0, "{s?I, s:s, s:I, s?I, s?s, s?s, s?b, s?b !}", "group",
                         &group, "do", &what, "node", &node, "by", &by, "peer", &peer, "service",
                         &service, "dry_run", &dry_run, "force", &force) != 0) {
         why = error.text;
-    } else if (!s_read_kind (what, &wish.change.kind)) {
+    } else if (!s_read_kind (what, &request.change.kind)) {
         why = "\"do\" must be add, observe, promote, demote, remove or replace";
     } else if (group < 0 || group > UINT32_MAX || node < 1 || node > UINT32_MAX || by < 0 ||
-               by > UINT32_MAX || (by > 0) != (wish.change.kind == ADMIN_CHANGE_REPLACE)) {
-        why = "\"group\", \"node\" and \"by\" must be numbers, starting at 1; \"by\" is required for replace and not allowed otherwise";
+               by > UINT32_MAX || (by > 0) != (request.change.kind == ADMIN_CHANGE_REPLACE)) {
+        why = "\"group\", \"node\" and \"by\" must be numbers, starting at 1; \"by\" is required "
+              "for replace and not allowed otherwise";
     }
-    why = why ? why : s_read_endpoint (peer, peer_endpoint, &wish.change.peer);
-    why = why ? why : s_read_endpoint (service, service_endpoint, &wish.change.service);
+    why = why ? why : s_read_endpoint (peer, peer_endpoint, &request.change.peer);
+    why = why ? why : s_read_endpoint (service, service_endpoint, &request.change.service);
     if (why) {
         console_refuse (call, 400, DT_INVALID, "%s", why);
     } else {
-        wish.group = (uint32_t) group;
-        wish.dry_run = dry_run;
-        wish.force = force;
-        wish.change.id = (uint32_t) (by ? by : node);
-        wish.change.replaced = (uint32_t) (by ? node : 0);
-        s_change (call, &wish);
+        request.group = (uint32_t) group;
+        request.dry_run = dry_run;
+        request.force = force;
+        request.change.id = (uint32_t) (by ? by : node);
+        request.change.replaced = (uint32_t) (by ? node : 0);
+        s_change (call, &request);
     }
     json_decref (body);
 }

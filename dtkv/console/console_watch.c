@@ -233,7 +233,8 @@ void console_watch (console_call_t *call)
     }
     if (atomic_fetch_add (call->watches, 1) >= WATCHES_MAX) {
         atomic_fetch_sub (call->watches, 1);
-        console_refuse (call, 503, DT_TOO_MANY_WATCHES, "the console already has %d open watches, which is its limit", WATCHES_MAX);
+        console_refuse (call, 503, DT_TOO_MANY_WATCHES,
+                        "the console already has %d open watches, which is its limit", WATCHES_MAX);
         return;
     }
     s_stream_t *self = dt_zalloc (1, sizeof *self);

@@ -1,6 +1,6 @@
 #include "dtkv/console/console_writers.h"
 
-enum { LOCAL = 1 }; // the administrator at a node's own door
+enum { LOCAL = 1 }; // the administrator on a node's admin socket
 
 static void s_add (json_t *names, uint64_t number, dt_bytes_t name)
 {

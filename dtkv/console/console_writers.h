@@ -1,7 +1,7 @@
 // console_writers - who wrote a node, by name.
 //
-// A principal's number is the index at which his node below @access.who was created. That is read
-// with the key of who asks: he learns no name that he could not read there.
+// A principal's number is the index at which its key below @access.who was created. That is read
+// with the caller's client key, so the caller learns no name that it could not read itself.
 
 #ifndef CONSOLE_WRITERS_H
 #define CONSOLE_WRITERS_H

@@ -58,7 +58,9 @@ static int s_write_pid_file (const dtd_t *self)
     const char *name = self->config.node.pid_file;
     int error = *name ? dtd_pid_file_write (name) : 0;
     if (error && !dtd_pid_file_is_file (name)) {
-        dt_log_warn (&self->env, "dtd", "cannot write the process id to %s, which is not a regular file: %s", name, strerror (error));
+        dt_log_warn (&self->env, "dtd",
+                     "cannot write the process id to %s, which is not a regular file: %s", name,
+                     strerror (error));
     } else if (error) {
         dt_log_error (&self->env, "dtd", "cannot write pid file %s: %s", name, strerror (error));
         return DT_ERR_IO;
@@ -87,7 +89,8 @@ static void s_look_after (dtd_t *self)
     bool serves = node_ready (self->node);
     if (self->up && serves != self->serves &&
         dtd_notify (serves ? "STATUS=serves"
-                           : "STATUS=waiting for a leader: too few voters are running, or they cannot reach each other")) {
+                           : "STATUS=waiting for a leader: too few voters are running, or they "
+                             "cannot reach each other")) {
         self->serves = serves;
     }
     dtd_gate_watch (self->gate);
@@ -172,7 +175,8 @@ static void s_stop (dtd_t *self)
     dtd_report_destroy (&self->report);
     if (node_stop (&self->node, self->config.node.stop_timeout_ms) != 0) {
         node_report (self->node);
-        dt_log_error (&self->env, "dtd", "shutdown did not finish within stop-timeout; exiting anyway");
+        dt_log_error (&self->env, "dtd",
+                      "shutdown did not finish within stop-timeout; exiting anyway");
         s_leave (self, EXIT_FAILURE);
     }
 }
@@ -187,8 +191,10 @@ static void s_free (dtd_t *self)
 
 static const char *s_remedy (int rc)
 {
-    return rc == DT_ERR_CORRUPT ? "; if no other node has the data, restore a backup (--restore FILE) or salvage the undamaged part of this directory (--restore DIR --salvage)"
-                                : "";
+    return rc == DT_ERR_CORRUPT
+               ? "; if no other node has the data, restore a backup (--restore FILE) or salvage "
+                 "the undamaged part of this directory (--restore DIR --salvage)"
+               : "";
 }
 
 static int s_exit_code (int rc)
@@ -270,7 +276,8 @@ static int s_run (dtd_t *self)
     }
     if (rc != 0) {
         // Whatever failed may hang an orderly stop.
-        dt_log_error (&self->env, "dtd", "cannot continue: %s%s", dt_error_text (rc), s_remedy (rc));
+        dt_log_error (&self->env, "dtd", "cannot continue: %s%s", dt_error_text (rc),
+                      s_remedy (rc));
         s_leave (self, s_exit_code (rc));
     }
     s_stop (self);

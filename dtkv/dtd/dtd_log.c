@@ -27,7 +27,7 @@ struct dtd_log {
     const node_config_t *config;
     const dt_env_t *env;
     dt_log_queue_t *queue;
-    atomic_bool reopens;             // the file is to be opened, for the first time or anew
+    atomic_bool reopens;             // the file is to be opened, for the first time or again
     atomic_int open_error;           // of the first time: an errno, 0, or OPENS
     atomic_uint_least64_t unwritten; // lines
     pthread_mutex_t lock;            // of the tail

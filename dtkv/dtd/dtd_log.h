@@ -1,4 +1,4 @@
-// dtd_log - where the log lines of dtd go: standard error, or a file that can be opened anew.
+// dtd_log - where the log lines of dtd go: standard error, or a file that can be reopened.
 //
 // A thread of its own opens and writes (base/dt_log_queue_posix.h): a disk that hangs, a pipe that
 // nobody reads or a terminal after Ctrl-S holds up nothing else.

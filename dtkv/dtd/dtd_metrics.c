@@ -111,7 +111,8 @@ int dtd_metrics_start (dtd_metrics_t **self_p, const node_config_t *config, cons
     self->text.prefix = "dongting_";
     self->text.help = metrics_help;
     // As clients do, where that takes no key: it is they who must be served.
-    dtd_reach (*config->cluster_key ? node_door (node) : node_endpoint (node), self->service);
+    dtd_reach (*config->cluster_key ? node_admin_socket (node) : node_endpoint (node),
+               self->service);
     int rc = dtd_http_start (&self->http, config->metrics, s_page, self, env);
     if (rc != 0) {
         free (self);

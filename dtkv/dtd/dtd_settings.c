@@ -141,8 +141,8 @@ static void s_tell (const dtd_settings_t *self, dt_buffer_t *reply)
 }
 
 // One [ name, text or nil ], put into what is wanted.
-static int s_read_wish (msgpack_cursor_t *cursor, node_texts_t wanted[2], bool keep,
-                        node_complaint_t *why)
+static int s_read_change (msgpack_cursor_t *cursor, node_texts_t wanted[2], bool keep,
+                          node_complaint_t *why)
 {
     uint32_t elements = msgpack_cursor_array (cursor);
     const msgpack_slice_t name = msgpack_cursor_bytes (cursor);
@@ -158,12 +158,15 @@ static int s_read_wish (msgpack_cursor_t *cursor, node_texts_t wanted[2], bool k
     if (at < 0) {
         const char *near = node_setting_near ((const char *) name.data, name.bytes);
         return node_complain (
-            why, near ? "there is no setting '%.*s'; did you mean %s?" : "there is no setting '%.*s'",
+            why,
+            near ? "there is no setting '%.*s'; did you mean %s?" : "there is no setting '%.*s'",
             name.bytes < 64 ? (int) name.bytes : 64, (const char *) name.data, near);
     }
     if (!node_setting_is_live (at)) {
-        return node_complain (why, "%s cannot be changed at run time: change the flag, variable or file, then restart",
-                              node_setting_name (at));
+        return node_complain (
+            why,
+            "%s cannot be changed at run time: change the flag, variable or file, then restart",
+            node_setting_name (at));
     }
     if (back) {
         s_replace (&wanted[FOR_NOW], at, NULL, NODE_SOURCE_SET);
@@ -173,9 +176,10 @@ static int s_read_wish (msgpack_cursor_t *cursor, node_texts_t wanted[2], bool k
     char *value = dt_malloc (text.bytes + 1);
     memcpy (value, text.data, text.bytes);
     value[text.bytes] = 0;
-    int rc = strlen (value) == text.bytes
-                 ? node_setting_read (at, &value, why)
-                 : node_complain (why, "%s: the value contains a zero byte", node_setting_name (at));
+    int rc =
+        strlen (value) == text.bytes
+            ? node_setting_read (at, &value, why)
+            : node_complain (why, "%s: the value contains a zero byte", node_setting_name (at));
     if (rc == 0) {
         s_replace (&wanted[FOR_NOW], at, keep ? NULL : value, NODE_SOURCE_SET);
     }
@@ -197,7 +201,7 @@ static bool s_differ (const node_texts_t *one, const node_texts_t *other)
     return !same;
 }
 
-// All that is wished for, or nothing.
+// Apply all requested changes, or none.
 static int s_set (dtd_settings_t *self, msgpack_slice_t body, node_complaint_t *why)
 {
     node_texts_t wanted[2] = {0};
@@ -205,7 +209,7 @@ static int s_set (dtd_settings_t *self, msgpack_slice_t body, node_complaint_t *
         s_replace (&wanted[FOR_NOW], i, self->set[FOR_NOW].values[i], NODE_SOURCE_SET);
         s_replace (&wanted[FOR_GOOD], i, self->set[FOR_GOOD].values[i], NODE_SOURCE_KEPT);
     }
-    // What stands behind the wishes holds for all of them.
+    // The flags after the list of changes apply to all of them.
     msgpack_cursor_t cursor, behind;
     msgpack_cursor_init (&behind, body.data, body.bytes);
     uint32_t elements = msgpack_cursor_array (&behind);
@@ -214,7 +218,7 @@ static int s_set (dtd_settings_t *self, msgpack_slice_t body, node_complaint_t *
     bool keep = elements > 1 && !msgpack_cursor_take_nil (&behind) && msgpack_cursor_uint (&behind);
     int rc = 0;
     for (uint32_t left = msgpack_cursor_array (&cursor); left > 0 && rc == 0; left--) {
-        rc = s_read_wish (&cursor, wanted, keep, why);
+        rc = s_read_change (&cursor, wanted, keep, why);
     }
     if (rc == 0 && s_differ (&wanted[FOR_GOOD], &self->set[FOR_GOOD]) &&
         s_write_kept (self, &wanted[FOR_GOOD]) != 0) {
@@ -296,13 +300,13 @@ static void s_take (dtd_settings_t *self, const node_texts_t *read)
         const node_texts_t *before = live ? &self->given : &self->config->texts;
         bool differs = strcmp (before->values[i], read->values[i]) != 0;
         if (differs && !live) {
-            dt_log_warn (self->env, "dtd", "%s has changed in the configuration; restart the node to apply it",
-                         name);
+            dt_log_warn (self->env, "dtd",
+                         "%s has changed in the configuration; restart the node to apply it", name);
         } else if (differs && s_whose (self, i) != &self->given) {
-            dt_log_warn (
-                self->env, "dtd",
-                "%s has changed in the configuration, but a value set at run time overrides it; to apply it, run `dtctl node set %s default`", name,
-                name);
+            dt_log_warn (self->env, "dtd",
+                         "%s has changed in the configuration, but a value set at run time "
+                         "overrides it; to apply it, run `dtctl node set %s default`",
+                         name, name);
         }
         if (live) {
             s_replace (&self->given, i, read->values[i], read->sources[i]);

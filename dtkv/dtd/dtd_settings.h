@@ -1,8 +1,8 @@
 // dtd_settings - settings that change while the node runs: since their sources say something else by
 // now, or since an operator says so (`dtctl node set`).
 //
-// What an operator has set beats all sources, until the process ends or he takes it back. What he
-// wants kept stands in DATA-DIR/settings as well, which the next start reads.
+// A value set by an operator overrides all sources until it is reset or the process ends. With
+// --keep it is also stored in DATA-DIR/settings, which the next start reads.
 
 #ifndef DTD_SETTINGS_H
 #define DTD_SETTINGS_H

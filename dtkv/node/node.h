@@ -34,7 +34,7 @@ bool node_takes_part (const node_t *self);
 const char *node_endpoint (const node_t *self);
 
 // Where this machine's administrator reaches it, without a key; empty: nowhere.
-const char *node_door (const node_t *self);
+const char *node_admin_socket (const node_t *self);
 
 // Others reach it without a key, and nobody said that this is meant. Any thread.
 bool node_is_insecure (const node_t *self);

@@ -61,7 +61,9 @@ static int s_feed (node_backup_t *self, snapshot_reader_t *reader, const snapsho
     }
     if (rc == 0 && refused != 0 && refused != DT_ERR_NEWER_FORMAT) { // its checksums are right
         dt_log_error (env, s_part,
-                      "the backup of group %" PRIu32 " belongs to a different state machine than this program uses for that group; restore it with the application that created it",
+                      "the backup of group %" PRIu32
+                      " belongs to a different state machine than this program uses for that "
+                      "group; restore it with the application that created it",
                       self->group_id);
         return DT_ERR_INVALID;
     }
@@ -87,9 +89,12 @@ static bool s_hosts (const node_config_t *config, uint32_t group_id)
 static int s_new_machine (node_backup_t *self, const node_config_t *config, const dt_env_t *env)
 {
     if (self->added && node_machine_lack (config, &self->settings)) {
-        dt_log_error (env, s_part,
-                      "group %" PRIu32 " was added with a state machine that this program does not have; restore it with the application that created it, or skip it by listing only the other groups in --groups",
-                      self->group_id);
+        dt_log_error (
+            env, s_part,
+            "group %" PRIu32
+            " was added with a state machine that this program does not have; restore it with the "
+            "application that created it, or skip it by listing only the other groups in --groups",
+            self->group_id);
         return DT_ERR_INVALID;
     }
     self->machine =
@@ -116,7 +121,8 @@ static int s_load_file (node_backup_t *self, const node_config_t *config, const 
         rc = rc ? rc : s_feed (self, reader, &info, env);
     } else {
         dt_log_error (env, s_part,
-                      "%s is a backup of group %" PRIu32 ", which this node is not configured to host; add --groups %" PRIu32,
+                      "%s is a backup of group %" PRIu32
+                      ", which this node is not configured to host; add --groups %" PRIu32,
                       path, self->group_id, self->group_id);
         rc = DT_ERR_INVALID;
     }
@@ -227,7 +233,9 @@ static int s_tell_lost (const node_backup_t *self, const log_report_t *report, c
         snprintf (until, sizeof until, " to %" PRIu64 " at most", report->lost_until);
     }
     dt_log_warn (env, s_part,
-                 "LOST: group %" PRIu32 " is brought back as it was at entry %" PRIu64 ", written at %s; entries %" PRIu64 "%s are lost; the last of them was written at %s",
+                 "LOST: group %" PRIu32 " is brought back as it was at entry %" PRIu64
+                 ", written at %s; entries %" PRIu64
+                 "%s are lost; the last of them was written at %s",
                  self->group_id, self->index, kept, self->index + 1, until, lost);
     return 0;
 }
@@ -301,7 +309,8 @@ static int s_load_saved (node_backup_t *self, const node_config_t *config, uint3
     snprintf (name, sizeof name, "group-%" PRIu32 ".snapshot", group_id);
     int rc = s_load_file (self, config, name, env, vfs);
     if (rc == DT_ERR_NOT_FOUND) {
-        dt_log_error (env, s_part, "%s is missing, and the backup is not a data directory either", name);
+        dt_log_error (env, s_part, "%s is missing, and the backup is not a data directory either",
+                      name);
     } else if (rc == 0 && self->group_id != group_id) {
         dt_log_error (env, s_part, "%s is a backup of group %" PRIu32 ": rename or remove it", name,
                       self->group_id);
@@ -373,13 +382,15 @@ static bool s_is_compressed (const char *path)
 static const char *s_remedy (int rc, const char *path, bool directory, bool salvage)
 {
     if (rc == DT_ERR_CORRUPT && !directory && s_is_compressed (path)) {
-        return "it is compressed; decompress it first, or pipe the decompressed data to --restore -";
+        return "it is compressed; decompress it first, or pipe the decompressed data to --restore "
+               "-";
     }
     if (rc == DT_ERR_IN_USE) {
         return "stop that node first";
     }
     if (rc == DT_ERR_CORRUPT && directory && !salvage) {
-        return "use a backup or another node's data directory, or add --salvage to restore the data before the damage and lose the rest";
+        return "use a backup or another node's data directory, or add --salvage to restore the "
+               "data before the damage and lose the rest";
     }
     return "use another backup";
 }

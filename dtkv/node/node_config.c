@@ -81,65 +81,99 @@ const int node_settings_count = SETTINGS;
 static const node_setting_t s_settings[SETTINGS] = {
     [SET_DATA_DIR] = {"data-dir", KIND_PATH, "./data", 0, 0, NULL,
                       "Directory for all of the node's data. It is created if it does not exist."},
-    [SET_SERVICE] =
-        {"service", KIND_ENDPOINT, "tcp://127.0.0.1:9332", 0, 1, NULL,
-         "Endpoint for clients. tcp://*:9332 listens on all interfaces; use that only with a cluster key or on a trusted network."},
-    [SET_REPLICATE] = {"replicate", KIND_ENDPOINT, "", 0, 0, NULL,
-                       "Endpoint for other nodes, like tcp://10.0.0.1:9331. Empty: the node runs alone."},
-    [SET_CLUSTER_KEY] = {"cluster-key", KIND_PATH, "", 0, 0, NULL,
-                         "File with the cluster key, the same on every node. With it, connections from clients and nodes are encrypted. Create it with `dtctl key new-cluster`. Empty: no encryption."},
-    [SET_INSECURE] = {"insecure", KIND_CHOICE, "warn", 0, 0, s_insecure,
-                      "What to do if other machines can reach the node and there is no cluster key. warn: log a warning; no: refuse to start; yes: start without a warning."},
+    [SET_SERVICE] = {"service", KIND_ENDPOINT, "tcp://127.0.0.1:9332", 0, 1, NULL,
+                     "Endpoint for clients. tcp://*:9332 listens on all interfaces; use that only "
+                     "with a cluster key or on a trusted network."},
+    [SET_REPLICATE] =
+        {"replicate", KIND_ENDPOINT, "", 0, 0, NULL,
+         "Endpoint for other nodes, like tcp://10.0.0.1:9331. Empty: the node runs alone."},
+    [SET_CLUSTER_KEY] =
+        {"cluster-key", KIND_PATH, "", 0, 0, NULL,
+         "File with the cluster key, the same on every node. With it, connections from clients and "
+         "nodes are encrypted. Create it with `dtctl key new-cluster`. Empty: no encryption."},
+    [SET_INSECURE] =
+        {"insecure", KIND_CHOICE, "warn", 0, 0, s_insecure,
+         "What to do if other machines can reach the node and there is no cluster key. warn: log a "
+         "warning; no: refuse to start; yes: start without a warning."},
     [SET_ADMIN_SOCKET] = {"admin-socket", KIND_PATH, "", 0, 0, NULL,
-                          "Unix socket through which root and the node's user can administer the node without a client key. Empty: admin.sock in data-dir."},
+                          "Unix socket through which root and the node's user can administer the "
+                          "node without a client key. Empty: admin.sock in data-dir."},
     [SET_MEMBERS] = {"members", KIND_MEMBERS, "", 0, 0, NULL,
-                     "Initial voters of a new group, as `1=PEER,SERVICE 2=PEER,SERVICE ...`: each node's id, peer endpoint and client endpoint. Empty: only this node."},
-    [SET_OBSERVERS] = {"observers", KIND_MEMBERS, "", 0, 0, NULL,
-                       "Initial observers (non-voting replicas) of a new group, in the same format as members."},
+                     "Initial voters of a new group, as `1=PEER,SERVICE 2=PEER,SERVICE ...`: each "
+                     "node's id, peer endpoint and client endpoint. Empty: only this node."},
+    [SET_OBSERVERS] =
+        {"observers", KIND_MEMBERS, "", 0, 0, NULL,
+         "Initial observers (non-voting replicas) of a new group, in the same format as members."},
     [SET_JOIN] = {"join", KIND_CHOICE, "no", 0, 0, s_no_yes,
-                  "yes: create no groups, and wait to be added to the cluster listed in members. no: start new groups with the configured members."},
+                  "yes: create no groups, and wait to be added to the cluster listed in members. "
+                  "no: start new groups with the configured members."},
     [SET_ELECTION_TIMEOUT] = {"election-time", KIND_DURATION, "1s", 50, 60000, NULL,
-                              "Election timeout: the minimum time without hearing from the leader before a new election starts."},
-    [SET_HEARTBEAT] = {"heartbeat", KIND_DURATION, "100ms", 5, 6000, NULL,
-                       "Interval between the leader's heartbeats. At most a third of election-time."},
+                              "Election timeout: the minimum time without hearing from the leader "
+                              "before a new election starts."},
+    [SET_HEARTBEAT] =
+        {"heartbeat", KIND_DURATION, "100ms", 5, 6000, NULL,
+         "Interval between the leader's heartbeats. At most a third of election-time."},
     [SET_SLEEP_AFTER] = {"sleep-after", KIND_DURATION, "3s", 0, 86400000, NULL,
-                         "A group that has had no requests for this long stops sending heartbeats until the next request. 0s: never stop."},
+                         "A group that has had no requests for this long stops sending heartbeats "
+                         "until the next request. 0s: never stop."},
     [SET_READ_LEASE] = {"read-lease", KIND_CHOICE, "yes", 0, 0, protocol_read_leases,
-                        "Who may serve linearizable reads from a lease. yes: the leader and busy replicas; leader: only the leader; no: every read checks with a quorum."},
-    [SET_NODE_ID] = {"node-id", KIND_NUMBER, "1", 1, UINT32_MAX, NULL, "Id of this node, unique in the cluster."},
+                        "Who may serve linearizable reads from a lease. yes: the leader and busy "
+                        "replicas; leader: only the leader; no: every read checks with a quorum."},
+    [SET_NODE_ID] = {"node-id", KIND_NUMBER, "1", 1, UINT32_MAX, NULL,
+                     "Id of this node, unique in the cluster."},
     [SET_CLUSTER_ID] = {"cluster-id", KIND_NUMBER, "0", 0, UINT64_MAX, NULL,
-                        "Id of the cluster, the same on every node. 0: choose a random id when the data directory is created (only for a node that starts alone)."},
+                        "Id of the cluster, the same on every node. 0: choose a random id when the "
+                        "data directory is created (only for a node that starts alone)."},
     [SET_GROUPS] = {"groups", KIND_GROUPS, "1", 1, UINT32_MAX, NULL,
-                    "Raft groups that this node hosts, like 1,5,100-199. The first is the default group. none: start without groups and wait for `dtctl group add`."},
+                    "Raft groups that this node hosts, like 1,5,100-199. The first is the default "
+                    "group. none: start without groups and wait for `dtctl group add`."},
     [SET_PLACEMENT] = {"placement", KIND_CHOICE, "auto", 1, RAFT_LANES_MAX, s_placements,
-                       "How work is divided among threads. compact: one thread for everything; spread: one thread per subsystem; a number: that many threads for groups; auto: choose by the number of processors and groups."},
-    [SET_IO_THREADS] = {"io-threads", KIND_NUMBER, "0", 0, NODE_IO_THREADS_MAX, NULL,
-                        "Number of ZeroMQ threads that carry and encrypt client traffic. Half as many again serve peer traffic. 0: choose by the number of processors; with fewer than 8 processors, unencrypted connections use no extra thread."},
+                       "How work is divided among threads. compact: one thread for everything; "
+                       "spread: one thread per subsystem; a number: that many threads for groups; "
+                       "auto: choose by the number of processors and groups."},
+    [SET_IO_THREADS] =
+        {"io-threads", KIND_NUMBER, "0", 0, NODE_IO_THREADS_MAX, NULL,
+         "Number of ZeroMQ threads that carry and encrypt client traffic. Half as many again serve "
+         "peer traffic. 0: choose by the number of processors; with fewer than 8 processors, "
+         "unencrypted connections use no extra thread."},
     [SET_DISK] = {"disk", KIND_CHOICE, "auto", 0, 0, s_disks,
-                  "How the Raft log is written: io_uring, thread (blocking calls on a separate thread), or auto (io_uring if the kernel allows it)."},
-    [SET_SEGMENT_BYTES] =
-        {"segment-size", KIND_SIZE, "64MiB", 64 * KIB, 1024 * MIB, NULL,
-         "Maximum size of one file of the Raft log, a multiple of 4KiB. A new log starts with a file of 64KiB."},
-    [SET_SNAPSHOT_AFTER] =
-        {"snapshot-after", KIND_SIZE, "512MiB", 64 * KIB, 1024 * 1024 * MIB, NULL,
-         "Take a snapshot after at most this much log has been written since the last one. A group with little data takes it sooner."},
+                  "How the Raft log is written: io_uring, thread (blocking calls on a separate "
+                  "thread), or auto (io_uring if the kernel allows it)."},
+    [SET_SEGMENT_BYTES] = {"segment-size", KIND_SIZE, "64MiB", 64 * KIB, 1024 * MIB, NULL,
+                           "Maximum size of one file of the Raft log, a multiple of 4KiB. A new "
+                           "log starts with a file of 64KiB."},
+    [SET_SNAPSHOT_AFTER] = {"snapshot-after", KIND_SIZE, "512MiB", 64 * KIB, 1024 * 1024 * MIB,
+                            NULL,
+                            "Take a snapshot after at most this much log has been written since "
+                            "the last one. A group with little data takes it sooner."},
     [SET_CATCH_UP_RATE] = {"catch-up-rate", KIND_SIZE, "64MiB", MIB, 1024 * 1024 * MIB, NULL,
-                           "Bytes per second sent to lagging nodes. The limit applies to all snapshots together, and separately to each node's log, which is always sent at least 1.5 times as fast as it grows."},
-    [SET_CLIENT_IN_FLIGHT_MAX] = {"client-in-flight-max", KIND_NUMBER, "0", 0, 10000000, NULL,
-                                  "Maximum number of unanswered requests per client. A client is one client key, or one connection if there are no client keys. 0: only in-flight-max applies."},
+                           "Bytes per second sent to lagging nodes. The limit applies to all "
+                           "snapshots together, and separately to each node's log, which is always "
+                           "sent at least 1.5 times as fast as it grows."},
+    [SET_CLIENT_IN_FLIGHT_MAX] =
+        {"client-in-flight-max", KIND_NUMBER, "0", 0, 10000000, NULL,
+         "Maximum number of unanswered requests per client. A client is one client key, or one "
+         "connection if there are no client keys. 0: only in-flight-max applies."},
     [SET_CLIENT_WRITES_MAX] = {"client-writes-max", KIND_NUMBER, "0", 0, 10000000, NULL,
-                               "Rate limit for writes per client and second. Further writes are answered with BUSY. 0: no limit."},
+                               "Rate limit for writes per client and second. Further writes are "
+                               "answered with BUSY. 0: no limit."},
     [SET_IN_FLIGHT_MAX] = {"in-flight-max", KIND_NUMBER, "200000", 1, 10000000, NULL,
-                           "Maximum number of unanswered requests on this node. Further requests are answered with BUSY."},
+                           "Maximum number of unanswered requests on this node. Further requests "
+                           "are answered with BUSY."},
     [SET_SESSIONS_MAX] = {"sessions-max", KIND_NUMBER, "100000", 1, 1000000, NULL,
                           "Maximum number of sessions per group."},
-    [SET_MEMORY_MAX] = {"memory-max", KIND_SIZE, "0", 0, 1024 * 1024 * MIB, NULL,
-                        "Memory limit for the data of all groups. Above it, only removals and small writes are accepted. 0: about half of the memory of the machine or container."},
+    [SET_MEMORY_MAX] =
+        {"memory-max", KIND_SIZE, "0", 0, 1024 * 1024 * MIB, NULL,
+         "Memory limit for the data of all groups. Above it, only removals and small writes are "
+         "accepted. 0: about half of the memory of the machine or container."},
     [SET_HISTORY_BYTES_MAX] = {"history-bytes-max", KIND_SIZE, "16MiB", 0, 1024 * 1024 * MIB, NULL,
-                               "Memory for each group's history of recent changes, which watches are served from. 0: no history and no watches."},
+                               "Memory for each group's history of recent changes, which watches "
+                               "are served from. 0: no history and no watches."},
     [SET_HISTORY_BYTES_TOTAL] = {"history-bytes-total", KIND_SIZE, "64MiB", 64 * KIB,
                                  1024 * 1024 * MIB, NULL,
-                                 "Memory for the histories of all groups together. Each group that receives writes may use an equal share of this value (or of its own history-bytes-max, if that is larger), and at least 64KiB."},
+                                 "Memory for the histories of all groups together. Each group that "
+                                 "receives writes may use an equal share of this value (or of its "
+                                 "own history-bytes-max, if that is larger), and at least 64KiB."},
     [SET_WATCHES_MAX] = {"watches-max", KIND_NUMBER, "1000000", 0, 100000000, NULL,
                          "Maximum number of watches per group on this node."},
     [SET_MAX_CLIENTS] = {"max-clients", KIND_NUMBER, "10000", 1, 100000, NULL,
@@ -147,20 +181,26 @@ static const node_setting_t s_settings[SETTINGS] = {
     [SET_STOP_TIMEOUT] = {"stop-timeout", KIND_DURATION, "30s", 100, 600000, NULL,
                           "Maximum time for a graceful shutdown."},
     [SET_AUDIT_FILE] = {"audit-file", KIND_PATH, "", 0, 0, NULL,
-                        "File for the audit log, which has one JSON line for each write. Read it with `dtctl audit`. Empty: no audit log."},
+                        "File for the audit log, which has one JSON line for each write. Read it "
+                        "with `dtctl audit`. Empty: no audit log."},
     [SET_LOG_LEVEL] = {"log-level", KIND_CHOICE, "info", 0, 0, s_levels,
                        "Lowest level that is logged: debug, info, warn or error."},
     [SET_LOG_FORMAT] = {"log-format", KIND_CHOICE, "text", 0, 0, s_formats,
                         "Format of log lines: text, or json (one object per line)."},
     [SET_LOG_FILE] = {"log-file", KIND_PATH, "", 0, 0, NULL,
                       "File for log lines. Empty: standard error."},
-    [SET_PID_FILE] = {"pid-file", KIND_PATH, "", 0, 0, NULL, "File to write the process id to. Empty: none."},
+    [SET_PID_FILE] = {"pid-file", KIND_PATH, "", 0, 0, NULL,
+                      "File to write the process id to. Empty: none."},
     [SET_METRICS] = {"metrics", KIND_ENDPOINT, "", 0, 2, NULL,
-                     "HTTP endpoint for monitoring, like tcp://127.0.0.1:9333. It serves /metrics, /livez and /readyz. Empty: disabled."},
+                     "HTTP endpoint for monitoring, like tcp://127.0.0.1:9333. It serves /metrics, "
+                     "/livez and /readyz. Empty: disabled."},
     [SET_CONSOLE] = {"console", KIND_ENDPOINT, "", 0, 2, NULL,
-                     "Local HTTP endpoint for the web console and the HTTP API, like tcp://127.0.0.1:9334. Empty: disabled."},
-    [SET_SLOW_REQUEST] = {"slow-request", KIND_DURATION, "100ms", 0, 3600000, NULL,
-                          "Log requests that take longer than this, with the time spent in each stage (at most one line per second). `dtctl slow` lists slow requests. 0s: log none."},
+                     "Local HTTP endpoint for the web console and the HTTP API, like "
+                     "tcp://127.0.0.1:9334. Empty: disabled."},
+    [SET_SLOW_REQUEST] =
+        {"slow-request", KIND_DURATION, "100ms", 0, 3600000, NULL,
+         "Log requests that take longer than this, with the time spent in each stage (at most one "
+         "line per second). `dtctl slow` lists slow requests. 0s: log none."},
 };
 
 int node_complain (node_complaint_t *why, const char *format, ...)
@@ -310,7 +350,8 @@ static int s_parse_groups (node_config_t *self, const char *text, node_complaint
     }
     free (copy);
     if (rc == 0 && self->groups_count == 0) {
-        rc = node_complain (why, "groups: '%s' lists no group; write `none` to start without groups", text);
+        rc = node_complain (
+            why, "groups: '%s' lists no group; write `none` to start without groups", text);
     }
     return rc == 0 ? s_check_groups (self, why) : rc;
 }
@@ -344,8 +385,8 @@ static int s_convert_cluster (node_config_t *self, const node_texts_t *texts,
     self->heartbeat_ms = (uint32_t) numbers[SET_HEARTBEAT];
     self->members = dt_zalloc (1, sizeof *self->members);
     if (self->heartbeat_ms * 3 > self->election_timeout_ms) {
-        return node_complain (
-            why, "heartbeat: must be at most a third of election-time, or one lost heartbeat could start an election");
+        return node_complain (why, "heartbeat: must be at most a third of election-time, or one "
+                                   "lost heartbeat could start an election");
     }
     int rc = s_add_members (self, texts, SET_MEMBERS, why);
     if (rc == 0) {
@@ -363,8 +404,7 @@ static int s_convert_cluster (node_config_t *self, const node_texts_t *texts,
     }
     if (self->join && raft_config_is_member (self->members, self->node_id)) {
         return node_complain (
-            why,
-            "join: node %u (node-id) is listed in `members`, but a joining node must not be",
+            why, "join: node %u (node-id) is listed in `members`, but a joining node must not be",
             self->node_id);
     }
     if ((named || self->join) && !*self->replicate) {
@@ -372,11 +412,13 @@ static int s_convert_cluster (node_config_t *self, const node_texts_t *texts,
                                    "tcp://127.0.0.1:9331");
     }
     if ((named || self->join) && self->cluster_id == 0) {
-        return node_complain (why,
-                              "cluster-id: set the same number, other than 0, on all nodes of the cluster");
+        return node_complain (
+            why, "cluster-id: set the same number, other than 0, on all nodes of the cluster");
     }
     if (named && !self->join && !raft_config_is_member (self->members, self->node_id)) {
-        return node_complain (why, "members: node %u (node-id) is not in the list; add it, or set `join` to yes", self->node_id);
+        return node_complain (
+            why, "members: node %u (node-id) is not in the list; add it, or set `join` to yes",
+            self->node_id);
     }
     if (!named && !self->join) {
         raft_node_info_t me = {.id = self->node_id};
@@ -437,9 +479,11 @@ static int s_convert (node_config_t *self, node_texts_t *texts, node_complaint_t
     self->metrics = dt_strdup (texts->values[SET_METRICS]);
     self->console = dt_strdup (texts->values[SET_CONSOLE]);
     if (!node_listen_is_near (self->console)) {
-        return node_complain (why,
-                              "console: other machines can reach %s, and HTTP does not encrypt. Listen on tcp://127.0.0.1:9334, and connect from other machines with ssh -L 9334:127.0.0.1:9334",
-                              self->console);
+        return node_complain (
+            why,
+            "console: other machines can reach %s, and HTTP does not encrypt. Listen on "
+            "tcp://127.0.0.1:9334, and connect from other machines with ssh -L 9334:127.0.0.1:9334",
+            self->console);
     }
     bool lanes = numbers[SET_PLACEMENT] >= NODE_VALUE_NUMBER;
     self->placement = lanes ? NODE_PLACEMENT_LANES : (node_placement_t) numbers[SET_PLACEMENT];

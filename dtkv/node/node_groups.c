@@ -71,7 +71,10 @@ static int s_see_catalog_lost (const s_work_t *work)
         return rc == DT_ERR_NOT_FOUND ? 0 : rc;
     }
     dt_log_error (work->env, s_part,
-                  "%s/groups/%s exists, but the file " GROUP_CATALOG_NAME ", which lists this node's groups, is missing. Restore that file, or replace the node under a new id. If you have just restored a backup, list all of its groups in the setting `groups`",
+                  "%s/groups/%s exists, but the file " GROUP_CATALOG_NAME
+                  ", which lists this node's groups, is missing. Restore that file, or replace the "
+                  "node under a new id. If you have just restored a backup, list all of its groups "
+                  "in the setting `groups`",
                   work->config->data_dir, stranger.name);
     return DT_ERR_CORRUPT;
 }
@@ -174,10 +177,11 @@ static int s_check_hard_state (const s_work_t *work, uint32_t group_id)
     int rc = group_steps_has_hard_state (work->vfs, group_id, &has);
     if (rc == 0 && !has) {
         work->groups->lost++;
-        dt_log_error (
-            work->env, s_part,
-            "this node hosted group %u, but %s/groups/%u/hard_state is missing, so its data is lost. Restore the data and restart the group (dtctl group restart %u), or replace this node (dtctl member replace)",
-            group_id, work->config->data_dir, group_id, group_id);
+        dt_log_error (work->env, s_part,
+                      "this node hosted group %u, but %s/groups/%u/hard_state is missing, so its "
+                      "data is lost. Restore the data and restart the group (dtctl group restart "
+                      "%u), or replace this node (dtctl member replace)",
+                      group_id, work->config->data_dir, group_id, group_id);
     }
     return rc;
 }
@@ -225,7 +229,8 @@ static int s_host_named (const s_work_t *work)
         const group_entry_t *entry = group_catalog_find (work->groups->catalog, group_id);
         if (entry->state == GROUP_REMOVED) {
             dt_log_warn (work->env, s_part,
-                         "group %u was removed from this node and will not be started; remove it from the setting `groups`",
+                         "group %u was removed from this node and will not be started; remove it "
+                         "from the setting `groups`",
                          group_id);
         } else {
             rc = s_host (work, entry, true);
@@ -241,9 +246,10 @@ static int s_host_others (const s_work_t *work)
     const group_entry_t *entries = group_catalog_entries (work->groups->catalog, &count);
     for (size_t i = 0; rc == 0 && i < count; i++) {
         if (entries[i].state != GROUP_REMOVED && !s_is_named (work->config, entries[i].group_id)) {
-            dt_log_info (work->env, s_part,
-                         "group %u is hosted on this node, although the setting `groups` does not list it",
-                         entries[i].group_id);
+            dt_log_info (
+                work->env, s_part,
+                "group %u is hosted on this node, although the setting `groups` does not list it",
+                entries[i].group_id);
             rc = s_host (work, &entries[i], false);
         }
     }

@@ -65,7 +65,9 @@ static int s_load (const node_config_t *config, const curve_keyring_t *before,
     if (exposed && config->insecure == NODE_INSECURE_NO) {
         return node_complain (
             why,
-            "insecure: other machines can reach %s, and any client could read and change all data. Create a cluster key (dtctl key new-cluster FILE) and start every node with --cluster-key FILE. If you trust the whole network, use --insecure yes",
+            "insecure: other machines can reach %s, and any client could read and change all data. "
+            "Create a cluster key (dtctl key new-cluster FILE) and start every node with "
+            "--cluster-key FILE. If you trust the whole network, use --insecure yes",
             exposed);
     }
     return *config->cluster_key ? s_read (config->cluster_key, before, keys, state, why) : 0;
@@ -106,7 +108,9 @@ int node_keys_begin (const node_config_t *config, const dt_env_t *env, curve_key
         dt_log_info (env, "node", "whoever reaches %s has full access (insecure yes)", exposed);
     } else if (exposed) {
         dt_log_warn (env, "node",
-                     "WHOEVER REACHES %s CAN READ AND CHANGE ALL DATA. Create a cluster key (dtctl key new-cluster FILE, then --cluster-key FILE on each node), or confirm that you trust the whole network (--insecure yes)",
+                     "WHOEVER REACHES %s CAN READ AND CHANGE ALL DATA. Create a cluster key (dtctl "
+                     "key new-cluster FILE, then --cluster-key FILE on each node), or confirm that "
+                     "you trust the whole network (--insecure yes)",
                      exposed);
     }
     return rc;

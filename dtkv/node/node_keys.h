@@ -1,7 +1,7 @@
 // node_keys - the keys of a node's cluster, and whether it may listen without any.
 //
 // Whoever reaches a plain endpoint can read and change everything. On this machine only that is as
-// it should be; on a network somebody has to say that he wants it (setting insecure).
+// it should be; on a network the operator has to ask for it (setting insecure).
 
 #ifndef NODE_KEYS_H
 #define NODE_KEYS_H

@@ -32,13 +32,14 @@ int node_machines_check (const dt_server_machine_t *machines, size_t count, node
         const dt_server_machine_t *machine = &machines[i];
         size_t bytes = machine->name ? strlen (machine->name) : 0;
         if (bytes == 0 || bytes > SESSION_MACHINE_NAME_BYTES_MAX || !machine->create) {
-            return node_complain (why,
-                                  "machines: entry %zu needs a name of 1 to %d bytes and a create function",
-                                  i + 1, SESSION_MACHINE_NAME_BYTES_MAX);
+            return node_complain (
+                why, "machines: entry %zu needs a name of 1 to %d bytes and a create function",
+                i + 1, SESSION_MACHINE_NAME_BYTES_MAX);
         }
         if (machine->last != 0 && (machine->group == 0 || machine->last < machine->group)) {
-            return node_complain (why, "machines: %.63s is for groups %u to %u, which is not a valid range",
-                                  machine->name, machine->group, machine->last);
+            return node_complain (
+                why, "machines: %.63s is for groups %u to %u, which is not a valid range",
+                machine->name, machine->group, machine->last);
         }
         for (size_t j = 0; j < i; j++) {
             if (s_overlap (&machines[j], machine)) {
@@ -107,7 +108,8 @@ static const dt_server_machine_t *s_choose (const node_config_t *config, uint32_
         char name[PROTOCOL_SETTING_NAME_BYTES];
         protocol_setting_name_text (wanted, name);
         dt_log_error (env, "groups",
-                      "group %u was added with the state machine %s, which this program does not have; start the application that provides it",
+                      "group %u was added with the state machine %s, which this program does not "
+                      "have; start the application that provides it",
                       group_id, name);
     }
     return s_find (config, group_id);

@@ -36,10 +36,13 @@ static int s_read_endpoint (s_part_t part, char endpoint[RAFT_ENDPOINT_BYTES_MAX
         protocol_endpoint_read (part.start, part.bytes, endpoint, RAFT_ENDPOINT_BYTES_MAX + 1);
     if (reason) {
         return s_fail (why,
-                       "a node needs two endpoints, one for other nodes and one for clients, like tcp://host:port (or ipc://@name on one machine), each of at most 95 bytes");
+                       "a node needs two endpoints, one for other nodes and one for clients, like "
+                       "tcp://host:port (or ipc://@name on one machine), each of at most 95 bytes");
     }
     if (!protocol_endpoint_is_address (endpoint, strlen (endpoint))) {
-        return s_fail (why, "other machines cannot connect to this address; use the machine's name or address, like 1=tcp://10.0.0.1:9331,tcp://10.0.0.1:9332 (the listen addresses in replicate and service can stay as they are)");
+        return s_fail (why, "other machines cannot connect to this address; use the machine's name "
+                            "or address, like 1=tcp://10.0.0.1:9331,tcp://10.0.0.1:9332 (the "
+                            "listen addresses in replicate and service can stay as they are)");
     }
     return 0;
 }
@@ -50,7 +53,8 @@ static int s_read_node (s_part_t *part, raft_node_info_t *node, const char **why
     const char *place = part->start;
     uint64_t id;
     if (dt_quantity_digits (&place, UINT32_MAX, &id) != 0 || *place != '=' || id == 0) {
-        return s_fail (why, "write a node as 1=tcp://host:9331,tcp://host:9332; node ids start at 1");
+        return s_fail (why,
+                       "write a node as 1=tcp://host:9331,tcp://host:9332; node ids start at 1");
     }
     *node = (raft_node_info_t){.id = (raft_node_id_t) id};
     place++;

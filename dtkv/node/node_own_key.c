@@ -74,10 +74,10 @@ int node_own_key_load (const node_config_t *config, const dt_env_t *env, curve_k
 int node_own_key_renew (const node_config_t *config, const dt_env_t *env, bool is_known,
                         curve_keyring_t *own, node_complaint_t *why)
 {
-    char wish[PATH_BYTES], text[CURVE_KEY_TEXT_BYTES];
+    char trigger[PATH_BYTES], text[CURVE_KEY_TEXT_BYTES];
     key_file_complaint_t reason;
-    s_path (config, "new-key", wish);
-    if (access (wish, F_OK) != 0) {
+    s_path (config, "new-key", trigger);
+    if (access (trigger, F_OK) != 0) {
         return 0;
     }
     if (s_load (config, own, &reason) != 0) {
@@ -85,16 +85,18 @@ int node_own_key_renew (const node_config_t *config, const dt_env_t *env, bool i
     }
     if (own->count > 1 && !is_known) {
         curve_wipe (own, sizeof *own);
-        return node_complain (why, "new-key: the previous change of the node key has not reached all nodes yet; reload again when all nodes are running");
+        return node_complain (why, "new-key: the previous change of the node key has not reached "
+                                   "all nodes yet; reload again when all nodes are running");
     }
     if (s_make (config, own) != 0) {
         int error = errno;
         curve_wipe (own, sizeof *own);
         return node_complain (why, "new-key: cannot write node.key: %s", strerror (error));
     }
-    (void) unlink (wish);
+    (void) unlink (trigger);
     dt_log_info (env, s_part,
-                 "this node has a new key, %s; it will use this node key once all its groups have recorded it",
+                 "this node has a new key, %s; it will use this node key once all its groups have "
+                 "recorded it",
                  curve_key_text (&own->pairs[0].public_key, text));
     return 0;
 }

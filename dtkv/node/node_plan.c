@@ -42,8 +42,9 @@ int node_plan_write (const dt_server_group_t *plan, const raft_config_t *preset,
         *config = (raft_config_t){0};
         rc = s_read_members (plan, config, why);
     } else if (plan->observers) {
-        rc = node_complain (why, "observers '%.60s' are given without members; list the voters in members",
-                            plan->observers);
+        rc = node_complain (
+            why, "observers '%.60s' are given without members; list the voters in members",
+            plan->observers);
     }
     if (rc == 0 && plan->settings) {
         rc = s_read_settings (plan->settings, &config->settings, why);

@@ -20,11 +20,11 @@ enum {
     FRONT_SOCKETS = 3, // for each further client port: its ROUTER and the two ends of its monitor
 };
 
-enum { SERVICE, DOOR, LISTENERS };
+enum { SERVICE, ADMIN_SOCKET, LISTENERS };
 
-// Name the door. An address of a unix socket has room for 107 bytes.
-static void s_name_door (const node_config_t *config, const dt_env_t *env,
-                         char endpoint[NODE_ENDPOINT_BYTES])
+// Build the endpoint of the admin socket. The path of a unix socket has at most 107 bytes.
+static void s_name_admin_socket (const node_config_t *config, const dt_env_t *env,
+                                 char endpoint[NODE_ENDPOINT_BYTES])
 {
     const char *given = config->admin_socket;
     const char *folder = config->data_dir;
@@ -35,7 +35,8 @@ static void s_name_door (const node_config_t *config, const dt_env_t *env,
                        : snprintf (path, sizeof path, "%s%s/admin.sock", here, folder);
     if (bytes >= (int) sizeof path) {
         dt_log_warn (env, s_part,
-                     "cannot create the admin socket: its path has %d bytes, which is too long for a unix socket; set admin-socket to a path of at most %zu bytes",
+                     "cannot create the admin socket: its path has %d bytes, which is too long for "
+                     "a unix socket; set admin-socket to a path of at most %zu bytes",
                      bytes, sizeof path - 1);
         *endpoint = 0;
         return;
@@ -97,11 +98,13 @@ static int s_open_clients (node_ports_t *self, const node_config_t *config,
                            const curve_keyring_t *keys, const node_threads_t *threads,
                            const dt_env_t *env, size_t replies_bytes_max)
 {
-    char door[NODE_ENDPOINT_BYTES];
-    s_name_door (config, env, door);
+    char admin_socket[NODE_ENDPOINT_BYTES];
+    s_name_admin_socket (config, env, admin_socket);
     port_zmq_listener_t listeners[LISTENERS] = {
         [SERVICE] = {.endpoint = config->service},
-        [DOOR] = {.endpoint = door, .domain = zap_domain_name (ZAP_LOCAL), .spare = true},
+        [ADMIN_SOCKET] = {.endpoint = admin_socket,
+                          .domain = zap_domain_name (ZAP_LOCAL),
+                          .spare = true},
     };
     if (keys->count > 0) {
         listeners[SERVICE].pair = &keys->pairs[0];
@@ -109,7 +112,7 @@ static int s_open_clients (node_ports_t *self, const node_config_t *config,
     }
     port_zmq_options_t options = {
         .listeners = listeners,
-        .listeners_count = *door ? LISTENERS : 1,
+        .listeners_count = *admin_socket ? LISTENERS : 1,
         .backlog = transport_backlog (),
         .total_bytes_max = replies_bytes_max / threads->fronts,
         .judge = self->judge,
@@ -119,16 +122,18 @@ static int s_open_clients (node_ports_t *self, const node_config_t *config,
     int rc = threads->fronts > 1 ? s_share (self, env, &listeners[SERVICE]) : 0;
     for (size_t i = 0; rc == 0 && i < threads->fronts; i++) {
         rc = s_open_port (self, &options, own, i, env);
-        options.listeners_count = 1; // there is one door
+        options.listeners_count = 1; // only the first port has the admin socket
     }
     if (rc == 0) {
         const char *(*name) (const transport_port_t *port, size_t listener) =
             own ? port_zmtp_endpoint : port_zmq_endpoint;
         snprintf (self->service, sizeof self->service, "%s", name (self->clients[0], SERVICE));
-        snprintf (self->door, sizeof self->door, "%s", name (self->clients[0], DOOR));
-        if (*door && !*self->door) {
+        snprintf (self->admin_socket, sizeof self->admin_socket, "%s",
+                  name (self->clients[0], ADMIN_SOCKET));
+        if (*admin_socket && !*self->admin_socket) {
             dt_log_warn (env, s_part,
-                         "cannot create the admin socket; set admin-socket to a path where a unix socket can be created");
+                         "cannot create the admin socket; set admin-socket to a path where a unix "
+                         "socket can be created");
         }
     }
     return rc;
@@ -141,7 +146,8 @@ int node_ports_open (node_ports_t *self, const node_config_t *config, const node
     *self = (node_ports_t){.shared = {.fd = -1}};
     if (keys->count > 0 && !curve_zmq_exists ()) {
         dt_log_error (env, s_part,
-                      "cluster-key: the installed ZeroMQ library cannot encrypt; install one that was built with CURVE support, such as your distribution's package");
+                      "cluster-key: the installed ZeroMQ library cannot encrypt; install one that "
+                      "was built with CURVE support, such as your distribution's package");
         return DT_ERR_USAGE;
     }
     int sockets = (int) config->max_clients + SOCKETS + FRONT_SOCKETS * ((int) threads->fronts - 1);
@@ -180,8 +186,8 @@ void node_ports_close (node_ports_t *self)
         zmq_ctx_term (self->context);
         self->context = NULL;
     }
-    if (*self->door) {
-        (void) unlink (self->door + strlen ("ipc://")); // libzmq leaves it there
-        *self->door = 0;
+    if (*self->admin_socket) {
+        (void) unlink (self->admin_socket + strlen ("ipc://")); // libzmq leaves it there
+        *self->admin_socket = 0;
     }
 }

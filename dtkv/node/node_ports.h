@@ -1,8 +1,8 @@
-// node_ports - where a node listens, and who is let in: its clients, the other nodes, and at a door
-// of its own this machine's administrator.
+// node_ports - the endpoints that a node listens on: for clients, for other nodes, and the admin
+// socket for the local administrator.
 //
-// The door is a unix socket in the data directory, where the kernel says who asks. It works whatever
-// keys are lost. A node whose door cannot be made starts all the same.
+// The admin socket is a unix socket in the data directory. The kernel identifies the caller, so it
+// works even if all client keys are lost. A node starts even if it cannot create the socket.
 
 #ifndef NODE_PORTS_H
 #define NODE_PORTS_H
@@ -25,7 +25,7 @@ typedef struct {
     transport_port_t *clients[NETS_MAX]; // until somebody takes them
     peer_port_t *peers;                  // the same; NULL: no other nodes
     char service[NODE_ENDPOINT_BYTES];   // where clients reach it, wildcards resolved
-    char door[NODE_ENDPOINT_BYTES];      // empty: it has none
+    char admin_socket[NODE_ENDPOINT_BYTES]; // empty: it has none
     curve_keyring_t known;               // keys of the cluster, without the secrets
 } node_ports_t;
 

@@ -212,7 +212,8 @@ static int s_check_empty (restore_t *self)
     int rc = self->vfs->ops->list (self->vfs, "", s_count, &names);
     if (rc == 0 && names > 0) {
         dt_log_error (self->env, s_part,
-                      "%s is not empty, and a restore needs a new directory; move it away, or choose another one with --data-dir",
+                      "%s is not empty, and a restore needs a new directory; move it away, or "
+                      "choose another one with --data-dir",
                       self->config->data_dir);
         rc = DT_ERR_FOREIGN;
     }
@@ -223,7 +224,9 @@ static int s_check_cluster (restore_t *self)
 {
     if (self->identity.cluster_id == self->backup.cluster_id) {
         dt_log_error (self->env, s_part,
-                      "the backup is from cluster %" PRIu64 "; give the restored cluster another number with --cluster-id, so that running nodes of the old cluster cannot mistake it for their own",
+                      "the backup is from cluster %" PRIu64
+                      "; give the restored cluster another number with --cluster-id, so that "
+                      "running nodes of the old cluster cannot mistake it for their own",
                       self->backup.cluster_id);
         return DT_ERR_INVALID;
     }
@@ -353,7 +356,8 @@ static int s_restore_group (restore_t *self, const char *path, const node_backup
     if (rc == 0 && index > 0) {
         s_note_restored (self);
         dt_log_info (self->env, s_part,
-                     "group %" PRIu32 " is as it was at entry %" PRIu64 "; that entry now has index %" PRIu64,
+                     "group %" PRIu32 " is as it was at entry %" PRIu64
+                     "; that entry now has index %" PRIu64,
                      backup->group_id, index, backup->index);
     }
     node_backup_deinit (backup);
@@ -373,8 +377,7 @@ static int s_restore_directory (restore_t *self, const char *path)
         rc = s_is_wanted (self, &group) ? s_restore_group (self, path, &group) : 0;
     }
     if (rc == 0 && self->identity.group_id == 0) {
-        dt_log_error (self->env, s_part, "%s has no data for any of the groups to restore",
-                      path);
+        dt_log_error (self->env, s_part, "%s has no data for any of the groups to restore", path);
         rc = DT_ERR_NOT_FOUND;
     }
     return rc;
@@ -395,7 +398,9 @@ static int s_restore (restore_t *self, const char *backup)
         rc = s_finish (self);
     }
     if (rc != 0 && self->identity.group_id != 0) {
-        dt_log_error (self->env, s_part, "the restore into %s is incomplete, and no node can start from it; remove the directory",
+        dt_log_error (self->env, s_part,
+                      "the restore into %s is incomplete, and no node can start from it; remove "
+                      "the directory",
                       self->config->data_dir);
     }
     return rc;
@@ -421,7 +426,9 @@ static size_t s_name_missing (const restore_t *self)
         if (!node_backup_groups_find (&self->groups, group_id)) {
             dt_log_warn (self->env, s_part,
                          "group %" PRIu32
-                         " is left out: a mount point leads to it, but it is not in this backup; to restore it too, put the snapshots of all groups into one directory, each named group-ID.snapshot",
+                         " is left out: a mount point leads to it, but it is not in this backup; "
+                         "to restore it too, put the snapshots of all groups into one directory, "
+                         "each named group-ID.snapshot",
                          group_id);
             missing++;
         }
@@ -435,10 +442,10 @@ static void s_report (const restore_t *self)
     if (missing == 0) {
         dt_log_info (self->env, s_part, "%s is complete: start the node", self->config->data_dir);
     } else {
-        dt_log_warn (
-            self->env, s_part,
-            "%s lacks %zu of the groups (listed above); start the node only if you do not need them",
-            self->config->data_dir, missing);
+        dt_log_warn (self->env, s_part,
+                     "%s lacks %zu of the groups (listed above); start the node only if you do not "
+                     "need them",
+                     self->config->data_dir, missing);
     }
 }
 
@@ -454,7 +461,8 @@ int node_restore_into (vfs_t *vfs, const node_config_t *config, const char *back
     };
     if (config->join) {
         dt_log_error (env, s_part,
-                      "cannot restore a joining node, which gets its data from the cluster; restore the initial members, then let other nodes join them");
+                      "cannot restore a joining node, which gets its data from the cluster; "
+                      "restore the initial members, then let other nodes join them");
         return DT_ERR_INVALID;
     }
     if (self.identity.cluster_id == 0) {

@@ -9,7 +9,7 @@ static void s_add_key (void *context, const uint8_t bytes[CURVE_KEY_BYTES])
     key_table_put (context, &key, curve_key_number (bytes));
 }
 
-// Who is connected stays so: his messages are judged.
+// Existing connections stay open: each of their requests is checked.
 static void s_on_news (void *argument)
 {
     const node_rules_t *self = argument;

@@ -91,7 +91,8 @@ int node_spool_open (node_spool_t *self, const char *backup, const char *directo
                           : s_copy (source, backup, self->fd, directory, env);
     snprintf (self->path, sizeof self->path, "/proc/self/fd/%d", self->fd);
     if (rc == 0 && access (self->path, R_OK) != 0) {
-        rc = s_complain (env, "restoring from a pipe requires /proc to be mounted; cannot read", self->path);
+        rc = s_complain (env, "restoring from a pipe requires /proc to be mounted; cannot read",
+                         self->path);
     }
     if (!is_input) {
         close (source);

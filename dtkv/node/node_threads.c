@@ -44,8 +44,6 @@ node_threads_t node_threads (const node_config_t *config, size_t processors, siz
     size_t more = processors / IO_PROCESSORS;
     more = more < IO_AUTO_MAX ? more : IO_AUTO_MAX;
     threads.clients = config->io_threads ? (int) config->io_threads : more ? (int) more : 1;
-    // That takes half as much processor time, but all on one thread.
-    threads.own = config->io_threads == 0 && threads.clients == 1;
     threads.nodes = (threads.clients + 1) / 2;
     threads.fronts = threads.lanes > 1 ? (2 * threads.lanes + 2) / 3 : 1;
     threads.fronts = threads.fronts < NETS_MAX ? threads.fronts : NETS_MAX;

@@ -58,7 +58,8 @@ int node_value_number (const node_setting_t *setting, const char *text, const ch
 {
     uint64_t value;
     if (s_read (setting->kind, text, &value) != 0) {
-        return node_complain (why, "%s: '%s' is not a valid value; an example is %s", setting->name, text, example);
+        return node_complain (why, "%s: '%s' is not a valid value; an example is %s", setting->name,
+                              text, example);
     }
     if (value < setting->low || value > setting->high) {
         char low[32];
@@ -66,7 +67,7 @@ int node_value_number (const node_setting_t *setting, const char *text, const ch
         s_print_bound (setting->kind, setting->low, low);
         s_print_bound (setting->kind, setting->high, high);
         return node_complain (
-            why, "%s: %s is outside of the range %s .. %s%s", setting->name, text, low, high,
+            why, "%s: %s is outside of %s .. %s%s", setting->name, text, low, high,
             setting->kind == KIND_DURATION ? "; a number without a unit is in seconds" : "");
     }
     *number = value;
@@ -135,10 +136,10 @@ static int s_parse_endpoint (const node_setting_t *setting, char **text, node_co
     }
     const char *reason = **text ? node_listen_read (*text, setting->high > 0, endpoint) : NULL;
     if (reason) {
-        return node_complain (
-            why,
-            "%s: '%.100s' is not a valid endpoint (like tcp://127.0.0.1:9332, with a port up to 65535): %s",
-            setting->name, *text, reason);
+        return node_complain (why,
+                              "%s: '%.100s' is not a valid endpoint (like tcp://127.0.0.1:9332, "
+                              "with a port up to 65535): %s",
+                              setting->name, *text, reason);
     }
     if (**text) {
         s_replace (text, endpoint);
@@ -165,8 +166,9 @@ static int s_strip (const node_setting_t *setting, char **text, node_complaint_t
         return 0;
     }
     if (setting->kind == KIND_PATH) {
-        return node_complain (why, "%s: '%.200s' has spaces, quotes or a line break around it; remove them",
-                              setting->name, *text);
+        return node_complain (
+            why, "%s: '%.200s' has spaces, quotes or a line break around it; remove them",
+            setting->name, *text);
     }
     char *bare = dt_memdup (start, bytes + 1);
     bare[bytes] = 0;

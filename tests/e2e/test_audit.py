@@ -187,7 +187,7 @@ def test_a_full_disk_holds_up_no_write_and_hides_no_gap(workspace: lib.Workspace
         node.wait_log(r"cannot write .*/audit: No space")
         check_equal(samples(where(node))["dongting_audit_failing"], 1, "the alarm")
         os.remove(filler)
-        node.wait_log(r"audit is written again")
+        node.wait_log(r"writing to .*audit works again")
         node.ctl("put", "z", "1")
         until(lambda: samples(where(node))["dongting_audit_failing"] == 0, "all is well")
         node.stop()
@@ -279,7 +279,7 @@ def test_a_file_that_is_none_is_refused(workspace: lib.Workspace) -> None:
     path = workspace.file("passwd", "root:x:0:0\n")
     node = workspace.node(start=False, audit_file=path)
     node.start(wait=False)
-    node.wait_log(r"cannot go on in audit-file .*/passwd: what stands there is no audit trail")
+    node.wait_log(r"cannot append to audit-file .*/passwd: its content is not an audit log")
     until(lambda: not node.alive(), "it ends")
     check_equal(content(path), "root:x:0:0\n", "content")
 

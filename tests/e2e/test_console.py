@@ -17,6 +17,8 @@ from test_access import Guarded
 
 JSON = "application/json"
 
+UNCHANGED = "nothing to change: the group already has this configuration"
+
 
 class Answer(NamedTuple):
     status: int
@@ -522,9 +524,9 @@ def test_members_and_leaders_change(workspace: lib.Workspace) -> None:
     tried = post("members", do="replace", node=third, by=8, peer="tcp://127.0.0.1:1", service="tcp://127.0.0.1:2", dry_run=True).json()
     check_equal((tried["before"]["observers"], tried["after"]["observers"]), ([third], [8]), "an observer in the place of another")
     check_equal(post("members", do="promote", node=third).json()["done"], True)
-    check_equal(post("members", do="promote", node=third).json()["note"], "it is so already")
+    check_equal(post("members", do="promote", node=third).json()["note"], UNCHANGED)
     added = post("members", do="add", node=third).json()
-    check_equal((added["note"], added["after"]["voters"]), ("it is so already", sorted(cluster.nodes)), "it keeps its vote")
+    check_equal((added["note"], added["after"]["voters"]), (UNCHANGED, sorted(cluster.nodes)), "it keeps its vote")
     check_equal(post("members", do="promote", node=9).json()["error"], "BAD_CHANGE")
     nobody = lib.free_ports(2)
     peer, service = (f"tcp://127.0.0.1:{port}" for port in nobody)

@@ -247,8 +247,8 @@ def test_wrong_settings_are_refused(workspace):
     refused(node, 2, "no text", config=workspace.file("bin.zpl", b"\x00\x01\x02"))
     refused(node, 2, "cannot read", config=workspace.directory("folder"))
     for endpoint in ("nonsense", "tcp://127.0.0.1", "tcp://127.0.0.1:70000", "tcp://:9332", "udp://127.0.0.1:1"):
-        refused(node, 2, "is no endpoint", service=endpoint)
-        refused(node, 2, "is no endpoint", replicate=endpoint)
+        refused(node, 2, "is not a valid endpoint", service=endpoint)
+        refused(node, 2, "is not a valid endpoint", replicate=endpoint)
 
 
 def test_output_that_cannot_be_written_is_no_success(workspace):

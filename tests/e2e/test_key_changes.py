@@ -21,7 +21,7 @@ def reload(node: lib.Node) -> str:
     """Send SIGHUP, and return the cluster key that the node presents afterwards."""
     start = len(node.log())
     node.process.send_signal(signal.SIGHUP)
-    return str(node.wait_log(r"cluster-key was read again: shows ([0-9a-f]{64})", start).group(1))
+    return str(node.wait_log(r"cluster-key was read again: this node presents ([0-9a-f]{64})", start).group(1))
 
 
 def rotate(guarded: Guarded, *flags: str) -> Any:
@@ -106,7 +106,7 @@ def test_steps_out_of_order_and_incomplete_copies_are_refused(workspace: lib.Wor
                                (text.replace("announced", "anounced"), "must be announced or switched")):
         workspace.file("cluster.key", damaged)
         node.process.send_signal(signal.SIGHUP)
-        node.wait_log(complaint + ".*goes on with the key it has")
+        node.wait_log(complaint + ".*keeps its current cluster key")
         guarded.admin("put", "a", "1")
 
 
@@ -225,7 +225,7 @@ def test_a_node_that_changed_its_key_as_a_follower_keeps_it_as_the_leader(worksp
         workspace.file("node2/new-key")
         before = len(nodes[2].log())
         nodes[2].process.send_signal(signal.SIGHUP)
-        nodes[2].wait_log("this node has a new key|not all nodes know", before)
+        nodes[2].wait_log("this node has a new key|has not reached all nodes yet", before)
         return "this node has a new key" in nodes[2].log(start)
 
     for group in (1, 5):

@@ -63,9 +63,9 @@ def test_settings_change_while_the_node_runs(workspace: lib.Workspace) -> None:
     check_equal(codes_of_a_burst(node, 300).count(dongting.BUSY), 0, "nobody is limited")
     reload("client-writes-max = 100\n", "client-writes-max is 100, it was 0")
     check(codes_of_a_burst(node, 1000).count(dongting.BUSY) > 700, "a second's worth is taken")
-    reload("sessions-max = 7\n", "sessions-max has changed in the settings: that takes a restart")
+    reload("sessions-max = 7\n", "sessions-max has changed in the configuration; restart the node to apply it")
     check_equal(codes_of_a_burst(node, 300).count(dongting.BUSY), 0, "nobody is limited any more")
-    reload("log-leve = info\n", "log-leve.*the node goes on with the settings it has")
+    reload("log-leve = info\n", "log-leve.*the node keeps its current settings")
     before = reload("log-level = debug\nslow-request = 0s\n", "log-level is debug, it was info")
     node.ctl("transfer-leader", "9", code=None)  # refused, and why is told at that level
     node.wait_log("debug .*raft-1", before)

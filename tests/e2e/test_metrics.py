@@ -90,7 +90,7 @@ def test_prometheus_has_nothing_to_say_against_the_names(workspace):
         complaints = lib.run(["promtool", "check", "metrics"], stdin=text.encode(), code=None).err.splitlines()
         check_equal({line.split()[0] for line in complaints}, OLD_NAMES, "what promtool complains of")
         helps = dict(re.findall(r"^# HELP (\w+) (.+)$", text, re.M))
-        unknown = {name for name, help in helps.items() if "state machine tells" in help}
+        unknown = {name for name, help in helps.items() if "reported by the group's state machine" in help}
         check_equal(unknown, set(), "metrics that nobody explains")
 
 

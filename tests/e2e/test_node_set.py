@@ -43,7 +43,7 @@ def test_what_is_kept_holds_after_a_restart_and_beats_the_file(workspace: lib.Wo
     before = len(node.log())
     workspace.file("dtd.zpl", "slow-request = 250ms\n")
     node.process.send_signal(lib.signal.SIGHUP)
-    node.wait_log("slow-request has changed in the settings: it holds after `dtctl node set slow-request default`", before)
+    node.wait_log("slow-request has changed in the configuration, but .* overrides it; to apply it, run `dtctl node set slow-request default`", before)
     check_equal(setting(node, "slow-request"), ("30ms", "kept"))
     node.ctl("node", "set", "slow-request", "default", "catch-up-rate", "default")
     check_equal((setting(node, "slow-request"), setting(node, "catch-up-rate")), (("250ms", "file"), ("64MiB", "default")))
@@ -53,8 +53,8 @@ def test_what_is_kept_holds_after_a_restart_and_beats_the_file(workspace: lib.Wo
 
 def test_what_cannot_be_set_is_refused_whole(workspace: lib.Workspace) -> None:
     node = workspace.node()
-    for name, value, why in (("sessions-max", "7", "sessions-max takes a restart"), ("log-leve", "info", "is log-level meant?"),
-                             ("slow-request", "soon", "'soon' is not a value like 100ms"), ("in-flight-max", "0", "outside of 1 .. "),
+    for name, value, why in (("sessions-max", "7", "sessions-max cannot be changed at run time"), ("log-leve", "info", "did you mean log-level?"),
+                             ("slow-request", "soon", "'soon' is not a valid value; an example is 100ms"), ("in-flight-max", "0", "outside of 1 .. "),
                              ("log-level", "", "log-level has no value")):
         ran = node.ctl("node", "set", "client-writes-max", "5", name, value, code=4)
         check(why in ran.err, ran.err)
@@ -71,9 +71,9 @@ def test_what_cannot_be_set_is_refused_whole(workspace: lib.Workspace) -> None:
 def test_a_node_starts_whatever_is_kept(workspace: lib.Workspace) -> None:
     node = workspace.node()
     node.stop()
-    for text, line in (("log-level = \"debug\"\nnode-id = \"7\"\n", "settings is left out: node-id takes a restart"),
-                       ("log-level = \"debug\"\nslow-request = \"x\"\n", "settings is left out: slow-request: 'x'"),
-                       ("log-level = \"debug\"\ntomorrow = \"1\"\n", "settings is left out: .*unknown key 'tomorrow'")):
+    for text, line in (("log-level = \"debug\"\nnode-id = \"7\"\n", "settings is ignored: node-id cannot be changed at run time"),
+                       ("log-level = \"debug\"\nslow-request = \"x\"\n", "settings is ignored: slow-request: 'x'"),
+                       ("log-level = \"debug\"\ntomorrow = \"1\"\n", "settings is ignored: .*unknown key 'tomorrow'")):
         workspace.file("node/settings", text)
         before = len(node.log())
         node.start()

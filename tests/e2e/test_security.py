@@ -163,7 +163,7 @@ def test_a_door_that_cannot_be_is_told_and_a_setting_helps(workspace: lib.Worksp
     node = workspace.node(os.path.relpath(deep, workspace.path) + "/node", start=False)
     node.log_path = os.path.join(workspace.path, "node.log")
     node.start()
-    node.wait_log("warn .*no door for this machine's administrator.*admin-socket")
+    node.wait_log("warn .*cannot create the admin socket.*admin-socket")
     door = os.path.join(workspace.path, "door")
     node.restart(admin_socket=door)
     lib.run([workspace.program("dtctl"), "--endpoint", f"ipc://{door}", "put", "a", "1"])
@@ -311,7 +311,7 @@ def test_the_clusters_key_is_changed_while_it_serves(workspace: lib.Workspace) -
     os.chmod(path, 0o644)
     node = cluster.nodes[1]
     node.process.send_signal(signal.SIGHUP)
-    node.wait_log("chmod 600.*goes on with the key it has")
+    node.wait_log("chmod 600.*keeps its current cluster key")
     check(all_ready(), "all go on")
 
 
@@ -458,7 +458,7 @@ def test_a_node_that_dies_while_its_key_is_changed_is_heard_again(workspace: lib
     node.wait_log("this node has a new key", ask_for_key(node))  # by then it has taken the wish away, too
     check(own_keys(node) != keys, "a new key")
     keys = own_keys(node)
-    node.wait_log("not all nodes know this one by its last new key yet", ask_for_key(node))
+    node.wait_log("the previous change of the node key has not reached all nodes yet", ask_for_key(node))
     check_equal(own_keys(node), keys)
     node.kill()
     node.start(wait=False)

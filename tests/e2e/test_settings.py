@@ -108,7 +108,7 @@ def test_a_file_is_read_as_editors_and_shells_write_it(workspace: lib.Workspace)
     check("binary.zpl: it is no text" in ran.err, ran.err)
     path = workspace.file("wrong.zpl", text + "sevrice = *:7000\n")
     ran = dtd(workspace, "--check-config", "--config", path, code=2)
-    check("line 4" in ran.err and "is service meant?" in ran.err, ran.err)
+    check("line 4" in ran.err and "did you mean service?" in ran.err, ran.err)
     members = " ".join(f"{i}=tcp://{'n' * 60}{i}:9331,tcp://{'n' * 60}{i}:9332" for i in range(1, 33))
     path = workspace.file("long.zpl", f"members = {members}\ncluster-id = 7\nreplicate = n1:9331\n")
     check_equal(printed(workspace, "--config", path)["members"][0], members, "a long list")
@@ -129,17 +129,17 @@ def test_an_environment_shared_with_others_is_no_error(workspace: lib.Workspace)
               DTD_PORT_9332_TCP_ADDR=host)
     check_equal(ran.err, "", "what is said of Kubernetes")
     ran = dtd(workspace, "--check-config", DTD_SEGMNT_SIZE="1MiB")
-    check("DTD_SEGMNT_SIZE" in ran.err and "is segment-size meant?" in ran.err, ran.err)
+    check("DTD_SEGMNT_SIZE" in ran.err and "did you mean segment-size?" in ran.err, ran.err)
     os.environ["DTD_LOGLEVEL"] = "debug"
     try:
-        workspace.node().wait_log("warn .*DTD_LOGLEVEL.* is log-level meant")
+        workspace.node().wait_log("warn .*DTD_LOGLEVEL.* did you mean log-level")
     finally:
         del os.environ["DTD_LOGLEVEL"]
 
 
 def test_members_under_a_wrong_name_begin_no_cluster_of_one(workspace: lib.Workspace) -> None:
     ran = dtd(workspace, "--check-config", code=2, DTD_MEMBRS=VALUES["members"][0])
-    check("is DTD_MEMBERS meant?" in ran.err, ran.err)
+    check("did you mean DTD_MEMBERS?" in ran.err, ran.err)
 
 
 def test_help_and_version_are_there_whatever_the_settings_are(workspace: lib.Workspace) -> None:
@@ -150,7 +150,7 @@ def test_help_and_version_are_there_whatever_the_settings_are(workspace: lib.Wor
 
 
 def test_wrong_command_lines_are_refused_with_what_was_meant(workspace: lib.Workspace) -> None:
-    for arguments, text in ((("--sevrice", "x"), "is service meant?"), (("--data-dir",), "--data-dir needs a value"),
+    for arguments, text in ((("--sevrice", "x"), "did you mean service?"), (("--data-dir",), "--data-dir needs a value"),
                             (("--data-dir", "--join", "yes"), "--data-dir needs a value"), (("data",), "unexpected argument 'data'"),
                             (("-x",), "unknown flag"), (("-",), "unexpected argument"), (("--",), "unexpected argument")):
         ran = dtd(workspace, *arguments, code=2)

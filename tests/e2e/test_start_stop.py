@@ -290,7 +290,7 @@ def test_the_log_goes_on_in_a_new_file_after_sighup(workspace):
     node.start()
     os.rename(place, place + ".1")
     node.process.send_signal(signal.SIGHUP)
-    until(lambda: os.path.exists(place) and "the log goes on here" in node.log(), "a new file")
+    until(lambda: os.path.exists(place) and "the log continues here" in node.log(), "a new file")
     node.stop()
     check("stopped" in node.log(), "what comes later stands there, too")
 
@@ -347,7 +347,7 @@ def test_a_node_is_up_for_the_service_manager_before_its_cluster_serves(workspac
     with service_manager(workspace) as manager:
         first = cluster.nodes[1].start(wait=False)
         check_equal(manager.recv(100), b"READY=1", "the first node of a cluster")
-        check(manager.recv(100).startswith(b"STATUS=waits for a leader"), "why it does not serve")
+        check(manager.recv(100).startswith(b"STATUS=waiting for a leader"), "why it does not serve")
         check("dtd: ready" not in first.log(), "nobody serves yet")
         first.ctl("ping")
     with service_manager(workspace) as manager:

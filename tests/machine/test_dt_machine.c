@@ -386,7 +386,7 @@ START_TEST (group_has_the_machine_it_was_added_with_by_name_over_restarts)
     ck_assert_int_eq (dt_server_wait_ready (s_node, WAIT_MS), 0);
     ck_assert_int_eq (dt_server_group_add (s_node, 9, &plan, error, sizeof error),
                       DT_SERVER_BAD_CHANGE);
-    ck_assert_ptr_nonnull (strstr (error, "no state machine of this name"));
+    ck_assert_ptr_nonnull (strstr (error, "no state machine with this name"));
     plan.settings = "sleep-after=1s machine=tally";
     ck_assert_int_eq (dt_server_group_add (s_node, 9, &plan, NULL, 0), 0);
     ck_assert_int_eq (dt_server_wait_ready (s_node, WAIT_MS), 0);
@@ -469,7 +469,7 @@ START_TEST (wrong_machines_are_named)
     ck_assert_int_eq (s_start_with (ranges, 2, error, sizeof error), DT_SERVER_USAGE);
     ck_assert_str_eq (error, "machines: one and two are both for group 8");
     ck_assert_int_eq (s_start_with (ranges + 2, 1, error, sizeof error), DT_SERVER_USAGE);
-    ck_assert_str_eq (error, "machines: three is for groups 9 to 8, which are none");
+    ck_assert_str_eq (error, "machines: three is for groups 9 to 8, which is not a valid range");
 }
 END_TEST
 

@@ -380,12 +380,12 @@ START_TEST (wrong_settings_are_named)
     } cases[] = {
         {{"data-dirr", "x"}, "data-dirr"},
         {{"data-dir", NULL}, "data-dir"},
-        {{NULL, "x"}, "no such setting"},
+        {{NULL, "x"}, "unknown setting"},
         {{"segment-size", "12"}, "segment-size"},
         {{"heartbeat", "900ms"}, "heartbeat"},
         {{"members", "1=tcp://127.0.0.1:1"}, "members"},
-        {{"members", "1=tcp://*:9331,tcp://a:9332"}, "write the machine's name or address"},
-        {{"members", "1=tcp://a:9331,tcp://0.0.0.0:9332"}, "write the machine's name or address"},
+        {{"members", "1=tcp://*:9331,tcp://a:9332"}, "use the machine's name or address"},
+        {{"members", "1=tcp://a:9331,tcp://0.0.0.0:9332"}, "use the machine's name or address"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         dt_server_t *node;

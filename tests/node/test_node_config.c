@@ -103,8 +103,8 @@ START_TEST (where_a_node_listens_may_be_written_short)
     s_refuse ("service", "127.0.0.1", "no port");
     s_refuse ("service", "127.0.0.1:70000", "up to 65535");
     s_refuse ("service", "http://127.0.0.1:7000", "tcp://");
-    s_refuse ("service", "tcp://a:1,tcp://b:2", "is no endpoint");
-    s_refuse ("replicate", "7000", "where others find it");
+    s_refuse ("service", "tcp://a:1,tcp://b:2", "is not a valid endpoint");
+    s_refuse ("replicate", "7000", "a port is not enough");
 }
 END_TEST
 
@@ -127,7 +127,7 @@ START_TEST (choices_may_be_any_usual_word)
     s_refuse ("placement", "wide", "none of: auto, compact, spread, or a number up to 64");
     s_refuse ("placement", "65", "outside of 1 .. 64");
     s_refuse ("placement", "0", "outside of 1 .. 64");
-    s_refuse ("placement", "4x", "is not a value like 4");
+    s_refuse ("placement", "4x", "is not a valid value; an example is 4");
 }
 END_TEST
 
@@ -151,7 +151,7 @@ START_TEST (groups_may_have_blanks_between_them)
     ck_assert_uint_eq (s_config.groups_count, 5);
     ck_assert_uint_eq (s_config.groups[4], 12);
     s_end ();
-    s_refuse ("groups", ",", "names none");
+    s_refuse ("groups", ",", "lists no group");
     s_refuse ("groups", "", "no value");
 }
 END_TEST

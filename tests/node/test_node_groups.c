@@ -130,7 +130,7 @@ START_TEST (a_group_that_lost_its_hard_state_is_not_begun_anew)
     ck_assert_int_eq (s_vfs->ops->unlink (s_vfs, "groups/5/hard_state"), 0);
     ck_assert_int_eq (s_load (), 0); // the other one goes on
     ck_assert (s_groups.groups[0].existed);
-    ck_assert (quiet_env_said ("/data/x/groups/5/hard_state is missing: its data is lost"));
+    ck_assert (quiet_env_said ("/data/x/groups/5/hard_state is missing, so its data is lost"));
     ck_assert_uint_eq (s_groups.lost, 1);
 }
 END_TEST
@@ -152,7 +152,7 @@ START_TEST (a_group_the_settings_name_no_more_is_still_hosted)
     ck_assert_uint_eq (s_groups.count, 2);
     ck_assert_uint_eq (s_groups.groups[1].group_id, 3);
     ck_assert (raft_config_equal (s_groups.groups[1].first, &s_members));
-    ck_assert (quiet_env_said ("group 3 is hosted here"));
+    ck_assert (quiet_env_said ("group 3 is hosted on this node"));
 }
 END_TEST
 
@@ -211,7 +211,7 @@ START_TEST (a_catalog_that_is_gone_is_refused_where_it_knew_more_than_the_settin
         ck_assert_int_eq (s_vfs->ops->mkdir (s_vfs, traces[i]), 0);
         ck_assert_int_eq (s_load (), DT_ERR_CORRUPT);
         ck_assert (quiet_env_said (traces[i]));
-        ck_assert (quiet_env_said ("restore that file as it was"));
+        ck_assert (quiet_env_said ("Restore that file"));
     }
 }
 END_TEST

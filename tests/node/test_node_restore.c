@@ -230,7 +230,7 @@ START_TEST (the_old_clusters_number_is_refused)
 {
     s_config.cluster_id = OLD_CLUSTER;
     ck_assert_int_eq (s_restore (), DT_ERR_INVALID);
-    ck_assert (quiet_env_said ("give the restored one another number"));
+    ck_assert (quiet_env_said ("give the restored cluster another number"));
 }
 END_TEST
 

@@ -127,7 +127,7 @@ static void s_on_alarm (void *user, const dt_result_t *result)
             bool is;
             Etcdserverpb__AlarmType type;
         } known[] = {{node.disk_full, ETCDSERVERPB__ALARM_TYPE__NOSPACE},
-                     {node.astray, ETCDSERVERPB__ALARM_TYPE__CORRUPT}};
+                     {node.diverged, ETCDSERVERPB__ALARM_TYPE__CORRUPT}};
         for (size_t i = 0; i < 2; i++) {
             if (known[i].is) {
                 alarms[i].memberid = result->node_id;
