@@ -402,7 +402,7 @@ def test_dtbench_fails_every_read_of_a_value_with_one_wrong_byte(workspace):
             bad = good[:place] + bytes([good[place] ^ 1]) + good[place + 1:]
             node.ctl("put", f"benchmark.{name}", "-f", workspace.file("bad", bad))
             record = lib.run([*bench, "--op", load, "--key-count", "1", "--no-preload"], code=1).record()
-            check(record["failed"] > 0 and record["requests"] == 0, f"{load}, byte {place}: {record}")
+            check(record["failed"] >= record["requests"] > 0, f"{load}, byte {place}: {record}")
 
 
 def test_revert_brings_a_subtree_back_or_does_nothing(workspace):

@@ -270,7 +270,7 @@ START_TEST (groups_come_and_go_by_the_application)
     ck_assert_int_eq (dt_server_wait_ready (node, WAIT_MS), 0);
     dt_server_group_t plan = {.members = "not a member"};
     ck_assert_int_eq (dt_server_group_add (node, 7, &plan, error, sizeof error), DT_SERVER_USAGE);
-    ck_assert_ptr_nonnull (strstr (error, "a node looks like"));
+    ck_assert_ptr_nonnull (strstr (error, "write a node as"));
     plan = (dt_server_group_t){.observers = "2=tcp://127.0.0.1:1,tcp://127.0.0.1:2"};
     ck_assert_int_eq (dt_server_group_add (node, 7, &plan, error, sizeof error), DT_SERVER_USAGE);
     ck_assert_ptr_nonnull (strstr (error, "without members"));
