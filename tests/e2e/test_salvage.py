@@ -77,8 +77,8 @@ def test_what_stands_before_a_damaged_record_comes_back(workspace: lib.Workspace
     new = workspace.node("new", start=False)
     check("--salvage" in _restore(new, old, code=9), "it names the way")
     said = _restore(new, old, "--salvage")
-    found = re.search(r"LOST: group 1 is brought back as it was at entry (\d+) of 2\d\d\d-\S+Z; "
-                      r"entries (\d+) to (\d+) at most are lost, the last of them of 2\d\d\d-\S+Z", said)
+    found = re.search(r"LOST: group 1 is brought back as it was at entry (\d+), written at 2\d\d\d-\S+Z; "
+                      r"entries (\d+) to (\d+) at most are lost; the last of them was written at 2\d\d\d-\S+Z", said)
     if not found:
         raise lib.Failure(f"it does not say what was lost: {said}")
     check_equal([int(number) for number in found.groups()], [index - 4, index - 3, index], "kept and lost")

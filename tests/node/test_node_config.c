@@ -121,10 +121,10 @@ START_TEST (choices_may_be_any_usual_word)
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         ck_assert_str_eq (s_read (cases[i][0], cases[i][1]), cases[i][2]);
     }
-    s_refuse ("read-lease", "maybe", "none of: no, yes");
+    s_refuse ("read-lease", "maybe", "not one of: no, yes");
     s_refuse ("read-lease", "", "no value");
-    s_refuse ("log-level", "trace", "none of: debug, info, warn, error");
-    s_refuse ("placement", "wide", "none of: auto, compact, spread, or a number up to 64");
+    s_refuse ("log-level", "trace", "not one of: debug, info, warn, error");
+    s_refuse ("placement", "wide", "not one of: auto, compact, spread, or a number up to 64");
     s_refuse ("placement", "65", "outside of 1 .. 64");
     s_refuse ("placement", "0", "outside of 1 .. 64");
     s_refuse ("placement", "4x", "is not a valid value; an example is 4");
