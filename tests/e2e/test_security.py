@@ -193,7 +193,7 @@ def test_an_open_endpoint_without_a_key_is_refused_told_or_meant(workspace: lib.
         node.start(service="tcp://0.0.0.0:*", insecure=insecure)
         check_equal(len(re.findall(line, node.log(start))), 1, insecure)
         check_equal("warn" in node.log(start), insecure == "warn", f"warnings of {insecure}")
-        check_equal("can read and change all data" in node.ctl("cluster").err, insecure == "warn", insecure)
+        check_equal("may read and change everything" in node.ctl("cluster").err, insecure == "warn", insecure)
         with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=10) as page:
             check(f"\ndongting_insecure {number}\n" in page.read().decode(), insecure)
         node.stop()
