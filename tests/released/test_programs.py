@@ -34,6 +34,22 @@ CORRECTED: dict[str, dict[str, tuple[tuple[str, str, str], ...]]] = {
     },
 }
 
+# Messages that were reworded since a release: by release and by today's program, (file, old wording, new wording).
+REWORDED: dict[str, dict[str, tuple[tuple[str, str, str], ...]]] = {
+    "0.1.0": {
+        "dtctl": (),
+        "dtd": (
+            ("start_stop", "the log goes on here", "the log continues here"),
+        ),
+    },
+    "0.2.0": {
+        "dtctl": (),
+        "dtd": (
+            ("metrics", "state machine tells", "reported by the group's state machine"),
+        ),
+    },
+}
+
 # Files of released tests, and which of them; "" takes all. Those left out wait long, or need more programs. What the
 # first release already had is not run in full again for the next.
 LOCK = "^(?!.*(survive|silent|paused|killed))"
@@ -85,7 +101,8 @@ def _run_tests(workspace: Workspace, today: str, mixture: str) -> None:
         path = os.path.join(source, f"tests/e2e/test_{name}.py")
         with open(path, encoding="utf-8") as file:
             text = file.read()
-        for _, expected, right in (correction for correction in CORRECTED[release.VERSION][today] if correction[0] == name):
+        corrections = CORRECTED[release.VERSION][today] + REWORDED[release.VERSION][today]
+        for _, expected, right in (correction for correction in corrections if correction[0] == name):
             check(expected in text, f"test_{name}.py holds {expected}")
             text = text.replace(expected, right)
         if release.VERSION == "0.1.0" and today != "dtd" and name in BULK_WRITERS:
