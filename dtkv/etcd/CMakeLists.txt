@@ -8,6 +8,11 @@ foreach (package NGHTTP2:libnghttp2 PROTOBUFC:libprotobuf-c OPENSSL:openssl)
         list (APPEND missing ${module})
     endif ()
 endforeach ()
+find_library (DT_HTTP_PARSER_LIBRARY http_parser) # it has no file for pkg-config
+find_path (DT_HTTP_PARSER_INCLUDE http_parser.h)
+if (NOT DT_HTTP_PARSER_LIBRARY OR NOT DT_HTTP_PARSER_INCLUDE)
+    list (APPEND missing http-parser)
+endif ()
 find_program (DT_PROTOC_C protoc-c)
 find_program (DT_PROTOC_GEN_C protoc-gen-c)
 if (NOT DT_PROTOC_C AND DT_PROTOC_GEN_C) # later versions have it as a plugin only

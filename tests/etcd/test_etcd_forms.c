@@ -119,6 +119,10 @@ START_TEST (json_is_read_as_clients_write_it)
          "[\"a\",\"\"]}"},
         {&etcdserverpb__lease_grant_request__descriptor, "{\"TTL\":-9223372036854775808}",
          "{\"TTL\":\"-9223372036854775808\"}"},
+        {&etcdserverpb__member__descriptor, "{\"ID\":18446744073709551615}",
+         "{\"ID\":\"18446744073709551615\"}"},
+        {&etcdserverpb__range_request__descriptor,
+         "{\"limit\":1,\"\\u0000\":\"\\u0000\",\"limit\":2}", "{\"limit\":\"2\"}"},
         {&etcdserverpb__status_request__descriptor, "{}", "{}"},
     };
     dt_buffer_t out = {0};
@@ -293,13 +297,12 @@ END_TEST
 
 START_TEST (heads_are_read)
 {
-    static const char text[] = "POST /v3/kv/range?x=1 HTTP/1.1\r\nHost: a\r\ncontent-length: 12\r\n"
-                               "Authorization:  abc \r\nExpect: 100-continue\r\n"
-                               "Connection: x, Close\r\n\r\nrest";
-    size_t bytes = etcd_http_head_find (text, sizeof text - 1);
-    ck_assert_uint_eq (bytes, sizeof text - 1 - 4);
+    char text[] = "POST /v3/kv/range?x=1 HTTP/1.1\r\nHost: a\r\ncontent-length: 12\r\n"
+                  "Authorization:  abc \r\nExpect: 100-continue\r\n"
+                  "Connection: x, Close\r\n\r\n";
+    http_parser parser;
     etcd_http_head_t head;
-    ck_assert_int_eq (etcd_http_head_read (&head, text, bytes), 0);
+    ck_assert_int_eq (etcd_http_head_read (&head, &parser, text, strlen (text)), 0);
     ck_assert_uint_eq (head.path.bytes, strlen ("/v3/kv/range"));
     ck_assert_uint_eq (head.length, 12);
     ck_assert_uint_eq (head.token.bytes, 3);
@@ -318,25 +321,29 @@ START_TEST (heads_that_servers_read_differently_are_refused)
         {"GET / HTTP/1.1\r\nContent-Length: +1\r\n\r\n", 400},
         {"GET / HTTP/1.1\r\nContent-Length : 1\r\n\r\n", 400},
         {"GET / HTTP/1.1\r\nA: b\r\n c\r\n\r\n", 400},
+        {"GET / HTTP/1.1\r\nA: b\r\n\tc\r\n\r\n", 400},
+        {"GET / HTTP/1.1\r\nA: b\nContent-Length: 1\r\n\r\n", 400},
+        {"GET / HTTP/1.1\r\nA: b\r\n\rX\r\n\r\n", 400},
+        {"GET / HTTP/1.1\r\nContent-Length:\r\n\r\n", 400},
+        {"GET / HTTP/1.1\r\nTransfer-Encoding: chunked\r\nContent-Length: 1\r\n\r\n", 400},
+        {"CONNECT a:1 HTTP/1.1\r\nContent-Length: 1\r\n\r\n", 400},
         {"GET / HTTP/1.1\r\nnothing\r\n\r\n", 400},
         {"GET / HTTP/1.1\r\nTransfer-Encoding: gzip, chunked\r\n\r\n", 501},
         {"GET / HTTP/1.0\r\nTransfer-Encoding: chunked\r\n\r\n", 400},
         {"GET / HTTP/1.1\r\nExpect: more\r\n\r\n", 417},
         {"GET / HTTP/3.0\r\n\r\n", 505},
         {"GET /\r\n\r\n", 400},
+        {"GET / HXXP/1.1\r\n\r\n", 400},
         {"\r\n\r\n", 400},
     };
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        char text[100];
+        http_parser parser;
         etcd_http_head_t head;
-        ck_assert_int_eq (etcd_http_head_read (&head, rows[i].text, strlen (rows[i].text)),
+        strcpy (text, rows[i].text);
+        ck_assert_int_eq (etcd_http_head_read (&head, &parser, text, strlen (text)),
                           rows[i].status);
     }
-    uint64_t size = 0;
-    ck_assert (etcd_http_chunk_read ("1aF;x=y", 7, &size));
-    ck_assert_uint_eq (size, 0x1af);
-    ck_assert (!etcd_http_chunk_read ("", 0, &size));
-    ck_assert (!etcd_http_chunk_read ("-1", 2, &size));
-    ck_assert (!etcd_http_chunk_read ("10000000000000000", 17, &size));
 }
 END_TEST
 

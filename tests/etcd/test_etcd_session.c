@@ -56,6 +56,89 @@ START_TEST (requests_are_answered_in_order_however_they_arrive)
 }
 END_TEST
 
+#define FOO          "{\"key\":\"Zm9v\"}"
+#define FOO_ANSWER   "{\"kvs\":[{\"key\":\"Zm9v\"}]}"
+#define CHUNKED_HEAD RANGE_HEAD "Transfer-Encoding: chunked\r\n\r\n"
+
+START_TEST (unusual_requests_are_answered_and_keep_the_connection)
+{
+    static const char *const rows[] = {
+        RANGE_HEAD "Content-Length: 14\r\nContent-Length: 14\r\n\r\n" FOO,
+        RANGE_HEAD "Content-Length:\t014 \t\r\nEmpty:\r\nName: \xc3\xa9\r\n\r\n" FOO,
+        RANGE_HEAD "Connection: Upgrade\r\nUpgrade: h2c\r\nContent-Length: 14\r\n\r\n" FOO,
+        RANGE_HEAD "Connection: Upgrade\r\nUpgrade: h2c\r\nTransfer-Encoding: Chunked\t\r\n\r\n"
+                   "E\t;x=y\r\n" FOO "\r\n0\r\n\r\n",
+        CHUNKED_HEAD "00e\r\n" FOO "\r\n0\r\nOrigin: a\r\nExpect: b\r\n\r\n",
+        "\r\nPOST /v3/kv/range?\xc3\xa9 HTTP/1.1\r\nContent-Length: 14\r\n\r\n" FOO,
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        char twice[512];
+        snprintf (twice, sizeof twice, "%s%s", rows[i], rows[i]);
+        s_expect (twice,
+                  JSON_HEAD "Content-Length: 24\r\n\r\n" FOO_ANSWER JSON_HEAD
+                            "Content-Length: 24\r\n\r\n" FOO_ANSWER,
+                  _i ? 1 : 10000);
+    }
+}
+END_TEST
+
+START_TEST (a_chunk_size_is_hexadecimal)
+{
+    char text[1024];
+    snprintf (text, sizeof text, CHUNKED_HEAD "1aF;x=y\r\n%*s\r\n0\r\n\r\n", 0x1af, FOO);
+    s_expect (text, JSON_HEAD "Content-Length: 24\r\n\r\n" FOO_ANSWER, 10000);
+}
+END_TEST
+
+START_TEST (malformed_chunks_are_refused)
+{
+    static const char *const rows[] = {
+        CHUNKED_HEAD "\r\n",
+        CHUNKED_HEAD "-1\r\n",
+        CHUNKED_HEAD "\xe9\r\n\r\n",
+        CHUNKED_HEAD "0 e\r\n\r\n",
+        CHUNKED_HEAD "10000000000000000\r\n",
+        CHUNKED_HEAD "e\n" FOO "\r\n0\r\n\r\n",
+        CHUNKED_HEAD "e\rX" FOO "\r\n0\r\n\r\n",
+        CHUNKED_HEAD "e;x\ny\r\n" FOO "\r\n0\r\n\r\n",
+        CHUNKED_HEAD "e\r\n" FOO "XX0\r\n\r\n",
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        s_expect (rows[i],
+                  "HTTP/1.1 400 Bad Request\r\nContent-Type: application/json\r\n"
+                  "Content-Length: 56\r\nConnection: close\r\n\r\n"
+                  "{\"error\":\"Bad Request\",\"message\":\"Bad Request\",\"code\":3}",
+                  _i ? 1 : 10000);
+    }
+}
+END_TEST
+
+START_TEST (a_head_may_have_32_kib)
+{
+    static char text[32 * 1024 + 2];
+    int filler = 32 * 1024 - (int) strlen ("GET /x HTTP/1.1\r\nA: \r\n\r\n") + _i;
+    snprintf (text, sizeof text, "GET /x HTTP/1.1\r\nA: %0*d\r\n\r\n", filler, 0);
+    fake_service_t service;
+    fake_service_init (&service, etcd_http1_new);
+    char *got = s_ask (&service, text, 10000);
+    ck_assert_mem_eq (got, _i ? "HTTP/1.1 431" : "HTTP/1.1 404", 12);
+    free (got);
+    fake_service_deinit (&service);
+}
+END_TEST
+
+START_TEST (http_1_0_is_told_whether_the_connection_stays)
+{
+    s_expect ("POST /v3/kv/range HTTP/1.0\r\nConnection: keep-alive\r\n"
+              "Content-Length: 14\r\n\r\n" FOO
+              "POST /v3/kv/range HTTP/1.0\r\nProxy-Connection: keep-alive\r\n"
+              "Content-Length: 14\r\n\r\n" FOO,
+              JSON_HEAD "Content-Length: 24\r\nConnection: keep-alive\r\n\r\n" FOO_ANSWER JSON_HEAD
+                        "Content-Length: 24\r\nConnection: close\r\n\r\n" FOO_ANSWER,
+              10000);
+}
+END_TEST
+
 START_TEST (an_answer_that_takes_its_time_keeps_its_place)
 {
     s_expect ("POST /v3/kv/put HTTP/1.1\r\nContent-Length: 0\r\n\r\nGET /nothing HTTP/1.1\r\n"
@@ -431,6 +514,11 @@ int main (void)
     Suite *suite = suite_create ("etcd_session");
     TCase *tcase = tcase_create ("HTTP/1.1");
     tcase_add_loop_test (tcase, requests_are_answered_in_order_however_they_arrive, 0, 5);
+    tcase_add_loop_test (tcase, unusual_requests_are_answered_and_keep_the_connection, 0, 2);
+    tcase_add_test (tcase, a_chunk_size_is_hexadecimal);
+    tcase_add_loop_test (tcase, malformed_chunks_are_refused, 0, 2);
+    tcase_add_loop_test (tcase, a_head_may_have_32_kib, 0, 2);
+    tcase_add_test (tcase, http_1_0_is_told_whether_the_connection_stays);
     tcase_add_test (tcase, an_answer_that_takes_its_time_keeps_its_place);
     tcase_add_test (tcase, each_answer_of_a_stream_is_a_chunk);
     tcase_add_test (tcase, errors_have_their_status);

@@ -1,9 +1,9 @@
 // A session of HTTP/1.1: one request after the other, each a call.
 //
-//     HEAD --head is complete--> BODY / SIZE --all of it came--> DONE --answer is sent--> HEAD
+//     HEAD --head is complete--> BODY --all of it came--> DONE --answer is sent--> HEAD
 //
-// A chunked body is SIZE (a chunk's first line), BODY (its bytes), LINE (its end), and so on, then
-// TRAILERS. What the client sends ahead of its time waits in `in`.
+// http-parser gets a head, and each line of a chunked body, only when it is complete. Incomplete
+// lines and pipelined requests wait in `in`.
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -22,23 +22,18 @@ enum {
     UNREAD_BYTES_MAX = 64 * 1024 * 1024, // of a body that nobody wants: more, and it ends here
 };
 
-typedef enum {
-    STATE_HEAD,
-    STATE_BODY,
-    STATE_SIZE,
-    STATE_LINE,
-    STATE_TRAILERS,
-    STATE_DONE
-} s_state_t;
+typedef enum { STATE_HEAD, STATE_BODY, STATE_DONE } s_state_t;
 
 typedef struct {
     etcd_session_t session; // first
     etcd_call_t call;
     s_state_t state;
+    http_parser parser;
+    dt_buffer_t lines; // a copy of what the parser reads, since tabs in it are changed
     dt_buffer_t in;   // what the client sent and nobody has read
     dt_buffer_t head; // of the answer, and "100 Continue"
     uint64_t left;    // bytes of the body or the chunk that are to come
-    bool chunked;     // the request's body
+    bool in_chunk;    // the CRLF that ends a chunk's bytes is still to come
     bool old;         // HTTP/1.0
     bool busy;        // there is a call
     bool begun;       // its answer has a head
@@ -55,21 +50,37 @@ static s_http1_t *s_cast (etcd_session_t *session)
 
 // --- answers -------------------------------------------------------------------------------------
 
+static void s_add (dt_buffer_t *head, const char *text)
+{
+    dt_buffer_append (head, text, strlen (text));
+}
+
+// Fixed texts are appended, not formatted: formatting them costs a tenth of a small request.
 static void s_write_head (s_http1_t *self)
 {
     const etcd_call_t *call = &self->call;
-    unsigned status = call->status ? call->status : 200;
-    dt_buffer_printf (&self->head, "HTTP/1.1 %u %s\r\nContent-Type: %s\r\n", status,
-                      etcd_web_status_text ((int) status), call->form->type);
+    dt_buffer_t *head = &self->head;
+    int status = call->status ? call->status : 200;
+    char line[64];
+    snprintf (line, sizeof line, "HTTP/1.1 %d ", status);
+    s_add (head, line);
+    s_add (head, etcd_web_status_text (status));
+    s_add (head, "\r\nContent-Type: ");
+    s_add (head, call->form->type);
     self->streams = !call->ended;
     if (!self->streams) {
-        dt_buffer_printf (&self->head, "Content-Length: %zu\r\n", call->out.bytes);
+        snprintf (line, sizeof line, "\r\nContent-Length: %zu", call->out.bytes);
+        s_add (head, line);
     } else if (self->old) { // the end of the connection is the end of the answer
         self->closes = true;
     } else {
-        dt_buffer_printf (&self->head, "Transfer-Encoding: chunked\r\n");
+        s_add (head, "\r\nTransfer-Encoding: chunked");
     }
-    dt_buffer_printf (&self->head, self->closes ? "Connection: close\r\n\r\n" : "\r\n");
+    // A client of HTTP/1.0 waits for the connection to end unless it is told that it stays open.
+    if (self->closes || self->old) {
+        s_add (head, self->closes ? "\r\nConnection: close" : "\r\nConnection: keep-alive");
+    }
+    s_add (head, "\r\n\r\n");
 }
 
 // Make one chunk of what has come into `out` since the last one: APISIX reads a chunk as a line.
@@ -148,7 +159,7 @@ static void s_begin (s_http1_t *self, const etcd_http_head_t *head)
     s_begin_call (self);
     self->closes = head->closes;
     self->old = head->old;
-    self->chunked = head->chunked;
+    self->parser.data = self;
     self->left = head->length;
     self->call.token = head->token.data ? strndup (head->token.data, head->token.bytes) : NULL;
     etcd_web_begin (&self->call, head->verb, head->path, head->of_page);
@@ -158,15 +169,49 @@ static void s_begin (s_http1_t *self, const etcd_http_head_t *head)
         etcd_call_set_limit (&self->call, limit_ms);
     }
     if (head->waits && !self->call.ended) {
-        dt_buffer_printf (&self->head, "HTTP/1.1 100 Continue\r\n\r\n");
+        s_add (&self->head, "HTTP/1.1 100 Continue\r\n\r\n");
     }
     // A client that waits sends no body to an answer that it has.
     self->closes =
         self->closes || (head->waits && self->call.ended) || self->left > UNREAD_BYTES_MAX;
-    self->state = self->chunked ? STATE_SIZE : STATE_BODY;
-    if (!self->chunked && self->left == 0) {
+    self->state = STATE_BODY;
+    if (!head->chunked && self->left == 0) {
         s_hear_end (self);
     }
+}
+
+static int s_on_chunk (http_parser *parser)
+{
+    s_http1_t *self = parser->data;
+    self->left = parser->content_length;
+    self->in_chunk = self->left > 0;
+    return 0;
+}
+
+static int s_on_body (http_parser *parser, const char *data, size_t bytes)
+{
+    s_http1_t *self = parser->data;
+    if (!self->call.ended) {
+        self->call.form->hear (&self->call, (const uint8_t *) data, bytes);
+    }
+    return 0;
+}
+
+static int s_on_end (http_parser *parser)
+{
+    s_hear_end (parser->data);
+    return 0;
+}
+
+static const http_parser_settings s_body_settings = {
+    .on_chunk_header = s_on_chunk, .on_body = s_on_body, .on_message_complete = s_on_end};
+
+static char *s_copy_lines (s_http1_t *self, const uint8_t *data, size_t bytes)
+{
+    dt_buffer_clear (&self->lines);
+    dt_buffer_append (&self->lines, data, bytes);
+    dt_buffer_append (&self->lines, "", 1);
+    return (char *) self->lines.data;
 }
 
 // Each of these reads from the beginning of `data` and returns how many bytes that were; 0: it needs more.
@@ -180,14 +225,16 @@ static size_t s_read_head (s_http1_t *self, const uint8_t *data, size_t bytes)
     if (blank > 0) {
         return blank;
     }
-    size_t length = etcd_http_head_find (data, bytes);
+    const uint8_t *end = memmem (data, bytes, "\r\n\r\n", 4);
+    size_t length = end ? (size_t) (end - data) + 4 : 0;
     if (length == 0 && bytes < ETCD_HTTP_HEAD_BYTES_MAX) {
         return 0;
     }
     etcd_http_head_t head;
     int status = length == 0 || length > ETCD_HTTP_HEAD_BYTES_MAX
                      ? 431
-                     : etcd_http_head_read (&head, (const char *) data, length);
+                     : etcd_http_head_read (&head, &self->parser, s_copy_lines (self, data, length),
+                                            length);
     if (status != 0) {
         s_fail (self, status);
         return bytes;
@@ -200,59 +247,48 @@ static size_t s_read_body (s_http1_t *self, const uint8_t *data, size_t bytes)
 {
     size_t part = bytes < self->left ? bytes : (size_t) self->left;
     self->left -= part;
-    if (!self->call.ended) {
-        self->call.form->hear (&self->call, data, part);
-    }
-    if (self->left == 0 && self->chunked) {
-        self->state = STATE_LINE;
-    } else if (self->left == 0) {
-        s_hear_end (self);
+    if (http_parser_execute (&self->parser, &s_body_settings, (const char *) data, part) != part) {
+        s_fail (self, 400);
     }
     return part;
 }
 
-// The lines around chunks.
+// The library skips the two bytes after a chunk unseen. In a chunk size it reads bytes above 127 as
+// the digit 0, and ignores whatever follows a space.
+static bool s_is_plausible (const s_http1_t *self, const char *line)
+{
+    if (self->in_chunk || (self->parser.flags & F_TRAILING)) {
+        return !self->in_chunk || *line == '\r';
+    }
+    line += strspn (line, "0123456789abcdefABCDEF");
+    line += strspn (line, " \t");
+    return *line == ';' || *line == '\r';
+}
+
+// A line of a chunked body: a chunk's size, a chunk's end, or a trailer.
 static size_t s_read_line (s_http1_t *self, const uint8_t *data, size_t bytes)
 {
     const uint8_t *end = memchr (data, '\n', bytes);
-    if (!end || end == data || end[-1] != '\r') {
-        if (end || bytes >= LINE_BYTES_MAX) {
-            s_fail (self, 400);
-            return bytes;
-        }
+    if (!end && bytes < LINE_BYTES_MAX) {
         return 0;
     }
-    size_t length = (size_t) (end - data) - 1;
-    if (self->state == STATE_SIZE) {
-        if (!etcd_http_chunk_read ((const char *) data, length, &self->left)) {
-            s_fail (self, 400);
-            return bytes;
-        }
-        self->state = self->left > 0 ? STATE_BODY : STATE_TRAILERS;
-    } else if (self->state == STATE_LINE) {
-        if (length != 0) {
-            s_fail (self, 400);
-            return bytes;
-        }
-        self->state = STATE_SIZE;
-    } else if (length == 0) {
-        s_hear_end (self);
+    size_t length = end ? (size_t) (end - data) + 1 : 0;
+    char *line = s_copy_lines (self, data, length);
+    bool plausible = end && s_is_plausible (self, line);
+    self->in_chunk = false;
+    if (!plausible || !etcd_http_parse_lines (&self->parser, &s_body_settings, line, length)) {
+        s_fail (self, 400);
+        return bytes;
     }
-    return length + 2;
+    return length;
 }
 
 static size_t s_read (s_http1_t *self, const uint8_t *data, size_t bytes)
 {
-    switch (self->state) {
-    case STATE_HEAD:
-        return s_read_head (self, data, bytes);
-    case STATE_BODY:
-        return s_read_body (self, data, bytes);
-    case STATE_DONE:
-        return 0;
-    default:
-        return s_read_line (self, data, bytes);
+    if (self->state != STATE_BODY) {
+        return self->state == STATE_HEAD ? s_read_head (self, data, bytes) : 0;
     }
+    return self->left > 0 ? s_read_body (self, data, bytes) : s_read_line (self, data, bytes);
 }
 
 // Read on, as far as it goes.
@@ -340,6 +376,7 @@ static void s_destroy (etcd_session_t *session)
     }
     etcd_call_free (&self->call);
     dt_buffer_deinit (&self->in);
+    dt_buffer_deinit (&self->lines);
     dt_buffer_deinit (&self->head);
     free (self);
 }

@@ -3,144 +3,112 @@
 #include <string.h>
 #include <strings.h>
 
+// What the callbacks share. The head is parsed in one call, so each text arrives in one piece.
+typedef struct {
+    etcd_http_head_t *head;
+    etcd_http_text_t name; // of the header whose value comes next
+    bool has_length;       // there was a Content-Length header
+    bool has_connection;   // there was a Connection header
+    int status;            // why a callback refused the head; 0: none has
+} s_reader_t;
+
+bool etcd_http_parse_lines (http_parser *parser, const http_parser_settings *settings, char *data,
+                            size_t bytes)
+{
+    const char *end = data + bytes;
+    // HTTP allows a tab after a length or a chunk size, where the library takes only a space.
+    for (char *tab = data; (tab = memchr (tab, '\t', (size_t) (end - tab)));) {
+        *tab = ' ';
+    }
+    for (const char *line = data; line < end;) {
+        const char *feed = memchr (line, '\n', (size_t) (end - line));
+        if (!feed || *line == ' ' || memchr (line, '\r', (size_t) (feed - line)) != feed - 1) {
+            return false;
+        }
+        line = feed + 1;
+    }
+    return http_parser_execute (parser, settings, data, bytes) == bytes &&
+           HTTP_PARSER_ERRNO (parser) == HPE_OK;
+}
+
 static bool s_is (etcd_http_text_t text, const char *wanted)
 {
     return text.bytes == strlen (wanted) && strncasecmp (text.data, wanted, text.bytes) == 0;
 }
 
-// Whether a list like "keep-alive, Upgrade" has a word.
-static bool s_has (etcd_http_text_t list, const char *word)
+static int s_on_url (http_parser *parser, const char *data, size_t bytes)
 {
-    const char *end = list.data + list.bytes;
-    for (const char *at = list.data; at < end;) {
-        size_t bytes = 0;
-        while (at + bytes < end && at[bytes] != ',' && at[bytes] != ' ' && at[bytes] != '\t') {
-            bytes++;
-        }
-        if (s_is ((etcd_http_text_t){at, bytes}, word)) {
-            return true;
-        }
-        at += bytes + 1;
-    }
-    return false;
+    s_reader_t *self = parser->data;
+    const char *query = memchr (data, '?', bytes);
+    self->head->path = (etcd_http_text_t){data, query ? (size_t) (query - data) : bytes};
+    // The library checks only the first letter of "HTTP", and takes a request without a version.
+    return strncmp (data + bytes, " HTTP/", 6) == 0 ? 0 : -1;
 }
 
-static etcd_http_text_t s_trim (const char *data, size_t bytes)
+static int s_on_name (http_parser *parser, const char *data, size_t bytes)
 {
-    while (bytes > 0 && (*data == ' ' || *data == '\t')) {
-        data++;
-        bytes--;
+    s_reader_t *self = parser->data;
+    self->name = (etcd_http_text_t){data, bytes};
+    if (s_is (self->name, "content-length")) {
+        // The library refuses any second length. Like etcd, s_on_value takes one that is equal.
+        parser->flags &= ~(unsigned) F_CONTENTLENGTH;
     }
-    while (bytes > 0 && (data[bytes - 1] == ' ' || data[bytes - 1] == '\t')) {
-        bytes--;
-    }
-    return (etcd_http_text_t){data, bytes};
+    self->status = data[bytes - 1] == ' ' ? 400 : 0;
+    return self->status;
 }
 
-static bool s_read_length (etcd_http_text_t text, uint64_t *length)
+static int s_on_value (http_parser *parser, const char *data, size_t bytes)
 {
-    *length = 0;
-    for (size_t i = 0; i < text.bytes; i++) {
-        if (text.data[i] < '0' || text.data[i] > '9') {
-            return false;
-        }
-        *length = *length * 10 + (uint64_t) (text.data[i] - '0');
+    s_reader_t *self = parser->data;
+    etcd_http_head_t *head = self->head;
+    etcd_http_text_t value = {data, bytes};
+    while (value.bytes > 0 && data[value.bytes - 1] == ' ') {
+        value.bytes--;
     }
-    return text.bytes > 0 && text.bytes < 19;
+    if (s_is (self->name, "content-length")) {
+        self->status = self->has_length && head->length != parser->content_length ? 400 : 0;
+        self->has_length = true;
+        head->length = parser->content_length;
+    } else if (s_is (self->name, "transfer-encoding")) {
+        head->chunked = s_is (value, "chunked");
+        self->status = head->chunked ? 0 : 501;
+    } else if (s_is (self->name, "expect")) {
+        head->waits = s_is (value, "100-continue");
+        self->status = head->waits ? 0 : 417;
+    } else if (s_is (self->name, "connection")) {
+        self->has_connection = true;
+    } else if (s_is (self->name, "authorization")) {
+        head->token = value;
+    } else if (s_is (self->name, "grpc-timeout")) {
+        head->limit = value;
+    } else if (s_is (self->name, "origin")) {
+        head->of_page = true;
+    }
+    return self->status;
 }
 
-size_t etcd_http_head_find (const void *data, size_t bytes)
+int etcd_http_head_read (etcd_http_head_t *self, http_parser *parser, char *data, size_t bytes)
 {
-    const char *found = memmem (data, bytes, "\r\n\r\n", 4);
-    return found ? (size_t) (found - (const char *) data) + 4 : 0;
-}
-
-static int s_read_request_line (etcd_http_head_t *self, const char *line, size_t bytes)
-{
-    const char *verb_end = memchr (line, ' ', bytes);
-    const char *path_end = memrchr (line, ' ', bytes);
-    if (!verb_end || verb_end == line || path_end <= verb_end + 1) {
-        return 400;
-    }
-    etcd_http_text_t version = {path_end + 1, (size_t) (line + bytes - path_end) - 1};
-    self->old = s_is (version, "HTTP/1.0");
-    self->closes = self->old;
-    if (!self->old && !s_is (version, "HTTP/1.1")) {
-        return version.bytes > 5 && strncmp (version.data, "HTTP/", 5) == 0 ? 505 : 400;
-    }
-    self->verb = (etcd_http_text_t){line, (size_t) (verb_end - line)};
-    const char *path = verb_end + 1;
-    size_t length = (size_t) (path_end - path);
-    const char *query = memchr (path, '?', length);
-    self->path = (etcd_http_text_t){path, query ? (size_t) (query - path) : length};
-    return 0;
-}
-
-typedef struct {
-    bool has_length;
-} s_seen_t;
-
-static int s_read_field (etcd_http_head_t *self, etcd_http_text_t name, etcd_http_text_t value,
-                         s_seen_t *seen)
-{
-    if (s_is (name, "content-length")) {
-        uint64_t length = 0;
-        if (!s_read_length (value, &length) || (seen->has_length && length != self->length)) {
-            return 400;
-        }
-        seen->has_length = true;
-        self->length = length;
-    } else if (s_is (name, "transfer-encoding")) {
-        self->chunked = s_is (value, "chunked");
-        return self->chunked ? 0 : 501;
-    } else if (s_is (name, "connection")) {
-        self->closes = s_has (value, "close") || (self->closes && !s_has (value, "keep-alive"));
-    } else if (s_is (name, "expect")) {
-        self->waits = s_is (value, "100-continue");
-        return self->waits ? 0 : 417;
-    } else if (s_is (name, "authorization")) {
-        self->token = value;
-    } else if (s_is (name, "grpc-timeout")) {
-        self->limit = value;
-    } else if (s_is (name, "origin")) {
-        self->of_page = true;
-    }
-    return 0;
-}
-
-int etcd_http_head_read (etcd_http_head_t *self, const char *data, size_t bytes)
-{
+    static const http_parser_settings settings = {
+        .on_url = s_on_url, .on_header_field = s_on_name, .on_header_value = s_on_value};
+    s_reader_t reader = {.head = self};
     *self = (etcd_http_head_t){0};
-    s_seen_t seen = {0};
-    const char *end = data + bytes - 2; // an empty line is the last
-    const char *line_end = memmem (data, bytes, "\r\n", 2);
-    int status = s_read_request_line (self, data, (size_t) (line_end - data));
-    for (const char *line = line_end + 2; status == 0 && line < end; line = line_end + 2) {
-        line_end = memmem (line, (size_t) (data + bytes - line), "\r\n", 2);
-        const char *colon = memchr (line, ':', (size_t) (line_end - line));
-        // A blank before the colon, or a line that goes on, is read differently by different servers.
-        if (!colon || colon == line || colon[-1] == ' ' || colon[-1] == '\t' || *line == ' ' ||
-            *line == '\t') {
-            return 400;
-        }
-        status = s_read_field (self, (etcd_http_text_t){line, (size_t) (colon - line)},
-                               s_trim (colon + 1, (size_t) (line_end - colon) - 1), &seen);
+    parser->data = &reader;
+    http_parser_init (parser, HTTP_REQUEST);
+    bool parsed = etcd_http_parse_lines (parser, &settings, data, bytes);
+    parser->data = NULL;
+    if (!parsed || !self->path.data) {
+        return reader.status ? reader.status : 400;
     }
-    return status ? status : self->chunked && (seen.has_length || self->old) ? 400 : 0;
-}
-
-bool etcd_http_chunk_read (const char *line, size_t bytes, uint64_t *size)
-{
-    const char *options = memchr (line, ';', bytes);
-    etcd_http_text_t text = s_trim (line, options ? (size_t) (options - line) : bytes);
-    *size = 0;
-    for (size_t i = 0; i < text.bytes; i++) {
-        char low = (char) (text.data[i] | 0x20);
-        bool digit = text.data[i] >= '0' && text.data[i] <= '9';
-        if (!digit && (low < 'a' || low > 'f')) {
-            return false;
-        }
-        *size = *size << 4 | (uint64_t) (digit ? text.data[i] - '0' : low - 'a' + 10);
+    if (parser->http_major != 1 || parser->http_minor > 1) {
+        return 505;
     }
-    return text.bytes > 0 && text.bytes < 16;
+    const char *verb = http_method_str (parser->method);
+    self->verb = (etcd_http_text_t){verb, strlen (verb)};
+    self->old = parser->http_minor == 0;
+    // The library takes Proxy-Connection for Connection, which must not keep HTTP/1.0 open.
+    self->closes = !http_should_keep_alive (parser) || (self->old && !reader.has_connection);
+    // After CONNECT the library expects a tunnel and would not read a body.
+    bool tunnel = parser->method == HTTP_CONNECT && (self->chunked || self->length > 0);
+    return tunnel || (self->chunked && self->old) ? 400 : 0;
 }
