@@ -81,7 +81,7 @@ static int s_take_signals (dtetcd_t *self)
 static int s_read_certificates (dtetcd_t *self)
 {
     const dtetcd_options_t *options = &self->options;
-    char why[256];
+    char why[1024];
     tcp_tls_t *tls = NULL;
     int rc = !*options->cert
                  ? 0
@@ -147,7 +147,7 @@ static bool s_look_at_limits (dtetcd_t *self)
     if (limits.value_bytes_max < ETCD_REQUEST_BYTES_MAX) {
         dt_log_warn (&self->env, s_part,
                      "the cluster refuses values above %" PRIu64
-                     " bytes, which etcd takes; to allow them: dtctl group set 1 "
+                     " bytes, but etcd accepts them; to allow them, run: dtctl group set 1 "
                      "value-bytes-max=1536KiB",
                      limits.value_bytes_max);
     }

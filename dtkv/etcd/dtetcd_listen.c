@@ -49,7 +49,7 @@ static int s_listen (dtetcd_listen_t *self, const char *url, size_t bytes,
     size_t skip = bare ? 0 : secure ? 8 : 7;
     char endpoint[DTETCD_URL_BYTES], address[TCP_ADDRESS_BYTES];
     if (bytes <= skip || (skip == 7 && memcmp (url, "http://", 7) != 0) || bytes > 300) {
-        dt_log_error (env, s_part, "listen: %.*s is no URL like http://127.0.0.1:2379",
+        dt_log_error (env, s_part, "listen: %.*s is not a URL like http://127.0.0.1:2379",
                       (int) (bytes < 100 ? bytes : 100), url);
         return DT_ERR_USAGE;
     }
@@ -58,7 +58,7 @@ static int s_listen (dtetcd_listen_t *self, const char *url, size_t bytes,
         return DT_ERR_USAGE;
     }
     if (self->count == DTETCD_LISTEN_MAX) {
-        dt_log_error (env, s_part, "listen: more than %d URLs", DTETCD_LISTEN_MAX);
+        dt_log_error (env, s_part, "listen: at most %d URLs are allowed", DTETCD_LISTEN_MAX);
         return DT_ERR_USAGE;
     }
     snprintf (endpoint, sizeof endpoint, "tcp://%.*s", (int) (bytes - skip), url + skip);
@@ -85,21 +85,19 @@ static int s_check_exposed (const dtetcd_listen_t *self, const dtetcd_options_t 
         return 0;
     }
     if (strcmp (options->insecure, "no") == 0) {
-        dt_log_error (
-            env, s_part,
-            "insecure: others reach %s, where everybody could read and change everything. "
-            "Ask clients for certificates: listen at https://..., --cert, --cert-key and "
-            "--client-ca. Or, on a network where you trust everybody: --insecure yes",
-            options->listen);
+        dt_log_error (env, s_part,
+                      "insecure: anyone who can connect to %s could read and change all keys. "
+                      "Require client certificates: listen at https://... with --cert, --cert-key "
+                      "and --client-ca. Or, if you trust everyone on the network: --insecure yes",
+                      options->listen);
         return DT_ERR_USAGE;
     }
     bool meant = strcmp (options->insecure, "yes") == 0;
     dt_log (env, meant ? DT_LOG_INFO : DT_LOG_WARN, s_part,
-            meant
-                ? "whoever reaches %s may do everything (insecure yes)"
-                : "WHOEVER REACHES %s MAY READ AND CHANGE EVERYTHING. Ask clients for certificates "
-                  "(https://..., --cert, --cert-key, --client-ca), or say that everybody there is "
-                  "trusted (--insecure yes)",
+            meant ? "anyone who can connect to %s has full access (insecure yes)"
+                  : "ANYONE WHO CAN CONNECT TO %s CAN READ AND CHANGE ALL KEYS. Require client "
+                    "certificates (https://..., --cert, --cert-key, --client-ca), or confirm that "
+                    "you trust everyone on the network (--insecure yes)",
             options->listen);
     return 0;
 }
@@ -114,7 +112,7 @@ int dtetcd_listen (dtetcd_listen_t *self, const dtetcd_options_t *options, const
         url += bytes + strspn (url + bytes, ", ");
     }
     if (rc == 0 && self->count == 0) {
-        dt_log_error (env, s_part, "listen names no URL like http://127.0.0.1:2379");
+        dt_log_error (env, s_part, "listen: no URL is given; use one like http://127.0.0.1:2379");
         rc = DT_ERR_USAGE;
     }
     rc = rc ? rc : s_check_exposed (self, options, env);

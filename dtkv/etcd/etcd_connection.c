@@ -210,7 +210,7 @@ static void s_on_ready (tcp_source_t *source, uint32_t events)
     }
 }
 
-// --- life ----------------------------------------------------------------------------------------
+// --- lifecycle -----------------------------------------------------------------------------------
 
 static void s_set (int fd, int level, int name, int value)
 {

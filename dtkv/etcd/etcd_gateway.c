@@ -35,7 +35,7 @@ typedef struct {
 struct etcd_gateway {
     const dt_env_t *env;
     etcd_service_t service;
-    etcd_health_check_t *pulse;
+    etcd_health_check_t *health_check;
     etcd_buffers_t buffers;
     tcp_tls_t *tls; // NULL: none
     s_listener_t listeners[LISTENERS_MAX];
@@ -64,7 +64,7 @@ static bool s_is_due (const etcd_gateway_t *self, int64_t *logged_ms)
 static void s_log_full (etcd_gateway_t *self, const char *why)
 {
     if (s_is_due (self, &self->full_logged_ms)) {
-        dt_log_warn (self->env, s_part, "clients are turned away: %s", why);
+        dt_log_warn (self->env, s_part, "cannot accept new clients: %s", why);
     }
 }
 
@@ -78,7 +78,8 @@ static void s_on_bad_tls (void *owner, const etcd_connection_t *connection, cons
         (void) getpeername (connection->source.fd, (struct sockaddr *) &address, &bytes);
         (void) getnameinfo ((struct sockaddr *) &address, bytes, host, sizeof host, NULL, 0,
                             NI_NUMERICHOST);
-        dt_log_warn (self->env, s_part, "a client at %s is turned away: %s", host, why);
+        dt_log_warn (self->env, s_part, "TLS handshake with the client at %s failed: %s", host,
+                     why);
     }
 }
 
@@ -141,7 +142,7 @@ static void s_on_client (tcp_source_t *source, uint32_t events)
             return;
         }
         if (self->service.connections >= self->connections_max) {
-            s_log_full (self, "there are as many as the process may have descriptors (ulimit -n)");
+            s_log_full (self, "the limit on open files is reached; raise it (ulimit -n)");
             close (fd);
         } else {
             s_add (self, fd, ((s_listener_t *) source)->secure);
@@ -160,7 +161,7 @@ static void s_on_look (void *argument)
     tcp_timer_start (self->service.loop, &self->look, LOOK_MS, s_on_look, self);
 }
 
-// --- life ----------------------------------------------------------------------------------------
+// --- lifecycle -----------------------------------------------------------------------------------
 
 // As many clients as the process may have descriptors.
 static size_t s_connections_max (void)
@@ -185,7 +186,7 @@ etcd_gateway_t *etcd_gateway_new (const dt_env_t *env, tcp_loop_t *loop, etcd_st
     etcd_arena_init (&self->service.arena);
     self->buffers.in = dt_malloc (ETCD_GATEWAY_IN_BYTES);
     self->connections_max = s_connections_max ();
-    self->pulse = etcd_health_check_new (env, &self->service);
+    self->health_check = etcd_health_check_new (env, &self->service);
     tcp_timer_start (loop, &self->look, LOOK_MS, s_on_look, self);
     return self;
 }
@@ -198,7 +199,7 @@ int etcd_gateway_listen (etcd_gateway_t *self, int socket, bool secure)
     *listener = (s_listener_t){
         .source = {.fd = socket, .on_ready = s_on_client}, .gateway = self, .secure = secure};
     if (tcp_loop_watch (self->service.loop, &listener->source, EPOLLIN) != 0) {
-        dt_log_error (self->env, s_part, "cannot listen: %s", strerror (errno));
+        dt_log_error (self->env, s_part, "cannot wait for clients: %s", strerror (errno));
         close (socket);
         return DT_ERR_IO;
     }
@@ -247,7 +248,7 @@ void etcd_gateway_destroy (etcd_gateway_t **self_p)
     while (self->connections) {
         etcd_connection_close (self->connections);
     }
-    etcd_health_check_destroy (&self->pulse);
+    etcd_health_check_destroy (&self->health_check);
     tcp_timer_stop (&self->look);
     tcp_timer_stop (&self->retry);
     etcd_router_destroy ((etcd_router_t **) &self->service.router);

@@ -44,7 +44,7 @@ static void s_on_read (void *user, const dt_result_t *result)
         dt_log_info (self->env, s_part, "the cluster answers again");
     } else if (!led && !self->service->leaderless) {
         dt_log_warn (self->env, s_part,
-                     "the cluster has no leader, or --endpoint leads to none: %.*s",
+                     "the cluster has no leader, or no node answers at --endpoint: %.*s",
                      (int) result->message.bytes, (const char *) result->message.data);
     }
     etcd_service_set_led (self->service, led);
@@ -58,8 +58,8 @@ static void s_log_denial (etcd_health_check_t *self)
     if (denied && !self->denied) {
         dt_log_warn (self->env, s_part,
                      "the access rules deny this gateway a session, so writes without a login "
-                     "fail: its key was revoked, or its principal was removed or may not write. "
-                     "See dtctl access show");
+                     "fail: its client key was revoked, or its principal was removed or has no "
+                     "write permission. See dtctl access show");
     } else if (!denied && self->denied) {
         dt_log_info (self->env, s_part, "the access rules allow this gateway a session again");
     }

@@ -17,7 +17,7 @@ typedef struct etcd_health_check etcd_health_check_t;
 // when the access rules begin and cease to deny the gateway a session.
 etcd_health_check_t *etcd_health_check_new (const dt_env_t *env, etcd_service_t *service);
 
-// Accepts a NULL pulse.
+// Accepts a NULL health check.
 void etcd_health_check_destroy (etcd_health_check_t **self_p);
 
 #endif // ETCD_HEALTH_CHECK_H

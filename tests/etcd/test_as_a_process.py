@@ -56,7 +56,7 @@ def test_the_log_tells_of_a_cluster_that_is_not_there_or_takes_less_than_etcd(wo
     node.pause()
     with open(gateway.log_path, "wb") as log:
         workspace.processes.append(subprocess.Popen(gateway.arguments(), stdin=subprocess.DEVNULL, stderr=log))
-    until(lambda: "--endpoint leads to none" in gateway.log(), "the log says that no node answers")
+    until(lambda: "no node answers at --endpoint" in gateway.log(), "the log says that no node answers")
     node.resume()
     until(lambda: "answers again" in gateway.log() and "value-bytes-max=1536KiB" in gateway.log(), "the log has the advice")
     node.ctl("group", "set", "1", "value-bytes-max=1536KiB")

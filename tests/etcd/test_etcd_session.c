@@ -407,14 +407,14 @@ START_TEST (errors_are_told_in_etcds_words)
     s_expect_error ("/strange.KV/Range", NULL, "", 0, "12", "unknown service strange.KV");
     s_expect_error ("/", NULL, "", 0, "12", "malformed method name: \"/\"");
     s_expect_error (range, NULL, "\0\0\0\0\1\377", 6, "13",
-                    "grpc: error unmarshalling request: it is no etcdserverpb.RangeRequest");
+                    "grpc: error unmarshalling request: not a valid etcdserverpb.RangeRequest");
     s_expect_error (range, NULL, "\0\0\0\0\5\377", 6, "13",
-                    "a request that ends within a message");
+                    "the request ends in the middle of a message");
     s_expect_error (range, NULL, "\1\0\0\0\0", 5, "13",
                     "grpc: compressed flag set with identity or empty encoding");
     s_expect_error (range, NULL, "\0\0\40\0\1", 5, "8",
                     "grpc: received message larger than max (2097153 vs. 2097152)");
-    s_expect_error (range, NULL, "", 0, "13", "a call without its message");
+    s_expect_error (range, NULL, "", 0, "13", "the request has no message");
     s_expect_error (range, "soon", "\0\0\0\0\0", 5, "13", "malformed grpc-timeout");
 }
 END_TEST

@@ -95,7 +95,7 @@ def test_a_lease_takes_its_keys_along(workspace: Workspace) -> None:
 
 def test_a_lock_keeps_others_out(workspace: Workspace) -> None:
     with connected(workspace) as client:
-        first, second = client.lock("door", ttl=60), client.lock("door", ttl=60)
+        first, second = client.lock("lock", ttl=60), client.lock("lock", ttl=60)
         check(first.acquire() and first.is_acquired(), "the first one has it")
         check_equal(second.acquire(timeout=0), False)
         # Debian's acquire raises TypeError with Debian's tenacity as soon as it has to wait, at etcd too. It would wait so:

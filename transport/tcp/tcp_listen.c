@@ -71,7 +71,7 @@ int tcp_listen (const dt_env_t *env, const char *what, const char *endpoint, int
 {
     char host[PROTOCOL_HOST_BYTES];
     if (!protocol_endpoint_host (endpoint, host)) {
-        dt_log_error (env, s_part, "%s: %s is no endpoint like tcp://127.0.0.1:9333", what,
+        dt_log_error (env, s_part, "%s: %s is not an endpoint like tcp://127.0.0.1:9333", what,
                       endpoint);
         return DT_ERR_INVALID;
     }

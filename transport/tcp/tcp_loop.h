@@ -1,4 +1,4 @@
-// tcp_loop - the gateway's one thread: sockets and timers.
+// tcp_loop - a single-threaded event loop: sockets and timers.
 //
 // Everything the gateway does happens in turns of this loop, its talk with the nodes too. A turn takes what
 // is there: readable sockets, timers that are due, what these have deferred; then it writes, once for each

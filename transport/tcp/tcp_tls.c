@@ -89,8 +89,8 @@ int tcp_tls_new (tcp_tls_t **self_p, const tcp_tls_files_t *files, char *why, si
     if (bad) {
         unsigned long error = ERR_peek_last_error ();
         const char *reason = ERR_reason_error_string (error);
-        snprintf (why, why_bytes, "%s is of no use for https: %s", bad,
-                  reason ? reason : "it cannot be read");
+        snprintf (why, why_bytes, "cannot load %s for TLS: %s", bad,
+                  reason ? reason : "the file cannot be read");
         ERR_clear_error ();
         SSL_CTX_free (context);
         return DT_ERR_USAGE;

@@ -5,7 +5,7 @@
 #include "dtkv/etcd/api/etcd_unary.h"
 #include "dtkv/etcd/store/etcd_members.h"
 
-#define S_USE_DTCTL "etcdserver: members are added and removed with `dtctl member`"
+#define S_USE_DTCTL "etcdserver: this gateway cannot change members; use `dtctl member`"
 
 typedef struct {
     etcd_unary_t unary;

@@ -30,7 +30,7 @@ struct etcd_feed {
     etcd_store_t *store;
     tcp_loop_t *loop;
     etcd_feed_t *next, **at; // in the table; at is NULL: not there
-    dt_buffer_t wish;        // what is read: s_write_wish
+    dt_buffer_t packed;      // the watched range, as s_write_range packs it
     uint64_t hash;           // of it
     int64_t position;        // everything up to it was handed out
     etcd_reader_t *readers;
@@ -128,7 +128,7 @@ static void s_on_event (void *user, dt_watch_t *watch, const dt_watch_event_t *e
     }
 }
 
-// --- life ----------------------------------------------------------------------------------------
+// --- lifecycle -----------------------------------------------------------------------------------
 
 static void s_write_bytes (dt_buffer_t *out, dt_bytes_t bytes)
 {
@@ -145,18 +145,18 @@ static dt_bytes_t s_read_bytes (const uint8_t **place)
     return bytes;
 }
 
-static void s_write_wish (dt_buffer_t *out, const etcd_feed_range_t *range)
+static void s_write_range (dt_buffer_t *out, const etcd_feed_range_t *range)
 {
     dt_buffer_append (out, &range->filters, sizeof range->filters);
     s_write_bytes (out, range->key);
     s_write_bytes (out, range->range_end);
 }
 
-static etcd_feed_range_t s_read_wish (const dt_buffer_t *wish)
+static etcd_feed_range_t s_read_range (const dt_buffer_t *packed)
 {
     etcd_feed_range_t range;
-    const uint8_t *place = wish->data + sizeof range.filters;
-    memcpy (&range.filters, wish->data, sizeof range.filters);
+    const uint8_t *place = packed->data + sizeof range.filters;
+    memcpy (&range.filters, packed->data, sizeof range.filters);
     range.key = s_read_bytes (&place);
     range.range_end = s_read_bytes (&place);
     return range;
@@ -165,18 +165,18 @@ static etcd_feed_range_t s_read_wish (const dt_buffer_t *wish)
 // Watch one key by its path, several by the range of their names.
 static int s_watch (etcd_feed_t *self, dt_client_t *client, dt_watch_options_t *options)
 {
-    etcd_feed_range_t wish = s_read_wish (&self->wish);
-    etcd_key_span_t span = etcd_key_span (wish.range_end.data, wish.range_end.bytes);
-    options->filters = wish.filters;
+    etcd_feed_range_t watched = s_read_range (&self->packed);
+    etcd_key_span_t span = etcd_key_span (watched.range_end.data, watched.range_end.bytes);
+    options->filters = watched.filters;
     if (span == ETCD_KEY_ONE) {
         options->depth = DT_WATCH_NODE;
-        options->path = etcd_store_path (self->store, wish.key.data, wish.key.bytes);
+        options->path = etcd_store_path (self->store, watched.key.data, watched.key.bytes);
         return dt_watch_new (&self->watch, client, options);
     }
     dt_buffer_t from = {0};
     dt_buffer_t to = {0};
-    etcd_key_encode (&from, wish.key.data, wish.key.bytes);
-    etcd_key_encode (&to, wish.range_end.data, wish.range_end.bytes);
+    etcd_key_encode (&from, watched.key.data, watched.key.bytes);
+    etcd_key_encode (&to, watched.range_end.data, watched.range_end.bytes);
     dt_range_t range = {.from = dt_bytes (from.data, from.bytes),
                         .to = dt_bytes (to.data, to.bytes),
                         .to_end = span == ETCD_KEY_TO_END};
@@ -239,12 +239,12 @@ static void s_exit (etcd_feed_t *self)
     }
 }
 
-static etcd_feed_t *s_find (etcd_store_t *store, const dt_buffer_t *wish, uint64_t hash)
+static etcd_feed_t *s_find (etcd_store_t *store, const dt_buffer_t *packed, uint64_t hash)
 {
     const etcd_feeds_t *feeds = *etcd_store_feeds (store);
     etcd_feed_t *feed = feeds ? feeds->buckets[hash % S_BUCKETS] : NULL;
-    while (feed && (feed->hash != hash || feed->wish.bytes != wish->bytes ||
-                    memcmp (feed->wish.data, wish->data, wish->bytes) != 0)) {
+    while (feed && (feed->hash != hash || feed->packed.bytes != packed->bytes ||
+                    memcmp (feed->packed.data, packed->data, packed->bytes) != 0)) {
         feed = feed->next;
     }
     return feed;
@@ -257,7 +257,7 @@ static void s_free (etcd_feed_t *self)
         self->first = told->next;
         free (told);
     }
-    dt_buffer_deinit (&self->wish);
+    dt_buffer_deinit (&self->packed);
     free (self);
 }
 
@@ -272,16 +272,17 @@ static void s_end (etcd_feed_t *self)
     }
 }
 
-static etcd_feed_t *s_new (etcd_store_t *store, dt_buffer_t *wish, uint64_t hash, int64_t position)
+static etcd_feed_t *s_new (etcd_store_t *store, dt_buffer_t *packed, uint64_t hash,
+                           int64_t position)
 {
     etcd_feed_t *self = dt_zalloc (1, sizeof *self);
     self->store = store;
     self->loop = etcd_store_loop (store);
-    self->wish = *wish;
+    self->packed = *packed;
     self->hash = hash;
     self->position = position;
     self->end = &self->first;
-    *wish = (dt_buffer_t){0};
+    *packed = (dt_buffer_t){0};
     s_begin (self);
     return self;
 }
@@ -426,7 +427,7 @@ static void s_merge (etcd_feed_t *self)
     if (self->at) {
         return;
     }
-    etcd_feed_t *shared = s_find (self->store, &self->wish, self->hash);
+    etcd_feed_t *shared = s_find (self->store, &self->packed, self->hash);
     if (!shared) {
         s_enter (self);
     } else if (shared->position <= self->position) {
@@ -491,18 +492,18 @@ void etcd_feed_join (etcd_store_t *store, etcd_reader_t *reader, const etcd_feed
                      int64_t revision)
 {
     dt_assert (!reader->feed);
-    dt_buffer_t wish = {0};
-    s_write_wish (&wish, range);
-    uint64_t hash = dt_hash64 (wish.data, wish.bytes, 0);
-    etcd_feed_t *feed = s_find (store, &wish, hash);
+    dt_buffer_t packed = {0};
+    s_write_range (&packed, range);
+    uint64_t hash = dt_hash64 (packed.data, packed.bytes, 0);
+    etcd_feed_t *feed = s_find (store, &packed, hash);
     if (!feed || feed->position >= revision) {
         bool shared = !feed;
-        feed = s_new (store, &wish, hash, revision - 1);
+        feed = s_new (store, &packed, hash, revision - 1);
         if (shared) {
             s_enter (feed);
         }
     }
-    dt_buffer_deinit (&wish);
+    dt_buffer_deinit (&packed);
     s_link (feed, reader);
 }
 

@@ -12,7 +12,7 @@
 typedef struct {
     etcd_unary_t unary;
     etcd_store_t *store;
-    Etcdserverpb__RangeRequest wish; // but for its keys
+    Etcdserverpb__RangeRequest request; // but for its keys
     dt_buffer_t key;                 // of one key alone
     etcd_range_t range;              // of several
 } s_range_t;
@@ -47,7 +47,7 @@ static void s_on_got (void *user, const dt_result_t *result)
     if (!self->unary.call) {
         goto out;
     }
-    if (result->code == DT_CLIENT_REQ_ERROR && self->wish.revision > 0) {
+    if (result->code == DT_CLIENT_REQ_ERROR && self->request.revision > 0) {
         etcd_error_end (self->unary.call, ETCD_ERROR_FUTURE_REVISION);
         goto out;
     }
@@ -58,8 +58,8 @@ static void s_on_got (void *user, const dt_result_t *result)
     if (dt_result_node (result, &node) && node.has_value) {
         answer.count = 1;
         etcd_store_key_value (&row, dt_bytes (self->key.data, self->key.bytes), &node);
-        if (!self->wish.count_only && etcd_rows_passes (&self->wish, &row)) {
-            row.value = self->wish.keys_only ? (ProtobufCBinaryData){0} : row.value;
+        if (!self->request.count_only && etcd_rows_passes (&self->request, &row)) {
+            row.value = self->request.keys_only ? (ProtobufCBinaryData){0} : row.value;
             answer.kvs = &rows;
             answer.n_kvs = 1;
         }
@@ -86,13 +86,13 @@ static void s_get (s_range_t *self, const ProtobufCBinaryData *key)
 {
     dt_call_options_t options = {
         .flags = DT_META,
-        .read_mode = self->wish.serializable ? DT_READ_STALE : DT_READ_LINEARIZABLE,
+        .read_mode = self->request.serializable ? DT_READ_STALE : DT_READ_LINEARIZABLE,
     };
     dt_buffer_append (&self->key, key->data, key->len);
     dt_bytes_t path = etcd_store_path (self->store, key->data, key->len);
-    if (self->wish.revision > 0) {
+    if (self->request.revision > 0) {
         ETCD_STORE_ASK (self->store, s_on_got, self, dt_client_get_at_async, path,
-                        (uint64_t) self->wish.revision, &options);
+                        (uint64_t) self->request.revision, &options);
     } else {
         ETCD_STORE_ASK (self->store, s_on_got, self, dt_client_get_async, path, &options);
     }
@@ -111,7 +111,7 @@ static void s_range (etcd_call_t *call, const ProtobufCMessage *message)
     }
     s_range_t *self = etcd_unary_new (call, sizeof *self);
     self->store = store;
-    self->wish = *request;
+    self->request = *request;
     if (request->range_end.len == 0) {
         s_get (self, &request->key);
     } else {

@@ -127,7 +127,7 @@ static void s_grant (etcd_call_t *call, const ProtobufCMessage *message)
         return;
     }
     if (request->id < 0) { // a session has no sign; etcd's own ids are positive
-        etcd_call_end (call, ETCD_INVALID_ARGUMENT, "etcdserver: a lease's id is not negative");
+        etcd_call_end (call, ETCD_INVALID_ARGUMENT, "etcdserver: a lease ID must not be negative");
         return;
     }
     s_grant_t *self = etcd_unary_new (call, sizeof *self);

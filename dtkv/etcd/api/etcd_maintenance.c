@@ -148,7 +148,7 @@ static void s_alarm (etcd_call_t *call, const ProtobufCMessage *message)
     const Etcdserverpb__AlarmRequest *request = (const Etcdserverpb__AlarmRequest *) message;
     if (request->action == ETCDSERVERPB__ALARM_REQUEST__ALARM_ACTION__ACTIVATE) {
         etcd_call_end (call, ETCD_UNIMPLEMENTED,
-                       "etcdserver: alarms are raised by what is wrong, not by requests");
+                       "etcdserver: alarms are raised automatically and cannot be activated");
     } else {
         s_ask (call, s_on_alarm);
     }
@@ -172,9 +172,9 @@ static void s_defragment (etcd_call_t *call, const ProtobufCMessage *message)
 static void s_snapshot (etcd_call_t *call, const ProtobufCMessage *message)
 {
     (void) message;
-    etcd_call_end (
-        call, ETCD_UNIMPLEMENTED,
-        "etcdserver: snapshots are taken with `dtctl snapshot save`, and are no files of etcd");
+    etcd_call_end (call, ETCD_UNIMPLEMENTED,
+                   "etcdserver: snapshots in etcd's format are not supported; "
+                   "use `dtctl snapshot save`");
 }
 
 // --- MoveLeader ----------------------------------------------------------------------------------

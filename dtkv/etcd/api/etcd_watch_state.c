@@ -95,10 +95,10 @@ static const char *s_refusal (const etcd_watch_state_t *self,
                : NULL;
 }
 
-static int64_t s_choose_id (etcd_watch_state_t *self, int64_t wish)
+static int64_t s_choose_id (etcd_watch_state_t *self, int64_t requested)
 {
-    if (wish && wish != ETCD_WATCH_NONE) {
-        return wish;
+    if (requested && requested != ETCD_WATCH_NONE) {
+        return requested;
     }
     while (etcd_watch_state_find (self, self->next_id)) {
         self->next_id++;

@@ -40,7 +40,7 @@ typedef struct {
     size_t bytes_max;     // of an answer, for those that take fragments
     etcd_watch_t **items; // by id
     size_t count, capacity;
-    int64_t next_id; // for those that wish for none
+    int64_t next_id; // for watches whose client chose no ID
 } etcd_watch_state_t;
 
 void etcd_watch_state_init (etcd_watch_state_t *self, size_t bytes_max,

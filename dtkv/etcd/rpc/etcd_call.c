@@ -92,7 +92,7 @@ void etcd_call_take (etcd_call_t *self, size_t bytes)
     }
 }
 
-// --- life ----------------------------------------------------------------------------------------
+// --- lifecycle -----------------------------------------------------------------------------------
 
 void etcd_call_init (etcd_call_t *self, etcd_link_t *link, const etcd_carrier_t *carrier)
 {
@@ -233,7 +233,7 @@ void etcd_call_hear_message (etcd_call_t *self, const ProtobufCMessage *message)
         return;
     }
     if (self->heard && !self->route->method->on_end) {
-        etcd_call_refuse (self, ETCD_INTERNAL, "a second message of a call that has one");
+        etcd_call_refuse (self, ETCD_INTERNAL, "this method takes only one request message");
         return;
     }
     // Who goes on asking takes no answers, or asks faster than the cluster answers.
@@ -265,7 +265,7 @@ void etcd_call_hear (etcd_call_t *self, const void *data, size_t bytes)
     if (message) {
         etcd_call_hear_message (self, message);
     } else {
-        etcd_call_refuse (self, ETCD_INTERNAL, "grpc: error unmarshalling request: it is no %s",
+        etcd_call_refuse (self, ETCD_INTERNAL, "grpc: error unmarshalling request: not a valid %s",
                           type->name);
     }
     etcd_arena_clear (arena);
@@ -280,7 +280,7 @@ void etcd_call_hear_end (etcd_call_t *self)
         s_make_known (self);
         self->route->method->on_end (self);
     } else if (!self->heard) {
-        etcd_call_refuse (self, ETCD_INTERNAL, "a call without its message");
+        etcd_call_refuse (self, ETCD_INTERNAL, "the request has no message");
     }
 }
 

@@ -5,7 +5,7 @@
 // the method answers. All of this happens on the loop's thread (tcp_loop.h), and so must every call
 // of these functions.
 //
-// Life of a call:
+// Lifecycle of a call:
 //
 //     on_message once (unary) or many times -> on_end (streams of requests only)
 //     etcd_call_answer once (unary) or many times -> etcd_call_end

@@ -41,13 +41,14 @@
     X (CORRUPT, DATA_LOSS, "etcdserver: corrupt cluster")                                          \
     X (BAD_LEADER_TRANSFEREE, FAILED_PRECONDITION, "etcdserver: bad leader transferee")            \
     X (UNKNOWN_COMPARISON, INVALID_ARGUMENT, "etcdserver: unknown comparison in txn request")      \
-    X (TOO_DEEP, INVALID_ARGUMENT, "etcdserver: transactions nest 3 deep at most")                 \
+    X (TOO_DEEP, INVALID_ARGUMENT, "etcdserver: transactions can be nested at most 3 levels deep") \
     X (TOO_MANY_LEASES, RESOURCE_EXHAUSTED, "etcdserver: too many leases")                         \
-    X (TOO_MANY_LEASED, RESOURCE_EXHAUSTED, "etcdserver: too many keys of one lease")              \
+    X (TOO_MANY_LEASED, RESOURCE_EXHAUSTED, "etcdserver: too many keys attached to one lease")     \
     X (READ_ONLY, FAILED_PRECONDITION, "etcdserver: the store is read-only")                       \
-    X (OLD_NODES, UNIMPLEMENTED, "etcdserver: nodes of the cluster are too old for this request")  \
+    X (OLD_NODES, UNIMPLEMENTED,                                                                   \
+       "etcdserver: the cluster's nodes are too old for this request; upgrade them")               \
     X (USE_ACCESS, UNIMPLEMENTED,                                                                  \
-       "etcdserver: users, roles and what they may are set and shown with `dtctl access`")         \
+       "etcdserver: this gateway does not manage users and roles; use `dtctl access`")             \
     X (INTERNAL, INTERNAL, "etcdserver: the store refused the gateway's request")
 
 typedef enum {

@@ -97,7 +97,7 @@ static void s_hear (etcd_call_t *call, const uint8_t *data, size_t bytes)
 static void s_hear_end (etcd_call_t *call)
 {
     if (call->in.bytes > 0) {
-        etcd_call_refuse (call, ETCD_INTERNAL, "a request that ends within a message");
+        etcd_call_refuse (call, ETCD_INTERNAL, "the request ends in the middle of a message");
     }
     etcd_call_hear_end (call);
 }

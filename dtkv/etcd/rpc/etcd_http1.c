@@ -231,10 +231,10 @@ static size_t s_read_head (s_http1_t *self, const uint8_t *data, size_t bytes)
         return 0;
     }
     etcd_http_head_t head;
-    int status = length == 0 || length > ETCD_HTTP_HEAD_BYTES_MAX
-                     ? 431
-                     : etcd_http_head_read (&head, &self->parser, s_copy_lines (self, data, length),
-                                            length);
+    int status =
+        length == 0 || length > ETCD_HTTP_HEAD_BYTES_MAX
+            ? 431
+            : etcd_http_head_read (&head, &self->parser, s_copy_lines (self, data, length), length);
     if (status != 0) {
         s_fail (self, status);
         return bytes;

@@ -3,6 +3,8 @@
 // As etcd's gateway has it: bytes are base64, 64-bit numbers are strings, enums are names. What is zero,
 // false or empty is left out. When reading, numbers may stand in quotes or not, names may be written
 // mod_revision or modRevision, and unknown names are passed over.
+//
+// The reader is hand-written because jansson is too slow for it: see ADR 0031.
 
 #ifndef ETCD_JSON_H
 #define ETCD_JSON_H

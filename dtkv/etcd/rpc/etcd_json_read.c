@@ -338,7 +338,7 @@ static bool s_read_number (s_reader_t *self, const ProtobufCFieldDescriptor *fie
     case PROTOBUF_C_TYPE_ENUM:
         return s_read_enum (self, field->descriptor, number);
     default: // the API has no other types
-        return s_fail (self, "a field of a type that is not known here");
+        return s_fail (self, "field %s has an unsupported type", field->name);
     }
 }
 
@@ -380,7 +380,7 @@ static bool s_read_message (s_reader_t *self, const ProtobufCFieldDescriptor *fi
     }
     size_t bytes = out->bytes - start;
     if (bytes >= 1u << 28) {
-        return s_fail (self, "a message of more than 256 MiB");
+        return s_fail (self, "a nested message is larger than 256 MiB");
     }
     for (int i = 0; i < LENGTH_BYTES; i++) {
         out->data[start - LENGTH_BYTES + (size_t) i] |= (uint8_t) (bytes >> (7 * i) & 127);

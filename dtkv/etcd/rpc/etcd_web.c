@@ -245,7 +245,8 @@ void etcd_web_begin (etcd_call_t *call, etcd_http_text_t verb, etcd_http_text_t 
     if (of_page) {
         // Browsers let pages of any site send requests to this machine, and any of them could write.
         s_show (call, 403, &s_text,
-                "pages in browsers are not served: other sites could read and write\n");
+                "requests from browsers (with an Origin header) are refused, because any website "
+                "could otherwise read and write keys\n");
     } else if (!route && get && s_show_page (call, path)) {
         return;
     } else if (!route) {

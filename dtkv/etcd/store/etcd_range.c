@@ -89,7 +89,7 @@ static dt_bytes_t s_short_end (const etcd_range_t *self)
 
 uint32_t etcd_range_flags (const etcd_range_t *self)
 {
-    return DT_ABSENT_OK | (self->rows.wish.count_only ? DT_COUNT_ONLY : DT_META);
+    return DT_ABSENT_OK | (self->rows.request.count_only ? DT_COUNT_ONLY : DT_META);
 }
 
 bool etcd_range_take (etcd_range_t *self, const dt_result_t *page)
@@ -122,11 +122,11 @@ static void s_on_page (void *user, const dt_result_t *result);
 
 static void s_ask (etcd_range_t *self)
 {
-    const Etcdserverpb__RangeRequest *wish = &self->rows.wish;
+    const Etcdserverpb__RangeRequest *request = &self->rows.request;
     dt_range_t range = etcd_range_next (self);
     dt_call_options_t options = {
         .flags = etcd_range_flags (self),
-        .read_mode = wish->serializable ? DT_READ_STALE : DT_READ_LINEARIZABLE,
+        .read_mode = request->serializable ? DT_READ_STALE : DT_READ_LINEARIZABLE,
         // Another node may answer the next page.
         .min_index = self->next.bytes > 0 ? self->index : 0,
     };
@@ -137,9 +137,9 @@ static void s_ask (etcd_range_t *self)
 // Writes went on, and the store has forgotten the first page's moment: begin anew.
 static void s_restart (etcd_range_t *self)
 {
-    Etcdserverpb__RangeRequest wish = self->rows.wish;
+    Etcdserverpb__RangeRequest request = self->rows.request;
     etcd_rows_deinit (&self->rows);
-    etcd_rows_init (&self->rows, &wish);
+    etcd_rows_init (&self->rows, &request);
     s_drop_pages (self);
     dt_buffer_clear (&self->next);
     self->index = 0;
@@ -150,14 +150,15 @@ static void s_restart (etcd_range_t *self)
 
 static etcd_error_t s_error (const etcd_range_t *self, int code)
 {
-    return code == DT_CLIENT_REQ_ERROR && self->rows.wish.revision > 0 ? ETCD_ERROR_FUTURE_REVISION
-                                                                       : etcd_error_of (code);
+    return code == DT_CLIENT_REQ_ERROR && self->rows.request.revision > 0
+               ? ETCD_ERROR_FUTURE_REVISION
+               : etcd_error_of (code);
 }
 
 static void s_on_page (void *user, const dt_result_t *result)
 {
     etcd_range_t *self = user;
-    if (result->code == DT_COMPACTED && self->pages.bytes > 0 && self->rows.wish.revision <= 0 &&
+    if (result->code == DT_COMPACTED && self->pages.bytes > 0 && self->rows.request.revision <= 0 &&
         !self->writes && self->attempts < S_ATTEMPTS_MAX) {
         s_restart (self);
         return;

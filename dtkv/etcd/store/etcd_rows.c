@@ -9,18 +9,18 @@
 #define S_NONE    ETCDSERVERPB__RANGE_REQUEST__SORT_ORDER__NONE
 #define S_DESCEND ETCDSERVERPB__RANGE_REQUEST__SORT_ORDER__DESCEND
 
-static bool s_filters (const Etcdserverpb__RangeRequest *wish)
+static bool s_filters (const Etcdserverpb__RangeRequest *request)
 {
-    return wish->min_mod_revision || wish->max_mod_revision || wish->min_create_revision ||
-           wish->max_create_revision;
+    return request->min_mod_revision || request->max_mod_revision || request->min_create_revision ||
+           request->max_create_revision;
 }
 
 void etcd_rows_init (etcd_rows_t *self, const Etcdserverpb__RangeRequest *request)
 {
     static const Etcdserverpb__RangeRequest all = ETCDSERVERPB__RANGE_REQUEST__INIT;
-    *self = (etcd_rows_t){.wish = request ? *request : all};
-    self->wish.key = (ProtobufCBinaryData){0};
-    self->wish.range_end = (ProtobufCBinaryData){0};
+    *self = (etcd_rows_t){.request = request ? *request : all};
+    self->request.key = (ProtobufCBinaryData){0};
+    self->request.range_end = (ProtobufCBinaryData){0};
 }
 
 void etcd_rows_deinit (etcd_rows_t *self)
@@ -37,23 +37,24 @@ bool etcd_rows_reverse (const Etcdserverpb__RangeRequest *request)
 
 uint32_t etcd_rows_wanted (const etcd_rows_t *self)
 {
-    const Etcdserverpb__RangeRequest *wish = &self->wish;
-    bool sorts = wish->sort_target != S_KEY;
-    if (wish->limit <= 0 || (sorts && wish->sort_order != S_NONE) || s_filters (wish)) {
+    const Etcdserverpb__RangeRequest *request = &self->request;
+    bool sorts = request->sort_target != S_KEY;
+    if (request->limit <= 0 || (sorts && request->sort_order != S_NONE) || s_filters (request)) {
         return UINT32_MAX;
     }
     // As etcd does it: who names a target and no order has those sorted that the limit lets in, and one more.
-    uint64_t wanted = (uint64_t) wish->limit + sorts;
+    uint64_t wanted = (uint64_t) request->limit + sorts;
     uint64_t left = wanted > self->count ? wanted - self->count : 0;
     return left < UINT32_MAX ? (uint32_t) left : UINT32_MAX;
 }
 
-bool etcd_rows_passes (const Etcdserverpb__RangeRequest *wish, const Mvccpb__KeyValue *row)
+bool etcd_rows_passes (const Etcdserverpb__RangeRequest *request, const Mvccpb__KeyValue *row)
 {
-    return (!wish->max_mod_revision || row->mod_revision <= wish->max_mod_revision) &&
-           row->mod_revision >= wish->min_mod_revision &&
-           (!wish->max_create_revision || row->create_revision <= wish->max_create_revision) &&
-           row->create_revision >= wish->min_create_revision;
+    return (!request->max_mod_revision || row->mod_revision <= request->max_mod_revision) &&
+           row->mod_revision >= request->min_mod_revision &&
+           (!request->max_create_revision ||
+            row->create_revision <= request->max_create_revision) &&
+           row->create_revision >= request->min_create_revision;
 }
 
 static void s_add (etcd_rows_t *self, dt_bytes_t key, const dt_node_t *node)
@@ -64,7 +65,7 @@ static void s_add (etcd_rows_t *self, dt_bytes_t key, const dt_node_t *node)
     }
     Mvccpb__KeyValue *row = &self->rows[self->count];
     etcd_store_key_value (row, key, node);
-    if (etcd_rows_passes (&self->wish, row)) {
+    if (etcd_rows_passes (&self->request, row)) {
         self->count++;
     }
 }
@@ -101,9 +102,9 @@ static int s_compare (const void *left, const void *right, void *argument)
 {
     const Mvccpb__KeyValue *a = *(Mvccpb__KeyValue *const *) left;
     const Mvccpb__KeyValue *b = *(Mvccpb__KeyValue *const *) right;
-    const Etcdserverpb__RangeRequest *wish = argument;
+    const Etcdserverpb__RangeRequest *request = argument;
     int order = 0;
-    switch (wish->sort_target) {
+    switch (request->sort_target) {
     case ETCDSERVERPB__RANGE_REQUEST__SORT_TARGET__VERSION:
         order = s_compare_numbers (a->version, b->version);
         break;
@@ -119,7 +120,7 @@ static int s_compare (const void *left, const void *right, void *argument)
     default:
         break;
     }
-    if (wish->sort_order == S_DESCEND) {
+    if (request->sort_order == S_DESCEND) {
         order = -order;
     }
     // Equal ones stay in the order of their keys.
@@ -138,16 +139,16 @@ Mvccpb__KeyValue **etcd_rows_order (etcd_rows_t *self)
 void etcd_rows_answer (etcd_rows_t *self, Etcdserverpb__RangeResponse *answer)
 {
     answer->kvs = etcd_rows_order (self);
-    if (self->wish.sort_target != S_KEY) {
-        qsort_r (self->order, self->count, sizeof *self->order, s_compare, &self->wish);
+    if (self->request.sort_target != S_KEY) {
+        qsort_r (self->order, self->count, sizeof *self->order, s_compare, &self->request);
     }
     answer->n_kvs = self->count;
-    if (self->wish.limit > 0 && self->count > (uint64_t) self->wish.limit) {
-        answer->n_kvs = (size_t) self->wish.limit;
+    if (self->request.limit > 0 && self->count > (uint64_t) self->request.limit) {
+        answer->n_kvs = (size_t) self->request.limit;
         self->cut = true;
     }
     answer->more = self->cut;
-    for (size_t i = 0; self->wish.keys_only && i < answer->n_kvs; i++) {
+    for (size_t i = 0; self->request.keys_only && i < answer->n_kvs; i++) {
         self->order[i]->value = (ProtobufCBinaryData){0};
     }
 }

@@ -1,4 +1,4 @@
-// etcd_rows - what a range request gives: filtered, in the order wished for, cut to the limit. Pure.
+// etcd_rows - what a range request gives: filtered, sorted as requested, cut to the limit. Pure.
 //
 // Fed with the store's pages, in the order of their keys; with `reverse`, from the last one back. They have
 // to stay where they are until the answer is packed.
@@ -10,7 +10,7 @@
 #include "dtkv/etcd/proto/etcdserverpb.pb-c.h"
 
 typedef struct {
-    Etcdserverpb__RangeRequest wish; // but for its keys, which are not looked at
+    Etcdserverpb__RangeRequest request; // a copy without its keys, which are not used
     Mvccpb__KeyValue *rows;          // owned
     Mvccpb__KeyValue **order;        // owned; what the answer points at
     size_t count;
@@ -18,7 +18,7 @@ typedef struct {
     bool cut; // there was more than the limit lets in
 } etcd_rows_t;
 
-// Begin with what a request wishes for; NULL: all there is, in the order of keys.
+// Begin with the options of a request; NULL: all there is, in the order of keys.
 void etcd_rows_init (etcd_rows_t *self, const Etcdserverpb__RangeRequest *request);
 void etcd_rows_deinit (etcd_rows_t *self);
 

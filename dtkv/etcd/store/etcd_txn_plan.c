@@ -19,10 +19,10 @@ static void s_add_read (etcd_txn_plan_t *self, const Etcdserverpb__RequestOp *op
         read->first = operation->request_range->revision > 0;
         etcd_range_init (&read->range, self->store, operation->request_range);
     } else if (S_IS (operation, PUT) && operation->request_put->ignore_value) {
-        Etcdserverpb__RangeRequest wish = ETCDSERVERPB__RANGE_REQUEST__INIT;
-        wish.key = operation->request_put->key;
+        Etcdserverpb__RangeRequest request = ETCDSERVERPB__RANGE_REQUEST__INIT;
+        request.key = operation->request_put->key;
         read->first = true;
-        etcd_range_init (&read->range, self->store, &wish);
+        etcd_range_init (&read->range, self->store, &request);
     } else {
         return;
     }
