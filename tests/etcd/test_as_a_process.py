@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import os
 import socket
+import ssl
 import subprocess
 
-from etcd_lib import Gateway, program
+from etcd_lib import Gateway, need, program
 import lib
 from lib import Workspace, check, check_equal, until
 from test_service import full_pipe, read_pipe
@@ -92,6 +93,29 @@ def test_a_flag_overrides_the_environment_which_overrides_the_file(workspace: Wo
 def test_a_level_of_the_log_that_does_not_exist_is_refused(workspace: Workspace) -> None:
     gateway = Gateway(workspace, workspace.node().endpoint, "dtetcd", "--log-level", "verbose")
     check("log-level" in lib.run(gateway.arguments(), code=2).err, "it is named")
+
+
+def test_tls_serves_clients_and_its_errors_name_the_cause(workspace: Workspace) -> None:
+    cert, key = (os.path.join(workspace.path, name) for name in ("cert.pem", "key.pem"))
+    options = "-x509 -newkey rsa:2048 -nodes -subj /CN=localhost -addext subjectAltName=DNS:localhost"
+    lib.run([need("openssl"), "req", *options.split(), "-keyout", key, "-out", cert])
+    (port,) = lib.free_ports(1)
+    gateway = Gateway(workspace, workspace.node().endpoint)
+    listen = ("--listen", f"{gateway.url},https://127.0.0.1:{port}")
+
+    gateway.flags = (*listen, "--cert", cert, "--cert-key", cert)
+    ran = lib.run(gateway.arguments(), code=2)
+    check(f"cannot load {cert} for TLS" in ran.err, ran.err)
+
+    gateway.flags = (*listen, "--cert", cert, "--cert-key", key)
+    gateway.start()
+    context = ssl.create_default_context(cafile=cert)
+    with context.wrap_socket(socket.create_connection(("127.0.0.1", port), 10), server_hostname="localhost") as client:
+        client.sendall(b"GET /version HTTP/1.1\r\n\r\n")
+        check(b'"etcdserver"' in client.recv(1000), "the version over TLS")
+    with socket.create_connection(("127.0.0.1", port), 10) as plain:
+        plain.sendall(b"GET /version HTTP/1.1\r\n\r\n")
+        until(lambda: "TLS handshake with the client at 127.0.0.1 failed" in gateway.log(), "the log names the client")
 
 
 if __name__ == "__main__":
