@@ -33,6 +33,8 @@ add_test (NAME clients_js_installed
           COMMAND ${Python3_EXECUTABLE} -B ${PROJECT_SOURCE_DIR}/tests/e2e/test_javascript.py ${CMAKE_BINARY_DIR})
 set_tests_properties (clients_js clients_js_guarded clients_js_core clients_js_installed PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
 
+add_test (NAME clients_codes COMMAND ${Python3_EXECUTABLE} -B ${PROJECT_SOURCE_DIR}/scripts/make-client-codes --check)
+
 # With Debian's pyzmq and msgpack.
 add_test (NAME clients_vectors
           COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/vectors.py ${CMAKE_BINARY_DIR})

@@ -10,6 +10,8 @@ themselves, is waited for as long as its time limit allows, and ends when it is 
 import random
 from typing import TYPE_CHECKING, Any, Dict, Optional
 
+from .codes import (BUSY, CLOSED, DENIED, DISK_FAILED, MOVED, NOT_LEADER, NOT_READY, OUTCOME_UNKNOWN, SESSION_SEQ_STALE,
+                    SESSION_UNKNOWN, SESSION_WINDOW_FULL, SPANS_GROUPS, STOPPING, TIMEOUT, TOO_STALE, UNKNOWN_GROUP)
 from .errors import error_of, is_known
 from .kernel import Promise, backoff
 from .links import Link
@@ -24,9 +26,6 @@ HOPS_AT_ONCE = 4   # from group to group; then a mount point is being changed
 PAUSE_S = (0.002, 0.25)  # before the next attempt
 STALE = 2          # read-mode
 
-SESSION_UNKNOWN, SEQ_STALE, WINDOW_FULL, MOVED, SPANS_GROUPS = 31, 32, 33, 43, 45
-UNKNOWN_GROUP, NOT_LEADER, NOT_READY, BUSY, TIMEOUT = 67, 68, 69, 70, 71
-STOPPING, DISK_FAILED, DENIED, OUTCOME_UNKNOWN, TOO_STALE, CLOSED = 73, 74, 76, 77, 80, 131
 PASSING = (NOT_LEADER, NOT_READY, BUSY, TIMEOUT, STOPPING, DISK_FAILED, OUTCOME_UNKNOWN)  # the cluster may recover
 
 
@@ -150,7 +149,7 @@ class Call:
             return None if self.perhaps else self._pause()
         if code in (OUTCOME_UNKNOWN, DISK_FAILED):
             self.perhaps = not self.request.reads
-        elif code not in (NOT_READY, STOPPING, TOO_STALE, BUSY) and (code != WINDOW_FULL or not self.number):
+        elif code not in (NOT_READY, STOPPING, TOO_STALE, BUSY) and (code != SESSION_WINDOW_FULL or not self.number):
             return None
         if code in (NOT_READY, STOPPING, TOO_STALE, DISK_FAILED) and self.link:
             links.leave(self.group, self.link)
@@ -205,7 +204,7 @@ class Call:
         if cause:
             reply = reply._replace(extras={**reply.extras, 3: cause})
         unsure = not self.request.reads and not is_known(reply.code) and reply.code >= 64
-        if unsure or (self.perhaps and (reply.code >= 64 or reply.code in (SESSION_UNKNOWN, SEQ_STALE, WINDOW_FULL))):
+        if unsure or (self.perhaps and (reply.code >= 64 or reply.code in (SESSION_UNKNOWN, SESSION_SEQ_STALE, SESSION_WINDOW_FULL))):
             why = to_text(reply.extras.get(3) or "") or str(error_of(reply.code))
             return Reply(OUTCOME_UNKNOWN, 0, None, {3: f"{error_of(OUTCOME_UNKNOWN)} ({why})"})
         return reply

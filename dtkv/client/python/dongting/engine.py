@@ -5,7 +5,8 @@ from typing import Any, Dict, List, NamedTuple, Optional, Sequence, Set, Tuple, 
 
 from . import operations
 from .arguments import to_ms, to_number, to_seconds
-from .call import SPANS_GROUPS, TIMEOUT, Call
+from .call import Call
+from .codes import DENIED, SPANS_GROUPS, TIMEOUT
 from .endpoints import to_address
 from .errors import error_of
 from .kernel import Gate, Kernel, Promise
@@ -163,7 +164,7 @@ class Engine:
         """Wait until a node answers."""
         if not await self.links.choose(self.group, self.kernel.now + timeout):
             refused, text = self.links.trouble()
-            raise error_of(76 if refused else 71, f"cannot connect: {text}")
+            raise error_of(DENIED if refused else TIMEOUT, f"cannot connect: {text}")
 
     async def close(self) -> None:
         """End what is under way, and the sessions with all they own."""

@@ -13,6 +13,7 @@ from typing import Any, Callable, Dict, List, NamedTuple, Optional, Protocol, Se
 
 import msgpack
 
+from .codes import DENIED, PROTOCOL_VERSION, SESSION_UNKNOWN, TOO_BIG
 from .kernel import Kernel, Promise, backoff
 from .operations import CONFIG_GET, HELLO, Reply, to_text
 
@@ -24,8 +25,7 @@ LOOK_AGAIN_S = 0.05     # while no node is ready
 PAUSE_S = (0.05, 2.0)   # after a failure, doubled each time up to the second
 FRAME_BYTES_MAX = 8 * 1024 * 1024
 REDIRECT_S = 5.0        # a node's word on who leads explains a failure for this long
-TOO_BIG = 75
-REVOKED = (31, 76)      # SESSION_UNKNOWN and DENIED: the answers that a revoked key gets on a connection that stays open
+REVOKED = (SESSION_UNKNOWN, DENIED)  # the answers that a revoked key gets on a connection that stays open
 CLIENT_ID, STRICT = 1, 4  # keys of the frame header; STRICT asks a node to refuse what it does not understand
 
 
@@ -223,7 +223,7 @@ class Links:
             return
         if reply.code != 0:
             why = to_text(reply.extras.get(3, "")) or "is that a node's endpoint for clients?"
-            self.closed_by(link, f"hello: code {reply.code}: {why}", refused=reply.code == 65)
+            self.closed_by(link, f"hello: code {reply.code}: {why}", refused=reply.code == PROTOCOL_VERSION)
             return
         link.state = READY
         link.node = reply.body[3]

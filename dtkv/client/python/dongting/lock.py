@@ -11,6 +11,7 @@ import msgpack
 
 from .arguments import to_flag, to_ms, to_number, to_seconds
 from .call import PASSING
+from .codes import DENIED, FENCED, LOCK_BY_OTHER, LOCK_BY_SELF, NOT_FOUND, NOT_LOCK_NODE, SESSION_UNKNOWN, SUCCESS
 from .errors import DongtingError, Fenced, error_of
 from .kernel import FOREVER, Cancelled, Promise, Task, log
 from .operations import LOCK, LOCK_RENEW, PARENTS, UNLOCK, Reply, Request, Text, to_path, to_text, to_value
@@ -19,7 +20,6 @@ from .watch import Watch
 if TYPE_CHECKING:
     from .engine import Engine
 
-SUCCESS, NOT_FOUND, NOT_LOCK, BY_SELF, BY_OTHER, UNKNOWN, FENCED = 0, 2, 25, 27, 28, 31, 37
 WAIT_FOREVER = 9007199254740991
 ASK_S = 10.0   # for one request
 LOOK_S = 5.0   # a waiter asks again after so long, should nobody tell it that its turn has come
@@ -91,13 +91,13 @@ class Lock:
             wait_ms = 0 if timeout <= 0 else WAIT_FOREVER if left > 1e9 else max(1, round(left * 1000))
             limit_s = ASK_S if timeout <= 0 else max(0.1, min(ASK_S, left))
             reply = await self._ask(LOCK, [self._mode, wait_ms, *self._arguments, PARENTS], lane, limit_s)
-            if reply.code in (SUCCESS, BY_SELF):
+            if reply.code in (SUCCESS, LOCK_BY_SELF):
                 if self._granted(reply, lane, sent):
                     return True
                 if kernel.now >= last_try:
                     return False
                 await kernel.sleep(RETRY_S)
-            elif reply.code != BY_OTHER:
+            elif reply.code != LOCK_BY_OTHER:
                 error = error_of(reply.code, to_text(reply.extras.get(3) or ""), to_text(self.path))
                 if reply.code not in PASSING or kernel.now >= deadline:
                     raise error
@@ -162,7 +162,7 @@ class Lock:
                 return RAN_OUT
             if reply.code == SUCCESS:
                 self.until = sent + self._lease * 0.99
-            elif reply.code in (NOT_FOUND, NOT_LOCK, UNKNOWN, FENCED):
+            elif reply.code in (NOT_FOUND, NOT_LOCK_NODE, SESSION_UNKNOWN, FENCED):
                 return str(error_of(reply.code))
         return "the session has ended"
 
@@ -212,10 +212,10 @@ class Lock:
             reply = await self._ask(UNLOCK, [token], lane, ASK_S)
             if reply.code == FENCED and token == 0:  # it was granted meanwhile, or is not there
                 reply = await self._ask(LOCK, [self._mode, 0, *self._arguments], lane, ASK_S)
-                if reply.code in (SUCCESS, BY_SELF):
+                if reply.code in (SUCCESS, LOCK_BY_SELF):
                     token = reply.body[0]
                     continue
-            if reply.code < 64 or reply.code == 76:
+            if reply.code < 64 or reply.code == DENIED:
                 break
             await self._engine.kernel.sleep(1.0)
         self._engine.give_lane(self.path, lane)

@@ -12,6 +12,7 @@ import msgpack
 
 from . import errors
 from .arguments import to_default_flag, to_flag, to_items, to_list, to_ms, to_number
+from .codes import CAS_MISMATCH, DIR_EXISTS, NOT_FOUND, NOT_TEMP_NODE, VALUE_EXISTS
 
 T = TypeVar("T")
 Text = Union[str, bytes]
@@ -29,7 +30,6 @@ PARENTS, PREVIOUS, RECURSIVE, KEYS_ONLY, META, ATOMIC, COUNT_ONLY, OWNED, KEEP_T
     1 << bit for bit in range(11))
 MOUNTS_ONLY, ABSENT_OK, REVERSE = 8192, 16384, 32768
 
-DIR_EXISTS, VALUE_EXISTS, NOT_TEMP_NODE = 4, 5, 19  # codes
 ONLY_CREATED = (0,)  # the good codes of a mkdir whose directory must not exist
 
 WISHED = 1 << 63  # ids of sessions that programs name have this bit, those that the store gives have not
@@ -228,7 +228,7 @@ def get(path: Text, *, at: Optional[int] = None) -> Request[Optional[bytes]]:
     key = to_path(path)
     return Request(GET if at is None else GET_AT, [key] if at is None else [key, to_number("at", at)],
                    lambda reply: to_value(reply.body[1]) if reply.body and reply.body[1] is not None else None,
-                   places=[key], good=(0, 2), reads=True)
+                   places=[key], good=(0, NOT_FOUND), reads=True)
 
 
 def node(path: Text) -> Request[Node]:
@@ -240,7 +240,7 @@ def node(path: Text) -> Request[Node]:
 def exists(path: Text) -> Request[bool]:
     """Is something at this path, a value or a directory?"""
     key = to_path(path)
-    return Request(GET, [key], lambda reply: reply.code == 0, places=[key], good=(0, 2), reads=True)
+    return Request(GET, [key], lambda reply: reply.code == 0, places=[key], good=(0, NOT_FOUND), reads=True)
 
 
 def page(path: Text = "", *, recursive: bool = False, values: bool = True, meta: bool = False, limit: int = 0,
@@ -301,7 +301,7 @@ def holder(path: Text) -> Request[Optional[bytes]]:
             state, _, _, _, _, value = msgpack.unpackb(contender[1])[:6]
             return to_value(value) if state == 1 else None
         return None
-    return Request(LIST, [key, 0, 1], read, places=[key], good=(0, 2), reads=True)
+    return Request(LIST, [key, 0, 1], read, places=[key], good=(0, NOT_FOUND), reads=True)
 
 
 # --- writing -------------------------------------------------------------------------------------
@@ -355,7 +355,7 @@ def compare_and_set(path: Text, value: Optional[Text], *, expected: Optional[Tex
     wanted = to_number("version", version) if version is not None else None if expected is None else to_value(expected)
     return Request(COMPARE_AND_SET, [key, int(version is not None), wanted, None if value is None else to_value(value),
                                      _parents(parents) * (value is not None)],
-                   lambda reply: reply.code != 14, places=[key], good=(0, 3, 14))
+                   lambda reply: reply.code != CAS_MISMATCH, places=[key], good=(0, 3, CAS_MISMATCH))
 
 
 def increment(path: Text, by: int = 1, *, parents: bool = True) -> Request[int]:
@@ -372,7 +372,7 @@ def remove(path: Text, *, recursive: bool = False, missing_ok: bool = False) -> 
     """
     key = to_path(path)
     return Request(REMOVE, [key, RECURSIVE * to_flag("recursive", recursive) | ABSENT_OK * to_flag("missing_ok", missing_ok)], lambda reply: reply.code == 0,
-                   places=[_parent(key)], good=(0, 2))
+                   places=[_parent(key)], good=(0, NOT_FOUND))
 
 
 def remove_range(path: Text, within: Range, *, missing_ok: bool = False) -> Request[int]:

@@ -7,6 +7,7 @@ given back is the acknowledgement: what is below, the group forgets.
 from collections import deque
 from typing import TYPE_CHECKING, Deque, Optional, Set
 
+from .codes import CLOSED, SESSION_UNKNOWN
 from .errors import error_of
 from .kernel import Promise
 from .operations import SESSION_KEEPALIVE, SESSION_OPEN, Reply, to_text
@@ -14,7 +15,6 @@ from .operations import SESSION_KEEPALIVE, SESSION_OPEN, Reply, to_text
 if TYPE_CHECKING:
     from .engine import Engine
 
-UNKNOWN, CLOSED = 31, 131
 WINDOW = 1024  # numbers at once, unless the node says otherwise
 
 
@@ -89,6 +89,6 @@ class Session:
             await self._engine.kernel.sleep(self.ttl / 3)
             if self._next == renewed and not self.ended.known:
                 reply = await ask(SESSION_KEEPALIVE, [self.id], self.group)
-                if reply.code == UNKNOWN:
+                if reply.code == SESSION_UNKNOWN:
                     self.end()
             renewed = self._next

@@ -8,6 +8,7 @@ from collections import deque
 from typing import TYPE_CHECKING, Any, Deque, Dict, List, NamedTuple, Optional, Sequence
 
 from .arguments import to_flag, to_number
+from .codes import CLIENT_REQ_ERROR, COMPACTED, DENIED, INVALID_KEY, KEY_TOO_LONG, LAGGED, MOVED, TIMEOUT, UNKNOWN_OPERATION
 from .errors import DongtingError, error_of
 from .kernel import FOREVER, Promise, backoff, log
 from .links import READY, Link
@@ -24,8 +25,7 @@ PAUSE_S = (0.02, 1.0)
 WARN_AFTER = 20      # failures in a row, after which a warning is logged
 WINDOW = 1 << 20     # bytes sent ahead of what was taken
 
-COMPACTED, TOO_MANY, LAGGED, MOVED, TIMEOUT, DENIED = 39, 41, 42, 43, 71, 76
-FINAL = (7, 11, 15, 66, 76)  # wrong path, no store, not allowed
+FINAL = (INVALID_KEY, KEY_TOO_LONG, CLIENT_REQ_ERROR, UNKNOWN_OPERATION, DENIED)  # no other node would serve the watch
 CHANGES, CHANGES_MORE, STATE, STATE_END, ENDED = 1, 2, 3, 4, 6
 
 
@@ -179,7 +179,7 @@ class Watch:
             else:
                 refused, text = engine.links.trouble()
                 if refused:
-                    self._end(error_of(76, text))
+                    self._end(error_of(DENIED, text))
                 failures += 1
             if failures == WARN_AFTER:
                 log.warning("no node serves the watch of %r, still trying: %s", to_text(self._path), self._cause())
