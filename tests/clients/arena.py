@@ -233,8 +233,8 @@ class GuardedArena(Arena):
         self.caught_up()
 
     def _door(self, number: int, *arguments: str, **options: Any) -> lib.Ran:
-        door = f"ipc://{self.nodes[number].data_dir}/admin.sock"
-        return lib.run([self.workspace.program("dtctl"), "--endpoint", door, *arguments], **options)
+        admin_socket = f"ipc://{self.nodes[number].data_dir}/admin.sock"
+        return lib.run([self.workspace.program("dtctl"), "--endpoint", admin_socket, *arguments], **options)
 
     def status(self, number: int) -> Any:
         ran = self._door(number, "status", "-o", "json", "--timeout", "1s", code=None)

@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""Locks of the Python client at a made-up cluster that loses messages: who says that he holds the lock holds it, and in the
+"""Locks of the Python client at a made-up cluster that loses messages: a client that claims the lock holds it, and in the
 end nobody does.
 
 usage: test_any_lock.py [SEED]      one run; without it many
@@ -134,7 +134,7 @@ def run(seed: int) -> "Counter[str]":
         for program, (world, lock) in enumerate(zip(cluster.worlds, locks)):
             if lock.token and world.now < lock.until:
                 holder = cluster.queue[0] if cluster.queue else None
-                assert holder and (holder.who[0], holder.token) == (program, lock.token), f"seed {seed}: {program} believes that he has it"
+                assert holder and (holder.who[0], holder.token) == (program, lock.token), f"seed {seed}: {program} believes that it holds the lock"
         assert cluster.now < 5000, f"seed {seed}: it does not end"
     for user in users:
         user.result()

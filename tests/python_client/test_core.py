@@ -145,7 +145,7 @@ class Writes(unittest.TestCase):
         for answer, kind in ((None, TimeoutError), ([76, 0, None, {MESSAGE: "no"}], dongting.Denied)):
             world = World("a")
             world.opens, world.refusal = False, answer
-            with self.assertRaisesRegex(kind, "x: no session"):
+            with self.assertRaisesRegex(kind, "x: cannot open a session"):
                 world.do(do.put("x", "1"))
             self.assertEqual(puts(world), [])
 

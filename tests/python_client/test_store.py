@@ -192,11 +192,11 @@ def test_ranges(workspace: lib.Workspace) -> None:
         lib.check_equal([listed(limit=limit) for limit in (0, 3, 9)], [[], names[:3], names])
         lib.check_equal(listed(limit=2, reverse=True, values=False), [b"\xff0", b"\xff"])
         lib.check_equal(store.run(do.page("r", at=index)).at, index)
-        raises(ValueError, lambda: listed(recursive=True, reverse=True), "not with recursive")
+        raises(ValueError, lambda: listed(recursive=True, reverse=True), "cannot be used with recursive")
         raises(dongting.ClientReqError, lambda: store.watch("r", depth=0, within=Range()).next())
         wrong: Any = If.compare
-        raises(ValueError, lambda: wrong("r", "version", "<=", 1), "none of ==, !=, <, >")
-        raises(TypeError, lambda: wrong("r", "value", "==", 1), "value is not compared with int")
+        raises(ValueError, lambda: wrong("r", "version", "<=", 1), "not one of ==, !=, <, >")
+        raises(TypeError, lambda: wrong("r", "value", "==", 1), "value cannot be compared with int")
 
 
 def test_a_named_session_is_one_groups(workspace: lib.Workspace) -> None:
@@ -206,7 +206,7 @@ def test_a_named_session_is_one_groups(workspace: lib.Workspace) -> None:
     with connect(cluster.endpoints) as store, connect(cluster.endpoints, group=5) as far:
         session = far.open_session(1, 3600)
         raises(dongting.NotFound, lambda: store.put("near", "1", session=session))
-        raises(ValueError, lambda: store.put("far.x", "1", session=session, ttl=5), "not with ttl")
+        raises(ValueError, lambda: store.put("far.x", "1", session=session, ttl=5), "combined with ttl")
         store.put("far.x", "1", session=session)
         lib.check_equal([node.is_attached for node in store.list("far", within=Range())], [True])
         lib.check_equal(far.session_info(session).owned, 1)

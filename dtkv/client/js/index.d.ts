@@ -1,13 +1,16 @@
-// What the package offers; src/ has how. README.md shows each thing at work.
+// The types of the package. README.md has examples.
 //
-// Indexes, tokens, versions and times are numbers: they stay below 2^53. What may be any number of
-// 64 bits is a BigInt: counters, sessions, and who wrote a node.
+// Indexes, tokens, versions and times are numbers, because they stay below 2^53. Counters, session ids and the ids of
+// writers may use all 64 bits, so they are BigInts.
 
-/** Segments joined by dots. Names that are no UTF-8 can be given as bytes. */
+/** Names joined by dots. Pass bytes for names that are not UTF-8. */
 export type Path = string | Uint8Array;
 export type Value = string | Uint8Array;
 
-/** The children of a directory from one name to before another, compared byte by byte; or those that begin so. */
+/**
+ * The children of a directory from the name `from` up to, but not including, `to`; or those whose names start with
+ * `prefix`. Names are compared byte by byte.
+ */
 export type Range = { from?: Path; to?: Path; prefix?: never } | { prefix: Path; from?: never; to?: never };
 
 export interface ConnectOptions {
@@ -15,85 +18,100 @@ export interface ConnectOptions {
   key?: string;
   /** The file with a client key, instead of `key`. It is read again whenever a handshake fails. */
   keyFile?: string;
-  /** Values are read as text of this encoding; else as Buffer. */
+  /** Return values as strings in this encoding. By default they are Buffers. */
   encoding?: BufferEncoding;
-  /** How long a call may take, in ms (10 000), connecting too. */
+  /** The time limit for each call and for connecting, in ms. Default: 10000. */
   timeout?: number;
-  /** How long what this client owns outlives it, in ms (10 000); at least 1000. */
+  /**
+   * Owned keys and locks expire this many ms after the client's last contact with the cluster. Default: 10000; minimum:
+   * 1000.
+   */
   ttl?: number;
-  /** The raft group in which the tree begins (the node's first). */
+  /** The Raft group in which paths start. Default: the node's first group. */
   group?: number;
   /** Aborts connecting. It has no effect on the store once that is open. */
   signal?: AbortSignal;
 }
 
-/** Of any call. An option that is unknown, has the wrong type or cannot be honoured by the call is a TypeError. */
+/**
+ * The options of every call. An option that is unknown, has the wrong type or cannot be honoured by the call is a
+ * TypeError.
+ */
 export interface CallOptions {
-  /** In ms. */
+  /** The time limit for this call, in ms. */
   timeout?: number;
   signal?: AbortSignal;
   encoding?: BufferEncoding;
 }
 
 export interface ReadOptions extends CallOptions {
-  /** Answer from what the node asked has, however old, or at most so many ms old. */
+  /** Let any node answer from its own state: of any age (`true`), or at most this many ms old. */
   stale?: boolean | number;
-  /** Wait until this index is applied: with `stale`, to read what was written. */
+  /** Wait until the node has applied this index. Combine it with `stale` to read your own write. */
   minIndex?: number;
 }
 
 export interface WriteOptions extends CallOptions {
-  /** Happens only while these locks are held, whoever asks; else the error FENCED. `undefined` is a TypeError. */
+  /**
+   * Apply the write only while these locks are held, by any client; otherwise it fails with FENCED. `undefined` is a
+   * TypeError.
+   */
   guard?: Pick<Lock, 'path' | 'token'> | Pick<Lock, 'path' | 'token'>[];
-  /** Create missing directories above (true). */
+  /** Create missing parent directories. Default: true. */
   parents?: boolean;
-  /** Also return what was there before. Not for putMany, removeMany, move, increment, touch and transaction. */
+  /** Also return the previous state. Not available for putMany, removeMany, move, increment, touch and transaction. */
   previous?: boolean;
 }
 
 export interface PutOptions extends WriteOptions {
-  /** A temporary node: it ends so many ms after it was put or touched last. */
+  /** Make the key temporary: it expires this many ms after it was last written or touched. */
   ttl?: number;
-  /** A temporary node that ends with this client, at the latest `ttl` of connect after it was heard of last. */
+  /**
+   * Make the key temporary: it is removed when this store closes, or when the store's session expires (see `ttl` of
+   * connect).
+   */
   owned?: boolean;
-  /** Replace a temporary node's value only; its time goes on running. */
+  /** Replace only the value of a temporary key, without restarting its time to live. */
   keepTtl?: boolean;
-  /** Make a temporary node permanent, or a permanent one temporary. */
+  /** Allow the write to make a temporary key permanent, or a permanent key temporary. */
   convert?: boolean;
-  /** A rising number is appended to the name; `path` of the result says which. */
+  /** Append an increasing sequence number to the name. `path` in the result is the full path. */
   sequential?: boolean;
 }
 
 export interface ValueOptions extends PutOptions {
-  /** It ends with that session (NOT_FOUND: it has ended), yet everybody may change it. A put without takes it out again. */
+  /**
+   * Attach the key to this session, so that it is removed when the session ends. Other clients may still change the
+   * key, and a put without `session` detaches it. Fails with NOT_FOUND if the session has ended.
+   */
   session?: bigint;
 }
 
 export interface RemoveOptions extends WriteOptions {
-  /** With all that is below. */
+  /** Also remove everything below the directory. */
   recursive?: boolean;
-  /** In a transaction, with many or with a range: what is not there is no failure, and counts as removed. */
+  /** In a transaction, removeMany or removeRange: count a missing key as removed instead of failing. */
   absentOk?: boolean;
 }
 
-/** All options there are, for code that passes them on. */
+/** The options of reads and writes together, for code that passes them on. */
 export type Options = ReadOptions & PutOptions & RemoveOptions;
 
 export interface Written<V> {
-  /** At which it took effect. */
+  /** The index of the write. */
   index: number;
-  /** Nothing was there before. */
+  /** True if the key did not exist before. */
   created: boolean;
-  /** Of `sequential`. */
+  /** With `sequential`: the path that was created. */
   path?: string;
-  /** With `previous`: the node as it was; undefined if there was none. */
+  /** With `previous`: the key as it was before, or undefined if it did not exist. */
   previous?: Node<V>;
 }
 
 export type Replaced<V> = Pick<Written<V>, 'index' | 'previous'>;
 
 export interface Node<V> {
-  /** null: a directory. */
+  /** null for a directory. */
   value: V | null;
   directory: boolean;
   temporary: boolean;
@@ -103,58 +121,61 @@ export interface Node<V> {
 export interface Stat<V> extends Node<V> {
   createIndex: number;
   modifyIndex: number;
-  /** Counts changes, from 1. */
+  /** 1 when the key is created, and one more after each change. */
   version: number;
-  /** Counts children that came and went. */
+  /** Counts how often a child was created or removed. */
   childVersion: number;
   createTime: Date;
   modifyTime: Date;
   writer: bigint;
-  /** The session that it ends with; 0n: none. */
+  /** The session that owns the key, or 0n. */
   owner: bigint;
-  /** In ms; 0: permanent, or as long as its session. */
+  /** The time to live in ms. 0 if the key is permanent or lives as long as its session. */
   ttl: number;
-  /** How long it still lives if nobody touches it, in ms. */
+  /** The time in ms until the key expires, unless it is renewed. */
   left?: number;
 }
 
 export interface CountOptions extends ReadOptions {
-  /** All that is below, too; a directory comes before what it holds. Not with `range`, `at` or `reverse`. */
+  /**
+   * Include the whole subtree. A directory comes before its children. Cannot be used with `range`, `at` or `reverse`.
+   */
   recursive?: boolean;
-  /** Only these children. */
+  /** Only the children in this range. */
   range?: Range;
-  /** As they were at this index, as far as the node's history reaches. */
+  /** Read the children as they were at this index, which must be 1 or more and within the node's history. */
   at?: number;
 }
 
 export interface ListOptions extends CountOptions {
-  /** The last child first. */
+  /** Start with the last child. */
   reverse?: boolean;
-  /** So many at most. */
+  /** Return at most this many items. */
   limit?: number;
-  /** false: names only. */
+  /** If false, return only the names. */
   values?: boolean;
-  /** With all that stat tells. */
+  /** Include the metadata that `stat` returns. */
   meta?: boolean;
 }
 
 export type Item<V> = { name: string; path: string } & Partial<Stat<V>>;
 
-/** The one thing that compareAndSet asks; null: nothing is there. */
+/** The condition of compareAndSet. null means that the key must not exist. */
 export type Expected = null | { value: Value } | { version: number } | { index: number };
 
-/** What removeRange did. With `previous`: the nodes as they were. */
+/** The result of removeRange. With the option `previous`, it has the removed keys. */
 export type Removed<V> = { index: number; count: number; previous?: Item<V>[] };
 
 /**
- * How something of a node stands to what is given. Of a node that is not there each number is 0 in a comparison, and
- * none of its value holds.
+ * Compares a field of a key with an operand. For a missing key, every number counts as 0 and every comparison of the
+ * value is false.
  */
 export type Comparison<T> = { equal: T } | { notEqual: T } | { less: T } | { greater: T };
 
 /**
- * One question of a transaction. With `range` it is asked of each of these children of the directory; if there is
- * none, as of a node that is not there.
+ * A condition of a transaction. With `range`, it must hold for each child of the directory in that range, and an empty
+ * range counts as a missing key. Without `range` or a Comparison, a test of `version`, `index`, `createIndex` or
+ * `value` is false for a missing key.
  */
 export type Condition = { path: Path } & (
   | { exists: boolean }
@@ -175,7 +196,7 @@ export type Outcome = { succeeded: boolean; results: any[]; index: number };
 /** Made by the functions of `op`. */
 export interface Operation<T> {
   readonly number: number;
-  /** The result, as the call of the same name gives it. */
+  /** Decodes the result, which is the same as that of the store's method with this name. */
   read(...reply: any[]): T;
 }
 
@@ -183,35 +204,35 @@ export type Change<V> =
   | {
       type: 'put';
       path: string;
-      /** null: a directory. */
+      /** null for a directory. */
       value: V | null;
       index: number;
-      /** It was not there before. */
+      /** True if the key did not exist before. */
       created: boolean;
-      /** It was there when the watch began. */
+      /** True if the event belongs to the initial state. */
       initial: boolean;
       directory: boolean;
       temporary: boolean;
       previous?: V | null;
     }
   | { type: 'remove'; path: string; index: number; previous?: V | null }
-  /** The state is complete: what came so far is exactly what is there at this index. */
+  /** The events so far make up the whole state at this index. */
   | { type: 'current'; index: number }
-  /** Changes were lost. Forget what you know: the state follows, and `current`. */
+  /** Changes were lost. Discard your copy: the whole state follows, and then `current`. */
   | { type: 'missed'; index: number };
 
 export interface WatchOptions {
-  /** 0: the node alone, 1: its children, too, 2: all that is below (default). */
+  /** 0 for the path alone, 1 to include its children, 2 for the whole subtree. Default: 2. */
   depth?: 0 | 1 | 2;
-  /** Only these children, and what is below them; not the node at the path. */
+  /** Watch only the children in this range and their subtrees, and not the path itself. */
   range?: Range;
-  /** First what is there, then what changes. */
+  /** Report the current state first, and then its changes. */
   initial?: boolean;
-  /** Changes behind this index; else from now on. Not with `initial`. */
+  /** Report the changes after this index, instead of those from now on. Cannot be used with `initial`. */
   after?: number;
-  /** With the value before. */
+  /** Include the previous value in each change. */
   previous?: boolean;
-  /** false: say only what changed. */
+  /** If false, report changes without their values. */
   values?: boolean;
   encoding?: BufferEncoding;
   /** Ends the watch. To end only one wait, give a signal to `next`. */
@@ -219,9 +240,9 @@ export interface WatchOptions {
 }
 
 export interface Changes<V> extends AsyncIterableIterator<Change<V>, undefined> {
-  /** All up to here was dealt with: `after` for a watch that goes on. */
+  /** The index up to which all changes have been taken. Pass it as `after` to resume in another watch. */
   readonly index: number | undefined;
-  /** Resolves when all changes from now on will be told. */
+  /** Resolves when a node serves the watch, so that it reports every later write. */
   ready(options?: { signal?: AbortSignal }): Promise<void>;
   /** A wait that is aborted takes no change and leaves the watch open. */
   next(options?: { signal?: AbortSignal }): Promise<IteratorResult<Change<V>, undefined>>;
@@ -230,15 +251,17 @@ export interface Changes<V> extends AsyncIterableIterator<Change<V>, undefined> 
 }
 
 export interface LockOptions {
-  /** Who holds it, for others to see. */
+  /** What other clients can read about the holder, with `holders`. */
   value?: Value;
-  /** Several may hold it, if all want it shared. */
+  /** Any number of shared holders may hold the lock together. */
   shared?: boolean;
-  /** So many may hold it. Not with `shared`. */
+  /** This many clients may hold the lock together, as with a semaphore. Cannot be used with `shared`. */
   permits?: number;
-  /** How long it outlives its holder, in ms (that of connect). */
+  /** The lock expires this many ms after its holder's last contact with the cluster. Default: `ttl` of connect. */
   ttl?: number;
-  /** How long to wait, in ms; else for ever. For tryLock: how long to wait for the cluster's answer. */
+  /**
+   * How long to wait for the lock, in ms. Default: no limit. For tryLock: how long to wait for the cluster's answer.
+   */
   timeout?: number;
   /** Aborts the wait, and leaves the queue. It has no effect on a lock that was returned. */
   signal?: AbortSignal;
@@ -246,7 +269,10 @@ export interface LockOptions {
 
 export interface Lock {
   readonly path: string;
-  /** Rises with each holder. Whoever is given it can refuse a lower one. */
+  /**
+   * The fencing token, which increases with each holder. Other systems can refuse a token lower than the highest they
+   * have seen.
+   */
   readonly token: number;
   /** Aborted when the lock is lost. */
   readonly signal: AbortSignal;
@@ -258,18 +284,18 @@ export interface Lock {
 type Entries = Iterable<[Path, Value]> | Record<string, Value>;
 
 export interface Store<V = Buffer> {
-  /** undefined: nothing is there; null: a directory. */
+  /** The value of a key: undefined if it does not exist, and null for a directory. */
   get(path: Path, options?: ReadOptions): Promise<V | null | undefined>;
-  /** The value as it was at an older index, as far as the node's history reaches. */
+  /** The value of a key at a past index, which must be within the node's history. */
   getAt(path: Path, index: number, options?: ReadOptions): Promise<V | null | undefined>;
-  /** All at one index. */
+  /** The values of several keys, as one consistent snapshot. The keys must be in one group (otherwise SPANS_GROUPS). */
   getMany(paths: Path[], options?: ReadOptions): Promise<(V | null | undefined)[]>;
-  /** The node with all that is known of it. */
+  /** A key or directory with its metadata, or undefined if it does not exist. */
   stat(path: Path, options?: ReadOptions): Promise<Stat<V> | undefined>;
-  /** A directory's children in order of their names. */
+  /** A directory's children, sorted by name. */
   list(path: Path, options?: ListOptions): AsyncGenerator<Item<V>>;
   count(path: Path, options?: CountOptions): Promise<number>;
-  /** What became of the nodes at and below a path between two indexes (`to` 0: now). */
+  /** The differences at and below a path between two indexes. A `to` of 0 means now. */
   diff(path: Path, from: number, to?: number, options?: ReadOptions): AsyncGenerator<{
     type: 'created' | 'removed' | 'changed';
     path: string;
@@ -278,67 +304,79 @@ export interface Store<V = Buffer> {
   }>;
 
   put(path: Path, value: Value, options?: ValueOptions): Promise<Written<V>>;
-  /** All or none. */
+  /** Atomic: all keys are changed, or none. */
   putMany(entries: Entries, options?: WriteOptions): Promise<{ index: number }>;
-  /** `created` is false if the directory is there already. */
+  /** Create a directory. `created` is false if it already exists. */
   mkdir(path: Path, options?: PutOptions): Promise<Written<V>>;
-  /** false: nothing was there. */
+  /** Remove a key or a directory. Returns false if it did not exist. */
   remove(path: Path, options?: RemoveOptions): Promise<Replaced<V> | false>;
-  /** All or none. */
+  /** Atomic: all keys are changed, or none. */
   removeMany(paths: Path[], options?: RemoveOptions): Promise<{ index: number }>;
-  /** The values among these children, all or none; directories stay. */
+  /** Atomically remove the keys in a range of a directory's children. Subdirectories stay. */
   removeRange(path: Path, range: Range, options?: Omit<RemoveOptions, 'recursive'>): Promise<Removed<V>>;
   move(from: Path, to: Path, options?: WriteOptions): Promise<{ index: number }>;
-  /** Put if the node is as expected, else false; a value of null removes it. `ttl`, `owned` and `sequential` are a TypeError: use a transaction. */
+  /**
+   * Set a key only if the condition holds, and return false otherwise. A value of null removes the key. `ttl`, `owned`
+   * and `sequential` are a TypeError: use a transaction.
+   */
   compareAndSet(path: Path, expected: Expected, value: Value | null, options?: PutOptions): Promise<Replaced<V> | false>;
-  /** Add to a decimal number; the sum. */
+  /** Add to a key that holds a decimal number, and return the sum. */
   increment(path: Path, delta?: number | bigint, options?: WriteOptions): Promise<bigint>;
-  /** Let a temporary node's time begin anew. */
+  /** Restart the time to live of a temporary key, with `ttl` ms. */
   touch(path: Path, ttl: number, options?: WriteOptions): Promise<{ index: number }>;
-  /** All of `then` if all of `if` holds, else all of `else`; at one index. */
+  /** Run `then` if all conditions in `if` hold, and `else` otherwise. The transaction is atomic and has one index. */
   transaction(branches: Branches, options?: ReadOptions & WriteOptions): Promise<Outcome>;
-  /** Have all nodes of the group drop their history before an index: what is older is COMPACTED from then on. */
+  /**
+   * Discard the history before an index on all nodes of the group (compaction). Older reads then fail with COMPACTED.
+   */
   forget(index: number, options?: CallOptions): Promise<{ index: number }>;
 
   /**
-   * Open a session that ends after `ttl` ms without keepSession; its id is `WISHED | number`. SESSION_EXISTS: one of
-   * that id is open; after an OutcomeUnknownError that may be this one.
+   * Open a session whose id is `WISHED | number`. It ends after `ttl` ms without keepSession. Fails with SESSION_EXISTS
+   * if a session with that id is open. After an OutcomeUnknownError, that may be the session that the earlier call
+   * opened.
    */
   openSession(number: number | bigint, ttl: number, options?: CallOptions): Promise<bigint>;
-  /** Let its time begin anew. SESSION_UNKNOWN, here and below: it has ended. */
+  /** Restart a session's time to live. Fails with SESSION_UNKNOWN if the session has ended. */
   keepSession(id: bigint, options?: CallOptions): Promise<void>;
-  /** End it, with all that is attached to it. */
+  /** End a session and remove the keys attached to it. Fails with SESSION_UNKNOWN if it had already ended. */
   closeSession(id: bigint, options?: CallOptions): Promise<{ index: number }>;
-  /** How long it lives, in ms, and what it owns, in byte order. */
+  /**
+   * A session's lifetime in ms, and the paths that it owns in byte order. Fails with SESSION_UNKNOWN if it has ended.
+   */
   sessionInfo(id: bigint, options?: ReadOptions): Promise<{ ttl: number; left: number; paths: string[] }>;
 
   watch(path: Path, options?: WatchOptions): Changes<V>;
 
   /** Wait for a lock. */
   lock(path: Path, options?: LockOptions): Promise<Lock>;
-  /** The lock if it is free, else undefined. */
+  /** Acquire a lock if it is free, and return undefined otherwise. */
   tryLock(path: Path, options?: LockOptions): Promise<Lock | undefined>;
-  /** Be elected, again and again: each turn of the loop is a time in office. Leaving the loop resigns. */
+  /**
+   * Campaign in an election repeatedly. Each iteration of the loop is one period as leader, and leaving the loop
+   * resigns.
+   */
   lead(path: Path, options?: LockOptions): AsyncGenerator<Lock, void>;
-  /** Who holds a lock, or was elected. */
+  /** The holders of a lock, or the leader of an election. */
   holders(path: Path, options?: ReadOptions): Promise<{ token: number; value: V }[]>;
 
-  /** To a group's own state machine. */
+  /** Run a command exactly once in a group's custom state machine. `query` sends a read-only request. */
   command(number: number, bytes: Value, options?: CallOptions): Promise<{ number: number; bytes: V }>;
   query(number: number, bytes: Value, options?: ReadOptions): Promise<{ number: number; bytes: V }>;
 
-  /** What the group and the node asked say of themselves. */
+  /** The status of the node that answers, and of its group. */
   status(options?: ReadOptions): Promise<Record<string, unknown>>;
 
-  /** The cluster has forgotten this client: what it `owned` is gone. */
+  /** A session of this store has expired, so the keys that it wrote with `owned` are gone. */
   on(event: 'lost', listener: () => void): this;
-  /** Ends what is in flight, releases locks, removes what is owned. */
+  /** Ends the calls in flight, releases the locks and removes the owned keys. */
   close(): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;
 }
 
 /**
- * `HOST:PORT`, several of them, or none if the key's file names them. One is enough: the others are learned.
+ * Open a store. `endpoints` is one or more `HOST:PORT`, or undefined if the key file names them. One endpoint is
+ * enough, because the other nodes are discovered.
  */
 export function connect(
   endpoints: string | string[] | undefined,
@@ -346,15 +384,18 @@ export function connect(
 ): Promise<Store<string>>;
 export function connect(endpoints?: string | string[], options?: ConnectOptions): Promise<Store>;
 
-/** Ids of sessions that programs name have this bit, those that the store gives have not. */
+/** This bit is set in session ids that clients choose, and clear in those that the cluster assigns. */
 export const WISHED: bigint;
 
-/** Operations for a transaction, named and called as those of a store. `guard`, `timeout`, `signal` and `encoding` belong to the transaction. */
+/**
+ * Operations for a transaction, with the names and arguments of the store's methods. `guard`, `timeout`, `signal` and
+ * `encoding` belong to the transaction.
+ */
 export const op: {
   get(path: Path): Operation<any>;
   stat(path: Path): Operation<any>;
   getMany(paths: Path[]): Operation<any[]>;
-  /** One page; `next` is null if that is all. */
+  /** One page of children. `next` is null if there are no more. */
   list(path: Path, options?: Omit<ListOptions, 'at'>): Operation<{ items: Item<any>[]; next: Uint8Array | null }>;
   put(path: Path, value: Value, options?: ValueOptions): Operation<Written<any>>;
   putMany(entries: Entries): Operation<{ index: number }>;
@@ -366,13 +407,13 @@ export const op: {
   compareAndSet(path: Path, expected: Expected, value: Value | null): Operation<Replaced<any> | false>;
   increment(path: Path, delta?: number | bigint): Operation<bigint>;
   touch(path: Path, ttl: number): Operation<{ index: number }>;
-  /** Three deep at most. Its conditions, too, are judged before anything is done. */
+  /** Transactions can be nested three deep. Nested conditions are also evaluated before any operation runs. */
   transaction(branches: Branches): Operation<Outcome>;
 };
 
-/** What a node or the client refused. Nothing happened, unless it is an OutcomeUnknownError. */
+/** An error from a node or from the client. The call had no effect, unless the error is an OutcomeUnknownError. */
 export class DongtingError extends Error {
-  /** The name in the protocol's table of codes: NOT_FOUND, PARENT_DIR_NOT_EXISTS, FENCED, TIMEOUT ... */
+  /** The name of the result code, such as NOT_FOUND, PARENT_DIR_NOT_EXISTS, FENCED or TIMEOUT. */
   readonly code: string;
   readonly number: number;
 }
@@ -380,5 +421,5 @@ export class DongtingError extends Error {
 /** A write that may or may not have happened. */
 export class OutcomeUnknownError extends DongtingError {}
 
-/** Numbers of the codes by name. */
+/** The numbers of the result codes, by name. */
 export const codes: Readonly<Record<string, number>>;

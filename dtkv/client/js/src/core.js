@@ -111,7 +111,7 @@ export class Core {
     }
     if (this.closed) this.settle(call, new DongtingError(codes.CLOSED));
     else if (request.body.length > this.frameMax - 1000) {
-      this.settle(call, new DongtingError(codes.TOO_BIG, `a message has ${this.frameMax} bytes at most`));
+      this.settle(call, new DongtingError(codes.TOO_BIG, `a request may have at most ${this.frameMax} bytes`));
     } else this.route(call);
     return call;
   }
@@ -172,7 +172,7 @@ export class Core {
 
   /** @param {Call} call */
   #resume(call) {
-    if (call.request.plain && call.maybe) this.cancel(call, new Error('no node says what became of it'));
+    if (call.request.plain && call.maybe) this.cancel(call, new Error('no node has confirmed or refused the write'));
     else if (call.session) this.send(call);
     else this.route(call);
   }

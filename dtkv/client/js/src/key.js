@@ -24,7 +24,7 @@ function toZ85(key) {
 /** The bytes of a key written as Z85 or as hex digits. @param {string} text */
 function decodeKey(text) {
   if (/^[\da-f]{64}$/i.test(text)) return Buffer.from(text, 'hex');
-  if (text.length !== 40) throw new TypeError('a key has 40 characters in quotes, or 64 hex digits');
+  if (text.length !== 40) throw new TypeError('a key must have 40 characters, or 64 hex digits');
   const key = Buffer.alloc(KEY_BYTES);
   for (let word = 0; word < KEY_BYTES / 4; word++) {
     const digits = Array.from(text.slice(5 * word, 5 * word + 5), (letter) => Z85.indexOf(letter));
@@ -52,16 +52,16 @@ class Reading {
   /** Metadata is known in any section. Other names are ignored, because zcert's files have more. @param {string} name @param {string} value */
   take(name, value) {
     if (name === 'kind') {
-      if (value !== 'client' && value !== 'cluster') throw new TypeError('it is neither client nor cluster');
+      if (value !== 'client' && value !== 'cluster') throw new TypeError('it must be client or cluster');
       this.kind = value;
     } else if (name === 'endpoints') {
       this.endpoints = value.split(/[,\s]+/).filter(Boolean);
     } else if (name === 'cluster-key') {
       this.clusterKeys.push(...value.split(/[, \t]+/).filter(Boolean).map(decodeKey));
-      if (this.clusterKeys.length > CLUSTER_KEYS_MAX) throw new TypeError(`there are more than ${CLUSTER_KEYS_MAX}`);
+      if (this.clusterKeys.length > CLUSTER_KEYS_MAX) throw new TypeError(`there are more than ${CLUSTER_KEYS_MAX} cluster keys`);
     } else if (this.section === 'curve' && (name === 'public-key' || name === 'secret-key')) {
       const key = decodeKey(value);
-      if (this.own.get(name)?.equals(key) === false) throw new TypeError('there is another one above; are these two files in one?');
+      if (this.own.get(name)?.equals(key) === false) throw new TypeError('a different value is given above; are these two files in one?');
       this.own.set(name, key);
     }
   }

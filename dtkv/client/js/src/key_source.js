@@ -40,7 +40,7 @@ function load(path, flags) {
     let length = 0;
     for (let got = 1; got > 0 && length < bytes.length; length += got) got = readSync(descriptor, bytes, length, bytes.length - length, null);
     const key = parse(bytes.subarray(0, length), `the key in ${path}`);
-    if (isOpenToOthers(fstatSync(descriptor))) throw new TypeError(`others can read the secret key in this file: chmod 600 ${path}`);
+    if (isOpenToOthers(fstatSync(descriptor))) throw new TypeError(`others can read the secret key in this file; run: chmod 600 ${path}`);
     return key;
   } finally {
     closeSync(descriptor);

@@ -35,7 +35,7 @@ export class Lock {
     this.token = 0;
     this.#session = client.enter((core) => {
       return new Session(core, core.locate([path]), ttl, () => {
-        this.#lost.abort(new DongtingError(codes.FENCED, `${path} was lost`));
+        this.#lost.abort(new DongtingError(codes.FENCED, `the lock ${path} was lost`));
         this.#session.close(() => {}); // so that nobody waits for it
       });
     });
@@ -140,7 +140,7 @@ export async function acquire(client, path, { ttl, wait, mode, permits, value, s
       kept = token > 0 && lock.grant(token).held;
       if (kept) return lock;
     } catch (error) {
-      // Who lost his place in the queue begins anew.
+      // A waiter that lost its place in the queue starts again.
       signal.throwIfAborted();
       if (!lock.signal.aborted) throw error;
     } finally {

@@ -23,7 +23,7 @@ function lookupInProcess(name, family) {
     const child = startHelper('lookup_process.js', [name, String(family)]);
     child.on('message', (/** @type {Addresses | string} */ found) => (typeof found === 'string' ? reject(new Error(found)) : resolve(found)));
     child.on('error', reject);
-    child.on('disconnect', () => reject(new Error('the process that looked it up has ended')));
+    child.on('disconnect', () => reject(new Error('the helper process for the lookup has ended')));
   });
 }
 

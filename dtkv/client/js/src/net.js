@@ -86,7 +86,7 @@ export class Sockets {
     } else if (news.type === 'open') this.enter((core) => core.nodes.connected(link));
     else if (news.type === 'error') this.#drop(link, news.message);
     else if (news.type === 'lost') this.#drop(link, 'the connection was lost');
-    else if (news.type === 'unreachable') this.#drop(link, 'nobody answers there');
+    else if (news.type === 'unreachable') this.#drop(link, 'nothing accepts connections at this address');
     else {
       const unusable = this.keys?.reload();
       const why = news.type === 'denied' ? "the node does not know this client's key" : mismatch(this.keys);
@@ -133,8 +133,8 @@ export class Sockets {
 /** Why a handshake failed, if the node did not say. @param {KeySource | undefined} keys */
 function mismatch(keys) {
   return keys
-    ? "the keys do not fit: the file's cluster-key is not this node's, or the node does not encrypt"
-    : 'the node may want a key, or speaks something else';
+    ? "the handshake failed: the file's cluster-key is not this node's, or the node does not encrypt"
+    : 'the node may want a key (pass keyFile), or this is not a Dongting node';
 }
 
 /** @param {Core} core @param {Link} link @param {Uint8Array} frame */
@@ -144,7 +144,7 @@ function deliver(core, link, frame) {
   try {
     all = [...replies(frame)];
   } catch {
-    core.nodes.disconnected(link, 'what answers there is no node, or its endpoint for other nodes');
+    core.nodes.disconnected(link, 'this is not the client endpoint of a node; it may be a peer endpoint or another service');
     return;
   }
   for (const reply of all) core.received(link, reply);

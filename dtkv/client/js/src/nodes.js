@@ -131,7 +131,7 @@ export class Nodes {
       if (late > LOOK_MS && link.pinged) link.pinged = now; // it was this process that slept
       if (link.pinged && now - link.pinged > link.patience) {
         link.patience = Math.min(2 * link.patience, SILENCE_MAX_MS);
-        this.disconnected(link, 'the node is silent');
+        this.disconnected(link, 'the node has stopped answering');
         return;
       }
       if (!link.pinged && link.flight.size && now - link.heard >= LOOK_MS) {

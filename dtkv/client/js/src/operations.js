@@ -28,7 +28,7 @@ const REVERSE = 32768;
 
 const TRANSACTION = 89;
 
-/** Ids of sessions that programs name have this bit, those that the store gives have not. */
+/** This bit is set in session ids that clients choose, and clear in those that the cluster assigns. */
 export const WISHED = 1n << 63n;
 
 // What a node is.
@@ -79,13 +79,13 @@ const making = (operation, options) => flags(operation, options) | (options.pare
 /** @param {unknown} value @param {string} what */
 function whole(value, what) {
   if (isWhole(value)) return value;
-  throw new TypeError(`${what} is a whole number that is not negative, not ${value}`);
+  throw new TypeError(`${what} must be a non-negative integer, not ${value}`);
 }
 
 /** @param {unknown} value @param {string} what */
 function checked(value, what) {
   if (typeof value === 'string' || value instanceof Uint8Array) return value;
-  throw new TypeError(`${what} is text or bytes, not ${value}`);
+  throw new TypeError(`${what} must be text or bytes, not ${value}`);
 }
 
 /** @param {Path} path */
@@ -104,7 +104,7 @@ export function ends(range) {
   const { from, to, prefix } = range;
   // A prefix that is undefined by mistake is an error below: it must not have all children removed.
   if (!('prefix' in range)) return [text(from ?? ''), to === undefined ? null : text(to)];
-  if (from !== undefined || to !== undefined) throw new TypeError('a range has a prefix or ends, not both');
+  if (from !== undefined || to !== undefined) throw new TypeError('a range takes either "prefix" or "from" and "to", not both');
   const bytes = toBytes(text(/** @type {Path} */ (prefix)));
   const last = bytes.findLastIndex((byte) => byte < 0xff); // no byte follows that one
   return [bytes, last < 0 ? null : Buffer.concat([bytes.subarray(0, last), Buffer.of(bytes[last] + 1)])];
@@ -180,11 +180,11 @@ export function put(path, bytes, options = {}) {
   const { ttl, owned, sequential, session } = options;
   const at = text(path);
   const temporary = ttl !== undefined || owned;
-  if (temporary && session !== undefined) throw new TypeError('what is attached to a session lives as long as that: not with ttl or owned');
-  const [number, ...life] = temporary ? [80, ttl ?? 0] : session === undefined ? [6] : [113, session];
+  if (temporary && session !== undefined) throw new TypeError('"session" cannot be combined with "ttl" or "owned": an attached key lives as long as its session');
+  const [number, ...lifetime] = temporary ? [80, ttl ?? 0] : session === undefined ? [6] : [113, session];
   return {
     number,
-    body: [at, data(bytes), ...life, making('put', options)],
+    body: [at, data(bytes), ...lifetime, making('put', options)],
     paths: [sequential ? parent(at) : at],
     write: true,
     read: written,
@@ -228,7 +228,7 @@ export function remove(path, options = {}) {
 export function removeRange(path, range, options = {}) {
   checkSurplus(arguments, 2);
   const at = text(path);
-  if (options.recursive) throw new TypeError('of a range only values are removed: not with recursive');
+  if (options.recursive) throw new TypeError('removeRange does not take "recursive": it removes only keys, and leaves directories');
   const bounds = ends(range);
   for (const [name, end] of Object.entries(range)) {
     // An end that is undefined by mistake would remove more than was meant.
@@ -315,7 +315,7 @@ const expectations = ['value', 'version', 'index'];
 /** The number and the operand of a condition of compareAndSet. @param {Expected} expected */
 function expectation(expected) {
   if (expected === null) return [0, null];
-  checkObject(expected, 'what compareAndSet expects', 'null, { value }, { version } or { index }');
+  checkObject(expected, 'the condition of compareAndSet', 'null, { value }, { version } or { index }');
   const [[name, operand] = ['', undefined], ...more] = Object.entries(expected);
   if (more.length || !expectations.includes(name)) {
     throw new TypeError(`compareAndSet takes exactly one of value, version and index, not { ${Object.keys(expected).join(', ')} }; a transaction takes several conditions`);
@@ -418,8 +418,8 @@ const relates = (operand) => typeof operand === 'object' && operand !== null && 
 /** @param {string} name @param {any} operand */
 function comparison(name, operand) {
   const [[relation, given] = ['', undefined], ...more] = Object.entries(relates(operand) ? operand : { equal: operand });
-  if (!fields.includes(name)) throw new TypeError(`"${name}" is not compared: only ${fields.join(', ')}`);
-  if (!relations.includes(relation) || more.length) throw new TypeError(`a comparison is one of ${relations.join(', ')}`);
+  if (!fields.includes(name)) throw new TypeError(`"${name}" cannot be compared; expected one of: ${fields.join(', ')}`);
+  if (!relations.includes(relation) || more.length) throw new TypeError(`a comparison must have exactly one of ${relations.join(', ')}`);
   return [fields.indexOf(name), relations.indexOf(relation), operandOf(name, given)];
 }
 
@@ -441,11 +441,11 @@ function holds(condition) {
   const { path, range, ...asked } = condition;
   if (range === undefined && 'range' in condition) warnOfUndefinedRange();
   const [[name, operand] = ['', undefined], ...more] = Object.entries(asked);
-  if (!name || more.length) throw new TypeError('a condition asks one thing; there may be several');
+  if (!name || more.length) throw new TypeError('a condition must have exactly one test, such as "value" or "version"; put further tests into further conditions');
   if (range !== undefined) return [9, text(path), [...comparison(name, operand), ...ends(range)]];
   if (name === 'owner' || relates(operand)) return [8, text(path), comparison(name, operand)];
   if (name === 'exists') {
-    if (typeof operand !== 'boolean') throw new TypeError(`"exists" in a condition is true or false, not ${operand}`);
+    if (typeof operand !== 'boolean') throw new TypeError(`"exists" in a condition must be true or false, not ${operand}`);
     return [operand ? 0 : 1, text(path)];
   }
   if (!Object.hasOwn(conditions, name)) throw new TypeError(`unknown condition "${name}"`);
@@ -456,12 +456,12 @@ function holds(condition) {
 function checkBranches(branches) {
   checkObject(branches, 'a transaction', '{ if, then, else }');
   know(branches, ['if', 'then', 'else']);
-  if ('if' in branches && !Array.isArray(branches.if)) throw new TypeError(`"if" is a list of conditions, not ${branches.if}; leave it out for none`);
+  if ('if' in branches && !Array.isArray(branches.if)) throw new TypeError(`"if" must be a list of conditions, not ${branches.if}; leave it out for none`);
   for (const condition of branches.if ?? []) checkObject(condition, 'a condition', 'an object with a path');
   for (const name of ['then', 'else']) {
     const { [name]: list = [] } = branches;
     if (!Array.isArray(list) || !list.every((operation) => Array.isArray(operation?.paths))) {
-      throw new TypeError(`"${name}" is a list of operations made by op.put, op.get and the like`);
+      throw new TypeError(`"${name}" must be a list of operations made by op.put, op.get and the like`);
     }
   }
 }
@@ -517,7 +517,7 @@ export function list(path, options = {}, after = undefined) {
   const how = flags('list', options) | what | (reverse ? REVERSE : 0);
   // Only list goes below the children, and only range_list goes backwards or into the past.
   const ranged = range !== undefined || reverse || past !== undefined;
-  if (ranged && options.recursive) throw new TypeError('range, reverse and at are about the children of one directory: not with recursive');
+  if (ranged && options.recursive) throw new TypeError('"range", "reverse" and "at" apply to the children of one directory, and cannot be used with "recursive"');
   const bounds = ends(range === undefined ? {} : range);
   if (after) bounds[reverse ? 1 : 0] = after;
   return {

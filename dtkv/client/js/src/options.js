@@ -15,7 +15,7 @@ const isFlag = (value) => typeof value === 'boolean' || value === 0 || value ===
 const isBytes = (value) => typeof value === 'string' || value instanceof Uint8Array;
 
 /** @type {Kind} */ const FLAG = ['true or false', isFlag];
-/** @type {Kind} */ const WHOLE = ['a whole number that is not negative', isWhole];
+/** @type {Kind} */ const WHOLE = ['a non-negative integer', isWhole];
 /** @type {Kind} */ const TIME = ['a number of milliseconds', (value) => typeof value === 'number' && value >= 0];
 /** @type {Kind} */ const BYTES = ['text or bytes', isBytes];
 /** @type {Kind} */ const CHECKED_WHERE_USED = ['', () => true];
@@ -60,12 +60,12 @@ const shown = (value) => inspect(value, { depth: 0, maxStringLength: 40, breakLe
 
 /** Throws unless this is an object whose members can be read by name. @param {any} value @param {string} what @param {string} form */
 export function checkObject(value, what, form) {
-  if (Object.prototype.toString.call(value) !== '[object Object]') throw new TypeError(`${what} is ${form}, not ${shown(value)}`);
+  if (Object.prototype.toString.call(value) !== '[object Object]') throw new TypeError(`${what} must be ${form}, not ${shown(value)}`);
 }
 
 /** Throws if an object has a member with another name. @param {object} object @param {string[]} names */
 export function know(object, names) {
-  for (const name in object) if (!names.includes(name)) throw new TypeError(`unknown option "${name}"; known here: ${names.join(', ')}`);
+  for (const name in object) if (!names.includes(name)) throw new TypeError(`unknown option "${name}"; expected one of: ${names.join(', ')}`);
 }
 
 /** @param {string} name @param {unknown} value */
@@ -73,7 +73,7 @@ function checkValue(name, value) {
   const kind = KINDS.get(name);
   if (!kind) throw new TypeError(`unknown option "${name}"`);
   if (value === undefined || kind[1](value)) return;
-  throw new TypeError(`option "${name}" is ${kind[0]}${name === 'key' ? '' : `, not ${shown(value)}`}`);
+  throw new TypeError(`option "${name}" must be ${kind[0]}${name === 'key' ? '' : `, not ${shown(value)}`}`);
 }
 
 /**
@@ -174,7 +174,7 @@ export function guardsOf(options) {
   if (!('guard' in options)) return [];
   const guards = [options.guard].flat();
   if (!guards.length || !guards.every((guard) => isBytes(guard?.path) && isWhole(guard?.token))) {
-    throw new TypeError(`option "guard" is a lock or a list of locks, not ${shown(options.guard)}; leave it out to write without one`);
+    throw new TypeError(`option "guard" must be a lock or a list of locks, not ${shown(options.guard)}; leave it out to write without one`);
   }
   return /** @type {{ path: string, token: number }[]} */ (guards);
 }

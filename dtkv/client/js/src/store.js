@@ -354,7 +354,7 @@ export class Store extends EventEmitter {
 export function address(endpoint) {
   if (endpoint.startsWith('ipc://')) return endpoint;
   const found = /^(?:(?:tcp|http):\/\/)?([\w.-]+|\[[\da-f:.]+\])(?::(\d+))?\/*$/i.exec(endpoint);
-  if (!found || Number(found[2]) > 65535) throw new TypeError(`"${endpoint}" is no HOST:PORT`);
+  if (!found || Number(found[2]) > 65535) throw new TypeError(`"${endpoint}" is not an endpoint: write HOST:PORT`);
   return `tcp://${found[1]}:${found[2] ?? 9332}`;
 }
 
@@ -364,9 +364,9 @@ export async function connect(endpoints, options = {}) {
   checkOptions('connect', options, ['key', 'keyFile', 'encoding', 'group', 'timeout', 'ttl', 'signal']);
   const { timeout = 10000, ttl = 10000, signal } = options;
   signal?.throwIfAborted();
-  if (!(ttl >= 1000)) throw new RangeError(`a ttl is 1000 ms at least, not ${ttl}`);
+  if (!(ttl >= 1000)) throw new RangeError(`option "ttl" must be at least 1000 ms, not ${ttl}`);
   const keys = options.keyFile ? keyOfFile(options.keyFile) : options.key ? keyOfText(options.key) : undefined;
   const list = typeof endpoints === 'string' ? endpoints.split(',') : (endpoints ?? keys?.key.endpoints ?? []);
-  if (!list.length) throw new TypeError("no endpoint was given, and none stands in the key's file");
+  if (!list.length) throw new TypeError('no endpoint was given: pass HOST:PORT, or a key file that names endpoints');
   return new Store(list.map((each) => address(each.trim())), { ...options, timeout, ttl }, keys).connect(signal);
 }

@@ -16,7 +16,7 @@ export function toBytes(text) {
     Array.from(text, (letter) => {
       const code = letter.charCodeAt(0);
       if (letter.length > 1 || code < 0xd800 || code > 0xdfff) return Buffer.from(letter);
-      if (code < 0xdc80 || code > 0xdcff) throw new TypeError('half a surrogate pair in a text');
+      if (code < 0xdc80 || code > 0xdcff) throw new TypeError('the string is not valid Unicode: it has an unpaired surrogate');
       return Buffer.of(code - 0xdc00);
     }),
   );
@@ -111,7 +111,7 @@ export class Writer {
   /** @param {number | bigint} value */
   number(value) {
     if (typeof value === 'number' && !Number.isSafeInteger(value)) {
-      throw new RangeError(`${value} is no whole number below 2^53; give larger ones as BigInt`);
+      throw new RangeError(`${value} is not an integer below 2^53; pass larger integers as BigInt`);
     }
     if (value >= 0 && value < 0x80) this.#byte(Number(value));
     else if (value >= 0 && value <= 0xffffffff) this.#head(Number(value), 0xcc, 0xcd, 0xce);
@@ -186,7 +186,7 @@ export function encode(value) {
 /** A number that counts something, and so stays below 2^53. @param {number | bigint} value */
 export function exact(value) {
   const number = Number(value);
-  if (!Number.isSafeInteger(number)) throw new RangeError(`${value} is beyond 2^53`);
+  if (!Number.isSafeInteger(number)) throw new RangeError(`${value} is too large for a JavaScript number (2^53)`);
   return number;
 }
 

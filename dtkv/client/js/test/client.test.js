@@ -10,14 +10,14 @@ import { Client } from '../src/client.js';
 import { connect } from '../src/index.js';
 import { Session } from '../src/session.js';
 
-test('who is no node is left, and the program goes on', async () => {
+test('an endpoint that is not a node is dropped, and the program continues', async () => {
   const other = new Router({ linger: 0 });
   await other.bind('tcp://127.0.0.1:*');
   const answers = (async () => {
     for await (const [who] of other) await other.send([who, Buffer.from('HTTP/1.1 400 Bad Request')]);
   })();
   const client = new Client([other.lastEndpoint ?? ''], { ttl: 5000, lost() {} });
-  while (!client.core.nodes.trouble.includes('what answers there is no node')) await sleep(5);
+  while (!client.core.nodes.trouble.includes('not the client endpoint of a node')) await sleep(5);
   await client.close();
   other.close();
   await answers;

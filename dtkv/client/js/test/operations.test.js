@@ -36,26 +36,26 @@ test('what nobody would hear is an error at once', async () => {
   for (const [wrong, said] of /** @type {[() => unknown, RegExp][]} */ ([
     [() => untyped.put('a', '1', { parent: true }), /unknown option "parent"/],
     [() => untyped.put('a', 1), /text or bytes, not 1/],
-    [() => untyped.get(undefined), /a path is text or bytes/],
+    [() => untyped.get(undefined), /a path must be text or bytes/],
     [() => untyped.transaction({ if: [{ path: 'a', exist: true }] }), /unknown condition "exist"/],
-    [() => untyped.transaction({ if: [{ path: 'a' }] }), /asks one thing/],
+    [() => untyped.transaction({ if: [{ path: 'a' }] }), /exactly one test/],
     [() => untyped.transaction({ if: [{ path: 'a', version: { least: 1 } }] }), /one of equal, notEqual, less, greater/],
-    [() => untyped.transaction({ if: [{ path: 'a', range: {}, exists: true }] }), /"exists" is not compared/],
+    [() => untyped.transaction({ if: [{ path: 'a', range: {}, exists: true }] }), /"exists" cannot be compared/],
     [() => untyped.mkdir('a', { session: 1n }), /unknown option "session"/],
-    [() => untyped.put('a', '1', { session: 1n, ttl: 5 }), /not with ttl or owned/],
-    [() => untyped.list('a', { reverse: true, recursive: true }), /not with recursive/],
-    [() => untyped.removeRange('a', {}, { recursive: true }), /not with recursive/],
+    [() => untyped.put('a', '1', { session: 1n, ttl: 5 }), /combined with "ttl" or "owned"/],
+    [() => untyped.list('a', { reverse: true, recursive: true }), /cannot be used with "recursive"/],
+    [() => untyped.removeRange('a', {}, { recursive: true }), /does not take "recursive"/],
     [() => untyped.removeRange('a', { form: 'b' }), /unknown option "form"/],
-    [() => untyped.removeRange('a', { prefix: 'b', to: 'c' }), /a prefix or ends/],
-    [() => untyped.removeRange('a', { prefix: undefined }), /a path is text or bytes/],
+    [() => untyped.removeRange('a', { prefix: 'b', to: 'c' }), /either "prefix" or "from" and "to"/],
+    [() => untyped.removeRange('a', { prefix: undefined }), /a path must be text or bytes/],
     [() => untyped.removeRange('a', 'b'), /a range is/],
     [() => untyped.removeRange('a', null), /a range is/],
   ])) {
     assert.throws(wrong, said);
   }
-  for (const wrong of ['a b', 'a:1;b:2', 'a:70000', 'https://a', 'http://a/x', '']) await assert.rejects(connect(wrong), /is no HOST:PORT/);
+  for (const wrong of ['a b', 'a:1;b:2', 'a:70000', 'https://a', 'http://a/x', '']) await assert.rejects(connect(wrong), /is not an endpoint: write HOST:PORT/);
   await assert.rejects(connect([]), /no endpoint/);
-  await assert.rejects(connect('a:1', { ttl: 10 }), /1000 ms at least/);
+  await assert.rejects(connect('a:1', { ttl: 10 }), /at least 1000 ms/);
   await assert.rejects(connect('a:1', /** @type {any} */ ({ timout: 1 })), /unknown option "timout"/);
 });
 

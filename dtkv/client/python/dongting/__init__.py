@@ -1,4 +1,4 @@
-"""A client of Dongting, a store of keys that several machines keep together. See README.md."""
+"""The Python client of Dongting, a replicated key-value store. Start with `connect`; README.md has examples."""
 
 from . import errors, operations as do
 from .errors import *  # noqa: F401,F403  an exception for each code

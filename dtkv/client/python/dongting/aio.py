@@ -1,4 +1,4 @@
-"""The asyncio shell: the event loop runs the engine. Everything is as in `dongting`, to be awaited.
+"""The client for asyncio. It has the same calls as `dongting`, as coroutines, and runs in the event loop.
 
     async with dongting.aio.connect("127.0.0.1:9332") as store:
         await store.put("a", "1")
@@ -181,14 +181,14 @@ def _locking(make: Callable[Concatenate[Engine, P], LockCore]) -> Callable[Conca
 
 
 class Store(View):
-    """A store, for the tasks of one event loop. Made by `connect`."""
+    """A connection to a cluster, made by `connect`. The tasks of one event loop may share it."""
 
     def __init__(self, runner: Runner, options: Options) -> None:
         super().__init__(options)
         self._runner = runner
 
     async def run(self, request: Request[T]) -> T:
-        """Carry out what a function of `dongting.do` made."""
+        """Run a request that a function of `dongting.do` made, and return its result."""
         return await self._runner.wait(self._runner.engine.do(request, self._options))
 
     async def wait_lost(self, timeout: float = FOREVER, path: do.Text = "") -> bool:
@@ -202,9 +202,9 @@ class Store(View):
         return await self._runner.wait(engine.wait_lost(timeout, path), lambda lost: engine.keep_loss(lost, path))
 
     async def close(self) -> None:
-        """End the session, with the locks and nodes it owns, and all connections.
+        """Close the store's sessions and connections. This releases its locks and removes its owned keys.
 
-        This takes a second at most. A cancellation is raised only afterwards.
+        It takes a second at most. A cancellation is raised only afterwards.
         """
         await self._runner.stop()
 
@@ -266,7 +266,9 @@ class Nodes:
 
 
 class Watch(Position):
-    """An asynchronous iterator of changes. It goes on by itself at other nodes; `close`, or leaving its `with`, ends it."""
+    """An async iterator of changes. It resumes at another node after a failure. `close`, or leaving its `with`, ends
+    it.
+    """
 
     def __init__(self, store: Store, core: WatchCore) -> None:
         super().__init__(core)
@@ -274,7 +276,7 @@ class Watch(Position):
         weakref.finalize(self, store._runner.post_from_any_thread, core.close)  # nobody can read it any more
 
     async def next(self, timeout: float = FOREVER) -> Optional[Change]:
-        """The next change; None: there was none in so many seconds, or the watch is closed."""
+        """Return the next change, or None if none arrives within `timeout` seconds or the watch is closed."""
         deadline = clock.now() + to_seconds("timeout", timeout)
         try:
             change = await self._store._runner.take(self._core.changes, lambda: self._core.wait(deadline))
@@ -293,7 +295,7 @@ class Watch(Position):
             self._store._runner.post(self._core.close)
 
     async def __aenter__(self) -> Watch:
-        """Wait until a node serves it: every write from here on will be told. If this fails, the watch is closed."""
+        """Wait until a node serves the watch, so that it reports every later write. On failure the watch is closed."""
         try:
             await self._store._runner.wait(self._core.begun(self._store._options.timeout))
         except BaseException:
@@ -307,18 +309,18 @@ class Watch(Position):
 
 
 class Lock(Guard):
-    """A lock of its own: two objects of one path exclude each other, also in one program."""
+    """A lock. Two lock objects for one path exclude each other, even within one program."""
 
     def __init__(self, store: Store, core: LockCore) -> None:
         super().__init__(core, store._runner)
         self._store = store
 
     async def acquire(self, timeout: float = FOREVER) -> bool:
-        """Wait for it, so many seconds at most; 0: only if it is free. False: it was not had in time."""
+        """Wait up to `timeout` seconds for the lock, and return whether it was acquired. 0 does not wait."""
         return await self._store._runner.wait(self._core.acquire(timeout), self._give_back)
 
     async def release(self) -> None:
-        """Give it up. Waits for the cluster no longer than the store's timeout. Fenced: it was lost before."""
+        """Release the lock, waiting for the cluster up to the store's timeout. Raises Fenced if it was already lost."""
         await self._release(self._store._options.timeout)
 
     async def _release(self, timeout: float) -> None:
@@ -330,12 +332,12 @@ class Lock(Guard):
             raise
 
     async def wait_lost(self, timeout: float = FOREVER) -> Optional[str]:
-        """Wait until it is lost, and say why. None: it was not, in so many seconds."""
+        """Wait until the lock is lost, and return the reason. Returns None after `timeout` seconds."""
         return await self._store._runner.wait(self._core.wait_lost(timeout))
 
     @property
     def guarded(self) -> Store:
-        """The store, whose writes are refused (Fenced) once the lock has passed on."""
+        """A view of the store whose writes raise Fenced once this lock is no longer held."""
         return self._store.using(guards=[self])
 
     async def __aenter__(self) -> Lock:
@@ -353,7 +355,10 @@ class Lock(Guard):
 
 
 class connect:
-    """Open a store: `async with connect(...) as store`, or `store = await connect(...)`. Arguments as `dongting.connect`."""
+    """Open a store: `async with connect(...) as store`, or `store = await connect(...)`.
+
+    The arguments are those of `dongting.connect`.
+    """
 
     def __init__(self, endpoints: Endpoints = None, *, key: Optional[str] = None, timeout: float = 10.0,
                  connect_timeout: float = 5.0, session_ttl: float = 30.0, group: int = 0, name: str = "python") -> None:

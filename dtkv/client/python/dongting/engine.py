@@ -139,7 +139,7 @@ class Engine:
         """Carry out a request of the user, in its turn; raises unless it succeeds."""
         deadline = self.kernel.now + options.timeout
         if not await self._gate.enter(deadline):
-            raise error_of(TIMEOUT, "too much was under way")
+            raise error_of(TIMEOUT, f"the request was not sent in time, because {UNDER_WAY} others are in flight")
         try:
             return await self._do(request, options._replace(timeout=deadline - self.kernel.now))
         finally:

@@ -74,7 +74,7 @@ def _read_key(name: str, text: str) -> bytes:
         words = struct.unpack(">8I", bytes.fromhex(text))
         return "".join(Z85[word // 85 ** power % 85] for word in words for power in range(4, -1, -1)).encode()
     if len(text) != 40:
-        raise ValueError(f"{name} has {len(text)} characters, but a key has 40 (in quotes) or 64 hexadecimal digits")
+        raise ValueError(f"{name} has {len(text)} characters, but a key has 40, or 64 hexadecimal digits")
     for start in range(0, 40, 5):
         digits = [Z85.find(letter) for letter in reversed(text[start:start + 5])]
         if -1 in digits or sum(digit * 85 ** power for power, digit in enumerate(digits)) >= 1 << 32:
@@ -102,7 +102,7 @@ class _Settings:
         elif name == "cluster-key":
             self.cluster += [_read_key(name, word) for word in re.findall(r"[^, \t]+", value)]
             if len(self.cluster) > CLUSTER_KEYS_MAX:
-                raise ValueError(f"there are more than {CLUSTER_KEYS_MAX} cluster keys; remove those that are out of use")
+                raise ValueError(f"there are more than {CLUSTER_KEYS_MAX} cluster keys; remove those that are no longer used")
         elif name == "endpoints":
             self.endpoints = split_endpoints(value)
         elif name in ("public-key", "secret-key") and self.section == "curve":
@@ -129,5 +129,5 @@ def parse_key(data: bytes) -> Key:
     if "secret-key" not in settings.pair:
         raise ValueError("it is only the public half of a key: it has no secret-key")
     if not settings.cluster:
-        raise ValueError("it names no cluster-key; add one with: dtctl key trust FILE KEY")
+        raise ValueError("it has no cluster-key; add one with: dtctl key trust FILE KEY")
     return Key(settings.pair["public-key"], settings.pair["secret-key"], settings.cluster, settings.endpoints)

@@ -19,7 +19,7 @@ def read_key(path: str) -> Key:
     """Read a key file. OSError: it cannot be read. ValueError: it cannot be used; the message says what to do."""
     with open(path, "rb") as file:
         if _is_open_to_others(os.fstat(file.fileno())):
-            raise ValueError(f"{path}: others can read the secret key: chmod 600 {path}")
+            raise ValueError(f"{path}: others can read the secret key; run: chmod 600 {path}")
         data = file.read(BYTES_MAX + 1)
     try:
         key = parse_key(data)
@@ -53,18 +53,19 @@ class KeyFile:
 
 
 def refusal(encrypts: bool, event: str, value: int) -> Tuple[str, bool]:
-    """Why there is no connection, and whether that is for good.
+    """Why a connection failed, and whether the failure is final.
 
-    Who is hung up on cannot be sure why. The key may be wrong; where one side encrypts and the other does not both may see
-    it, and the slower one only hears that the other is gone; but so does who asks a node that stops, or a balancer
-    without nodes.
+    A closed connection does not reveal its cause. The key may be wrong. If only one side encrypts, the slower side
+    sees nothing but the close. A node that is stopping, or a load balancer without nodes, looks the same.
     """
     if event == "auth" and value == 400:
-        return ("the node does not know this client's key; have it added (dtctl access add)" if encrypts
-                else "the node does not let this user in"), True
+        return ("the node does not know this client's key; ask an administrator to add it (dtctl access add)" if encrypts
+                else "the node denies access to this user"), True
     if event == "mechanism":
         return ("the node's connections are not encrypted; leave the key out" if encrypts
                 else "the node's connections are encrypted; a key is needed"), True
     if event == "detail" and encrypts:
         return "the key may be wrong: its cluster-key is not this node's, or the node's connections are not encrypted", False
-    return "it hangs up: a key is needed, or it is no node" if event == "detail" else "no connection", False
+    if event == "detail":
+        return "the other side closed the connection: a key is needed, or this is not a node's client endpoint", False
+    return "no connection", False

@@ -222,8 +222,8 @@ class Links:
         if link.attempt != attempt or link.state != GREETING or reply is None:
             return
         if reply.code != 0:
-            why = to_text(reply.extras.get(3, "")) or "is that a node's endpoint for clients?"
-            self.closed_by(link, f"hello: code {reply.code}: {why}", refused=reply.code == PROTOCOL_VERSION)
+            why = to_text(reply.extras.get(3, "")) or "check that this is a node's client endpoint"
+            self.closed_by(link, f"the handshake failed with code {reply.code}: {why}", refused=reply.code == PROTOCOL_VERSION)
             return
         link.state = READY
         link.node = reply.body[3]
@@ -344,7 +344,7 @@ class Links:
                 elif number in link.waiting:
                     link.waiting.pop(number).resolve(reply)
         except (ValueError, TypeError, msgpack.UnpackException) as error:
-            self.closed_by(link, f"it does not speak the protocol: {error}")
+            self.closed_by(link, f"the reply is not valid in the Dongting protocol: {error}")
 
     def flush(self) -> None:
         """Send what has piled up, as one frame each as far as it fits."""

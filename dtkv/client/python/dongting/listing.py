@@ -11,9 +11,15 @@ if TYPE_CHECKING:
 
 
 class Listing:
-    """What is in a directory, in the order of names; with recursive=True all below it, directories before their children.
+    """Iterate over a directory's children, sorted by name. Pages are fetched as they are needed.
 
-    within: only the children in that range. reverse: the last one first. at: as they were at that index. limit: so many at most.
+    recursive: include the whole subtree, also behind mount points. A directory comes before its children.
+    values: if False, fetch only the names.
+    meta: also fetch the metadata.
+    within: only the children in this range.
+    reverse: start with the last child.
+    at: list the children as they were at this index, which must be 1 or more.
+    limit: return at most this many items.
     """
 
     def __init__(self, engine: "Engine", options: "Options", path: Text = "", *, recursive: bool = False,

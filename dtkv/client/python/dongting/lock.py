@@ -30,10 +30,12 @@ RAN_OUT = "the lease ran out"
 class Lock:
     def __init__(self, engine: "Engine", path: Text, value: Text = b"", *, lease: float = 10.0, shared: bool = False,
                  permits: int = 0) -> None:
-        """Held by one at a time, or by those who share it, or by `permits` at a time.
+        """Make a lock object, without acquiring the lock. Use it in a `with` statement, or call `acquire`.
 
-        value: what others can read of who holds it. lease: so many seconds after this program was last heard of the
-        lock goes to somebody else.
+        value: what other clients can read about the holder, with `holder`.
+        lease: the lock is released this many seconds after its last renewal reached the cluster.
+        shared: any number of shared holders may hold the lock together.
+        permits: this many clients may hold the lock together, as with a semaphore.
         """
         shared, permits = to_flag("shared", shared), to_number("permits", permits)
         if shared and permits:
@@ -69,7 +71,7 @@ class Lock:
     async def acquire(self, timeout: float = FOREVER) -> bool:
         """Wait for the lock, so many seconds at most; 0: only if it is free. False: it was not had in time."""
         if self._lane >= 0:
-            raise RuntimeError(f"{to_text(self.path)}: this lock object is held or waited for already")
+            raise RuntimeError(f"{to_text(self.path)}: this lock object already holds the lock or is waiting for it")
         timeout = to_seconds("timeout", timeout)
         lane = self._lane = self._engine.take_lane(self.path)
         try:

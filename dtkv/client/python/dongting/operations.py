@@ -1,7 +1,7 @@
-"""The operations of a store: each function makes a request, which says how its answer is read.
+"""The operations of a store, available as `dongting.do`. Each function returns a request without sending it.
 
-`store.put("a", "1")` carries out what `put("a", "1")` of this file makes; a transaction takes them as they are.
-Paths are names joined by dots, text or bytes. Values are bytes; text becomes UTF-8.
+`store.put("a", "1")` runs the request that `do.put("a", "1")` makes, and a transaction takes a list of such
+requests. A path consists of names joined by dots, as str or bytes. Values are bytes; a str is encoded as UTF-8.
 """
 
 import warnings
@@ -32,7 +32,7 @@ MOUNTS_ONLY, ABSENT_OK, REVERSE = 8192, 16384, 32768
 
 ONLY_CREATED = (0,)  # the good codes of a mkdir whose directory must not exist
 
-WISHED = 1 << 63  # ids of sessions that programs name have this bit, those that the store gives have not
+WISHED = 1 << 63  # set in session ids that clients choose, and clear in those that the cluster assigns
 
 
 class Reply(NamedTuple):
@@ -75,19 +75,22 @@ class Request(Generic[T]):
 
 
 class Node(NamedTuple):
-    """What is at a path. Of a directory `value` is None. What stands below `value` is 0 unless `meta` was asked for."""
+    """A key or a directory. The `value` of a directory is None.
+
+    The fields after `value` are 0 unless metadata was requested, as by `store.node` or `store.list(meta=True)`.
+    """
 
     path: str
     flags: int
     value: Optional[bytes]
     created: int = 0         # index of the write that created it
-    modified: int = 0        # and of the last that changed it
-    version: int = 0         # counts its changes from 1
+    modified: int = 0        # index of the last write that changed it
+    version: int = 0         # 1 when it is created, and one more after each change
     child_version: int = 0
     created_ms: int = 0      # since 1970, by the leader's clock
     modified_ms: int = 0
     writer: int = 0
-    session: int = 0         # that owns it
+    session: int = 0         # the session that owns it; 0: none
     ttl_ms: int = 0
     left_ms: int = 0
 
@@ -117,19 +120,22 @@ class Node(NamedTuple):
 
 
 class Range(NamedTuple):
-    """The children of a directory from the name `start` to before `stop` (None: to the last), compared byte by byte."""
+    """The children of a directory from the name `start` up to, but not including, `stop`.
+
+    Names are compared byte by byte. If `stop` is None, the range includes the last child.
+    """
 
     start: Text = b""
     stop: Optional[Text] = None
 
     @classmethod
     def prefix(cls, begin: Text) -> "Range":
-        """Those whose names begin so."""
+        """The children whose names start with `begin`."""
         stem = to_path(begin).rstrip(b"\xff")  # no byte follows that one
         return cls(begin, stem[:-1] + bytes([stem[-1] + 1]) if stem else None)
 
     def ends(self) -> List[Optional[bytes]]:
-        """As requests have them."""
+        """Both ends, in the form that requests use."""
         return [to_path(self.start), None if self.stop is None else to_path(self.stop)]
 
 
@@ -140,17 +146,17 @@ class Page(NamedTuple):
 
 
 class SessionInfo(NamedTuple):
-    """A session, and the paths of what it owns in byte order."""
+    """The lifetime of a session, and the paths of the keys that it owns, in byte order."""
 
     ttl_ms: int
-    left_ms: int            # if it is not heard of
-    owned: int              # how many nodes
+    left_ms: int            # until it expires, unless it is kept alive
+    owned: int              # how many keys and directories it owns
     paths: List[str]
-    after: Optional[bytes]  # where more paths begin; None: these are all
+    after: Optional[bytes]  # pass it to session_info for more paths; None: there are no more
 
 
 class Outcome(NamedTuple):
-    """Of a transaction: did its conditions hold, and what its operations gave."""
+    """The result of a transaction: whether its conditions held, and the result of each operation that ran."""
 
     succeeded: bool
     results: List[Any]
@@ -165,13 +171,13 @@ def to_path(path: Text) -> bytes:
         return path.encode("utf-8", "surrogateescape")
     if isinstance(path, bytes):
         return path
-    raise TypeError(f"a path is str or bytes, not {type(path).__name__}")
+    raise TypeError(f"a path must be str or bytes, not {type(path).__name__}")
 
 
 def to_paths(paths: Iterable[Text]) -> List[bytes]:
-    """A single text has letters, each of which would be taken for a path."""
+    """The paths of a collection. A single string is refused, because each of its letters would count as a path."""
     if isinstance(paths, (str, bytes)):
-        raise TypeError(f"{paths!r} is one path: give a list of them")
+        raise TypeError(f"{paths!r} is one path: give a list of paths")
     return [to_path(path) for path in to_items("paths", paths, '"a.b"')]
 
 
@@ -180,7 +186,7 @@ def to_value(value: Text) -> bytes:
         return value.encode("utf-8", "surrogateescape")
     if isinstance(value, (bytes, bytearray, memoryview)):
         return bytes(value)
-    raise TypeError(f"a value is str or bytes, not {type(value).__name__}")
+    raise TypeError(f"a value must be str or bytes, not {type(value).__name__}")
 
 
 def to_ends(within: Range) -> List[Optional[bytes]]:
@@ -214,17 +220,20 @@ def _nothing(_reply: Reply) -> None:
 # --- reading -------------------------------------------------------------------------------------
 
 def ping() -> Request[None]:
-    """Ask the node whether it is there."""
+    """Check that a node answers."""
     return Request(PING, None, _nothing, reads=True)
 
 
 def status() -> Request[Dict[str, Any]]:
-    """What the node that answers says of itself and of its group."""
+    """Return the status of the node that answers, and of its group."""
     return Request(STATUS, None, lambda reply: dict(reply.body), reads=True)
 
 
 def get(path: Text, *, at: Optional[int] = None) -> Request[Optional[bytes]]:
-    """The value at a path; None if nothing is there, or a directory. `at`: as it was at that index."""
+    """Return the value of a key, or None if the path does not exist or is a directory.
+
+    at: read the value as it was at this index.
+    """
     key = to_path(path)
     return Request(GET if at is None else GET_AT, [key] if at is None else [key, to_number("at", at)],
                    lambda reply: to_value(reply.body[1]) if reply.body and reply.body[1] is not None else None,
@@ -232,13 +241,13 @@ def get(path: Text, *, at: Optional[int] = None) -> Request[Optional[bytes]]:
 
 
 def node(path: Text) -> Request[Node]:
-    """All that is known of the node at a path. NotFound if there is none."""
+    """Return a key or directory with its metadata. Raises NotFound if it does not exist."""
     key = to_path(path)
     return Request(GET, [key, META], lambda reply: to_node(key, reply.body), places=[key], reads=True)
 
 
 def exists(path: Text) -> Request[bool]:
-    """Is something at this path, a value or a directory?"""
+    """Return whether a key or a directory exists at this path."""
     key = to_path(path)
     return Request(GET, [key], lambda reply: reply.code == 0, places=[key], good=(0, NOT_FOUND), reads=True)
 
@@ -246,7 +255,7 @@ def exists(path: Text) -> Request[bool]:
 def page(path: Text = "", *, recursive: bool = False, values: bool = True, meta: bool = False, limit: int = 0,
          after: Optional[bytes] = None, within: Optional[Range] = None, reverse: bool = False,
          at: Optional[int] = None) -> Request[Page]:
-    """Some of what is in a directory, in the order of names; `list` gives all, page by page."""
+    """Return one page of a directory's children, sorted by name. `store.list` iterates over all pages."""
     key = to_path(path)
     flags = RECURSIVE * to_flag("recursive", recursive) | KEYS_ONLY * (not to_flag("values", values)) | META * to_flag("meta", meta)
     prefix = key + b"." if key else b""
@@ -261,7 +270,11 @@ def page(path: Text = "", *, recursive: bool = False, values: bool = True, meta:
 
 def count(path: Text = "", *, recursive: bool = False, within: Optional[Range] = None,
           at: Optional[int] = None) -> Request[int]:
-    """How many nodes are in a directory; within and at as of list. recursive does not count behind mount points."""
+    """Return the number of keys and directories in a directory.
+
+    recursive: count the whole subtree, except what is behind mount points.
+    within, at: as for `list`.
+    """
     key = to_path(path)
     operation, body = _listing(key, COUNT_ONLY | RECURSIVE * to_flag("recursive", recursive), within, at)
     return Request(operation, body, lambda reply: int(reply.body[2]), places=[key], reads=True)
@@ -277,7 +290,7 @@ def _listing(key: bytes, flags: int, within: Optional[Range], at: Optional[int],
     if within is None and at is None and not flags & REVERSE:
         return LIST, [key, flags, limit or None, None, after]
     if flags & RECURSIVE:
-        raise ValueError("within, reverse and at are about the children of one directory: not with recursive")
+        raise ValueError("within, reverse and at apply to the children of one directory, and cannot be used with recursive")
     ends = to_ends(Range() if within is None else within)
     if after is not None:
         ends[1 if flags & REVERSE else 0] = after
@@ -285,7 +298,10 @@ def _listing(key: bytes, flags: int, within: Optional[Range], at: Optional[int],
 
 
 def get_many(paths: Iterable[Text]) -> Request[List[Optional[bytes]]]:
-    """The values at these paths, of one moment if they live in one group; None for each that is not there."""
+    """Return the values of several keys, with None for each key that does not exist.
+
+    The values are a consistent snapshot only if all keys are in one group.
+    """
     keys = to_paths(paths)
     return Request(BATCH_GET, [keys], lambda reply: [to_value(found[1]) if found and found[1] is not None else None
                                                      for _, found in reply.body],
@@ -293,7 +309,7 @@ def get_many(paths: Iterable[Text]) -> Request[List[Optional[bytes]]]:
 
 
 def holder(path: Text) -> Request[Optional[bytes]]:
-    """The value of who holds the lock at a path, such as a leader's name; None: nobody does."""
+    """Return the value that the holder of a lock has set, such as a leader's name, or None if the lock is free."""
     key = to_path(path)
 
     def read(reply: Reply) -> Optional[bytes]:
@@ -308,13 +324,15 @@ def holder(path: Text) -> Request[Optional[bytes]]:
 
 def put(path: Text, value: Text, *, ttl: Optional[float] = None, owned: bool = False, session: Optional[int] = None,
         keep_ttl: bool = False, convert: bool = False, parents: bool = True) -> Request[int]:
-    """Set a value; returns the index of the write.
+    """Set the value of a key, and return the index of the write.
 
-    ttl: it goes by itself after so many seconds, unless it is put or touched again. owned: it goes with this store's
-    session, so soon after the program ends. session: it goes with that one (NotFound: it has ended), yet everybody may
-    change it; a put without takes it out again. keep_ttl: if the key exists, change only its value; ttl, owned and
-    session then apply to a new key only. convert: make it temporary, or permanent, as asked, where it was not.
-    parents=False: the directories above must be there.
+    ttl: the key expires after this many seconds, unless it is written or touched again.
+    owned: the key is removed when this store's session ends, so soon after the program ends.
+    session: attach the key to this session, so that it is removed when the session ends. Other clients may still
+        change the key, and a put without `session` detaches it. Raises NotFound if the session has ended.
+    keep_ttl: if the key exists, change only its value. ttl, owned and session then apply only to a new key.
+    convert: allow the write to make a permanent key temporary, or a temporary key permanent.
+    parents: create missing parent directories.
     """
     key, flags = to_path(path), _parents(parents)
     if keep_ttl or convert or owned:
@@ -323,7 +341,7 @@ def put(path: Text, value: Text, *, ttl: Optional[float] = None, owned: bool = F
         raise ValueError("keep_ttl keeps the lifetime of a key and convert changes it: give only one of the two")
     if session is not None:
         if ttl is not None or owned:
-            raise ValueError("what is attached to a session lives as long as that: not with ttl or owned")
+            raise ValueError("session cannot be combined with ttl or owned: an attached key lives as long as its session")
         return Request(PUT_ATTACHED, [key, to_value(value), to_number("session", session), flags], _index, places=[key])
     if ttl is None and not owned:
         return Request(PUT, [key, to_value(value), flags], _index, places=[key])
@@ -332,14 +350,14 @@ def put(path: Text, value: Text, *, ttl: Optional[float] = None, owned: bool = F
 
 
 def put_next(path: Text, value: Text, *, parents: bool = True) -> Request[str]:
-    """Create a value whose name ends in a number higher than those before; returns its path."""
+    """Create a key whose name is `path` followed by an increasing sequence number, and return its path."""
     key = to_path(path)
     return Request(PUT, [key, to_value(value), SEQUENTIAL | _parents(parents)], lambda reply: to_text(reply.body),
                    places=[_parent(key)])
 
 
 def swap(path: Text, value: Text, *, parents: bool = True) -> Request[Optional[bytes]]:
-    """Set a value; returns the one that was there."""
+    """Set the value of a key, and return the previous value, or None if there was none."""
     key = to_path(path)
     return Request(PUT, [key, to_value(value), PREVIOUS | _parents(parents)],
                    lambda reply: to_value(reply.body[1]) if reply.body else None, places=[key])
@@ -347,7 +365,13 @@ def swap(path: Text, value: Text, *, parents: bool = True) -> Request[Optional[b
 
 def compare_and_set(path: Text, value: Optional[Text], *, expected: Optional[Text] = None,
                     version: Optional[int] = None, parents: bool = True) -> Request[bool]:
-    """Set a value only if the one there is `expected` (None: nothing is there), or has this version. None removes."""
+    """Set a key only if a condition holds, and return whether it held. A `value` of None removes the key.
+
+    expected: the value that the key must have.
+    version: the version that the key must have.
+
+    Without either, the key must not exist.
+    """
     key = to_path(path)
     if expected is not None and version is not None:
         raise ValueError("compare_and_set takes either expected or version; to check both, use a transaction "
@@ -359,16 +383,17 @@ def compare_and_set(path: Text, value: Optional[Text], *, expected: Optional[Tex
 
 
 def increment(path: Text, by: int = 1, *, parents: bool = True) -> Request[int]:
-    """Add to a value that is a decimal number, or begin one; returns the sum."""
+    """Add `by` to a key that holds a decimal number, and return the sum. A missing key counts as 0."""
     key = to_path(path)
     by = to_number("by", by, -(1 << 63), (1 << 63) - 1)
     return Request(INCREMENT, [key, by, _parents(parents)], lambda reply: int(reply.body[0]), places=[key])
 
 
 def remove(path: Text, *, recursive: bool = False, missing_ok: bool = False) -> Request[bool]:
-    """Remove a node, with recursive=True all below it, too. False: nothing was there.
+    """Remove a key or a directory. Returns False if it did not exist.
 
-    That fails a transaction, unless missing_ok has it count as removed.
+    recursive: also remove everything below the directory.
+    missing_ok: count a missing key as removed. Without this, a missing key fails a transaction.
     """
     key = to_path(path)
     return Request(REMOVE, [key, RECURSIVE * to_flag("recursive", recursive) | ABSENT_OK * to_flag("missing_ok", missing_ok)], lambda reply: reply.code == 0,
@@ -376,9 +401,9 @@ def remove(path: Text, *, recursive: bool = False, missing_ok: bool = False) -> 
 
 
 def remove_range(path: Text, within: Range, *, missing_ok: bool = False) -> Request[int]:
-    """Remove the values among a directory's children in a range, all or none; returns how many. Directories stay.
+    """Atomically remove the keys in a range of a directory's children, and return their number. Subdirectories stay.
 
-    missing_ok: a directory that is not there is empty.
+    missing_ok: treat a missing directory as empty.
     """
     key = to_path(path)
     return Request(RANGE_REMOVE, [key, *to_ends(within), ABSENT_OK * to_flag("missing_ok", missing_ok)], lambda reply: int(reply.body[2]),
@@ -387,7 +412,7 @@ def remove_range(path: Text, within: Range, *, missing_ok: bool = False) -> Requ
 
 def mkdir(path: Text, *, ttl: Optional[float] = None, owned: bool = False, exist_ok: bool = True,
           parents: bool = True) -> Request[int]:
-    """Make a directory; ttl and owned as of put."""
+    """Create a directory, and return the index of the write. `ttl`, `owned` and `parents` are as for `put`."""
     key = to_path(path)
     good = (0, DIR_EXISTS) if to_flag("exist_ok", exist_ok) else ONLY_CREATED
     owned = to_flag("owned", owned)
@@ -409,13 +434,13 @@ def mkdir(path: Text, *, ttl: Optional[float] = None, owned: bool = False, exist
 
 
 def move(source: Text, target: Text, *, parents: bool = True) -> Request[int]:
-    """Move a node with all that is below it to a path that is free."""
+    """Move a key, or a directory with its subtree, to a path that does not exist yet."""
     keys = [to_path(source), to_path(target)]
     return Request(MOVE, [*keys, _parents(parents)], _index, places=[_parent(key) for key in keys])
 
 
 def touch(path: Text, ttl: float) -> Request[None]:
-    """Let the time to live of a temporary node begin anew."""
+    """Restart the time to live of a temporary key or directory, with `ttl` seconds."""
     key = to_path(path)
     return Request(UPDATE_TTL, [key, to_ms(ttl)], _nothing, places=[key])
 
@@ -427,7 +452,10 @@ def _errors(keys: Sequence[bytes]) -> Callable[[Reply], List[Optional[errors.Don
 
 def put_many(values: Mapping[Text, Text], *, atomic: bool = True,
              parents: bool = True) -> Request[List[Optional[errors.DongtingError]]]:
-    """Set many values, all or none. With atomic=False each for itself: returns an error or None for each."""
+    """Set several keys atomically.
+
+    atomic: if False, each key succeeds or fails separately, and the result has an error or None for each.
+    """
     if not hasattr(values, "values"):
         raise TypeError(f"values must be a dict of paths and values, not {type(values).__name__}")
     keys = [to_path(path) for path in values]
@@ -437,40 +465,48 @@ def put_many(values: Mapping[Text, Text], *, atomic: bool = True,
 
 def remove_many(paths: Iterable[Text], *, atomic: bool = True,
                 missing_ok: bool = False) -> Request[List[Optional[errors.DongtingError]]]:
-    """Remove many nodes; the rest as put_many. missing_ok: what is not there is no error."""
+    """Remove several keys atomically.
+
+    atomic: as for `put_many`.
+    missing_ok: a key that does not exist is not an error.
+    """
     keys = to_paths(paths)
     return Request(BATCH_REMOVE, [keys, ATOMIC * to_default_flag("atomic", atomic) | ABSENT_OK * to_flag("missing_ok", missing_ok)], _errors(keys),
                    places=[_parent(key) for key in keys])
 
 
 def forget(index: int) -> Request[None]:
-    """Have all nodes of the group drop their history before an index: what is older is Compacted from then on."""
+    """Discard the history before an index on all nodes of the group (compaction). Older reads then raise Compacted."""
     return Request(FORGET, [to_number("index", index)], _nothing)
 
 
-# --- sessions that programs name -----------------------------------------------------------------
+# --- sessions with client-chosen ids -----------------------------------------------------------
 
 def open_session(number: int, ttl: float) -> Request[int]:
-    """Open a session that ends after `ttl` seconds without keep_session; returns its id, WISHED | number.
+    """Open a session with an id of your choice, and return that id, which is `WISHED | number`.
 
-    SessionExists: one of that id is open; after OutcomeUnknown that may be this one.
+    The session ends after `ttl` seconds without `keep_session`. Raises SessionExists if a session with that id is
+    open. After OutcomeUnknown, that may be the session that the earlier call opened.
     """
     number = to_number("number", number)
     return Request(SESSION_OPEN_AS, [WISHED | number, to_ms(ttl)], lambda reply: int(reply.body[0]), numbered=False)
 
 
 def keep_session(session: int) -> Request[None]:
-    """Let a session's time to live begin anew. SessionUnknown: it has ended."""
+    """Restart the time to live of a session. Raises SessionUnknown if the session has ended."""
     return Request(SESSION_KEEPALIVE, [to_number("session", session)], _nothing, reads=True)
 
 
 def close_session(session: int) -> Request[None]:
-    """End a session, with all that is attached to it. SessionUnknown: it had ended."""
+    """End a session and remove the keys attached to it. Raises SessionUnknown if it had already ended."""
     return Request(SESSION_CLOSE, [to_number("session", session)], _nothing, numbered=False)
 
 
 def session_info(session: int, *, after: Optional[bytes] = None) -> Request[SessionInfo]:
-    """How long a session lives and what it owns, a megabyte of paths at a time. SessionUnknown: it has ended."""
+    """Return the lifetime of a session and the paths that it owns. Raises SessionUnknown if it has ended.
+
+    One result has up to a megabyte of paths. Pass its `after` to the next call to get more.
+    """
     def read(reply: Reply) -> SessionInfo:
         (_, ttl_ms, left_ms, owned, *_), paths, more = reply.body[:3]
         return SessionInfo(ttl_ms, left_ms, owned, [to_text(path) for path in paths], more)
@@ -480,12 +516,12 @@ def session_info(session: int, *, after: Optional[bytes] = None) -> Request[Sess
 # --- state machines of applications --------------------------------------------------------------
 
 def command(number: int, data: Text) -> Request[Tuple[int, bytes]]:
-    """Have a group's own state machine carry out a command, once; returns its number and bytes."""
+    """Run a command exactly once in a group's custom state machine, and return the reply's number and bytes."""
     return Request(COMMAND, [number, to_value(data)], lambda reply: (reply.body[0], to_value(reply.body[1])))
 
 
 def query(number: int, data: Text) -> Request[Tuple[int, bytes]]:
-    """Ask a group's own state machine, which changes nothing."""
+    """Send a read-only query to a group's custom state machine, and return the reply's number and bytes."""
     return Request(QUERY, [number, to_value(data)], lambda reply: (reply.body[0], to_value(reply.body[1])), reads=True)
 
 
@@ -498,12 +534,12 @@ Relation = Literal["==", "!=", "<", ">"]
 def _number_of(word: str, words: Any) -> int:
     """The protocol numbers the words of What and Relation in their order."""
     if word not in get_args(words):
-        raise ValueError(f"{word!r} is none of {', '.join(get_args(words))}")
+        raise ValueError(f"{word!r} is not one of {', '.join(get_args(words))}")
     return get_args(words).index(word)
 
 
 class If:
-    """Conditions of a transaction, on the node at a path."""
+    """A condition of a transaction. To require several conditions, put them in a list; `and` and `or` drop one."""
 
     def __init__(self, kind: int, path: Text, operand: Union[None, int, bytes, List[Any]] = None) -> None:
         self.path = to_path(path)
@@ -514,33 +550,40 @@ class If:
 
     @classmethod
     def exists(cls, path: Text) -> "If":
+        """A key or a directory exists at this path."""
         return cls(0, path)
 
     @classmethod
     def absent(cls, path: Text) -> "If":
+        """Nothing exists at this path."""
         return cls(1, path)
 
     @classmethod
     def version(cls, path: Text, version: int) -> "If":
+        """The key exists and has this version. For a missing key this is false, even with version 0."""
         return cls(2, path, to_number("version", version))
 
     @classmethod
     def modified(cls, path: Text, index: int) -> "If":
+        """The key exists and was last changed by the write with this index."""
         return cls(3, path, to_number("index", index))
 
     @classmethod
     def value(cls, path: Text, value: Text) -> "If":
+        """The key exists and has this value."""
         return cls(4, path, to_value(value))
 
     @classmethod
     def compare(cls, path: Text, what: What, relation: Relation, given: Union[int, Text], *,
                 within: Optional[Range] = None) -> "If":
-        """That field of the node stands so to what is given. within: of each of the directory's children in that range.
+        """Compare the field `what` of a key with `given`.
 
-        Of a node that is not there, as of a range that is empty, each number is 0 and no comparison of the value holds.
+        within: `path` is a directory, and the comparison must hold for each of its children in this range.
+
+        For a missing key or an empty range, every number counts as 0 and every comparison of the value is false.
         """
         if isinstance(given, int) == (what == "value"):
-            raise TypeError(f"{what} is not compared with {type(given).__name__}")
+            raise TypeError(f"{what} cannot be compared with {type(given).__name__}")
         comparison = [_number_of(what, What), _number_of(relation, Relation),
                       to_number(what, given) if isinstance(given, int) else to_value(given)]
         return cls(8, path, comparison) if within is None else cls(9, path, [*comparison, *to_ends(within)])
@@ -556,9 +599,10 @@ def _branch(name: str, requests: Iterable[Request[Any]]) -> List[Request[Any]]:
 
 def transaction(conditions: Iterable[If], then: Iterable[Request[Any]],
                 otherwise: Iterable[Request[Any]] = ()) -> Request[Outcome]:
-    """If all conditions hold do what `then` says, else `otherwise`: all or nothing, and nothing in between.
+    """Run `then` if all conditions hold, and `otherwise` if they do not. The transaction is atomic and isolated.
 
-    Transactions may stand among the operations, three deep. Their conditions, too, are judged before anything is done.
+    Transactions can be nested three deep. The conditions of nested transactions are also evaluated before any
+    operation runs.
     """
     conditions = to_list("conditions", conditions, If, "If.exists(path)")
     then, otherwise = _branch("then", then), _branch("otherwise", otherwise)
@@ -577,7 +621,7 @@ def transaction(conditions: Iterable[If], then: Iterable[Request[Any]],
 
 
 def guarded(guards: Sequence[Tuple[bytes, int]], request: Request[T]) -> Request[T]:
-    """The same write, carried out only while these locks are held under these tokens."""
+    """Wrap a write, so that it is applied only while these locks are held with these fencing tokens."""
     return Request(GUARDED, [[list(guard) for guard in guards], request.operation, request.body], request.read,
                    places=[path for path, _ in guards] + list(request.places), good=request.good, owns=request.owns)
 

@@ -74,7 +74,7 @@ class Session:
         ask = self._engine.ask_again
         reply = await ask(SESSION_OPEN, [round(self.ttl * 1000)], self.group)
         if reply.code != 0:
-            self.refusal = reply._replace(extras={3: f"no session: {to_text(reply.extras.get(3) or '') or error_of(reply.code)}"})
+            self.refusal = reply._replace(extras={3: f"cannot open a session: {to_text(reply.extras.get(3) or '') or error_of(reply.code)}"})
             self.end()
             return
         self.id, ttl_ms = reply.body

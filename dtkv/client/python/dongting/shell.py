@@ -32,7 +32,7 @@ def open_with(endpoints: Endpoints, key_file: Optional[str]) -> Tuple[List[str],
         endpoints = file.key.endpoints if file and file.key.endpoints else LOCAL
     found = split_endpoints(endpoints) if isinstance(endpoints, str) else list(endpoints)
     if not found:
-        raise ValueError("no endpoint is given: HOST:PORT, or a list of them")
+        raise ValueError("no endpoint was given: pass HOST:PORT, or a list of such endpoints")
     return found, file
 
 
@@ -86,17 +86,17 @@ class Guard:
 
     @property
     def remaining(self) -> float:
-        """So many seconds it is held for sure; 0: it is not held."""
+        """For how many more seconds the lock is certain to be held; 0 if it is not held."""
         return self._core.remaining(clock.now()) if self._process.is_here() else 0.0
 
     @property
     def held(self) -> bool:
-        """Do we have the lock at this moment?"""
+        """Whether this object holds the lock now."""
         return self.remaining > 0
 
     @property
     def token(self) -> int:
-        """The fencing token, higher than that of anybody who had the lock before; 0: not held."""
+        """The fencing token, which is higher than that of every earlier holder; 0 if the lock is not held."""
         return self._core.token if self.held else 0
 
     def _give_back(self, acquired: object) -> None:
@@ -129,7 +129,7 @@ class Position:
 
     @property
     def at(self) -> Optional[int]:
-        """Everything up to this index was taken: what to give as `after` to go on later."""
+        """The index up to which all changes have been taken. Pass it as `after` to resume in another watch."""
         return self._core.at
 
 
@@ -142,12 +142,13 @@ class View:
 
     def using(self: V, *, timeout: Optional[float] = None, stale: Optional[float] = None, min_index: Optional[int] = None,
               guards: Iterable[GuardLike] = ()) -> V:
-        """The same store with other options.
+        """Return a view of this store that shares its connections and has other options.
 
-        timeout: seconds for each call. stale: reads may show a state that old, from any node. min_index: reads wait for
-        the write of that index. guards: writes are refused once one of these locks has passed on; each is a lock, or the path
-        and token of one. They are added to the guards that this store already has; a new token replaces an older one of
-        the same lock.
+        timeout: seconds for each call.
+        stale: any node may answer a read, from a state that is at most this many seconds old.
+        min_index: reads wait until the node has applied this index.
+        guards: locks or (path, token) pairs. A write raises Fenced if one of them is no longer held. They are added
+            to the guards that this store already has; a new token replaces an older one of the same lock.
         """
         changes: Dict[str, Any] = {}
         if timeout is not None:

@@ -212,7 +212,7 @@ def _locking(make: Callable[Concatenate[Engine, P], LockCore]) -> Callable[Conca
 
 
 class Store(View):
-    """A store, for any number of threads. Made by `connect`."""
+    """A connection to a cluster, made by `connect`. Any number of threads may share it."""
 
     def __init__(self, runner: Runner, options: Options) -> None:
         super().__init__(options)
@@ -220,7 +220,7 @@ class Store(View):
         self._finalizer = weakref.finalize(self, runner.stop_unused)  # at exit, too
 
     def run(self, request: Request[T]) -> T:
-        """Carry out what a function of `dongting.do` made."""
+        """Run a request that a function of `dongting.do` made, and return its result."""
         return self._runner.wait(self._runner.engine.do(request, self._options))
 
     def wait_lost(self, timeout: float = FOREVER, path: do.Text = "") -> bool:
@@ -234,7 +234,7 @@ class Store(View):
         return self._runner.wait(engine.wait_lost(timeout, path), lambda lost: engine.keep_loss(lost, path))
 
     def close(self) -> None:
-        """End the session, with the locks and nodes it owns, and all connections."""
+        """Close the store's sessions and connections. This releases its locks and removes its owned keys."""
         self._runner.stop()
         self._finalizer.detach()
 
@@ -296,7 +296,7 @@ class Nodes:
 
 
 class Watch(Position):
-    """An iterator of changes. It goes on by itself at other nodes; `close`, or leaving its `with`, ends it."""
+    """An iterator of changes. It resumes at another node after a failure. `close`, or leaving its `with`, ends it."""
 
     def __init__(self, store: Store, core: WatchCore) -> None:
         super().__init__(core)
@@ -304,7 +304,7 @@ class Watch(Position):
         weakref.finalize(self, store._runner.post, core.close)  # nobody can read it any more
 
     def next(self, timeout: float = FOREVER) -> Optional[Change]:
-        """The next change; None: there was none in so many seconds, or the watch is closed."""
+        """Return the next change, or None if none arrives within `timeout` seconds or the watch is closed."""
         deadline = clock.now() + to_seconds("timeout", timeout)
         try:
             return self._store._runner.take(self._core.changes, lambda: self._core.wait(deadline))
@@ -321,7 +321,7 @@ class Watch(Position):
         self._store._runner.post(self._core.close)
 
     def __enter__(self) -> Watch:
-        """Wait until a node serves it: every write from here on will be told. If this fails, the watch is closed."""
+        """Wait until a node serves the watch, so that it reports every later write. On failure the watch is closed."""
         try:
             self._store._runner.wait(self._core.begun(self._store._options.timeout))
             return self
@@ -335,18 +335,18 @@ class Watch(Position):
 
 
 class Lock(Guard):
-    """A lock of its own: two objects of one path exclude each other, also in one program."""
+    """A lock. Two lock objects for one path exclude each other, even within one program."""
 
     def __init__(self, store: Store, core: LockCore) -> None:
         super().__init__(core, store._runner)
         self._store = store
 
     def acquire(self, timeout: float = FOREVER) -> bool:
-        """Wait for it, so many seconds at most; 0: only if it is free. False: it was not had in time."""
+        """Wait up to `timeout` seconds for the lock, and return whether it was acquired. 0 does not wait."""
         return self._store._runner.wait(self._core.acquire(timeout), self._give_back)
 
     def release(self) -> None:
-        """Give it up. Waits for the cluster no longer than the store's timeout. Fenced: it was lost before."""
+        """Release the lock, waiting for the cluster up to the store's timeout. Raises Fenced if it was already lost."""
         token = self._core.token
         try:
             self._store._runner.wait(self._core.release(self._store._options.timeout))
@@ -355,12 +355,12 @@ class Lock(Guard):
             raise
 
     def wait_lost(self, timeout: float = FOREVER) -> Optional[str]:
-        """Wait until it is lost, and say why. None: it was not, in so many seconds."""
+        """Wait until the lock is lost, and return the reason. Returns None after `timeout` seconds."""
         return self._store._runner.wait(self._core.wait_lost(timeout))
 
     @property
     def guarded(self) -> Store:
-        """The store, whose writes are refused (Fenced) once the lock has passed on."""
+        """A view of the store whose writes raise Fenced once this lock is no longer held."""
         return self._store.using(guards=[self])
 
     def __enter__(self) -> Lock:
@@ -385,11 +385,15 @@ class Lock(Guard):
 
 def connect(endpoints: Endpoints = None, *, key: Optional[str] = None, timeout: float = 10.0, connect_timeout: float = 5.0,
             session_ttl: float = 30.0, group: int = 0, name: str = "python") -> Store:
-    """Open a store and wait until a node answers.
+    """Open a store, and wait until a node answers.
 
-    endpoints: HOST:PORT of one node or more, as a list or with commas; the others are learned. key: a file of
-    `dtctl key new`, for nodes that encrypt. timeout: seconds for each call. session_ttl: what this program owns goes so
-    many seconds after it was last heard of. group: the raft group to begin at; 0: the node's first. name: for nodes' logs.
+    endpoints: HOST:PORT of one or more nodes, as a list or separated by commas. The other nodes are discovered.
+    key: the path of a client key file from `dtctl key new`, for a cluster that encrypts its connections.
+    timeout: seconds for each call.
+    connect_timeout: seconds to wait for the first node to answer.
+    session_ttl: owned keys are removed this many seconds after the store's last contact with the cluster.
+    group: the Raft group in which paths start; 0 means the node's first group.
+    name: the client's name in the logs of nodes.
     """
     options, connect_timeout = Options(to_seconds("timeout", timeout)), to_seconds("connect_timeout", connect_timeout)
     runner = Runner(*open_with(endpoints, key), group=group, session_ttl=session_ttl, name=name)

@@ -30,10 +30,11 @@ CHANGES, CHANGES_MORE, STATE, STATE_END, ENDED = 1, 2, 3, 4, 6
 
 
 class Change(NamedTuple):
-    """What a watch tells.
+    """An event of a watch. `kind` is one of these:
 
-    kind: "put" and "remove" are changes of the node at `path`. "complete": what came so far is the whole state at
-    index `at`. "missed": changes were lost; forget what you know: puts of all that is there follow, then "complete".
+    "put", "remove": the key or directory at `path` was written or removed.
+    "complete": the events so far make up the whole state at the index `at`.
+    "missed": changes were lost. Discard your copy: a "put" for every existing key follows, and then "complete".
     """
 
     kind: str
@@ -68,11 +69,13 @@ class Inbox:
 class Watch:
     def __init__(self, engine: "Engine", path: Text = "", *, initial: bool = False, after: Optional[int] = None,
                  depth: int = 2, previous: bool = False, within: Optional[Range] = None) -> None:
-        """Changes at and below a path; nothing need be there yet.
+        """Watch the changes at and below a path, which need not exist yet.
 
-        initial: first what is there, then its changes. after: those after this index, instead of from now on.
-        depth: 0 the node alone, 1 it and its children, 2 all below it. previous: with each node as it was before.
-        within: only the children in that range, and what is below them; not the node at the path.
+        initial: report the current state first, and then its changes.
+        after: report the changes after this index, instead of those from now on.
+        depth: 0 for the path alone, 1 to include its children, 2 for the whole subtree.
+        previous: include the previous state of the key in each change.
+        within: watch only the children in this range and their subtrees, and not the path itself.
         """
         initial = to_flag("initial", initial)
         after = None if after is None else to_number("after", after)
@@ -169,7 +172,7 @@ class Watch:
                     reply = await self._follow(link)
                 except (TypeError, ValueError, LookupError) as error:
                     reply = None
-                    engine.links.closed_by(link, f"it does not speak the protocol: {error}")
+                    engine.links.closed_by(link, f"the reply is not valid in the Dongting protocol: {error}")
                 self._stream = None
                 failures = 0 if self._reached != reached else failures + 1
                 if reply:
@@ -197,7 +200,7 @@ class Watch:
         self._trouble = str(error_of(code, to_text(reply.extras.get(3) or ""), link.address))
         if code == DENIED:
             links.network.reload_key()
-            if link.state != READY:  # the key was replaced: the new one may have the right
+            if link.state != READY:  # the key was replaced: the new one may have the permission
                 return
         if code in FINAL:
             self._end(error_of(code, to_text(reply.extras.get(3) or ""), to_text(self._path)))
