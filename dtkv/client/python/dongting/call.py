@@ -95,7 +95,7 @@ class Call:
             if number == 0:
                 self.number = None
                 late = engine.kernel.now >= self.deadline  # else the session has ended, and the next one is asked
-                why = "too many writes are in flight" if self.session.is_open() else "no session could be opened in time"
+                why = "too many writes are in flight" if self.session.is_open() else "cannot open a session in time"
                 return Reply(TIMEOUT if late else BUSY, 0, None, {3: why})
             if self.session.ended.known:  # without a session it would happen each time it arrives
                 return Reply(SESSION_UNKNOWN, 0, None, {})
