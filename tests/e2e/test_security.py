@@ -66,7 +66,7 @@ def connect(endpoint: str, key: bytes) -> Any:
 
 
 def ask(workspace: lib.Workspace, node: lib.Node, *arguments: str, code: int | None = 0) -> lib.Ran:
-    """dtctl by the node's own door."""
+    """dtctl through the node's admin socket."""
     return lib.run([workspace.program("dtctl"), "--endpoint", f"ipc://{node.data_dir}/admin.sock", *arguments], code=code)
 
 
@@ -142,34 +142,34 @@ def test_what_encrypted_nodes_say_no_network_sees(workspace: lib.Workspace) -> N
         check_equal(SECRET in b"".join(bytes(tap.seen) for tap in taps), shown, f"seen on the network with {settings}")
 
 
-def test_a_node_has_a_door_of_its_own(workspace: lib.Workspace) -> None:
+def test_a_node_has_an_admin_socket(workspace: lib.Workspace) -> None:
     """Whoever may read the data directory reaches the node by it, whatever port it serves."""
     node = workspace.node()
-    door = os.path.join(node.data_dir, "admin.sock")
+    socket_path = os.path.join(node.data_dir, "admin.sock")
     ctl = workspace.program("dtctl")
-    lib.run([ctl, "--endpoint", f"ipc://{door}", "put", "a", "1"])
+    lib.run([ctl, "--endpoint", f"ipc://{socket_path}", "put", "a", "1"])
     check_equal(node.ctl("get", "a").text, "1")
     check_equal(stat.S_IMODE(os.stat(node.data_dir).st_mode), 0o700, "who else may look into the data directory")
     node.kill()
-    check(os.path.exists(door), "what a killed node leaves")
+    check(os.path.exists(socket_path), "what a killed node leaves")
     node.start()
-    lib.run([ctl, "--endpoint", f"ipc://{door}", "get", "a"])
+    lib.run([ctl, "--endpoint", f"ipc://{socket_path}", "get", "a"])
     node.stop()
-    check(not os.path.exists(door), "the door of a node that was stopped")
+    check(not os.path.exists(socket_path), "the admin socket of a node that was stopped")
 
 
-def test_a_door_that_cannot_be_is_told_and_a_setting_helps(workspace: lib.Workspace) -> None:
+def test_an_admin_socket_that_cannot_be_made_is_logged_and_a_setting_helps(workspace: lib.Workspace) -> None:
     deep = workspace.directory("/".join(["folder" * 5] * 4))
     node = workspace.node(os.path.relpath(deep, workspace.path) + "/node", start=False)
     node.log_path = os.path.join(workspace.path, "node.log")
     node.start()
     node.wait_log("warn .*cannot create the admin socket.*admin-socket")
-    door = os.path.join(workspace.path, "door")
-    node.restart(admin_socket=door)
-    lib.run([workspace.program("dtctl"), "--endpoint", f"ipc://{door}", "put", "a", "1"])
+    socket_path = os.path.join(workspace.path, "other.sock")
+    node.restart(admin_socket=socket_path)
+    lib.run([workspace.program("dtctl"), "--endpoint", f"ipc://{socket_path}", "put", "a", "1"])
     node.stop()
     # A place where no socket can be is no reason not to serve.
-    node.start(admin_socket="/proc/door")
+    node.start(admin_socket="/proc/admin.sock")
     check_equal(node.ctl("get", "a").text, "1")
     node.stop()
 
@@ -238,7 +238,7 @@ def test_only_who_has_the_key_is_served(workspace: lib.Workspace) -> None:
     client.close()
     node.wait_log("warn .*connections ended before they were encrypted")
     with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=10) as page:
-        text = page.read().decode()  # by the door: it has no key
+        text = page.read().decode()  # through the admin socket: it has no client key
     check('\ndongting_connections_refused_total{at="clients"} 0\n' in text, text)
     check(re.search(r"\ndongting_connections_unencrypted_total [1-9]", text), text)
     node.stop()

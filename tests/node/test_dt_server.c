@@ -414,10 +414,10 @@ static void s_write_key (const char *path)
 
 START_TEST (key_of_the_cluster_is_read_again)
 {
-    char directory[128], key[128], door[160], error[512] = "";
+    char directory[128], key[128], admin_socket[160], error[512] = "";
     snprintf (directory, sizeof directory, "%s/a", s_place);
     snprintf (key, sizeof key, "%s/key", s_place);
-    snprintf (door, sizeof door, "ipc://%s/admin.sock", directory);
+    snprintf (admin_socket, sizeof admin_socket, "ipc://%s/admin.sock", directory);
     const dt_server_setting_t settings[] = {
         {"data-dir", directory}, {"service", "tcp://127.0.0.1:*"}, {"cluster-key", key}};
     const dt_server_options_t options = {.settings = settings, .settings_count = 3};
@@ -429,11 +429,11 @@ START_TEST (key_of_the_cluster_is_read_again)
     ck_assert_int_eq (dt_server_wait_ready (node, WAIT_MS), 0);
     s_write_key (key);
     ck_assert_int_eq (dt_server_read_keys (node, NULL, 0), 0);
-    s_put (door, "color", "blue"); // the door takes no key
+    s_put (admin_socket, "color", "blue"); // the admin socket needs no client key
     ck_assert_int_eq (unlink (key), 0);
     ck_assert_int_eq (dt_server_read_keys (node, error, sizeof error), DT_SERVER_USAGE);
     ck_assert_ptr_nonnull (strstr (error, key));
-    s_expect (door, "color", "blue");
+    s_expect (admin_socket, "color", "blue");
     ck_assert_int_eq (dt_server_stop (&node, WAIT_MS), 0);
 }
 END_TEST
