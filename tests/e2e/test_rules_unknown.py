@@ -121,6 +121,8 @@ def test_a_node_follows_the_rules_when_all_its_members_are_replaced(workspace: l
     cluster.nodes[3].start(wait=False)
     guarded.admin("--timeout", "30s", "member", "replace", "1", "3", "--peer", cluster.peer[3], "--service",
                   cluster.service[3])
+    remembered = os.path.join(node.data_dir, "access_rules")
+    until(lambda: cluster.peer[3].encode() in open(remembered, "rb").read(), "the node hears of the new member")
     cluster.nodes.pop(1).stop()
     until(lambda: exit_code(guarded, alice, 3, "get", "far.password") == 0, "the new node knows who hosts the group")
     guarded.admin("access", "revoke", "alice", "read", "far")
