@@ -233,7 +233,7 @@ def test_each_wrong_option_of_temporary_nodes_locks_and_sessions_is_refused(work
         reply = client.wait(client.send(operation, body, options))
         check_equal(reply.code, code, f"{operation} {body!r:.80} {options}: code")
         if code in (11, 12, 15, 21) and 3 in reply.extras:
-            check(re.search(r"takes \[|_max|1 ms to 100 years", reply.extras[3]), f"{operation}: {reply.extras[3]}")
+            check(re.search(r"takes \[|_max|between 1 ms and 100 years", reply.extras[3]), f"{operation}: {reply.extras[3]}")
 
 
 def test_each_limit_of_watches_and_sessions_holds(workspace):
