@@ -309,8 +309,12 @@ static int s_load_saved (node_backup_t *self, const node_config_t *config, uint3
     snprintf (name, sizeof name, "group-%" PRIu32 ".snapshot", group_id);
     int rc = s_load_file (self, config, name, env, vfs);
     if (rc == DT_ERR_NOT_FOUND) {
-        dt_log_error (env, s_part, "%s is missing, and the backup is not a data directory either",
+        dt_log_error (env, s_part,
+                      "%s is missing, and the setting `groups` (default: 1) names that group. Add "
+                      "the file, or name only the groups of this backup in --groups, both now and "
+                      "when you start the node",
                       name);
+        rc = DT_ERR_INVALID;
     } else if (rc == 0 && self->group_id != group_id) {
         dt_log_error (env, s_part, "%s is a backup of group %" PRIu32 ": rename or remove it", name,
                       self->group_id);

@@ -419,7 +419,8 @@ def test_a_backup_of_an_idle_group_has_the_current_rules(workspace):
     guarded.admin("put", "m.x", "1")
     guarded.admin("access", "revoke", "bob", "all", "m")
     folder = os.path.join(workspace.path, "all")
-    check_equal(guarded.admin("snapshot", "save", "--all", folder).err, "")
+    check_equal(guarded.admin("snapshot", "save", "--all", folder).err,
+                "dtctl: note: --all covers only the groups that node 1 hosts\n")
     alone = lib.Cluster(workspace, 1, cluster_id=78, cluster_key=guarded.cluster_key, groups="103")
     alone.nodes[1].data_dir += "-alone"
     _restore(alone.nodes[1], f"{folder}/group-103.snapshot")
@@ -468,6 +469,25 @@ def test_the_leftover_copy_of_a_removed_node_is_restored_only_by_name(workspace)
     named = workspace.node("named", start=False, groups="1,2")
     check("node 3 is not a member of group 1" in _restore(named, removed.data_dir), "a warning")
     check_equal(named.start().ctl("get", "k").out, b"old")
+
+
+def test_a_group_without_a_quorum_does_not_keep_the_others_from_being_saved(workspace):
+    cluster = lib.Cluster(workspace, 2).start()
+    cluster.ctl("group", "add", "2", "--voters", "1")
+    cluster.ctl("group", "add", "3")
+    cluster.ctl("--group", "2", "put", "k", "two")
+    cluster.nodes[2].kill()
+    lib.until(lambda: cluster.nodes[1].ctl("-t", "200ms", "get", "k", code=None).code == 6, "group 1 has no quorum")
+    folder = os.path.join(workspace.path, "all")
+    said = cluster.nodes[1].ctl("--timeout", "2s", "snapshot", "save", "--all", folder, code=6).err
+    check("groups that were not saved: 1, 3\n" in said, said)
+    check_equal(os.listdir(folder), ["group-2.snapshot"])
+
+    new = workspace.node("new", start=False)
+    said = _restore(new, folder, code=1)
+    check("group-1.snapshot is missing" in said and "--groups" in said and "another backup" not in said, said)
+    _restore(new, folder, groups="2")
+    check_equal(new.start(groups="2").ctl("--group", "2", "get", "k").out, b"two")
 
 
 if __name__ == "__main__":

@@ -231,12 +231,56 @@ static void s_name_older_files (const char *folder, const dt_result_t *hosted)
     }
 }
 
+// Save the current group into its file in the folder.
+static int s_save_group (dtctl_t *self, const char *folder)
+{
+    dt_buffer_t name = {0};
+    dt_buffer_printf (&name, "%s/group-%" PRIu32 ".snapshot%c", folder, self->group, 0);
+    const char *file = (const char *) name.data;
+    dtctl_output_simple (self->out, "group %" PRIu32 ": ", self->group);
+    int rc = s_save_as (self, file);
+    dtctl_output_simple (self->out, rc ? "not saved\n" : "");
+    if (rc != 0 && access (file, F_OK) == 0) {
+        dtctl_complain ("note: %s is from an earlier backup; dtd --restore restores it too", file);
+    }
+    dt_buffer_deinit (&name);
+    return rc;
+}
+
+// A group that fails does not keep the others from being saved. Returns the first failure's code.
+static int s_save_groups (dtctl_t *self, const char *folder, const dt_result_t *list,
+                          dt_iterator_t *groups)
+{
+    dt_buffer_t failed = {0};
+    dt_hosted_t hosted;
+    bool incomplete = false;
+    int first_rc = 0;
+    while (dt_hosted_next (groups, &hosted)) {
+        self->group = hosted.group;
+        int rc = dtctl_interrupted () ? DTCTL_EXIT_SIGNAL : s_save_group (self, folder);
+        if (rc == 0) {
+            incomplete = s_name_missing_groups (self, list) || incomplete;
+        } else {
+            dt_buffer_printf (&failed, "%s%" PRIu32, first_rc ? ", " : "", hosted.group);
+            first_rc = first_rc && rc != DTCTL_EXIT_SIGNAL ? first_rc : rc;
+        }
+    }
+    s_name_older_files (folder, list);
+    dtctl_complain ("note: --all covers only the groups that node %" PRIu32 " hosts",
+                    list->node_id);
+    if (first_rc != 0) {
+        dtctl_complain ("%s: the backup is not complete; groups that were not saved: %.*s", s_save,
+                        (int) failed.bytes, (const char *) failed.data);
+    }
+    dt_buffer_deinit (&failed);
+    return first_rc == 0 && incomplete ? DTCTL_EXIT_ERROR : first_rc;
+}
+
 // Save every group of the node, each as it is when its turn comes.
 static int s_save_all (dtctl_t *self, const char *folder)
 {
     dt_result_t *result = NULL;
     dt_iterator_t groups;
-    dt_hosted_t hosted;
     if (strcmp (folder, "-") == 0) {
         return dtctl_usage (self, "--all writes a file for each group: give a directory");
     }
@@ -245,26 +289,14 @@ static int s_save_all (dtctl_t *self, const char *folder)
         return dtctl_fail_free (s_save, dt_bytes (NULL, 0), code, &result);
     }
     int rc = dt_result_hosted (result, &groups) ? 0 : dtctl_fail_answer (s_save);
-    bool made = false, incomplete = false;
+    bool made = false;
     rc = rc ? rc : s_make_folder (folder, &made);
-    while (rc == 0 && dt_hosted_next (&groups, &hosted)) {
-        dt_buffer_t name = {0};
-        self->group = hosted.group;
-        dt_buffer_printf (&name, "%s/group-%" PRIu32 ".snapshot%c", folder, hosted.group, 0);
-        dtctl_output_simple (self->out, "group %" PRIu32 ": ", hosted.group);
-        rc = s_save_as (self, (const char *) name.data);
-        dtctl_output_simple (self->out, rc ? "not saved\n" : "");
-        dt_buffer_deinit (&name);
-        incomplete = (rc == 0 && s_name_missing_groups (self, result)) || incomplete;
-    }
-    if (rc == 0) {
-        s_name_older_files (folder, result);
-    }
+    rc = rc ? rc : s_save_groups (self, folder, result, &groups);
     if (rc != 0 && made) {
-        (void) rmdir (folder); // stays if an earlier group is in it
+        (void) rmdir (folder); // stays if a group is in it
     }
     dt_result_free (&result);
-    return rc == 0 && incomplete ? DTCTL_EXIT_ERROR : rc;
+    return rc;
 }
 
 static int s_take_only (dtctl_t *self)
