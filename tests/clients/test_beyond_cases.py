@@ -9,6 +9,7 @@ from typing import List
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "e2e"))
 
 import lib  # noqa: E402
+from test_console import Events, Http, told  # noqa: E402
 
 CLIENT = os.path.join(lib.ROOT, "dtkv/client")
 
@@ -85,6 +86,57 @@ def test_javascript_lists_what_is_behind_mount_points(workspace: lib.Workspace) 
     """
     first = "far far.further far.further.x"
     lib.check_equal(node("--input-type=module", "-e", program, cluster.endpoints), [f"{first} far.y near"] * 2 + [first])
+
+
+def _founder_of_a_group_elsewhere(workspace: lib.Workspace) -> lib.Node:
+    """A node that shares no group with the only host of the key far.k."""
+    cluster = lib.Cluster(workspace, 1, spare=1, console="tcp://127.0.0.1:*").start()
+    cluster.nodes[2] = cluster._node(2, groups="none", join="yes", members=f"1={cluster.peer[1]},{cluster.service[1]}")
+    cluster.nodes[2].start()
+    cluster.ctl("group", "add", "5", "--voters", "2", "--node", f"2={cluster.peer[2]},{cluster.service[2]}")
+    cluster.ctl("mount", "far", "5")
+    cluster.ctl("put", "far.k", "v")
+    return cluster.nodes[1]
+
+
+def test_watches_of_dtctl_and_http_follow_a_referral(workspace: lib.Workspace) -> None:
+    founder = _founder_of_a_group_elsewhere(workspace)
+    for group in ("1", "5"):
+        seen = founder.ctl("--group", group, "watch", "far.k", "--initial", "-n", "0", wait_s=30).text
+        lib.check("far.k" in seen, seen)
+    founder.ctl("--group", "6", "watch", "far.k", code=2, wait_s=30)  # no node hosts it
+    events = Events(Http(founder), "/v1/watch/far/k")
+    events.until("ready")
+    founder.ctl("put", "far.k", "w")
+    lib.check_equal(told(events.until("change")), ["far/k=w"])
+    founder.ctl_start("elect", "far.e", "--value", "me")
+    observer = founder.ctl_start("elect", "far.e", "--observe")
+    lib.check(any(b"me" in line for line in observer.stdout), "the observer sees the leader")
+
+
+def test_a_watch_of_python_follows_a_referral(workspace: lib.Workspace) -> None:
+    program = f"""if True:
+        import sys
+        sys.path.insert(0, '{CLIENT}/python')
+        import dongting
+        with dongting.connect(sys.argv[1]) as store, store.watch('far.k', initial=True) as changes:
+            print(next(changes).path)
+    """
+    ran = lib.run([sys.executable, "-B", "-c", program, _founder_of_a_group_elsewhere(workspace).endpoint], wait_s=30)
+    lib.check_equal(list(ran.lines), ["far.k"])
+
+
+def test_a_watch_of_javascript_follows_a_referral(workspace: lib.Workspace) -> None:
+    program = f"""
+        import {{ connect }} from '{CLIENT}/js/src/index.js';
+        const store = await connect(process.argv[1]);
+        for await (const {{ path }} of store.watch('far.k', {{ initial: true }})) {{
+          console.log(path);
+          break;
+        }}
+        await store.close();
+    """
+    lib.check_equal(node("--input-type=module", "-e", program, _founder_of_a_group_elsewhere(workspace).endpoint), ["far.k"])
 
 
 if __name__ == "__main__":

@@ -347,6 +347,16 @@ static bool s_turn (dt_watch_t *self, client_watch_send_t sent, const dt_result_
     return true;
 }
 
+// The link to the node that a reply names as a host of the group; -1: it names no other node.
+static int s_referral (dt_client_t *client, uint32_t link, const dt_result_t *reply)
+{
+    if (reply->code != DT_UNKNOWN_GROUP || reply->leader_address.bytes == 0) {
+        return -1;
+    }
+    int host = client_link_of_leader (client->loop, reply->leader_node_id, reply->leader_address);
+    return host == (int) link ? -1 : host;
+}
+
 bool client_watches_reply (dt_client_t *self, uint32_t link, uint64_t id, const dt_result_t *reply)
 {
     uint32_t number = ((uint32_t) id & ~CLIENT_ID_IS_WATCH) >> 2;
@@ -356,8 +366,13 @@ bool client_watches_reply (dt_client_t *self, uint32_t link, uint64_t id, const 
     if (!watch || watch->tag != id >> 32 || watch->link != link) {
         return false; // of a stream that was left
     }
+    int host = s_referral (self, link, reply);
     pthread_mutex_lock (&watch->mutex);
-    if (s_turn (watch, sent, reply)) {
+    if (host >= 0) {
+        client_watch_state_lost (&watch->state, self->loop->now_ms, reply->code);
+        s_leave (watch);
+        watch->lane.link = (uint32_t) host;
+    } else if (s_turn (watch, sent, reply)) {
         client_watch_state_moved (&watch->state, self->loop->now_ms);
     } else {
         client_watch_state_reply (&watch->state, self->loop->now_ms, self->loop->link_count, sent,

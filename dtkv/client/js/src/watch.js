@@ -57,6 +57,7 @@ export class Watch {
   #cut = 0; // pushes in a row that say that the node hears no leader
   #refused = 0; // nodes in a row that could not go on with it
   #turn;
+  /** @type {Link | undefined} */ #host = undefined; // the last node asked has referred to this one
   #group = 0;
 
   /**
@@ -122,7 +123,8 @@ export class Watch {
 
   #open() {
     const ups = this.core.nodes.ups();
-    const link = ups[this.#turn++ % ups.length];
+    const link = this.#host?.up ? this.#host : ups[this.#turn++ % ups.length];
+    this.#host = undefined;
     if (this.over) return;
     if (this.core.closed) {
       this.#fail(new DongtingError(codes.CLOSED));
@@ -144,6 +146,7 @@ export class Watch {
       push: (reply) => this.#pushed(stream, link, reply),
       done: (error, reply) => {
         if (this.over || (this.#stream && this.#stream !== stream)) return;
+        if (reply?.code === codes.UNKNOWN_GROUP) this.#host = this.core.nodes.named(reply);
         if (reply?.code === codes.DENIED) this.#fail(refusal(reply));
         else this.#later();
       },
