@@ -142,6 +142,12 @@ groups:
           summary: "Any client that can reach {{ $labels.instance }} has full access"
           description: "Set up a cluster key. See docs/SECURITY.md."
 
+      - alert: DongtingRulesStale
+        expr: dongting_rules_stale == 1
+        for: 5m
+        labels: {severity: page}
+        annotations: {summary: "{{ $labels.instance }} may enforce outdated access rules; check its setting members"}
+
       - alert: DongtingAuditFails
         expr: dongting_audit_failing == 1 or increase(dongting_audit_lines_lost_total[1h]) > 0
         labels: {severity: page}

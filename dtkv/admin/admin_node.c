@@ -27,7 +27,7 @@ static void s_take_item (admin_node_t *self, const dt_status_item_t *item)
     } truths[] = {
         {"disk_full", &self->disk_full}, {"repairing", &self->repairing},
         {"insecure", &self->insecure},   {"astray", &self->diverged},
-        {"ready", &self->ready},
+        {"ready", &self->ready},         {"rules_stale", &self->rules_stale},
     };
     const struct {
         const char *name;
@@ -97,4 +97,10 @@ const char *admin_node_health (const admin_node_t *self)
            : self->ready                   ? "ok"
            : self->leader == 0             ? "knows no leader"
                                            : "begins";
+}
+
+const char *admin_node_condition (const admin_node_t *self)
+{
+    const char *health = admin_node_health (self);
+    return self->rules_stale && strcmp (health, "ok") == 0 ? "stale rules" : health;
 }

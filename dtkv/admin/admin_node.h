@@ -25,6 +25,7 @@ typedef struct {
     bool repairing;
     bool insecure;          // whoever reaches it may do everything
     bool diverged;          // it knows that its state is wrong, and waits for another
+    bool rules_stale;       // No other node confirms its access rules.
     admin_state_t compared; // what its state was lately
     bool differs;           // that is not what the others had
 } admin_node_t;
@@ -37,5 +38,8 @@ void admin_nodes_compare (admin_node_t *nodes, uint32_t count);
 
 // "ok", or what is not: "does not answer", "disk full", "state differs", "repairing", "begins" ...
 const char *admin_node_health (const admin_node_t *self);
+
+// The health, or "stale rules" in place of "ok". Such a node still counts towards the quorum.
+const char *admin_node_condition (const admin_node_t *self);
 
 #endif // ADMIN_NODE_H

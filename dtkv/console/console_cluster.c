@@ -42,7 +42,7 @@ static json_t *s_show_member (const console_group_t *group, uint32_t place)
         self, "role",
         json_string (leads ? "leader" : admin_group_role (&group->config, member->id)));
     json_object_set_new (self, "answers", json_boolean (node->answers));
-    json_object_set_new (self, "health", console_json_text (dt_text (admin_node_health (node))));
+    json_object_set_new (self, "health", console_json_text (dt_text (admin_node_condition (node))));
     json_object_set_new (self, "state", json_string (s_state (&group->config, member)));
     json_object_set_new (self, "succeeds",
                          member->succeeds ? s_number (member->succeeds) : json_null ());

@@ -104,6 +104,9 @@ static void s_on_status (raft_group_t *self, net_requests_t *requests)
     protocol_status_add_bool (pairs, "asleep", status.asleep);
     protocol_status_add_bool (pairs, "retired", status.retired);
     protocol_status_add_bool (pairs, "insecure", self->options.insecure);
+    protocol_status_add_bool (pairs, "rules_stale",
+                              self->options.measures &&
+                                  atomic_load (&self->options.measures->rules_stale));
     protocol_status_add_text (pairs, "disk",
                               status.failed_rc     ? dt_error_text (status.failed_rc)
                               : status.disk_stalls ? "does not answer"

@@ -4,6 +4,8 @@
 #ifndef RAFT_MEASURES_H
 #define RAFT_MEASURES_H
 
+#include <stdatomic.h>
+
 #include "base/dt_histogram.h"
 
 enum { RAFT_MEASURES_PEERS = 32 }; // other nodes that are told apart; those that come later are not
@@ -18,6 +20,8 @@ typedef struct {
     dt_histogram_t commits;    // from the begin of a batch of writes until a quorum's disks had it
     _Atomic (raft_trips_t *) peers[RAFT_MEASURES_PEERS]; // owned; how long leaders here waited for
                                                          // a node's answer to a heartbeat
+    // The keeper sets this while no node answers its questions about the access rules.
+    atomic_bool rules_stale;
 } raft_measures_t;                                       // all zero: empty
 
 void raft_measures_deinit (raft_measures_t *self);

@@ -222,7 +222,9 @@ static void s_warn_if_unanswered (raft_keeper_t *self, int64_t now_ns)
     if (rules->answered_ns == 0 || raft_keeper_hosts (self, guard->source (guard->argument))) {
         rules->answered_ns = now_ns;
     }
-    if (now_ns - rules->answered_ns >= UNANSWERED_NS && now_ns >= rules->warn_ns) {
+    bool is_stale = now_ns - rules->answered_ns >= UNANSWERED_NS;
+    raft_node_set_rules_stale (self->node, is_stale);
+    if (is_stale && now_ns >= rules->warn_ns) {
         rules->warn_ns = now_ns + WARN_AGAIN_NS;
         dt_log_warn (self->env, actor_name (self->actor),
                      "no node in the setting `members` has answered for %" PRId64
@@ -247,6 +249,7 @@ static int64_t s_ask_if_due (raft_keeper_t *self, int64_t now_ns)
         rules->ask_near_ns = now_ns + (is_sure ? ASK_NEAR_NS : ASK_UNSURE_NS);
     }
     if (self->hubs_count == 0) {
+        raft_node_set_rules_stale (self->node, false);
         return rules->ask_near_ns;
     }
     if (now_ns >= rules->ask_hubs_ns) {

@@ -163,6 +163,11 @@ bool raft_node_knows_rules (const raft_node_t *self)
     return !guard->knowledge || guard->knowledge (guard->argument) == NET_RULES_SURE;
 }
 
+void raft_node_set_rules_stale (raft_node_t *self, bool stale)
+{
+    atomic_store (&self->measures.rules_stale, stale);
+}
+
 raft_node_replay_t raft_node_replay (raft_node_t *self)
 {
     raft_node_replay_t replay = {.is_done = true};

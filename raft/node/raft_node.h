@@ -131,6 +131,9 @@ bool raft_node_ready (raft_node_t *self);
 // The node is sure of the access rules, so it serves clients. Any thread.
 bool raft_node_knows_rules (const raft_node_t *self);
 
+// By the keeper: whether the node may have missed changes of the rules. Status and metrics show it.
+void raft_node_set_rules_stale (raft_node_t *self, bool stale);
+
 typedef struct {
     size_t groups;    // The node hosts so many.
     bool is_done;     // Each has applied what it found committed on its disk, or has failed.

@@ -11,6 +11,7 @@ import zmq
 import lib
 from lib import check, check_equal, until
 from test_access import DENIED, Guarded
+from test_alarms import page
 
 import dongting_client as dongting
 
@@ -228,6 +229,25 @@ def test_a_group_that_is_restored_by_itself_keeps_its_rules(workspace: lib.Works
         check_equal(exit_code(guarded, nobody, 2, "node", "settings"), DENIED)
         guarded.run("--endpoint", node.endpoint, "put", "a", "1")
         node.restart()
+
+
+def test_a_node_that_nobody_answers_reports_that_its_rules_are_stale(workspace: lib.Workspace) -> None:
+    guarded = Guarded(workspace, spare=1, metrics="tcp://127.0.0.1:*")
+    node = start_joiner(guarded, "none")
+    add_group_to_joiner(guarded)
+
+    def ask(*arguments: str, code: int = 0) -> lib.Ran:
+        return guarded.run("--endpoint", node.endpoint, "--group", "103", *arguments, "-o", "json", code=code)
+
+    check_equal(ask("cluster").record()["health"], "ok")
+    guarded.cluster.nodes[1].stop()
+    until(lambda: ask("status").record()["rules_stale"], "the status shows it", period_s=0.5)
+    check("\ndongting_rules_stale 1\n" in page(node), "the metric shows it")
+    ran = ask("cluster", code=6)
+    check_equal(ran.record()["health"], "stale rules")
+    check("not well: the access rules of node 2" in ran.err and "quorum" not in ran.err, ran.err)
+    guarded.cluster.nodes[1].start()
+    until(lambda: not ask("status").record()["rules_stale"], "an answer ends it", period_s=0.5)
 
 
 if __name__ == "__main__":

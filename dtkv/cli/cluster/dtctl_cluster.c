@@ -102,10 +102,10 @@ static void s_show (dtctl_t *self, const dt_group_t *config, const dt_group_node
                              "%-4" PRIu32 " %-9s term %-5" PRIu64 " applied %-10" PRIu64
                              " lag %-8" PRIu64 " %-16s %s",
                              member->id, role, state->term, state->applied_index, lag,
-                             admin_node_health (state), member->service);
+                             admin_node_condition (state), member->service);
     } else { // a lag of 0 would look like one that has everything
         dtctl_output_simple (out, "%-4" PRIu32 " %-9s term %-5s applied %-10s lag %-8s %-16s %s",
-                             member->id, role, "?", "?", "?", admin_node_health (state),
+                             member->id, role, "?", "?", "?", admin_node_condition (state),
                              member->service);
     }
     dtctl_output_begin (out);
@@ -117,7 +117,7 @@ static void s_show (dtctl_t *self, const dt_group_t *config, const dt_group_node
     dtctl_output_number (out, "applied_index", state->applied_index);
     dtctl_output_number (out, "lag", lag);
     dtctl_output_id (out, "digest", state->digest);
-    dtctl_output_text (out, "health", admin_node_health (state));
+    dtctl_output_text (out, "health", admin_node_condition (state));
     dtctl_output_text (out, "service", member->service);
     s_show_program (out, program);
     dtctl_output_end (out);
@@ -154,6 +154,22 @@ static void s_warn_of_insecure (const dt_group_t *config, const admin_node_t *st
     }
 }
 
+// Returns whether any node has stale rules.
+static bool s_complain_of_stale_rules (const dt_group_t *config, const admin_node_t *states)
+{
+    bool any = false;
+    for (uint32_t i = 0; i < config->members_count; i++) {
+        if (states[i].rules_stale) {
+            dtctl_complain ("not well: the access rules of node %" PRIu32 " may be outdated, "
+                            "because no node in its setting `members` answers. Start those nodes, "
+                            "or name a current node there and restart it",
+                            config->members[i].id);
+            any = true;
+        }
+    }
+    return any;
+}
+
 int dtctl_cluster (dtctl_t *self)
 {
     int rc;
@@ -183,6 +199,9 @@ int dtctl_cluster (dtctl_t *self)
         }
     }
     s_warn_of_insecure (config, states);
+    if (s_complain_of_stale_rules (config, states)) {
+        rc = DTCTL_EXIT_UNAVAILABLE;
+    }
     if (well.count < config->members_count) {
         s_complain (config, &well, full);
         rc = DTCTL_EXIT_UNAVAILABLE;
