@@ -62,6 +62,8 @@ keep () {
 use_ccache () {
     if command -v ccache > /dev/null; then
         export CMAKE_C_COMPILER_LAUNCHER=ccache
+        # Without this, ccache runs the preprocessor a second time for each file that is not in the cache.
+        [ -n "${CCACHE_NODEPEND-}" ] || export CCACHE_DEPEND=1
     fi
 }
 
