@@ -74,7 +74,8 @@ endfunction ()
 function (dt_link_check name)
     pkg_check_modules (CHECK REQUIRED IMPORTED_TARGET check)
     target_link_libraries (${name} PRIVATE PkgConfig::CHECK)
-    target_compile_options (${name} PRIVATE "SHELL:-include ${PROJECT_SOURCE_DIR}/tests/silent_check.h")
+    target_compile_options (${name} PRIVATE "SHELL:-include ${PROJECT_SOURCE_DIR}/tests/silent_check.h"
+                                            "SHELL:-include ${PROJECT_SOURCE_DIR}/tests/chosen_test.h")
 endfunction ()
 
 # dt_test (name LINK targets... SOURCES files...)
@@ -100,11 +101,12 @@ function (dt_test name)
                           LABELS "$<$<AND:$<BOOL:${threads}>,$<NOT:$<BOOL:${simulated}>>>:threads>")
 endfunction ()
 
-# dt_schedule (regex [LABEL label] [COST seconds] [ALONE])
+# dt_schedule (regex [LABEL label] [COST seconds] [BUSY | ALONE])
 # Tell scripts/test how to run the tests of this folder whose names match. tests/README.md lists the labels.
-# Tests with a higher COST start first. No other test with time limits runs beside one that is ALONE.
+# Tests with a higher COST start first. A BUSY test counts as two jobs; no other test with time limits runs beside
+# one that is ALONE.
 function (dt_schedule regex)
-    cmake_parse_arguments (ARG "ALONE" "LABEL;COST" "" ${ARGN})
+    cmake_parse_arguments (ARG "ALONE;BUSY" "LABEL;COST" "" ${ARGN})
     get_property (tests DIRECTORY PROPERTY TESTS)
     list (FILTER tests INCLUDE REGEX "${regex}")
     if (NOT tests)
@@ -115,6 +117,9 @@ function (dt_schedule regex)
     endif ()
     if (ARG_COST)
         set_property (TEST ${tests} PROPERTY COST ${ARG_COST})
+    endif ()
+    if (ARG_BUSY)
+        set_property (TEST ${tests} PROPERTY PROCESSORS 2)
     endif ()
     if (ARG_ALONE)
         set_property (TEST ${tests} PROPERTY RUN_SERIAL ON)

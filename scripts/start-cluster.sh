@@ -6,19 +6,19 @@ service_port () { echo $((port + 10 * ($1 - 1))); }
 peer_port () { echo $((port + 10 * ($1 - 1) - 1)); }
 
 if [ -n "$known_nodes" ] && { [ "$known_nodes" != "$nodes" ] || [ "$known_port" != "$port" ]; }; then
-    complain "$(short "$data") holds a cluster of $known_nodes nodes from port $known_port on"
-    die "start that one, or give another place with --data-dir"
+    complain "$(short "$data") holds a cluster of $known_nodes nodes whose first port is $known_port"
+    die "start that cluster, or choose another directory with --data-dir"
 fi
 if [ "$port" -lt 2 ] || [ "$(service_port "$nodes")" -gt 65535 ]; then
-    die "$nodes nodes from port $port on need ports $(peer_port 1) to $(service_port "$nodes"); give another --port"
+    die "with --port $port, $nodes nodes need ports $(peer_port 1) to $(service_port "$nodes"); choose another --port"
 fi
 case $host in
 0.0.0.0 | '*' | '[::]')
-    die "nodes tell each other and clients where they are: give --host the address of this machine, not $host" ;;
+    die "the nodes of a cluster advertise their address to peers and clients, so --host must be an address of this machine, not $host" ;;
 esac
 if pid=$(running_node "$pid_file" "$node_data"); then
-    complain "a single node runs on $(short "$node_data"), process $pid, which is no part of a cluster"
-    die "end it first: $(short "$root/scripts/stop")$([ "$data" = "$PWD/data" ] || echo " --data-dir $(short "$data")")"
+    complain "a single node runs on $(short "$node_data"), process $pid, and it is not part of a cluster"
+    die "stop it first: $(short "$root/scripts/stop")$([ "$data" = "$PWD/data" ] || echo " --data-dir $(short "$data")")"
 fi
 
 pids=()
@@ -61,7 +61,7 @@ pid-file = "$place/dtd.pid"
 log-file = "$place/dtd.log"
 ${secret:+cluster-key = \"$secret\"}
 TEXT
-    say "starting node $i, clients on port $(service_port $i), nodes on $(peer_port $i)"
+    say "starting node $i, clients on port $(service_port $i), peers on port $(peer_port $i)"
     choose_console "$(service_port $i)"
     apart "$place/dtd.log" "$dtd" --config "$place/dtd.zpl" --data-dir "$place/node" "${console[@]}"
     pids[i]=$!
@@ -93,12 +93,12 @@ until serves; do
         if ! kill -0 "${pids[i]}" 2> /dev/null; then
             complain "node $i ended"
             show_log "$data/$i/dtd.log"
-            complain "the others go on; mend what the log names and start again"
+            complain "the other nodes keep running; fix the error in the log and start again"
             exit 1
         fi
     done
     if [ $SECONDS -ge $deadline ]; then
-        complain "not the whole cluster serves after $wait_seconds s; the logs are $(short "$data")/*/dtd.log"
+        complain "some nodes are still not ready after $wait_seconds s; the logs are $(short "$data")/*/dtd.log"
         "$dtctl" --endpoint "$endpoints" cluster 2>&1 | sed 's/^/    /' >&2 || true
         exit 1
     fi
@@ -109,7 +109,7 @@ say "$(wc -l <<< "$state") nodes serve:"
 printf '%s\n' "$state" | sed 's/^/  /'
 for ((i = 1; i <= nodes; i++)); do
     if ! grep -q "^$i " <<< "$state"; then
-        say "node $i runs, but was removed from the cluster; to have it back:"
+        say "node $i is running, but was removed from the cluster; to add it again:"
         echo "  $(short "$dtctl") member add $i --peer tcp://$host:$(peer_port $i) --service tcp://$host:$(service_port $i)"
     fi
 done
@@ -123,7 +123,7 @@ if [ -n "$etcd_port" ]; then
 fi
 echo
 if [ -n "$secret" ]; then
-    printf '  first        export DTCTL_KEY=%q    (your key: it also says where the nodes are)\n' "$DTCTL_KEY"
+    printf '  first        export DTCTL_KEY=%q    (your client key; the file also holds the addresses)\n' "$DTCTL_KEY"
 else
     echo "  first        export DTCTL_ENDPOINT=$endpoints"
 fi
@@ -131,6 +131,6 @@ echo "  talk to it   $(short "$dtctl") put greeting hello    (any node's address
 echo "  see it       $(short "$dtctl") cluster"
 page=$(page_of "$data/1/dtd.log")
 [ -z "$page" ] || echo "  look at it   $page    (in a browser, at any node; for curl see docs/HTTP.md)"
-echo "  hurt it      kill -9 \$(cat $(short "$data")/1/dtd.pid), then scripts/start again"
+echo "  crash a node kill -9 \$(cat $(short "$data")/1/dtd.pid), then run scripts/start again"
 echo "  stop it      $(short "$root/scripts/stop")$([ "$data" = "$PWD/data" ] || echo " --data-dir $(short "$data")")"
 [ -z "$etcd_port" ] || show_etcd "$etcd_port"

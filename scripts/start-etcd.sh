@@ -9,10 +9,10 @@ near=${near%:*}
 gateway () {
     local place=$1 at=$2 nodes_by=$3 pid deadline settings=$1/dtetcd.zpl name=$host
     if pid=$(running_gateway "$place"); then
-        say "a gateway for etcd's API runs already, process $pid"
+        say "a gateway for etcd's API is already running, process $pid"
         return
     fi
-    [ -x "$dtetcd" ] || die "$(short "$dtetcd") is not there: cmake says which of its libraries is missing"
+    [ -x "$dtetcd" ] || die "$(short "$dtetcd") was not built; the output of cmake names the library that is missing"
     check_port "$near" "$at" --etcd=
     [ "$near" = "$host" ] || name=$(uname -n) # clients go where it says it is
     keep "$settings" <<TEXT
@@ -28,13 +28,13 @@ TEXT
     deadline=$((SECONDS + wait_seconds))
     until (exec 3<> "/dev/tcp/$(tr -d '[]' <<< "$near")/$at") 2> /dev/null; do
         if ! kill -0 "$pid" 2> /dev/null || [ $SECONDS -ge $deadline ]; then
-            complain "the gateway for etcd's API does not serve"
+            complain "the gateway for etcd's API did not start"
             show_log "$place/dtetcd.log"
             exit 1
         fi
         sleep 0.1
     done
-    say "programs for etcd are served on http://$host:$at (process $pid)"
+    say "etcd's API is served on http://$host:$at (process $pid)"
 }
 
 # suit_etcd ENDPOINTS FOLDER: give the store the limits that programs for etcd count on, unless somebody has chosen
@@ -44,7 +44,7 @@ suit_etcd () {
     settings=$(as_owner "$1" "$2" group show 1 2> /dev/null) || return 0 # the gateway's log has the advice then
     for setting in value-bytes-max=1536KiB history-bytes-max=128MiB; do
         if grep -q "^${setting%=*} .*of the node$" <<< "$settings" && as_owner "$1" "$2" group set 1 "$setting" > /dev/null 2>&1; then
-            say "for programs written for etcd: dtctl group set 1 $setting"
+            say "raised a limit for programs written for etcd: dtctl group set 1 $setting"
         fi
     done
 }
@@ -69,6 +69,6 @@ show_etcd () {
         shown curl -sS "http://$at/v3/kv/range" -d '{"key":"Z3JlZXRpbmc="}'
         echo
     else
-        say "install etcd-client or curl to talk to it"
+        say "install etcd-client or curl to try the gateway"
     fi
 }
