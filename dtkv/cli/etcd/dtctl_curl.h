@@ -8,13 +8,26 @@
 #define CURL_DISABLE_TYPECHECK // its macros are for functions that are linked
 #include <curl/curl.h>
 
+// clang-format off
 #define DTCTL_CURL_FUNCTIONS(X)                                                                    \
     X (easy_init)                                                                                  \
     X (easy_setopt)                                                                                \
-    X (easy_getinfo) X (easy_strerror) X (version_info) X (easy_unescape) X (easy_cleanup)         \
-        X (free) X (slist_append) X (slist_free_all) X (multi_init) X (multi_add_handle)           \
-            X (multi_perform) X (multi_poll) X (multi_info_read) X (multi_remove_handle)           \
-                X (multi_cleanup)
+    X (easy_getinfo)                                                                               \
+    X (easy_strerror)                                                                              \
+    X (version_info)                                                                               \
+    X (easy_unescape)                                                                              \
+    X (easy_cleanup)                                                                               \
+    X (free)                                                                                       \
+    X (slist_append)                                                                               \
+    X (slist_free_all)                                                                             \
+    X (multi_init)                                                                                 \
+    X (multi_add_handle)                                                                           \
+    X (multi_perform)                                                                              \
+    X (multi_poll)                                                                                 \
+    X (multi_info_read)                                                                            \
+    X (multi_remove_handle)                                                                        \
+    X (multi_cleanup)
+// clang-format on
 
 typedef struct {
 #define DTCTL_CURL_MEMBER(name)                                                                    \
