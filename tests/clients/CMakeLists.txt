@@ -50,3 +50,4 @@ set_tests_properties (clients_beyond_cases clients_benchmarks PROPERTIES LABELS 
 dt_schedule ("^clients_benchmarks$" LABEL extended)
 dt_schedule ("^clients_(c|js)$" COST 70)
 dt_schedule ("_guarded$|^clients_js_installed$" COST 30)
+dt_schedule ("^clients_codes$" LABEL script)

@@ -15,6 +15,7 @@ dt_program (settings_table SOURCES settings_table.c LINK dt_node)
 find_package (Python3 REQUIRED COMPONENTS Interpreter)
 add_test (NAME reference_settings
           COMMAND ${Python3_EXECUTABLE} -B ${PROJECT_SOURCE_DIR}/scripts/make-reference --check ${CMAKE_BINARY_DIR} SETTINGS.md)
+set_tests_properties (reference_settings PROPERTIES LABELS e2e)
 
 # The public header is C and C++ of its own: nothing else of the house is included.
 add_library (dt_server_header_alone OBJECT header_alone.c)
