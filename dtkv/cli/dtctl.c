@@ -127,7 +127,7 @@ static int s_take_guards (dtctl_t *self)
     while (text && *text) {
         dt_guard_t guard;
         if (self->guard_count == DTCTL_GUARDS_MAX) {
-            return dtctl_usage (self, "--guard: more than %d", DTCTL_GUARDS_MAX);
+            return dtctl_usage (self, "--guard can be given at most %d times", DTCTL_GUARDS_MAX);
         }
         if (dtctl_parse_guard (&text, &guard.path, &guard.token) != 0) {
             return dtctl_usage (self, "--guard %s: give LOCK=TOKEN, as in jobs.nightly=1234", text);
@@ -155,7 +155,7 @@ static int s_take_consistency (dtctl_t *self)
             self, "--max-age %s: give a duration of 1ms to 49d, such as 500ms or 5s", text);
     }
     if (dtctl_args_value (&self->args, "consistency") && self->read_mode != DT_READ_STALE) {
-        return dtctl_usage (self, "--max-age is of stale reads: leave --consistency out");
+        return dtctl_usage (self, "--max-age applies only to stale reads: leave out --consistency");
     }
     self->read_mode = DT_READ_STALE;
     self->max_age_ms = (uint32_t) age_ms;
@@ -196,7 +196,8 @@ static int s_take_secret (dtctl_t *self)
         endpoint = self->secret.file.endpoints;
     }
     self->endpoints = s_endpoints (endpoint ? endpoint : S_ENDPOINT_DEFAULT);
-    return *self->endpoints ? 0 : dtctl_usage (self, "--endpoint names no node");
+    return *self->endpoints ? 0
+                            : dtctl_usage (self, "--endpoint is empty: give the address of a node");
 }
 
 static int s_take_globals (dtctl_t *self, uint32_t *format)
@@ -258,12 +259,13 @@ static int s_fail_key (const dtctl_t *self, const char *error)
 {
     const dtctl_secret_t *secret = &self->secret;
     if (!secret->path) {
-        dtctl_complain ("%s: --key FILE; dtctl key new makes one", error);
+        dtctl_complain ("%s: give --key FILE; dtctl key new creates a client key", error);
     } else if (secret->is_named) {
-        dtctl_complain ("%s (the key is that in %s)", error, secret->path);
+        dtctl_complain ("%s (using the client key in %s)", error, secret->path);
     } else {
-        dtctl_complain ("%s (the key is that in %s; --key names another, or none)", error,
-                        secret->path);
+        dtctl_complain (
+            "%s (using the client key in %s; give --key FILE for another key, or --key none)",
+            error, secret->path);
     }
     return DTCTL_EXIT_DENIED;
 }
@@ -304,17 +306,18 @@ int dtctl_connect (dtctl_t *self)
         return s_fail_key (self, error);
     }
     if (dtctl_is_telling (code, error)) {
-        dtctl_complain ("%s; --endpoint names another", error);
+        dtctl_complain ("%s; use --endpoint to choose another node", error);
         return DTCTL_EXIT_UNAVAILABLE;
     }
     if (code == DT_TIMEOUT || code == DT_NOT_READY) {
         const char *key = dtctl_args_value (&self->args, "endpoint")
                               ? NULL
                               : dtctl_secret_of_others (&self->secret);
-        dtctl_complain ("no node answered at %s within %u ms; is it running, and is this its "
-                        "address? --endpoint names another%s%s",
+        dtctl_complain ("no node answered at %s within %u ms; check that it is running at this "
+                        "address, or choose another with --endpoint%s%s",
                         self->endpoints, self->timeout_ms,
-                        key ? "; to ask your key's nodes: --key " : "", key ? key : "");
+                        key ? "; to use the nodes listed in your key file, give --key " : "",
+                        key ? key : "");
         return DTCTL_EXIT_UNAVAILABLE;
     }
     dtctl_complain ("cannot connect to %s: %s%s%s", self->endpoints, dt_code_text (code),
@@ -350,7 +353,7 @@ static const char *s_translate (const char *word)
         const char *theirs, *ours;
     } words[] = {
         {"cat", "get"},
-        {"kv", "left out"},
+        {"kv", "the same command without kv"},
         {"del", "rm"},
         {"delete", "rm"},
         {"deleteall", "rm -r"},
@@ -359,7 +362,7 @@ static const char *s_translate (const char *word)
         {"create", "put or mkdir"},
         {"list", "ls"},
         {"stat", "get -l"},
-        {"sync", "get, which sees all that was written before"},
+        {"sync", "get, which already sees all earlier writes"},
         {"move-leader", "transfer-leader"},
         {"endpoint", "cluster"},
         {"operator", "members"},
@@ -376,12 +379,12 @@ static const char *s_translate (const char *word)
         {"cluster-health", "cluster"},
         {"leader", "members"},
         {"alarm", "cluster"},
-        {"compact", "not needed"},
-        {"compaction", "not needed"},
+        {"compact", "forget"},
+        {"compaction", "forget"},
         {"defrag", "not needed"},
-        {"auth", "still missing"},
-        {"user", "still missing"},
-        {"role", "still missing"},
+        {"auth", "access"},
+        {"user", "access"},
+        {"role", "access"},
     };
     for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
         if (strcmp (word, words[i].theirs) == 0) {
@@ -404,7 +407,7 @@ const dtctl_command_t *dtctl_take_command (dtctl_t *self, const char *word)
     const char *ours = s_translate (word);
     const char *nearest = dt_word_nearest (word, names);
     if (ours) {
-        dtctl_usage (self, "there is no command %s; it is %s here", word, ours);
+        dtctl_usage (self, "there is no command %s; in dtctl: %s", word, ours);
     } else if (nearest) {
         dtctl_usage (self, "there is no command %s; did you mean %s?", word, nearest);
     } else {
@@ -421,7 +424,7 @@ static int s_check_arguments (dtctl_t *self)
                             self->command->name, self->command->arguments);
     }
     if (count > self->command->arguments_max) {
-        return dtctl_usage (self, "%s: there is an argument too much: %s", self->command->name,
+        return dtctl_usage (self, "%s: too many arguments: %s", self->command->name,
                             self->args.arguments[self->command->arguments_max]);
     }
     bool import = self->command->run == dtctl_import;
@@ -488,7 +491,7 @@ static int s_parse (dtctl_t *self, int count, char **arguments)
     if (dtctl_args_parse (&self->args, count, arguments, &problem) != 0) {
         rc = dtctl_usage (self, "%.*s", (int) problem.bytes, (char *) problem.data);
     } else if (!self->command && !dtctl_args_has (&self->args, "help")) {
-        rc = dtctl_usage (self, "which command?");
+        rc = dtctl_usage (self, "no command was given");
     }
     dt_buffer_deinit (&problem);
     return rc;
@@ -554,7 +557,7 @@ static int s_exit_unavailable (const dtctl_t *self, uint64_t writes_before)
     if (self->read_failed || !self->client || dt_client_writes (self->client) == writes_before) {
         return DTCTL_EXIT_UNAVAILABLE;
     }
-    dtctl_complain ("%s: what was done before that stays done", self->command->name);
+    dtctl_complain ("%s: the work completed before this error stays done", self->command->name);
     return DTCTL_EXIT_UNKNOWN;
 }
 

@@ -127,48 +127,48 @@ int dtctl_exit_of (int code, dt_outcome_t outcome)
 static const char *s_remedy (int code, dt_outcome_t outcome)
 {
     if (outcome == DT_OUTCOME_UNCERTAIN) {
-        return "read it to see, then try again";
+        return "read the key to check whether the write happened before you try again";
     }
     switch (code) {
     case DT_DIR_EXISTS:
         return "remove the directory first, or use another key";
     case DT_VALUE_EXISTS:
-        return "remove the value first, or use another path";
+        return "remove the key first, or use another path";
     case DT_PARENT_NOT_DIR:
-        return "a value stands where a directory is needed; see dtctl ls of the path above";
+        return "part of the path is a key, not a directory; check the parent path with dtctl ls";
     case DT_PARENT_DIR_NOT_EXISTS:
-        return "give -p to create it, or make it with dtctl mkdir -p";
+        return "give -p to create it, or run dtctl mkdir -p";
     case DT_HAS_CHILDREN:
-        return "dtctl rm -r removes it with all below";
+        return "dtctl rm -r removes it with all its contents";
     case DT_IS_TEMP_NODE:
         return "it is temporary: put --keep-ttl replaces its value, --convert makes it permanent";
     case DT_NOT_TEMP_NODE:
         return "it is permanent: --convert makes it temporary";
     case DT_NOT_OWNER:
-        return "--session names the session that owns it";
+        return "give the session that owns it with --session";
     case DT_MOUNT_POINT:
-        return "dtctl mounts shows them, dtctl unmount first";
+        return "dtctl mounts lists the mount points; run dtctl unmount first";
     case DT_MOVED:
     case DT_SPANS_GROUPS:
-        return "dtctl mounts shows which subtree lives where";
+        return "dtctl mounts shows which group stores each subtree";
     case DT_COMPACTED:
-        return "the node's settings history-bytes-max and history-bytes-total say how much it "
-               "remembers";
+        return "the node settings history-bytes-max and history-bytes-total limit how much history "
+               "is kept";
     case DT_UNKNOWN_GROUP:
-        return "dtctl group ls shows where each group is";
+        return "dtctl group ls shows which nodes host each group";
     case DT_NOT_LEADER: // asked everywhere, and waited
-        return "dtctl cluster shows who is there, --timeout waits longer";
+        return "check the nodes with dtctl cluster, or wait longer with --timeout";
     case DT_TIMEOUT:
     case DT_NOT_READY:
-        return "try again; dtctl status tells how the node is, --timeout waits longer";
+        return "try again; check the node with dtctl status, or wait longer with --timeout";
     case DT_BUSY:
         return "try again in a moment";
     case DT_NO_SPACE:
-        return "free the node's disk, or remove something; reads go on";
+        return "free space on the node's disk, or remove keys; reads still work";
     case DT_NO_MEMORY:
-        return "remove something, or give the nodes more (memory-max); reads go on";
+        return "remove keys, or raise the nodes' memory-max setting; reads still work";
     case DT_DISK_FAILED:
-        return "start the group again when the node's disk is good: dtctl group restart";
+        return "repair the node's disk, then run dtctl group restart";
     case DT_STOPPING:
         return "try again, or name another node with --endpoint";
     case DT_KEY_TOO_LONG:
@@ -178,13 +178,14 @@ static const char *s_remedy (int code, dt_outcome_t outcome)
     case DT_TOO_BIG:
         return "dtctl info lists the limits";
     case DT_OVER_QUOTA:
-        return "remove something; dtctl quota show tells what is used, quota set gives more";
+        return "remove keys or raise the quota; dtctl quota show prints the usage, dtctl quota set "
+               "changes the limit";
     case DT_TOO_MANY_SESSIONS:
-        return "the nodes' setting sessions-max allows more";
+        return "raise the nodes' sessions-max setting to allow more";
     case DT_TOO_MANY_WATCHES:
-        return "the node's setting watches-max allows more";
+        return "raise the node's watches-max setting to allow more";
     case DT_UNKNOWN_OPERATION:
-        return "the group keeps something else than a tree, or the node is older than this dtctl";
+        return "the group is not a key-value store, or the node is older than this dtctl";
     default:
         return NULL;
     }
@@ -209,7 +210,7 @@ void dtctl_note_slashes (dt_bytes_t path)
     dt_buffer_t text = {0};
     if (dtctl_path_has_slashes_only (path.data, path.bytes)) {
         dtctl_text_escape (&text, path.data, path.bytes);
-        dt_buffer_printf (&text, " is one name");
+        dt_buffer_printf (&text, " is a single name");
         s_hint_dots (&text, path);
         dtctl_complain ("note: %.*s", (int) text.bytes, (char *) text.data);
     }
@@ -231,7 +232,7 @@ static void s_hint_guard (dt_buffer_t *text, int code)
                           "; writes are guarded by the lock %s (DTCTL_GUARD or --guard), %s; to "
                           "write without the guard, unset DTCTL_GUARD or give --guard ''",
                           s_guard,
-                          code == DT_FENCED ? "and are refused once that grant has ended"
+                          code == DT_FENCED ? "and are refused once that lock is no longer held"
                                             : "which must be in the same group as the keys");
     }
 }
@@ -266,8 +267,9 @@ int dtctl_fail (const char *action, dt_bytes_t path, int code, const dt_result_t
     }
     s_hint_guard (&text, code);
     if (code == DT_NOT_FOUND && path.bytes && memchr (path.data, '\\', path.bytes)) {
-        dt_buffer_printf (&text, "; if ls showed it so, the shell makes it of $'%.*s'",
-                          (int) path.bytes, (const char *) path.data);
+        dt_buffer_printf (
+            &text, "; if you copied this escaped name from ls, write it as $'%.*s' in the shell",
+            (int) path.bytes, (const char *) path.data);
     }
     if (code == DT_NOT_FOUND && path.bytes && memchr (path.data, '/', path.bytes)) {
         s_hint_dots (&text, path);
@@ -308,14 +310,16 @@ int dtctl_fail_answer (const char *action)
 
 int dtctl_fail_written (const char *action)
 {
-    dtctl_complain ("%s: done, but the node's answer could not be read; see dtctl version", action);
+    dtctl_complain (
+        "%s: the write was done, but the node's answer could not be read; see dtctl version",
+        action);
     return DTCTL_EXIT_UNKNOWN;
 }
 
 void dtctl_note_parts (const char *action, uint32_t parts)
 {
     if (parts > 1) {
-        dtctl_complain ("%s: put together from %u groups, each as it was at another moment", action,
-                        parts);
+        dtctl_complain ("%s: the result combines %u groups, each read at a different moment",
+                        action, parts);
     }
 }

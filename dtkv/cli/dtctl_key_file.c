@@ -95,14 +95,14 @@ int dtctl_key_file_save (const key_file_t *file, const char *path, bool replace)
 {
     int error = s_write (file, path, replace);
     if (error == EEXIST) {
-        dtctl_complain ("%s is there already, and its key would be lost: name another file, or "
+        dtctl_complain ("%s already exists, and the key in it would be lost: name another file, or "
                         "give --force",
                         path);
         return DTCTL_EXIT_PRECONDITION;
     }
     if (error) {
         dtctl_complain ("cannot write the key to %s: %s", path,
-                        error == EINVAL ? "it is no regular file" : strerror (error));
+                        error == EINVAL ? "it is not a regular file" : strerror (error));
         return error == ENOSPC ? DTCTL_EXIT_LIMIT : DTCTL_EXIT_ERROR;
     }
     return 0;

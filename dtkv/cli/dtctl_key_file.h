@@ -1,4 +1,4 @@
-// dtctl_key_file - key files on the user's disk: where his own is, and how they are written.
+// dtctl_key_file - key files on the user's disk: where the default one is, and how they are written.
 
 #ifndef DTCTL_KEY_FILE_H
 #define DTCTL_KEY_FILE_H
@@ -7,7 +7,7 @@
 
 #include "transport/security/key_file.h"
 
-// The file of the user's own key: ~/.config/dongting/key. Free it; NULL: he has no home directory.
+// The file of the user's own key: ~/.config/dongting/key. Free it; NULL: there is no home directory.
 char *dtctl_key_file_own (void);
 
 // Whether an argument that may be a public key or a key file names a file. It does if the file

@@ -105,7 +105,7 @@ int dtctl_open (dtctl_secret_t *self, dt_client_t **client, const dt_client_opti
     if (!has_key || may_be_plain) {
         int code = dt_client_open (client, options, error, error_bytes);
         if (code != DT_DENIED || !has_key) {
-            // The door of a node's own machine is plain, whatever others are.
+            // A node's admin socket is never encrypted, even if its other sockets are.
             self->is_plain |= code == DT_SUCCESS && !is_file;
             return code;
         }

@@ -2,7 +2,7 @@
 // want one, else plainly.
 //
 // A node on this machine is asked plainly first, unless a key was named: whoever has the key of some
-// cluster can still use a node of his own that has none. So are sockets that are files, where the
+// cluster can still use a private node that has none. So are sockets that are files, where the
 // system says who asks. Nodes elsewhere are never talked to without encryption by somebody who has a
 // key, as anybody on the way could ask for that; --key none does it.
 

@@ -12,7 +12,7 @@ int dtctl_range_take (dtctl_range_t *self, dtctl_t *ctl, bool ends)
     self->given = prefix || from || to;
     self->range.to_end = !to;
     if (prefix && (from || to)) {
-        return dtctl_usage (ctl, "--prefix goes neither with --from nor with --to");
+        return dtctl_usage (ctl, "--prefix cannot be combined with --from or --to");
     }
     if (from) {
         self->range.from = dt_text (from);

@@ -45,7 +45,7 @@ int dtctl_take_path (dtctl_t *self, const char *text, bool root_allowed, dt_byte
         break;
     }
     if (bytes == 0 && !root_allowed) {
-        return dtctl_usage (self, "the root is no key; give a path such as app.db.url");
+        return dtctl_usage (self, "the root is not a key; give a path such as app.db.url");
     }
     bool root = bytes == 0 || (root_allowed && strcmp (text, "/") == 0 && s_slash_is_root (self));
     *path = root ? dt_bytes (NULL, 0) : dt_bytes (text, bytes);
@@ -58,7 +58,7 @@ int dtctl_check_key (dtctl_t *self, const char *where, dt_bytes_t key, bool root
     bool root = key.bytes == 0 || (key.bytes == 1 && *(const char *) key.data == '.');
     switch (dtctl_path_check (key.data, key.bytes, limits->key_bytes_max, limits->depth_max)) {
     case DTCTL_PATH_OK:
-        return !root || root_allowed ? 0 : dtctl_usage (self, "%s: the root is no key", where);
+        return !root || root_allowed ? 0 : dtctl_usage (self, "%s: the root is not a key", where);
     case DTCTL_PATH_EMPTY_SEGMENT:
         return dtctl_usage (self, "%s: a key is names joined by single dots", where);
     case DTCTL_PATH_TOO_LONG:
@@ -119,7 +119,7 @@ static int s_add_to_lines (int fd, const char *name, dtctl_lines_t *lines)
         return DTCTL_EXIT_ERROR;
     }
     if ((got > 0 ? dtctl_lines_add (lines, text, (size_t) got) : dtctl_lines_end (lines)) != 0) {
-        dtctl_complain ("%s, behind line %" PRIu64 ": %s", name, lines->number,
+        dtctl_complain ("%s, after line %" PRIu64 ": %s", name, lines->number,
                         DTCTL_LINES_ENCODING);
         return DTCTL_EXIT_USAGE;
     }
@@ -133,8 +133,8 @@ int dtctl_read_line (int fd, const char *name, dtctl_lines_t *lines, const char 
     *line = NULL;
     while (rc == 0) {
         if (dtctl_lines_next (lines, line, bytes) != 0) {
-            dtctl_complain ("%s, line %" PRIu64 ": it has more than %zu bytes, which no command "
-                            "needs",
+            dtctl_complain ("%s, line %" PRIu64
+                            ": it has more than %zu bytes, which is too long for any command",
                             name, lines->number, lines->line_bytes_max);
             return DTCTL_EXIT_LIMIT;
         }
@@ -171,7 +171,7 @@ int dtctl_take_value (dtctl_t *self, size_t argument, dt_buffer_t *buffer, dt_by
         return dtctl_usage (self, "the value is missing: give it as an argument ('' is an empty "
                                   "one), as --file FILE, or - to read standard input");
     }
-    static const char allowed[] = "the node allows a value";
+    static const char allowed[] = "the node allows for a value";
     int rc = 0;
     if (text && strcmp (text, "-") == 0) {
         rc = dtctl_read_all (STDIN_FILENO, "standard input", limit, allowed, buffer);

@@ -4,7 +4,7 @@
 
 #include "dtkv/cli/dtctl.h"
 
-enum { LOCAL = 1 }; // the administrator at a node's own door
+enum { LOCAL = 1 }; // the administrator on a node's admin socket
 
 void dtctl_writers_deinit (dtctl_writers_t *self)
 {

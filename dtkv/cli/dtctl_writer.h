@@ -1,7 +1,7 @@
 // dtctl_writer - who wrote a node, by name.
 //
 // A node says the number of its writer: with access control that of a principal, which is the index
-// at which his node below @access.who was created. Only administrators can read that; for everybody
+// at which its key below @access.who was created. Only administrators can read that; for everybody
 // else, and of those who are gone, there is the number.
 
 #ifndef DTCTL_WRITER_H

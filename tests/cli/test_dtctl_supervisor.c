@@ -1,4 +1,4 @@
-// Real processes: shell scripts as people write them. Everybody below the minder has the writing
+// Real processes: shell scripts as people write them. Everybody below the supervisor has the writing
 // end of a pipe, so its reading end says when the last of them is gone.
 
 #include <check.h>
@@ -36,19 +36,19 @@ static void s_say (const char *text)
 // Start a command that writes a byte to descriptor 9 once it has come as far as the test wants.
 static dtctl_supervisor_t s_start_by (int (*command) (void *), const char *script, int64_t lease_ns)
 {
-    dtctl_supervisor_t minder;
+    dtctl_supervisor_t supervisor;
     ck_assert_int_eq (pipe (s_alive), 0);
     ck_assert_int_eq (dup2 (s_alive[1], 9), 9);
     close (s_alive[1]);
     ck_assert_int_eq (
-        dtctl_supervisor_start (&minder, &(dtctl_supervisor_options_t){.command = command,
-                                                               .say = s_say,
-                                                               .user = (void *) script,
-                                                               .lease_ns = lease_ns,
-                                                               .left_ns = lease_ns}),
+        dtctl_supervisor_start (&supervisor, &(dtctl_supervisor_options_t){.command = command,
+                                                                           .say = s_say,
+                                                                           .user = (void *) script,
+                                                                           .lease_ns = lease_ns,
+                                                                           .left_ns = lease_ns}),
         0);
     close (9);
-    return minder;
+    return supervisor;
 }
 
 static dtctl_supervisor_t s_start (const char *script, int64_t lease_ns)
@@ -62,11 +62,11 @@ static void s_await_byte (void)
     ck_assert_int_eq (read (s_alive[0], &byte, 1), 1);
 }
 
-static dtctl_supervisor_end_t s_await_end (dtctl_supervisor_t *minder)
+static dtctl_supervisor_end_t s_await_end (dtctl_supervisor_t *supervisor)
 {
     dtctl_supervisor_end_t end;
-    while (!dtctl_supervisor_ended (minder, &end)) {
-        struct pollfd polled = {minder->fd, POLLIN, 0};
+    while (!dtctl_supervisor_ended (supervisor, &end)) {
+        struct pollfd polled = {supervisor->fd, POLLIN, 0};
         ck_assert_int_eq (poll (&polled, 1, S_GIVE_UP_MS), 1);
     }
     return end;
@@ -81,12 +81,12 @@ static bool s_all_gone (int wait_ms)
 
 START_TEST (the_commands_end_is_told)
 {
-    dtctl_supervisor_t minder = s_start ("exit 7", 10 * S_SECOND);
-    dtctl_supervisor_end_t end = s_await_end (&minder);
+    dtctl_supervisor_t supervisor = s_start ("exit 7", 10 * S_SECOND);
+    dtctl_supervisor_end_t end = s_await_end (&supervisor);
     ck_assert (WIFEXITED (end.status) && WEXITSTATUS (end.status) == 7);
     ck_assert (!end.lost);
-    minder = s_start ("kill -9 $$", 10 * S_SECOND);
-    end = s_await_end (&minder);
+    supervisor = s_start ("kill -9 $$", 10 * S_SECOND);
+    end = s_await_end (&supervisor);
     ck_assert (WIFSIGNALED (end.status) && WTERMSIG (end.status) == SIGKILL);
     ck_assert (!end.lost);
 }
@@ -109,13 +109,13 @@ static void s_await_strays (void)
     }
 }
 
-START_TEST (an_end_is_told_though_the_minder_was_told_something_meanwhile)
+START_TEST (an_end_is_told_though_the_supervisor_was_told_something_meanwhile)
 {
     for (int i = 0; i < 50; i++) {
-        dtctl_supervisor_t minder = s_start ("exit 7", 10 * S_SECOND);
+        dtctl_supervisor_t supervisor = s_start ("exit 7", 10 * S_SECOND);
         dtctl_supervisor_end_t end;
-        while (!dtctl_supervisor_ended (&minder, &end)) {
-            dtctl_supervisor_tell (&minder, DTCTL_SUPERVISOR_INTERRUPT);
+        while (!dtctl_supervisor_ended (&supervisor, &end)) {
+            dtctl_supervisor_tell (&supervisor, DTCTL_SUPERVISOR_INTERRUPT);
         }
         ck_assert (WIFEXITED (end.status) && WEXITSTATUS (end.status) == 7);
         close (s_alive[0]);
@@ -125,10 +125,10 @@ END_TEST
 
 START_TEST (with_the_lock_all_end_that_the_command_started)
 {
-    dtctl_supervisor_t minder = s_start (s_strays, 60 * S_SECOND);
+    dtctl_supervisor_t supervisor = s_start (s_strays, 60 * S_SECOND);
     s_await_strays ();
-    dtctl_supervisor_tell (&minder, DTCTL_SUPERVISOR_LOST);
-    ck_assert (s_await_end (&minder).lost);
+    dtctl_supervisor_tell (&supervisor, DTCTL_SUPERVISOR_LOST);
+    ck_assert (s_await_end (&supervisor).lost);
     ck_assert (s_all_gone (0));
 }
 END_TEST
@@ -138,8 +138,8 @@ START_TEST (without_renewals_all_end_before_the_lease)
     struct timespec start;
     struct timespec stop;
     clock_gettime (CLOCK_MONOTONIC, &start);
-    dtctl_supervisor_t minder = s_start (s_strays, 2 * S_SECOND);
-    ck_assert (s_await_end (&minder).lost);
+    dtctl_supervisor_t supervisor = s_start (s_strays, 2 * S_SECOND);
+    ck_assert (s_await_end (&supervisor).lost);
     ck_assert (s_all_gone (0));
     clock_gettime (CLOCK_MONOTONIC, &stop);
     int64_t took_ns = (stop.tv_sec - start.tv_sec) * S_SECOND + stop.tv_nsec - start.tv_nsec;
@@ -158,15 +158,16 @@ START_TEST (all_end_before_the_lease_when_dtctl_is_killed)
         dup2 (s_alive[1], 9);
         close (s_alive[0]);
         close (s_alive[1]);
-        dtctl_supervisor_t minder;
-        dtctl_supervisor_start (&minder, &(dtctl_supervisor_options_t){.command = s_command,
-                                                               .say = s_say,
-                                                               .user = (void *) s_strays,
-                                                               .lease_ns = 2 * S_SECOND,
-                                                               .left_ns = 2 * S_SECOND});
+        dtctl_supervisor_t supervisor;
+        dtctl_supervisor_start (&supervisor,
+                                &(dtctl_supervisor_options_t){.command = s_command,
+                                                              .say = s_say,
+                                                              .user = (void *) s_strays,
+                                                              .lease_ns = 2 * S_SECOND,
+                                                              .left_ns = 2 * S_SECOND});
         ck_assert_int_eq (write (ready[1], "", 1), 1);
         for (;;) {
-            dtctl_supervisor_lease (&minder, 2 * S_SECOND);
+            dtctl_supervisor_lease (&supervisor, 2 * S_SECOND);
             poll (NULL, 0, 50);
         }
     }
@@ -180,12 +181,12 @@ START_TEST (all_end_before_the_lease_when_dtctl_is_killed)
 }
 END_TEST
 
-START_TEST (all_end_when_the_minder_is_killed)
+START_TEST (all_end_when_the_supervisor_is_killed)
 {
-    dtctl_supervisor_t minder = s_start (s_strays, 60 * S_SECOND);
+    dtctl_supervisor_t supervisor = s_start (s_strays, 60 * S_SECOND);
     s_await_strays ();
-    kill (minder.pid, SIGKILL);
-    dtctl_supervisor_end_t end = s_await_end (&minder);
+    kill (supervisor.pid, SIGKILL);
+    dtctl_supervisor_end_t end = s_await_end (&supervisor);
     ck_assert (WIFSIGNALED (end.status));
     ck_assert (s_all_gone (0));
 }
@@ -193,8 +194,8 @@ END_TEST
 
 START_TEST (what_works_on_behind_the_command_is_waited_for)
 {
-    dtctl_supervisor_t minder = s_start ("(sleep 0.5; echo >&9) & exit 3", 60 * S_SECOND);
-    dtctl_supervisor_end_t end = s_await_end (&minder);
+    dtctl_supervisor_t supervisor = s_start ("(sleep 0.5; echo >&9) & exit 3", 60 * S_SECOND);
+    dtctl_supervisor_end_t end = s_await_end (&supervisor);
     ck_assert_int_eq (WEXITSTATUS (end.status), 3);
     ck_assert (!end.lost);
     s_await_byte ();
@@ -205,9 +206,9 @@ END_TEST
 START_TEST (a_daemon_stays_when_the_command_has_ended)
 {
     char text[32] = "";
-    dtctl_supervisor_t minder =
+    dtctl_supervisor_t supervisor =
         s_start ("setsid sh -c 'echo $$ >&9; exec sleep 60' & sleep 0.2", 60 * S_SECOND);
-    dtctl_supervisor_end_t end = s_await_end (&minder);
+    dtctl_supervisor_end_t end = s_await_end (&supervisor);
     ck_assert_int_eq (end.status, 0);
     ck_assert (!s_all_gone (0));
     ck_assert_int_gt (read (s_alive[0], text, sizeof text - 1), 0);
@@ -246,9 +247,9 @@ START_TEST (a_server_that_detached_is_not_waited_for_and_stays)
 {
     char text[32] = "";
     s_set_nohup (s_servers[_i].under_nohup);
-    dtctl_supervisor_t minder = s_start (s_servers[_i].script, 60 * S_SECOND);
+    dtctl_supervisor_t supervisor = s_start (s_servers[_i].script, 60 * S_SECOND);
     ck_assert_int_gt (read (s_alive[0], text, sizeof text - 1), 0);
-    dtctl_supervisor_end_t end = s_await_end (&minder);
+    dtctl_supervisor_end_t end = s_await_end (&supervisor);
     ck_assert_int_eq (end.status, 0);
     ck_assert (!end.lost);
     ck_assert (!s_all_gone (0));
@@ -271,8 +272,8 @@ START_TEST (a_subshell_that_works_beside_its_server_is_waited_for)
               "bash -c '(nohup sleep 60 > /dev/null 2>&1 & server=$!; %s; echo $server >&9) &'",
               s_work[_i]);
     s_set_nohup (false);
-    dtctl_supervisor_t minder = s_start (script, 60 * S_SECOND);
-    ck_assert (!s_await_end (&minder).lost);
+    dtctl_supervisor_t supervisor = s_start (script, 60 * S_SECOND);
+    ck_assert (!s_await_end (&supervisor).lost);
     bool was_done = poll (&(struct pollfd){s_alive[0], POLLIN, 0}, 1, 0) == 1;
     ck_assert_int_gt (read (s_alive[0], text, sizeof text - 1), 0);
     ck_assert_int_eq (kill ((pid_t) atol (text), SIGKILL), 0);
@@ -285,19 +286,19 @@ START_TEST (a_job_that_only_inherited_nohup_is_waited_for)
     static const char *const scripts[] = {"sleep 0.5 & exit 3",
                                           "exec nohup sh -c 'sleep 0.5 & exit 3' > /dev/null 2>&1"};
     s_set_nohup (_i == 0);
-    dtctl_supervisor_t minder = s_start (scripts[_i], 60 * S_SECOND);
-    ck_assert_int_eq (WEXITSTATUS (s_await_end (&minder).status), 3);
+    dtctl_supervisor_t supervisor = s_start (scripts[_i], 60 * S_SECOND);
+    ck_assert_int_eq (WEXITSTATUS (s_await_end (&supervisor).status), 3);
     ck_assert (s_all_gone (0));
 }
 END_TEST
 
 START_TEST (who_asks_dtctl_to_end_means_the_command_and_what_it_left)
 {
-    dtctl_supervisor_t minder = s_start (
+    dtctl_supervisor_t supervisor = s_start (
         "trap 'exit 5' TERM; sleep 60 & echo >&9; while :; do sleep 0.05; done", 60 * S_SECOND);
     s_await_byte ();
-    dtctl_supervisor_signal (&minder, SIGTERM);
-    dtctl_supervisor_end_t end = s_await_end (&minder);
+    dtctl_supervisor_signal (&supervisor, SIGTERM);
+    dtctl_supervisor_end_t end = s_await_end (&supervisor);
     ck_assert_int_eq (WEXITSTATUS (end.status), 5);
     ck_assert (!end.lost);
     ck_assert (s_all_gone (0));
@@ -306,20 +307,20 @@ END_TEST
 
 START_TEST (a_signal_is_passed_on_as_it_is)
 {
-    dtctl_supervisor_t minder =
+    dtctl_supervisor_t supervisor =
         s_start ("trap 'exit 8' HUP; echo >&9; while :; do sleep 0.05; done", 60 * S_SECOND);
     s_await_byte ();
-    dtctl_supervisor_signal (&minder, SIGHUP);
-    ck_assert_int_eq (WEXITSTATUS (s_await_end (&minder).status), 8);
+    dtctl_supervisor_signal (&supervisor, SIGHUP);
+    ck_assert_int_eq (WEXITSTATUS (s_await_end (&supervisor).status), 8);
 }
 END_TEST
 
 START_TEST (an_interrupt_that_was_sent_reaches_what_a_shell_waits_for)
 {
-    dtctl_supervisor_t minder = s_start ("sh -c 'echo >&9; exec sleep 60'; :", 60 * S_SECOND);
+    dtctl_supervisor_t supervisor = s_start ("sh -c 'echo >&9; exec sleep 60'; :", 60 * S_SECOND);
     s_await_byte ();
-    dtctl_supervisor_signal (&minder, SIGINT);
-    ck_assert_int_eq (WTERMSIG (s_await_end (&minder).status), SIGINT);
+    dtctl_supervisor_signal (&supervisor, SIGINT);
+    ck_assert_int_eq (WTERMSIG (s_await_end (&supervisor).status), SIGINT);
     ck_assert (s_all_gone (0));
 }
 END_TEST
@@ -329,11 +330,11 @@ START_TEST (nobody_who_starts_meanwhile_misses_a_signal)
 {
     static const int numbers[] = {SIGTERM, SIGINT};
     for (int i = 0; i < 8; i++) {
-        dtctl_supervisor_t minder =
+        dtctl_supervisor_t supervisor =
             s_start ("sh -c 'echo >&9; sleep 60; :'; :", i % 4 < 2 ? 0 : 60 * S_SECOND);
         s_await_byte ();
-        dtctl_supervisor_signal (&minder, numbers[i % 2]);
-        ck_assert_int_eq (WTERMSIG (s_await_end (&minder).status), numbers[i % 2]);
+        dtctl_supervisor_signal (&supervisor, numbers[i % 2]);
+        ck_assert_int_eq (WTERMSIG (s_await_end (&supervisor).status), numbers[i % 2]);
         ck_assert (s_all_gone (0));
         close (s_alive[0]);
     }
@@ -345,23 +346,23 @@ END_TEST
 START_TEST (a_program_that_a_shell_is_about_to_start_misses_no_signal)
 {
     const int number = _i == 0 ? SIGTERM : SIGINT;
-    dtctl_supervisor_t minder = s_start ("env --block-signal=TERM,INT dash -c 'echo >&9; i=0; "
-                                     "while [ $i -lt 20000 ]; do i=$((i + 1)); done; "
-                                     "sleep 60; :'; :",
-                                     60 * S_SECOND);
+    dtctl_supervisor_t supervisor = s_start ("env --block-signal=TERM,INT dash -c 'echo >&9; i=0; "
+                                             "while [ $i -lt 20000 ]; do i=$((i + 1)); done; "
+                                             "sleep 60; :'; :",
+                                             60 * S_SECOND);
     s_await_byte ();
-    dtctl_supervisor_signal (&minder, number);
-    ck_assert_int_eq (WTERMSIG (s_await_end (&minder).status), number);
+    dtctl_supervisor_signal (&supervisor, number);
+    ck_assert_int_eq (WTERMSIG (s_await_end (&supervisor).status), number);
     ck_assert (s_all_gone (0));
 }
 END_TEST
 
 START_TEST (a_shell_that_never_sleeps_gets_its_signal)
 {
-    dtctl_supervisor_t minder = s_start ("echo >&9; while :; do :; done", 60 * S_SECOND);
+    dtctl_supervisor_t supervisor = s_start ("echo >&9; while :; do :; done", 60 * S_SECOND);
     s_await_byte ();
-    dtctl_supervisor_signal (&minder, SIGINT);
-    ck_assert_int_eq (WTERMSIG (s_await_end (&minder).status), SIGINT);
+    dtctl_supervisor_signal (&supervisor, SIGINT);
+    ck_assert_int_eq (WTERMSIG (s_await_end (&supervisor).status), SIGINT);
 }
 END_TEST
 
@@ -393,10 +394,10 @@ static int s_slow_shell (void *unused)
 
 START_TEST (a_program_that_a_shell_is_just_starting_misses_no_signal)
 {
-    dtctl_supervisor_t minder = s_start_by (s_slow_shell, NULL, 60 * S_SECOND);
+    dtctl_supervisor_t supervisor = s_start_by (s_slow_shell, NULL, 60 * S_SECOND);
     s_await_byte ();
-    dtctl_supervisor_signal (&minder, SIGINT);
-    ck_assert_int_eq (WEXITSTATUS (s_await_end (&minder).status), SIGINT);
+    dtctl_supervisor_signal (&supervisor, SIGINT);
+    ck_assert_int_eq (WEXITSTATUS (s_await_end (&supervisor).status), SIGINT);
 }
 END_TEST
 
@@ -405,10 +406,10 @@ START_TEST (a_signal_before_the_command_runs_is_the_commands)
     static const int numbers[] = {SIGTERM, SIGINT, SIGHUP};
     for (int i = 0; i < 3; i++) {
         signal (numbers[i], s_forget); // as dtctl has handlers
-        dtctl_supervisor_t minder = s_start_by (s_run_late, NULL, i * S_SECOND);
+        dtctl_supervisor_t supervisor = s_start_by (s_run_late, NULL, i * S_SECOND);
         s_await_byte ();
-        dtctl_supervisor_signal (&minder, numbers[i]);
-        ck_assert_int_eq (WTERMSIG (s_await_end (&minder).status), numbers[i]);
+        dtctl_supervisor_signal (&supervisor, numbers[i]);
+        ck_assert_int_eq (WTERMSIG (s_await_end (&supervisor).status), numbers[i]);
         signal (numbers[i], SIG_DFL);
         close (s_alive[0]);
     }
@@ -439,19 +440,19 @@ static int s_shell_with_late_job (void *unused)
 
 START_TEST (a_program_that_a_shell_just_put_into_the_background_misses_no_signal)
 {
-    dtctl_supervisor_t minder = s_start_by (s_shell_with_late_job, NULL, 60 * S_SECOND);
+    dtctl_supervisor_t supervisor = s_start_by (s_shell_with_late_job, NULL, 60 * S_SECOND);
     s_await_byte ();
-    dtctl_supervisor_signal (&minder, SIGTERM);
-    ck_assert_int_eq (WTERMSIG (s_await_end (&minder).status), SIGTERM);
+    dtctl_supervisor_signal (&supervisor, SIGTERM);
+    ck_assert_int_eq (WTERMSIG (s_await_end (&supervisor).status), SIGTERM);
     ck_assert (s_all_gone (0));
 }
 END_TEST
 
 START_TEST (without_a_lease_only_the_command_is_waited_for)
 {
-    dtctl_supervisor_t minder = s_start ("sleep 20 & echo $! >&9; exit 3", 0);
+    dtctl_supervisor_t supervisor = s_start ("sleep 20 & echo $! >&9; exit 3", 0);
     char text[32] = "";
-    ck_assert_int_eq (WEXITSTATUS (s_await_end (&minder).status), 3);
+    ck_assert_int_eq (WEXITSTATUS (s_await_end (&supervisor).status), 3);
     ck_assert (!s_all_gone (0));
     ck_assert_int_gt (read (s_alive[0], text, sizeof text - 1), 0);
     ck_assert_int_eq (kill ((pid_t) atol (text), SIGKILL), 0);
@@ -460,32 +461,32 @@ END_TEST
 
 START_TEST (without_a_lease_all_end_when_the_command_is_asked_to)
 {
-    dtctl_supervisor_t minder = s_start ("sh -c 'echo >&9; sleep 60; :'; :", 0);
+    dtctl_supervisor_t supervisor = s_start ("sh -c 'echo >&9; sleep 60; :'; :", 0);
     s_await_byte ();
-    dtctl_supervisor_signal (&minder, SIGHUP);
-    ck_assert_int_eq (WTERMSIG (s_await_end (&minder).status), SIGHUP);
+    dtctl_supervisor_signal (&supervisor, SIGHUP);
+    ck_assert_int_eq (WTERMSIG (s_await_end (&supervisor).status), SIGHUP);
     ck_assert (s_all_gone (0));
 }
 END_TEST
 
 START_TEST (an_interrupt_is_the_commands_own_matter_while_it_runs)
 {
-    dtctl_supervisor_t minder = s_start ("echo >&9; sleep 0.3; exit 4", 60 * S_SECOND);
+    dtctl_supervisor_t supervisor = s_start ("echo >&9; sleep 0.3; exit 4", 60 * S_SECOND);
     s_await_byte ();
-    dtctl_supervisor_tell (&minder, DTCTL_SUPERVISOR_INTERRUPT);
-    ck_assert_int_eq (WEXITSTATUS (s_await_end (&minder).status), 4);
+    dtctl_supervisor_tell (&supervisor, DTCTL_SUPERVISOR_INTERRUPT);
+    ck_assert_int_eq (WEXITSTATUS (s_await_end (&supervisor).status), 4);
 }
 END_TEST
 
 START_TEST (a_renewed_lease_leaves_the_command_alone)
 {
-    dtctl_supervisor_t minder = s_start ("sleep 0.8; exit 6", S_SECOND / 2);
+    dtctl_supervisor_t supervisor = s_start ("sleep 0.8; exit 6", S_SECOND / 2);
     for (int i = 0; i < 30; i++) {
-        dtctl_supervisor_lease (&minder, S_SECOND / 2);
+        dtctl_supervisor_lease (&supervisor, S_SECOND / 2);
         poll (NULL, 0, 20);
     }
-    dtctl_supervisor_lease (&minder, 60 * S_SECOND);
-    dtctl_supervisor_end_t end = s_await_end (&minder);
+    dtctl_supervisor_lease (&supervisor, 60 * S_SECOND);
+    dtctl_supervisor_end_t end = s_await_end (&supervisor);
     ck_assert_int_eq (WEXITSTATUS (end.status), 6);
     ck_assert (!end.lost);
 }
@@ -493,14 +494,14 @@ END_TEST
 
 int main (void)
 {
-    TCase *tcase = tcase_create ("minder");
+    TCase *tcase = tcase_create ("supervisor");
     tcase_set_timeout (tcase, 60);
     tcase_add_test (tcase, the_commands_end_is_told);
-    tcase_add_test (tcase, an_end_is_told_though_the_minder_was_told_something_meanwhile);
+    tcase_add_test (tcase, an_end_is_told_though_the_supervisor_was_told_something_meanwhile);
     tcase_add_test (tcase, with_the_lock_all_end_that_the_command_started);
     tcase_add_test (tcase, without_renewals_all_end_before_the_lease);
     tcase_add_test (tcase, all_end_before_the_lease_when_dtctl_is_killed);
-    tcase_add_test (tcase, all_end_when_the_minder_is_killed);
+    tcase_add_test (tcase, all_end_when_the_supervisor_is_killed);
     tcase_add_test (tcase, what_works_on_behind_the_command_is_waited_for);
     tcase_add_test (tcase, a_daemon_stays_when_the_command_has_ended);
     tcase_add_loop_test (tcase, a_server_that_detached_is_not_waited_for_and_stays, 0,

@@ -42,7 +42,8 @@ static int s_name (dtctl_t *self, s_rule_t *rule, const char *name, bool is_role
         sound = sound && (unsigned char) *at > ' ' && *at != '.' && *at != 0x7f;
     }
     if (!sound) {
-        return dtctl_usage (self, "'%s': a name has neither dots nor blanks", name);
+        return dtctl_usage (self, "invalid name '%s': a name must not contain dots or spaces",
+                            name);
     }
     (void) snprintf (rule->path, sizeof rule->path, "%s.%.*s",
                      is_role ? DTKV_ACCESS_PATH_ROLES : DTKV_ACCESS_PATH_WHO, PATH_BYTES / 2, name);
@@ -129,7 +130,7 @@ static int s_edit (dtctl_t *self, const char *name, bool is_role, s_edit_fn *edi
             rc = DTCTL_EXIT_NOT_FOUND;
         } else if (rc == 0 && !(line ? edit (&rule.text, line) : rule.version == 0)) {
             if (edit == dtctl_rules_remove) {
-                dtctl_complain ("note: nothing was revoked: %s%s has no line '%s'",
+                dtctl_complain ("note: nothing was revoked: %s%s has no rule '%s'",
                                 is_role ? "role " : "", name, line);
             }
             break; // as it is wanted
@@ -138,7 +139,7 @@ static int s_edit (dtctl_t *self, const char *name, bool is_role, s_edit_fn *edi
         }
     }
     if (rc == 0 && again) {
-        dtctl_complain ("access: others change %s all the time; try again", name);
+        dtctl_complain ("access: other clients keep changing %s; try again", name);
         rc = DTCTL_EXIT_PRECONDITION;
     }
     dt_buffer_deinit (&rule.text);
@@ -224,8 +225,9 @@ static int s_begin (dtctl_t *self)
     rc = rc ? rc : s_look (self, &is_there, &in_force);
     if (rc == 0 && !in_force) {
         (void) s_clear (self);
-        dtctl_complain ("access init works by a node's own door only, as root or as the node's "
-                        "user: --endpoint ipc://DATA-DIR/admin.sock on its machine");
+        dtctl_complain (
+            "access init works only through a node's admin socket: run it on the node's machine, "
+            "as root or as the node's user, with --endpoint ipc://DATA-DIR/admin.sock");
         return DTCTL_EXIT_DENIED;
     }
     return rc;
@@ -239,7 +241,8 @@ static int s_own_key (dtctl_t *self, const char *file, char *line, size_t bytes,
     file = file || !named || strcmp (named, "none") == 0 ? file : named;
     *path = file ? dt_strdup (file) : dtctl_key_file_own ();
     if (!*path) {
-        return dtctl_usage (self, "access init: which file? There is no home directory");
+        return dtctl_usage (
+            self, "access init: there is no home directory for the default key file; give a FILE");
     }
     int rc = 0;
     if (access (*path, F_OK) != 0 || dtctl_args_has (&self->args, "force")) {
@@ -283,8 +286,8 @@ static int s_init (dtctl_t *self, const char *file)
     }
     rc = rc ? rc : s_show (self, name, false);
     if (rc == 0 && !dtctl_args_has (&self->args, "open")) {
-        dtctl_complain ("note: from now on only principals may do anything; dtctl access grant "
-                        "anyone VERB PATH says what all others may");
+        dtctl_complain ("note: from now on only principals have access; dtctl access grant anyone "
+                        "VERB PATH sets what all others may do");
     }
     if (rc == 0) {
         s_note_older_keys (self, line);
@@ -338,7 +341,7 @@ static int s_show_role (dtctl_t *self, const msgpack_slice_t *name)
     return rc;
 }
 
-// Show the rules of who asks, and of his roles.
+// Show the rules of the calling principal and of its roles.
 static int s_show_own (dtctl_t *self)
 {
     dt_result_t *result;
@@ -380,7 +383,7 @@ static int s_show (dtctl_t *self, const char *name, bool is_role)
     int rc = s_name (self, &rule, name, is_role);
     rc = rc ? rc : s_read (self, &rule);
     if (rc == 0 && rule.version == 0) {
-        dtctl_complain ("access: there is no %s %s; it may do nothing",
+        dtctl_complain ("access: there is no %s %s, so it has no permissions",
                         is_role ? "role" : "principal", name);
         rc = DTCTL_EXIT_NOT_FOUND;
     } else if (rc == 0) {
@@ -395,7 +398,7 @@ static bool s_read_grant (const char *line, dtkv_access_line_t *grant, const cha
 {
     dtkv_access_text_t text = {.left = {(const uint8_t *) line, strlen (line)}, .of_role = true};
     bool read = dtkv_access_text_next (&text, &DTKV_LIMITS_DEFAULT, grant);
-    *why = text.why ? text.why : "nothing was given";
+    *why = text.why ? text.why : "no permission was given";
     return read;
 }
 
@@ -575,8 +578,8 @@ static int s_note_role (dtctl_t *self, const char *name)
     rc = rc ? rc : s_read (self, &role);
     if (rc == 0 && role.version == 0) {
         dtctl_complain (
-            "note: there is no role %s; dtctl access grant --role %s VERB PATH makes it", name,
-            name);
+            "note: there is no role %s; create it with dtctl access grant --role %s VERB PATH",
+            name, name);
     }
     dt_buffer_deinit (&role.text);
     return rc;
@@ -587,8 +590,8 @@ static int s_note_role (dtctl_t *self, const char *name)
 static int s_show_changed (dtctl_t *self, const char *name, bool is_role)
 {
     if (!s_may_see_all (self)) {
-        dtctl_complain ("note: it is done, and you may not see all rules any more; dtctl access "
-                        "init, on the leader's machine, makes an administrator");
+        dtctl_complain ("note: it is done, but you no longer have permission to see all rules; to "
+                        "create an administrator, run dtctl access init on the leader's machine");
         return 0;
     }
     return s_show (self, name, is_role);
@@ -605,7 +608,10 @@ static int s_run (dtctl_t *self, const char *verb, const char *name, bool is_rol
         return rc ? rc : s_show (self, name, is_role);
     }
     if (!name || (count < 3 && !adds && strcmp (verb, "rm") != 0)) {
-        return dtctl_usage (self, "access %s: of whom, and what?", verb);
+        return dtctl_usage (self,
+                            "access %s: arguments are missing; give a NAME, and for grant, revoke "
+                            "and check also a permission",
+                            verb);
     }
     if (adds && count > 2) {
         rc = s_key_line (self->args.arguments[2], line, sizeof line);
@@ -644,6 +650,7 @@ int dtctl_access (dtctl_t *self)
             return s_run (self, verb, name, dtctl_args_has (&self->args, "role"));
         }
     }
-    return dtctl_usage (self, "access %s: there are init, add, grant, revoke, show, rm and check",
-                        verb);
+    return dtctl_usage (
+        self, "access %s: unknown subcommand; use init, add, grant, revoke, show, rm or check",
+        verb);
 }

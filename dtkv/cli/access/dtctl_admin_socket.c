@@ -71,27 +71,27 @@ void dtctl_admin_socket_find (dtctl_t *self)
 {
     const char *given = getenv ("DTD_DATA_DIR");
     char pattern[PATH_BYTES];
-    glob_t doors = {0};
+    glob_t sockets = {0};
     if (dtctl_args_has (&self->args, "endpoint")) {
         return;
     }
     if (given && snprintf (pattern, sizeof pattern, "%s/admin.sock", given) < PATH_BYTES) {
-        (void) glob (pattern, 0, NULL, &doors);
+        (void) glob (pattern, 0, NULL, &sockets);
     }
-    for (size_t i = 0; doors.gl_pathc == 0 && i < sizeof s_folders / sizeof *s_folders; i++) {
+    for (size_t i = 0; sockets.gl_pathc == 0 && i < sizeof s_folders / sizeof *s_folders; i++) {
         (void) snprintf (pattern, sizeof pattern, "%s/admin.sock", s_folders[i]);
-        (void) glob (pattern, 0, NULL, &doors);
+        (void) glob (pattern, 0, NULL, &sockets);
     }
     bool found = false;
-    for (size_t i = doors.gl_pathc; i-- > 0 && !found;) {
-        size_t bytes = strlen (doors.gl_pathv[i]) + sizeof s_scheme;
+    for (size_t i = sockets.gl_pathc; i-- > 0 && !found;) {
+        size_t bytes = strlen (sockets.gl_pathv[i]) + sizeof s_scheme;
         char *endpoint = dt_malloc (bytes);
-        (void) snprintf (endpoint, bytes, "%s%s", s_scheme, doors.gl_pathv[i]);
+        (void) snprintf (endpoint, bytes, "%s%s", s_scheme, sockets.gl_pathv[i]);
         free (self->endpoints);
         self->endpoints = endpoint;
-        found = doors.gl_pathc > 1 && s_leads (self, endpoint);
+        found = sockets.gl_pathc > 1 && s_leads (self, endpoint);
     }
-    globfree (&doors);
+    globfree (&sockets);
 }
 
 void dtctl_admin_socket_lead (dtctl_t *self, const char *key)
@@ -112,7 +112,7 @@ void dtctl_admin_socket_lead (dtctl_t *self, const char *key)
     if (s_open (&secret, leader.service, &client) == DT_SUCCESS) {
         const dt_call_options_t options = {.group = self->group, .timeout_ms = self->timeout_ms};
         if (dt_code_is_success (dt_client_group_transfer (client, me, &options, NULL, NULL))) {
-            dtctl_complain ("note: node %" PRIu32 " leads now, node %" PRIu32 " did", me,
+            dtctl_complain ("note: node %" PRIu32 " leads now, instead of node %" PRIu32, me,
                             leader.id);
         }
         dt_client_close (&client);
@@ -126,7 +126,7 @@ void dtctl_admin_socket_complain (dtctl_t *self)
     if (!s_find_leader (self, self->client, &leader) || leader.id == self->limits.node_id) {
         return;
     }
-    dtctl_complain ("note: the door of a node leads to that node only, and node %" PRIu32
+    dtctl_complain ("note: an admin socket reaches only its own node, and node %" PRIu32
                     " leads: do it on its machine, %s",
-                    leader.id, *leader.service ? leader.service : "wherever that is");
+                    leader.id, *leader.service ? leader.service : "whose address is not known");
 }

@@ -1,13 +1,13 @@
-// dtctl_admin_socket - the door of a node on this machine, by which its administrator needs no key, for
-// writes: it has to be that of the node that leads.
+// dtctl_admin_socket - finds the admin socket of a node on this machine. It needs no client key, but
+// it reaches only its own node, so writes need the socket of the leader.
 
 #ifndef DTCTL_ADMIN_SOCKET_H
 #define DTCTL_ADMIN_SOCKET_H
 
 #include "dtkv/cli/dtctl.h"
 
-// Unless --endpoint says where to go: go by the door of a node whose data is where it usually is, that
-// of the one that leads if there are several.
+// Unless --endpoint is given, use the admin socket of a node whose data is in a usual place. If there
+// are several, prefer the leader's.
 void dtctl_admin_socket_find (dtctl_t *self);
 
 // After dtctl_connect: if another node leads, have this one do so. That is asked of the other one over
@@ -15,7 +15,7 @@ void dtctl_admin_socket_find (dtctl_t *self);
 // it, the writes that follow tell.
 void dtctl_admin_socket_lead (dtctl_t *self, const char *key);
 
-// Complain that this door does not lead to the leader, and say where that is.
+// Complain that this admin socket is not the leader's, and say where the leader is.
 void dtctl_admin_socket_complain (dtctl_t *self);
 
 #endif // DTCTL_ADMIN_SOCKET_H

@@ -100,7 +100,7 @@ static bool s_was_asked (const dtctl_audit_line_t *line)
     return true;
 }
 
-// A principal is known by his name, or else by his number.
+// A principal is known by its name, or else by its number.
 static void s_simple (s_search_t *self, const dtctl_audit_line_t *line,
                       const dtctl_audit_deed_t *deed, const char *result)
 {
@@ -225,7 +225,7 @@ static void s_take_line (s_search_t *self, const char *text, size_t bytes)
     if (line.missing_from) {
         self->lacks = true;
         dtctl_complain ("audit: the file lacks entries %" PRIu64 " to %" PRIu64 " of group %" PRIu64
-                        "; another node's may have them",
+                        "; another node's files may have them",
                         line.missing_from, line.index, line.group);
     } else if (dtctl_audit_is_wanted (&self->question, &line)) {
         dtctl_audit_deed_t deed;
@@ -366,10 +366,9 @@ static int s_take_when (dtctl_t *self, const char *flag, char moment[DT_CALENDAR
         return 0;
     }
     if (dt_quantity_duration (text, &ago_ms) != 0) {
-        return dtctl_usage (self,
-                            "--%s %s: neither a time like 2h or 3d, nor a moment like "
-                            "2026-01-31T23:59",
-                            flag, text);
+        return dtctl_usage (
+            self, "--%s %s: give an age such as 2h or 3d, or a UTC time such as 2026-01-31T23:59",
+            flag, text);
     }
     clock_gettime (CLOCK_REALTIME, &now);
     uint64_t now_ms = (uint64_t) now.tv_sec * 1000 + (uint64_t) now.tv_nsec / 1000000;
@@ -412,8 +411,8 @@ int dtctl_audit (dtctl_t *self)
         names[count++] = self->args.arguments[i];
     }
     if (count == 0) {
-        return dtctl_usage (self, "name the audit files of a node; its setting "
-                                  "audit-file says where they are");
+        return dtctl_usage (
+            self, "no audit file was given; the node setting audit-file says where the files are");
     }
     s_search_t search = {.ctl = self};
     int rc = s_take_question (self, &search.question);

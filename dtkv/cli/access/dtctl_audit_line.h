@@ -50,7 +50,7 @@ typedef struct {
     uint64_t group;
     bool by_number;
     uint64_t number;       // of the principal
-    dt_buffer_t name;      // or his name, as lines have it
+    dt_buffer_t name;      // or its name, as lines have it
     dt_buffer_t path;      // subtree, as lines have it; empty: all
     const char *operation; // borrowed; NULL: any
 } dtctl_audit_question_t;

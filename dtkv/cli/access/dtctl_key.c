@@ -117,7 +117,7 @@ static int s_read_cluster_file (key_file_t *file, const char *path)
         return rc;
     }
     if (from.kind == KEY_FILE_CLIENT && from.cluster_key_count == 0) {
-        dtctl_complain ("%s is a client's key that does not know the cluster's", path);
+        dtctl_complain ("%s is a client key file that does not contain a cluster key", path);
         rc = DTCTL_EXIT_USAGE;
     } else if (from.kind == KEY_FILE_CLIENT) {
         file->cluster_key_count = from.cluster_key_count;
@@ -142,8 +142,8 @@ static int s_take_cluster (dtctl_t *self, key_file_t *file, const char *text)
     }
     if (access (text, F_OK) != 0) {
         return dtctl_usage (self,
-                            "%s is neither a file nor the public key of a cluster, 64 digits as "
-                            "dtctl key show prints them",
+                            "%s is neither a file nor a cluster's public key (64 digits, as "
+                            "printed by dtctl key show)",
                             text);
     }
     return s_read_cluster_file (file, text);
@@ -157,7 +157,7 @@ static int s_take_endpoints (dtctl_t *self, key_file_t *file)
         return 0;
     }
     if (strlen (self->endpoints) >= sizeof file->endpoints || strchr (self->endpoints, '"')) {
-        return dtctl_usage (self, "--endpoint is too long for a key's file");
+        return dtctl_usage (self, "--endpoint is too long to be stored in a key file");
     }
     strcpy (file->endpoints, self->endpoints);
     return 0;
@@ -197,7 +197,8 @@ static int s_new (dtctl_t *self, const char *path, const char *cluster)
     rc = rc ? rc : s_make_pair (&file.own.pairs[0]);
     rc = rc ? rc : s_save (self, &file, path, dtctl_args_has (&self->args, "force"));
     if (rc == 0 && !cluster) {
-        dtctl_complain ("note: before it is used it must know the cluster's key: dtctl key trust");
+        dtctl_complain ("note: before you use this client key, add the cluster's public key to it "
+                        "with dtctl key trust");
     }
     return rc;
 }
@@ -232,7 +233,7 @@ static int s_trust (dtctl_t *self, const char *path, const char *cluster)
         return rc;
     }
     if (file.kind == KEY_FILE_CLUSTER || file.is_public) {
-        dtctl_complain ("%s is not the key of a client", path);
+        dtctl_complain ("%s is not a client key file", path);
         rc = DTCTL_EXIT_USAGE;
     }
     file.kind = KEY_FILE_CLIENT;
@@ -275,7 +276,7 @@ static int s_rotate_finish (dtctl_t *self, key_file_t *file, const char *path)
 {
     curve_keyring_t *own = &file->own;
     if (own->count == 1) {
-        dtctl_complain ("%s has one pair: there is nothing to finish", path);
+        dtctl_complain ("%s has only one key pair: there is no rotation to finish", path);
         return 0;
     }
     bool skips_switch = file->step == KEY_FILE_ANNOUNCED;
@@ -351,7 +352,7 @@ static int s_check_flags (const dtctl_t *self, const s_verb_t *verb)
             own++;
         }
         if (!*own && dtctl_args_has (&self->args, flag->name)) {
-            return dtctl_usage (self, "key %s does not know --%s", verb->name, flag->name);
+            return dtctl_usage (self, "key %s does not accept --%s", verb->name, flag->name);
         }
     }
     return 0;
@@ -361,7 +362,9 @@ static int s_run_own (dtctl_t *self, const s_verb_t *verb)
 {
     char *path = dtctl_key_file_own ();
     if (!path) {
-        return dtctl_usage (self, "key %s: which file? There is no home directory", verb->name);
+        return dtctl_usage (
+            self, "key %s: there is no home directory for the default key file; give a FILE",
+            verb->name);
     }
     int rc = verb->run == s_new ? dtctl_key_make (self, path) : verb->run (self, path, NULL);
     free (path);
@@ -374,8 +377,9 @@ int dtctl_key (dtctl_t *self)
     size_t files = self->args.arguments_count - 1;
     const s_verb_t *verb = s_find_verb (arguments[0]);
     if (!verb) {
-        return dtctl_usage (self, "key %s: there are new-cluster, new, show, trust and rotate",
-                            arguments[0]);
+        return dtctl_usage (
+            self, "key %s: unknown subcommand; use new-cluster, new, show, trust or rotate",
+            arguments[0]);
     }
     int rc = s_check_flags (self, verb);
     if (rc != 0) {
@@ -386,8 +390,9 @@ int dtctl_key (dtctl_t *self)
     }
     if (files != (verb->has_cluster ? 2 : 1)) {
         return dtctl_usage (self, "key %s needs %s", verb->name,
-                            verb->has_cluster ? "a client's file, and the cluster's file or key"
-                                              : "one file");
+                            verb->has_cluster
+                                ? "a client key file, and the cluster key file or its public key"
+                                : "one file");
     }
     return verb->run (self, arguments[1], verb->has_cluster ? arguments[2] : NULL);
 }

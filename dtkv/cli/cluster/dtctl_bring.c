@@ -84,8 +84,8 @@ static int s_check_identity (const dtctl_t *self, const dt_group_node_t *node,
     if (found->node_id == node->id && found->cluster_id == self->limits.cluster_id) {
         return 0;
     }
-    dtctl_complain ("who answers at %s is node %" PRIu32 " of cluster %" PRIu64
-                    ", not node %" PRIu32 " of cluster %" PRIu64 ": nothing is changed",
+    dtctl_complain ("the node at %s is node %" PRIu32 " of cluster %" PRIu64 ", not node %" PRIu32
+                    " of cluster %" PRIu64 ": nothing was changed",
                     node->service, found->node_id, found->cluster_id, node->id,
                     self->limits.cluster_id);
     return DTCTL_EXIT_PRECONDITION;

@@ -126,13 +126,13 @@ static void s_show (dtctl_t *self, const dt_group_t *config, const dt_group_node
 static void s_complain (const dt_group_t *config, const dt_node_ids_t *well, bool full)
 {
     int spare = admin_group_spare (config, well);
-    char outlook[64] = "no quorum: the group takes no writes";
+    char outlook[64] = "no quorum: the group cannot accept writes";
     if (spare < 0 && full) {
-        snprintf (outlook, sizeof outlook, "disks are full: removals are taken, and reads go on");
+        snprintf (outlook, sizeof outlook, "disks are full: only reads and removals are accepted");
     } else if (spare >= 0) {
-        snprintf (outlook, sizeof outlook, "%d more of the voters may fail", spare);
+        snprintf (outlook, sizeof outlook, "the group tolerates %d more failed voters", spare);
     }
-    dtctl_complain ("not well: %" PRIu32 " of %" PRIu32 " nodes; %s",
+    dtctl_complain ("unhealthy: %" PRIu32 " of %" PRIu32 " nodes; %s",
                     config->members_count - well->count, config->members_count, outlook);
 }
 
@@ -148,8 +148,8 @@ static void s_warn_of_insecure (const dt_group_t *config, const admin_node_t *st
         }
     }
     if (*list) {
-        dtctl_complain ("whoever reaches these nodes may read and change everything: %s (see "
-                        "cluster-key and insecure in dtd --help)",
+        dtctl_complain ("anyone who can connect to these nodes may read and change everything: %s "
+                        "(see cluster-key and insecure in dtd --help)",
                         list);
     }
 }

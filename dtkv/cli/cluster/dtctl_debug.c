@@ -39,7 +39,7 @@ static void s_section (s_bundle_t *self, const dt_group_node_t *node, const char
 static bool s_is_good (s_bundle_t *self, int code, const dt_result_t *result)
 {
     if (!dt_code_is_success (code)) {
-        dt_buffer_printf (&self->text, "not told: %s", dt_code_text (code));
+        dt_buffer_printf (&self->text, "not available: %s", dt_code_text (code));
         if (result && result->message.bytes > 0) {
             dt_buffer_printf (&self->text, " (%.*s)", (int) result->message.bytes,
                               (const char *) result->message.data);
@@ -173,7 +173,7 @@ static void s_add_groups (s_bundle_t *self, const dt_group_node_t *node, dt_clie
 static void s_add_limits (s_bundle_t *self, const dt_group_node_t *node, dt_client_t *client)
 {
     dt_limits_t limits;
-    s_section (self, node, "who it is");
+    s_section (self, node, "identity");
     if (s_is_good (self, dt_client_limits (client, &limits), NULL)) {
         dt_buffer_printf (&self->text,
                           "version %s\nnode %" PRIu32 " of cluster %" PRIu64 " at %s\n",
@@ -256,7 +256,7 @@ static void s_add_report (s_bundle_t *self, const dt_group_node_t *node, dt_clie
     }
     if (!done) {
         s_section (self, node, "settings, metrics, log");
-        dt_buffer_printf (&self->text, "not told: its process does not put them together\n");
+        dt_buffer_printf (&self->text, "not available: the node's program does not collect them\n");
     }
 }
 
@@ -276,7 +276,7 @@ static uint32_t s_connect_all (s_bundle_t *self)
         } else {
             const char *why = self->work->ctl->unknown;
             self->clients[i] = NULL;
-            s_section (self, node, "who it is");
+            s_section (self, node, "identity");
             dt_buffer_printf (&self->text, "it does not answer at %s%s%s\n", node->service,
                               *why ? ": " : "", why);
         }
@@ -321,7 +321,7 @@ static int s_bundle (dtctl_t *self, const char *name)
     int rc = dtctl_nodes_begin_alone (bundle->work, self);
     if (rc == 0) {
         dt_buffer_printf (&bundle->text,
-                          "What dtctl " DT_VERSION " was told by %" PRIu32 " nodes, ",
+                          "Diagnostics collected by dtctl " DT_VERSION " from %" PRIu32 " nodes, ",
                           bundle->work->count);
         dtctl_text_time (&bundle->text, (uint64_t) time (NULL) * 1000);
         dt_buffer_printf (&bundle->text, "\n");
@@ -350,7 +350,8 @@ int dtctl_debug (dtctl_t *self)
     const char *name = self->args.arguments_count > 1 ? self->args.arguments[1] : NULL;
     char preset[64];
     if (strcmp (self->args.arguments[0], "bundle") != 0) {
-        return dtctl_usage (self, "debug %s: there is only debug bundle", self->args.arguments[0]);
+        return dtctl_usage (self, "debug %s: unknown subcommand; use debug bundle",
+                            self->args.arguments[0]);
     }
     if (!name) {
         time_t now = time (NULL);

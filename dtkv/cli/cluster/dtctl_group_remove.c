@@ -59,8 +59,9 @@ static int s_freeze (dtctl_nodes_t *work)
         bool busy = code == DT_CHANGE_BUSY || code == DT_NOT_READY;
         if (!busy || dtctl_now_ms () >= deadline_ms) {
             int rc = dtctl_fail_free ("group rm --snapshot", dt_bytes (NULL, 0), code, &result);
-            dtctl_complain ("group %" PRIu32 " is removed nowhere: its last state is known only "
-                            "once a majority of its nodes answers",
+            dtctl_complain ("group %" PRIu32
+                            " was not removed from any node: a majority of its nodes must answer "
+                            "before the final snapshot can be taken",
                             work->group);
             return rc;
         }
@@ -107,9 +108,10 @@ static int s_keep_last_state (dtctl_nodes_t *work)
         failed += s_is_member (work, node) && !gone && !s_take_snapshot (work, node);
     }
     if (failed > 0) {
-        dtctl_complain ("group %" PRIu32 " is removed nowhere, and takes no writes: not every node "
-                        "took a snapshot. Run the same command again when they answer; or let it "
-                        "take writes again: dtctl group set %" PRIu32 " read-only=default",
+        dtctl_complain ("group %" PRIu32
+                        " was not removed from any node and is now read-only, because not every "
+                        "node took a snapshot. Run the same command again when all nodes answer, "
+                        "or allow writes again with dtctl group set %" PRIu32 " read-only=default",
                         work->group, work->group);
         return DTCTL_EXIT_UNAVAILABLE;
     }
@@ -125,9 +127,10 @@ static int s_check_left_over (dtctl_nodes_t *work, const dt_node_ids_t *places)
         dtctl_hosted_t found;
         bool answers = dtctl_nodes_list (work, dtctl_nodes_find (work, id), false, &found);
         if (!answers || (found.state[0] && strcmp (found.state, "is left over") != 0)) {
-            dtctl_complain ("group %" PRIu32 " is removed nowhere: no other node says who belongs "
-                            "to it, so node %" PRIu32 " may. Run the same command again when they "
-                            "answer; or have the whole group go: dtctl group rm %" PRIu32,
+            dtctl_complain ("group %" PRIu32 " was not removed from any node: no other node "
+                            "reported its members, so node %" PRIu32
+                            " may still be one. Run the same command again when they answer, or "
+                            "remove the whole group with dtctl group rm %" PRIu32,
                             work->group, id, work->group);
             return DTCTL_EXIT_UNAVAILABLE;
         }
@@ -146,15 +149,16 @@ static int s_take_places (dtctl_nodes_t *work, dt_node_ids_t *places)
     for (uint32_t i = 0; i < places->count; i++) {
         uint32_t id = places->ids[i];
         if (admin_change_has (&work->voters, id) || admin_change_has (&work->observers, id)) {
-            dtctl_complain ("node %" PRIu32 " belongs to group %" PRIu32 ": take it out first, "
-                            "dtctl --group %" PRIu32 " member remove %" PRIu32,
+            dtctl_complain ("node %" PRIu32 " belongs to group %" PRIu32
+                            ": first run dtctl --group %" PRIu32 " member remove %" PRIu32,
                             id, work->group, work->group, id);
             return DTCTL_EXIT_PRECONDITION;
         }
     }
     if (places->count > 0 && dtctl_args_has (&work->ctl->args, "snapshot")) {
-        return dtctl_usage (work->ctl, "--snapshot is for a group that goes as a whole, --on for "
-                                       "what is left over on single nodes");
+        return dtctl_usage (work->ctl,
+                            "--snapshot and --on cannot be combined: --snapshot is for removing a "
+                            "whole group, --on for leftover replicas on single nodes");
     }
     rc = dtctl_nodes_check_ids (work, places);
     return rc == 0 && work->voters.count == 0 ? s_check_left_over (work, places) : rc;
@@ -167,8 +171,8 @@ static int s_check_mounts (const dtctl_nodes_t *work)
     dt_buffer_t path = {0};
     int rc = 0;
     if (dtctl_mount_leads_to (work->ctl, work->group, &path)) {
-        dtctl_complain ("group %" PRIu32 " is removed nowhere: %.*s lives in it. Unmount that "
-                        "first, see dtctl unmount --help",
+        dtctl_complain ("group %" PRIu32 " was not removed from any node: it is mounted at %.*s. "
+                        "Unmount it first; see dtctl unmount --help",
                         work->group, (int) path.bytes, (const char *) path.data);
         rc = DTCTL_EXIT_PRECONDITION;
     }

@@ -64,7 +64,8 @@ static int s_await_leader (const dtctl_nodes_t *work)
             }
         }
         if (dtctl_now_ms () >= deadline_ms) {
-            dtctl_complain ("group %" PRIu32 " has no leader yet: dtctl group status %" PRIu32,
+            dtctl_complain ("group %" PRIu32
+                            " has no leader yet; check it with dtctl group status %" PRIu32,
                             work->group, work->group);
             return DTCTL_EXIT_UNAVAILABLE;
         }
@@ -110,7 +111,7 @@ static int s_take_plan (dtctl_nodes_t *work, const dt_group_t *config, dt_group_
         work->observers = work->observers.count ? work->observers : config->observers;
     }
     if (rc == 0 && work->voters.count == 0) {
-        rc = dtctl_usage (work->ctl, "which nodes have a vote? Name them with --voters 1,2,3");
+        rc = dtctl_usage (work->ctl, "the new group needs voters: name them with --voters 1,2,3");
     }
     plan->voters = work->voters;
     plan->observers = work->observers;
@@ -129,7 +130,7 @@ static int s_add_as_planned (dtctl_nodes_t *work, dt_group_plan_t *plan)
     plan->flags = DT_GROUP_CHECK;
     dtctl_left_t left = s_add_on_nodes (work, plan, true);
     if (left.count > 0) {
-        dtctl_complain ("group %" PRIu32 " is added nowhere", work->group);
+        dtctl_complain ("group %" PRIu32 " was not added on any node", work->group);
         return left.denied ? DTCTL_EXIT_DENIED : DTCTL_EXIT_PRECONDITION;
     }
     if (dtctl_args_has (&work->ctl->args, "dry-run")) {
@@ -256,8 +257,8 @@ static const s_verb_t *s_find_verb (dtctl_t *self, uint64_t *id)
         (count > 1u + verb->about_one && !verb->takes_settings) ||
         (verb->about_one &&
          (dtctl_parse_number (self->args.arguments[1], UINT32_MAX, id) != 0 || *id == 0))) {
-        dtctl_usage (self, "group ls, group rm|status|restart|show ID, group add ID "
-                           "[KEY=VALUE...] or group set ID KEY=VALUE...; ids are from 1");
+        dtctl_usage (self, "use group ls, group rm|status|restart|show ID, group add ID "
+                           "[KEY=VALUE...] or group set ID KEY=VALUE...; ids start at 1");
         return NULL;
     }
     for (const dtctl_flag_t *flag = dtctl_group_flags; flag->name; flag++) {

@@ -15,7 +15,7 @@
 enum { WHY_BYTES = 512 };
 
 const dtctl_flag_t dtctl_level_flags[] = {
-    {"node", 0, "NODE", "where another node is: 4=tcp://HOST:9331,tcp://HOST:9332", true},
+    {"node", 0, "NODE", "addresses of an additional node: 4=tcp://HOST:9331,tcp://HOST:9332", true},
     {0},
 };
 
@@ -226,8 +226,9 @@ static void s_survey (s_survey_t *self)
         may_list = s_follow_mounts (self, self->groups[i]) && may_list;
     }
     if (!may_list) {
-        dtctl_complain ("note: mount points were not followed, which needs list on the path . ; a "
-                        "group that shares no node with those shown is left out");
+        dtctl_complain (
+            "note: mount points were not followed, because that needs the list permission on the "
+            "root (.); groups that share no node with those shown are left out");
     }
     if (self->groups_count > 0) {
         qsort (self->groups, self->groups_count, sizeof *self->groups, s_compare_groups);
@@ -332,7 +333,8 @@ int dtctl_level (dtctl_t *self)
     const char *verb = self->args.arguments[0];
     bool raises = strcmp (verb, "raise") == 0;
     if (!raises && strcmp (verb, "show") != 0) {
-        return dtctl_usage (self, "'%s' is not known: use level show or level raise", verb);
+        return dtctl_usage (self, "level %s: unknown subcommand; use level show or level raise",
+                            verb);
     }
     s_survey_t *survey = dt_zalloc (1, sizeof *survey);
     int rc = dtctl_nodes_begin_alone (&survey->nodes, self);

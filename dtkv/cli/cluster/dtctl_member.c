@@ -208,8 +208,8 @@ static int s_prepare (dtctl_t *self, const dt_group_t *config, dt_group_plan_t *
     if ((forced || dtctl_args_has (&self->args, "dry-run")) &&
         !admin_group_lives (config, &target->voters)) {
         fprintf (stderr, "no quorum of these voters is alive: %s\n",
-                 forced ? "the group will take no writes until one is"
-                        : "it would be refused without --force");
+                 forced ? "the group will not accept writes until a quorum is back"
+                        : "the change would be refused without --force");
     }
     if (dtctl_args_has (&self->args, "dry-run")) {
         return 0;
@@ -329,23 +329,24 @@ static int s_wait (dtctl_t *self, const admin_change_t *change, bool by_group)
             return rc;
         }
         if (step == STEP_CANCELLED) {
-            dtctl_complain ("node %" PRIu32 " does not %s: somebody else has changed that", id,
-                            observes ? "take that place" : "become a voter");
+            dtctl_complain ("node %" PRIu32
+                            " will not %s: another client has cancelled or changed the request",
+                            id, observes ? "replace the old node" : "become a voter");
             return DTCTL_EXIT_PRECONDITION;
         }
         if (dtctl_now_ms () >= deadline_ms) {
-            dtctl_complain ("node %" PRIu32
-                            " is an observer and did not catch up in time (%s%" PRIu64
-                            " entries behind): %s",
-                            id, active ? "" : "silent, ", lag,
-                            observes   ? "the group has it take that place once it has"
-                            : by_group ? "the group makes it a voter once it has"
-                                       : "the same command goes on from there");
+            dtctl_complain (
+                "node %" PRIu32 " is an observer and did not catch up in time (%s%" PRIu64
+                " entries behind): %s",
+                id, active ? "" : "not answering, ", lag,
+                observes   ? "the group will complete the replacement once the node has caught up"
+                : by_group ? "the group makes it a voter once it has caught up"
+                           : "run the same command again to continue");
             return DTCTL_EXIT_ERROR;
         }
         if (terminal) {
-            fprintf (stderr, "node %" PRIu32 " catches up: %s%" PRIu64 " entries behind", id,
-                     active ? "" : "silent so far, ", lag);
+            fprintf (stderr, "node %" PRIu32 " is catching up: %s%" PRIu64 " entries behind", id,
+                     active ? "" : "no answer yet, ", lag);
         }
         dtctl_nap (CATCH_UP_POLL_MS);
     }
@@ -464,7 +465,7 @@ static int s_member_replace (dtctl_t *self, uint32_t old)
     if (self->args.arguments_count < 3 ||
         dtctl_parse_number (self->args.arguments[2], UINT32_MAX, &id) != 0 || id == 0 ||
         id == old) {
-        return dtctl_usage (self, "member replace OLD NEW: two different numbers of nodes");
+        return dtctl_usage (self, "member replace OLD NEW: give two different node ids");
     }
     bool dry_run = dtctl_args_has (&self->args, "dry-run");
     admin_change_t replace = {.kind = ADMIN_CHANGE_REPLACE,
@@ -480,7 +481,7 @@ static int s_member_replace (dtctl_t *self, uint32_t old)
     dt_group_node_t place = {0};
     if (rc == 0 && !admin_change_belongs (config, old) &&
         !admin_change_belongs (config, (uint32_t) id)) {
-        dtctl_complain ("node %" PRIu32 " does not belong to the group: nothing is changed", old);
+        dtctl_complain ("node %" PRIu32 " does not belong to the group: nothing was changed", old);
         rc = DTCTL_EXIT_PRECONDITION;
     }
     if (rc == 0 && !joined) {
@@ -519,7 +520,7 @@ static int s_take_endpoints (dtctl_t *self)
         dt_buffer_deinit (&endpoint);
         text = dtctl_args_value (&self->args, flag);
         if (text && strlen (text) > ENDPOINT_BYTES_MAX) {
-            return dtctl_usage (self, "--%s: an endpoint has at most %d bytes", flag,
+            return dtctl_usage (self, "--%s: an endpoint can have at most %d bytes", flag,
                                 ENDPOINT_BYTES_MAX);
         }
     }
@@ -534,10 +535,10 @@ int dtctl_member (dtctl_t *self)
         return dtctl_members (self);
     }
     if (self->args.arguments_count < 2) {
-        return dtctl_usage (self, "member %s: which node? Give its id", verb);
+        return dtctl_usage (self, "member %s: give the id of a node", verb);
     }
     if (dtctl_parse_number (self->args.arguments[1], UINT32_MAX, &id) != 0 || id == 0) {
-        return dtctl_usage (self, "member %s %s: the node's id is a number from 1", verb,
+        return dtctl_usage (self, "member %s %s: a node id must be a number, 1 or higher", verb,
                             self->args.arguments[1]);
     }
     int rc = s_take_endpoints (self);
@@ -563,7 +564,8 @@ int dtctl_member (dtctl_t *self)
         past = "an observer";
     } else {
         return dtctl_usage (
-            self, "member %s: there are ls, add, promote, demote, remove and replace", verb);
+            self, "member %s: unknown subcommand; use ls, add, promote, demote, remove or replace",
+            verb);
     }
     bool done;
     bool patient = change.kind == ADMIN_CHANGE_PROMOTE && s_leaves_it_to_group (self);
@@ -620,7 +622,10 @@ int dtctl_config (dtctl_t *self)
     const char *verb = self->args.arguments[0];
     bool commit = strcmp (verb, "commit") == 0;
     if (!commit && strcmp (verb, "abort") != 0) {
-        return dtctl_usage (self, "config %s: there are commit and abort; members shows it", verb);
+        return dtctl_usage (self,
+                            "config %s: unknown subcommand; use commit or abort (dtctl members "
+                            "shows the configuration)",
+                            verb);
     }
     if (dtctl_args_has (&self->args, "dry-run")) {
         return s_show_end (self, commit);
@@ -642,7 +647,7 @@ int dtctl_transfer (dtctl_t *self)
     uint64_t target = 0;
     if (self->args.arguments_count > 0 &&
         (dtctl_parse_number (self->args.arguments[0], UINT32_MAX, &target) != 0 || target == 0)) {
-        return dtctl_usage (self, "transfer-leader %s: the node's id is a number from 1",
+        return dtctl_usage (self, "transfer-leader %s: a node id must be a number, 1 or higher",
                             self->args.arguments[0]);
     }
     int rc = dtctl_connect (self);

@@ -51,12 +51,13 @@ int dtctl_mount (dtctl_t *self)
     uint32_t there;
     int code = dt_client_mount (self->client, path, (uint32_t) group, &options, &result);
     if (code == DT_MOVED && result && dt_result_moved (result, &mount, &there)) {
-        dtctl_complain ("mount %s: it lives in group %" PRIu32 " already; dtctl unmount first",
+        dtctl_complain ("mount %s: it is already mounted on group %" PRIu32
+                        "; run dtctl unmount first",
                         self->args.arguments[0], there);
         rc = DTCTL_EXIT_PRECONDITION;
     } else if (code == DT_HAS_CHILDREN) {
-        dtctl_complain ("mount %s: the directory is not empty; export it to mount and import it "
-                        "afterwards, or --replace gives up what is in it",
+        dtctl_complain ("mount %s: the directory is not empty; export it, mount with --replace "
+                        "(which removes its contents), then import it again",
                         self->args.arguments[0]);
         rc = DTCTL_EXIT_PRECONDITION;
     } else if (!dt_code_is_success (code)) {
@@ -81,23 +82,23 @@ int dtctl_unmount (dtctl_t *self)
     dt_result_t *result;
     int code = dt_client_unmount (self->client, path, &options, &result);
     if (code == DT_BATCH_TOO_LARGE) {
-        dtctl_complain ("unmount %s: more than one request removes; dtctl --group GROUP rm -r %s "
-                        "takes as many as it needs, with the group that dtctl mounts shows",
+        dtctl_complain ("unmount %s: the subtree is too large to remove in one request; first run "
+                        "dtctl --group GROUP rm -r %s, with the group that dtctl mounts shows",
                         self->args.arguments[0], self->args.arguments[0]);
         dt_result_free (&result);
         return DTCTL_EXIT_LIMIT;
     }
     if (code == DT_HAS_CHILDREN) {
-        dtctl_complain ("unmount %s: it is not empty; export it to unmount and import it "
-                        "afterwards, or --remove gives up what is in it",
+        dtctl_complain ("unmount %s: the subtree is not empty; export it, unmount with --remove "
+                        "(which removes its contents), then import it again",
                         self->args.arguments[0]);
         dt_result_free (&result);
         return DTCTL_EXIT_PRECONDITION;
     }
     if (!dt_code_is_success (code)) {
         if (code == DT_UNKNOWN_GROUP) {
-            dtctl_complain ("unmount %s: if its group is gone for good, with all that was in it, "
-                            "--force unmounts it all the same",
+            dtctl_complain ("unmount %s: if its group and all its data are permanently lost, "
+                            "unmount it with --force",
                             self->args.arguments[0]);
         }
         return dtctl_fail_free ("unmount", path, code, &result);
@@ -177,9 +178,8 @@ static int s_list (dtctl_t *self, s_places_t *places, size_t number, bool show)
     if (!show) {
         rc = dt_list_done (list) ? 0 : DTCTL_EXIT_ERROR;
     } else if (number && code == DT_MOVED) {
-        dtctl_complain ("%.*s: group %" PRIu32
-                        " does not have it; a mount or unmount ended half way: "
-                        "run it again",
+        dtctl_complain ("%.*s: group %" PRIu32 " does not have this subtree, because a mount or "
+                        "unmount was interrupted; run that command again",
                         (int) top.bytes, (const char *) top.data, options.group);
     } else if (!dt_list_done (list) && !(number && code == DT_NOT_FOUND)) {
         rc = dtctl_fail ("mounts", top, code, dt_list_result (list));

@@ -142,10 +142,11 @@ static int s_ask_each (const s_work_t *self)
 
 // --- the command ---------------------------------------------------------------------------------
 
-static int s_write_wishes (s_work_t *self)
+static int s_write_changes (s_work_t *self)
 {
     if (self->count == 0 || self->count % 2 != 0) {
-        return dtctl_usage (self->ctl, "node set NAME VALUE [NAME VALUE...]");
+        return dtctl_usage (self->ctl,
+                            "give pairs of names and values: node set NAME VALUE [NAME VALUE...]");
     }
     msgpack_write_array (&self->body, 2);
     msgpack_write_array (&self->body, (uint32_t) (self->count / 2));
@@ -174,9 +175,10 @@ int dtctl_node (dtctl_t *self)
         .step = sets ? 2 : 1,
     };
     if (!sets && strcmp (verb, "settings") != 0) {
-        return dtctl_usage (self, "node %s: there are node settings and node set", verb);
+        return dtctl_usage (self, "node %s: unknown subcommand; use node settings or node set",
+                            verb);
     }
-    int rc = sets ? s_write_wishes (&work) : 0;
+    int rc = sets ? s_write_changes (&work) : 0;
     rc = rc ? rc : dtctl_connect (self);
     if (rc == 0 && dtctl_args_has (&self->args, "all")) {
         rc = s_ask_each (&work);

@@ -56,7 +56,7 @@ static int s_know_named (dtctl_nodes_t *work)
                     &used) != 3 ||
             node.id == 0) {
             return dtctl_usage (
-                work->ctl, "--node '%s': it looks like 4=tcp://HOST:9331,tcp://HOST:9332", text);
+                work->ctl, "--node '%s': use the form 4=tcp://HOST:9331,tcp://HOST:9332", text);
         }
         s_complete (node.peer);
         s_complete (node.service);
@@ -247,7 +247,7 @@ int dtctl_nodes_read_ids (dtctl_t *self, const char *flag, dt_node_ids_t *ids)
         unsigned long long id = strtoull (text, &end, 10);
         // A script's variable that is not set must not mean all nodes.
         if (end == text || (*end && *end != ',') || id == 0 || id > UINT32_MAX) {
-            return dtctl_usage (self, "--%s '%s': numbers of nodes, like 1,2,3", flag, all);
+            return dtctl_usage (self, "--%s '%s': give node ids, such as 1,2,3", flag, all);
         }
         if (ids->count < DT_GROUP_NODES_MAX && !admin_change_has (ids, (uint32_t) id)) {
             ids->ids[ids->count++] = (uint32_t) id;
@@ -262,8 +262,8 @@ int dtctl_nodes_check_ids (dtctl_nodes_t *work, const dt_node_ids_t *ids)
     for (uint32_t i = 0; i < ids->count; i++) {
         if (!dtctl_nodes_find (work, ids->ids[i])) {
             return dtctl_usage (work->ctl,
-                                "node %" PRIu32
-                                " is not known: say where it is with --node %" PRIu32
+                                "the address of node %" PRIu32
+                                " is not known: give it with --node %" PRIu32
                                 "=tcp://HOST:9331,tcp://HOST:9332",
                                 ids->ids[i], ids->ids[i]);
         }
@@ -351,9 +351,8 @@ int dtctl_nodes_tell_left (const dtctl_left_t *left)
     if (left->count == 0) {
         return 0;
     }
-    dtctl_complain ("it is not done on %" PRIu32
-                    " %s: run the same command again when what is said "
-                    "there is mended",
+    dtctl_complain ("the work is not done on %" PRIu32
+                    " %s: fix the problem shown above, then run the same command again",
                     left->count, left->count == 1 ? "node" : "nodes");
     return left->denied ? DTCTL_EXIT_DENIED : DTCTL_EXIT_UNAVAILABLE;
 }

@@ -16,7 +16,7 @@ int dtctl_group_settings (dtctl_t *self, size_t from, dt_group_setting_t *wanted
     for (size_t i = from; i < self->args.arguments_count; i++) {
         const char *why;
         if (protocol_settings_read_text (self->args.arguments[i], &settings, &why) != 0) {
-            return dtctl_usage (self, "%s: %s; `default`: as each node is set",
+            return dtctl_usage (self, "%s: %s; `default` makes each node use its own setting",
                                 self->args.arguments[i], why);
         }
     }

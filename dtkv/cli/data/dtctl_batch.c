@@ -202,10 +202,11 @@ static bool s_fits (const s_batch_t *self, dtctl_line_verb_t verb, size_t bytes)
 static int s_refuse_atomic (s_batch_t *self, dtctl_line_verb_t verb, uint64_t number)
 {
     if (self->lines[0].verb != verb) {
-        return dtctl_usage (self->dtctl,
-                            "line %" PRIu64 ": an atomic batch is puts only or removals only, this "
-                            "one began with %s",
-                            number, s_verb_name (self->lines[0].verb));
+        return dtctl_usage (
+            self->dtctl,
+            "line %" PRIu64
+            ": an atomic batch must be puts only or removals only, and this one began with %s",
+            number, s_verb_name (self->lines[0].verb));
     }
     dtctl_complain ("line %" PRIu64 ": an atomic batch holds at most %" PRIu64 " operations and "
                     "%" PRIu64 " bytes",
@@ -218,8 +219,8 @@ static void s_doubt (s_batch_t *self, const char *text, size_t bytes, uint64_t n
 {
     if (!self->doubted && !self->separator && dtctl_line_is_doubtful (text, bytes)) {
         self->doubted = true;
-        dtctl_complain ("line %" PRIu64 ": as a row of a table with tabs it says something else; "
-                        "--tabs reads it so",
+        dtctl_complain ("line %" PRIu64 ": as a row of a table with tabs, this line has a "
+                                        "different meaning; give --tabs to read it as a row",
                         number);
     }
 }
@@ -242,7 +243,8 @@ static int s_take (s_batch_t *self, const char *text, size_t bytes, uint64_t num
         rc = self->atomic ? s_refuse_atomic (self, line.verb, number) : s_flush (self);
     }
     if (rc == 0 && line.verb == DTCTL_LINE_GET && self->atomic) {
-        rc = dtctl_usage (self->dtctl, "line %" PRIu64 ": an atomic batch only writes", number);
+        rc = dtctl_usage (self->dtctl, "line %" PRIu64 ": an atomic batch cannot contain get",
+                          number);
     }
     if (rc == 0 && line.verb != DTCTL_LINE_NOTHING) {
         size_t at = self->words.bytes;

@@ -62,14 +62,13 @@ static int s_page (dtctl_t *self, dt_bytes_t path, uint32_t flags, dt_diff_range
     int code = dt_client_diff (self->client, path, range, &options, &result);
     if (code == DT_CLIENT_REQ_ERROR && range->to_index) {
         dt_result_free (&result);
-        return dtctl_usage (self, "index %" PRIu64 ": the store has not come so far",
-                            range->to_index);
+        return dtctl_usage (self, "index %" PRIu64 " is in the future", range->to_index);
     }
     if (!dt_code_is_success (code)) {
         return dtctl_fail_free (self->command->name, path, code, &result);
     }
     if (range->from_index > result->index) {
-        dtctl_complain ("%s: the index %" PRIu64 " is still to come, the group is at %" PRIu64,
+        dtctl_complain ("%s: index %" PRIu64 " is in the future; the group is at index %" PRIu64,
                         self->command->name, range->from_index, result->index);
         dt_result_free (&result);
         return DTCTL_EXIT_USAGE;
@@ -107,7 +106,7 @@ int dtctl_take_index (dtctl_t *self, size_t argument, uint64_t *index)
 {
     const char *text = self->args.arguments[argument];
     if (dtctl_parse_number (text + (*text == '@'), UINT64_MAX, index) != 0) {
-        return dtctl_usage (self, "%s: an index is a whole number, as get -l shows it", text);
+        return dtctl_usage (self, "%s: an index must be a whole number, as shown by get -l", text);
     }
     return 0;
 }
@@ -120,7 +119,7 @@ int dtctl_diff (dtctl_t *self)
     if (rc == 0 && self->args.arguments_count > 2) {
         rc = dtctl_take_index (self, 2, &range.to_index);
         if (rc == 0 && range.to_index < range.from_index) {
-            rc = dtctl_usage (self, "the second index is below the first");
+            rc = dtctl_usage (self, "the second index is lower than the first");
         }
     }
     if (rc == 0) {

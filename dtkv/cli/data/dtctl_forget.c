@@ -11,8 +11,8 @@ int dtctl_forget (dtctl_t *self)
     uint64_t index;
     const char *text = self->args.arguments[0];
     if (dtctl_parse_number (text, UINT64_MAX, &index) != 0 || index == 0) {
-        return dtctl_usage (self, "'%s' is no index: give one that a write or dtctl info printed",
-                            text);
+        return dtctl_usage (
+            self, "'%s' is not an index: give a number printed by a write or by dtctl info", text);
     }
     int rc = dtctl_connect (self);
     if (rc != 0) {
@@ -22,7 +22,7 @@ int dtctl_forget (dtctl_t *self)
     dt_result_t *result;
     int code = dt_client_forget (self->client, index, &options, &result);
     if (code == DT_CLIENT_REQ_ERROR) {
-        dtctl_complain ("forget: index %" PRIu64 " is still to come", index);
+        dtctl_complain ("forget: index %" PRIu64 " is in the future", index);
         dt_result_free (&result);
         return DTCTL_EXIT_USAGE;
     }

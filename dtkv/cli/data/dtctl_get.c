@@ -110,7 +110,7 @@ int dtctl_get (dtctl_t *self)
     dtctl_trace_end ("get", began_us, result);
     if (code == DT_CLIENT_REQ_ERROR && at) {
         dt_result_free (&result);
-        return dtctl_usage (self, "--at %" PRIu64 ": the store has not come so far", at);
+        return dtctl_usage (self, "--at %" PRIu64 ": that index is in the future", at);
     }
     if (!dt_code_is_success (code)) {
         return dtctl_fail_free ("get", path, code, &result);
@@ -121,8 +121,9 @@ int dtctl_get (dtctl_t *self)
     }
     bool simple = dtctl_output_format (self->out) == DTCTL_FORMAT_SIMPLE;
     if (simple && !meta && !node.has_value) {
-        dtctl_complain ("get %s: a %s has no value; dtctl ls lists it, get -l shows its meta data",
-                        self->args.arguments[0], s_kind (&node));
+        dtctl_complain (
+            "get %s: a %s has no value; list it with dtctl ls, or show its metadata with get -l",
+            self->args.arguments[0], s_kind (&node));
         rc = DTCTL_EXIT_PRECONDITION;
     } else if (simple && meta) {
         s_simple_meta (self, &node);
@@ -194,8 +195,7 @@ static bool s_is_to_come (const dtctl_range_t *range, int code)
 
 static int s_fail_to_come (dtctl_t *self, const dtctl_range_t *range)
 {
-    return dtctl_usage (self, "--at %" PRIu64 ": the store has not come so far",
-                        range->range.index);
+    return dtctl_usage (self, "--at %" PRIu64 ": that index is in the future", range->range.index);
 }
 
 // ls --count-only: one number, counted by the node.
@@ -236,7 +236,7 @@ static int s_list_end (dt_list_t *list, const char *action, dt_bytes_t path, int
         return DTCTL_EXIT_OK;
     }
     if (code == DT_PARENT_NOT_DIR) {
-        dtctl_complain ("%s %.*s: this is a value, no directory; dtctl get reads it", action,
+        dtctl_complain ("%s %.*s: this is a key, not a directory; read it with dtctl get", action,
                         (int) path.bytes, (const char *) path.data);
         return DTCTL_EXIT_PRECONDITION;
     }
@@ -251,8 +251,8 @@ static int s_take_range (dtctl_t *self, dtctl_range_t *range)
     range->range.reverse = dtctl_args_has (&self->args, "reverse");
     range->given |= range->range.reverse || dtctl_args_has (&self->args, "at");
     if (rc == 0 && range->given && dtctl_args_has (&self->args, "recursive")) {
-        rc = dtctl_usage (self, "--recursive goes with none of --prefix, --from, --to, --reverse "
-                                "and --at");
+        rc = dtctl_usage (
+            self, "--recursive cannot be combined with --prefix, --from, --to, --reverse or --at");
     }
     return rc;
 }
@@ -276,7 +276,7 @@ static int s_list (dtctl_t *self, dtctl_range_t *range)
     bool values = dtctl_args_has (&self->args, "values");
     bool keys_only = dtctl_args_has (&self->args, "keys-only");
     if (keys_only && (longer || values)) {
-        return dtctl_usage (self, "--keys-only goes neither with --long nor with --values");
+        return dtctl_usage (self, "--keys-only cannot be combined with --long or --values");
     }
     uint32_t flags = dtctl_args_has (&self->args, "recursive") ? DT_RECURSIVE : 0u;
     if (dtctl_args_has (&self->args, "count-only")) {
@@ -302,7 +302,8 @@ static int s_list (dtctl_t *self, dtctl_range_t *range)
     const dt_result_t *refusal = rc == DTCTL_EXIT_DENIED ? dt_list_result (list) : NULL;
     if (refusal && !keys_only && !longer && !values &&
         memmem (refusal->message.data, refusal->message.bytes, "needs read", 10)) {
-        dtctl_complain ("note: names alone need list only: dtctl ls --keys-only");
+        dtctl_complain (
+            "note: the list permission is enough to see only the names: dtctl ls --keys-only");
     }
     dt_list_close (&list);
     return rc;

@@ -92,7 +92,8 @@ static int s_take_ttl (dtctl_t *self, const char *text, uint64_t *ttl_ms)
 {
     *ttl_ms = 0;
     if (text && (dt_quantity_duration (text, ttl_ms) != 0 || *ttl_ms == 0)) {
-        return dtctl_usage (self, "%s is no time to live: give one like 500ms, 30s, 5m", text);
+        return dtctl_usage (
+            self, "%s is not a valid time to live: give a duration such as 500ms, 30s or 5m", text);
     }
     return 0;
 }
@@ -101,7 +102,7 @@ static int s_take_life (dtctl_t *self, s_life_t *life)
 {
     bool owned = dtctl_args_has (&self->args, "owned");
     if (owned && !self->owner_session) {
-        return dtctl_usage (self, "--owned needs --session ID: dtctl session open prints one");
+        return dtctl_usage (self, "--owned needs --session ID; get an id from dtctl session open");
     }
     life->attach = 0;
     int rc = s_take_ttl (self, dtctl_args_value (&self->args, "ttl"), &life->ttl_ms);
@@ -139,15 +140,15 @@ int dtctl_put (dtctl_t *self)
     int rc = s_take_life (self, &life);
     rc = rc == 0 ? dtctl_take_number (self, "attach", UINT64_MAX, &life.attach) : rc;
     if (rc == 0 && life.attach && life.temporary) {
-        rc = dtctl_usage (self, "--attach: the key goes with that session; no --ttl, --owned");
+        rc = dtctl_usage (self, "--attach cannot be combined with --ttl or --owned");
     }
     if (rc == 0 && keep_ttl && (life.temporary || life.attach || life.flags)) {
-        rc =
-            dtctl_usage (self, "--keep-ttl leaves all else as it is: no --ttl, --owned, --convert");
+        rc = dtctl_usage (self, "--keep-ttl cannot be combined with --ttl, --owned or --convert");
     }
     if (rc == 0 && sequential && s_ends_with_dot (self->args.arguments[0])) {
-        rc = dtctl_usage (self, "--sequential: the number follows the beginning of a name, as in "
-                                "queue.job-");
+        rc = dtctl_usage (
+            self,
+            "--sequential needs the beginning of a name to append the number to, as in queue.job-");
     }
     rc = rc == 0 ? dtctl_connect (self) : rc;
     if (rc == 0) {
@@ -165,7 +166,7 @@ int dtctl_put (dtctl_t *self)
         int code = s_put (self, path, value, &life, &options, &result);
         dtctl_trace_end ("put", began_us, result);
         if (code == DT_NOT_FOUND && life.attach) {
-            dtctl_complain ("put: session %" PRIu64 " has ended, or never was", life.attach);
+            dtctl_complain ("put: session %" PRIu64 " has ended or never existed", life.attach);
             dt_result_free (&result);
             dt_buffer_deinit (&buffer);
             return DTCTL_EXIT_NOT_FOUND;
@@ -205,7 +206,7 @@ static int s_show_left (dtctl_t *self)
     uint64_t left_ms = dt_result_left_ms (result);
     dt_result_free (&result);
     if (left_ms == DT_LEFT_UNKNOWN) {
-        dtctl_complain ("ttl: the node is older than this dtctl and does not say");
+        dtctl_complain ("ttl: the node runs an older version, which does not report the time left");
         return DTCTL_EXIT_ERROR;
     }
     dt_buffer_t text = {0};
@@ -258,7 +259,7 @@ static int s_take_delta (dtctl_t *self, int64_t *delta)
     errno = 0;
     *delta = strtoll (text, &end, 10);
     bool digits = strspn (text, "-0123456789") == strlen (text) && end > text && *end == 0;
-    return digits && errno == 0 ? 0 : dtctl_usage (self, "%s is no number of 64 bits", text);
+    return digits && errno == 0 ? 0 : dtctl_usage (self, "%s is not a 64-bit integer", text);
 }
 
 int dtctl_increment (dtctl_t *self)
@@ -315,7 +316,7 @@ int dtctl_move (dtctl_t *self)
         rc = dtctl_take_path (self, self->args.arguments[1], false, &to);
     }
     if (rc == 0 && s_is_below (to, from)) {
-        rc = dtctl_usage (self, "%s is below %s: a directory does not move into itself",
+        rc = dtctl_usage (self, "%s is inside %s: a directory cannot be moved into itself",
                           self->args.arguments[1], self->args.arguments[0]);
     }
     if (rc != 0) {
@@ -368,7 +369,8 @@ static int s_take_condition (dtctl_t *self, dt_condition_t *condition)
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
         if (dtctl_args_has (&self->args, names[i])) {
             if (given) {
-                return dtctl_usage (self, "--%s and --%s: give one condition", given, names[i]);
+                return dtctl_usage (self, "--%s and --%s cannot be combined: give one condition",
+                                    given, names[i]);
             }
             given = names[i];
         }

@@ -85,8 +85,8 @@ static int s_fetch (dtctl_t *self, s_page_t *page, bool show, bool near_only)
     dt_buffer_deinit (&body);
     if (code == DT_UNKNOWN_OPERATION) {
         dt_result_free (&result);
-        dtctl_complain ("quota: the node is of an older version, or the group keeps something else "
-                        "than a tree: there are no quotas");
+        dtctl_complain ("quota: quotas are not available: the node runs an older version, or the "
+                        "group is not a key-value store");
         return DTCTL_EXIT_ERROR;
     }
     if (code != DT_SUCCESS) {
@@ -129,10 +129,10 @@ static int s_take_limits (dtctl_t *self, protocol_quota_t *limits)
     int rc = dtctl_take_number (self, "keys", INT64_MAX, &limits->keys_max);
     rc = rc ? rc : dtctl_take_number (self, "warn", 100, &warn);
     if (rc == 0 && bytes && dt_quantity_size (bytes, &limits->bytes_max) != 0) {
-        rc = dtctl_usage (self, "--bytes %s: give a size, 64MiB or 2GiB", bytes);
+        rc = dtctl_usage (self, "--bytes %s: give a size such as 64MiB or 2GiB", bytes);
     }
     if (rc == 0 && warn == 0) {
-        rc = dtctl_usage (self, "--warn is a percentage from 1 to 100");
+        rc = dtctl_usage (self, "--warn must be a percentage from 1 to 100");
     }
     if (rc == 0 && (limits->keys_max & limits->bytes_max) == PROTOCOL_QUOTA_NONE) {
         rc = dtctl_usage (self, "quota set: give --keys, --bytes or both");
@@ -189,7 +189,7 @@ static int s_remove (dtctl_t *self, dt_bytes_t path)
     dt_buffer_deinit (&node);
     if (code == DT_NOT_FOUND) {
         dt_result_free (&result);
-        dtctl_complain ("quota rm: there is none of %s", self->args.arguments[1]);
+        dtctl_complain ("quota rm: no quota is set on %s", self->args.arguments[1]);
         return DTCTL_EXIT_NOT_FOUND;
     }
     if (code != DT_SUCCESS) {
@@ -206,15 +206,18 @@ int dtctl_quota (dtctl_t *self)
     const bool show = strcmp (verb, "show") == 0;
     const char *text = self->args.arguments_count > 1 ? self->args.arguments[1] : NULL;
     if (!set && !show && strcmp (verb, "rm") != 0) {
-        return dtctl_usage (self, "quota %s: there are set, show and rm", verb);
+        return dtctl_usage (
+            self, "quota %s: unknown subcommand; the subcommands are set, show and rm", verb);
     }
     if (!show && !text) {
-        return dtctl_usage (self, "quota %s: of which path? . is the whole group", verb);
+        return dtctl_usage (self, "quota %s: which path? Use . for the whole group", verb);
     }
     if ((!set && (dtctl_args_has (&self->args, "keys") || dtctl_args_has (&self->args, "bytes") ||
                   dtctl_args_has (&self->args, "warn"))) ||
         (!show && dtctl_args_has (&self->args, "near"))) {
-        return dtctl_usage (self, "--keys, --bytes and --warn are for quota set, --near for show");
+        return dtctl_usage (
+            self,
+            "--keys, --bytes and --warn are only for quota set, and --near is only for quota show");
     }
     protocol_quota_t limits;
     dt_bytes_t path;

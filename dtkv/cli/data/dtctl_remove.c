@@ -145,7 +145,8 @@ static int s_remove_large (dtctl_t *self, dt_bytes_t path, uint64_t *index)
         dt_result_free (&result);
     }
     if (dtctl_interrupted ()) {
-        dtctl_complain ("interrupted; part of the subtree is removed, run it again for the rest");
+        dtctl_complain ("interrupted; part of the subtree is removed; run the command again to "
+                        "remove the rest");
         rc = DTCTL_EXIT_SIGNAL;
     }
     s_stack_deinit (&stack);
@@ -196,14 +197,14 @@ static int s_permit (dtctl_t *self, dt_bytes_t path, uint64_t below)
     dt_buffer_t question = {0};
     dt_buffer_printf (&question, "remove ");
     dtctl_text_escape (&question, path.data, path.bytes);
-    dt_buffer_printf (&question, " and all below it, %" PRIu64 " nodes?%c", below, 0);
+    dt_buffer_printf (&question, " and the %" PRIu64 " entries in it?%c", below, 0);
     bool yes = dtctl_confirm ((char *) question.data);
     dt_buffer_deinit (&question);
     if (yes) {
         return 0;
     }
-    dtctl_complain ("rm %.*s: not removed, there are %" PRIu64
-                    " nodes below it; --yes removes them",
+    dtctl_complain ("rm %.*s: not removed, because it contains %" PRIu64
+                    " entries; give --yes to remove them",
                     (int) path.bytes, (const char *) path.data, below);
     return DTCTL_EXIT_USAGE;
 }
@@ -308,7 +309,8 @@ static int s_remove_values (dtctl_t *self, dt_bytes_t path, const dt_range_t *ra
     }
     dt_buffer_deinit (&from);
     if (rc == 0 && dtctl_interrupted ()) {
-        dtctl_complain ("interrupted; some of them are removed, run it again for the rest");
+        dtctl_complain (
+            "interrupted; some of the keys are removed; run the command again to remove the rest");
         rc = DTCTL_EXIT_SIGNAL;
     }
     return rc;
@@ -330,9 +332,10 @@ static int s_remove_range (dtctl_t *self, dt_bytes_t path, const dt_range_t *ran
     }
     if (rc == 0 && count > 0) {
         char question[64];
-        snprintf (question, sizeof question, "remove %" PRIu64 " values?", count);
+        snprintf (question, sizeof question, "remove %" PRIu64 " keys?", count);
         if (!dtctl_confirm (question)) {
-            dtctl_complain ("rm: not removed, there are %" PRIu64 " values; --yes removes them",
+            dtctl_complain ("rm: nothing was removed; %" PRIu64
+                            " keys match; give --yes to remove them",
                             count);
             rc = DTCTL_EXIT_USAGE;
         }
@@ -351,9 +354,10 @@ static int s_remove_range (dtctl_t *self, dt_bytes_t path, const dt_range_t *ran
 static int s_take_range (dtctl_t *self, dtctl_range_t *range)
 {
     dt_bytes_t path;
-    int rc = dtctl_args_has (&self->args, "recursive")
-                 ? dtctl_usage (self, "--recursive goes with none of --prefix, --from and --to")
-                 : dtctl_connect (self);
+    int rc =
+        dtctl_args_has (&self->args, "recursive")
+            ? dtctl_usage (self, "--recursive cannot be combined with --prefix, --from or --to")
+            : dtctl_connect (self);
     rc = rc ? rc : dtctl_take_path (self, self->args.arguments[0], true, &path);
     return rc ? rc : s_remove_range (self, path, &range->range);
 }
@@ -379,7 +383,7 @@ int dtctl_remove (dtctl_t *self)
         return s_remove_recursive (self, path);
     }
     if (dtctl_args_has (&self->args, "dry-run")) {
-        return dtctl_usage (self, "--dry-run goes with --recursive");
+        return dtctl_usage (self, "--dry-run needs --recursive");
     }
     dt_call_options_t options = dtctl_write_options (self, 0);
     dt_result_t *result;

@@ -132,7 +132,8 @@ static int s_send (const s_revert_t *self, dtctl_t *ctl, dt_bytes_t path)
         return dtctl_fail_written ("revert");
     }
     if (!held) {
-        dtctl_complain ("revert: something changed meanwhile, nothing was done; try again");
+        dtctl_complain (
+            "revert: the subtree changed while revert was running, so nothing was done; try again");
         return DTCTL_EXIT_PRECONDITION;
     }
     dtctl_output_simple (ctl->out, "reverted, index %" PRIu64 "\n", index);
@@ -155,12 +156,12 @@ int dtctl_revert (dtctl_t *self)
     if (rc == 0) {
         s_build (&revert, self);
         if (revert.left > 0) {
-            dtctl_complain ("revert: locks and temporary keys stay as they are: %zu", revert.left);
+            dtctl_complain ("revert: locks and temporary keys stay unchanged: %zu", revert.left);
         }
         if (revert.steps > self->limits.batch_items_max) {
             dtctl_complain (
-                "revert: %zu keys differ, which takes %zu steps; the node allows %" PRIu64
-                " at once: revert smaller subtrees one by one",
+                "revert: %zu keys differ, which needs %zu operations, but the node allows %" PRIu64
+                " in one transaction; revert smaller subtrees one by one",
                 revert.count, revert.steps, self->limits.batch_items_max);
             rc = DTCTL_EXIT_LIMIT;
         } else if (revert.count > 0 && !dtctl_args_has (&self->args, "dry-run")) {

@@ -109,7 +109,8 @@ static bool s_take_section (dtctl_statements_t *self, dtctl_words_t *words,
             bool begun = self->section == DTCTL_SECTION_THEN && self->count == 0;
             if (section < self->section && !(begun && section == DTCTL_SECTION_IF)) {
                 words->place = word->written;
-                return dtctl_words_fail (words, "out of order: first if, then `then`, then `else`");
+                return dtctl_words_fail (
+                    words, "sections are out of order: write `if` first, then `then`, then `else`");
             }
             self->section = section;
             self->has_else |= section == DTCTL_SECTION_ELSE;
@@ -127,13 +128,13 @@ static bool s_take_verb (dtctl_statements_t *self, dtctl_words_t *words, const d
     bool conditions = self->section == DTCTL_SECTION_IF;
     const char *problem = NULL;
     if (word->bytes == 0 || item->verb == DTCTL_VERBS) {
-        problem = conditions ? "unknown condition; there are exists, absent, value, version, "
-                               "index, create-index, child-version, owner, lock"
-                             : "unknown operation; there are get, ls, put, rm, mkdir, mv, incr";
+        problem = conditions ? "unknown condition; use exists, absent, value, version, index, "
+                               "create-index, child-version, owner or lock"
+                             : "unknown operation; use get, ls, put, rm, mkdir, mv or incr";
     } else if (conditions && !dtctl_verb_is_condition (item->verb)) {
         problem = "an operation among the conditions; write `then` before it";
     } else if (!conditions && dtctl_verb_is_condition (item->verb)) {
-        problem = "a condition among the operations; conditions stand behind `if`, before `then`";
+        problem = "a condition among the operations; write conditions after `if` and before `then`";
     }
     if (problem) {
         words->place = word->written;
@@ -171,7 +172,8 @@ static bool s_take_flag (dtctl_words_t *words, const dtctl_word_t *word, dtctl_s
         item->children = true;
     } else if (!needs.attach || !s_take_attach (words, word, item)) {
         words->place = word->written;
-        return dtctl_words_fail (words, "no such flag here; a key that begins with - is quoted");
+        return dtctl_words_fail (words,
+                                 "unknown flag for this statement; quote a key that begins with -");
     }
     return true;
 }
@@ -248,8 +250,8 @@ static bool s_take_number (dtctl_words_t *words, dtctl_statement_t *item)
     if (!good) {
         words->place = word.written;
         return dtctl_words_fail (words, needs.number_optional
-                                            ? "this is no whole number of 64 bits with its sign"
-                                            : "this is no whole number of 64 bits");
+                                            ? "this is not a signed 64-bit integer"
+                                            : "this is not an unsigned 64-bit integer");
     }
     words->out->bytes = word.at;
     return true;
@@ -259,11 +261,12 @@ static bool s_take_value (dtctl_words_t *words, dtctl_statement_t *item)
 {
     dtctl_word_t word;
     if (!dtctl_words_next_value (words, &word)) {
-        return words->problem ? false
-                              : dtctl_words_fail (words, item->verb == DTCTL_DO_MOVE
-                                                             ? "the path to move to is missing"
-                                                             : "the value is missing; an empty one "
-                                                               "is ''");
+        return words->problem
+                   ? false
+                   : dtctl_words_fail (words,
+                                       item->verb == DTCTL_DO_MOVE
+                                           ? "the destination path is missing"
+                                           : "the value is missing; write '' for an empty value");
     }
     item->value_at = word.at;
     item->value_bytes = word.bytes;
@@ -275,7 +278,7 @@ static bool s_take_end (dtctl_words_t *words)
     dtctl_word_t word;
     if (dtctl_words_next (words, &word)) {
         words->place = word.written;
-        return dtctl_words_fail (words, "there is a word too much; quote what holds a blank");
+        return dtctl_words_fail (words, "too many words; quote text that contains spaces");
     }
     return !words->problem;
 }

@@ -56,7 +56,7 @@ static bool s_bytes (s_reader_t *self, const json_t *value, const char *name, si
             return s_fail (self, "the hex of `%s` is malformed", name);
         }
     } else if (value) {
-        return s_fail (self, "`%s` is a string, {\"base64\":...} or {\"hex\":...}", name);
+        return s_fail (self, "`%s` must be a string, {\"base64\":...} or {\"hex\":...}", name);
     } else {
         return s_fail (self, "`%s` is missing", name);
     }
@@ -88,7 +88,7 @@ static bool s_number (s_reader_t *self, const json_t *value, dtctl_statement_t *
     uint64_t max = is_signed ? (uint64_t) INT64_MAX + negative : UINT64_MAX;
     uint64_t size;
     if (dtctl_parse_number (text + negative, max, &size) != 0) {
-        return s_fail (self, "`number` is no whole number of 64 bits");
+        return s_fail (self, "`number` is not a 64-bit integer");
     }
     item->number = negative ? 0 - size : size;
     return true;
@@ -97,7 +97,7 @@ static bool s_number (s_reader_t *self, const json_t *value, dtctl_statement_t *
 static bool s_flag (s_reader_t *self, const json_t *value, const char *name, bool *flag)
 {
     if (value && !json_is_boolean (value)) {
-        return s_fail (self, "`%s` is true or false", name);
+        return s_fail (self, "`%s` must be true or false", name);
     }
     *flag = json_is_true (value);
     return true;
@@ -111,7 +111,7 @@ static bool s_relation (s_reader_t *self, const json_t *value, dtctl_statement_t
                                                 : DTCTL_RELATIONS;
     }
     return item->relation < DTCTL_RELATIONS ||
-           s_fail (self, "`relation` is \"=\", \"!=\", \"<\" or \">\"");
+           s_fail (self, "`relation` must be \"=\", \"!=\", \"<\" or \">\"");
 }
 
 // A session to attach to.
@@ -124,7 +124,7 @@ static bool s_attach (s_reader_t *self, const json_t *value, dtctl_statement_t *
     const bool small = json_is_integer (value) && json_integer_value (value) > 0;
     item->attach = small ? (uint64_t) json_integer_value (value) : 0;
     return small || (dtctl_parse_number (text, UINT64_MAX, &item->attach) == 0 && item->attach) ||
-           s_fail (self, "`attach` is the number of a session");
+           s_fail (self, "`attach` must be a session id");
 }
 
 // Whatever an item's verb does not take must not be there: it would be lost silently.
@@ -156,7 +156,7 @@ static bool s_check_names (s_reader_t *self, json_t *object, dtctl_verb_t verb)
             i++;
         }
         if (i == sizeof names / sizeof names[0]) {
-            return s_fail (self, "%s has no `%.40s`", dtctl_verb_name (verb), name);
+            return s_fail (self, "%s has no field `%.40s`", dtctl_verb_name (verb), name);
         }
     }
     return true;
@@ -167,7 +167,7 @@ static bool s_item (s_reader_t *self, json_t *object, dtctl_section_t section)
     dtctl_statement_t item = {.section = section, .line = self->place};
     json_t *verb = json_object_get (object, "verb");
     if (!json_is_string (verb)) {
-        return s_fail (self, "an item is an object with a `verb`");
+        return s_fail (self, "an item must be an object with a `verb`");
     }
     item.verb = dtctl_verb_find (json_string_value (verb), json_string_length (verb));
     if (item.verb == DTCTL_VERBS ||
@@ -206,7 +206,7 @@ static bool s_list (s_reader_t *self, json_t *root, dtctl_section_t section)
         return true;
     }
     if (!json_is_array (list)) {
-        return s_fail (self, "`%s` is a list", self->list);
+        return s_fail (self, "`%s` must be a list", self->list);
     }
     self->statements->section = section;
     self->statements->has_else |= section == DTCTL_SECTION_ELSE;
@@ -224,12 +224,12 @@ static bool s_lists (s_reader_t *self, json_t *root)
     const char *name;
     json_t *value;
     if (!json_is_object (root)) {
-        return s_fail (self, "a transaction is an object with `if`, `then` and `else`");
+        return s_fail (self, "a transaction must be an object with `if`, `then` and `else`");
     }
     json_object_foreach (root, name, value)
     {
         if (strcmp (name, "if") != 0 && strcmp (name, "then") != 0 && strcmp (name, "else") != 0) {
-            return s_fail (self, "there is no `%.40s`; a transaction has `if`, `then`, `else`",
+            return s_fail (self, "unknown field `%.40s`; a transaction has `if`, `then` and `else`",
                            name);
         }
     }

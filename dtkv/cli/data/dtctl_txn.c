@@ -44,7 +44,7 @@ static int s_read_input (dtctl_t *self, const char *file, dt_buffer_t *text)
 {
     // Every byte may be written with four.
     uint64_t limit = 4 * self->limits.frame_bytes_max;
-    static const char allowed[] = "a transaction may have as text";
+    static const char allowed[] = "are allowed for the text of a transaction";
     return file ? dtctl_read_file (file, limit, allowed, text)
                 : dtctl_read_all (STDIN_FILENO, "standard input", limit, allowed, text);
 }
@@ -100,14 +100,14 @@ static int s_check (dtctl_t *self, const dtctl_statements_t *statements)
         return dtctl_usage (self, "the transaction is empty");
     }
     if (statements->count > limits->batch_items_max) {
-        dtctl_complain ("txn: it has %zu conditions and operations, the node allows %" PRIu64
+        dtctl_complain ("txn: it has %zu conditions and operations, but the node allows %" PRIu64
                         "; make it several transactions",
                         statements->count, limits->batch_items_max);
         return DTCTL_EXIT_LIMIT;
     }
     if (bytes > limits->frame_bytes_max / 2) {
-        dtctl_complain ("txn: it has %" PRIu64 " bytes, at most %" PRIu64
-                        " go in one; make it several transactions",
+        dtctl_complain ("txn: it has %" PRIu64 " bytes, but the limit is %" PRIu64
+                        "; make it several transactions",
                         bytes, limits->frame_bytes_max / 2);
         return DTCTL_EXIT_LIMIT;
     }

@@ -231,7 +231,7 @@ static ProtobufCMessage *s_take_message (s_exchange_t *self, const ProtobufCMess
         frame[0] == 0 ? protobuf_c_message_unpack (type, NULL, bytes, frame + S_FRAME_BYTES) : NULL;
     if (!message) {
         snprintf (self->owner->error, S_ERROR_BYTES,
-                  "%s does not speak etcd's API as it is known here",
+                  "%s sent a reply that is not valid in etcd's v3 API",
                   self->owner->endpoints[self->owner->at].url);
         *code = DTCTL_ETCD_INVALID;
         return NULL;
@@ -458,7 +458,7 @@ int dtctl_etcd_call (dtctl_etcd_t *self, const char *method, const ProtobufCMess
     if (code == 0) {
         *answer = s_take_message (&exchange, type, &code);
         if (!*answer && code == 0) {
-            snprintf (self->error, S_ERROR_BYTES, "%s: an answer without content",
+            snprintf (self->error, S_ERROR_BYTES, "%s sent an empty reply",
                       self->endpoints[self->at].url);
             code = DTCTL_ETCD_UNAVAILABLE;
         }

@@ -154,11 +154,11 @@ static int s_check_room (s_import_t *self)
     int64_t count = ((const Etcdserverpb__RangeResponse *) answer)->count;
     protobuf_c_message_free_unpacked (answer, NULL);
     if (count > 0 && !dtctl_args_has (&self->dtctl->args, "replace")) {
-        snprintf (mirror->refusal, sizeof mirror->refusal,
-                  "there are %" PRId64
-                  " keys already where it is to go; --replace makes them those of FROM, "
-                  "and removes what FROM has not",
-                  count);
+        snprintf (
+            mirror->refusal, sizeof mirror->refusal,
+            "the destination has %" PRId64
+            " keys already; --replace overwrites them with the keys of FROM and removes the rest",
+            count);
         return DTCTL_ETCD_PRECONDITION;
     }
     return 0;
@@ -199,7 +199,7 @@ static int s_compare (s_import_t *self)
     self->changes = self->mirror.changes;
     int code = mirror_is_equal (&self->mirror, thorough, &self->equal, &self->revision);
     if (code == 0 && self->waiting) {
-        dtctl_complain ("import-etcd: it answers again");
+        dtctl_complain ("import-etcd: the server answers again");
         self->waiting = false;
     }
     if (code == 0 && self->equal && !self->told) {
@@ -260,8 +260,8 @@ static int s_run (s_import_t *self)
     }
     s_finish (self);
     if (!self->equal) {
-        dtctl_complain (
-            "import-etcd: ended before both were equal; the same command with --replace goes on");
+        dtctl_complain ("import-etcd: stopped before both sides were in sync; to continue, run the "
+                        "same command with --replace");
         return DTCTL_EXIT_ERROR;
     }
     s_report (self, "ended, equal");

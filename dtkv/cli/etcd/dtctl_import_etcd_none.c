@@ -5,6 +5,7 @@
 int dtctl_import_etcd (dtctl_t *dtctl)
 {
     (void) dtctl;
-    dtctl_complain ("this dtctl was built without libcurl or protobuf-c, and has no import-etcd");
+    dtctl_complain (
+        "import-etcd is not available: this dtctl was built without libcurl or protobuf-c");
     return DTCTL_EXIT_ERROR;
 }

@@ -364,7 +364,7 @@ static int s_run (s_export_t *self, dt_bytes_t path)
         dtctl_complain ("export: interrupted; run the same command again to complete it");
         rc = DTCTL_EXIT_SIGNAL;
     } else if (!dt_list_done (list) && code == DT_PARENT_NOT_DIR) {
-        dtctl_complain ("export %.*s: this is a value, no directory; dtctl get reads it",
+        dtctl_complain ("export %.*s: this is a key, not a directory; read it with dtctl get",
                         (int) path.bytes, (const char *) path.data);
         rc = DTCTL_EXIT_PRECONDITION;
     } else if (!dt_list_done (list)) {
@@ -405,7 +405,7 @@ static int s_check_source (dtctl_t *dtctl, dt_bytes_t path)
     int code = dt_client_list (dtctl->client, path, NULL, &options, &result);
     int rc = 0;
     if (code == DT_PARENT_NOT_DIR) {
-        dtctl_complain ("export %.*s: this is a value, no directory; dtctl get reads it",
+        dtctl_complain ("export %.*s: this is a key, not a directory; read it with dtctl get",
                         (int) path.bytes, (const char *) path.data);
         rc = DTCTL_EXIT_PRECONDITION;
     } else if (!dt_code_is_success (code)) {
@@ -425,9 +425,8 @@ int dtctl_export (dtctl_t *dtctl)
         return dtctl_usage (dtctl, "--links %s: give keep or skip", links);
     }
     if (strcmp (target, "-") == 0) { // everywhere else that is standard output
-        return dtctl_usage (dtctl,
-                            "export makes files in a directory; in one stream: ls -Rv -o json, "
-                            "or snapshot save -");
+        return dtctl_usage (dtctl, "export writes files into a directory; for a single stream, use "
+                                   "ls -Rv -o json or snapshot save -");
     }
     self.skip_links = links && strcmp (links, "skip") == 0;
     int rc = dtctl_connect (dtctl);
@@ -450,7 +449,7 @@ int dtctl_export (dtctl_t *dtctl)
     s_report (&self);
     s_leave (&self);
     if (syncfs (self.root_fd) != 0 && rc == 0) {
-        dtctl_complain ("cannot write %s to its disk: %s", target, strerror (errno));
+        dtctl_complain ("cannot flush %s to disk: %s", target, strerror (errno));
         rc = DTCTL_EXIT_ERROR;
     }
     close (self.root_fd);

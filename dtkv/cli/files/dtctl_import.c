@@ -79,7 +79,7 @@ static void s_refused (s_import_t *self, const s_write_t *write, const dt_result
         dtctl_progress_clear (&self->progress);
         dtctl_fail ("import", dt_bytes (write->key, write->key_bytes), result->code, result);
     } else if (self->counts.refused == S_REFUSALS_PRINTED + 1) {
-        dtctl_complain ("import: more keys were refused, which are only counted");
+        dtctl_complain ("import: more keys were refused; they are counted but not listed");
     }
     if (!self->refused_exit) {
         self->refused_exit = dtctl_exit_of (result->code, result->outcome);
@@ -312,14 +312,15 @@ static bool s_take (s_import_t *self, const dtctl_walk_entry_t *entry)
         s_skip (self, entry->path, "a device, socket or pipe");
         return true;
     case DTCTL_WALK_LOOP:
-        s_skip (self, entry->path, "a link to a directory that it stands in");
+        s_skip (self, entry->path, "a link to one of its own parent directories");
         return true;
     case DTCTL_WALK_FAILED:
         s_skip (self, entry->path, strerror (entry->error));
         return true;
     case DTCTL_WALK_STRAY:
         s_skip (self, entry->path,
-                "its directory is a part of a key's name, which this does not end");
+                "its directory holds the first part of a long key name, and this file name is not "
+                "a valid continuation");
         return true;
     }
     return true;

@@ -27,12 +27,12 @@ int dtctl_restore_scope_check_backup (const dtctl_restore_scope_t *self)
     }
     if (mount->group == 0) {
         dtctl_complain ("%s: nothing was done: %.*s had left group %" PRIu32
-                        " when this backup was taken; use the file of the group it lived in",
+                        " when this backup was taken; use the backup of the group that stored it",
                         s_restore, (int) mount->path_bytes, (const char *) mount->path,
                         self->group);
     } else {
         dtctl_complain ("%s: nothing was done: the file is a backup of group %" PRIu32
-                        ", and %.*s lived in group %" PRIu32 "; use that group's file",
+                        ", and %.*s lived in group %" PRIu32 "; use that group's backup",
                         s_restore, self->group, (int) mount->path_bytes, (const char *) mount->path,
                         mount->group);
     }
@@ -137,8 +137,9 @@ static int s_refuse_removals (const dtctl_restore_scope_t *self, uint32_t owner,
                     s_restore, self->group, (int) shown.bytes, (const char *) shown.data,
                     owner == self->group ? "was mounted on" : "lives in", owner,
                     owner == self->group ? " after the backup was taken" : "");
-    dtctl_complain ("%s: it would remove %" PRIu64 " keys that the file knows nothing about; "
-                    "--keep-new keeps them, --to restores to another place",
+    dtctl_complain ("%s: it would remove %" PRIu64
+                    " keys that this backup does not cover; keep them with --keep-new, or restore "
+                    "to another path with --to",
                     s_restore, removals);
     return DTCTL_EXIT_PRECONDITION;
 }

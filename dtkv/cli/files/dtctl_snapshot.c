@@ -136,8 +136,8 @@ static int s_save_as (dtctl_t *self, const char *name)
     }
     bool beside = dtctl_target_is (&backup.target, STDOUT_FILENO);
     int rc = isatty (backup.target.fd)
-                 ? dtctl_usage (self, "a snapshot is nothing to read: save it in a "
-                                      "file, or send it through a pipe")
+                 ? dtctl_usage (self, "a snapshot is binary data and is not written to a terminal: "
+                                      "save it in a file, or send it through a pipe")
                  : s_fill (self, &backup);
     if (rc != 0) {
         dtctl_target_abandon (&backup.target);
@@ -321,7 +321,7 @@ int dtctl_snapshot (dtctl_t *self)
     }
     if (save != (name != NULL) || self->args.arguments_count > 2 ||
         (!save && (all || strcmp (verb, "take") != 0))) {
-        return dtctl_usage (self, "say snapshot take, snapshot save FILE, snapshot save --all DIR, "
+        return dtctl_usage (self, "use snapshot take, snapshot save FILE, snapshot save --all DIR, "
                                   "snapshot status FILE or snapshot restore FILE PATH");
     }
     int rc = dtctl_connect (self);

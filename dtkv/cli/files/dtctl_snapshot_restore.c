@@ -51,7 +51,8 @@ static int s_load (s_restore_t *self, const char *file)
         dtkv_restore_new (&(dtkv_store_options_t){.limits = DTKV_LIMITS_DEFAULT});
     int rc = dtctl_snapshot_read (s_restore, file, s_feed, restore, &info, &identity);
     if (rc == 0 && dtkv_restore_finish (restore, &self->store) != 0) {
-        dtctl_complain ("%s: %s: its group keeps something else than a tree", s_restore, file);
+        dtctl_complain ("%s: %s: this is a backup of a group that is not a key-value store",
+                        s_restore, file);
         rc = DTCTL_EXIT_CORRUPT;
     }
     if (rc == 0) {
@@ -149,18 +150,18 @@ static void s_tell_left (const s_restore_t *self)
 {
     const dtctl_restore_plan_t *plan = &self->plan;
     if (plan->temporary + plan->locks > 0) {
-        dtctl_complain ("%s: left out, since they live for a while only: %" PRIu64
+        dtctl_complain ("%s: not restored, because they are short-lived: %" PRIu64
                         " temporary keys, %" PRIu64 " locks",
                         s_restore, plan->temporary, plan->locks);
     }
     if (plan->mounts > 0) {
         dtctl_complain ("%s: left out: %" PRIu64
-                        " mount points; what lives there is in the backups of other groups",
+                        " mount points; their contents are in the backups of other groups",
                         s_restore, plan->mounts);
     }
     if (plan->blocked > 0) {
         dtctl_complain ("%s: left out: %" PRIu64
-                        " keys whose places are taken by what is not touched here",
+                        " keys whose paths are now taken by locks, temporary keys or mount points",
                         s_restore, plan->blocked);
     }
 }
@@ -206,7 +207,7 @@ static int s_permit (const s_restore_t *self)
     dt_buffer_deinit (&question);
     if (!yes) {
         dtctl_complain ("%s: nothing was done: it would change %" PRIu64 " keys and remove %" PRIu64
-                        "; --yes does so, --dry-run shows them",
+                        "; give --yes to proceed, or --dry-run to list them",
                         s_restore, self->set, self->removed);
     }
     return yes ? 0 : DTCTL_EXIT_USAGE;
@@ -233,7 +234,7 @@ static int s_send (s_restore_t *self)
         rc = dtctl_fail_written (s_restore);
     } else if (!held) {
         dtctl_progress_clear (&self->progress);
-        dtctl_complain ("%s: somebody changes the same keys", s_restore);
+        dtctl_complain ("%s: another client is changing the same keys", s_restore);
         rc = DTCTL_EXIT_PRECONDITION;
     } else {
         self->done += self->txn_changes;
@@ -302,7 +303,7 @@ static int s_carry_out (s_restore_t *self)
     dt_txn_destroy (&self->txn);
     if (rc != 0) {
         dtctl_complain ("%s: %" PRIu64 " of %" PRIu64
-                        " changes were made%s; the same command does the rest",
+                        " changes were made%s; run the same command again to finish",
                         s_restore, self->done, self->created + self->set + self->removed,
                         rc == DTCTL_EXIT_UNKNOWN ? ", perhaps more" : "");
     }
@@ -328,7 +329,8 @@ static int s_run (s_restore_t *self, const dtkv_node_t *top)
 {
     const dtctl_args_t *args = &self->ctl->args;
     if (self->to.bytes == 0 && !dtkv_node_is_directory (top)) {
-        return dtctl_usage (self->ctl, "--to .: a value needs a name");
+        return dtctl_usage (self->ctl,
+                            "--to .: a single key cannot be restored to the root; give it a name");
     }
     dtctl_restore_plan_init (&self->plan, top, self->to.bytes == 0 || self->from.bytes == 0,
                              dtctl_args_has (args, "keep-new"));

@@ -82,7 +82,7 @@ static void s_renew_rules (dtctl_t *self, uint64_t *index)
         *index = result->index > *index ? result->index : *index;
     } else {
         dtctl_complain ("note: the backup has the access rules of the group's last write, because "
-                        "the group takes no write now: %s",
+                        "the group is not accepting writes: %s",
                         dt_code_text (code));
     }
     dt_result_free (&result);
@@ -156,7 +156,7 @@ static int s_find_index_to_reach (dtctl_t *self, uint64_t *index)
         rc = rc ? rc : dtctl_fail (s_save, dt_bytes (NULL, 0), code, result);
         rc = rc ? rc : DTCTL_EXIT_ERROR;
     } else if (!s_node_checks_backups (self) || self->read_mode == DT_READ_STALE) {
-        rc = s_refuse_old ("the group's state machine answers no read that tells its index");
+        rc = s_refuse_old ("the group's state machine has no read request that reports its index");
     }
     dt_result_free (&result);
     return rc;

@@ -72,12 +72,12 @@ static void s_pass (dtctl_child_t *self, int number, int how)
     bool same = again && number == self->ended_by;
     s_note (self, number);
     if (how == S_FROM_TERMINAL) {
-        dtctl_supervisor_tell (&self->minder, DTCTL_SUPERVISOR_INTERRUPT);
+        dtctl_supervisor_tell (&self->supervisor, DTCTL_SUPERVISOR_INTERRUPT);
     } else if (again && now_ms - self->asked_ms >= DTCTL_AGAIN_MS) {
-        dtctl_supervisor_tell (&self->minder, DTCTL_SUPERVISOR_KILL);
+        dtctl_supervisor_tell (&self->supervisor, DTCTL_SUPERVISOR_KILL);
     } else if (!same) {
         self->asked_ms = asks && !self->asked_ms ? now_ms : self->asked_ms;
-        dtctl_supervisor_signal (&self->minder, number);
+        dtctl_supervisor_signal (&self->supervisor, number);
     }
 }
 
@@ -111,14 +111,14 @@ static void s_say (const char *text)
 
 int dtctl_child_start (dtctl_child_t *self, const dtctl_child_options_t *options)
 {
-    *self = (dtctl_child_t){.minder.fd = -1};
+    *self = (dtctl_child_t){.supervisor.fd = -1};
     s_catch (self);
-    int error =
-        dtctl_supervisor_start (&self->minder, &(dtctl_supervisor_options_t){.command = s_become_command,
-                                                                     .say = s_say,
-                                                                     .user = (void *) options,
-                                                                     .lease_ns = options->lease_ns,
-                                                                     .left_ns = options->left_ns});
+    int error = dtctl_supervisor_start (&self->supervisor,
+                                        &(dtctl_supervisor_options_t){.command = s_become_command,
+                                                                      .say = s_say,
+                                                                      .user = (void *) options,
+                                                                      .lease_ns = options->lease_ns,
+                                                                      .left_ns = options->left_ns});
     if (error) {
         s_restore (self);
         dtctl_complain ("cannot start a process: %s", strerror (error));
@@ -136,7 +136,7 @@ bool dtctl_child_ended (dtctl_child_t *self, dtctl_supervisor_end_t *end)
             s_pass (self, s_signals[i], how);
         }
     }
-    if (!dtctl_supervisor_ended (&self->minder, end)) {
+    if (!dtctl_supervisor_ended (&self->supervisor, end)) {
         return false;
     }
     s_restore (self);

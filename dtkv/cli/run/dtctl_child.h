@@ -16,7 +16,7 @@
 enum { DTCTL_CHILD_SIGNALS = 6 };
 
 typedef struct {
-    dtctl_supervisor_t minder;                        // its fd: -1 while there is no command
+    dtctl_supervisor_t supervisor;                // its fd: -1 while there is no command
     struct sigaction before[DTCTL_CHILD_SIGNALS]; // how dtctl took them
     uint64_t asked_ms;                            // when it was asked to end first; 0: it was not
     int ended_by;                                 // the last signal that ends programs; 0: none
@@ -35,7 +35,7 @@ typedef struct {
 } dtctl_child_options_t;
 int dtctl_child_start (dtctl_child_t *self, const dtctl_child_options_t *options);
 
-// Pass signals on, and see whether all have ended. Does not wait: the minder's fd is readable then.
+// Pass signals on, and see whether all have ended. Does not wait: the supervisor's fd is readable then.
 // True only once.
 bool dtctl_child_ended (dtctl_child_t *self, dtctl_supervisor_end_t *end);
 

@@ -1,6 +1,6 @@
 // dtctl_lock - the commands lock, unlock and elect.
 //
-// What runs under a lock is ended before the lease is, by a minder (dtctl_supervisor.h), which hears
+// What runs under a lock is ended before the lease is, by a supervisor (dtctl_supervisor.h), which hears
 // from here how far the lease reaches, or that the cluster says that the lock is lost.
 
 #include <errno.h>
@@ -50,7 +50,8 @@ static void s_on_event (void *user, dt_lock_t *lock, const dt_lock_event_t *even
 // Wait for an event; false: none within wait_ms, or a signal or the command's end came first.
 static bool s_next_event (const s_run_t *self, int wait_ms, dt_lock_event_t *event)
 {
-    struct pollfd polled[2] = {{self->events[0], POLLIN, 0}, {self->child.minder.fd, POLLIN, 0}};
+    struct pollfd polled[2] = {{self->events[0], POLLIN, 0},
+                               {self->child.supervisor.fd, POLLIN, 0}};
     return poll (polled, 2, wait_ms) > 0 && (polled[0].revents & POLLIN) &&
            read (self->events[0], event, sizeof *event) == sizeof *event;
 }
@@ -82,11 +83,11 @@ static int s_take_options (s_run_t *self)
         rc = dtctl_take_number (ctl, "semaphore", UINT32_MAX, &permits);
     }
     if (rc == 0 && lease_ms < 500) {
-        rc = dtctl_usage (ctl, "--lease: at least 500ms");
+        rc = dtctl_usage (ctl, "--lease must be at least 500ms");
     }
     if (rc == 0 && (shared ? semaphore : semaphore && permits == 0)) {
-        rc = dtctl_usage (ctl, shared ? "--shared and --semaphore exclude each other"
-                                      : "--semaphore: at least 1 may hold it");
+        rc = dtctl_usage (ctl, shared ? "--shared and --semaphore cannot be combined"
+                                      : "--semaphore must be at least 1");
     }
     self->options = (dt_lock_options_t){
         .mode = shared      ? DT_LOCK_SHARED
@@ -138,8 +139,9 @@ static int s_acquire (s_run_t *self)
 {
     dt_lock_event_t event;
     if (s_waits_for_itself (self)) {
-        dtctl_complain ("lock %s: this runs under it already, and would wait for itself",
-                        self->ctl->args.arguments[0]);
+        dtctl_complain (
+            "lock %s: this command already runs under that lock, and would wait for itself",
+            self->ctl->args.arguments[0]);
         return DTCTL_EXIT_PRECONDITION;
     }
     int code = dt_lock_new (&self->lock, self->ctl->client, &self->options);
@@ -156,13 +158,13 @@ static int s_acquire (s_run_t *self)
         return 0;
     }
     if (event.code == DT_LOCK_BY_OTHER || event.code == DT_TIMEOUT) {
-        dtctl_complain ("lock %s: not had within the time given; dtctl lock --list shows who holds "
-                        "it and who waits",
-                        self->ctl->args.arguments[0]);
+        dtctl_complain (
+            "lock %s: not acquired in time; dtctl lock --list shows who holds it and who waits",
+            self->ctl->args.arguments[0]);
         return DTCTL_EXIT_PRECONDITION;
     }
     if (event.code == DT_CLIENT_REQ_ERROR) {
-        dtctl_complain ("lock %s: others ask for it in another way: all must name the same "
+        dtctl_complain ("lock %s: other clients use it in a different mode: all must give the same "
                         "--semaphore, or none; dtctl lock --list shows them",
                         self->ctl->args.arguments[0]);
         return DTCTL_EXIT_PRECONDITION;
@@ -188,7 +190,7 @@ static void s_set_environment (const void *user)
     dt_buffer_deinit (&guard);
 }
 
-// Run the command, and keep its minder informed until it and what it started have ended; its exit
+// Run the command, and keep its supervisor informed until it and what it started have ended; its exit
 // code as shells have it.
 static int s_run_command (s_run_t *self)
 {
@@ -209,9 +211,9 @@ static int s_run_command (s_run_t *self)
         return rc;
     }
     while (!dtctl_child_ended (&self->child, &end)) {
-        dtctl_supervisor_lease (&self->child.minder, dt_lock_remaining_ns (self->lock));
+        dtctl_supervisor_lease (&self->child.supervisor, dt_lock_remaining_ns (self->lock));
         if (s_next_event (self, look_ms, &event) && event.kind == DT_LOCK_EVENT_LOST) {
-            dtctl_supervisor_tell (&self->child.minder, DTCTL_SUPERVISOR_LOST);
+            dtctl_supervisor_tell (&self->child.supervisor, DTCTL_SUPERVISOR_LOST);
         }
     }
     if (end.lost) {
@@ -316,7 +318,7 @@ static int s_show (dtctl_t *self, dt_bytes_t path, const dt_contender_t *contend
 
 static int s_lock (dtctl_t *self)
 {
-    s_run_t run = {.ctl = self, .events = {-1, -1}, .child.minder.fd = -1};
+    s_run_t run = {.ctl = self, .events = {-1, -1}, .child.supervisor.fd = -1};
     int rc = s_take_options (&run);
     if (rc == 0) {
         uint32_t lease_ms = run.options.lease_ms;
@@ -384,7 +386,8 @@ static int s_observe (dtctl_t *self)
     dt_bytes_t path;
     uint64_t token = UINT64_MAX;
     if (self->args.arguments_count > 1 || dtctl_args_has (&self->args, "value")) {
-        return dtctl_usage (self, "--observe takes part in nothing: no --value, no command");
+        return dtctl_usage (
+            self, "--observe does not join the election, so it takes no --value and no command");
     }
     int rc = dtctl_connect (self);
     rc = rc == 0 ? dtctl_take_path (self, self->args.arguments[0], false, &path) : rc;
@@ -416,7 +419,7 @@ int dtctl_elect (dtctl_t *self)
         return s_observe (self);
     }
     if (!dtctl_args_has (&self->args, "value")) {
-        return dtctl_usage (self, "elect needs --value, who this candidate is; or --observe");
+        return dtctl_usage (self, "elect needs --value with the candidate's name, or --observe");
     }
     return s_lock (self);
 }
@@ -449,8 +452,8 @@ int dtctl_unlock (dtctl_t *self)
 {
     dt_bytes_t path;
     if (!dtctl_args_has (&self->args, "force")) {
-        return dtctl_usage (self, "whoever runs under the lock releases it when it ends; to end "
-                                  "the grant of another one, give --force");
+        return dtctl_usage (self, "a lock is released when its holder's command ends; to take it "
+                                  "from the holder now, give --force");
     }
     uint64_t token = 0;
     int rc = dtctl_take_number (self, "token", UINT64_MAX, &token);

@@ -25,11 +25,13 @@ static int s_open (dtctl_t *self)
     const char *text = dtctl_args_value (&self->args, "ttl");
     const bool wished = dtctl_args_has (&self->args, "id");
     if (self->args.arguments_count > 1) {
-        return dtctl_usage (self, "session open takes no id but by --id: the node gives one");
+        return dtctl_usage (
+            self,
+            "session open takes no ID argument: the node assigns the id, or derives it from --id");
     }
     if (text && (dt_quantity_duration (text, &ttl_ms) != 0 || ttl_ms < S_TTL_MS_MIN ||
                  (ttl_ms > S_TTL_MS_MAX && !wished))) {
-        return dtctl_usage (self, "--ttl %s: give a duration of 1s to 24h, with --id a longer one",
+        return dtctl_usage (self, "--ttl %s: give a duration of 1s to 24h; a longer one needs --id",
                             text);
     }
     int rc = dtctl_take_number (self, "id", UINT64_MAX, &id);
@@ -57,14 +59,15 @@ static int s_keep_or_close (dtctl_t *self, bool close)
     uint64_t id;
     const char *text = self->args.arguments_count > 1 ? self->args.arguments[1] : "";
     if (dtctl_args_has (&self->args, "ttl")) {
-        return dtctl_usage (self, "--ttl is for session open");
+        return dtctl_usage (self, "--ttl is only for session open");
     }
     if (dtctl_args_has (&self->args, "id")) {
-        return dtctl_usage (self, "--id is for session open: give the session's as it printed it");
+        return dtctl_usage (self, "--id is only for session open; give the session id that session "
+                                  "open printed as an argument");
     }
     if (dtctl_parse_number (text, UINT64_MAX, &id) != 0 || id == 0) {
-        return dtctl_usage (self, "'%s' is no session: give the number that session open printed",
-                            text);
+        return dtctl_usage (
+            self, "'%s' is not a session id: give the number that session open printed", text);
     }
     int rc = dtctl_connect (self);
     if (rc != 0) {
@@ -75,7 +78,7 @@ static int s_keep_or_close (dtctl_t *self, bool close)
     int code = close ? dt_client_session_close (self->client, id, &options, &result)
                      : dt_client_session_keepalive (self->client, id, &options, &result);
     if (code == DT_SESSION_UNKNOWN) {
-        dtctl_complain ("session %" PRIu64 " has ended, or never was", id);
+        dtctl_complain ("session %" PRIu64 " has ended or never existed", id);
         dt_result_free (&result);
         return DTCTL_EXIT_NOT_FOUND;
     }
@@ -92,7 +95,7 @@ int dtctl_session (dtctl_t *self)
     const char *verb = self->args.arguments[0];
     bool lists = dtctl_args_has (&self->args, "long") || dtctl_args_has (&self->args, "limit");
     if (lists && strcmp (verb, "ls") != 0) {
-        return dtctl_usage (self, "--long and --limit are for session ls");
+        return dtctl_usage (self, "--long and --limit are only for session ls");
     }
     if (strcmp (verb, "open") == 0) {
         return s_open (self);
@@ -103,5 +106,6 @@ int dtctl_session (dtctl_t *self)
     if (strcmp (verb, "ls") == 0) {
         return dtctl_session_list (self);
     }
-    return dtctl_usage (self, "session %s: there are open, ls, keepalive and close", verb);
+    return dtctl_usage (self, "session %s: unknown subcommand; use open, ls, keepalive or close",
+                        verb);
 }

@@ -29,7 +29,7 @@ static int s_ask (dtctl_t *self, dt_admin_t operation, const dt_buffer_t *body,
     }
     if (code == DT_UNKNOWN_OPERATION) {
         dt_result_free (result);
-        dtctl_complain ("session ls: the node is of an older version, which lists no sessions");
+        dtctl_complain ("session ls: the node runs an older version, which cannot list sessions");
         return DTCTL_EXIT_ERROR;
     }
     if (code != DT_SUCCESS) {
@@ -156,8 +156,8 @@ static int s_list (dtctl_t *self, uint64_t limit, bool with_keys)
     return rc;
 }
 
-// One with an id that was wished for: such ids are in no order.
-static int s_show_wished (dtctl_t *self, uint64_t id)
+// A session with a client-chosen id. Such ids are not listed in any order.
+static int s_show_chosen (dtctl_t *self, uint64_t id)
 {
     dt_call_options_t options = dtctl_call_options (self, 0);
     dt_result_t *result;
@@ -190,9 +190,9 @@ static int s_show_given (dtctl_t *self, uint64_t id)
 
 static int s_show_one (dtctl_t *self, uint64_t id)
 {
-    int rc = id >= DT_SESSION_WISHED ? s_show_wished (self, id) : s_show_given (self, id);
+    int rc = id >= DT_SESSION_WISHED ? s_show_chosen (self, id) : s_show_given (self, id);
     if (rc == S_ENDED) {
-        dtctl_complain ("session %" PRIu64 " has ended, or never was", id);
+        dtctl_complain ("session %" PRIu64 " has ended or never existed", id);
         return DTCTL_EXIT_NOT_FOUND;
     }
     return rc;
@@ -204,8 +204,8 @@ int dtctl_session_list (dtctl_t *self)
     uint64_t limit = UINT64_MAX;
     const char *text = self->args.arguments_count > 1 ? self->args.arguments[1] : NULL;
     if (text && (dtctl_parse_number (text, UINT64_MAX, &id) != 0 || id == 0)) {
-        return dtctl_usage (self, "'%s' is no session: give the number that session open printed",
-                            text);
+        return dtctl_usage (
+            self, "'%s' is not a session id: give the number that session open printed", text);
     }
     int rc = dtctl_take_number (self, "limit", UINT64_MAX, &limit);
     rc = rc == 0 ? dtctl_connect (self) : rc;

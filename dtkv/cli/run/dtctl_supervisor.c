@@ -32,7 +32,7 @@ typedef struct {
     int64_t lease_end_ns;
 } s_message_t;
 
-// What the minder knows.
+// What the supervisor knows.
 typedef struct {
     const dtctl_supervisor_options_t *options;
     int fd;        // to dtctl; -1: it is gone
@@ -54,7 +54,7 @@ typedef struct {
     bool under_nohup;     // dtctl or the command ignores SIGHUP, so every process inherits that
     uint64_t shells;      // a checksum of the waiting shells at the last look; 0: there were none
     dtctl_family_t told;  // who was left when the command had ended, and was asked to end
-} s_minder_t;
+} s_supervisor_t;
 
 // A clock that goes on while the machine sleeps, as leases do.
 static int64_t s_now_ns (void)
@@ -64,7 +64,7 @@ static int64_t s_now_ns (void)
     return (int64_t) now.tv_sec * 1000000000 + now.tv_nsec;
 }
 
-// --- the minder's process ------------------------------------------------------------------------
+// --- the supervisor's process --------------------------------------------------------------------
 
 // Close what only dtctl uses: a node must not take a connection for alive that nobody serves.
 static void s_close_others (const int *keep)
@@ -85,7 +85,7 @@ static void s_close_others (const int *keep)
 
 // Wait for one child that has ended, as waitpid with WNOHANG does. How the command treats SIGHUP
 // can be read only until it has been waited for.
-static pid_t s_reap_one (s_minder_t *self, int *status)
+static pid_t s_reap_one (s_supervisor_t *self, int *status)
 {
     siginfo_t ended = {0};
     if (waitid (P_ALL, 0, &ended, WEXITED | WNOHANG | WNOWAIT) != 0) {
@@ -102,7 +102,7 @@ static pid_t s_reap_one (s_minder_t *self, int *status)
 
 // Take over from children that have ended. False: there are no others, so nothing comes from the
 // command any more.
-static bool s_reap (s_minder_t *self)
+static bool s_reap (s_supervisor_t *self)
 {
     int status = 0;
     pid_t ended;
@@ -122,14 +122,14 @@ static bool s_reap (s_minder_t *self)
 
 // How long all may take to stand still. On a busy machine that is a while; with a lease there must
 // be time left for what they are told.
-static int64_t s_patience_ms (const s_minder_t *self)
+static int64_t s_patience_ms (const s_supervisor_t *self)
 {
     int64_t left_ns = self->lease_end_ns - s_now_ns () - self->options->lease_ns / 10;
     return self->has_lease && left_ns / 2 < S_HALT_MS * S_MS ? left_ns / 2 / S_MS : S_HALT_MS;
 }
 
 // Hold the time that is left against the lease.
-static void s_mind_lease (s_minder_t *self)
+static void s_check_lease (s_supervisor_t *self)
 {
     int64_t left_ns = self->has_lease ? self->lease_end_ns - s_now_ns () : INT64_MAX;
     if (left_ns <= self->options->lease_ns / 10) {
@@ -142,7 +142,7 @@ static void s_mind_lease (s_minder_t *self)
     }
 }
 
-static void s_say_who (s_minder_t *self, const dtctl_process_t *process, const char *what)
+static void s_say_who (s_supervisor_t *self, const dtctl_process_t *process, const char *what)
 {
     char text[512];
     snprintf (text, sizeof text,
@@ -152,7 +152,7 @@ static void s_say_who (s_minder_t *self, const dtctl_process_t *process, const c
 }
 
 // Has a process detached on purpose? `daemons` are those found so far, its parent included.
-static bool s_is_daemon (const s_minder_t *self, const dtctl_process_t *process,
+static bool s_is_daemon (const s_supervisor_t *self, const dtctl_process_t *process,
                          const dtctl_family_t *daemons)
 {
     if (process->session != self->session && process->session != self->command) {
@@ -172,7 +172,7 @@ static bool s_is_daemon (const s_minder_t *self, const dtctl_process_t *process,
 // Are all workers shells that only wait for daemons, like the subshell of `cd /srv && nohup server &`?
 // A look at the family can miss a short-lived child of a shell's loop. So the shells must also have
 // slept since the previous look: then they started nothing while the family was read.
-static bool s_only_shells_wait (s_minder_t *self, const dtctl_family_t *family, size_t workers)
+static bool s_only_shells_wait (s_supervisor_t *self, const dtctl_family_t *family, size_t workers)
 {
     uint64_t before = self->shells;
     uint64_t sum = 0;
@@ -203,7 +203,7 @@ static const dtctl_process_t *s_culprit (const dtctl_family_t *family, size_t wo
 }
 
 // The command has ended by itself: is there anybody to wait for? Daemons stand behind the others.
-static bool s_has_left (s_minder_t *self, dtctl_family_t *family, size_t *workers)
+static bool s_has_left (s_supervisor_t *self, dtctl_family_t *family, size_t *workers)
 {
     if (self->stopping) {
         dtctl_family_halt (family, s_patience_ms (self));
@@ -227,7 +227,7 @@ static bool s_has_left (s_minder_t *self, dtctl_family_t *family, size_t *worker
     return self->quiet < 2;
 }
 
-static bool s_mind_rest (s_minder_t *self)
+static bool s_check_remaining (s_supervisor_t *self)
 {
     dtctl_family_t family;
     size_t workers;
@@ -251,16 +251,16 @@ static bool s_mind_rest (s_minder_t *self)
                          "without the lock, this process itself must be detached. Detach a "
                          "pipeline or a list of commands as a whole: "
                          "setsid sh -c 'server | logger' &"
-                       : "works on although it was asked to end");
+                       : "is still running although it was asked to end");
     }
     for (size_t i = 0; !going && self->has_lease && i < family.count; i++) {
-        s_say_who (self, &family.items[i], "stays as a daemon, without the lock");
+        s_say_who (self, &family.items[i], "keeps running as a daemon, without the lock");
     }
     dtctl_family_deinit (&family);
     return going;
 }
 
-static void s_pass_on (s_minder_t *self, int number)
+static void s_pass_on (s_supervisor_t *self, int number)
 {
     // Those of a terminal go to everybody: a shell that got one alone would wait for its child.
     bool for_all = number == SIGINT || number == SIGQUIT;
@@ -273,7 +273,7 @@ static void s_pass_on (s_minder_t *self, int number)
     }
 }
 
-static void s_take_word (s_minder_t *self, const s_message_t *message)
+static void s_take_word (s_supervisor_t *self, const s_message_t *message)
 {
     switch (message->word) {
     case DTCTL_SUPERVISOR_LEASE:
@@ -296,7 +296,7 @@ static void s_take_word (s_minder_t *self, const s_message_t *message)
 }
 
 // Wait for news: of dtctl, or of a child's end.
-static void s_listen (s_minder_t *self)
+static void s_listen (s_supervisor_t *self)
 {
     struct pollfd polled[2] = {{self->signals, POLLIN, 0}, {self->fd, POLLIN, 0}};
     int64_t lease_ms = self->options->lease_ns / S_MS;
@@ -321,14 +321,15 @@ static void s_listen (s_minder_t *self)
     }
 }
 
-static void s_mind (s_minder_t *self)
+static void s_supervise (s_supervisor_t *self)
 {
     while (s_reap (self)) {
-        s_mind_lease (self);
+        s_check_lease (self);
         self->has_rest |= self->stopping;
         if (self->killing) {
             dtctl_family_kill ();
-        } else if (self->ended_ns && !self->asked && (!self->has_rest || !s_mind_rest (self))) {
+        } else if (self->ended_ns && !self->asked &&
+                   (!self->has_rest || !s_check_remaining (self))) {
             break;
         }
         s_listen (self);
@@ -353,23 +354,24 @@ static void s_forget_handlers (void)
 
 // Start the command. All signals are blocked here, and only here: who stops or ends the group by
 // them means the command, and this process has to outlive it.
-static void s_be_minder (const dtctl_supervisor_options_t *options, int fd, const sigset_t *before)
+static void s_be_supervisor (const dtctl_supervisor_options_t *options, int fd,
+                             const sigset_t *before)
 {
     sigset_t child;
     sigemptyset (&child);
     sigaddset (&child, SIGCHLD);
     signal (SIGCHLD, SIG_DFL); // or their ends are not kept for us
-    s_minder_t self = {.options = options, .fd = fd, .session = getsid (0)};
+    s_supervisor_t self = {.options = options, .fd = fd, .session = getsid (0)};
     self.has_lease = self.has_rest = options->lease_ns > 0;
     self.lease_end_ns = s_now_ns () + options->left_ns;
     self.under_nohup = dtctl_process_ignores_hangup (getpid ());
     self.signals = signalfd (-1, &child, SFD_CLOEXEC | SFD_NONBLOCK);
     prctl (PR_SET_CHILD_SUBREAPER, 1);
-    pid_t minder = getpid ();
+    pid_t supervisor = getpid ();
     self.command = fork ();
     if (self.command == 0) {
         prctl (PR_SET_PDEATHSIG, SIGKILL);
-        if (getppid () != minder) {
+        if (getppid () != supervisor) {
             _exit (0); // it was killed before that
         }
         s_forget_handlers ();
@@ -385,7 +387,7 @@ static void s_be_minder (const dtctl_supervisor_options_t *options, int fd, cons
     }
     setsid (); // who kills dtctl's group, as `timeout -s KILL` does, must not get this one
     s_close_others ((int[2]){fd, self.signals});
-    s_mind (&self);
+    s_supervise (&self);
 }
 
 // --- dtctl's process -----------------------------------------------------------------------------
@@ -398,7 +400,7 @@ int dtctl_supervisor_start (dtctl_supervisor_t *self, const dtctl_supervisor_opt
     if (socketpair (AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) != 0) {
         return errno;
     }
-    // If the minder is killed, what it minded is ours.
+    // If the supervisor is killed, the processes that it supervised are ours.
     prctl (PR_SET_CHILD_SUBREAPER, options->lease_ns > 0);
     sigfillset (&all);
     pthread_sigmask (SIG_SETMASK, &all, &before);
@@ -406,7 +408,7 @@ int dtctl_supervisor_start (dtctl_supervisor_t *self, const dtctl_supervisor_opt
     int error = errno;
     if (pid == 0) {
         close (ends[0]);
-        s_be_minder (options, ends[1], &before);
+        s_be_supervisor (options, ends[1], &before);
         _exit (0);
     }
     pthread_sigmask (SIG_SETMASK, &before, NULL);
@@ -421,7 +423,7 @@ int dtctl_supervisor_start (dtctl_supervisor_t *self, const dtctl_supervisor_opt
 
 static void s_send (dtctl_supervisor_t *self, const s_message_t *message)
 {
-    // A minder that takes nothing stands still, and looks at the clock when it goes on.
+    // A supervisor that takes nothing stands still, and looks at the clock when it goes on.
     send (self->fd, message, sizeof *message, MSG_NOSIGNAL | MSG_DONTWAIT);
 }
 

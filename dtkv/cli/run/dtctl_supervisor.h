@@ -1,19 +1,19 @@
 // dtctl_supervisor - a command that must end before a lease does, with all that it starts.
 //
-//     dtctl --- minder --- command --- what it runs --- ...
+//     dtctl --- supervisor --- command --- what it runs --- ...
 //
-// The minder is a process of its own between dtctl and the command. It hears from dtctl how far the
+// The supervisor is a process of its own between dtctl and the command. It hears from dtctl how far the
 // lease reaches, and ends the command and everything that comes from it in time, also what made
-// itself a session of its own, and also when dtctl stands still or was killed. If the minder is
+// itself a session of its own, and also when dtctl stands still or was killed. If the supervisor is
 // killed, dtctl ends them at once. The command stays in dtctl's process group, so that it has the
-// terminal as if it had been started without dtctl; the minder leaves it, so that who kills the
+// terminal as if it had been started without dtctl; the supervisor leaves it, so that who kills the
 // group does not kill both.
 //
 // When a third of the lease is left all are asked to end (SIGTERM), when a tenth is left they are
 // killed. If dtctl is gone they are asked at once.
 //
 // A command that has ended by itself may have left others behind. Ordinary background jobs
-// (`rsync ... &`) still work for it, so the minder waits for them. A process that detached on
+// (`rsync ... &`) still work for it, so the supervisor waits for them. A process that detached on
 // purpose is a daemon and may stay for ever; it is named and left alone, with its children. A daemon
 // has a session of its own (setsid, ssh-agent) or was started with nohup. nohup leaves two traces:
 // SIGHUP is ignored, which means nothing if dtctl or the command ignores it too, and some shells
@@ -60,7 +60,7 @@ typedef enum {
     DTCTL_SUPERVISOR_KILL,      // and asked to end again: kill all
 } dtctl_supervisor_word_t;
 
-// Start the command under a minder. 0, or an errno value: no process could be started.
+// Start the command under a supervisor. 0, or an errno value: no process could be started.
 int dtctl_supervisor_start (dtctl_supervisor_t *self, const dtctl_supervisor_options_t *options);
 
 // Say how much of the lease is left, whenever it may have changed.
@@ -73,7 +73,7 @@ void dtctl_supervisor_signal (dtctl_supervisor_t *self, int number);
 // Say something else.
 void dtctl_supervisor_tell (dtctl_supervisor_t *self, dtctl_supervisor_word_t word);
 
-// Have all ended? Does not wait. True only once; nothing of the minder is left then.
+// Have all ended? Does not wait. True only once; nothing of the supervisor is left then.
 bool dtctl_supervisor_ended (dtctl_supervisor_t *self, dtctl_supervisor_end_t *end);
 
 #endif // DTCTL_SUPERVISOR_H

@@ -91,7 +91,7 @@ static int s_run_command (s_run_t *self)
     self->piled = 0;
     int input = s_open_value (&self->value);
     if (input < 0) {
-        dtctl_complain ("cannot hand over the value: %s", strerror (errno));
+        dtctl_complain ("cannot pass the value to the command: %s", strerror (errno));
         return DTCTL_EXIT_ERROR;
     }
     int rc = dtctl_child_start (
@@ -101,15 +101,15 @@ static int s_run_command (s_run_t *self)
         return rc;
     }
     while (!dtctl_child_ended (&child, &end)) {
-        poll (&(struct pollfd){child.minder.fd, POLLIN, 0}, 1, S_LOOK_MS);
+        poll (&(struct pollfd){child.supervisor.fd, POLLIN, 0}, 1, S_LOOK_MS);
     }
     if (child.ended_by) {
         raise (child.ended_by); // it was for dtctl, too
     }
     int code = dtctl_child_exit (&end);
     if (code && !dtctl_interrupted ()) {
-        dtctl_complain ("the command ended with %d; --from %" PRIu64 " goes on with what it was "
-                        "run for",
+        dtctl_complain ("the command ended with %d; to retry the change that it failed on, resume "
+                        "with --from %" PRIu64,
                         code, self->done_index);
     }
     return code;
@@ -217,15 +217,15 @@ static int s_tell_changes (s_run_t *self, const dt_watch_event_t *event)
 static int s_fail_gap (const dt_watch_event_t *event)
 {
     if (event->code == DT_CLIENT_REQ_ERROR) {
-        dtctl_complain (
-            "cannot go on from %" PRIu64 ": the store has come to %" PRIu64
-            " only, so it was restored, or that is another one's index; --restart begins "
-            "with the present state",
-            event->index, event->oldest_index);
+        dtctl_complain ("cannot resume from index %" PRIu64 ": the group is only at index %" PRIu64
+                        ", so it was restored from a backup or the index belongs to another group "
+                        "or cluster; --restart starts from the current state",
+                        event->index, event->oldest_index);
         return DTCTL_EXIT_GAP;
     }
-    dtctl_complain ("cannot go on from %" PRIu64 ": the nodes remember what came after %" PRIu64
-                    "; --restart begins again with the present state",
+    dtctl_complain ("cannot resume from index %" PRIu64
+                    ": the nodes only have the history after index %" PRIu64
+                    "; --restart starts from the current state",
                     event->index, event->oldest_index);
     return DTCTL_EXIT_GAP;
 }
@@ -279,7 +279,7 @@ static int s_take_event (s_run_t *self, const dt_watch_event_t *event)
     case DT_WATCH_PROGRESS:
         return s_tell (self, &(s_news_t){event->index, "progress", NULL});
     case DT_WATCH_AWAY:
-        dtctl_complain ("left the node: %s; looking for another, nothing is lost",
+        dtctl_complain ("left the node: %s; looking for another node, nothing is lost",
                         dt_code_text (event->code));
         return 0;
     case DT_WATCH_GAP:
@@ -385,17 +385,18 @@ static int s_take_options (s_run_t *self)
     rc = rc ? rc : dtctl_take_number (ctl, "from", UINT64_MAX, &options->after_index);
     rc = rc ? rc : dtctl_range_take (&self->names, ctl, false);
     if (rc == 0 && self->names.given && options->depth == DT_WATCH_NODE) {
-        rc = dtctl_usage (ctl, "--prefix is about children, --depth node about none");
+        rc = dtctl_usage (ctl,
+                          "--prefix selects children, so it cannot be combined with --depth node");
     }
     if (rc == 0 && options->initial && options->resume) {
-        rc = dtctl_usage (ctl, "--initial and --from exclude each other");
+        rc = dtctl_usage (ctl, "--initial and --from cannot be combined");
     }
     if (rc == 0 && self->together && !self->runs) {
-        rc = dtctl_usage (ctl, "--together is for a command, behind --");
+        rc = dtctl_usage (ctl, "--together needs a command after --");
     }
     if (rc == 0 && dtctl_output_format (ctl->out) == DTCTL_FORMAT_TABLE &&
         self->count_max == UINT64_MAX && self->until_ms == UINT64_MAX) {
-        rc = dtctl_usage (ctl, "a table is printed at its end: give --count or --wait");
+        rc = dtctl_usage (ctl, "-o table prints only when the watch ends: give --count or --wait");
     }
     return rc;
 }

@@ -34,7 +34,7 @@ static void s_show (dtctl_t *self, msgpack_cursor_t *cursor)
 int dtctl_watch_list (dtctl_t *self)
 {
     if (self->args.arguments_count > 0) {
-        return dtctl_usage (self, "--list shows all who watch at the node, and takes no PATH");
+        return dtctl_usage (self, "--list shows all watches on the node, and takes no PATH");
     }
     int connected = dtctl_connect (self);
     if (connected != 0) {

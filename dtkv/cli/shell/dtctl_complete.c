@@ -230,7 +230,7 @@ int dtctl_completion_script (dtctl_t *self)
                          : strcmp (shell, "fish") == 0 ? s_fish
                                                        : NULL;
     if (!script) {
-        return dtctl_usage (self, "completion %s: there are bash, zsh and fish", shell);
+        return dtctl_usage (self, "completion %s: unknown shell; use bash, zsh or fish", shell);
     }
     dtctl_output_simple_raw (self->out, script, strlen (script));
     return DTCTL_EXIT_OK;

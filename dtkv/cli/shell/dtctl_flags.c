@@ -4,44 +4,46 @@
 #include "dtkv/cli/dtctl.h"
 
 const dtctl_flag_t dtctl_global_flags[] = {
-    {"endpoint", 'e', "ADDRESS", "node to ask: HOST:PORT, HOST or tcp://HOST:PORT (127.0.0.1:9332)",
-     true},
+    {"endpoint", 'e', "ADDRESS",
+     "node to connect to: HOST, HOST:PORT or tcp://HOST:PORT (default: 127.0.0.1:9332)", true},
     {"key", 0, "FILE",
-     "key for nodes that encrypt, or none (~/.config/dongting/key where a node wants one)", false},
-    {"group", 'g', "NUMBER", "raft group (the node's first)", false},
-    {"timeout", 't', "DURATION", "how long to wait: 500ms, 5s, 2m (5s)", false},
-    {"output", 'o', "FORMAT", "simple, table or json (simple)", false},
-    {"hex", 0, NULL, "show names and values as hexadecimal digits", false},
-    {"consistency", 0, "MODE", "of reads: linearizable, readindex or stale (linearizable)", false},
-    {"max-age", 0, "DURATION", "stale reads, of a state that old at most", false},
-    {"min-index", 0, "INDEX", "a read waits until this index is applied", false},
-    {"guard", 0, "LOCK=TOKEN", "writes happen only while this grant of a lock lasts", true},
-    {"session", 0, "ID", "writes are on behalf of this session, which may own what they touch",
+     "client key file, or none (default: ~/.config/dongting/key if the node needs one)", false},
+    {"group", 'g', "NUMBER", "raft group to use (default: the node's first group)", false},
+    {"timeout", 't', "DURATION", "request timeout, such as 500ms, 5s or 2m (default: 5s)", false},
+    {"output", 'o', "FORMAT", "output format: simple, table or json (default: simple)", false},
+    {"hex", 0, NULL, "show names and values in hexadecimal", false},
+    {"consistency", 0, "MODE",
+     "read consistency: linearizable, readindex or stale (default: linearizable)", false},
+    {"max-age", 0, "DURATION", "allow stale reads of data that is at most this old", false},
+    {"min-index", 0, "INDEX", "make reads wait until the node has applied this index", false},
+    {"guard", 0, "LOCK=TOKEN", "write only while the lock is still held with this fencing token",
+     true},
+    {"session", 0, "ID", "write as this session; needed to create or change keys that it owns",
      false},
-    {"no-color", 0, NULL, "no colours on a terminal", false},
+    {"no-color", 0, NULL, "do not use colours on a terminal", false},
     {"help", 'h', NULL, "show help", false},
     {0},
 };
 
 #define S_FLAG_PARENTS                                                                             \
     {                                                                                              \
-        "parents", 'p', NULL, "create missing directories above", false                            \
+        "parents", 'p', NULL, "create missing parent directories", false                           \
     }
 #define S_FLAG_PREVIOUS                                                                            \
     {                                                                                              \
-        "previous", 0, NULL, "show the value that was there before", false                         \
+        "previous", 0, NULL, "also show the previous value", false                                 \
     }
 #define S_FLAG_TRACE                                                                               \
     {                                                                                              \
-        "trace", 0, NULL, "show where the time went: queue, disk, quorum, apply", false            \
+        "trace", 0, NULL, "show the latency of each stage: queue, disk, quorum, apply", false      \
     }
 #define S_FLAG_TABS                                                                                \
     {                                                                                              \
-        "tabs", 0, NULL, "the lines are rows of a table with tabs", false                          \
+        "tabs", 0, NULL, "read the input as a tab-separated table", false                          \
     }
 #define S_FLAG_FILE                                                                                \
     {                                                                                              \
-        "file", 'f', "FILE", "take the value from a file", false                                   \
+        "file", 'f', "FILE", "read the value from a file", false                                   \
     }
 #define S_FLAG_RECURSIVE(text)                                                                     \
     {                                                                                              \
@@ -49,26 +51,28 @@ const dtctl_flag_t dtctl_global_flags[] = {
     }
 #define S_FLAG_LONG                                                                                \
     {                                                                                              \
-        "long", 'l', NULL, "show meta data: size, version, index, time", false                     \
+        "long", 'l', NULL, "show metadata: size, version, index, time", false                      \
     }
 #define S_FLAG_SKIP_OK                                                                             \
     {                                                                                              \
-        "skip-ok", 0, NULL, "skipped files are no failure (exit code 0)", false                    \
+        "skip-ok", 0, NULL, "exit with code 0 even if files were skipped", false                   \
     }
 
 #define S_FLAG_TTL                                                                                 \
     {                                                                                              \
-        "ttl", 0, "DURATION", "it goes by itself after that time: 500ms, 30s, 5m", false           \
+        "ttl", 0, "DURATION",                                                                      \
+            "make it temporary: it expires after this time, such as 500ms, 30s or 5m", false       \
     }
 
 #define S_FLAG_OWNED                                                                               \
     {                                                                                              \
-        "owned", 0, NULL, "it goes with the session that --session names", false                   \
+        "owned", 0, NULL,                                                                          \
+            "make it owned by the session in --session, and remove it when that ends", false       \
     }
 #define S_FLAG_CONVERT                                                                             \
     {                                                                                              \
-        "convert", 0, NULL, "make a permanent one temporary (--ttl, --owned), or the reverse",     \
-            false                                                                                  \
+        "convert", 0, NULL,                                                                        \
+            "allow a change from permanent to temporary (--ttl, --owned), or back", false          \
     }
 #define S_FLAG_PREFIX(text)                                                                        \
     {                                                                                              \
@@ -76,11 +80,11 @@ const dtctl_flag_t dtctl_global_flags[] = {
     }
 #define S_FLAG_FROM_NAME                                                                           \
     {                                                                                              \
-        "from", 0, "NAME", "only children from this name on", false                                \
+        "from", 0, "NAME", "only children with this name or a later one", false                    \
     }
 #define S_FLAG_TO_NAME                                                                             \
     {                                                                                              \
-        "to", 0, "NAME", "only children before this name", false                                   \
+        "to", 0, "NAME", "only children whose names sort before this name", false                  \
     }
 
 const dtctl_flag_t dtctl_put_flags[] = {
@@ -90,133 +94,157 @@ const dtctl_flag_t dtctl_put_flags[] = {
     S_FLAG_TTL,
     S_FLAG_OWNED,
     S_FLAG_CONVERT,
-    {"keep-ttl", 0, NULL, "of a temporary key replace the value only", false},
-    {"attach", 0, "ID", "it goes with that session, but is everybody's to change", false},
-    {"sequential", 's', NULL, "append a rising number of 20 digits to the key", false},
+    {"keep-ttl", 0, NULL, "replace the value of a temporary key and keep its expiry", false},
+    {"attach", 0, "ID", "remove the key when this session ends; other clients can still change it",
+     false},
+    {"sequential", 's', NULL, "append an increasing 20-digit number to the key", false},
     S_FLAG_TRACE,
     {0},
 };
 const dtctl_flag_t dtctl_parents_flags[] = {S_FLAG_PARENTS, {0}};
 const dtctl_flag_t dtctl_member_flags[] = {
-    {"peer", 0, "ENDPOINT", "of a new node, for other nodes: tcp://HOST:9331", false},
-    {"service", 0, "ENDPOINT", "of a new node, for clients: tcp://HOST:9332", false},
-    {"observer", 0, NULL, "add: it stays an observer, without a vote", false},
-    {"force", 0, NULL, "even if it has not caught up, or no quorum would be alive", false},
-    {"prepare", 0, NULL, "only begin: config commit goes on, config abort goes back", false},
-    {"dry-run", 'n', NULL, "only show the configurations before and after", false},
+    {"peer", 0, "ENDPOINT", "the new node's address for other nodes: tcp://HOST:9331", false},
+    {"service", 0, "ENDPOINT", "the new node's address for clients: tcp://HOST:9332", false},
+    {"observer", 0, NULL, "add: keep the node as an observer, which does not vote", false},
+    {"force", 0, NULL, "proceed even if the node has not caught up or no live quorum would remain",
+     false},
+    {"prepare", 0, NULL,
+     "only start the change; finish it with config commit or undo it with config abort", false},
+    {"dry-run", 'n', NULL, "only show the old and new membership", false},
     {0},
 };
 const dtctl_flag_t dtctl_snapshot_flags[] = {
-    {"all", 0, NULL, "save: every group of the node", false},
-    {"to", 0, "PATH", "restore: to another place", false},
+    {"all", 0, NULL, "save: back up every group on the node", false},
+    {"to", 0, "PATH", "restore: write the subtree to this path instead", false},
     {"dry-run", 'n', NULL, "restore: only show what would change", false},
-    {"keep-new", 0, NULL, "restore: what is not in the backup stays", false},
-    {"yes", 'y', NULL, "restore: do not ask", false},
+    {"keep-new", 0, NULL, "restore: keep keys that are not in the backup", false},
+    {"yes", 'y', NULL, "restore: do not ask for confirmation", false},
     {0},
 };
 const dtctl_flag_t dtctl_group_flags[] = {
-    {"voters", 0, "IDS", "add: its voters, like 1,2,3 (those of the group of --group)", false},
-    {"observers", 0, "IDS", "add: its observers", false},
-    {"waiting", 0, "IDS", "add: nodes that get it and wait for `member add`", false},
-    {"node", 0, "NODE", "where another node is: 4=tcp://HOST:9331,tcp://HOST:9332", true},
-    {"snapshot", 0, NULL, "rm: make it read-only and have each node take a snapshot before", false},
+    {"voters", 0, "IDS",
+     "add: the voters, such as 1,2,3 (default: the voters of the group in --group)", false},
+    {"observers", 0, "IDS", "add: the observers", false},
+    {"waiting", 0, "IDS", "add: nodes that host the group but wait for `member add` to join it",
+     false},
+    {"node", 0, "NODE", "addresses of an additional node: 4=tcp://HOST:9331,tcp://HOST:9332", true},
+    {"snapshot", 0, NULL, "rm: first make the group read-only and take a snapshot on each node",
+     false},
     {"on", 0, "IDS",
-     "restart: on these nodes (where it has failed); rm: only what is left over there", false},
+     "restart: these nodes (default: where it failed); rm: only leftover replicas there", false},
     {"dry-run", 'n', NULL, "only show what would be done on which node", false},
     {0},
 };
 const dtctl_flag_t dtctl_config_flags[] = {
-    {"dry-run", 'n', NULL, "only show the members before and after", false},
+    {"dry-run", 'n', NULL, "only show the old and new membership", false},
     {0},
 };
 const dtctl_flag_t dtctl_lock_flags[] = {
-    {"shared", 0, NULL, "together with others that ask for it so", false},
-    {"semaphore", 0, "NUMBER", "so many may hold it; all must name the same", false},
-    {"wait", 'w', "DURATION", "wait at most so long in the queue; 0ms: do not (for ever)", false},
-    {"lease", 0, "DURATION", "others may have it that long after this program is gone (10s)",
+    {"shared", 0, NULL, "take a shared lock, which other clients with --shared can also hold",
      false},
-    {"value", 0, "TEXT", "readable by others, while waiting and holding", false},
-    {"list", 0, NULL, "only show who holds the lock and who waits", false},
+    {"semaphore", 0, "NUMBER", "allow this many holders; all clients must give the same number",
+     false},
+    {"wait", 'w', "DURATION",
+     "wait at most this long for the lock; 0ms: do not wait (default: no limit)", false},
+    {"lease", 0, "DURATION",
+     "release the lock this long after dtctl stops renewing it (default: 10s)", false},
+    {"value", 0, "TEXT", "text that other clients can read while you wait for or hold the lock",
+     false},
+    {"list", 0, NULL, "only list the clients that hold or wait for the lock", false},
     S_FLAG_PARENTS,
     {0},
 };
 const dtctl_flag_t dtctl_elect_flags[] = {
-    {"value", 0, "TEXT", "who this candidate is", false},
-    {"observe", 0, NULL, "print who leads, now and whenever it is another one", false},
-    {"wait", 'w', "DURATION", "give up if it does not lead by then (never)", false},
-    {"lease", 0, "DURATION", "others may lead that long after this program is gone (10s)", false},
+    {"value", 0, "TEXT", "the name of this candidate", false},
+    {"observe", 0, NULL, "do not take part; print the current leader and each new leader", false},
+    {"wait", 'w', "DURATION", "give up if not elected within this time (default: no limit)", false},
+    {"lease", 0, "DURATION",
+     "end the leadership this long after dtctl stops renewing it (default: 10s)", false},
     S_FLAG_PARENTS,
     {0},
 };
 const dtctl_flag_t dtctl_session_flags[] = {
-    {"ttl", 0, "DURATION", "open: it ends when it was not kept alive for so long (60s)", false},
-    {"id", 0, "NUMBER", "open: with an id made of it, which no other session may have", false},
+    {"ttl", 0, "DURATION",
+     "open: the session expires after this long without a keepalive (default: 60s)", false},
+    {"id", 0, "NUMBER", "open: derive the id from this number; fails while that id is in use",
+     false},
     {"long", 'l', NULL, "ls: show the keys that each session owns", false},
-    {"limit", 0, "NUMBER", "ls: at most so many sessions", false},
+    {"limit", 0, "NUMBER", "ls: show at most this many sessions", false},
     {0},
 };
 const dtctl_flag_t dtctl_key_flags[] = {
-    {"cluster", 0, "FILE", "new: the cluster's file, or its public key", false},
-    {"name", 0, "TEXT", "new: whose key it is", false},
-    {"force", 0, NULL, "new, new-cluster: replace a file that is there; its key is lost", false},
-    {"switch", 0, NULL, "rotate: have nodes present the new key", false},
+    {"cluster", 0, "FILE", "new: the cluster key file, or its public key", false},
+    {"name", 0, "TEXT", "new: the name of the key's owner", false},
+    {"force", 0, NULL, "new, new-cluster: overwrite an existing file; the key in it is lost",
+     false},
+    {"switch", 0, NULL, "rotate: make nodes present the new key", false},
     {"finish", 0, NULL, "rotate: remove the old key", false},
     {0},
 };
 const dtctl_flag_t dtctl_access_flags[] = {
-    {"role", 0, NULL, "NAME is a role, which principals are given", false},
-    {"open", 0, NULL, "init: whoever is no principal goes on as before", false},
-    {"name", 0, "TEXT", "init: of the administrator (admin)", false},
-    {"cluster", 0, "FILE|KEY", "init: the cluster's key, for a new key file", false},
-    {"force", 0, NULL, "init: a new key in the place of that in the file, which is lost", false},
+    {"role", 0, NULL, "NAME is a role, not a principal", false},
+    {"open", 0, NULL, "init: clients that are not principals keep the access that they have now",
+     false},
+    {"name", 0, "TEXT", "init: the administrator's name (default: admin)", false},
+    {"cluster", 0, "FILE|KEY", "init: the cluster key that a new key file trusts", false},
+    {"force", 0, NULL, "init: replace the client key in FILE with a new one; the old key is lost",
+     false},
     {0},
 };
 const dtctl_flag_t dtctl_quota_flags[] = {
-    {"keys", 0, "NUMBER", "set: so many keys and directories at most (any number)", false},
-    {"bytes", 0, "SIZE", "set: so much of names and values at most, as 64MiB (any)", false},
-    {"warn", 0, "PERCENT", "set: from which part on it is near (80)", false},
-    {"near", 0, NULL, "show: only what is near, or full", false},
+    {"keys", 0, "NUMBER", "set: maximum number of keys and directories (default: no limit)", false},
+    {"bytes", 0, "SIZE",
+     "set: maximum total size of names and values, such as 64MiB (default: no limit)", false},
+    {"warn", 0, "PERCENT", "set: report the quota as `near` from this percentage on (default: 80)",
+     false},
+    {"near", 0, NULL, "show: only quotas that are near or full", false},
     {0},
 };
 const dtctl_flag_t dtctl_watch_flags[] = {
-    {"initial", 'i', NULL, "what is there first, its end marked, then the changes", false},
-    {"from", 0, "INDEX", "changes after this index, as far as the nodes remember (from now on)",
+    {"initial", 'i', NULL, "first print the existing keys and an end marker, then the changes",
      false},
-    {"depth", 0, "WHAT", "subtree, children or node (subtree)", false},
-    S_FLAG_PREFIX ("only children whose names begin with it, with what is below them"),
-    {"only", 0, "CHANGE", "put or remove", false},
-    {"keys-only", 'k', NULL, "names only, without values", false},
-    {"previous", 0, NULL, "show the value that was there before", false},
-    {"latest", 0, NULL, "leave out a change if a newer one of the same key is known", false},
-    {"restart", 0, NULL, "begin anew with what is there when changes were missed", false},
-    {"progress", 0, NULL, "say every second up to which index nothing happened", false},
-    {"count", 'n', "NUMBER", "end after so many changes, the last one's entry whole", false},
-    {"wait", 'w', "DURATION", "end after that time; exit code 4 if --count was not reached", false},
-    {"together", 0, NULL, "run the command once for all that has piled up", false},
-    {"list", 0, NULL, "only show who watches at this node, and how far behind they are", false},
+    {"from", 0, "INDEX",
+     "start after this index, which must still be in the history (default: now)", false},
+    {"depth", 0, "WHAT",
+     "subtree, children (direct ones), or node (only PATH itself) (default: subtree)", false},
+    S_FLAG_PREFIX ("only children whose names begin with TEXT, and their subtrees"),
+    {"only", 0, "CHANGE", "report only this kind of change: put or remove", false},
+    {"keys-only", 'k', NULL, "show only names, without values", false},
+    {"previous", 0, NULL, "also show the previous value", false},
+    {"latest", 0, NULL, "skip a change if a newer change to the same key is already known", false},
+    {"restart", 0, NULL, "if changes were missed, start again from the current state", false},
+    {"progress", 0, NULL, "while nothing changes, print the current index every second", false},
+    {"count", 'n', "NUMBER",
+     "exit after this many changes; changes with the same index are all printed", false},
+    {"wait", 'w', "DURATION", "exit after this time; the exit code is 4 if --count was not reached",
+     false},
+    {"together", 0, NULL, "run the command once for all pending changes, not once per change",
+     false},
+    {"list", 0, NULL, "only list the watches on this node and their lag", false},
     {0},
 };
 const dtctl_flag_t dtctl_unlock_flags[] = {
-    {"force", 0, NULL, "end the grant of whoever holds it", false},
-    {"token", 0, "NUMBER", "only if it is this grant", false},
+    {"force", 0, NULL, "confirm that you want to take the lock from its holder", false},
+    {"token", 0, "NUMBER", "only if the holder has this fencing token", false},
     {0},
 };
 const dtctl_flag_t dtctl_get_flags[] = {
     S_FLAG_LONG,
-    {"at", 0, "INDEX", "as it was at this index, as far as the node's history reaches", false},
+    {"at", 0, "INDEX", "read the state at this index, which must still be in the history", false},
     S_FLAG_TRACE,
     {0},
 };
 const dtctl_flag_t dtctl_audit_flags[] = {
-    {"file", 'f', "FILE", "an audit file of a node (its setting audit-file)", false},
-    {"since", 0, "WHEN", "from then on: 2h, 3d, or a moment in UTC, 2026-01-31T23:59", false},
-    {"until", 0, "WHEN", "up to then", false},
-    {"who", 0, "WHO", "what this principal did: a name or a number", false},
-    {"operation", 0, "NAME", "only this: put, remove, ...", false},
+    {"file", 'f', "FILE", "an audit file to read (see the node setting audit-file)", false},
+    {"since", 0, "WHEN", "start of the period: an age (2h, 3d) or a UTC time (2026-01-31T23:59)",
+     false},
+    {"until", 0, "WHEN", "end of the period, in the same form as --since", false},
+    {"who", 0, "WHO", "only actions of this principal, given by name or number", false},
+    {"operation", 0, "NAME", "only this operation, such as put or remove", false},
     {0},
 };
 const dtctl_flag_t dtctl_diff_flags[] = {
-    {"keys-only", 'k', NULL, "names only, without values", false},
+    {"keys-only", 'k', NULL, "show only names, without values", false},
     {0},
 };
 const dtctl_flag_t dtctl_revert_flags[] = {
@@ -226,47 +254,50 @@ const dtctl_flag_t dtctl_revert_flags[] = {
 const dtctl_flag_t dtctl_mkdir_flags[] = {S_FLAG_PARENTS, S_FLAG_PREVIOUS, S_FLAG_TTL,
                                           S_FLAG_OWNED,   S_FLAG_CONVERT,  {0}};
 const dtctl_flag_t dtctl_remove_flags[] = {
-    {"recursive", 'r', NULL, "remove a directory with all that is below it", false},
-    {"yes", 'y', NULL, "do not ask", false},
+    {"recursive", 'r', NULL, "remove a directory and everything in it", false},
+    {"yes", 'y', NULL, "do not ask for confirmation", false},
     {"dry-run", 'n', NULL, "only count what would be removed", false},
-    S_FLAG_PREFIX ("only children whose names begin with it"),
+    S_FLAG_PREFIX ("only children whose names begin with TEXT"),
     S_FLAG_FROM_NAME,
     S_FLAG_TO_NAME,
     {0},
 };
 const dtctl_flag_t dtctl_list_flags[] = {
-    S_FLAG_RECURSIVE ("everything below, not only direct children"),
+    S_FLAG_RECURSIVE ("list the whole subtree, not only direct children"),
     S_FLAG_LONG,
     {"values", 'v', NULL, "show values, escaped to stay on one line", false},
-    {"keys-only", 'k', NULL, "names only: least work for the node, no mark for directories", false},
-    {"count-only", 'c', NULL, "only how many there are", false},
-    {"limit", 0, "NUMBER", "at most so many", false},
-    S_FLAG_PREFIX ("only children whose names begin with it"),
+    {"keys-only", 'k', NULL,
+     "show only names; the fastest listing, but it does not mark directories", false},
+    {"count-only", 'c', NULL, "print only the number of entries", false},
+    {"limit", 0, "NUMBER", "show at most this many entries", false},
+    S_FLAG_PREFIX ("only children whose names begin with TEXT"),
     S_FLAG_FROM_NAME,
     S_FLAG_TO_NAME,
-    {"reverse", 0, NULL, "the last one first", false},
-    {"at", 0, "INDEX", "as it was at this index, as far as the node's history reaches", false},
+    {"reverse", 0, NULL, "list in reverse order", false},
+    {"at", 0, "INDEX", "read the state at this index, which must still be in the history", false},
     {0},
 };
 const dtctl_flag_t dtctl_tree_flags[] = {
-    {"depth", 'L', "NUMBER", "at most so many levels", false},
+    {"depth", 'L', "NUMBER", "show at most this many levels", false},
     {0},
 };
 const dtctl_flag_t dtctl_mount_flags[] = {
     S_FLAG_PARENTS,
-    {"replace", 0, NULL, "a directory that is not empty goes, with all below it", false},
+    {"replace", 0, NULL, "if PATH is a directory that is not empty, remove everything in it",
+     false},
     {0},
 };
 const dtctl_flag_t dtctl_unmount_flags[] = {
-    {"remove", 0, NULL, "remove what is in it", false},
-    {"force", 0, NULL, "do not ask its group, which is gone", false},
+    {"remove", 0, NULL, "remove everything in the subtree", false},
+    {"force", 0, NULL, "do not contact the mounted group; use this if the group no longer exists",
+     false},
     {0},
 };
 const dtctl_flag_t dtctl_cas_flags[] = {
-    {"value", 0, "VALUE", "if the value is this", false},
-    {"version", 0, "NUMBER", "if the version is this", false},
-    {"index", 0, "NUMBER", "if it was changed last at this index", false},
-    {"absent", 0, NULL, "if there is no such key", false},
+    {"value", 0, "VALUE", "condition: the key has this value", false},
+    {"version", 0, "NUMBER", "condition: the key has this version", false},
+    {"index", 0, "NUMBER", "condition: the key was last changed at this index", false},
+    {"absent", 0, NULL, "condition: the key does not exist", false},
     {"remove", 0, NULL, "remove the key instead of setting it", false},
     S_FLAG_FILE,
     S_FLAG_PARENTS,
@@ -274,62 +305,69 @@ const dtctl_flag_t dtctl_cas_flags[] = {
     {0},
 };
 const dtctl_flag_t dtctl_batch_flags[] = {
-    {"atomic", 0, NULL, "all or nothing; puts only or removals only", false},
+    {"atomic", 0, NULL, "apply all lines or none; they must be all put or all rm", false},
     S_FLAG_TABS,
     S_FLAG_PARENTS,
     {0},
 };
 const dtctl_flag_t dtctl_transaction_flags[] = {
     {"file", 'f', "FILE", "read the transaction from a file", false},
-    {"dry-run", 'n', NULL, "only read it, and print it as it was understood", false},
+    {"dry-run", 'n', NULL, "only parse the transaction and print how it was understood", false},
     S_FLAG_TABS,
     {0},
 };
 const dtctl_flag_t dtctl_import_flags[] = {
-    {"to", 0, "PATH", "directory of the tree to import into", false},
-    {"links", 0, "HOW", "symbolic links: keep, follow or skip (keep)", false},
-    {"max-file-size", 0, "SIZE", "skip larger files, e.g. 64KiB (the node's limit)", false},
+    {"to", 0, "PATH", "the directory in the store to import into", false},
+    {"links", 0, "HOW", "what to do with symbolic links: keep, follow or skip (default: keep)",
+     false},
+    {"max-file-size", 0, "SIZE",
+     "skip files larger than this, such as 64KiB (default: the value size limit)", false},
     {"acked-log", 0, "FILE", "append each acknowledged key to a file", false},
     S_FLAG_SKIP_OK,
     {0},
 };
 const dtctl_flag_t dtctl_import_etcd_flags[] = {
-    {"to", 0, "ENDPOINT", "where it goes (http://127.0.0.1:2379)", false},
-    {"replace", 0, NULL, "there may be keys already: what FROM has not is removed", false},
-    {"once", 0, NULL, "end when both are equal", false},
-    {"ca", 0, "FILE", "certificates that vouch for the servers (the system's)", false},
-    {"cert", 0, "FILE", "own certificate, for servers that want one", false},
-    {"cert-key", 0, "FILE", "its private key (in the same file)", false},
+    {"to", 0, "ENDPOINT", "the destination (default: http://127.0.0.1:2379)", false},
+    {"replace", 0, NULL,
+     "allow a destination that has keys, and remove those that FROM does not have", false},
+    {"once", 0, NULL, "exit as soon as both sides are in sync", false},
+    {"ca", 0, "FILE", "CA certificates to verify the servers with (default: the system's)", false},
+    {"cert", 0, "FILE", "client certificate, for servers that require one", false},
+    {"cert-key", 0, "FILE",
+     "private key of the client certificate (default: read from the --cert file)", false},
     {0},
 };
 const dtctl_flag_t dtctl_export_flags[] = {
-    {"links", 0, "HOW", "symbolic links: keep or skip (keep)", false},
+    {"links", 0, "HOW", "what to do with symbolic links: keep or skip (default: keep)", false},
     S_FLAG_SKIP_OK,
     {0},
 };
 const dtctl_flag_t dtctl_debug_flags[] = {
-    {"node", 0, "NODE", "ask another node, too: 4=tcp://HOST:9331,tcp://HOST:9332", true},
+    {"node", 0, "NODE", "also contact this node: 4=tcp://HOST:9331,tcp://HOST:9332", true},
     {0},
 };
 const dtctl_flag_t dtctl_node_flags[] = {
-    {"all", 0, NULL, "every node of the group, not only the one that --endpoint names", false},
-    {"keep", 0, NULL, "set: over restarts, too", false},
-    {"node", 0, "NODE", "with --all another node, too: 4=tcp://HOST:9331,tcp://HOST:9332", true},
+    {"all", 0, NULL, "apply to every node of the group, not only the node in --endpoint", false},
+    {"keep", 0, NULL, "set: keep the change across restarts", false},
+    {"node", 0, "NODE", "with --all, also contact this node: 4=tcp://HOST:9331,tcp://HOST:9332",
+     true},
     {0},
 };
 const dtctl_flag_t dtctl_slow_flags[] = {
-    {"count", 'c', "NUMBER", "so many at most (20)", false},
-    {"node", 0, "NODE", "ask another node, too: 4=tcp://HOST:9331,tcp://HOST:9332", true},
+    {"count", 'c', "NUMBER", "show at most this many requests (default: 20)", false},
+    {"node", 0, "NODE", "also contact this node: 4=tcp://HOST:9331,tcp://HOST:9332", true},
     {0},
 };
 const dtctl_flag_t dtctl_ping_flags[] = {
-    {"count", 'c', "NUMBER", "so many times, one each second (1)", false},
+    {"count", 'c', "NUMBER", "send this many pings, one per second (default: 1)", false},
     {0},
 };
 
 const dtctl_flag_t dtctl_complete_flags[] = {
-    {"raw", 0, NULL, "names with blanks and quotes, too: the shell writes them as it must", false},
-    {"line", 0, "LINE", "what bash has up to the cursor; prints what it is to put there", false},
-    {"breaks", 0, "CHARACTERS", "with --line: where bash ends words, COMP_WORDBREAKS", false},
+    {"raw", 0, NULL, "also print names with spaces or quotes, unescaped; the shell escapes them",
+     false},
+    {"line", 0, "LINE", "bash's command line up to the cursor; prints the text to insert", false},
+    {"breaks", 0, "CHARACTERS",
+     "with --line: the characters at which bash splits words (COMP_WORDBREAKS)", false},
     {0},
 };

@@ -50,7 +50,8 @@ static void s_help_command (dtctl_t *self, const dtctl_command_t *command)
 
 static void s_help_all (dtctl_t *self)
 {
-    s_text (self, "dtctl - talk to a Dongting node\n\nusage: dtctl [flags] COMMAND [arguments]\n");
+    s_text (self, "dtctl - the command line client of Dongting\n\nusage: dtctl [flags] COMMAND "
+                  "[arguments]\n");
     const char *section = "";
     for (const dtctl_command_t *command = dtctl_commands; command->name; command++) {
         if (strcmp (command->section, section) != 0) {
@@ -60,31 +61,32 @@ static void s_help_all (dtctl_t *self)
         dtctl_output_simple (self->out, "  %-15s %s\n", command->name, command->summary);
     }
     s_flags (self, "Global flags", dtctl_global_flags);
-    s_text (
-        self,
-        "\n"
-        "Each can come from the environment: DTCTL_ENDPOINT, DTCTL_TIMEOUT, DTCTL_MIN_INDEX ...;\n"
-        "flags win. An endpoint is tcp://HOST:PORT, HOST:PORT or HOST; commas or blanks stand "
-        "between\n"
-        "several. Durations: 500ms, 5s, 2m, 1m30s; a number alone is in seconds.\n"
-        "\n"
-        "Exit codes\n"
-        "  0    done\n"
-        "  1    failed for another reason, or files were skipped\n"
-        "  2    wrong command line or input\n"
-        "  3    not found: the key, or the directory it would stand in\n"
-        "  4    the condition does not hold, or what is there is in the way\n"
-        "  5    not allowed\n"
-        "  6    no node could serve; nothing was changed\n"
-        "  7    outcome unknown: a write may or may not have happened\n"
-        "  8    over a limit, or no space\n"
-        "  9    data is corrupt\n"
-        "  10   txn: the conditions did not hold, `else` was carried out\n"
-        "  11   lock: it was lost, and the command ended\n"
-        "  12   watch: changes were missed that no node remembers; audit: the files lack lines\n"
-        "  130  interrupted (SIGTERM: ended by that signal, 143)\n"
-        "\n"
-        "dtctl COMMAND --help explains a command and shows examples.\n");
+    s_text (self,
+            "\n"
+            "Each global flag can also be set in the environment: DTCTL_ENDPOINT, DTCTL_TIMEOUT,\n"
+            "DTCTL_MIN_INDEX and so on. A flag overrides its variable. Separate several endpoints "
+            "with commas\n"
+            "or spaces. Write durations as 500ms, 5s, 2m or 1m30s; a plain number means seconds.\n"
+            "An index is the position of a write in the group's log, like a revision in etcd.\n"
+            "\n"
+            "Exit codes\n"
+            "  0    success\n"
+            "  1    any other failure, or files were skipped\n"
+            "  2    invalid command line or input\n"
+            "  3    not found: the key or its parent directory does not exist\n"
+            "  4    a condition does not hold, or the request conflicts with the current state\n"
+            "  5    permission denied, or the group is read-only\n"
+            "  6    unavailable: no node could serve the request, and nothing was changed\n"
+            "  7    outcome unknown: a write may or may not have happened\n"
+            "  8    a limit or quota was exceeded, or there is no space\n"
+            "  9    data is corrupt\n"
+            "  10   txn: the conditions did not hold, and the `else` section ran\n"
+            "  11   lock: the lock was lost, and the command was stopped\n"
+            "  12   watch: the missed changes are no longer in the history; audit: the files have "
+            "gaps\n"
+            "  130  interrupted by SIGINT (after SIGTERM, the shell reports 143)\n"
+            "\n"
+            "Run dtctl COMMAND --help for the details of a command, with examples.\n");
 }
 
 int dtctl_help (dtctl_t *self)

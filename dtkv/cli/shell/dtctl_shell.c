@@ -48,8 +48,8 @@ static bool s_split (s_line_t *self, const char *line, size_t bytes)
         if (self->count == DTCTL_ARGUMENTS_MAX ||
             (word.bytes && memchr (self->text.data + word.at, 0, word.bytes))) {
             dtctl_words_fail (&words, self->count == DTCTL_ARGUMENTS_MAX
-                                          ? "too many words; dtctl batch takes many keys"
-                                          : "\\0 cannot stand here; dtctl batch takes it");
+                                          ? "too many words; use dtctl batch for many keys"
+                                          : "\\0 is not allowed in the shell; use dtctl batch");
             break;
         }
         places[self->count++] = word.at;
@@ -74,7 +74,7 @@ static int s_run_line (dtctl_t *self, const char *text, size_t bytes, bool *end)
         if (strcmp (line.words[0], "exit") == 0 || strcmp (line.words[0], "quit") == 0) {
             *end = true;
         } else if (strcmp (line.words[0], "shell") == 0) {
-            dtctl_complain ("this is the shell; `exit` leaves it");
+            dtctl_complain ("you are already in the shell; `exit` leaves it");
             rc = DTCTL_EXIT_USAGE;
         } else {
             dtctl_catch_signals ();
@@ -222,8 +222,9 @@ static int s_talk (dtctl_t *self)
     }
     umask (077); // values may be secrets
     if (file && write_history (file) != 0) {
-        dtctl_complain ("cannot write %s: %s; DTCTL_HISTORY names another file, '' none", file,
-                        strerror (errno));
+        dtctl_complain (
+            "cannot write %s: %s; set DTCTL_HISTORY to another file, or to '' for no history", file,
+            strerror (errno));
     }
     free (file);
     return DTCTL_EXIT_OK;
@@ -252,7 +253,7 @@ static int s_read_script (dtctl_t *self)
         rc = s_run_line (self, line, bytes, &end);
         if (rc != 0) {
             dtctl_complain ("line %" PRIu64
-                            " ended with exit code %d; what follows it was not done",
+                            " ended with exit code %d; the remaining lines were not run",
                             lines.number, rc);
         }
     }

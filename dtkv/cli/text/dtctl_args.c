@@ -79,7 +79,7 @@ static const char *s_instead (const char *argument, size_t bytes)
     static const char *const words[][2] = {
         {"--prefix", "ls -Rv, or watch without it"},
         {"--keys-only", "ls -R"},
-        {"--print-value-only", "what get prints anyway"},
+        {"--print-value-only", "get without a flag, which prints only the value"},
         {"--lease", "--ttl, or --owned with --session"},
     };
     for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
@@ -100,7 +100,7 @@ static void s_unknown (const dtctl_args_t *self, const char *argument, size_t by
     dt_buffer_printf (problem, "unknown flag %.*s", (int) bytes, argument);
     const char *instead = s_instead (argument, bytes);
     if (instead) {
-        dt_buffer_printf (problem, "; here it is %s", instead);
+        dt_buffer_printf (problem, "; in dtctl: %s", instead);
         return;
     }
     if (bytes > 2 && argument[1] == '-') {
@@ -151,7 +151,7 @@ static int s_set_switch (dtctl_args_t *self, size_t flag, const char *value, dt_
         return 0;
     }
     if (strcmp (value, "true") != 0 && strcmp (value, "1") != 0) {
-        dt_buffer_printf (problem, "--%s is on or not: it takes no value but true and false",
+        dt_buffer_printf (problem, "--%s is a switch: its only values are true and false",
                           self->flags[flag]->name);
         return DT_ERR_USAGE;
     }

@@ -39,7 +39,7 @@ static bool s_read_verb (dtctl_words_t *self, dtctl_line_verb_t *verb)
         }
     }
     self->place = self->start;
-    return dtctl_words_fail (self, "unknown verb; a line begins with put, rm or get");
+    return dtctl_words_fail (self, "unknown verb; a line must begin with put, rm or get");
 }
 
 static bool s_read_line (dtctl_words_t *self, dtctl_line_t *line)
@@ -55,15 +55,16 @@ static bool s_read_line (dtctl_words_t *self, dtctl_line_t *line)
     }
     dtctl_word_t value = {0};
     if (line->verb == DTCTL_LINE_PUT && !dtctl_words_next_value (self, &value)) {
-        return self->problem ? false
-                             : dtctl_words_fail (self, "the value is missing; an empty one is ''");
+        return self->problem
+                   ? false
+                   : dtctl_words_fail (self, "the value is missing; write '' for an empty value");
     }
     line->value_at = value.at;
     line->value_bytes = value.bytes;
     size_t at;
     size_t bytes;
     if (s_read_word (self, &at, &bytes)) {
-        return dtctl_words_fail (self, "there is a word too much; quote what holds a blank");
+        return dtctl_words_fail (self, "too many words; quote text that contains spaces");
     }
     return !self->problem;
 }

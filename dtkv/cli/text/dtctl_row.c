@@ -136,8 +136,8 @@ static bool s_read_bare (dtctl_words_t *self, bool trimmed)
     const char *start = self->place;
     while (self->place < self->end && *self->place != self->row.separator) {
         if (*self->place == '"') {
-            return dtctl_words_fail (self, "a cell that holds a quote stands in quotes, and the "
-                                           "quote twice");
+            return dtctl_words_fail (
+                self, "a cell that contains a quote must be quoted, with the inner quote doubled");
         }
         self->place++;
     }
@@ -194,7 +194,8 @@ bool dtctl_row_next (dtctl_words_t *self, dtctl_word_t *word)
         s_skip_blanks (self);
     }
     if (self->place < self->end && *self->place != row->separator) {
-        return dtctl_words_fail (self, "the cell has ended; a quote inside it is written twice");
+        return dtctl_words_fail (
+            self, "text follows the cell's closing quote; write a quote inside a cell twice");
     }
     row->has_begun = true;
     row->has_ended = self->place == self->end;

@@ -31,11 +31,12 @@ const char *dtctl_words_cause (const dtctl_words_t *self)
         const char *letter;
         const char *cause;
     } lookalikes[] = {
-        {"\xc2\xa0", "a no-break space, as copied from web pages, separates nothing; type a blank"},
+        {"\xc2\xa0", "a no-break space (often copied from web pages) does not separate words; type "
+                     "a normal space"},
         {"\xe2\x80\x9c",
-         "typographic quotes, as word processors make them, quote nothing; type \" or '"},
+         "typographic quotes (often from word processors) do not quote text; type \" or '"},
         {"\xe2\x80\x98",
-         "typographic quotes, as word processors make them, quote nothing; type \" or '"},
+         "typographic quotes (often from word processors) do not quote text; type \" or '"},
     };
     for (size_t i = 0; i < sizeof lookalikes / sizeof *lookalikes && self->end > self->start; i++) {
         const char *letter = lookalikes[i].letter;
@@ -88,7 +89,7 @@ static bool s_read_escape (dtctl_words_t *self)
     }
     const char *found = name ? strchr (names, name) : NULL;
     if (!found) {
-        return dtctl_words_fail (self, "unknown escape; there are \\\\ \\\" \\n \\r \\t \\0 \\xNN");
+        return dtctl_words_fail (self, "unknown escape; use \\\\ \\\" \\n \\r \\t \\0 or \\xNN");
     }
     dt_buffer_append (self->out, &bytes[found - names], 1);
     return true;
@@ -152,7 +153,7 @@ bool dtctl_words_next (dtctl_words_t *self, dtctl_word_t *word)
                 return false;
             }
         } else if (byte == '\\') {
-            return dtctl_words_fail (self, "a backslash must stand inside quotes");
+            return dtctl_words_fail (self, "a backslash is only allowed inside quotes");
         } else {
             dt_buffer_append (self->out, &byte, 1);
             self->place++;
