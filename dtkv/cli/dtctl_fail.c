@@ -319,7 +319,7 @@ int dtctl_fail_written (const char *action)
 void dtctl_note_parts (const char *action, uint32_t parts)
 {
     if (parts > 1) {
-        dtctl_complain ("%s: the result combines %u groups, each read at a different moment",
+        dtctl_complain ("%s: the result comes from %u groups, each read at a different moment",
                         action, parts);
     }
 }

@@ -104,11 +104,11 @@ START_TEST (a_wrong_line_is_refused_with_the_place)
     s_refuse ("set a b", "unknown verb", 1);
     s_refuse ("put", "key is missing", 4);
     s_refuse ("put a", "value is missing", 6);
-    s_refuse ("rm a b", "a word too much", 7);
-    s_refuse ("put a b c", "a word too much", 10);
+    s_refuse ("rm a b", "too many words", 7);
+    s_refuse ("put a b c", "too many words", 10);
     s_refuse ("put a 'b", "never closed", 7);
     s_refuse ("put a \"b", "never closed", 7);
-    s_refuse ("put a b\\c", "backslash must stand inside quotes", 8);
+    s_refuse ("put a b\\c", "backslash is only allowed inside quotes", 8);
     s_refuse ("put a \"\\q\"", "unknown escape", 10);
     s_refuse ("put a \"\\xg0\"", "two hexadecimal digits", 10);
     s_refuse ("put a \"\\x", "two hexadecimal digits", 10);

@@ -146,7 +146,7 @@ END_TEST
 
 START_TEST (what_is_no_good_row_is_refused)
 {
-    s_expect ("put,a,1,2\n", "line 1: there is a word too much; quote what holds a blank|");
+    s_expect ("put,a,1,2\n", "line 1: too many words; quote text that contains spaces|");
     s_expect ("put,a\n", "line 1: the value is missing; an empty one is ''|");
     s_expect ("put,a,5\" wide\n",
               "line 1: a cell that holds a quote stands in quotes, and the quote twice|");

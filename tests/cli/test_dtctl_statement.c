@@ -89,14 +89,14 @@ START_TEST (a_wrong_line_is_refused_with_the_place)
     s_refuse ("else get a\nthen get a", "out of order", 2, 1);
     s_refuse ("if set a", "unknown condition", 1, 4);
     s_refuse ("get", "path is missing", 1, 4);
-    s_refuse ("get -p a", "no such flag", 1, 5);
+    s_refuse ("get -p a", "unknown flag for this statement", 1, 5);
     s_refuse ("put a", "value is missing", 1, 6);
-    s_refuse ("mv a", "path to move to is missing", 1, 5);
+    s_refuse ("mv a", "destination path is missing", 1, 5);
     s_refuse ("if version a", "number is missing", 1, 13);
     s_refuse ("if version a -1", "no whole number", 1, 14);
     s_refuse ("if version a 18446744073709551616", "no whole number", 1, 14);
     s_refuse ("incr a 9223372036854775808", "no whole number", 1, 8);
-    s_refuse ("get a b", "a word too much", 1, 7);
+    s_refuse ("get a b", "too many words", 1, 7);
     s_refuse ("put a 'b", "never closed", 1, 7);
 }
 END_TEST
@@ -184,7 +184,7 @@ START_TEST (conditions_compare_in_words)
         "\"attach\": \"9223372036854775809\"}]}",
         "if version --children \"a\" < 2\nthen put --attach=9223372036854775809 \"a\" \"\"\n");
     s_refuse ("if version a > ", "no whole number", 1, 14);
-    s_refuse ("put --attach=x a b", "no such flag", 1, 5);
+    s_refuse ("put --attach=x a b", "unknown flag for this statement", 1, 5);
     s_refuse ("if child-version a > 3", "no whole number", 1, 20);
 }
 END_TEST

@@ -147,7 +147,7 @@ def test_locks_and_watches_that_are_refused_say_what_is_missing(workspace: lib.W
     for command, text in (("lock a -- true", "needs lock on it or above"), ("elect a --value x -- true", "needs lock on it or above"),
                           ("watch a", "needs watch on it or above"), ("watch .", "needs watch on ."), ("watch a -k", "needs list on it"),
                           ("watch --list", "needs operate"), ("lock --list a", "needs read on it or above"),
-                          ("group add 5", "added nowhere"), ("group rm 1", "not done on 1 node")):
+                          ("group add 5", "not added on any node"), ("group rm 1", "not done on 1 node")):
         ran = guarded.ask(alice, *command.split(), code=DENIED)
         check(text in ran.err, f"{command}: {ran.err}")
     folder = os.path.join(workspace.path, "snapshots")

@@ -423,7 +423,7 @@ def test_an_observer_is_replaced_without_who_asked_for_it(work):
     cluster.join(4)
     cluster.ctl("member", "add", "4", "--observer", *there[4])
     ran = cluster.ctl("member", "replace", "4", "5", *there[5], timeout="1s", code=1)  # nobody is there yet
-    check("the group has it take that place once it has" in ran.err, f"it says who goes on: {ran.err}")
+    check("the group will complete the replacement once the node has caught up" in ran.err, f"it says who goes on: {ran.err}")
     check_equal([member(cluster, number).get("role") for number in (4, 5)], ["observer"] * 2, "node 4 stays until then")
     check("takes the place of node 4 once" in cluster.ctl("members").text, "members shows the step")
     first = cluster.leader()

@@ -69,8 +69,9 @@ def test_each_failure_has_its_exit_code(workspace):
 def test_proposals_are_made_for_mistyped_words(workspace):
     dtctl = workspace.program("dtctl")
     check("did you mean put?" in lib.run([dtctl, "putt"], code=2).err, "command")
-    check("it is rm here" in lib.run([dtctl, "del"], code=2).err, "another store's command")
-    check("it is not needed here" in lib.run([dtctl, "compact"], code=2).err, "a command that nobody needs")
+    check("in dtctl: rm" in lib.run([dtctl, "del"], code=2).err, "another store's command")
+    check("in dtctl: not needed" in lib.run([dtctl, "defrag"], code=2).err, "a command that nobody needs")
+    check("in dtctl: forget" in lib.run([dtctl, "compact"], code=2).err, "the command that discards history")
     check("did you mean --timeout?" in lib.run([dtctl, "ping", "--timout", "1s"], code=2).err, "flag")
 
 
@@ -244,7 +245,7 @@ def test_a_wrong_transaction_is_refused_before_it_is_sent(workspace):
             (2, "line 2, column 1", ["if exists a", "put a 1"]),
             (2, "there is no `fi`", ['{"fi": []}']), (2, "empty", ["# nothing"]),
             (2, "missing", []), (2, "given twice", ["-f", "x", "get a"]),
-            (2, "single dots", ["put a..b 1"]), (2, "root is no key", ["rm -r ."]),
+            (2, "single dots", ["put a..b 1"]), (2, "root is not a key", ["rm -r ."]),
             (8, "8192", ["get " + "k" * 9000]), (8, "1048576", ["-"]),
             (8, "make it several", ["-f", workspace.file("many", b"get a\n" * 100000)]),
             (2, "too many", ["-f", workspace.file("too-many", b"get a\n" * 100001)]),
@@ -431,7 +432,7 @@ def test_revert_brings_a_subtree_back_or_does_nothing(workspace):
     check("temporary keys stay" in node.ctl("revert", "app", str(middle)).err, "temporary keys")
     node.ctl("revert", "app", "x", code=2)
     for command in ("revert", "diff"):
-        check("still to come" in node.ctl(command, "app", "99999", code=2).err, "an index of the future")
+        check("is in the future" in node.ctl(command, "app", "99999", code=2).err, "an index of the future")
 
 
 def test_temporary_keys_are_converted_and_owned(workspace):

@@ -119,7 +119,7 @@ def test_the_past_is_forgotten(workspace: Workspace) -> None:
     node.ctl("forget", str(second))
     node.ctl("get", "--at", str(first), "a", code=1)
     check_equal(node.ctl("forget", str(second)).text, f"forgotten before, up to index {second}\n")
-    check("still to come" in node.ctl("forget", str(second + 1000), code=2).err, "no index yet")
+    check("is in the future" in node.ctl("forget", str(second + 1000), code=2).err, "no index yet")
 
 
 if __name__ == "__main__":

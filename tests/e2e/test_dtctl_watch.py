@@ -165,7 +165,7 @@ def test_what_no_node_remembers_is_said(workspace):
 def test_an_index_that_the_store_never_reached_is_said(workspace):
     node = workspace.node()
     ran = node.ctl("watch", "a", "--from", str(index_of(node) + 1000000), code=GAP)
-    check("the store has come to" in ran.err and "--restart" in ran.err, ran.err)
+    check("the group is only at index" in ran.err and "--restart" in ran.err, ran.err)
 
 
 def test_an_operator_sees_who_watches_and_who_is_behind(workspace):

@@ -254,7 +254,7 @@ def test_a_group_is_taken_from_one_node_only_when_that_has_no_part_in_it(workspa
     for number in (1, 2):
         cluster.nodes[number].kill()
     ran = cluster.ctl("group", "rm", "5", "--on", "3", timeout="20s", code=6)  # nobody says who belongs to it
-    check("removed nowhere" in ran.err, ran.err)
+    check("not removed from any node" in ran.err, ran.err)
     for number in (1, 2):
         cluster.nodes[number].start(wait=False)
     until(lambda: set(_hosts(cluster, 5)) == {1, 2, 3}, "all have the group")

@@ -233,7 +233,7 @@ static int s_trust (dtctl_t *self, const char *path, const char *cluster)
         return rc;
     }
     if (file.kind == KEY_FILE_CLUSTER || file.is_public) {
-        dtctl_complain ("%s is not a client key file", path);
+        dtctl_complain ("%s is not the key of a client; give a client key file", path);
         rc = DTCTL_EXIT_USAGE;
     }
     file.kind = KEY_FILE_CLIENT;

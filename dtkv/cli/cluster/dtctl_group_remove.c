@@ -171,8 +171,8 @@ static int s_check_mounts (const dtctl_nodes_t *work)
     dt_buffer_t path = {0};
     int rc = 0;
     if (dtctl_mount_leads_to (work->ctl, work->group, &path)) {
-        dtctl_complain ("group %" PRIu32 " was not removed from any node: it is mounted at %.*s. "
-                        "Unmount it first; see dtctl unmount --help",
+        dtctl_complain ("group %" PRIu32 " was not removed from any node: the mounted subtree %.*s "
+                                         "lives in it. Unmount it first; see dtctl unmount --help",
                         work->group, (int) path.bytes, (const char *) path.data);
         rc = DTCTL_EXIT_PRECONDITION;
     }
