@@ -37,13 +37,25 @@ CORRECTED: dict[str, dict[str, tuple[tuple[str, str, str], ...]]] = {
 # Messages that were reworded since a release: by release and by today's program, (file, old wording, new wording).
 REWORDED: dict[str, dict[str, tuple[tuple[str, str, str], ...]]] = {
     "0.1.0": {
-        "dtctl": (),
+        "dtctl": (
+            ("dtctl", "it is rm here", "in dtctl: rm"),
+            ("dtctl", "root is no key", "root is not a key"),
+            ("dtctl", "still to come", "is in the future"),
+            ("groups", "removed nowhere", "not removed from any node"),
+        ),
         "dtd": (
             ("start_stop", "the log goes on here", "the log continues here"),
         ),
     },
     "0.2.0": {
-        "dtctl": (),
+        "dtctl": (
+            ("dtctl", "it is rm here", "in dtctl: rm"),
+            ("dtctl", "root is no key", "root is not a key"),
+            ("dtctl", "still to come", "is in the future"),
+            ("dtctl", "it is not needed here", "in dtctl: forget"),  # about compact
+            ("dtctl_life", "still to come", "is in the future"),
+            ("access", "added nowhere", "not added on any node"),
+        ),
         "dtd": (
             ("metrics", "state machine tells", "reported by the group's state machine"),
         ),
