@@ -268,7 +268,7 @@ int dtctl_fail (const char *action, dt_bytes_t path, int code, const dt_result_t
     s_hint_guard (&text, code);
     if (code == DT_NOT_FOUND && path.bytes && memchr (path.data, '\\', path.bytes)) {
         dt_buffer_printf (
-            &text, "; if you copied this escaped name from ls, write it as $'%.*s' in the shell",
+            &text, "; if you copied this escaped name from ls, write it in the shell as $'%.*s'",
             (int) path.bytes, (const char *) path.data);
     }
     if (code == DT_NOT_FOUND && path.bytes && memchr (path.data, '/', path.bytes)) {

@@ -118,7 +118,7 @@ END_TEST
 START_TEST (a_cell_may_hold_lines)
 {
     s_expect ("put,a,\"1\n\n2\"\nrm,b,\nbad\n",
-              "put a=1\n\n2|rm b=|line 5: unknown verb; a line begins with put, rm or get|");
+              "put a=1\n\n2|rm b=|line 5: unknown verb; a line must begin with put, rm or get|");
     s_expect ("put\ta\t\"1\n2\"\nrm\tb\t\n", "put a=1\n2|rm b=|");
     s_expect ("rm,a,\nput,b,\"1\nrm,c,\n", "rm a=|line 2: this quote is never closed|");
 }
@@ -140,18 +140,19 @@ START_TEST (a_first_line_may_tell_the_separator)
 {
     s_expect ("sep=\t\r\nput\ta\t1 # 2\r\nput\tb\t'3'\r\n", "put a=1 # 2|put b='3'|");
     s_expect ("sep=;\nput;a;1\n", "put a=1|");
-    s_expect ("rm a\nsep=;\n", "rm a=|line 2: unknown verb; a line begins with put, rm or get|");
+    s_expect ("rm a\nsep=;\n",
+              "rm a=|line 2: unknown verb; a line must begin with put, rm or get|");
 }
 END_TEST
 
 START_TEST (what_is_no_good_row_is_refused)
 {
     s_expect ("put,a,1,2\n", "line 1: too many words; quote text that contains spaces|");
-    s_expect ("put,a\n", "line 1: the value is missing; an empty one is ''|");
+    s_expect ("put,a\n", "line 1: the value is missing; write '' for an empty value|");
     s_expect ("put,a,5\" wide\n",
-              "line 1: a cell that holds a quote stands in quotes, and the quote twice|");
+              "line 1: a cell that contains a quote must be quoted, with the inner quote doubled|");
     s_expect ("put,a,\"5\" wide\n",
-              "line 1: the cell has ended; a quote inside it is written twice|");
+              "line 1: text follows the cell's closing quote; write a quote inside a cell twice|");
 }
 END_TEST
 

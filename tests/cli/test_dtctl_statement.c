@@ -93,9 +93,9 @@ START_TEST (a_wrong_line_is_refused_with_the_place)
     s_refuse ("put a", "value is missing", 1, 6);
     s_refuse ("mv a", "destination path is missing", 1, 5);
     s_refuse ("if version a", "number is missing", 1, 13);
-    s_refuse ("if version a -1", "no whole number", 1, 14);
-    s_refuse ("if version a 18446744073709551616", "no whole number", 1, 14);
-    s_refuse ("incr a 9223372036854775808", "no whole number", 1, 8);
+    s_refuse ("if version a -1", "not an unsigned 64-bit", 1, 14);
+    s_refuse ("if version a 18446744073709551616", "not an unsigned 64-bit", 1, 14);
+    s_refuse ("incr a 9223372036854775808", "not a signed 64-bit", 1, 8);
     s_refuse ("get a b", "too many words", 1, 7);
     s_refuse ("put a 'b", "never closed", 1, 7);
 }
@@ -118,18 +118,19 @@ START_TEST (wrong_json_is_refused)
 {
     s_refuse ("{\"then\":[\n{", "", 2, 1);
     s_refuse ("{\"do\":[]}", "there is no `do`", 0, 0);
-    s_refuse ("{\"if\":{}}", "`if` is a list", 0, 0);
-    s_refuse ("{\"then\":[7]}", "then, item 1: an item is an object", 0, 0);
+    s_refuse ("{\"if\":{}}", "`if` must be a list", 0, 0);
+    s_refuse ("{\"then\":[7]}", "then, item 1: an item must be an object", 0, 0);
     s_refuse ("{\"then\":[{\"verb\":\"exists\",\"path\":\"a\"}]}", "no operation `exists`", 0, 0);
     s_refuse ("{\"then\":[{\"verb\":\"get\"}]}", "`path` is missing", 0, 0);
-    s_refuse ("{\"then\":[{\"verb\":\"get\",\"path\":7}]}", "`path` is a string", 0, 0);
-    s_refuse ("{\"then\":[{\"verb\":\"get\",\"path\":\"a\",\"vlaue\":1}]}", "no `vlaue`", 0, 0);
+    s_refuse ("{\"then\":[{\"verb\":\"get\",\"path\":7}]}", "`path` must be a string", 0, 0);
+    s_refuse ("{\"then\":[{\"verb\":\"get\",\"path\":\"a\",\"vlaue\":1}]}", "no field `vlaue`", 0,
+              0);
     s_refuse ("{\"then\":[{\"verb\":\"put\",\"path\":\"a\",\"value\":{\"base64\":\"A\"}}]}",
               "base64 of `value`", 0, 0);
-    s_refuse ("{\"if\":[{\"verb\":\"version\",\"path\":\"a\",\"number\":-1}]}", "no whole number",
-              0, 0);
-    s_refuse ("{\"if\":[{\"verb\":\"version\",\"path\":\"a\",\"number\":1.5}]}", "no whole number",
-              0, 0);
+    s_refuse ("{\"if\":[{\"verb\":\"version\",\"path\":\"a\",\"number\":-1}]}",
+              "not a 64-bit integer", 0, 0);
+    s_refuse ("{\"if\":[{\"verb\":\"version\",\"path\":\"a\",\"number\":1.5}]}",
+              "not a 64-bit integer", 0, 0);
     s_refuse ("{\"then\":[{\"verb\":\"rm\",\"path\":\"a\",\"recursive\":1}]}", "true or false", 0,
               0);
 }
@@ -183,9 +184,9 @@ START_TEST (conditions_compare_in_words)
         "\"children\": true}], \"then\": [{\"verb\": \"put\", \"path\": \"a\", \"value\": \"\","
         "\"attach\": \"9223372036854775809\"}]}",
         "if version --children \"a\" < 2\nthen put --attach=9223372036854775809 \"a\" \"\"\n");
-    s_refuse ("if version a > ", "no whole number", 1, 14);
+    s_refuse ("if version a > ", "not an unsigned 64-bit", 1, 14);
     s_refuse ("put --attach=x a b", "unknown flag for this statement", 1, 5);
-    s_refuse ("if child-version a > 3", "no whole number", 1, 20);
+    s_refuse ("if child-version a > 3", "not an unsigned 64-bit", 1, 20);
 }
 END_TEST
 

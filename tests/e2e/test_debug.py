@@ -29,9 +29,9 @@ def test_every_node_is_told_of_and_no_key(workspace: Workspace) -> None:
         text = bundle.read()
     check("nameofakey" not in text and "valueofakey" not in text, "neither keys nor values")
     told = sections(text)
-    check("does not answer" in told["node 3: who it is"], told["node 3: who it is"])
+    check("does not answer" in told["node 3: identity"], told["node 3: identity"])
     for node in ("node 1", "node 2"):
-        check("version 0." in told[f"{node}: who it is"], f"version of {node}")
+        check("version 0." in told[f"{node}: identity"], f"version of {node}")
         check("commit_index" in told[f"{node}: group 1"] and "voters: 1 2 3" in told[f"{node}: group 1"], f"group at {node}")
         check("slow requests" in " ".join(told), "slow requests")
         check(re.search(r'^cluster-id += "77" +# flag$', told[f"{node}: settings"], re.M) is not None, f"settings of {node}")

@@ -89,7 +89,7 @@ def test_what_cannot_be_is_told(workspace: lib.Workspace) -> None:
     check_told(key(workspace, "trust", "cluster.key", "cluster.key", code=2), 2, "cluster.key is not the key of a client")
     check_told(key(workspace, "rotate", "alice.key", code=2), 2, "the key of a client")
     check_told(key(workspace, "make", "x", code=2), 2, "new-cluster")
-    check_told(key(workspace, "show", "alice.key", "--finish", code=2), 2, "show does not know --finish")
+    check_told(key(workspace, "show", "alice.key", "--finish", code=2), 2, "show does not accept --finish")
     check_told(key(workspace, "new", "b.key", "--name", 'a"b', code=2), 2, "--name")
     check_told(ctl(workspace, "--key", "cluster.key", "get", "a", code=2), 2, "only nodes may have")
     os.chmod(os.path.join(workspace.path, "alice.key"), 0o644)

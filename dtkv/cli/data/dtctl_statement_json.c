@@ -229,8 +229,8 @@ static bool s_lists (s_reader_t *self, json_t *root)
     json_object_foreach (root, name, value)
     {
         if (strcmp (name, "if") != 0 && strcmp (name, "then") != 0 && strcmp (name, "else") != 0) {
-            return s_fail (self, "unknown field `%.40s`; a transaction has `if`, `then` and `else`",
-                           name);
+            return s_fail (
+                self, "there is no `%.40s` field; a transaction has `if`, `then` and `else`", name);
         }
     }
     return s_list (self, root, DTCTL_SECTION_IF) && s_list (self, root, DTCTL_SECTION_THEN) &&

@@ -303,7 +303,7 @@ static int s_carry_out (s_restore_t *self)
     dt_txn_destroy (&self->txn);
     if (rc != 0) {
         dtctl_complain ("%s: %" PRIu64 " of %" PRIu64
-                        " changes were made%s; run the same command again to finish",
+                        " changes were made%s; the same command does the rest",
                         s_restore, self->done, self->created + self->set + self->removed,
                         rc == DTCTL_EXIT_UNKNOWN ? ", perhaps more" : "");
     }
