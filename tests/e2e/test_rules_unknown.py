@@ -245,7 +245,7 @@ def test_a_node_that_nobody_answers_reports_that_its_rules_are_stale(workspace: 
     check("\ndongting_rules_stale 1\n" in page(node), "the metric shows it")
     ran = ask("cluster", code=6)
     check_equal(ran.record()["health"], "stale rules")
-    check("not well: the access rules of node 2" in ran.err and "quorum" not in ran.err, ran.err)
+    check("unhealthy: the access rules of node 2" in ran.err and "quorum" not in ran.err, ran.err)
     guarded.cluster.nodes[1].start()
     until(lambda: not ask("status").record()["rules_stale"], "an answer ends it", period_s=0.5)
 

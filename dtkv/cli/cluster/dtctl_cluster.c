@@ -160,7 +160,7 @@ static bool s_complain_of_stale_rules (const dt_group_t *config, const admin_nod
     bool any = false;
     for (uint32_t i = 0; i < config->members_count; i++) {
         if (states[i].rules_stale) {
-            dtctl_complain ("not well: the access rules of node %" PRIu32 " may be outdated, "
+            dtctl_complain ("unhealthy: the access rules of node %" PRIu32 " may be outdated, "
                             "because no node in its setting `members` answers. Start those nodes, "
                             "or name a current node there and restart it",
                             config->members[i].id);
