@@ -1,9 +1,10 @@
 // dt_client - client of a Dongting cluster: its tree of keys, from any C or C++ program.
 //
-// Clients of a process with the same endpoints, name and key share one I/O thread and a connection to
-// each node they need; while the name of a host is looked up, there is a thread for that. All calls
-// are safe from any thread. Synchronous calls block the caller; asynchronous ones return at once and
-// run a callback on the I/O thread: while it takes its time, all who share that thread wait.
+// Clients in one process that have the same endpoints, name and client key share one I/O thread and
+// one connection to each node that they need. An extra thread runs while a host name is being
+// resolved. All calls are thread-safe. Synchronous calls block the caller. Asynchronous calls
+// return at once and run a callback on the I/O thread, so a slow callback delays every client that
+// shares that thread.
 //
 // Results are codes (dt_client_types.h). A code says one of three things, dt_result_t.outcome:
 // done; certainly not done; uncertain (DT_OUTCOME_UNKNOWN: a write whose reply was lost).
@@ -12,10 +13,10 @@
 // time limit. Without it a write is sent again only when the node said that it did nothing. Reads
 // are sent again freely. Requests in flight together may be carried out in any order.
 //
-// A client belongs to the process that opened it. After fork it goes on there; in the child every call
-// on it, its locks and its watches ends at once with DT_CLOSED, and nothing is held: open a new one.
-// Signals are blocked in its threads. The library never exits or aborts for what a user, a node or
-// the network does.
+// A client belongs to the process that opened it. After fork, it keeps working in the parent. In
+// the child, every call on the client, its locks or its watches returns DT_CLOSED at once, and no
+// lock is held: open a new client there. The library's threads block all signals. The library never
+// exits or aborts because of anything that a user, a node or the network does.
 
 #ifndef DT_CLIENT_H
 #define DT_CLIENT_H
@@ -36,30 +37,34 @@ DT_PUBLIC void dt_client_options_init (dt_client_options_t *options);
 // Open a client and wait until a node answers, at most connect_timeout_ms. On success *client_p is
 // the caller's until dt_client_close. Otherwise a code, *client_p is NULL and `error` (may be NULL)
 // holds a text of at most error_bytes - 1 bytes: DT_INVALID: an option is wrong; DT_TIMEOUT: no
-// node answered ("host 'n1' is unknown: ..." if that is why); DT_DENIED: the nodes let no such client
-// in, as they want a key, or do not know this one; DT_PROTOCOL_VERSION: they speak another version;
-// others as session_open gives.
+// node answered (if a host name did not resolve, the text is "host 'n1' is unknown: ...");
+// DT_DENIED: the nodes require a client key, or do not know this client key; DT_PROTOCOL_VERSION:
+// the nodes speak another protocol version. Any other code is the result of session_open.
 DT_PUBLIC int dt_client_open (dt_client_t **client_p, const dt_client_options_t *options,
                               char *error, size_t error_bytes);
 
-// The same at nodes that encrypt their connections, with the key in a file that `dtctl key new`
-// wrote: it says who the client is and which nodes are the cluster's, and where they are if
-// options->endpoints is NULL. DT_INVALID, too: the file is not there, or not good for this, or others
-// can read it. Whatever is wrong with a key, `error` says what to change.
+// Like dt_client_open, for a cluster that encrypts its connections. key_file is a file written by
+// `dtctl key new`. It holds the client key and identifies the cluster. It also supplies the
+// addresses of the nodes if options->endpoints is NULL. Also returns DT_INVALID if the file is
+// missing, is not a usable client key file, or is readable by other users. For any problem with the
+// client key, `error` says what to change.
 //
-// The client reads the file again when a node refuses its handshake or denies a request, and takes
-// over a new client key or new cluster keys. While the file is unusable it keeps the keys it has.
+// The client rereads the file when a node refuses its handshake or denies a request, and then uses
+// any new client key or cluster keys in it. While the file is unusable, the client keeps using the
+// keys that it has already loaded.
 DT_PUBLIC int dt_client_open_with_key_file (dt_client_t **client_p,
                                             const dt_client_options_t *options,
                                             const char *key_file, char *error, size_t error_bytes);
 
-// The same with what stands in such a file, for programs that have their secrets from elsewhere.
+// Like dt_client_open_with_key_file, but `key` holds the contents of the key file. Use it if your
+// program gets its secrets from somewhere other than a file.
 DT_PUBLIC int dt_client_open_with_key (dt_client_t **client_p, const dt_client_options_t *options,
                                        dt_bytes_t key, char *error, size_t error_bytes);
 
 // End everything in flight (each callback runs once: DT_CLOSED if certainly not done or a read,
 // else DT_OUTCOME_UNKNOWN), close the client's session without waiting, free it and null the
-// pointer. Accepts a NULL client. No other thread may be in a call on it. Not from its callbacks.
+// pointer. Accepts a NULL client. No other thread may be in a call on this client. Do not call this
+// function from one of the client's callbacks.
 DT_PUBLIC void dt_client_close (dt_client_t **client_p);
 
 // What the last hello said. DT_NOT_READY if no node has answered yet.
@@ -68,17 +73,19 @@ DT_PUBLIC int dt_client_limits (dt_client_t *self, dt_limits_t *limits);
 // Copy at most groups_max of the raft group ids the last hello named; returns how many there are.
 DT_PUBLIC size_t dt_client_groups (dt_client_t *self, uint32_t *groups, size_t groups_max);
 
-// Have a node of the group answer the client's reads from now on, by its number, or the nearest one:
-// that whose answers come soonest. 0, the default: whichever the client is connected to, in general the
-// leader. What is read is as current as before: a replica that is read a lot may answer by itself, else it
-// asks the leader first. While the node does not answer, others do; dt_result_t.node_id says who did.
+// Choose the node that serves the client's reads from now on. `node` is a node id, DT_NEAREST_NODE
+// for the node with the lowest latency, or 0 (the default) for the node that the client is
+// connected to, which is usually the leader. Reads keep their consistency guarantee: a replica that
+// serves many reads may answer from a lease, and otherwise it checks with the leader first. While
+// the chosen node does not respond, other nodes serve the reads. dt_result_t.node_id is the node
+// that answered.
 #define DT_NEAREST_NODE UINT32_MAX
 DT_PUBLIC void dt_client_read_at (dt_client_t *self, uint32_t node);
 
 // The client's counters at this moment.
 DT_PUBLIC void dt_client_stats (dt_client_t *self, dt_client_stats_t *stats);
 
-// How many writes that this client was asked for were carried out, or may have been.
+// The number of this client's writes that took effect or may have taken effect.
 DT_PUBLIC uint64_t dt_client_writes (const dt_client_t *self);
 
 // The client's exactly-once session; 0 without one.
@@ -88,8 +95,8 @@ DT_PUBLIC uint64_t dt_client_session_id (dt_client_t *self);
 DT_PUBLIC const char *dt_code_name (int code);
 DT_PUBLIC const char *dt_code_text (int code);
 
-// Why this thread's last call that answered DT_INVALID, DT_TOO_BIG or DT_CLOSED by itself did so, in
-// static words: "a lock needs a client with a session".
+// The reason why the library itself last failed a call on this thread with DT_INVALID, DT_TOO_BIG
+// or DT_CLOSED. Returns a static string, such as "a lock needs a client with a session".
 DT_PUBLIC const char *dt_client_why (void);
 
 // True for SUCCESS and SUCCESS_OVERWRITE.
@@ -160,8 +167,8 @@ DT_PUBLIC int dt_client_transaction_async (dt_client_t *self, const dt_txn_t *tx
                                            dt_callback_t *callback, void *user);
 DT_PUBLIC int dt_client_status_async (dt_client_t *self, const dt_call_options_t *options,
                                       dt_callback_t *callback, void *user);
-// Any operation of the store whose body is [ path, flags ? ] (docs/PROTOCOL.md section 4): one, too,
-// that has no call of its own here.
+// Send any store operation whose body is [ path, flags ? ] (docs/PROTOCOL.md section 4), including
+// operations that have no function of their own in this header.
 DT_PUBLIC int dt_client_ask_async (dt_client_t *self, dt_operation_t operation, dt_bytes_t path,
                                    const dt_call_options_t *options, dt_callback_t *callback,
                                    void *user);
@@ -251,8 +258,9 @@ DT_PUBLIC void dt_result_free (dt_result_t **result_p);
 // False also when there is none.
 DT_PUBLIC bool dt_result_node (const dt_result_t *result, dt_node_t *node);
 
-// How long the temporary node that dt_client_get gave with DT_META still lives, in ms, if nobody
-// renews it or its session. DT_LEFT_UNKNOWN: it is permanent, or the node asked does not say.
+// The remaining time to live, in ms, of a temporary key or directory that dt_client_get returned
+// with DT_META, assuming that neither it nor its session is renewed. Returns DT_LEFT_UNKNOWN if it
+// is permanent, or if the node that answered does not report the time.
 #define DT_LEFT_UNKNOWN UINT64_MAX
 DT_PUBLIC uint64_t dt_result_left_ms (const dt_result_t *result);
 
@@ -268,8 +276,8 @@ DT_PUBLIC bool dt_list_item_next (dt_iterator_t *iterator, dt_list_item_t *item)
 DT_PUBLIC bool dt_result_batch (const dt_result_t *result, dt_iterator_t *iterator);
 DT_PUBLIC bool dt_batch_item_next (dt_iterator_t *iterator, dt_batch_item_t *item);
 
-// Where the time of a call with want_stages went, at the node that answered. False: it did not tell,
-// as older ones do not.
+// Get the latency breakdown of a call made with want_stages, as measured by the node that answered.
+// Returns false if the node did not report it; older versions do not.
 DT_PUBLIC bool dt_result_stages (const dt_result_t *result, dt_stages_t *stages);
 
 // Items of status.
@@ -345,7 +353,7 @@ DT_PUBLIC dt_list_t *dt_list_open (dt_client_t *self, dt_bytes_t path, uint32_t 
 // with dt_list_done true at the end; else the code of the page that failed (calling again retries).
 DT_PUBLIC int dt_list_next (dt_list_t *self, dt_list_item_t *item);
 
-// As dt_result_left_ms, of the item given last.
+// Like dt_result_left_ms, for the item that dt_list_next returned last.
 DT_PUBLIC uint64_t dt_list_left_ms (const dt_list_t *self);
 
 // True when the last item was given.

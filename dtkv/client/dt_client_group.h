@@ -37,9 +37,10 @@ typedef struct {
     bool active;        // heard from lately
     bool repairing;     // its log was damaged: it does not count until it has all back
     char state[16];     // probe, pipeline, snapshot
-    bool reads;         // it answers linearizable reads without asking
-    uint32_t succeeds;  // whoever answers knows: an observer that votes once it has caught up, in
-                        // the place of that node; its own id: in nobody's; 0: it stays an observer
+    bool reads;         // it serves linearizable reads without asking the leader
+    uint32_t succeeds;  // Reported by every node, not only the leader. For an observer that is
+                        // catching up: the id of the node that it will replace, or its own id if it
+                        // will become a voter without replacing a node. 0: it stays an observer.
     uint64_t match;     // entries it has on its disk
     uint64_t next;      // sent next
     uint64_t last;      // of its log
@@ -48,9 +49,10 @@ typedef struct {
 } dt_group_node_t;
 
 // Settings a group may have of its own, by the names dtd has for them (docs/PROTOCOL.md,
-// config_set): sleep-after in ms; read-lease, 0 to 2; read-only, 0 or 1; snapshot-after and
-// history-bytes-max in bytes; key-bytes-max, value-bytes-max, depth-max and batch-items-max, the
-// group's limits; machine, for dt_client_group_add alone, by dt_group_machine.
+// config_set). sleep-after is in ms. read-lease is 0 (no), 1 (yes) or 2 (leader). read-only is 0 or
+// 1. snapshot-after and history-bytes-max are in bytes. key-bytes-max, value-bytes-max, depth-max
+// and batch-items-max are the group's limits. machine is accepted only by dt_client_group_add; get
+// its value from dt_group_machine.
 typedef struct {
     const char *name; // in results: static
     uint64_t value;
@@ -72,12 +74,12 @@ typedef struct {
     dt_node_ids_t next_observers;    //
     uint32_t members_count;          //
     dt_group_node_t members[DT_GROUP_NODES_MAX];
-    uint32_t settings_count; // all that who answered has, as they are in force there
+    uint32_t settings_count; // every setting that the answering node knows, as in effect there
     dt_group_setting_t settings[DT_GROUP_SETTINGS_MAX];
 } dt_group_t;
 
-// Who is to belong to a group. Of members only id, peer and service are looked at, and succeeds with
-// DT_GROUP_SUCCEED.
+// The intended membership of a group. Only the fields id, peer and service of each member are used,
+// and also `succeeds` if DT_GROUP_SUCCEED is set.
 typedef struct {
     dt_node_ids_t voters, observers;
     uint32_t members_count;
@@ -92,12 +94,14 @@ enum {
     // dt_client_group_change:
     DT_GROUP_AUTO_COMMIT = 1, // carry it out; without it dt_client_group_commit does
     DT_GROUP_FORCE = 2,       // though new voters have not caught up, or no quorum of them lives
-    // With AUTO_COMMIT: a new voter that has not caught up observes and becomes one when it has,
-    // and who leaves for it stays until then. The group sees to that; abort ends it. One at a time.
+    // With AUTO_COMMIT: a new voter that has not caught up is an observer until it has, and a voter
+    // that it replaces stays until then. The group completes the change by itself;
+    // dt_client_group_abort cancels it. Only one such change can be pending at a time.
     DT_GROUP_PATIENT = 4,
-    // With AUTO_COMMIT: one of the members `succeeds` another, and both are in the list of observers.
-    // Once it has caught up the other one leaves. The group sees to that; abort ends it. An older
-    // leader only adds it: then dt_result_group says that it succeeds nobody.
+    // With AUTO_COMMIT: replace an observer. List both nodes as observers, and set `succeeds` of
+    // the new member to the id of the old one. The group removes the old member once the new one
+    // has caught up; dt_client_group_abort cancels this. A leader that runs an older version only
+    // adds the new member, and dt_result_group then reports its `succeeds` as 0.
     DT_GROUP_SUCCEED = 8,
     // dt_client_group_add:
     DT_GROUP_CHECK = 1, // do nothing; the answer says what would be in the way
@@ -121,16 +125,17 @@ DT_PUBLIC int dt_client_group_set (dt_client_t *self, const dt_group_setting_t *
                                    dt_result_t **result_p);
 
 // Change who belongs to the group; its settings stay (settings_count 0). New voters have to be
-// observers first, and to have caught up, or DT_GROUP_PATIENT sees to it. Without
-// DT_GROUP_AUTO_COMMIT a change of voters waits, joint, for commit or abort. DT_CHANGE_BUSY: also if
-// the plan has an index and the configuration is another one by now: read it again, the lists would
-// undo what others did. DT_NOT_CAUGHT_UP, DT_NO_QUORUM, DT_BAD_CHANGE.
+// observers first and must have caught up, unless you set DT_GROUP_PATIENT. Without
+// DT_GROUP_AUTO_COMMIT, a change of voters stays in joint consensus until you commit or abort it.
+// DT_CHANGE_BUSY is also returned if the plan has an index and the configuration has changed since
+// that index. Read the configuration again, because your plan would undo the other change. Other
+// errors: DT_NOT_CAUGHT_UP, DT_NO_QUORUM, DT_BAD_CHANGE.
 DT_PUBLIC int dt_client_group_change (dt_client_t *self, const dt_group_plan_t *plan,
                                       const dt_call_options_t *options, dt_result_t **result_p);
 
 // End a change that waits: go on to the new lists, or back to the old ones. joint_index: the index
-// of the change that is meant (dt_group_t), or 0: whichever is under way; then abort also has
-// observers stay observers that were to vote.
+// of the change (see dt_group_t), or 0 for whichever change is in progress. With 0, abort also
+// cancels the pending promotion of observers to voters.
 DT_PUBLIC int dt_client_group_commit (dt_client_t *self, uint64_t joint_index,
                                       const dt_call_options_t *options, dt_result_t **result_p);
 DT_PUBLIC int dt_client_group_abort (dt_client_t *self, uint64_t joint_index,
@@ -170,10 +175,10 @@ DT_PUBLIC int dt_client_group_restart (dt_client_t *self, const dt_call_options_
 
 // A piece of the file of the group's snapshot of this index, from `offset` on. Have the node take
 // one (dt_client_snapshot_take): all pieces behind each other are a backup. DT_NOT_FOUND: there is
-// none of that index, or no longer. DT_NO_QUORUM: the snapshot may lack writes that were
-// acknowledged before it was asked for; read_mode DT_READ_STALE accepts that. Nodes before 0.3.0 do
-// not check this: compare the index with that of a linearizable read made before. All pieces must
-// come from one node (result->node_id).
+// no snapshot with that index, or it has been deleted. DT_NO_QUORUM: the snapshot may lack writes
+// that were acknowledged before it was requested; set read_mode to DT_READ_STALE to accept that.
+// Nodes older than 0.3.0 do not check this, so compare the snapshot's index with the index of an
+// earlier linearizable read. All pieces must come from the same node (result->node_id).
 DT_PUBLIC int dt_client_snapshot_read (dt_client_t *self, uint64_t index, uint64_t offset,
                                        const dt_call_options_t *options, dt_result_t **result_p);
 // *piece: at least one byte; points into the result. *bytes: of the whole file.

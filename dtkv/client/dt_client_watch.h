@@ -54,9 +54,10 @@ typedef enum {
                           // Another one is looked for; nothing is lost
     DT_WATCH_GAP,         // cannot go on: changes after `index` are wanted, but what the nodes keep
                           // begins after `oldest_index`, or it lives in another group now (`code`
-                          // is DT_MOVED), with other indexes, or the store has only come as far as
-                          // `oldest_index` (DT_CLIENT_REQ_ERROR): it was restored, or `index` is
-                          // another one's. dt_watch_restart, or give up
+                          // is DT_MOVED), where indexes differ. Or the store has only reached
+                          // `oldest_index` (`code` is DT_CLIENT_REQ_ERROR), because it was restored
+                          // or `index` comes from another store. Call dt_watch_restart, or stop
+                          // watching
     DT_WATCH_ENDED,       // for good; `code`: wrong path, refused by every node, DT_CLOSED
 } dt_watch_event_kind_t;
 
@@ -95,7 +96,7 @@ typedef struct {
     uint32_t filters;      // DT_WATCH_NO_PUTS ...
     bool restart;          // begin anew with the present state instead of saying DT_WATCH_GAP
     bool progress;         // say DT_WATCH_PROGRESS, about every second
-    bool awaits;           // after_index may be still to come: wait for it instead of saying
+    bool awaits;           // if after_index is in the future, wait for it instead of reporting
                            // DT_WATCH_GAP
     uint32_t group;        // 0: the client's
     uint32_t window_bytes; // sent ahead of what was taken: 4 096 .. 8 MiB; 0: 1 MiB
@@ -125,8 +126,9 @@ DT_PUBLIC bool dt_watch_change_next (dt_iterator_t *changes, dt_watch_change_t *
 // DT_INVALID.
 DT_PUBLIC int dt_watch_restart (dt_watch_t *self);
 
-// Have the node say at once that all is told which happened before this call, instead of within a
-// second: by changes that came, or by DT_WATCH_PROGRESS if the options ask for it.
+// Ask the node to confirm now, instead of within a second, that every change made before this call
+// has been delivered. The confirmation is either an event with changes or, if the `progress` option
+// is set, DT_WATCH_PROGRESS.
 DT_PUBLIC void dt_watch_ask (dt_watch_t *self);
 
 // Where a watch is.

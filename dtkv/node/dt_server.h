@@ -44,8 +44,8 @@ extern "C" {
 typedef struct dt_server dt_server_t;
 
 // One setting: {"election-time", "500ms"}. dt_server_setting lists them; they are those of the
-// program dtd, of which log-file, log-format, pid-file, metrics, console and stop-timeout mean
-// nothing here.
+// program dtd. log-file, log-format, pid-file, metrics, console and stop-timeout have no effect in
+// an embedded node.
 typedef struct {
     const char *name;
     const char *value;
@@ -59,9 +59,9 @@ typedef enum {
 } dt_server_log_level_t;
 
 // Takes one line, without newline, of the level that the setting log-level lets through. Called
-// from a thread of the node's own, one line after the other, until dt_server_stop has returned;
-// must not call the node. The node does not wait for it: while it hangs, some thousand lines are
-// kept and further ones dropped, and a line tells how many.
+// from one of the node's threads, one line at a time, until dt_server_stop has returned. It must
+// not call any function on the node. The node does not wait for it: while it blocks, the node
+// buffers a few thousand lines, drops the rest, and later logs how many it dropped.
 typedef void (dt_server_log_fn) (void *argument, dt_server_log_level_t level, const char *line);
 
 // The state machine of groups that do not keep a tree (dt_machine.h). A group has the one it was
@@ -126,8 +126,8 @@ DT_PUBLIC int dt_server_start (dt_server_t **node_p, const dt_server_options_t *
 // before the first start of a node of a new cluster: give all its nodes the same backup, members
 // and cluster-id, one that the old cluster did not have. backup: a file or directory that `dtctl
 // snapshot save` made, or the data directory of a node that does not run. Indexes go on 10^12 above
-// the old ones. Every group of a directory is restored, whether or not the settings name it. 0, or
-// a negative error as above.
+// the old ones. If backup is a directory, every group in it is restored, even if the settings do
+// not name it. Returns 0, or a negative error as above.
 DT_PUBLIC int dt_server_restore (const dt_server_options_t *options, const char *backup,
                                  char *error, size_t error_bytes);
 
@@ -142,16 +142,17 @@ DT_PUBLIC int dt_server_wait_ready (dt_server_t *node, uint32_t timeout_ms);
 // Logs threads that hang. To be called about once a second, from one thread at a time.
 DT_PUBLIC int dt_server_check (dt_server_t *node);
 
-// Read the file that the setting cluster-key names again, while the cluster's key is changed
-// (docs/SECURITY.md). Connections are made anew where they have to be. 0; DT_SERVER_USAGE: the file is
-// of no use, as `error` (may be NULL) says, and the node goes on with the key it has. One thread at a
-// time.
+// Reread the file named by the setting cluster-key, as a step in rotating the cluster key
+// (docs/SECURITY.md). The node reconnects where necessary. Returns 0, or DT_SERVER_USAGE if the
+// file is unusable; `error` (may be NULL) then says why, and the node keeps its current cluster
+// key. Call it from one thread at a time.
 DT_PUBLIC int dt_server_read_keys (dt_server_t *node, char *error, size_t error_bytes);
 
 // Where clients reach the node, wildcards resolved. Belongs to the node.
 DT_PUBLIC const char *dt_server_endpoint (const dt_server_t *node);
 
-// The file of the setting audit-file was moved away: go on in a new one. Any thread.
+// Reopen the file named by the setting audit-file. Call it after you have moved the old file away,
+// for example to rotate it. May be called from any thread.
 DT_PUBLIC void dt_server_reopen_audit (dt_server_t *node);
 
 // Raft groups come to a running node, leave it, or start again after a failure, while its others go
@@ -179,8 +180,9 @@ DT_PUBLIC int dt_server_group_restart (dt_server_t *node, uint32_t group, char *
                                        size_t error_bytes);
 
 // Stop in order: what was accepted is answered, files are closed, threads end; nulls the pointer.
-// Accepts a NULL node. DT_SERVER_TIMEOUT: it, or the log function, has not ended yet, the node is
-// still there, to be stopped again; what was acknowledged is on the disk.
+// Accepts a NULL node. Returns DT_SERVER_TIMEOUT if the node or the log function has not finished
+// in time. The node then still exists, and you must call dt_server_stop again. All acknowledged
+// writes are on disk.
 DT_PUBLIC int dt_server_stop (dt_server_t **node_p, uint32_t timeout_ms);
 
 #ifdef __cplusplus

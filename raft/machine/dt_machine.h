@@ -88,7 +88,7 @@ typedef struct {
     uint32_t payload_bytes;   //
     uint16_t operation;       // number the client gave
     uint8_t type;             // dt_entry_type_t
-    uint8_t proven;           // 1: the connection proved who `principal` is; 0: he only says so
+    uint8_t proven;           // 1: the connection authenticated `principal`; 0: it is only claimed
 } dt_entry_t;
 
 // A request on its way to the machine.
@@ -118,8 +118,9 @@ typedef void (dt_machine_send_fn) (void *context, const uint8_t *client, size_t 
 #define DT_MACHINE_TOO_BIG         (-2147483647 - 1)
 #define DT_MACHINE_REPLY_BYTES_MAX (4 * 1024 * 1024)
 
-// Three groups: what every machine has; what it may have; and what only DtKV needs, for its watches
-// and because it answers clients itself. Leave the third one out.
+// The members form three sections: those for every state machine, optional ones, and those that
+// only DtKV (the built-in key-value store) needs, because it has watches and answers clients
+// itself. Leave the third section unset.
 typedef struct {
     // --- every machine ---------------------------------------------------------------------------
 
@@ -180,12 +181,13 @@ typedef struct {
 
     // --- machines that speak the protocol themselves, as DtKV does -------------------------------
 
-    // False: the machine gets the numbers and bytes of `command` and `query`, and sessions are kept
-    // for it. True: it is given every operation of docs/PROTOCOL.md that is not the node's, as it
-    // came, and keeps sessions itself. `check` must be there, sets *writes, and returns the reply's
-    // code (negative: 64 and above); what `apply` and `query` return is a code, too, and a reply is
-    // one msgpack object. `apply` sees entries of all types. digest, due_ms, status and `applied`
-    // must be there.
+    // If false, the machine receives the operation number and payload of each `command` and
+    // `query`, and the node manages sessions for it. If true, the machine receives, unchanged,
+    // every operation of docs/PROTOCOL.md that the node does not handle itself, and manages its own
+    // sessions. In that case `check` is required: it sets *writes and returns the reply's code
+    // (negated for codes of 64 and above). `apply` and `query` also return a code, and each reply
+    // is one msgpack object. `apply` receives entries of all types. digest, due_ms, status and
+    // `applied` are required too.
     bool speaks_protocol;
 
     // Index of the last entry applied or restored.

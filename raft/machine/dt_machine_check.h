@@ -4,9 +4,9 @@
 // and gives it to three replicas in one thread. One is restarted again and again, from snapshots
 // and without; one is asked much and has its snapshots read while entries are applied. Each has
 // clocks, random numbers and a heap of its own: other times, other addresses, other bytes in fresh
-// memory, in padding too. Each is another process and thread on another host, with other
-// variables in its environment. Replies, digests, due times and snapshots must be equal, byte for
-// byte.
+// memory, including struct padding. Each replica also appears to run in a different process and
+// thread, on a different host, with different environment variables. Replies, digests, due times
+// and snapshots must be equal, byte for byte.
 //
 //     static bool make (void *argument, uint64_t chance, uint16_t *operation, dt_buffer_t *payload)
 //     {
@@ -23,7 +23,7 @@
 //
 // Link the program (not a library) with `pkg-config --libs dongting-machine-check`, or
 // find_package (dongting-node) and dongting::machine-check. It puts itself between the whole
-// program and the C library's functions for all this; outside of the machine's functions they
+// program and the C library's functions for all of the above. Outside the machine's functions, they
 // are as ever. With AddressSanitizer or valgrind, which have heaps of their own, order of addresses
 // and bytes nobody wrote are found by them or not at all.
 
@@ -47,8 +47,8 @@ typedef struct {
 } dt_machine_check_t;
 
 // 0: no difference. 1: `error` says in at most error_bytes - 1 bytes what differed, after which
-// entry, and whether the machine asked for the time, for chance or for where it runs. From one thread
-// at a time.
+// entry, and whether the machine asked for the time, for random numbers, or about its process, host
+// or environment. Call it from one thread at a time.
 int dt_machine_check (const dt_machine_check_t *check, char *error, size_t error_bytes);
 
 #ifdef __cplusplus

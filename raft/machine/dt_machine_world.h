@@ -1,5 +1,5 @@
-// dt_machine_world - what surrounds each replica of dt_machine_check: its clocks, chance, heap and
-// stack, and where it runs.
+// dt_machine_world - the simulated environment of each replica in dt_machine_check: its clocks,
+// random numbers, heap, stack, process and host.
 
 #ifndef DT_MACHINE_WORLD_H
 #define DT_MACHINE_WORLD_H
@@ -11,24 +11,26 @@
 uint64_t machine_world_random (uint64_t *state);
 
 // From here to machine_world_leave, the machine of a replica (0, 1, 2 ...) runs: it sees clocks and
-// random numbers of its own, is another process on another host, and finds its heap in another
-// order and with other bytes in it.
+// random numbers of its own, and appears to be a different process on a different host. Its heap
+// allocations come in a different order and have different initial contents.
 void machine_world_enter (unsigned replica, uint64_t chance);
 void machine_world_leave (void);
-void machine_world_return (void); // after a leave, as if there had been none
+void machine_world_return (void); // undo the last machine_world_leave
 
-// The last call that asked for what replicas do not share since machine_world_forget, as "time";
-// NULL: none did.
+// The name of the last function, such as "time", that a machine has called since
+// machine_world_forget and whose result differs between replicas. NULL if there was no such call.
 const char *machine_world_asked (void);
 void machine_world_forget (void);
 
-// ThreadSanitizer calls the C library, too, before a thread is ready for it.
+// For functions that ThreadSanitizer itself may call before it has set up the calling thread.
 #define MACHINE_WORLD_EARLY __attribute__ ((no_sanitize ("thread")))
 
-// A function of the C library was called. True: by a machine, of that replica; it is noted.
+// Report a call to the C library function `name`. If a machine made the call, records it and
+// returns true; *replica is then that machine's replica.
 bool machine_world_asks (const char *name, unsigned *replica);
 
-// dt_machine_place.c: the bytes on the stack below the caller are the replica's own.
+// Fill the unused stack below the caller with bytes that differ for each replica. Defined in
+// dt_machine_place.c.
 void machine_place_stir_stack (unsigned replica);
 
 #endif // DT_MACHINE_WORLD_H
