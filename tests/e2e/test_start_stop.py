@@ -170,7 +170,7 @@ def test_with_etcd_a_gateway_runs_beside_each_node(workspace):
             with open(os.path.join(place, folders[0], "dtetcd.pid"), encoding="ascii") as file:
                 os.kill(int(file.read()), signal.SIGKILL)
             ran = start(workspace, port, nodes, f"--etcd={etcd}")
-            check_equal(ran.text.count("API runs already"), len(folders) - 1, "gateways that were left alone")
+            check_equal(ran.text.count("API is already running"), len(folders) - 1, "gateways that were left alone")
             check("group set" not in ran.text, f"settings that were chosen stay: {ran.text}")
             check_equal(stop(workspace).text.count("stopping the gateway"), len(folders), "gateways that were ended")
         finally:

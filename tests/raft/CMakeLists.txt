@@ -113,4 +113,4 @@ dt_fuzz (fuzz_raft_wire SOURCES fuzz_raft_wire.c LINK dt_raft_wire)
 
 dt_schedule ("^raft_(cluster_|snapshot_crash)" LABEL simulation)
 dt_schedule ("planted" LABEL extended)
-dt_schedule ("^raft_cluster_(readers|sample|strays|upgrades|planted_replica-removed-early)$" COST 15)
+dt_schedule ("^raft_cluster_(readers|sample|strays|upgrades)$" COST 15)

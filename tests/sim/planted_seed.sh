@@ -1,5 +1,5 @@
 #!/bin/sh
-# Find the first seed that shows a planted bug, then run the real code with that seed:
+# Find a seed that shows a planted bug, then run the real code with that seed:
 #
 #     planted_seed.sh PLANTED_PROGRAM REAL_PROGRAM BUG SEEDS [OPTION...]
 #
@@ -11,14 +11,24 @@ set -eu
 planted=$1 real=$2 bug=$3 seeds=$4
 shift 4
 
-# The simulators differ in their exit codes here, but all print the line that replays a failure.
-output=$("$planted" --once --planted "$bug" --seeds "$seeds" "$@" 2>&1) || true
-printf '%s\n' "$output" | tail -n 20
-seed=$(printf '%s\n' "$output" | sed -n 's/.*replay: .*--seed \([0-9][0-9]*\).*/\1/p' | head -n 1)
+# search OPTION...: set `seed` to the first seed that fails. The simulators differ in their exit
+# codes here, but all print the line that replays a failure.
+search () {
+    output=$("$planted" --once --planted "$bug" "$@" 2>&1) || true
+    printf '%s\n' "$output" | tail -n 20
+    seed=$(printf '%s\n' "$output" | sed -n 's/.*replay: .*--seed \([0-9][0-9]*\).*/\1/p' | head -n 1)
+}
+
+# The seeds before the one that showed the bug last time prove nothing, so that one is tried first.
+seed=
+known=$(sed -n "s/^${planted##*/} $bug //p" "$(dirname "$0")/planted_seeds.txt")
+[ -z "$known" ] || search --seed "$known" "$@"
+[ -n "$seed" ] || search --seeds "$seeds" "$@"
 if [ -z "$seed" ]; then
     echo "the planted bug $bug was not found in $seeds seeds"
     exit 1
 fi
+[ "$seed" = "${known:-$seed}" ] || echo "planted_seeds.txt is out of date: ${planted##*/} $bug $seed"
 if [ "$real" = --shrink ]; then
     exec "$planted" --seed "$seed" --planted "$bug" --shrink "$@"
 fi
