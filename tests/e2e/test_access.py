@@ -322,7 +322,7 @@ def test_a_path_as_long_as_a_key_is_read_as_a_file(workspace: lib.Workspace) -> 
         check_equal(ctl("access", "revoke", "carol", "key", key).err, "")
         ctl("--key", key, "put", "a", "3", code=DENIED)
     check("nothing was revoked: carol has no rule 'key " in ctl("access", "revoke", "carol", "key", key).err, "a key that she lacks")
-    check("nothing was revoked: carol has no line 'all typo'" in ctl("access", "revoke", "carol", "all", "typo").err, "a grant that she lacks")
+    check("nothing was revoked: carol has no rule 'all typo'" in ctl("access", "revoke", "carol", "all", "typo").err, "a grant that she lacks")
     for missing in ("A" * 36 + ".key", "nowhere/".ljust(40, "a"), "keys/".ljust(40, "A")):
         for command in (("access", "revoke", "carol", "key"), ("access", "add", "carol"), ("key", "trust", key), ("key", "new", "n", "--cluster")):
             check(missing in ctl(*command, missing, code=2).err, f"{command} names the missing file")
