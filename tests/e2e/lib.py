@@ -16,6 +16,7 @@ import ctypes
 import errno
 import json
 import os
+import pathlib
 import re
 import secrets
 import shutil
@@ -63,6 +64,13 @@ class Skipped(Exception):
 def leave_out(part, reason):
     """Say that a part of a test is skipped; the rest goes on. scripts/test counts these lines."""
     print(f"SKIPPED: {part}: {reason}", flush=True)
+
+
+def operations_manual() -> str:
+    """The text of all pages that docs/OPERATIONS.md lists."""
+    docs = pathlib.Path(ROOT, "docs")
+    pages = re.findall(r"\]\((\w+\.md)\)", (docs / "OPERATIONS.md").read_text(encoding="utf-8"))
+    return "\n".join((docs / page).read_text(encoding="utf-8") for page in pages)
 
 
 def mount_small(directory, mib):

@@ -17,7 +17,7 @@ from lib import Cluster, Workspace, check, check_equal, until
 
 RULES = os.path.join(lib.ROOT, "monitoring/alerts.yml")
 DASHBOARD = os.path.join(lib.ROOT, "monitoring/dashboard.json")
-MANUAL = os.path.join(lib.ROOT, "docs/OPERATIONS.md")
+MANUAL = os.path.join(lib.ROOT, "docs/MONITORING.md")
 
 
 def page(node: lib.Node) -> str:

@@ -161,8 +161,7 @@ def test_the_manual_names_metrics_that_there_are(workspace):
     nodes = telling_cluster(workspace).nodes.values()
     found = {name.split("{")[0] for node in nodes for name in samples(where(node))}
     found |= {name.removesuffix("_bucket") for name in found}
-    with open(os.path.join(lib.ROOT, "docs/OPERATIONS.md"), encoding="utf-8") as file:
-        named = set(re.findall(r"\bdongting_\w+[a-z]\b", file.read()))
+    named = set(re.findall(r"\bdongting_\w+[a-z]\b", lib.operations_manual()))
     check(len(named) > 5, f"metrics that the manual names: {named}")
     check_equal(named - found, set(), "metrics that are only in the manual")
 

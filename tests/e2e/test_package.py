@@ -1,4 +1,4 @@
-"""What is installed fits together: the unit for systemd, the configuration, and what docs/OPERATIONS.md advises."""
+"""What is installed fits together: the unit for systemd, the configuration, and what the manual advises."""
 
 from __future__ import annotations
 
@@ -92,8 +92,7 @@ def test_another_directory_in_the_file_is_told(workspace: lib.Workspace) -> None
 def test_the_service_may_write_where_the_manual_says(workspace: lib.Workspace) -> None:
     unit = unit_of(installed(workspace))
     own = [f"/var/lib/{unit['StateDirectory']}", f"/var/log/{unit['LogsDirectory']}", f"/run/{unit['RuntimeDirectory']}"]
-    with open(os.path.join(lib.ROOT, "docs/OPERATIONS.md"), encoding="utf-8") as file:
-        named = set(re.findall(r"(?<![\w/])/(?:var|run)/[\w./-]*\w", file.read()))
+    named = set(re.findall(r"(?<![\w/])/(?:var|run)/[\w./-]*\w", lib.operations_manual()))
     check(len(named) >= 3, f"places that the manual names: {named}")
     for path in named:
         check(any(path == each or path.startswith(each + "/") for each in own), f"{path} is none of the service's")
