@@ -11,7 +11,7 @@ typedef enum {
 #undef DTKV_RESULT_ENUM
 } dtkv_result_t;
 
-#define DTKV_RESULT_ONE(...) +1
+#define DTKV_RESULT_ONE(...) +1 // NOLINT(bugprone-macro-parentheses)
 enum { DTKV_RESULT_COUNT = 0 PROTOCOL_RESULT_TABLE (DTKV_RESULT_ONE) };
 #undef DTKV_RESULT_ONE
 
