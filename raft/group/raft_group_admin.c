@@ -115,7 +115,7 @@ static void s_on_status (raft_group_t *self, net_requests_t *requests)
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) {
         protocol_status_add_uint (pairs, numbers[i].name, numbers[i].value);
     }
-    message->count = 9 + sizeof numbers / sizeof *numbers;
+    message->count = 10 + sizeof numbers / sizeof *numbers;
     if (status.role == RAFT_LEADER) {
         dt_buffer_t clocks = {0};
         s_describe_clocks (self, &status, &clocks);
