@@ -61,5 +61,6 @@ endforeach ()
 dt_schedule ("^script_bench" LABEL extended ALONE)
 dt_schedule ("^e2e_(alarms|debian|metrics_promtool|package|page)$" LABEL extended)
 dt_schedule ("^e2e_(cluster|faults|groups|lock)$" COST 100)
-dt_schedule ("^e2e_(access|audit|backup|bad_input|debian|import_export|page|quota|security)$" COST 30)
+dt_schedule ("^e2e_(access|audit|backup|bad_input|debian|import_export|key_changes|page|power_cut)$" COST 30)
+dt_schedule ("^e2e_(quota|rights|rules_unknown|salvage|security|start_stop)$" COST 30)
 dt_schedule ("^e2e_(applications|lin|replicas)$" COST 100 BUSY) # these must reach a certain load
