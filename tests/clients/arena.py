@@ -232,12 +232,12 @@ class GuardedArena(Arena):
         self._key("new", self.next_key_file, "--cluster", self.cluster_key)
         self.caught_up()
 
-    def _door(self, number: int, *arguments: str, **options: Any) -> lib.Ran:
+    def _ask_locally(self, number: int, *arguments: str, **options: Any) -> lib.Ran:
         admin_socket = f"ipc://{self.nodes[number].data_dir}/admin.sock"
         return lib.run([self.workspace.program("dtctl"), "--endpoint", admin_socket, *arguments], **options)
 
     def status(self, number: int) -> Any:
-        ran = self._door(number, "status", "-o", "json", "--timeout", "1s", code=None)
+        ran = self._ask_locally(number, "status", "-o", "json", "--timeout", "1s", code=None)
         return ran.record() if ran.code == 0 else {}
 
     def ctl(self, *arguments: str, code: Any = 0, timeout: str = "30s", **options: Any) -> Any:
@@ -245,7 +245,7 @@ class GuardedArena(Arena):
 
     def start(self) -> "GuardedArena":
         super().start()
-        self._door(self.leader(), "access", "init", self.admin_key, "--cluster", self.cluster_key,
+        self._ask_locally(self.leader(), "access", "init", self.admin_key, "--cluster", self.cluster_key,
                    env={"HOME": self.workspace.path})
         self.ctl("access", "add", "tenant", self.key_file)
         return self

@@ -28,8 +28,8 @@ class Guarded:
         environment = {**os.environ, "HOME": self.home}
         return lib.run([self.ctl, *arguments], code=code, env=environment, stdin=stdin)
 
-    def door(self, number: int, *arguments: str, code: int | None = 0) -> lib.Ran:
-        """By a node's own door."""
+    def ask_locally(self, number: int, *arguments: str, code: int | None = 0) -> lib.Ran:
+        """Through the admin socket of a node."""
         folder = self.cluster.nodes[number].data_dir
         return self.run("--endpoint", f"ipc://{folder}/admin.sock", *arguments, code=code)
 
@@ -37,7 +37,7 @@ class Guarded:
         def look() -> int:
             for number, node in self.cluster.nodes.items():
                 if node.alive():
-                    ran = self.door(number, "status", "-o", "json", "--timeout", "1s", code=None)
+                    ran = self.ask_locally(number, "status", "-o", "json", "--timeout", "1s", code=None)
                     if ran.code == 0 and ran.record().get("role") == "leader" and ran.record().get("ready"):
                         return number
             return 0
@@ -45,7 +45,7 @@ class Guarded:
         return int(lib.until(look, "somebody leads"))
 
     def init(self, *arguments: str) -> lib.Ran:
-        return self.door(self.leader(), "access", "init", "--cluster", self.cluster_key, *arguments)
+        return self.ask_locally(self.leader(), "access", "init", "--cluster", self.cluster_key, *arguments)
 
     def admin(self, *arguments: str, code: int | None = 0) -> lib.Ran:
         return self.run("--endpoint", self.cluster.endpoints, *arguments, code=code)
@@ -76,7 +76,7 @@ def test_one_command_makes_an_administrator_also_when_the_key_was_lost(workspace
     check_equal(guarded.ask(alice, "access", "grant", "alice", "admin", ".", code=None).code, DENIED)
 
 
-def test_the_first_administrator_comes_by_any_nodes_door(workspace: lib.Workspace) -> None:
+def test_the_first_administrator_comes_by_any_admin_socket(workspace: lib.Workspace) -> None:
     home = workspace.directory("home")
     environment = {**os.environ, "HOME": home}
     key = os.path.join(workspace.path, "cluster.key")
@@ -84,22 +84,22 @@ def test_the_first_administrator_comes_by_any_nodes_door(workspace: lib.Workspac
     lib.run([ctl, "key", "new-cluster", key])
     cluster = lib.Cluster(workspace, cluster_key=key).start()
 
-    def door(number: int, *arguments: str, code: int | None = 0) -> lib.Ran:
+    def ask_locally(number: int, *arguments: str, code: int | None = 0) -> lib.Ran:
         return lib.run([ctl, "--endpoint", f"ipc://{cluster.nodes[number].data_dir}/admin.sock", *arguments], code=code, env=environment)
 
     def follower() -> int:
         leader = 0
         while not leader:
-            leader = int(door(1, "status", "-o", "json").record().get("leader") or 0)
+            leader = int(ask_locally(1, "status", "-o", "json").record().get("leader") or 0)
         return next(number for number in cluster.nodes if number != leader)
 
     chosen = follower()
-    ran = door(chosen, "access", "init", "--cluster", key)
+    ran = ask_locally(chosen, "access", "init", "--cluster", key)
     check(f"node {chosen} leads now" in ran.err, ran.err)
     lib.run([ctl, "--endpoint", cluster.endpoints, "put", "a", "1"], env=environment)
     # With rules in force an unknown key can move nothing: it says where to go.
     os.remove(os.path.join(home, ".config/dongting/key"))
-    ran = door(follower(), "--timeout", "2s", "access", "init", "--cluster", key, code=6)
+    ran = ask_locally(follower(), "--timeout", "2s", "access", "init", "--cluster", key, code=6)
     check(f"node {chosen} leads: do it on its machine, {cluster.service[chosen]}" in ran.err, ran.err)
 
 
@@ -195,7 +195,7 @@ def test_a_key_that_is_named_becomes_the_administrators(workspace: lib.Workspace
     path = os.path.join(workspace.path, "own.key")
     guarded.run("key", "new", path, "--cluster", guarded.cluster_key)
     guarded.ask(path, "ls", code=DENIED)
-    guarded.door(1, "--key", path, "access", "init", "--name", "second")
+    guarded.ask_locally(1, "--key", path, "access", "init", "--name", "second")
     guarded.ask(path, "ls")
 
 
@@ -230,7 +230,7 @@ def test_a_revoked_right_and_key_stay_so_when_the_leader_dies(workspace: lib.Wor
                 check_equal(ran.code, DENIED, ran.err)
     check_equal(guarded.admin("get", "a").text, "2")
     guarded.cluster.nodes[first].start()
-    lib.until(lambda: guarded.door(first, "--consistency", "stale", "get", "a").text == "2", "it is back")
+    lib.until(lambda: guarded.ask_locally(first, "--consistency", "stale", "get", "a").text == "2", "it is back")
     check_equal(guarded.ask(alice, "--consistency", "stale", "get", "a", node=first, code=None).code, DENIED)
 
 

@@ -228,10 +228,10 @@ def test_dtctl_tells_who_removed_a_key(workspace: lib.Workspace) -> None:
     path = os.path.join(workspace.path, "audit.log")
     node = workspace.node(audit_file=path)
     node.ctl("put", "app.db.url", "1", "--parents")
-    door = f"ipc://{node.data_dir}/admin.sock"
-    lib.run([workspace.program("dtctl"), "-e", door, "rm", "-r", "--yes", "app"])
+    admin_socket = f"ipc://{node.data_dir}/admin.sock"
+    lib.run([workspace.program("dtctl"), "-e", admin_socket, "rm", "-r", "--yes", "app"])
     node.ctl("put", "other", "1")
-    lib.run([workspace.program("dtctl"), "-e", door, "put", "mine", "1"])
+    lib.run([workspace.program("dtctl"), "-e", admin_socket, "put", "mine", "1"])
     written = node.ctl("get", "-l", "-o", "json", "mine").record()
     check_equal(written["writer_name"]["text"], "the local administrator", "name of the writer")
     check_equal(node.ctl("get", "-l", "-o", "json", "other").record()["writer_name"], None, "name of nobody")

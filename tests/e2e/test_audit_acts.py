@@ -92,7 +92,7 @@ def administer(guarded: Guarded) -> list[tuple[str, str, bool, str]]:
     check(dongting.Lock(session, b"app.lock", 600_000).acquire(), "alice holds the lock")
     guarded.ask(bob, "unlock", "--force", "app.lock")
     check_equal(code(breaker, dongting.SESSION_CLOSE, session.id), dongting.SESSION_UNKNOWN, "bob closes alice's session")
-    guarded.door(1, "session", "close", str(session.id))
+    guarded.ask_locally(1, "session", "close", str(session.id))
     holder.close()
     breaker.close()
     guarded.admin("access", "rm", "alice")

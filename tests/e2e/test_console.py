@@ -510,8 +510,8 @@ def test_members_and_leaders_change(workspace: lib.Workspace) -> None:
     other, third = (number for number in cluster.nodes if number != leader)
     http_ = Http(cluster.nodes[other])
 
-    def post(what: str, **wish: Any) -> Answer:
-        return http_.ask("POST", "/v1/cluster/" + what, json.dumps(wish).encode(), {"Content-Type": JSON})
+    def post(what: str, **change: Any) -> Answer:
+        return http_.ask("POST", "/v1/cluster/" + what, json.dumps(change).encode(), {"Content-Type": JSON})
 
     tried = post("leader", node=other, dry_run=True).json()
     check_equal((tried["done"], tried["before"]["leader"], tried["after"]["leader"]), (False, leader, other))
@@ -539,10 +539,10 @@ def test_members_and_leaders_change(workspace: lib.Workspace) -> None:
 
     lib.until(lambda: waits() == 9, "the cluster shows who is to vote")
     check_equal(post("members", do="remove", node=9).json()["done"], True)
-    wishes: List[Dict[str, Any]] = [
+    changes: List[Dict[str, Any]] = [
         {"do": "grow", "node": 1}, {"do": "remove"}, {"do": "remove", "node": 0}, {"do": "replace", "node": 1},
         {"do": "remove", "node": 1, "dryrun": True}]
-    for wrong in wishes:
+    for wrong in changes:
         check_equal(post("members", **wrong).status, 400, str(wrong))
     plain = http_.ask("POST", "/v1/cluster/members", b'{"do": "remove", "node": 1}', {"Content-Type": "text/plain"})
     check_equal(plain.status, 415, "what a form of another site could send")
@@ -663,7 +663,7 @@ def test_a_writer_has_a_name_for_who_may_know_it(workspace: lib.Workspace) -> No
     guarded = Guarded(workspace, console="tcp://127.0.0.1:*")
     http_ = Http(guarded.cluster.nodes[1])
     alice, boss = bearer(guarded.add("alice", "all k")), bearer(guarded.add("boss", "admin ."))
-    guarded.door(1, "put", "k", "1")
+    guarded.ask_locally(1, "put", "k", "1")
     http_.put("/v1/keys/k", b"2", Authorization=alice)
     check_equal([http_.get("/v1/keys/k?meta", Authorization=who).json()["writer_name"] for who in (boss, alice)], ["alice", None])
     past = http_.get("/v1/history/k", Authorization=boss).json()["items"]

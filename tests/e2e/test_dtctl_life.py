@@ -93,7 +93,7 @@ def test_many_sessions_are_listed_whole(workspace: Workspace) -> None:
     check_equal(len(node.ctl("session", "ls", "--limit", "1500").lines), 1500)
 
 
-def test_keys_are_attached_to_a_session_of_a_wished_id(workspace: Workspace) -> None:
+def test_keys_are_attached_to_a_session_with_a_client_chosen_id(workspace: Workspace) -> None:
     node = workspace.node()
     session = node.ctl("session", "open", "--id", "4711", "--ttl", "720h").text.strip()
     check("open" in node.ctl("session", "open", "--id", "4711", code=4).err, "there is one")

@@ -142,7 +142,7 @@ def test_a_script_without_the_switch_step_keeps_the_cluster_whole(workspace: lib
         for node in nodes.values():
             shown = reload(node)
             for number in nodes:  # a linearizable read needs both directions between a node and its leader
-                lib.until(lambda number=number: guarded.door(number, "-t", "1s", "get", "a", code=None).code == 0, f"node {number} serves")
+                lib.until(lambda number=number: guarded.ask_locally(number, "-t", "1s", "get", "a", code=None).code == 0, f"node {number} serves")
         return shown
 
     guarded.admin("put", "a", "1")

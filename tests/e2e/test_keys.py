@@ -189,7 +189,7 @@ def test_the_users_own_key_is_used_where_a_node_wants_one(workspace: lib.Workspa
         ctl(workspace, "-e", node.endpoint, "group", "ls")
         shell = lib.run([workspace.program("dtctl"), "-e", node.endpoint, "shell"], stdin=b"get a\nget a -g 1\n", env={"HOME": workspace.path})
         check_equal(shell.text, 2 * node.name)
-    # Whatever key there is, the node's own door is open to who may read its directory.
+    # Whatever key there is, the admin socket is open to who may read its directory.
     for node in (encrypted, plain):
         check_equal(ctl(workspace, "-e", f"ipc://{node.data_dir}/admin.sock", "get", "a", DTCTL_KEY=own).text, node.name)
     # A file of no use does not matter where none is needed.

@@ -89,7 +89,7 @@ def test_what_covers_more_than_the_grant_is_refused_whole(workspace: lib.Workspa
     for path in ("app.mine.x", "app.theirs.x"):
         guarded.admin("put", "-p", path, "1")
     alice = guarded.add("alice", "all app.mine")
-    index = str(guarded.door(1, "status", "-o", "json").record()["applied_index"])
+    index = str(guarded.ask_locally(1, "status", "-o", "json").record()["applied_index"])
     guarded.admin("put", "app.mine.x", "2")
     commands: tuple[list[str], ...] = (["ls", "-R", "app"], ["diff", "app", index], ["watch", "-i", "app"], ["rm", "-r", "--yes", "app"])
     for command in commands:
@@ -108,7 +108,7 @@ def test_ranges_and_attached_values_obey_rights_and_quotas_and_are_audited(works
     guarded.admin("quota", "set", "app", "--keys", "4")
     alice, bob = guarded.add("alice", "all app"), guarded.add("bob", "write app", "list app")
     session = guarded.ask(alice, "session", "open", "--id", "7", "--ttl", "1h").text.strip()
-    index = str(guarded.door(1, "status", "-o", "json").record()["applied_index"])
+    index = str(guarded.ask_locally(1, "status", "-o", "json").record()["applied_index"])
     commands: tuple[list[str], ...] = (
         ["ls", "@", "--prefix", "a"], ["ls", "@", "--at", index], ["rm", "@", "--from", "x", "--yes"], ["watch", "@", "--prefix", "a"],
         ["txn", "if version --children @ > 0", "then get app.a"], ["put", "--attach", session, "@.d", "1"])
@@ -210,7 +210,7 @@ def test_what_was_written_before_there_were_rules_gives_nobody_a_right(workspace
     guarded = Guarded(workspace)
     mallory = guarded.add("mallory", "admin .")
     own = guarded.admin("get", "@access.who.mallory").text
-    guarded.door(1, "rm", "-r", "--yes", "@access")
+    guarded.ask_locally(1, "rm", "-r", "--yes", "@access")
     guarded.ask(mallory, "put", "-p", "@access.who.mallory", own)  # everybody may do everything
     guarded.ask(mallory, "put", "@access.who.anyone", "admin .")
     guarded.init()

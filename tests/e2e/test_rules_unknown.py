@@ -153,7 +153,7 @@ def test_a_node_that_joins_and_is_told_nothing_serves_only_its_admin_socket(work
         if restarts:
             node.stop()
             node.start(wait=False)
-        until(lambda: guarded.door(2, "node", "settings", code=None).code == 0, "the admin socket is served")
+        until(lambda: guarded.ask_locally(2, "node", "settings", code=None).code == 0, "the admin socket is served")
         time.sleep(1)  # longer than a node that remembers something waits for others
         for command in (("node", "settings"), ("--group", "103", "status")):
             ran = guarded.ask(nobody, "--timeout", "1s", *command, node=2, code=None)
@@ -222,8 +222,8 @@ def test_a_group_that_is_restored_by_itself_keeps_its_rules(workspace: lib.Works
         check_equal(exit_code(guarded, key, 2, "snapshot", "save", stolen), DENIED)
     guarded.run("--endpoint", node.endpoint, "snapshot", "save", stolen)
     # The manual's way to rules of its own.
-    guarded.door(2, "rm", "-r", "--yes", "@access")
-    guarded.door(2, "access", "init", "--cluster", guarded.cluster_key)
+    guarded.ask_locally(2, "rm", "-r", "--yes", "@access")
+    guarded.ask_locally(2, "access", "init", "--cluster", guarded.cluster_key)
     for _ in range(2):
         check(not reads(guarded, alice), "the old rules are gone")
         check_equal(exit_code(guarded, nobody, 2, "node", "settings"), DENIED)

@@ -424,7 +424,7 @@ def test_a_nodes_own_key_is_changed_while_it_serves(workspace: lib.Workspace) ->
         node.wait_log("all groups know this node by its new key", start)
         new = own_keys(node)
         check_equal((len(old), new[1:]), (1, old), "the old key stays for nodes that were away")
-        check(not os.path.exists(os.path.join(node.data_dir, "new-key")), "the wish is granted")
+        check(not os.path.exists(os.path.join(node.data_dir, "new-key")), "the request is carried out")
 
     # A second change waits until the first one is everywhere, and takes the oldest key out.
     node = nodes[follower]
@@ -455,7 +455,7 @@ def test_a_node_that_dies_while_its_key_is_changed_is_heard_again(workspace: lib
     last.stop()
     nodes[first].stop()
     keys = own_keys(node)
-    node.wait_log("this node has a new key", ask_for_key(node))  # by then it has taken the wish away, too
+    node.wait_log("this node has a new key", ask_for_key(node))  # by then it has removed the request, too
     check(own_keys(node) != keys, "a new key")
     keys = own_keys(node)
     node.wait_log("the previous change of the node key has not reached all nodes yet", ask_for_key(node))

@@ -31,11 +31,11 @@ def test_other_users_of_the_machine_are_anyone(workspace: lib.Workspace) -> None
     node = workspace.node(start=False)
     node.start(wait=False, service=service)
     node.wait_log("dtd.* ready")
-    door = f"ipc://{node.data_dir}/admin.sock"
+    admin_socket = f"ipc://{node.data_dir}/admin.sock"
     home = {"HOME": workspace.directory("home")}
 
     def own(*arguments: str) -> lib.Ran:
-        return lib.run([workspace.program("dtctl"), "--endpoint", door, *arguments], env=home)
+        return lib.run([workspace.program("dtctl"), "--endpoint", admin_socket, *arguments], env=home)
 
     own("put", "secret", "1")
     own("put", "public", "2")
@@ -45,13 +45,13 @@ def test_other_users_of_the_machine_are_anyone(workspace: lib.Workspace) -> None
     os.chmod(service[len("ipc://"):], 0o777)
     check_equal(ctl_of_another(workspace, service, "get", "public").text, "2")
     check_equal(ctl_of_another(workspace, service, "get", "secret").code, DENIED)
-    ran = ctl_of_another(workspace, door, "get", "public")
-    check(ran.code not in (0, DENIED) and not ran.text, f"the door lets him in: {ran}")
+    ran = ctl_of_another(workspace, admin_socket, "get", "public")
+    check(ran.code not in (0, DENIED) and not ran.text, f"the admin socket lets another user in: {ran}")
     # Open to all by mistake, it still asks the kernel who comes.
     os.chmod(node.data_dir, 0o711)
-    os.chmod(door[len("ipc://"):], 0o777)
-    check_equal(ctl_of_another(workspace, door, "get", "public").text, "2")
-    check_equal(ctl_of_another(workspace, door, "get", "secret").code, DENIED)
+    os.chmod(admin_socket[len("ipc://"):], 0o777)
+    check_equal(ctl_of_another(workspace, admin_socket, "get", "public").text, "2")
+    check_equal(ctl_of_another(workspace, admin_socket, "get", "secret").code, DENIED)
     check_equal(own("get", "secret").text, "1")
 
 
@@ -99,19 +99,19 @@ def test_a_node_without_the_clusters_key_has_no_say(workspace: lib.Workspace) ->
     other_key = os.path.join(workspace.path, "other.key")
     guarded.run("key", "new-cluster", other_key)
     nodes[stranger].stop()
-    term = guarded.door(first, "status", "-o", "json").record()["term"]
+    term = guarded.ask_locally(first, "status", "-o", "json").record()["term"]
     nodes[stranger].start(wait=False, cluster_key=other_key)
     guarded.admin("put", "a", "1")
     time.sleep(2)  # four times its election time
 
     def heard() -> bool:
-        return guarded.door(stranger, "--consistency", "stale", "--timeout", "1s", "get", "a", code=None).text == "1"
+        return guarded.ask_locally(stranger, "--consistency", "stale", "--timeout", "1s", "get", "a", code=None).text == "1"
 
     check(not heard(), "it was sent an entry")
-    check_equal(guarded.door(first, "status", "-o", "json").record()["term"], term, "the term")
+    check_equal(guarded.ask_locally(first, "status", "-o", "json").record()["term"], term, "the term")
     # Only its vote is missing to a majority.
     nodes[last].kill()
-    check(guarded.door(first, "--timeout", "2s", "put", "b", "1", code=None).code != 0, "a write got through by its vote")
+    check(guarded.ask_locally(first, "--timeout", "2s", "put", "b", "1", code=None).code != 0, "a write got through by its vote")
     nodes[stranger].kill()
     nodes[stranger].start(wait=False)
     until(heard, "with the right key it is one of them")
@@ -134,7 +134,7 @@ def test_a_nodes_own_key_speaks_for_no_other(workspace: lib.Workspace) -> None:
     guarded.admin("put", "a", "1")
     nodes[third].wait_log("error .*by another key than that in node.key", start)
     nodes[second].kill()
-    check(guarded.door(first, "--timeout", "2s", "put", "b", "1", code=None).code != 0, "a write got through by the vote of a node with another's key")
+    check(guarded.ask_locally(first, "--timeout", "2s", "put", "b", "1", code=None).code != 0, "a write got through by the vote of a node with another's key")
     nodes[third].kill()
     os.rename(own + ".away", own)
     nodes[third].start(wait=False)
@@ -146,7 +146,7 @@ def test_clients_whose_key_was_taken_away_disturb_nobody(workspace: lib.Workspac
     """They come again and again, as fast as one process can."""
     guarded = Guarded(workspace, 3, metrics="tcp://127.0.0.1:*")
     first = guarded.leader()
-    term = guarded.door(first, "status", "-o", "json").record()["term"]
+    term = guarded.ask_locally(first, "status", "-o", "json").record()["term"]
     key = guarded.add("alice", "all app")
     client = connect(guarded, os.path.join(guarded.home, ".config/dongting/key"), first)
     guarded.admin("access", "rm", "alice")
@@ -162,7 +162,7 @@ def test_clients_whose_key_was_taken_away_disturb_nobody(workspace: lib.Workspac
     refused = [samples(where(node))['dongting_connections_refused_total{at="clients"}'] for node in guarded.cluster.nodes.values()]
     print(f"    refused {refused}, the longest write {longest * 1000:.0f} ms")
     check(sum(refused) > 100, f"too few came: {refused}")
-    check_equal(guarded.door(first, "status", "-o", "json").record()["term"], term, "the term")
+    check_equal(guarded.ask_locally(first, "status", "-o", "json").record()["term"], term, "the term")
     client.close()
 
 

@@ -99,10 +99,10 @@ def test_the_console_promises_no_replacement_that_a_released_node_hinders(worksp
     _lead(cluster, 1)
     cluster.join(4)
     cluster.ctl("member", "add", "4", "--observer", "--peer", cluster.peer[4], "--service", cluster.service[4])
-    wish = json.dumps({"do": "replace", "node": 4, "by": 5, "peer": cluster.peer[5], "service": cluster.service[5]})
+    change = json.dumps({"do": "replace", "node": 4, "by": 5, "peer": cluster.peer[5], "service": cluster.service[5]})
 
     def replace() -> Answer:
-        return Http(cluster.nodes[1]).ask("POST", "/v1/cluster/members", wish.encode(), {"Content-Type": JSON})
+        return Http(cluster.nodes[1]).ask("POST", "/v1/cluster/members", change.encode(), {"Content-Type": JSON})
 
     refused = replace()
     check(refused.status == 409 and "node 4 stays" in refused.json()["detail"], str(refused))
@@ -157,9 +157,9 @@ def test_rules_wait_for_the_last_released_node(workspace: Workspace) -> None:
     home = {"HOME": workspace.directory("home")}
 
     def init(code: int | None) -> Ran:
-        """By the leader's own door."""
-        door = f"ipc://{cluster.nodes[1].data_dir}/admin.sock"
-        return run([workspace.program("dtctl"), "--endpoint", door, "access", "init", "--open"], code=code, env=home)
+        """Through the leader's admin socket."""
+        admin_socket = f"ipc://{cluster.nodes[1].data_dir}/admin.sock"
+        return run([workspace.program("dtctl"), "--endpoint", admin_socket, "access", "init", "--open"], code=code, env=home)
 
     for leader in (3, 1):
         _lead(cluster, leader)

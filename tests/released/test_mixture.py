@@ -129,7 +129,7 @@ def test_replicas_of_both_versions_stay_equal(workspace: Workspace) -> None:
         client.close()
         cluster.settle()
         for node in cluster.nodes.values():
-            check("differ" not in node.log(), f"{node.name} found a replica that went astray")
+            check("differ" not in node.log(), f"{node.name} found a replica that diverged")
     check(sum(writer.done.values()) > 2000, f"many made sense: {writer.done}")
 
 
