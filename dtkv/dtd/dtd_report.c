@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
+#include "dtkv/dtd/dtd_metrics_names.h"
 #include "dtkv/dtd/dtd_metrics_process.h"
 #include "transport/protocol/msgpack_writer.h"
 
@@ -37,6 +38,8 @@ static void *s_make (void *argument)
     net_report_made_t made = {.made_ns = self->env->now_ns (self->env)};
     dt_buffer_t text = {0};
     metrics_text_t *metrics = dt_zalloc (1, sizeof *metrics);
+    metrics->prefix = "dongting_";
+    metrics->help = metrics_help;
     const metrics_process_t process = {&self->config->node, self->node, self->log, self->start_ms};
     msgpack_write_array (&made.body, SECTIONS);
     dtd_settings_write (self->settings, &text);
