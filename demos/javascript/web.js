@@ -33,7 +33,9 @@ async function serve(name) {
   }).listen(0, '127.0.0.1');
   await once(server, 'listening');
   // Gone from the list when this server ends, however it ends.
-  await store.put(`${root}.servers.${name}`, `http://127.0.0.1:${server.address().port}`, { owned: true });
+  await store.put(`${root}.servers.${name}`, `http://127.0.0.1:${server.address().port}`, {
+    owned: true,
+  });
   return async () => {
     server.close();
     server.closeAllConnections();
@@ -45,7 +47,9 @@ async function serve(name) {
 /** What each server that is there answers. */
 async function visit(store) {
   const answers = [];
-  for await (const { value } of store.list(`${root}.servers`)) answers.push(await (await fetch(value)).text());
+  for await (const { value } of store.list(`${root}.servers`)) {
+    answers.push(await (await fetch(value)).text());
+  }
   for (const answer of answers) console.log(`  ${answer}`);
   return answers;
 }

@@ -30,9 +30,9 @@ typedef struct {
     console_seen_t *seen;
     const http_request_t *request;
     http_answer_t *answer;
-    dt_client_t *client; // of who asks
-    dt_buffer_t path;    // of the key, behind the route's part of the address
-    bool directory;      // it ended with a slash
+    dt_client_t *client;           // of who asks
+    dt_buffer_t path;              // of the key, behind the route's part of the address
+    bool directory;                // it ended with a slash
     console_condition_t condition; // All lines of If-Match and If-None-Match.
 } console_call_t;
 

@@ -9,8 +9,8 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/client/dt_client_watch.h"
-#include "dtkv/console/console_routes.h"
 #include "dtkv/console/console_path.h"
+#include "dtkv/console/console_routes.h"
 
 enum {
     WATCHES_MAX = 32,

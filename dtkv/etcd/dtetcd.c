@@ -72,8 +72,7 @@ static int s_take_signals (dtetcd_t *self)
     sigaddset (&set, SIGHUP);
     sigprocmask (SIG_BLOCK, &set, NULL);
     signal (SIGPIPE, SIG_IGN);
-    self->signals =
-        (tcp_source_t){.fd = signalfd (-1, &set, SFD_CLOEXEC), .on_ready = s_on_signal};
+    self->signals = (tcp_source_t){.fd = signalfd (-1, &set, SFD_CLOEXEC), .on_ready = s_on_signal};
     return self->signals.fd < 0 ? -1 : tcp_loop_watch (self->loop, &self->signals, EPOLLIN);
 }
 
@@ -86,12 +85,12 @@ static int s_read_certificates (dtetcd_t *self)
     int rc = !*options->cert
                  ? 0
                  : tcp_tls_new (&tls,
-                                 &(tcp_tls_files_t){
-                                     .cert = options->cert,
-                                     .key = options->cert_key,
-                                     .client_ca = *options->client_ca ? options->client_ca : NULL,
-                                 },
-                                 why, sizeof why);
+                                &(tcp_tls_files_t){
+                                    .cert = options->cert,
+                                    .key = options->cert_key,
+                                    .client_ca = *options->client_ca ? options->client_ca : NULL,
+                                },
+                                why, sizeof why);
     if (rc != 0) {
         dt_log_error (&self->env, s_part, "%s", why);
     } else if (tls) {

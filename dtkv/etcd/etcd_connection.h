@@ -16,11 +16,11 @@ typedef struct {
 } etcd_buffers_t;
 
 typedef struct etcd_connection {
-    tcp_source_t source;               // first
+    tcp_source_t source;                // first
     struct etcd_connection *next, **at; // of the gateway
     etcd_service_t *service;
     etcd_buffers_t *buffers;
-    tcp_tls_link_t *tls;    // NULL: the socket has what is spoken
+    tcp_tls_link_t *tls;     // NULL: the socket has what is spoken
     etcd_session_t *session; // NULL: nobody knows yet what the client speaks
     dt_buffer_t begun;       // the bytes that do not tell it yet
     dt_buffer_t unsent;      // what the socket did not take

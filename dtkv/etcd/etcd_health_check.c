@@ -19,7 +19,7 @@ struct etcd_health_check {
     etcd_service_t *service; // NULL: it is freed once the store has answered
     bool asked;              // once at least: who was given a wrong endpoint is to hear of it
     bool denied;             // the log has said that the gateway gets no session
-    tcp_timer_t timer;      // does not run while the store is asked
+    tcp_timer_t timer;       // does not run while the store is asked
 };
 
 static void s_on_time (void *argument);
@@ -27,7 +27,7 @@ static void s_on_time (void *argument);
 static void s_wait (etcd_health_check_t *self)
 {
     tcp_timer_start (self->service->loop, &self->timer,
-                      self->service->leaderless ? S_RECOVERY_MS : S_PERIOD_MS, s_on_time, self);
+                     self->service->leaderless ? S_RECOVERY_MS : S_PERIOD_MS, s_on_time, self);
 }
 
 static void s_on_read (void *user, const dt_result_t *result)

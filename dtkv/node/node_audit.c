@@ -62,13 +62,13 @@ struct node_audit {
     atomic_bool ended;
     // The thread alone uses these once it runs.
     int fd;
-    off_t file_bytes;         // its size, unless somebody truncated it
-    dt_file_watch_t watch;    // whether that is still the file at `path`
-    bool lacks_file;          // it is not, and the log has said that a new one cannot be made
+    off_t file_bytes;               // its size, unless somebody truncated it
+    dt_file_watch_t watch;          // whether that is still the file at `path`
+    bool lacks_file;                // it is not, and the log has said that a new one cannot be made
     node_audit_progress_t progress; // what the file holds
-    dt_buffer_t batch;        // lines being written
-    size_t done;              // bytes of them
-    uint64_t batch_end;       // of `taken`, behind them
+    dt_buffer_t batch;              // lines being written
+    size_t done;                    // bytes of them
+    uint64_t batch_end;             // of `taken`, behind them
 };
 
 // --- lines of machines ---------------------------------------------------------------------------

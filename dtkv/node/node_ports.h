@@ -19,14 +19,14 @@
 enum { NODE_ENDPOINT_BYTES = 256 }; // with its zero
 
 typedef struct {
-    void *context;                       // ZeroMQ's, of all of them
-    zap_server_t *judge;                 // who is let in
-    zmtp_listener_t shared;              // by all of these; fd -1: there is one
-    transport_port_t *clients[NETS_MAX]; // until somebody takes them
-    peer_port_t *peers;                  // the same; NULL: no other nodes
-    char service[NODE_ENDPOINT_BYTES];   // where clients reach it, wildcards resolved
+    void *context;                          // ZeroMQ's, of all of them
+    zap_server_t *judge;                    // who is let in
+    zmtp_listener_t shared;                 // by all of these; fd -1: there is one
+    transport_port_t *clients[NETS_MAX];    // until somebody takes them
+    peer_port_t *peers;                     // the same; NULL: no other nodes
+    char service[NODE_ENDPOINT_BYTES];      // where clients reach it, wildcards resolved
     char admin_socket[NODE_ENDPOINT_BYTES]; // empty: it has none
-    curve_keyring_t known;               // keys of the cluster, without the secrets
+    curve_keyring_t known;                  // keys of the cluster, without the secrets
 } node_ports_t;
 
 // The keys that ports show; none: they are plain.

@@ -22,7 +22,7 @@ typedef struct {
                                                          // a node's answer to a heartbeat
     // The keeper sets this while no node answers its questions about the access rules.
     atomic_bool rules_stale;
-} raft_measures_t;                                       // all zero: empty
+} raft_measures_t; // all zero: empty
 
 void raft_measures_deinit (raft_measures_t *self);
 

@@ -11,35 +11,35 @@ enum {
 }; // the state's digest is told once no entry has come for so long
 
 struct raft_machine_host {
-    actor_t *actor;                  // owned by its host
-    const dt_env_t *env;             // borrowed
-    dt_machine_t *machine;           // owned
-    raft_machine_talk_t talk;        // with it
+    actor_t *actor;                   // owned by its host
+    const dt_env_t *env;              // borrowed
+    dt_machine_t *machine;            // owned
+    raft_machine_talk_t talk;         // with it
     raft_side_effects_t side_effects; // of applied entries, such as audit records
-    uint32_t group_id;               //
-    uint64_t side_effects_mark;      // must be on disk before the snapshot being read is complete
-    machine_chunk_t *last_chunk;     // of that snapshot, held back until then; NULL: none
-    actor_t *group, *snapshot, *net; // whom it talks to
-    dt_machine_snapshot_t *reading;  // the snapshot being read; NULL: none
-    actor_t **nets;                  // owned: those that opened streams, by their number
-    size_t nets_count;               //
-    net_replies_t *replies;          // not sent yet; NULL: none
-    const net_passed_t *passed;      // of the requests being answered; NULL: nobody knows
-    uint64_t applied;                // last entry applied
-    uint64_t applied_told;           // the group knows
-    bool stopped;                    // the machine cannot go on behind `applied`
-    uint64_t mark_span;              // of cluster time, in which the last entry was; 0: not known
-    uint64_t mark_index;             // entry after which the digest was taken last,
-    uint64_t mark_digest;            // and what it was
-    bool mark_told;                  // the group knows
-    int64_t rest_ns;                 // when the machine rests, if nothing comes
-    int64_t push_at_ns;              // when streams want to be looked at
-    bool push_more;                  // now
-    bool ending;                     // streams are to end
-    net_requests_t **waiting;        // owned: one query each, for which it was too early
-    size_t waiting_count;            //
-    uint64_t asked_at;               // entry after which they were asked last
-    dt_buffer_t body;                // reused: body of one reply
+    uint32_t group_id;                //
+    uint64_t side_effects_mark;       // must be on disk before the snapshot being read is complete
+    machine_chunk_t *last_chunk;      // of that snapshot, held back until then; NULL: none
+    actor_t *group, *snapshot, *net;  // whom it talks to
+    dt_machine_snapshot_t *reading;   // the snapshot being read; NULL: none
+    actor_t **nets;                   // owned: those that opened streams, by their number
+    size_t nets_count;                //
+    net_replies_t *replies;           // not sent yet; NULL: none
+    const net_passed_t *passed;       // of the requests being answered; NULL: nobody knows
+    uint64_t applied;                 // last entry applied
+    uint64_t applied_told;            // the group knows
+    bool stopped;                     // the machine cannot go on behind `applied`
+    uint64_t mark_span;               // of cluster time, in which the last entry was; 0: not known
+    uint64_t mark_index;              // entry after which the digest was taken last,
+    uint64_t mark_digest;             // and what it was
+    bool mark_told;                   // the group knows
+    int64_t rest_ns;                  // when the machine rests, if nothing comes
+    int64_t push_at_ns;               // when streams want to be looked at
+    bool push_more;                   // now
+    bool ending;                      // streams are to end
+    net_requests_t **waiting;         // owned: one query each, for which it was too early
+    size_t waiting_count;             //
+    uint64_t asked_at;                // entry after which they were asked last
+    dt_buffer_t body;                 // reused: body of one reply
 };
 
 static inline void raft_machine_send_replies (raft_machine_host_t *self)

@@ -21,18 +21,27 @@ class _ClientProxy(Proxy):
     def __init__(self) -> None:
         super().__init__(dict)
         self.answers_pass = self._run(self._new_gate())
-        self.detour = 0  # if set, the port to which new connections go, unless they come through a tunnel
+        self.detour = (
+            0  # if set, the port to which new connections go, unless they come through a tunnel
+        )
 
     def source(self, writer: asyncio.StreamWriter) -> str:
         return CLIENTS
 
-    async def _serve(self, destination: int, target_port: int, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+    async def _serve(
+        self,
+        destination: int,
+        target_port: int,
+        reader: asyncio.StreamReader,
+        writer: asyncio.StreamWriter,
+    ) -> None:
         if self.detour and destination < TUNNEL:
             target_port = self.detour
         await super()._serve(destination, target_port, reader, writer)
 
     def listen_ipv6(self, destination: int, target_port: int) -> int:
         """Take connections to a destination at ::1; returns the port."""
+
         async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
             task = asyncio.current_task()
             self.tasks.add(task)
@@ -46,11 +55,13 @@ class _ClientProxy(Proxy):
 
     def hold_answers(self, hold: bool) -> None:
         """Keep back what nodes send, or deliver it."""
+
         async def change() -> None:
             if hold:
                 self.answers_pass.clear()
             else:
                 self.answers_pass.set()
+
         self._run(change())
 
     @staticmethod
@@ -95,7 +106,9 @@ class Arena(lib.Cluster):
     def _addresses(self, ports: list[int]) -> None:
         for number in self.service:
             self.bound[number] = self.service[number]
-            self.service[number] = f"tcp://127.0.0.1:{self.proxy.listen(number, ports[2 * number - 1])}"
+            self.service[
+                number
+            ] = f"tcp://127.0.0.1:{self.proxy.listen(number, ports[2 * number - 1])}"
 
     def _node(self, number: int, **settings: Any) -> lib.Node:
         node = super()._node(number, **settings)
@@ -145,6 +158,7 @@ class Arena(lib.Cluster):
         def free() -> bool:
             ran = leader.ctl("ls", "-k", lock, code=None)
             return not ran.lines and (ran.code == 0 or "not found" in ran.err)
+
         lib.until(free, f"{lock} is free", period_s=0.02)
 
     def _change_leader(self) -> None:
@@ -166,7 +180,11 @@ class Arena(lib.Cluster):
             else:
                 node.process = None
                 node.start(wait=False)  # a node is not ready before a quorum runs
-        lib.until(lambda: all(self.status(number).get("ready") for number in self.nodes), "all nodes are ready", period_s=0.05)
+        lib.until(
+            lambda: all(self.status(number).get("ready") for number in self.nodes),
+            "all nodes are ready",
+            period_s=0.05,
+        )
         self.leader()
         self.ill = False
 
@@ -187,28 +205,38 @@ class GuardedArena(Arena):
     """The nodes encrypt, and clients have a key that may do nothing but in the directory of their case."""
 
     def __init__(self, workspace: lib.Workspace) -> None:
-        self.cluster_key, self.admin_key = (os.path.join(workspace.path, name) for name in ("cluster.key", "admin.key"))
+        self.cluster_key, self.admin_key = (
+            os.path.join(workspace.path, name) for name in ("cluster.key", "admin.key")
+        )
         lib.run([workspace.program("dtctl"), "key", "new-cluster", self.cluster_key])
         super().__init__(workspace, cluster_key=self.cluster_key)
         self.key_file = os.path.join(workspace.path, "tenant.key")
         self.home = ""
         for key in (self.admin_key, self.key_file):
             self._key("new", key, "--cluster", self.cluster_key)
-        self.next_cluster_key, self.next_key_file = self.cluster_key + ".next", self.key_file + ".next"
+        self.next_cluster_key, self.next_key_file = (
+            self.cluster_key + ".next",
+            self.key_file + ".next",
+        )
         self._key("new-cluster", self.next_cluster_key)
         self._key("new", self.next_key_file, "--cluster", self.cluster_key)
-        self.faults.update({
-            "change cluster key": self._change_cluster_key,
-            "add client key": self._add_client_key,
-            "revoke client key": self._revoke_client_key,
-        })
+        self.faults.update(
+            {
+                "change cluster key": self._change_cluster_key,
+                "add client key": self._add_client_key,
+                "revoke client key": self._revoke_client_key,
+            }
+        )
 
     def _key(self, *arguments: str) -> None:
         lib.run([self.workspace.program("dtctl"), "key", *arguments])
 
     def keys(self) -> dict[str, str]:
         """What the placeholders in a case's key file stand for."""
-        keys = {"cluster": key_files.pair(self.cluster_key)[0], "next cluster": key_files.pair(self.next_cluster_key)[0]}
+        keys = {
+            "cluster": key_files.pair(self.cluster_key)[0],
+            "next cluster": key_files.pair(self.next_cluster_key)[0],
+        }
         keys["public"], keys["secret"] = key_files.pair(self.key_file)
         keys["next public"], keys["next secret"] = key_files.pair(self.next_key_file)
         return keys
@@ -234,19 +262,30 @@ class GuardedArena(Arena):
 
     def _ask_locally(self, number: int, *arguments: str, **options: Any) -> lib.Ran:
         admin_socket = f"ipc://{self.nodes[number].data_dir}/admin.sock"
-        return lib.run([self.workspace.program("dtctl"), "--endpoint", admin_socket, *arguments], **options)
+        return lib.run(
+            [self.workspace.program("dtctl"), "--endpoint", admin_socket, *arguments], **options
+        )
 
     def status(self, number: int) -> Any:
         ran = self._ask_locally(number, "status", "-o", "json", "--timeout", "1s", code=None)
         return ran.record() if ran.code == 0 else {}
 
     def ctl(self, *arguments: str, code: Any = 0, timeout: str = "30s", **options: Any) -> Any:
-        return super().ctl("--key", self.admin_key, *arguments, code=code, timeout=timeout, **options)
+        return super().ctl(
+            "--key", self.admin_key, *arguments, code=code, timeout=timeout, **options
+        )
 
     def start(self) -> "GuardedArena":
         super().start()
-        self._ask_locally(self.leader(), "access", "init", self.admin_key, "--cluster", self.cluster_key,
-                   env={"HOME": self.workspace.path})
+        self._ask_locally(
+            self.leader(),
+            "access",
+            "init",
+            self.admin_key,
+            "--cluster",
+            self.cluster_key,
+            env={"HOME": self.workspace.path},
+        )
         self.ctl("access", "add", "tenant", self.key_file)
         return self
 

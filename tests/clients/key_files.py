@@ -26,8 +26,11 @@ def pair(path: str) -> tuple[str, str]:
 
 def as_hex(key: str) -> str:
     """A Z85 key as 64 hex digits."""
-    words = [key[start:start + 5] for start in range(0, len(key), 5)]
-    return "".join(f"{sum(Z85.index(digit) * 85 ** place for place, digit in enumerate(word[::-1])):08x}" for word in words)
+    words = [key[start : start + 5] for start in range(0, len(key), 5)]
+    return "".join(
+        f"{sum(Z85.index(digit) * 85 ** place for place, digit in enumerate(word[::-1])):08x}"
+        for word in words
+    )
 
 
 def write(path: str, form: dict[str, Any], keys: dict[str, str]) -> None:
@@ -39,7 +42,9 @@ def write(path: str, form: dict[str, Any], keys: dict[str, str]) -> None:
     for old, new in form.get("replace", {}).items():
         lib.check(old in text, f"the key file has no {old!r} to replace")
         text = text.replace(old, new)
-    text = re.sub(r"<([\w ]+)>", lambda found: known[found.group(1)], text) + "#" * form.get("padding", 0)
+    text = re.sub(r"<([\w ]+)>", lambda found: known[found.group(1)], text) + "#" * form.get(
+        "padding", 0
+    )
     if form.get("owner") == "other" and os.geteuid() != 0:
         raise lib.Skipped("giving a file to another user needs root")
     with open(path + ".new", "wb") as file:

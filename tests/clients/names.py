@@ -17,7 +17,12 @@ class Names:
         """The environment of a process that asks this server."""
         # AddressSanitizer refuses to start after a preloaded library unless it is told otherwise.
         sanitizer = f"{os.environ.get('ASAN_OPTIONS', '')}:verify_asan_link_order=0"
-        return {**os.environ, "FAKE_NAMES": self.path, "LD_PRELOAD": self.library, "ASAN_OPTIONS": sanitizer}
+        return {
+            **os.environ,
+            "FAKE_NAMES": self.path,
+            "LD_PRELOAD": self.library,
+            "ASAN_OPTIONS": sanitizer,
+        }
 
     def answer(self, host: str, addresses: list[str], delay_ms: int) -> None:
         """From now on a lookup of the host takes delay_ms and finds these addresses."""

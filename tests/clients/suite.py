@@ -23,7 +23,16 @@ from names import Names  # noqa: E402
 
 ANSWER_S = 120  # for a busy machine; what the client may take is said in the case
 DEFAULTS = {"timeout_ms": 30000, "session_ttl_ms": 10000}
-OF_STEP = ("gives", "fails", "says", "keep", "times", "in_turn", "later", "within_ms")  # what the runner does not see
+OF_STEP = (
+    "gives",
+    "fails",
+    "says",
+    "keep",
+    "times",
+    "in_turn",
+    "later",
+    "within_ms",
+)  # what the runner does not see
 
 
 class Runner:
@@ -31,7 +40,9 @@ class Runner:
 
     def __init__(self, command: list[str], names: Names) -> None:
         self.names = names
-        self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=names.environment())
+        self.process = subprocess.Popen(
+            command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, env=names.environment()
+        )
         self.lock = threading.Lock()
         self.waiting: dict[int, concurrent.futures.Future[Any]] = {}
         self.number = 0
@@ -101,9 +112,14 @@ def holds(found: Any, expected: Any) -> bool:
     """Does an answer say what is expected, and perhaps more?"""
     if isinstance(expected, dict):
         return isinstance(found, dict) and all(
-            key in found and holds(found[key], value) for key, value in expected.items())
+            key in found and holds(found[key], value) for key, value in expected.items()
+        )
     if isinstance(expected, list):
-        return isinstance(found, list) and len(found) == len(expected) and all(map(holds, found, expected))
+        return (
+            isinstance(found, list)
+            and len(found) == len(expected)
+            and all(map(holds, found, expected))
+        )
     return bool(found == expected) and isinstance(found, bool) == isinstance(expected, bool)
 
 
@@ -115,7 +131,11 @@ def judge(step: dict[str, Any], answer: dict[str, Any], kept: dict[str, Any], nu
         lib.check(answer.get("fails") in names, shown)  # null among the names: it may succeed
         lib.check(written(step.get("says", ""), kept) in answer.get("says", ""), shown)
     else:
-        lib.check("gives" in answer and holds(answer["gives"], written(step.get("gives", {}), kept, number)), shown)
+        lib.check(
+            "gives" in answer
+            and holds(answer["gives"], written(step.get("gives", {}), kept, number)),
+            shown,
+        )
     for name, part in step.get("keep", {}).items():
         kept[name] = answer["gives"][part]
 
@@ -137,7 +157,11 @@ class Case:
 
     def _options(self, client: str) -> dict[str, Any]:
         """The arguments with which a client is opened."""
-        options: dict[str, Any] = {**DEFAULTS, "endpoints": list(self.arena.service), **self.case.get("clients", {}).get(client, {})}
+        options: dict[str, Any] = {
+            **DEFAULTS,
+            "endpoints": list(self.arena.service),
+            **self.case.get("clients", {}).get(client, {}),
+        }
         options["endpoints"] = [self.arena.endpoint(wanted) for wanted in options["endpoints"]]
         if self.key_file:
             options["key_file"] = self.key_file
@@ -145,7 +169,9 @@ class Case:
 
     def _open(self) -> None:
         """Open the clients that no step opens."""
-        by_steps = {step.get("client", "a") for step in self.case["steps"] if step.get("do") == "open"}
+        by_steps = {
+            step.get("client", "a") for step in self.case["steps"] if step.get("do") == "open"
+        }
         for client in sorted(self.clients - by_steps):
             answer = self._ask(do="open", client=client, **self._options(client))
             lib.check("gives" in answer, f"client {client} is not opened: {answer}")
@@ -158,16 +184,23 @@ class Case:
         start = time.monotonic()
         try:
             for number in range(1, step.get("times", 1) + 1):
-                waiting.append(self.runner.ask(written(call, self.kept, number if "times" in step else 0)))
+                waiting.append(
+                    self.runner.ask(written(call, self.kept, number if "times" in step else 0))
+                )
                 if step.get("in_turn"):
                     waiting[-1].result(ANSWER_S)
                     self._take(step, waiting, answers)
             while waiting:
                 self._take(step, waiting, answers)
             taken_ms = round(1000 * (time.monotonic() - start))
-            lib.check(taken_ms <= step.get("within_ms", taken_ms), f"{json.dumps(step)} took {taken_ms} ms")
+            lib.check(
+                taken_ms <= step.get("within_ms", taken_ms),
+                f"{json.dumps(step)} took {taken_ms} ms",
+            )
         except (lib.Failure, concurrent.futures.TimeoutError, KeyError) as failure:
-            answers.append(lib.Failure(str(failure) or f"no answer within {ANSWER_S} s: {json.dumps(step)}"))
+            answers.append(
+                lib.Failure(str(failure) or f"no answer within {ANSWER_S} s: {json.dumps(step)}")
+            )
 
     def _take(self, step: dict[str, Any], waiting: list[Any], answers: list[Any]) -> None:
         """Judge the oldest answer."""
@@ -177,7 +210,9 @@ class Case:
 
     def _wait(self, name: str, count: int = 0) -> None:
         thread, answers = self.later[name]
-        lib.until(lambda: (count and len(answers) >= count) or not thread.is_alive(), name, ANSWER_S)
+        lib.until(
+            lambda: (count and len(answers) >= count) or not thread.is_alive(), name, ANSWER_S
+        )
         failures = [answer for answer in answers if isinstance(answer, lib.Failure)]
         if failures:
             raise failures[0]
@@ -257,10 +292,22 @@ def cases(chosen: list[str], guarded: bool) -> list[dict[str, Any]]:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description="What a client of any language has to hold; see README.md.")
-    parser.add_argument("--build", default=os.path.join(lib.ROOT, "build/release"), help="where dtd and dtctl were built")
-    parser.add_argument("--case", action="append", default=[], help="only this one; may be given again")
-    parser.add_argument("--guarded", action="store_true", help="encrypted, with a key that has rights to one subtree only")
+    parser = argparse.ArgumentParser(
+        description="What a client of any language has to hold; see README.md."
+    )
+    parser.add_argument(
+        "--build",
+        default=os.path.join(lib.ROOT, "build/release"),
+        help="where dtd and dtctl were built",
+    )
+    parser.add_argument(
+        "--case", action="append", default=[], help="only this one; may be given again"
+    )
+    parser.add_argument(
+        "--guarded",
+        action="store_true",
+        help="encrypted, with a key that has rights to one subtree only",
+    )
     parser.add_argument("runner", nargs=argparse.REMAINDER, help="the runner, with its arguments")
     arguments = parser.parse_args()
     if not arguments.runner:

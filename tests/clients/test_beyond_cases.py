@@ -37,12 +37,17 @@ def clients_of(table: List[str]) -> List[str]:
 def test_the_benchmark_of_python_goes_to_its_end(workspace: lib.Workspace) -> None:
     if not importlib.util.find_spec("redis"):
         raise lib.Skipped("python3-redis is not installed")
-    ran = lib.run([sys.executable, "-B", os.path.join(CLIENT, "python/bench/bench.py"), *briefly(workspace)])
+    ran = lib.run(
+        [sys.executable, "-B", os.path.join(CLIENT, "python/bench/bench.py"), *briefly(workspace)]
+    )
     lib.check_equal(clients_of(ran.lines), ["dongting", "redis-py"] * 8)
 
 
 def test_the_benchmark_of_javascript_goes_to_its_end(workspace: lib.Workspace) -> None:
-    lib.check_equal(clients_of(node(os.path.join(CLIENT, "js/bench/bench.js"), *briefly(workspace))), ["dongting", "ioredis"] * 4)
+    lib.check_equal(
+        clients_of(node(os.path.join(CLIENT, "js/bench/bench.js"), *briefly(workspace))),
+        ["dongting", "ioredis"] * 4,
+    )
 
 
 def test_javascript_goes_from_page_to_page(workspace: lib.Workspace) -> None:
@@ -63,8 +68,10 @@ def test_javascript_goes_from_page_to_page(workspace: lib.Workspace) -> None:
         console.log((await store.sessionInfo(session)).paths.length);
         await store.close();
     """
-    lib.check_equal(node("--input-type=module", "-e", program, workspace.node().endpoint),
-                    ["0 ", "2 ab", "9 abcd", "r.d=d", "CLIENT_REQ_ERROR", "1200"])
+    lib.check_equal(
+        node("--input-type=module", "-e", program, workspace.node().endpoint),
+        ["0 ", "2 ab", "9 abcd", "r.d=d", "CLIENT_REQ_ERROR", "1200"],
+    )
 
 
 def test_javascript_lists_what_is_behind_mount_points(workspace: lib.Workspace) -> None:
@@ -85,15 +92,22 @@ def test_javascript_lists_what_is_behind_mount_points(workspace: lib.Workspace) 
         await store.close();
     """
     first = "far far.further far.further.x"
-    lib.check_equal(node("--input-type=module", "-e", program, cluster.endpoints), [f"{first} far.y near"] * 2 + [first])
+    lib.check_equal(
+        node("--input-type=module", "-e", program, cluster.endpoints),
+        [f"{first} far.y near"] * 2 + [first],
+    )
 
 
 def _founder_of_a_group_elsewhere(workspace: lib.Workspace) -> lib.Node:
     """A node that shares no group with the only host of the key far.k."""
     cluster = lib.Cluster(workspace, 1, spare=1, console="tcp://127.0.0.1:*").start()
-    cluster.nodes[2] = cluster._node(2, groups="none", join="yes", members=f"1={cluster.peer[1]},{cluster.service[1]}")
+    cluster.nodes[2] = cluster._node(
+        2, groups="none", join="yes", members=f"1={cluster.peer[1]},{cluster.service[1]}"
+    )
     cluster.nodes[2].start()
-    cluster.ctl("group", "add", "5", "--voters", "2", "--node", f"2={cluster.peer[2]},{cluster.service[2]}")
+    cluster.ctl(
+        "group", "add", "5", "--voters", "2", "--node", f"2={cluster.peer[2]},{cluster.service[2]}"
+    )
     cluster.ctl("mount", "far", "5")
     cluster.ctl("put", "far.k", "v")
     return cluster.nodes[1]
@@ -102,7 +116,9 @@ def _founder_of_a_group_elsewhere(workspace: lib.Workspace) -> lib.Node:
 def test_watches_of_dtctl_and_http_follow_a_referral(workspace: lib.Workspace) -> None:
     founder = _founder_of_a_group_elsewhere(workspace)
     for group in ("1", "5"):
-        seen = founder.ctl("--group", group, "watch", "far.k", "--initial", "-n", "0", wait_s=30).text
+        seen = founder.ctl(
+            "--group", group, "watch", "far.k", "--initial", "-n", "0", wait_s=30
+        ).text
         lib.check("far.k" in seen, seen)
     founder.ctl("--group", "6", "watch", "far.k", code=2, wait_s=30)  # no node hosts it
     events = Events(Http(founder), "/v1/watch/far/k")
@@ -122,7 +138,10 @@ def test_a_watch_of_python_follows_a_referral(workspace: lib.Workspace) -> None:
         with dongting.connect(sys.argv[1]) as store, store.watch('far.k', initial=True) as changes:
             print(next(changes).path)
     """
-    ran = lib.run([sys.executable, "-B", "-c", program, _founder_of_a_group_elsewhere(workspace).endpoint], wait_s=30)
+    ran = lib.run(
+        [sys.executable, "-B", "-c", program, _founder_of_a_group_elsewhere(workspace).endpoint],
+        wait_s=30,
+    )
     lib.check_equal(list(ran.lines), ["far.k"])
 
 
@@ -136,7 +155,12 @@ def test_a_watch_of_javascript_follows_a_referral(workspace: lib.Workspace) -> N
         }}
         await store.close();
     """
-    lib.check_equal(node("--input-type=module", "-e", program, _founder_of_a_group_elsewhere(workspace).endpoint), ["far.k"])
+    lib.check_equal(
+        node(
+            "--input-type=module", "-e", program, _founder_of_a_group_elsewhere(workspace).endpoint
+        ),
+        ["far.k"],
+    )
 
 
 if __name__ == "__main__":

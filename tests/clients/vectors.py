@@ -22,7 +22,11 @@ def shown(value: Any) -> str:
     if value is None:
         return "nil"
     if isinstance(value, bytes):
-        return f"'{value.decode()}'" if value.decode("ascii", "replace").isprintable() else f"h'{value.hex()}'"
+        return (
+            f"'{value.decode()}'"
+            if value.decode("ascii", "replace").isprintable()
+            else f"h'{value.hex()}'"
+        )
     if isinstance(value, list):
         return "[" + ", ".join(map(shown, value)) + "]"
     if isinstance(value, dict):
@@ -63,20 +67,35 @@ def main() -> int:
     arguments = [argument for argument in sys.argv[1:] if argument != "--write"]
     with open(PATH, encoding="utf-8") as file:
         vectors = json.load(file)
-    workspace = lib.Workspace(os.path.abspath(arguments[0] if arguments else os.path.join(lib.ROOT, "build/release")))
+    workspace = lib.Workspace(
+        os.path.abspath(arguments[0] if arguments else os.path.join(lib.ROOT, "build/release"))
+    )
     failed = True
     try:
-        answers = ask_all(workspace.node(), [bytes.fromhex(vector["request"]) for vector in vectors])
+        answers = ask_all(
+            workspace.node(), [bytes.fromhex(vector["request"]) for vector in vectors]
+        )
         failed = False
     finally:
         workspace.close(failed)
-    made = [{"name": vector["name"], "about": vector["about"],
-             "request": vector["request"], "reads": read(bytes.fromhex(vector["request"])),
-             "answer": answer.hex(" "), "answered": read(answer)}
-            for vector, answer in zip(vectors, answers)]
+    made = [
+        {
+            "name": vector["name"],
+            "about": vector["about"],
+            "request": vector["request"],
+            "reads": read(bytes.fromhex(vector["request"])),
+            "answer": answer.hex(" "),
+            "answered": read(answer),
+        }
+        for vector, answer in zip(vectors, answers)
+    ]
     if "--write" in sys.argv:
         with open(PATH, "w", encoding="utf-8") as file:
-            file.write("[\n" + ",\n".join(json.dumps(vector, indent=1, ensure_ascii=False) for vector in made) + "\n]\n")
+            file.write(
+                "[\n"
+                + ",\n".join(json.dumps(vector, indent=1, ensure_ascii=False) for vector in made)
+                + "\n]\n"
+            )
     for vector, now in zip(vectors, made):
         if vector != now and "--write" not in sys.argv:
             print(f"{vector['name']}: expected\n  {vector}\nand not\n  {now}")

@@ -18,7 +18,11 @@ page.on('dialog', (dialog) => errors.push(`a dialog: ${dialog.message()}`));
 
 const open = (hash, node = 1) => page.goto(`${addresses[node - 1]}#/${hash}`);
 /** Wait until the key that is open has this value. */
-const reads = (text) => page.waitForFunction((wanted) => document.querySelector('.value textarea')?.value === wanted, text);
+const reads = (text) =>
+  page.waitForFunction(
+    (wanted) => document.querySelector('.value textarea')?.value === wanted,
+    text,
+  );
 const see = (text) => page.getByText(text).first().waitFor();
 
 async function aKeyIsMadeAndEdited() {
@@ -42,7 +46,10 @@ async function aKeyIsMadeAndEdited() {
 async function whoWasSlowerIsTold() {
   const value = page.getByRole('textbox', { name: 'Value' });
   await value.fill('mine');
-  const answer = await fetch(`${addresses[1]}v1/keys/app/db/url`, { method: 'PUT', body: 'theirs' });
+  const answer = await fetch(`${addresses[1]}v1/keys/app/db/url`, {
+    method: 'PUT',
+    body: 'theirs',
+  });
   assert.equal(answer.status, 204);
   await see('Another client has changed this key. When you save');
   await page.getByRole('button', { name: 'Save' }).click();
@@ -54,7 +61,10 @@ async function whoWasSlowerIsTold() {
 async function textStaysText() {
   await open('keys/odd/');
   await page.getByRole('link', { name: '<img src=x onerror=alert(1)>' }).click();
-  assert.equal(await page.getByRole('textbox', { name: 'Value' }).inputValue(), '<script>alert(2)</script>');
+  assert.equal(
+    await page.getByRole('textbox', { name: 'Value' }).inputValue(),
+    '<script>alert(2)</script>',
+  );
   assert.equal(await page.locator('main img').count(), 0);
 }
 
@@ -66,7 +76,7 @@ async function largeDirectoriesAreQuick() {
   await page.keyboard.press('End');
   await page.keyboard.press('ArrowDown');
   await list.getByRole('link', { name: 'key-001' }).first().waitFor();
-  assert.ok(await list.getByRole('link').count() < 100, 'only what is seen is in the page');
+  assert.ok((await list.getByRole('link').count()) < 100, 'only what is seen is in the page');
   await page.getByRole('searchbox').fill('KEY-07654');
   await list.waitFor({ state: 'detached' });
   await page.getByRole('link', { name: 'key-076543' }).focus();
@@ -97,11 +107,20 @@ async function aLeaderThatDiesIsSeen(line) {
   await page.getByRole('button', { name: 'Remove from group' }).click();
   await page.getByRole('row', { name: /voters 1, 2, 3 2, 3/ }).waitFor();
   await page.getByRole('button', { name: 'Apply' }).click();
-  await page.getByRole('button', { name: 'Change node 1 in group 1' }).waitFor({ state: 'detached' });
+  await page
+    .getByRole('button', { name: 'Change node 1 in group 1' })
+    .waitFor({ state: 'detached' });
 }
 
 const line = once(createInterface({ input: process.stdin }), 'line');
-for (const use of [aKeyIsMadeAndEdited, whoWasSlowerIsTold, textStaysText, largeDirectoriesAreQuick, changesAreSeen, () => aLeaderThatDiesIsSeen(line)]) {
+for (const use of [
+  aKeyIsMadeAndEdited,
+  whoWasSlowerIsTold,
+  textStaysText,
+  largeDirectoriesAreQuick,
+  changesAreSeen,
+  () => aLeaderThatDiesIsSeen(line),
+]) {
   process.stderr.write(`${use.name || 'aLeaderThatDiesIsSeen'}\n`);
   await use();
 }

@@ -19,10 +19,17 @@ async function logIn(hash) {
 
 await (await logIn('keys/')).getByRole('searchbox').waitFor();
 await (await logIn('keys/app/')).getByRole('link', { name: /^db/ }).waitFor();
-assert.equal(await (await logIn('keys/app/db')).getByRole('textbox', { name: 'Value' }).inputValue(), 'db1');
+assert.equal(
+  await (await logIn('keys/app/db')).getByRole('textbox', { name: 'Value' }).inputValue(),
+  'db1',
+);
 await (await logIn('watch/app')).getByText('Waiting for changes.').waitFor();
 
 const panel = (await logIn('keys/other')).locator('section.value');
 const refusal = await panel.getByRole('alert').textContent();
-assert.equal(await panel.textContent(), refusal, 'a key that may not be read shows the reason and nothing else');
+assert.equal(
+  await panel.textContent(),
+  refusal,
+  'a key that may not be read shows the reason and nothing else',
+);
 await browser.close();

@@ -13,13 +13,21 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 def packages(workspace: lib.Workspace, build: str, place: str) -> list[str]:
     """Have cpack make the packages of a build directory; returns them, below a directory of the workspace."""
     directory = workspace.directory(place)
-    lib.run(["cpack", "--config", build + "/CPackConfig.cmake", "-B", directory], cwd=workspace.path, wait_s=280)
+    lib.run(
+        ["cpack", "--config", build + "/CPackConfig.cmake", "-B", directory],
+        cwd=workspace.path,
+        wait_s=280,
+    )
     return sorted(glob.glob(directory + "/*.deb"))
 
 
 def on_a_copy_of_this_machine(workspace: lib.Workspace, script: str) -> str:
     """Run a script for bash as root there. /mnt is the workspace; returns what it wrote."""
-    ran = lib.run([os.path.join(HERE, "throwaway"), workspace.path, "bash", "-euc", SERVE + script], code=None, wait_s=280)
+    ran = lib.run(
+        [os.path.join(HERE, "throwaway"), workspace.path, "bash", "-euc", SERVE + script],
+        code=None,
+        wait_s=280,
+    )
     if ran.code == 77:
         raise lib.Skipped(ran.err.strip())
     lib.check_equal(ran.code, 0, f"exit code, after {ran.text}\n{ran.err}\n")

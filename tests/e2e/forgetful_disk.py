@@ -51,20 +51,22 @@ class Medium:
         blocks = range(first, (offset + size + BLOCK - 1) // BLOCK)
         if not self.unreadable.isdisjoint(blocks):
             raise OSError(errno.EIO, "")
-        data = b"".join(self.cache.get(i) or self.durable[i * BLOCK:(i + 1) * BLOCK] for i in blocks)
-        return data[offset - first * BLOCK:][:size]
+        data = b"".join(
+            self.cache.get(i) or self.durable[i * BLOCK : (i + 1) * BLOCK] for i in blocks
+        )
+        return data[offset - first * BLOCK :][:size]
 
     def write(self, offset: int, data: bytes) -> None:
         first, last = offset // BLOCK, (offset + len(data) + BLOCK - 1) // BLOCK
         self.unreadable.difference_update(range(first, last))
         whole = bytearray(self.read(first * BLOCK, (last - first) * BLOCK))
-        whole[offset - first * BLOCK:offset - first * BLOCK + len(data)] = data
+        whole[offset - first * BLOCK : offset - first * BLOCK + len(data)] = data
         for i in range(first, last):
-            self.cache[i] = bytes(whole[(i - first) * BLOCK:(i - first + 1) * BLOCK])
+            self.cache[i] = bytes(whole[(i - first) * BLOCK : (i - first + 1) * BLOCK])
 
     def flush(self) -> None:
         for i, block in self.cache.items():
-            self.durable[i * BLOCK:(i + 1) * BLOCK] = block
+            self.durable[i * BLOCK : (i + 1) * BLOCK] = block
         self.cache.clear()
         self.flushes += 1
 
@@ -78,19 +80,50 @@ class Medium:
             self.cache.clear()
         elif word.startswith("spoil "):
             content, mark = self.read(0, self.size), word[6:].encode()
-            self.unreadable.update(match.start() // BLOCK for match in re.finditer(re.escape(mark), content))
+            self.unreadable.update(
+                match.start() // BLOCK for match in re.finditer(re.escape(mark), content)
+            )
 
 
 def _attributes(medium: Medium) -> bytes:
-    return struct.pack("<6Q10I", ROOT, medium.size, medium.size // 512, 0, 0, 0, 0, 0, 0, 0o100600, 1, 0, 0, 0,
-                       BLOCK, 0)
+    return struct.pack(
+        "<6Q10I",
+        ROOT,
+        medium.size,
+        medium.size // 512,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0,
+        0o100600,
+        1,
+        0,
+        0,
+        0,
+        BLOCK,
+        0,
+    )
 
 
 def _answer(medium: Medium, operation: int, body: bytes) -> bytes:
     """Carry out one request of the kernel; raises OSError for what is refused."""
     if operation == INIT:
-        return struct.pack("<4I2H2I2H8I", 7, 31, WRITE_MAX, INIT_MAX_PAGES, 16, 12, WRITE_MAX, 1,
-                           WRITE_MAX // BLOCK, 0, *[0] * 8)
+        return struct.pack(
+            "<4I2H2I2H8I",
+            7,
+            31,
+            WRITE_MAX,
+            INIT_MAX_PAGES,
+            16,
+            12,
+            WRITE_MAX,
+            1,
+            WRITE_MAX // BLOCK,
+            0,
+            *[0] * 8,
+        )
     if operation in (GETATTR, SETATTR):
         return struct.pack("<QII", 0, 0, 0) + _attributes(medium)
     if operation == OPEN:
@@ -115,7 +148,7 @@ def _answer(medium: Medium, operation: int, body: bytes) -> bytes:
     offset, size = struct.unpack_from("<QI", body, 8)
     if operation == READ:
         return medium.read(offset, size)
-    medium.write(offset, body[40:40 + size])
+    medium.write(offset, body[40 : 40 + size])
     return struct.pack("<II", size, 0)
 
 
@@ -171,29 +204,45 @@ def _keep_mounts() -> None:
     """What this process and its children mount from now on is seen by them only, and goes with them."""
     clone_newns, recursive, private = 0x20000, 0x4000, 1 << 18
     libc = ctypes.CDLL(None, use_errno=True)
-    if libc.unshare(clone_newns) != 0 or libc.mount(None, b"/", None, recursive | private, None) != 0:
+    if (
+        libc.unshare(clone_newns) != 0
+        or libc.mount(None, b"/", None, recursive | private, None) != 0
+    ):
         raise OSError(ctypes.get_errno(), "mounts of its own")
 
 
 class Disk:
     """An ext4 whose power can be cut, at `place`, on a device with sectors of a size."""
 
-    def __init__(self, workspace: lib.Workspace, name: str, sector: int = 512, mib: int = 160) -> None:
+    def __init__(
+        self, workspace: lib.Workspace, name: str, sector: int = 512, mib: int = 160
+    ) -> None:
         needs = ("/dev/fuse", "/dev/loop-control")
-        if os.geteuid() != 0 or not all(map(os.path.exists, needs)) or not shutil.which("mkfs.ext4"):
-            raise lib.Skipped("a disk whose power can be cut needs root, FUSE, loop devices and mkfs.ext4")
+        if (
+            os.geteuid() != 0
+            or not all(map(os.path.exists, needs))
+            or not shutil.which("mkfs.ext4")
+        ):
+            raise lib.Skipped(
+                "a disk whose power can be cut needs root, FUSE, loop devices and mkfs.ext4"
+            )
         self.sector = sector
         self.place: str = workspace.directory(name)
         self.image: str = workspace.file(f"{name}.disk")
         self.loop = ""
         self.mounted = False
-        self.server = subprocess.Popen([sys.executable, "-B", __file__, self.image, str(mib << 20)],
-                                       stdin=subprocess.PIPE, stdout=subprocess.PIPE)
+        self.server = subprocess.Popen(
+            [sys.executable, "-B", __file__, self.image, str(mib << 20)],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+        )
         self._hear()
         # The server must not be among those whose end unmounts the ext4: that waits for the server.
         _keep_mounts()
         self._attach()
-        lib.run(["mkfs.ext4", "-q", "-E", "nodiscard,lazy_itable_init=0,lazy_journal_init=0", self.loop])
+        lib.run(
+            ["mkfs.ext4", "-q", "-E", "nodiscard,lazy_itable_init=0,lazy_journal_init=0", self.loop]
+        )
         self._mount()
 
     def _hear(self) -> int:
@@ -207,8 +256,9 @@ class Disk:
         return self._hear()
 
     def _attach(self) -> None:
-        self.loop = lib.run(["losetup", "--find", "--show", "--sector-size", str(self.sector),
-                             self.image]).text.strip()
+        self.loop = lib.run(
+            ["losetup", "--find", "--show", "--sector-size", str(self.sector), self.image]
+        ).text.strip()
         lib.check(self._is_attached(), f"{self.loop} does not stand on {self.image}")
 
     def _mount(self) -> None:
@@ -257,7 +307,9 @@ class Disk:
     def _is_attached(self) -> bool:
         """Does the device stand on this image? Once it is free, another test may take it at once."""
         try:
-            with open(f"/sys/block/{os.path.basename(self.loop)}/loop/backing_file", encoding="utf-8") as file:
+            with open(
+                f"/sys/block/{os.path.basename(self.loop)}/loop/backing_file", encoding="utf-8"
+            ) as file:
                 return os.path.samefile(file.read().strip(), self.image)
         except OSError:
             return False

@@ -9,10 +9,23 @@ import msgpack  # type: ignore[import]
 import zmq
 
 HELLO, GET, PUT, REMOVE, LIST, BATCH_PUT, BATCH_REMOVE, TRANSACTION = 2, 5, 6, 70, 72, 74, 75, 89
-LIMITS = {"frame_bytes_max": 8 << 20, "key_bytes_max": 8192, "value_bytes_max": 1 << 20, "depth_max": 128, "batch_items_max": 100,
-          "sessions_max": 100000, "session_replies_max": 1024, "in_flight_max": 10000, "session_nodes_max": 10000}
+LIMITS = {
+    "frame_bytes_max": 8 << 20,
+    "key_bytes_max": 8192,
+    "value_bytes_max": 1 << 20,
+    "depth_max": 128,
+    "batch_items_max": 100,
+    "sessions_max": 100000,
+    "session_replies_max": 1024,
+    "in_flight_max": 10000,
+    "session_nodes_max": 10000,
+}
 
-CONFIG_GET, MEMBERS_ID, UNKNOWN_GROUP = 57, 0xfffffffe, 67  # a question that the client library asks by itself; the lower half of its id
+CONFIG_GET, MEMBERS_ID, UNKNOWN_GROUP = (
+    57,
+    0xFFFFFFFE,
+    67,
+)  # a question that the client library asks by itself; the lower half of its id
 
 # What is answered to an operation with a body: [ code, body ]; None: nothing; SystemExit: the node dies.
 Answer = Callable[[int, object], tuple[int, object] | None]
@@ -47,17 +60,23 @@ class StandIn:
     def _reply(self, route: list[bytes], request: list[object]) -> bool:
         number, operation, body = request[0], request[1], request[4]
         assert isinstance(operation, int) and isinstance(number, int)
-        if operation == CONFIG_GET and number & 0xffffffff == MEMBERS_ID:
+        if operation == CONFIG_GET and number & 0xFFFFFFFF == MEMBERS_ID:
             self._socket.send_multipart([*route, msgpack.packb([number, UNKNOWN_GROUP, 0, None])])
             return True
         if operation != HELLO:
             self.requests.append(request)
         try:
-            answer = (0, [1, 0, 7, 1, 99, LIMITS, [1], "stand-in"]) if operation == HELLO else self._answer(operation, body)
+            answer = (
+                (0, [1, 0, 7, 1, 99, LIMITS, [1], "stand-in"])
+                if operation == HELLO
+                else self._answer(operation, body)
+            )
         except SystemExit:
             return False
         if answer:
-            self._socket.send_multipart([*route, msgpack.packb([number, answer[0], 5, answer[1]], use_bin_type=True)])
+            self._socket.send_multipart(
+                [*route, msgpack.packb([number, answer[0], 5, answer[1]], use_bin_type=True)]
+            )
         return True
 
     def close(self) -> None:

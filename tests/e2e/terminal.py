@@ -17,10 +17,18 @@ from lib import Workspace, check
 class Terminal:
     """A program on a terminal of its own."""
 
-    def __init__(self, workspace: Workspace, arguments: Sequence[str], env: Mapping[str, str]) -> None:
+    def __init__(
+        self, workspace: Workspace, arguments: Sequence[str], env: Mapping[str, str]
+    ) -> None:
         self.fd, side = pty.openpty()
-        self.process = subprocess.Popen(arguments, stdin=side, stdout=side, stderr=side, env=env,  # the workspace ends it
-                                        preexec_fn=self._take)
+        self.process = subprocess.Popen(
+            arguments,
+            stdin=side,
+            stdout=side,
+            stderr=side,
+            env=env,  # the workspace ends it
+            preexec_fn=self._take,
+        )
         workspace.processes.append(self.process)
         os.close(side)
         self.seen = ""

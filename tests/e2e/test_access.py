@@ -21,7 +21,9 @@ class Guarded:
         self.ctl = workspace.program("dtctl")
         self.cluster_key = os.path.join(workspace.path, "cluster.key")
         self.run("key", "new-cluster", self.cluster_key)
-        self.cluster = lib.Cluster(workspace, count, cluster_key=self.cluster_key, **settings).start()
+        self.cluster = lib.Cluster(
+            workspace, count, cluster_key=self.cluster_key, **settings
+        ).start()
         self.init()
 
     def run(self, *arguments: str, code: int | None = 0, stdin: bytes = b"") -> lib.Ran:
@@ -37,15 +39,23 @@ class Guarded:
         def look() -> int:
             for number, node in self.cluster.nodes.items():
                 if node.alive():
-                    ran = self.ask_locally(number, "status", "-o", "json", "--timeout", "1s", code=None)
-                    if ran.code == 0 and ran.record().get("role") == "leader" and ran.record().get("ready"):
+                    ran = self.ask_locally(
+                        number, "status", "-o", "json", "--timeout", "1s", code=None
+                    )
+                    if (
+                        ran.code == 0
+                        and ran.record().get("role") == "leader"
+                        and ran.record().get("ready")
+                    ):
                         return number
             return 0
 
         return int(lib.until(look, "somebody leads"))
 
     def init(self, *arguments: str) -> lib.Ran:
-        return self.ask_locally(self.leader(), "access", "init", "--cluster", self.cluster_key, *arguments)
+        return self.ask_locally(
+            self.leader(), "access", "init", "--cluster", self.cluster_key, *arguments
+        )
 
     def admin(self, *arguments: str, code: int | None = 0) -> lib.Ran:
         return self.run("--endpoint", self.cluster.endpoints, *arguments, code=code)
@@ -64,7 +74,9 @@ class Guarded:
         return self.run("--key", key, "--endpoint", endpoint, *arguments, code=code)
 
 
-def test_one_command_makes_an_administrator_also_when_the_key_was_lost(workspace: lib.Workspace) -> None:
+def test_one_command_makes_an_administrator_also_when_the_key_was_lost(
+    workspace: lib.Workspace,
+) -> None:
     guarded = Guarded(workspace)
     guarded.admin("put", "a", "1")
     key = os.path.join(guarded.home, ".config/dongting/key")
@@ -73,7 +85,9 @@ def test_one_command_makes_an_administrator_also_when_the_key_was_lost(workspace
     guarded.init()
     check_equal(guarded.admin("get", "a").text, "1")
     alice = guarded.add("alice", "read a")
-    check_equal(guarded.ask(alice, "access", "grant", "alice", "admin", ".", code=None).code, DENIED)
+    check_equal(
+        guarded.ask(alice, "access", "grant", "alice", "admin", ".", code=None).code, DENIED
+    )
 
 
 def test_the_first_administrator_comes_by_any_admin_socket(workspace: lib.Workspace) -> None:
@@ -85,7 +99,11 @@ def test_the_first_administrator_comes_by_any_admin_socket(workspace: lib.Worksp
     cluster = lib.Cluster(workspace, cluster_key=key).start()
 
     def ask_locally(number: int, *arguments: str, code: int | None = 0) -> lib.Ran:
-        return lib.run([ctl, "--endpoint", f"ipc://{cluster.nodes[number].data_dir}/admin.sock", *arguments], code=code, env=environment)
+        return lib.run(
+            [ctl, "--endpoint", f"ipc://{cluster.nodes[number].data_dir}/admin.sock", *arguments],
+            code=code,
+            env=environment,
+        )
 
     def follower() -> int:
         leader = 0
@@ -100,7 +118,9 @@ def test_the_first_administrator_comes_by_any_admin_socket(workspace: lib.Worksp
     # With rules in force an unknown key can move nothing: it says where to go.
     os.remove(os.path.join(home, ".config/dongting/key"))
     ran = ask_locally(follower(), "--timeout", "2s", "access", "init", "--cluster", key, code=6)
-    check(f"node {chosen} leads: do it on its machine, {cluster.service[chosen]}" in ran.err, ran.err)
+    check(
+        f"node {chosen} leads: do it on its machine, {cluster.service[chosen]}" in ran.err, ran.err
+    )
 
 
 def test_what_is_refused_says_what_is_missing(workspace: lib.Workspace) -> None:
@@ -109,16 +129,29 @@ def test_what_is_refused_says_what_is_missing(workspace: lib.Workspace) -> None:
     alice = guarded.add("alice", "read app")
     check_equal(guarded.ask(alice, "get", "app.db.host").text, "db1")
     ran = guarded.ask(alice, "put", "app.db.host", "db2", code=DENIED)
-    check("alice may not write app.db.host; needs write on it or above (dtctl access show alice)" in ran.err, ran.err)
-    for command in (["group", "set", "1", "sleep-after=5s"], ["snapshot", "take"], ["session", "ls"], ["watch", "--list"], ["slow"],
-                    ["node", "settings"], ["node", "set", "log-level", "debug"]):
+    check(
+        "alice may not write app.db.host; needs write on it or above (dtctl access show alice)"
+        in ran.err,
+        ran.err,
+    )
+    for command in (
+        ["group", "set", "1", "sleep-after=5s"],
+        ["snapshot", "take"],
+        ["session", "ls"],
+        ["watch", "--list"],
+        ["slow"],
+        ["node", "settings"],
+        ["node", "set", "log-level", "debug"],
+    ):
         check_equal(guarded.ask(alice, *command, code=None).code, DENIED, " ".join(command))
     ran = guarded.ask(alice, "ls", code=DENIED)
     check("alice may not read everything; needs read on ." in ran.err, ran.err)
     guarded.admin("access", "grant", "alice", "operate")
     guarded.ask(alice, "session", "ls")
     # What is asked, and what would be done, agree.
-    check_equal(guarded.admin("access", "check", "alice", "write", "app.db", code=DENIED).text.strip(), "no")
+    check_equal(
+        guarded.admin("access", "check", "alice", "write", "app.db", code=DENIED).text.strip(), "no"
+    )
     check_equal(guarded.admin("access", "check", "alice", "read", "app.db").text.strip(), "yes")
 
 
@@ -128,8 +161,11 @@ def test_everybody_sees_his_own_rules(workspace: lib.Workspace) -> None:
     guarded.admin("access", "grant", "--role", "other", "read", "secret")
     alice = guarded.add("alice", "write app", "role reader")
     shown = guarded.ask(alice, "access", "show").lines
-    check_equal([line for line in shown if "    key" not in line],
-                ["alice", "    write app", "    role reader", "role reader", "    read app"], "what she may")
+    check_equal(
+        [line for line in shown if "    key" not in line],
+        ["alice", "    write app", "    role reader", "role reader", "    read app"],
+        "what she may",
+    )
     check_equal(guarded.ask(alice, "access", "show", "alice").lines, shown[:4], "as refusals say")
     check_equal(guarded.ask(alice, "access", "check", "alice", "read", "app").text, "yes\n")
     for others in (["admin"], ["--role", "other"]):
@@ -138,20 +174,34 @@ def test_everybody_sees_his_own_rules(workspace: lib.Workspace) -> None:
     guarded.run("key", "new", stranger, "--cluster", guarded.cluster_key)
     guarded.ask(stranger, "access", "show", code=DENIED)
     guarded.admin("access", "grant", "anyone", "read", "public")
-    check_equal(guarded.ask(stranger, "access", "show").lines, ["anyone", "    read public"], "what all others may")
+    check_equal(
+        guarded.ask(stranger, "access", "show").lines,
+        ["anyone", "    read public"],
+        "what all others may",
+    )
 
 
 def test_locks_and_watches_that_are_refused_say_what_is_missing(workspace: lib.Workspace) -> None:
     guarded = Guarded(workspace)
     alice = guarded.add("alice", "read app")
-    for command, text in (("lock a -- true", "needs lock on it or above"), ("elect a --value x -- true", "needs lock on it or above"),
-                          ("watch a", "needs watch on it or above"), ("watch .", "needs watch on ."), ("watch a -k", "needs list on it"),
-                          ("watch --list", "needs operate"), ("lock --list a", "needs read on it or above"),
-                          ("group add 5", "not added on any node"), ("group rm 1", "not done on 1 node")):
+    for command, text in (
+        ("lock a -- true", "needs lock on it or above"),
+        ("elect a --value x -- true", "needs lock on it or above"),
+        ("watch a", "needs watch on it or above"),
+        ("watch .", "needs watch on ."),
+        ("watch a -k", "needs list on it"),
+        ("watch --list", "needs operate"),
+        ("lock --list a", "needs read on it or above"),
+        ("group add 5", "not added on any node"),
+        ("group rm 1", "not done on 1 node"),
+    ):
         ran = guarded.ask(alice, *command.split(), code=DENIED)
         check(text in ran.err, f"{command}: {ran.err}")
     folder = os.path.join(workspace.path, "snapshots")
-    check_equal(guarded.ask(alice, "snapshot", "save", "--all", folder, code=DENIED).text, "group 1: not saved\n")
+    check_equal(
+        guarded.ask(alice, "snapshot", "save", "--all", folder, code=DENIED).text,
+        "group 1: not saved\n",
+    )
     check(not os.path.exists(folder), "nothing is left of it")
 
 
@@ -160,28 +210,45 @@ def test_who_may_lock_and_not_read_has_his_turn(workspace: lib.Workspace) -> Non
     guarded.admin("mkdir", "jobs")
     alice = guarded.add("alice", "lock jobs")
     environment = {**os.environ, "HOME": guarded.home}
-    holder = guarded.cluster.nodes[1].ctl_start("lock", "jobs.a", "--", "sh", "-c", "echo held; sleep 2", env=environment)
+    holder = guarded.cluster.nodes[1].ctl_start(
+        "lock", "jobs.a", "--", "sh", "-c", "echo held; sleep 2", env=environment
+    )
     lib.until(lambda: os.read(holder.stdout.fileno(), 100), "it is held")
-    check_equal(guarded.ask(alice, "lock", "jobs.a", "--wait", "20s", "--", "echo", "mine").text, "mine\n")
+    check_equal(
+        guarded.ask(alice, "lock", "jobs.a", "--wait", "20s", "--", "echo", "mine").text, "mine\n"
+    )
     holder.communicate(timeout=30)
-    check_equal(guarded.admin("lock", "--list", "jobs.a", code=None).code, 3, "nobody is left in the queue")
+    check_equal(
+        guarded.admin("lock", "--list", "jobs.a", code=None).code, 3, "nobody is left in the queue"
+    )
 
 
-def test_a_session_ends_with_its_program_though_the_node_asked_last_does_not_lead(workspace: lib.Workspace) -> None:
+def test_a_session_ends_with_its_program_though_the_node_asked_last_does_not_lead(
+    workspace: lib.Workspace,
+) -> None:
     guarded = Guarded(workspace, 3)
     guarded.admin("mkdir", "jobs")
     alice = guarded.add("alice", "lock jobs")
     environment = {**os.environ, "HOME": guarded.home}
-    holder = guarded.cluster.nodes[guarded.leader()].ctl_start("lock", "jobs.a", "--", "sh", "-c", "echo held; sleep 30", env=environment)
+    holder = guarded.cluster.nodes[guarded.leader()].ctl_start(
+        "lock", "jobs.a", "--", "sh", "-c", "echo held; sleep 30", env=environment
+    )
     lib.until(lambda: os.read(holder.stdout.fileno(), 100), "it is held")
     # She may not watch her place in the queue, and asks one node after the other for it.
     guarded.ask(alice, "lock", "jobs.a", "--wait", "1s", "--", "true", code=4)
-    lib.until(lambda: len(guarded.admin("session", "ls").text.splitlines()) == 1, "the holder's alone is left", 3)
+    lib.until(
+        lambda: len(guarded.admin("session", "ls").text.splitlines()) == 1,
+        "the holder's alone is left",
+        3,
+    )
 
 
 def test_who_takes_a_right_from_himself_hears_that_it_is_done(workspace: lib.Workspace) -> None:
     guarded = Guarded(workspace)
-    check("no role reader" in guarded.admin("access", "grant", "admin", "role", "reader").err, "a role that is not there")
+    check(
+        "no role reader" in guarded.admin("access", "grant", "admin", "role", "reader").err,
+        "a role that is not there",
+    )
     guarded.admin("access", "grant", "anyone", "read", "public")
     ran = guarded.admin("access", "revoke", "admin", "admin", ".")
     check("it is done" in ran.err, ran.err)
@@ -203,7 +270,9 @@ def test_a_watch_ends_with_its_right(workspace: lib.Workspace) -> None:
     guarded = Guarded(workspace)
     guarded.admin("put", "-p", "app.a", "1")
     alice = guarded.add("alice", "watch app")
-    process = guarded.cluster.nodes[1].ctl_start("--key", alice, "watch", "-i", "app", env={**os.environ, "HOME": guarded.home})
+    process = guarded.cluster.nodes[1].ctl_start(
+        "--key", alice, "watch", "-i", "app", env={**os.environ, "HOME": guarded.home}
+    )
     lib.until(lambda: os.read(process.stdout.fileno(), 1000), "the first state")
     guarded.admin("access", "revoke", "alice", "watch", "app")
     guarded.admin("put", "app.a", "secret")
@@ -230,8 +299,13 @@ def test_a_revoked_right_and_key_stay_so_when_the_leader_dies(workspace: lib.Wor
                 check_equal(ran.code, DENIED, ran.err)
     check_equal(guarded.admin("get", "a").text, "2")
     guarded.cluster.nodes[first].start()
-    lib.until(lambda: guarded.ask_locally(first, "--consistency", "stale", "get", "a").text == "2", "it is back")
-    check_equal(guarded.ask(alice, "--consistency", "stale", "get", "a", node=first, code=None).code, DENIED)
+    lib.until(
+        lambda: guarded.ask_locally(first, "--consistency", "stale", "get", "a").text == "2",
+        "it is back",
+    )
+    check_equal(
+        guarded.ask(alice, "--consistency", "stale", "get", "a", node=first, code=None).code, DENIED
+    )
 
 
 def test_other_groups_judge_by_the_same_rules(workspace: lib.Workspace) -> None:
@@ -246,7 +320,10 @@ def test_other_groups_judge_by_the_same_rules(workspace: lib.Workspace) -> None:
 
     def hear(change: str, expected: int) -> None:
         guarded.admin("access", change, "alice", "write", "sensors")
-        lib.until(lambda: guarded.ask(alice, "put", "sensors.a", "2", code=None).code == expected, "group 5 has heard")
+        lib.until(
+            lambda: guarded.ask(alice, "put", "sensors.a", "2", code=None).code == expected,
+            "group 5 has heard",
+        )
 
     def change_twice() -> None:
         hear("grant", 0)
@@ -268,7 +345,10 @@ def test_who_administers_a_subtree_mounts_there_in_a_new_group(workspace: lib.Wo
     guarded.admin("group", "add", "104")
     alice, bob = guarded.add("alice", "admin team.red"), guarded.add("bob", "all team.red")
     guarded.ask(bob, "mount", "team.red.m", "104", code=DENIED)
-    lib.until(lambda: guarded.ask(alice, "mount", "team.red.m", "104", code=None).code == 0, "group 104 has heard of her")
+    lib.until(
+        lambda: guarded.ask(alice, "mount", "team.red.m", "104", code=None).code == 0,
+        "group 104 has heard of her",
+    )
     guarded.ask(alice, "put", "team.red.m.a", "1")
     check_equal(guarded.admin("--group", "104", "get", "team.red.m.a").text, "1")
 
@@ -281,7 +361,10 @@ def test_nobody_who_only_writes_lifts_his_limits(workspace: lib.Workspace) -> No
     ran = guarded.ask(alice, "quota", "set", "app", "--keys", "9", code=DENIED)
     check("needs admin on it or above" in ran.err, ran.err)
     guarded.ask(alice, "quota", "rm", "app", code=DENIED)
-    check("keys=0/1 " in guarded.ask(alice, "quota", "show").text, "seeing them takes no more than before")
+    check(
+        "keys=0/1 " in guarded.ask(alice, "quota", "show").text,
+        "seeing them takes no more than before",
+    )
     guarded.ask(bob, "quota", "set", "app", "--keys", "2")
     guarded.ask(bob, "quota", "set", ".", "--keys", "2", code=DENIED)
     guarded.ask(bob, "quota", "rm", "app")
@@ -308,11 +391,20 @@ def test_a_path_as_long_as_a_key_is_read_as_a_file(workspace: lib.Workspace) -> 
     folder = os.path.dirname(workspace.directory("keys"))
 
     def ctl(*arguments: str, code: int = 0) -> lib.Ran:
-        return lib.run([guarded.ctl, "-e", guarded.cluster.endpoints, *arguments], code=code, cwd=folder, env={**os.environ, "HOME": guarded.home})
+        return lib.run(
+            [guarded.ctl, "-e", guarded.cluster.endpoints, *arguments],
+            code=code,
+            cwd=folder,
+            env={**os.environ, "HOME": guarded.home},
+        )
 
     ctl("access", "add", "carol")
     ctl("access", "grant", "carol", "all", "a")
-    for key, cluster in (("keys/".ljust(36, "a") + ".key", "keys/".ljust(36, "b") + ".key"), ("A" * 40, "B" * 40), ("a" * 64, "b" * 64)):
+    for key, cluster in (
+        ("keys/".ljust(36, "a") + ".key", "keys/".ljust(36, "b") + ".key"),
+        ("A" * 40, "B" * 40),
+        ("a" * 64, "b" * 64),
+    ):
         os.link(guarded.cluster_key, os.path.join(folder, cluster))
         ctl("key", "new", key, "--cluster", cluster)
         ctl("access", "add", "carol", key)
@@ -321,14 +413,43 @@ def test_a_path_as_long_as_a_key_is_read_as_a_file(workspace: lib.Workspace) -> 
         ctl("--key", key, "put", "a", "2")
         check_equal(ctl("access", "revoke", "carol", "key", key).err, "")
         ctl("--key", key, "put", "a", "3", code=DENIED)
-    check("nothing was revoked: carol has no rule 'key " in ctl("access", "revoke", "carol", "key", key).err, "a key that she lacks")
-    check("nothing was revoked: carol has no rule 'all typo'" in ctl("access", "revoke", "carol", "all", "typo").err, "a grant that she lacks")
+    check(
+        "nothing was revoked: carol has no rule 'key "
+        in ctl("access", "revoke", "carol", "key", key).err,
+        "a key that she lacks",
+    )
+    check(
+        "nothing was revoked: carol has no rule 'all typo'"
+        in ctl("access", "revoke", "carol", "all", "typo").err,
+        "a grant that she lacks",
+    )
     for missing in ("A" * 36 + ".key", "nowhere/".ljust(40, "a"), "keys/".ljust(40, "A")):
-        for command in (("access", "revoke", "carol", "key"), ("access", "add", "carol"), ("key", "trust", key), ("key", "new", "n", "--cluster")):
-            check(missing in ctl(*command, missing, code=2).err, f"{command} names the missing file")
-    ctl("access", "add", "carol", "/a.b/C+dEfGhIjKlMnOp-q/r:sTuVwXyZ01234.5")  # a key may have slashes and dots
+        for command in (
+            ("access", "revoke", "carol", "key"),
+            ("access", "add", "carol"),
+            ("key", "trust", key),
+            ("key", "new", "n", "--cluster"),
+        ):
+            check(
+                missing in ctl(*command, missing, code=2).err, f"{command} names the missing file"
+            )
+    ctl(
+        "access", "add", "carol", "/a.b/C+dEfGhIjKlMnOp-q/r:sTuVwXyZ01234.5"
+    )  # a key may have slashes and dots
     own = "keys/".ljust(36, "c") + ".key"
-    lib.run([guarded.ctl, "-e", f"ipc://{guarded.cluster.nodes[1].data_dir}/admin.sock", "access", "init", own, "--cluster", guarded.cluster_key], cwd=folder)
+    lib.run(
+        [
+            guarded.ctl,
+            "-e",
+            f"ipc://{guarded.cluster.nodes[1].data_dir}/admin.sock",
+            "access",
+            "init",
+            own,
+            "--cluster",
+            guarded.cluster_key,
+        ],
+        cwd=folder,
+    )
     ctl("--key", own, "put", "b", "1")
 
 

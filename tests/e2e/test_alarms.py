@@ -31,24 +31,44 @@ class Prometheus:
 
     def __init__(self, workspace: Workspace, nodes: list[lib.Node]) -> None:
         targets = [node.wait_log(r"metrics at http://(\S+)/metrics").group(1) for node in nodes]
-        config = workspace.file("prometheus.yml", json.dumps({
-            "global": {"scrape_interval": "200ms", "scrape_timeout": "200ms", "evaluation_interval": "200ms"},
-            "rule_files": [RULES],
-            "scrape_configs": [{"job_name": "dongting", "static_configs": [{"targets": targets}]}],
-        }).encode())
+        config = workspace.file(
+            "prometheus.yml",
+            json.dumps(
+                {
+                    "global": {
+                        "scrape_interval": "200ms",
+                        "scrape_timeout": "200ms",
+                        "evaluation_interval": "200ms",
+                    },
+                    "rule_files": [RULES],
+                    "scrape_configs": [
+                        {"job_name": "dongting", "static_configs": [{"targets": targets}]}
+                    ],
+                }
+            ).encode(),
+        )
         self.address = f"127.0.0.1:{lib.free_ports(1)[0]}"
         with open(os.path.join(workspace.path, "prometheus.log"), "wb") as log:
             # pylint: disable=consider-using-with
             self.process = subprocess.Popen(
-                ["prometheus", f"--config.file={config}", f"--web.listen-address={self.address}",
-                 f"--storage.tsdb.path={workspace.directory('prometheus')}"], stdout=log, stderr=log)
+                [
+                    "prometheus",
+                    f"--config.file={config}",
+                    f"--web.listen-address={self.address}",
+                    f"--storage.tsdb.path={workspace.directory('prometheus')}",
+                ],
+                stdout=log,
+                stderr=log,
+            )
         workspace.processes.append(self.process)
         until(lambda: self.count("up == 1") == len(nodes), "all nodes are watched")
 
     def ask(self, path: str, **query: str) -> Any:
         """What it answers; None: nobody does yet."""
         try:
-            with urllib.request.urlopen(f"http://{self.address}/api/v1/{path}?{urllib.parse.urlencode(query)}", timeout=10) as answer:
+            with urllib.request.urlopen(
+                f"http://{self.address}/api/v1/{path}?{urllib.parse.urlencode(query)}", timeout=10
+            ) as answer:
                 return json.load(answer)["data"]
         except urllib.error.HTTPError as error:
             if error.code == 503:  # it begins
@@ -65,10 +85,17 @@ class Prometheus:
     def alarms(self) -> dict[str, str]:
         """How each alarm is: inactive, pending (it rings if this lasts) or firing."""
         data = self.ask("rules")
-        return {rule["name"]: rule["state"] for group in data["groups"] for rule in group["rules"]} if data else {}
+        return (
+            {rule["name"]: rule["state"] for group in data["groups"] for rule in group["rules"]}
+            if data
+            else {}
+        )
 
     def await_alarm(self, name: str) -> None:
-        until(lambda: self.alarms().get(name) in ("pending", "firing"), f"{name}, while there are {self.alarms()}")
+        until(
+            lambda: self.alarms().get(name) in ("pending", "firing"),
+            f"{name}, while there are {self.alarms()}",
+        )
 
 
 def test_alarms_ring_on_a_real_cluster(workspace: Workspace) -> None:
@@ -83,7 +110,11 @@ def test_alarms_ring_on_a_real_cluster(workspace: Workspace) -> None:
         cluster.ctl("transfer-leader", "1", code=None)
         monitor = Prometheus(workspace, list(cluster.nodes.values()))
         until(lambda: "inactive" in monitor.alarms().values(), "alarms are looked at")
-        check_equal([name for name, state in monitor.alarms().items() if state == "firing"], [], "alarms though all is well")
+        check_equal(
+            [name for name, state in monitor.alarms().items() if state == "firing"],
+            [],
+            "alarms though all is well",
+        )
 
         with open(os.path.join(small, "filler"), "wb", buffering=0) as filler:
             try:
@@ -92,8 +123,26 @@ def test_alarms_ring_on_a_real_cluster(workspace: Workspace) -> None:
             except OSError:
                 pass
         for _ in range(20):  # a busy machine takes a while for so many writes, and may lose some
-            lib.run([workspace.program("dtkv/bench/dtbench"), "--endpoint", cluster.endpoints, "--op", "put", "--value-size", "1000",
-                     "--key-count", "1000", "--duration", "3", "--warmup", "0", "--max-pending", "500"], code=None)
+            lib.run(
+                [
+                    workspace.program("dtkv/bench/dtbench"),
+                    "--endpoint",
+                    cluster.endpoints,
+                    "--op",
+                    "put",
+                    "--value-size",
+                    "1000",
+                    "--key-count",
+                    "1000",
+                    "--duration",
+                    "3",
+                    "--warmup",
+                    "0",
+                    "--max-pending",
+                    "500",
+                ],
+                code=None,
+            )
             if monitor.count("dongting_group_member_behind_entries > 10000") > 0:
                 break
         for name in ("DongtingDiskBad", "DongtingDiskFillsUp", "DongtingMemberBehind"):
@@ -134,13 +183,22 @@ CHANGES: dict[str, list[tuple[str, str, str]]] = {
     "DongtingNotReady": [("dongting_ready", 'instance="db2"', "0")],
     "DongtingNobodyLeads": [("dongting_group_leader", "", "0")],
     "DongtingLeaderChanges": [("dongting_group_leader_changes_total", "", "+1")],
-    "DongtingRequestsSlow": [("dongting_request_duration_seconds_bucket", f'operation="put",le="{le}"', "+60") for le in ("2.5", "5", "10", "+Inf")],
+    "DongtingRequestsSlow": [
+        ("dongting_request_duration_seconds_bucket", f'operation="put",le="{le}"', "+60")
+        for le in ("2.5", "5", "10", "+Inf")
+    ],
     "DongtingRequestsRefused": [("dongting_requests_busy_total", 'instance="db1"', "+120")],
     "DongtingMemberBehind": [("dongting_group_member_behind_entries", 'member="3"', "10001")],
     "DongtingDiskBad": [("dongting_group_disk_ok", 'instance="db3"', "0")],
     "DongtingDiskFillsUp": [("dongting_disk_free_bytes", 'instance="db3"', "4096")],
-    "DongtingDiskSlow": [("dongting_log_write_duration_seconds_sum", "", "+1"), ("dongting_log_write_duration_seconds_count", "", "+50")],
-    "DongtingMemoryFillsUp": [("dongting_memory_max_bytes", "", "100"), ("dongting_memory_bytes", "", "81")],
+    "DongtingDiskSlow": [
+        ("dongting_log_write_duration_seconds_sum", "", "+1"),
+        ("dongting_log_write_duration_seconds_count", "", "+50"),
+    ],
+    "DongtingMemoryFillsUp": [
+        ("dongting_memory_max_bytes", "", "100"),
+        ("dongting_memory_bytes", "", "81"),
+    ],
     "DongtingQuotaNear": [("dongting_group_quotas_near", "", "1")],
     "DongtingWatchersBehind": [("dongting_group_watch_lag", 'instance="db2"', "20000")],
     "DongtingBackupOld": [("dongting_group_backup_timestamp_seconds", "", "1")],
@@ -154,7 +212,9 @@ CHANGES: dict[str, list[tuple[str, str, str]]] = {
 }
 
 
-def series(samples: list[Sample], changes: list[tuple[str, str, str]], steps: int) -> list[dict[str, str]]:
+def series(
+    samples: list[Sample], changes: list[tuple[str, str, str]], steps: int
+) -> list[dict[str, str]]:
     """The samples over some time, with changes."""
     left = set(changes)
     found = []
@@ -165,7 +225,9 @@ def series(samples: list[Sample], changes: list[tuple[str, str, str]], steps: in
                 left.discard(change)
                 value, more = (value, change[2][1:]) if change[2][0] == "+" else (change[2], "0")
         number = f"{float(value):f}"  # no exponents
-        found.append({"series": f"{sample.name}{{{sample.labels}}}", "values": f"{number}+{more}x{steps}"})
+        found.append(
+            {"series": f"{sample.name}{{{sample.labels}}}", "values": f"{number}+{more}x{steps}"}
+        )
     check_equal(left, set(), "changes of what the cluster does not tell")
     return found
 
@@ -179,21 +241,33 @@ def test_each_alarm_rings_for_its_own_reason_alone(workspace: Workspace) -> None
     cluster.start()
     cluster.ctl("put", "k", "v")
     cluster.ctl("snapshot", "save", os.path.join(workspace.path, "backup"))
-    samples = [sample for sample in samples_of(cluster)
-               if not re.search(r"_bucket$", sample.name) or "request" in sample.name]
+    samples = [
+        sample
+        for sample in samples_of(cluster)
+        if not re.search(r"_bucket$", sample.name) or "request" in sample.name
+    ]
 
     def judge(changes: dict[str, list[tuple[str, str, str]]], interval: str, steps: int) -> None:
-        tests = [{
-            "interval": interval,
-            "input_series": series(samples, change, steps),
-            "promql_expr_test": [{
-                "expr": 'count by (alertname) (ALERTS{alertstate="firing"}) > bool 0',
-                "eval_time": f"{steps}{interval[1:]}",
-                "exp_samples": [{"labels": f'{{alertname="{name}"}}', "value": 1}] if change else [],
-            }],
-        } for name, change in changes.items()]
-        file = workspace.file(f"rules{interval}.yml", json.dumps(
-            {"rule_files": [RULES], "evaluation_interval": interval, "tests": tests}))
+        tests = [
+            {
+                "interval": interval,
+                "input_series": series(samples, change, steps),
+                "promql_expr_test": [
+                    {
+                        "expr": 'count by (alertname) (ALERTS{alertstate="firing"}) > bool 0',
+                        "eval_time": f"{steps}{interval[1:]}",
+                        "exp_samples": [{"labels": f'{{alertname="{name}"}}', "value": 1}]
+                        if change
+                        else [],
+                    }
+                ],
+            }
+            for name, change in changes.items()
+        ]
+        file = workspace.file(
+            f"rules{interval}.yml",
+            json.dumps({"rule_files": [RULES], "evaluation_interval": interval, "tests": tests}),
+        )
         ran = lib.run(["promtool", "test", "rules", file], code=None)
         check(ran.code == 0, (ran.text + ran.err)[:5000])
 
@@ -226,8 +300,20 @@ def test_the_dashboard_finds_what_it_asks_for(workspace: Workspace) -> None:
     if not shutil.which("promtool"):
         lib.leave_out("the form of the dashboard's queries", "there is no promtool to ask")
         return
-    rules = [{"record": f"query:{i}", "expr": query.replace("$__rate_interval", "1m")} for i, query in enumerate(queries)]
-    lib.run(["promtool", "check", "rules", workspace.file("queries.yml", json.dumps({"groups": [{"name": "dashboard", "rules": rules}]}))])
+    rules = [
+        {"record": f"query:{i}", "expr": query.replace("$__rate_interval", "1m")}
+        for i, query in enumerate(queries)
+    ]
+    lib.run(
+        [
+            "promtool",
+            "check",
+            "rules",
+            workspace.file(
+                "queries.yml", json.dumps({"groups": [{"name": "dashboard", "rules": rules}]})
+            ),
+        ]
+    )
 
 
 if __name__ == "__main__":

@@ -45,12 +45,16 @@ class Load:
     def __init__(self, cluster: lib.Cluster, clients: int) -> None:
         self.cluster = cluster
         self.ends = False
-        self.threads = [threading.Thread(target=self._write, args=(number,)) for number in range(clients)]
+        self.threads = [
+            threading.Thread(target=self._write, args=(number,)) for number in range(clients)
+        ]
         for thread in self.threads:
             thread.start()
 
     def _write(self, client: int) -> None:
-        lines = "".join(f"put c{client}.{i % 50} {'x' * 100}\nrm c{client}.{i * 7 % 50}\n" for i in range(500))
+        lines = "".join(
+            f"put c{client}.{i % 50} {'x' * 100}\nrm c{client}.{i * 7 % 50}\n" for i in range(500)
+        )
         while not self.ends:
             self.cluster.ctl("batch", "-", "--parents", stdin=lines.encode(), code=None)
 
@@ -127,7 +131,9 @@ def test_a_power_cut_takes_no_line(workspace: lib.Workspace) -> None:
             node.start()
         node.stop()
         check("missing_from" not in content(path), "nothing is missing")
-        check_equal([line["paths"] for line in entries(content(path))], [[key] for key in keys], "lines")
+        check_equal(
+            [line["paths"] for line in entries(content(path))], [[key] for key in keys], "lines"
+        )
 
 
 def test_a_node_that_joins_says_what_it_lacks(workspace: lib.Workspace) -> None:
@@ -135,7 +141,9 @@ def test_a_node_that_joins_says_what_it_lacks(workspace: lib.Workspace) -> None:
     with_audit(cluster)
     cluster.start()
     for _ in range(3):  # the log is kept for a while
-        cluster.ctl("batch", "-", stdin="".join(f"put k{i} {'x' * 30}\n" for i in range(5000)).encode())
+        cluster.ctl(
+            "batch", "-", stdin="".join(f"put k{i} {'x' * 30}\n" for i in range(5000)).encode()
+        )
         cluster.ctl("snapshot", "take")
     path = os.path.join(workspace.path, "joined")
     cluster.settings["audit_file"] = path
@@ -147,7 +155,11 @@ def test_a_node_that_joins_says_what_it_lacks(workspace: lib.Workspace) -> None:
     lines = [json.loads(line) for line in content(path).splitlines()]
     check_equal(lines[1].get("missing_from"), 1, "first entry it lacks")
     check_equal(lines[-1]["paths"], ["last"], "the last line")
-    check_equal(lib.run([workspace.program("dtctl"), "audit", "k1", path], code=12).lines, [], "what it knows of k1")
+    check_equal(
+        lib.run([workspace.program("dtctl"), "audit", "k1", path], code=12).lines,
+        [],
+        "what it knows of k1",
+    )
 
 
 def test_a_node_says_what_it_lacks(workspace: lib.Workspace) -> None:
@@ -183,7 +195,9 @@ def test_a_full_disk_holds_up_no_write_and_hides_no_gap(workspace: lib.Workspace
             except OSError:
                 pass
         for i in range(100):
-            node.ctl("batch", "-", stdin="".join(f"put {'k' * 200}{i} {j}\n" for j in range(50)).encode())
+            node.ctl(
+                "batch", "-", stdin="".join(f"put {'k' * 200}{i} {j}\n" for j in range(50)).encode()
+            )
         node.wait_log(r"cannot write .*/audit: No space")
         check_equal(samples(where(node))["dongting_audit_failing"], 1, "the alarm")
         os.remove(filler)
@@ -212,7 +226,9 @@ def test_logrotate_may_take_the_file_at_any_time(workspace: lib.Workspace) -> No
     until(lambda: os.path.exists(path), "a new file")
     node.ctl("put", "c", "1")
     node.kill()
-    with open(path, "rb") as file, gzip.open(path + "-20260101.gz", "wb") as zipped:  # while it was down
+    with open(path, "rb") as file, gzip.open(
+        path + "-20260101.gz", "wb"
+    ) as zipped:  # while it was down
         zipped.write(file.read())
     os.remove(path)
     node.start()
@@ -220,7 +236,11 @@ def test_logrotate_may_take_the_file_at_any_time(workspace: lib.Workspace) -> No
     node.stop()
     with gzip.open(path + "-20260101.gz", "rt", encoding="utf-8") as zipped:
         files = [content(path + ".1"), zipped.read(), content(path)]
-    check_equal([line["paths"] for text in files for line in entries(text)], [["a"], ["b"], ["c"], ["d"]], "lines")
+    check_equal(
+        [line["paths"] for text in files for line in entries(text)],
+        [["a"], ["b"], ["c"], ["d"]],
+        "lines",
+    )
     check(all(re.match(r'\{"audit":1,', text) for text in files), "each file says where it goes on")
 
 
@@ -234,18 +254,31 @@ def test_dtctl_tells_who_removed_a_key(workspace: lib.Workspace) -> None:
     lib.run([workspace.program("dtctl"), "-e", admin_socket, "put", "mine", "1"])
     written = node.ctl("get", "-l", "-o", "json", "mine").record()
     check_equal(written["writer_name"]["text"], "the local administrator", "name of the writer")
-    check_equal(node.ctl("get", "-l", "-o", "json", "other").record()["writer_name"], None, "name of nobody")
+    check_equal(
+        node.ctl("get", "-l", "-o", "json", "other").record()["writer_name"], None, "name of nobody"
+    )
     node.stop()
 
     def audit(*arguments: str, code: int = 0) -> lib.Ran:
         return lib.run([workspace.program("dtctl"), "audit", *arguments], code=code)
 
     found = audit("app.db.url", "--file", path).lines
-    check_equal([line.split("\t")[1:] for line in found[1:]], [["the local administrator", "remove", "app", "SUCCESS"]],
-                "who removed it")
-    record = audit("app.db.url", "--operation", "remove", "--since", "1h", "-o", "json", path).record()
-    check_equal((record["name"]["text"], record["path"]["text"]), ("the local administrator", "app"), "the same")
-    check_equal(audit(".", "--who", "1", path).lines, found[1:] + audit("mine", path).lines, "what he did")
+    check_equal(
+        [line.split("\t")[1:] for line in found[1:]],
+        [["the local administrator", "remove", "app", "SUCCESS"]],
+        "who removed it",
+    )
+    record = audit(
+        "app.db.url", "--operation", "remove", "--since", "1h", "-o", "json", path
+    ).record()
+    check_equal(
+        (record["name"]["text"], record["path"]["text"]),
+        ("the local administrator", "app"),
+        "the same",
+    )
+    check_equal(
+        audit(".", "--who", "1", path).lines, found[1:] + audit("mine", path).lines, "what he did"
+    )
     check_equal(audit(".", "--until", "2020", path).lines, [], "long ago")
     check(audit(".", path + ".none", code=1).err.startswith("dtctl: cannot open"), "says why")
     audit(".", code=2)
@@ -260,19 +293,35 @@ def test_principals_have_their_names(workspace: lib.Workspace) -> None:
     guarded.ask(alice, "put", "app.key", "1")
     written = guarded.admin("get", "-l", "-o", "json", "app.key").record()
     check_equal(written["writer_name"]["text"], "alice", "the writer, for an administrator")
-    check_equal(guarded.ask(alice, "get", "-l", "-o", "json", "app.key").record()["writer_name"], None, "for others")
+    check_equal(
+        guarded.ask(alice, "get", "-l", "-o", "json", "app.key").record()["writer_name"],
+        None,
+        "for others",
+    )
     guarded.ask(bob, "rm", "app.key", code=DENIED)
     guarded.ask(alice, "rm", "app.key")
     guarded.ask(alice, "put", "--ttl", "1s", "app.short", "1")
     until(lambda: guarded.admin("get", "app.short", code=None).code == 3, "it ends by itself")
     guarded.cluster.nodes[1].stop()
     found = guarded.run("audit", "app.key", "--file", path).lines
-    check_equal([line.split("\t")[1:] for line in found],
-                [["alice", "put", "app.key", "SUCCESS"], ["bob", "remove", "app.key", "DENIED"],
-                 ["alice", "remove", "app.key", "SUCCESS"]], "who did what")
-    check_equal(guarded.run("audit", "app", "--who", "bob", path).lines, [found[1]], "what bob tried")
+    check_equal(
+        [line.split("\t")[1:] for line in found],
+        [
+            ["alice", "put", "app.key", "SUCCESS"],
+            ["bob", "remove", "app.key", "DENIED"],
+            ["alice", "remove", "app.key", "SUCCESS"],
+        ],
+        "who did what",
+    )
+    check_equal(
+        guarded.run("audit", "app", "--who", "bob", path).lines, [found[1]], "what bob tried"
+    )
     ended = guarded.run("audit", "app.short", "--operation", "expire", path).lines
-    check_equal([line.split("\t")[1:] for line in ended], [["-", "expire", "app.short", "SUCCESS"]], "nobody did it")
+    check_equal(
+        [line.split("\t")[1:] for line in ended],
+        [["-", "expire", "app.short", "SUCCESS"]],
+        "nobody did it",
+    )
 
 
 def test_a_file_that_is_none_is_refused(workspace: lib.Workspace) -> None:

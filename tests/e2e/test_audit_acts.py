@@ -47,28 +47,56 @@ def administrative_operations() -> set[str]:
     return set(re.findall(r"X \(\w+, +\d+, (\w+), +\w+, +(?:OPERATE|ADMIN),", table))
 
 
-def test_every_administrative_operation_is_recorded_when_refused_and_when_allowed(workspace: lib.Workspace) -> None:
+def test_every_administrative_operation_is_recorded_when_refused_and_when_allowed(
+    workspace: lib.Workspace,
+) -> None:
     guarded, path = audited(workspace, groups="1-2")
     names = administrative_operations()
     check(len(names) >= 20, f"operations found in the table: {names}")
     numbers = {name: number for number, name in operations().items()}
-    bodies: dict[str, Any] = {**BODIES, "slow": [], "report": None, "node_settings": None, "node_set": [[[b"log-level", b"info"]]]}
+    bodies: dict[str, Any] = {
+        **BODIES,
+        "slow": [],
+        "report": None,
+        "node_settings": None,
+        "node_set": [[[b"log-level", b"info"]]],
+    }
     answers = {}
     for who, grant in (("alice", "all app"), ("bob", "admin .")):
         client = connect(guarded, guarded.add(who, grant))
         client.group = 2
-        until(lambda: code(client, dongting.PUT, b"app", b"1") in (dongting.SUCCESS, dongting.OVERWRITTEN), "group 2 serves")
-        for name in sorted(names, key=lambda name: (name == "group_remove", name == "group_restart", name)):
-            answers[who, name] = client.wait(client.send(numbers[name], bodies.get(name, [PATH]))).code
+        until(
+            lambda: code(client, dongting.PUT, b"app", b"1")
+            in (dongting.SUCCESS, dongting.OVERWRITTEN),
+            "group 2 serves",
+        )
+        for name in sorted(
+            names, key=lambda name: (name == "group_remove", name == "group_restart", name)
+        ):
+            answers[who, name] = client.wait(
+                client.send(numbers[name], bodies.get(name, [PATH]))
+            ).code
         client.close()
     guarded.cluster.nodes[1].stop()
     check_equal({answers["alice", name] for name in names}, {REFUSED}, "what alice is answered")
-    expected = [(who, name, answer) for (who, name), answer in answers.items() if who == "alice" or name not in ONLY_LOOK]
-    found = [(line["name"], line["act"], line["code"]) for line in acts(path) if line["name"] in ("alice", "bob")]
+    expected = [
+        (who, name, answer)
+        for (who, name), answer in answers.items()
+        if who == "alice" or name not in ONLY_LOOK
+    ]
+    found = [
+        (line["name"], line["act"], line["code"])
+        for line in acts(path)
+        if line["name"] in ("alice", "bob")
+    ]
     check_equal(sorted(found), sorted(expected), "the acts in the file")
     for who in ("alice", "bob"):
         printed = {columns[1] for columns in shown(guarded, path, ".", "--who", who)} - {"put"}
-        check_equal(printed, names - (ONLY_LOOK if who == "bob" else set()), f"what dtctl audit shows of {who}")
+        check_equal(
+            printed,
+            names - (ONLY_LOOK if who == "bob" else set()),
+            f"what dtctl audit shows of {who}",
+        )
 
 
 def administer(guarded: Guarded) -> list[tuple[str, str, bool, str]]:
@@ -85,13 +113,21 @@ def administer(guarded: Guarded) -> list[tuple[str, str, bool, str]]:
     guarded.ask(bob, "group", "add", "103")
     guarded.ask(bob, "group", "rm", "103")
     for number in range(4):  # a snapshot of several pieces
-        guarded.run("-e", guarded.cluster.endpoints, "put", f"big{number}", "-", stdin=os.urandom(200_000))
-    guarded.ask(bob, "snapshot", "save", os.path.join(guarded.workspace.path, "backup"), "--group", "1")
+        guarded.run(
+            "-e", guarded.cluster.endpoints, "put", f"big{number}", "-", stdin=os.urandom(200_000)
+        )
+    guarded.ask(
+        bob, "snapshot", "save", os.path.join(guarded.workspace.path, "backup"), "--group", "1"
+    )
     holder, breaker = connect(guarded, alice), connect(guarded, bob)
     session = dongting.Session(holder, 600_000)
     check(dongting.Lock(session, b"app.lock", 600_000).acquire(), "alice holds the lock")
     guarded.ask(bob, "unlock", "--force", "app.lock")
-    check_equal(code(breaker, dongting.SESSION_CLOSE, session.id), dongting.SESSION_UNKNOWN, "bob closes alice's session")
+    check_equal(
+        code(breaker, dongting.SESSION_CLOSE, session.id),
+        dongting.SESSION_UNKNOWN,
+        "bob closes alice's session",
+    )
     guarded.ask_locally(1, "session", "close", str(session.id))
     holder.close()
     breaker.close()
@@ -99,11 +135,21 @@ def administer(guarded: Guarded) -> list[tuple[str, str, bool, str]]:
     local = "the local administrator"
     return [
         (local, "mkdir", True, "turned access rules on"),
-        ("admin", "compare_and_set", True, "added principal alice; granted alice: key [0-9a-f]{64}"),
+        (
+            "admin",
+            "compare_and_set",
+            True,
+            "added principal alice; granted alice: key [0-9a-f]{64}",
+        ),
         ("admin", "compare_and_set", True, "granted alice: all app"),
         ("admin", "compare_and_set", True, "added role reader; granted role reader: read app"),
         ("admin", "compare_and_set", True, "revoked from bob: operate"),
-        ("alice", "compare_and_set", False, r"wanted @access.who.alice: key \w+, all app, admin \."),
+        (
+            "alice",
+            "compare_and_set",
+            False,
+            r"wanted @access.who.alice: key \w+, all app, admin \.",
+        ),
         ("alice", r"\w+", False, r"wanted @quota.app: .*9.*"),
         ("bob", r"\w+", True, r"quota @quota.app: .*5.*"),
         ("bob", "node_set", True, r"settings \[\[log-level info\]\].*"),
@@ -124,17 +170,37 @@ def test_the_audit_file_says_who_did_what_once(workspace: lib.Workspace) -> None
     guarded.admin("put", "after", "1")
     guarded.cluster.nodes[1].stop()
     for who, act, done, details in expected:
-        found = [line for line in acts(path) if line["name"] == who and re.fullmatch(act, line["act"])
-                 and (line["code"] in (0, 3)) == done and re.fullmatch(details, line["details"])]
+        found = [
+            line
+            for line in acts(path)
+            if line["name"] == who
+            and re.fullmatch(act, line["act"])
+            and (line["code"] in (0, 3)) == done
+            and re.fullmatch(details, line["details"])
+        ]
         check_equal(len(found), 1, f"lines of {who}, {act}, {details} in\n{content(path)}")
-    check_equal(len([line for line in acts(path) if line["act"] == "snapshot_read"]), 1, "lines of one backup")
-    check_equal(shown(guarded, path, ".", "--operation", "group_remove"), [["bob", "group_remove", "", "SUCCESS", "group 103"]])
-    check(["admin", "compare_and_set", "@access.who.bob", "SUCCESS", "revoked from bob: operate"]
-          in shown(guarded, path, "@access"), str(shown(guarded, path, "@access")))
-    check_equal(shown(guarded, path, "after"), [["admin", "put", "after", "SUCCESS"]], "an ordinary write")
+    check_equal(
+        len([line for line in acts(path) if line["act"] == "snapshot_read"]),
+        1,
+        "lines of one backup",
+    )
+    check_equal(
+        shown(guarded, path, ".", "--operation", "group_remove"),
+        [["bob", "group_remove", "", "SUCCESS", "group 103"]],
+    )
+    check(
+        ["admin", "compare_and_set", "@access.who.bob", "SUCCESS", "revoked from bob: operate"]
+        in shown(guarded, path, "@access"),
+        str(shown(guarded, path, "@access")),
+    )
+    check_equal(
+        shown(guarded, path, "after"), [["admin", "put", "after", "SUCCESS"]], "an ordinary write"
+    )
     record = guarded.run("audit", ".", "--operation", "unlock", "-o", "json", path).record()
     check_equal(record["details"]["text"], "forced unlock app.lock")
-    check("audit: bob" not in guarded.cluster.nodes[1].log(), "the log does not repeat the audit file")
+    check(
+        "audit: bob" not in guarded.cluster.nodes[1].log(), "the log does not repeat the audit file"
+    )
 
 
 def test_without_an_audit_file_the_log_says_it_once(workspace: lib.Workspace) -> None:
@@ -149,33 +215,65 @@ def test_without_an_audit_file_the_log_says_it_once(workspace: lib.Workspace) ->
     check(re.search(r"audit: admin .*log-level error", node.log()), "the log says who silenced it")
     for who, act, done, details in expected:
         pattern = rf"audit: {who}(?: \(key \w{{16}}\))?: {act}(?:, group \d+)?: {'done' if done else 'failed with [A-Z_]+'}(?:: )?{details}$"
-        check_equal(len(re.findall(pattern, node.log(), re.M)), 1, f"lines like {pattern} in\n{node.log()}")
-    check_equal(node.log().count("granted bob: read last"), 1, "lines of an entry that was replayed")
+        check_equal(
+            len(re.findall(pattern, node.log(), re.M)), 1, f"lines like {pattern} in\n{node.log()}"
+        )
+    check_equal(
+        node.log().count("granted bob: read last"), 1, "lines of an entry that was replayed"
+    )
 
 
-def test_all_nodes_have_the_same_lines_of_grants_and_the_console_is_audited(workspace: lib.Workspace) -> None:
+def test_all_nodes_have_the_same_lines_of_grants_and_the_console_is_audited(
+    workspace: lib.Workspace,
+) -> None:
     guarded = Guarded(workspace, 3, console="tcp://127.0.0.1:*")
-    paths = {number: os.path.join(workspace.path, f"audit{number}") for number in guarded.cluster.nodes}
+    paths = {
+        number: os.path.join(workspace.path, f"audit{number}") for number in guarded.cluster.nodes
+    }
     for number, node in guarded.cluster.nodes.items():
         node.stop()
         node.start(wait=False, audit_file=paths[number])
     keys = {"alice": guarded.add("alice", "read app"), "bob": guarded.add("bob", "operate")}
     node = guarded.cluster.nodes[1]
     console = Http(node)
-    console.address = until(lambda: re.findall(r"console at http://(\S+)/", node.log())[1:], "the console")[0]
+    console.address = until(
+        lambda: re.findall(r"console at http://(\S+)/", node.log())[1:], "the console"
+    )[0]
     for who, status in (("alice", 403), ("bob", 200)):
-        headers = {"Authorization": "Bearer " + base64.b64encode(content(keys[who]).encode()).decode(), "Content-Type": "application/json"}
-        until(lambda: console.ask("POST", "/v1/cluster/leader", b'{"node": 2}', headers).status == status, f"{who} gets {status}", period_s=0.5)
+        headers = {
+            "Authorization": "Bearer " + base64.b64encode(content(keys[who]).encode()).decode(),
+            "Content-Type": "application/json",
+        }
+        until(
+            lambda: console.ask("POST", "/v1/cluster/leader", b'{"node": 2}', headers).status
+            == status,
+            f"{who} gets {status}",
+            period_s=0.5,
+        )
 
     def of_entries(path: str) -> list[Line]:
         return [line for line in acts(path) if line["entry"]]
 
     def transfers() -> set[tuple[str, int, str]]:
-        return {(line["name"], line["code"], line["details"]) for path in paths.values() for line in acts(path) if line["act"] == "transfer_leader"}
+        return {
+            (line["name"], line["code"], line["details"])
+            for path in paths.values()
+            for line in acts(path)
+            if line["act"] == "transfer_leader"
+        }
 
-    until(lambda: transfers() >= {("alice", REFUSED, "to node 2"), ("bob", 0, "to node 2")}, "both requests are recorded")
-    until(lambda: all("granted bob: operate" in content(path) for path in paths.values()), "all nodes have the last grant")
-    check(of_entries(paths[1]) == of_entries(paths[2]) == of_entries(paths[3]), "the lines are the same")
+    until(
+        lambda: transfers() >= {("alice", REFUSED, "to node 2"), ("bob", 0, "to node 2")},
+        "both requests are recorded",
+    )
+    until(
+        lambda: all("granted bob: operate" in content(path) for path in paths.values()),
+        "all nodes have the last grant",
+    )
+    check(
+        of_entries(paths[1]) == of_entries(paths[2]) == of_entries(paths[3]),
+        "the lines are the same",
+    )
 
 
 def test_a_flood_of_refusals_is_counted_and_hides_nobody(workspace: lib.Workspace) -> None:
@@ -194,10 +292,15 @@ def test_a_flood_of_refusals_is_counted_and_hides_nobody(workspace: lib.Workspac
         check_equal(flooder.wait(number).code, REFUSED)
     check_equal(alice.wait(alice.send(GROUP_REMOVE, None)).code, REFUSED)
     check_equal(denied(), 1001, "denied administrative requests")
-    check_equal((code(alice, dongting.GET, PATH), code(alice, dongting.PUT, PATH, b"1")), (REFUSED, REFUSED))
+    check_equal(
+        (code(alice, dongting.GET, PATH), code(alice, dongting.PUT, PATH, b"1")), (REFUSED, REFUSED)
+    )
     stream = alice.call(dongting.WATCH_OPEN, None).body[1]
     check_equal(alice.call(dongting.WATCH_ADD, [stream, [[1, b"app"]]]).body, [[1, 0]])
-    check_equal(alice.call(dongting.WATCH_ADD, [stream, [[2, b"app"], [3, PATH]]]).body, [[2, 0], [3, REFUSED]])
+    check_equal(
+        alice.call(dongting.WATCH_ADD, [stream, [[2, b"app"], [3, PATH]]]).body,
+        [[2, 0], [3, REFUSED]],
+    )
     check_equal(code(alice, dongting.GET, b"app"), dongting.NOT_FOUND)
     check_equal(denied(), 1004, "with a read, a write and a watch")
     alice.close()
@@ -205,13 +308,23 @@ def test_a_flood_of_refusals_is_counted_and_hides_nobody(workspace: lib.Workspac
     node.stop()
     key = re.findall(r"\b[0-9a-f]{64}\b", guarded.run("key", "show", stranger).text)[0][:16]
     flood = [line for line in acts(path) if line["key"] == key]
-    check_equal([(line["name"], line["act"]) for line in flood], [("anyone", "group_remove")] * LINES_MAX + [("anyone", "refusals_left_out")])
+    check_equal(
+        [(line["name"], line["act"]) for line in flood],
+        [("anyone", "group_remove")] * LINES_MAX + [("anyone", "refusals_left_out")],
+    )
     check(flood[-1]["details"].startswith(f"{1000 - LINES_MAX} more refused"), flood[-1]["details"])
-    check_equal(shown(guarded, path, ".", "--operation", "group_remove")[-2:],
-                [["anyone", "group_remove", "", "DENIED", f"key {key}"], ["alice", "group_remove", "", "DENIED"]])
+    check_equal(
+        shown(guarded, path, ".", "--operation", "group_remove")[-2:],
+        [
+            ["anyone", "group_remove", "", "DENIED", f"key {key}"],
+            ["alice", "group_remove", "", "DENIED"],
+        ],
+    )
 
 
-def test_files_that_are_deleted_replaced_or_moved_come_back_without_a_signal(workspace: lib.Workspace) -> None:
+def test_files_that_are_deleted_replaced_or_moved_come_back_without_a_signal(
+    workspace: lib.Workspace,
+) -> None:
     folder = workspace.directory("logs")
     audit, log = os.path.join(folder, "audit.log"), os.path.join(folder, "dtd.log")
     node = lib.Cluster(workspace, 1, audit_file=audit, log_file=log).nodes[1]
@@ -225,15 +338,26 @@ def test_files_that_are_deleted_replaced_or_moved_come_back_without_a_signal(wor
 
     until(lambda: has(log, "dtd: ready"), "the node is ready")
     fates: list[tuple[Callable[[str], None], str]] = [
-        (os.remove, "deleted or replaced"), (lambda path: os.rename(path, path + ".1"), "moved away"), (replace, "deleted or replaced")]
+        (os.remove, "deleted or replaced"),
+        (lambda path: os.rename(path, path + ".1"), "moved away"),
+        (replace, "deleted or replaced"),
+    ]
     for number, (change, fate) in enumerate(fates):
         change(log)
-        until(lambda: has(log, f"log file {log} was {fate}"), "the log comes back while nothing is logged")
+        until(
+            lambda: has(log, f"log file {log} was {fate}"),
+            "the log comes back while nothing is logged",
+        )
         change(audit)
-        until(lambda: has(log, f"audit file {audit} was {fate}"), "the audit file comes back while nothing is written")
+        until(
+            lambda: has(log, f"audit file {audit} was {fate}"),
+            "the audit file comes back while nothing is written",
+        )
         node.ctl("put", f"k{number}", "1")
         until(lambda: has(audit, f'["k{number}"]'), "the next write has its line")
-        check_equal(has(audit, "audit_file_lost"), fate != "moved away", "the new file tells of a loss")
+        check_equal(
+            has(audit, "audit_file_lost"), fate != "moved away", "the new file tells of a loss"
+        )
     check(content(audit).startswith('no newline\n{"audit":1,'), content(audit))
 
     os.rename(folder, folder + ".gone")  # first, or the node would fill it again
@@ -246,10 +370,16 @@ def test_files_that_are_deleted_replaced_or_moved_come_back_without_a_signal(wor
     node.start(wait=False)
     node.ctl("put", "last", "1")
     node.stop()
-    check_equal([line["paths"] for line in entries(content(audit))], [["meanwhile"], ["last"]], "nothing is written twice")
+    check_equal(
+        [line["paths"] for line in entries(content(audit))],
+        [["meanwhile"], ["last"]],
+        "nothing is written twice",
+    )
 
 
-def test_control_characters_reach_neither_log_nor_file_nor_terminal(workspace: lib.Workspace) -> None:
+def test_control_characters_reach_neither_log_nor_file_nor_terminal(
+    workspace: lib.Workspace,
+) -> None:
     name = f"eve{OVERRIDE}nimda{CSI}31m"
     escaped = r"eve\xe2\x80\xaenimda\xc2\x9b31m"
     guarded = Guarded(workspace)
@@ -259,10 +389,19 @@ def test_control_characters_reach_neither_log_nor_file_nor_terminal(workspace: l
     path = os.path.join(workspace.path, "audit.log")
     node.restart(audit_file=path)
     guarded.admin("put", name, "1")
-    check(f"eve{OVERRIDE}nimda" in guarded.admin("ls", "-k").text, "a script gets the name as before")
+    check(
+        f"eve{OVERRIDE}nimda" in guarded.admin("ls", "-k").text, "a script gets the name as before"
+    )
     primary, secondary = os.openpty()
     for command in ("ls -k", "access show"):
-        lib.run(["sh", "-c", f"HOME={guarded.home} {guarded.ctl} -e {guarded.cluster.endpoints} {command} >/proc/self/fd/{secondary}"], pass_fds=[secondary])
+        lib.run(
+            [
+                "sh",
+                "-c",
+                f"HOME={guarded.home} {guarded.ctl} -e {guarded.cluster.endpoints} {command} >/proc/self/fd/{secondary}",
+            ],
+            pass_fds=[secondary],
+        )
         seen = b""
         while b"31m" not in seen:
             seen += os.read(primary, 4096)
@@ -270,10 +409,17 @@ def test_control_characters_reach_neither_log_nor_file_nor_terminal(workspace: l
     os.close(primary)
     os.close(secondary)
     node.stop()
-    old = workspace.file("old", content(path).replace(r"\\xe2\\x80\\xae", OVERRIDE).encode())  # as version 0.2.0 wrote it
+    old = workspace.file(
+        "old", content(path).replace(r"\\xe2\\x80\\xae", OVERRIDE).encode()
+    )  # as version 0.2.0 wrote it
     for file in (path, old):
         check_equal(shown(guarded, file, name), [["admin", "put", escaped, "SUCCESS"]])
-    for text in (node.log(), content(path), guarded.run("audit", ".", "-o", "json", path).text, guarded.run("audit", ".", "-o", "table", path).text):
+    for text in (
+        node.log(),
+        content(path),
+        guarded.run("audit", ".", "-o", "json", path).text,
+        guarded.run("audit", ".", "-o", "table", path).text,
+    ):
         check(OVERRIDE not in text and CSI not in text, ascii(text))
 
 
@@ -287,7 +433,10 @@ def test_access_init_prints_the_commands_that_revoke_older_keys(workspace: lib.W
     os.rename(own, keys[1])
     said = guarded.init().err
     check("older administrator keys stay valid" in said, said)
-    commands = [shlex.split(command) for command in re.findall(r"^dtctl: +dtctl (--endpoint .*)", said, re.M)]
+    commands = [
+        shlex.split(command)
+        for command in re.findall(r"^dtctl: +dtctl (--endpoint .*)", said, re.M)
+    ]
     check_equal(len(commands), 2, said)
     for key in keys:
         guarded.ask(key, "put", "a", "1")
@@ -298,7 +447,9 @@ def test_access_init_prints_the_commands_that_revoke_older_keys(workspace: lib.W
     guarded.admin("put", "a", "1")
 
 
-def test_a_refused_backup_is_recorded_as_one_and_an_allowed_one_writes_no_other_line(workspace: lib.Workspace) -> None:
+def test_a_refused_backup_is_recorded_as_one_and_an_allowed_one_writes_no_other_line(
+    workspace: lib.Workspace,
+) -> None:
     guarded, path = audited(workspace, groups="1,5")
     backup = os.path.join(workspace.path, "backup")
     for who, grant in (("alice", "all app"), ("bob", "operate"), ("carol", "all .")):
@@ -308,13 +459,30 @@ def test_a_refused_backup_is_recorded_as_one_and_an_allowed_one_writes_no_other_
     guarded.ask(guarded.add("nightly", "admin ."), "--group", "5", "snapshot", "save", backup)
     guarded.cluster.nodes[1].stop()
     for who in ("alice", "bob", "carol"):
-        refused = [columns[1] for columns in shown(guarded, path, ".", "--who", who) if columns[3] == "DENIED"]
-        check_equal(refused, ["snapshot_take"] * (who == "carol") + ["snapshot_read"], f"what {who} was refused")
-    check_equal([columns[1] for columns in shown(guarded, path, ".", "--who", "nightly")], ["snapshot_take", "snapshot_read"])
+        refused = [
+            columns[1]
+            for columns in shown(guarded, path, ".", "--who", who)
+            if columns[3] == "DENIED"
+        ]
+        check_equal(
+            refused,
+            ["snapshot_take"] * (who == "carol") + ["snapshot_read"],
+            f"what {who} was refused",
+        )
+    check_equal(
+        [columns[1] for columns in shown(guarded, path, ".", "--who", "nightly")],
+        ["snapshot_take", "snapshot_read"],
+    )
 
 
-def test_dtctl_audit_says_that_a_deleted_or_truncated_file_lost_lines(workspace: lib.Workspace) -> None:
-    losses: list[Callable[[str], None]] = [os.remove, lambda path: os.truncate(path, 0), lambda path: os.truncate(path, 20)]
+def test_dtctl_audit_says_that_a_deleted_or_truncated_file_lost_lines(
+    workspace: lib.Workspace,
+) -> None:
+    losses: list[Callable[[str], None]] = [
+        os.remove,
+        lambda path: os.truncate(path, 0),
+        lambda path: os.truncate(path, 20),
+    ]
     for number, lose in enumerate(losses):
         path = os.path.join(workspace.path, f"audit{number}")
         node = workspace.node(f"node{number}", audit_file=path)
@@ -323,13 +491,18 @@ def test_dtctl_audit_says_that_a_deleted_or_truncated_file_lost_lines(workspace:
         earlier = workspace.file(f"earlier{number}", content(path).encode())
         node.ctl("audit", "lost", path)
         lose(path)
-        until(lambda: os.path.exists(path) and "audit_file_lost" in content(path), "the file tells of the loss")
+        until(
+            lambda: os.path.exists(path) and "audit_file_lost" in content(path),
+            "the file tells of the loss",
+        )
         node.restart()
         node.ctl("put", "kept", "1")
         node.stop()
         check_equal(content(path).count('["kept"]'), 1, "lines after the loss")
         for question in (["lost"], [".", "--who", "7"], ["lost", "--until", "2001"]):
-            check("may be missing" in node.ctl("audit", *question, path, code=12).err, str(question))
+            check(
+                "may be missing" in node.ctl("audit", *question, path, code=12).err, str(question)
+            )
         node.ctl("audit", "lost", "--since", "2999", path)
         node.ctl("audit", "lost", "--until", "2001", earlier, path)
 

@@ -15,7 +15,10 @@ def test_a_node_that_is_cut_off_refuses_a_backup_to_any_client(workspace: lib.Wo
     client = dongting_client.Client(node.endpoint, timeout=lib.WAIT_S)
     index = client.call(dongting_client.SNAPSHOT_TAKE, None).body[0]  # this needs no leader
     client.call(SNAPSHOT_READ, [index, 0], expect=(NO_QUORUM,))
-    check(b"EARLY" in client.call(SNAPSHOT_READ, [index, 0], options=STALE).body[1], "a stale backup is served")
+    check(
+        b"EARLY" in client.call(SNAPSHOT_READ, [index, 0], options=STALE).body[1],
+        "a stale backup is served",
+    )
     client.close()
     check_equal(backup_time(node), 0, "the time of the last backup")
 

@@ -36,8 +36,13 @@ class Http:
     def __init__(self, node: lib.Node) -> None:
         self.address: str = node.wait_log(r"console at http://(\S+)/").group(1)
 
-    def ask(self, method: str, path: str, body: Optional[bytes] = None,
-            headers: Optional[Dict[str, str]] = None) -> Answer:
+    def ask(
+        self,
+        method: str,
+        path: str,
+        body: Optional[bytes] = None,
+        headers: Optional[Dict[str, str]] = None,
+    ) -> Answer:
         connection = http.client.HTTPConnection(self.address, timeout=lib.WAIT_S)
         connection.request(method, path, body, headers or {})
         answer = connection.getresponse()
@@ -60,7 +65,9 @@ class Http:
         return self.ask("GET", path, headers=headers)
 
     def put(self, path: str, body: bytes, **headers: str) -> Answer:
-        return self.ask("PUT", path, body, {name.replace("_", "-"): text for name, text in headers.items()})
+        return self.ask(
+            "PUT", path, body, {name.replace("_", "-"): text for name, text in headers.items()}
+        )
 
     def error(self, method: str, path: str, body: Optional[bytes] = None) -> str:
         """The status and name of an error."""
@@ -83,7 +90,9 @@ class Events:
 
     def __init__(self, http_: Http, path: str, **headers: str) -> None:
         self.connection = http.client.HTTPConnection(http_.address, timeout=lib.WAIT_S)
-        self.connection.request("GET", path, headers={name.replace("_", "-"): text for name, text in headers.items()})
+        self.connection.request(
+            "GET", path, headers={name.replace("_", "-"): text for name, text in headers.items()}
+        )
         self.answer = self.connection.getresponse()
         self.id = ""
 
@@ -115,8 +124,11 @@ class Events:
 
 def told(data: Any) -> List[str]:
     """Changes in short."""
-    return [change["path"] + ("-" if "removed" in change else "=" + change.get("value", {}).get("text", ""))
-            for change in data["changes"]]
+    return [
+        change["path"]
+        + ("-" if "removed" in change else "=" + change.get("value", {}).get("text", ""))
+        for change in data["changes"]
+    ]
 
 
 def console(workspace: lib.Workspace, **settings: str) -> Http:
@@ -126,13 +138,22 @@ def console(workspace: lib.Workspace, **settings: str) -> Http:
 def test_values_come_back_as_they_went(workspace: lib.Workspace) -> None:
     node = workspace.node(console="tcp://127.0.0.1:*")
     http_ = Http(node)
-    values = (b"postgres://db1", b"", bytes(range(256)), b"<script>alert(1)</script>", b"x" * 1048576)
+    values = (
+        b"postgres://db1",
+        b"",
+        bytes(range(256)),
+        b"<script>alert(1)</script>",
+        b"x" * 1048576,
+    )
     for number, value in enumerate(values):
         path = f"/v1/keys/app/db/v{number}"
         check_equal(http_.put(path, value).status, 201, "a new key")
         answer = http_.get(path)
         check_equal((answer.status, answer.body), (200, value), path)
-        check(not answer.headers["Content-Type"].startswith("text/html"), "no browser takes it for a page")
+        check(
+            not answer.headers["Content-Type"].startswith("text/html"),
+            "no browser takes it for a page",
+        )
         check_equal(http_.put(path, value).status, 204, "a key that was there")
     check_equal(node.ctl("get", "app.db.v0").out, values[0], "what dtctl sees")
     check_equal(http_.get("/v1/keys/app.db.v0").body, values[0], "with dots")
@@ -171,7 +192,9 @@ def test_conditions_are_those_of_http(workspace: lib.Workspace) -> None:
     second = http_.put(key, b"2", If_Match=first)
     check_equal(second.status, 204)
     check_equal(http_.put(key, b"3", If_Match=first).json()["error"], "CAS_MISMATCH")
-    check_equal(http_.put(key, b"3", If_Match=f'"1", {second.headers["ETag"]}').status, 204, "one of two")
+    check_equal(
+        http_.put(key, b"3", If_Match=f'"1", {second.headers["ETag"]}').status, 204, "one of two"
+    )
     now = http_.get(key)
     check_equal(now.body, b"3")
     same = http_.get(key, **{"If-None-Match": now.headers["ETag"]})
@@ -188,15 +211,34 @@ def test_every_line_of_a_condition_counts(workspace: lib.Workspace) -> None:
     tag = http_.put(key, b"old").headers["ETag"]
     for method in ("PUT", "DELETE"):
         for last in (tag, "*"):
-            check_equal(http_.ask_lines(method, key, 'If-None-Match: "0"', f"if-none-match: {last}"), 412, method)
+            check_equal(
+                http_.ask_lines(method, key, 'If-None-Match: "0"', f"if-none-match: {last}"),
+                412,
+                method,
+            )
         check_equal(http_.ask_lines(method, key, 'If-Match: "0"', 'If-Match: "99999"'), 412, method)
-        check_equal(http_.ask_lines(method, key, "If-None-Match: " + tag.strip('"')), 400, "a tag without quotes")
-        for line in ('If-Match: *, "1"', 'If-Match: "1", *', "If-Match: *x", "If-None-Match: ", "If-None-Match: ,"):
+        check_equal(
+            http_.ask_lines(method, key, "If-None-Match: " + tag.strip('"')),
+            400,
+            "a tag without quotes",
+        )
+        for line in (
+            'If-Match: *, "1"',
+            'If-Match: "1", *',
+            "If-Match: *x",
+            "If-None-Match: ",
+            "If-None-Match: ,",
+        ):
             check_equal(http_.ask_lines(method, key, line), 400, line)
     check_equal(http_.ask_lines("GET", key, 'If-None-Match: "0"', f"If-None-Match: {tag}"), 304)
     check_equal(http_.get(key).body, b"old")
     check_equal(http_.ask_lines("PUT", key, 'If-Match: "0"', f"If-Match: {tag}"), 204)
-    check_equal(http_.ask_lines("DELETE", key, 'If-Match: "0"', f"If-Match: {http_.get(key).headers['ETag']}"), 204)
+    check_equal(
+        http_.ask_lines(
+            "DELETE", key, 'If-Match: "0"', f"If-Match: {http_.get(key).headers['ETag']}"
+        ),
+        204,
+    )
 
 
 def race(http_: Http, methods: List[str], key: str, condition: Dict[str, str]) -> List[int]:
@@ -207,7 +249,9 @@ def race(http_: Http, methods: List[str], key: str, condition: Dict[str, str]) -
         connection = http.client.HTTPConnection(http_.address, timeout=lib.WAIT_S)
         connection.connect()
         start.wait()
-        connection.request(methods[number], key, str(number) if methods[number] == "PUT" else None, condition)
+        connection.request(
+            methods[number], key, str(number) if methods[number] == "PUT" else None, condition
+        )
         status = connection.getresponse().status
         connection.close()
         return status
@@ -224,7 +268,10 @@ def test_of_many_writers_with_one_etag_exactly_one_wins(workspace: lib.Workspace
             statuses = race(http_, methods, "/v1/keys/k", {"If-Match": tag})
             check_equal(sorted(statuses), [204] + [412] * 15, f"statuses of {set(methods)}")
             winner, now = statuses.index(204), http_.get("/v1/keys/k")
-            check_equal(now.body.decode() if now.status == 200 else now.status, str(winner) if methods[winner] == "PUT" else 404)
+            check_equal(
+                now.body.decode() if now.status == 200 else now.status,
+                str(winner) if methods[winner] == "PUT" else 404,
+            )
         statuses = race(http_, ["PUT"] * 16, f"/v1/keys/new{turn}", {"If-None-Match": "*"})
         check_equal(sorted(statuses), [201] + [412] * 15, "statuses of creations")
 
@@ -233,10 +280,27 @@ def test_a_write_with_a_header_that_cannot_be_honoured_is_refused(workspace: lib
     http_ = console(workspace)
     http_.put("/v1/keys/k", b"old")
     for method in ("PUT", "DELETE"):
-        for line in ("Content-Range: bytes 3-5/6", "Range: bytes=3-5", "If-Unmodified-Since: Sat, 01 Jan 2000 00:00:00 GMT"):
+        for line in (
+            "Content-Range: bytes 3-5/6",
+            "Range: bytes=3-5",
+            "If-Unmodified-Since: Sat, 01 Jan 2000 00:00:00 GMT",
+        ):
             check_equal(http_.ask_lines(method, "/v1/keys/k", line), 400, f"{method} with {line}")
-    check_equal(http_.ask_lines("PUT", "/v1/keys/k", "Content-Encoding: identity", "Content-Encoding: gzip"), 415)
-    check_equal(http_.ask("PUT", "/v1/keys/k", b"1\r\nx\r\n0\r\n\r\n", {"Transfer-Encoding": "chunked", "transfer-encoding": "gzip"}).status, 400)
+    check_equal(
+        http_.ask_lines(
+            "PUT", "/v1/keys/k", "Content-Encoding: identity", "Content-Encoding: gzip"
+        ),
+        415,
+    )
+    check_equal(
+        http_.ask(
+            "PUT",
+            "/v1/keys/k",
+            b"1\r\nx\r\n0\r\n\r\n",
+            {"Transfer-Encoding": "chunked", "transfer-encoding": "gzip"},
+        ).status,
+        400,
+    )
     check_equal(http_.get("/v1/keys/k", Range="bytes=0-0").body, b"old")
 
 
@@ -247,18 +311,36 @@ def test_a_malformed_header_line_is_refused(workspace: lib.Workspace) -> None:
 
     def status(method: str, lines: str) -> int:
         with socket.create_connection((host, int(port)), lib.WAIT_S) as peer:
-            peer.sendall(f"{method} /v1/keys/k HTTP/1.1\r\n{lines}\r\nHost: {http_.address}\r\nContent-Length: 3\r\n\r\nnew".encode())
+            peer.sendall(
+                f"{method} /v1/keys/k HTTP/1.1\r\n{lines}\r\nHost: {http_.address}\r\nContent-Length: 3\r\n\r\nnew".encode()
+            )
             answer = http.client.HTTPResponse(peer)
             answer.begin()
-            check(answer.status != 400 or answer.will_close, f"the connection is closed after {lines!r}")
+            check(
+                answer.status != 400 or answer.will_close,
+                f"the connection is closed after {lines!r}",
+            )
             return answer.status
 
     for method in ("PUT", "DELETE"):
-        for lines in ('If-Match : "1"', 'If-Match\t: "1"', ' If-Match: "1"', 'If Match: "1"', 'If-Match\u00a0: "1"',
-                      '"If-Match": "1"', 'X: y\rIf-Match: "1"', "Content-Length : 0"):
+        for lines in (
+            'If-Match : "1"',
+            'If-Match\t: "1"',
+            ' If-Match: "1"',
+            'If Match: "1"',
+            'If-Match\u00a0: "1"',
+            '"If-Match": "1"',
+            'X: y\rIf-Match: "1"',
+            "Content-Length : 0",
+        ):
             check_equal(status(method, lines), 400, f"{method} with {lines!r}")
         # Newer versions of libmicrohttpd join folded lines correctly, and the condition then fails.
-        for lines in ('If-Match:\r\n "1"', "If-None-Match:\r\n *", "If-None-Match:\r\n\t*", 'If-Match: "1",\r\n "0"'):
+        for lines in (
+            'If-Match:\r\n "1"',
+            "If-None-Match:\r\n *",
+            "If-None-Match:\r\n\t*",
+            'If-Match: "1",\r\n "0"',
+        ):
             check(status(method, lines) in (400, 412), f"{method} with {lines!r}")
     check_equal(http_.get("/v1/keys/k").body, b"old")
     check_equal(status("PUT", "X_y.z~1:\t a b \r\nEmpty:\r\nCookie: a=b; c"), 204)
@@ -272,29 +354,57 @@ def test_flags_are_read_by_their_values(workspace: lib.Workspace) -> None:
     node.ctl("put", "short", "1", "--ttl", "1h")
     for off in ("false", "False", "0", "no", "OFF", "0&recursive=false", "%66alse"):
         check_equal(http_.error("DELETE", f"/v1/keys/app/?recursive={off}"), "409 HAS_CHILDREN")
-    check_equal([http_.get(f"/v1/keys/app/?{query}").status for query in ("limit=%31", "recursive=%00")], [200, 400])
+    check_equal(
+        [http_.get(f"/v1/keys/app/?{query}").status for query in ("limit=%31", "recursive=%00")],
+        [200, 400],
+    )
     check_equal(http_.put("/v1/keys/short?keep_ttl=false", b"2").status, 409)
     check_equal(http_.put("/v1/keys/short?keep_ttl=true", b"2").status, 204)
-    reads = [("/v1/keys/app/db/url", "meta"), ("/v1/quotas/", "near"), ("/v1/keys/app/", "recursive"),
-             *(("/v1/keys/app/db/", flag) for flag in ("meta", "names", "values", "count"))]
+    reads = [
+        ("/v1/keys/app/db/url", "meta"),
+        ("/v1/quotas/", "near"),
+        ("/v1/keys/app/", "recursive"),
+        *(("/v1/keys/app/db/", flag) for flag in ("meta", "names", "values", "count")),
+    ]
     for path, flag in reads:
-        plain, flagged = (re.sub(rb'"index": \d+', b"", http_.get(path + query).body) for query in ("", f"?{flag}"))
+        plain, flagged = (
+            re.sub(rb'"index": \d+', b"", http_.get(path + query).body)
+            for query in ("", f"?{flag}")
+        )
         check(plain != flagged, f"{flag} changes the answer of {path}")
         for value, expected in (("false", plain), ("True", flagged), ("1", flagged), ("", flagged)):
-            check_equal(re.sub(rb'"index": \d+', b"", http_.get(f"{path}?{flag}={value}").body), expected, f"{path}?{flag}={value}")
+            check_equal(
+                re.sub(rb'"index": \d+', b"", http_.get(f"{path}?{flag}={value}").body),
+                expected,
+                f"{path}?{flag}={value}",
+            )
     events = Events(http_, "/v1/watch/app/?initial=false&names=0&previous=no")
     check_equal(events.next()[0], "ready")
     http_.put("/v1/keys/app/db/url", b"y")
     name, data = events.next()
-    check_equal((name, told(data), "previous" in data["changes"][0]), ("change", ["app/db/url=y"], False))
+    check_equal(
+        (name, told(data), "previous" in data["changes"][0]), ("change", ["app/db/url=y"], False)
+    )
     events.close()
-    flags = [("DELETE", "/v1/keys/app/", "recursive"), ("PUT", "/v1/keys/short", "keep_ttl"), *(("GET", *read) for read in reads),
-             *(("GET", "/v1/watch/app/", flag) for flag in ("initial", "names", "previous"))]
+    flags = [
+        ("DELETE", "/v1/keys/app/", "recursive"),
+        ("PUT", "/v1/keys/short", "keep_ttl"),
+        *(("GET", *read) for read in reads),
+        *(("GET", "/v1/watch/app/", flag) for flag in ("initial", "names", "previous")),
+    ]
     for method, path, flag in flags:
         for query in (f"{flag}=maybe", f"{flag}&{flag}=false", f"{flag}=0&{flag}=1"):
             answer = http_.ask(method, f"{path}?{query}")
-            check(answer.status == 400 and flag in answer.json()["detail"], f"{method} {path}?{query}: {answer.body!r}")
-    for address in ("keys/app/?limit=1&limit=2", "keys/app/?after=a&after=b", "watch/app/?depth=node&depth=subtree", "keys/app/?count&match=x"):
+            check(
+                answer.status == 400 and flag in answer.json()["detail"],
+                f"{method} {path}?{query}: {answer.body!r}",
+            )
+    for address in (
+        "keys/app/?limit=1&limit=2",
+        "keys/app/?after=a&after=b",
+        "watch/app/?depth=node&depth=subtree",
+        "keys/app/?count&match=x",
+    ):
         check_equal(http_.get("/v1/" + address).status, 400, address)
     check_equal(http_.ask("DELETE", "/v1/keys/app/?recursive=yes&recursive").status, 204)
 
@@ -336,9 +446,15 @@ def test_large_values_do_not_cut_lists(workspace: lib.Workspace) -> None:
     http_ = console(workspace)
     for number in range(6):
         http_.put(f"/v1/keys/d/k{number}", b"x" * 1000000)
-    check_equal([item["name"] for item in http_.get("/v1/keys/d/").json()["items"]], [f"k{number}" for number in range(6)])
+    check_equal(
+        [item["name"] for item in http_.get("/v1/keys/d/").json()["items"]],
+        [f"k{number}" for number in range(6)],
+    )
     found = http_.get("/v1/keys/?match=d/k").json()["items"]
-    check_equal(([item["path"] for item in found], found[0]["bytes"]), ([f"d/k{number}" for number in range(6)], 1000000))
+    check_equal(
+        ([item["path"] for item in found], found[0]["bytes"]),
+        ([f"d/k{number}" for number in range(6)], 1000000),
+    )
     one = http_.get("/v1/keys/d/?values&limit=5").json()
     check_equal((len(one["items"]), one["next"]), (1, "k0"), "a page with values")
 
@@ -350,9 +466,16 @@ def test_a_large_directory_is_quick(workspace: lib.Workspace) -> None:
     node.ctl("mkdir", "big")
     node.ctl("batch", "-", stdin=lines.encode())
     check_equal(http_.get("/v1/keys/big/?count").json(), {"count": 100000})
-    lib.in_time(0.3, [lambda: http_.get("/v1/keys/big/?limit=200&after=k050000")] * 3, "a page in the middle")
+    lib.in_time(
+        0.3,
+        [lambda: http_.get("/v1/keys/big/?limit=200&after=k050000")] * 3,
+        "a page in the middle",
+    )
     page = http_.get("/v1/keys/big/?limit=200&after=k050000&values").json()
-    check_equal((len(page["items"]), page["items"][0]["value"], page["next"]), (200, {"text": "50001"}, "k050200"))
+    check_equal(
+        (len(page["items"]), page["items"][0]["value"], page["next"]),
+        (200, {"text": "50001"}, "k050200"),
+    )
     lib.in_time(1, [lambda: http_.get("/v1/keys/?match=K09999")] * 3, "a search through all")
     found = [item["name"] for item in http_.items("/v1/keys/?match=BIG/k09999&limit=4")]
     check_equal(found, [f"k{number:06}" for number in range(99990, 100000)])
@@ -372,7 +495,9 @@ def test_changes_come_as_they_happen(workspace: lib.Workspace) -> None:
     check_equal(told(events.until("change")), ["app/x=1"])
     seen = events.id
     change = events.until("change")
-    check_equal((told(change), change["changes"][0]["previous"]["value"]), (["app/x=2"], {"text": "1"}))
+    check_equal(
+        (told(change), change["changes"][0]["previous"]["value"]), (["app/x=2"], {"text": "1"})
+    )
     check_equal(told(events.until("change")), ["app/x-"])
     again = Events(http_, "/v1/watch/app/?after=1.1", Last_Event_ID=seen)
     check_equal(told(again.until("change")), ["app/x=2"], "what follows the last event heard")
@@ -441,7 +566,9 @@ def test_a_key_tells_its_history(workspace: lib.Workspace) -> None:
 
     def history(parameters: str = "") -> Tuple[bool, List[Any]]:
         answer = http_.get("/v1/history/k" + parameters).json()
-        return answer["complete"], [item.get("value", {}).get("text", "removed") for item in answer["items"]]
+        return answer["complete"], [
+            item.get("value", {}).get("text", "removed") for item in answer["items"]
+        ]
 
     keeper = Events(http_, "/v1/watch/nothing")  # without any watch a node keeps no history
     keeper.until("ready")
@@ -464,42 +591,74 @@ def test_locks_sessions_and_quotas_are_seen(workspace: lib.Workspace) -> None:
     http_ = Http(node)
     http_.put("/v1/keys/app/", b"")
     check_equal(http_.get("/v1/locks/").json(), {"next": None, "items": []})
-    holders = [node.ctl_start("lock", "app.leader", "--value", name, "--", "sleep", "60") for name in ("db1", "db2")]
+    holders = [
+        node.ctl_start("lock", "app.leader", "--value", name, "--", "sleep", "60")
+        for name in ("db1", "db2")
+    ]
 
     def contenders() -> List[Any]:
-        return [each for lock in http_.get("/v1/locks/").json()["items"] for each in lock["contenders"]]
+        return [
+            each for lock in http_.get("/v1/locks/").json()["items"] for each in lock["contenders"]
+        ]
 
     until(lambda: len(contenders()) == 2, "one holds, one waits")
     check_equal([each["holds"] for each in contenders()], [True, False])
     check_equal({each["value"]["text"] for each in contenders()}, {"db1", "db2"})
     check_equal(http_.get("/v1/locks/app/leader").json()["items"][0]["path"], "app/leader")
     first = contenders()[0]["session"]
-    check_equal({item["session"] for item in http_.get("/v1/sessions").json()["items"]},
-                {each["session"] for each in contenders()})
-    check_equal([key["path"].rpartition("/")[0] for key in http_.get(f"/v1/sessions/{first}").json()["keys"]], ["app/leader"])
+    check_equal(
+        {item["session"] for item in http_.get("/v1/sessions").json()["items"]},
+        {each["session"] for each in contenders()},
+    )
+    check_equal(
+        [
+            key["path"].rpartition("/")[0]
+            for key in http_.get(f"/v1/sessions/{first}").json()["keys"]
+        ],
+        ["app/leader"],
+    )
     check(isinstance(first, str), "the number of a session is a text, however small")
     check_equal(http_.error("GET", "/v1/sessions/999999"), "404 SESSION_UNKNOWN")
     named = node.ctl("session", "open", "--id", "5").text.strip()
     node.ctl("put", "--attach", named, "attached", "v")
     shown = http_.get(f"/v1/sessions/{named}").json()
-    check_equal((shown["session"], shown["owned"], shown["keys"][0]["path"]), (named, 1, "attached"))
-    check_equal([item["owner_session"] for item in http_.get("/v1/keys/").json()["items"] if item["path"] == "attached"], [named])
-    check_equal(sorted(item["session"] for item in http_.items("/v1/sessions?limit=1")),
-                sorted([named, *(each["session"] for each in contenders())]), "page by page")
+    check_equal(
+        (shown["session"], shown["owned"], shown["keys"][0]["path"]), (named, 1, "attached")
+    )
+    check_equal(
+        [
+            item["owner_session"]
+            for item in http_.get("/v1/keys/").json()["items"]
+            if item["path"] == "attached"
+        ],
+        [named],
+    )
+    check_equal(
+        sorted(item["session"] for item in http_.items("/v1/sessions?limit=1")),
+        sorted([named, *(each["session"] for each in contenders())]),
+        "page by page",
+    )
     for holder in holders:
         holder.kill()
         holder.wait()
     node.ctl("quota", "set", "app", "--keys", "10")
     node.ctl("quota", "set", ".", "--bytes", "1GiB")
     quotas = list(http_.items("/v1/quotas/?limit=1"))
-    check_equal([(quota["path"], quota["state"], quota["keys_max"]) for quota in quotas], [("", "ok", None), ("app/", "ok", 10)])
+    check_equal(
+        [(quota["path"], quota["state"], quota["keys_max"]) for quota in quotas],
+        [("", "ok", None), ("app/", "ok", 10)],
+    )
     check_equal(http_.get("/v1/quotas/?near").json()["items"], [])
 
 
 def test_slow_requests_say_where_their_time_went(workspace: lib.Workspace) -> None:
     http_ = console(workspace)
     http_.put("/v1/keys/app/slow", b"v")
-    found = [item for item in http_.get("/v1/slow?limit=100").json()["items"] if item["path"] == "app/slow"]
+    found = [
+        item
+        for item in http_.get("/v1/slow?limit=100").json()["items"]
+        if item["path"] == "app/slow"
+    ]
     check_equal([item["operation"] for item in found], ["put"])
     check(found[0]["taken_us"] <= found[0]["durable_us"] <= found[0]["took_us"], str(found))
 
@@ -511,27 +670,53 @@ def test_members_and_leaders_change(workspace: lib.Workspace) -> None:
     http_ = Http(cluster.nodes[other])
 
     def post(what: str, **change: Any) -> Answer:
-        return http_.ask("POST", "/v1/cluster/" + what, json.dumps(change).encode(), {"Content-Type": JSON})
+        return http_.ask(
+            "POST", "/v1/cluster/" + what, json.dumps(change).encode(), {"Content-Type": JSON}
+        )
 
     tried = post("leader", node=other, dry_run=True).json()
-    check_equal((tried["done"], tried["before"]["leader"], tried["after"]["leader"]), (False, leader, other))
+    check_equal(
+        (tried["done"], tried["before"]["leader"], tried["after"]["leader"]), (False, leader, other)
+    )
     check_equal(cluster.leader(), leader, "nothing has changed")
     check_equal(post("leader", node=other).json()["after"]["leader"], other)
     check_equal(cluster.leader(), other)
     tried = post("members", do="remove", node=third, dry_run=True).json()
-    check_equal((tried["done"], tried["after"]["voters"], tried["after"]["tolerates"]), (False, sorted((leader, other)), 0))
+    check_equal(
+        (tried["done"], tried["after"]["voters"], tried["after"]["tolerates"]),
+        (False, sorted((leader, other)), 0),
+    )
     check_equal(post("members", do="demote", node=third).json()["after"]["observers"], [third])
-    tried = post("members", do="replace", node=third, by=8, peer="tcp://127.0.0.1:1", service="tcp://127.0.0.1:2", dry_run=True).json()
-    check_equal((tried["before"]["observers"], tried["after"]["observers"]), ([third], [8]), "an observer in the place of another")
+    tried = post(
+        "members",
+        do="replace",
+        node=third,
+        by=8,
+        peer="tcp://127.0.0.1:1",
+        service="tcp://127.0.0.1:2",
+        dry_run=True,
+    ).json()
+    check_equal(
+        (tried["before"]["observers"], tried["after"]["observers"]),
+        ([third], [8]),
+        "an observer in the place of another",
+    )
     check_equal(post("members", do="promote", node=third).json()["done"], True)
     check_equal(post("members", do="promote", node=third).json()["note"], UNCHANGED)
     added = post("members", do="add", node=third).json()
-    check_equal((added["note"], added["after"]["voters"]), (UNCHANGED, sorted(cluster.nodes)), "it keeps its vote")
+    check_equal(
+        (added["note"], added["after"]["voters"]),
+        (UNCHANGED, sorted(cluster.nodes)),
+        "it keeps its vote",
+    )
     check_equal(post("members", do="promote", node=9).json()["error"], "BAD_CHANGE")
     nobody = lib.free_ports(2)
     peer, service = (f"tcp://127.0.0.1:{port}" for port in nobody)
     added = post("members", do="add", node=9, peer=peer, service=service).json()
-    check(9 in added["after"]["voters"] and "caught up" in added["note"], f"the group waits for node 9: {added}")
+    check(
+        9 in added["after"]["voters"] and "caught up" in added["note"],
+        f"the group waits for node 9: {added}",
+    )
 
     def waits() -> Any:
         members = http_.get("/v1/cluster").json()["groups"][0]["members"]
@@ -540,11 +725,20 @@ def test_members_and_leaders_change(workspace: lib.Workspace) -> None:
     lib.until(lambda: waits() == 9, "the cluster shows who is to vote")
     check_equal(post("members", do="remove", node=9).json()["done"], True)
     changes: List[Dict[str, Any]] = [
-        {"do": "grow", "node": 1}, {"do": "remove"}, {"do": "remove", "node": 0}, {"do": "replace", "node": 1},
-        {"do": "remove", "node": 1, "dryrun": True}]
+        {"do": "grow", "node": 1},
+        {"do": "remove"},
+        {"do": "remove", "node": 0},
+        {"do": "replace", "node": 1},
+        {"do": "remove", "node": 1, "dryrun": True},
+    ]
     for wrong in changes:
         check_equal(post("members", **wrong).status, 400, str(wrong))
-    plain = http_.ask("POST", "/v1/cluster/members", b'{"do": "remove", "node": 1}', {"Content-Type": "text/plain"})
+    plain = http_.ask(
+        "POST",
+        "/v1/cluster/members",
+        b'{"do": "remove", "node": 1}',
+        {"Content-Type": "text/plain"},
+    )
     check_equal(plain.status, 415, "what a form of another site could send")
 
 
@@ -555,18 +749,30 @@ def test_the_cluster_is_seen_from_any_node(workspace: lib.Workspace) -> None:
     http_ = Http(cluster.nodes[here])
 
     def healths() -> Dict[int, str]:
-        return {member["id"]: member["health"] for member in http_.get("/v1/cluster").json()["groups"][0]["members"]}
+        return {
+            member["id"]: member["health"]
+            for member in http_.get("/v1/cluster").json()["groups"][0]["members"]
+        }
 
     until(lambda: healths() == {1: "ok", 2: "ok", 3: "ok"}, "all are well")
     seen = http_.get("/v1/cluster?group=1").json()
-    check_equal([seen["groups"][0][name] for name in ("leader", "tolerates", "spare")], [leader, 1, 1])
-    check_equal([node["service"] for node in seen["nodes"]], [node.endpoint for node in cluster.nodes.values()])
+    check_equal(
+        [seen["groups"][0][name] for name in ("leader", "tolerates", "spare")], [leader, 1, 1]
+    )
+    check_equal(
+        [node["service"] for node in seen["nodes"]],
+        [node.endpoint for node in cluster.nodes.values()],
+    )
     roles = {member["id"]: member["role"] for member in seen["groups"][0]["members"]}
     check_equal(roles, {leader: "leader", silent: "voter", here: "voter"})
     check_equal(http_.error("GET", "/v1/cluster?group=9"), "404 UNKNOWN_GROUP")
     cluster.nodes[silent].kill()
-    until(lambda: healths() == {leader: "ok", here: "ok", silent: "does not answer"}, "one is silent")
-    until(lambda: http_.get("/v1/cluster").json()["groups"][0]["spare"] == 0, "no other one may fail")
+    until(
+        lambda: healths() == {leader: "ok", here: "ok", silent: "does not answer"}, "one is silent"
+    )
+    until(
+        lambda: http_.get("/v1/cluster").json()["groups"][0]["spare"] == 0, "no other one may fail"
+    )
     cluster.nodes[leader].kill()
     until(lambda: healths()[here] != "ok", "without a majority it says so")
 
@@ -575,11 +781,18 @@ def test_other_sites_and_names_get_nothing(workspace: lib.Workspace) -> None:
     http_ = console(workspace)
     own = "http://" + http_.address
     check_equal(http_.put("/v1/keys/k", b"v", Origin=own, Sec_Fetch_Site="same-origin").status, 201)
-    for headers in ({"Origin": "http://example.org"}, {"Origin": "null"}, {"Sec-Fetch-Site": "cross-site"},
-                    {"Host": "example.org"}, {"Host": "example.org", "Origin": "http://example.org"}):
+    for headers in (
+        {"Origin": "http://example.org"},
+        {"Origin": "null"},
+        {"Sec-Fetch-Site": "cross-site"},
+        {"Host": "example.org"},
+        {"Host": "example.org", "Origin": "http://example.org"},
+    ):
         for method in ("GET", "PUT", "DELETE"):
             answer = http_.ask(method, "/v1/keys/k", b"", headers)
-            check_equal((answer.status, answer.json()["error"]), (403, "DENIED"), f"{method} {headers}")
+            check_equal(
+                (answer.status, answer.json()["error"]), (403, "DENIED"), f"{method} {headers}"
+            )
             check("Access-Control-Allow-Origin" not in answer.headers, "no leave for others")
     check_equal(http_.ask("OPTIONS", "/v1/keys/k", None, {"Origin": own}).status, 405)
     check_equal(http_.get("/v1/keys/k").body, b"v", "nothing has changed")
@@ -598,7 +811,10 @@ def test_the_page_stands_in_the_program(workspace: lib.Workspace) -> None:
     http_ = console(workspace)
     page = http_.get("/", **{"Sec-Fetch-Site": "cross-site"})
     check_equal((page.status, page.headers["Content-Type"]), (200, "text/html; charset=utf-8"))
-    check("script-src 'self';" in page.headers["Content-Security-Policy"], "no scripts of others, none inline")
+    check(
+        "script-src 'self';" in page.headers["Content-Security-Policy"],
+        "no scripts of others, none inline",
+    )
     check_equal(http_.get("/", **{"If-None-Match": page.headers["ETag"]}).status, 304)
     check_equal(http_.ask("HEAD", "/").headers["Content-Length"], str(len(page.body)))
     check_equal(http_.error("GET", "/../index.html"), "404 NOT_FOUND")
@@ -629,7 +845,13 @@ def test_with_a_cluster_key_each_shows_his_own(workspace: lib.Workspace) -> None
     own = bearer(alice)
     check_equal(http_.put("/v1/keys/k", b"v", Authorization=own).status, 201)
     check_equal(http_.get("/v1/keys/k", Authorization=own).body, b"v")
-    for wrong in ("Bearer", "Bearer x", "Bearer aGVsbG8=", own.replace("Bearer", "Basic"), own[:-8]):
+    for wrong in (
+        "Bearer",
+        "Bearer x",
+        "Bearer aGVsbG8=",
+        own.replace("Bearer", "Basic"),
+        own[:-8],
+    ):
         check_equal(http_.get("/v1/keys/k", Authorization=wrong).status, 401, wrong[:20])
     node.stop()
 
@@ -646,15 +868,28 @@ def test_rights_are_those_of_who_asks(workspace: lib.Workspace) -> None:
 
     check_equal(http_.get("/v1/keys/app/db", Authorization=alice).body, b"db1")
     refused = http_.put("/v1/keys/app/db", b"db2", Authorization=alice)
-    check_equal((refused.status, "needs write on it or above" in refused.json()["detail"]), (403, True), str(refused))
-    check_equal([status("GET", path) for path in ("/v1/keys/other", "/v1/keys/", "/v1/keys/?names")], [403, 403, 200])
-    check_equal([status("GET", path) for path in ("/v1/sessions", "/v1/slow", "/v1/history/other")], [403, 403, 403])
+    check_equal(
+        (refused.status, "needs write on it or above" in refused.json()["detail"]),
+        (403, True),
+        str(refused),
+    )
+    check_equal(
+        [status("GET", path) for path in ("/v1/keys/other", "/v1/keys/", "/v1/keys/?names")],
+        [403, 403, 200],
+    )
+    check_equal(
+        [status("GET", path) for path in ("/v1/sessions", "/v1/slow", "/v1/history/other")],
+        [403, 403, 403],
+    )
     check_equal(status("POST", "/v1/cluster/leader", b"{}"), 403)
     check_equal(http_.get("/v1/cluster", Authorization=alice).json()["principal"], "alice")
     watch = Events(http_, "/v1/watch/", Authorization=alice)
     ended = watch.until("ended")
     check_equal((ended["error"], ended["detail"]), ("DENIED", "needs watch on it or above"))
-    check_equal(http_.ask("GET", "/v1/slow", None, {"Authorization": alice}).json()["detail"], "needs operate")
+    check_equal(
+        http_.ask("GET", "/v1/slow", None, {"Authorization": alice}).json()["detail"],
+        "needs operate",
+    )
     guarded.admin("access", "revoke", "alice", "read", "app")
     check_equal(status("GET", "/v1/keys/app/db"), 403, "at once")
 
@@ -665,7 +900,13 @@ def test_a_writer_has_a_name_for_who_may_know_it(workspace: lib.Workspace) -> No
     alice, boss = bearer(guarded.add("alice", "all k")), bearer(guarded.add("boss", "admin ."))
     guarded.ask_locally(1, "put", "k", "1")
     http_.put("/v1/keys/k", b"2", Authorization=alice)
-    check_equal([http_.get("/v1/keys/k?meta", Authorization=who).json()["writer_name"] for who in (boss, alice)], ["alice", None])
+    check_equal(
+        [
+            http_.get("/v1/keys/k?meta", Authorization=who).json()["writer_name"]
+            for who in (boss, alice)
+        ],
+        ["alice", None],
+    )
     past = http_.get("/v1/history/k", Authorization=boss).json()["items"]
     check_equal([item["writer_name"] for item in past], ["alice", "the local administrator"])
 
@@ -696,8 +937,14 @@ def test_the_examples_of_the_manual_work(workspace: lib.Workspace) -> None:
         tag = http_.get("/v1/keys/app/db/url").headers.get("ETag", '"0"')
         command = example.replace("127.0.0.1:9334", http_.address).replace('"5021"', tag)
         endless = "/v1/watch/" in example
-        ran = lib.run(["bash", "-c", command.replace("curl ", "curl -sSf -m 1 " if endless else "curl -sSf ", 1)],
-                      code=28 if endless else 0)
+        ran = lib.run(
+            [
+                "bash",
+                "-c",
+                command.replace("curl ", "curl -sSf -m 1 " if endless else "curl -sSf ", 1),
+            ],
+            code=28 if endless else 0,
+        )
         check(ran.out or "PUT" in example, f"{example} prints nothing")
 
 

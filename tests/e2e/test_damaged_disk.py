@@ -45,10 +45,22 @@ def test_a_single_node_says_which_place_it_cannot_read(workspace: lib.Workspace)
         check(f"file {LOG}, offset" in node.log(start), "the place")
         check("the disk cannot read this place" in node.log(start), "the reason")
         new = workspace.node("new", start=False)
-        lib.run([workspace.program("dtd"), "--restore", node.data_dir, "--salvage", "--data-dir", new.data_dir])
+        lib.run(
+            [
+                workspace.program("dtd"),
+                "--restore",
+                node.data_dir,
+                "--salvage",
+                "--data-dir",
+                new.data_dir,
+            ]
+        )
         new.start()
         keys = new.ctl("ls").lines
-        check(0 < len(keys) <= 5 and keys == [f"k{i}" for i in range(len(keys))], f"what stands before it: {keys}")
+        check(
+            0 < len(keys) <= 5 and keys == [f"k{i}" for i in range(len(keys))],
+            f"what stands before it: {keys}",
+        )
 
 
 if __name__ == "__main__":

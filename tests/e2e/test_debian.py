@@ -12,13 +12,25 @@ from lib import check, check_equal
 def test_they_serve_and_leave_in_order(workspace: lib.Workspace) -> None:
     made = debian.packages(workspace, workspace.build, "new")
     names = [os.path.basename(each).split("_")[0] for each in made]
-    check_equal([name for name in names if name != "dongting-etcd"],  # left out without its libraries
-                ["dongting-client", "dongting-doc", "dongting-server", "dongting", "libdongting-client0", "libdongting-dev", "libdongting-node0"])
+    check_equal(
+        [name for name in names if name != "dongting-etcd"],  # left out without its libraries
+        [
+            "dongting-client",
+            "dongting-doc",
+            "dongting-server",
+            "dongting",
+            "libdongting-client0",
+            "libdongting-dev",
+            "libdongting-node0",
+        ],
+    )
     needed = lib.run(["dpkg-deb", "--field", made[names.index("dongting-server")], "Depends"]).text
     check("libzmq5" in needed and "libmicrohttpd" in needed, needed)
     found = lib.run(["lintian", "--allow-root", "--fail-on", "error", *made], code=None, wait_s=280)
     check_equal(found.code, 0, found.text)
-    said = debian.on_a_copy_of_this_machine(workspace, r"""
+    said = debian.on_a_copy_of_this_machine(
+        workspace,
+        r"""
         dpkg -i /mnt/new/*.deb > /tmp/dpkg 2>&1 || { cat /tmp/dpkg; exit 1; }
         serve dtctl put key value
         # What is restored as the manual says is what the service has.
@@ -35,7 +47,8 @@ def test_they_serve_and_leave_in_order(workspace: lib.Workspace) -> None:
         dpkg --purge dongting-server > /dev/null
         [ ! -e /etc/dongting ]
         ls /var/lib/dongting
-    """)
+    """,
+    )
     check_equal(said.splitlines()[-4:], ["value", "F _dtctl dtctl", "2", "node"], said)
 
 

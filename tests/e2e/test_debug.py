@@ -32,10 +32,20 @@ def test_every_node_is_told_of_and_no_key(workspace: Workspace) -> None:
     check("does not answer" in told["node 3: identity"], told["node 3: identity"])
     for node in ("node 1", "node 2"):
         check("version 0." in told[f"{node}: identity"], f"version of {node}")
-        check("commit_index" in told[f"{node}: group 1"] and "voters: 1 2 3" in told[f"{node}: group 1"], f"group at {node}")
+        check(
+            "commit_index" in told[f"{node}: group 1"]
+            and "voters: 1 2 3" in told[f"{node}: group 1"],
+            f"group at {node}",
+        )
         check("slow requests" in " ".join(told), "slow requests")
-        check(re.search(r'^cluster-id += "77" +# flag$', told[f"{node}: settings"], re.M) is not None, f"settings of {node}")
-        check("dongting_process_cpu_seconds_total" in told[f"{node}: metrics"], f"measurements of {node}")
+        check(
+            re.search(r'^cluster-id += "77" +# flag$', told[f"{node}: settings"], re.M) is not None,
+            f"settings of {node}",
+        )
+        check(
+            "dongting_process_cpu_seconds_total" in told[f"{node}: metrics"],
+            f"measurements of {node}",
+        )
         check("dtd: ready" in told[f"{node}: log"], f"log of {node}")
     check("put" in told[f"node {cluster.leader()}: slow requests"], "the write is among them")
 

@@ -14,10 +14,16 @@ def test_only_a_yes_is_a_yes(workspace: Workspace) -> None:
     node.ctl("put", "-p", "d.k", "v")
     for answer, code in (("", REFUSED), ("n", REFUSED), ("yesterday", REFUSED), ("y", 0)):
         check_equal(node.ctl("ls", "-R").lines, ["d.", "d.k"], f"keys before the answer {answer!r}")
-        terminal = Terminal(workspace, [workspace.program("dtctl"), "-e", str(node.endpoint), "rm", "-r", "d"], os.environ)
+        terminal = Terminal(
+            workspace,
+            [workspace.program("dtctl"), "-e", str(node.endpoint), "rm", "-r", "d"],
+            os.environ,
+        )
         terminal.wait("[y/N] ")
         terminal.type(answer + "\r")
-        check_equal(terminal.process.wait(lib.WAIT_S), code, f"exit code after the answer {answer!r}")
+        check_equal(
+            terminal.process.wait(lib.WAIT_S), code, f"exit code after the answer {answer!r}"
+        )
     check_equal(node.ctl("ls").lines, [], "keys after a yes")
 
 
@@ -27,14 +33,22 @@ def test_a_dry_run_changes_no_key(workspace: Workspace) -> None:
     index = node.ctl("get", "-o", "json", "d.k").record()["modify_index"]
     node.ctl("put", "d.k", "2")
     before = node.ctl("ls", "-Rl").out  # with versions and indexes
-    for arguments in (["rm", "-r", "d"], ["rm", "-ry", "d"], ["revert", "d", str(index)], ["txn", "put d.k 3"]):
+    for arguments in (
+        ["rm", "-r", "d"],
+        ["rm", "-ry", "d"],
+        ["revert", "d", str(index)],
+        ["txn", "put d.k 3"],
+    ):
         node.ctl(*arguments, "--dry-run")
         check_equal(node.ctl("ls", "-Rl").out, before, f"keys after {arguments} --dry-run")
 
 
 def test_whoever_holds_a_lock_without_a_command_ends_when_it_is_lost(workspace: Workspace) -> None:
     node = workspace.node()
-    for command in (["lock", "a", "--lease", "1s"], ["elect", "b", "--lease", "1s", "--value", "me"]):
+    for command in (
+        ["lock", "a", "--lease", "1s"],
+        ["elect", "b", "--lease", "1s", "--value", "me"],
+    ):
         process = node.ctl_start(*command)
         check(int(process.stdout.readline()) > 0, "it has the lock")
         node.ctl("unlock", "--force", command[1])

@@ -12,14 +12,20 @@ import lib
 from lib import Ran, Workspace, check, check_equal
 from stand_in import BATCH_PUT, BATCH_REMOVE, GET, LIST, REMOVE, Answer, StandIn
 
-OTHER, USAGE, NOT_FOUND, IN_THE_WAY, DENIED, UNAVAILABLE, UNKNOWN, LIMIT, CORRUPT = range(1, 10)  # exit codes
+OTHER, USAGE, NOT_FOUND, IN_THE_WAY, DENIED, UNAVAILABLE, UNKNOWN, LIMIT, CORRUPT = range(
+    1, 10
+)  # exit codes
 INTERRUPTED = 130
 
 
 def run(workspace: Workspace, answer: Answer, *arguments: str, stdin: bytes = b"") -> Ran:
     node = StandIn(answer)
     try:
-        return lib.run([workspace.program("dtctl"), "-e", node.endpoint, "-t", "400ms", *arguments], code=None, stdin=stdin)
+        return lib.run(
+            [workspace.program("dtctl"), "-e", node.endpoint, "-t", "400ms", *arguments],
+            code=None,
+            stdin=stdin,
+        )
     finally:
         node.close()
 
@@ -32,15 +38,35 @@ def always(code: int) -> Answer:
     return lambda operation, body: (code, None)
 
 
-WRITES = (["put", "k", "v"], ["rm", "k"], ["mkdir", "d"], ["incr", "k"], ["mv", "a", "b"], ["cas", "k", "v", "--absent"], ["ttl", "k", "5s"],
-          ["put", "-s", "k", "v"], ["put", "--ttl", "5s", "k", "v"], ["txn", "put k v"], ["batch", "-"], ["session", "close", "5"],
-          ["unlock", "--force", "--token", "9", "k"])
+WRITES = (
+    ["put", "k", "v"],
+    ["rm", "k"],
+    ["mkdir", "d"],
+    ["incr", "k"],
+    ["mv", "a", "b"],
+    ["cas", "k", "v", "--absent"],
+    ["ttl", "k", "5s"],
+    ["put", "-s", "k", "v"],
+    ["put", "--ttl", "5s", "k", "v"],
+    ["txn", "put k v"],
+    ["batch", "-"],
+    ["session", "close", "5"],
+    ["unlock", "--force", "--token", "9", "k"],
+)
 
 
 def test_each_refusal_has_its_exit_code(workspace: Workspace) -> None:
-    codes = {USAGE: (7, 8, 15, 21, 67), NOT_FOUND: (2, 9), IN_THE_WAY: (4, 5, 6, 10, 14, 18, 19, 20, 23, 24, 25, 26, 28, 36, 37, 44, 82, 83, 84),
-             DENIED: (76, 85), UNAVAILABLE: (13, 68, 69, 70, 71, 73, 79, 80, 81), UNKNOWN: (74, 77, 127),
-             LIMIT: (11, 12, 30, 34, 38, 41, 72, 75, 86), CORRUPT: (78,), OTHER: (1, 31, 66)}
+    codes = {
+        USAGE: (7, 8, 15, 21, 67),
+        NOT_FOUND: (2, 9),
+        IN_THE_WAY: (4, 5, 6, 10, 14, 18, 19, 20, 23, 24, 25, 26, 28, 36, 37, 44, 82, 83, 84),
+        DENIED: (76, 85),
+        UNAVAILABLE: (13, 68, 69, 70, 71, 73, 79, 80, 81),
+        UNKNOWN: (74, 77, 127),
+        LIMIT: (11, 12, 30, 34, 38, 41, 72, 75, 86),
+        CORRUPT: (78,),
+        OTHER: (1, 31, 66),
+    }
     for exit_code, answers in codes.items():
         for code in answers:
             check_code(run(workspace, always(code), "put", "k", "v"), exit_code)
@@ -68,8 +94,19 @@ def test_a_write_without_an_answer_may_have_happened(workspace: Workspace) -> No
 
 
 def test_a_write_whose_answer_makes_no_sense_has_happened(workspace: Workspace) -> None:
-    for arguments in (["put", "-s", "k", "v"], ["incr", "k"], ["txn", "put k v"], ["batch", "-"], ["session", "open"]):
-        ran = run(workspace, lambda operation, body: listed(operation, body) or (0, 7), *arguments, stdin=b"put k v\n")
+    for arguments in (
+        ["put", "-s", "k", "v"],
+        ["incr", "k"],
+        ["txn", "put k v"],
+        ["batch", "-"],
+        ["session", "open"],
+    ):
+        ran = run(
+            workspace,
+            lambda operation, body: listed(operation, body) or (0, 7),
+            *arguments,
+            stdin=b"put k v\n",
+        )
         check_code(ran, UNKNOWN)
 
 
@@ -87,7 +124,11 @@ def only(writes: int) -> Answer:
         if left[0] == 0:
             return 73, None
         left[0] -= 1
-        return (0, [[0, None] for _ in body[0]]) if operation in (BATCH_PUT, BATCH_REMOVE) else (0, None)
+        return (
+            (0, [[0, None] for _ in body[0]])
+            if operation in (BATCH_PUT, BATCH_REMOVE)
+            else (0, None)
+        )
 
     return answer
 
@@ -114,7 +155,10 @@ def test_a_removal_that_is_interrupted_is_not_done(workspace: Workspace) -> None
 
     node = StandIn(answer)
     try:
-        process = subprocess.Popen([workspace.program("dtctl"), "-e", node.endpoint, "rm", "-ry", "d"], stderr=subprocess.PIPE)
+        process = subprocess.Popen(
+            [workspace.program("dtctl"), "-e", node.endpoint, "rm", "-ry", "d"],
+            stderr=subprocess.PIPE,
+        )
         workspace.processes.append(process)
         check(begun.wait(lib.WAIT_S), "it removes")
         process.send_signal(signal.SIGINT)

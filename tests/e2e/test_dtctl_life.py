@@ -29,9 +29,16 @@ def test_how_long_keys_still_live_is_shown(workspace: Workspace) -> None:
     check_equal(for_ever["left_ms"], None, "a permanent key")
     for arguments in (["get", "-l", "key"], ["ls", "-l"]):
         line = node.ctl(*arguments).lines[-1]
-        check(line.split()[5] == "key" and line.endswith(" key"), f"scripts find the name at the end: {line}")
+        check(
+            line.split()[5] == "key" and line.endswith(" key"),
+            f"scripts find the name at the end: {line}",
+        )
         dtctl = [workspace.program("dtctl"), "-e", str(node.endpoint)]
-        people = Terminal(workspace, ["sh", "-c", '"$@"; echo "the end"', "sh", *dtctl, *arguments], {**os.environ, "NO_COLOR": "1"})
+        people = Terminal(
+            workspace,
+            ["sh", "-c", '"$@"; echo "the end"', "sh", *dtctl, *arguments],
+            {**os.environ, "NO_COLOR": "1"},
+        )
         check("s left)" in people.wait("the end"), "people see how long it lives")
     node.ctl("ttl", "key", "1h")
     check(node.ctl("ttl", "key").text.startswith("59m5"), "ttl prints it")
@@ -42,12 +49,41 @@ def test_how_long_keys_still_live_is_shown(workspace: Workspace) -> None:
 
 def test_how_long_a_lock_still_lives_is_shown(workspace: Workspace) -> None:
     node = workspace.node()
-    shown = node.ctl("lock", "jobs", "--lease", "20s", "--", workspace.program("dtctl"), "-e", str(node.endpoint), "-o", "json",
-                     "lock", "--list", "jobs").record()
+    shown = node.ctl(
+        "lock",
+        "jobs",
+        "--lease",
+        "20s",
+        "--",
+        workspace.program("dtctl"),
+        "-e",
+        str(node.endpoint),
+        "-o",
+        "json",
+        "lock",
+        "--list",
+        "jobs",
+    ).record()
     about(shown["left_ms"], 20000, "lock --list")
-    line = node.ctl("lock", "jobs", "--lease", "20s", "--value", "me", "--", workspace.program("dtctl"), "-e", str(node.endpoint),
-                    "lock", "--list", "jobs").text
-    check(line.split()[4] == "me" and line.endswith(" me\n"), f"scripts find the value at the end: {line}")
+    line = node.ctl(
+        "lock",
+        "jobs",
+        "--lease",
+        "20s",
+        "--value",
+        "me",
+        "--",
+        workspace.program("dtctl"),
+        "-e",
+        str(node.endpoint),
+        "lock",
+        "--list",
+        "jobs",
+    ).text
+    check(
+        line.split()[4] == "me" and line.endswith(" me\n"),
+        f"scripts find the value at the end: {line}",
+    )
 
 
 def test_every_node_tells_the_same(workspace: Workspace) -> None:
@@ -55,8 +91,13 @@ def test_every_node_tells_the_same(workspace: Workspace) -> None:
     cluster.leader()
     cluster.ctl("put", "--ttl", "60s", "key", "v")
     time.sleep(1)  # followers hear the time by heartbeats only
-    left = [node.ctl("get", "-o", "json", "key").record()["left_ms"] for node in cluster.nodes.values()]
-    stale = [node.ctl("get", "-o", "json", "--consistency", "stale", "key").record()["left_ms"] for node in cluster.nodes.values()]
+    left = [
+        node.ctl("get", "-o", "json", "key").record()["left_ms"] for node in cluster.nodes.values()
+    ]
+    stale = [
+        node.ctl("get", "-o", "json", "--consistency", "stale", "key").record()["left_ms"]
+        for node in cluster.nodes.values()
+    ]
     for found in left + stale:
         about(found, 59000, f"{left}, {stale}")
 
@@ -101,14 +142,29 @@ def test_keys_are_attached_to_a_session_with_a_client_chosen_id(workspace: Works
     node.ctl("put", "--attach", session, "b", "1")
     node.ctl("put", "a", "mine")  # by nobody in particular, and it is taken out
     check_equal(node.ctl("session", "ls", "-o", "json", session).record()["owned"], 1)
-    listed, key = node.ctl("session", "ls", "-o", "json").record(), node.ctl("get", "-l", "-o", "json", "b").record()
-    check_equal((listed["session"], listed["session_id"], key["owner_session"], key["owner_session_id"]), (int(session), session) * 2)
-    node.ctl("txn", f"if owner b {session}", "version --children . > 0", f"then put --attach={session} c 1", code=0)
+    listed, key = (
+        node.ctl("session", "ls", "-o", "json").record(),
+        node.ctl("get", "-l", "-o", "json", "b").record(),
+    )
+    check_equal(
+        (listed["session"], listed["session_id"], key["owner_session"], key["owner_session_id"]),
+        (int(session), session) * 2,
+    )
+    node.ctl(
+        "txn",
+        f"if owner b {session}",
+        "version --children . > 0",
+        f"then put --attach={session} c 1",
+        code=0,
+    )
     node.ctl("txn", "if version b > 1", "then put b 2", code=10)
     check_equal(session, node.ctl("session", "ls").text.split()[0], "the list")
     node.ctl("session", "close", session)
     check_equal(node.ctl("ls").text, "a\n", "what was attached is gone")
-    check("has ended" in node.ctl("put", "--attach", session, "d", "1", code=3).err, "the session has ended")
+    check(
+        "has ended" in node.ctl("put", "--attach", session, "d", "1", code=3).err,
+        "the session has ended",
+    )
 
 
 def test_the_past_is_forgotten(workspace: Workspace) -> None:

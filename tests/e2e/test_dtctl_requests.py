@@ -25,8 +25,16 @@ def ask(workspace: Workspace, flag: str, value: str, typed: bool, *command: str)
     node = StandIn(lambda operation, body: (0, [0, b"v"] if operation == GET else None))
     variable = {"DTCTL_" + flag.upper().replace("-", "_"): value}
     try:
-        lib.run([workspace.program("dtctl"), "-e", node.endpoint, *command, *([f"--{flag}", value] if typed else [])],
-                env={} if typed else variable)
+        lib.run(
+            [
+                workspace.program("dtctl"),
+                "-e",
+                node.endpoint,
+                *command,
+                *([f"--{flag}", value] if typed else []),
+            ],
+            env={} if typed else variable,
+        )
     finally:
         node.close()
     (request,) = node.requests
@@ -37,15 +45,25 @@ def test_flags_of_reads_stand_in_the_request(workspace: Workspace) -> None:
     for flag, value, group, options in READS:
         for typed in (True, False):
             _, operation, found_group, _, _, *found = ask(workspace, flag, value, typed, "get", "k")
-            check_equal((operation, found_group, found), (GET, group, [options] if options else []), f"--{flag} {value}, typed: {typed}")
+            check_equal(
+                (operation, found_group, found),
+                (GET, group, [options] if options else []),
+                f"--{flag} {value}, typed: {typed}",
+            )
 
 
 def test_flags_of_writes_stand_in_the_request(workspace: Workspace) -> None:
     for typed in (True, False):
         _, operation, _, _, _, *options = ask(workspace, "session", "77", typed, "put", "k", "v")
         check_equal((operation, options), (PUT, [{SESSION_ID: 77}]), f"--session, typed: {typed}")
-        _, operation, _, _, body, *options = ask(workspace, "guard", "a.lock=5,b=6", typed, "put", "k", "v")
-        check_equal((operation, body, options), (GUARDED, [[[b"a.lock", 5], [b"b", 6]], PUT, [b"k", b"v"]], []), f"--guard, typed: {typed}")
+        _, operation, _, _, body, *options = ask(
+            workspace, "guard", "a.lock=5,b=6", typed, "put", "k", "v"
+        )
+        check_equal(
+            (operation, body, options),
+            (GUARDED, [[[b"a.lock", 5], [b"b", 6]], PUT, [b"k", b"v"]], []),
+            f"--guard, typed: {typed}",
+        )
 
 
 def test_the_node_is_told_how_long_dtctl_waits(workspace: Workspace) -> None:

@@ -15,12 +15,26 @@ def test_a_directory_is_taken_as_ls_prints_it(workspace: Workspace) -> None:
     check_equal(node.ctl("ls").text, "app.\n")
     for spelling in ("app.", ".app", ".app."):
         check_equal(node.ctl("ls", spelling).text, "db.\n", spelling)
-    for arguments in (["mkdir", "new."], ["mv", "new.", "newer."], ["get", "-l", "newer."], ["watch", "-w", "1ms", "newer."],
-                      ["diff", "newer.", "1"], ["revert", "-n", "newer.", "1"], ["rm", "newer."],
-                      ["export", "app.", workspace.directory("out")], ["import", workspace.path + "/out", "--to", "copy."]):
+    for arguments in (
+        ["mkdir", "new."],
+        ["mv", "new.", "newer."],
+        ["get", "-l", "newer."],
+        ["watch", "-w", "1ms", "newer."],
+        ["diff", "newer.", "1"],
+        ["revert", "-n", "newer.", "1"],
+        ["rm", "newer."],
+        ["export", "app.", workspace.directory("out")],
+        ["import", workspace.path + "/out", "--to", "copy."],
+    ):
         node.ctl(*arguments)
-    check_equal(node.ctl("ls", "-R").lines, ["app.", "app.db.", "app.db.host", "copy.", "copy.db.", "copy.db.host"])
-    check("beginning of a name" in node.ctl("put", "-s", "app.", "v", code=2).err, "a number alone is no name")
+    check_equal(
+        node.ctl("ls", "-R").lines,
+        ["app.", "app.db.", "app.db.host", "copy.", "copy.db.", "copy.db.host"],
+    )
+    check(
+        "beginning of a name" in node.ctl("put", "-s", "app.", "v", code=2).err,
+        "a number alone is no name",
+    )
     for wrong in ("app..", "..app", "a..b", ".."):
         node.ctl("ls", wrong, code=2)
 
@@ -29,7 +43,12 @@ def test_slashes_are_explained_and_never_rewritten(workspace: Workspace) -> None
     node = workspace.node()
     node.ctl("put", "-p", "app.db", "v")
     check_equal(node.ctl("ls", "/").text, "app.\n", "the root")
-    for arguments in (["get", "/app/db"], ["ls", "app/db/"], ["rm", "/app/db"], ["get", "-o", "json", "app/db"]):
+    for arguments in (
+        ["get", "/app/db"],
+        ["ls", "app/db/"],
+        ["rm", "/app/db"],
+        ["get", "-o", "json", "app/db"],
+    ):
         ran = node.ctl(*arguments, code=3)
         check_equal(ran.out, b"")
         check(ran.err.rstrip().endswith(" app.db"), ran.err)
@@ -55,9 +74,21 @@ def test_version_and_help_are_found_wherever_they_are_looked_for(workspace: Work
         check_equal(lib.run([dtctl, *arguments]).out, version.out, str(arguments))
     check_equal(lib.run([dtctl, "--version", "-o", "json"]).record()["protocol"], 1)
     check_equal(lib.run([dtctl, "-h"]).out, lib.run([dtctl, "help"]).out)
-    for arguments in (["member", "-h"], ["--help", "member"], ["help", "member", "add"], ["member", "add", "4", "--help"]):
-        check_equal(lib.run([dtctl, *arguments]).out, lib.run([dtctl, "member", "--help"]).out, str(arguments))
-    check("did you mean put?" in lib.run([dtctl, "help", "putt"], code=2).err, "help of a mistyped command")
+    for arguments in (
+        ["member", "-h"],
+        ["--help", "member"],
+        ["help", "member", "add"],
+        ["member", "add", "4", "--help"],
+    ):
+        check_equal(
+            lib.run([dtctl, *arguments]).out,
+            lib.run([dtctl, "member", "--help"]).out,
+            str(arguments),
+        )
+    check(
+        "did you mean put?" in lib.run([dtctl, "help", "putt"], code=2).err,
+        "help of a mistyped command",
+    )
 
 
 def test_endpoints_and_durations_are_taken_in_every_usual_form(workspace: Workspace) -> None:
@@ -66,14 +97,32 @@ def test_endpoints_and_durations_are_taken_in_every_usual_form(workspace: Worksp
     node.ctl("put", "k", "v")
     place = host(node)
     port = place.split(":")[1]
-    for endpoint in (place, f"tcp://{place}", f"http://{place}/", f"127.0.0.1:1, {place},", f"127.0.0.1:1 {place}", f":{port}", f"localhost:{port}"):
+    for endpoint in (
+        place,
+        f"tcp://{place}",
+        f"http://{place}/",
+        f"127.0.0.1:1, {place},",
+        f"127.0.0.1:1 {place}",
+        f":{port}",
+        f"localhost:{port}",
+    ):
         check_equal(lib.run([dtctl, "-e", endpoint, "get", "k"]).out, b"v", endpoint)
         check_equal(lib.run([dtctl, "get", "k", f"--endpoints={endpoint}"]).out, b"v", endpoint)
         for variable in ("DTCTL_ENDPOINT", "DTCTL_ENDPOINTS"):
             check_equal(lib.run([dtctl, "get", "k"], env={variable: endpoint}).out, b"v", endpoint)
-    check_equal(lib.run([dtctl, "-e", place, "get", "k"], env={"DTCTL_ENDPOINT": "127.0.0.1:1"}).out, b"v", "the flag wins")
-    kept = {"DTCTL_ENDPOINT": f'"{place}"\r', "DTCTL_TIMEOUT": "'5s'", "DTCTL_HEX": '"0"'}  # by docker run --env-file
-    check_equal(lib.run([dtctl, "get", "k"], env=kept).out, b"v", "quotes of a file for the environment")
+    check_equal(
+        lib.run([dtctl, "-e", place, "get", "k"], env={"DTCTL_ENDPOINT": "127.0.0.1:1"}).out,
+        b"v",
+        "the flag wins",
+    )
+    kept = {
+        "DTCTL_ENDPOINT": f'"{place}"\r',
+        "DTCTL_TIMEOUT": "'5s'",
+        "DTCTL_HEX": '"0"',
+    }  # by docker run --env-file
+    check_equal(
+        lib.run([dtctl, "get", "k"], env=kept).out, b"v", "quotes of a file for the environment"
+    )
     for duration in ("500ms", "5", "5s", "1m", "1m30s", "0.5"):
         check_equal(node.ctl("-t", duration, "get", "k").out, b"v", duration)
     node.ctl("put", "--ttl", "90", "t", "v")
@@ -93,9 +142,13 @@ def test_what_a_line_shows_may_be_typed(workspace: Workspace) -> None:
     node.ctl("put", "two\nlines", "v")
     shown = node.ctl("ls").lines[1]
     err = node.ctl("get", shown, code=3).err
-    quoted = err[err.index("$'"):].strip()
+    quoted = err[err.index("$'") :].strip()
     endpoint = str(node.endpoint)
-    check_equal(lib.run(["bash", "-c", f'"$0" -e {endpoint} get {quoted}', workspace.program("dtctl")]).out, b"v", quoted)
+    check_equal(
+        lib.run(["bash", "-c", f'"$0" -e {endpoint} get {quoted}', workspace.program("dtctl")]).out,
+        b"v",
+        quoted,
+    )
 
 
 def test_letters_mean_what_they_mean_elsewhere(workspace: Workspace) -> None:

@@ -21,10 +21,17 @@ def _wait_for_level(nodes: Collection[Node], level: int, group: int = 1) -> None
     def reached(node: Node) -> bool:
         ran = node.ctl("--group", str(group), "status", "-o", "json", code=None)
         return bool(ran.code == 0 and ran.record()["level"] == level)
-    until(lambda: all(reached(node) for node in nodes), f"group {group} is at level {level}", period_s=0.1)
+
+    until(
+        lambda: all(reached(node) for node in nodes),
+        f"group {group} is at level {level}",
+        period_s=0.1,
+    )
 
 
-def test_a_new_cluster_serves_everything_after_it_loses_its_first_leader(workspace: Workspace) -> None:
+def test_a_new_cluster_serves_everything_after_it_loses_its_first_leader(
+    workspace: Workspace,
+) -> None:
     highest = _highest_level(workspace.node("alone"))
     cluster = Cluster(workspace).start()
     cluster.ctl("group", "add", "5")
@@ -52,7 +59,9 @@ def test_a_single_node_begins_at_the_highest_level(workspace: Workspace) -> None
     check_equal(node.ctl("status", "-o", "json").record()["level"], highest)
 
 
-def test_level_commands_find_groups_on_other_nodes_and_report_what_they_missed(workspace: Workspace) -> None:
+def test_level_commands_find_groups_on_other_nodes_and_report_what_they_missed(
+    workspace: Workspace,
+) -> None:
     cluster = Cluster(workspace, spare=1).start()
     other = cluster.join(4)
     place = f"4={cluster.peer[4]},{cluster.service[4]}"
@@ -61,7 +70,11 @@ def test_level_commands_find_groups_on_other_nodes_and_report_what_they_missed(w
     cluster.ctl("group", "add", "6", "--voters", "4", "--node", place)
     first = cluster.nodes[1]
     for verb in ("raise", "show"):
-        check_equal([record["group"] for record in first.ctl("level", verb, "-o", "json").records()], [1, 5, 6], verb)
+        check_equal(
+            [record["group"] for record in first.ctl("level", verb, "-o", "json").records()],
+            [1, 5, 6],
+            verb,
+        )
     check_equal(first.ctl("level", "raise").text.count("is the highest already"), 3)
     first.ctl("level", "lower", code=2)
 
@@ -77,7 +90,10 @@ def test_cluster_shows_the_version_of_each_member_that_answers(workspace: Worksp
     cluster.nodes[3].kill()
     records = cluster.ctl("cluster", "-o", "json", code=6).records()
     check_equal([record["version"] for record in records], [version, version, ""])
-    check_equal((records[2]["level"], records[2]["can_go_back"], records[2]["oldest_version"]), (0, False, ""))
+    check_equal(
+        (records[2]["level"], records[2]["can_go_back"], records[2]["oldest_version"]),
+        (0, False, ""),
+    )
     check_equal(cluster.ctl("cluster", code=6).text.count(f"version {version}, "), 2)
 
 
@@ -103,17 +119,26 @@ def _check_that_they_stop(cluster: Cluster, ctl: Callable[..., lib.Ran]) -> None
     emptied = [cluster.nodes[number] for number in (2, 3)]
     for node in emptied:
         check_equal(node.process.wait(30), WRONG_DIRECTORY, f"exit code of {node.name}")
-        check("node 1 reports that the group knows this node by another data directory" in node.log(), node.log())
+        check(
+            "node 1 reports that the group knows this node by another data directory" in node.log(),
+            node.log(),
+        )
     check_equal(ctl("get", "kept", "--consistency", "stale").text, "original")
     intact.stop()
     for node in emptied:
         node.process = None
-        check_equal(node.start(wait=False).process.wait(30), WRONG_DIRECTORY, "exit code while node 1 is down")
+        check_equal(
+            node.start(wait=False).process.wait(30),
+            WRONG_DIRECTORY,
+            "exit code while node 1 is down",
+        )
         check("wrong-directory records" in node.log(), node.log())
         node.process = None
 
 
-def test_founders_that_lost_their_disks_stop_when_they_meet_an_intact_one(workspace: Workspace) -> None:
+def test_founders_that_lost_their_disks_stop_when_they_meet_an_intact_one(
+    workspace: Workspace,
+) -> None:
     cluster = Cluster(workspace).start()
     _found_again(cluster, cluster.ctl)
     _check_that_they_stop(cluster, cluster.ctl)
@@ -131,7 +156,9 @@ def test_an_intact_founder_follows_no_leader_that_lost_its_disk(workspace: Works
     _found_again(cluster, cluster.ctl)
     for number in (2, 3):
         cluster.nodes[number].stop()
-        cluster.nodes[number].start(wait=False, join="yes", members=f"1={cluster.peer[1]},{cluster.service[1]}")
+        cluster.nodes[number].start(
+            wait=False, join="yes", members=f"1={cluster.peer[1]},{cluster.service[1]}"
+        )
     cluster.ctl("put", "kept", "impostor")
     intact = cluster.nodes[1].start(wait=False)
     intact.wait_log(r"node [23] is ignored: it runs with another data directory")

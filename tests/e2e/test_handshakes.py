@@ -20,8 +20,12 @@ class Connection:
     """A connection that has sent ZMTP's greeting."""
 
     def __init__(self, endpoint: str, mechanism: bytes) -> None:
-        self.socket = socket.create_connection(("127.0.0.1", int(endpoint.rsplit(":", 1)[1])), timeout=lib.WAIT_S)
-        self.socket.sendall(b"\xff" + bytes(8) + b"\x7f\x03\x00" + mechanism.ljust(20, b"\0") + bytes(32))
+        self.socket = socket.create_connection(
+            ("127.0.0.1", int(endpoint.rsplit(":", 1)[1])), timeout=lib.WAIT_S
+        )
+        self.socket.sendall(
+            b"\xff" + bytes(8) + b"\x7f\x03\x00" + mechanism.ljust(20, b"\0") + bytes(32)
+        )
         self.was_reset = False
 
     def finish_plain_handshake(self) -> None:
@@ -36,7 +40,9 @@ class Connection:
     def send_unfinished(self, flags: int) -> None:
         """Send a large frame without its last byte."""
         try:
-            self.socket.sendall(struct.pack(">BQ", flags | LONG, FRAME_BYTES + 1) + bytes(FRAME_BYTES))
+            self.socket.sendall(
+                struct.pack(">BQ", flags | LONG, FRAME_BYTES + 1) + bytes(FRAME_BYTES)
+            )
         except (BrokenPipeError, ConnectionResetError):
             self.was_reset = True
 
@@ -58,11 +64,23 @@ def check_limit(workspace: lib.Workspace, mechanism: bytes, resets: int, **setti
         for _ in range(CONNECTIONS):
             connections.append(Connection(endpoint, mechanism))
             connections[-1].send_unfinished(COMMAND)
-        lib.until(lambda: sum(each.is_reset() for each in connections) >= resets, f"connections to {endpoint} are reset")
+        lib.until(
+            lambda: sum(each.is_reset() for each in connections) >= resets,
+            f"connections to {endpoint} are reset",
+        )
         for connection in connections:
             connection.socket.close()
     node.wait_log("closing connections that send too much data without finishing their handshake")
-    lib.run([workspace.program("dtctl"), "--endpoint", f"ipc://{node.data_dir}/admin.sock", "put", "a", "1"])
+    lib.run(
+        [
+            workspace.program("dtctl"),
+            "--endpoint",
+            f"ipc://{node.data_dir}/admin.sock",
+            "put",
+            "a",
+            "1",
+        ]
+    )
 
 
 def test_oversized_handshakes_are_closed_at_encrypted_ports(workspace: lib.Workspace) -> None:

@@ -26,7 +26,9 @@ process.exit(0); // stores that examples leave open
 
 def npm(*arguments: str, cwd: str) -> str:
     """Run npm, with what the registry gave before. Without npm or registry the test is skipped."""
-    ran = lib.run([os.path.join(lib.ROOT, "scripts/deps-js"), "npm", *arguments], cwd=cwd, code=None)
+    ran = lib.run(
+        [os.path.join(lib.ROOT, "scripts/deps-js"), "npm", *arguments], cwd=cwd, code=None
+    )
     if ran.code == lib.SKIPPED:
         raise lib.Skipped(ran.err.strip().splitlines()[-1])
     check_equal(ran.code, 0, f"npm {' '.join(arguments)}: {ran.err}")
@@ -37,7 +39,15 @@ def application(workspace: lib.Workspace, source: str) -> str:
     """A directory in which the package is installed from there."""
     place = str(workspace.directory("application"))
     workspace.file("application/package.json", '{"private": true}')
-    npm("install", "--prefer-offline", "--no-audit", "--no-fund", "--loglevel=error", source, cwd=place)
+    npm(
+        "install",
+        "--prefer-offline",
+        "--no-audit",
+        "--no-fund",
+        "--loglevel=error",
+        source,
+        cwd=place,
+    )
     return place
 
 
@@ -54,7 +64,8 @@ def run_examples(workspace: lib.Workspace, place: str, node: lib.Node, chosen: l
     for number, example in enumerate(chosen):
         names.append(f"{number}.mjs")
         expected += f"== {number}.mjs\n" + "".join(
-            f"{said}\n" for said in re.findall(r"console\.log\(.*\); // (.*)$", example, re.M))
+            f"{said}\n" for said in re.findall(r"console\.log\(.*\); // (.*)$", example, re.M)
+        )
         if connect not in example:
             example = f"import {{ connect }} from 'dongting';\n{connect}\n{example}"
         address = node.endpoint.removeprefix("tcp://")
@@ -73,10 +84,18 @@ def key_files(workspace: lib.Workspace, *arguments: str) -> tuple[str, str]:
 
 
 def test_the_readmes_examples_do_what_they_say(workspace: lib.Workspace) -> None:
-    packed = npm("pack", "--silent", "--pack-destination", workspace.path, cwd=PACKAGE).strip().splitlines()[-1]
+    packed = (
+        npm("pack", "--silent", "--pack-destination", workspace.path, cwd=PACKAGE)
+        .strip()
+        .splitlines()[-1]
+    )
     place = application(workspace, os.path.join(workspace.path, packed))
     files = os.listdir(os.path.join(place, "node_modules/dongting"))
-    check_equal(sorted(files), ["LICENSE", "README.md", "index.d.ts", "package.json", "src"], "what is packed")
+    check_equal(
+        sorted(files),
+        ["LICENSE", "README.md", "index.d.ts", "package.json", "src"],
+        "what is packed",
+    )
     port = lib.free_ports(1)[0]
     cluster, alice = key_files(workspace, "--endpoint", f"127.0.0.1:{port}")
     shutil.copy(alice, place)
@@ -87,21 +106,37 @@ def test_the_readmes_examples_do_what_they_say(workspace: lib.Workspace) -> None
 
 
 def test_it_is_installed_from_a_path(workspace: lib.Workspace) -> None:
-    run_examples(workspace, application(workspace, PACKAGE), workspace.node(), [examples()[MAIN_JOB]])
+    run_examples(
+        workspace, application(workspace, PACKAGE), workspace.node(), [examples()[MAIN_JOB]]
+    )
 
 
 def test_it_is_installed_from_a_git_repository(workspace: lib.Workspace) -> None:
     source = str(workspace.directory("source"))
     inner = "dtkv/client/js"
-    shutil.copytree(PACKAGE, os.path.join(source, inner), ignore=shutil.ignore_patterns("node_modules"))
+    shutil.copytree(
+        PACKAGE, os.path.join(source, inner), ignore=shutil.ignore_patterns("node_modules")
+    )
     shutil.copy(os.path.join(lib.ROOT, "package.json"), source)
-    for command in (["init", "-q"], ["add", "."], ["-c", "user.name=x", "-c", "user.email=x@x", "commit", "-qm", "x"]):
+    for command in (
+        ["init", "-q"],
+        ["add", "."],
+        ["-c", "user.name=x", "-c", "user.email=x@x", "commit", "-qm", "x"],
+    ):
         lib.run(["git", "-C", source, *command])
-    run_examples(workspace, application(workspace, f"git+file://{source}"), workspace.node(), [examples()[MAIN_JOB]])
+    run_examples(
+        workspace,
+        application(workspace, f"git+file://{source}"),
+        workspace.node(),
+        [examples()[MAIN_JOB]],
+    )
 
 
 def test_both_package_files_agree(_workspace: lib.Workspace) -> None:
-    outer, inner = (json.load(open(os.path.join(place, "package.json"), encoding="utf-8")) for place in (lib.ROOT, PACKAGE))
+    outer, inner = (
+        json.load(open(os.path.join(place, "package.json"), encoding="utf-8"))
+        for place in (lib.ROOT, PACKAGE)
+    )
     for name in ("name", "version", "engines", "license", "type", "dependencies"):
         check_equal(outer[name], inner[name], name)
 
@@ -119,15 +154,31 @@ def test_who_is_turned_away_hears_why(workspace: lib.Workspace) -> None:
     lib.run([workspace.program("dtctl"), "key", "new-cluster", cluster + ".other"])
     lib.run([workspace.program("dtctl"), "key", "new", alice, "--cluster", cluster + ".other"])
     cases: list[tuple[lib.Node, list[str], str]] = [
-        (secure, [], "may want a key"), (plain, [alice], "does not encrypt"),
-        (secure, [alice], "cluster-key is not this node's"), (secure, [alice + ".mine"], "")]
+        (secure, [], "may want a key"),
+        (plain, [alice], "does not encrypt"),
+        (secure, [alice], "cluster-key is not this node's"),
+        (secure, [alice + ".mine"], ""),
+    ]
     for node, key, said in cases:
-        ran = lib.run(["node", "--input-type=module", "-e", program, node.endpoint] + key, wait_s=30)
+        ran = lib.run(
+            ["node", "--input-type=module", "-e", program, node.endpoint] + key, wait_s=30
+        )
         check(said in ran.text and bool(said) == bool(ran.text), f"{said!r}: {ran.text}")
-    both = ",".join(re.findall(r"public_key +(\w+)", "".join(
-        lib.run([workspace.program("dtctl"), "key", "show", cluster + other]).text for other in (".other", ""))))
+    both = ",".join(
+        re.findall(
+            r"public_key +(\w+)",
+            "".join(
+                lib.run([workspace.program("dtctl"), "key", "show", cluster + other]).text
+                for other in (".other", "")
+            ),
+        )
+    )
     lib.run([workspace.program("dtctl"), "key", "trust", alice, both])
-    check_equal(lib.run(["node", "--input-type=module", "-e", program, secure.endpoint, alice]).text, "", "the second key fits")
+    check_equal(
+        lib.run(["node", "--input-type=module", "-e", program, secure.endpoint, alice]).text,
+        "",
+        "the second key fits",
+    )
     os.chmod(alice, 0o644)
     ran = lib.run(["node", "--input-type=module", "-e", program, plain.endpoint, alice])
     check("chmod 600" in ran.text, "a key file that others can read")
@@ -138,8 +189,12 @@ def test_who_may_lock_and_not_read_waits_all_the_same(workspace: lib.Workspace) 
     cluster, alice = key_files(workspace)
     node = workspace.node(cluster_key=cluster)
     admin = os.path.join(workspace.path, "admin.key")
-    for command in (["access", "init", admin, "--cluster", cluster], ["mkdir", "app"],
-                    ["access", "add", "alice", alice], ["access", "grant", "alice", "lock", "app"]):
+    for command in (
+        ["access", "init", admin, "--cluster", cluster],
+        ["mkdir", "app"],
+        ["access", "add", "alice", alice],
+        ["access", "grant", "alice", "lock", "app"],
+    ):
         lib.run([workspace.program("dtctl"), "-e", f"ipc://{node.data_dir}/admin.sock", *command])
     program = f"""
         import {{ connect }} from '{PACKAGE}/src/index.js';
@@ -157,7 +212,9 @@ def test_who_may_lock_and_not_read_waits_all_the_same(workspace: lib.Workspace) 
 def test_the_demo_checks_itself(workspace: lib.Workspace) -> None:
     npm("--version", cwd=PACKAGE)
     demo = os.path.join(lib.ROOT, "demos/javascript/web.js")
-    check("bob ends" in lib.run(["node", demo, workspace.node().endpoint]).text, "it goes to its end")
+    check(
+        "bob ends" in lib.run(["node", demo, workspace.node().endpoint]).text, "it goes to its end"
+    )
 
 
 def test_one_endpoint_is_enough_when_its_node_dies(workspace: lib.Workspace) -> None:
@@ -173,8 +230,12 @@ def test_one_endpoint_is_enough_when_its_node_dies(workspace: lib.Workspace) -> 
         console.log(await store.increment('n'));
         await store.close();
     """
-    process = subprocess.Popen(["node", "--input-type=module", "-e", program, cluster.service[leader]],
-                               stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+    process = subprocess.Popen(
+        ["node", "--input-type=module", "-e", program, cluster.service[leader]],
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        text=True,
+    )
     workspace.processes.append(process)
     assert process.stdout
     check_equal(process.stdout.readline(), "ready\n")
@@ -211,8 +272,12 @@ def test_a_subtree_in_another_group_is_followed(workspace: lib.Workspace) -> Non
         console.log(await store.get('far.x'), await store.getMany(['near', 'far.x']).catch((error) => error.code));
         await store.close();
     """
-    process = subprocess.Popen(["node", "--input-type=module", "-e", program, cluster.endpoints],
-                               stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+    process = subprocess.Popen(
+        ["node", "--input-type=module", "-e", program, cluster.endpoints],
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        text=True,
+    )
     workspace.processes.append(process)
     assert process.stdout
     check_equal(process.stdout.readline(), "ready\n")
@@ -226,17 +291,25 @@ def test_a_subtree_in_another_group_is_followed(workspace: lib.Workspace) -> Non
 def program_file(workspace: lib.Workspace, text: str) -> str:
     """A program that has `connect`."""
     npm("--version", cwd=PACKAGE)
-    return str(workspace.file("program.mjs", f"import {{ connect }} from '{PACKAGE}/src/index.js';\n{text}"))
+    return str(
+        workspace.file(
+            "program.mjs", f"import {{ connect }} from '{PACKAGE}/src/index.js';\n{text}"
+        )
+    )
 
 
 def test_an_aborted_wait_takes_nothing_and_leaves_nothing(workspace: lib.Workspace) -> None:
     npm("--version", cwd=PACKAGE)
-    lib.run(["node", os.path.join(PACKAGE, "test/live/abort.js"), workspace.node().endpoint], wait_s=240)
+    lib.run(
+        ["node", os.path.join(PACKAGE, "test/live/abort.js"), workspace.node().endpoint], wait_s=240
+    )
 
 
 def test_a_worker_thread_may_end_in_any_way(workspace: lib.Workspace) -> None:
     cluster, alice = key_files(workspace)
-    program = program_file(workspace, """
+    program = program_file(
+        workspace,
+        """
         import { once } from 'node:events';
         import { Worker, isMainThread, parentPort, workerData } from 'node:worker_threads';
         const open = () => connect(process.argv[2], { keyFile: process.argv[3], timeout: 60000, ttl: 1000 });
@@ -259,14 +332,17 @@ def test_a_worker_thread_may_end_in_any_way(workspace: lib.Workspace) -> None:
         else if (workerData === 'throw') throw new Error('a mistake');
         else if (workerData === 'exit') process.exit(3);
         else for (parentPort.postMessage('busy'); ; ) await store.get('large');
-    """)
+    """,
+    )
     # The helper processes inherit standard error, so this returns only when all of them have ended.
     ran = lib.run(["node", program, workspace.node(cluster_key=cluster).endpoint, alice])
     check_equal(ran.lines, ["close 0", "a mistake", "throw 1", "exit 3", "terminate 1"])
 
 
 def test_running_out_of_descriptors_is_an_error_that_passes(workspace: lib.Workspace) -> None:
-    program = program_file(workspace, """
+    program = program_file(
+        workspace,
+        """
         import { closeSync, openSync } from 'node:fs';
         const taken = [];
         try {
@@ -282,8 +358,12 @@ def test_running_out_of_descriptors_is_an_error_that_passes(workspace: lib.Works
         const store = await connecting;
         console.log(said.includes('too many open files'), await store.increment('n'));
         await store.close();
-    """)
-    in_worker = workspace.file("worker.cjs", f"new (require('node:worker_threads').Worker)('{program}', {{ argv: process.argv.slice(2) }});")
+    """,
+    )
+    in_worker = workspace.file(
+        "worker.cjs",
+        f"new (require('node:worker_threads').Worker)('{program}', {{ argv: process.argv.slice(2) }});",
+    )
     endpoint = workspace.node().endpoint
     for count, main in enumerate((program, in_worker), 1):
         ran = lib.run(["sh", "-c", 'ulimit -n 128 && exec node "$@"', "sh", main, endpoint])
@@ -303,16 +383,21 @@ def test_a_leader_that_cannot_be_reached_is_named(workspace: lib.Workspace) -> N
     for node in cluster.nodes.values():
         node.endpoint = node.wait_log(r"clients at (tcp://\S+)").group(1)
     leader = cluster.leader()
-    program = program_file(workspace, """
+    program = program_file(
+        workspace,
+        """
         const store = await connect(process.argv[2], { timeout: 60000 });
         await store.get('k');
         const waits = [store.put('k', 'v', { timeout: 3000 }), store.lock('l', { timeout: 3000 })];
         for (const { reason } of await Promise.allSettled(waits)) console.log(reason.code, reason.message);
         await store.close();
-    """)
+    """,
+    )
     ran = lib.run(["node", program, cluster.nodes[3 - leader].endpoint])
     said = f"node {leader} leads group 1 at {cluster.service[leader]}, which cannot be reached from here"
-    check_equal([line.startswith("TIMEOUT") and said in line for line in ran.lines], [True, True], ran.text)
+    check_equal(
+        [line.startswith("TIMEOUT") and said in line for line in ran.lines], [True, True], ran.text
+    )
 
 
 if __name__ == "__main__":

@@ -21,7 +21,11 @@ def reload(node: lib.Node) -> str:
     """Send SIGHUP, and return the cluster key that the node presents afterwards."""
     start = len(node.log())
     node.process.send_signal(signal.SIGHUP)
-    return str(node.wait_log(r"cluster-key was read again: this node presents ([0-9a-f]{64})", start).group(1))
+    return str(
+        node.wait_log(
+            r"cluster-key was read again: this node presents ([0-9a-f]{64})", start
+        ).group(1)
+    )
 
 
 def rotate(guarded: Guarded, *flags: str) -> Any:
@@ -50,7 +54,11 @@ class Running:
     def __init__(self, guarded: Guarded, key: str, *arguments: str) -> None:
         self.process: Any = subprocess.Popen(
             [guarded.ctl, "--key", key, "--endpoint", guarded.cluster.endpoints, *arguments],
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, bufsize=0)
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            bufsize=0,
+        )
         guarded.workspace.processes.append(self.process)
         self.output = ""
 
@@ -66,7 +74,10 @@ class Running:
 
 def start_watch(guarded: Guarded, key: str) -> Running:
     watch = Running(guarded, key, "watch", "a")
-    lib.until(lambda: guarded.admin("put", "a", "first") and watch.has_printed("first"), "the watch has begun")
+    lib.until(
+        lambda: guarded.admin("put", "a", "first") and watch.has_printed("first"),
+        "the watch has begun",
+    )
     return watch
 
 
@@ -96,14 +107,26 @@ def test_only_the_key_file_advances_a_rotation(workspace: lib.Workspace) -> None
 def test_steps_out_of_order_and_incomplete_copies_are_refused(workspace: lib.Workspace) -> None:
     guarded = Guarded(workspace)
     node = guarded.cluster.nodes[1]
-    check("no new key" in guarded.run("key", "rotate", guarded.cluster_key, "--switch", code=4).err, "a switch comes second")
+    check(
+        "no new key" in guarded.run("key", "rotate", guarded.cluster_key, "--switch", code=4).err,
+        "a switch comes second",
+    )
     rotate(guarded)
-    check("--switch" in guarded.run("key", "rotate", guarded.cluster_key, code=4).err, "the next step is named")
-    check("separate steps" in guarded.run("key", "rotate", guarded.cluster_key, "--switch", "--finish", code=2).err, "one at a time")
+    check(
+        "--switch" in guarded.run("key", "rotate", guarded.cluster_key, code=4).err,
+        "the next step is named",
+    )
+    check(
+        "separate steps"
+        in guarded.run("key", "rotate", guarded.cluster_key, "--switch", "--finish", code=2).err,
+        "one at a time",
+    )
     with open(guarded.cluster_key, encoding="utf-8") as file:
         text = file.read()
-    for damaged, complaint in ((text[:text.index("curve-old")], "copy the whole file again"),
-                               (text.replace("announced", "anounced"), "must be announced or switched")):
+    for damaged, complaint in (
+        (text[: text.index("curve-old")], "copy the whole file again"),
+        (text.replace("announced", "anounced"), "must be announced or switched"),
+    ):
         workspace.file("cluster.key", damaged)
         node.process.send_signal(signal.SIGHUP)
         node.wait_log(complaint + ".*keeps its current cluster key")
@@ -118,7 +141,11 @@ def wait_for_lasting_links(cluster: lib.Cluster) -> None:
         found = set()
         for table in filter(os.path.exists, ("/proc/net/tcp", "/proc/net/tcp6")):
             with open(table, encoding="ascii") as file:
-                found |= {(row[1], row[2]) for row in map(str.split, file) if row[3] == "01" and row[2][-4:] in ports}
+                found |= {
+                    (row[1], row[2])
+                    for row in map(str.split, file)
+                    if row[3] == "01" and row[2][-4:] in ports
+                }
         return found
 
     def last() -> bool:
@@ -134,15 +161,28 @@ def test_a_script_without_the_switch_step_keeps_the_cluster_whole(workspace: lib
     guarded = Guarded(workspace, 3)
     nodes = guarded.cluster.nodes
     for number in nodes:
-        lib.until(lambda number=number: any(f"note key of node={number}" in node.log() for node in nodes.values()), "keys are noted")
+        lib.until(
+            lambda number=number: any(
+                f"note key of node={number}" in node.log() for node in nodes.values()
+            ),
+            "keys are noted",
+        )
     # Without the switch only links that exist survive the time between the last reloads.
     wait_for_lasting_links(guarded.cluster)
 
     def reload_each() -> str:
         for node in nodes.values():
             shown = reload(node)
-            for number in nodes:  # a linearizable read needs both directions between a node and its leader
-                lib.until(lambda number=number: guarded.ask_locally(number, "-t", "1s", "get", "a", code=None).code == 0, f"node {number} serves")
+            for (
+                number
+            ) in nodes:  # a linearizable read needs both directions between a node and its leader
+                lib.until(
+                    lambda number=number: guarded.ask_locally(
+                        number, "-t", "1s", "get", "a", code=None
+                    ).code
+                    == 0,
+                    f"node {number} serves",
+                )
         return shown
 
     guarded.admin("put", "a", "1")
@@ -150,7 +190,10 @@ def test_a_script_without_the_switch_step_keeps_the_cluster_whole(workspace: lib
     reload_each()
     trust(guarded)
     reload_each()
-    check("--switch was skipped" in guarded.run("key", "rotate", "--finish", guarded.cluster_key).err, "a note")
+    check(
+        "--switch was skipped" in guarded.run("key", "rotate", "--finish", guarded.cluster_key).err,
+        "a note",
+    )
     check_equal(reload_each(), new)
     guarded.admin("-t", "20s", "put", "a", "2")
 
@@ -160,7 +203,9 @@ def test_a_watch_and_a_lock_outlive_new_cluster_and_client_keys(workspace: lib.W
     node = guarded.cluster.nodes[1]
     alice = guarded.add("alice", "all .")
     watch = start_watch(guarded, alice)
-    lock = Running(guarded, alice, "lock", "--lease", "60s", "job", "--", "sh", "-c", "echo locked; read line")
+    lock = Running(
+        guarded, alice, "lock", "--lease", "60s", "job", "--", "sh", "-c", "echo locked; read line"
+    )
     lock.wait_for("locked")
 
     rotate(guarded)
@@ -175,7 +220,9 @@ def test_a_watch_and_a_lock_outlive_new_cluster_and_client_keys(workspace: lib.W
     watch.wait_for("third")
     lock.process.stdin.write(b"\n")
     check_equal(lock.process.wait(lib.WAIT_S), 0, "the exit code of dtctl lock")
-    guarded.admin("lock", "--wait", "0ms", "job", "--", "true")  # it was released, and has not merely expired
+    guarded.admin(
+        "lock", "--wait", "0ms", "job", "--", "true"
+    )  # it was released, and has not merely expired
 
 
 def test_a_watch_waits_for_its_key_file_and_misses_no_change(workspace: lib.Workspace) -> None:
@@ -203,18 +250,31 @@ def test_a_key_from_a_pipe_is_read_once(workspace: lib.Workspace) -> None:
     guarded.run("key", "new", stranger, "--cluster", guarded.cluster_key)
     os.mkfifo(pipe, 0o600)
     workspace.processes.append(subprocess.Popen(["cp", stranger, pipe]))
-    check("does not know this client's key" in guarded.ask(pipe, "get", "a", code=5).err, "the cause")
+    check(
+        "does not know this client's key" in guarded.ask(pipe, "get", "a", code=5).err, "the cause"
+    )
 
 
-def test_a_node_that_changed_its_key_as_a_follower_keeps_it_as_the_leader(workspace: lib.Workspace) -> None:
+def test_a_node_that_changed_its_key_as_a_follower_keeps_it_as_the_leader(
+    workspace: lib.Workspace,
+) -> None:
     guarded = Guarded(workspace, 2)
     nodes = guarded.cluster.nodes
     guarded.admin("group", "add", "5")
 
     def lead(number: int) -> None:
         for group in ("1", "5"):
-            lib.until(lambda group=group: guarded.admin("-g", group, "transfer-leader", str(number), code=None).code == 0, "a transfer")
-            for value in ("1", "2"):  # a configuration that the new leader proposes comes before the second write
+            lib.until(
+                lambda group=group: guarded.admin(
+                    "-g", group, "transfer-leader", str(number), code=None
+                ).code
+                == 0,
+                "a transfer",
+            )
+            for value in (
+                "1",
+                "2",
+            ):  # a configuration that the new leader proposes comes before the second write
                 guarded.admin("-g", group, "put", "a", value)
 
     def notes(start: int) -> list[str]:
@@ -229,7 +289,13 @@ def test_a_node_that_changed_its_key_as_a_follower_keeps_it_as_the_leader(worksp
         return "this node has a new key" in nodes[2].log(start)
 
     for group in (1, 5):
-        lib.until(lambda group=group: any(re.search(f"raft-{group}.* note key of node=2", node.log()) for node in nodes.values()), "keys are noted")
+        lib.until(
+            lambda group=group: any(
+                re.search(f"raft-{group}.* note key of node=2", node.log())
+                for node in nodes.values()
+            ),
+            "keys are noted",
+        )
     for restarts in (False, False, False, True):
         lead(1)
         start = len(nodes[2].log())
@@ -242,10 +308,14 @@ def test_a_node_that_changed_its_key_as_a_follower_keeps_it_as_the_leader(worksp
         check_equal(notes(start), [], "changes of its key by node 2")
 
 
-def test_a_node_outside_the_first_group_changes_its_key_again_and_again(workspace: lib.Workspace) -> None:
+def test_a_node_outside_the_first_group_changes_its_key_again_and_again(
+    workspace: lib.Workspace,
+) -> None:
     guarded = Guarded(workspace, spare=1)
     cluster = guarded.cluster
-    node = cluster._node(2, groups="none", join="yes", members=f"1={cluster.peer[1]},{cluster.service[1]}").start()
+    node = cluster._node(
+        2, groups="none", join="yes", members=f"1={cluster.peer[1]},{cluster.service[1]}"
+    ).start()
 
     def renews() -> bool:
         workspace.file("node2/new-key")
@@ -255,7 +325,9 @@ def test_a_node_outside_the_first_group_changes_its_key_again_and_again(workspac
 
     for _ in range(2):
         lib.until(renews, "a new key without any group", period_s=0.2)
-    guarded.admin("group", "add", "5", "--voters", "2", "--node", f"2={cluster.peer[2]},{cluster.service[2]}")
+    guarded.admin(
+        "group", "add", "5", "--voters", "2", "--node", f"2={cluster.peer[2]},{cluster.service[2]}"
+    )
     for value in ("1", "2"):
         lib.until(renews, "a new key with a group of its own", period_s=0.2)
         guarded.admin("-g", "5", "put", "a", value)

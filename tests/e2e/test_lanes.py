@@ -16,13 +16,28 @@ NOT_THERE, LIMIT = 3, 8  # exit codes of dtctl
 
 
 def test_groups_on_three_lanes_stay_linearizable_while_nodes_die(workspace: lib.Workspace) -> None:
-    cluster = Cluster(workspace, placement=3, groups="1-4", snapshot_after="1MiB", segment_size="256KiB").start()
+    cluster = Cluster(
+        workspace, placement=3, groups="1-4", snapshot_after="1MiB", segment_size="256KiB"
+    ).start()
     cluster.leader()
-    loads = [Load(workspace, cluster.endpoints, 60, timeout_ms=2000, rate=100, seed=group, group=group, directory=f"lin{group}")
-             for group in (1, 2, 3)]
+    loads = [
+        Load(
+            workspace,
+            cluster.endpoints,
+            60,
+            timeout_ms=2000,
+            rate=100,
+            seed=group,
+            group=group,
+            directory=f"lin{group}",
+        )
+        for group in (1, 2, 3)
+    ]
     for number, node in cluster.nodes.items():
         group = str(10 + number)
-        until(lambda: cluster.ctl("group", "add", group, code=None).code == 0, f"group {group} comes")
+        until(
+            lambda: cluster.ctl("group", "add", group, code=None).code == 0, f"group {group} comes"
+        )
         cluster.ctl("--group", group, "put", "a", group)
         node.kill()
         check_equal(cluster.ctl("--group", group, "get", "a").text.strip(), group)
@@ -36,14 +51,25 @@ def test_groups_on_three_lanes_stay_linearizable_while_nodes_die(workspace: lib.
         node.stop()
 
 
-def test_a_disk_that_one_lane_fills_is_full_for_all_and_has_room_for_all_again(workspace: lib.Workspace) -> None:
+def test_a_disk_that_one_lane_fills_is_full_for_all_and_has_room_for_all_again(
+    workspace: lib.Workspace,
+) -> None:
     disk = workspace.directory("disk")
     lib.mount_small(disk, 24)
-    node = workspace.node("disk/node", start=False, placement=3, groups="1-6", segment_size="1MiB", snapshot_after="1GiB")
+    node = workspace.node(
+        "disk/node",
+        start=False,
+        placement=3,
+        groups="1-6",
+        segment_size="1MiB",
+        snapshot_after="1GiB",
+    )
     node.log_path = os.path.join(workspace.path, "node.log")
 
     def put(group: int, size: int) -> int:
-        code = node.ctl("--group", str(group), "put", "k", "--file", "/dev/stdin", stdin=b"v" * size, code=None).code
+        code = node.ctl(
+            "--group", str(group), "put", "k", "--file", "/dev/stdin", stdin=b"v" * size, code=None
+        ).code
         check(code in (0, LIMIT), f"exit code {code}")
         return int(code)
 
@@ -85,13 +111,18 @@ def test_a_node_has_the_threads_it_is_told_to_have(workspace: lib.Workspace) -> 
         tasks = f"/proc/{node.process.pid}/task"
         names = []
         for task in os.listdir(tasks):
-            with contextlib.suppress(OSError), open(f"{tasks}/{task}/comm", encoding="ascii") as file:
+            with contextlib.suppress(OSError), open(
+                f"{tasks}/{task}/comm", encoding="ascii"
+            ) as file:
                 names.append(file.read().strip())
         node.stop()
         return sorted(name for name in names if re.match(r"lane-|net|node|ZMQbg/IO/[1-9]", name))
 
     check_equal(threads(placement="compact", io_threads="1"), ["ZMQbg/IO/1", "node"])
-    check_equal(threads(placement="3", io_threads="2"), ["ZMQbg/IO/1", "ZMQbg/IO/2", "lane-1", "lane-2", "lane-3", "net-1", "net-2", "nodes"])
+    check_equal(
+        threads(placement="3", io_threads="2"),
+        ["ZMQbg/IO/1", "ZMQbg/IO/2", "lane-1", "lane-2", "lane-3", "net-1", "net-2", "nodes"],
+    )
 
 
 if __name__ == "__main__":

@@ -27,7 +27,9 @@ def codes_of_a_burst(node: lib.Node, count: int) -> list[int]:
     socket = zmq.Context.instance().socket(zmq.DEALER)
     dongting.configure(socket)
     socket.connect(node.endpoint)
-    socket.send(b"".join(msgpack.packb([i, dongting.PUT, 0, 0, [b"k%d" % i, b"v"]]) for i in range(count)))
+    socket.send(
+        b"".join(msgpack.packb([i, dongting.PUT, 0, 0, [b"k%d" % i, b"v"]]) for i in range(count))
+    )
     codes: list[int] = []
     while len(codes) < count:
         check(socket.poll(10000), f"{len(codes)} of {count} answers")
@@ -36,7 +38,9 @@ def codes_of_a_burst(node: lib.Node, count: int) -> list[int]:
     return codes
 
 
-def test_a_client_that_floods_is_told_to_wait_and_others_notice_nothing(workspace: lib.Workspace) -> None:
+def test_a_client_that_floods_is_told_to_wait_and_others_notice_nothing(
+    workspace: lib.Workspace,
+) -> None:
     node = workspace.node(client_in_flight_max=10)
     codes = codes_of_a_burst(node, 300)
     check_equal((codes.count(0), codes.count(dongting.BUSY)), (10, 290), "one frame of many")
@@ -44,7 +48,10 @@ def test_a_client_that_floods_is_told_to_wait_and_others_notice_nothing(workspac
         check_equal(codes_of_a_burst(node, 5), [3] * 5, "somebody else")
     node = workspace.node("other", client_writes_max=100)
     codes = codes_of_a_burst(node, 1000)
-    check(100 <= codes.count(0) < 200 and codes.count(0) + codes.count(dongting.BUSY) == 1000, f"a second's worth: {codes.count(0)}")
+    check(
+        100 <= codes.count(0) < 200 and codes.count(0) + codes.count(dongting.BUSY) == 1000,
+        f"a second's worth: {codes.count(0)}",
+    )
     check_equal(node.ctl("put", "somebody", "else").code, 0, "another client")
 
 
@@ -63,7 +70,10 @@ def test_settings_change_while_the_node_runs(workspace: lib.Workspace) -> None:
     check_equal(codes_of_a_burst(node, 300).count(dongting.BUSY), 0, "nobody is limited")
     reload("client-writes-max = 100\n", "client-writes-max is 100, it was 0")
     check(codes_of_a_burst(node, 1000).count(dongting.BUSY) > 700, "a second's worth is taken")
-    reload("sessions-max = 7\n", "sessions-max has changed in the configuration; restart the node to apply it")
+    reload(
+        "sessions-max = 7\n",
+        "sessions-max has changed in the configuration; restart the node to apply it",
+    )
     check_equal(codes_of_a_burst(node, 300).count(dongting.BUSY), 0, "nobody is limited any more")
     reload("log-leve = info\n", "log-leve.*the node keeps its current settings")
     before = reload("log-level = debug\nslow-request = 0s\n", "log-level is debug, it was info")
@@ -74,7 +84,11 @@ def test_settings_change_while_the_node_runs(workspace: lib.Workspace) -> None:
 def test_more_requests_than_may_be_in_flight_are_answered_busy(workspace: lib.Workspace) -> None:
     for limit, good in ((10, 10), (100, 100), (1000, 300)):
         codes = codes_of_a_burst(workspace.node(f"node{limit}", in_flight_max=limit), 300)
-        check_equal((codes.count(0), codes.count(dongting.BUSY)), (good, 300 - good), f"in-flight-max {limit}")
+        check_equal(
+            (codes.count(0), codes.count(dongting.BUSY)),
+            (good, 300 - good),
+            f"in-flight-max {limit}",
+        )
 
 
 def test_logs_are_cut_and_snapshots_taken_as_often_as_told(workspace: lib.Workspace) -> None:
@@ -87,7 +101,11 @@ def test_logs_are_cut_and_snapshots_taken_as_often_as_told(workspace: lib.Worksp
     check_equal(status(seldom)["snapshot_index"], 0, "snapshots while there is little log")
     for node, most in ((often, MIB), (seldom, 16 * MIB)):
         place = os.path.join(node.data_dir, "groups/1/log")
-        sizes = [os.path.getsize(os.path.join(place, name)) for name in os.listdir(place) if name.endswith(".log")]
+        sizes = [
+            os.path.getsize(os.path.join(place, name))
+            for name in os.listdir(place)
+            if name.endswith(".log")
+        ]
         check(max(sizes) <= most, f"{node.name}: {sizes}")
     value = workspace.file("value", b"v" * MIB)
     often.ctl("put", "k", "-f", value, code=8)  # no log file has room for it
@@ -101,7 +119,10 @@ def history_bytes(node: lib.Node, groups: int) -> list[int]:
         client.call(dongting.WATCH_OPEN, None)  # while nobody watches a history may be left out
         for _ in range(12):
             client.put("k", b"v" * 100_000)
-    return [status(node, "--group", str(group)).get("history_bytes", 0) for group in range(1, groups + 1)]
+    return [
+        status(node, "--group", str(group)).get("history_bytes", 0)
+        for group in range(1, groups + 1)
+    ]
 
 
 def test_the_history_takes_no_more_memory_than_told(workspace: lib.Workspace) -> None:
@@ -109,14 +130,21 @@ def test_the_history_takes_no_more_memory_than_told(workspace: lib.Workspace) ->
     check(MIB // 2 < one <= MIB, f"1 MiB: {one}")
     (ten,) = history_bytes(workspace.node("ten", history_bytes_max="10MiB"), 1)
     check(2 * MIB < ten <= 10 * MIB, f"10 MiB: {ten}")
-    four = history_bytes(workspace.node("four", groups="1-4", history_bytes_max="2MiB", history_bytes_total="1MiB"), 4)
+    four = history_bytes(
+        workspace.node("four", groups="1-4", history_bytes_max="2MiB", history_bytes_total="1MiB"),
+        4,
+    )
     check(0 < four[-1] <= MIB // 2, f"a fourth of 2 MiB: {four}")
 
 
 def test_a_leader_without_leases_has_none(workspace: lib.Workspace) -> None:
     for lease in ("yes", "no"):
         cluster = lib.Cluster(workspace, 3, read_lease=lease, sleep_after="0s").start()
-        check_equal(status(cluster.nodes[cluster.leader()])["lease_ms"] > 0, lease == "yes", f"a lease with read-lease {lease}")
+        check_equal(
+            status(cluster.nodes[cluster.leader()])["lease_ms"] > 0,
+            lease == "yes",
+            f"a lease with read-lease {lease}",
+        )
         for node in cluster.nodes.values():
             node.stop()
             shutil.rmtree(node.data_dir)

@@ -94,7 +94,10 @@ def test_dtctl_tells_unknown_hosts_and_waits_for_no_name_server(workspace: Works
     health = {row["id"]: row["health"] for row in rows}
     check(f"host 'n{leader}.test' is unknown" in health[leader], f"of its node: {health}")
     rows = asked.ctl("-t", "500ms", "group", "ls", "-o", "json", code=None).records()
-    check(any(f"host 'n{leader}.test' is unknown" in row["detail"] for row in rows), f"of its groups: {rows}")
+    check(
+        any(f"host 'n{leader}.test' is unknown" in row["detail"] for row in rows),
+        f"of its groups: {rows}",
+    )
     ran = asked.ctl("-t", "500ms", "put", "k", "v", code=None)
     check(f"host 'n{leader}.test', which is unknown here" in ran.err, f"of the leader: {ran.err}")
     names.answer(HANGS_MS)

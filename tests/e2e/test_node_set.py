@@ -21,7 +21,10 @@ def test_what_is_set_holds_at_once_and_until_a_restart(workspace: lib.Workspace)
     node = workspace.node(client_writes_max=100000)
     check_equal(codes_of_a_burst(node, 300).count(dongting.BUSY), 0, "nobody is limited")
     ran = node.ctl("node", "set", "in-flight-max", "10", "log-level", "debug")
-    check_equal([line.split() for line in ran.lines], [["in-flight-max", "10", "set,", "live"], ["log-level", "debug", "set,", "live"]])
+    check_equal(
+        [line.split() for line in ran.lines],
+        [["in-flight-max", "10", "set,", "live"], ["log-level", "debug", "set,", "live"]],
+    )
     check_equal(codes_of_a_burst(node, 300).count(dongting.BUSY), 290, "those over the limit")
     node.wait_log("in-flight-max is 10, it was 200000 .set.")
     node.ctl("node", "set", "IN_FLIGHT_MAX", "default")
@@ -43,25 +46,38 @@ def test_what_is_kept_holds_after_a_restart_and_beats_the_file(workspace: lib.Wo
     before = len(node.log())
     workspace.file("dtd.zpl", "slow-request = 250ms\n")
     node.process.send_signal(lib.signal.SIGHUP)
-    node.wait_log("slow-request has changed in the configuration, but .* overrides it; to apply it, run `dtctl node set slow-request default`", before)
+    node.wait_log(
+        "slow-request has changed in the configuration, but .* overrides it; to apply it, run `dtctl node set slow-request default`",
+        before,
+    )
     check_equal(setting(node, "slow-request"), ("30ms", "kept"))
     node.ctl("node", "set", "slow-request", "default", "catch-up-rate", "default")
-    check_equal((setting(node, "slow-request"), setting(node, "catch-up-rate")), (("250ms", "file"), ("64MiB", "default")))
+    check_equal(
+        (setting(node, "slow-request"), setting(node, "catch-up-rate")),
+        (("250ms", "file"), ("64MiB", "default")),
+    )
     node.restart()
     check_equal(setting(node, "slow-request"), ("250ms", "file"))
 
 
 def test_what_cannot_be_set_is_refused_whole(workspace: lib.Workspace) -> None:
     node = workspace.node()
-    for name, value, why in (("sessions-max", "7", "sessions-max cannot be changed at run time"), ("log-leve", "info", "did you mean log-level?"),
-                             ("slow-request", "soon", "'soon' is not a valid value; an example is 100ms"), ("in-flight-max", "0", "outside of 1 .. "),
-                             ("log-level", "", "log-level has no value")):
+    for name, value, why in (
+        ("sessions-max", "7", "sessions-max cannot be changed at run time"),
+        ("log-leve", "info", "did you mean log-level?"),
+        ("slow-request", "soon", "'soon' is not a valid value; an example is 100ms"),
+        ("in-flight-max", "0", "outside of 1 .. "),
+        ("log-level", "", "log-level has no value"),
+    ):
         ran = node.ctl("node", "set", "client-writes-max", "5", name, value, code=4)
         check(why in ran.err, ran.err)
     check_equal(setting(node, "client-writes-max"), ("0", "default"))
     node.ctl("node", "set", "log-level", code=2)
     node.ctl("node", "settings", "nonsense", code=2)
-    check("no setting nonsense" in node.ctl("node", "settings", "log-level", "nonsense", code=2).err, "beside one that there is")
+    check(
+        "no setting nonsense" in node.ctl("node", "settings", "log-level", "nonsense", code=2).err,
+        "beside one that there is",
+    )
     os.mkdir(os.path.join(node.data_dir, "settings"))
     ran = node.ctl("node", "set", "--keep", "client-writes-max", "5", code=None)
     check(ran.code != 0 and "nothing was changed: " in ran.err, ran.err)
@@ -71,9 +87,14 @@ def test_what_cannot_be_set_is_refused_whole(workspace: lib.Workspace) -> None:
 def test_a_node_starts_whatever_is_kept(workspace: lib.Workspace) -> None:
     node = workspace.node()
     node.stop()
-    for text, line in (("log-level = \"debug\"\nnode-id = \"7\"\n", "settings is ignored: node-id cannot be changed at run time"),
-                       ("log-level = \"debug\"\nslow-request = \"x\"\n", "settings is ignored: slow-request: 'x'"),
-                       ("log-level = \"debug\"\ntomorrow = \"1\"\n", "settings is ignored: .*unknown key 'tomorrow'")):
+    for text, line in (
+        (
+            'log-level = "debug"\nnode-id = "7"\n',
+            "settings is ignored: node-id cannot be changed at run time",
+        ),
+        ('log-level = "debug"\nslow-request = "x"\n', "settings is ignored: slow-request: 'x'"),
+        ('log-level = "debug"\ntomorrow = "1"\n', "settings is ignored: .*unknown key 'tomorrow'"),
+    ):
         workspace.file("node/settings", text)
         before = len(node.log())
         node.start()

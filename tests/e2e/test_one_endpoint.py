@@ -14,12 +14,15 @@ def _goes_on(workspace: lib.Workspace, **settings: str) -> None:
     leader = cluster.leader()
     watch = cluster.nodes[leader].ctl_start("watch", "a")
     lines: list[bytes] = []
-    threading.Thread(target=lambda: lines.extend(iter(watch.stdout.readline, b"")), daemon=True).start()
+    threading.Thread(
+        target=lambda: lines.extend(iter(watch.stdout.readline, b"")), daemon=True
+    ).start()
     cluster.ctl("put", "a", "1")
 
     def hears(value: str) -> bool:
         cluster.ctl("put", "a", value)
         return any(value.encode() in line for line in lines)
+
     until(lambda: hears("before"), "the watch hears of a change")
     cluster.nodes[leader].kill()
     cluster.leader(but=leader)

@@ -39,7 +39,10 @@ def test_every_address_asks_for_the_key_file(workspace: lib.Workspace) -> None:
     guarded.admin("put", "-p", "app.db", "db1")
     key = guarded.add("alice", "read app", "list app", "watch app")
     address = guarded.cluster.nodes[1].wait_log(r"console at (http://\S+/)").group(1)
-    lib.run(["node", os.path.join(lib.ROOT, "tests/console/login.js"), chromium, address, key], wait_s=180)
+    lib.run(
+        ["node", os.path.join(lib.ROOT, "tests/console/login.js"), chromium, address, key],
+        wait_s=180,
+    )
 
 
 def test_the_page_shows_a_cluster_and_edits_its_keys(workspace: lib.Workspace) -> None:
@@ -48,9 +51,16 @@ def test_the_page_shows_a_cluster_and_edits_its_keys(workspace: lib.Workspace) -
     fill(cluster)
     if cluster.leader() != 1:
         cluster.ctl("transfer-leader", "1")
-    addresses = [node.wait_log(r"console at (http://\S+/)").group(1) for node in cluster.nodes.values()]
-    with subprocess.Popen(["node", SCRIPT, chromium, *addresses], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                          stderr=subprocess.PIPE, text=True) as user:
+    addresses = [
+        node.wait_log(r"console at (http://\S+/)").group(1) for node in cluster.nodes.values()
+    ]
+    with subprocess.Popen(
+        ["node", SCRIPT, chromium, *addresses],
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        text=True,
+    ) as user:
         assert user.stdin and user.stdout and user.stderr
         if user.stdout.readline() == "kill\n":
             cluster.nodes[1].kill()

@@ -49,14 +49,14 @@ def test_so_it_was_without_io_uring(workspace: lib.Workspace) -> None:
 
 
 def test_nothing_is_lost_whenever_the_power_goes(workspace: lib.Workspace) -> None:
-    chance = random.Random(seed := random.randrange(10 ** 6))
+    chance = random.Random(seed := random.randrange(10**6))
     print(f"   seed {seed}")
     with disk_of(workspace) as disk:
         node = _node(workspace, disk.place)
         written: list[str] = []
 
         def write(round_number: int, writer: int) -> None:
-            for i in range(10 ** 6):
+            for i in range(10**6):
                 key = f"k-{round_number}-{writer}-{i}"
                 if node.ctl("put", "--timeout", "1s", key, VALUE, code=None).code != 0:
                     return
@@ -95,7 +95,10 @@ def test_backups_and_exports_are_there_after_a_power_cut(workspace: lib.Workspac
             node.ctl("export", "app", f"{disk.place}/files")
             disk.cut()
             disk.on()
-            files = [pathlib.Path(f"{disk.place}/files/{name}").read_text("ascii") for name in ("db/host", "key")]
+            files = [
+                pathlib.Path(f"{disk.place}/files/{name}").read_text("ascii")
+                for name in ("db/host", "key")
+            ]
             check_equal(files, [value, VALUE + value], "what was exported")
 
 

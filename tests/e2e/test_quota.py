@@ -13,7 +13,11 @@ MIB = 1 << 20
 
 def used(node: lib.Node, path: str = ".") -> dict[str, Any]:
     """What quota show says of one path."""
-    found = [quota for quota in node.ctl("quota", "show", path, "-o", "json").records() if quota["path"]["text"] == path]
+    found = [
+        quota
+        for quota in node.ctl("quota", "show", path, "-o", "json").records()
+        if quota["path"]["text"] == path
+    ]
     check_equal(len(found), 1, f"quotas of {path}")
     return dict(found[0])
 
@@ -45,14 +49,23 @@ def test_writes_over_a_quota_are_refused_and_removals_never(workspace: Workspace
 
 def test_wrong_quotas_are_explained(workspace: Workspace) -> None:
     node = workspace.node()
-    for arguments, wanted in ((["set", "a"], "--keys"), (["set", "a", "--keys", "-1"], "--keys"), (["set", "--keys", "1"], "which path"),
-                              (["set", "a", "--bytes", "much"], "64MiB"), (["set", "a", "--keys", "1", "--warn", "0"], "1 to 100"),
-                              (["set", "a..b", "--keys", "1"], "a..b"), (["drop", "a"], "set, show and rm"),
-                              (["show", "--keys", "1"], "for quota set")):
+    for arguments, wanted in (
+        (["set", "a"], "--keys"),
+        (["set", "a", "--keys", "-1"], "--keys"),
+        (["set", "--keys", "1"], "which path"),
+        (["set", "a", "--bytes", "much"], "64MiB"),
+        (["set", "a", "--keys", "1", "--warn", "0"], "1 to 100"),
+        (["set", "a..b", "--keys", "1"], "a..b"),
+        (["drop", "a"], "set, show and rm"),
+        (["show", "--keys", "1"], "for quota set"),
+    ):
         why = node.ctl("quota", *arguments, code=2).err
         check(wanted in why, f"{arguments}: {why}")
     node.ctl("quota", "set", "a", "--keys", "1")
-    check("keys NUMBER" in node.ctl("put", "@quota.b", "keys many", code=2).err, "who writes one by hand is told")
+    check(
+        "keys NUMBER" in node.ctl("put", "@quota.b", "keys many", code=2).err,
+        "who writes one by hand is told",
+    )
 
 
 def test_quotas_come_back_with_a_restart_and_a_backup(workspace: Workspace) -> None:
@@ -65,7 +78,17 @@ def test_quotas_come_back_with_a_restart_and_a_backup(workspace: Workspace) -> N
     old.restart()
     old.ctl("put", "a.d", "1", code=8)
     new = workspace.node("new", start=False)
-    lib.run([workspace.program("dtd"), "--restore", backup, "--data-dir", new.data_dir, "--cluster-id", "77"])
+    lib.run(
+        [
+            workspace.program("dtd"),
+            "--restore",
+            backup,
+            "--data-dir",
+            new.data_dir,
+            "--cluster-id",
+            "77",
+        ]
+    )
     new.start()
     check_equal(used(new, "a")["keys"], 1, "after the restore")
     new.ctl("put", "a.c", "1")
@@ -103,28 +126,53 @@ def test_a_quota_of_a_subtree_in_another_group_is_kept_there(workspace: Workspac
 def test_limits_are_settings_of_a_group(workspace: Workspace) -> None:
     cluster = Cluster(workspace).start()
     names = ("value-bytes-max", "depth-max", "key-bytes-max", "batch-items-max")
-    shown = {setting["setting"]: setting["value"] for setting in cluster.ctl("group", "show", "1", "-o", "json").records()}
+    shown = {
+        setting["setting"]: setting["value"]
+        for setting in cluster.ctl("group", "show", "1", "-o", "json").records()
+    }
     limits = cluster.ctl("info", "-o", "json").record()
-    check_equal([shown[name] for name in names], [limits[name.replace("-", "_")] for name in names], "presets")
+    check_equal(
+        [shown[name] for name in names],
+        [limits[name.replace("-", "_")] for name in names],
+        "presets",
+    )
     value = os.urandom(3 * MIB)
     file = workspace.file("value", value)
     cluster.ctl("put", "big", "--file", file, code=8)
-    cluster.ctl("group", "set", "1", "value-bytes-max=4MiB", "depth-max=200", "key-bytes-max=256B", "batch-items-max=100")
+    cluster.ctl(
+        "group",
+        "set",
+        "1",
+        "value-bytes-max=4MiB",
+        "depth-max=200",
+        "key-bytes-max=256B",
+        "batch-items-max=100",
+    )
     limits = cluster.ctl("info", "-o", "json").record()
-    check_equal([limits[name.replace("-", "_")] for name in names], [4 * MIB, 200, 256, 100], "hello")
+    check_equal(
+        [limits[name.replace("-", "_")] for name in names], [4 * MIB, 200, 256, 100], "hello"
+    )
     cluster.ctl("put", "big", "--file", file)
     cluster.ctl("put", "k" * 257, "v", code=8)
     cluster.ctl("put", "-p", ".".join("d" * 100), "v", code=0)
     cluster.settle()
     for node in cluster.nodes.values():
-        check_equal(node.ctl("get", "--consistency", "stale", "big").out, value, "a follower's value")
+        check_equal(
+            node.ctl("get", "--consistency", "stale", "big").out, value, "a follower's value"
+        )
         node.restart()
     cluster.ctl("put", "big2", "--file", file)
     cluster.ctl("group", "set", "1", "value-bytes-max=default", "key-bytes-max=default")
     cluster.ctl("put", "big3", "--file", file, code=8)
     cluster.ctl("put", "k" * 257, "v")
     check_equal(cluster.ctl("get", "big").out, value, "what was there stays")
-    for wrong in ("value-bytes-max=5MiB", "depth-max=7", "depth-max=ten", "batch-items-max=1", "key-bytes-max=33KiB"):
+    for wrong in (
+        "value-bytes-max=5MiB",
+        "depth-max=7",
+        "depth-max=ten",
+        "batch-items-max=1",
+        "key-bytes-max=33KiB",
+    ):
         cluster.ctl("group", "set", "1", wrong, code=2)
 
 

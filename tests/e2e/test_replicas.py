@@ -22,7 +22,17 @@ SEED = int(os.environ.get("NEMESIS_SEED", "1"))
 SECONDS = int(os.environ.get("NEMESIS_SECONDS", "25"))
 KEYS = 4  # of lin_load
 ANSWER_MS = 1000
-FAULTS = ("kill", "pause", "isolate", "one_way_in", "one_way_out", "delay", "lossy", "transfer", "demote")
+FAULTS = (
+    "kill",
+    "pause",
+    "isolate",
+    "one_way_in",
+    "one_way_out",
+    "delay",
+    "lossy",
+    "transfer",
+    "demote",
+)
 
 
 class Reader(threading.Thread):
@@ -44,9 +54,16 @@ class Reader(threading.Thread):
             asked += 1
             called = time.monotonic_ns()
             with contextlib.suppress(zmq.Again):
-                socket.send(msgpack.packb([asked, dongting.GET, 0, 0, [b"lin.k%d" % (asked % KEYS)]]), zmq.NOBLOCK)
+                socket.send(
+                    msgpack.packb([asked, dongting.GET, 0, 0, [b"lin.k%d" % (asked % KEYS)]]),
+                    zmq.NOBLOCK,
+                )
             while socket.poll(ANSWER_MS):
-                replies = [reply for reply in dongting.unpack_replies(socket.recv_multipart()[-1]) if reply.id == asked]
+                replies = [
+                    reply
+                    for reply in dongting.unpack_replies(socket.recv_multipart()[-1])
+                    if reply.id == asked
+                ]
                 if replies:  # else they are late
                     self.note(asked % KEYS, replies[0], called, time.monotonic_ns())
                     break
@@ -55,8 +72,10 @@ class Reader(threading.Thread):
     def note(self, key: int, reply: Any, called: int, answered: int) -> None:
         if reply.code in (dongting.SUCCESS, dongting.NOT_FOUND):
             value = int(reply.body[1]) if reply.code == dongting.SUCCESS else 0
-            self.lines.append(f"{100 + self.number} {self.number} linearizable get k{key} {value} - "
-                              f"{called} {answered} ok {reply.index}")
+            self.lines.append(
+                f"{100 + self.number} {self.number} linearizable get k{key} {value} - "
+                f"{called} {answered} ok {reply.index}"
+            )
 
 
 @contextlib.contextmanager
@@ -76,11 +95,17 @@ def many_reads(cluster: lib.Cluster) -> Iterator[list[Reader]]:
 def readers(cluster: lib.Cluster) -> list[int]:
     """Who else than the leader answers reads without asking, as each says of itself."""
     found = {number: cluster.status(number) for number in cluster.nodes}
-    return [number for number, status in found.items() if status.get("role") == "follower" and status["lease_ms"] > 0]
+    return [
+        number
+        for number, status in found.items()
+        if status.get("role") == "follower" and status["lease_ms"] > 0
+    ]
 
 
 def test_replicas_read_by_themselves_while_they_are_asked_a_lot(workspace: lib.Workspace) -> None:
-    cluster = lib.Cluster(workspace, 3, sleep_after="0s", election_time="1s", heartbeat="100ms").start()
+    cluster = lib.Cluster(
+        workspace, 3, sleep_after="0s", election_time="1s", heartbeat="100ms"
+    ).start()
     leader = cluster.leader()
     cluster.ctl("put", "x", "1")
     for number, node in cluster.nodes.items():
@@ -88,8 +113,15 @@ def test_replicas_read_by_themselves_while_they_are_asked_a_lot(workspace: lib.W
     check_equal(readers(cluster), [], "nobody reads yet")
     with many_reads(cluster):
         until(lambda: len(readers(cluster)) == 2, "both followers read by themselves")
-        until(lambda: sorted(record["id"] for record in cluster.ctl("members", "-o", "json").records() if record["reads"])
-              == sorted(set(cluster.nodes) - {leader}), "the leader names them")
+        until(
+            lambda: sorted(
+                record["id"]
+                for record in cluster.ctl("members", "-o", "json").records()
+                if record["reads"]
+            )
+            == sorted(set(cluster.nodes) - {leader}),
+            "the leader names them",
+        )
         cluster.ctl("group", "set", "1", "read-lease=leader")
         until(lambda: not readers(cluster), "the leader alone does")
         check(cluster.status(leader)["lease_ms"] > 0, "the leader still does")
@@ -103,7 +135,9 @@ def test_replicas_that_read_by_themselves_stay_linearizable(workspace: lib.Works
     try:
         cluster.start()
         cluster.leader()
-        load = Load(workspace, cluster.endpoints, SECONDS + 2 * LATE_S, timeout_ms=2000, rate=100, seed=SEED)
+        load = Load(
+            workspace, cluster.endpoints, SECONDS + 2 * LATE_S, timeout_ms=2000, rate=100, seed=SEED
+        )
         with many_reads(cluster) as threads:
             until(lambda: readers(cluster), "a replica reads by itself")
             nemesis = Nemesis(cluster, plan(SEED, SECONDS, FAULTS), SEED)

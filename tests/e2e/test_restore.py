@@ -16,7 +16,9 @@ def listed(node: lib.Node, path: str) -> list[str]:
 
 
 def fill(node: lib.Node, path: str, count: int) -> None:
-    node.ctl("batch", "-p", "-", stdin="".join(f"put {path}.{i:04} {i}\n" for i in range(count)).encode())
+    node.ctl(
+        "batch", "-p", "-", stdin="".join(f"put {path}.{i:04} {i}\n" for i in range(count)).encode()
+    )
 
 
 def saved(node: lib.Node) -> str:
@@ -28,16 +30,41 @@ def saved(node: lib.Node) -> str:
 
 def test_a_subtree_becomes_what_it_was(workspace: lib.Workspace) -> None:
     node = workspace.node()
-    node.ctl("batch", "-p", "-", stdin=b"put app.db.host a\nput app.db.port 1\nput app.list.x 1\nput app.list.y 2\nput other o\nput app-z z\n")
+    node.ctl(
+        "batch",
+        "-p",
+        "-",
+        stdin=b"put app.db.host a\nput app.db.port 1\nput app.list.x 1\nput app.list.y 2\nput other o\nput app-z z\n",
+    )
     node.ctl("mkdir", "app.empty")
     before, backup = listed(node, "app"), saved(node)
-    node.ctl("batch", "-p", "-", stdin=b"rm app.db.port\nput app.db.host b\nput app.new.deep 1\nput app.db.more 2\nput other changed\nrm app.empty\n")
+    node.ctl(
+        "batch",
+        "-p",
+        "-",
+        stdin=b"rm app.db.port\nput app.db.host b\nput app.new.deep 1\nput app.db.more 2\nput other changed\nrm app.empty\n",
+    )
     node.ctl("rm", "-ry", "app.list")
     node.ctl("put", "app.list", "a value where a directory was")
     node.ctl("put", "-p", "app.empty.but", "now it is not")
     shown = node.ctl("snapshot", "restore", backup, "app", "--dry-run").lines
-    check_equal(sorted(shown), sorted(["- app.db.more", "- app.empty.but", "- app.list", "- app.new.", "- app.new.deep", "~ app.db.host",
-                                       "+ app.db.port", "+ app.list.", "+ app.list.x", "+ app.list.y"]))
+    check_equal(
+        sorted(shown),
+        sorted(
+            [
+                "- app.db.more",
+                "- app.empty.but",
+                "- app.list",
+                "- app.new.",
+                "- app.new.deep",
+                "~ app.db.host",
+                "+ app.db.port",
+                "+ app.list.",
+                "+ app.list.x",
+                "+ app.list.y",
+            ]
+        ),
+    )
     ran = node.ctl("snapshot", "restore", backup, "app", code=2)
     check("nothing was done: it would change 1 keys and remove 5" in ran.err, ran.err)
     ran = node.ctl("snapshot", "restore", backup, "app", "--yes")
@@ -58,7 +85,11 @@ def test_it_may_go_elsewhere_and_spare_what_is_new(workspace: lib.Workspace) -> 
     node.ctl("snapshot", "restore", backup, "app.0007", "--to", "seven")
     check_equal(node.ctl("get", "seven").text, "7")
     node.ctl("batch", "-", stdin=b"rm app.0003\nput app.new 1\n")
-    check("1 created, 0 changed, 0 removed" in node.ctl("snapshot", "restore", backup, "app", "--keep-new").text, "what was missing")
+    check(
+        "1 created, 0 changed, 0 removed"
+        in node.ctl("snapshot", "restore", backup, "app", "--keep-new").text,
+        "what was missing",
+    )
     check_equal(listed(node, "app"), sorted([*before, "new\t1"]))
     node.ctl("snapshot", "restore", backup, "nowhere", code=3)
     node.ctl("snapshot", "restore", backup, "app.0007", "--to", ".", code=2)
@@ -75,7 +106,9 @@ def test_what_lives_for_a_while_is_left_out_and_left_alone(workspace: lib.Worksp
     node.ctl("mount", "app.elsewhere", "2")
     node.ctl("put", "app.elsewhere.x", "1")
     holder = node.ctl_start("lock", "app.lock")
-    lib.until(lambda: node.ctl("lock", "--list", "app.lock", code=None).text, "somebody holds the lock")
+    lib.until(
+        lambda: node.ctl("lock", "--list", "app.lock", code=None).text, "somebody holds the lock"
+    )
     backup = saved(node)
     ran = node.ctl("snapshot", "restore", backup, "app", "--to", "copy")
     check("1 temporary keys, 1 locks" in ran.err and "1 mount points" in ran.err, ran.err)
@@ -85,11 +118,19 @@ def test_what_lives_for_a_while_is_left_out_and_left_alone(workspace: lib.Worksp
     node.ctl("put", "app.new.lasting", "1")
     node.ctl("snapshot", "restore", backup, "app", "--yes")
     check_equal(node.ctl("ls", "-R", "app.new").lines, ["session"], "it stays, with its directory")
-    check_equal([node.ctl("get", "app." + key).text for key in ("temporary", "busy.session", "elsewhere.x")], ["1"] * 3)
+    check_equal(
+        [
+            node.ctl("get", "app." + key).text
+            for key in ("temporary", "busy.session", "elsewhere.x")
+        ],
+        ["1"] * 3,
+    )
     check(holder.poll() is None, "the lock is still held")
 
 
-def test_a_large_one_goes_in_steps_and_says_so_when_it_ends_half_way(workspace: lib.Workspace) -> None:
+def test_a_large_one_goes_in_steps_and_says_so_when_it_ends_half_way(
+    workspace: lib.Workspace,
+) -> None:
     node = workspace.node()
     fill(node, "app", 3000)
     before, backup = listed(node, "app"), saved(node)
@@ -164,7 +205,9 @@ def test_mount_points_that_changed_since_the_backup_cost_no_key(workspace: lib.W
     node.ctl("put", "-p", "moved.old", "1")
     node.ctl("mount", "back", "103")
     node.ctl("put", "back.old", "1")
-    node.ctl("--group", "103", "mkdir", "-p", "wider.part")  # as a mount at wider.part would leave it
+    node.ctl(
+        "--group", "103", "mkdir", "-p", "wider.part"
+    )  # as a mount at wider.part would leave it
     first, other = saved_all(node)
     node.ctl("unmount", "back", "--remove")
     node.ctl("rm", "-ry", "moved")
@@ -177,7 +220,10 @@ def test_mount_points_that_changed_since_the_backup_cost_no_key(workspace: lib.W
         said = node.ctl("snapshot", "restore", file, path, "--yes", code=4).err
         check("--keep-new" in said, said)
     node.ctl("snapshot", "restore", first, "moved", "--keep-new")
-    check_equal([node.ctl("get", key).text for key in ("back.new", "moved.new", "wider.new", "moved.old")], ["2", "2", "2", "1"])
+    check_equal(
+        [node.ctl("get", key).text for key in ("back.new", "moved.new", "wider.new", "moved.old")],
+        ["2", "2", "2", "1"],
+    )
 
 
 if __name__ == "__main__":

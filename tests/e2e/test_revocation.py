@@ -31,14 +31,21 @@ class Watcher:
         self.streams = []
         for _ in range(2):
             opened = self.ask(dongting.WATCH_OPEN, None)
-            added = self.ask(dongting.WATCH_ADD, [opened.body[1], [list(watch) for watch in self.WATCHES.items()]])
-            check_equal(added.body, [[watch, 0] for watch in self.WATCHES], "watches that were added")
+            added = self.ask(
+                dongting.WATCH_ADD,
+                [opened.body[1], [list(watch) for watch in self.WATCHES.items()]],
+            )
+            check_equal(
+                added.body, [[watch, 0] for watch in self.WATCHES], "watches that were added"
+            )
             self.streams.append((opened.id, opened.body[1]))
 
     def ask(self, operation: int, body: Any) -> Any:
         number = self.client.send(operation, body)
         self.client.flush()
-        answer = until(lambda: [reply for reply in self.receive() if reply.id == number], "an answer")[0]
+        answer = until(
+            lambda: [reply for reply in self.receive() if reply.id == number], "an answer"
+        )[0]
         self.pushed.remove(answer)
         return answer
 
@@ -52,42 +59,86 @@ class Watcher:
             self.ask(dongting.WATCH_ACK, [stream, 0])
 
     def items(self, request: int, kinds: Sequence[int]) -> list[Any]:
-        return [item for reply in self.receive() if reply.id == request and reply.body[0] in kinds for item in reply.body[2]]
+        return [
+            item
+            for reply in self.receive()
+            if reply.id == request and reply.body[0] in kinds
+            for item in reply.body[2]
+        ]
 
     def fates(self) -> list[tuple[list[int], list[int]]]:
         """For each stream: the watches that were denied, and those that saw a change."""
-        return [(sorted(item[0] for item in self.items(request, [ENDED]) if item[1] == REFUSED),
-                 sorted(item[0] for item in self.items(request, CHANGES))) for request, _ in self.streams]
+        return [
+            (
+                sorted(item[0] for item in self.items(request, [ENDED]) if item[1] == REFUSED),
+                sorted(item[0] for item in self.items(request, CHANGES)),
+            )
+            for request, _ in self.streams
+        ]
 
 
 def admin_of(guarded: Guarded) -> Any:
     return connect(guarded, os.path.join(guarded.home, ".config/dongting/key"))
 
 
-def test_revocation_ends_exactly_the_watches_that_lost_their_permission(workspace: lib.Workspace) -> None:
+def test_revocation_ends_exactly_the_watches_that_lost_their_permission(
+    workspace: lib.Workspace,
+) -> None:
     guarded = Guarded(workspace, groups="1-2")
     everything = ("watch a", "watch b", "watch open")
     for grant in ("a", "b"):
         guarded.admin("access", "grant", "--role", "viewer", "watch", grant)
-    keys = {"alice": guarded.add("alice", *everything), "bob": guarded.add("bob", *everything),
-            "carol": guarded.add("carol", "role viewer", "watch open"), "dave": guarded.add("dave", *everything)}
-    lost: dict[str, set[bytes]] = {"alice": {b"a"}, "bob": set(), "carol": {b"b"}, "dave": {b"a", b"b", b"open"}}
-    watchers = [(name, Watcher(guarded, key, 1, group)) for _ in range(2) for group in GROUPS for name, key in keys.items()]
+    keys = {
+        "alice": guarded.add("alice", *everything),
+        "bob": guarded.add("bob", *everything),
+        "carol": guarded.add("carol", "role viewer", "watch open"),
+        "dave": guarded.add("dave", *everything),
+    }
+    lost: dict[str, set[bytes]] = {
+        "alice": {b"a"},
+        "bob": set(),
+        "carol": {b"b"},
+        "dave": {b"a", b"b", b"open"},
+    }
+    watchers = [
+        (name, Watcher(guarded, key, 1, group))
+        for _ in range(2)
+        for group in GROUPS
+        for name, key in keys.items()
+    ]
     admin = admin_of(guarded)
     for _, watcher in watchers:
         watcher.keep_alive()
     # One entry changes all rules, so every stream has a single occasion to be judged.
     rule = admin.get(b"@access.who.alice").replace(b"watch a\n", b"")
-    admin.call(89, [[], [[dongting.PUT, [b"@access.who.alice", rule]], [dongting.PUT, [b"@access.roles.viewer", b"watch a"]],
-                         [dongting.REMOVE, [b"@access.who.dave"]]]])
+    admin.call(
+        89,
+        [
+            [],
+            [
+                [dongting.PUT, [b"@access.who.alice", rule]],
+                [dongting.PUT, [b"@access.roles.viewer", b"watch a"]],
+                [dongting.REMOVE, [b"@access.who.dave"]],
+            ],
+        ],
+    )
     for admin.group in GROUPS:
         for path in (b"a", b"b", b"open"):
             admin.put(path, b"after the revocation")
     for name, watcher in watchers:
         ended = [watch for watch, path in Watcher.WATCHES.items() if path in lost[name]]
         served = [watch for watch in Watcher.WATCHES if watch not in ended]
-        until(lambda: all(len(denied + changed) >= len(Watcher.WATCHES) for denied, changed in watcher.fates()), f"news for all watches of {name}")
-        check_equal(watcher.fates(), [(ended, served)] * 2, f"denied and served watches of {name} in group {watcher.client.group}")
+        until(
+            lambda: all(
+                len(denied + changed) >= len(Watcher.WATCHES) for denied, changed in watcher.fates()
+            ),
+            f"news for all watches of {name}",
+        )
+        check_equal(
+            watcher.fates(),
+            [(ended, served)] * 2,
+            f"denied and served watches of {name} in group {watcher.client.group}",
+        )
         watcher.client.close()
     admin.close()
 
@@ -108,13 +159,19 @@ def test_removing_a_principal_ends_its_sessions_in_every_group(workspace: lib.Wo
     guarded.admin("access", "grant", "anyone", "all", ".")
     stranger = os.path.join(workspace.path, "stranger.key")
     guarded.run("key", "new", stranger, "--cluster", guarded.cluster_key)
-    keys = {b"alice": guarded.add("alice", "all ."), b"bob": guarded.add("bob", "all ."), b"anyone": stranger}
+    keys = {
+        b"alice": guarded.add("alice", "all ."),
+        b"bob": guarded.add("bob", "all ."),
+        b"anyone": stranger,
+    }
     clients = {name: connect(guarded, key) for name, key in keys.items()}
     admin = admin_of(guarded)
     ids = {}
     for name, client in clients.items():
         for client.group in GROUPS:
-            ids[name, client.group] = occupy(client, name, 70 if name == b"alice" else 2)  # more than one round
+            ids[name, client.group] = occupy(
+                client, name, 70 if name == b"alice" else 2
+            )  # more than one round
 
     def owners(group: int) -> dict[bytes, int]:
         admin.group = group
@@ -122,31 +179,60 @@ def test_removing_a_principal_ends_its_sessions_in_every_group(workspace: lib.Wo
         return {name: len(live & set(ids[name, group])) for name in keys}
 
     guarded.admin("access", "revoke", "bob", "all", ".")  # only removal ends sessions
-    for removed, left in ((b"alice", {b"alice": 0, b"bob": 2, b"anyone": 2}), (b"anyone", {b"alice": 0, b"bob": 2, b"anyone": 0})):
+    for removed, left in (
+        (b"alice", {b"alice": 0, b"bob": 2, b"anyone": 2}),
+        (b"anyone", {b"alice": 0, b"bob": 2, b"anyone": 0}),
+    ):
         guarded.admin("access", "rm", removed.decode())
         for group in GROUPS:  # nothing is written to group 2 meanwhile
-            until(lambda: owners(group)[removed] == 0, f"the sessions of {removed.decode()} end in group {group}")
+            until(
+                lambda: owners(group)[removed] == 0,
+                f"the sessions of {removed.decode()} end in group {group}",
+            )
             check_equal(owners(group), left, f"sessions in group {group}")
-            check_equal((code(admin, dongting.GET, removed + b"-key"), code(admin, dongting.GET, b"bob-key")), (dongting.NOT_FOUND, 0))
-            check(dongting.Lock(dongting.Session(admin), removed + b"-lock").acquire(0), "the lock is free")
-    guarded.cluster.nodes[1].wait_log(rf"session_close, group 2: done: session {ids[b'alice', 2][-1]} of principal \d+, which was removed")
+            check_equal(
+                (
+                    code(admin, dongting.GET, removed + b"-key"),
+                    code(admin, dongting.GET, b"bob-key"),
+                ),
+                (dongting.NOT_FOUND, 0),
+            )
+            check(
+                dongting.Lock(dongting.Session(admin), removed + b"-lock").acquire(0),
+                "the lock is free",
+            )
+    guarded.cluster.nodes[1].wait_log(
+        rf"session_close, group 2: done: session {ids[b'alice', 2][-1]} of principal \d+, which was removed"
+    )
     for client in (admin, *clients.values()):
         client.close()
 
 
-def test_a_new_leader_ends_the_sessions_that_the_old_one_could_not(workspace: lib.Workspace) -> None:
+def test_a_new_leader_ends_the_sessions_that_the_old_one_could_not(
+    workspace: lib.Workspace,
+) -> None:
     guarded = Guarded(workspace, 3, groups="1-2")
-    session = guarded.ask(guarded.add("alice", "all ."), "--group", "2", "session", "open", "--ttl", "1h").text.strip()
+    session = guarded.ask(
+        guarded.add("alice", "all ."), "--group", "2", "session", "open", "--ttl", "1h"
+    ).text.strip()
 
     def is_open() -> bool:
-        return session in [line.split()[0] for line in guarded.admin("--group", "2", "session", "ls").lines]
+        return session in [
+            line.split()[0] for line in guarded.admin("--group", "2", "session", "ls").lines
+        ]
 
-    until(lambda: guarded.admin("group", "set", "2", "read-only=yes", code=None).code == 0, "the group is read-only")
+    until(
+        lambda: guarded.admin("group", "set", "2", "read-only=yes", code=None).code == 0,
+        "the group is read-only",
+    )
     guarded.admin("access", "rm", "alice")
     check(is_open(), "a read-only group keeps the session")
     leader = int(guarded.admin("--group", "2", "status", "-o", "json").record()["leader"])
     guarded.cluster.nodes[leader].kill()
-    until(lambda: guarded.admin("group", "set", "2", "read-only=no", code=None).code == 0, "the group takes writes again")
+    until(
+        lambda: guarded.admin("group", "set", "2", "read-only=no", code=None).code == 0,
+        "the group takes writes again",
+    )
     until(lambda: not is_open(), "the session ends")
 
 

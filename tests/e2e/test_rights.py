@@ -35,8 +35,13 @@ def served(clients: list[Any]) -> list[bool]:
     """Whose reads and writes are carried out? A follower sends writers to its leader."""
     found = []
     for client in clients:
-        codes = {code(client, dongting.GET, b"app"), code(client, dongting.PUT, b"app", b"1")} - {NOT_LEADER}
-        check(codes <= {dongting.SUCCESS, dongting.OVERWRITTEN} or codes == {REFUSED}, f"codes {codes}")
+        codes = {code(client, dongting.GET, b"app"), code(client, dongting.PUT, b"app", b"1")} - {
+            NOT_LEADER
+        }
+        check(
+            codes <= {dongting.SUCCESS, dongting.OVERWRITTEN} or codes == {REFUSED},
+            f"codes {codes}",
+        )
         found.append(REFUSED not in codes)
     return found
 
@@ -75,10 +80,16 @@ def test_who_is_at_work_gets_a_name_without_a_gap(workspace: lib.Workspace) -> N
     check_equal(served([client]), [True], "as anyone")
     for step in (["add", "alice"], ["grant", "alice", "all", "app"]):
         guarded.admin("access", *step)
-    check_equal(code(client, dongting.SESSION_KEEPALIVE, session.id), dongting.SUCCESS, "his session")
+    check_equal(
+        code(client, dongting.SESSION_KEEPALIVE, session.id), dongting.SUCCESS, "his session"
+    )
     guarded.admin("access", "add", "alice", key)
     check_equal(served([client]), [True], "as alice")
-    check_equal(code(client, dongting.SESSION_KEEPALIVE, session.id), dongting.SESSION_UNKNOWN, "the session of anyone")
+    check_equal(
+        code(client, dongting.SESSION_KEEPALIVE, session.id),
+        dongting.SESSION_UNKNOWN,
+        "the session of anyone",
+    )
     guarded.admin("access", "revoke", "anyone", "all", ".")
     check_equal(served([client]), [True], "by his own right")
     client.close()
@@ -91,7 +102,12 @@ def test_what_covers_more_than_the_grant_is_refused_whole(workspace: lib.Workspa
     alice = guarded.add("alice", "all app.mine")
     index = str(guarded.ask_locally(1, "status", "-o", "json").record()["applied_index"])
     guarded.admin("put", "app.mine.x", "2")
-    commands: tuple[list[str], ...] = (["ls", "-R", "app"], ["diff", "app", index], ["watch", "-i", "app"], ["rm", "-r", "--yes", "app"])
+    commands: tuple[list[str], ...] = (
+        ["ls", "-R", "app"],
+        ["diff", "app", index],
+        ["watch", "-i", "app"],
+        ["rm", "-r", "--yes", "app"],
+    )
     for command in commands:
         ran = guarded.ask(alice, *command, code=None)
         check_equal((ran.code, ran.text), (DENIED, ""), f"{' '.join(command)}: {ran.err}")
@@ -100,7 +116,9 @@ def test_what_covers_more_than_the_grant_is_refused_whole(workspace: lib.Workspa
     check_equal(guarded.admin("get", "app.theirs.x").text, "1")
 
 
-def test_ranges_and_attached_values_obey_rights_and_quotas_and_are_audited(workspace: lib.Workspace) -> None:
+def test_ranges_and_attached_values_obey_rights_and_quotas_and_are_audited(
+    workspace: lib.Workspace,
+) -> None:
     audit = os.path.join(workspace.path, "audit.log")
     guarded = Guarded(workspace, audit_file=audit)
     for path in ("app.a", "app.b", "app.c", "secret.a"):
@@ -110,25 +128,49 @@ def test_ranges_and_attached_values_obey_rights_and_quotas_and_are_audited(works
     session = guarded.ask(alice, "session", "open", "--id", "7", "--ttl", "1h").text.strip()
     index = str(guarded.ask_locally(1, "status", "-o", "json").record()["applied_index"])
     commands: tuple[list[str], ...] = (
-        ["ls", "@", "--prefix", "a"], ["ls", "@", "--at", index], ["rm", "@", "--from", "x", "--yes"], ["watch", "@", "--prefix", "a"],
-        ["txn", "if version --children @ > 0", "then get app.a"], ["put", "--attach", session, "@.d", "1"])
+        ["ls", "@", "--prefix", "a"],
+        ["ls", "@", "--at", index],
+        ["rm", "@", "--from", "x", "--yes"],
+        ["watch", "@", "--prefix", "a"],
+        ["txn", "if version --children @ > 0", "then get app.a"],
+        ["put", "--attach", session, "@.d", "1"],
+    )
     for command in commands:
         guarded.ask(alice, *[word.replace("@", "secret") for word in command], code=DENIED)
         if command[0] != "watch":  # it would not end
             guarded.ask(alice, *[word.replace("@", "app") for word in command])
     guarded.ask(alice, "forget", index, code=DENIED)
-    check("4 of 4 keys" in guarded.ask(alice, "put", "--attach", session, "app.e", "1", code=8).err, "the quota")
+    check(
+        "4 of 4 keys" in guarded.ask(alice, "put", "--attach", session, "app.e", "1", code=8).err,
+        "the quota",
+    )
     nested = msgpack.packb([[], [[dongting.PUT, [b"app.e", b"1"]]]])
     client = connect(guarded, alice)
-    check_equal(code(client, TRANSACTION, [], [[TRANSACTION, nested]]), OVER_QUOTA, "in a transaction within another")
+    check_equal(
+        code(client, TRANSACTION, [], [[TRANSACTION, nested]]),
+        OVER_QUOTA,
+        "in a transaction within another",
+    )
     client.close()
-    guarded.ask(bob, "rm", "app", "--from", "b", "--to", "c", "--yes")  # he need not read what he removes
+    guarded.ask(
+        bob, "rm", "app", "--from", "b", "--to", "c", "--yes"
+    )  # he need not read what he removes
     guarded.ask(alice, "session", "close", session)
     guarded.ask(bob, "session", "close", guarded.ask(bob, "session", "open").text.strip())
     guarded.cluster.nodes[1].stop()
-    told = {name: [line.split("\t")[1:3] for line in guarded.run("audit", "app." + name, audit).lines] for name in "bcd"}
-    check_equal(told, {"b": [["admin", "put"], ["bob", "range_remove"]], "c": [["admin", "put"]],
-                       "d": [["alice", "put_attached"], ["alice", "session_close"]]}, "who did what to which key")
+    told = {
+        name: [line.split("\t")[1:3] for line in guarded.run("audit", "app." + name, audit).lines]
+        for name in "bcd"
+    }
+    check_equal(
+        told,
+        {
+            "b": [["admin", "put"], ["bob", "range_remove"]],
+            "c": [["admin", "put"]],
+            "d": [["alice", "put_attached"], ["alice", "session_close"]],
+        },
+        "who did what to which key",
+    )
 
 
 def test_rules_hold_on_a_full_disk(workspace: lib.Workspace) -> None:
@@ -150,14 +192,23 @@ def test_rules_hold_on_a_full_disk(workspace: lib.Workspace) -> None:
         check_equal(code(may_not, dongting.GET, b"app.open"), dongting.SUCCESS)
         check_equal(code(may_not, dongting.GET, b"app.k1"), REFUSED, "reads without the right")
         # Until the reserve is given up there is no room for removals either.
-        lib.until(lambda: code(may, dongting.REMOVE, b"app.k1") == dongting.SUCCESS, "removals are let through")
-        check_equal(code(may_not, dongting.REMOVE, b"app.open"), REFUSED, "a removal without the right")
+        lib.until(
+            lambda: code(may, dongting.REMOVE, b"app.k1") == dongting.SUCCESS,
+            "removals are let through",
+        )
+        check_equal(
+            code(may_not, dongting.REMOVE, b"app.open"), REFUSED, "a removal without the right"
+        )
         check_equal(code(may, dongting.GET, b"app.open"), dongting.SUCCESS)
-        check_equal(code(may_not, dongting.GET, b"@access.who.alice"), REFUSED, "the rules themselves")
+        check_equal(
+            code(may_not, dongting.GET, b"@access.who.alice"), REFUSED, "the rules themselves"
+        )
         node.kill()
         os.remove(f"{disk}/filler")
         node.start()
-        check_equal(guarded.ask(bob, "put", "app.open", "2", code=None).code, DENIED, "after the restart")
+        check_equal(
+            guarded.ask(bob, "put", "app.open", "2", code=None).code, DENIED, "after the restart"
+        )
         check_equal(guarded.ask(alice, "get", "app.open").text, "1")
     finally:
         for each in workspace.nodes:
@@ -177,14 +228,18 @@ def test_new_rules_wake_no_group_and_hold_in_each(workspace: lib.Workspace) -> N
         found = []
         for admin.group in groups:
             found.append(admin.status())
-        return [each["last_index"] for each in found] if all(each["asleep"] for each in found) else []
+        return (
+            [each["last_index"] for each in found] if all(each["asleep"] for each in found) else []
+        )
 
     before = until(asleep, "all groups sleep")
     guarded.admin("access", "revoke", "alice", "all", "app")
     time.sleep(1)
     check_equal(asleep(), before, "the last index of groups that sleep")
     for alice.group in (2, 101, 201):
-        check_equal(code(alice, dongting.PUT, b"app", b"1"), REFUSED, f"a write in group {alice.group}")
+        check_equal(
+            code(alice, dongting.PUT, b"app", b"1"), REFUSED, f"a write in group {alice.group}"
+        )
     for client in (alice, admin):
         client.close()
 
@@ -195,18 +250,32 @@ def test_a_refusal_does_not_tell_what_is_there(workspace: lib.Workspace) -> None
     guarded.admin("put", "-p", "secret.a", "1")
     client = connect(guarded, guarded.add("alice", "all app"))
     cases: tuple[tuple[int, list[Any]], ...] = (
-        (dongting.GET, []), (dongting.PUT, [b"2"]), (dongting.PUT, [b"2", dongting.PREVIOUS]), (dongting.REMOVE, []), (dongting.MKDIR, []),
-        (dongting.LIST, [0, 10, 1000]), (dongting.COMPARE_AND_SET, [dongting.BY_VALUE, b"1", b"2"]), (dongting.LOCK, [0, 0]))
+        (dongting.GET, []),
+        (dongting.PUT, [b"2"]),
+        (dongting.PUT, [b"2", dongting.PREVIOUS]),
+        (dongting.REMOVE, []),
+        (dongting.MKDIR, []),
+        (dongting.LIST, [0, 10, 1000]),
+        (dongting.COMPARE_AND_SET, [dongting.BY_VALUE, b"1", b"2"]),
+        (dongting.LOCK, [0, 0]),
+    )
     for operation, rest in cases:
-        replies = [client.wait(client.send(operation, [path, *rest])) for path in (b"secret.a", b"secret.b")]
+        replies = [
+            client.wait(client.send(operation, [path, *rest]))
+            for path in (b"secret.a", b"secret.b")
+        ]
         check_equal([reply.code for reply in replies], [REFUSED] * 2, f"operation {operation}")
-        there, missing = ((reply.body, repr(reply.extras).replace("secret.b", "secret.a")) for reply in replies)
+        there, missing = (
+            (reply.body, repr(reply.extras).replace("secret.b", "secret.a")) for reply in replies
+        )
         check_equal(there, missing, f"answers to operation {operation}")
     check_equal(guarded.admin("ls", "-R", "secret").text, "a\n", "what is there")
     client.close()
 
 
-def test_what_was_written_before_there_were_rules_gives_nobody_a_right(workspace: lib.Workspace) -> None:
+def test_what_was_written_before_there_were_rules_gives_nobody_a_right(
+    workspace: lib.Workspace,
+) -> None:
     guarded = Guarded(workspace)
     mallory = guarded.add("mallory", "admin .")
     own = guarded.admin("get", "@access.who.mallory").text
@@ -228,13 +297,26 @@ def test_a_session_stays_its_principals_alone_over_a_restart(workspace: lib.Work
     first = session.send_once(dongting.PUT, write, session.begin())
     check_equal(first.code, dongting.OVERWRITTEN)
     for _ in range(2):
-        for operation, body in ((dongting.SESSION_KEEPALIVE, [session.id]), (dongting.SESSION_CLOSE, [session.id])):
-            check_equal(code(bob, operation, *body), dongting.SESSION_UNKNOWN, f"operation {operation} of another's session")
+        for operation, body in (
+            (dongting.SESSION_KEEPALIVE, [session.id]),
+            (dongting.SESSION_CLOSE, [session.id]),
+        ):
+            check_equal(
+                code(bob, operation, *body),
+                dongting.SESSION_UNKNOWN,
+                f"operation {operation} of another's session",
+            )
         for seq in (1, 2):  # the one whose reply is kept, and a new one
             reply = bob.wait(bob.send(dongting.PUT, write, {1: seq, 2: session.id}))
-            check_equal((reply.code, reply.body), (dongting.SESSION_UNKNOWN, None), f"write {seq} under another's session")
+            check_equal(
+                (reply.code, reply.body),
+                (dongting.SESSION_UNKNOWN, None),
+                f"write {seq} under another's session",
+            )
         again = session.send_once(dongting.PUT, write, 1)
-        check_equal((again.code, again.body), (first.code, first.body), "the kept reply, for who asked")
+        check_equal(
+            (again.code, again.body), (first.code, first.body), "the kept reply, for who asked"
+        )
         guarded.cluster.nodes[1].restart()
     session.close()
     for client in (alice, bob):
@@ -244,25 +326,86 @@ def test_a_session_stays_its_principals_alone_over_a_restart(workspace: lib.Work
 PATH = b"secret.a"
 # What others than 76 answer. Close, keepalive, remove and ack are about a session or a stream that is not the asker's.
 ANYBODYS = {
-    "ping": 0, "hello": 0, "group_list": 0, "status": 0, "config_get": 0, "session_open": 0, "session_open_as": 0, "watch_open": 0, "watch_add": 0, "command": 66, "query": 66,
-    "session_get": dongting.SESSION_UNKNOWN, "session_close": dongting.SESSION_UNKNOWN, "session_keepalive": dongting.SESSION_UNKNOWN, "watch_remove": 40, "watch_ack": 40}
+    "ping": 0,
+    "hello": 0,
+    "group_list": 0,
+    "status": 0,
+    "config_get": 0,
+    "session_open": 0,
+    "session_open_as": 0,
+    "watch_open": 0,
+    "watch_add": 0,
+    "command": 66,
+    "query": 66,
+    "session_get": dongting.SESSION_UNKNOWN,
+    "session_close": dongting.SESSION_UNKNOWN,
+    "session_keepalive": dongting.SESSION_UNKNOWN,
+    "watch_remove": 40,
+    "watch_ack": 40,
+}
 BODIES: dict[str, Any] = {  # of all operations that take more than a path
-    "ping": None, "hello": [1, 0], "transfer_leader": [1], "status": None, "config_prepare": [[1], [], []], "config_commit": [], "config_abort": [],
-    "group_add": [[1], [], []], "group_remove": None, "group_list": None, "config_get": None, "group_restart": None, "config_set": [[b"sleep-after", 5000]],
-    "command": [1, b""], "query": [1, b""], "session_open": [30000], "session_close": [1], "session_keepalive": [1], "session_list": [], "session_nodes": [1],
-    "snapshot_read": [0, 0], "snapshot_take": None, "watch_open": None, "watch_remove": [9, None], "watch_add": [1, [[1, PATH]]], "watch_ack": [9, 1], "watch_list": None,
-    "put": [PATH, b"2"], "batch_get": [[PATH]], "batch_put": [[[PATH, b"2"]]], "batch_remove": [[PATH]], "compare_and_set": [PATH, 0, b"1", b"2"],
-    "put_temp": [b"secret.t", b"1", 1000], "mkdir_temp": [b"secret.t", 1000], "update_ttl": [PATH, 1000], "lock": [b"secret.l", 0, 0], "unlock": [b"secret.l", 1],
-    "lock_renew": [b"secret.l", 1], "move": [PATH, b"secret.b"], "increment": [PATH, 1], "transaction": [[], [[dongting.PUT, [PATH, b"2"]]]],
-    "guarded": [[[b"secret.l", 1]], dongting.PUT, [PATH, b"2"]], "get_at": [PATH, 1], "diff": [PATH, 1], "mount": [b"secret.m", 2],
-    "range_list": [b"secret", None, None], "range_remove": [b"secret", None, None], "put_attached": [PATH, b"2", 0], "forget": [1],
-    "session_open_as": [2 ** 63, 30000], "session_get": [1]}
+    "ping": None,
+    "hello": [1, 0],
+    "transfer_leader": [1],
+    "status": None,
+    "config_prepare": [[1], [], []],
+    "config_commit": [],
+    "config_abort": [],
+    "group_add": [[1], [], []],
+    "group_remove": None,
+    "group_list": None,
+    "config_get": None,
+    "group_restart": None,
+    "config_set": [[b"sleep-after", 5000]],
+    "command": [1, b""],
+    "query": [1, b""],
+    "session_open": [30000],
+    "session_close": [1],
+    "session_keepalive": [1],
+    "session_list": [],
+    "session_nodes": [1],
+    "snapshot_read": [0, 0],
+    "snapshot_take": None,
+    "watch_open": None,
+    "watch_remove": [9, None],
+    "watch_add": [1, [[1, PATH]]],
+    "watch_ack": [9, 1],
+    "watch_list": None,
+    "put": [PATH, b"2"],
+    "batch_get": [[PATH]],
+    "batch_put": [[[PATH, b"2"]]],
+    "batch_remove": [[PATH]],
+    "compare_and_set": [PATH, 0, b"1", b"2"],
+    "put_temp": [b"secret.t", b"1", 1000],
+    "mkdir_temp": [b"secret.t", 1000],
+    "update_ttl": [PATH, 1000],
+    "lock": [b"secret.l", 0, 0],
+    "unlock": [b"secret.l", 1],
+    "lock_renew": [b"secret.l", 1],
+    "move": [PATH, b"secret.b"],
+    "increment": [PATH, 1],
+    "transaction": [[], [[dongting.PUT, [PATH, b"2"]]]],
+    "guarded": [[[b"secret.l", 1]], dongting.PUT, [PATH, b"2"]],
+    "get_at": [PATH, 1],
+    "diff": [PATH, 1],
+    "mount": [b"secret.m", 2],
+    "range_list": [b"secret", None, None],
+    "range_remove": [b"secret", None, None],
+    "put_attached": [PATH, b"2", 0],
+    "forget": [1],
+    "session_open_as": [2**63, 30000],
+    "session_get": [1],
+}
 
 
 def operations() -> dict[int, str]:
     """Number and name of all that PROTOCOL.md lists."""
     with open(os.path.join(lib.ROOT, "docs/PROTOCOL.md"), encoding="utf-8") as page:
-        table = page.read().partition("| number | operation | body | reply body |\n")[2].partition("\n\n")[0]
+        table = (
+            page.read()
+            .partition("| number | operation | body | reply body |\n")[2]
+            .partition("\n\n")[0]
+        )
     return {int(row.split("|")[1]): row.split("|")[2].strip() for row in table.splitlines()[1:]}
 
 
@@ -270,9 +413,16 @@ def test_no_operation_works_where_nothing_was_granted(workspace: lib.Workspace) 
     guarded = Guarded(workspace)
     guarded.admin("put", "-p", "secret.a", "1")
     client = connect(guarded, guarded.add("alice", "all app"))
-    replies = {name: client.wait(client.send(number, BODIES.get(name, [PATH]))) for number, name in operations().items()}
+    replies = {
+        name: client.wait(client.send(number, BODIES.get(name, [PATH])))
+        for number, name in operations().items()
+    }
     check(len(replies) > 50, f"operations of the protocol: {len(replies)}")
-    check_equal({name: reply.code for name, reply in replies.items()}, {name: ANYBODYS.get(name, REFUSED) for name in replies}, "codes")
+    check_equal(
+        {name: reply.code for name, reply in replies.items()},
+        {name: ANYBODYS.get(name, REFUSED) for name in replies},
+        "codes",
+    )
     check_equal(replies["watch_add"].body, [[1, REFUSED]], "the watch")
     check_equal(guarded.admin("ls", "-R", "secret").text, "a\n", "what is there")
     check_equal(guarded.admin("get", "secret.a").text, "1")

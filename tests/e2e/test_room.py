@@ -32,7 +32,9 @@ def test_the_memory_of_one_voter_bounds_all(workspace: lib.Workspace) -> None:
     until(lambda: cluster.ctl("put", "again", "value", code=None).code == 0, "there is room again")
     for number, node in cluster.nodes.items():
         node.stop()
-        check_equal("memory is full" in node.log(), number == 3, f"node {number} says that its own is")
+        check_equal(
+            "memory is full" in node.log(), number == 3, f"node {number} says that its own is"
+        )
 
 
 if __name__ == "__main__":

@@ -31,15 +31,24 @@ def stranger(guarded: Guarded) -> str:
 def start_joiner(guarded: Guarded, groups: str, wait: bool = True) -> lib.Node:
     """Node 2 joins. Like most real nodes it does not know under which address others reach it."""
     cluster = guarded.cluster
-    node = cluster.nodes[2] = cluster._node(2, groups=groups, join="yes",
-                                            members=f"1={cluster.peer[1]},{cluster.service[1]}")
+    node = cluster.nodes[2] = cluster._node(
+        2, groups=groups, join="yes", members=f"1={cluster.peer[1]},{cluster.service[1]}"
+    )
     node.start(wait=wait)
     return node
 
 
 def add_group_to_joiner(guarded: Guarded) -> None:
     cluster = guarded.cluster
-    guarded.admin("group", "add", "103", "--voters", "2", "--node", f"2={cluster.peer[2]},{cluster.service[2]}")
+    guarded.admin(
+        "group",
+        "add",
+        "103",
+        "--voters",
+        "2",
+        "--node",
+        f"2={cluster.peer[2]},{cluster.service[2]}",
+    )
     guarded.admin("mount", "far", "103")
     guarded.admin("put", "far.password", "secret")
 
@@ -55,10 +64,19 @@ def reads(guarded: Guarded, key: str) -> bool:
 def test_a_node_that_starts_serves_no_stranger(workspace: lib.Workspace) -> None:
     """The stranger asks from before the start, with and without the file in which the node remembers the rules."""
     guarded = Guarded(workspace)
-    guarded.admin("access", "grant", "anyone", "read", "public")  # so that the handshake lets it through
+    guarded.admin(
+        "access", "grant", "anyone", "read", "public"
+    )  # so that the handshake lets it through
     guarded.admin("mkdir", "fill")
-    guarded.run("--endpoint", guarded.cluster.endpoints, "--timeout", "60s", "batch", "-",
-                stdin=b"".join(b"put fill.%d value\n" % number for number in range(30000)))
+    guarded.run(
+        "--endpoint",
+        guarded.cluster.endpoints,
+        "--timeout",
+        "60s",
+        "batch",
+        "-",
+        stdin=b"".join(b"put fill.%d value\n" % number for number in range(30000)),
+    )
     node = guarded.cluster.nodes[1]
     dongting.use_key(stranger(guarded))
     for forgets in (False, True):
@@ -84,28 +102,46 @@ def test_a_node_without_groups_gets_the_rules_and_every_change(workspace: lib.Wo
     until(lambda: not reads(guarded, alice), "the node hears that she may not")
     # Rules of the largest size arrive, too.
     for number in range(20):
-        guarded.run("--endpoint", guarded.cluster.endpoints, "put", "-p", f"@access.roles.r{number}",
-                    "".join(f"read some.long.path.{line}\n" for line in range(1800)))
+        guarded.run(
+            "--endpoint",
+            guarded.cluster.endpoints,
+            "put",
+            "-p",
+            f"@access.roles.r{number}",
+            "".join(f"read some.long.path.{line}\n" for line in range(1800)),
+        )
     guarded.admin("access", "grant", "alice", "read", "far")
     until(lambda: reads(guarded, alice), "the node hears that she may again")
 
 
-def test_a_node_without_groups_asks_its_members_though_it_is_among_them(workspace: lib.Workspace) -> None:
+def test_a_node_without_groups_asks_its_members_though_it_is_among_them(
+    workspace: lib.Workspace,
+) -> None:
     guarded = Guarded(workspace, spare=1)
     cluster, nobody = guarded.cluster, stranger(guarded)
-    members = " ".join(f"{number}={cluster.peer[number]},{cluster.service[number]}" for number in (1, 2))
+    members = " ".join(
+        f"{number}={cluster.peer[number]},{cluster.service[number]}" for number in (1, 2)
+    )
     cluster.nodes[2] = cluster._node(2, groups="none", members=members).start()
     add_group_to_joiner(guarded)
     check(not reads(guarded, nobody), "the stranger does not read")
 
 
-def test_a_node_among_its_members_hears_them_though_it_shares_a_group_with_another(workspace: lib.Workspace) -> None:
+def test_a_node_among_its_members_hears_them_though_it_shares_a_group_with_another(
+    workspace: lib.Workspace,
+) -> None:
     guarded = Guarded(workspace, spare=2)
     cluster, alice = guarded.cluster, guarded.add("alice", "read far")
-    places = {number: f"{number}={cluster.peer[number]},{cluster.service[number]}" for number in (1, 2, 3)}
+    places = {
+        number: f"{number}={cluster.peer[number]},{cluster.service[number]}" for number in (1, 2, 3)
+    }
     for number in (2, 3):
-        cluster.nodes[number] = cluster._node(number, groups="none", members=f"{places[1]} {places[number]}").start()
-    guarded.admin("group", "add", "103", "--voters", "2,3", "--node", places[2], "--node", places[3])
+        cluster.nodes[number] = cluster._node(
+            number, groups="none", members=f"{places[1]} {places[number]}"
+        ).start()
+    guarded.admin(
+        "group", "add", "103", "--voters", "2,3", "--node", places[2], "--node", places[3]
+    )
     guarded.admin("mount", "far", "103")
     guarded.admin("put", "far.password", "secret")
     check(reads(guarded, alice), "Alice reads")
@@ -113,19 +149,39 @@ def test_a_node_among_its_members_hears_them_though_it_shares_a_group_with_anoth
     until(lambda: not reads(guarded, alice), "the node hears that she may not")
 
 
-def test_a_node_follows_the_rules_when_all_its_members_are_replaced(workspace: lib.Workspace) -> None:
+def test_a_node_follows_the_rules_when_all_its_members_are_replaced(
+    workspace: lib.Workspace,
+) -> None:
     guarded = Guarded(workspace, spare=2)
     cluster, alice = guarded.cluster, guarded.add("alice", "read far")
     node = start_joiner(guarded, "none")
     add_group_to_joiner(guarded)
-    cluster.nodes[3] = cluster._node(3, join="yes", members=f"1={cluster.peer[1]},{cluster.service[1]}")
+    cluster.nodes[3] = cluster._node(
+        3, join="yes", members=f"1={cluster.peer[1]},{cluster.service[1]}"
+    )
     cluster.nodes[3].start(wait=False)
-    guarded.admin("--timeout", "30s", "member", "replace", "1", "3", "--peer", cluster.peer[3], "--service",
-                  cluster.service[3])
+    guarded.admin(
+        "--timeout",
+        "30s",
+        "member",
+        "replace",
+        "1",
+        "3",
+        "--peer",
+        cluster.peer[3],
+        "--service",
+        cluster.service[3],
+    )
     remembered = os.path.join(node.data_dir, "access_rules")
-    until(lambda: cluster.peer[3].encode() in open(remembered, "rb").read(), "the node hears of the new member")
+    until(
+        lambda: cluster.peer[3].encode() in open(remembered, "rb").read(),
+        "the node hears of the new member",
+    )
     cluster.nodes.pop(1).stop()
-    until(lambda: exit_code(guarded, alice, 3, "get", "far.password") == 0, "the new node knows who hosts the group")
+    until(
+        lambda: exit_code(guarded, alice, 3, "get", "far.password") == 0,
+        "the new node knows who hosts the group",
+    )
     guarded.admin("access", "revoke", "alice", "read", "far")
     until(lambda: not reads(guarded, alice), "the node hears that she may not")
     node.stop()
@@ -144,7 +200,9 @@ def test_founders_without_groups_do_not_wait_for_rules(workspace: lib.Workspace)
         node.ctl("--timeout", "30s", "node", "settings")
 
 
-def test_a_node_that_joins_and_is_told_nothing_serves_only_its_admin_socket(workspace: lib.Workspace) -> None:
+def test_a_node_that_joins_and_is_told_nothing_serves_only_its_admin_socket(
+    workspace: lib.Workspace,
+) -> None:
     guarded = Guarded(workspace, spare=1, election_time="150ms")
     nobody = stranger(guarded)
     guarded.cluster.nodes[1].stop()
@@ -153,7 +211,10 @@ def test_a_node_that_joins_and_is_told_nothing_serves_only_its_admin_socket(work
         if restarts:
             node.stop()
             node.start(wait=False)
-        until(lambda: guarded.ask_locally(2, "node", "settings", code=None).code == 0, "the admin socket is served")
+        until(
+            lambda: guarded.ask_locally(2, "node", "settings", code=None).code == 0,
+            "the admin socket is served",
+        )
         time.sleep(1)  # longer than a node that remembers something waits for others
         for command in (("node", "settings"), ("--group", "103", "status")):
             ran = guarded.ask(nobody, "--timeout", "1s", *command, node=2, code=None)
@@ -163,7 +224,9 @@ def test_a_node_that_joins_and_is_told_nothing_serves_only_its_admin_socket(work
         admin.connect(f"ipc://{node.data_dir}/admin.sock")
         places = [[2, guarded.cluster.peer[2], guarded.cluster.service[2]]]
         admin.send(dongting.pack_request(1, GROUP_ADD, [[2], [], places], 105, 5000, None))
-        check(admin.poll(10000) and b"cannot create a group" in admin.recv(), "the group is refused")
+        check(
+            admin.poll(10000) and b"cannot create a group" in admin.recv(), "the group is refused"
+        )
     guarded.cluster.nodes[1].start()
     until(lambda: exit_code(guarded, nobody, 2, "node", "settings") == DENIED, "the node is told")
 
@@ -178,7 +241,9 @@ def test_a_founder_with_an_empty_disk_is_operated_by_no_stranger(workspace: lib.
         node.start(wait=False)
         until(lambda: exit_code(guarded, nobody, 3, "status") == 0, "the node says how it is")
         time.sleep(1.5)  # longer than a node that remembers something waits for others
-        ran = guarded.ask(nobody, "--timeout", "1s", "node", "set", "slow-request", "777ms", node=3, code=None)
+        ran = guarded.ask(
+            nobody, "--timeout", "1s", "node", "set", "slow-request", "777ms", node=3, code=None
+        )
         check(ran.code != 0 and "access rules" in ran.err, f"{ran.code}: {ran.err}")
         node.stop()
 
@@ -187,7 +252,9 @@ def test_a_node_that_restarts_alone_goes_by_the_rules_it_had(workspace: lib.Work
     guarded = Guarded(workspace, spare=1, election_time="150ms")
     node = start_joiner(guarded, "none")
     add_group_to_joiner(guarded)
-    alice, nobody = guarded.add("alice", "read far"), stranger(guarded)  # The group's log lacks her.
+    alice, nobody = guarded.add("alice", "read far"), stranger(
+        guarded
+    )  # The group's log lacks her.
     remembered = os.path.join(node.data_dir, "access_rules")
     until(lambda: b"read far" in open(remembered, "rb").read(), "the node has saved the rules")
     guarded.cluster.nodes[1].stop()
@@ -214,8 +281,20 @@ def test_a_group_that_is_restored_by_itself_keeps_its_rules(workspace: lib.Works
     guarded.admin("put", "far.password", "secret")
     backup, stolen = os.path.join(workspace.path, "backup"), os.path.join(workspace.path, "stolen")
     guarded.admin("--group", "103", "snapshot", "save", backup)
-    node = guarded.cluster.nodes[2] = workspace.node("restored", start=False, groups=103, cluster_key=guarded.cluster_key)
-    lib.run([workspace.program("dtd"), "--restore", backup, "--data-dir", node.data_dir, "--groups", "103"])
+    node = guarded.cluster.nodes[2] = workspace.node(
+        "restored", start=False, groups=103, cluster_key=guarded.cluster_key
+    )
+    lib.run(
+        [
+            workspace.program("dtd"),
+            "--restore",
+            backup,
+            "--data-dir",
+            node.data_dir,
+            "--groups",
+            "103",
+        ]
+    )
     guarded.cluster.service[2] = node.start().endpoint
     check(reads(guarded, alice) and not reads(guarded, nobody), "only Alice reads")
     for key in (alice, nobody):
@@ -231,13 +310,17 @@ def test_a_group_that_is_restored_by_itself_keeps_its_rules(workspace: lib.Works
         node.restart()
 
 
-def test_a_node_that_nobody_answers_reports_that_its_rules_are_stale(workspace: lib.Workspace) -> None:
+def test_a_node_that_nobody_answers_reports_that_its_rules_are_stale(
+    workspace: lib.Workspace,
+) -> None:
     guarded = Guarded(workspace, spare=1, metrics="tcp://127.0.0.1:*")
     node = start_joiner(guarded, "none")
     add_group_to_joiner(guarded)
 
     def ask(*arguments: str, code: int = 0) -> lib.Ran:
-        return guarded.run("--endpoint", node.endpoint, "--group", "103", *arguments, "-o", "json", code=code)
+        return guarded.run(
+            "--endpoint", node.endpoint, "--group", "103", *arguments, "-o", "json", code=code
+        )
 
     check_equal(ask("cluster").record()["health"], "ok")
     guarded.cluster.nodes[1].stop()

@@ -14,8 +14,18 @@ from lib import check, check_equal
 def _restore(new: lib.Node, old: lib.Node, *flags: str, code: int = 0) -> str:
     """Make the new node's data directory out of the old one's, which must stay as it is; what was said."""
     before = _fingerprint(old.data_dir)
-    ran = lib.run([new.workspace.program("dtd"), "--restore", old.data_dir, "--data-dir", new.data_dir,
-                   *[f"--{key}={value}" for key, value in new.settings.items()], *flags], code=code)
+    ran = lib.run(
+        [
+            new.workspace.program("dtd"),
+            "--restore",
+            old.data_dir,
+            "--data-dir",
+            new.data_dir,
+            *[f"--{key}={value}" for key, value in new.settings.items()],
+            *flags,
+        ],
+        code=code,
+    )
     check_equal(_fingerprint(old.data_dir), before, "the source")
     return str(ran.err)
 
@@ -56,7 +66,9 @@ def _snapshots(node: lib.Node) -> list[str]:
 def _fill(node: lib.Node, first: int, last: int, bytes_each: int = 10) -> None:
     """Put keys, fifty in each entry of the log."""
     for begin in range(first, last, 50):
-        lines = "".join(f"put k{i:04} {'x' * bytes_each}\n" for i in range(begin, min(begin + 50, last)))
+        lines = "".join(
+            f"put k{i:04} {'x' * bytes_each}\n" for i in range(begin, min(begin + 50, last))
+        )
         node.ctl("batch", "-", stdin=lines.encode())
 
 
@@ -77,11 +89,16 @@ def test_what_stands_before_a_damaged_record_comes_back(workspace: lib.Workspace
     new = workspace.node("new", start=False)
     check("--salvage" in _restore(new, old, code=9), "it names the way")
     said = _restore(new, old, "--salvage")
-    found = re.search(r"LOST: group 1 is brought back as it was at entry (\d+), written at 2\d\d\d-\S+Z; "
-                      r"entries (\d+) to (\d+) at most are lost; the last of them was written at 2\d\d\d-\S+Z", said)
+    found = re.search(
+        r"LOST: group 1 is brought back as it was at entry (\d+), written at 2\d\d\d-\S+Z; "
+        r"entries (\d+) to (\d+) at most are lost; the last of them was written at 2\d\d\d-\S+Z",
+        said,
+    )
     if not found:
         raise lib.Failure(f"it does not say what was lost: {said}")
-    check_equal([int(number) for number in found.groups()], [index - 4, index - 3, index], "kept and lost")
+    check_equal(
+        [int(number) for number in found.groups()], [index - 4, index - 3, index], "kept and lost"
+    )
     new.start()
     check_equal(_keys(new), [f"k{i}" for i in range(6)])
     new.ctl("put", "k6", "again")
@@ -166,13 +183,18 @@ def test_a_directory_without_identity_is_no_empty_one(workspace: lib.Workspace) 
 
 def test_a_salvage_needs_a_directory_and_something_in_it(workspace: lib.Workspace) -> None:
     node = workspace.node("node", start=False)
-    check("--restore DIR" in lib.run([workspace.program("dtd"), "--salvage"], code=2).err, "what it goes with")
+    check(
+        "--restore DIR" in lib.run([workspace.program("dtd"), "--salvage"], code=2).err,
+        "what it goes with",
+    )
     node.start()
     node.ctl("put", "k", "1")
     node.stop()
     _spoil(_log(node)[0], offset=100)
     new = workspace.node("new", start=False)
-    check("nothing is left" in _restore(new, node, "--salvage", code=9), "an empty group is no rescue")
+    check(
+        "nothing is left" in _restore(new, node, "--salvage", code=9), "an empty group is no rescue"
+    )
 
 
 if __name__ == "__main__":

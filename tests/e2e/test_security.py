@@ -67,7 +67,10 @@ def connect(endpoint: str, key: bytes) -> Any:
 
 def ask(workspace: lib.Workspace, node: lib.Node, *arguments: str, code: int | None = 0) -> lib.Ran:
     """dtctl through the node's admin socket."""
-    return lib.run([workspace.program("dtctl"), "--endpoint", f"ipc://{node.data_dir}/admin.sock", *arguments], code=code)
+    return lib.run(
+        [workspace.program("dtctl"), "--endpoint", f"ipc://{node.data_dir}/admin.sock", *arguments],
+        code=code,
+    )
 
 
 class Tap:
@@ -105,9 +108,14 @@ class Tap:
 def tapped_cluster(workspace: lib.Workspace, **settings: str) -> tuple[lib.Cluster, list[Tap]]:
     """Three nodes that reach each other, and are reached, by taps only."""
     cluster = lib.Cluster(workspace, **settings)
-    ports = [(int(cluster.peer[i].split(":")[2]), int(cluster.service[i].split(":")[2])) for i in cluster.nodes]
+    ports = [
+        (int(cluster.peer[i].split(":")[2]), int(cluster.service[i].split(":")[2]))
+        for i in cluster.nodes
+    ]
     taps = [(Tap(peer), Tap(service)) for peer, service in ports]
-    members = " ".join(f"{i}={taps[i - 1][0].endpoint},{taps[i - 1][1].endpoint}" for i in cluster.nodes)
+    members = " ".join(
+        f"{i}={taps[i - 1][0].endpoint},{taps[i - 1][1].endpoint}" for i in cluster.nodes
+    )
     for node in cluster.nodes.values():
         node.settings["members"] = members
     return cluster.start(), [tap for pair in taps for tap in pair]
@@ -120,6 +128,7 @@ def leader(workspace: lib.Workspace, cluster: lib.Cluster) -> int:
             if ran.code == 0 and ran.record().get("role") == "leader":
                 return number
         return 0
+
     return lib.until(look, "somebody leads")
 
 
@@ -130,16 +139,28 @@ def test_what_encrypted_nodes_say_no_network_sees(workspace: lib.Workspace) -> N
         cluster, taps = tapped_cluster(workspace, **settings)
         first = leader(workspace, cluster)
         service = taps[2 * first - 1].endpoint
-        client = connect(service, public) if settings else dongting_client.Client(service, timeout=10.0)
+        client = (
+            connect(service, public) if settings else dongting_client.Client(service, timeout=10.0)
+        )
         client.put("secret", SECRET)
         check_equal(client.get("secret"), SECRET)
         client.close()
         for node in cluster.nodes.values():  # each has it, so it went over the network
-            lib.until(lambda node=node: ask(workspace, node, "--consistency", "stale", "get", "secret", code=None).out == SECRET, "a node has it")
+            lib.until(
+                lambda node=node: ask(
+                    workspace, node, "--consistency", "stale", "get", "secret", code=None
+                ).out
+                == SECRET,
+                "a node has it",
+            )
             node.stop()
             shutil.rmtree(node.data_dir)
         check(all(tap.seen for tap in taps[::2]), "nodes reach each other by the taps")
-        check_equal(SECRET in b"".join(bytes(tap.seen) for tap in taps), shown, f"seen on the network with {settings}")
+        check_equal(
+            SECRET in b"".join(bytes(tap.seen) for tap in taps),
+            shown,
+            f"seen on the network with {settings}",
+        )
 
 
 def test_a_node_has_an_admin_socket(workspace: lib.Workspace) -> None:
@@ -149,7 +170,11 @@ def test_a_node_has_an_admin_socket(workspace: lib.Workspace) -> None:
     ctl = workspace.program("dtctl")
     lib.run([ctl, "--endpoint", f"ipc://{socket_path}", "put", "a", "1"])
     check_equal(node.ctl("get", "a").text, "1")
-    check_equal(stat.S_IMODE(os.stat(node.data_dir).st_mode), 0o700, "who else may look into the data directory")
+    check_equal(
+        stat.S_IMODE(os.stat(node.data_dir).st_mode),
+        0o700,
+        "who else may look into the data directory",
+    )
     node.kill()
     check(os.path.exists(socket_path), "what a killed node leaves")
     node.start()
@@ -158,7 +183,9 @@ def test_a_node_has_an_admin_socket(workspace: lib.Workspace) -> None:
     check(not os.path.exists(socket_path), "the admin socket of a node that was stopped")
 
 
-def test_an_admin_socket_that_cannot_be_made_is_logged_and_a_setting_helps(workspace: lib.Workspace) -> None:
+def test_an_admin_socket_that_cannot_be_made_is_logged_and_a_setting_helps(
+    workspace: lib.Workspace,
+) -> None:
     deep = workspace.directory("/".join(["folder" * 5] * 4))
     node = workspace.node(os.path.relpath(deep, workspace.path) + "/node", start=False)
     node.log_path = os.path.join(workspace.path, "node.log")
@@ -180,20 +207,44 @@ def test_an_open_endpoint_without_a_key_is_refused_told_or_meant(workspace: lib.
     data = os.path.join(workspace.path, "none")
     cases: tuple[list[str], ...] = ([], ["--check-config"])
     for flags in cases:
-        ran = lib.run([dtd, "--data-dir", data, "--service", f"tcp://0.0.0.0:{port}", "--insecure", "no", *flags], code=2)
-        check("--cluster-key" in ran.err and "--insecure yes" in ran.err and "dtctl key new-cluster" in ran.err, ran.err)
+        ran = lib.run(
+            [
+                dtd,
+                "--data-dir",
+                data,
+                "--service",
+                f"tcp://0.0.0.0:{port}",
+                "--insecure",
+                "no",
+                *flags,
+            ],
+            code=2,
+        )
+        check(
+            "--cluster-key" in ran.err
+            and "--insecure yes" in ran.err
+            and "dtctl key new-cluster" in ran.err,
+            ran.err,
+        )
     check(not os.path.exists(data), "a node that did not start leaves no data directory")
     for endpoint in ("tcp://127.0.0.7:*", "tcp://[::1]:*", "ipc://" + workspace.path + "/clients"):
         lib.run([dtd, "--check-config", "--service", endpoint, "--insecure", "no"])
     # Released configurations say nothing, and go on working.
     node = workspace.node(start=False, max_clients=100, metrics=f"tcp://127.0.0.1:{port}")
-    for insecure, line, number in (("warn", "warn .*WHOEVER REACHES", 1), ("yes", "info .*whoever reaches", 0)):
+    for insecure, line, number in (
+        ("warn", "warn .*WHOEVER REACHES", 1),
+        ("yes", "info .*whoever reaches", 0),
+    ):
         start = len(node.log()) if os.path.exists(node.log_path) else 0
         node.endpoint = ""
         node.start(service="tcp://0.0.0.0:*", insecure=insecure)
         check_equal(len(re.findall(line, node.log(start))), 1, insecure)
         check_equal("warn" in node.log(start), insecure == "warn", f"warnings of {insecure}")
-        check_equal("may read and change everything" in node.ctl("cluster").err, insecure == "warn", insecure)
+        check_equal(
+            "may read and change everything" in node.ctl("cluster").err,
+            insecure == "warn",
+            insecure,
+        )
         with urllib.request.urlopen(f"http://127.0.0.1:{port}/metrics", timeout=10) as page:
             check(f"\ndongting_insecure {number}\n" in page.read().decode(), insecure)
         node.stop()
@@ -209,7 +260,10 @@ def test_a_key_that_cannot_be_used_is_told(workspace: lib.Workspace) -> None:
         ran = lib.run([dtd, "--data-dir", workspace.path + "/none", "--cluster-key", path], code=2)
         check("cluster-key" in ran.err and path in ran.err, ran.err)
     os.chmod(key, 0o644)
-    check("chmod 600" in lib.run([dtd, "--check-config", "--cluster-key", key], code=2).err, "a key that all can read")
+    check(
+        "chmod 600" in lib.run([dtd, "--check-config", "--cluster-key", key], code=2).err,
+        "a key that all can read",
+    )
 
 
 def test_a_libzmq_that_cannot_encrypt_is_told(workspace: lib.Workspace) -> None:
@@ -226,7 +280,10 @@ def test_only_who_has_the_key_is_served(workspace: lib.Workspace) -> None:
     node = workspace.node(cluster_key=key, metrics=f"tcp://127.0.0.1:{port}")
     client = connect(node.endpoint, public)
     client.put("a", b"1")
-    for stranger in (dongting_client.Client(node.endpoint, timeout=0.5), connect(node.endpoint, another)):
+    for stranger in (
+        dongting_client.Client(node.endpoint, timeout=0.5),
+        connect(node.endpoint, another),
+    ):
         stranger.timeout, stranger._socket.sndtimeo = 0.5, 300
         try:
             stranger.put("a", b"2")
@@ -284,13 +341,20 @@ def test_the_clusters_key_is_changed_while_it_serves(workspace: lib.Workspace) -
 
     def all_ready() -> bool:
         """Every node knows a leader and has what it has."""
-        ran = [ask(workspace, node, "--timeout", "1s", "get", "k0", code=None) for node in cluster.nodes.values()]
+        ran = [
+            ask(workspace, node, "--timeout", "1s", "get", "k0", code=None)
+            for node in cluster.nodes.values()
+        ]
         return all(each.out == b"0" for each in ran)
 
     writer = Writer(list(cluster.service.values()), [old[0], new[0]])
     writer.start()
     lib.until(lambda: writer.written > 10, "writes")
-    for pairs in ((new, old), (new, old), (new,)):  # the first time all learn it, the second time they show it
+    for pairs in (
+        (new, old),
+        (new, old),
+        (new,),
+    ):  # the first time all learn it, the second time they show it
         write_key(path, *pairs)
         for node in cluster.nodes.values():
             start = len(node.log())
@@ -327,17 +391,33 @@ def test_who_belongs_to_an_encrypted_cluster(workspace: lib.Workspace) -> None:
     away = cluster.nodes.pop(follower)
     away.stop()
     cluster.join(4)
-    tell_leader("--timeout", "20s", "member", "add", "4", "--peer", cluster.peer[4], "--service", cluster.service[4])
+    tell_leader(
+        "--timeout",
+        "20s",
+        "member",
+        "add",
+        "4",
+        "--peer",
+        cluster.peer[4],
+        "--service",
+        cluster.service[4],
+    )
     tell_leader("--timeout", "20s", "transfer-leader", "4")
     lib.until(lambda: leader(workspace, cluster) == 4, "the new node leads")
     tell_leader("put", "a", "1")
     away.start(wait=False)  # it knows nothing of node 4, but the others do
-    lib.until(lambda: ask(workspace, away, "--consistency", "stale", "get", "a", code=None).out == b"1", "it has caught up")
+    lib.until(
+        lambda: ask(workspace, away, "--consistency", "stale", "get", "a", code=None).out == b"1",
+        "it has caught up",
+    )
     away.stop()
     tell_leader("--timeout", "20s", "member", "remove", str(follower))
     start = len(away.log())
     away.start(wait=False)
-    away.wait_log("retire: this node is no longer a member of the group|config index=.* voters=3 .*next_voters=0", start)
+    away.wait_log(
+        "retire: this node is no longer a member of the group|config index=.* voters=3 .*next_voters=0",
+        start,
+    )
 
 
 def test_a_node_is_known_by_a_key_of_its_own(workspace: lib.Workspace) -> None:
@@ -346,17 +426,26 @@ def test_a_node_is_known_by_a_key_of_its_own(workspace: lib.Workspace) -> None:
     cluster = lib.Cluster(workspace, cluster_key=key).start()
     first = leader(workspace, cluster)
     for number in cluster.nodes:
-        lib.until(lambda number=number: any(f"note key of node={number}" in node.log() for node in cluster.nodes.values()),
-                  f"node {number} is known")
+        lib.until(
+            lambda number=number: any(
+                f"note key of node={number}" in node.log() for node in cluster.nodes.values()
+            ),
+            f"node {number} is known",
+        )
     node = cluster.nodes[next(number for number in cluster.nodes if number != first)]
     own = os.path.join(node.data_dir, "node.key")
     check_equal(stat.S_IMODE(os.stat(own).st_mode), 0o600, "who may read a node's key")
 
-    others = [each for number, each in cluster.nodes.items() if each is not node and number != first]
+    others = [
+        each for number, each in cluster.nodes.items() if each is not node and number != first
+    ]
 
     def writes(code: int | None) -> bool:
         """Whether the first node and this one are enough to write."""
-        return ask(workspace, cluster.nodes[first], "--timeout", "2s", "put", "a", "1", code=code).code == 0
+        return (
+            ask(workspace, cluster.nodes[first], "--timeout", "2s", "put", "a", "1", code=code).code
+            == 0
+        )
 
     node.stop()
     os.rename(own, own + ".away")
@@ -368,8 +457,13 @@ def test_a_node_is_known_by_a_key_of_its_own(workspace: lib.Workspace) -> None:
     node.stop()
     os.rename(own + ".away", own)
     node.start(wait=False)
-    lib.until(lambda: any(ask(workspace, each, "--timeout", "1s", "put", "b", "1", code=None).code == 0
-                          for each in (node, cluster.nodes[first])), "it is itself again")
+    lib.until(
+        lambda: any(
+            ask(workspace, each, "--timeout", "1s", "put", "b", "1", code=None).code == 0
+            for each in (node, cluster.nodes[first])
+        ),
+        "it is itself again",
+    )
 
 
 def own_keys(node: lib.Node) -> list[str]:
@@ -400,7 +494,12 @@ def test_a_nodes_own_key_is_changed_while_it_serves(workspace: lib.Workspace) ->
     first = leader(workspace, cluster)
     follower = next(number for number in nodes if number != first)
     for number in nodes:
-        lib.until(lambda number=number: any(f"note key of node={number}" in node.log() for node in nodes.values()), f"node {number} is known")
+        lib.until(
+            lambda number=number: any(
+                f"note key of node={number}" in node.log() for node in nodes.values()
+            ),
+            f"node {number} is known",
+        )
 
     def term() -> int:
         return int(ask(workspace, nodes[first], "status", "-o", "json").record()["term"])
@@ -410,10 +509,24 @@ def test_a_nodes_own_key_is_changed_while_it_serves(workspace: lib.Workspace) ->
     ctl = workspace.program("dtctl")
     lib.run([ctl, "key", "new", client_key, "--cluster", key])
     for arguments in (["5", "sleep-after=300ms"], ["6", "--voters", "1,2"]):
-        lib.run([ctl, "--key", client_key, "--endpoint", cluster.service[first], "group", "add", *arguments])
+        lib.run(
+            [
+                ctl,
+                "--key",
+                client_key,
+                "--endpoint",
+                cluster.service[first],
+                "group",
+                "add",
+                *arguments,
+            ]
+        )
     for group, members in ((5, 3), (6, 2)):
         notes = rf"raft-{group}.* note key of node="
-        lib.until(lambda: sum(len(re.findall(notes, node.log())) for node in nodes.values()) >= members, f"group {group} knows its nodes")
+        lib.until(
+            lambda: sum(len(re.findall(notes, node.log())) for node in nodes.values()) >= members,
+            f"group {group} knows its nodes",
+        )
     before = term()
     writer = Writer([cluster.service[first]], [public])
     writer.start()
@@ -424,7 +537,9 @@ def test_a_nodes_own_key_is_changed_while_it_serves(workspace: lib.Workspace) ->
         node.wait_log("all groups know this node by its new key", start)
         new = own_keys(node)
         check_equal((len(old), new[1:]), (1, old), "the old key stays for nodes that were away")
-        check(not os.path.exists(os.path.join(node.data_dir, "new-key")), "the request is carried out")
+        check(
+            not os.path.exists(os.path.join(node.data_dir, "new-key")), "the request is carried out"
+        )
 
     # A second change waits until the first one is everywhere, and takes the oldest key out.
     node = nodes[follower]
@@ -450,28 +565,48 @@ def test_a_node_that_dies_while_its_key_is_changed_is_heard_again(workspace: lib
     first = leader(workspace, cluster)
     node, last = (each for number, each in nodes.items() if number != first)
     for number in nodes:
-        lib.until(lambda number=number: any(f"note key of node={number}" in each.log() for each in nodes.values()), f"node {number} is known")
+        lib.until(
+            lambda number=number: any(
+                f"note key of node={number}" in each.log() for each in nodes.values()
+            ),
+            f"node {number} is known",
+        )
     # Alone it cannot have the new key noted; one change at a time.
     last.stop()
     nodes[first].stop()
     keys = own_keys(node)
-    node.wait_log("this node has a new key", ask_for_key(node))  # by then it has removed the request, too
+    node.wait_log(
+        "this node has a new key", ask_for_key(node)
+    )  # by then it has removed the request, too
     check(own_keys(node) != keys, "a new key")
     keys = own_keys(node)
-    node.wait_log("the previous change of the node key has not reached all nodes yet", ask_for_key(node))
+    node.wait_log(
+        "the previous change of the node key has not reached all nodes yet", ask_for_key(node)
+    )
     check_equal(own_keys(node), keys)
     node.kill()
     node.start(wait=False)
     nodes[first].start(wait=False)  # knows the old key only
 
     def writes(*by: lib.Node) -> bool:
-        return any(ask(workspace, each, "--timeout", "1s", "put", "a", "1", code=None).code == 0 for each in by)
+        return any(
+            ask(workspace, each, "--timeout", "1s", "put", "a", "1", code=None).code == 0
+            for each in by
+        )
 
     lib.until(lambda: writes(node, nodes[first]), "two of three are enough")
     node.wait_log("all groups know this node by its new key")
     last.start(wait=False)  # was away meanwhile
-    lib.until(lambda: ask(workspace, last, "--consistency", "stale", "--timeout", "1s", "get", "a", code=None).out == b"1", "it hears the others")
-    lib.until(lambda: is_renewed(node, keys), "it shows the new key to all, so that it may change again")
+    lib.until(
+        lambda: ask(
+            workspace, last, "--consistency", "stale", "--timeout", "1s", "get", "a", code=None
+        ).out
+        == b"1",
+        "it hears the others",
+    )
+    lib.until(
+        lambda: is_renewed(node, keys), "it shows the new key to all, so that it may change again"
+    )
     nodes[first].stop()
     lib.until(lambda: writes(node, last), "both hear each other")
 

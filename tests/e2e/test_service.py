@@ -17,23 +17,45 @@ from lib import check, check_equal, until
 class Bare:
     """A dtd whose streams and environment a test chooses; it listens on a free port of this machine."""
 
-    def __init__(self, workspace: lib.Workspace, *arguments: str, data: str = "data", service: str | None = None,
-                 env: dict[str, str] | None = None, **streams: Any) -> None:
+    def __init__(
+        self,
+        workspace: lib.Workspace,
+        *arguments: str,
+        data: str = "data",
+        service: str | None = None,
+        env: dict[str, str] | None = None,
+        **streams: Any,
+    ) -> None:
         self.workspace = workspace
         self.endpoint = service or f"tcp://127.0.0.1:{lib.free_ports(1)[0]}"
-        all_streams: dict[str, Any] = dict.fromkeys(("stdin", "stdout", "stderr"), subprocess.DEVNULL)
+        all_streams: dict[str, Any] = dict.fromkeys(
+            ("stdin", "stdout", "stderr"), subprocess.DEVNULL
+        )
         self.process = subprocess.Popen(
-            [workspace.program("dtd"), "--data-dir", os.path.join(workspace.path, data),
-             "--service", self.endpoint, *arguments],
-            env={**os.environ, **(env or {})}, preexec_fn=lib._die_with_parent,
-            **{**all_streams, **streams})
+            [
+                workspace.program("dtd"),
+                "--data-dir",
+                os.path.join(workspace.path, data),
+                "--service",
+                self.endpoint,
+                *arguments,
+            ],
+            env={**os.environ, **(env or {})},
+            preexec_fn=lib._die_with_parent,
+            **{**all_streams, **streams},
+        )
         workspace.processes.append(self.process)
 
     def ctl(self, *arguments: str, code: int | None = 0) -> lib.Ran:
-        return lib.run([self.workspace.program("dtctl"), "-e", self.endpoint, "-t", "5s", *arguments], code=code)
+        return lib.run(
+            [self.workspace.program("dtctl"), "-e", self.endpoint, "-t", "5s", *arguments],
+            code=code,
+        )
 
     def serves(self) -> Bare:
-        until(lambda: self.ctl("put", "key", "value", code=None).code == 0, "the node takes a write")
+        until(
+            lambda: self.ctl("put", "key", "value", code=None).code == 0, "the node takes a write"
+        )
         return self
 
     def stop(self, code: int = 0) -> None:
@@ -65,6 +87,7 @@ def read_pipe(reader: int, until_text: bytes) -> bytes:
         except BlockingIOError:
             pass
         return until_text in got
+
     until(look, f"{until_text!r} in the log")
     return bytes(got)
 
@@ -92,13 +115,18 @@ def test_a_node_ends_though_nobody_reads_its_log(workspace: lib.Workspace) -> No
 def test_lines_that_nobody_took_are_counted(workspace: lib.Workspace) -> None:
     reader, writer, _ = full_pipe()
     metrics = lib.free_ports(1)[0]
-    node = Bare(workspace, "--log-level", "debug", "--metrics", f"tcp://127.0.0.1:{metrics}", stderr=writer).serves()
+    node = Bare(
+        workspace, "--log-level", "debug", "--metrics", f"tcp://127.0.0.1:{metrics}", stderr=writer
+    ).serves()
 
     def lost() -> int:
         for _ in range(200):
             node.process.send_signal(signal.SIGUSR1)  # has it log a lot
             time.sleep(0.002)  # of two that come together it sees one
-        return int(re.findall(rb"dongting_log_lines_lost_total (\d+)", page(metrics, "/metrics"))[0])
+        return int(
+            re.findall(rb"dongting_log_lines_lost_total (\d+)", page(metrics, "/metrics"))[0]
+        )
+
     until(lost, "lines are dropped")
     check(b"lines were dropped" in read_pipe(reader, b"lines were dropped"), "a line tells it")
     node.stop()
@@ -108,14 +136,18 @@ def test_lines_that_nobody_took_are_counted(workspace: lib.Workspace) -> None:
 
 def page(port: int, path: str, method: str = "GET") -> bytes:
     with socket.create_connection(("127.0.0.1", port), lib.WAIT_S) as connection:
-        connection.sendall(f"{method} {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n".encode())
+        connection.sendall(
+            f"{method} {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n".encode()
+        )
         answer = bytearray()
         while piece := connection.recv(65536):
             answer.extend(piece)
         return bytes(answer)
 
 
-def test_a_log_file_that_nobody_opens_for_reading_holds_up_nothing(workspace: lib.Workspace) -> None:
+def test_a_log_file_that_nobody_opens_for_reading_holds_up_nothing(
+    workspace: lib.Workspace,
+) -> None:
     path = os.path.join(workspace.path, "pipe")
     os.mkfifo(path)
     Bare(workspace, "--log-file", path).serves().stop()
@@ -147,7 +179,11 @@ def test_a_pid_file_is_removed_if_it_is_the_nodes_own(workspace: lib.Workspace) 
         Bare(workspace, "--pid-file", path).serves().stop()
     check(os.path.exists(path), "a socket")
     missing = os.path.join(workspace.path, "missing/pid")
-    check_equal(Bare(workspace, "--pid-file", missing).process.wait(lib.WAIT_S), 1, "exit code without a place for the file")
+    check_equal(
+        Bare(workspace, "--pid-file", missing).process.wait(lib.WAIT_S),
+        1,
+        "exit code without a place for the file",
+    )
 
 
 def test_a_node_that_begins_alone_beside_others_says_so(workspace: lib.Workspace) -> None:
@@ -164,9 +200,19 @@ def test_closed_streams_hurt_nothing(workspace: lib.Workspace) -> None:
         lib._die_with_parent()
         for number in range(3):
             os.close(number)
-    process = subprocess.Popen([workspace.program("dtd"), "--data-dir", os.path.join(workspace.path, "data"),
-                                "--service", "tcp://127.0.0.1:0", "--pid-file", os.path.join(workspace.path, "pid")],
-                               preexec_fn=close_all)
+
+    process = subprocess.Popen(
+        [
+            workspace.program("dtd"),
+            "--data-dir",
+            os.path.join(workspace.path, "data"),
+            "--service",
+            "tcp://127.0.0.1:0",
+            "--pid-file",
+            os.path.join(workspace.path, "pid"),
+        ],
+        preexec_fn=close_all,
+    )
     workspace.processes.append(process)
     until(lambda: os.path.exists(os.path.join(workspace.path, "pid")), "a pid file")
     streams = {os.readlink(f"/proc/{process.pid}/fd/{number}") for number in range(3)}

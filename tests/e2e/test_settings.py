@@ -62,7 +62,9 @@ BESIDE = {
 def beside(name: str, value: str) -> list[str]:
     """Flags without which the setting's value would be refused."""
     flags = [f"--{key}={other}" for key, other in BESIDE.get(name, {}).items()]
-    return flags + (["--node-id=3"] if name == "join" and value == "yes" else [])  # who joins is no member yet
+    return flags + (
+        ["--node-id=3"] if name == "join" and value == "yes" else []
+    )  # who joins is no member yet
 
 
 def dtd(workspace: lib.Workspace, *arguments: str, code: int | None = 0, **env: str) -> lib.Ran:
@@ -89,44 +91,77 @@ def test_a_flag_beats_the_environment_and_that_the_file(workspace: lib.Workspace
     defaults = printed(workspace)
     check_equal(sorted(defaults), sorted(VALUES), "settings that VALUES has a line for")
     for name, (flag, variables, file) in VALUES.items():
-        path = workspace.file("dtd.zpl", f"{name} = \"{file}\"\n")
+        path = workspace.file("dtd.zpl", f'{name} = "{file}"\n')
         env = {variable(name): variables}
-        found = (printed(workspace, *beside(name, file), "--config", path)[name],
-                 printed(workspace, *beside(name, variables), **env, DTD_CONFIG=path)[name],
-                 printed(workspace, *beside(name, flag), f"--{name}", flag, "--config", path, **env)[name])
+        found = (
+            printed(workspace, *beside(name, file), "--config", path)[name],
+            printed(workspace, *beside(name, variables), **env, DTD_CONFIG=path)[name],
+            printed(workspace, *beside(name, flag), f"--{name}", flag, "--config", path, **env)[
+                name
+            ],
+        )
         check_equal(found, ((file, "file"), (variables, "environment"), (flag, "flag")), name)
 
 
 def test_a_file_is_read_as_editors_and_shells_write_it(workspace: lib.Workspace) -> None:
     text = "data-dir = /srv/a\nREAD_LEASE = False\n\tservice=localhost:7000   # clients\n"
-    for name, content in (("plain", text.encode()), ("windows", text.replace("\n", "\r\n").encode("utf-8-sig")),
-                          ("powershell", text.encode("utf-16"))):
+    for name, content in (
+        ("plain", text.encode()),
+        ("windows", text.replace("\n", "\r\n").encode("utf-8-sig")),
+        ("powershell", text.encode("utf-16")),
+    ):
         found = printed(workspace, "--config", workspace.file(name, content))
-        check_equal([found[each][0] for each in ("data-dir", "read-lease", "service")],
-                    ["/srv/a", "no", "tcp://127.0.0.1:7000"], name)
-    ran = dtd(workspace, "--check-config", "--config", workspace.file("binary.zpl", b"\x7fELF\0\0\1"), code=2)
+        check_equal(
+            [found[each][0] for each in ("data-dir", "read-lease", "service")],
+            ["/srv/a", "no", "tcp://127.0.0.1:7000"],
+            name,
+        )
+    ran = dtd(
+        workspace,
+        "--check-config",
+        "--config",
+        workspace.file("binary.zpl", b"\x7fELF\0\0\1"),
+        code=2,
+    )
     check("binary.zpl: it is not text" in ran.err, ran.err)
     path = workspace.file("wrong.zpl", text + "sevrice = *:7000\n")
     ran = dtd(workspace, "--check-config", "--config", path, code=2)
     check("line 4" in ran.err and "did you mean service?" in ran.err, ran.err)
-    members = " ".join(f"{i}=tcp://{'n' * 60}{i}:9331,tcp://{'n' * 60}{i}:9332" for i in range(1, 33))
+    members = " ".join(
+        f"{i}=tcp://{'n' * 60}{i}:9331,tcp://{'n' * 60}{i}:9332" for i in range(1, 33)
+    )
     path = workspace.file("long.zpl", f"members = {members}\ncluster-id = 7\nreplicate = n1:9331\n")
     check_equal(printed(workspace, "--config", path)["members"][0], members, "a long list")
 
 
 def test_what_is_printed_can_be_read_again(workspace: lib.Workspace) -> None:
     first = printed(workspace, "--service", "localhost:7000", "--data-dir", "/srv/a b#c")
-    path = workspace.file("dtd.zpl", dtd(workspace, "--print-config", "--service", "localhost:7000",
-                                         "--data-dir", "/srv/a b#c").out)
+    path = workspace.file(
+        "dtd.zpl",
+        dtd(
+            workspace, "--print-config", "--service", "localhost:7000", "--data-dir", "/srv/a b#c"
+        ).out,
+    )
     again = printed(workspace, "--config", path)
-    check_equal({name: value for name, (value, _) in again.items()}, {name: value for name, (value, _) in first.items()})
+    check_equal(
+        {name: value for name, (value, _) in again.items()},
+        {name: value for name, (value, _) in first.items()},
+    )
 
 
 def test_an_environment_shared_with_others_is_no_error(workspace: lib.Workspace) -> None:
     host, port = "10.0.0.5", "9332"
-    ran = dtd(workspace, "--check-config", DTD_SERVICE_HOST=host, DTD_SERVICE_PORT=port, DTD_PORT=f"tcp://{host}:{port}",
-              DTD_PORT_9332_TCP=f"tcp://{host}:{port}", DTD_PORT_9332_TCP_PROTO="tcp", DTD_PORT_9332_TCP_PORT=port,
-              DTD_PORT_9332_TCP_ADDR=host)
+    ran = dtd(
+        workspace,
+        "--check-config",
+        DTD_SERVICE_HOST=host,
+        DTD_SERVICE_PORT=port,
+        DTD_PORT=f"tcp://{host}:{port}",
+        DTD_PORT_9332_TCP=f"tcp://{host}:{port}",
+        DTD_PORT_9332_TCP_PROTO="tcp",
+        DTD_PORT_9332_TCP_PORT=port,
+        DTD_PORT_9332_TCP_ADDR=host,
+    )
     check_equal(ran.err, "", "what is said of Kubernetes")
     ran = dtd(workspace, "--check-config", DTD_SEGMNT_SIZE="1MiB")
     check("DTD_SEGMNT_SIZE" in ran.err and "did you mean segment-size?" in ran.err, ran.err)
@@ -144,15 +179,26 @@ def test_members_under_a_wrong_name_begin_no_cluster_of_one(workspace: lib.Works
 
 def test_help_and_version_are_there_whatever_the_settings_are(workspace: lib.Workspace) -> None:
     for flag in ("--version", "-v", "-V"):
-        check(re.match(r"dtd \d+\.\d+\.\d+, protocol \d+\n$", dtd(workspace, flag, DTD_NODE_ID="x").text), flag)
+        check(
+            re.match(
+                r"dtd \d+\.\d+\.\d+, protocol \d+\n$", dtd(workspace, flag, DTD_NODE_ID="x").text
+            ),
+            flag,
+        )
     for flag in ("--help", "-h"):
         check(dtd(workspace, flag, DTD_NODE_ID="x").text.startswith("usage: dtd"), flag)
 
 
 def test_wrong_command_lines_are_refused_with_what_was_meant(workspace: lib.Workspace) -> None:
-    for arguments, text in ((("--sevrice", "x"), "did you mean service?"), (("--data-dir",), "--data-dir needs a value"),
-                            (("--data-dir", "--join", "yes"), "--data-dir needs a value"), (("data",), "unexpected argument 'data'"),
-                            (("-x",), "unknown flag"), (("-",), "unexpected argument"), (("--",), "unexpected argument")):
+    for arguments, text in (
+        (("--sevrice", "x"), "did you mean service?"),
+        (("--data-dir",), "--data-dir needs a value"),
+        (("--data-dir", "--join", "yes"), "--data-dir needs a value"),
+        (("data",), "unexpected argument 'data'"),
+        (("-x",), "unknown flag"),
+        (("-",), "unexpected argument"),
+        (("--",), "unexpected argument"),
+    ):
         ran = dtd(workspace, *arguments, code=2)
         check(text in ran.err, f"{arguments}: {ran.err}")
 

@@ -61,7 +61,9 @@ class Server:
     def start(self) -> Server:
         with open(self.log_path, "ab") as log:
             # pylint: disable=consider-using-with
-            self.process = subprocess.Popen(self.arguments(), stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+            self.process = subprocess.Popen(
+                self.arguments(), stdin=subprocess.DEVNULL, stdout=log, stderr=log
+            )
         self.workspace.processes.append(self.process)
         until(self.answers, f"{self.name} answers at {self.address}", period_s=0.02)
         return self
@@ -74,7 +76,9 @@ class Server:
         """Is it well, as it says itself?"""
         assert self.process
         if self.process.poll() is not None:
-            raise Failure(f"{self.name} ended with code {self.process.returncode}:\n{self.log()[-3000:]}")
+            raise Failure(
+                f"{self.name} ended with code {self.process.returncode}:\n{self.log()[-3000:]}"
+            )
         try:
             with urllib.request.urlopen(f"{self.url}/health", timeout=5) as answer:
                 return json.load(answer).get("health") == "true"
@@ -90,7 +94,16 @@ class Server:
     def calls(self, how: str, method: str) -> int:
         """How many of a method were "started" or "handled", by its metrics."""
         with urllib.request.urlopen(f"{self.url}/metrics", timeout=10) as answer:
-            return sum(map(int, re.findall(rf'^grpc_server_{how}_total{{.*grpc_method="{method}".*}} (\d+)$', answer.read().decode(), re.M)))
+            return sum(
+                map(
+                    int,
+                    re.findall(
+                        rf'^grpc_server_{how}_total{{.*grpc_method="{method}".*}} (\d+)$',
+                        answer.read().decode(),
+                        re.M,
+                    ),
+                )
+            )
 
     def memory_kib(self) -> int:
         """What it has resident."""
@@ -100,12 +113,21 @@ class Server:
 
     def call(self, path: str, request: dict[str, Any]) -> Any:
         """One call in the JSON form."""
-        with urllib.request.urlopen(f"{self.url}{path}", json.dumps(request).encode(), timeout=10) as answer:
+        with urllib.request.urlopen(
+            f"{self.url}{path}", json.dumps(request).encode(), timeout=10
+        ) as answer:
             return json.load(answer)
 
     def command(self, *arguments: str) -> list[str]:
         """The command line of etcdctl for this server."""
-        return [need("etcdctl"), "--endpoints", self.address, "--command-timeout", "10s", *arguments]
+        return [
+            need("etcdctl"),
+            "--endpoints",
+            self.address,
+            "--command-timeout",
+            "10s",
+            *arguments,
+        ]
 
     def ctl(self, *arguments: str, code: int | None = 0, stdin: str = "") -> Ran:
         """Run etcdctl to its end; fail unless it ends with this exit code (None: any)."""
@@ -119,10 +141,14 @@ class Server:
         """The same command with `-w json`."""
         return json.loads(self.ctl(*arguments, "-w", "json").text)
 
-    def ctl_start(self, *arguments: str, stdin: int = subprocess.DEVNULL) -> subprocess.Popen[bytes]:
+    def ctl_start(
+        self, *arguments: str, stdin: int = subprocess.DEVNULL
+    ) -> subprocess.Popen[bytes]:
         """Start etcdctl and leave it running; its output is a pipe."""
         # pylint: disable=consider-using-with
-        process = subprocess.Popen(self.command(*arguments), stdin=stdin, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+        process = subprocess.Popen(
+            self.command(*arguments), stdin=stdin, stdout=subprocess.PIPE, stderr=subprocess.PIPE
+        )
         self.workspace.processes.append(process)
         return process
 
@@ -137,22 +163,44 @@ class Etcd(Server):
 
     def arguments(self) -> list[str]:
         peer = f"http://127.0.0.1:{self.peer}"
-        return ["etcd", "--name", self.name, "--data-dir", os.path.join(self.workspace.path, self.name),
-                "--listen-client-urls", self.url, "--advertise-client-urls", self.url,
-                "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
-                "--initial-cluster", f"{self.name}={peer}"]
+        return [
+            "etcd",
+            "--name",
+            self.name,
+            "--data-dir",
+            os.path.join(self.workspace.path, self.name),
+            "--listen-client-urls",
+            self.url,
+            "--advertise-client-urls",
+            self.url,
+            "--listen-peer-urls",
+            peer,
+            "--initial-advertise-peer-urls",
+            peer,
+            "--initial-cluster",
+            f"{self.name}={peer}",
+        ]
 
 
 class Gateway(Server):
     """dtetcd, in front of a node or of a whole cluster."""
 
-    def __init__(self, workspace: Workspace, endpoints: str, name: str = "dtetcd", *flags: str) -> None:
+    def __init__(
+        self, workspace: Workspace, endpoints: str, name: str = "dtetcd", *flags: str
+    ) -> None:
         super().__init__(workspace, name, lib.free_ports(1)[0])
         self.endpoints = endpoints
         self.flags = flags
 
     def arguments(self) -> list[str]:
-        return [program(self.workspace), "--endpoint", self.endpoints, "--listen", self.url, *self.flags]
+        return [
+            program(self.workspace),
+            "--endpoint",
+            self.endpoints,
+            "--listen",
+            self.url,
+            *self.flags,
+        ]
 
 
 def program(workspace: Workspace) -> str:
@@ -170,16 +218,33 @@ def go_program(workspace: Workspace, folder: str) -> str:
     if not os.path.isdir(os.path.join(GO_SOURCES, "src/go.etcd.io/etcd/clientv3")):
         raise lib.Skipped("golang-etcd-server-dev is not installed")
     path = os.path.join(workspace.path, os.path.basename(folder))
-    lib.run([need("go"), "build", "-o", path, "."], cwd=os.path.join(lib.ROOT, folder), wait_s=600,
-            env={"GO111MODULE": "off", "GOPATH": GO_SOURCES, "GOFLAGS": "", "GOCACHE": os.path.join(workspace.build, "go-cache")})
+    lib.run(
+        [need("go"), "build", "-o", path, "."],
+        cwd=os.path.join(lib.ROOT, folder),
+        wait_s=600,
+        env={
+            "GO111MODULE": "off",
+            "GOPATH": GO_SOURCES,
+            "GOFLAGS": "",
+            "GOCACHE": os.path.join(workspace.build, "go-cache"),
+        },
+    )
     return path
 
 
 def gateways_of(workspace: Workspace, cluster: lib.Cluster) -> dict[int, Server]:
     """A gateway beside each node, started."""
+
     def endpoints(own: int) -> str:
-        return ",".join(cluster.service[number] for number in sorted(cluster.nodes, key=lambda number: number != own))
-    return {number: Gateway(workspace, endpoints(number), f"dtetcd{number}").start() for number in cluster.nodes}
+        return ",".join(
+            cluster.service[number]
+            for number in sorted(cluster.nodes, key=lambda number: number != own)
+        )
+
+    return {
+        number: Gateway(workspace, endpoints(number), f"dtetcd{number}").start()
+        for number in cluster.nodes
+    }
 
 
 def serve(workspace: Workspace) -> Server:

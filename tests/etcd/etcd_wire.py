@@ -36,8 +36,15 @@ class Messages:
     def __init__(self, workspace: Workspace) -> None:
         if not shutil.which("protoc"):
             raise Skipped("protoc is not installed")
-        subprocess.run(["protoc", f"-I{ROOT}", f"--python_out={workspace.path}",
-                        *(os.path.join(ROOT, f"dtkv/etcd/proto/{name}.proto") for name in FILES)], check=True)
+        subprocess.run(
+            [
+                "protoc",
+                f"-I{ROOT}",
+                f"--python_out={workspace.path}",
+                *(os.path.join(ROOT, f"dtkv/etcd/proto/{name}.proto") for name in FILES),
+            ],
+            check=True,
+        )
         sys.path.insert(0, workspace.path)
         for name in FILES:
             setattr(self, name, importlib.import_module(f"dtkv.etcd.proto.{name}_pb2"))
@@ -94,24 +101,37 @@ class Wire:
 
     def __init__(self, server: Server, messages: Messages) -> None:
         self.messages = messages
-        self.channel = grpc.insecure_channel(server.address, options=[("grpc.max_receive_message_length", -1)])
+        self.channel = grpc.insecure_channel(
+            server.address, options=[("grpc.max_receive_message_length", -1)]
+        )
 
     def _types(self, path: str) -> tuple[Callable[[Message], bytes], Callable[[bytes], Message]]:
         package, method = path.strip("/").split("/")
-        module = getattr(self.messages, package.split(".")[0] if not package.startswith("grpc") else "healthpb")
+        module = getattr(
+            self.messages, package.split(".")[0] if not package.startswith("grpc") else "healthpb"
+        )
         service = {"Observe": "Leader", "Check": "HealthCheck"}.get(method, method)
         request = getattr(module, f"{service}Request")
         return request.SerializeToString, getattr(module, f"{service}Response").FromString
 
-    def call(self, path: str, request: Message, timeout_s: float = 20, metadata: Metadata = ()) -> Any:
+    def call(
+        self, path: str, request: Message, timeout_s: float = 20, metadata: Metadata = ()
+    ) -> Any:
         """A call that is answered once; raises grpc.RpcError."""
         serialize, parse = self._types(path)
-        method = self.channel.unary_unary(path, request_serializer=serialize, response_deserializer=parse)
+        method = self.channel.unary_unary(
+            path, request_serializer=serialize, response_deserializer=parse
+        )
         return method(request, timeout=timeout_s, metadata=metadata)
 
     def stream(self, path: str, metadata: Metadata = ()) -> Stream:
         serialize, parse = self._types(path)
-        return Stream(self.channel.stream_stream(path, request_serializer=serialize, response_deserializer=parse), metadata)
+        return Stream(
+            self.channel.stream_stream(
+                path, request_serializer=serialize, response_deserializer=parse
+            ),
+            metadata,
+        )
 
     def close(self) -> None:
         self.channel.close()

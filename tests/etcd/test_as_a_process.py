@@ -26,7 +26,9 @@ def test_a_log_that_nobody_reads_holds_up_neither_calls_nor_the_end(workspace: W
     gateway = Gateway(workspace, workspace.node().endpoint)
     for read_later in (True, False):
         reader, writer, _ = full_pipe()
-        gateway.process = subprocess.Popen(gateway.arguments(), stdin=subprocess.DEVNULL, stderr=writer)
+        gateway.process = subprocess.Popen(
+            gateway.arguments(), stdin=subprocess.DEVNULL, stderr=writer
+        )
         workspace.processes.append(gateway.process)
         until(gateway.answers, "it answers while its log stands still")
         if read_later:
@@ -41,25 +43,44 @@ def test_a_log_that_nobody_reads_holds_up_neither_calls_nor_the_end(workspace: W
 
 def test_pages_answer_head_without_a_body(workspace: Workspace) -> None:
     gateway = Gateway(workspace, workspace.node().endpoint).start()
-    statuses = {"/health": 200, "/version": 200, "/metrics": 200, "/nothing": 404, "/v3/kv/put": 405}
+    statuses = {
+        "/health": 200,
+        "/version": 200,
+        "/metrics": 200,
+        "/nothing": 404,
+        "/v3/kv/put": 405,
+    }
     requests = "".join(f"HEAD {path} HTTP/1.1\r\n\r\n" for path in statuses)
     with socket.create_connection(("127.0.0.1", gateway.port), lib.WAIT_S) as connection:
         connection.sendall(f"{requests}GET /health HTTP/1.1\r\nConnection: close\r\n\r\n".encode())
         *heads, body = connection.makefile("rb").read().decode().split("\r\n\r\n")
-    check_equal([head[:12] for head in heads], [f"HTTP/1.1 {status}" for status in (*statuses.values(), 200)])
+    check_equal(
+        [head[:12] for head in heads],
+        [f"HTTP/1.1 {status}" for status in (*statuses.values(), 200)],
+    )
     check_equal(body, '{"health":"true"}')
     check(f"Content-Length: {len(body)}" in heads[0], f"the length of what GET gives: {heads[0]}")
 
 
-def test_the_log_tells_of_a_cluster_that_is_not_there_or_takes_less_than_etcd(workspace: Workspace) -> None:
+def test_the_log_tells_of_a_cluster_that_is_not_there_or_takes_less_than_etcd(
+    workspace: Workspace,
+) -> None:
     node = workspace.node()
     gateway = Gateway(workspace, node.endpoint)
     node.pause()
     with open(gateway.log_path, "wb") as log:
-        workspace.processes.append(subprocess.Popen(gateway.arguments(), stdin=subprocess.DEVNULL, stderr=log))
-    until(lambda: "no node answers at --endpoint" in gateway.log(), "the log says that no node answers")
+        workspace.processes.append(
+            subprocess.Popen(gateway.arguments(), stdin=subprocess.DEVNULL, stderr=log)
+        )
+    until(
+        lambda: "no node answers at --endpoint" in gateway.log(),
+        "the log says that no node answers",
+    )
     node.resume()
-    until(lambda: "answers again" in gateway.log() and "value-bytes-max=1536KiB" in gateway.log(), "the log has the advice")
+    until(
+        lambda: "answers again" in gateway.log() and "value-bytes-max=1536KiB" in gateway.log(),
+        "the log has the advice",
+    )
     node.ctl("group", "set", "1", "value-bytes-max=1536KiB")
     gateway.call("/v3/kv/put", {"key": "aw==", "value": "eHh4" * 500000})
 
@@ -97,7 +118,9 @@ def test_a_level_of_the_log_that_does_not_exist_is_refused(workspace: Workspace)
 
 def test_tls_serves_clients_and_its_errors_name_the_cause(workspace: Workspace) -> None:
     cert, key = (os.path.join(workspace.path, name) for name in ("cert.pem", "key.pem"))
-    options = "-x509 -newkey rsa:2048 -nodes -subj /CN=localhost -addext subjectAltName=DNS:localhost"
+    options = (
+        "-x509 -newkey rsa:2048 -nodes -subj /CN=localhost -addext subjectAltName=DNS:localhost"
+    )
     lib.run([need("openssl"), "req", *options.split(), "-keyout", key, "-out", cert])
     (port,) = lib.free_ports(1)
     gateway = Gateway(workspace, workspace.node().endpoint)
@@ -110,12 +133,17 @@ def test_tls_serves_clients_and_its_errors_name_the_cause(workspace: Workspace) 
     gateway.flags = (*listen, "--cert", cert, "--cert-key", key)
     gateway.start()
     context = ssl.create_default_context(cafile=cert)
-    with context.wrap_socket(socket.create_connection(("127.0.0.1", port), 10), server_hostname="localhost") as client:
+    with context.wrap_socket(
+        socket.create_connection(("127.0.0.1", port), 10), server_hostname="localhost"
+    ) as client:
         client.sendall(b"GET /version HTTP/1.1\r\n\r\n")
         check(b'"etcdserver"' in client.recv(1000), "the version over TLS")
     with socket.create_connection(("127.0.0.1", port), 10) as plain:
         plain.sendall(b"GET /version HTTP/1.1\r\n\r\n")
-        until(lambda: "TLS handshake with the client at 127.0.0.1 failed" in gateway.log(), "the log names the client")
+        until(
+            lambda: "TLS handshake with the client at 127.0.0.1 failed" in gateway.log(),
+            "the log names the client",
+        )
 
 
 if __name__ == "__main__":

@@ -22,7 +22,11 @@ def put(server: Server, key: str, value: str) -> int:
 def first_told(wire: Wire, start_revision: int) -> Any:
     """What a watch of "k" hears once it is created."""
     stream = wire.stream("/etcdserverpb.Watch/Watch")
-    stream.send(wire.messages.etcdserverpb.WatchRequest(create_request={"key": b"k", "start_revision": start_revision}))
+    stream.send(
+        wire.messages.etcdserverpb.WatchRequest(
+            create_request={"key": b"k", "start_revision": start_revision}
+        )
+    )
     until(lambda: len(stream.answers) >= 2, "the watch is told something")
     stream.close()
     return stream.answers[1]
@@ -35,12 +39,20 @@ def test_a_watch_may_begin_at_the_revision_of_a_compaction(workspace: Workspace)
         put(server, "k", "old")
         revision = put(server, "k", "new")
         server.ctl("compaction", str(revision))
-        check_equal(first_told(wire, revision - 1).compact_revision, revision, f"where {server.name} says to go on")
-        check_equal([event.kv.value for event in first_told(wire, revision).events], [b"new"], server.name)
+        check_equal(
+            first_told(wire, revision - 1).compact_revision,
+            revision,
+            f"where {server.name} says to go on",
+        )
+        check_equal(
+            [event.kv.value for event in first_told(wire, revision).events], [b"new"], server.name
+        )
         wire.close()
 
 
-def test_a_revision_too_large_for_a_connection_is_not_passed_in_silence(workspace: Workspace) -> None:
+def test_a_revision_too_large_for_a_connection_is_not_passed_in_silence(
+    workspace: Workspace,
+) -> None:
     program(workspace)
     node = workspace.node()
     node.ctl("group", "set", "1", "history-bytes-max=128MiB")
@@ -48,14 +60,19 @@ def test_a_revision_too_large_for_a_connection_is_not_passed_in_silence(workspac
     wire = Wire(server, Messages(workspace))
     rpc = wire.messages.etcdserverpb
     for number in range(50):
-        wire.call("/etcdserverpb.KV/Put", rpc.PutRequest(key=b"k%d" % number, value=bytes(1_000_000)))
+        wire.call(
+            "/etcdserverpb.KV/Put", rpc.PutRequest(key=b"k%d" % number, value=bytes(1_000_000))
+        )
     stream = wire.stream("/etcdserverpb.Watch/Watch")
     stream.send(rpc.WatchRequest(create_request={"key": b"k", "range_end": b"l", "prev_kv": True}))
     until(lambda: stream.answers, "the watch is created")
     revision = server.json("del", "--prefix", "k")["header"]["revision"]
     until(lambda: len(stream.answers) == 2, "the watch is told something", wait_s=120)
     told = stream.answers[1]
-    check(len(told.events) == 50 or told.compact_revision > revision, f"all of it, or where to go on: {told.compact_revision}")
+    check(
+        len(told.events) == 50 or told.compact_revision > revision,
+        f"all of it, or where to go on: {told.compact_revision}",
+    )
     stream.close()
 
 
@@ -63,7 +80,9 @@ def test_a_negative_id_is_not_that_of_another_lease(workspace: Workspace) -> Non
     for server in both(workspace):
         server.call("/v3/lease/grant", {"ID": 2**63 - 1, "TTL": 600})
         check_equal(server.call("/v3/lease/timetolive", {"ID": -1})["TTL"], "-1", server.name)
-        check("lease not found" in server.ctl("put", "--lease=-1", "k", "v", code=1).err, server.name)
+        check(
+            "lease not found" in server.ctl("put", "--lease=-1", "k", "v", code=1).err, server.name
+        )
 
 
 def test_members_have_one_hash_for_a_revision(workspace: Workspace) -> None:
@@ -71,7 +90,10 @@ def test_members_have_one_hash_for_a_revision(workspace: Workspace) -> None:
     gateways = list(gateways_of(workspace, lib.Cluster(workspace).start()).values())
 
     def hashes(revision: int) -> set[int]:
-        return {gateway.json("endpoint", "hashkv", "--rev", str(revision))[0]["HashKV"]["hash"] for gateway in gateways}
+        return {
+            gateway.json("endpoint", "hashkv", "--rev", str(revision))[0]["HashKV"]["hash"]
+            for gateway in gateways
+        }
 
     for number in range(8):  # more than a page
         gateways[0].ctl("put", f"large{number}", stdin="v" * 900_000)
@@ -83,7 +105,10 @@ def test_members_have_one_hash_for_a_revision(workspace: Workspace) -> None:
     check(hashes(second).isdisjoint(then), "the last key counts, too")
     gateways[2].ctl("compaction", str(second))
     for revision, words in ((first, "has been compacted"), (second + 1000, "future revision")):
-        check(words in gateways[0].ctl("endpoint", "hashkv", "--rev", str(revision), code=1).err, words)
+        check(
+            words in gateways[0].ctl("endpoint", "hashkv", "--rev", str(revision), code=1).err,
+            words,
+        )
 
 
 if __name__ == "__main__":

@@ -82,8 +82,9 @@ END_TEST
 
 START_TEST (who_has_no_call_goes_after_a_while)
 {
-    static const char *const texts[] = {"GET /version HTTP/1.1\r\n\r\n",
-                                        "POST /v3/kv/range HTTP/1.1\r\nContent-Length: 100\r\n\r\n{"};
+    static const char *const texts[] = {
+        "GET /version HTTP/1.1\r\n\r\n",
+        "POST /v3/kv/range HTTP/1.1\r\nContent-Length: 100\r\n\r\n{"};
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
         int client = s_connect ();
         s_say (client, texts[i]);
@@ -123,7 +124,8 @@ START_TEST (who_does_not_read_costs_a_bounded_buffer)
         tcp_loop_turn (s_service.loop, 0);
     }
     ck_assert_uint_gt (s_connection->unsent.bytes, 0);
-    ck_assert_uint_le (s_connection->unsent.bytes + s_service.held_bytes, 2 * ETCD_CALL_WAITING_HIGH);
+    ck_assert_uint_le (s_connection->unsent.bytes + s_service.held_bytes,
+                       2 * ETCD_CALL_WAITING_HIGH);
     // Then it reads all of it.
     static char part[256 * 1024];
     size_t got = 0;

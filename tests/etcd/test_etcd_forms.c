@@ -113,9 +113,11 @@ START_TEST (json_is_read_as_clients_write_it)
         {&etcdserverpb__compare__descriptor, "{\"version\":0,\"target\":\"VERSION\"}",
          "{\"version\":\"0\"}"},
         {&etcdserverpb__member__descriptor,
-         "{\"ID\":\"18446744073709551615\",\"name\":\"\\u00e9\\ud83d\\ude00\\n\",\"clientURLs\":[\"a\","
+         "{\"ID\":\"18446744073709551615\",\"name\":\"\\u00e9\\ud83d\\ude00\\n\",\"clientURLs\":["
+         "\"a\","
          "\"\"]}",
-         "{\"ID\":\"18446744073709551615\",\"name\":\"\xc3\xa9\xf0\x9f\x98\x80\\u000a\",\"clientURLs\":"
+         "{\"ID\":\"18446744073709551615\",\"name\":\"\xc3\xa9\xf0\x9f\x98\x80\\u000a\","
+         "\"clientURLs\":"
          "[\"a\",\"\"]}"},
         {&etcdserverpb__lease_grant_request__descriptor, "{\"TTL\":-9223372036854775808}",
          "{\"TTL\":\"-9223372036854775808\"}"},
@@ -175,7 +177,8 @@ static void s_draw (dt_random_t *random, const ProtobufCMessageDescriptor *type,
 {
     for (unsigned i = 0; i < type->n_fields; i++) {
         const ProtobufCFieldDescriptor *field = &type->fields[i];
-        uint64_t times = dt_random_below (random, field->label == PROTOBUF_C_LABEL_REPEATED ? 4 : 2);
+        uint64_t times =
+            dt_random_below (random, field->label == PROTOBUF_C_LABEL_REPEATED ? 4 : 2);
         for (; times > 0; times--) {
             dt_buffer_t value = {0};
             uint8_t kind = 2;
@@ -188,15 +191,16 @@ static void s_draw (dt_random_t *random, const ProtobufCMessageDescriptor *type,
                        field->type == PROTOBUF_C_TYPE_STRING) {
                 for (uint64_t left = dt_random_below (random, 9); left > 0; left--) {
                     uint64_t most = field->type == PROTOBUF_C_TYPE_BYTES ? 256 : 127;
-                    dt_buffer_append (&value, &(uint8_t){(uint8_t) (1 + dt_random_below (random, most))},
-                                      1);
+                    dt_buffer_append (
+                        &value, &(uint8_t){(uint8_t) (1 + dt_random_below (random, most))}, 1);
                 }
             } else {
                 kind = 0;
             }
             dt_buffer_append (out, &(uint8_t){(uint8_t) (field->id << 3 | kind)}, 1);
-            dt_buffer_append (out, &(uint8_t){kind ? (uint8_t) (value.bytes | 128)
-                                                   : (uint8_t) dt_random_below (random, 2)},
+            dt_buffer_append (out,
+                              &(uint8_t){kind ? (uint8_t) (value.bytes | 128)
+                                              : (uint8_t) dt_random_below (random, 2)},
                               1);
             if (kind) {
                 dt_buffer_append (out, &(uint8_t){(uint8_t) (value.bytes >> 7)}, 1);
@@ -210,8 +214,10 @@ static void s_draw (dt_random_t *random, const ProtobufCMessageDescriptor *type,
 START_TEST (messages_come_back_from_json)
 {
     static const ProtobufCMessageDescriptor *const types[] = {
-        &etcdserverpb__watch_response__descriptor, &etcdserverpb__txn_response__descriptor,
-        &etcdserverpb__range_request__descriptor,  &etcdserverpb__member_list_response__descriptor,
+        &etcdserverpb__watch_response__descriptor,
+        &etcdserverpb__txn_response__descriptor,
+        &etcdserverpb__range_request__descriptor,
+        &etcdserverpb__member_list_response__descriptor,
         &etcdserverpb__lease_time_to_live_response__descriptor,
     };
     dt_random_t random;
@@ -263,9 +269,8 @@ START_TEST (transactions_nest_so_deep_and_no_deeper)
             wire = outer;
             outer = kept;
         }
-        const ProtobufCMessageDescriptor *type = levels % 2
-                                                     ? &etcdserverpb__txn_request__descriptor
-                                                     : &etcdserverpb__request_op__descriptor;
+        const ProtobufCMessageDescriptor *type = levels % 2 ? &etcdserverpb__txn_request__descriptor
+                                                            : &etcdserverpb__request_op__descriptor;
         ck_assert_int_eq (etcd_shape_is_good (type, wire.data, wire.bytes),
                           levels <= ETCD_SHAPE_LEVELS_MAX);
         dt_buffer_deinit (&wire);

@@ -47,10 +47,11 @@ START_TEST (requests_are_answered_in_order_however_they_arrive)
                                           "Transfer-Encoding: chunked\r\n\r\n"
                                           "8\r\n{\"key\":\"\r\n6;x\r\nYmFy\"}\r\n0\r\nA: b\r\n\r\n"
                                           "GET /version HTTP/1.1\r\n\r\n";
-    static const char wanted[] = JSON_HEAD "Content-Length: 24\r\n\r\n{\"kvs\":[{\"key\":\"Zm9v\"}]}"
-                                 JSON_HEAD "Content-Length: 24\r\n\r\n{\"kvs\":[{\"key\":\"YmFy\"}]}"
-                                 JSON_HEAD "Content-Length: 45\r\n\r\n"
-                                           "{\"etcdserver\":\"3.4.31\",\"etcdcluster\":\"3.4.0\"}";
+    static const char wanted[] =
+        JSON_HEAD "Content-Length: 24\r\n\r\n{\"kvs\":[{\"key\":\"Zm9v\"}]}" JSON_HEAD
+                  "Content-Length: 24\r\n\r\n{\"kvs\":[{\"key\":\"YmFy\"}]}" JSON_HEAD
+                  "Content-Length: 45\r\n\r\n"
+                  "{\"etcdserver\":\"3.4.31\",\"etcdcluster\":\"3.4.0\"}";
     static const size_t pieces[] = {1, 2, 7, 50, 10000};
     s_expect (text, wanted, pieces[_i]);
 }
@@ -143,9 +144,10 @@ START_TEST (an_answer_that_takes_its_time_keeps_its_place)
 {
     s_expect ("POST /v3/kv/put HTTP/1.1\r\nContent-Length: 0\r\n\r\nGET /nothing HTTP/1.1\r\n"
               "Connection: close\r\n\r\n",
-              JSON_HEAD "Content-Length: 2\r\n\r\n{}HTTP/1.1 404 Not Found\r\nContent-Type: "
-                        "text/plain; charset=utf-8\r\nContent-Length: 10\r\nConnection: close\r\n\r\n"
-                        "Not Found\n",
+              JSON_HEAD
+              "Content-Length: 2\r\n\r\n{}HTTP/1.1 404 Not Found\r\nContent-Type: "
+              "text/plain; charset=utf-8\r\nContent-Length: 10\r\nConnection: close\r\n\r\n"
+              "Not Found\n",
               10000);
 }
 END_TEST
@@ -157,8 +159,9 @@ START_TEST (each_answer_of_a_stream_is_a_chunk)
               "", 10000); // one byte is missing
     s_expect ("POST /v3/watch HTTP/1.1\r\nContent-Length: 42\r\n\r\n"
               "{\"create_request\":{}}{\"cancel_request\":{}}",
-              JSON_HEAD "Transfer-Encoding: chunked\r\n\r\n1c\r\n{\"result\":{\"created\":true}}\n\r\n"
-                        "e\r\n{\"result\":{}}\n\r\n0\r\n\r\n",
+              JSON_HEAD
+              "Transfer-Encoding: chunked\r\n\r\n1c\r\n{\"result\":{\"created\":true}}\n\r\n"
+              "e\r\n{\"result\":{}}\n\r\n0\r\n\r\n",
               10000);
     s_expect ("POST /v3/watch HTTP/1.0\r\nContent-Length: 21\r\n\r\n{\"create_request\":{}}",
               JSON_HEAD "Connection: close\r\n\r\n{\"result\":{\"created\":true}}\n", 10000);
@@ -167,11 +170,12 @@ END_TEST
 
 START_TEST (errors_have_their_status)
 {
-    s_expect (RANGE_HEAD "\r\n",
-              "HTTP/1.1 400 Bad Request\r\nContent-Type: application/json\r\nContent-Length: 96\r\n\r\n"
-              "{\"error\":\"etcdserver: key is not provided\",\"message\":\"etcdserver: key is not "
-              "provided\",\"code\":3}",
-              10000);
+    s_expect (
+        RANGE_HEAD "\r\n",
+        "HTTP/1.1 400 Bad Request\r\nContent-Type: application/json\r\nContent-Length: 96\r\n\r\n"
+        "{\"error\":\"etcdserver: key is not provided\",\"message\":\"etcdserver: key is not "
+        "provided\",\"code\":3}",
+        10000);
     s_expect ("nonsense\r\n\r\n",
               "HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain; charset=utf-8\r\n"
               "Content-Length: 12\r\nConnection: close\r\n\r\nBad Request\n",
@@ -373,9 +377,9 @@ START_TEST (a_call_is_answered_with_trailers)
         ck_assert_str_eq (answer->status, "0");
         ck_assert (answer->closed);
         ck_assert_uint_eq (answer->error, 0);
-        Etcdserverpb__RangeResponse *range = etcdserverpb__range_response__unpack (
-            NULL, answer->body.bytes - ETCD_GRPC_PREFIX_BYTES,
-            answer->body.data + ETCD_GRPC_PREFIX_BYTES);
+        Etcdserverpb__RangeResponse *range =
+            etcdserverpb__range_response__unpack (NULL, answer->body.bytes - ETCD_GRPC_PREFIX_BYTES,
+                                                  answer->body.data + ETCD_GRPC_PREFIX_BYTES);
         ck_assert_ptr_nonnull (range);
         ck_assert_uint_eq (range->kvs[0]->key.len, sizes[i]);
         ck_assert_int_eq (range->count, 7);
@@ -390,8 +394,7 @@ static void s_expect_error (const char *path, const char *limit, const char *bod
 {
     s_client_t client;
     s_connect (&client, true);
-    const s_answer_t *answer =
-        &client.answers[s_begin (&client, path, limit, body, bytes, true)];
+    const s_answer_t *answer = &client.answers[s_begin (&client, path, limit, body, bytes, true)];
     ck_assert_str_eq (answer->status, status);
     ck_assert_str_eq (answer->message, message);
     ck_assert (answer->closed);
@@ -435,8 +438,7 @@ START_TEST (a_call_that_lasts_too_long_is_ended)
 {
     s_client_t client;
     s_connect (&client, true);
-    int32_t id =
-        s_begin (&client, "/etcdserverpb.Lease/LeaseGrant", "20m", "\0\0\0\0\0", 5, true);
+    int32_t id = s_begin (&client, "/etcdserverpb.Lease/LeaseGrant", "20m", "\0\0\0\0\0", 5, true);
     ck_assert (!client.answers[id].closed);
     fake_gone = 0;
     for (int i = 0; i < 1000 && fake_gone == 0; i++) {

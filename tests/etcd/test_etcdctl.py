@@ -17,15 +17,34 @@ def test_keys_are_put_got_and_deleted(workspace: Workspace) -> None:
         check_equal(server.lines("put", key, value), ["OK"])
     check_equal(server.lines("get", "a.b"), ["a.b", "2"])
     check_equal(server.lines("get", "nobody"), [])
-    check_equal(server.lines("get", "--prefix", "a", "--keys-only"), ["a", "", "a.b", "", "a/b", ""], "in byte order")
-    check_equal(server.lines("get", "--prefix", "", "--print-value-only"), ["1", "2", "3", "4", "5"], "all keys")
+    check_equal(
+        server.lines("get", "--prefix", "a", "--keys-only"),
+        ["a", "", "a.b", "", "a/b", ""],
+        "in byte order",
+    )
+    check_equal(
+        server.lines("get", "--prefix", "", "--print-value-only"),
+        ["1", "2", "3", "4", "5"],
+        "all keys",
+    )
     check_equal(server.lines("get", "--from-key", "a/b", "--print-value-only"), ["3", "4", "5"])
-    check_equal(server.lines("get", "a", "b", "--print-value-only"), ["1", "2", "3"], "up to an end")
-    check_equal(server.lines("get", "--prefix", "a", "--limit", "2", "--print-value-only"), ["1", "2"])
-    check_equal(server.lines("get", "--prefix", "", "--order", "DESCEND", "--sort-by", "VALUE", "--print-value-only"),
-                ["5", "4", "3", "2", "1"])
+    check_equal(
+        server.lines("get", "a", "b", "--print-value-only"), ["1", "2", "3"], "up to an end"
+    )
+    check_equal(
+        server.lines("get", "--prefix", "a", "--limit", "2", "--print-value-only"), ["1", "2"]
+    )
+    check_equal(
+        server.lines(
+            "get", "--prefix", "", "--order", "DESCEND", "--sort-by", "VALUE", "--print-value-only"
+        ),
+        ["5", "4", "3", "2", "1"],
+    )
     check_equal(server.lines("get", "a", "--consistency", "s"), ["a", "1"])
-    check('"Count" : 3' in server.lines("get", "--prefix", "a", "--limit", "1", "-w", "fields"), "how many there are in all")
+    check(
+        '"Count" : 3' in server.lines("get", "--prefix", "a", "--limit", "1", "-w", "fields"),
+        "how many there are in all",
+    )
     check_equal(server.lines("put", "a", "1+", "--prev-kv"), ["OK", "a", "1"])
     check_equal(server.lines("del", "a", "--prev-kv"), ["1", "a", "1+"])
     check_equal(server.lines("del", "a"), ["0"])
@@ -48,7 +67,9 @@ def test_a_key_has_versions_and_is_read_as_it_was(workspace: Workspace) -> None:
     second = server.json("put", "k", "2")["header"]["revision"]
     check(second > first, "revisions rise")
     node = server.json("get", "k")["kvs"][0]
-    check_equal((node["create_revision"], node["mod_revision"], node["version"]), (first, second, 2))
+    check_equal(
+        (node["create_revision"], node["mod_revision"], node["version"]), (first, second, 2)
+    )
     check_equal(server.lines("get", "k", "--rev", str(first), "--print-value-only"), ["1"])
     ran = server.ctl("get", "k", "--rev", str(second + 1000), code=1)
     check("required revision is a future revision" in ran.err, ran.err)
@@ -67,10 +88,18 @@ def test_a_transaction_does_one_thing_or_the_other(workspace: Workspace) -> None
     check_equal(server.lines("txn", stdin=change), ["SUCCESS", "", "OK", "", "OK", "", "k", "2"])
     check_equal(server.lines("txn", stdin=change), ["FAILURE", "", "k", "2"])
     mod = server.json("get", "k")["kvs"][0]["mod_revision"]
-    for condition, outcome in ((f'mod("k") = "{mod}"', "SUCCESS"), (f'mod("k") < "{mod}"', "FAILURE"),
-                               ('value("k") > "1"', "SUCCESS"), ('value("nobody") = ""', "FAILURE")):
-        check_equal(server.lines("txn", stdin=f"{condition}\n\nget k\n\nget k\n\n")[0], outcome, condition)
-    check_equal(server.lines("txn", stdin="\ndel --prefix n\n\n\n")[-1], "1", "removed in a transaction")
+    for condition, outcome in (
+        (f'mod("k") = "{mod}"', "SUCCESS"),
+        (f'mod("k") < "{mod}"', "FAILURE"),
+        ('value("k") > "1"', "SUCCESS"),
+        ('value("nobody") = ""', "FAILURE"),
+    ):
+        check_equal(
+            server.lines("txn", stdin=f"{condition}\n\nget k\n\nget k\n\n")[0], outcome, condition
+        )
+    check_equal(
+        server.lines("txn", stdin="\ndel --prefix n\n\n\n")[-1], "1", "removed in a transaction"
+    )
     ran = server.ctl("txn", code=1, stdin="\nput k 1\nput k 2\n\n\n")
     check("duplicate key given in txn request" in ran.err, ran.err)
 
@@ -86,7 +115,9 @@ def test_a_watch_tells_each_change(workspace: Workspace) -> None:
     server.ctl("put", "a/1", "newer")
     check_equal(lines_of(watch, 5), ["PUT", "a/1", "new", "a/1", "newer"], "with what was there")
     server.ctl("del", "--prefix", "a/")
-    check_equal(lines_of(watch, 8), ["DELETE", "a/0", "before", "a/0", "", "DELETE", "a/1", "newer"])
+    check_equal(
+        lines_of(watch, 8), ["DELETE", "a/0", "before", "a/0", "", "DELETE", "a/1", "newer"]
+    )
     last = server.json("put", "a/2", "x")["header"]["revision"]
     server.ctl("compaction", str(last))
     ran = server.ctl("watch", "a/1", "--rev", str(first), code=5)
@@ -95,7 +126,9 @@ def test_a_watch_tells_each_change(workspace: Workspace) -> None:
 
 def test_a_watch_runs_a_command_and_takes_orders(workspace: Workspace) -> None:
     server = serve(workspace)
-    runs = server.ctl_start("watch", "k", "--", "sh", "-c", "echo $ETCD_WATCH_EVENT_TYPE $ETCD_WATCH_VALUE")
+    runs = server.ctl_start(
+        "watch", "k", "--", "sh", "-c", "echo $ETCD_WATCH_EVENT_TYPE $ETCD_WATCH_VALUE"
+    )
     asked = server.ctl_start("watch", "-i", stdin=subprocess.PIPE)
     assert asked.stdin
     asked.stdin.write(b"watch k\nwatch other\nprogress\n")
@@ -105,6 +138,7 @@ def test_a_watch_runs_a_command_and_takes_orders(workspace: Workspace) -> None:
     def told() -> bool:
         server.ctl("put", "k", "v")
         return bool(select.select([runs.stdout], [], [], 0.1)[0])
+
     until(told, "the command runs")  # it has printed nothing while it was not there yet
     check_equal(lines_of(runs, 4), ["PUT", "k", "v", '"PUT" "v"'])
     until(lambda: line_of(asked) == "PUT", "the change is told after the progress of each watch")
@@ -119,13 +153,21 @@ def test_keys_live_as_long_as_their_lease(workspace: Workspace) -> None:
 
     def grant(ttl: int) -> str:
         return server.lines("lease", "grant", str(ttl))[0].split()[1]
+
     lease = grant(100)
     check_equal(server.lines("lease", "list"), ["found 1 leases", lease])
     server.ctl("put", "k", "v", "--lease", lease)
     server.ctl("put", "l", "v", "--lease", lease)
     said = server.lines("lease", "timetolive", lease, "--keys")[0]
-    check(said.startswith(f"lease {lease} granted with TTL(100s), remaining(") and said[-6:] in ("[k l])", "[l k])"), said)
-    check_equal(server.lines("lease", "keep-alive", "--once", lease), [f"lease {lease} keepalived with TTL(100)"])
+    check(
+        said.startswith(f"lease {lease} granted with TTL(100s), remaining(")
+        and said[-6:] in ("[k l])", "[l k])"),
+        said,
+    )
+    check_equal(
+        server.lines("lease", "keep-alive", "--once", lease),
+        [f"lease {lease} keepalived with TTL(100)"],
+    )
     server.ctl("put", "l", "stays")
     check_equal(server.lines("lease", "revoke", lease), [f"lease {lease} revoked"])
     check_equal(server.lines("get", "--prefix", "", "--keys-only"), ["l", ""])
@@ -144,7 +186,11 @@ def test_a_lock_has_one_holder_at_a_time(workspace: Workspace) -> None:
     key = line_of(holder)
     check(key.startswith("the.lock/"), key)
     waiter = server.ctl_start("lock", "the.lock", "--", "sh", "-c", "echo got it; exit 3")
-    until(lambda: len(server.lines("get", "--prefix", "the.lock/", "--keys-only")) == 4, "both are in the queue", period_s=0.05)
+    until(
+        lambda: len(server.lines("get", "--prefix", "the.lock/", "--keys-only")) == 4,
+        "both are in the queue",
+        period_s=0.05,
+    )
     check(waiter.poll() is None, "the second one waits")
     holder.terminate()
     check_equal(line_of(waiter), "got it")
@@ -160,7 +206,11 @@ def test_an_election_has_one_leader_at_a_time(workspace: Workspace) -> None:
     listener = server.ctl_start("elect", "--listen", "office")
     check_equal(lines_of(listener, 2), [key, "ann"])
     second = server.ctl_start("elect", "office", "bob")
-    until(lambda: len(server.lines("get", "--prefix", "office/", "--keys-only")) == 4, "both stand for it", period_s=0.05)
+    until(
+        lambda: len(server.lines("get", "--prefix", "office/", "--keys-only")) == 4,
+        "both stand for it",
+        period_s=0.05,
+    )
     first.terminate()
     check_equal(lines_of(second, 2)[1], "bob")
     check_equal(lines_of(listener, 2)[1], "bob")
@@ -169,16 +219,27 @@ def test_an_election_has_one_leader_at_a_time(workspace: Workspace) -> None:
 def test_a_server_says_how_it_is(workspace: Workspace) -> None:
     server = serve(workspace)
     members = server.json("member", "list")["members"]
-    check_equal([member["clientURLs"] for member in members], [[server.url]], "clients are sent back to it")
+    check_equal(
+        [member["clientURLs"] for member in members], [[server.url]], "clients are sent back to it"
+    )
     check("started" in server.lines("member", "list")[0], "member list")
     status = server.json("endpoint", "status")[0]["Status"]
     check_equal(status["leader"], members[0]["ID"], "who leads is one of the members")
-    check_equal([part.isdigit() for part in status["version"].split(".")], [True] * 3, status["version"])
-    check("is healthy" in server.ctl("endpoint", "health").text + server.ctl("endpoint", "health").err, "health")
+    check_equal(
+        [part.isdigit() for part in status["version"].split(".")], [True] * 3, status["version"]
+    )
+    check(
+        "is healthy"
+        in server.ctl("endpoint", "health").text + server.ctl("endpoint", "health").err,
+        "health",
+    )
     check_equal(server.json("endpoint", "health", "--cluster")[0]["health"], True)
     first = server.json("endpoint", "hashkv")[0]["HashKV"]["hash"]
     server.ctl("put", "k", "v")
-    check(server.json("endpoint", "hashkv")[0]["HashKV"]["hash"] != first, "another state, another hash")
+    check(
+        server.json("endpoint", "hashkv")[0]["HashKV"]["hash"] != first,
+        "another state, another hash",
+    )
 
 
 def test_maintenance_is_done_or_refused_in_words(workspace: Workspace) -> None:
@@ -199,7 +260,9 @@ def test_without_logins_there_are_no_users(workspace: Workspace) -> None:
     server = serve(workspace)
     check_equal(server.lines("user", "list"), [])
     check_equal(server.lines("role", "list"), [])
-    check_equal(server.lines("--user", "ann:secret", "put", "k", "v"), ["OK"], "a login is not needed")
+    check_equal(
+        server.lines("--user", "ann:secret", "put", "k", "v"), ["OK"], "a login is not needed"
+    )
 
 
 def test_a_mirror_is_made_both_ways(workspace: Workspace) -> None:
@@ -208,10 +271,18 @@ def test_a_mirror_is_made_both_ways(workspace: Workspace) -> None:
         start = f"from {source.name}/"
         source.ctl("put", start + "1", "first")
         mirror = source.ctl_start("make-mirror", "--prefix", start, copy.address)
-        until(lambda s=start, c=copy: c.lines("get", s + "1"), "what was there comes over", period_s=0.05)
+        until(
+            lambda s=start, c=copy: c.lines("get", s + "1"),
+            "what was there comes over",
+            period_s=0.05,
+        )
         source.ctl("put", start + "2", "second")
         source.ctl("del", start + "1")
-        until(lambda s=start, c=copy: c.lines("get", "--prefix", s) == [s + "2", "second"], "changes come over", period_s=0.05)
+        until(
+            lambda s=start, c=copy: c.lines("get", "--prefix", s) == [s + "2", "second"],
+            "changes come over",
+            period_s=0.05,
+        )
         mirror.terminate()
 
 

@@ -25,17 +25,31 @@ def frame(kind: int, flags: int, stream: int, payload: bytes) -> bytes:
 
 def call(stream: int, path: str, request: Any) -> bytes:
     """A call of gRPC with a short request. Headers are literals, which needs no table."""
-    pairs = {":method": "POST", ":scheme": "http", ":path": path, ":authority": "test", "content-type": "application/grpc"}
-    head = b"".join(bytes([0, len(name)]) + name.encode() + bytes([len(value)]) + value.encode() for name, value in pairs.items())
+    pairs = {
+        ":method": "POST",
+        ":scheme": "http",
+        ":path": path,
+        ":authority": "test",
+        "content-type": "application/grpc",
+    }
+    head = b"".join(
+        bytes([0, len(name)]) + name.encode() + bytes([len(value)]) + value.encode()
+        for name, value in pairs.items()
+    )
     message = request.SerializeToString()
-    return frame(HEADERS, END_HEADERS, stream, head) + frame(DATA, END_STREAM, stream, struct.pack(">BI", 0, len(message)) + message)
+    return frame(HEADERS, END_HEADERS, stream, head) + frame(
+        DATA, END_STREAM, stream, struct.pack(">BI", 0, len(message)) + message
+    )
 
 
 def deaf_client(gateway: Server, path: str, request: Any, count: int) -> socket.socket:
     """It has made so many calls, and opens no window for their answers."""
     connection = socket.create_connection(("127.0.0.1", gateway.port))
-    connection.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + frame(SETTINGS, 0, 0, b"")
-                       + b"".join(call(2 * number + 1, path, request) for number in range(count)))
+    connection.sendall(
+        b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
+        + frame(SETTINGS, 0, 0, b"")
+        + b"".join(call(2 * number + 1, path, request) for number in range(count))
+    )
     return connection
 
 
@@ -43,7 +57,9 @@ def check_memory(workspace: Workspace, gateway: Server, asked_mib: int) -> None:
     taken_mib = gateway.memory_kib() // 1024
     print(f"  {taken_mib} MiB for {asked_mib} MiB that are not read")
     # Buffers double as they grow, and answers on their way from the nodes are not counted yet.
-    check(taken_mib < 4 * LINK_MIB or sanitized(workspace.build), f"the gateway has {taken_mib} MiB")
+    check(
+        taken_mib < 4 * LINK_MIB or sanitized(workspace.build), f"the gateway has {taken_mib} MiB"
+    )
 
 
 def test_answers_that_nobody_takes(workspace: Workspace) -> None:
@@ -56,7 +72,11 @@ def test_answers_that_nobody_takes(workspace: Workspace) -> None:
     with deaf_client(gateway, "/etcdserverpb.KV/Range", rpc.RangeRequest(key=b"k"), 8000):
         until(lambda: gateway.calls("handled", "Range") >= 8000, "all calls have ended", 60, 0.1)
         check_memory(workspace, gateway, 2000)
-        check_equal(other.call("/etcdserverpb.KV/Range", rpc.RangeRequest(key=b"k")).count, 1, "others are served")
+        check_equal(
+            other.call("/etcdserverpb.KV/Range", rpc.RangeRequest(key=b"k")).count,
+            1,
+            "others are served",
+        )
 
 
 def test_many_long_answers_at_once(workspace: Workspace) -> None:
@@ -72,7 +92,10 @@ def test_many_long_answers_at_once(workspace: Workspace) -> None:
     before = gateway.calls("started", "Range")
     node.pause()
     with ThreadPoolExecutor(80) as threads:
-        calls = [threads.submit(wire.call, "/etcdserverpb.KV/Range", rpc.RangeRequest(key=b"k")) for _ in range(80)]
+        calls = [
+            threads.submit(wire.call, "/etcdserverpb.KV/Range", rpc.RangeRequest(key=b"k"))
+            for _ in range(80)
+        ]
         until(lambda: gateway.calls("started", "Range") == before + 80, "all calls have begun")
         assert gateway.process
         gateway.process.send_signal(signal.SIGSTOP)

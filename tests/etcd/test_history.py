@@ -21,14 +21,24 @@ FAULTS = ("kill", "pause", "isolate", "one_way_out", "one_way_in", "flap", "half
 def test_histories_under_faults_are_linearizable(workspace: Workspace) -> None:
     etcd_lib.program(workspace)
     program = etcd_lib.go_program(workspace, "tests/etcd/history")
-    cluster = ProxiedCluster(workspace, 3, SEED, snapshot_after="1MiB", election_time="1s", heartbeat="100ms")
+    cluster = ProxiedCluster(
+        workspace, 3, SEED, snapshot_after="1MiB", election_time="1s", heartbeat="100ms"
+    )
     try:
         cluster.start().leader()
         gateways = list(etcd_lib.gateways_of(workspace, cluster).values())
-        load = Load(workspace, ",".join(each.address for each in gateways), SECONDS + 4 * LATE_S, program, seed=SEED)
+        load = Load(
+            workspace,
+            ",".join(each.address for each in gateways),
+            SECONDS + 4 * LATE_S,
+            program,
+            seed=SEED,
+        )
         nemesis = Nemesis(cluster, plan(SEED, SECONDS, FAULTS), SEED)
         chance = random.Random(SEED)
-        with concurrent.futures.ThreadPoolExecutor(1) as beside:  # nodes that it starts end with its thread
+        with concurrent.futures.ThreadPoolExecutor(
+            1
+        ) as beside:  # nodes that it starts end with its thread
             faults = beside.submit(nemesis.run)
             while concurrent.futures.wait([faults], timeout=4).not_done:
                 victim = chance.choice(gateways)
@@ -36,7 +46,11 @@ def test_histories_under_faults_are_linearizable(workspace: Workspace) -> None:
                 victim.start()
             faults.result()
             print(f"  seed {SEED}: {', '.join(nemesis.done)}", flush=True)
-            check_equal(load.finish(writes_min=200)["missed"], 0, "changes that watches missed or were told wrong")
+            check_equal(
+                load.finish(writes_min=200)["missed"],
+                0,
+                "changes that watches missed or were told wrong",
+            )
             cluster.settle()
     finally:
         cluster.close()
@@ -46,12 +60,25 @@ def test_gateways_of_two_stores_are_found(workspace: Workspace) -> None:
     """Planted: what one gateway has acknowledged, the other one does not know."""
     etcd_lib.program(workspace)
     program = etcd_lib.go_program(workspace, "tests/etcd/history")
-    gateways = [Gateway(workspace, workspace.node(f"node{i}").endpoint, f"dtetcd{i}").start() for i in (1, 2)]
+    gateways = [
+        Gateway(workspace, workspace.node(f"node{i}").endpoint, f"dtetcd{i}").start()
+        for i in (1, 2)
+    ]
     load = Load(workspace, ",".join(each.address for each in gateways), 60, program)
-    until(lambda: all(int(each.call("/v3/kv/range", {"key": "AA=="})["header"]["revision"]) > 100 for each in gateways),
-          "both are written to", 60, 0.05)
+    until(
+        lambda: all(
+            int(each.call("/v3/kv/range", {"key": "AA=="})["header"]["revision"]) > 100
+            for each in gateways
+        ),
+        "both are written to",
+        60,
+        0.05,
+    )
     load.process.terminate()
-    check(load.end(writes_min=100, verdict=1)["missed"] > 0, "a watch at one misses what is written at the other")
+    check(
+        load.end(writes_min=100, verdict=1)["missed"] > 0,
+        "a watch at one misses what is written at the other",
+    )
 
 
 if __name__ == "__main__":

@@ -13,17 +13,37 @@ from lib import Ran, Workspace, check, check_equal, until
 
 def ctl(workspace: Workspace, *arguments: str, code: int = 0) -> Ran:
     """dtctl, which asks no node here."""
-    return lib.run([workspace.program("dtctl"), "-e", "tcp://127.0.0.1:1", "import-etcd", *arguments], code=code)
+    return lib.run(
+        [workspace.program("dtctl"), "-e", "tcp://127.0.0.1:1", "import-etcd", *arguments],
+        code=code,
+    )
 
 
-def begin(workspace: Workspace, source: Server, copy: Server, *flags: str) -> subprocess.Popen[bytes]:
+def begin(
+    workspace: Workspace, source: Server, copy: Server, *flags: str
+) -> subprocess.Popen[bytes]:
     """Start it; returns when both are equal."""
     # pylint: disable=consider-using-with
-    process = subprocess.Popen([workspace.program("dtctl"), "import-etcd", source.address, "--to", copy.url, *flags, "-o", "json"],
-                               stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+    process = subprocess.Popen(
+        [
+            workspace.program("dtctl"),
+            "import-etcd",
+            source.address,
+            "--to",
+            copy.url,
+            *flags,
+            "-o",
+            "json",
+        ],
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+    )
     workspace.processes.append(process)
     said = line_of(process)
-    check(said and json.loads(said)["state"] == "equal", f"{said} {process.stderr and not said and process.stderr.read().decode()}")
+    check(
+        said and json.loads(said)["state"] == "equal",
+        f"{said} {process.stderr and not said and process.stderr.read().decode()}",
+    )
     return process
 
 
@@ -33,20 +53,32 @@ def content(server: Server) -> list[tuple[str, str, int]]:
 
 
 def same(source: Server, copy: Server) -> None:
-    until(lambda: content(source) == content(copy), f"{copy.name} has what {source.name} has", period_s=0.1)
+    until(
+        lambda: content(source) == content(copy),
+        f"{copy.name} has what {source.name} has",
+        period_s=0.1,
+    )
 
 
 def test_an_etcd_is_copied_followed_and_left(workspace: Workspace) -> None:
     source, copy = Etcd(workspace, "old").start(), serve(workspace)
     for number in range(8):  # more than a page, and more than a transaction
-        source.ctl("txn", stdin="\n" + "".join(f"put k/{number}.{i} {number}\n" for i in range(100)) + "\n\n")
+        source.ctl(
+            "txn",
+            stdin="\n" + "".join(f"put k/{number}.{i} {number}\n" for i in range(100)) + "\n\n",
+        )
     source.ctl("put", "big", stdin="x" * 1_000_000)
     lease = source.lines("lease", "grant", "60")[0].split()[1]
     source.ctl("put", "mine", "v", "--lease", lease)
     importer = begin(workspace, source, copy)
     same(source, copy)
     check_equal(len(content(copy)), 802)
-    check(copy.lines("lease", "timetolive", lease)[0].startswith(f"lease {lease} granted with TTL(60s)"), "its lease lives on")
+    check(
+        copy.lines("lease", "timetolive", lease)[0].startswith(
+            f"lease {lease} granted with TTL(60s)"
+        ),
+        "its lease lives on",
+    )
     source.ctl("del", "--prefix", "k/1")
     source.ctl("put", "new", "1")
     source.ctl("put", "new", "2")
@@ -104,12 +136,16 @@ def test_a_side_may_go_away_meanwhile(workspace: Workspace) -> None:
 def test_what_cannot_be_is_refused_before_anything_is_written(workspace: Workspace) -> None:
     source = Etcd(workspace, "old").start()
     source.ctl("put", "k", "1")
-    ran = ctl(workspace, source.address, "--to", f"http://localhost:{source.port}", "--replace", code=1)
+    ran = ctl(
+        workspace, source.address, "--to", f"http://localhost:{source.port}", "--replace", code=1
+    )
     check("the same etcd" in ran.err, ran.err)
     port = lib.free_ports(1)[0]
     ran = ctl(workspace, f"127.0.0.1:{port}", "--to", source.address, "-t", "1s", code=6)
     check(f"127.0.0.1:{port}" in ran.err, ran.err)
-    check_equal(source.lines("lease", "list"), ["found 0 leases"], "nothing is left of the attempts")
+    check_equal(
+        source.lines("lease", "list"), ["found 0 leases"], "nothing is left of the attempts"
+    )
 
 
 if __name__ == "__main__":

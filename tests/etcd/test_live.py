@@ -37,7 +37,9 @@ class Side:
         self.rpc = messages.etcdserverpb
         self.steps: dict[int, int] = {}  # by revision
         self.revisions: dict[int, int] = {}  # by step
-        self.streams: list[Stream] = [self.wire.stream("/etcdserverpb.Watch/Watch") for _ in range(STREAMS)]
+        self.streams: list[Stream] = [
+            self.wire.stream("/etcdserverpb.Watch/Watch") for _ in range(STREAMS)
+        ]
 
     def ask(self, step: int, service: str, method: str, request: Any) -> Any:
         """What is answered, or the error."""
@@ -70,19 +72,32 @@ class Side:
         for answer in list(self.streams[stream].answers):
             about = told.setdefault(answer.watch_id, [])
             if answer.created or answer.canceled:
-                about.append((answer.created, answer.canceled, answer.cancel_reason, answer.compact_revision > 0))
+                about.append(
+                    (
+                        answer.created,
+                        answer.canceled,
+                        answer.cancel_reason,
+                        answer.compact_revision > 0,
+                    )
+                )
             elif not answer.events:
                 about.append("progress")
             revisions = [event.kv.mod_revision for event in answer.events]
             check_equal(revisions, sorted(revisions), "revisions of an answer")
-            check(all(revision <= answer.header.revision for revision in revisions), "a header behind its events")
+            check(
+                all(revision <= answer.header.revision for revision in revisions),
+                "a header behind its events",
+            )
             for event in answer.events:
                 if about and isinstance(about[-1], list) and about[-1][0] == event.kv.mod_revision:
                     check(event is not answer.events[0], "a revision's events came in two answers")
                 else:
                     about.append([event.kv.mod_revision])
                 about[-1].append(self.plain(event))
-        return {watch: [in_order(each[1:]) if isinstance(each, list) else each for each in about] for watch, about in told.items()}
+        return {
+            watch: [in_order(each[1:]) if isinstance(each, list) else each for each in about]
+            for watch, about in told.items()
+        }
 
 
 class Pair:
@@ -108,6 +123,7 @@ class Pair:
 
     def settle(self) -> None:
         """Wait until both have told the same and have no more to tell: etcd looks for that ten times a second."""
+
         def same() -> bool:
             before = [side.told(stream) for stream in range(STREAMS) for side in self.sides]
             if before[::2] != before[1::2]:
@@ -127,7 +143,11 @@ class Pair:
         for watch in etcd.keys() | gateway.keys():
             pairs = itertools.zip_longest(etcd.get(watch, []), gateway.get(watch, []))
             for number, (expected, found) in enumerate(pairs):
-                check_equal(found, expected, f"step {self.step}, stream {stream}, watch {watch}, answer {number}")
+                check_equal(
+                    found,
+                    expected,
+                    f"step {self.step}, stream {stream}, watch {watch}, answer {number}",
+                )
 
     # --- steps -----------------------------------------------------------------------------------
 
@@ -141,12 +161,22 @@ class Pair:
     def bounds(self) -> dict[str, bytes]:
         """One key, some, a prefix, or all from one on."""
         key = self.key()
-        return self.chance.choice([{"key": key}, {"key": key, "range_end": self.key()}, {"key": b"a/", "range_end": b"a0"},
-                                   {"key": key, "range_end": b"\x00"}, {"key": b"", "range_end": b"\x00"}])
+        return self.chance.choice(
+            [
+                {"key": key},
+                {"key": key, "range_end": self.key()},
+                {"key": b"a/", "range_end": b"a0"},
+                {"key": key, "range_end": b"\x00"},
+                {"key": b"", "range_end": b"\x00"},
+            ]
+        )
 
     def put(self) -> Any:
-        return self.rpc.PutRequest(key=self.key(), value=bytes([self.chance.randrange(256)]) * self.chance.randrange(4),
-                                   lease=self.lease())
+        return self.rpc.PutRequest(
+            key=self.key(),
+            value=bytes([self.chance.randrange(256)]) * self.chance.randrange(4),
+            lease=self.lease(),
+        )
 
     def do_put(self) -> None:
         self.ask("KV", "Put", self.put())
@@ -160,16 +190,28 @@ class Pair:
         operations = []
         for key in self.chance.sample(KEYS, self.chance.randrange(1, 5)):
             if self.chance.random() < 0.3:
-                operations.append(self.rpc.RequestOp(request_delete_range=self.rpc.DeleteRangeRequest(key=key)))
+                operations.append(
+                    self.rpc.RequestOp(request_delete_range=self.rpc.DeleteRangeRequest(key=key))
+                )
             else:
-                operations.append(self.rpc.RequestOp(request_put=self.rpc.PutRequest(key=key, value=b"t")))
+                operations.append(
+                    self.rpc.RequestOp(request_put=self.rpc.PutRequest(key=key, value=b"t"))
+                )
         self.ask("KV", "Txn", self.rpc.TxnRequest(success=operations))
 
     def do_grant(self) -> None:
-        self.ask("Lease", "LeaseGrant", self.rpc.LeaseGrantRequest(ID=self.chance.randrange(1, 4), TTL=self.chance.choice([100, 100, 10**10])))
+        self.ask(
+            "Lease",
+            "LeaseGrant",
+            self.rpc.LeaseGrantRequest(
+                ID=self.chance.randrange(1, 4), TTL=self.chance.choice([100, 100, 10**10])
+            ),
+        )
 
     def do_revoke(self) -> None:
-        self.ask("Lease", "LeaseRevoke", self.rpc.LeaseRevokeRequest(ID=self.chance.randrange(1, 4)))
+        self.ask(
+            "Lease", "LeaseRevoke", self.rpc.LeaseRevokeRequest(ID=self.chance.randrange(1, 4))
+        )
 
     def do_left(self) -> None:
         request = self.rpc.LeaseTimeToLiveRequest(ID=self.chance.randrange(1, 4), keys=True)
@@ -186,14 +228,24 @@ class Pair:
         starts = [step for step in self.sides[0].revisions if step in self.sides[1].revisions]
         start = self.chance.choice([0, *starts])
         create = self.rpc.WatchCreateRequest(
-            **self.bounds(), prev_kv=self.chance.random() < 0.5, fragment=self.chance.random() < 0.3,
-            filters=self.chance.choice([[], [], [0], [1]]), watch_id=self.chance.choice([0, 0, 0, 2, 7]))
+            **self.bounds(),
+            prev_kv=self.chance.random() < 0.5,
+            fragment=self.chance.random() < 0.3,
+            filters=self.chance.choice([[], [], [0], [1]]),
+            watch_id=self.chance.choice([0, 0, 0, 2, 7]),
+        )
         for side in self.sides:
             create.start_revision = side.revisions[start] if start else 0
             side.streams[stream].send(self.rpc.WatchRequest(create_request=create))
         self.created[stream] += 1
-        until(lambda: all(sum(answer.created for answer in side.streams[stream].answers) == self.created[stream]
-                          for side in self.sides), "the watch is created")
+        until(
+            lambda: all(
+                sum(answer.created for answer in side.streams[stream].answers)
+                == self.created[stream]
+                for side in self.sides
+            ),
+            "the watch is created",
+        )
 
     def do_cancel(self) -> None:
         self.settle()
@@ -203,19 +255,33 @@ class Pair:
         for side in self.sides:
             told = side.told(stream).get(watch, [END])
             side.streams[stream].send(cancel)
-            until(lambda: side.told(stream).get(watch, [END])[-1] == END, f"watch {watch} ends after {told}")
+            until(
+                lambda: side.told(stream).get(watch, [END])[-1] == END,
+                f"watch {watch} ends after {told}",
+            )
 
     def do_progress(self) -> None:
         stream = self.chance.randrange(STREAMS)
         for side in self.sides:
             told = side.told(stream).get(-1, []).count("progress")
-            side.streams[stream].send(self.rpc.WatchRequest(progress_request=self.rpc.WatchProgressRequest()))
-            until(lambda: side.told(stream).get(-1, []).count("progress") > told, "progress is told", wait_s=10)
+            side.streams[stream].send(
+                self.rpc.WatchRequest(progress_request=self.rpc.WatchProgressRequest())
+            )
+            until(
+                lambda: side.told(stream).get(-1, []).count("progress") > told,
+                "progress is told",
+                wait_s=10,
+            )
 
     def run(self, steps: int) -> None:
         """So many steps, then compare all that was told."""
-        kinds = [self.do_put] * 8 + [self.do_transaction] * 3 + [self.do_delete] * 3 + [self.do_watch] * 3 + [
-            self.do_grant, self.do_revoke, self.do_left, self.do_cancel, self.do_progress]
+        kinds = (
+            [self.do_put] * 8
+            + [self.do_transaction] * 3
+            + [self.do_delete] * 3
+            + [self.do_watch] * 3
+            + [self.do_grant, self.do_revoke, self.do_left, self.do_cancel, self.do_progress]
+        )
         for self.step in range(1, steps + 1):
             self.chance.choice(kinds)() if self.step > 1 else self.do_put()
         self.settle()

@@ -28,7 +28,9 @@ class Asker:
 
     def grant(self, *leases: int) -> None:
         for lease in leases:
-            self.wire.call("/etcdserverpb.Lease/LeaseGrant", self.rpc.LeaseGrantRequest(ID=lease, TTL=60))
+            self.wire.call(
+                "/etcdserverpb.Lease/LeaseGrant", self.rpc.LeaseGrantRequest(ID=lease, TTL=60)
+            )
 
     def revoke(self, lease: int) -> None:
         self.wire.call("/etcdserverpb.Lease/LeaseRevoke", self.rpc.LeaseRevokeRequest(ID=lease))
@@ -36,7 +38,9 @@ class Asker:
     def keys(self, name: str) -> list[bytes]:
         """Those of a queue, in the order of their creation."""
         prefix = name.encode() + b"/"
-        request = self.rpc.RangeRequest(key=prefix, range_end=name.encode() + b"0", sort_target="CREATE")
+        request = self.rpc.RangeRequest(
+            key=prefix, range_end=name.encode() + b"0", sort_target="CREATE"
+        )
         return [item.key for item in self.wire.call("/etcdserverpb.KV/Range", request).kvs]
 
     def lock(self, name: str, lease: int, timeout_s: float = 20) -> Any:
@@ -47,7 +51,9 @@ class Asker:
         except grpc.RpcError as error:
             return error.code(), error.details()
 
-    def lock_later(self, name: str, lease: int, timeout_s: float = 20) -> concurrent.futures.Future[Any]:
+    def lock_later(
+        self, name: str, lease: int, timeout_s: float = 20
+    ) -> concurrent.futures.Future[Any]:
         """Wait in the queue; returns once the key stands there."""
         before = len(self.keys(name))
         future = self.threads.submit(self.lock, name, lease, timeout_s)
@@ -72,7 +78,9 @@ def same(workspace: Workspace, scenario: Callable[[Asker], list[Any]]) -> None:
     messages = Messages(workspace)
     gateway = Gateway(workspace, workspace.node().endpoint).start()
     expected = scenario(Asker(Etcd(workspace).start(), messages))
-    for number, (found, wanted) in enumerate(zip(scenario(Asker(gateway, messages)), expected, strict=True)):
+    for number, (found, wanted) in enumerate(
+        zip(scenario(Asker(gateway, messages)), expected, strict=True)
+    ):
         check_equal(found, wanted, f"result {number}")
 
 
@@ -104,7 +112,11 @@ def locks(asker: Asker) -> list[Any]:
 
 def elections(asker: Asker) -> list[Any]:
     """Who leads says something, and others hear it."""
-    told: list[Any] = [asker.elect("Leader", name=b"e"), asker.elect("Proclaim"), asker.elect("Resign")]
+    told: list[Any] = [
+        asker.elect("Leader", name=b"e"),
+        asker.elect("Proclaim"),
+        asker.elect("Resign"),
+    ]
     asker.grant(1, 2)
     observer = asker.wire.stream("/v3electionpb.Election/Observe")
     observer.send(asker.election_rpc.LeaderRequest(name=b"e"))
@@ -123,7 +135,9 @@ def elections(asker: Asker) -> list[Any]:
     asker.elect("Resign", leader=first)
     told.append(second.result().leader.key)
     until(lambda: len(observer.answers) == 4, "the observer hears the second")
-    told.append([(answer.kv.key, answer.kv.value, answer.kv.version) for answer in observer.answers])
+    told.append(
+        [(answer.kv.key, answer.kv.value, answer.kv.version) for answer in observer.answers]
+    )
     told.append(asker.elect("Proclaim", leader=first, value=b"e"))
     told.append(type(asker.elect("Resign", leader=first)).__name__)
     observer.close()

@@ -29,7 +29,10 @@ def test_who_logs_in_may_what_his_key_may(workspace: Workspace) -> None:
     own = guarded.add("gateway", "read etcd")
     writer = guarded.add("writer", "all etcd")
     reader = guarded.add("reader", "read etcd")
-    gateways = [Gateway(workspace, guarded.cluster.endpoints, f"dtetcd{i}", "--key", own).start() for i in (1, 2)]
+    gateways = [
+        Gateway(workspace, guarded.cluster.endpoints, f"dtetcd{i}", "--key", own).start()
+        for i in (1, 2)
+    ]
     as_writer = ("--user", f"writer:{password(writer)}")
     as_reader = ("--user", f"reader:{password(reader)}")
 
@@ -42,17 +45,47 @@ def test_who_logs_in_may_what_his_key_may(workspace: Workspace) -> None:
     check_equal(gateways[1].lines("get", "a"), ["a", "1"], "what the gateway itself may")
     refused("permission denied", *as_reader, "put", "a", "2")
     refused("permission denied", "put", "a", "2")
-    refused("authentication failed, invalid user ID or password", "--user", f"writer:{password(reader)}", "get", "a")
-    refused("authentication failed, invalid user ID or password", "--user", "writer:guess", "get", "a")
+    refused(
+        "authentication failed, invalid user ID or password",
+        "--user",
+        f"writer:{password(reader)}",
+        "get",
+        "a",
+    )
+    refused(
+        "authentication failed, invalid user ID or password", "--user", "writer:guess", "get", "a"
+    )
     refused("dtctl access", "user", "list")
 
     # A token opens each gateway with that key, until rights are taken away.
-    token = gateways[0].call("/v3/auth/authenticate", {"name": "writer", "password": password(writer)})["token"]
+    token = gateways[0].call(
+        "/v3/auth/authenticate", {"name": "writer", "password": password(writer)}
+    )["token"]
     for gateway in gateways:
-        put = lib.run(["curl", "-sS", "-H", f"authorization: {token}", "-d", '{"key":"Yg==","value":"MQ=="}', f"{gateway.url}/v3/kv/put"])
+        put = lib.run(
+            [
+                "curl",
+                "-sS",
+                "-H",
+                f"authorization: {token}",
+                "-d",
+                '{"key":"Yg==","value":"MQ=="}',
+                f"{gateway.url}/v3/kv/put",
+            ]
+        )
         check('"revision"' in put.text, put.text)
     forged = token[:40] + ("A" if token[40] != "A" else "B") + token[41:]
-    ran = lib.run(["curl", "-sS", "-H", f"authorization: {forged}", "-d", '{"key":"Yg=="}', f"{gateways[0].url}/v3/kv/range"])
+    ran = lib.run(
+        [
+            "curl",
+            "-sS",
+            "-H",
+            f"authorization: {forged}",
+            "-d",
+            '{"key":"Yg=="}',
+            f"{gateways[0].url}/v3/kv/range",
+        ]
+    )
     check("invalid auth token" in ran.text, ran.text)
     guarded.admin("access", "revoke", "writer", "all", "etcd")
     refused("permission denied", *as_writer, "put", "a", "3")
@@ -67,11 +100,17 @@ def test_the_gateway_and_its_logins_follow_new_keys(workspace: Workspace) -> Non
     gateway = Gateway(workspace, guarded.cluster.endpoints, "dtetcd", "--key", own).start()
 
     def log_in(name: str, key_file: str) -> str:
-        return str(gateway.call("/v3/auth/authenticate", {"name": name, "password": password(key_file)})["token"])
+        return str(
+            gateway.call("/v3/auth/authenticate", {"name": name, "password": password(key_file)})[
+                "token"
+            ]
+        )
 
     def answer(method: str, token: str = "") -> str:
         header = ["-H", f"authorization: {token}"] if token else []
-        return lib.run(["curl", "-sS", *header, "-d", '{"key":"YQ=="}', f"{gateway.url}/v3/kv/{method}"]).text
+        return lib.run(
+            ["curl", "-sS", *header, "-d", '{"key":"YQ=="}', f"{gateway.url}/v3/kv/{method}"]
+        ).text
 
     token = log_in("early", early)
     rotate(guarded)
@@ -79,8 +118,13 @@ def test_the_gateway_and_its_logins_follow_new_keys(workspace: Workspace) -> Non
     rotate(guarded, "--switch")
     reload(guarded.cluster.nodes[1])
     lib.until(lambda: '"revision"' in answer("range"), "the gateway reads")
-    lib.until(lambda: '"revision"' in answer("put", token), "a login from before the rotation writes")
-    check('"revision"' in answer("put", log_in("late", late)), "a login from after the rotation writes")
+    lib.until(
+        lambda: '"revision"' in answer("put", token), "a login from before the rotation writes"
+    )
+    check(
+        '"revision"' in answer("put", log_in("late", late)),
+        "a login from after the rotation writes",
+    )
 
     replace_client_key(guarded, "gateway", own)
     lib.until(lambda: '"revision"' in answer("range"), "the gateway reads with its new key")
@@ -92,18 +136,25 @@ def test_it_stops_while_somebody_logs_in(workspace: Workspace) -> None:
     etcd_lib.program(workspace)
     guarded = Guarded(workspace)
     guarded.admin("mkdir", "etcd")
-    gateway = Gateway(workspace, guarded.cluster.endpoints, "dtetcd", "--key", guarded.add("gateway", "read etcd")).start()
+    gateway = Gateway(
+        workspace, guarded.cluster.endpoints, "dtetcd", "--key", guarded.add("gateway", "read etcd")
+    ).start()
     login = json.dumps({"name": "writer", "password": password(guarded.add("writer", "all etcd"))})
     for node in guarded.cluster.nodes.values():
         node.pause()
-    lib.run(["curl", "-s", "--max-time", "1", "-d", login, f"{gateway.url}/v3/auth/authenticate"], code=None)
+    lib.run(
+        ["curl", "-s", "--max-time", "1", "-d", login, f"{gateway.url}/v3/auth/authenticate"],
+        code=None,
+    )
     check_equal(gateway.calls("started", "Authenticate"), 1, "logins")
     assert gateway.process
     gateway.process.terminate()
     check_equal(gateway.process.wait(30), 0, "its exit code")
 
 
-def test_a_gateway_whose_principal_was_removed_says_so_once_and_asks_less_often(workspace: Workspace) -> None:
+def test_a_gateway_whose_principal_was_removed_says_so_once_and_asks_less_often(
+    workspace: Workspace,
+) -> None:
     etcd_lib.program(workspace)
     guarded = Guarded(workspace)
     guarded.admin("mkdir", "etcd")

@@ -15,7 +15,11 @@ from etcd_lib import Server, need, serve
 import lib
 from lib import Workspace, check, check_equal, until
 
-SECONDS: dict[str, object] = {"ttl": 6, "loop_wait": 1, "retry_timeout": 2}  # as short as Patroni can do with
+SECONDS: dict[str, object] = {
+    "ttl": 6,
+    "loop_wait": 1,
+    "retry_timeout": 2,
+}  # as short as Patroni can do with
 
 
 class Postgres:
@@ -30,37 +34,68 @@ class Postgres:
         if self.user:
             os.chmod(workspace.path, 0o711)
             shutil.chown(self.place, self.user)
-        self.config = workspace.file(f"{name}.yml", json.dumps(self.settings(server)))  # JSON is YAML, too
+        self.config = workspace.file(
+            f"{name}.yml", json.dumps(self.settings(server))
+        )  # JSON is YAML, too
         self.process: subprocess.Popen[bytes] | None = None
 
     def settings(self, server: Server) -> dict[str, object]:
         def login(name: str) -> dict[str, str]:
             return {"username": name, "password": "secret"}
+
         return {
-            "scope": "test", "name": self.name, "etcd3": {"host": server.address},
-            "restapi": {"listen": f"127.0.0.1:{self.api}", "connect_address": f"127.0.0.1:{self.api}"},
+            "scope": "test",
+            "name": self.name,
+            "etcd3": {"host": server.address},
+            "restapi": {
+                "listen": f"127.0.0.1:{self.api}",
+                "connect_address": f"127.0.0.1:{self.api}",
+            },
             "bootstrap": {
-                "dcs": dict(SECONDS, postgresql={"parameters": {"shared_buffers": "8MB", "max_connections": 20}}),
+                "dcs": dict(
+                    SECONDS,
+                    postgresql={"parameters": {"shared_buffers": "8MB", "max_connections": 20}},
+                ),
                 "initdb": [{"encoding": "UTF8"}, "no-sync"],
-                "pg_hba": ["host all all 127.0.0.1/32 trust", "host replication all 127.0.0.1/32 trust"],
+                "pg_hba": [
+                    "host all all 127.0.0.1/32 trust",
+                    "host replication all 127.0.0.1/32 trust",
+                ],
             },
             "postgresql": {
-                "listen": f"127.0.0.1:{self.port}", "connect_address": f"127.0.0.1:{self.port}",
-                "data_dir": os.path.join(self.place, "data"), "bin_dir": programs(), "pgpass": os.path.join(self.place, "pgpass"),
+                "listen": f"127.0.0.1:{self.port}",
+                "connect_address": f"127.0.0.1:{self.port}",
+                "data_dir": os.path.join(self.place, "data"),
+                "bin_dir": programs(),
+                "pgpass": os.path.join(self.place, "pgpass"),
                 "parameters": {"unix_socket_directories": self.place},
-                "authentication": {"superuser": login("postgres"), "replication": login("replicator")},
+                "authentication": {
+                    "superuser": login("postgres"),
+                    "replication": login("replicator"),
+                },
             },
         }
 
     def start(self) -> None:
         with open(os.path.join(self.workspace.path, f"{self.name}.log"), "ab") as log:
             # pylint: disable=consider-using-with
-            self.process = subprocess.Popen(["patroni", self.config], stdin=subprocess.DEVNULL, stdout=log, stderr=log,
-                                            user=self.user, cwd=self.place, env={**os.environ, "HOME": self.place})
+            self.process = subprocess.Popen(
+                ["patroni", self.config],
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=log,
+                user=self.user,
+                cwd=self.place,
+                env={**os.environ, "HOME": self.place},
+            )
         self.workspace.processes.append(self.process)
 
     def log(self) -> str:
-        with open(os.path.join(self.workspace.path, f"{self.name}.log"), encoding="utf-8", errors="replace") as log:
+        with open(
+            os.path.join(self.workspace.path, f"{self.name}.log"),
+            encoding="utf-8",
+            errors="replace",
+        ) as log:
             return log.read()
 
     def is_now(self, role: str) -> bool:
@@ -110,12 +145,18 @@ def test_a_primary_that_dies_has_a_successor(workspace: Workspace) -> None:
         second.start()
         until(lambda: second.is_now("replica"), "it has a replica", 60, 0.1)
         first.sql("create table numbers (number int); insert into numbers values (42)")
-        until(lambda: second.sql("select count (*) from pg_class where relname = 'numbers'") == "1", "it follows", period_s=0.1)
+        until(
+            lambda: second.sql("select count (*) from pg_class where relname = 'numbers'") == "1",
+            "it follows",
+            period_s=0.1,
+        )
         first.kill()
         until(lambda: second.is_now("primary"), "the replica takes over", 60, 0.1)
         # Patroni says so once it has the lock, before PostgreSQL has done it.
         until(lambda: second.sql("select pg_is_in_recovery ()") == "f", "it is promoted", 60, 0.1)
-        check_equal(second.sql("insert into numbers values (43); select sum (number) from numbers"), "85")
+        check_equal(
+            second.sql("insert into numbers values (43); select sum (number) from numbers"), "85"
+        )
         listed = lib.run(["patronictl", "-c", second.config, "list"]).text
         check("bob" in listed and "Leader" in listed, listed)
     except lib.Failure:

@@ -30,7 +30,10 @@ def test_keys_are_written_read_and_deleted(workspace: Workspace) -> None:
         value, meta = client.get("/app/3")
         check_equal((value, meta.key, meta.version), (b"3" * 10, b"/app/3", 1))
         check_equal(client.get("/nobody"), (None, None))
-        check_equal([meta.key for _, meta in client.get_prefix("/app/", sort_order="descend")][:2], [b"/app/4", b"/app/3"])
+        check_equal(
+            [meta.key for _, meta in client.get_prefix("/app/", sort_order="descend")][:2],
+            [b"/app/4", b"/app/3"],
+        )
         check_equal(len(list(client.get_range("/app/1", "/app/4"))), 3)
         check_equal(len(list(client.get_all())), 5)
         check_equal(client.put_if_not_exists("/app/3", "x"), False)
@@ -46,14 +49,28 @@ def test_a_transaction_compares_and_answers(workspace: Workspace) -> None:
         client.put("k", "v")
         client.put("old", "v")
         done, answers = client.transaction(
-            compare=[client.transactions.value("k") == "v", client.transactions.version("none") == 0],
-            success=[client.transactions.put("k", "w"), client.transactions.get("k"),
-                     client.transactions.txn(compare=[client.transactions.version("k") == 1],
-                                             success=[client.transactions.delete("old")], failure=[])],
-            failure=[client.transactions.get("k")])
+            compare=[
+                client.transactions.value("k") == "v",
+                client.transactions.version("none") == 0,
+            ],
+            success=[
+                client.transactions.put("k", "w"),
+                client.transactions.get("k"),
+                client.transactions.txn(
+                    compare=[client.transactions.version("k") == 1],
+                    success=[client.transactions.delete("old")],
+                    failure=[],
+                ),
+            ],
+            failure=[client.transactions.get("k")],
+        )
         check(done, "the conditions hold")
         check_equal(answers[1][0][0], b"w", "it reads what it wrote")
-        check_equal(client.get("old"), (None, None), "one within another, judged by what was there before both")
+        check_equal(
+            client.get("old"),
+            (None, None),
+            "one within another, judged by what was there before both",
+        )
 
 
 def test_watches_hear_each_change_in_order(workspace: Workspace) -> None:
@@ -61,7 +78,9 @@ def test_watches_hear_each_change_in_order(workspace: Workspace) -> None:
         heard: queue.Queue[Any] = queue.Queue()
         revision = client.put("/w/a", "0").header.revision
         client.put("/w/a", "1")
-        watch = client.add_watch_prefix_callback("/w/", heard.put, start_revision=revision, prev_kv=True)
+        watch = client.add_watch_prefix_callback(
+            "/w/", heard.put, start_revision=revision, prev_kv=True
+        )
         events: list[Any] = []
         client.put("/other", "x")
         client.put("/w/b", "2")
@@ -70,10 +89,17 @@ def test_watches_hear_each_change_in_order(workspace: Workspace) -> None:
         def all_there() -> bool:
             events.extend(heard.get(timeout=lib.WAIT_S).events)
             return len(events) >= 4
+
         until(all_there, "four changes")
-        check_equal([(type(event).__name__, event.key, event.value) for event in events],
-                    [("PutEvent", b"/w/a", b"0"), ("PutEvent", b"/w/a", b"1"), ("PutEvent", b"/w/b", b"2"),
-                     ("DeleteEvent", b"/w/a", b"")])
+        check_equal(
+            [(type(event).__name__, event.key, event.value) for event in events],
+            [
+                ("PutEvent", b"/w/a", b"0"),
+                ("PutEvent", b"/w/a", b"1"),
+                ("PutEvent", b"/w/b", b"2"),
+                ("DeleteEvent", b"/w/a", b""),
+            ],
+        )
         check_equal(events[3].prev_value, b"1", "what was there")
         client.cancel_watch(watch)
         client.put("/w/b", "3")

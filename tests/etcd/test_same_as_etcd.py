@@ -17,11 +17,31 @@ from etcd3 import etcdrpc as rpc
 from lib import Failure, Workspace, check, check_equal
 
 # Among them those that the store has other names for, and each a prefix of some other.
-KEYS = [b"a", b"a.", b"a.b", b"a-", b"a-~", b"a-}", b"a-\xff", b"a/", b"b", b"\0", b"\xff", b"\xff\xff"]
+KEYS = [
+    b"a",
+    b"a.",
+    b"a.b",
+    b"a-",
+    b"a-~",
+    b"a-}",
+    b"a-\xff",
+    b"a/",
+    b"b",
+    b"\0",
+    b"\xff",
+    b"\xff\xff",
+]
 ENDS = KEYS + [b"", b"\0", b"\0", b"c", b"a0", b"zz"]
 LEASES = [1, 77, 2**63 - 1]
-OF_REVISIONS = ("revision", "create_revision", "mod_revision", "min_mod_revision", "max_mod_revision",
-                "min_create_revision", "max_create_revision")
+OF_REVISIONS = (
+    "revision",
+    "create_revision",
+    "mod_revision",
+    "min_mod_revision",
+    "max_mod_revision",
+    "min_create_revision",
+    "max_create_revision",
+)
 STEPS = int(os.environ.get("TEST_STEPS", "800"))
 LATER = 10**12  # behind the last revision
 
@@ -30,7 +50,10 @@ class Twins:
     """Both servers, and which revision of one is which of the other."""
 
     def __init__(self, etcd: str, gateway: str) -> None:
-        channels = [grpc.insecure_channel(address, [("grpc.max_receive_message_length", -1)]) for address in (etcd, gateway)]
+        channels = [
+            grpc.insecure_channel(address, [("grpc.max_receive_message_length", -1)])
+            for address in (etcd, gateway)
+        ]
         self.kvs = [rpc.KVStub(channel) for channel in channels]
         self.leases = [rpc.LeaseStub(channel) for channel in channels]
         self.there: dict[int, int] = {}  # etcd's revision to the gateway's
@@ -41,7 +64,9 @@ class Twins:
         """A request with the gateway's revisions in the place of etcd's."""
         copy = type(message)()
         copy.CopyFrom(message)
-        self._replace(copy, lambda revision: self.there.get(revision, LATER) if revision > 0 else revision)
+        self._replace(
+            copy, lambda revision: self.there.get(revision, LATER) if revision > 0 else revision
+        )
         return copy
 
     def _replace(self, message: Any, function: Any) -> None:
@@ -68,7 +93,11 @@ class Twins:
             if kind == "response_txn":
                 self._check_headers(response.response_txn, revision)
             elif kind == "response_put":
-                check_equal(response.response_put.header.revision, revision, "revision of a put in a transaction")
+                check_equal(
+                    response.response_put.header.revision,
+                    revision,
+                    "revision of a put in a transaction",
+                )
 
     def ask(self, method: str, request: Any) -> Any:
         """Both answer the same; what it is."""
@@ -85,14 +114,22 @@ class Twins:
             self._strip(gateway)
             self._replace(gateway, lambda revision: self.back.get(revision, -revision))
         if etcd != gateway:
-            raise Failure(f"{method} {request!s:.3000}\netcd: {etcd!s:.3000}\ngateway: {gateway!s:.3000}")
+            raise Failure(
+                f"{method} {request!s:.3000}\netcd: {etcd!s:.3000}\ngateway: {gateway!s:.3000}"
+            )
         return etcd
 
     def _hear(self, method: str, etcd: Any, gateway: Any) -> None:
         new = [etcd.header.revision, gateway.header.revision]
-        check(new[1] >= self.last[1], f"the gateway's revision goes back from {self.last[1]} to {new[1]}")
+        check(
+            new[1] >= self.last[1],
+            f"the gateway's revision goes back from {self.last[1]} to {new[1]}",
+        )
         if new[0] > self.last[0]:
-            check(new[1] > self.last[1], f"{method} wrote something, and the gateway's revision stays {new[1]}")
+            check(
+                new[1] > self.last[1],
+                f"{method} wrote something, and the gateway's revision stays {new[1]}",
+            )
             self.there[new[0]] = new[1]
             self.back[new[1]] = new[0]
             if method == "Txn":
@@ -111,8 +148,12 @@ def kills_etcd(request: Any) -> bool:
     """etcd 3.4 panics at a put that keeps something of a key which the same transaction has removed.
 
     It refuses that beforehand, unless the removal goes to the end of all keys."""
-    return any(each.request_delete_range.range_end == b"\0" for each in operations(request)) \
-        and any(each.request_put.ignore_value or each.request_put.ignore_lease for each in operations(request))
+    return any(
+        each.request_delete_range.range_end == b"\0" for each in operations(request)
+    ) and any(
+        each.request_put.ignore_value or each.request_put.ignore_lease
+        for each in operations(request)
+    )
 
 
 class Chance:
@@ -141,7 +182,9 @@ class Chance:
 
     def range(self, inside: bool = False) -> Any:
         some = self.random
-        request = rpc.RangeRequest(key=self.key(), range_end=some.choice(ENDS) if self.often(70) else b"")
+        request = rpc.RangeRequest(
+            key=self.key(), range_end=some.choice(ENDS) if self.often(70) else b""
+        )
         if self.often(30):
             request.limit = some.choice([1, 2, 3, 5, 100])
         if self.often(15) and not inside:
@@ -157,24 +200,35 @@ class Chance:
         return request
 
     def put(self) -> Any:
-        request = rpc.PutRequest(key=self.key(), value=self.value(), lease=self.lease(), prev_kv=self.often(30))
+        request = rpc.PutRequest(
+            key=self.key(), value=self.value(), lease=self.lease(), prev_kv=self.often(30)
+        )
         if self.often(10):
             request.ignore_value = True
             request.value = b"" if self.often(90) else b"1"
-            request.lease = 0 if request.lease == 5 else request.lease  # etcd says one or the other first
+            request.lease = (
+                0 if request.lease == 5 else request.lease
+            )  # etcd says one or the other first
         if self.often(10):
             request.ignore_lease = True
             request.lease = 0 if self.often(90) else LEASES[0]
         return request
 
     def removal(self) -> Any:
-        return rpc.DeleteRangeRequest(key=self.key(), range_end=self.random.choice(ENDS) if self.often(30) else b"",
-                                      prev_kv=self.often(50))
+        return rpc.DeleteRangeRequest(
+            key=self.key(),
+            range_end=self.random.choice(ENDS) if self.often(30) else b"",
+            prev_kv=self.often(50),
+        )
 
     def comparison(self) -> Any:
         some = self.random
-        comparison = rpc.Compare(key=self.key(), result=some.choice([0, 1, 2, 3]), target=some.choice([0, 1, 2, 3, 4]),
-                                 range_end=some.choice(ENDS) if self.often(20) else b"")
+        comparison = rpc.Compare(
+            key=self.key(),
+            result=some.choice([0, 1, 2, 3]),
+            target=some.choice([0, 1, 2, 3, 4]),
+            range_end=some.choice(ENDS) if self.often(20) else b"",
+        )
         if comparison.target == rpc.Compare.VERSION:
             comparison.version = some.choice([0, 0, 1, 2, 3])
         elif comparison.target == rpc.Compare.VALUE:
@@ -183,7 +237,11 @@ class Chance:
             comparison.lease = some.choice([0, LEASES[0], LEASES[1]])
         else:
             number = 0 if self.often(40) else self.revision()
-            setattr(comparison, "mod_revision" if comparison.target == rpc.Compare.MOD else "create_revision", number)
+            setattr(
+                comparison,
+                "mod_revision" if comparison.target == rpc.Compare.MOD else "create_revision",
+                number,
+            )
         return comparison
 
     def operation(self, depth: int) -> Any:
@@ -205,15 +263,22 @@ class Chance:
 
     def txn(self, depth: int = 2) -> Any:
         some = self.random
-        return rpc.TxnRequest(compare=[self.comparison() for _ in range(some.choice([0, 1, 1, 2]))],
-                              success=[self.operation(depth) for _ in range(some.choice([0, 1, 2, 3]))],
-                              failure=[self.operation(depth) for _ in range(some.choice([0, 1, 2]))])
+        return rpc.TxnRequest(
+            compare=[self.comparison() for _ in range(some.choice([0, 1, 1, 2]))],
+            success=[self.operation(depth) for _ in range(some.choice([0, 1, 2, 3]))],
+            failure=[self.operation(depth) for _ in range(some.choice([0, 1, 2]))],
+        )
 
 
 def start(workspace: Workspace) -> Twins:
     etcd = etcd_lib.Etcd(workspace).start()
     etcd_lib.program(workspace)
-    return Twins(etcd.address, etcd_lib.Gateway(workspace, workspace.node(history_bytes_max="64MiB").endpoint).start().address)
+    return Twins(
+        etcd.address,
+        etcd_lib.Gateway(workspace, workspace.node(history_bytes_max="64MiB").endpoint)
+        .start()
+        .address,
+    )
 
 
 def put(key: bytes, value: bytes = b"new") -> Any:
@@ -226,18 +291,39 @@ def removal(key: bytes, end: bytes = b"") -> Any:
 
 def fill(twins: Twins, count: int, value: bytes) -> None:
     for first in range(0, count, 100):
-        twins.ask("Txn", rpc.TxnRequest(success=[put(b"k%05d" % number, value) for number in range(first, first + 100)]))
+        twins.ask(
+            "Txn",
+            rpc.TxnRequest(
+                success=[put(b"k%05d" % number, value) for number in range(first, first + 100)]
+            ),
+        )
 
 
-def test_a_long_range_between_writes_is_of_its_place_in_the_transaction(workspace: Workspace) -> None:
+def test_a_long_range_between_writes_is_of_its_place_in_the_transaction(
+    workspace: Workspace,
+) -> None:
     """It does not fit into the transaction's answer; what follows it there changes what is fetched afterwards."""
     twins = start(workspace)
     for order, limit in ((0, 0), (2, 0), (0, 250), (2, 250), (0, 290)):
         fill(twins, 300, b"x" * 10000)
-        long = rpc.RequestOp(request_range=rpc.RangeRequest(key=b"k", range_end=b"l", sort_order=order, limit=limit))
-        answer = twins.ask("Txn", rpc.TxnRequest(success=[
-            put(b"k00140"), removal(b"k00160", b"k00170"), long,
-            put(b"k00141"), put(b"k00150+"), removal(b"k00165", b"k00190"), removal(b"k00020"), removal(b"k00280", b"\0")]))
+        long = rpc.RequestOp(
+            request_range=rpc.RangeRequest(key=b"k", range_end=b"l", sort_order=order, limit=limit)
+        )
+        answer = twins.ask(
+            "Txn",
+            rpc.TxnRequest(
+                success=[
+                    put(b"k00140"),
+                    removal(b"k00160", b"k00170"),
+                    long,
+                    put(b"k00141"),
+                    put(b"k00150+"),
+                    removal(b"k00165", b"k00190"),
+                    removal(b"k00020"),
+                    removal(b"k00280", b"\0"),
+                ]
+            ),
+        )
         check_equal(answer.responses[2].response_range.count, 290, "keys in the range")
         twins.ask("DeleteRange", rpc.DeleteRangeRequest(key=b"k", range_end=b"l"))
 
@@ -245,7 +331,9 @@ def test_a_long_range_between_writes_is_of_its_place_in_the_transaction(workspac
 def test_ranges_of_many_keys_are_compared_and_removed_at_once(workspace: Workspace) -> None:
     twins = start(workspace)
     fill(twins, 12000, b"v")
-    there = rpc.Compare(key=b"k", range_end=b"l", target=rpc.Compare.VERSION, result=rpc.Compare.EQUAL, version=1)
+    there = rpc.Compare(
+        key=b"k", range_end=b"l", target=rpc.Compare.VERSION, result=rpc.Compare.EQUAL, version=1
+    )
     answer = twins.ask("Txn", rpc.TxnRequest(compare=[there], success=[removal(b"k", b"l")]))
     check_equal(answer.responses[0].response_delete_range.deleted, 12000, "keys that were removed")
 

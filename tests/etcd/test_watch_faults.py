@@ -32,7 +32,9 @@ class Writer:
             number += 1
             value = b"%d" % number
             try:
-                answer = self.wire.call("/etcdserverpb.KV/Put", self.put(key=b"k%d" % (number % 10), value=value))
+                answer = self.wire.call(
+                    "/etcdserverpb.KV/Put", self.put(key=b"k%d" % (number % 10), value=value)
+                )
                 self.revisions[answer.header.revision] = value
             except grpc.RpcError:
                 time.sleep(0.01)  # perhaps it was done; then the watches tell of it
@@ -53,7 +55,11 @@ def watch(wire: Wire, start: int = 0, metadata: Metadata = (), **fields: Any) ->
 
 
 def events(stream: Stream) -> list[tuple[int, bytes]]:
-    return [(event.kv.mod_revision, event.kv.value) for answer in list(stream.answers) for event in answer.events]
+    return [
+        (event.kv.mod_revision, event.kv.value)
+        for answer in list(stream.answers)
+        for event in answer.events
+    ]
 
 
 def test_nothing_is_missed(workspace: Workspace) -> None:
@@ -83,7 +89,9 @@ def test_nothing_is_missed(workspace: Workspace) -> None:
         told = events(stream)
         revisions = [revision for revision, _ in told]
         check_equal(revisions, sorted(set(revisions)), "revisions, each once and in order")
-        wanted = {revision: value for revision, value in writer.revisions.items() if revision >= start}
+        wanted = {
+            revision: value for revision, value in writer.revisions.items() if revision >= start
+        }
         check(wanted.items() <= dict(told).items(), f"missed {wanted.items() - dict(told).items()}")
 
 
@@ -99,14 +107,18 @@ def test_who_needs_a_leader_hears_that_there_is_none(workspace: Workspace) -> No
 
     def put() -> str:
         try:
-            wire.call("/etcdserverpb.KV/Put", messages.etcdserverpb.PutRequest(key=b"k"), metadata=needs)
+            wire.call(
+                "/etcdserverpb.KV/Put", messages.etcdserverpb.PutRequest(key=b"k"), metadata=needs
+            )
         except grpc.RpcError as error:
             return f"{error.code().name}: {error.details()}"
         return "done"
 
     cluster.nodes[2].kill()
     cluster.nodes[3].kill()
-    ended = until(lambda: needy.error and [needy.error], "the watch that needs a leader ends", wait_s=60)[0]
+    ended = until(
+        lambda: needy.error and [needy.error], "the watch that needs a leader ends", wait_s=60
+    )[0]
     check_equal((ended.code().name, ended.details()), ("UNAVAILABLE", "etcdserver: no leader"))
     check_equal(put(), "UNAVAILABLE: etcdserver: no leader")
     cluster.nodes[2].start()

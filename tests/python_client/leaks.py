@@ -34,7 +34,9 @@ def in_engine(engine: Engine) -> List[str]:
     """What an engine still holds although no call is under way."""
     found = {
         "a place among the requests in flight": engine._gate._free != UNDER_WAY,
-        "a write number": any(session.ack != session._next for session in list(engine._sessions.values())),
+        "a write number": any(
+            session.ack != session._next for session in list(engine._sessions.values())
+        ),
         "the lane of a lock": bool(engine._lanes),
         "a stream": any(link.streams for link in engine.links.ready()),
     }

@@ -14,7 +14,9 @@ import sys
 import threading
 from typing import Any, Awaitable, Callable, Dict, List, Optional, Union
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../dtkv/client/python"))
+sys.path.insert(
+    0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../dtkv/client/python")
+)
 
 import dongting  # noqa: E402  after the path
 from dongting import If, Range, aio, do  # noqa: E402
@@ -51,15 +53,28 @@ def condition(kind: str, path: str, *operands: Any) -> If:
         return If.exists(data(path)) if kind == "exists" else If.absent(data(path))
     if kind == "compare":
         what, relation, given, *ends = operands
-        return If.compare(data(path), what, relation, data(given) if what == "value" else int(given),
-                          within=within(ends[0]) if ends else None)
-    return If.value(data(path), data(operands[0])) if kind == "value" else If.version(data(path), int(operands[0]))
+        return If.compare(
+            data(path),
+            what,
+            relation,
+            data(given) if what == "value" else int(given),
+            within=within(ends[0]) if ends else None,
+        )
+    return (
+        If.value(data(path), data(operands[0]))
+        if kind == "value"
+        else If.version(data(path), int(operands[0]))
+    )
 
 
-def operation(kind: str, subject: Any, operand: Any = None, session: Optional[str] = None) -> "do.Request[Any]":
+def operation(
+    kind: str, subject: Any, operand: Any = None, session: Optional[str] = None
+) -> "do.Request[Any]":
     makers: Dict[str, Callable[[], do.Request[Any]]] = {
         "get": lambda: do.get(data(subject)),
-        "put": lambda: do.put(data(subject), data(operand), session=int(session) if session else None, parents=False),
+        "put": lambda: do.put(
+            data(subject), data(operand), session=int(session) if session else None, parents=False
+        ),
         "remove": lambda: do.remove(data(subject), missing_ok=bool(operand)),
         "remove_range": lambda: do.remove_range(data(subject), within(operand)),
         "list": lambda: do.page(data(subject), within=within(operand)),
@@ -70,7 +85,9 @@ def operation(kind: str, subject: Any, operand: Any = None, session: Optional[st
 
 
 def transaction(asked: Json) -> "do.Request[dongting.Outcome]":
-    then, otherwise = ([operation(*item) for item in asked.get(branch, ())] for branch in ("then", "else"))
+    then, otherwise = (
+        [operation(*item) for item in asked.get(branch, ())] for branch in ("then", "else")
+    )
     return do.transaction([condition(*item) for item in asked["if"]], then, otherwise)
 
 
@@ -80,9 +97,19 @@ def outcome(asked: Json, done: dongting.Outcome) -> Json:
             return outcome(subject, result)
         if kind == "list":
             return [text(node.name) for node in result.nodes]
-        return text(result) if kind == "get" else str(result) if kind in ("increment", "remove_range") else None
+        return (
+            text(result)
+            if kind == "get"
+            else str(result)
+            if kind in ("increment", "remove_range")
+            else None
+        )
+
     branch = asked.get("then" if done.succeeded else "else", ())
-    return {"succeeded": done.succeeded, "results": [shown(item[0], item[1], result) for item, result in zip(branch, done.results)]}
+    return {
+        "succeeded": done.succeeded,
+        "results": [shown(item[0], item[1], result) for item, result in zip(branch, done.results)],
+    }
 
 
 class Client:
@@ -101,36 +128,74 @@ class Client:
 
     async def get(self, call: Json) -> Json:
         node = await got(self.options(call).node(data(call["path"])))
-        return {"value": text(node.value), "version": str(node.version), "session": str(node.session)}
+        return {
+            "value": text(node.value),
+            "version": str(node.version),
+            "session": str(node.session),
+        }
 
     async def put(self, call: Json) -> Json:
         session = int(call["session"]) if "session" in call else None
-        return {"index": str(await got(self.options(call).put(data(call["path"]), data(call["value"]), session=session, parents=False)))}
+        return {
+            "index": str(
+                await got(
+                    self.options(call).put(
+                        data(call["path"]), data(call["value"]), session=session, parents=False
+                    )
+                )
+            )
+        }
 
     async def put_temp(self, call: Json) -> None:
         how = {"ttl": call["ttl_ms"] / 1000} if call.get("ttl_ms") else {"owned": True}
-        await got(self.options(call).put(data(call["path"]), data(call["value"]), parents=False, **how))
+        await got(
+            self.options(call).put(data(call["path"]), data(call["value"]), parents=False, **how)
+        )
 
     async def mkdir(self, call: Json) -> None:
         await got(self.options(call).mkdir(data(call["path"]), exist_ok=False, parents=False))
 
     async def remove(self, call: Json) -> None:
-        if not await got(self.options(call).remove(data(call["path"]), recursive=call.get("recursive", False),
-                                                   missing_ok=call.get("absent_ok", False))):
+        if not await got(
+            self.options(call).remove(
+                data(call["path"]),
+                recursive=call.get("recursive", False),
+                missing_ok=call.get("absent_ok", False),
+            )
+        ):
             raise dongting.NotFound()
 
     async def remove_range(self, call: Json) -> Json:
-        return {"count": await got(self.options(call).remove_range(data(call["path"]), within(call["range"]),
-                                                                   missing_ok=call.get("absent_ok", False)))}
+        return {
+            "count": await got(
+                self.options(call).remove_range(
+                    data(call["path"]),
+                    within(call["range"]),
+                    missing_ok=call.get("absent_ok", False),
+                )
+            )
+        }
 
     async def count(self, call: Json) -> Json:
-        return {"count": await got(self.options(call).count(data(call["path"]), within=within(call["range"]), at=past(call)))}
+        return {
+            "count": await got(
+                self.options(call).count(
+                    data(call["path"]), within=within(call["range"]), at=past(call)
+                )
+            )
+        }
 
     async def forget(self, call: Json) -> None:
         await got(self.options(call).forget(int(call["index"])))
 
     async def open_session(self, call: Json) -> Json:
-        return {"session": str(await got(self.options(call).open_session(int(call["number"]), call["ttl_ms"] / 1000)))}
+        return {
+            "session": str(
+                await got(
+                    self.options(call).open_session(int(call["number"]), call["ttl_ms"] / 1000)
+                )
+            )
+        }
 
     async def keep_session(self, call: Json) -> None:
         await got(self.options(call).keep_session(int(call["session"])))
@@ -152,30 +217,71 @@ class Client:
         await got(self.options(call).move(data(call["path"]), data(call["to"]), parents=False))
 
     async def list(self, call: Json) -> Json:
-        listing = self.options(call).list(data(call["path"]), recursive=call.get("recursive", False),
-                                          within=within(call.get("range")), reverse=call.get("reverse", False), at=past(call))
+        listing = self.options(call).list(
+            data(call["path"]),
+            recursive=call.get("recursive", False),
+            within=within(call.get("range")),
+            reverse=call.get("reverse", False),
+            at=past(call),
+        )
         nodes = [node async for node in listing] if hasattr(listing, "__aiter__") else list(listing)
-        return {"names": [str(text(node.path))[len(call["path"]) + 1:] for node in nodes]}
+        return {"names": [str(text(node.path))[len(call["path"]) + 1 :] for node in nodes]}
 
     async def increment(self, call: Json) -> Json:
-        return {"number": str(await got(self.options(call).increment(data(call["path"]), int(call["by"]), parents=False)))}
+        return {
+            "number": str(
+                await got(
+                    self.options(call).increment(data(call["path"]), int(call["by"]), parents=False)
+                )
+            )
+        }
 
     async def compare_and_set(self, call: Json) -> None:
-        wanted = {"version": int(call["version"])} if "version" in call else {"expected": data(call["expected"])}
-        if not await got(self.options(call).compare_and_set(data(call["path"]), data(call["value"]), parents=False, **wanted)):
+        wanted = (
+            {"version": int(call["version"])}
+            if "version" in call
+            else {"expected": data(call["expected"])}
+        )
+        if not await got(
+            self.options(call).compare_and_set(
+                data(call["path"]), data(call["value"]), parents=False, **wanted
+            )
+        ):
             raise dongting.CasMismatch()
 
     async def batch_get(self, call: Json) -> Json:
-        return {"values": [text(value) for value in await got(self.options(call).get_many(map(data, call["paths"])))]}
+        return {
+            "values": [
+                text(value)
+                for value in await got(self.options(call).get_many(map(data, call["paths"])))
+            ]
+        }
 
     async def batch_put(self, call: Json) -> Json:
         pairs = {data(path): data(value) for path, value in call["pairs"]}
-        return {"errors": names(await got(self.options(call).put_many(pairs, atomic=call.get("atomic", False), parents=False)))}
+        return {
+            "errors": names(
+                await got(
+                    self.options(call).put_many(
+                        pairs, atomic=call.get("atomic", False), parents=False
+                    )
+                )
+            )
+        }
 
     async def batch_remove(self, call: Json) -> Json:
         paths = map(data, call["paths"])
-        return {"errors": names(await got(self.options(call).remove_many(paths, atomic=call.get("atomic", False),
-                                                                         missing_ok=call.get("absent_ok", False))))}
+        return {
+            "errors": names(
+                await got(
+                    self.options(call).remove_many(
+                        paths,
+                        atomic=call.get("atomic", False),
+                        missing_ok=call.get("absent_ok", False),
+                    )
+                )
+            )
+        }
 
     async def transaction(self, call: Json) -> Json:
         return outcome(call, await got(self.options(call).run(transaction(call))))
@@ -198,8 +304,12 @@ class Client:
         await got(self.locks[call["path"]].release())
 
     async def watch(self, call: Json) -> None:
-        watch = self.store.watch(data(call["path"]), initial=call.get("initial", False), after=call.get("after"),
-                                 within=within(call.get("range")))
+        watch = self.store.watch(
+            data(call["path"]),
+            initial=call.get("initial", False),
+            after=call.get("after"),
+            within=within(call.get("range")),
+        )
         self.watches[call["name"]] = watch
         await got(watch.__aenter__() if hasattr(watch, "__aenter__") else watch.__enter__())
 
@@ -212,7 +322,9 @@ class Client:
             if change.kind in ("missed", "complete"):
                 found.append(["gap" if change.kind == "missed" else "complete"])
             else:
-                found.append([change.kind, text(change.path)] + [text(change.value)] * (change.kind == "put"))
+                found.append(
+                    [change.kind, text(change.path)] + [text(change.value)] * (change.kind == "put")
+                )
         return {"changes": found}
 
     async def unwatch(self, call: Json) -> None:
@@ -227,9 +339,17 @@ class Runner:
     async def _carry_out(self, call: Json) -> Optional[Json]:
         name = call.get("client", "")
         if call["do"] == "open":
-            self.clients[name] = Client(await got(self.connect(
-                call["endpoints"], key=call.get("key_file"), timeout=call["timeout_ms"] / 1000, connect_timeout=30,
-                session_ttl=call["session_ttl_ms"] / 1000)))
+            self.clients[name] = Client(
+                await got(
+                    self.connect(
+                        call["endpoints"],
+                        key=call.get("key_file"),
+                        timeout=call["timeout_ms"] / 1000,
+                        connect_timeout=30,
+                        session_ttl=call["session_ttl_ms"] / 1000,
+                    )
+                )
+            )
             return None
         if name not in self.clients:
             raise dongting.Closed()
@@ -260,6 +380,7 @@ def run_threads() -> None:
             runner.answer(line).send(None)
         except StopIteration:
             pass
+
     threads = []
     for line in sys.stdin:
         threads.append(threading.Thread(target=work, args=(line,), daemon=True))
@@ -269,7 +390,9 @@ def run_threads() -> None:
 async def run_tasks() -> None:
     runner = Runner(aio.connect)
     reader = asyncio.StreamReader(limit=1 << 26)
-    await asyncio.get_running_loop().connect_read_pipe(lambda: asyncio.StreamReaderProtocol(reader), sys.stdin)
+    await asyncio.get_running_loop().connect_read_pipe(
+        lambda: asyncio.StreamReaderProtocol(reader), sys.stdin
+    )
     tasks = set()
     while True:
         line = await reader.readline()

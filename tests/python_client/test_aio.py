@@ -24,6 +24,7 @@ def run(workspace: lib.Workspace, work: Callable[[aio.Store, str], Awaitable[Non
         async with aio.connect(endpoint) as store:
             lib.check_equal(threading.active_count(), 1, "threads")
             await asyncio.wait_for(work(store, endpoint), lib.WAIT_S)
+
     asyncio.run(main())
 
 
@@ -39,6 +40,7 @@ def test_many_tasks_share_a_store(workspace: lib.Workspace) -> None:
     async def work(store: aio.Store, _: str) -> None:
         numbers = await asyncio.gather(*(store.increment("n") for _ in range(3000)))
         lib.check_equal(sorted(numbers), list(range(1, 3001)))
+
     run(workspace, work)
 
 
@@ -50,6 +52,7 @@ def test_who_is_cancelled_leaves_the_queue_of_a_lock(workspace: lib.Workspace) -
                 await asyncio.sleep(0.01)
         async with store.lock("l") as lock:
             lib.check(lock.held, "it is free for the next")
+
     run(workspace, work)
 
 
@@ -59,7 +62,10 @@ def test_a_closed_store_says_so_to_all_who_wait(workspace: lib.Workspace) -> Non
         await store.put("x", "1")
         lock, watch = store.lock("l"), store.watch("x")
         await lock.acquire()
-        waiting = [asyncio.ensure_future(waits) for waits in (store.lock("l").acquire(), watch.next(), lock.wait_lost())]
+        waiting = [
+            asyncio.ensure_future(waits)
+            for waits in (store.lock("l").acquire(), watch.next(), lock.wait_lost())
+        ]
         await asyncio.sleep(0.1)
         await store.close()
         await raises(dongting.DongtingError, waiting[0])
@@ -68,6 +74,7 @@ def test_a_closed_store_says_so_to_all_who_wait(workspace: lib.Workspace) -> Non
         lib.check(not lock.held, "no lock is held")
         await raises(dongting.Closed, store.get("x"))
         await store.close()
+
     run(workspace, work)
 
 

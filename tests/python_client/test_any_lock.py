@@ -45,8 +45,12 @@ class Cluster:
         self.tokens = 0
         self.now = 100.0  # as the worlds begin
         self.back = [0.0] * programs  # when each can reach the nodes again
-        self.replies: Dict[Any, Answer] = {}  # by program, session and number: each write happens once
-        self.worlds = [World("a", "b", answer=partial(self.answer, number)) for number in range(programs)]
+        self.replies: Dict[
+            Any, Answer
+        ] = {}  # by program, session and number: each write happens once
+        self.worlds = [
+            World("a", "b", answer=partial(self.answer, number)) for number in range(programs)
+        ]
 
     def answer(self, program: int, asked: Asked) -> Answer:
         if asked.operation == do.WATCH_OPEN:
@@ -84,7 +88,9 @@ class Cluster:
             self.queue.append(mine)
         mine.until = self.now + (lease_ms if mine.token else wait_ms) / 1000
         self.grant()
-        return [code, 0, [mine.token, b"c", lease_ms]] if mine.token else [28, 0, [0, b"c", wait_ms]]
+        return (
+            [code, 0, [mine.token, b"c", lease_ms]] if mine.token else [28, 0, [0, b"c", wait_ms]]
+        )
 
     def grant(self) -> None:
         if self.queue and not self.queue[0].token:
@@ -128,13 +134,19 @@ def run(seed: int) -> "Counter[str]":
     told: Counter[str] = Counter()
     cluster = Cluster(seed, 3)
     locks = [Lock(world.engine, "l", lease=LEASE_S) for world in cluster.worlds]
-    users = [world.start(use(world.engine, lock, cluster.random, told)) for world, lock in zip(cluster.worlds, locks)]
+    users = [
+        world.start(use(world.engine, lock, cluster.random, told))
+        for world, lock in zip(cluster.worlds, locks)
+    ]
     while not all(user.known for user in users):
         cluster.step()
         for program, (world, lock) in enumerate(zip(cluster.worlds, locks)):
             if lock.token and world.now < lock.until:
                 holder = cluster.queue[0] if cluster.queue else None
-                assert holder and (holder.who[0], holder.token) == (program, lock.token), f"seed {seed}: {program} believes that it holds the lock"
+                assert holder and (holder.who[0], holder.token) == (
+                    program,
+                    lock.token,
+                ), f"seed {seed}: {program} believes that it holds the lock"
         assert cluster.now < 5000, f"seed {seed}: it does not end"
     for user in users:
         user.result()

@@ -84,13 +84,24 @@ class Nodes:
         """One entry, of some changes."""
         self.index += 1
         for _ in range(self.random.randint(1, 3)):
-            self.log.append((self.index, self.random.choice([PUT, PUT, REMOVE]), b"k%d" % self.random.randint(1, 9), b"%d" % self.index))
+            self.log.append(
+                (
+                    self.index,
+                    self.random.choice([PUT, PUT, REMOVE]),
+                    b"k%d" % self.random.randint(1, 9),
+                    b"%d" % self.index,
+                )
+            )
 
     def tell(self) -> None:
         """Send what is new to each stream, an entry sometimes in pieces."""
         for stream in self.streams.values():
             for index in range((stream.after or self.index) + 1, self.index + 1):
-                items = [[1, *item[:3]] + [[0, item[3]]] * (item[1] == PUT) for item in self.log if item[0] == index]
+                items = [
+                    [1, *item[:3]] + [[0, item[3]]] * (item[1] == PUT)
+                    for item in self.log
+                    if item[0] == index
+                ]
                 while len(items) > 1 and self.random.random() < 0.5:
                     self._push(stream, 2, [items.pop(0)], index)
                 self._push(stream, 1, items, index)
@@ -143,7 +154,10 @@ def run(seed: int) -> Counter[str]:
         world.run(0.5)
     assert copy == nodes.state(), f"seed {seed}: the copy is {copy}, the store {nodes.state()}"
     if not told["missed"] and not told["complete"]:
-        wanted = [(index, operation, path, value if operation == PUT else b"") for index, operation, path, value in nodes.log]
+        wanted = [
+            (index, operation, path, value if operation == PUT else b"")
+            for index, operation, path, value in nodes.log
+        ]
         assert seen == wanted, f"seed {seed}: told {seen}, happened {wanted}"
         told["gapless"] += 1
     return told
@@ -154,7 +168,9 @@ def main(arguments: Any) -> None:
     for seed in [int(arguments[0])] if arguments else range(200):
         told += run(seed)
     print(dict(told))
-    assert arguments or min(told["gapless"], told["missed"], told["complete"]) > 20, "these seeds show little"
+    assert (
+        arguments or min(told["gapless"], told["missed"], told["complete"]) > 20
+    ), "these seeds show little"
 
 
 if __name__ == "__main__":

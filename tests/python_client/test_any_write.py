@@ -82,7 +82,9 @@ def run(seed: int) -> Counter[str]:
     world, tasks = cluster.world, []
     for number in range(WRITES):
         timeout = cluster.random.choice([0.5, 3.0, 30.0])
-        tasks.append(world.start(world.engine.do(do.put(f"k{number}", "1"), Options(timeout=timeout))))
+        tasks.append(
+            world.start(world.engine.do(do.put(f"k{number}", "1"), Options(timeout=timeout)))
+        )
         if cluster.chance(0.1):
             tasks[cluster.random.randrange(len(tasks))].cancel()
         world.run(cluster.random.choice([0.0, 0.0, 0.05, 1.0]))
@@ -97,7 +99,9 @@ def run(seed: int) -> Counter[str]:
         except (dongting.DongtingError, dongting.kernel.Cancelled) as error:
             outcome = type(error).__name__
         allowed: Dict[str, List[int]] = {"done": [1], "OutcomeUnknown": [0, 1], "Cancelled": [0, 1]}
-        assert times in allowed.get(outcome, [0]), f"seed {seed}: write {number} happened {times} times, and is {outcome}"
+        assert times in allowed.get(
+            outcome, [0]
+        ), f"seed {seed}: write {number} happened {times} times, and is {outcome}"
         outcomes[outcome] += 1
     return outcomes
 
@@ -107,7 +111,9 @@ def main(arguments: Any) -> None:
     for seed in [int(arguments[0])] if arguments else range(200):
         outcomes += run(seed)
     print(dict(outcomes))
-    assert arguments or min(outcomes["done"], outcomes["OutcomeUnknown"]) > 100, "these seeds show little"
+    assert (
+        arguments or min(outcomes["done"], outcomes["OutcomeUnknown"]) > 100
+    ), "these seeds show little"
 
 
 if __name__ == "__main__":

@@ -23,11 +23,23 @@ wrong: Any = do  # for calls that the type checker would refuse
 class Conditions(unittest.TestCase):
     def test_conditions_and_operations_may_come_from_generators(self) -> None:
         parts: Any = ([If.absent("a"), If.version("b", 0)], [do.put("a", "1")], [do.get("a")])
-        self.assertEqual(do.transaction(*[iter(part) for part in parts]).body, do.transaction(*parts).body)
+        self.assertEqual(
+            do.transaction(*[iter(part) for part in parts]).body, do.transaction(*parts).body
+        )
 
     def test_what_is_not_a_list_of_conditions_or_operations_raises(self) -> None:
         conditions: Any
-        for conditions in (None, If.absent("a"), "", {}, [None], [False], [("absent", "a")], [do.exists("a")], [If.absent]):
+        for conditions in (
+            None,
+            If.absent("a"),
+            "",
+            {},
+            [None],
+            [False],
+            [("absent", "a")],
+            [do.exists("a")],
+            [If.absent],
+        ):
             with self.assertRaisesRegex(TypeError, "conditions must"):
                 wrong.transaction(conditions, [do.put("a", "1")])
         for then in (None, do.put("a", "1"), [7], [If.absent("a")]):
@@ -40,8 +52,14 @@ class Conditions(unittest.TestCase):
         future: Any = loop.create_future()
         future.set_result([If.absent("a")])
         call: Any
-        for call in (do.get_many, do.remove_many, do.put_many, lambda given: do.transaction(given, []),
-                     lambda given: do.transaction([], given), lambda given: View(Options()).using(guards=given)):
+        for call in (
+            do.get_many,
+            do.remove_many,
+            do.put_many,
+            lambda given: do.transaction(given, []),
+            lambda given: do.transaction([], given),
+            lambda given: View(Options()).using(guards=given),
+        ):
             with self.assertRaisesRegex(TypeError, "not Future"):
                 call(future)
 
@@ -61,7 +79,9 @@ class Conditions(unittest.TestCase):
         for expected, version in (("old", 3), ("", 3), ("old", 0), ("", 0)):
             with self.assertRaisesRegex(ValueError, "either expected or version"):
                 do.compare_and_set("a", "new", expected=expected, version=version)
-        self.assertEqual(do.compare_and_set("a", "", expected="").body, [b"a", 0, b"", b"", do.PARENTS])
+        self.assertEqual(
+            do.compare_and_set("a", "", expected="").body, [b"a", 0, b"", b"", do.PARENTS]
+        )
         self.assertEqual(do.compare_and_set("a", "", version=0).body, [b"a", 1, 0, b"", do.PARENTS])
 
     def test_a_mkdir_that_must_create_cannot_be_part_of_a_transaction(self) -> None:
@@ -86,25 +106,50 @@ class Arguments(unittest.TestCase):
 
     def calls(self) -> Any:
         """Everything that has options, with values for its other arguments."""
-        samples = {"engine": self.engine, "options": Options(), "path": "a", "source": "a", "target": "b", "value": "1",
-                   "values": {"a": "1"}, "paths": ["a"], "within": Range()}
+        samples = {
+            "engine": self.engine,
+            "options": Options(),
+            "path": "a",
+            "source": "a",
+            "target": "b",
+            "value": "1",
+            "values": {"a": "1"},
+            "paths": ["a"],
+            "within": Range(),
+        }
         call: Any
-        for call in (Listing, Lock, Watch, *(function for name, function in vars(do).items()
-                                             if inspect.isfunction(function) and hasattr(dongting.Store, name))):
+        for call in (
+            Listing,
+            Lock,
+            Watch,
+            *(
+                function
+                for name, function in vars(do).items()
+                if inspect.isfunction(function) and hasattr(dongting.Store, name)
+            ),
+        ):
             parameters = inspect.signature(call).parameters.values()
-            needed = [parameter.name for parameter in parameters if parameter.default is parameter.empty]
+            needed = [
+                parameter.name for parameter in parameters if parameter.default is parameter.empty
+            ]
             if set(needed) <= set(samples):
                 yield call, {name: samples[name] for name in needed}, parameters
 
     def test_no_flag_takes_text_or_turns_into_another_flag(self) -> None:
-        flags = [(call, given, parameter.name) for call, given, parameters in self.calls()
-                 for parameter in parameters if isinstance(parameter.default, bool)]
+        flags = [
+            (call, given, parameter.name)
+            for call, given, parameters in self.calls()
+            for parameter in parameters
+            if isinstance(parameter.default, bool)
+        ]
         self.assertGreater(len(flags), 25)
         for call, given, name in flags:
             with self.assertRaisesRegex(TypeError, name):
                 call(**given, **{name: "false"})
             if inspect.isfunction(call):
-                self.assertEqual(call(**given, **{name: 2}).body, call(**given, **{name: True}).body)
+                self.assertEqual(
+                    call(**given, **{name: 2}).body, call(**given, **{name: True}).body
+                )
 
     def test_a_misspelt_option_raises_at_the_call(self) -> None:
         for call, given, _ in self.calls():
@@ -112,35 +157,55 @@ class Arguments(unittest.TestCase):
                 call(**given, recursve=True)
 
     def test_options_that_conflict_raise(self) -> None:
-        for call in (lambda: do.put("a", "1", keep_ttl=True, convert=True),
-                     lambda: do.put("a", "1", session=0, owned=True),
-                     lambda: Lock(self.engine, "l", shared=True, permits=2),
-                     lambda: Watch(self.engine, "w", initial=True, after=0),
-                     lambda: Listing(self.engine, Options(), "d", recursive=True, at=1)):
+        for call in (
+            lambda: do.put("a", "1", keep_ttl=True, convert=True),
+            lambda: do.put("a", "1", session=0, owned=True),
+            lambda: Lock(self.engine, "l", shared=True, permits=2),
+            lambda: Watch(self.engine, "w", initial=True, after=0),
+            lambda: Listing(self.engine, Options(), "d", recursive=True, at=1),
+        ):
             with self.assertRaises(ValueError):
                 call()
 
     def test_numbers_that_cannot_be_honoured_raise(self) -> None:
         engine: Any = self.engine
-        for call in (lambda: Lock(engine, "l", lease=0), lambda: Lock(engine, "l", permits=-1),
-                     lambda: Watch(engine, "w", after=-1), lambda: Listing(engine, Options(), "d", limit=-1),
-                     lambda: do.put("a", "1", ttl=float("inf")), lambda: do.open_session(-1, 5), lambda: do.count("d", at=-1),
-                     lambda: do.count("d", at=0), lambda: Listing(engine, Options(), "d", at=0),
-                     lambda: View(Options()).using(timeout=float("nan")), lambda: View(Options()).using(stale=-1),
-                     lambda: Engine(self.world, ["a"], session_ttl=0)):
+        for call in (
+            lambda: Lock(engine, "l", lease=0),
+            lambda: Lock(engine, "l", permits=-1),
+            lambda: Watch(engine, "w", after=-1),
+            lambda: Listing(engine, Options(), "d", limit=-1),
+            lambda: do.put("a", "1", ttl=float("inf")),
+            lambda: do.open_session(-1, 5),
+            lambda: do.count("d", at=-1),
+            lambda: do.count("d", at=0),
+            lambda: Listing(engine, Options(), "d", at=0),
+            lambda: View(Options()).using(timeout=float("nan")),
+            lambda: View(Options()).using(stale=-1),
+            lambda: Engine(self.world, ["a"], session_ttl=0),
+        ):
             with self.assertRaises(ValueError):
                 call()
-        for call in (lambda: wrong.increment("a", None), lambda: wrong.forget(None), lambda: wrong.get("a", at=False),
-                     lambda: wrong.put_many({"a": "1"}, atomic=None), lambda: wrong.remove_range("a", ("a", "b"))):
+        for call in (
+            lambda: wrong.increment("a", None),
+            lambda: wrong.forget(None),
+            lambda: wrong.get("a", at=False),
+            lambda: wrong.put_many({"a": "1"}, atomic=None),
+            lambda: wrong.remove_range("a", ("a", "b")),
+        ):
             with self.assertRaises(TypeError):
                 call()
 
     def test_reads_that_may_be_0_seconds_old_are_linearizable(self) -> None:
-        self.world.result(self.engine.do(do.get("a"), View(Options()).using(stale=5).using(stale=0)._options))
+        self.world.result(
+            self.engine.do(do.get("a"), View(Options()).using(stale=5).using(stale=0)._options)
+        )
         self.assertEqual(self.world.asked[-1].options, {})
 
     def test_lists_of_endpoints_may_have_spaces(self) -> None:
-        self.assertEqual(open_with(" a:1 b:2, c,ipc:///my dir/s ,\n", None)[0], ["a:1", "b:2", "c", "ipc:///my dir/s"])
+        self.assertEqual(
+            open_with(" a:1 b:2, c,ipc:///my dir/s ,\n", None)[0],
+            ["a:1", "b:2", "c", "ipc:///my dir/s"],
+        )
 
     def test_every_frame_asks_for_strict_checking(self) -> None:
         frames, send = [], self.world.send
@@ -148,6 +213,7 @@ class Arguments(unittest.TestCase):
         def record(address: str, frame: bytes) -> None:
             frames.append(frame)
             send(address, frame)
+
         setattr(self.world, "send", record)
         self.world.do(do.put("a", "1"))
         self.assertGreater(len(frames), 2)

@@ -23,7 +23,7 @@ class Cancellation:
 
     def __init__(self, steps: int, turns: int) -> None:
         self.steps, self.turns = steps, turns
-        self.reached = False    # the call took that many steps
+        self.reached = False  # the call took that many steps
         self.cancelled = False  # and ended with CancelledError
 
     async def run(self, call: Awaitable[Any]) -> Any:
@@ -40,6 +40,7 @@ class Cancellation:
             step(inner)
             if next(count) == self.steps:
                 cancel(self.turns)
+
         if self.steps == 0:
             cancel(self.turns)
         setattr(Task, "step", counted)
@@ -81,6 +82,7 @@ async def nothing_is_left(store: aio.Store) -> None:
         locked, streams = await store.exists("l"), await store.run(leaks.streams())
         left.extend(["the lock"] * locked + ["a stream at the node"] * streams)
         return not left
+
     try:
         await until(clean, "nothing is left")
     except lib.Failure:
@@ -92,10 +94,13 @@ def run(workspace: lib.Workspace, work: Callable[[aio.Store, str], Awaitable[Non
     failures: List[Any] = []
 
     async def main() -> None:
-        asyncio.get_running_loop().set_exception_handler(lambda _, context: failures.append(context))
+        asyncio.get_running_loop().set_exception_handler(
+            lambda _, context: failures.append(context)
+        )
         async with aio.connect(endpoint, **leaks.PATIENT) as store:
             await work(store, endpoint)
             await nothing_is_left(store)
+
     asyncio.run(main())
     lib.check_equal(failures, [], "errors in the event loop")
 
@@ -109,21 +114,26 @@ def test_a_cancelled_reader_of_a_watch_takes_no_change(workspace: lib.Workspace)
                     write = asyncio.ensure_future(store.increment("n"))
                     change = await cancellation.run(read()) or await changes.next(lib.WAIT_S)
                     lib.check_equal(change and change.value, b"%d" % await write, "the next change")
+
     run(workspace, work)
 
 
 def test_a_watch_that_is_cancelled_while_it_begins_is_removed(workspace: lib.Workspace) -> None:
     async def work(store: aio.Store, _: str) -> None:
         for cancellation in everywhere():
-            watch = store.watch("w", initial=True)  # still referenced, so the garbage collector does not close it
+            watch = store.watch(
+                "w", initial=True
+            )  # still referenced, so the garbage collector does not close it
 
             async def use() -> None:
                 async with watch:
                     await watch.next()
+
             await cancellation.run(use())
             if cancellation.steps == 0:  # the `with` may never have been reached
                 watch.close()
             await nothing_is_left(store)
+
     run(workspace, work)
 
 
@@ -131,6 +141,7 @@ def test_a_watch_that_nobody_can_read_is_removed(workspace: lib.Workspace) -> No
     async def work(store: aio.Store, _: str) -> None:
         await store.watch("w", initial=True).next()
         gc.collect()
+
     run(workspace, work)
 
 
@@ -141,14 +152,18 @@ def test_a_cancelled_with_leaves_the_lock_free(workspace: lib.Workspace) -> None
         async def use() -> None:
             async with lock:
                 await lock.guarded.put("x", "1")
+
         for cancellation in everywhere():
             await cancellation.run(use())
             lib.check(not lock.held, "the lock is held")
             await nothing_is_left(store)
+
     run(workspace, work)
 
 
-def test_a_cancelled_waiter_does_not_keep_the_lock_that_passes_to_it(workspace: lib.Workspace) -> None:
+def test_a_cancelled_waiter_does_not_keep_the_lock_that_passes_to_it(
+    workspace: lib.Workspace,
+) -> None:
     async def work(store: aio.Store, _: str) -> None:
         first, second = (store.lock("l", lease=leaks.LONG_S) for _ in range(2))
         for cancellation in everywhere():
@@ -162,10 +177,13 @@ def test_a_cancelled_waiter_does_not_keep_the_lock_that_passes_to_it(workspace: 
             if acquired:
                 await second.release()
             await nothing_is_left(store)
+
     run(workspace, work)
 
 
-def test_a_lock_can_be_asked_for_again_at_once_after_a_cancellation(workspace: lib.Workspace) -> None:
+def test_a_lock_can_be_asked_for_again_at_once_after_a_cancellation(
+    workspace: lib.Workspace,
+) -> None:
     async def work(store: aio.Store, _: str) -> None:
         lock = store.lock("l", lease=leaks.LONG_S)
 
@@ -175,11 +193,13 @@ def test_a_lock_can_be_asked_for_again_at_once_after_a_cancellation(workspace: l
             except asyncio.CancelledError:
                 lib.check(await lock.acquire(lib.WAIT_S), "the lock is free")
                 raise
+
         for cancellation in everywhere():
             await cancellation.run(insist())
             if lock.held:
                 await lock.release()
             await nothing_is_left(store)
+
     run(workspace, work)
 
 
@@ -193,9 +213,11 @@ def test_a_cancelled_reader_of_a_listing_continues_where_it_was(workspace: lib.W
             async def read() -> None:
                 async for node in nodes:
                     names.append(node.name)
+
             await cancellation.run(read())
             await read()
             lib.check_equal(names, ["a", "b", "c"])
+
     run(workspace, work)
 
 
@@ -206,17 +228,22 @@ def test_a_cancelled_first_write_leaves_its_session_usable(workspace: lib.Worksp
                 await cancellation.run(store.put("x", "1"))
                 await store.put("x", "2")
                 await nothing_is_left(store)
+
     run(workspace, work)
 
 
-def test_a_store_that_is_closed_after_a_cancelled_first_write_leaves_no_session(workspace: lib.Workspace) -> None:
+def test_a_store_that_is_closed_after_a_cancelled_first_write_leaves_no_session(
+    workspace: lib.Workspace,
+) -> None:
     async def work(other: aio.Store, endpoint: str) -> None:
         async def no_session() -> bool:
             return await other.run(leaks.sessions()) == 0
+
         for cancellation in everywhere():
             async with aio.connect(endpoint, **leaks.PATIENT) as store:
                 await cancellation.run(store.put("x", "1"))
         await until(no_session, "all sessions are closed")
+
     run(workspace, work)
 
 
@@ -225,11 +252,14 @@ def test_a_cancelled_wait_lost_does_not_take_the_loss(workspace: lib.Workspace) 
         for cancellation in everywhere():
             await store.put("mine", "1", owned=True)
             await store.close_session((await store.node("mine")).session)
-            notice = asyncio.ensure_future(store.put("x", "1"))  # finds the session gone, and opens the next one
+            notice = asyncio.ensure_future(
+                store.put("x", "1")
+            )  # finds the session gone, and opens the next one
             lost = await cancellation.run(store.wait_lost())
             await notice
             lib.check(lost or await store.wait_lost(0), "the loss is reported")
             lib.check(not await store.wait_lost(0), "the loss is reported once")
+
     run(workspace, work)
 
 
@@ -242,6 +272,7 @@ def test_a_cancelled_connect_leaves_no_descriptor(workspace: lib.Workspace) -> N
             if store:
                 await store.close()
             lib.check_equal(leaks.descriptors(), before, "open descriptors")
+
     run(workspace, work)
 
 
@@ -249,15 +280,20 @@ def test_a_cancelled_close_still_ends_the_session(workspace: lib.Workspace) -> N
     async def work(other: aio.Store, endpoint: str) -> None:
         async def no_session() -> bool:
             return await other.run(leaks.sessions()) == 0
+
         before = leaks.descriptors()
         for cancellation in everywhere():
             store = await aio.connect(endpoint, **leaks.PATIENT)
             await store.lock("l", lease=leaks.LONG_S).acquire()
             await cancellation.run(store.close())
-            if (cancellation.steps, cancellation.turns) == (0, 0):  # the task was cancelled before it called close
+            if (cancellation.steps, cancellation.turns) == (
+                0,
+                0,
+            ):  # the task was cancelled before it called close
                 await store.close()
             lib.check_equal(leaks.descriptors(), before, "open descriptors")
             await until(no_session, "the session is closed")
+
     run(workspace, work)
 
 

@@ -66,16 +66,23 @@ class Writes(unittest.TestCase):
                 world = World("a", "b", answer=lambda asked: lost)
                 with self.assertRaises(dongting.OutcomeUnknown):
                     world.do(request)
-                self.assertEqual([(asked.operation, asked.options) for asked in world.asked], [(request.operation, {})])
+                self.assertEqual(
+                    [(asked.operation, asked.options) for asked in world.asked],
+                    [(request.operation, {})],
+                )
 
     def test_it_goes_on_to_the_leader_and_waits_for_a_slow_one(self) -> None:
-        world = World("a", answer=lambda asked: [68, 0, None, {LEADER: B}] if asked.node == A else None)
+        world = World(
+            "a", answer=lambda asked: [68, 0, None, {LEADER: B}] if asked.node == A else None
+        )
         world.up.add(B)
         task = world.start(world.engine.do(do.open_session(1, 5)))
         world.run(8)
         world.tell(world.asked[-1], 0, 1, [dongting.WISHED | 1, 5000])
         world.run(0.1)
-        self.assertEqual(([asked.node for asked in world.asked], task.result()), ([A, B], dongting.WISHED | 1))
+        self.assertEqual(
+            ([asked.node for asked in world.asked], task.result()), ([A, B], dongting.WISHED | 1)
+        )
 
     def test_what_piles_up_leaves_in_one_frame(self) -> None:
         world = World("a")
@@ -110,7 +117,9 @@ class Writes(unittest.TestCase):
         self.assertEqual(len(puts(world)), 4)
         world.tell(puts(world)[0], 0, 1, None)
         world.run(0.1)
-        self.assertEqual([(asked.number, asked.options[3]) for asked in puts(world)[4:]], [(5, 3), (6, 3)])
+        self.assertEqual(
+            [(asked.number, asked.options[3]) for asked in puts(world)[4:]], [(5, 3), (6, 3)]
+        )
 
     def test_a_write_given_up_frees_its_place(self) -> None:
         world = World("a", answer=lambda asked: None)
@@ -122,7 +131,9 @@ class Writes(unittest.TestCase):
         self.assertEqual(puts(world)[-1].number, 5)
 
     def test_after_its_session_a_write_goes_to_the_next_unless_it_may_have_happened(self) -> None:
-        world = World("a", answer=lambda asked: [31, 0, None] if asked.options.get(2) == 1 else [0, 8, None])
+        world = World(
+            "a", answer=lambda asked: [31, 0, None] if asked.options.get(2) == 1 else [0, 8, None]
+        )
         self.assertEqual(world.do(do.put("x", "1")), 8)
         self.assertEqual([asked.options[2] for asked in puts(world)], [1, 2])
         lost = World("a", "b", answer=lambda asked: [31, 0, None] if puts(lost) else None)
@@ -130,7 +141,9 @@ class Writes(unittest.TestCase):
             lost.do(do.put("x", "1"))
 
     def test_a_lost_write_is_not_sent_again_without_its_session(self) -> None:
-        world = World("a", "b", answer=lambda asked: [31, 0, None] if asked.body[0] == b"y" else None)
+        world = World(
+            "a", "b", answer=lambda asked: [31, 0, None] if asked.body[0] == b"y" else None
+        )
         lost = world.start(world.engine.do(do.put("x", "1")))
         world.run(0.1)
         world.start(world.engine.do(do.put("y", "1")))
@@ -142,7 +155,10 @@ class Writes(unittest.TestCase):
         self.assertEqual([asked.options[2] for asked in puts(world) if asked.body[0] == b"x"], [1])
 
     def test_without_a_session_nothing_was_written(self) -> None:
-        for answer, kind in ((None, TimeoutError), ([76, 0, None, {MESSAGE: "no"}], dongting.Denied)):
+        for answer, kind in (
+            (None, TimeoutError),
+            ([76, 0, None, {MESSAGE: "no"}], dongting.Denied),
+        ):
             world = World("a")
             world.opens, world.refusal = False, answer
             with self.assertRaisesRegex(kind, "x: cannot open a session"):
@@ -164,10 +180,14 @@ class Writes(unittest.TestCase):
 
     def test_closing_ends_the_session_and_what_is_under_way(self) -> None:
         world = World("a", answer=lambda asked: None if asked.operation == do.PUT else [0, 0, None])
-        write, read = world.start(world.engine.do(do.put("x", "1"))), world.start(world.engine.do(do.get("x")))
+        write, read = world.start(world.engine.do(do.put("x", "1"))), world.start(
+            world.engine.do(do.get("x"))
+        )
         world.run(0.1)
         world.result(world.engine.close())
-        self.assertIn((do.SESSION_CLOSE, [1]), [(asked.operation, asked.body) for asked in world.asked])
+        self.assertIn(
+            (do.SESSION_CLOSE, [1]), [(asked.operation, asked.body) for asked in world.asked]
+        )
         with self.assertRaises(dongting.OutcomeUnknown):
             write.result()
         self.assertIsNone(read.result())
@@ -175,14 +195,23 @@ class Writes(unittest.TestCase):
     def test_wait_lost_reports_the_sessions_that_own_keys_in_any_group(self) -> None:
         owned = do.put("m.x", "1", owned=True)
         write: Any
-        for write, owns in ((do.put("m.x", "1"), False), (owned, True), (do.mkdir("m.d", owned=True), True),
-                            (do.transaction([], [owned]), True)):
+        for write, owns in (
+            (do.put("m.x", "1"), False),
+            (owned, True),
+            (do.mkdir("m.d", owned=True), True),
+            (do.transaction([], [owned]), True),
+        ):
+
             def answer(asked: Asked) -> Answer:
                 if asked.operation == do.SESSION_KEEPALIVE:
                     return [31 if asked.group else 0, 0, None]
                 return [0, 7, [True, []]] if asked.group else [43, 0, [b"m", 103]]
+
             world = World("a", answer=answer)
-            waits = [world.start(world.engine.wait_lost(60, path)) for path in ("", "", "m.x", "m.x", "other")]
+            waits = [
+                world.start(world.engine.wait_lost(60, path))
+                for path in ("", "", "m.x", "m.x", "other")
+            ]
             world.do(write)
             world.run(61)
             self.assertEqual([wait.result() for wait in waits], [owns, owns, True, True, False])
@@ -193,7 +222,9 @@ class Writes(unittest.TestCase):
         world.up.clear()
         self.assertFalse(world.result(world.engine.wait_lost(30, "")))
 
-    def test_a_write_that_waits_to_be_sent_again_may_have_happened_when_the_store_is_closed(self) -> None:
+    def test_a_write_that_waits_to_be_sent_again_may_have_happened_when_the_store_is_closed(
+        self,
+    ) -> None:
         world = World("a", answer=lambda asked: [77, 0, None])
         write = world.start(world.engine.do(do.put("x", "1")))
         world.run(1.0001)
@@ -204,7 +235,10 @@ class Writes(unittest.TestCase):
 
 class Nodes(unittest.TestCase):
     def test_the_leader_that_a_node_names_is_asked_from_then_on(self) -> None:
-        world = World("a", answer=lambda asked: [0, 1, None] if asked.node == B else [68, 0, None, {LEADER: B}])
+        world = World(
+            "a",
+            answer=lambda asked: [0, 1, None] if asked.node == B else [68, 0, None, {LEADER: B}],
+        )
         world.up.add(B)
         for _ in range(3):
             world.do(do.get("x"))
@@ -222,13 +256,18 @@ class Nodes(unittest.TestCase):
     def test_a_leader_that_is_gone_does_not_hold_up_who_is_told_of_it(self) -> None:
         def answer(asked: Asked) -> Answer:
             return [0, 1, None] if world.now > 103 else [68, 0, None, {LEADER: C}]
+
         world = World("a", "b", answer=answer)
         world.do(do.get("x"))
         self.assertLess(world.now, 104)
 
     def test_a_silent_node_is_left_after_two_seconds(self) -> None:
         world = World("a", "b")
-        world.answer = lambda asked: None if not world.asked or asked.node == world.asked[0].node else [0, 1, None]
+        world.answer = (
+            lambda asked: None
+            if not world.asked or asked.node == world.asked[0].node
+            else [0, 1, None]
+        )
         world.do(do.put("x", "1"))
         self.assertLess(world.now, 103)
 
@@ -247,7 +286,9 @@ class Nodes(unittest.TestCase):
 
     def test_a_node_that_is_busy_is_asked_again(self) -> None:
         for code in (33, 69, 70, 73, 80):
-            world = World("a", answer=lambda asked: [code, 0, None] if len(world.asked) < 3 else [0, 4, None])
+            world = World(
+                "a", answer=lambda asked: [code, 0, None] if len(world.asked) < 3 else [0, 4, None]
+            )
             self.assertEqual(world.do(do.put("x", "1")), 4)
 
 
@@ -262,7 +303,9 @@ class Groups(unittest.TestCase):
         world = World("a", answer=self.mounted)
         self.assertEqual([world.do(do.put("app.far.x", "1")) for _ in range(2)], [5, 5])
         self.assertEqual([asked.group for asked in world.asked], [0, 5, 5])
-        self.assertEqual([asked.options[2] for asked in world.asked], [1, 2, 2])  # each group has its own session
+        self.assertEqual(
+            [asked.options[2] for asked in world.asked], [1, 2, 2]
+        )  # each group has its own session
         self.assertEqual(world.do(do.put("app.near", "1")), 0)
 
     def test_what_has_left_a_group_is_looked_for_from_the_beginning(self) -> None:
@@ -280,7 +323,10 @@ class Groups(unittest.TestCase):
         places = Places()
         places.learn(b"a", 2)
         places.learn(b"a.b", 3)
-        self.assertEqual([places.route([path]) for path in (b"a.x", b"a.b.x", b"a.bc", b"b", b"")], [2, 3, 2, 0, 0])
+        self.assertEqual(
+            [places.route([path]) for path in (b"a.x", b"a.b.x", b"a.bc", b"b", b"")],
+            [2, 3, 2, 0, 0],
+        )
         self.assertEqual(places.route([b"a.x", b"a.b.x"]), 0)
         places.learn(b"a", 4)
         self.assertEqual(places.route([b"a.b.x"]), 4)
@@ -293,12 +339,17 @@ class Words(unittest.TestCase):
         rows = []
         for file in ("transport/protocol/protocol_code.h", "base/dt_error.h"):
             with open(os.path.join(ROOT, file), encoding="utf-8") as header:
-                rows += re.findall(r'X \((\w+), +(\d+), "([^"]*)"\)', header.read().split("DT_ERROR_INNER_TABLE")[0])
+                rows += re.findall(
+                    r'X \((\w+), +(\d+), "([^"]*)"\)',
+                    header.read().split("DT_ERROR_INNER_TABLE")[0],
+                )
         self.assertGreater(len(rows), 60)
         for name, code, text in rows:
             error = dongting.errors.error_of(int(code))
             if name not in ("SUCCESS", "SUCCESS_OVERWRITE"):
-                self.assertEqual((error.name, error.code, error.text, str(error)), (name, int(code), text, text))
+                self.assertEqual(
+                    (error.name, error.code, error.text, str(error)), (name, int(code), text, text)
+                )
 
     def test_replies_of_the_protocols_page_are_read(self) -> None:
         with open(os.path.join(ROOT, "docs/PROTOCOL.md"), encoding="utf-8") as page:
@@ -310,11 +361,31 @@ class Words(unittest.TestCase):
             self.assertTrue(all(isinstance(reply, list) and len(reply) >= 4 for reply in replies))
 
     def test_endpoints(self) -> None:
-        for given, address in (("a", "tcp://a:9332"), ("a:1", "tcp://a:1"), ("[::1]:2", "tcp://[::1]:2"), (" a ", "tcp://a:9332"),
-                               ("[::1]", "tcp://[::1]:9332"), ("ipc://x/y", "ipc://x/y"), ("tcp://a:1/", "tcp://a:1"), ("http://a:1/", "tcp://a:1"),
-                               ("tcp://a", "tcp://a:9332")):
+        for given, address in (
+            ("a", "tcp://a:9332"),
+            ("a:1", "tcp://a:1"),
+            ("[::1]:2", "tcp://[::1]:2"),
+            (" a ", "tcp://a:9332"),
+            ("[::1]", "tcp://[::1]:9332"),
+            ("ipc://x/y", "ipc://x/y"),
+            ("tcp://a:1/", "tcp://a:1"),
+            ("http://a:1/", "tcp://a:1"),
+            ("tcp://a", "tcp://a:9332"),
+        ):
             self.assertEqual(to_address(given), address)
-        for wrong in ("", "a b", "a:x", ":5", "a:0", "a:65536", "http://a:1/x", "https://a:1", "tpc://a:1", "tcp://a:x", "tcp://"):
+        for wrong in (
+            "",
+            "a b",
+            "a:x",
+            ":5",
+            "a:0",
+            "a:65536",
+            "http://a:1/x",
+            "https://a:1",
+            "tpc://a:1",
+            "tcp://a:x",
+            "tcp://",
+        ):
             with self.assertRaises(ValueError):
                 to_address(wrong)
         with self.assertRaises(ValueError):
@@ -336,8 +407,10 @@ class Words(unittest.TestCase):
 
     def test_who_is_hung_up_on_tries_again(self) -> None:
         for encrypts in (True, False):
-            self.assertEqual([refusal(encrypts, event, 400)[1] for event in ("detail", "", "auth", "mechanism")],
-                             [False, False, True, True])
+            self.assertEqual(
+                [refusal(encrypts, event, 400)[1] for event in ("detail", "", "auth", "mechanism")],
+                [False, False, True, True],
+            )
 
 
 if __name__ == "__main__":

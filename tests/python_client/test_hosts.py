@@ -20,8 +20,13 @@ def turns(host: Host, count: int) -> List[Optional[str]]:
 
 class Hosts(unittest.TestCase):
     def test_addresses_are_not_looked_up(self) -> None:
-        for given, target in (("10.0.0.1", "tcp://10.0.0.1:9332"), ("::1", "tcp://[::1]:9332"), ("[::1]:7", "tcp://[::1]:7"),
-                              ("fe80::1%eth0", "tcp://[fe80::1%eth0]:9332"), ("ipc://a:1", "ipc://a:1")):
+        for given, target in (
+            ("10.0.0.1", "tcp://10.0.0.1:9332"),
+            ("::1", "tcp://[::1]:9332"),
+            ("[::1]:7", "tcp://[::1]:7"),
+            ("fe80::1%eth0", "tcp://[fe80::1%eth0]:9332"),
+            ("ipc://a:1", "ipc://a:1"),
+        ):
             host = Host(to_address(given))
             self.assertEqual((host.needs_lookup(0), host.target()), (False, target))
 

@@ -20,8 +20,12 @@ import lib
 import dongting
 
 PACKAGE = os.path.dirname(dongting.__file__)
-setattr(dongting.sync, "HURRY_S", lib.WAIT_S)  # a busy machine may take longer than a second to clean up
-warnings.filterwarnings("ignore", "coroutine .* was never awaited")  # an interruption can come just after one was made
+setattr(
+    dongting.sync, "HURRY_S", lib.WAIT_S
+)  # a busy machine may take longer than a second to clean up
+warnings.filterwarnings(
+    "ignore", "coroutine .* was never awaited"
+)  # an interruption can come just after one was made
 
 
 class Interruption:
@@ -36,10 +40,18 @@ class Interruption:
 
         def profile(frame: FrameType, event: str, called: Any) -> None:
             code = frame.f_code
-            is_point = event in ("call", "c_return") or (event == "c_call" and called.__name__ == "acquire")
-            if is_point and code.co_filename.startswith(PACKAGE) and code.co_name != "__del__" and next(count) == self.point:
+            is_point = event in ("call", "c_return") or (
+                event == "c_call" and called.__name__ == "acquire"
+            )
+            if (
+                is_point
+                and code.co_filename.startswith(PACKAGE)
+                and code.co_name != "__del__"
+                and next(count) == self.point
+            ):
                 self.where = f"{event} {code.co_name}"
                 raise KeyboardInterrupt
+
         sys.setprofile(profile)
         try:
             return call()
@@ -60,22 +72,37 @@ def everywhere() -> Iterator[Interruption]:
 
 
 def nothing_is_left(store: dongting.Store, interruption: Interruption) -> None:
-    lib.until(lambda: not (leaks.in_engine(store._runner.engine) or store.exists("l") or store.run(leaks.streams()) > 0),
-              f"nothing is left after point {interruption.point}: {interruption.where}", period_s=0.001)
+    lib.until(
+        lambda: not (
+            leaks.in_engine(store._runner.engine)
+            or store.exists("l")
+            or store.run(leaks.streams()) > 0
+        ),
+        f"nothing is left after point {interruption.point}: {interruption.where}",
+        period_s=0.001,
+    )
 
 
 def test_an_interrupted_reader_of_a_watch_takes_no_change(workspace: lib.Workspace) -> None:
-    with dongting.connect(workspace.node().endpoint, **leaks.PATIENT) as store, store.watch("n") as changes:
+    with dongting.connect(workspace.node().endpoint, **leaks.PATIENT) as store, store.watch(
+        "n"
+    ) as changes:
         reads: List[Callable[[], Any]] = [changes.next, changes.__next__]
         for read, concurrently in itertools.product(reads, (False, True)):
             for number, interruption in enumerate(everywhere()):
                 writer = threading.Thread(target=store.put, args=("n", str(number)))
                 writer.start()
                 if not concurrently:
-                    lib.until(lambda: changes._core.changes, "the change has arrived", period_s=0.001)
+                    lib.until(
+                        lambda: changes._core.changes, "the change has arrived", period_s=0.001
+                    )
                 change = interruption.run(read) or changes.next(lib.WAIT_S)
                 writer.join()
-                lib.check_equal(change and change.value, b"%d" % number, f"the change after {interruption.where}")
+                lib.check_equal(
+                    change and change.value,
+                    b"%d" % number,
+                    f"the change after {interruption.where}",
+                )
 
 
 def test_a_watch_that_is_interrupted_while_it_begins_is_removed(workspace: lib.Workspace) -> None:
@@ -94,9 +121,12 @@ def test_an_interrupted_with_leaves_the_lock_free(workspace: lib.Workspace) -> N
         def use() -> None:
             with lock:
                 lock.guarded.put("x", "1")
+
         for interruption in everywhere():
             interruption.run(use)
-            if interruption.where == "call __exit__":  # no context manager written in Python can act before its first line
+            if (
+                interruption.where == "call __exit__"
+            ):  # no context manager written in Python can act before its first line
                 lock.release()
             lib.check(not lock.held, f"the lock is held after {interruption.where}")
             nothing_is_left(store, interruption)
@@ -112,7 +142,9 @@ def test_an_interrupted_acquire_leaves_the_lock_free(workspace: lib.Workspace) -
             nothing_is_left(store, interruption)
 
 
-def test_an_interrupted_reader_of_a_listing_continues_where_it_was(workspace: lib.Workspace) -> None:
+def test_an_interrupted_reader_of_a_listing_continues_where_it_was(
+    workspace: lib.Workspace,
+) -> None:
     with dongting.connect(workspace.node().endpoint, **leaks.PATIENT) as store:
         for name in "ab":
             store.put(f"d.{name}", b"x" * 600000)  # a page each
@@ -121,10 +153,14 @@ def test_an_interrupted_reader_of_a_listing_continues_where_it_was(workspace: li
             found: List[dongting.Node] = []
             interruption.run(lambda: found.extend(nodes))
             found.extend(nodes)
-            lib.check_equal([node.name for node in found], ["a", "b"], f"the names after {interruption.where}")
+            lib.check_equal(
+                [node.name for node in found], ["a", "b"], f"the names after {interruption.where}"
+            )
 
 
-def test_an_interrupted_connect_leaves_no_descriptor_to_the_garbage_collector(workspace: lib.Workspace) -> None:
+def test_an_interrupted_connect_leaves_no_descriptor_to_the_garbage_collector(
+    workspace: lib.Workspace,
+) -> None:
     endpoint = workspace.node().endpoint
     gc.collect()
     before = leaks.descriptors()
@@ -134,26 +170,35 @@ def test_an_interrupted_connect_leaves_no_descriptor_to_the_garbage_collector(wo
             store = interruption.run(lambda: dongting.connect(endpoint, **leaks.PATIENT))
             if store:
                 store.close()
-            lib.until(lambda: leaks.descriptors() <= before, f"the descriptors are closed after {interruption.where}")
+            lib.until(
+                lambda: leaks.descriptors() <= before,
+                f"the descriptors are closed after {interruption.where}",
+            )
     finally:
         gc.enable()
 
 
-def test_an_interrupted_connect_or_close_leaves_no_thread_and_no_session(workspace: lib.Workspace) -> None:
+def test_an_interrupted_connect_or_close_leaves_no_thread_and_no_session(
+    workspace: lib.Workspace,
+) -> None:
     endpoint = workspace.node().endpoint
     for interruption in everywhere():
         store = interruption.run(lambda: dongting.connect(endpoint, **leaks.PATIENT))
         if store:
             store.close()
-        lib.until(lambda: threading.active_count() == 1, f"the thread ends after {interruption.where}")
+        lib.until(
+            lambda: threading.active_count() == 1, f"the thread ends after {interruption.where}"
+        )
     with dongting.connect(endpoint, **leaks.PATIENT) as other:
         for interruption in everywhere():
             store = dongting.connect(endpoint, **leaks.PATIENT)
             store.put("mine", "1", owned=True)
             interruption.run(store.close)
             store = None  # as at the end of the program, whatever close did not do happens now
-            lib.until(lambda: other.run(leaks.sessions()) == 0 and threading.active_count() == 2,
-                      f"the session and the thread end after {interruption.where}")
+            lib.until(
+                lambda: other.run(leaks.sessions()) == 0 and threading.active_count() == 2,
+                f"the session and the thread end after {interruption.where}",
+            )
 
 
 if __name__ == "__main__":

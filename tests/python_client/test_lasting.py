@@ -68,7 +68,9 @@ class Locks(unittest.TestCase):
 
     def test_who_waits_goes_on_waiting_while_the_cluster_is_away(self) -> None:
         self.answers = [[69, 0, None], [77, 0, None], [0, 7, [7, b"c", 10000]]]
-        self.world.answer = lambda asked: [69, 0, None] if self.world.now < 150 else self.answer(asked)
+        self.world.answer = (
+            lambda asked: [69, 0, None] if self.world.now < 150 else self.answer(asked)
+        )
         self.assertTrue(self.world.result(self.lock.acquire(), 200))
 
     def test_who_gives_up_waiting_leaves_the_queue(self) -> None:
@@ -81,7 +83,9 @@ class Locks(unittest.TestCase):
         self.answers = [[28, 7, [0, b"c", 1000]], [27, 8, [8, b"c", 10000]]]
         task = self.world.start(self.lock.acquire(100))
         self.world.run(0.01)
-        self.world.answer = lambda asked: [37, 0, None] if asked.body == [b"l", 0] else self.answer(asked)
+        self.world.answer = (
+            lambda asked: [37, 0, None] if asked.body == [b"l", 0] else self.answer(asked)
+        )
         task.cancel()
         self.world.run(1)
         self.assertEqual(self.bodies(do.UNLOCK), [[b"l", 0], [b"l", 8]])
@@ -91,7 +95,9 @@ class Locks(unittest.TestCase):
         other = Lock(self.world.engine, "l")
         self.world.result(self.lock.acquire(0))
         self.world.result(other.acquire(0))
-        first, second = [asked.options[2] for asked in self.world.asked if asked.operation == do.LOCK]
+        first, second = [
+            asked.options[2] for asked in self.world.asked if asked.operation == do.LOCK
+        ]
         self.assertNotEqual(first, second)
 
     def test_who_holds_a_lock(self) -> None:
@@ -167,7 +173,9 @@ class Watches(unittest.TestCase):
         self.push(21, 1, [1, 21, 2, b"x.a"])
         self.assertEqual(self.take(watch), [])
         self.push(21, 4, [1, 21])
-        self.assertEqual(self.take(watch), [("missed", "x", 21), ("put", "x.b", 21), ("complete", "x", 21)])
+        self.assertEqual(
+            self.take(watch), [("missed", "x", 21), ("put", "x.b", 21), ("complete", "x", 21)]
+        )
 
     def test_a_push_that_was_lost_is_noticed(self) -> None:
         watch = Watch(self.world.engine, "x")
@@ -181,7 +189,11 @@ class Watches(unittest.TestCase):
     def test_a_silent_node_is_left(self) -> None:
         watch = Watch(self.world.engine, "x")
         self.world.result(watch.begun())
-        self.world.answer = lambda asked: None if asked.operation == do.WATCH_ACK and len(self.adds) < 2 else self.answer(asked)
+        self.world.answer = (
+            lambda asked: None
+            if asked.operation == do.WATCH_ACK and len(self.adds) < 2
+            else self.answer(asked)
+        )
         self.world.run(6)
         self.assertEqual(len(self.adds), 2)
 

@@ -31,7 +31,12 @@ class Outages(unittest.TestCase):
         def answer(asked: Asked) -> Answer:
             if world.now < 1300:
                 return [69, 0, None]
-            return [0, 7, {do.WATCH_OPEN: [0, 3, 10000], do.WATCH_ADD: [[1, 0]]}.get(asked.operation)]
+            return [
+                0,
+                7,
+                {do.WATCH_OPEN: [0, 3, 10000], do.WATCH_ADD: [[1, 0]]}.get(asked.operation),
+            ]
+
         world = World("a", answer=answer)
         watch = Watch(world.engine, "x")
         write = world.start(world.engine.do(do.put("x", "1"), Options(timeout=7200)))
@@ -103,15 +108,21 @@ class Leases(unittest.TestCase):
         self.world._later.pop()()  # the answer is read first, but only after a pause of the program
         self.world.now += 7
         self.world.run(0)
-        self.assertEqual((self.lock.remaining(self.world.now), self.lock.lost.result()), (0, "the lease ran out"))
+        self.assertEqual(
+            (self.lock.remaining(self.world.now), self.lock.lost.result()), (0, "the lease ran out")
+        )
 
     def test_a_lock_that_a_caller_saw_expire_stays_lost(self) -> None:
         self.acquire()
         self.world.run(4)
-        self.assertEqual(self.lock.remaining(self.lock.until), 0)  # by a thread whose time is ahead of the engine's
+        self.assertEqual(
+            self.lock.remaining(self.lock.until), 0
+        )  # by a thread whose time is ahead of the engine's
         self.world.tell(self.world.asked[-1], 0, 8, [7, 10000])
         self.world.run(0)
-        self.assertEqual((self.lock.remaining(self.world.now), self.lock.lost.result()), (0, "the lease ran out"))
+        self.assertEqual(
+            (self.lock.remaining(self.world.now), self.lock.lost.result()), (0, "the lease ran out")
+        )
 
     def test_a_grant_that_took_longer_than_the_lease_is_asked_for_again(self) -> None:
         self.world.answer = lambda asked: None
@@ -146,15 +157,25 @@ class Tunnels(unittest.TestCase):
         for leader, why in ((B, "refused"), (A, "node 1 answers at that address")):
             for timeout in (0.5, 10, 25):
                 world = self.follower(leader)
-                for work in (world.engine.do(do.put("x", "1"), Options(timeout=timeout)), Lock(world.engine, "l").acquire(timeout)):
-                    with self.assertRaisesRegex(dongting.DongtingError,
-                                                rf"node 2 leads the group at {leader}, which cannot be reached from here \({why}\)"):
+                for work in (
+                    world.engine.do(do.put("x", "1"), Options(timeout=timeout)),
+                    Lock(world.engine, "l").acquire(timeout),
+                ):
+                    with self.assertRaisesRegex(
+                        dongting.DongtingError,
+                        rf"node 2 leads the group at {leader}, which cannot be reached from here \({why}\)",
+                    ):
                         world.result(work)
 
     def test_a_redirect_leads_straight_to_the_endpoint_that_has_the_leaders_id(self) -> None:
         for named in ("tcp://unreachable:9332", A):
             for _ in range(10):  # the first node is chosen at random
-                world = World(*"abcdef", answer=lambda asked: [0, 7, None] if asked.node == B else [68, 0, None, {2: 2, 4: named}])
+                world = World(
+                    *"abcdef",
+                    answer=lambda asked: [0, 7, None]
+                    if asked.node == B
+                    else [68, 0, None, {2: 2, 4: named}],
+                )
                 world.ids[B] = 2
                 world.do(do.put("x", "1"))
                 self.assertEqual(world.asked[-1].node, B)

@@ -44,9 +44,17 @@ def test_values_and_directories(workspace: lib.Workspace) -> None:
         lib.check_equal(store.node("app.color").version, 2)
         lib.check_equal([store.increment("app.n", by) for by in (5, -7)], [5, -2])
         lib.check_equal([store.put_next("app.jobs.j", "x")[-3:] for _ in range(2)], ["001", "002"])
-        lib.check_equal([store.compare_and_set("app.c", "1"), store.compare_and_set("app.c", "2")], [True, False])
-        lib.check_equal([store.compare_and_set("app.c", "2", expected="1"), store.compare_and_set("app.c", None, version=2)],
-                        [True, True])
+        lib.check_equal(
+            [store.compare_and_set("app.c", "1"), store.compare_and_set("app.c", "2")],
+            [True, False],
+        )
+        lib.check_equal(
+            [
+                store.compare_and_set("app.c", "2", expected="1"),
+                store.compare_and_set("app.c", None, version=2),
+            ],
+            [True, True],
+        )
         lib.check(store.exists("app.c") is False, "a value of None removes")
         store.move("app.jobs", "old.jobs")
         store.mkdir("old")
@@ -60,21 +68,34 @@ def test_many_at_once(workspace: lib.Workspace) -> None:
     with connect(workspace.node().endpoint) as store:
         store.put_many({f"many.k{number:05}": str(number) for number in range(2500)})
         lib.check_equal(store.get_many(["many.k00007", "many.none", "many"]), [b"7", None, None])
-        lib.check_equal([node.path for node in store.list("many")], [f"many.k{number:05}" for number in range(2500)])
+        lib.check_equal(
+            [node.path for node in store.list("many")],
+            [f"many.k{number:05}" for number in range(2500)],
+        )
         lib.check_equal((store.count("many"), store.count(recursive=True)), (2500, 2501))
         found = store.put_many({"many.a": "1", "many": "2"}, atomic=False)
         lib.check(found[0] is None and isinstance(found[1], dongting.DirExists), f"{found}")
         raises(dongting.DirExists, lambda: store.put_many({"many.b": "1", "many": "2"}), "many: ")
         lib.check(not store.exists("many.b"), "all or nothing")
-        done = store.transaction([If.value("many.a", "1"), If.absent("x")], [do.put("x", "1"), do.increment("n", 3), do.get("many.a")])
+        done = store.transaction(
+            [If.value("many.a", "1"), If.absent("x")],
+            [do.put("x", "1"), do.increment("n", 3), do.get("many.a")],
+        )
         lib.check_equal((done.succeeded, done.results[1:]), (True, [3, b"1"]))
-        done = store.transaction([If.absent("x")], [do.put("y", "1")], [do.get("x"), do.exists("y")])
+        done = store.transaction(
+            [If.absent("x")], [do.put("y", "1")], [do.get("x"), do.exists("y")]
+        )
         lib.check_equal(done, (False, [b"1", False]))
-        raises(dongting.ValueExists, lambda: store.transaction([], [do.put("z", "1"), do.mkdir("x")]), "operation 2")
+        raises(
+            dongting.ValueExists,
+            lambda: store.transaction([], [do.put("z", "1"), do.mkdir("x")]),
+            "operation 2",
+        )
 
         def work(mine: int) -> None:
             for _ in range(20):
                 store.increment("sum", mine)
+
         threads = [threading.Thread(target=work, args=(number,)) for number in range(20)]
         for thread in threads:
             thread.start()
@@ -83,7 +104,9 @@ def test_many_at_once(workspace: lib.Workspace) -> None:
         lib.check_equal(store.get("sum"), b"3800")
 
 
-def test_a_leader_killed_is_followed_by_the_next_and_each_write_happens_once(workspace: lib.Workspace) -> None:
+def test_a_leader_killed_is_followed_by_the_next_and_each_write_happens_once(
+    workspace: lib.Workspace,
+) -> None:
     cluster = lib.Cluster(workspace).start()
     leader = cluster.leader()
     with connect(cluster.service[leader], timeout=60) as store:  # the others are learned
@@ -96,6 +119,7 @@ def test_a_leader_killed_is_followed_by_the_next_and_each_write_happens_once(wor
                     store.increment("n")
             except dongting.DongtingError as error:
                 failures.append(error)
+
         threads = [threading.Thread(target=work) for _ in range(8)]
         for thread in threads:
             thread.start()
@@ -116,7 +140,9 @@ def test_a_tree_over_two_groups_is_one_tree(workspace: lib.Workspace) -> None:
             store.put(path, path)
         paths = ["app", "app.far", "app.far.a", "app.far.b", "app.far.b.c", "app.near", "z"]
         for values in (True, False):
-            lib.check_equal([node.path for node in store.list(recursive=True, values=values)], paths)
+            lib.check_equal(
+                [node.path for node in store.list(recursive=True, values=values)], paths
+            )
         lib.check_equal([node.path for node in store.list("app.far.b")], ["app.far.b.c"])
         lib.check_equal(store.get_many(["z", "app.far.a", "no"]), [b"z", b"app.far.a", None])
         raises(dongting.SpansGroups, lambda: store.put_many({"z": "1", "app.far.a": "1"}))
@@ -157,8 +183,17 @@ def test_what_is_temporary(workspace: lib.Workspace) -> None:
 def test_conditions_that_could_be_dropped_stop_the_write(workspace: lib.Workspace) -> None:
     with connect(workspace.node().endpoint) as store:
         store.put("x", "1")
-        lib.check(not store.transaction((If.absent(path) for path in ["x"]), [do.put("x", "2")]).succeeded, "a generator")
-        raises(ValueError, lambda: store.compare_and_set("x", "2", expected="other", version=1), "either expected or version")
+        lib.check(
+            not store.transaction(
+                (If.absent(path) for path in ["x"]), [do.put("x", "2")]
+            ).succeeded,
+            "a generator",
+        )
+        raises(
+            ValueError,
+            lambda: store.compare_and_set("x", "2", expected="other", version=1),
+            "either expected or version",
+        )
         with store.lock("a") as first:
             view = first.guarded
         with view.lock("b") as second:
@@ -171,8 +206,12 @@ def test_a_mkdir_that_must_create_changes_nothing_that_exists(workspace: lib.Wor
         index = store.mkdir("t.dir", ttl=600, exist_ok=False)
         store.mkdir("t.mine", owned=True, exist_ok=False)
         store.put("t.value", "1")
-        for path, kind in (("t.dir", dongting.DirExists), ("t", dongting.NotTempNode), ("t.value", dongting.ValueExists),
-                           ("t.value.x", dongting.ParentNotDir)):
+        for path, kind in (
+            ("t.dir", dongting.DirExists),
+            ("t", dongting.NotTempNode),
+            ("t.value", dongting.ValueExists),
+            ("t.value.x", dongting.ParentNotDir),
+        ):
             raises(kind, lambda: store.mkdir(path, ttl=1, exist_ok=False), f"{path}: ")
         lib.check_equal((store.node("t.dir").created, store.node("t.dir").ttl_ms), (index, 600000))
         lib.check(store.node("t.mine").session, "the directory has an owner")
@@ -187,12 +226,20 @@ def test_ranges(workspace: lib.Workspace) -> None:
 
         def listed(**how: Any) -> List[bytes]:
             return [do.to_path(node.name) for node in store.list("r", **how)]
+
         for prefix in (b"", b"a", b"a\xff", b"\xff", b"c"):
-            lib.check_equal(listed(within=Range.prefix(prefix), values=False), [name for name in names if name.startswith(prefix)])
+            lib.check_equal(
+                listed(within=Range.prefix(prefix), values=False),
+                [name for name in names if name.startswith(prefix)],
+            )
         lib.check_equal([listed(limit=limit) for limit in (0, 3, 9)], [[], names[:3], names])
         lib.check_equal(listed(limit=2, reverse=True, values=False), [b"\xff0", b"\xff"])
         lib.check_equal(store.run(do.page("r", at=index)).at, index)
-        raises(ValueError, lambda: listed(recursive=True, reverse=True), "cannot be used with recursive")
+        raises(
+            ValueError,
+            lambda: listed(recursive=True, reverse=True),
+            "cannot be used with recursive",
+        )
         raises(dongting.ClientReqError, lambda: store.watch("r", depth=0, within=Range()).next())
         wrong: Any = If.compare
         raises(ValueError, lambda: wrong("r", "version", "<=", 1), "not one of ==, !=, <, >")
@@ -206,7 +253,9 @@ def test_a_named_session_is_one_groups(workspace: lib.Workspace) -> None:
     with connect(cluster.endpoints) as store, connect(cluster.endpoints, group=5) as far:
         session = far.open_session(1, 3600)
         raises(dongting.NotFound, lambda: store.put("near", "1", session=session))
-        raises(ValueError, lambda: store.put("far.x", "1", session=session, ttl=5), "combined with ttl")
+        raises(
+            ValueError, lambda: store.put("far.x", "1", session=session, ttl=5), "combined with ttl"
+        )
         store.put("far.x", "1", session=session)
         lib.check_equal([node.is_attached for node in store.list("far", within=Range())], [True])
         lib.check_equal(far.session_info(session).owned, 1)
@@ -220,12 +269,21 @@ def test_reading_from_any_node_and_after_a_write(workspace: lib.Workspace) -> No
     with connect(cluster.endpoints) as store:
         index = store.put("x", "1")
         store.put("x", "2")
-        lib.check_equal((store.get("x", at=index), store.using(min_index=index).get("x")), (b"1", b"2"))
+        lib.check_equal(
+            (store.get("x", at=index), store.using(min_index=index).get("x")), (b"1", b"2")
+        )
         for node in cluster.nodes.values():
             if node is not follower:
                 node.kill()
-        lib.check_equal(store.using(stale=1e9, timeout=20).exists("x"), True, "nobody leads, and one node is left")
-        raises((TimeoutError, dongting.NotReady, dongting.NotLeader), lambda: store.using(timeout=1).get("x"))
+        lib.check_equal(
+            store.using(stale=1e9, timeout=20).exists("x"),
+            True,
+            "nobody leads, and one node is left",
+        )
+        raises(
+            (TimeoutError, dongting.NotReady, dongting.NotLeader),
+            lambda: store.using(timeout=1).get("x"),
+        )
 
 
 def test_what_a_watch_may_be_asked_for(workspace: lib.Workspace) -> None:
@@ -248,6 +306,7 @@ def test_what_a_watch_may_be_asked_for(workspace: lib.Workspace) -> None:
 def test_a_failure_inside_leaves_nobody_waiting(workspace: lib.Workspace) -> None:
     def fail() -> None:
         raise RuntimeError("planted")
+
     logging.disable()
     with connect(workspace.node().endpoint) as store:
         store.put("x", "1")
@@ -278,13 +337,22 @@ os.wait()
 print("parent", lock.held, store.get("here"), flush=True)
 """
     ran = lib.run(["/usr/bin/python3", "-c", program], wait_s=20)
-    lib.check_equal(ran.lines, ["child False", "the store was opened before a fork: connect again in this process",
-                                "parent True b'1'"])
+    lib.check_equal(
+        ran.lines,
+        [
+            "child False",
+            "the store was opened before a fork: connect again in this process",
+            "parent True b'1'",
+        ],
+    )
     lib.check_equal(node.ctl("ls").text, "", "what is left")
 
 
 def test_encrypted_nodes_take_a_key_and_say_what_is_wrong_without(workspace: lib.Workspace) -> None:
-    files = [os.path.join(workspace.path, name) for name in ("cluster.key", "alice.key", "other.key", "stranger.key")]
+    files = [
+        os.path.join(workspace.path, name)
+        for name in ("cluster.key", "alice.key", "other.key", "stranger.key")
+    ]
     ctl = workspace.program("dtctl")
     for cluster, client in (files[:2], files[2:]):
         lib.run([ctl, "key", "new-cluster", cluster])
@@ -292,9 +360,16 @@ def test_encrypted_nodes_take_a_key_and_say_what_is_wrong_without(workspace: lib
     node, plain = workspace.node(cluster_key=files[0]), workspace.node("plain")
     with connect(node.endpoint, key=files[1]) as store:
         store.put("x", "1")
-    for endpoint, key, says in ((node.endpoint, None, "a key is needed"), (node.endpoint, files[3], "the key may be wrong"),
-                                (plain.endpoint, files[1], "not encrypted")):
-        raises((dongting.Denied, TimeoutError), lambda: connect(endpoint, key=key, connect_timeout=3), says)
+    for endpoint, key, says in (
+        (node.endpoint, None, "a key is needed"),
+        (node.endpoint, files[3], "the key may be wrong"),
+        (plain.endpoint, files[1], "not encrypted"),
+    ):
+        raises(
+            (dongting.Denied, TimeoutError),
+            lambda: connect(endpoint, key=key, connect_timeout=3),
+            says,
+        )
 
 
 def test_ctrl_c_ends_a_wait(workspace: lib.Workspace) -> None:
@@ -308,7 +383,9 @@ with dongting.connect({node.endpoint!r}) as store:
     store.lock("lock").acquire()
 """
     with connect(node.endpoint) as store, store.lock("lock"):
-        process = subprocess.Popen(["/usr/bin/python3", "-c", program], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
+        process = subprocess.Popen(
+            ["/usr/bin/python3", "-c", program], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL
+        )
         workspace.processes.append(process)
         lib.until(lambda: store.count("lock") == 2, "it waits in the queue")
         process.send_signal(2)

@@ -17,8 +17,10 @@ import dongting
 
 def python(program: str, *arguments: str, **environment: str) -> List[str]:
     """The lines that a program prints. It must print nothing to standard error."""
-    ran = lib.run(["/usr/bin/python3", "-B", "-c", program, *arguments],
-                  env={"PYTHONPATH": os.path.join(leaks.ROOT, "dtkv/client/python"), **environment})
+    ran = lib.run(
+        ["/usr/bin/python3", "-B", "-c", program, *arguments],
+        env={"PYTHONPATH": os.path.join(leaks.ROOT, "dtkv/client/python"), **environment},
+    )
     lib.check_equal(ran.err, "", "standard error")
     return list(ran.lines)
 
@@ -48,10 +50,16 @@ store.put("mine", "1", owned=True)
 
 def test_green_threads_share_a_store(workspace: lib.Workspace) -> None:
     node = workspace.node()
-    for patch in ("import eventlet as green; green.monkey_patch()",
-                  "import dongting, eventlet as green; green.monkey_patch()",
-                  "import gevent as green, gevent.monkey; gevent.monkey.patch_all()"):
-        lib.check_equal(python(patch + GREEN, node.endpoint.replace("127.0.0.1", "localhost")), ["timeout", "1 2 3 4 5"], patch)
+    for patch in (
+        "import eventlet as green; green.monkey_patch()",
+        "import dongting, eventlet as green; green.monkey_patch()",
+        "import gevent as green, gevent.monkey; gevent.monkey.patch_all()",
+    ):
+        lib.check_equal(
+            python(patch + GREEN, node.endpoint.replace("127.0.0.1", "localhost")),
+            ["timeout", "1 2 3 4 5"],
+            patch,
+        )
         lib.until(lambda: node.ctl("ls").text == "", "the store was closed at exit")
 
 
@@ -67,8 +75,10 @@ in_hub(gc.collect)
 time.sleep(0.001)
 """
     node = workspace.node()
-    for patch in ("import eventlet.hubs; eventlet.monkey_patch(); in_hub = lambda f: eventlet.hubs.get_hub().schedule_call_global(0, f)",
-                  "import gevent.monkey; gevent.monkey.patch_all(); in_hub = gevent.get_hub().loop.run_callback"):
+    for patch in (
+        "import eventlet.hubs; eventlet.monkey_patch(); in_hub = lambda f: eventlet.hubs.get_hub().schedule_call_global(0, f)",
+        "import gevent.monkey; gevent.monkey.patch_all(); in_hub = gevent.get_hub().loop.run_callback",
+    ):
         python(patch + program, node.endpoint)
         lib.until(lambda: node.ctl("ls").text == "", "the store was closed")
 
@@ -86,16 +96,24 @@ def work(name):
 for name in "abcd":
     threading.Thread(target=work, args=(name,)).start()
 """
-    python(program, workspace.node().endpoint, MSGPACK_PUREPYTHON="1")  # its Packer can be interrupted by another thread
+    python(
+        program, workspace.node().endpoint, MSGPACK_PUREPYTHON="1"
+    )  # its Packer can be interrupted by another thread
 
 
-def test_a_lock_is_lost_when_the_machine_slept_for_longer_than_its_lease(workspace: lib.Workspace) -> None:
+def test_a_lock_is_lost_when_the_machine_slept_for_longer_than_its_lease(
+    workspace: lib.Workspace,
+) -> None:
     read_clock = time.clock_gettime
     with connect(workspace.node().endpoint) as store:
         lock = store.lock("l", lease=3600)
         lock.acquire()
         try:  # a suspend moves this clock and no other
-            setattr(time, "clock_gettime", lambda clock: read_clock(clock) + 4000 * (clock == time.CLOCK_BOOTTIME))
+            setattr(
+                time,
+                "clock_gettime",
+                lambda clock: read_clock(clock) + 4000 * (clock == time.CLOCK_BOOTTIME),
+            )
             lib.check_equal((lock.held, lock.remaining, lock.token), (False, 0, 0))
             lib.check_equal(lock.wait_lost(lib.WAIT_S), "the lease ran out")
             store.close()
@@ -136,7 +154,9 @@ class UnreachableCluster(lib.Cluster):
         self.bound = dict(self.service)
         self.dead = socket.socket()
         self.dead.bind(("127.0.0.1", 0))
-        self.service = {number: f"tcp://127.0.0.{number}:{self.dead.getsockname()[1]}" for number in self.bound}
+        self.service = {
+            number: f"tcp://127.0.0.{number}:{self.dead.getsockname()[1]}" for number in self.bound
+        }
 
     def _node(self, number: int, **settings: Any) -> lib.Node:
         node: lib.Node = super()._node(number, **settings)
@@ -154,8 +174,12 @@ def test_a_write_through_a_tunnel_to_a_follower_names_the_leader(workspace: lib.
             try:
                 store.using(timeout=2).put("x", "1")
             except dongting.DongtingError as error:
-                return f"node {leader} leads the group at {cluster.service[leader]}, which cannot be reached from here" in str(error)
+                return (
+                    f"node {leader} leads the group at {cluster.service[leader]}, which cannot be reached from here"
+                    in str(error)
+                )
         return False
+
     with cluster.dead:
         lib.until(names_the_leader, "the error of a write names the leader")
 
@@ -164,8 +188,10 @@ class KeyedNode:
     """A node with access rules. The principal `old` has the key `old`, of which the file `used` is a copy."""
 
     def __init__(self, workspace: lib.Workspace) -> None:
-        cluster, admin, self.old, self.new, self.used = (os.path.join(workspace.path, f"{name}.key")
-                                                         for name in ("cluster", "admin", "old", "new", "used"))
+        cluster, admin, self.old, self.new, self.used = (
+            os.path.join(workspace.path, f"{name}.key")
+            for name in ("cluster", "admin", "old", "new", "used")
+        )
         self.ctl = workspace.program("dtctl")
         lib.run([self.ctl, "key", "new-cluster", cluster])
         for key in (admin, self.old, self.new):
@@ -177,7 +203,17 @@ class KeyedNode:
         shutil.copy(self.old, self.used)
 
     def access(self, *arguments: str) -> None:
-        lib.run([self.ctl, "--key", "none", "-e", f"ipc://{self.node.data_dir}/admin.sock", "access", *arguments])
+        lib.run(
+            [
+                self.ctl,
+                "--key",
+                "none",
+                "-e",
+                f"ipc://{self.node.data_dir}/admin.sock",
+                "access",
+                *arguments,
+            ]
+        )
 
 
 def test_a_client_key_is_replaced_under_an_open_connection(workspace: lib.Workspace) -> None:
@@ -187,6 +223,7 @@ def test_a_client_key_is_replaced_under_an_open_connection(workspace: lib.Worksp
         keyed.access("add", "old", after)
         shutil.copy(after, keyed.used)
         keyed.access("revoke", "old", "key", before)
+
     # Two connections to the node: an answer on the first one ends the second one, too.
     endpoints = f"{keyed.node.endpoint},{keyed.node.endpoint.replace('127.0.0.1', 'localhost')}"
     with connect(endpoints, key=keyed.used) as store, store.lock("app.lock", lease=3600) as lock:
@@ -217,6 +254,7 @@ def test_a_call_waits_for_a_key_file_that_is_being_replaced(workspace: lib.Works
         except dongting.DongtingError as error:
             return text in f"{error.name} {error}"
         return False
+
     with connect(node.endpoint, key=used) as store:
         os.remove(used)
         replace_principal("old", "new", new)
@@ -231,8 +269,12 @@ def test_a_call_waits_for_a_key_file_that_is_being_replaced(workspace: lib.Works
         shutil.copy(new, used)
         waiting.join()
         lib.check_equal(found, [False], "the call that waited")
-        replace_principal("new", "old", old)  # the file is whole and its key is refused: that is final, until the file changes
-        lib.until(lambda: says("DENIED") and store._runner.engine.links.trouble()[0], "the key is refused")
+        replace_principal(
+            "new", "old", old
+        )  # the file is whole and its key is refused: that is final, until the file changes
+        lib.until(
+            lambda: says("DENIED") and store._runner.engine.links.trouble()[0], "the key is refused"
+        )
         shutil.copy(old, used)
         lib.check_equal(store.exists("app.x"), False)
 

@@ -15,7 +15,9 @@ from dongting.engine import Engine  # noqa: E402
 from dongting.kernel import Task  # noqa: E402
 from dongting.links import unpack  # noqa: E402
 
-logging.getLogger("dongting").setLevel(logging.ERROR)  # outages are the rule here, and each one logs a warning
+logging.getLogger("dongting").setLevel(
+    logging.ERROR
+)  # outages are the rule here, and each one logs a warning
 
 T = TypeVar("T")
 HELLO_BODY = [1, 0, 77, 1, 5, {"session_replies_max": 4}, [1], "test"]
@@ -45,11 +47,11 @@ class World:
     def __init__(self, *nodes: str, answer: Optional[Callable[[Asked], Answer]] = None) -> None:
         self.now = 100.0
         self.up = {f"tcp://{node}:9332" for node in nodes}
-        self.asked: List[Asked] = []   # but for greetings and sessions
+        self.asked: List[Asked] = []  # but for greetings and sessions
         self.frames: List[List[Any]] = []
         self.answer = answer or (lambda asked: [0, 7, None])
         self.sessions = 0
-        self.opens = True            # sessions; else that is answered so:
+        self.opens = True  # sessions; else that is answered so:
         self.refusal: Answer = None
         self.members: List[str] = []
         self.ids: Dict[str, int] = {}  # by address: the id with which a node greets, if it is not 1

@@ -25,8 +25,7 @@ void cluster_readers_set (const cluster_t *self, raft_core_options_t *options)
 {
     // Without them, seeds stay what they are.
     group_settings_give (&options->presets, GROUP_SETTING_READ_LEASE,
-                         self->options.readers ? GROUP_READ_LEASE_YES
-                                               : GROUP_READ_LEASE_LEADER);
+                         self->options.readers ? GROUP_READ_LEASE_YES : GROUP_READ_LEASE_LEADER);
     options->replica_reads_min = READS_MIN;
 }
 

@@ -48,7 +48,13 @@ class Contents:
 
     def ctl(self, *arguments: str, admin: bool = False, **options: Any) -> lib.Ran:
         """The released dtctl, if need be as an administrator."""
-        return release.ctl(self.admin_endpoints() if admin else self.endpoints, "--timeout", "20s", *arguments, **options)
+        return release.ctl(
+            self.admin_endpoints() if admin else self.endpoints,
+            "--timeout",
+            "20s",
+            *arguments,
+            **options,
+        )
 
     def admin_endpoints(self) -> str:
         """Once there are rules, a cluster without encryption can be administered only through the leader's admin socket."""
@@ -61,6 +67,7 @@ class Contents:
                 if ran.code == 0 and ran.record()["role"] == "leader":
                     return admin_socket(node)
             return ""
+
         return str(until(leader, "a node leads", period_s=0.05))
 
     def write(self, *arguments: str, **options: Any) -> None:
@@ -72,18 +79,28 @@ class Contents:
             codes.append(ran.code)
             if ran.code == DENIED and options.get("admin") and len(codes) < 5:
                 return False  # the node lost the leadership, and the request went to another one without the admin socket's rights
-            check(ran.code in (0, NOT_SERVED, UNKNOWN) or UNKNOWN in codes, f"{arguments}: {ran.code}: {ran.err}")
+            check(
+                ran.code in (0, NOT_SERVED, UNKNOWN) or UNKNOWN in codes,
+                f"{arguments}: {ran.code}: {ran.err}",
+            )
             return ran.code not in (NOT_SERVED, UNKNOWN)
+
         until(done, f"{arguments} is done")
 
     def _queue_up(self, lock: str, *flags: str) -> None:
         """Have somebody hold a lock, or wait for it, and be killed: his lease goes on."""
+
         def entries() -> int:
             return len(self.ctl("lock", "--list", lock, code=None).lines)
+
         before = entries()
         program = os.path.join(release.BUILD, "dtkv/cli/dtctl")
-        with subprocess.Popen([program, "--endpoint", self.endpoints, "lock", "-p", lock, "--lease", LASTS, *flags],
-                              stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as holder:
+        with subprocess.Popen(
+            [program, "--endpoint", self.endpoints, "lock", "-p", lock, "--lease", LASTS, *flags],
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.DEVNULL,
+            stderr=subprocess.DEVNULL,
+        ) as holder:
             try:
                 until(lambda: entries() > before, f"one more has asked for {lock}")
             finally:
@@ -100,7 +117,13 @@ class Contents:
         self.write("group", "set", "5", "read-lease=no", "snapshot-after=1MiB")
         self.session = self.ctl("session", "open", "--ttl", LASTS).text.strip()
         if release.since("0.2.0") and not self.key_flags:
-            self.write("access", "init", "--open", admin=True, env={"HOME": self.node.workspace.directory("home")})
+            self.write(
+                "access",
+                "init",
+                "--open",
+                admin=True,
+                env={"HOME": self.node.workspace.directory("home")},
+            )
             self.write("access", "grant", "anyone", "operate", admin=True)
         self.use("released")
 
@@ -120,7 +143,11 @@ class Contents:
         self.write("rm", f"{name}.removed")
         self.write("mv", f"{name}.import", f"{name}.moved")
         self.write("cas", f"{name}.empty", "--version", "1", "set")
-        self.write("txn", "-", stdin=f"if exists {name}.empty\nthen put {name}.then 1\nelse put {name}.else 1\n".encode())
+        self.write(
+            "txn",
+            "-",
+            stdin=f"if exists {name}.empty\nthen put {name}.then 1\nelse put {name}.else 1\n".encode(),
+        )
         self.write("put", "--ttl", LASTS, f"{name}.temporary", "1")
         self.write("mkdir", "--ttl", LASTS, f"{name}.temporary-directory")
         self.write("put", "--session", self.session, "--owned", f"{name}.owned", "1")
@@ -139,12 +166,19 @@ class Contents:
         self.write("put", "-p", f"{name}.full.only", "1")
         self.write("quota", "set", f"{name}.full", "--keys", "1", admin=True)
         self.write("quota", "set", name, "--bytes", "64MiB", "--warn", "70", admin=True)
-        named = self.ctl("session", "open", "--id", str(zlib.crc32(name.encode())), "--ttl", LASTS).text.strip()
+        named = self.ctl(
+            "session", "open", "--id", str(zlib.crc32(name.encode())), "--ttl", LASTS
+        ).text.strip()
         self.write("put", "--attach", named, f"{name}.attached", "1")
         if not gateway.is_built(release.BUILD):
-            lib.leave_out("keys written through the gateway", "dtetcd was not built: its libraries are missing")
+            lib.leave_out(
+                "keys written through the gateway",
+                "dtetcd was not built: its libraries are missing",
+            )
             return
-        with gateway.running(self.node.workspace, release.BUILD, self.endpoints, *self.key_flags) as running:
+        with gateway.running(
+            self.node.workspace, release.BUILD, self.endpoints, *self.key_flags
+        ) as running:
             running.fill(name)
 
     def load(self) -> None:
@@ -154,11 +188,32 @@ class Contents:
 
         def enough() -> bool:
             # Its exit code is 1 after a second without an answer, too.
-            ran = lib.run([bench, "--endpoint", self.endpoints, *self.key_flags, "--duration", "1", "--warmup", "0", "--session",
-                           "--value-size", "2000", "--key-count", "300", "--max-pending", "300", "--timeout", "60000"], code=None)
+            ran = lib.run(
+                [
+                    bench,
+                    "--endpoint",
+                    self.endpoints,
+                    *self.key_flags,
+                    "--duration",
+                    "1",
+                    "--warmup",
+                    "0",
+                    "--session",
+                    "--value-size",
+                    "2000",
+                    "--key-count",
+                    "300",
+                    "--max-pending",
+                    "300",
+                    "--timeout",
+                    "60000",
+                ],
+                code=None,
+            )
             check(re.search(r"^failed +0$", ran.text, re.M), f"no write fails: {ran.text}{ran.err}")
             written.append(int(re.findall(r"^throughput +(\d+) /s$", ran.text, re.M)[0]))
             return sum(written) >= WRITES_MIN
+
         until(enough, f"{WRITES_MIN} writes are done", wait_s=180)
 
     def tell(self, without: str = "") -> dict[str, list[Any]]:
@@ -172,13 +227,17 @@ class Contents:
             check(keys, f"group {group} holds something")
             told[f"keys of {group}"] = keys
             told[f"settings of {group}"] = self.ctl("group", "show", group, "-o", "json").records()
-        told["groups"] = sorted({host["group"] for host in self.ctl("group", "ls", "-o", "json").records()})
+        told["groups"] = sorted(
+            {host["group"] for host in self.ctl("group", "ls", "-o", "json").records()}
+        )
         if release.since("0.2.0"):
             told["rules"] = self.ctl("access", "show", "-o", "json", admin=True).records()
             told["quotas"] = self.ctl("quota", "show", "-o", "json").records()
             check(told["rules"] and told["quotas"], "there are rules and quotas")
         if gateway.is_built(release.BUILD):
-            with gateway.running(self.node.workspace, self.node.build, self.endpoints, *self.key_flags) as running:
+            with gateway.running(
+                self.node.workspace, self.node.build, self.endpoints, *self.key_flags
+            ) as running:
                 told["etcd's keys"] = running.keys()
             check(told["etcd's keys"], "the gateway finds keys")
         return told
@@ -197,15 +256,49 @@ def check_enforced(node: lib.Node, name: str) -> None:
     node.ctl("put", f"{name}.full.more", "1", "--timeout", "20s", code=OVER_LIMIT)
     node.ctl("put", "@access.who.intruder", "admin .", code=DENIED)
     for verb, code in (("read", 0), ("write", DENIED)):
-        ran = lib.run([node.workspace.program("dtctl"), "--endpoint", admin_socket(node), "access", "check", name, verb, f"{name}.binary"], code=None)
+        ran = lib.run(
+            [
+                node.workspace.program("dtctl"),
+                "--endpoint",
+                admin_socket(node),
+                "access",
+                "check",
+                name,
+                verb,
+                f"{name}.binary",
+            ],
+            code=None,
+        )
         check_equal(ran.code, code, f"may {name} {verb}? {ran.text}{ran.err}")
 
 
 def digests(workspace: lib.Workspace, source: str, build: str) -> dict[int, tuple[int, str]]:
     """{group: (index, digest)} that a version finds in a stopped node's directory or in backups, the log carried out to its end."""
     place = workspace.directory(f"digests-{len(os.listdir(workspace.path))}")
-    lib.run([workspace.program("dtd", build), "--restore", source, "--data-dir", place, "--groups", ",".join(GROUPS), "--cluster-id", "9"])
-    found = lib.run([workspace.program("storage/dtutl", build), "dump", "snapshot", "--data-dir", place, "-o", "json"]).records()
+    lib.run(
+        [
+            workspace.program("dtd", build),
+            "--restore",
+            source,
+            "--data-dir",
+            place,
+            "--groups",
+            ",".join(GROUPS),
+            "--cluster-id",
+            "9",
+        ]
+    )
+    found = lib.run(
+        [
+            workspace.program("storage/dtutl", build),
+            "dump",
+            "snapshot",
+            "--data-dir",
+            place,
+            "-o",
+            "json",
+        ]
+    ).records()
     return {record["group"]: (record["index"], record["state_digest"]) for record in found}
 
 
@@ -214,4 +307,6 @@ def check_same(told: dict[str, list[Any]], before: dict[str, list[Any]], when: s
     for topic in before:
         missing = [record for record in before[topic] if record not in told[topic]]
         added = [record for record in told[topic] if record not in before[topic]]
-        check(not missing and not added, f"{when}: {topic}: before {missing[:3]}, after {added[:3]}")
+        check(
+            not missing and not added, f"{when}: {topic}: before {missing[:3]}, after {added[:3]}"
+        )

@@ -16,7 +16,9 @@ import glob
 import os
 from typing import Any
 
-VALUE_BYTES = 1024 * 1024  # the largest value; it does not fit into a segment of half the full length
+VALUE_BYTES = (
+    1024 * 1024
+)  # the largest value; it does not fit into a segment of half the full length
 SEGMENT_BYTES = 2 * VALUE_BYTES
 
 

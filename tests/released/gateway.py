@@ -11,7 +11,7 @@ import etcd_lib
 import lib
 
 PROGRAM = "dtkv/etcd/dtetcd"
-LEASE_S = 10 ** 5  # outlives every test
+LEASE_S = 10**5  # outlives every test
 
 
 def is_built(build: str) -> bool:
@@ -31,12 +31,21 @@ class Gateway(etcd_lib.Gateway):
         self.build = build
 
     def arguments(self) -> list[str]:
-        return [os.path.join(self.build, PROGRAM), "--endpoint", self.endpoints, "--listen", self.url, *self.flags]
+        return [
+            os.path.join(self.build, PROGRAM),
+            "--endpoint",
+            self.endpoints,
+            "--listen",
+            self.url,
+            *self.flags,
+        ]
 
     def fill(self, prefix: str) -> None:
         """Write keys whose names need escaping, a key twice, a key with a lease, and remove a key."""
+
         def key(name: bytes) -> str:
             return _base64(prefix.encode() + name)
+
         for name in (b"/a/b", b"/a/b", b"/a.b", b"/a", b"/100%", b"/\x00\xff", b"/removed"):
             self.call("/v3/kv/put", {"key": key(name), "value": _base64(name + b"\xfe")})
         self.call("/v3/kv/deleterange", {"key": key(b"/removed")})
@@ -45,7 +54,11 @@ class Gateway(etcd_lib.Gateway):
 
     def keys(self) -> list[Any]:
         """All keys with their values, revisions, versions and leases."""
-        return list(self.call("/v3/kv/range", {"key": _base64(b"\0"), "range_end": _base64(b"\0")}).get("kvs", []))
+        return list(
+            self.call("/v3/kv/range", {"key": _base64(b"\0"), "range_end": _base64(b"\0")}).get(
+                "kvs", []
+            )
+        )
 
 
 @contextlib.contextmanager

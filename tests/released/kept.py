@@ -36,11 +36,26 @@ def main() -> None:
         told["etcd's keys"] = json.dumps(contents.tell()["etcd's keys"])
     node.kill()
     for source in SOURCES:
-        for group, (_, digest) in digests(workspace, os.path.join(workspace.path, source), release.BUILD).items():
+        for group, (_, digest) in digests(
+            workspace, os.path.join(workspace.path, source), release.BUILD
+        ).items():
             told[f"{source} {group}"] = digest
     with open(workspace.file("told.json"), "w", encoding="utf-8") as file:
         json.dump(told, file)
-    run(["tar", "-cJf", PATH, "--sparse", "--owner=0", "--group=0", "-C", workspace.path, *SOURCES, "told.json"])
+    run(
+        [
+            "tar",
+            "-cJf",
+            PATH,
+            "--sparse",
+            "--owner=0",
+            "--group=0",
+            "-C",
+            workspace.path,
+            *SOURCES,
+            "told.json",
+        ]
+    )
     workspace.close(False)
 
 

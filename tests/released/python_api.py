@@ -12,7 +12,18 @@ import sys
 from collections.abc import Iterator
 from typing import Any
 
-PROTOCOLS = ("__init__", "__enter__", "__exit__", "__aenter__", "__aexit__", "__iter__", "__next__", "__aiter__", "__anext__", "__await__")
+PROTOCOLS = (
+    "__init__",
+    "__enter__",
+    "__exit__",
+    "__aenter__",
+    "__aexit__",
+    "__iter__",
+    "__next__",
+    "__aiter__",
+    "__anext__",
+    "__await__",
+)
 
 
 def _parameters(name: str, function: Any) -> Iterator[str]:
@@ -34,12 +45,20 @@ def _describe(name: str, value: Any) -> Iterator[str]:
     if inspect.isclass(value):
         if issubclass(value, BaseException):
             yield from (f"base {name} {base.__name__}" for base in value.__mro__)
-        yield from (f"field {name} {position} {field}" for position, field in enumerate(getattr(value, "_fields", ())))
+        yield from (
+            f"field {name} {position} {field}"
+            for position, field in enumerate(getattr(value, "_fields", ()))
+        )
         for member, inner in inspect.getmembers(value):
             if member[0] != "_" or (member in PROTOCOLS and inspect.isfunction(inner)):
                 yield f"name {name}.{member}"
                 # Programs get stores, locks and watches from functions and do not construct them.
-                if inspect.isroutine(inner) and not inspect.isbuiltin(inner) and not inspect.ismethoddescriptor(inner) and member[0] != "_":
+                if (
+                    inspect.isroutine(inner)
+                    and not inspect.isbuiltin(inner)
+                    and not inspect.ismethoddescriptor(inner)
+                    and member[0] != "_"
+                ):
                     yield from _parameters(f"{name}.{member}", inner)
     elif inspect.isfunction(value):
         yield from _parameters(name, value)
@@ -52,7 +71,11 @@ def main() -> None:
     public = {name: getattr(package, name) for name in package.__all__}
     public |= {f"aio.{name}": getattr(aio, name) for name in ("connect", "Store", "Lock", "Watch")}
     # The operations of a transaction have the names of the store's methods.
-    public |= {f"do.{name}": value for name, value in vars(package.do).items() if name[0] != "_" and hasattr(package.Store, name)}
+    public |= {
+        f"do.{name}": value
+        for name, value in vars(package.do).items()
+        if name[0] != "_" and hasattr(package.Store, name)
+    }
     for name, value in public.items():
         print(*_describe(name, value), sep="\n")
 

@@ -49,7 +49,11 @@ def node(workspace: lib.Workspace, name: str = "node", **settings: Any) -> lib.N
 
 def ctl(endpoint: str, *arguments: str, code: int | None = 0, **options: Any) -> lib.Ran:
     """The released dtctl, as lib.Node.ctl is today's."""
-    return lib.run([os.path.join(BUILD, "dtkv/cli/dtctl"), "--endpoint", endpoint, *arguments], code=code, **options)
+    return lib.run(
+        [os.path.join(BUILD, "dtkv/cli/dtctl"), "--endpoint", endpoint, *arguments],
+        code=code,
+        **options,
+    )
 
 
 def main(names: dict[str, Any], first: str = VERSIONS[0]) -> None:

@@ -20,47 +20,134 @@ from test_console import JSON, Http
 PATH = os.path.join(release.HERE, f"surface-{release.VERSION}.txt")
 
 # Tables of docs/PROTOCOL.md that give numbers to names, by their first two headings.
-PROTOCOL = (("number", "operation"), ("bit", "name"), ("code", "name"), ("number", "header"), ("limit", "value"))
+PROTOCOL = (
+    ("number", "operation"),
+    ("bit", "name"),
+    ("code", "name"),
+    ("number", "header"),
+    ("limit", "value"),
+)
 
 # One after the other, on a new node; what they tell in JSON.
 ASKED = (
-    "put k 1", "put -p a.b.c 2", "put --previous k 3", "put -s a.s- 1", "put --ttl 10h t 1", "mkdir a.d", "incr n 5", "mv n m", "cas --absent c 1",
-    "get k", "ls -lRv", "tree", "rm m", "txn -|get k", "batch -|get k\nput k 4", "session open --ttl 10h", "ttl t 9h",
-    "diff . 4", "watch . --from 4 --previous -n 2", "watch a -i -w 300ms", "import FILES --to i", "export a FOLDER", "snapshot take", "snapshot save FILE",
-    "group add 7", "mount there 7", "mounts", "unmount there", "group ls", "group show 7", "group status 7", "group set 7 read-lease=no",
-    "group rm 7", "status", "info", "members", "cluster", "ping -c 1", "version", "get none", "lock held -- SELF lock --list held", "unlock held",
+    "put k 1",
+    "put -p a.b.c 2",
+    "put --previous k 3",
+    "put -s a.s- 1",
+    "put --ttl 10h t 1",
+    "mkdir a.d",
+    "incr n 5",
+    "mv n m",
+    "cas --absent c 1",
+    "get k",
+    "ls -lRv",
+    "tree",
+    "rm m",
+    "txn -|get k",
+    "batch -|get k\nput k 4",
+    "session open --ttl 10h",
+    "ttl t 9h",
+    "diff . 4",
+    "watch . --from 4 --previous -n 2",
+    "watch a -i -w 300ms",
+    "import FILES --to i",
+    "export a FOLDER",
+    "snapshot take",
+    "snapshot save FILE",
+    "group add 7",
+    "mount there 7",
+    "mounts",
+    "unmount there",
+    "group ls",
+    "group show 7",
+    "group status 7",
+    "group set 7 read-lease=no",
+    "group rm 7",
+    "status",
+    "info",
+    "members",
+    "cluster",
+    "ping -c 1",
+    "version",
+    "get none",
+    "lock held -- SELF lock --list held",
+    "unlock held",
 )
 # What 0.2.0 added.
 ASKED_0_2_0 = (
-    "quota set a --keys 100 --bytes 1MiB", "quota show", "session open --id 4711 --ttl 10h", "session ls -l", "ls a --from b", "ls -l .", "ttl t",
-    "txn -|if version k > 0\nthen incr sum 1\nthen ls a", "put --trace k 5", "node settings", "snapshot status FILE", "snapshot restore FILE a --to back",
+    "quota set a --keys 100 --bytes 1MiB",
+    "quota show",
+    "session open --id 4711 --ttl 10h",
+    "session ls -l",
+    "ls a --from b",
+    "ls -l .",
+    "ttl t",
+    "txn -|if version k > 0\nthen incr sum 1\nthen ls a",
+    "put --trace k 5",
+    "node settings",
+    "snapshot status FILE",
+    "snapshot restore FILE a --to back",
     "forget 4",
 )
 ASKED_ABOUT_RULES = (
-    "access init --open", "access add alice", "access grant alice read a", "access show", "access check alice write a",
-    "access revoke alice read a", "access rm alice",
+    "access init --open",
+    "access add alice",
+    "access grant alice read a",
+    "access show",
+    "access check alice write a",
+    "access revoke alice read a",
+    "access rm alice",
 )
 
 # Requests to the console, one after the other: method, path and body.
 ROUTES = (
-    "PUT /v1/keys/web/k 1", "PUT /v1/keys/web/k 2", "PUT /v1/keys/web/d/", "GET /v1/keys/web/k", "GET /v1/keys/web/k?meta", "GET /v1/keys/t?meta",
-    "GET /v1/keys/web", "GET /v1/keys/web/?values", "GET /v1/keys/web/?names", "GET /v1/keys/web/?recursive", "GET /v1/keys/web/?limit=1",
-    "GET /v1/keys/web/?count", "GET /v1/keys/web/?match=k", "GET /v1/keys/none", "GET /v1/history/web/k", "DELETE /v1/keys/web/k",
-    "DELETE /v1/keys/web/", "DELETE /v1/keys/web/?recursive", "GET /v1/cluster", "GET /v1/locks/", "GET /v1/sessions", "GET /v1/quotas/",
-    'POST /v1/cluster/leader {"group":1,"dry_run":true}', 'POST /v1/cluster/members {"group":1,"do":"demote","node":3,"dry_run":true}', "GET /",
+    "PUT /v1/keys/web/k 1",
+    "PUT /v1/keys/web/k 2",
+    "PUT /v1/keys/web/d/",
+    "GET /v1/keys/web/k",
+    "GET /v1/keys/web/k?meta",
+    "GET /v1/keys/t?meta",
+    "GET /v1/keys/web",
+    "GET /v1/keys/web/?values",
+    "GET /v1/keys/web/?names",
+    "GET /v1/keys/web/?recursive",
+    "GET /v1/keys/web/?limit=1",
+    "GET /v1/keys/web/?count",
+    "GET /v1/keys/web/?match=k",
+    "GET /v1/keys/none",
+    "GET /v1/history/web/k",
+    "DELETE /v1/keys/web/k",
+    "DELETE /v1/keys/web/",
+    "DELETE /v1/keys/web/?recursive",
+    "GET /v1/cluster",
+    "GET /v1/locks/",
+    "GET /v1/sessions",
+    "GET /v1/quotas/",
+    'POST /v1/cluster/leader {"group":1,"dry_run":true}',
+    'POST /v1/cluster/members {"group":1,"do":"demote","node":3,"dry_run":true}',
+    "GET /",
     "GET /v1/slow",
 )
 
 
 def _program(build: str, name: str) -> str:
-    places = {"dtd": "dtkv/dtd", "dtctl": "dtkv/cli/dtctl", "dtutl": "storage/dtutl", "dtbench": "dtkv/bench/dtbench"}
+    places = {
+        "dtd": "dtkv/dtd",
+        "dtctl": "dtkv/cli/dtctl",
+        "dtutl": "storage/dtutl",
+        "dtbench": "dtkv/bench/dtbench",
+    }
     return os.path.join(build, places[name])
 
 
 def _flags(who: str, text: str) -> Iterable[str]:
     """Each flag of a help, and whether it takes a value."""
-    for short, long, value in re.findall(r"^ +(-\w)?,? *(--[a-z][a-z0-9-]*)?((?: (?:[A-Z]\w*|\w+\|\w+))?)", text, re.M):
-        yield from (f"flag {who} {flag}{' VALUE' if value else ''}" for flag in (short, long) if flag)
+    for short, long, value in re.findall(
+        r"^ +(-\w)?,? *(--[a-z][a-z0-9-]*)?((?: (?:[A-Z]\w*|\w+\|\w+))?)", text, re.M
+    ):
+        yield from (
+            f"flag {who} {flag}{' VALUE' if value else ''}" for flag in (short, long) if flag
+        )
 
 
 def of_programs(build: str) -> Iterable[str]:
@@ -76,12 +163,18 @@ def of_programs(build: str) -> Iterable[str]:
         for variable in re.findall(r"^(?:DTCTL|DONGTING)_[A-Z_]+$", words, re.M):
             yield f"environment {name} {variable}"
     dtctl = _program(build, "dtctl")
-    for command in re.findall(r"^  ([a-z][a-z-]*) +\S", run([dtctl, "--help"]).text.split("Global flags")[0], re.M):
+    for command in re.findall(
+        r"^  ([a-z][a-z-]*) +\S", run([dtctl, "--help"]).text.split("Global flags")[0], re.M
+    ):
         yield f"command {command}"
         if command != "help":
             yield from _flags(f"dtctl {command}", run([dtctl, command, "--help"]).text)
     for name in ("GROUP", "OUTPUT", "CONSISTENCY", "MAX_AGE", "MIN_INDEX", "GUARD", "SESSION"):
-        code = run([dtctl, "-e", "tcp://127.0.0.1:1", "-t", "1ms", "get", "k"], env={f"DTCTL_{name}": "?"}, code=None).code
+        code = run(
+            [dtctl, "-e", "tcp://127.0.0.1:1", "-t", "1ms", "get", "k"],
+            env={f"DTCTL_{name}": "?"},
+            code=None,
+        ).code
         yield f"environment dtctl DTCTL_{name}=?: {code}"
     yield from _settings(_program(build, "dtd"))
 
@@ -90,9 +183,18 @@ def _settings(dtd: str) -> Iterable[str]:
     """Settings with their defaults, and where else they are looked for."""
     text = run([dtd, "--print-config"]).text
     settings = re.findall(r'^(\S+) *= "(.*?)"', text, re.M)
-    environment = {f"DTD_{name.upper().replace('-', '_')}": value for name, value in settings if value}
-    told = text + run([dtd, "--print-config"], env=environment).text + run([dtd, "--config", "/dev/stdin", "--print-config"], stdin=text.encode()).text
-    yield from (f"setting {name} = {value} by {source}" for name, value, source in re.findall(r'^(\S+) *= (".*?") *# (\w+)', told, re.M))
+    environment = {
+        f"DTD_{name.upper().replace('-', '_')}": value for name, value in settings if value
+    }
+    told = (
+        text
+        + run([dtd, "--print-config"], env=environment).text
+        + run([dtd, "--config", "/dev/stdin", "--print-config"], stdin=text.encode()).text
+    )
+    yield from (
+        f"setting {name} = {value} by {source}"
+        for name, value, source in re.findall(r'^(\S+) *= (".*?") *# (\w+)', told, re.M)
+    )
 
 
 def of_protocol(source: str) -> Iterable[str]:
@@ -106,9 +208,17 @@ def of_protocol(source: str) -> Iterable[str]:
         for row in rows.splitlines():
             cells = [cell.strip() for cell in row.strip("|").split("|")]
             if headings[1] == "header":
-                yield from (f"option {cells[0]} of {where}: {name}" for where, name in zip(headings[1:], cells[1:]) if name)
+                yield from (
+                    f"option {cells[0]} of {where}: {name}"
+                    for where, name in zip(headings[1:], cells[1:])
+                    if name
+                )
             elif headings[:2] == headings[2:4]:  # several rows side by side
-                yield from (f"code {cells[at]} {cells[at + 1]}" for at in range(0, len(cells), 2) if cells[at])
+                yield from (
+                    f"code {cells[at]} {cells[at + 1]}"
+                    for at in range(0, len(cells), 2)
+                    if cells[at]
+                )
             else:
                 yield f"{headings[0] if headings[0] != 'number' else 'operation'} {cells[0]} {cells[1]}"
 
@@ -127,7 +237,9 @@ def _fields(name: str, value: Any) -> Iterable[str]:
 def _metric_names(kind: str, text: str) -> Iterable[str]:
     types = dict(re.findall(r"^# TYPE (\w+) (\w+)$", text, re.M))
     for name, labels in re.findall(r"^(\w+)(?:\{(.*)\})? ", text, re.M):
-        family = name if name in types else re.sub("_(bucket|sum|count)$", "", name)  # of a histogram
+        family = (
+            name if name in types else re.sub("_(bucket|sum|count)$", "", name)
+        )  # of a histogram
         yield " ".join((kind, name, types[family], *re.findall(r"(\w+)=", labels)))
 
 
@@ -145,29 +257,52 @@ def _routes(node: Node) -> Iterable[str]:
     console = Http(node)
     for route in ROUTES:
         method, path, *body = route.split()
-        answer = console.ask(method, path, "".join(body).encode() or None, {"Content-Type": JSON} if method == "POST" else {})
+        answer = console.ask(
+            method,
+            path,
+            "".join(body).encode() or None,
+            {"Content-Type": JSON} if method == "POST" else {},
+        )
         yield f"http {route}: {answer.status} {answer.headers.get_content_type()}"
         if "ETag" in answer.headers:
             yield f"http {route}: ETag"
         # Which requests were slow, and which fields are null, depends on the moment.
         if answer.headers["Content-Type"] == JSON and path != "/v1/slow":
-            yield from (f"http {route}: {field}" for field in _fields("", answer.json()) if not field.endswith(" NoneType"))
+            yield from (
+                f"http {route}: {field}"
+                for field in _fields("", answer.json())
+                if not field.endswith(" NoneType")
+            )
 
 
 def _gateway(workspace: Workspace, build: str, endpoints: str) -> Iterable[str]:
     """Settings with their defaults, and metrics."""
     text = run([os.path.join(build, gateway.PROGRAM), "--help"]).text
-    yield from (f"gateway setting {name} = {default}" for name, default in re.findall(r"^  --([a-z-]+) .*\(default:? (.*)\)$", text, re.M))
+    yield from (
+        f"gateway setting {name} = {default}"
+        for name, default in re.findall(r"^  --([a-z-]+) .*\(default:? (.*)\)$", text, re.M)
+    )
     with gateway.running(workspace, build, endpoints) as running:
         running.fill("surface")
         with urllib.request.urlopen(f"{running.url}/metrics", timeout=10) as answer:
             yield from _metric_names("gateway metric", answer.read().decode())
 
 
-def _commands(workspace: Workspace, build: str, endpoints: str, lines: Iterable[str]) -> Iterable[str]:
-    env = {"DTCTL_ENDPOINT": endpoints, "DTCTL_TIMEOUT": "20s", "DTCTL_OUTPUT": "json", "HOME": workspace.directory("home")}
-    places = {"FILES": release.HERE, "FOLDER": os.path.join(workspace.path, "folder"),
-              "FILE": os.path.join(workspace.path, "file"), "SELF": _program(build, "dtctl")}
+def _commands(
+    workspace: Workspace, build: str, endpoints: str, lines: Iterable[str]
+) -> Iterable[str]:
+    env = {
+        "DTCTL_ENDPOINT": endpoints,
+        "DTCTL_TIMEOUT": "20s",
+        "DTCTL_OUTPUT": "json",
+        "HOME": workspace.directory("home"),
+    }
+    places = {
+        "FILES": release.HERE,
+        "FOLDER": os.path.join(workspace.path, "folder"),
+        "FILE": os.path.join(workspace.path, "file"),
+        "SELF": _program(build, "dtctl"),
+    }
     for line in lines:
         words, _, text = line.partition("|")
         arguments = [places.get(word, word) for word in words.split()]
@@ -181,7 +316,9 @@ def _commands(workspace: Workspace, build: str, endpoints: str, lines: Iterable[
 def of_nodes(workspace: Workspace, build: str) -> Iterable[str]:
     """Fields of JSON output, exit codes, HTTP routes, pages for monitoring and metrics."""
     console = {"console": "tcp://127.0.0.1:*"} if release.since("0.2.0") else {}
-    cluster = Cluster(workspace, metrics="tcp://127.0.0.1:*", election_time="2s", **console)  # one leader all the time: it tells most
+    cluster = Cluster(
+        workspace, metrics="tcp://127.0.0.1:*", election_time="2s", **console
+    )  # one leader all the time: it tells most
     for node in cluster.nodes.values():
         node.build = build
     cluster.start()
@@ -199,7 +336,11 @@ def of_nodes(workspace: Workspace, build: str) -> Iterable[str]:
 
 def main() -> None:
     workspace = Workspace(release.BUILD)
-    lines = {*of_programs(release.BUILD), *of_protocol(release.SOURCE), *of_nodes(workspace, release.BUILD)}
+    lines = {
+        *of_programs(release.BUILD),
+        *of_protocol(release.SOURCE),
+        *of_nodes(workspace, release.BUILD),
+    }
     workspace.close(False)
     with open(PATH, "w", encoding="utf-8") as file:
         file.writelines(f"{line}\n" for line in sorted(lines))

@@ -19,12 +19,18 @@ def test_todays_dtctl_refuses_the_old_data_of_a_released_node(workspace: lib.Wor
         cluster.ctl("put", "k", f"WRITE-{number}")
         node.ctl("--timeout", "30s", "snapshot", "save", path)
         with open(path, "rb") as file:
-            check(f"WRITE-{number}".encode() in file.read(), f"the backup at node {number} has the last write")
+            check(
+                f"WRITE-{number}".encode() in file.read(),
+                f"the backup at node {number} has the last write",
+            )
     os.remove(path)
     for node in cluster.nodes.values():
         node.stop()
     alone = cluster.nodes[3].start(wait=False)
-    lib.until(lambda: alone.ctl("get", "k", "--consistency", "stale", code=None).code == 0, "the node serves stale reads")
+    lib.until(
+        lambda: alone.ctl("get", "k", "--consistency", "stale", code=None).code == 0,
+        "the node serves stale reads",
+    )
     said = alone.ctl("--timeout", "1s", "snapshot", "save", path, code=6).err
     check("could lack acknowledged writes" in said and not os.path.exists(path), said)
     alone.ctl("--consistency", "stale", "snapshot", "save", path)
@@ -33,9 +39,25 @@ def test_todays_dtctl_refuses_the_old_data_of_a_released_node(workspace: lib.Wor
 def test_todays_dtctl_backs_up_a_released_application(workspace: lib.Workspace) -> None:
     endpoint = f"tcp://127.0.0.1:{lib.free_ports(1)[0]}"
     arguments = ["serve", "--data-dir", workspace.directory("queue"), "--service", endpoint]
-    workspace.processes.append(subprocess.Popen([os.path.join(release.BUILD, "demos/queue/dtqueue"), *arguments], stderr=subprocess.DEVNULL))
+    workspace.processes.append(
+        subprocess.Popen(
+            [os.path.join(release.BUILD, "demos/queue/dtqueue"), *arguments],
+            stderr=subprocess.DEVNULL,
+        )
+    )
     path = os.path.join(workspace.path, "backup")
-    lib.run([workspace.program("dtctl"), "--endpoint", endpoint, "--timeout", "30s", "snapshot", "save", path])
+    lib.run(
+        [
+            workspace.program("dtctl"),
+            "--endpoint",
+            endpoint,
+            "--timeout",
+            "30s",
+            "snapshot",
+            "save",
+            path,
+        ]
+    )
     lib.run([workspace.program("dtctl"), "snapshot", "status", path])
 
 

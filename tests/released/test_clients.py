@@ -12,8 +12,26 @@ PYTHON = "dtkv/client/python"
 JS = "dtkv/client/js"
 
 # Of the released client cases, those that do not depend on the machine's speed.
-CASES = ("basics", "directories", "bytes", "wrong_names", "numbers", "conditions", "batches", "transactions", "comparisons", "nested",
-         "absent_ok", "ranges", "locks", "attached", "inside", "outside", "watches", "watches_with_state")
+CASES = (
+    "basics",
+    "directories",
+    "bytes",
+    "wrong_names",
+    "numbers",
+    "conditions",
+    "batches",
+    "transactions",
+    "comparisons",
+    "nested",
+    "absent_ok",
+    "ranges",
+    "locks",
+    "attached",
+    "inside",
+    "outside",
+    "watches",
+    "watches_with_state",
+)
 
 # Prints what the package exports, with the methods of its classes and the members of its objects.
 JS_NAMES = """
@@ -35,8 +53,20 @@ def _released_source(workspace: Workspace) -> str:
 
 def _run_cases(workspace: Workspace, source: str, *runner: str) -> None:
     """The released client cases, against today's encrypted nodes with rules."""
-    ran = run([sys.executable, "-B", os.path.join(source, "tests/clients/suite.py"), "--build", workspace.build, "--guarded",
-               *(f"--case={name}" for name in CASES), *runner], code=None, wait_s=250)
+    ran = run(
+        [
+            sys.executable,
+            "-B",
+            os.path.join(source, "tests/clients/suite.py"),
+            "--build",
+            workspace.build,
+            "--guarded",
+            *(f"--case={name}" for name in CASES),
+            *runner,
+        ],
+        code=None,
+        wait_s=250,
+    )
     check_equal(ran.code, 0, f"exit code, after\n{ran.text}{ran.err}")
     print(f"  {ran.lines[-1]}")
 
@@ -52,7 +82,9 @@ def _js_source(workspace: Workspace) -> str:
         raise Skipped(ran.err.strip().splitlines()[-1])
     check_equal(ran.code, 0, ran.err)
     source = _released_source(workspace)
-    os.symlink(os.path.join(ROOT, "build/js/node_modules"), os.path.join(source, JS, "node_modules"))
+    os.symlink(
+        os.path.join(ROOT, "build/js/node_modules"), os.path.join(source, JS, "node_modules")
+    )
     return source
 
 
@@ -67,16 +99,45 @@ def test_released_python_programs_work_with_todays_package(workspace: Workspace)
     shutil.rmtree(package)
     os.symlink(os.path.join(ROOT, PYTHON, "dongting"), package)
     _run_cases(workspace, source, *_python_runner(source, "asyncio"))
-    run([sys.executable, "-B", os.path.join(source, "tests/python_client/test_readme.py"), workspace.build])
+    run(
+        [
+            sys.executable,
+            "-B",
+            os.path.join(source, "tests/python_client/test_readme.py"),
+            workspace.build,
+        ]
+    )
 
 
 def test_todays_python_package_has_the_released_names_and_parameters(_workspace: Workspace) -> None:
-    released, today = (set(run([sys.executable, "-B", os.path.join(release.HERE, "python_api.py"), os.path.join(root, PYTHON)]).lines)
-                       for root in (release.SOURCE, ROOT))
+    released, today = (
+        set(
+            run(
+                [
+                    sys.executable,
+                    "-B",
+                    os.path.join(release.HERE, "python_api.py"),
+                    os.path.join(root, PYTHON),
+                ]
+            ).lines
+        )
+        for root in (release.SOURCE, ROOT)
+    )
     check("keyword Store.put value" in released, "the interface was read")
-    check_equal(sorted(line for line in released - today if not line.startswith("required ")), [], "missing today")
-    check_equal(sorted(line for line in today - released if line.startswith("required ") and f"name {line.split()[1]}" in released), [],
-                "parameters that released programs do not pass")
+    check_equal(
+        sorted(line for line in released - today if not line.startswith("required ")),
+        [],
+        "missing today",
+    )
+    check_equal(
+        sorted(
+            line
+            for line in today - released
+            if line.startswith("required ") and f"name {line.split()[1]}" in released
+        ),
+        [],
+        "parameters that released programs do not pass",
+    )
 
 
 def test_the_released_javascript_package_works_with_todays_node(workspace: Workspace) -> None:
@@ -92,16 +153,34 @@ def test_released_javascript_programs_work_with_todays_package(workspace: Worksp
 
 def test_todays_javascript_package_has_the_released_names_and_types(workspace: Workspace) -> None:
     source = _js_source(workspace)
-    released, today = (set(run(["node", "--input-type=module", "-e", JS_NAMES, os.path.join(root, JS, "src/index.js")]).lines)
-                       for root in (source, ROOT))
+    released, today = (
+        set(
+            run(
+                [
+                    "node",
+                    "--input-type=module",
+                    "-e",
+                    JS_NAMES,
+                    os.path.join(root, JS, "src/index.js"),
+                ]
+            ).lines
+        )
+        for root in (source, ROOT)
+    )
     with open(os.path.join(source, JS, "index.d.ts"), encoding="utf-8") as file:
-        declared = set(re.findall(r"\w+", re.sub(r"/\*.*?\*/|//[^\n]*", "", file.read(), flags=re.S)))
-    released = {name for name in released if name.split(".")[-1] in declared}  # the rest is internal
+        declared = set(
+            re.findall(r"\w+", re.sub(r"/\*.*?\*/|//[^\n]*", "", file.read(), flags=re.S))
+        )
+    released = {
+        name for name in released if name.split(".")[-1] in declared
+    }  # the rest is internal
     check("op.put" in released, "the exports were read")
     check_equal(sorted(released - today), [], "missing today")
     # The released TypeScript program, compiled with today's declarations.
     shutil.copy(os.path.join(ROOT, JS, "index.d.ts"), os.path.join(source, JS))
-    workspace.file(f"source/{JS}/program.json", '{"extends": "./tsconfig.json", "include": ["test/types.ts"]}')
+    workspace.file(
+        f"source/{JS}/program.json", '{"extends": "./tsconfig.json", "include": ["test/types.ts"]}'
+    )
     run(["node_modules/.bin/tsc", "--project", "program.json"], cwd=os.path.join(source, JS))
 
 

@@ -72,22 +72,47 @@ def test_data_of_killed_nodes_opens_whole_in_both_directions(workspace: Workspac
 
 
 def test_snapshots_restore_in_both_directions(workspace: Workspace) -> None:
-    for made_by, restored_by in ((release.BUILD, workspace.build), (workspace.build, release.BUILD)):
+    for made_by, restored_by in (
+        (release.BUILD, workspace.build),
+        (workspace.build, release.BUILD),
+    ):
         name = "released" if made_by == release.BUILD else "today"
         old = workspace.node(f"{name}-old", start=False, groups="1,5")
-        old.build = release.BUILD  # groups that today's version founds are at a level that a release may lack
+        old.build = (
+            release.BUILD
+        )  # groups that today's version founds are at a level that a release may lack
         contents = Contents(old.start())
         contents.fill()
         old.stop()
         old.build = made_by
         old.start()
         saved = workspace.directory(f"{name}-saved")
-        run([workspace.program("dtctl", made_by), "--endpoint", contents.admin_endpoints(), "snapshot", "save", "--all", saved])
+        run(
+            [
+                workspace.program("dtctl", made_by),
+                "--endpoint",
+                contents.admin_endpoints(),
+                "snapshot",
+                "save",
+                "--all",
+                saved,
+            ]
+        )
         before = contents.tell()
         old.stop()
         new = workspace.node(f"{name}-new", start=False, groups=",".join(GROUPS))
         new.build = restored_by
-        run([workspace.program("dtd", restored_by), "--restore", saved, "--data-dir", new.data_dir, "--groups", ",".join(GROUPS)])
+        run(
+            [
+                workspace.program("dtd", restored_by),
+                "--restore",
+                saved,
+                "--data-dir",
+                new.data_dir,
+                "--groups",
+                ",".join(GROUPS),
+            ]
+        )
         contents.node = new.start()
         check_same(contents.tell(), before, f"restored from {name}")
         contents.ctl("session", "keepalive", contents.session)
@@ -103,25 +128,45 @@ def test_exports_import_in_both_directions(workspace: Workspace) -> None:
         out = os.path.join(workspace.path, name)
         run([imports, "--endpoint", node.endpoint, "import", tree, "--to", name])
         run([exports, "--endpoint", node.endpoint, "export", name, out])
-        check_equal(differences(tree, out, "--no-dereference"), [], f"what {exports} made of what {imports} stored")
+        check_equal(
+            differences(tree, out, "--no-dereference"),
+            [],
+            f"what {exports} made of what {imports} stored",
+        )
 
 
-def test_the_data_of_an_application_opens_with_either_version_of_the_library(workspace: Workspace) -> None:
+def test_the_data_of_an_application_opens_with_either_version_of_the_library(
+    workspace: Workspace,
+) -> None:
     node = workspace.node("queue", start=False, snapshot_after="64KiB")
     node.endpoint = f"tcp://127.0.0.1:{free_ports(1)[0]}"
     messages: list[str] = []
     for build in (release.BUILD, workspace.build, release.BUILD):
         queue = os.path.join(build, "demos/queue/dtqueue")
         node.build = workspace.directory(f"build{len(messages)}")
-        os.chmod(workspace.file(f"{node.build}/dtkv/dtd", f'#!/bin/sh\nexec {queue} serve "$@"\n'), 0o755)
+        os.chmod(
+            workspace.file(f"{node.build}/dtkv/dtd", f'#!/bin/sh\nexec {queue} serve "$@"\n'), 0o755
+        )
         node.start(wait=False)
-        until(lambda queue=queue: run([queue, "-e", node.endpoint, "create", "jobs"], code=None).code == 0, "the queue serves", period_s=0.1)
-        check_equal(run([queue, "-e", node.endpoint, "consume", "jobs"]).lines, messages, f"messages found by {queue}")
+        until(
+            lambda queue=queue: run([queue, "-e", node.endpoint, "create", "jobs"], code=None).code
+            == 0,
+            "the queue serves",
+            period_s=0.1,
+        )
+        check_equal(
+            run([queue, "-e", node.endpoint, "consume", "jobs"]).lines,
+            messages,
+            f"messages found by {queue}",
+        )
         more = [f"message {len(messages) + number}" for number in range(5000)]
         run([queue, "-e", node.endpoint, "produce", "jobs"], stdin="\n".join(more + [""]).encode())
         messages += more
         node.kill()
-    check(os.listdir(os.path.join(node.data_dir, "groups/1/snapshots")) != [], "the state was saved, too")
+    check(
+        os.listdir(os.path.join(node.data_dir, "groups/1/snapshots")) != [],
+        "the state was saved, too",
+    )
 
 
 if __name__ == "__main__":

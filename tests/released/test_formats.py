@@ -18,13 +18,20 @@ def _read(path: str) -> str:
 
 def test_each_stored_format_is_listed_with_its_version_and_commit(_workspace: Workspace) -> None:
     listed: dict[str, int] = {}
-    rows = re.findall(r"^\| [^|]+ \| (\d+) \| ([0-9a-f]{7,8}|-) \| `(\w+)` \|$", _read(os.path.join(ROOT, "docs/ARCHITECTURE.md")), re.M)
+    rows = re.findall(
+        r"^\| [^|]+ \| (\d+) \| ([0-9a-f]{7,8}|-) \| `(\w+)` \|$",
+        _read(os.path.join(ROOT, "docs/ARCHITECTURE.md")),
+        re.M,
+    )
     for version, _, constant in rows:
         listed[constant] = max(listed.get(constant, 0), int(version))
-    found = {constant: int(version)
-             for folder in ("storage", "raft/core", "dtkv/core")
-             for path in glob.glob(os.path.join(ROOT, folder, "**/*.[ch]"), recursive=True)
-             for constant, version in re.findall(CONSTANT, _read(path), re.M) if not re.match(CONDITIONS, constant)}
+    found = {
+        constant: int(version)
+        for folder in ("storage", "raft/core", "dtkv/core")
+        for path in glob.glob(os.path.join(ROOT, folder, "**/*.[ch]"), recursive=True)
+        for constant, version in re.findall(CONSTANT, _read(path), re.M)
+        if not re.match(CONDITIONS, constant)
+    }
     check_equal(listed, found, "versions of stored formats")
 
 

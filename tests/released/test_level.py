@@ -33,14 +33,21 @@ def _ask_leader(cluster: Cluster, operation: int, body: list[object]) -> dongtin
 
 
 def _lead(cluster: Cluster, number: int) -> None:
-    until(lambda: cluster.ctl("transfer-leader", str(number), code=None).code == 0 and cluster.leader() == number,
-          f"node {number} leads", period_s=0.2)
+    until(
+        lambda: cluster.ctl("transfer-leader", str(number), code=None).code == 0
+        and cluster.leader() == number,
+        f"node {number} leads",
+        period_s=0.2,
+    )
 
 
 def _refuse(cluster: Cluster, because: str) -> None:
     for operation, body in NEW:
         reply = _ask_leader(cluster, operation, body)
-        check(reply.code != 0 and because in reply.extras.get(3, ""), f"operation {operation}: {reply}")
+        check(
+            reply.code != 0 and because in reply.extras.get(3, ""),
+            f"operation {operation}: {reply}",
+        )
 
 
 def test_new_entries_wait_for_the_last_released_node(workspace: Workspace) -> None:
@@ -61,7 +68,10 @@ def test_new_entries_wait_for_the_last_released_node(workspace: Workspace) -> No
     old.start()
     _lead(cluster, 1)
     for operation, body in NEW:
-        until(lambda asked=(operation, body): _ask_leader(cluster, *asked).code == 0, f"operation {operation} is carried out")
+        until(
+            lambda asked=(operation, body): _ask_leader(cluster, *asked).code == 0,
+            f"operation {operation} is carried out",
+        )
     cluster.settle()
 
     old.stop()  # there is no way back now, and it says so
@@ -90,7 +100,9 @@ def test_a_voter_comes_by_steps_while_a_released_node_is_a_member(workspace: Wor
     cluster.settle()
 
 
-def test_the_console_promises_no_replacement_that_a_released_node_hinders(workspace: Workspace) -> None:
+def test_the_console_promises_no_replacement_that_a_released_node_hinders(
+    workspace: Workspace,
+) -> None:
     cluster = Cluster(workspace, spare=2)
     cluster.nodes[1].settings["console"] = "tcp://127.0.0.1:*"
     old = cluster.nodes[3]
@@ -98,11 +110,30 @@ def test_the_console_promises_no_replacement_that_a_released_node_hinders(worksp
     cluster.start()
     _lead(cluster, 1)
     cluster.join(4)
-    cluster.ctl("member", "add", "4", "--observer", "--peer", cluster.peer[4], "--service", cluster.service[4])
-    change = json.dumps({"do": "replace", "node": 4, "by": 5, "peer": cluster.peer[5], "service": cluster.service[5]})
+    cluster.ctl(
+        "member",
+        "add",
+        "4",
+        "--observer",
+        "--peer",
+        cluster.peer[4],
+        "--service",
+        cluster.service[4],
+    )
+    change = json.dumps(
+        {
+            "do": "replace",
+            "node": 4,
+            "by": 5,
+            "peer": cluster.peer[5],
+            "service": cluster.service[5],
+        }
+    )
 
     def replace() -> Answer:
-        return Http(cluster.nodes[1]).ask("POST", "/v1/cluster/members", change.encode(), {"Content-Type": JSON})
+        return Http(cluster.nodes[1]).ask(
+            "POST", "/v1/cluster/members", change.encode(), {"Content-Type": JSON}
+        )
 
     refused = replace()
     check(refused.status == 409 and "node 4 stays" in refused.json()["detail"], str(refused))
@@ -112,7 +143,10 @@ def test_the_console_promises_no_replacement_that_a_released_node_hinders(worksp
     cluster.join(5)
     until(lambda: replace().status == 200, "the group takes it upon itself", period_s=0.2)
     until(lambda: len(cluster.ctl("members", "-o", "json").records()) == 4, "a member has left")
-    check_equal(sorted(member["id"] for member in cluster.ctl("members", "-o", "json").records()), [1, 2, 3, 5])
+    check_equal(
+        sorted(member["id"] for member in cluster.ctl("members", "-o", "json").records()),
+        [1, 2, 3, 5],
+    )
 
 
 def _no_room(cluster: Cluster, key: str) -> bool:
@@ -140,7 +174,10 @@ def test_quotas_hold_for_nobody_while_a_released_node_is_a_member(workspace: Wor
     old.build = workspace.build
     old.start()
     _lead(cluster, 1)
-    until(lambda: cluster.ctl("quota", "set", ".", "--keys", "4", code=None).code == 0, "the quota is set")
+    until(
+        lambda: cluster.ctl("quota", "set", ".", "--keys", "4", code=None).code == 0,
+        "the quota is set",
+    )
     check(_no_room(cluster, "c"), "it holds")  # @quota and what is in it, a and b
     _lead(cluster, 3)
     check(_no_room(cluster, "c"), "it holds at the node that was older, too")
@@ -159,7 +196,11 @@ def test_rules_wait_for_the_last_released_node(workspace: Workspace) -> None:
     def init(code: int | None) -> Ran:
         """Through the leader's admin socket."""
         admin_socket = f"ipc://{cluster.nodes[1].data_dir}/admin.sock"
-        return run([workspace.program("dtctl"), "--endpoint", admin_socket, "access", "init", "--open"], code=code, env=home)
+        return run(
+            [workspace.program("dtctl"), "--endpoint", admin_socket, "access", "init", "--open"],
+            code=code,
+            env=home,
+        )
 
     for leader in (3, 1):
         _lead(cluster, leader)
@@ -182,7 +223,10 @@ def test_rules_wait_for_the_last_released_node(workspace: Workspace) -> None:
 
 
 def _levels(cluster: Cluster) -> dict[int, int]:
-    return {record["group"]: record["level"] for record in cluster.ctl("level", "show", "-o", "json").records()}
+    return {
+        record["group"]: record["level"]
+        for record in cluster.ctl("level", "show", "-o", "json").records()
+    }
 
 
 def _switch(cluster: Cluster, number: int, build: str) -> None:
@@ -190,7 +234,9 @@ def _switch(cluster: Cluster, number: int, build: str) -> None:
     cluster.nodes[number].stop()
     cluster.nodes[number].build = build
     cluster.nodes[number].start()
-    until(lambda: cluster.ctl("cluster", code=None).code == 0, "all nodes are healthy", period_s=0.2)
+    until(
+        lambda: cluster.ctl("cluster", code=None).code == 0, "all nodes are healthy", period_s=0.2
+    )
 
 
 def _members(cluster: Cluster) -> list[dict[str, Any]]:
@@ -209,8 +255,13 @@ def test_an_upgraded_cluster_keeps_its_level_until_it_is_raised(workspace: Works
     cluster.start()
     cluster.ctl("group", "add", "7", "--voters", "1,2")
     for group in ("1", "7"):
-        until(lambda asked=group: cluster.ctl("-g", asked, "status", "-o", "json").record()["config_index"] > 1,
-              "the released version has recorded the data directories")
+        until(
+            lambda asked=group: cluster.ctl("-g", asked, "status", "-o", "json").record()[
+                "config_index"
+            ]
+            > 1,
+            "the released version has recorded the data directories",
+        )
     refused = cluster.ctl("level", "raise", code=6)
     check_equal(refused.text.count("runs an older version"), 2, refused.text)
 
@@ -219,8 +270,13 @@ def test_an_upgraded_cluster_keeps_its_level_until_it_is_raised(workspace: Works
     _lead(cluster, 1)
     members = _members(cluster)
     today = members[0]["version"]
-    check_equal([(member["version"], member["can_go_back"], member["oldest_version"]) for member in members],
-                [(today, True, "0.1.0"), (today, True, "0.1.0"), ("0.1.0", False, "0.1.0")])
+    check_equal(
+        [
+            (member["version"], member["can_go_back"], member["oldest_version"])
+            for member in members
+        ],
+        [(today, True, "0.1.0"), (today, True, "0.1.0"), ("0.1.0", False, "0.1.0")],
+    )
     _switch(cluster, 3, workspace.build)
     cluster.ctl("put", "k", "1")
     check_equal(_levels(cluster), {1: 1, 7: 1}, "levels after the upgrade")
@@ -232,12 +288,19 @@ def test_an_upgraded_cluster_keeps_its_level_until_it_is_raised(workspace: Works
     def only_group_7_is_raised() -> bool:
         ran = _raise_level(cluster, "-o", "json")
         first, other = ran.records()
-        return ran.code == 6 and "node 3 runs an older version" in first["detail"] and other["level"] > 1
+        return (
+            ran.code == 6
+            and "node 3 runs an older version" in first["detail"]
+            and other["level"] > 1
+        )
 
     until(only_group_7_is_raised, "group 7 is raised, and group 1 names node 3", period_s=0.2)
     check_equal(_levels(cluster)[1], 1, "level of group 1")
-    until(lambda: [member["oldest_version"] == "0.1.0" for member in _members(cluster)] == [False, False, True],
-          "group 7 keeps its nodes from going back")
+    until(
+        lambda: [member["oldest_version"] == "0.1.0" for member in _members(cluster)]
+        == [False, False, True],
+        "group 7 keeps its nodes from going back",
+    )
 
     _switch(cluster, 3, workspace.build)
     until(lambda: _raise_level(cluster).code == 0, "all groups are raised", period_s=0.2)
@@ -267,23 +330,38 @@ def test_the_level_is_not_raised_while_a_member_is_down(workspace: Workspace) ->
     check_equal(cluster.status(2)["level"], 1)
 
 
-def test_a_released_founder_that_arrives_too_late_waits_for_its_upgrade(workspace: Workspace) -> None:
+def test_a_released_founder_that_arrives_too_late_waits_for_its_upgrade(
+    workspace: Workspace,
+) -> None:
     cluster = Cluster(workspace)
     for number in (1, 2):
         cluster.nodes[number].start(wait=False)
     cluster.ctl("put", "k", "1")
-    until(lambda: cluster.ctl("forget", "1", code=None).code == 0, "two founders use a new feature", period_s=0.2)
+    until(
+        lambda: cluster.ctl("forget", "1", code=None).code == 0,
+        "two founders use a new feature",
+        period_s=0.2,
+    )
     late = cluster.nodes[3]
     late.build = release.BUILD
     late.start(wait=False)
-    until(lambda: "outdated" in cluster.ctl("members").text, "node 3 is shown as outdated", period_s=0.2)
+    until(
+        lambda: "outdated" in cluster.ctl("members").text,
+        "node 3 is shown as outdated",
+        period_s=0.2,
+    )
     cluster.ctl("put", "k", "2")
-    check(cluster.status(3)["applied_index"] < cluster.status(1)["config_index"], "node 3 applies nothing of the new level")
+    check(
+        cluster.status(3)["applied_index"] < cluster.status(1)["config_index"],
+        "node 3 applies nothing of the new level",
+    )
     _switch(cluster, 3, workspace.build)
     cluster.settle()
 
 
-def test_groups_restored_from_a_released_backup_begin_at_their_founders_level(workspace: Workspace) -> None:
+def test_groups_restored_from_a_released_backup_begin_at_their_founders_level(
+    workspace: Workspace,
+) -> None:
     old = release.node(workspace, "old")
     old.ctl("put", "k", "v")
     backup = f"{workspace.directory('saved')}/backup"
@@ -299,11 +377,27 @@ def test_groups_restored_from_a_released_backup_begin_at_their_founders_level(wo
 
     cluster = Cluster(workspace)
     for number, node in cluster.nodes.items():
-        run([*restore, node.data_dir, "--node-id", str(number), "--cluster-id", "77",
-             "--replicate", cluster.peer[number], "--members", node.settings["members"]])
+        run(
+            [
+                *restore,
+                node.data_dir,
+                "--node-id",
+                str(number),
+                "--cluster-id",
+                "77",
+                "--replicate",
+                cluster.peer[number],
+                "--members",
+                node.settings["members"],
+            ]
+        )
     cluster.start()
-    until(lambda: all(cluster.status(number).get("level") == status["level"] for number in cluster.nodes),
-          "the restored cluster is at the highest level")
+    until(
+        lambda: all(
+            cluster.status(number).get("level") == status["level"] for number in cluster.nodes
+        ),
+        "the restored cluster is at the highest level",
+    )
 
 
 if __name__ == "__main__":

@@ -11,7 +11,9 @@ STRUCT = r"(?:typedef )?struct\s*(\w*)\s*\{([^}]*)\}\s*(\w*);"
 
 # 0.2.0 put new fields into padding between the old fields of these. That breaks initialisers without field names, and must
 # not happen again.
-FIELDS_INSERTED = {"0.1.0": ["dt_call_options_t", "dt_group_node_t", "dt_result_t", "dt_watch_options_t"]}
+FIELDS_INSERTED = {
+    "0.1.0": ["dt_call_options_t", "dt_group_node_t", "dt_result_t", "dt_watch_options_t"]
+}
 
 
 def _headers(install: str) -> str:
@@ -32,7 +34,9 @@ def _include_released() -> str:
 
 def _preprocess(*flags: str, install: str = release.INSTALL) -> str:
     """What the compiler makes of all headers that the release has."""
-    return run(["gcc", "-E", *flags, "-I", _headers(install), "-"], stdin=_include_released().encode()).text
+    return run(
+        ["gcc", "-E", *flags, "-I", _headers(install), "-"], stdin=_include_released().encode()
+    ).text
 
 
 def _declarations(install: str) -> str:
@@ -54,7 +58,9 @@ def _fields(body: str) -> list[str]:
 def _check_macros() -> list[str]:
     """Each is there; one that is a number is the same."""
     lines = []
-    for name, arguments, value in re.findall(r"^#define (DT_\w+)(\(.*?\))? ?(.*)$", _preprocess("-dM"), re.M):
+    for name, arguments, value in re.findall(
+        r"^#define (DT_\w+)(\(.*?\))? ?(.*)$", _preprocess("-dM"), re.M
+    ):
         lines.append(f"#ifndef {name}\n#error {name} is gone\n#endif")
         if value and not arguments and "__attribute__" not in value:
             lines.append(f'_Static_assert (({value}) == ({name}), "{name}");')
@@ -67,7 +73,10 @@ def _check_declarations() -> list[str]:
     lines: list[str] = []
 
     def constants(found: re.Match[str]) -> str:
-        lines.extend(f'_Static_assert (was_{name} == {name}, "{name}");' for name in re.findall(r"\bDT_\w+", found.group(1)))
+        lines.extend(
+            f'_Static_assert (was_{name} == {name}, "{name}");'
+            for name in re.findall(r"\bDT_\w+", found.group(1))
+        )
         renamed = re.sub(r"\bDT_", "was_DT_", found.group(1))
         return f"enum {{{renamed}}};"
 
@@ -76,55 +85,125 @@ def _check_declarations() -> list[str]:
         today = name or f"struct {tag}"
         lines.append(f'_Static_assert (sizeof (was_{name}{tag}) == sizeof ({today}), "{today}");')
         for member in _fields(body):
-            lines.append(f'_Static_assert (offsetof (was_{name}{tag}, {member}) == offsetof ({today}, {member}), "{today}");')
+            lines.append(
+                f'_Static_assert (offsetof (was_{name}{tag}, {member}) == offsetof ({today}, {member}), "{today}");'
+            )
         return f"typedef struct {{{body}}} was_{name}{tag};"
 
     text = re.sub(r"(?:typedef )?enum\s*\{([^}]*)\}\s*\w*;", constants, text)
     text = re.sub(STRUCT, structure, text)
-    functions = [f'_Static_assert (sizeof (&{name}), "{name}");' for name in re.findall(r"\b(dt_\w+) \(", text)]
+    functions = [
+        f'_Static_assert (sizeof (&{name}), "{name}");'
+        for name in re.findall(r"\b(dt_\w+) \(", text)
+    ]
     return [*functions, text, *lines]
 
 
 def test_the_shared_libraries_have_the_same_functions_and_types(workspace: Workspace) -> None:
     install = _install(workspace)
-    files = [os.path.join(release.HERE, name) for name in ("abi.suppr", f"abi-{release.VERSION}.suppr")]
-    suppressions = [word for path in files if os.path.exists(path) for word in ("--suppressions", path)]
+    files = [
+        os.path.join(release.HERE, name) for name in ("abi.suppr", f"abi-{release.VERSION}.suppr")
+    ]
+    suppressions = [
+        word for path in files if os.path.exists(path) for word in ("--suppressions", path)
+    ]
     for name in ("client", "node"):
         library = f"lib/libdongting-{name}.so"
-        run(["abidiff", *suppressions, "--no-added-syms", "--drop-private-types", "--fail-no-debug-info",
-             "--headers-dir1", _headers(release.INSTALL), "--headers-dir2", _headers(install),
-             os.path.join(release.INSTALL, library), os.path.join(install, library)])
+        run(
+            [
+                "abidiff",
+                *suppressions,
+                "--no-added-syms",
+                "--drop-private-types",
+                "--fail-no-debug-info",
+                "--headers-dir1",
+                _headers(release.INSTALL),
+                "--headers-dir2",
+                _headers(install),
+                os.path.join(release.INSTALL, library),
+                os.path.join(install, library),
+            ]
+        )
 
 
 def test_the_headers_declare_the_same(workspace: Workspace) -> None:
     checks = [_include_released(), "#include <stddef.h>", *_check_macros(), *_check_declarations()]
     check(len(checks) > 500, f"checks: {len(checks)}")
-    compile_ = ["gcc", "-std=c11", "-fsyntax-only", "-x", "c", "-I", _headers(_install(workspace)), "-"]
+    compile_ = [
+        "gcc",
+        "-std=c11",
+        "-fsyntax-only",
+        "-x",
+        "c",
+        "-I",
+        _headers(_install(workspace)),
+        "-",
+    ]
     run(compile_, stdin="\n".join(checks).encode())
 
 
 def test_structs_have_new_fields_only_at_their_end(workspace: Workspace) -> None:
-    released, today = ({name or tag: _fields(body) for tag, body, name in re.findall(STRUCT, _declarations(install))}
-                       for install in (release.INSTALL, _install(workspace)))
+    released, today = (
+        {
+            name or tag: _fields(body)
+            for tag, body, name in re.findall(STRUCT, _declarations(install))
+        }
+        for install in (release.INSTALL, _install(workspace))
+    )
     check("timeout_ms" in released["dt_call_options_t"], "the structs were read")
-    changed = sorted(name for name, fields in released.items() if today[name][:len(fields)] != fields)
-    check_equal(changed, FIELDS_INSERTED.get(release.VERSION, []), "structs that do not begin with their released fields")
+    changed = sorted(
+        name for name, fields in released.items() if today[name][: len(fields)] != fields
+    )
+    check_equal(
+        changed,
+        FIELDS_INSERTED.get(release.VERSION, []),
+        "structs that do not begin with their released fields",
+    )
 
 
 def test_projects_that_ask_for_the_released_version_find_todays(workspace: Workspace) -> None:
     install = _install(workspace)
     wanted = release.VERSION.rsplit(".", 1)[0]
     names = ("dongting-client", "dongting-node")
-    project = workspace.file("project/CMakeLists.txt", "cmake_minimum_required (VERSION 3.25)\nproject (application C)\n" + "".join(
-        f"find_package ({name} {wanted} REQUIRED PATHS {install} NO_DEFAULT_PATH)\n" for name in names))
-    run(["cmake", "-S", os.path.dirname(project), "-B", workspace.directory("project/build"), f"-DCMAKE_PREFIX_PATH={install}"])
-    run(["pkg-config", "--print-errors", "--exists", *(f"{name} >= {wanted}" for name in names)],
-        env={"PKG_CONFIG_PATH": os.path.join(install, "lib/pkgconfig")})
+    project = workspace.file(
+        "project/CMakeLists.txt",
+        "cmake_minimum_required (VERSION 3.25)\nproject (application C)\n"
+        + "".join(
+            f"find_package ({name} {wanted} REQUIRED PATHS {install} NO_DEFAULT_PATH)\n"
+            for name in names
+        ),
+    )
+    run(
+        [
+            "cmake",
+            "-S",
+            os.path.dirname(project),
+            "-B",
+            workspace.directory("project/build"),
+            f"-DCMAKE_PREFIX_PATH={install}",
+        ]
+    )
+    run(
+        ["pkg-config", "--print-errors", "--exists", *(f"{name} >= {wanted}" for name in names)],
+        env={"PKG_CONFIG_PATH": os.path.join(install, "lib/pkgconfig")},
+    )
 
 
 def test_programs_can_still_be_compiled(workspace: Workspace) -> None:
     sources = glob.glob(os.path.join(release.SOURCE, "demos/*/*.c"))
-    run(["gcc", "-std=gnu11", "-Wall", "-Wextra", "-Werror", "-fsyntax-only", "-I", _headers(_install(workspace)), *sources])
+    run(
+        [
+            "gcc",
+            "-std=gnu11",
+            "-Wall",
+            "-Wextra",
+            "-Werror",
+            "-fsyntax-only",
+            "-I",
+            _headers(_install(workspace)),
+            *sources,
+        ]
+    )
 
 
 if __name__ == "__main__":

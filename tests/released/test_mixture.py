@@ -14,9 +14,27 @@ import dongting_client as dongting
 PATHS = (b"a", b"a.b", b"a.b.c", b"b", b"b.x", b"t", b"t.u", b"n")
 ODD_PATHS = (b"l1", b"m", b"", b"a..b", "\u00e9.\u00e9".encode(), b"c" * 250, b"x" * 9000)
 VALUES = (b"", b"1", b"-7", b"9223372036854775807", b"value", b"7" * 100, b"v" * 3000)
-TIMES = (0, 20, 300, 1000, 60000, 60000, 10 ** 7, 10 ** 7, 10 ** 14)
+TIMES = (0, 20, 300, 1000, 60000, 60000, 10**7, 10**7, 10**14)
 PARENTS, RECURSIVE = 1, 4
-FLAGS = (0, 0, 0, 0, 0, PARENTS, PARENTS, PARENTS, 2, RECURSIVE, 32, 128, 256, 512, 1024, 2048, 32768)
+FLAGS = (
+    0,
+    0,
+    0,
+    0,
+    0,
+    PARENTS,
+    PARENTS,
+    PARENTS,
+    2,
+    RECURSIVE,
+    32,
+    128,
+    256,
+    512,
+    1024,
+    2048,
+    32768,
+)
 
 WRITES = (6, 70, 71, 74, 75, 76, 80, 81, 82, 83, 84, 86, 87, 88, 89, 90, 91, 92, 94, 101, 102)
 PARTS = (5, 6, 70, 71, 72, 73, 74, 75, 76, 80, 81, 82, 87, 88)  # of transactions
@@ -54,7 +72,12 @@ class Writer:
 
     def body(self, operation: int) -> list[Any]:
         """A body that is well formed, and may make sense."""
-        path, value, time, number = self._path(), self._one(VALUES), self._one(TIMES), self._one(self.numbers)
+        path, value, time, number = (
+            self._path(),
+            self._one(VALUES),
+            self._one(TIMES),
+            self._one(self.numbers),
+        )
         flags = [self._one(FLAGS) | self._one(FLAGS)]
         bodies: dict[int, Callable[[], list[Any]]] = {
             5: lambda: [path],
@@ -65,17 +88,34 @@ class Writer:
             73: lambda: [self._some(self._path)],
             74: lambda: [self._some(lambda: [self._path(), self._one(VALUES)]), *flags],
             75: lambda: [self._some(self._path), *flags],
-            76: lambda: [path, *self._one(((0, None), (0, b"1"), (1, 1), (2, number))), self._one((None, value)), *flags],
+            76: lambda: [
+                path,
+                *self._one(((0, None), (0, b"1"), (1, 1), (2, number))),
+                self._one((None, value)),
+                *flags,
+            ],
             80: lambda: [path, value, time, *flags],
             81: lambda: [path, time, *flags],
             82: lambda: [path, time],
-            83: lambda: [b"l%d" % self.random.randrange(20), self._one((0, 0, 1, 2)), self._one(TIMES), time, value, self._one((1, 2)), *flags],
+            83: lambda: [
+                b"l%d" % self.random.randrange(20),
+                self._one((0, 0, 1, 2)),
+                self._one(TIMES),
+                time,
+                value,
+                self._one((1, 2)),
+                *flags,
+            ],
             84: lambda: [*self._one(self.grants), *flags],
             86: lambda: [*self._one(self.grants), time],
             87: lambda: [path, self._path(), *flags],
-            88: lambda: [path, self._one((1, -5, 2 ** 62)), *flags],
-            89: lambda: [self._some(self._condition), self._some(self._part), self._some(self._part)],
-            90: lambda: [self._one((1000, 5000, 10 ** 6))],
+            88: lambda: [path, self._one((1, -5, 2**62)), *flags],
+            89: lambda: [
+                self._some(self._condition),
+                self._some(self._part),
+                self._some(self._part),
+            ],
+            90: lambda: [self._one((1000, 5000, 10**6))],
             91: lambda: [self.sessions[0]],
             92: lambda: [self._one(self.sessions)],
             94: lambda: [[self._one(self.grants)], *self._part()],
@@ -106,7 +146,9 @@ class Writer:
 def _write(client: dongting.Client, writer: Writer, rounds: int) -> None:
     """Many at a time; now and then room is made for new ones."""
     for _ in range(rounds):
-        asked: list[tuple[int, list[Any], dict[int, int] | None]] = [(70, [path, RECURSIVE], None) for path in (b"a", b"b", b"t", b"n")]
+        asked: list[tuple[int, list[Any], dict[int, int] | None]] = [
+            (70, [path, RECURSIVE], None) for path in (b"a", b"b", b"t", b"n")
+        ]
         for operation in [90, *(writer.random.choice(WRITES) for _ in range(50))]:
             asked.append((operation, writer.body(operation), writer.options(operation)))
         numbers = [client.send(*each) for each in asked]
@@ -115,15 +157,19 @@ def _write(client: dongting.Client, writer: Writer, rounds: int) -> None:
 
 
 def test_replicas_of_both_versions_stay_equal(workspace: Workspace) -> None:
-    seed = int(os.environ.get("MIXTURE_SEED") or random.randrange(2 ** 32))
+    seed = int(os.environ.get("MIXTURE_SEED") or random.randrange(2**32))
     print(f"  MIXTURE_SEED={seed}")
     writer = Writer(seed)
     cluster = Cluster(workspace)
     cluster.nodes[3].build = release.BUILD
     cluster.start()
     for leader in (1, 3):
-        until(lambda leader=leader: cluster.ctl("transfer-leader", str(leader), code=None).code == 0 and cluster.leader() == leader,
-              f"node {leader} leads", period_s=0.2)
+        until(
+            lambda leader=leader: cluster.ctl("transfer-leader", str(leader), code=None).code == 0
+            and cluster.leader() == leader,
+            f"node {leader} leads",
+            period_s=0.2,
+        )
         client = dongting.Client(cluster.service[leader])
         _write(client, writer, 100)
         client.close()

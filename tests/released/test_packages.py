@@ -24,15 +24,24 @@ def _name(package: str) -> str:
 
 def test_an_upgrade_keeps_data_configuration_and_libraries(workspace: lib.Workspace) -> None:
     released = [_name(package) for package in debian.packages(workspace, release.BUILD, "old")]
-    today = {_name(package): package for package in debian.packages(workspace, workspace.build, "new")}
+    today = {
+        _name(package): package for package in debian.packages(workspace, workspace.build, "new")
+    }
     # As apt does it: the new version of each installed package, and what the transitional package depends on.
     wanted = set(released)
     if "dongting" in released:
-        wanted |= set(re.findall(r"[\w-]*dongting[\w-]*", lib.run(["dpkg-deb", "--field", today["dongting"], "Depends"]).text))
+        wanted |= set(
+            re.findall(
+                r"[\w-]*dongting[\w-]*",
+                lib.run(["dpkg-deb", "--field", today["dongting"], "Depends"]).text,
+            )
+        )
     for name in set(today) - wanted:
         os.remove(today[name])
     workspace.file("program.c", PROGRAM)
-    said = debian.on_a_copy_of_this_machine(workspace, r"""
+    said = debian.on_a_copy_of_this_machine(
+        workspace,
+        r"""
         dpkg -i /mnt/old/*.deb > /tmp/dpkg 2>&1 || { cat /tmp/dpkg; exit 1; }
         echo '# mine' >> /etc/dongting/dtd.zpl
         serve dtctl put key value
@@ -46,7 +55,8 @@ def test_an_upgrade_keeps_data_configuration_and_libraries(workspace: lib.Worksp
         tail -n 1 /etc/dongting/dtd.zpl
         serve dtctl get key; echo
         dpkg-query --show --showformat '${db:Status-Status} ${Version}\n' $(cd /mnt/old; ls *.deb | sed 's/_.*//') | sort -u
-    """)
+    """,
+    )
     version = os.path.basename(today["dongting-server"]).split("_")[1]
     check_equal(said.splitlines()[-3:], ["# mine", "value", f"installed {version}"], said)
 

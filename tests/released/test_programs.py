@@ -16,19 +16,38 @@ CORRECTED: dict[str, dict[str, tuple[tuple[str, str, str], ...]]] = {
     "0.1.0": {
         "dtctl": (
             ("dtctl", '(2, ["get", "--timeout", "5", "k"]), ', ""),  # a number alone is seconds
-            ("import_export", 'node.ctl("export", "t", out, code=1)', 'node.ctl("export", "t", out)'),  # every name has a file
+            (
+                "import_export",
+                'node.ctl("export", "t", out, code=1)',
+                'node.ctl("export", "t", out)',
+            ),  # every name has a file
             ("shell", '("get with.", ""),', ""),  # names with blanks are completed, too
-            ("shell", '("im", "import ")', '("im", "import  import-etcd ")'),  # new commands are offered, too
-            ("import_export", 'check(set(os.listdir(out)) <= {"door"}', "check(not os.listdir(victim)"),
+            (
+                "shell",
+                '("im", "import ")',
+                '("im", "import  import-etcd ")',
+            ),  # new commands are offered, too
+            (
+                "import_export",
+                'check(set(os.listdir(out)) <= {"door"}',
+                "check(not os.listdir(victim)",
+            ),
         ),
         "dtd": (
-            ("metrics", "for line in text.splitlines():",  # Prometheus also has explanations and histograms
-             r'for line in re.findall(r"^(?!# HELP |\w+_(?:bucket|sum|count)\b).+", text, re.M):'),
+            (
+                "metrics",
+                "for line in text.splitlines():",  # Prometheus also has explanations and histograms
+                r'for line in re.findall(r"^(?!# HELP |\w+_(?:bucket|sum|count)\b).+", text, re.M):',
+            ),
         ),
     },
     "0.2.0": {
         "dtctl": (
-            ("dtctl_output", "(2**53, 2**53 + 2**62))", "(2**53, str(2**53 + 2**62)))"),  # a string again, as in 0.1.0
+            (
+                "dtctl_output",
+                "(2**53, 2**53 + 2**62))",
+                "(2**53, str(2**53 + 2**62)))",
+            ),  # a string again, as in 0.1.0
         ),
         "dtd": (),
     },
@@ -43,9 +62,7 @@ REWORDED: dict[str, dict[str, tuple[tuple[str, str, str], ...]]] = {
             ("dtctl", "still to come", "is in the future"),
             ("groups", "removed nowhere", "not removed from any node"),
         ),
-        "dtd": (
-            ("start_stop", "the log goes on here", "the log continues here"),
-        ),
+        "dtd": (("start_stop", "the log goes on here", "the log continues here"),),
     },
     "0.2.0": {
         "dtctl": (
@@ -56,9 +73,7 @@ REWORDED: dict[str, dict[str, tuple[tuple[str, str, str], ...]]] = {
             ("dtctl_life", "still to come", "is in the future"),
             ("access", "added nowhere", "not added on any node"),
         ),
-        "dtd": (
-            ("metrics", "state machine tells", "reported by the group's state machine"),
-        ),
+        "dtd": (("metrics", "state machine tells", "reported by the group's state machine"),),
     },
 }
 
@@ -69,16 +84,47 @@ SESSIONS = "what_they_own|attached|forgotten"
 QUOTAS = "over_a_quota|explained|come_back"
 CHOSEN = {
     "0.1.0": {
-        "dtctl": {"dtctl": "", "lock": LOCK, "backup": "", "dtctl_watch": "", "shell": "", "import_export": "^(?!.*kill_9)",
-                  "cluster": "changes_that_cannot", "groups": "by_one_command|settings_that|no_other_endpoint|flags_that"},
-        "dtd": {"dtctl": "", "lock": LOCK, "python_demo": "", "temporary": "", "watch": "^(?!.*costs_its_window)", "metrics": "",
-                "start_stop": "", "cluster": "members_come_and_go", "groups": "by_one_command", "mounts": "plain_client"},
+        "dtctl": {
+            "dtctl": "",
+            "lock": LOCK,
+            "backup": "",
+            "dtctl_watch": "",
+            "shell": "",
+            "import_export": "^(?!.*kill_9)",
+            "cluster": "changes_that_cannot",
+            "groups": "by_one_command|settings_that|no_other_endpoint|flags_that",
+        },
+        "dtd": {
+            "dtctl": "",
+            "lock": LOCK,
+            "python_demo": "",
+            "temporary": "",
+            "watch": "^(?!.*costs_its_window)",
+            "metrics": "",
+            "start_stop": "",
+            "cluster": "members_come_and_go",
+            "groups": "by_one_command",
+            "mounts": "plain_client",
+        },
     },
     "0.2.0": {
-        "dtctl": {"dtctl": "", "dtctl_output": "", "dtctl_typed": "", "dtctl_life": SESSIONS, "quota": QUOTAS, "restore": "",
-                  "access": "refused|own_rules|is_named", "lock": "has_started|others_work|terminal"},
-        "dtd": {"console": "^(?!.*(quick|bounded|large|slow|leader))", "dtctl_life": SESSIONS, "quota": QUOTAS,
-                "access": "refused|own_rules|other_groups|in_backups", "metrics": "tells_how|against_the_names|many_ways"},
+        "dtctl": {
+            "dtctl": "",
+            "dtctl_output": "",
+            "dtctl_typed": "",
+            "dtctl_life": SESSIONS,
+            "quota": QUOTAS,
+            "restore": "",
+            "access": "refused|own_rules|is_named",
+            "lock": "has_started|others_work|terminal",
+        },
+        "dtd": {
+            "console": "^(?!.*(quick|bounded|large|slow|leader))",
+            "dtctl_life": SESSIONS,
+            "quota": QUOTAS,
+            "access": "refused|own_rules|other_groups|in_backups",
+            "metrics": "tells_how|against_the_names|many_ways",
+        },
     },
 }
 
@@ -89,7 +135,14 @@ BULK_WRITERS = ("import_export", "dtctl")
 def _mixture(workspace: Workspace, others: str, **builds: str) -> str:
     """A build directory whose programs come from several: dtd=BUILD."""
     place = workspace.directory("build")
-    for program in ("dtkv/dtd", "dtkv/cli/dtctl", "dtkv/bench/dtbench", "storage/dtutl", "dtkv/etcd/dtetcd", "demos"):
+    for program in (
+        "dtkv/dtd",
+        "dtkv/cli/dtctl",
+        "dtkv/bench/dtbench",
+        "storage/dtutl",
+        "dtkv/etcd/dtetcd",
+        "demos",
+    ):
         path = os.path.join(place, program)
         os.makedirs(os.path.dirname(path), exist_ok=True)
         os.symlink(os.path.join(builds.get(os.path.basename(program), others), program), path)
@@ -114,37 +167,67 @@ def _run_tests(workspace: Workspace, today: str, mixture: str) -> None:
         with open(path, encoding="utf-8") as file:
             text = file.read()
         corrections = CORRECTED[release.VERSION][today] + REWORDED[release.VERSION][today]
-        for _, expected, right in (correction for correction in corrections if correction[0] == name):
+        for _, expected, right in (
+            correction for correction in corrections if correction[0] == name
+        ):
             check(expected in text, f"test_{name}.py holds {expected}")
             text = text.replace(expected, right)
         if release.VERSION == "0.1.0" and today != "dtd" and name in BULK_WRITERS:
             check("workspace.node()" in text, f"test_{name}.py starts nodes")
-            text = "import full_segments\n" + text.replace("workspace.node()", "full_segments.node(workspace)")
+            text = "import full_segments\n" + text.replace(
+                "workspace.node()", "full_segments.node(workspace)"
+            )
         with open(path, "w", encoding="utf-8") as file:
             file.write(text)
-        tests = [test for test in re.findall(r"^def (test_\w+)", text, re.M) if re.search(chosen[name], test)]
+        tests = [
+            test
+            for test in re.findall(r"^def (test_\w+)", text, re.M)
+            if re.search(chosen[name], test)
+        ]
         ran = run([sys.executable, "-B", path, mixture, *tests], code=None, wait_s=250)
         if ran.code != 0:
-            failures = re.findall(r"^FAILED: .*?^---", ran.text, re.M | re.S) or [ran.text[-3000:] + ran.err]
-            raise Failure(f"test_{name}.py of the released version; where that one was wrong, correct it in CORRECTED:\n"
-                          + "\n".join(failures))
+            failures = re.findall(r"^FAILED: .*?^---", ran.text, re.M | re.S) or [
+                ran.text[-3000:] + ran.err
+            ]
+            raise Failure(
+                f"test_{name}.py of the released version; where that one was wrong, correct it in CORRECTED:\n"
+                + "\n".join(failures)
+            )
         print(f"  {name}: {ran.lines[-1]}", flush=True)
+
     _side_by_side(work, chosen)
 
 
 def _libraries(build: str) -> dict[str, str]:
     """An environment in which programs find the shared libraries of a build."""
-    return {"LD_LIBRARY_PATH": ":".join(os.path.join(build, folder) for folder in ("dtkv/client", "dtkv/node"))}
+    return {
+        "LD_LIBRARY_PATH": ":".join(
+            os.path.join(build, folder) for folder in ("dtkv/client", "dtkv/node")
+        )
+    }
 
 
 def _run_demos(mixture: str, programs: str, libraries: str, *names: str) -> None:
     """The released scripts of demos, with programs and shared libraries of one version each."""
-    env = {"BUILD_DIR": mixture, "DEMO_PROGRAMS": os.path.join(programs, "demos"), **_libraries(libraries)}
+    env = {
+        "BUILD_DIR": mixture,
+        "DEMO_PROGRAMS": os.path.join(programs, "demos"),
+        **_libraries(libraries),
+    }
     source = os.path.join(mixture, "source")
     run(["cp", "-r", release.SOURCE, source])
     # The released script took the line "cannot renew, leads for 900 ms more", which a slow election causes, for a token.
-    run(["sed", "-i", r"/^token ()/s/\.\* leads /^[a-z]* leads /", os.path.join(source, "demos/election/election.sh")])
-    _side_by_side(lambda name: run([os.path.join(source, f"demos/{name}/{name}.sh")], env=env), names)
+    run(
+        [
+            "sed",
+            "-i",
+            r"/^token ()/s/\.\* leads /^[a-z]* leads /",
+            os.path.join(source, "demos/election/election.sh"),
+        ]
+    )
+    _side_by_side(
+        lambda name: run([os.path.join(source, f"demos/{name}/{name}.sh")], env=env), names
+    )
 
 
 def test_released_scripts_work_with_todays_dtctl_and_a_released_node(workspace: Workspace) -> None:
@@ -156,17 +239,33 @@ def test_released_dtctl_and_clients_in_python_work_with_todays_node(workspace: W
 
 
 def test_programs_built_for_the_released_libraries_run_with_todays(workspace: Workspace) -> None:
-    _run_demos(_mixture(workspace, release.BUILD, dtd=workspace.build), release.BUILD, workspace.build,
-               "kv", "lock", "watch", "election", "discovery", "queue")
-    run([os.path.join(release.BUILD, "demos/embedded/demo_embedded")], env=_libraries(workspace.build))
+    _run_demos(
+        _mixture(workspace, release.BUILD, dtd=workspace.build),
+        release.BUILD,
+        workspace.build,
+        "kv",
+        "lock",
+        "watch",
+        "election",
+        "discovery",
+        "queue",
+    )
+    run(
+        [os.path.join(release.BUILD, "demos/embedded/demo_embedded")],
+        env=_libraries(workspace.build),
+    )
 
 
-def test_a_program_with_the_released_library_in_it_works_with_todays_node(workspace: Workspace) -> None:
+def test_a_program_with_the_released_library_in_it_works_with_todays_node(
+    workspace: Workspace,
+) -> None:
     run([os.path.join(release.BUILD, "dtkv/client/dt_client_example"), workspace.node().endpoint])
 
 
 def test_todays_client_library_works_with_a_released_node(workspace: Workspace) -> None:
-    _run_demos(_mixture(workspace, release.BUILD), workspace.build, workspace.build, "kv", "lock", "watch")
+    _run_demos(
+        _mixture(workspace, release.BUILD), workspace.build, workspace.build, "kv", "lock", "watch"
+    )
 
 
 if __name__ == "__main__":

@@ -20,12 +20,21 @@ def test_each_line_of_the_released_surface_holds(workspace: Workspace) -> None:
     with open(surface.PATH, encoding="utf-8") as file:
         released = set(file.read().splitlines())
     if release.since("0.2.0") and not gateway.is_built(workspace.build):
-        leave_out("settings and metrics of the gateway", "dtetcd was not built: its libraries are missing")
+        leave_out(
+            "settings and metrics of the gateway", "dtetcd was not built: its libraries are missing"
+        )
         released = {line for line in released if not line.startswith("gateway ")}
-    today = {*surface.of_programs(workspace.build), *surface.of_protocol(ROOT), *surface.of_nodes(workspace, workspace.build)}
+    today = {
+        *surface.of_programs(workspace.build),
+        *surface.of_protocol(ROOT),
+        *surface.of_nodes(workspace, workspace.build),
+    }
     gone = sorted(released - today - CORRECTED)
     check(not gone, "not as released:\n  " + "\n  ".join(gone))
-    check(CORRECTED <= released - today, f"corrected, but as released: {CORRECTED - (released - today)}")
+    check(
+        CORRECTED <= released - today,
+        f"corrected, but as released: {CORRECTED - (released - today)}",
+    )
 
 
 if __name__ == "__main__":

@@ -11,22 +11,39 @@ from lib import Cluster, Workspace, check, check_equal, until
 
 def _settle(cluster: Cluster) -> None:
     """Wait until every node has the same digest at the same index, in each group."""
+
     def states(group: str) -> set[tuple[int, str]]:
-        told = [node.ctl("--group", group, "status", "-o", "json").record() for node in cluster.nodes.values()]
-        check_equal([state["node"] for state in told], list(cluster.nodes), "each answers for itself")
+        told = [
+            node.ctl("--group", group, "status", "-o", "json").record()
+            for node in cluster.nodes.values()
+        ]
+        check_equal(
+            [state["node"] for state in told], list(cluster.nodes), "each answers for itself"
+        )
         return {(state["applied_index"], state["digest"]) for state in told}
+
     for group in GROUPS:
-        until(lambda group=group: len(states(group)) == 1, f"all nodes have the same state of group {group}", period_s=0.05)
+        until(
+            lambda group=group: len(states(group)) == 1,
+            f"all nodes have the same state of group {group}",
+            period_s=0.05,
+        )
 
 
 def _lead(cluster: Cluster, number: int) -> None:
     """Have a node lead, and take a write."""
-    until(lambda: cluster.ctl("transfer-leader", str(number), code=None).code == 0 and cluster.leader() == number,
-          f"node {number} leads", period_s=0.2)
+    until(
+        lambda: cluster.ctl("transfer-leader", str(number), code=None).code == 0
+        and cluster.leader() == number,
+        f"node {number} leads",
+        period_s=0.2,
+    )
     cluster.ctl("put", "led", str(number))
 
 
-def _change(cluster: Cluster, contents: Contents, number: int, build: str, away: bool = False) -> None:
+def _change(
+    cluster: Cluster, contents: Contents, number: int, build: str, away: bool = False
+) -> None:
     """Restart a node as another version. One that was away meanwhile needs a snapshot of the others."""
     node = cluster.nodes[number]
     node.stop()
@@ -48,7 +65,12 @@ def released_cluster(workspace: Workspace, **settings: str) -> Cluster:
     return cluster.start()
 
 
-def upgrade_under_load(cluster: Cluster, contents: Contents, after_each: Callable[[], None] = lambda: None, **load_settings: str) -> None:
+def upgrade_under_load(
+    cluster: Cluster,
+    contents: Contents,
+    after_each: Callable[[], None] = lambda: None,
+    **load_settings: str,
+) -> None:
     """Fill a released cluster, upgrade each node and take one back. Nothing is lost, and the history is linearizable."""
     workspace = cluster.workspace
     contents.fill()
@@ -76,7 +98,9 @@ def upgrade_under_load(cluster: Cluster, contents: Contents, after_each: Callabl
         check(not lost, f"{topic}: {lost[:3]}")
 
 
-def test_a_cluster_is_upgraded_node_by_node_under_load_and_a_node_goes_back(workspace: Workspace) -> None:
+def test_a_cluster_is_upgraded_node_by_node_under_load_and_a_node_goes_back(
+    workspace: Workspace,
+) -> None:
     cluster = released_cluster(workspace)
     upgrade_under_load(cluster, Contents(cluster.nodes[1], cluster.endpoints))
 

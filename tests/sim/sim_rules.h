@@ -8,7 +8,7 @@
 #include "tests/sim/sim_check.h"
 #include "tests/sim/sim_port.h"
 
-enum { SIM_RULES_NUMBER = 2000 }; // his, among clients; those from 1000 on may do everything
+enum { SIM_RULES_NUMBER = 2000 };        // his, among clients; those from 1000 on may do everything
 enum { SIM_RULES_TENANT_NUMBER = 2001 }; // but for this one, a principal (sim_tenant.h)
 
 typedef struct {

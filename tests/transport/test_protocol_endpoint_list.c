@@ -6,8 +6,7 @@
 static void s_expect (const char *text, const char *endpoints)
 {
     dt_buffer_t out = {0};
-    protocol_endpoint_list_read (&out, text,
-                                 &(protocol_endpoint_defaults_t){"127.0.0.1", "9332"});
+    protocol_endpoint_list_read (&out, text, &(protocol_endpoint_defaults_t){"127.0.0.1", "9332"});
     dt_buffer_append (&out, "", 1);
     ck_assert_str_eq ((char *) out.data, endpoints);
     dt_buffer_deinit (&out);

@@ -32,24 +32,24 @@ typedef struct {
 } net_tally_t;
 
 struct net {
-    actor_t *actor;          // owned by its host
-    actor_host_t *host;      // borrowed
-    const dt_env_t *env;     // borrowed
-    net_options_t options;   // port is owned
-    net_served_t **groups;   // owned, ascending by id
-    uint32_t *ids;           // of each of them: what is looked through for every request
-    size_t groups_count;     //
-    net_served_t *filling;   // those whose batches may be sent
-    uint32_t filling_count;  // of them
-    net_served_t keeper;     // answers requests about the groups; actor NULL: there is none
-    uint32_t incarnations;   // groups ever added
+    actor_t *actor;             // owned by its host
+    actor_host_t *host;         // borrowed
+    const dt_env_t *env;        // borrowed
+    net_options_t options;      // port is owned
+    net_served_t **groups;      // owned, ascending by id
+    uint32_t *ids;              // of each of them: what is looked through for every request
+    size_t groups_count;        //
+    net_served_t *filling;      // those whose batches may be sent
+    uint32_t filling_count;     // of them
+    net_served_t keeper;        // answers requests about the groups; actor NULL: there is none
+    uint32_t incarnations;      // groups ever added
     net_crowd_t write_batching; // across the groups that write
-    net_common_t *common;    // borrowed: what is counted for the node
-    size_t told_in_flight;   // there
-    size_t others_in_flight; // as they have told at the begin of the round
-    net_replies_t *replies;  // replies to be sent in this round; NULL: none
-    uint32_t told;           // refusals of the frame that is being read
-    bool strict;             // that frame asks for strict checking
+    net_common_t *common;       // borrowed: what is counted for the node
+    size_t told_in_flight;      // there
+    size_t others_in_flight;    // as they have told at the begin of the round
+    net_replies_t *replies;     // replies to be sent in this round; NULL: none
+    uint32_t told;              // refusals of the frame that is being read
+    bool strict;                // that frame asks for strict checking
     const protocol_request_t *request; // being looked at; NULL: none that could be read
     net_tally_t counters;              // written by the actor's thread only
     atomic_size_t in_flight; // accepted and not yet answered; written by the actor's thread only

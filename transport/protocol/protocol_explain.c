@@ -37,7 +37,7 @@ struct s_term {
     uint64_t key;         // its own, in a map
     s_kind_t kind;
     protocol_map_t map; // which map it is
-    bool added; // version 0.1.0 ignored this place: only strict checking looks at its type
+    bool added;         // version 0.1.0 ignored this place: only strict checking looks at its type
 };
 
 static const s_term_t s_header_keys[] = {

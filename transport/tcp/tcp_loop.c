@@ -138,7 +138,7 @@ void tcp_loop_close (tcp_loop_t *self, tcp_source_t *source)
 }
 
 void tcp_timer_start (tcp_loop_t *loop, tcp_timer_t *self, int64_t delay_ms,
-                       tcp_loop_function_t function, void *argument)
+                      tcp_loop_function_t function, void *argument)
 {
     tcp_timer_stop (self);
     self->function = function;

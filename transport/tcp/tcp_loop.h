@@ -34,7 +34,7 @@ typedef struct tcp_timer {
 // Have function (argument) called once, in delay_ms or a few ms later. A timer that runs begins
 // anew.
 void tcp_timer_start (tcp_loop_t *loop, tcp_timer_t *self, int64_t delay_ms,
-                       tcp_loop_function_t function, void *argument);
+                      tcp_loop_function_t function, void *argument);
 
 // Nothing happens if it does not run.
 void tcp_timer_stop (tcp_timer_t *self);

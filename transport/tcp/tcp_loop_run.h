@@ -9,7 +9,7 @@
 // A descriptor that the loop looks after. It stands within what it belongs to, which is freed by
 // tcp_loop_finish: this turn may have an event for it yet.
 typedef struct tcp_source {
-    int fd;                                                       // -1: none
+    int fd;                                                      // -1: none
     void (*on_ready) (struct tcp_source *self, uint32_t events); // EPOLLIN and the like
 } tcp_source_t;
 

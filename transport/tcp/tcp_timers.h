@@ -16,7 +16,7 @@ enum {
 typedef struct {
     tcp_timer_t *slots[TCP_TIMERS_SLOTS];
     uint64_t used[TCP_TIMERS_SLOTS / 64]; // a bit for each slot that may have timers
-    int64_t tick;                          // all before it have had their turn
+    int64_t tick;                         // all before it have had their turn
 } tcp_timers_t;
 
 void tcp_timers_init (tcp_timers_t *self, int64_t now_ms);

@@ -143,7 +143,7 @@ static void s_take_out (tcp_tls_link_t *self, dt_buffer_t *sealed)
 }
 
 bool tcp_tls_open (tcp_tls_link_t *self, const uint8_t *data, size_t bytes, dt_buffer_t *plain,
-                    dt_buffer_t *sealed)
+                   dt_buffer_t *sealed)
 {
     dt_assert (bytes <= INT_MAX);
     int put = BIO_write (self->in, data, (int) bytes);

@@ -30,7 +30,7 @@ void tcp_tls_link_destroy (tcp_tls_link_t **self_p);
 // Bytes from the socket: append what they say to `plain`, and what is to be sent in reply to `sealed`.
 // False: the client has ended, or it speaks no TLS that is good here; tcp_tls_why says why not.
 bool tcp_tls_open (tcp_tls_link_t *self, const uint8_t *data, size_t bytes, dt_buffer_t *plain,
-                    dt_buffer_t *sealed);
+                   dt_buffer_t *sealed);
 
 // Why no connection came about, in static words; NULL: it did, or nothing was wrong.
 const char *tcp_tls_why (const tcp_tls_link_t *self);

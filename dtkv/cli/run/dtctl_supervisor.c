@@ -458,7 +458,8 @@ bool dtctl_supervisor_ended (dtctl_supervisor_t *self, dtctl_supervisor_end_t *e
     }
     waitpid (self->pid, NULL, 0);
     if (bytes != sizeof *end) {
-        *end = (dtctl_supervisor_end_t){.status = SIGKILL}; // it was killed, and the command with it
+        *end =
+            (dtctl_supervisor_end_t){.status = SIGKILL}; // it was killed, and the command with it
         while (waitpid (-1, NULL, WNOHANG) >= 0) {
             dtctl_family_kill ();
             poll (NULL, 0, S_KILLING_MS);

@@ -6,7 +6,18 @@ export default [
   js.configs.recommended,
   {
     languageOptions: {
-      globals: globals('AbortController', 'AbortSignal', 'URL', 'clearTimeout', 'console', 'fetch', 'performance', 'process', 'setImmediate', 'setTimeout'),
+      globals: globals(
+        'AbortController',
+        'AbortSignal',
+        'URL',
+        'clearTimeout',
+        'console',
+        'fetch',
+        'performance',
+        'process',
+        'setImmediate',
+        'setTimeout',
+      ),
     },
     rules: {
       curly: ['error', 'multi-line'],
@@ -19,8 +30,23 @@ export default [
   {
     files: ['dtkv/console/page/*.js'],
     languageOptions: {
-      globals: globals('Blob', 'ResizeObserver', 'TextDecoder', 'TextEncoder', 'atob', 'btoa', 'cancelAnimationFrame', 'clearInterval', 'document',
-        'getComputedStyle', 'location', 'requestAnimationFrame', 'sessionStorage', 'setInterval', 'window'),
+      globals: globals(
+        'Blob',
+        'ResizeObserver',
+        'TextDecoder',
+        'TextEncoder',
+        'atob',
+        'btoa',
+        'cancelAnimationFrame',
+        'clearInterval',
+        'document',
+        'getComputedStyle',
+        'location',
+        'requestAnimationFrame',
+        'sessionStorage',
+        'setInterval',
+        'window',
+      ),
     },
   },
 ];

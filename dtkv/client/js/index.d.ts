@@ -11,7 +11,8 @@ export type Value = string | Uint8Array;
  * The children of a directory from the name `from` up to, but not including, `to`; or those whose names start with
  * `prefix`. Names are compared byte by byte.
  */
-export type Range = { from?: Path; to?: Path; prefix?: never } | { prefix: Path; from?: never; to?: never };
+export type Range =
+  { from?: Path; to?: Path; prefix?: never } | { prefix: Path; from?: never; to?: never };
 
 export interface ConnectOptions {
   /** The text of a client key, as `dtctl key new` writes it. */
@@ -296,7 +297,12 @@ export interface Store<V = Buffer> {
   list(path: Path, options?: ListOptions): AsyncGenerator<Item<V>>;
   count(path: Path, options?: CountOptions): Promise<number>;
   /** The differences at and below a path between two indexes. A `to` of 0 means now. */
-  diff(path: Path, from: number, to?: number, options?: ReadOptions): AsyncGenerator<{
+  diff(
+    path: Path,
+    from: number,
+    to?: number,
+    options?: ReadOptions,
+  ): AsyncGenerator<{
     type: 'created' | 'removed' | 'changed';
     path: string;
     before?: V | null;
@@ -313,13 +319,22 @@ export interface Store<V = Buffer> {
   /** Atomic: all keys are changed, or none. */
   removeMany(paths: Path[], options?: RemoveOptions): Promise<{ index: number }>;
   /** Atomically remove the keys in a range of a directory's children. Subdirectories stay. */
-  removeRange(path: Path, range: Range, options?: Omit<RemoveOptions, 'recursive'>): Promise<Removed<V>>;
+  removeRange(
+    path: Path,
+    range: Range,
+    options?: Omit<RemoveOptions, 'recursive'>,
+  ): Promise<Removed<V>>;
   move(from: Path, to: Path, options?: WriteOptions): Promise<{ index: number }>;
   /**
    * Set a key only if the condition holds, and return false otherwise. A value of null removes the key. `ttl`, `owned`
    * and `sequential` are a TypeError: use a transaction.
    */
-  compareAndSet(path: Path, expected: Expected, value: Value | null, options?: PutOptions): Promise<Replaced<V> | false>;
+  compareAndSet(
+    path: Path,
+    expected: Expected,
+    value: Value | null,
+    options?: PutOptions,
+  ): Promise<Replaced<V> | false>;
   /** Add to a key that holds a decimal number, and return the sum. */
   increment(path: Path, delta?: number | bigint, options?: WriteOptions): Promise<bigint>;
   /** Restart the time to live of a temporary key, with `ttl` ms. */
@@ -344,7 +359,10 @@ export interface Store<V = Buffer> {
   /**
    * A session's lifetime in ms, and the paths that it owns in byte order. Fails with SESSION_UNKNOWN if it has ended.
    */
-  sessionInfo(id: bigint, options?: ReadOptions): Promise<{ ttl: number; left: number; paths: string[] }>;
+  sessionInfo(
+    id: bigint,
+    options?: ReadOptions,
+  ): Promise<{ ttl: number; left: number; paths: string[] }>;
 
   watch(path: Path, options?: WatchOptions): Changes<V>;
 
@@ -361,7 +379,11 @@ export interface Store<V = Buffer> {
   holders(path: Path, options?: ReadOptions): Promise<{ token: number; value: V }[]>;
 
   /** Run a command exactly once in a group's custom state machine. `query` sends a read-only request. */
-  command(number: number, bytes: Value, options?: CallOptions): Promise<{ number: number; bytes: V }>;
+  command(
+    number: number,
+    bytes: Value,
+    options?: CallOptions,
+  ): Promise<{ number: number; bytes: V }>;
   query(number: number, bytes: Value, options?: ReadOptions): Promise<{ number: number; bytes: V }>;
 
   /** The status of the node that answers, and of its group. */
@@ -396,15 +418,26 @@ export const op: {
   stat(path: Path): Operation<any>;
   getMany(paths: Path[]): Operation<any[]>;
   /** One page of children. `next` is null if there are no more. */
-  list(path: Path, options?: Omit<ListOptions, 'at'>): Operation<{ items: Item<any>[]; next: Uint8Array | null }>;
+  list(
+    path: Path,
+    options?: Omit<ListOptions, 'at'>,
+  ): Operation<{ items: Item<any>[]; next: Uint8Array | null }>;
   put(path: Path, value: Value, options?: ValueOptions): Operation<Written<any>>;
   putMany(entries: Entries): Operation<{ index: number }>;
   mkdir(path: Path, options?: PutOptions): Operation<Written<any>>;
   remove(path: Path, options?: RemoveOptions): Operation<Replaced<any> | false>;
   removeMany(paths: Path[], options?: RemoveOptions): Operation<{ index: number }>;
-  removeRange(path: Path, range: Range, options?: Omit<RemoveOptions, 'recursive'>): Operation<Removed<any>>;
+  removeRange(
+    path: Path,
+    range: Range,
+    options?: Omit<RemoveOptions, 'recursive'>,
+  ): Operation<Removed<any>>;
   move(from: Path, to: Path, options?: WriteOptions): Operation<{ index: number }>;
-  compareAndSet(path: Path, expected: Expected, value: Value | null): Operation<Replaced<any> | false>;
+  compareAndSet(
+    path: Path,
+    expected: Expected,
+    value: Value | null,
+  ): Operation<Replaced<any> | false>;
   increment(path: Path, delta?: number | bigint): Operation<bigint>;
   touch(path: Path, ttl: number): Operation<{ index: number }>;
   /** Transactions can be nested three deep. Nested conditions are also evaluated before any operation runs. */

@@ -20,7 +20,9 @@ export const key = {
   forget: () => sessionStorage.removeItem(KEY),
   /** Keep a client's key file until the tab is closed. @param {File} file */
   async take(file) {
-    if (file.size > 65536) throw new Error('This is not a client key file: it is larger than 64 KiB.');
+    if (file.size > 65536) {
+      throw new Error('This is not a client key file: it is larger than 64 KiB.');
+    }
     const bytes = new Uint8Array(await file.arrayBuffer());
     sessionStorage.setItem(KEY, btoa(String.fromCharCode(...bytes)));
   },
@@ -45,7 +47,10 @@ export async function ask(method, path, { body, headers, signal } = {}) {
     answer = await fetch(`/v1/${path}`, { method, body, signal, headers: withKey(headers) });
   } catch (error) {
     if (signal?.aborted) throw error;
-    throw new Refusal(0, { error: 'AWAY', text: 'This node is not responding. Open the console of another node.' });
+    throw new Refusal(0, {
+      error: 'AWAY',
+      text: 'This node is not responding. Open the console of another node.',
+    });
   }
   if (!answer.ok) {
     const refusal = new Refusal(answer.status, await answer.json().catch(() => ({})));
@@ -60,7 +65,12 @@ export const get = async (path, signal) => (await ask('GET', path, { signal })).
 
 /** @param {string} path @param {any} what @returns {Promise<any>} */
 export const post = async (path, what) =>
-  (await ask('POST', path, { body: JSON.stringify(what), headers: { 'Content-Type': 'application/json' } })).json();
+  (
+    await ask('POST', path, {
+      body: JSON.stringify(what),
+      headers: { 'Content-Type': 'application/json' },
+    })
+  ).json();
 
 /** Events that came whole, and what is left of the text. @param {string} text */
 export function cut(text) {
@@ -88,7 +98,10 @@ export async function watch(path, signal, onEvent) {
   let last = '';
   while (!signal.aborted) {
     try {
-      const answer = await ask('GET', `watch/${path}`, { signal, headers: last ? { 'Last-Event-ID': last } : {} });
+      const answer = await ask('GET', `watch/${path}`, {
+        signal,
+        headers: last ? { 'Last-Event-ID': last } : {},
+      });
       const reader = /** @type {ReadableStream<Uint8Array>} */ (answer.body).getReader();
       const decoder = new TextDecoder();
       let rest = '';
@@ -106,6 +119,8 @@ export async function watch(path, signal, onEvent) {
       onEvent('away', { text: /** @type {Error} */ (error).message });
       if (error instanceof Refusal && error.status >= 400 && error.status < 500) return;
     }
-    await new Promise((done) => { setTimeout(done, 1000); });
+    await new Promise((done) => {
+      setTimeout(done, 1000);
+    });
   }
 }

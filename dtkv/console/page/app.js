@@ -35,9 +35,17 @@ function askForKey() {
       }
     },
   });
-  return h('div.login', {}, h('h1', {}, 'Sign in'),
-    h('p', {}, 'This cluster requires a client key. Choose the file that "dtctl key new" created. The browser keeps it only until you close this tab.'),
-    h('label', {}, 'Client key file', file));
+  return h(
+    'div.login',
+    {},
+    h('h1', {}, 'Sign in'),
+    h(
+      'p',
+      {},
+      'This cluster requires a client key. Choose the file that "dtctl key new" created. The browser keeps it only until you close this tab.',
+    ),
+    h('label', {}, 'Client key file', file),
+  );
 }
 
 async function show() {
@@ -58,15 +66,23 @@ async function show() {
   try {
     content = await draw(path, signal);
   } catch (error) {
-    content = h('div', {}, h('p.error', { role: 'alert' }, /** @type {Error} */ (error).message),
-      h('button', { type: 'button', onclick: show }, 'Try again'));
+    content = h(
+      'div',
+      {},
+      h('p.error', { role: 'alert' }, /** @type {Error} */ (error).message),
+      h('button', { type: 'button', onclick: show }, 'Try again'),
+    );
   }
   if (signal.aborted) return;
   main.replaceChildren(content);
   main.removeAttribute('aria-busy');
 }
 
-nav.append(...Object.entries(VIEWS).map(([view, [title]]) => h('a', { href: `#/${view}${view === 'keys' ? '/' : ''}` }, title)));
+nav.append(
+  ...Object.entries(VIEWS).map(([view, [title]]) =>
+    h('a', { href: `#/${view}${view === 'keys' ? '/' : ''}` }, title),
+  ),
+);
 key.needed = (refusal) => {
   // Keep what the user may be editing. The request that failed shows its own error.
   if (!main.hasAttribute('aria-busy') && document.querySelector('textarea')) return;

@@ -8,18 +8,27 @@ const KEPT = 500;
 const TEXT_MAX = 200;
 
 /** @param {any} value */
-const brief = (value) => (value === undefined ? '' : value.text === undefined ? '(binary)'
-  : value.text.length > TEXT_MAX ? `${value.text.slice(0, TEXT_MAX)}…` : value.text);
+const brief = (value) =>
+  value === undefined
+    ? ''
+    : value.text === undefined
+      ? '(binary)'
+      : value.text.length > TEXT_MAX
+        ? `${value.text.slice(0, TEXT_MAX)}…`
+        : value.text;
 
 /** @param {any} change @param {number} index */
 function line(change, index) {
   const what = change.removed ? 'removed' : change.created ? 'created' : 'changed';
-  return h('li', {},
+  return h(
+    'li',
+    {},
     h('span.dim.number', {}, count(index)),
     h(`span.what.${what}`, {}, what),
     h('a', { href: `#/keys/${change.path}` }, stored(shown(change.path))),
     change.previous?.value && h('del', {}, stored(brief(change.previous.value))),
-    change.value && h('ins', {}, stored(brief(change.value))));
+    change.value && h('ins', {}, stored(brief(change.value))),
+  );
 }
 
 /** @param {string} path @param {AbortSignal} signal */
@@ -29,31 +38,47 @@ export async function showChanges(path, signal) {
   let paused = false;
   /** @type {HTMLElement[]} */
   let kept = [];
-  const wanted = h('input', { type: 'search', placeholder: 'Filter', 'aria-label': 'Filter changes by text' });
-  const fits = (/** @type {HTMLElement} */ item) => { item.hidden = !(item.textContent ?? '').toLowerCase().includes(wanted.value.toLowerCase()); };
-  wanted.addEventListener('input', () => [...list.children].forEach((item) => fits(/** @type {HTMLElement} */ (item))));
+  const wanted = h('input', {
+    type: 'search',
+    placeholder: 'Filter',
+    'aria-label': 'Filter changes by text',
+  });
+  const fits = (/** @type {HTMLElement} */ item) => {
+    item.hidden = !(item.textContent ?? '').toLowerCase().includes(wanted.value.toLowerCase());
+  };
+  wanted.addEventListener('input', () =>
+    [...list.children].forEach((item) => fits(/** @type {HTMLElement} */ (item))),
+  );
 
   const add = (/** @type {HTMLElement[]} */ items) => {
     items.forEach(fits);
     list.prepend(...items.reverse());
     while (list.children.length > KEPT) list.lastChild?.remove();
   };
-  const pause = h('button', {
-    type: 'button',
-    'aria-pressed': 'false',
-    onclick() {
-      paused = !paused;
-      pause.setAttribute('aria-pressed', String(paused));
-      pause.textContent = paused ? 'Resume' : 'Pause';
-      add(kept);
-      kept = [];
+  const pause = h(
+    'button',
+    {
+      type: 'button',
+      'aria-pressed': 'false',
+      onclick() {
+        paused = !paused;
+        pause.setAttribute('aria-pressed', String(paused));
+        pause.textContent = paused ? 'Resume' : 'Pause';
+        add(kept);
+        kept = [];
+      },
     },
-  }, 'Pause');
+    'Pause',
+  );
 
   watch(`${path}?previous`, signal, (event, data) => {
     if (event === 'ready') state.textContent = 'Waiting for changes.';
-    if (event === 'away' || event === 'ended') state.textContent = `${data.detail || data.text}${event === 'away' ? ' Reconnecting; the watch will resume where it stopped.' : ''}`;
-    if (event === 'missed') state.textContent = 'Changes arrived too quickly, so some are not shown.';
+    if (event === 'away' || event === 'ended') {
+      state.textContent = `${data.detail || data.text}${event === 'away' ? ' Reconnecting; the watch will resume where it stopped.' : ''}`;
+    }
+    if (event === 'missed') {
+      state.textContent = 'Changes arrived too quickly, so some are not shown.';
+    }
     if (event === 'end') state.textContent = 'Waiting for changes.';
     if (event !== 'change') return;
     const items = data.changes.map((/** @type {any} */ change) => line(change, data.index));
@@ -66,13 +91,29 @@ export async function showChanges(path, signal) {
     }
   });
 
-  const where = h('input', { value: path ? shown(path) : '', placeholder: 'All keys', 'aria-label': 'Path' });
-  return h('div', {}, h('h1', {}, 'Changes'),
-    h('form.tools', {
-      onsubmit(/** @type {Event} */ event) {
-        event.preventDefault();
-        location.hash = `#/watch/${typed(where.value)}`;
+  const where = h('input', {
+    value: path ? shown(path) : '',
+    placeholder: 'All keys',
+    'aria-label': 'Path',
+  });
+  return h(
+    'div',
+    {},
+    h('h1', {}, 'Changes'),
+    h(
+      'form.tools',
+      {
+        onsubmit(/** @type {Event} */ event) {
+          event.preventDefault();
+          location.hash = `#/watch/${typed(where.value)}`;
+        },
       },
-    }, where, h('button', {}, 'Watch this path'), pause, wanted),
-    state, list);
+      where,
+      h('button', {}, 'Watch this path'),
+      pause,
+      wanted,
+    ),
+    state,
+    list,
+  );
 }

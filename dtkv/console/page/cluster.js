@@ -7,7 +7,11 @@ import { count } from './format.js';
 const EVERY_MS = 2000;
 
 /** @param {any} lists @param {string[]} names */
-const summary = (lists, names) => names.map((name) => [name, Array.isArray(lists[name]) ? lists[name].join(', ') || 'none' : String(lists[name])]);
+const summary = (lists, names) =>
+  names.map((name) => [
+    name,
+    Array.isArray(lists[name]) ? lists[name].join(', ') || 'none' : String(lists[name]),
+  ]);
 
 /**
  * Show what a change would do, and do it when it is confirmed.
@@ -29,29 +33,46 @@ async function propose(title, route, change) {
   const heads = ['', 'Before', 'After'];
   dialog(title, (close) => {
     const wrong = h('p.error', { role: 'alert' });
-    const go = h('button.main', {
-      type: 'button',
-      async onclick() {
-        go.disabled = true;
-        wrong.textContent = '';
-        try {
-          const done = await post(route, change);
-          close();
-          tell(done.note ?? 'Done.');
-        } catch (error) {
-          wrong.textContent = /** @type {Error} */ (error).message;
-          go.disabled = false;
-        }
+    const go = h(
+      'button.main',
+      {
+        type: 'button',
+        async onclick() {
+          go.disabled = true;
+          wrong.textContent = '';
+          try {
+            const done = await post(route, change);
+            close();
+            tell(done.note ?? 'Done.');
+          } catch (error) {
+            wrong.textContent = /** @type {Error} */ (error).message;
+            go.disabled = false;
+          }
+        },
       },
-    }, 'Apply');
+      'Apply',
+    );
     return [
-      table(heads, names.map((name, place) => {
-        const changed = before[place][1] !== after[place][1];
-        return row(heads, [name === 'tolerates' ? 'failures tolerated' : name, before[place][1],
-          changed ? h('strong', {}, after[place][1]) : after[place][1]]);
-      })),
-      plan.note && h('p.notice', {}, plan.note), wrong,
-      h('div.buttons', {}, go, h('button', { type: 'button', autofocus: true, onclick: close }, 'Cancel'))];
+      table(
+        heads,
+        names.map((name, place) => {
+          const changed = before[place][1] !== after[place][1];
+          return row(heads, [
+            name === 'tolerates' ? 'failures tolerated' : name,
+            before[place][1],
+            changed ? h('strong', {}, after[place][1]) : after[place][1],
+          ]);
+        }),
+      ),
+      plan.note && h('p.notice', {}, plan.note),
+      wrong,
+      h(
+        'div.buttons',
+        {},
+        go,
+        h('button', { type: 'button', autofocus: true, onclick: close }, 'Cancel'),
+      ),
+    ];
   });
 }
 
@@ -59,24 +80,45 @@ async function propose(title, route, change) {
 function actions(group, member) {
   const voter = group.leader === member.id || member.role === 'voter';
   const choices = [
-    voter && group.leader !== member.id && { text: 'Make leader', route: 'cluster/leader', change: {} },
+    voter &&
+      group.leader !== member.id && { text: 'Make leader', route: 'cluster/leader', change: {} },
     !voter && { text: 'Promote to voter', route: 'cluster/members', change: { do: 'promote' } },
     voter && { text: 'Demote to observer', route: 'cluster/members', change: { do: 'demote' } },
     { text: 'Remove from group', route: 'cluster/members', change: { do: 'remove' } },
   ].filter((choice) => choice !== false);
-  return h('button.quiet', {
-    type: 'button',
-    'aria-label': `Change node ${member.id} in group ${group.group}`,
-    onclick: () => dialog(`Node ${member.id} in group ${group.group}`, (close) => [
-      h('div.choices', {}, choices.map(({ text, route, change }) => h('button', {
-        type: 'button',
-        onclick() {
-          close();
-          propose(`${text}: node ${member.id}`, route, { group: group.group, node: member.id, ...change });
-        },
-      }, text))),
-      h('div.buttons', {}, h('button', { type: 'button', onclick: close }, 'Cancel'))]),
-  }, 'Change');
+  return h(
+    'button.quiet',
+    {
+      type: 'button',
+      'aria-label': `Change node ${member.id} in group ${group.group}`,
+      onclick: () =>
+        dialog(`Node ${member.id} in group ${group.group}`, (close) => [
+          h(
+            'div.choices',
+            {},
+            choices.map(({ text, route, change }) =>
+              h(
+                'button',
+                {
+                  type: 'button',
+                  onclick() {
+                    close();
+                    propose(`${text}: node ${member.id}`, route, {
+                      group: group.group,
+                      node: member.id,
+                      ...change,
+                    });
+                  },
+                },
+                text,
+              ),
+            ),
+          ),
+          h('div.buttons', {}, h('button', { type: 'button', onclick: close }, 'Cancel')),
+        ]),
+    },
+    'Change',
+  );
 }
 
 /** @param {any} group */
@@ -92,12 +134,34 @@ function add(group) {
     const submit = (/** @type {Event} */ event) => {
       event.preventDefault();
       close();
-      propose(`Add node ${id.input.value}`, 'cluster/members',
-        { group: group.group, do: 'add', node: Number(id.input.value), peer: peer.input.value.trim(), service: service.input.value.trim() });
+      propose(`Add node ${id.input.value}`, 'cluster/members', {
+        group: group.group,
+        do: 'add',
+        node: Number(id.input.value),
+        peer: peer.input.value.trim(),
+        service: service.input.value.trim(),
+      });
     };
-    return [h('p.dim', {}, 'Start the new node first, with "join = yes" and the current nodes in "members". It joins as an observer and is promoted to voter automatically when it has caught up.'),
-      h('form', { onsubmit: submit }, id.label, peer.label, service.label,
-        h('div.buttons', {}, h('button.main', {}, 'Continue'), h('button', { type: 'button', onclick: close }, 'Cancel')))];
+    return [
+      h(
+        'p.dim',
+        {},
+        'Start the new node first, with "join = yes" and the current nodes in "members". It joins as an observer and is promoted to voter automatically when it has caught up.',
+      ),
+      h(
+        'form',
+        { onsubmit: submit },
+        id.label,
+        peer.label,
+        service.label,
+        h(
+          'div.buttons',
+          {},
+          h('button.main', {}, 'Continue'),
+          h('button', { type: 'button', onclick: close }, 'Cancel'),
+        ),
+      ),
+    ];
   });
 }
 
@@ -114,7 +178,8 @@ function differs(group) {
 }
 
 /** @param {any} node */
-const lamp = (node) => h(`span.lamp${node.answers ? '.good' : '.bad'}`, {}, node.answers ? 'up' : 'unreachable');
+const lamp = (node) =>
+  h(`span.lamp${node.answers ? '.good' : '.bad'}`, {}, node.answers ? 'up' : 'unreachable');
 
 /** What may still fail, with the members as they are. @param {any} group */
 function outlook({ spare }) {
@@ -127,7 +192,9 @@ function part(group, member) {
   if (member.id === group.leader) return 'leader';
   if (!member.succeeds) return member.role;
   const other = group.members.find((/** @type {any} */ each) => each.id === member.succeeds);
-  return other === member || other?.role !== 'observer' ? 'observer, becoming a voter' : `observer, replacing node ${other.id}`;
+  return other === member || other?.role !== 'observer'
+    ? 'observer, becoming a voter'
+    : `observer, replacing node ${other.id}`;
 }
 
 /** @param {any} cluster */
@@ -136,25 +203,69 @@ function draw(cluster) {
   const members = ['Node', 'Role', 'Health', '#Lag', '#Applied index', '#Term', 'Disk', ''];
   return [
     h('h1', {}, `Cluster ${cluster.cluster_id}`),
-    table(nodes, cluster.nodes.map((/** @type {any} */ node) => row(nodes, [
-      h('strong', {}, String(node.id)), lamp(node), node.version ?? '', node.service,
-      node.peer + (node.insecure ? ' (not encrypted)' : '')]))),
+    table(
+      nodes,
+      cluster.nodes.map((/** @type {any} */ node) =>
+        row(nodes, [
+          h('strong', {}, String(node.id)),
+          lamp(node),
+          node.version ?? '',
+          node.service,
+          node.peer + (node.insecure ? ' (not encrypted)' : ''),
+        ]),
+      ),
+    ),
     cluster.nodes.some((/** @type {any} */ node) => node.insecure) &&
-      h('p.notice', {}, 'A node of this cluster accepts connections from other machines without authentication or encryption. See docs/SECURITY.md.'),
-    ...cluster.groups.map((/** @type {any} */ group) => h('section', {},
-      h('h2', {}, `Group ${group.group}`),
-      h('p', {}, group.leader ? `Node ${group.leader} is the leader. ` : h('strong.bad', {}, 'There is no leader, so writes are blocked. '),
-        outlook(group),
-        group.changing && ' A membership change is in progress.', ' ',
-        h('button.quiet', { type: 'button', onclick: () => add(group) }, 'Add a node')),
-      differs(group) && h('p.notice', { role: 'alert' }, 'Replicas have different data at the same index. The diverged replica is repaired from a snapshot. See docs/TROUBLESHOOTING.md.'),
-      table(members, group.members.map((/** @type {any} */ member) => row(members, [
-        h('strong', {}, String(member.id)), part(group, member),
-        member.health === 'ok' ? 'ok' : h('span.bad', {}, member.health),
-        member.answers ? count(member.lag) : '', member.answers ? count(member.applied_index) : '',
-        member.answers ? count(member.term) : '', member.disk ?? '', actions(group, member)]))))),
+      h(
+        'p.notice',
+        {},
+        'A node of this cluster accepts connections from other machines without authentication or encryption. See docs/SECURITY.md.',
+      ),
+    ...cluster.groups.map((/** @type {any} */ group) =>
+      h(
+        'section',
+        {},
+        h('h2', {}, `Group ${group.group}`),
+        h(
+          'p',
+          {},
+          group.leader
+            ? `Node ${group.leader} is the leader. `
+            : h('strong.bad', {}, 'There is no leader, so writes are blocked. '),
+          outlook(group),
+          group.changing && ' A membership change is in progress.',
+          ' ',
+          h('button.quiet', { type: 'button', onclick: () => add(group) }, 'Add a node'),
+        ),
+        differs(group) &&
+          h(
+            'p.notice',
+            { role: 'alert' },
+            'Replicas have different data at the same index. The diverged replica is repaired from a snapshot. See docs/TROUBLESHOOTING.md.',
+          ),
+        table(
+          members,
+          group.members.map((/** @type {any} */ member) =>
+            row(members, [
+              h('strong', {}, String(member.id)),
+              part(group, member),
+              member.health === 'ok' ? 'ok' : h('span.bad', {}, member.health),
+              member.answers ? count(member.lag) : '',
+              member.answers ? count(member.applied_index) : '',
+              member.answers ? count(member.term) : '',
+              member.disk ?? '',
+              actions(group, member),
+            ]),
+          ),
+        ),
+      ),
+    ),
     cluster.groups_there > cluster.groups.length &&
-      h('p.dim', {}, `${count(cluster.groups_there - cluster.groups.length)} more groups are not shown. Run "dtctl group ls" to list all groups.`),
+      h(
+        'p.dim',
+        {},
+        `${count(cluster.groups_there - cluster.groups.length)} more groups are not shown. Run "dtctl group ls" to list all groups.`,
+      ),
   ];
 }
 

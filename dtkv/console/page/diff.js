@@ -13,7 +13,13 @@ export function diff(before, after) {
   let head = 0;
   while (head < a.length && head < b.length && a[head] === b[head]) head++;
   let tail = 0;
-  while (tail < a.length - head && tail < b.length - head && a[a.length - 1 - tail] === b[b.length - 1 - tail]) tail++;
+  while (
+    tail < a.length - head &&
+    tail < b.length - head &&
+    a[a.length - 1 - tail] === b[b.length - 1 - tail]
+  ) {
+    tail++;
+  }
   /** @type {{ kind: ' ' | '-' | '+', line: string }[]} */
   const lines = a.slice(0, head).map((line) => ({ kind: ' ', line }));
   lines.push(...middle(a.slice(head, a.length - tail), b.slice(head, b.length - tail)));
@@ -29,8 +35,10 @@ function middle(a, b) {
   const common = a.length * b.length > CELLS_MAX ? null : new Uint32Array((a.length + 1) * wide);
   for (let i = a.length - 1; common && i >= 0; i--) {
     for (let j = b.length - 1; j >= 0; j--) {
-      common[i * wide + j] = a[i] === b[j] ? common[(i + 1) * wide + j + 1] + 1
-        : Math.max(common[(i + 1) * wide + j], common[i * wide + j + 1]);
+      common[i * wide + j] =
+        a[i] === b[j]
+          ? common[(i + 1) * wide + j + 1] + 1
+          : Math.max(common[(i + 1) * wide + j], common[i * wide + j + 1]);
     }
   }
   let i = 0;
@@ -40,7 +48,10 @@ function middle(a, b) {
       lines.push({ kind: ' ', line: a[i] });
       i++;
       j++;
-    } else if (i < a.length && (!common || j === b.length || common[(i + 1) * wide + j] >= common[i * wide + j + 1])) {
+    } else if (
+      i < a.length &&
+      (!common || j === b.length || common[(i + 1) * wide + j] >= common[i * wide + j + 1])
+    ) {
       lines.push({ kind: '-', line: a[i++] });
     } else {
       lines.push({ kind: '+', line: b[j++] });

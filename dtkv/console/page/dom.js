@@ -21,7 +21,11 @@ export function h(what, properties = {}, ...children) {
       /** @type {any} */ (element)[name] = value;
     }
   }
-  element.append(...children.flat(Infinity).filter((child) => child !== null && child !== undefined && child !== false));
+  element.append(
+    ...children
+      .flat(Infinity)
+      .filter((child) => child !== null && child !== undefined && child !== false),
+  );
   return element;
 }
 
@@ -55,11 +59,32 @@ export function ask(title, fill) {
 
 /** A table. @param {string[]} heads those that begin with # are of numbers @param {any[]} rows */
 export function table(heads, rows) {
-  return h('div.scroll', { tabIndex: 0, role: 'region', 'aria-label': 'Table' }, h('table', {},
-    h('thead', {}, h('tr', {}, heads.map((head) => h(head.startsWith('#') ? 'th.number' : 'th', { scope: 'col' }, head.replace('#', ''))))),
-    h('tbody', {}, rows)));
+  return h(
+    'div.scroll',
+    { tabIndex: 0, role: 'region', 'aria-label': 'Table' },
+    h(
+      'table',
+      {},
+      h(
+        'thead',
+        {},
+        h(
+          'tr',
+          {},
+          heads.map((head) =>
+            h(head.startsWith('#') ? 'th.number' : 'th', { scope: 'col' }, head.replace('#', '')),
+          ),
+        ),
+      ),
+      h('tbody', {}, rows),
+    ),
+  );
 }
 
 /** A row of it: cells are texts or elements. @param {string[]} heads @param {any[]} cells */
-export const row = (heads, cells) => h('tr', {},
-  cells.map((cell, place) => h(heads[place].startsWith('#') ? 'td.number' : 'td', {}, cell)));
+export const row = (heads, cells) =>
+  h(
+    'tr',
+    {},
+    cells.map((cell, place) => h(heads[place].startsWith('#') ? 'td.number' : 'td', {}, cell)),
+  );

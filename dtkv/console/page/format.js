@@ -4,7 +4,10 @@
 export function visible(text) {
   // eslint-disable-next-line no-control-regex
   const hidden = /[\u0000-\u001f\u007f-\u009f\u200b-\u200f\u2028-\u202e\u2060-\u2069\ufeff]/g;
-  return text.replace(hidden, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`);
+  return text.replace(
+    hidden,
+    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
 }
 
 /** @param {number} bytes */
@@ -26,7 +29,12 @@ export function span(ms) {
   if (ms < 1) return `${Math.round(ms * 1000)} µs`;
   if (ms < 1000) return `${ms < 10 ? ms.toFixed(1) : Math.round(ms)} ms`;
   /** @type {[number, string][]} */
-  const units = [[86400000, 'd'], [3600000, 'h'], [60000, 'min'], [1000, 's']];
+  const units = [
+    [86400000, 'd'],
+    [3600000, 'h'],
+    [60000, 'min'],
+    [1000, 's'],
+  ];
   const place = units.findIndex(([length]) => ms >= length);
   const [length, unit] = units[place];
   const rest = place + 1 < units.length ? Math.floor((ms % length) / units[place + 1][0]) : 0;
@@ -37,8 +45,10 @@ export function span(ms) {
 export const moment = (ms) => {
   const date = new Date(ms);
   const two = (/** @type {number} */ number) => String(number).padStart(2, '0');
-  return `${date.getFullYear()}-${two(date.getMonth() + 1)}-${two(date.getDate())} ` +
-    `${two(date.getHours())}:${two(date.getMinutes())}:${two(date.getSeconds())}`;
+  return (
+    `${date.getFullYear()}-${two(date.getMonth() + 1)}-${two(date.getDate())} ` +
+    `${two(date.getHours())}:${two(date.getMinutes())}:${two(date.getSeconds())}`
+  );
 };
 
 /** One name of a path, decoded; a slash in it stays as it is encoded. @param {string} part */

@@ -12,15 +12,29 @@ const FOUND_MAX = 2000;
 /** @param {string} path */
 function crumbs(path) {
   const parts = path.split('/').filter(Boolean);
-  return h('nav.crumbs', { 'aria-label': 'Path' }, h('a', { href: '#/keys/' }, 'root'),
-    parts.map((part, place) => ['/', h('a', { href: `#/keys/${parts.slice(0, place + 1).join('/')}/` }, stored(name(part)))]));
+  return h(
+    'nav.crumbs',
+    { 'aria-label': 'Path' },
+    h('a', { href: '#/keys/' }, 'root'),
+    parts.map((part, place) => [
+      '/',
+      h('a', { href: `#/keys/${parts.slice(0, place + 1).join('/')}/` }, stored(name(part))),
+    ]),
+  );
 }
 
 /** @param {any} item @param {string} text @param {boolean} open */
-const entry = (item, text, open) => h(`a.entry${item.kind.includes('directory') || item.path.endsWith('/') ? '.directory' : ''}`,
-  { href: `#/keys/${item.path}`, 'aria-current': open ? 'true' : null },
-  h('span.grow', {}, stored(text)),
-  h('span.dim', {}, item.kind === 'value' ? size(item.bytes) : item.kind === 'directory' ? '' : item.kind));
+const entry = (item, text, open) =>
+  h(
+    `a.entry${item.kind.includes('directory') || item.path.endsWith('/') ? '.directory' : ''}`,
+    { href: `#/keys/${item.path}`, 'aria-current': open ? 'true' : null },
+    h('span.grow', {}, stored(text)),
+    h(
+      'span.dim',
+      {},
+      item.kind === 'value' ? size(item.bytes) : item.kind === 'directory' ? '' : item.kind,
+    ),
+  );
 
 /**
  * @param {string} path a directory's, or a key's in it
@@ -44,18 +58,30 @@ export async function showKeys(path, signal) {
     const found = sought;
     const list = longList({
       label: found ? 'Search results' : 'Directory contents',
-      draw: (/** @type {any} */ item) => entry(item, found ? shown(item.path.slice(directory.length)) : item.name, item.path === open),
+      draw: (/** @type {any} */ item) =>
+        entry(
+          item,
+          found ? shown(item.path.slice(directory.length)) : item.name,
+          item.path === open,
+        ),
       failed: (error) => place.prepend(h('p.error', {}, error.message)),
       async more() {
-        if (ended || found !== sought || list.items.length >= (found ? FOUND_MAX : Infinity)) return null;
-        const query = found ? `?recursive&match=${encodeURIComponent(found)}&limit=${PAGE}` : `?limit=${PAGE}`;
+        if (ended || found !== sought || list.items.length >= (found ? FOUND_MAX : Infinity)) {
+          return null;
+        }
+        const query = found
+          ? `?recursive&match=${encodeURIComponent(found)}&limit=${PAGE}`
+          : `?limit=${PAGE}`;
         const page = await get(`keys/${directory}${query}${next && `&after=${next}`}`, stop.signal);
         next = page.next ?? '';
         ended = page.next === null;
         const there = list.items.length + page.items.length;
-        if (there === 0 && ended) sum.textContent = found ? 'No matches.' : 'This directory is empty.';
-        else if (ended || found) sum.textContent = `${count(there)}${ended ? '' : ' and more'}`;
-        else if (list.items.length === 0) sum.textContent = count((await get(`keys/${directory}?count`, stop.signal)).count);
+        if (there === 0 && ended) {
+          sum.textContent = found ? 'No matches.' : 'This directory is empty.';
+        } else if (ended || found) sum.textContent = `${count(there)}${ended ? '' : ' and more'}`;
+        else if (list.items.length === 0) {
+          sum.textContent = count((await get(`keys/${directory}?count`, stop.signal)).count);
+        }
         return page.items;
       },
     });
@@ -63,7 +89,11 @@ export async function showKeys(path, signal) {
     list.show();
   }
 
-  const search = h('input', { type: 'search', placeholder: 'Search names', 'aria-label': 'Search names below this directory' });
+  const search = h('input', {
+    type: 'search',
+    placeholder: 'Search names',
+    'aria-label': 'Search names below this directory',
+  });
   let waits = 0;
   search.addEventListener('input', () => {
     clearTimeout(waits);
@@ -76,30 +106,67 @@ export async function showKeys(path, signal) {
     if (event.key === 'ArrowDown') place.querySelector('a')?.focus();
   });
 
-  const view = h(`div.keys${open ? '.open' : ''}`, {},
-    h('section.tree', { 'aria-label': 'Directory' },
+  const view = h(
+    `div.keys${open ? '.open' : ''}`,
+    {},
+    h(
+      'section.tree',
+      { 'aria-label': 'Directory' },
       crumbs(directory),
-      h('div.tools', {}, search, h('button', { type: 'button', onclick: () => create(directory) }, 'New key'),
-        directory && h('button.quiet', { type: 'button', onclick: () => remove(directory) }, 'Remove directory')),
-      sum, place),
-    panel);
+      h(
+        'div.tools',
+        {},
+        search,
+        h('button', { type: 'button', onclick: () => create(directory) }, 'New key'),
+        directory &&
+          h(
+            'button.quiet',
+            { type: 'button', onclick: () => remove(directory) },
+            'Remove directory',
+          ),
+      ),
+      sum,
+      place,
+    ),
+    panel,
+  );
   // Left and Backspace go up, as in a file manager.
   place.addEventListener('keydown', (/** @type {KeyboardEvent} */ event) => {
-    if ((event.key === 'ArrowLeft' || event.key === 'Backspace') && directory) location.hash = `#/keys/${parent(directory)}`;
+    if ((event.key === 'ArrowLeft' || event.key === 'Backspace') && directory) {
+      location.hash = `#/keys/${parent(directory)}`;
+    }
   });
   requestAnimationFrame(fill);
 
-  const value = open ? await showValue(panel, open, signal)
-    : panel.append(h('p.empty', {}, 'Select a key to see its value. Keyboard: Up and Down move, Enter opens, Left goes to the parent directory.'));
+  const value = open
+    ? await showValue(panel, open, signal)
+    : panel.append(
+        h(
+          'p.empty',
+          {},
+          'Select a key to see its value. Keyboard: Up and Down move, Enter opens, Left goes to the parent directory.',
+        ),
+      );
   // One connection tells of both: what comes and goes here, and the key that is open.
   let later = 0;
   watch(`${directory}?depth=children&names`, signal, (event, data) => {
     if (event !== 'change') return;
-    if (data.changes.some((/** @type {any} */ change) => change.path === open)) value?.changed(data.index);
-    if (data.changes.some((/** @type {any} */ change) => change.created || change.removed) && !later) {
+    if (data.changes.some((/** @type {any} */ change) => change.path === open)) {
+      value?.changed(data.index);
+    }
+    if (
+      data.changes.some((/** @type {any} */ change) => change.created || change.removed) &&
+      !later
+    ) {
       later = window.setTimeout(() => {
         later = 0;
-        if (!place.contains(document.activeElement) && !sought && place.querySelector('.long')?.scrollTop === 0) fill();
+        if (
+          !place.contains(document.activeElement) &&
+          !sought &&
+          place.querySelector('.long')?.scrollTop === 0
+        ) {
+          fill();
+        }
       }, 500);
     }
   });
@@ -111,9 +178,15 @@ function create(directory) {
   dialog('New key', (close) => {
     const where = h('input', { required: true, autofocus: true, 'aria-describedby': 'becomes' });
     const text = h('textarea', { rows: 6 });
-    const becomes = h('p.dim', { id: 'becomes' }, 'Separate path components with slashes or dots. Missing directories are created.');
+    const becomes = h(
+      'p.dim',
+      { id: 'becomes' },
+      'Separate path components with slashes or dots. Missing directories are created.',
+    );
     const wrong = h('p.error', { role: 'alert' });
-    where.addEventListener('input', () => { becomes.textContent = shown(directory + typed(where.value)); });
+    where.addEventListener('input', () => {
+      becomes.textContent = shown(directory + typed(where.value));
+    });
     const submit = async (/** @type {Event} */ event) => {
       event.preventDefault();
       const path = directory + typed(where.value);
@@ -126,8 +199,22 @@ function create(directory) {
         wrong.textContent = refusal.status === 412 ? 'This key already exists.' : refusal.message;
       }
     };
-    return [h('form', { onsubmit: submit }, h('label', {}, 'Name', where), becomes, h('label', {}, 'Value', text), wrong,
-      h('div.buttons', {}, h('button.main', {}, 'Create'), h('button', { type: 'button', onclick: close }, 'Cancel')))];
+    return [
+      h(
+        'form',
+        { onsubmit: submit },
+        h('label', {}, 'Name', where),
+        becomes,
+        h('label', {}, 'Value', text),
+        wrong,
+        h(
+          'div.buttons',
+          {},
+          h('button.main', {}, 'Create'),
+          h('button', { type: 'button', onclick: close }, 'Cancel'),
+        ),
+      ),
+    ];
   });
 }
 
@@ -141,17 +228,34 @@ async function remove(directory) {
     return;
   }
   dialog('Remove this directory?', (close) => [
-    h('p', {}, stored(shown(directory)), there ? ` and everything in it (keys and directories: ${count(there)}) will be removed. The console cannot undo this.` : ' is empty.'),
-    h('div.buttons', {}, h('button.danger', {
-      type: 'button',
-      async onclick() {
-        try {
-          await ask('DELETE', `keys/${directory}?recursive`);
-          location.hash = `#/keys/${parent(directory)}`;
-        } catch (error) {
-          tell(/** @type {Error} */ (error).message);
-        }
-        close();
-      },
-    }, 'Remove'), h('button', { type: 'button', autofocus: true, onclick: close }, 'Cancel'))]);
+    h(
+      'p',
+      {},
+      stored(shown(directory)),
+      there
+        ? ` and everything in it (keys and directories: ${count(there)}) will be removed. The console cannot undo this.`
+        : ' is empty.',
+    ),
+    h(
+      'div.buttons',
+      {},
+      h(
+        'button.danger',
+        {
+          type: 'button',
+          async onclick() {
+            try {
+              await ask('DELETE', `keys/${directory}?recursive`);
+              location.hash = `#/keys/${parent(directory)}`;
+            } catch (error) {
+              tell(/** @type {Error} */ (error).message);
+            }
+            close();
+          },
+        },
+        'Remove',
+      ),
+      h('button', { type: 'button', autofocus: true, onclick: close }, 'Cancel'),
+    ),
+  ]);
 }

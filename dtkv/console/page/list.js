@@ -31,14 +31,24 @@ export function longList({ label, draw, more, failed }) {
     const kept = rows.contains(document.activeElement) ? focused : -1;
     space.style.height = `${items.length * each}px`;
     rows.style.transform = `translateY(${first * each}px)`;
-    rows.replaceChildren(...items.slice(first, end).map((item, place) => {
-      const at = first + place;
-      const link = draw(item);
-      link.tabIndex = at === Math.min(focused, items.length - 1) ? 0 : -1;
-      link.addEventListener('focus', () => { focused = at; });
-      return h('li', { 'aria-setsize': ended ? items.length : -1, 'aria-posinset': at + 1 }, link);
-    }));
-    if (kept >= first && kept < end) rows.children[kept - first].firstChild.focus({ preventScroll: true });
+    rows.replaceChildren(
+      ...items.slice(first, end).map((item, place) => {
+        const at = first + place;
+        const link = draw(item);
+        link.tabIndex = at === Math.min(focused, items.length - 1) ? 0 : -1;
+        link.addEventListener('focus', () => {
+          focused = at;
+        });
+        return h(
+          'li',
+          { 'aria-setsize': ended ? items.length : -1, 'aria-posinset': at + 1 },
+          link,
+        );
+      }),
+    );
+    if (kept >= first && kept < end) {
+      rows.children[kept - first].firstChild.focus({ preventScroll: true });
+    }
     if (!ended && !busy && (items.length - end) * each < 2 * box.clientHeight) fetchMore();
   }
 
@@ -61,7 +71,9 @@ export function longList({ label, draw, more, failed }) {
     const each = height();
     focused = Math.max(0, Math.min(items.length - 1, to));
     if (focused * each < box.scrollTop) box.scrollTop = focused * each;
-    if ((focused + 1) * each > box.scrollTop + box.clientHeight) box.scrollTop = (focused + 1) * each - box.clientHeight;
+    if ((focused + 1) * each > box.scrollTop + box.clientHeight) {
+      box.scrollTop = (focused + 1) * each - box.clientHeight;
+    }
     show();
     rows.querySelector('[tabindex="0"]')?.focus({ preventScroll: true });
   }
@@ -74,7 +86,14 @@ export function longList({ label, draw, more, failed }) {
   box.addEventListener('keydown', (/** @type {KeyboardEvent} */ event) => {
     const page = Math.floor(box.clientHeight / height());
     /** @type {Record<string, number>} */
-    const to = { ArrowDown: focused + 1, ArrowUp: focused - 1, PageDown: focused + page, PageUp: focused - page, Home: 0, End: items.length - 1 };
+    const to = {
+      ArrowDown: focused + 1,
+      ArrowUp: focused - 1,
+      PageDown: focused + page,
+      PageUp: focused - page,
+      Home: 0,
+      End: items.length - 1,
+    };
     if (event.key in to) {
       event.preventDefault();
       move(to[event.key]);

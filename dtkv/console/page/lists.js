@@ -8,7 +8,12 @@ import { count, moment, shown, size, span } from './format.js';
 const link = (path) => h('a', { href: `#/keys/${path}` }, stored(shown(path)));
 
 /** Stages of a slow request, in the order in which they come. */
-const STAGES = [['waited', 'in the queue'], ['disk', 'writing to disk'], ['quorum', 'waiting for a quorum'], ['apply', 'applying and replying']];
+const STAGES = [
+  ['waited', 'in the queue'],
+  ['disk', 'writing to disk'],
+  ['quorum', 'waiting for a quorum'],
+  ['apply', 'applying and replying'],
+];
 
 /**
  * A list that comes in pages, as a table.
@@ -30,7 +35,7 @@ async function paged(route, heads, cells, none, signal) {
     more.hidden = !after;
     return page.items.length;
   };
-  if (await load() === 0 && !after) return h('p.empty', {}, none);
+  if ((await load()) === 0 && !after) return h('p.empty', {}, none);
   const whole = table(heads, []);
   whole.querySelector('tbody').replaceWith(body);
   place.append(whole, more);
@@ -40,41 +45,119 @@ async function paged(route, heads, cells, none, signal) {
 /** @param {string} path @param {AbortSignal} signal */
 export async function showLocks(path, signal) {
   const heads = ['Lock', 'State', 'Mode', 'Session', '#Fencing token', '#Expires in', 'Value'];
-  return h('div', {}, h('h1', {}, 'Locks'), await paged(`locks/${path}`, heads, (lock) => {
-    const lines = (/** @type {(contender: any) => any} */ part) => h('div.stack', {}, lock.contenders.map((/** @type {any} */ contender) => h('div', {}, part(contender))));
-    return [link(`${lock.path}/`), lines((who) => (who.holds ? h('strong', {}, 'holding') : 'waiting')), lines((who) => who.mode),
-      lines((who) => h('a', { href: `#/sessions/${who.session}` }, String(who.session))), lines((who) => (who.holds ? count(who.token) : '–')),
-      lines((who) => (who.left_ms === undefined ? 'with its session' : span(Number(who.left_ms)))),
-      lines((who) => stored(who.value?.text ?? ''))];
-  }, 'No client holds or waits for a lock.', signal));
+  return h(
+    'div',
+    {},
+    h('h1', {}, 'Locks'),
+    await paged(
+      `locks/${path}`,
+      heads,
+      (lock) => {
+        const lines = (/** @type {(contender: any) => any} */ part) =>
+          h(
+            'div.stack',
+            {},
+            lock.contenders.map((/** @type {any} */ contender) => h('div', {}, part(contender))),
+          );
+        return [
+          link(`${lock.path}/`),
+          lines((who) => (who.holds ? h('strong', {}, 'holding') : 'waiting')),
+          lines((who) => who.mode),
+          lines((who) => h('a', { href: `#/sessions/${who.session}` }, String(who.session))),
+          lines((who) => (who.holds ? count(who.token) : '–')),
+          lines((who) =>
+            who.left_ms === undefined ? 'with its session' : span(Number(who.left_ms)),
+          ),
+          lines((who) => stored(who.value?.text ?? '')),
+        ];
+      },
+      'No client holds or waits for a lock.',
+      signal,
+    ),
+  );
 }
 
 /** @param {string} id @param {AbortSignal} signal */
 export async function showSessions(id, signal) {
   if (id) {
     const session = await get(`sessions/${id}`, signal);
-    return h('div', {}, h('h1', {}, `Session ${session.session}`),
-      h('p', {}, `Expires in ${span(Number(session.left_ms))} unless it is renewed. Its time to live is ${span(Number(session.ttl_ms))}.`),
+    return h(
+      'div',
+      {},
+      h('h1', {}, `Session ${session.session}`),
+      h(
+        'p',
+        {},
+        `Expires in ${span(Number(session.left_ms))} unless it is renewed. Its time to live is ${span(Number(session.ttl_ms))}.`,
+      ),
       h('h2', {}, 'Owned keys'),
-      session.keys.length ? h('ul', {}, session.keys.map((/** @type {any} */ key) => h('li', {}, link(key.path)))) : h('p.empty', {}, 'None.'));
+      session.keys.length
+        ? h(
+            'ul',
+            {},
+            session.keys.map((/** @type {any} */ key) => h('li', {}, link(key.path))),
+          )
+        : h('p.empty', {}, 'None.'),
+    );
   }
   const heads = ['Session', '#Expires in', '#Time to live', '#Owned keys'];
-  return h('div', {}, h('h1', {}, 'Sessions'), await paged('sessions', heads, (session) => [
-    h('a', { href: `#/sessions/${session.session}` }, String(session.session)),
-    span(Number(session.left_ms)), span(Number(session.ttl_ms)), count(session.owned)], 'No client has a session.', signal));
+  return h(
+    'div',
+    {},
+    h('h1', {}, 'Sessions'),
+    await paged(
+      'sessions',
+      heads,
+      (session) => [
+        h('a', { href: `#/sessions/${session.session}` }, String(session.session)),
+        span(Number(session.left_ms)),
+        span(Number(session.ttl_ms)),
+        count(session.owned),
+      ],
+      'No client has a session.',
+      signal,
+    ),
+  );
 }
 
 /** @param {number} used @param {number | null} max @param {(number: number) => string} text @param {string} what */
-const used = (used, max, text, what) => (max === null ? text(used)
-  : h('span.used', {}, h('meter', { min: 0, max, value: Math.min(used, max), high: max * 0.8, optimum: 0, 'aria-label': what }), ` ${text(used)} of ${text(max)}`));
+const used = (used, max, text, what) =>
+  max === null
+    ? text(used)
+    : h(
+        'span.used',
+        {},
+        h('meter', {
+          min: 0,
+          max,
+          value: Math.min(used, max),
+          high: max * 0.8,
+          optimum: 0,
+          'aria-label': what,
+        }),
+        ` ${text(used)} of ${text(max)}`,
+      );
 
 /** @param {string} path @param {AbortSignal} signal */
 export async function showQuotas(path, signal) {
   const heads = ['Directory', 'State', 'Keys', 'Bytes'];
-  return h('div', {}, h('h1', {}, 'Quotas'), await paged(`quotas/${path}`, heads, (quota) => [
-    link(quota.path), quota.state === 'ok' ? 'ok' : h('strong.bad', {}, quota.state),
-    used(quota.keys, quota.keys_max, count, 'keys used'), used(quota.bytes, quota.bytes_max, size, 'bytes used')],
-  'No quotas are set. Use "dtctl quota set" to add one.', signal));
+  return h(
+    'div',
+    {},
+    h('h1', {}, 'Quotas'),
+    await paged(
+      `quotas/${path}`,
+      heads,
+      (quota) => [
+        link(quota.path),
+        quota.state === 'ok' ? 'ok' : h('strong.bad', {}, quota.state),
+        used(quota.keys, quota.keys_max, count, 'keys used'),
+        used(quota.bytes, quota.bytes_max, size, 'bytes used'),
+      ],
+      'No quotas are set. Use "dtctl quota set" to add one.',
+      signal,
+    ),
+  );
 }
 
 /** How long each stage took. @param {any} slow */
@@ -93,17 +176,51 @@ export async function showSlow(_path, signal) {
   const { items } = await get('slow?limit=100', signal);
   const heads = ['Time', 'Request', '#Latency', 'Time per stage', 'Node'];
   const longest = Math.max(...items.map((/** @type {any} */ item) => item.took_us));
-  return h('div', {}, h('h1', {}, 'Slowest requests of the last hour'),
-    h('p.legend', {}, STAGES.map(([kind, text]) => h('span', {}, h(`i.${kind}`), text))),
-    items.length === 0 ? h('p.empty', {}, 'No slow requests were recorded.') : table(heads, items.map((/** @type {any} */ slow) => {
-      const parts = stages(slow);
-      const bar = h('div.bar', { role: 'img', 'aria-label': parts.map((part, place) => `${span(part / 1000)} ${STAGES[place][1]}`).join(', ') },
-        parts.map((part, place) => {
-          const piece = h(`i.${STAGES[place][0]}`, { title: `${span(part / 1000)} ${STAGES[place][1]}` });
-          piece.style.width = `${100 * part / longest}%`;
-          return piece;
-        }));
-      return row(heads, [moment(slow.time_ms), h('span', {}, `${slow.operation} `, slow.path ? link(slow.path) : '',
-        slow.requests > 1 && ` and ${count(slow.requests - 1)} more`), span(slow.took_us / 1000), bar, String(slow.node)]);
-    })));
+  return h(
+    'div',
+    {},
+    h('h1', {}, 'Slowest requests of the last hour'),
+    h(
+      'p.legend',
+      {},
+      STAGES.map(([kind, text]) => h('span', {}, h(`i.${kind}`), text)),
+    ),
+    items.length === 0
+      ? h('p.empty', {}, 'No slow requests were recorded.')
+      : table(
+          heads,
+          items.map((/** @type {any} */ slow) => {
+            const parts = stages(slow);
+            const bar = h(
+              'div.bar',
+              {
+                role: 'img',
+                'aria-label': parts
+                  .map((part, place) => `${span(part / 1000)} ${STAGES[place][1]}`)
+                  .join(', '),
+              },
+              parts.map((part, place) => {
+                const piece = h(`i.${STAGES[place][0]}`, {
+                  title: `${span(part / 1000)} ${STAGES[place][1]}`,
+                });
+                piece.style.width = `${(100 * part) / longest}%`;
+                return piece;
+              }),
+            );
+            return row(heads, [
+              moment(slow.time_ms),
+              h(
+                'span',
+                {},
+                `${slow.operation} `,
+                slow.path ? link(slow.path) : '',
+                slow.requests > 1 && ` and ${count(slow.requests - 1)} more`,
+              ),
+              span(slow.took_us / 1000),
+              bar,
+              String(slow.node),
+            ]);
+          }),
+        ),
+  );
 }

@@ -161,10 +161,10 @@ int dtkv_decode_session_get (dtkv_request_t *request, dtkv_decoder_t *decoder)
 int dtkv_session_get (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
 {
     const dtkv_permit_t *permit = view->permit;
-    bool all = !permit ||
-               dtkv_access_may (permit->access, permit->who, PROTOCOL_RIGHT_OPERATE, NULL, 0);
-    const dtkv_session_t *session = dtkv_session_for (view->sessions, request->number,
-                                                      view->now_ms, all ? NULL : permit->who);
+    bool all =
+        !permit || dtkv_access_may (permit->access, permit->who, PROTOCOL_RIGHT_OPERATE, NULL, 0);
+    const dtkv_session_t *session =
+        dtkv_session_for (view->sessions, request->number, view->now_ms, all ? NULL : permit->who);
     if (!session) {
         msgpack_write_nil (reply);
         return DTKV_SESSION_UNKNOWN;

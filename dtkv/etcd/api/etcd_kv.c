@@ -1,8 +1,8 @@
 // KV but for its transactions.
 
+#include "dtkv/etcd/api/etcd_kv.h"
 #include "dtkv/client/dt_client_lease.h"
 #include "dtkv/client/dt_client_past.h"
-#include "dtkv/etcd/api/etcd_kv.h"
 #include "dtkv/etcd/api/etcd_methods.h"
 #include "dtkv/etcd/api/etcd_unary.h"
 #include "dtkv/etcd/store/etcd_key.h"
@@ -13,8 +13,8 @@ typedef struct {
     etcd_unary_t unary;
     etcd_store_t *store;
     Etcdserverpb__RangeRequest request; // but for its keys
-    dt_buffer_t key;                 // of one key alone
-    etcd_range_t range;              // of several
+    dt_buffer_t key;                    // of one key alone
+    etcd_range_t range;                 // of several
 } s_range_t;
 
 static void s_range_destroy (s_range_t *self)

@@ -284,7 +284,7 @@ static void s_create (s_stream_t *self, int64_t revision, Etcdserverpb__WatchCre
     s_join (reader);
     if (watch->notify && !tcp_timer_runs (&self->notify)) {
         tcp_timer_start (etcd_call_loop (self->call), &self->notify, S_NOTIFY_MS, s_on_notify,
-                          self);
+                         self);
     }
 }
 

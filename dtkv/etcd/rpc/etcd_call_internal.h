@@ -73,7 +73,7 @@ struct etcd_call {
     const etcd_route_t *route; // NULL: it has no method
     void *context;             // the method's
     char *token;               // owned; NULL: none
-    tcp_timer_t limit;        // of time
+    tcp_timer_t limit;         // of time
     dt_buffer_t in;            // of the request, not understood yet
     dt_buffer_t out;           // of the answer
     size_t taken;              // of `out`, by the carrier

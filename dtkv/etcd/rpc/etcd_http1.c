@@ -30,17 +30,17 @@ typedef struct {
     s_state_t state;
     http_parser parser;
     dt_buffer_t lines; // a copy of what the parser reads, since tabs in it are changed
-    dt_buffer_t in;   // what the client sent and nobody has read
-    dt_buffer_t head; // of the answer, and "100 Continue"
-    uint64_t left;    // bytes of the body or the chunk that are to come
-    bool in_chunk;    // the CRLF that ends a chunk's bytes is still to come
-    bool old;         // HTTP/1.0
-    bool busy;        // there is a call
-    bool begun;       // its answer has a head
-    bool streams;     // its answer is chunked, or ends with the connection
-    bool finished;    // all of its answer is in `out`
-    size_t framed;    // bytes of `out` that are chunks already
-    bool closes;      // the connection ends with this answer
+    dt_buffer_t in;    // what the client sent and nobody has read
+    dt_buffer_t head;  // of the answer, and "100 Continue"
+    uint64_t left;     // bytes of the body or the chunk that are to come
+    bool in_chunk;     // the CRLF that ends a chunk's bytes is still to come
+    bool old;          // HTTP/1.0
+    bool busy;         // there is a call
+    bool begun;        // its answer has a head
+    bool streams;      // its answer is chunked, or ends with the connection
+    bool finished;     // all of its answer is in `out`
+    size_t framed;     // bytes of `out` that are chunks already
+    bool closes;       // the connection ends with this answer
 } s_http1_t;
 
 static s_http1_t *s_cast (etcd_session_t *session)

@@ -11,8 +11,8 @@
 
 typedef struct {
     Etcdserverpb__RangeRequest request; // a copy without its keys, which are not used
-    Mvccpb__KeyValue *rows;          // owned
-    Mvccpb__KeyValue **order;        // owned; what the answer points at
+    Mvccpb__KeyValue *rows;             // owned
+    Mvccpb__KeyValue **order;           // owned; what the answer points at
     size_t count;
     size_t capacity;
     bool cut; // there was more than the limit lets in

@@ -39,11 +39,11 @@ struct etcd_store_ask {
 struct etcd_store {
     tcp_source_t source; // first; the client's descriptor
     tcp_loop_t *loop;
-    dt_client_t *client;    // NULL once it is closed
-    etcd_store_t *home;     // asks the gateway's own node only; may be this one
-    etcd_store_t *own_home; // owned; NULL: it is this one, or another store's
-    etcd_logins_t *logins;  // owned; NULL: there are none
-    char *client_url;       // owned
+    dt_client_t *client;                        // NULL once it is closed
+    etcd_store_t *home;                         // asks the gateway's own node only; may be this one
+    etcd_store_t *own_home;                     // owned; NULL: it is this one, or another store's
+    etcd_logins_t *logins;                      // owned; NULL: there are none
+    char *client_url;                           // owned
     etcd_store_ask_t *answered, **answered_end; // and not handed out yet
     bool has_asked;                             // since the client ran
     bool attends;                               // the loop will, at the end of its turn

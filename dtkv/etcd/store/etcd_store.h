@@ -23,9 +23,9 @@ typedef struct {
     // Of nodes, as dt_client_options_t has them; NULL: those in the key file. The first one is the
     // gateway's own node: it is the member that answers.
     const char *endpoints;
-    const char *key_file;   // of the client library; NULL: none
-    dt_bytes_t key; // of a login: its key as text; key_file then only gives the cluster keys
-    const char *root;       // path of the directory that has the keys: "etcd"
+    const char *key_file; // of the client library; NULL: none
+    dt_bytes_t key;       // of a login: its key as text; key_file then only gives the cluster keys
+    const char *root;     // path of the directory that has the keys: "etcd"
     const char *client_url; // where clients reach this gateway: "http://db1:2379"
     // Have all gateways name it in their member lists, for its node. Only if clients everywhere can
     // reach it: they go to what the list says.

@@ -55,9 +55,17 @@ async function start(program, given, line) {
 /** @returns {Promise<Client>} */
 async function dongting() {
   const given = ['--data-dir', join(place, 'node'), '--service', 'tcp://127.0.0.1:*'];
-  const [, endpoint] = await start(join(options.build, 'dtkv/dtd'), given, /clients at (\S+)[^]*ready/);
+  const [, endpoint] = await start(
+    join(options.build, 'dtkv/dtd'),
+    given,
+    /clients at (\S+)[^]*ready/,
+  );
   const store = await connect(endpoint);
-  return { put: (key) => store.put(`bench.${key}`, value), get: (key) => store.get(`bench.${key}`), close: () => store.close() };
+  return {
+    put: (key) => store.put(`bench.${key}`, value),
+    get: (key) => store.get(`bench.${key}`),
+    close: () => store.close(),
+  };
 }
 
 /** @returns {Promise<Client>} */
@@ -67,10 +75,25 @@ async function redis() {
   await once(probe, 'listening');
   const { port } = /** @type {import('node:net').AddressInfo} */ (probe.address());
   await once(probe.close(), 'close');
-  const given = ['--port', String(port), '--bind', '127.0.0.1', '--save', '', '--appendonly', 'yes', '--appendfsync', 'always'];
+  const given = [
+    '--port',
+    String(port),
+    '--bind',
+    '127.0.0.1',
+    '--save',
+    '',
+    '--appendonly',
+    'yes',
+    '--appendfsync',
+    'always',
+  ];
   await start('redis-server', given, /ready to accept/i);
   const client = new Redis(port, '127.0.0.1');
-  return { put: (key) => client.set(key, value), get: (key) => client.getBuffer(key), close: () => client.disconnect() };
+  return {
+    put: (key) => client.set(key, value),
+    get: (key) => client.getBuffer(key),
+    close: () => client.disconnect(),
+  };
 }
 
 /** Calls a second in thousands, and microseconds of CPU a call. @param {(key: string) => Promise<unknown>} call @param {number} tasks */
@@ -92,7 +115,9 @@ async function measure(call, tasks) {
 
 /** @param {number[]} found */
 function shown(found) {
-  const [low, middle, high] = [0, found.length >> 1, found.length - 1].map((at) => found.sort((a, b) => a - b)[at].toPrecision(3));
+  const [low, middle, high] = [0, found.length >> 1, found.length - 1].map((at) =>
+    found.sort((a, b) => a - b)[at].toPrecision(3),
+  );
   return `${middle} (${low} to ${high})`;
 }
 
@@ -119,6 +144,8 @@ try {
     server.removeAllListeners('exit');
     server.kill();
   }
-  while (processes.some((server) => server.exitCode === null && server.signalCode === null)) await sleep(20);
+  while (processes.some((server) => server.exitCode === null && server.signalCode === null)) {
+    await sleep(20);
+  }
   rmSync(place, { recursive: true });
 }

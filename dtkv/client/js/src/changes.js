@@ -15,7 +15,17 @@ function change({ type, path, index, initial, node: after, previous }, encoding)
   const before = previous && { previous: node(previous, encoding)?.value };
   if (type === 'remove') return { type, path, index, ...before };
   const { value, directory, version, temporary } = /** @type {any} */ (node(after, encoding));
-  return { type, path, index, value, directory, temporary, initial, created: !initial && version === 1, ...before };
+  return {
+    type,
+    path,
+    index,
+    value,
+    directory,
+    temporary,
+    initial,
+    created: !initial && version === 1,
+    ...before,
+  };
 }
 
 export class Changes {
@@ -27,14 +37,20 @@ export class Changes {
   /** @type {(() => void) | undefined} */ #forget = undefined;
 
   /** @param {Client} client @param {string} path @param {WatchOptions} options */
-  constructor(client, path, { depth, range, initial, after, previous, values = true, encoding, signal }) {
+  constructor(
+    client,
+    path,
+    { depth, range, initial, after, previous, values = true, encoding, signal },
+  ) {
     this.#client = client;
     this.#encoding = encoding;
     this.#signal = signal;
     const filters = (values ? 0 : 4) | (previous ? 8 : 0);
     const bounds = range === undefined ? [] : ends(range);
     const wake = () => this.#wake();
-    this.#watch = client.enter((core) => new Watch(core, path, { depth, bounds, initial, after, filters }, wake));
+    this.#watch = client.enter(
+      (core) => new Watch(core, path, { depth, bounds, initial, after, filters }, wake),
+    );
     if (this.#watch.over) return;
     client.watches.add(this);
     this.#forget = onAbort(signal, () => this.close());

@@ -64,11 +64,14 @@ export class Client {
     if (next >= this.#due) return;
     clearTimeout(this.#timer);
     this.#due = next;
-    this.#timer = setTimeout(() => {
-      this.#due = Infinity;
-      this.notice();
-      this.enter(() => {});
-    }, Math.min(Math.max(next - this.now, 0), TIMER_MAX_MS));
+    this.#timer = setTimeout(
+      () => {
+        this.#due = Infinity;
+        this.notice();
+        this.enter(() => {});
+      },
+      Math.min(Math.max(next - this.now, 0), TIMER_MAX_MS),
+    );
   }
 
   /**
@@ -88,7 +91,9 @@ export class Client {
       };
       let forget = /** @type {(() => void) | undefined} */ (undefined);
       const call = this.enter((core) => core.submit({ ...request, done }));
-      if (signal && !call.over) forget = onAbort(signal, () => this.enter((core) => core.cancel(call, signal.reason)));
+      if (signal && !call.over) {
+        forget = onAbort(signal, () => this.enter((core) => core.cancel(call, signal.reason)));
+      }
     });
   }
 
@@ -98,7 +103,10 @@ export class Client {
    */
   limit(timeout, signal, paths) {
     const late = new AbortController();
-    const end = () => late.abort(new DongtingError(codes.TIMEOUT, this.core.nodes.troubleOf(this.core.locate(paths))));
+    const end = () =>
+      late.abort(
+        new DongtingError(codes.TIMEOUT, this.core.nodes.troubleOf(this.core.locate(paths))),
+      );
     const alarm = this.enter((core) => core.alarms.after(timeout, end));
     const first = firstOf([signal, late.signal, this.#closing.signal]);
     const forget = () => {

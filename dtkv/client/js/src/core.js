@@ -62,7 +62,9 @@ export class Call {
 
 /** @param {Reply} reply @param {string} [subject] what it is about, if the node does not say */
 export function refusal({ code, message, body }, subject) {
-  const paths = code === codes.SPANS_GROUPS && body?.map((/** @type {any[]} */ [path]) => toText(path)).join(' and ');
+  const paths =
+    code === codes.SPANS_GROUPS &&
+    body?.map((/** @type {any[]} */ [path]) => toText(path)).join(' and ');
   return new DongtingError(code, message || paths || subject);
 }
 
@@ -105,13 +107,17 @@ export class Core {
     if (request.timeout !== undefined) {
       call.due = this.alarms.now + request.timeout;
       call.limit = this.alarms.after(request.timeout, () => {
-        const why = this.nodes.troubleOf(call.group) || (call.refused && refusal(call.refused).message);
+        const why =
+          this.nodes.troubleOf(call.group) || (call.refused && refusal(call.refused).message);
         this.cancel(call, new DongtingError(codes.TIMEOUT, why));
       });
     }
     if (this.closed) this.settle(call, new DongtingError(codes.CLOSED));
     else if (request.body.length > this.frameMax - 1000) {
-      this.settle(call, new DongtingError(codes.TOO_BIG, `a request may have at most ${this.frameMax} bytes`));
+      this.settle(
+        call,
+        new DongtingError(codes.TOO_BIG, `a request may have at most ${this.frameMax} bytes`),
+      );
     } else this.route(call);
     return call;
   }
@@ -141,7 +147,9 @@ export class Core {
     call.group = session?.group ?? group ?? this.locate(paths ?? []);
     if (!write || plain) this.send(call);
     else if (session) session.take(call);
-    else if (this.#closing) this.cancel(call, new DongtingError(codes.CLOSED)); // nobody would close a new session
+    else if (this.#closing) {
+      this.cancel(call, new DongtingError(codes.CLOSED));
+    } // nobody would close a new session
     else this.session(call.group).take(call);
   }
 
@@ -172,8 +180,9 @@ export class Core {
 
   /** @param {Call} call */
   #resume(call) {
-    if (call.request.plain && call.maybe) this.cancel(call, new Error('no node has confirmed or refused the write'));
-    else if (call.session) this.send(call);
+    if (call.request.plain && call.maybe) {
+      this.cancel(call, new Error('no node has confirmed or refused the write'));
+    } else if (call.session) this.send(call);
     else this.route(call);
   }
 
@@ -244,7 +253,10 @@ export class Core {
   #write(writer, { request, id, group, due, session, seq }) {
     const { options } = request;
     const count = (session ? 3 : 0) + (options?.size ?? 0);
-    const left = due === Infinity ? 0 : Math.ceil(Math.min(Math.max(due - this.alarms.now, 1), TIMEOUT_MAX_MS));
+    const left =
+      due === Infinity
+        ? 0
+        : Math.ceil(Math.min(Math.max(due - this.alarms.now, 1), TIMEOUT_MAX_MS));
     writer.array(count ? 6 : 5);
     writer.number(id);
     writer.number(request.operation);
@@ -337,7 +349,11 @@ export class Core {
   #redirect(call, reply, link) {
     const leader = this.nodes.named(reply);
     this.nodes.redirected(call.group, reply, link);
-    if (!leader && reply.code === codes.UNKNOWN_GROUP && ++call.attempts > 2 * this.nodes.links.size) {
+    if (
+      !leader &&
+      reply.code === codes.UNKNOWN_GROUP &&
+      ++call.attempts > 2 * this.nodes.links.size
+    ) {
       this.#finish(call, reply); // no node knows it
     } else if (leader?.up && leader !== link) {
       this.nodes.prefer(call.group, leader);

@@ -13,7 +13,9 @@ export function checkDescriptors() {
     while (opened.length < DESCRIPTORS) opened.push(openSync(devNull, 'r'));
   } catch (error) {
     const { code } = /** @type {NodeJS.ErrnoException} */ (error);
-    if (code === 'EMFILE' || code === 'ENFILE') throw new Error('too many open files: close some, or raise ulimit -n', { cause: error });
+    if (code === 'EMFILE' || code === 'ENFILE') {
+      throw new Error('too many open files: close some, or raise ulimit -n', { cause: error });
+    }
   } finally {
     for (const descriptor of opened) closeSync(descriptor);
   }

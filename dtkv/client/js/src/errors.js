@@ -14,7 +14,10 @@ export class DongtingError extends Error {
    * @param {ErrorOptions} [options]
    */
   constructor(number, details, options) {
-    const { name, text } = byNumber.get(number) ?? { name: `CODE_${number}`, text: `code ${number}` };
+    const { name, text } = byNumber.get(number) ?? {
+      name: `CODE_${number}`,
+      text: `code ${number}`,
+    };
     super(details && details !== text ? `${text}: ${details}` : text, options);
     this.name = 'DongtingError';
     this.code = name;

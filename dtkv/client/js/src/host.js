@@ -42,10 +42,14 @@ export class Host {
   async #find() {
     try {
       const found = await lookup(this.name, this.#lookups++ ? 0 : 4);
-      const endpoints = found.map(({ address, family }) => `tcp://${family === 6 ? `[${address}]` : address}:${this.#port}`);
+      const endpoints = found.map(
+        ({ address, family }) => `tcp://${family === 6 ? `[${address}]` : address}:${this.#port}`,
+      );
       const { endpoint = '' } = this;
       // Name servers rotate their answers. Known addresses keep their order, so that each gets its turn.
-      const all = [...new Set([...this.endpoints.filter((known) => endpoints.includes(known)), ...endpoints])];
+      const all = [
+        ...new Set([...this.endpoints.filter((known) => endpoints.includes(known)), ...endpoints]),
+      ];
       this.endpoints = all.sort((a, b) => Number(a.includes('[')) - Number(b.includes('[')));
       this.#turn = Math.max(this.endpoints.indexOf(endpoint), 0);
     } catch (error) {

@@ -25,10 +25,14 @@ function isOpenToOthers(file) {
 /** @param {string | Uint8Array} content @param {string} what for messages */
 function parse(content, what) {
   try {
-    if (content.length > FILE_BYTES_MAX) throw new TypeError(`it has more than ${FILE_BYTES_MAX} bytes`);
+    if (content.length > FILE_BYTES_MAX) {
+      throw new TypeError(`it has more than ${FILE_BYTES_MAX} bytes`);
+    }
     return readKey(typeof content === 'string' ? content : decodeText(Buffer.from(content)));
   } catch (error) {
-    throw new TypeError(`${what} cannot be used: ${/** @type {Error} */ (error).message}`, { cause: error });
+    throw new TypeError(`${what} cannot be used: ${/** @type {Error} */ (error).message}`, {
+      cause: error,
+    });
   }
 }
 
@@ -38,9 +42,13 @@ function load(path, flags) {
   try {
     const bytes = Buffer.alloc(FILE_BYTES_MAX + 1);
     let length = 0;
-    for (let got = 1; got > 0 && length < bytes.length; length += got) got = readSync(descriptor, bytes, length, bytes.length - length, null);
+    for (let got = 1; got > 0 && length < bytes.length; length += got) {
+      got = readSync(descriptor, bytes, length, bytes.length - length, null);
+    }
     const key = parse(bytes.subarray(0, length), `the key in ${path}`);
-    if (isOpenToOthers(fstatSync(descriptor))) throw new TypeError(`others can read the secret key in this file; run: chmod 600 ${path}`);
+    if (isOpenToOthers(fstatSync(descriptor))) {
+      throw new TypeError(`others can read the secret key in this file; run: chmod 600 ${path}`);
+    }
     return key;
   } finally {
     closeSync(descriptor);

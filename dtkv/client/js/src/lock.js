@@ -54,7 +54,10 @@ export class Lock {
   /** Ask once. @param {unknown[]} how @param {AbortSignal} signal */
   async ask(how, signal) {
     const body = encode([this.path, ...how]);
-    return this.#client.request({ operation: LOCK, body, write: true, session: this.#session }, signal);
+    return this.#client.request(
+      { operation: LOCK, body, write: true, session: this.#session },
+      signal,
+    );
   }
 
   /** @param {number} token */
@@ -85,11 +88,13 @@ async function turn(client, path, signal) {
   signal.throwIfAborted();
   /** @type {() => void} */
   let wake = () => {};
-  const watch = client.enter((core) => new Watch(core, path, { depth: 0, initial: true }, () => wake()));
+  const watch = client.enter(
+    (core) => new Watch(core, path, { depth: 0, initial: true }, () => wake()),
+  );
   const stop = () => client.enter(() => watch.close());
   const forget = onAbort(signal, stop);
   try {
-    for (let there = false; !watch.over; ) {
+    for (let there = false; !watch.over;) {
       const event = client.enter(() => watch.take());
       if (watch.over) break;
       if (!event) await new Promise((resolve) => (wake = () => resolve(undefined)));
@@ -123,11 +128,12 @@ export async function acquire(client, path, { ttl, wait, mode, permits, value, s
     let token = 0;
     let kept = false;
     try {
-      for (let told = true; !token; ) {
+      for (let told = true; !token;) {
         const reply = await lock.ask(how, either);
         if (reply.code === codes.MOVED) break;
-        if (reply.code === codes.SUCCESS || reply.code === codes.LOCK_BY_SELF) token = exact(reply.body[0]);
-        else if (reply.code !== codes.LOCK_BY_OTHER) throw refusal(reply, path);
+        if (reply.code === codes.SUCCESS || reply.code === codes.LOCK_BY_SELF) {
+          token = exact(reply.body[0]);
+        } else if (reply.code !== codes.LOCK_BY_OTHER) throw refusal(reply, path);
         else if (!reply.body) return undefined;
         else if (told) {
           const found = await turn(client, `${path}.${toText(reply.body[1])}`, either);

@@ -21,7 +21,9 @@ let inPool = 0;
 function lookupInProcess(name, family) {
   return new Promise((resolve, reject) => {
     const child = startHelper('lookup_process.js', [name, String(family)]);
-    child.on('message', (/** @type {Addresses | string} */ found) => (typeof found === 'string' ? reject(new Error(found)) : resolve(found)));
+    child.on('message', (/** @type {Addresses | string} */ found) =>
+      typeof found === 'string' ? reject(new Error(found)) : resolve(found),
+    );
     child.on('error', reject);
     child.on('disconnect', () => reject(new Error('the helper process for the lookup has ended')));
   });

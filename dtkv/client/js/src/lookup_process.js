@@ -8,5 +8,7 @@ const [name, family] = process.argv.slice(2);
 process.once('disconnect', () => process.kill(process.pid, 'SIGKILL'));
 process.channel?.unref();
 
-const found = await lookup(name, { all: true, family: Number(family) }).catch((error) => String(error.message));
+const found = await lookup(name, { all: true, family: Number(family) }).catch((error) =>
+  String(error.message),
+);
 process.send?.(found);

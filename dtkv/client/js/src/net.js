@@ -86,10 +86,12 @@ export class Sockets {
     } else if (news.type === 'open') this.enter((core) => core.nodes.connected(link));
     else if (news.type === 'error') this.#drop(link, news.message);
     else if (news.type === 'lost') this.#drop(link, 'the connection was lost');
-    else if (news.type === 'unreachable') this.#drop(link, 'nothing accepts connections at this address');
-    else {
+    else if (news.type === 'unreachable') {
+      this.#drop(link, 'nothing accepts connections at this address');
+    } else {
       const unusable = this.keys?.reload();
-      const why = news.type === 'denied' ? "the node does not know this client's key" : mismatch(this.keys);
+      const why =
+        news.type === 'denied' ? "the node does not know this client's key" : mismatch(this.keys);
       this.#drop(link, unusable ? `${why} (reading the key file again failed: ${unusable})` : why);
     }
   }
@@ -98,7 +100,9 @@ export class Sockets {
     if (!this.#reloaded) this.keys?.reload();
     this.#reloaded = true;
     const current = this.keys?.key.publicKey;
-    return [...this.#attempts.values()].filter(({ publicKey }) => publicKey && publicKey !== current).map(({ link }) => link);
+    return [...this.#attempts.values()]
+      .filter(({ publicKey }) => publicKey && publicKey !== current)
+      .map(({ link }) => link);
   }
 
   /** @param {Link} link @param {string} why */
@@ -112,7 +116,7 @@ export class Sockets {
     setImmediate(() => {
       if (!attempt || this.#attempts.get(link) !== attempt) return;
       this.enter((core) => {
-        for (let frame; (frame = core.frame(link)); ) attempt.connection?.send(frame);
+        for (let frame; (frame = core.frame(link));) attempt.connection?.send(frame);
       });
     });
   }
@@ -144,7 +148,10 @@ function deliver(core, link, frame) {
   try {
     all = [...replies(frame)];
   } catch {
-    core.nodes.disconnected(link, 'this is not the client endpoint of a node; it may be a peer endpoint or another service');
+    core.nodes.disconnected(
+      link,
+      'this is not the client endpoint of a node; it may be a peer endpoint or another service',
+    );
     return;
   }
   for (const reply of all) core.received(link, reply);

@@ -97,7 +97,9 @@ export class Nodes {
     this.#core.alarms.cancel(link.alarm);
     link.up = false;
     link.node = 0;
-    link.alarm = this.#core.alarms.after(this.#core.backoff(link.failures++, 2000), () => this.#dial(link));
+    link.alarm = this.#core.alarms.after(this.#core.backoff(link.failures++, 2000), () =>
+      this.#dial(link),
+    );
     for (const [group, leader] of this.#leaders) if (leader === link) this.#leaders.delete(group);
     this.#core.dropped(link, why);
   }
@@ -175,7 +177,9 @@ export class Nodes {
     /** @type {Request['done']} */
     const done = (error, reply) => {
       if (!reply || reply.code) return; // who may not ask is told leaders as they are needed
-      const addresses = new Set(reply.body.members.map((/** @type {any} */ member) => toText(member.service ?? '')));
+      const addresses = new Set(
+        reply.body.members.map((/** @type {any} */ member) => toText(member.service ?? '')),
+      );
       for (const address of addresses) if (address) this.add(address);
       for (const known of this.links.values()) {
         if (known.given || known.up || addresses.has(known.address)) continue;
@@ -184,7 +188,14 @@ export class Nodes {
         this.links.delete(known.address);
       }
     };
-    this.#core.submit({ operation: CONFIG_GET, body: encode(null), group: this.#core.home, link, timeout: REFRESH_MS, done });
+    this.#core.submit({
+      operation: CONFIG_GET,
+      body: encode(null),
+      group: this.#core.home,
+      link,
+      timeout: REFRESH_MS,
+      done,
+    });
   }
 
   #refresh() {
@@ -200,7 +211,9 @@ export class Nodes {
   /** Why no node answers; empty if one does. */
   get trouble() {
     const links = [...this.links.values()];
-    return links.some((link) => link.up && !link.failures) ? '' : links.map((link) => `${link.address}: ${link.why || link.stalled}`).join(', ');
+    return links.some((link) => link.up && !link.failures)
+      ? ''
+      : links.map((link) => `${link.address}: ${link.why || link.stalled}`).join(', ');
   }
 
   /**

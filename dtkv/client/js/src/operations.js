@@ -4,7 +4,15 @@ import { Buffer } from 'node:buffer';
 import process from 'node:process';
 import { decode } from '@msgpack/msgpack';
 import { DongtingError, codes } from './errors.js';
-import { checkObject, checkOptions, checkSurplus, isWhole, itemsOf, know, unlessIndex } from './options.js';
+import {
+  checkObject,
+  checkOptions,
+  checkSurplus,
+  isWhole,
+  itemsOf,
+  know,
+  unlessIndex,
+} from './options.js';
 import { encode, exact, toBytes, toText } from './wire.js';
 
 /** @import { Options, Value, Path, Condition, Expected, Range } from '../index.js' */
@@ -48,7 +56,18 @@ const honoured = {
   touch: ['parents'],
   compareAndSet: ['parents', 'previous', 'keepTtl', 'convert'],
   transaction: ['parents'],
-  list: ['recursive', 'absentOk', 'values', 'meta', 'count', 'mounts', 'range', 'reverse', 'at', 'limit'],
+  list: [
+    'recursive',
+    'absentOk',
+    'values',
+    'meta',
+    'count',
+    'mounts',
+    'range',
+    'reverse',
+    'at',
+    'limit',
+  ],
 };
 
 /**
@@ -74,7 +93,8 @@ function flags(operation, options) {
 }
 
 /** The same for one that creates: missing directories too, unless told otherwise. @param {string} operation @param {Options} options */
-const making = (operation, options) => flags(operation, options) | (options.parents === undefined ? bits.parents : 0);
+const making = (operation, options) =>
+  flags(operation, options) | (options.parents === undefined ? bits.parents : 0);
 
 /** @param {unknown} value @param {string} what */
 function whole(value, what) {
@@ -104,10 +124,15 @@ export function ends(range) {
   const { from, to, prefix } = range;
   // A prefix that is undefined by mistake is an error below: it must not have all children removed.
   if (!('prefix' in range)) return [text(from ?? ''), to === undefined ? null : text(to)];
-  if (from !== undefined || to !== undefined) throw new TypeError('a range takes either "prefix" or "from" and "to", not both');
+  if (from !== undefined || to !== undefined) {
+    throw new TypeError('a range takes either "prefix" or "from" and "to", not both');
+  }
   const bytes = toBytes(text(/** @type {Path} */ (prefix)));
   const last = bytes.findLastIndex((byte) => byte < 0xff); // no byte follows that one
-  return [bytes, last < 0 ? null : Buffer.concat([bytes.subarray(0, last), Buffer.of(bytes[last] + 1)])];
+  return [
+    bytes,
+    last < 0 ? null : Buffer.concat([bytes.subarray(0, last), Buffer.of(bytes[last] + 1)]),
+  ];
 }
 
 /** @param {Uint8Array | null} bytes @param {BufferEncoding} [encoding] @returns {any} */
@@ -122,9 +147,25 @@ export function node(item, encoding) {
   if (!item) return undefined;
   const [kind, bytes, meta] = item;
   const directory = !!(kind & (DIRECTORY | MOUNT)); // the value of a mount point is for who follows it
-  const result = { value: directory ? null : value(bytes, encoding), directory, lock: !!(kind & 2), temporary: !!(kind & 4) };
+  const result = {
+    value: directory ? null : value(bytes, encoding),
+    directory,
+    lock: !!(kind & 2),
+    temporary: !!(kind & 4),
+  };
   if (!meta) return result;
-  const [created, modified, version, childVersion, createTime, modifyTime, writer, owner, ttl, left] = meta;
+  const [
+    created,
+    modified,
+    version,
+    childVersion,
+    createTime,
+    modifyTime,
+    writer,
+    owner,
+    ttl,
+    left,
+  ] = meta;
   return {
     ...result,
     createIndex: exact(created),
@@ -180,8 +221,16 @@ export function put(path, bytes, options = {}) {
   const { ttl, owned, sequential, session } = options;
   const at = text(path);
   const temporary = ttl !== undefined || owned;
-  if (temporary && session !== undefined) throw new TypeError('"session" cannot be combined with "ttl" or "owned": an attached key lives as long as its session');
-  const [number, ...lifetime] = temporary ? [80, ttl ?? 0] : session === undefined ? [6] : [113, session];
+  if (temporary && session !== undefined) {
+    throw new TypeError(
+      '"session" cannot be combined with "ttl" or "owned": an attached key lives as long as its session',
+    );
+  }
+  const [number, ...lifetime] = temporary
+    ? [80, ttl ?? 0]
+    : session === undefined
+      ? [6]
+      : [113, session];
   return {
     number,
     body: [at, data(bytes), ...lifetime, making('put', options)],
@@ -220,7 +269,8 @@ export function remove(path, options = {}) {
     write: true,
     also: codes.NOT_FOUND,
     /** @type {Operation<{ index: number, previous?: any } | false>['read']} */
-    read: (body, code, index, encoding) => code !== codes.NOT_FOUND && replaced(body, index, encoding),
+    read: (body, code, index, encoding) =>
+      code !== codes.NOT_FOUND && replaced(body, index, encoding),
   };
 }
 
@@ -228,11 +278,17 @@ export function remove(path, options = {}) {
 export function removeRange(path, range, options = {}) {
   checkSurplus(arguments, 2);
   const at = text(path);
-  if (options.recursive) throw new TypeError('removeRange does not take "recursive": it removes only keys, and leaves directories');
+  if (options.recursive) {
+    throw new TypeError(
+      'removeRange does not take "recursive": it removes only keys, and leaves directories',
+    );
+  }
   const bounds = ends(range);
   for (const [name, end] of Object.entries(range)) {
     // An end that is undefined by mistake would remove more than was meant.
-    if ((end ?? undefined) === undefined && !('prefix' in range)) throw new TypeError(`"${name}" of the range is ${end}; leave it out for an open end`);
+    if ((end ?? undefined) === undefined && !('prefix' in range)) {
+      throw new TypeError(`"${name}" of the range is ${end}; leave it out for an open end`);
+    }
   }
   return {
     number: 109,
@@ -252,7 +308,13 @@ export function removeRange(path, range, options = {}) {
 export function move(from, to, options = {}) {
   checkSurplus(arguments, 2);
   const paths = [text(from), text(to)];
-  return { number: 87, body: [...paths, making('move', options)], paths: paths.map(parent), write: true, read: done };
+  return {
+    number: 87,
+    body: [...paths, making('move', options)],
+    paths: paths.map(parent),
+    write: true,
+    read: done,
+  };
 }
 
 /** @param {Path} path @param {Options} options */
@@ -315,17 +377,28 @@ const expectations = ['value', 'version', 'index'];
 /** The number and the operand of a condition of compareAndSet. @param {Expected} expected */
 function expectation(expected) {
   if (expected === null) return [0, null];
-  checkObject(expected, 'the condition of compareAndSet', 'null, { value }, { version } or { index }');
+  checkObject(
+    expected,
+    'the condition of compareAndSet',
+    'null, { value }, { version } or { index }',
+  );
   const [[name, operand] = ['', undefined], ...more] = Object.entries(expected);
   if (more.length || !expectations.includes(name)) {
-    throw new TypeError(`compareAndSet takes exactly one of value, version and index, not { ${Object.keys(expected).join(', ')} }; a transaction takes several conditions`);
+    throw new TypeError(
+      `compareAndSet takes exactly one of value, version and index, not { ${Object.keys(expected).join(', ')} }; a transaction takes several conditions`,
+    );
   }
-  return [expectations.indexOf(name), name === 'value' && operand === null ? null : operandOf(name, operand)];
+  return [
+    expectations.indexOf(name),
+    name === 'value' && operand === null ? null : operandOf(name, operand),
+  ];
 }
 
 /** An operand that is missing must not travel as nil, which means "not there". @param {string} name @param {unknown} operand */
 function operandOf(name, operand) {
-  return name === 'value' ? checked(operand, 'the value of a condition') : whole(operand, `"${name}" in a condition`);
+  return name === 'value'
+    ? checked(operand, 'the value of a condition')
+    : whole(operand, `"${name}" in a condition`);
 }
 
 /** @param {Path} path @param {Expected} expected @param {Value | null} bytes @param {Options} options */
@@ -335,12 +408,19 @@ export function compareAndSet(path, expected, bytes, options = {}) {
   const [condition, operand] = expectation(expected);
   return {
     number: 76,
-    body: [at, condition, operand, bytes === null ? null : data(bytes), making('compareAndSet', options)],
+    body: [
+      at,
+      condition,
+      operand,
+      bytes === null ? null : data(bytes),
+      making('compareAndSet', options),
+    ],
     paths: [at],
     write: true,
     also: codes.CAS_MISMATCH,
     /** @type {Operation<{ index: number, previous?: any } | false>['read']} */
-    read: (body, code, index, encoding) => code !== codes.CAS_MISMATCH && replaced(body, index, encoding),
+    read: (body, code, index, encoding) =>
+      code !== codes.CAS_MISMATCH && replaced(body, index, encoding),
   };
 }
 
@@ -365,12 +445,17 @@ export function getMany(paths, options = {}) {
 
 /** The paths and values that putMany was given. @param {any} entries @returns {[Path, Value][]} */
 function pairsOf(entries) {
-  const isRecord = Object.prototype.toString.call(entries) === '[object Object]' && !(Symbol.iterator in entries);
+  const isRecord =
+    Object.prototype.toString.call(entries) === '[object Object]' && !(Symbol.iterator in entries);
   if (isRecord && !(Symbol.asyncIterator in entries)) return Object.entries(entries);
   const pairs = itemsOf(entries, 'entries', 'an object, a Map or an array of [path, value] pairs');
-  const wrong = pairs.findIndex((pair) => !Array.isArray(pair) || pair.slice(2).some((more) => more !== undefined));
+  const wrong = pairs.findIndex(
+    (pair) => !Array.isArray(pair) || pair.slice(2).some((more) => more !== undefined),
+  );
   if (wrong < 0) return pairs;
-  throw new TypeError(`entry ${wrong + 1} must be a [path, value] pair; to give each key its own options, use a transaction of op.put`);
+  throw new TypeError(
+    `entry ${wrong + 1} must be a [path, value] pair; to give each key its own options, use a transaction of op.put`,
+  );
 }
 
 /** @param {Iterable<[Path, Value]> | Record<string, Value>} entries @param {Options} options */
@@ -413,13 +498,20 @@ const fields = ['version', 'index', 'createIndex', 'value', 'owner'];
 const relations = ['equal', 'notEqual', 'less', 'greater'];
 
 /** Is this an operand that names its relation? @param {unknown} operand */
-const relates = (operand) => typeof operand === 'object' && operand !== null && !(operand instanceof Uint8Array);
+const relates = (operand) =>
+  typeof operand === 'object' && operand !== null && !(operand instanceof Uint8Array);
 
 /** @param {string} name @param {any} operand */
 function comparison(name, operand) {
-  const [[relation, given] = ['', undefined], ...more] = Object.entries(relates(operand) ? operand : { equal: operand });
-  if (!fields.includes(name)) throw new TypeError(`"${name}" cannot be compared; expected one of: ${fields.join(', ')}`);
-  if (!relations.includes(relation) || more.length) throw new TypeError(`a comparison must have exactly one of ${relations.join(', ')}`);
+  const [[relation, given] = ['', undefined], ...more] = Object.entries(
+    relates(operand) ? operand : { equal: operand },
+  );
+  if (!fields.includes(name)) {
+    throw new TypeError(`"${name}" cannot be compared; expected one of: ${fields.join(', ')}`);
+  }
+  if (!relations.includes(relation) || more.length) {
+    throw new TypeError(`a comparison must have exactly one of ${relations.join(', ')}`);
+  }
   return [fields.indexOf(name), relations.indexOf(relation), operandOf(name, given)];
 }
 
@@ -441,11 +533,17 @@ function holds(condition) {
   const { path, range, ...asked } = condition;
   if (range === undefined && 'range' in condition) warnOfUndefinedRange();
   const [[name, operand] = ['', undefined], ...more] = Object.entries(asked);
-  if (!name || more.length) throw new TypeError('a condition must have exactly one test, such as "value" or "version"; put further tests into further conditions');
+  if (!name || more.length) {
+    throw new TypeError(
+      'a condition must have exactly one test, such as "value" or "version"; put further tests into further conditions',
+    );
+  }
   if (range !== undefined) return [9, text(path), [...comparison(name, operand), ...ends(range)]];
   if (name === 'owner' || relates(operand)) return [8, text(path), comparison(name, operand)];
   if (name === 'exists') {
-    if (typeof operand !== 'boolean') throw new TypeError(`"exists" in a condition must be true or false, not ${operand}`);
+    if (typeof operand !== 'boolean') {
+      throw new TypeError(`"exists" in a condition must be true or false, not ${operand}`);
+    }
     return [operand ? 0 : 1, text(path)];
   }
   if (!Object.hasOwn(conditions, name)) throw new TypeError(`unknown condition "${name}"`);
@@ -456,12 +554,20 @@ function holds(condition) {
 function checkBranches(branches) {
   checkObject(branches, 'a transaction', '{ if, then, else }');
   know(branches, ['if', 'then', 'else']);
-  if ('if' in branches && !Array.isArray(branches.if)) throw new TypeError(`"if" must be a list of conditions, not ${branches.if}; leave it out for none`);
-  for (const condition of branches.if ?? []) checkObject(condition, 'a condition', 'an object with a path');
+  if ('if' in branches && !Array.isArray(branches.if)) {
+    throw new TypeError(
+      `"if" must be a list of conditions, not ${branches.if}; leave it out for none`,
+    );
+  }
+  for (const condition of branches.if ?? []) {
+    checkObject(condition, 'a condition', 'an object with a path');
+  }
   for (const name of ['then', 'else']) {
     const { [name]: list = [] } = branches;
     if (!Array.isArray(list) || !list.every((operation) => Array.isArray(operation?.paths))) {
-      throw new TypeError(`"${name}" must be a list of operations made by op.put, op.get and the like`);
+      throw new TypeError(
+        `"${name}" must be a list of operations made by op.put, op.get and the like`,
+      );
     }
   }
 }
@@ -474,13 +580,16 @@ export function transaction(branches, options = {}) {
   checkSurplus(arguments, 1);
   options = unlessIndex(options);
   checkBranches(branches);
-  if (options.parents !== undefined && !options.parents) throw new TypeError('give "parents" to the operations of a transaction');
+  if (options.parents !== undefined && !options.parents) {
+    throw new TypeError('give "parents" to the operations of a transaction');
+  }
   const { if: questions = [], then = [], else: otherwise = [] } = branches;
   const all = [...then, ...otherwise];
   /** @param {boolean} succeeded */
   const branch = (succeeded) => (succeeded ? then : otherwise);
   /** One in another travels packed, and so does its answer. @param {Operation<any>[]} list */
-  const asked = (list) => list.map(({ number, body }) => [number, number === TRANSACTION ? encode(body) : body]);
+  const asked = (list) =>
+    list.map(({ number, body }) => [number, number === TRANSACTION ? encode(body) : body]);
   return {
     number: TRANSACTION,
     body: [questions.map(holds), asked(then), asked(otherwise), flags('transaction', options)],
@@ -490,8 +599,11 @@ export function transaction(branches, options = {}) {
     parts: ([succeeded, items]) => ({ items, paths: branch(succeeded).map(({ body }) => body[0]) }),
     /** @type {Operation<{ succeeded: boolean, results: any[], index: number }>['read']} */
     read: (body, code, index, encoding) => {
-      const [succeeded, items] = body instanceof Uint8Array ? decode(body, { useBigInt64: true }) : body;
-      const results = branch(succeeded).map(({ read }, i) => read(items[i][1], items[i][0], index, encoding));
+      const [succeeded, items] =
+        body instanceof Uint8Array ? decode(body, { useBigInt64: true }) : body;
+      const results = branch(succeeded).map(({ read }, i) =>
+        read(items[i][1], items[i][0], index, encoding),
+      );
       return { succeeded, results, index };
     },
   };
@@ -509,15 +621,33 @@ export function list(path, options = {}, after = undefined) {
   if (Number.isInteger(options)) [options, after] = [{}, undefined]; // the index and the array of map
   const { values = true, meta, count, mounts, range, reverse, at: past, limit: most } = options;
   const limit = most === Infinity ? undefined : most;
-  if (meta && !values) throw new TypeError('options "meta" and "values: false" contradict each other');
+  if (meta && !values) {
+    throw new TypeError('options "meta" and "values: false" contradict each other');
+  }
   // A node would read 0 as "now", whereas getAt reads the state before the first write.
-  if (Number(past) === 0) throw new TypeError('option "at" must be the index of a write, which is 1 or more; omit it to read the current state');
+  if (Number(past) === 0) {
+    throw new TypeError(
+      'option "at" must be the index of a write, which is 1 or more; omit it to read the current state',
+    );
+  }
   const at = text(path);
-  const what = count ? COUNT_ONLY : mounts ? MOUNTS_ONLY | KEYS_ONLY : meta ? META : values ? 0 : KEYS_ONLY;
+  const what = count
+    ? COUNT_ONLY
+    : mounts
+      ? MOUNTS_ONLY | KEYS_ONLY
+      : meta
+        ? META
+        : values
+          ? 0
+          : KEYS_ONLY;
   const how = flags('list', options) | what | (reverse ? REVERSE : 0);
   // Only list goes below the children, and only range_list goes backwards or into the past.
   const ranged = range !== undefined || reverse || past !== undefined;
-  if (ranged && options.recursive) throw new TypeError('"range", "reverse" and "at" apply to the children of one directory, and cannot be used with "recursive"');
+  if (ranged && options.recursive) {
+    throw new TypeError(
+      '"range", "reverse" and "at" apply to the children of one directory, and cannot be used with "recursive"',
+    );
+  }
   const bounds = ends(range === undefined ? {} : range);
   if (after) bounds[reverse ? 1 : 0] = after;
   return {
@@ -545,7 +675,14 @@ export function diff(path, from, to = 0, options = {}, after = undefined) {
   const at = text(path);
   return {
     number: 97,
-    body: [at, whole(from, 'an index'), whole(to, 'an index'), flags('diff', options), null, after ?? null],
+    body: [
+      at,
+      whole(from, 'an index'),
+      whole(to, 'an index'),
+      flags('diff', options),
+      null,
+      after ?? null,
+    ],
     paths: [at],
     write: false,
     /** @type {Operation<{ items: any[], next: Uint8Array | null }>['read']} */
@@ -564,7 +701,11 @@ export function diff(path, from, to = 0, options = {}, after = undefined) {
 /** The value at an older index. @param {Path} path @param {number} index @param {Options} options */
 export function getAt(path, index, options = {}) {
   checkSurplus(arguments, 2);
-  return { ...get(path), number: 96, body: [text(path), whole(index, 'an index'), flags('getAt', options)] };
+  return {
+    ...get(path),
+    number: 96,
+    body: [text(path), whole(index, 'an index'), flags('getAt', options)],
+  };
 }
 
 /** @param {number} index @param {Options} options */
@@ -581,7 +722,14 @@ export function openSession(number, ttl, options = {}) {
   flags('openSession', options);
   /** @type {Operation<bigint>['read']} */
   const read = ([id]) => BigInt(id);
-  return { number: 114, body: [WISHED | BigInt(number), whole(ttl, 'a ttl')], paths: [], write: true, plain: true, read };
+  return {
+    number: 114,
+    body: [WISHED | BigInt(number), whole(ttl, 'a ttl')],
+    paths: [],
+    write: true,
+    plain: true,
+    read,
+  };
 }
 
 /** No write, in that it may be sent again. @param {bigint} id @param {Options} options */
@@ -589,7 +737,13 @@ export function keepSession(id, options = {}) {
   checkSurplus(arguments, 1);
   options = unlessIndex(options);
   flags('keepSession', options);
-  return { number: 92, body: [whole(id, 'a session id')], paths: [], write: false, read: () => undefined };
+  return {
+    number: 92,
+    body: [whole(id, 'a session id')],
+    paths: [],
+    write: false,
+    read: () => undefined,
+  };
 }
 
 /** @param {bigint} id @param {Options} options */
@@ -597,7 +751,14 @@ export function closeSession(id, options = {}) {
   checkSurplus(arguments, 1);
   options = unlessIndex(options);
   flags('closeSession', options);
-  return { number: 91, body: [whole(id, 'a session id')], paths: [], write: true, plain: true, read: done };
+  return {
+    number: 91,
+    body: [whole(id, 'a session id')],
+    paths: [],
+    write: true,
+    plain: true,
+    read: done,
+  };
 }
 
 /** A session with a page of its paths. @param {bigint} id @param {Options} options @param {Uint8Array} [after] */
@@ -611,7 +772,12 @@ export function sessionInfo(id, options = {}, after = undefined) {
     paths: [],
     write: false,
     /** @type {Operation<{ ttl: number, left: number, paths: string[], next: Uint8Array | null }>['read']} */
-    read: ([[, ttl, left], paths, next]) => ({ ttl: exact(ttl), left: exact(left), paths: paths.map(toText), next }),
+    read: ([[, ttl, left], paths, next]) => ({
+      ttl: exact(ttl),
+      left: exact(left),
+      paths: paths.map(toText),
+      next,
+    }),
   };
 }
 
@@ -625,7 +791,10 @@ export function command(number, bytes, write, options = {}) {
     paths: [],
     write,
     /** @type {Operation<{ number: number, bytes: any }>['read']} */
-    read: ([answer, data], code, index, encoding) => ({ number: Number(answer), bytes: value(data, encoding) }),
+    read: ([answer, data], code, index, encoding) => ({
+      number: Number(answer),
+      bytes: value(data, encoding),
+    }),
   };
 }
 

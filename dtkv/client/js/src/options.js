@@ -6,33 +6,60 @@ import { inspect } from 'node:util';
 /** @typedef {[what: string, fits: (value: any) => boolean]} Kind */
 
 /** @param {unknown} value */
-export const isWhole = (value) => (typeof value === 'bigint' || Number.isInteger(value)) && /** @type {number} */ (value) >= 0;
+export const isWhole = (value) =>
+  (typeof value === 'bigint' || Number.isInteger(value)) && /** @type {number} */ (value) >= 0;
 
 /** @param {unknown} value */
-const isFlag = (value) => typeof value === 'boolean' || value === 0 || value === 1 || value === null;
+const isFlag = (value) =>
+  typeof value === 'boolean' || value === 0 || value === 1 || value === null;
 
 /** @param {unknown} value */
 const isBytes = (value) => typeof value === 'string' || value instanceof Uint8Array;
 
 /** @type {Kind} */ const FLAG = ['true or false', isFlag];
 /** @type {Kind} */ const WHOLE = ['a non-negative integer', isWhole];
-/** @type {Kind} */ const TIME = ['a number of milliseconds', (value) => typeof value === 'number' && value >= 0];
+/** @type {Kind} */ const TIME = [
+  'a number of milliseconds',
+  (value) => typeof value === 'number' && value >= 0,
+];
 /** @type {Kind} */ const BYTES = ['text or bytes', isBytes];
 /** @type {Kind} */ const CHECKED_WHERE_USED = ['', () => true];
 
 /** Flags that are off unless they are given. Switching one off asks for nothing, so any call accepts that. */
-const SWITCHES = ['previous', 'recursive', 'owned', 'keepTtl', 'convert', 'sequential', 'absentOk', 'meta', 'reverse', 'initial', 'shared'];
+const SWITCHES = [
+  'previous',
+  'recursive',
+  'owned',
+  'keepTtl',
+  'convert',
+  'sequential',
+  'absentOk',
+  'meta',
+  'reverse',
+  'initial',
+  'shared',
+];
 
 /** Every option of the package. @type {Map<string, Kind>} */
 const KINDS = new Map(
   Object.entries({
-    ...Object.fromEntries([...SWITCHES, 'parents', 'values', 'count', 'mounts'].map((name) => [name, FLAG])),
-    ...Object.fromEntries(['ttl', 'session', 'minIndex', 'at', 'after', 'permits', 'group'].map((name) => [name, WHOLE])),
+    ...Object.fromEntries(
+      [...SWITCHES, 'parents', 'values', 'count', 'mounts'].map((name) => [name, FLAG]),
+    ),
+    ...Object.fromEntries(
+      ['ttl', 'session', 'minIndex', 'at', 'after', 'permits', 'group'].map((name) => [
+        name,
+        WHOLE,
+      ]),
+    ),
     limit: [WHOLE[0], (value) => isWhole(value) || value === Infinity],
     depth: ['0, 1 or 2', (value) => [0, 1, 2].includes(value)],
     timeout: TIME,
     stale: ['true, false or a number of milliseconds', (value) => isFlag(value) || isWhole(value)],
-    signal: ['an AbortSignal', (value) => value === null || typeof value.throwIfAborted === 'function'],
+    signal: [
+      'an AbortSignal',
+      (value) => value === null || typeof value.throwIfAborted === 'function',
+    ],
     encoding: ['the name of an encoding', (value) => value === null || Buffer.isEncoding(value)],
     value: BYTES,
     key: [BYTES[0], (value) => value === null || isBytes(value)],
@@ -60,12 +87,18 @@ const shown = (value) => inspect(value, { depth: 0, maxStringLength: 40, breakLe
 
 /** Throws unless this is an object whose members can be read by name. @param {any} value @param {string} what @param {string} form */
 export function checkObject(value, what, form) {
-  if (Object.prototype.toString.call(value) !== '[object Object]') throw new TypeError(`${what} must be ${form}, not ${shown(value)}`);
+  if (Object.prototype.toString.call(value) !== '[object Object]') {
+    throw new TypeError(`${what} must be ${form}, not ${shown(value)}`);
+  }
 }
 
 /** Throws if an object has a member with another name. @param {object} object @param {string[]} names */
 export function know(object, names) {
-  for (const name in object) if (!names.includes(name)) throw new TypeError(`unknown option "${name}"; expected one of: ${names.join(', ')}`);
+  for (const name in object) {
+    if (!names.includes(name)) {
+      throw new TypeError(`unknown option "${name}"; expected one of: ${names.join(', ')}`);
+    }
+  }
 }
 
 /** @param {string} name @param {unknown} value */
@@ -73,7 +106,9 @@ function checkValue(name, value) {
   const kind = KINDS.get(name);
   if (!kind) throw new TypeError(`unknown option "${name}"`);
   if (value === undefined || kind[1](value)) return;
-  throw new TypeError(`option "${name}" must be ${kind[0]}${name === 'key' ? '' : `, not ${shown(value)}`}`);
+  throw new TypeError(
+    `option "${name}" must be ${kind[0]}${name === 'key' ? '' : `, not ${shown(value)}`}`,
+  );
 }
 
 /**
@@ -83,18 +118,29 @@ function checkValue(name, value) {
 export function checkOptions(call, options, names) {
   checkObject(options, `the last argument of ${call}`, 'an object of options');
   /** @param {string} name */
-  const asks = (name) => (name === 'ttl' || name === 'after' ? options[name] !== undefined : Boolean(options[name]));
+  const asks = (name) =>
+    name === 'ttl' || name === 'after' ? options[name] !== undefined : Boolean(options[name]);
   let count = 0;
   for (const name in options) {
     count++;
     checkValue(name, options[name]);
     if (names.includes(name)) continue;
-    if (name !== 'guard' && (options[name] === undefined || (SWITCHES.includes(name) && !options[name]))) continue;
-    const hint = OF_REQUEST.includes(name) && !names.includes('signal') ? '; in a transaction, give it to store.transaction' : '';
+    if (
+      name !== 'guard' &&
+      (options[name] === undefined || (SWITCHES.includes(name) && !options[name]))
+    ) {
+      continue;
+    }
+    const hint =
+      OF_REQUEST.includes(name) && !names.includes('signal')
+        ? '; in a transaction, give it to store.transaction'
+        : '';
     throw new TypeError(`unknown option "${name}" for ${call}${hint}`);
   }
   const conflict = count > 1 && CONFLICTS.find((pair) => pair.every(asks));
-  if (conflict) throw new TypeError(`options "${conflict[0]}" and "${conflict[1]}" contradict each other`);
+  if (conflict) {
+    throw new TypeError(`options "${conflict[0]}" and "${conflict[1]}" contradict each other`);
+  }
 }
 
 /**
@@ -105,8 +151,17 @@ export function checkOptions(call, options, names) {
 export function checkSurplus(given, place) {
   for (let i = place + 1; i < given.length; i++) {
     const surplus = given[i];
-    if (typeof surplus !== 'object' || surplus === null || Array.isArray(surplus) || ArrayBuffer.isView(surplus)) continue;
-    throw new TypeError(`argument ${i + 1} would be ignored: put all options in one object, as argument ${place + 1}`);
+    if (
+      typeof surplus !== 'object' ||
+      surplus === null ||
+      Array.isArray(surplus) ||
+      ArrayBuffer.isView(surplus)
+    ) {
+      continue;
+    }
+    throw new TypeError(
+      `argument ${i + 1} would be ignored: put all options in one object, as argument ${place + 1}`,
+    );
   }
 }
 
@@ -136,7 +191,8 @@ export function itemsOf(value, what, form) {
  * The same for an operation of a transaction. It has no timeout, so the index alone is enough, as Array.from passes it.
  * @template T @param {T} options @returns {T}
  */
-export const unlessIndex = (options) => (Number.isInteger(options) ? /** @type {T} */ ({}) : options);
+export const unlessIndex = (options) =>
+  Number.isInteger(options) ? /** @type {T} */ ({}) : options;
 
 /**
  * The signal for a wait on a watch. Callers of an iterator's next, and of a callback of then, may pass any value, so
@@ -144,7 +200,13 @@ export const unlessIndex = (options) => (Number.isInteger(options) ? /** @type {
  * @param {string} call @param {IArguments} given all arguments of the call @returns {AbortSignal | undefined}
  */
 export function signalOfWait(call, given) {
-  if (![...given].some((each) => ['signal', 'timeout', 'aborted'].some((name) => name in Object(each)))) return undefined;
+  if (
+    ![...given].some((each) =>
+      ['signal', 'timeout', 'aborted'].some((name) => name in Object(each)),
+    )
+  ) {
+    return undefined;
+  }
   const options = optionsAt(given, 0);
   checkOptions(call, options, ['signal']);
   return options.signal;
@@ -174,7 +236,9 @@ export function guardsOf(options) {
   if (!('guard' in options)) return [];
   const guards = [options.guard].flat();
   if (!guards.length || !guards.every((guard) => isBytes(guard?.path) && isWhole(guard?.token))) {
-    throw new TypeError(`option "guard" must be a lock or a list of locks, not ${shown(options.guard)}; leave it out to write without one`);
+    throw new TypeError(
+      `option "guard" must be a lock or a list of locks, not ${shown(options.guard)}; leave it out to write without one`,
+    );
   }
   return /** @type {{ path: string, token: number }[]} */ (guards);
 }

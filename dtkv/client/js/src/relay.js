@@ -23,9 +23,13 @@ class Relay {
 
   constructor() {
     this.#child = startHelper('relay_process.js', []);
-    this.#child.on('message', (/** @type {{ id: number, news: News }} */ { id, news }) => this.#listeners.get(id)?.(news));
+    this.#child.on('message', (/** @type {{ id: number, news: News }} */ { id, news }) =>
+      this.#listeners.get(id)?.(news),
+    );
     this.#child.on('error', (error) => this.#ended(startFailure(error)));
-    this.#child.on('disconnect', () => this.#ended('the helper process of this worker thread has ended'));
+    this.#child.on('disconnect', () =>
+      this.#ended('the helper process of this worker thread has ended'),
+    );
   }
 
   /** @param {string} message */

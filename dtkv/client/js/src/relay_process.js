@@ -7,7 +7,9 @@ const connections = new Map();
 
 process.on('message', (/** @type {import('./relay.js').Order} */ { id, target, frame }) => {
   if (target) {
-    const connection = dial(target, (news) => process.send?.({ id, news }, undefined, {}, () => {}));
+    const connection = dial(target, (news) =>
+      process.send?.({ id, news }, undefined, {}, () => {}),
+    );
     connections.set(id, connection);
   } else if (frame) connections.get(id)?.send(frame);
   else {

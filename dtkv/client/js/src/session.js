@@ -103,7 +103,12 @@ export class Session {
         this.#pump();
       }
     };
-    const call = this.core.submit({ operation: SESSION_OPEN, body: encode([this.ttl]), group: this.group, done });
+    const call = this.core.submit({
+      operation: SESSION_OPEN,
+      body: encode([this.ttl]),
+      group: this.group,
+      done,
+    });
     if (!call.over) this.#opening = call;
   }
 
@@ -131,7 +136,15 @@ export class Session {
       const { renewal, group } = this;
       const timeout = this.ttl;
       if (renewal) this.core.submit({ ...renewal, write: true, session: this, timeout, done });
-      else this.core.submit({ operation: SESSION_KEEPALIVE, body: encode([this.id]), group, timeout, done });
+      else {
+        this.core.submit({
+          operation: SESSION_KEEPALIVE,
+          body: encode([this.id]),
+          group,
+          timeout,
+          done,
+        });
+      }
     });
   }
 
@@ -162,8 +175,9 @@ export class Session {
       for (const call of this.#queue) this.core.settle(call, new DongtingError(codes.CLOSED));
       // If the request to open it has left, its answer closes the session. Otherwise it need not leave.
       const opening = this.#opening;
-      if (opening && !opening.link?.flight.has(opening.id)) this.core.settle(opening, new DongtingError(codes.CLOSED));
-      else if (opening) this.#linger();
+      if (opening && !opening.link?.flight.has(opening.id)) {
+        this.core.settle(opening, new DongtingError(codes.CLOSED));
+      } else if (opening) this.#linger();
       if (this.id) this.#say();
     }
     if (this.#closers) this.#closers.push(done);
@@ -190,6 +204,12 @@ export class Session {
   #say() {
     this.#linger();
     const done = () => this.#closed();
-    this.core.submit({ operation: SESSION_CLOSE, body: encode([this.id]), group: this.group, timeout: this.ttl, done });
+    this.core.submit({
+      operation: SESSION_CLOSE,
+      body: encode([this.id]),
+      group: this.group,
+      timeout: this.ttl,
+      done,
+    });
   }
 }

@@ -87,7 +87,15 @@ export class Store extends EventEmitter {
     const { number, body, paths, write, plain, also, read } = operation;
     const guards = guardsOf(options);
     const { signal, timeout = this.#timeout, encoding = this.#encoding } = options;
-    const request = { operation: number, body: encode(body), paths, write, plain, timeout, options: reading(options) };
+    const request = {
+      operation: number,
+      body: encode(body),
+      paths,
+      write,
+      plain,
+      timeout,
+      options: reading(options),
+    };
     if (guards.length) {
       request.operation = GUARDED;
       request.body = encode([guards.map(({ path, token }) => [path, token]), number, body]);
@@ -96,7 +104,9 @@ export class Store extends EventEmitter {
     try {
       const reply = await this.#client.request(request, signal);
       const { code, index } = reply;
-      if (code !== codes.SUCCESS && code !== codes.SUCCESS_OVERWRITE && code !== also) throw refusal(reply, op.blamed(operation, reply));
+      if (code !== codes.SUCCESS && code !== codes.SUCCESS_OVERWRITE && code !== also) {
+        throw refusal(reply, op.blamed(operation, reply));
+      }
       return read(reply.body, code, index, encoding);
     } catch (error) {
       if (error instanceof DongtingError) Error.captureStackTrace(error); // with who asked
@@ -138,7 +148,13 @@ export class Store extends EventEmitter {
   /** The same, and behind each mount point what lives in its group. @param {Path} path @param {ListOptions} options @returns {AsyncGenerator<any>} */
   async *#subtree(path, options) {
     const mounts = new Set(); // names alone do not tell them
-    for await (const { name } of this.#items(path, { ...options, limit: undefined, mounts: true })) mounts.add(name);
+    for await (const { name } of this.#items(path, {
+      ...options,
+      limit: undefined,
+      mounts: true,
+    })) {
+      mounts.add(name);
+    }
     for await (const item of this.#items(path, options)) {
       yield item;
       if (!mounts.has(item.name)) continue;
@@ -155,7 +171,9 @@ export class Store extends EventEmitter {
     checkOptions('list', ownOptions(options), [...LISTING, 'limit']);
     let { limit: left = Infinity } = options;
     if (left === 0) return;
-    for await (const item of options.recursive ? this.#subtree(path, options) : this.#items(path, options)) {
+    for await (const item of options.recursive
+      ? this.#subtree(path, options)
+      : this.#items(path, options)) {
       yield item;
       if (--left === 0) return;
     }
@@ -286,19 +304,52 @@ export class Store extends EventEmitter {
   /** @type {Interface<any>['watch']} */
   watch(path) {
     const options = optionsAt(arguments, 1);
-    checkOptions('watch', options, ['depth', 'range', 'initial', 'after', 'previous', 'values', 'encoding', 'signal']);
-    return new Changes(this.#client, op.text(path), { ...options, encoding: options.encoding === undefined ? this.#encoding : options.encoding });
+    checkOptions('watch', options, [
+      'depth',
+      'range',
+      'initial',
+      'after',
+      'previous',
+      'values',
+      'encoding',
+      'signal',
+    ]);
+    return new Changes(this.#client, op.text(path), {
+      ...options,
+      encoding: options.encoding === undefined ? this.#encoding : options.encoding,
+    });
   }
 
   /** @param {Path} path @param {boolean} wait @param {LockOptions} options */
   async #lock(path, wait, options) {
-    checkOptions(wait ? 'lock' : 'tryLock', options, ['value', 'shared', 'permits', 'ttl', 'timeout', 'signal']);
-    const { value = '', shared = false, permits = 0, ttl = this.#ttl, timeout = wait ? Infinity : this.#timeout, signal } = options;
+    checkOptions(wait ? 'lock' : 'tryLock', options, [
+      'value',
+      'shared',
+      'permits',
+      'ttl',
+      'timeout',
+      'signal',
+    ]);
+    const {
+      value = '',
+      shared = false,
+      permits = 0,
+      ttl = this.#ttl,
+      timeout = wait ? Infinity : this.#timeout,
+      signal,
+    } = options;
     const mode = permits ? SEMAPHORE : Number(shared);
     const at = op.text(path);
     const limit = this.#client.limit(timeout, signal, [at]);
     try {
-      return await acquire(this.#client, at, { ttl, wait, mode, permits: permits || 1, value, signal: limit.signal });
+      return await acquire(this.#client, at, {
+        ttl,
+        wait,
+        mode,
+        permits: permits || 1,
+        value,
+        signal: limit.signal,
+      });
     } finally {
       limit.forget();
     }
@@ -354,19 +405,42 @@ export class Store extends EventEmitter {
 export function address(endpoint) {
   if (endpoint.startsWith('ipc://')) return endpoint;
   const found = /^(?:(?:tcp|http):\/\/)?([\w.-]+|\[[\da-f:.]+\])(?::(\d+))?\/*$/i.exec(endpoint);
-  if (!found || Number(found[2]) > 65535) throw new TypeError(`"${endpoint}" is not an endpoint: write HOST:PORT`);
+  if (!found || Number(found[2]) > 65535) {
+    throw new TypeError(`"${endpoint}" is not an endpoint: write HOST:PORT`);
+  }
   return `tcp://${found[1]}:${found[2] ?? 9332}`;
 }
 
 /** @param {string | string[] | undefined} endpoints @param {ConnectOptions} options */
 export async function connect(endpoints, options = {}) {
   options = optionsAt(arguments, 1);
-  checkOptions('connect', options, ['key', 'keyFile', 'encoding', 'group', 'timeout', 'ttl', 'signal']);
+  checkOptions('connect', options, [
+    'key',
+    'keyFile',
+    'encoding',
+    'group',
+    'timeout',
+    'ttl',
+    'signal',
+  ]);
   const { timeout = 10000, ttl = 10000, signal } = options;
   signal?.throwIfAborted();
   if (!(ttl >= 1000)) throw new RangeError(`option "ttl" must be at least 1000 ms, not ${ttl}`);
-  const keys = options.keyFile ? keyOfFile(options.keyFile) : options.key ? keyOfText(options.key) : undefined;
-  const list = typeof endpoints === 'string' ? endpoints.split(',') : (endpoints ?? keys?.key.endpoints ?? []);
-  if (!list.length) throw new TypeError('no endpoint was given: pass HOST:PORT, or a key file that names endpoints');
-  return new Store(list.map((each) => address(each.trim())), { ...options, timeout, ttl }, keys).connect(signal);
+  const keys = options.keyFile
+    ? keyOfFile(options.keyFile)
+    : options.key
+      ? keyOfText(options.key)
+      : undefined;
+  const list =
+    typeof endpoints === 'string' ? endpoints.split(',') : (endpoints ?? keys?.key.endpoints ?? []);
+  if (!list.length) {
+    throw new TypeError(
+      'no endpoint was given: pass HOST:PORT, or a key file that names endpoints',
+    );
+  }
+  return new Store(
+    list.map((each) => address(each.trim())),
+    { ...options, timeout, ttl },
+    keys,
+  ).connect(signal);
 }

@@ -118,7 +118,15 @@ export class Watch {
   /** @param {number} operation @param {unknown} body @param {Link} link @param {Request['done']} done */
   #ask(operation, body, link, done) {
     const options = operation === WATCH_ACK ? STALE : undefined;
-    this.core.submit({ operation, body: encode(body), group: this.#group, link, options, timeout: OPEN_MS, done });
+    this.core.submit({
+      operation,
+      body: encode(body),
+      group: this.#group,
+      link,
+      options,
+      timeout: OPEN_MS,
+      done,
+    });
   }
 
   #open() {
@@ -173,27 +181,36 @@ export class Watch {
   /** @param {Call} stream @param {Link} link */
   #add(stream, link) {
     /** @type {[number, unknown][]} */
-    const options = [[1, this.depth], [5, this.filters], [6, 1]];
+    const options = [
+      [1, this.depth],
+      [5, this.filters],
+      [6, 1],
+    ];
     if (this.#state) options.push([4, true]);
     else if (this.#after !== undefined) options.push([3, this.#after]);
-    this.#ask(WATCH_ADD, [this.#id, [[1, this.path, new Map(options), ...this.bounds]]], link, (error, reply) => {
-      if (this.#stream !== stream || this.over) return;
-      if (reply && FINAL.includes(reply.code)) this.#fail(refusal(reply, this.path));
-      else if (!reply || reply.code) this.#leave(stream);
-      else {
-        const [, code, , mount, group] = reply.body[0];
-        if (code) this.#refuse(stream, code, mount, group);
-        else if (!this.#state && reply.index < (this.#after ?? 0)) {
-          // The store has not come so far: it was restored, or that is another one's index.
-          this.#miss();
-          this.#leave(stream);
-        } else {
-          if (!this.#state) this.#index ??= this.#after ??= reply.index;
-          this.served = true;
-          this.wake();
+    this.#ask(
+      WATCH_ADD,
+      [this.#id, [[1, this.path, new Map(options), ...this.bounds]]],
+      link,
+      (error, reply) => {
+        if (this.#stream !== stream || this.over) return;
+        if (reply && FINAL.includes(reply.code)) this.#fail(refusal(reply, this.path));
+        else if (!reply || reply.code) this.#leave(stream);
+        else {
+          const [, code, , mount, group] = reply.body[0];
+          if (code) this.#refuse(stream, code, mount, group);
+          else if (!this.#state && reply.index < (this.#after ?? 0)) {
+            // The store has not come so far: it was restored, or that is another one's index.
+            this.#miss();
+            this.#leave(stream);
+          } else {
+            if (!this.#state) this.#index ??= this.#after ??= reply.index;
+            this.served = true;
+            this.wake();
+          }
         }
-      }
-    });
+      },
+    );
   }
 
   /**

@@ -16,7 +16,9 @@ export function toBytes(text) {
     Array.from(text, (letter) => {
       const code = letter.charCodeAt(0);
       if (letter.length > 1 || code < 0xd800 || code > 0xdfff) return Buffer.from(letter);
-      if (code < 0xdc80 || code > 0xdcff) throw new TypeError('the string is not valid Unicode: it has an unpaired surrogate');
+      if (code < 0xdc80 || code > 0xdcff) {
+        throw new TypeError('the string is not valid Unicode: it has an unpaired surrogate');
+      }
       return Buffer.of(code - 0xdc00);
     }),
   );
@@ -33,8 +35,11 @@ export function toText(bytes) {
   if (isUtf8(buffer)) return buffer.toString();
   let text = '';
   for (let at = 0, length; at < buffer.length; at += length) {
-    length = [1, 2, 3, 4].find((n) => at + n <= buffer.length && isUtf8(buffer.subarray(at, at + n))) ?? 0;
-    text += length ? buffer.toString('utf8', at, at + length) : String.fromCharCode(0xdc00 + buffer[at]);
+    length =
+      [1, 2, 3, 4].find((n) => at + n <= buffer.length && isUtf8(buffer.subarray(at, at + n))) ?? 0;
+    text += length
+      ? buffer.toString('utf8', at, at + length)
+      : String.fromCharCode(0xdc00 + buffer[at]);
     length ||= 1;
   }
   return text;
@@ -186,7 +191,9 @@ export function encode(value) {
 /** A number that counts something, and so stays below 2^53. @param {number | bigint} value */
 export function exact(value) {
   const number = Number(value);
-  if (!Number.isSafeInteger(number)) throw new RangeError(`${value} is too large for a JavaScript number (2^53)`);
+  if (!Number.isSafeInteger(number)) {
+    throw new RangeError(`${value} is too large for a JavaScript number (2^53)`);
+  }
   return number;
 }
 

@@ -43,11 +43,17 @@ function readValue(name, text, wrong) {
 /** Throws a TypeError that names the line, and never shows its text. @param {string} text @returns {Generator<Line>} */
 export function* lines(text) {
   if (text.includes('\0')) throw new TypeError('it is not a text file');
-  for (const [index, line] of text.replace(/^\ufeff/, '').split(/\r\n|\r|\n/).map(trim).entries()) {
+  for (const [index, line] of text
+    .replace(/^\ufeff/, '')
+    .split(/\r\n|\r|\n/)
+    .map(trim)
+    .entries()) {
     if (!line || line.startsWith('#')) continue;
     const number = index + 1;
     const wrong = (/** @type {string} */ why) => new TypeError(`line ${number}: ${why}`);
-    if ([...line].some((letter) => letter < ' ' && letter !== '\t')) throw wrong('it has a control character');
+    if ([...line].some((letter) => letter < ' ' && letter !== '\t')) {
+      throw wrong('it has a control character');
+    }
     const [, name, value] = LINE.exec(line) ?? [];
     if (!name) throw wrong('it does not have the form: name = value');
     yield { number, name, value: value === undefined ? undefined : readValue(name, value, wrong) };

@@ -14,7 +14,9 @@ test('an endpoint that is not a node is dropped, and the program continues', asy
   const other = new Router({ linger: 0 });
   await other.bind('tcp://127.0.0.1:*');
   const answers = (async () => {
-    for await (const [who] of other) await other.send([who, Buffer.from('HTTP/1.1 400 Bad Request')]);
+    for await (const [who] of other) {
+      await other.send([who, Buffer.from('HTTP/1.1 400 Bad Request')]);
+    }
   })();
   const client = new Client([other.lastEndpoint ?? ''], { ttl: 5000, lost() {} });
   while (!client.core.nodes.trouble.includes('not the client endpoint of a node')) await sleep(5);

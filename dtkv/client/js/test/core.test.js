@@ -204,7 +204,12 @@ test('a subtree in another group is found there, under a session of that group',
 test('paths in different groups are refused by the group that can tell', () => {
   const world = begun([A]);
   const { outcome } = world.submit({ paths: ['a', 'b'] });
-  world.answer(world.asked(A)[0], codes.SPANS_GROUPS, { body: [['a', null], ['b', 102]] });
+  world.answer(world.asked(A)[0], codes.SPANS_GROUPS, {
+    body: [
+      ['a', null],
+      ['b', 102],
+    ],
+  });
   assert.equal(outcome.code, codes.SPANS_GROUPS);
 });
 

@@ -11,7 +11,10 @@ test('missing directories are made unless told otherwise', () => {
 });
 
 test('temporary nodes are another operation', () => {
-  assert.deepEqual([op.put('a', '1', { ttl: 5 }).number, op.put('a', '1', { ttl: 5 }).body], [80, ['a', '1', 5, 1]]);
+  assert.deepEqual(
+    [op.put('a', '1', { ttl: 5 }).number, op.put('a', '1', { ttl: 5 }).body],
+    [80, ['a', '1', 5, 1]],
+  );
   assert.deepEqual(op.mkdir('a', { owned: true }).body, ['a', 0, 129]);
 });
 
@@ -23,7 +26,10 @@ test('a node belongs to the group of its parent where that changes', () => {
 
 test('a prefix ends before the first name that begins otherwise', () => {
   const end = (/** @type {number[]} */ ...prefix) => ends({ prefix: Buffer.from(prefix) })[1];
-  assert.deepEqual([end(1, 2), end(1, 255, 255), end(255), end()], [Buffer.of(1, 3), Buffer.of(2), null, null]);
+  assert.deepEqual(
+    [end(1, 2), end(1, 255, 255), end(255), end()],
+    [Buffer.of(1, 3), Buffer.of(2), null, null],
+  );
 });
 
 test('writes about sessions have no number', () => {
@@ -39,28 +45,50 @@ test('what nobody would hear is an error at once', async () => {
     [() => untyped.get(undefined), /a path must be text or bytes/],
     [() => untyped.transaction({ if: [{ path: 'a', exist: true }] }), /unknown condition "exist"/],
     [() => untyped.transaction({ if: [{ path: 'a' }] }), /exactly one test/],
-    [() => untyped.transaction({ if: [{ path: 'a', version: { least: 1 } }] }), /one of equal, notEqual, less, greater/],
-    [() => untyped.transaction({ if: [{ path: 'a', range: {}, exists: true }] }), /"exists" cannot be compared/],
+    [
+      () => untyped.transaction({ if: [{ path: 'a', version: { least: 1 } }] }),
+      /one of equal, notEqual, less, greater/,
+    ],
+    [
+      () => untyped.transaction({ if: [{ path: 'a', range: {}, exists: true }] }),
+      /"exists" cannot be compared/,
+    ],
     [() => untyped.mkdir('a', { session: 1n }), /unknown option "session"/],
     [() => untyped.put('a', '1', { session: 1n, ttl: 5 }), /combined with "ttl" or "owned"/],
-    [() => untyped.list('a', { reverse: true, recursive: true }), /cannot be used with "recursive"/],
+    [
+      () => untyped.list('a', { reverse: true, recursive: true }),
+      /cannot be used with "recursive"/,
+    ],
     [() => untyped.removeRange('a', {}, { recursive: true }), /does not take "recursive"/],
     [() => untyped.removeRange('a', { form: 'b' }), /unknown option "form"/],
-    [() => untyped.removeRange('a', { prefix: 'b', to: 'c' }), /either "prefix" or "from" and "to"/],
+    [
+      () => untyped.removeRange('a', { prefix: 'b', to: 'c' }),
+      /either "prefix" or "from" and "to"/,
+    ],
     [() => untyped.removeRange('a', { prefix: undefined }), /a path must be text or bytes/],
     [() => untyped.removeRange('a', 'b'), /a range must be/],
     [() => untyped.removeRange('a', null), /a range must be/],
   ])) {
     assert.throws(wrong, said);
   }
-  for (const wrong of ['a b', 'a:1;b:2', 'a:70000', 'https://a', 'http://a/x', '']) await assert.rejects(connect(wrong), /is not an endpoint: write HOST:PORT/);
+  for (const wrong of ['a b', 'a:1;b:2', 'a:70000', 'https://a', 'http://a/x', '']) {
+    await assert.rejects(connect(wrong), /is not an endpoint: write HOST:PORT/);
+  }
   await assert.rejects(connect([]), /no endpoint/);
   await assert.rejects(connect('a:1', { ttl: 10 }), /at least 1000 ms/);
-  await assert.rejects(connect('a:1', /** @type {any} */ ({ timout: 1 })), /unknown option "timout"/);
+  await assert.rejects(
+    connect('a:1', /** @type {any} */ ({ timout: 1 })),
+    /unknown option "timout"/,
+  );
 });
 
 test('endpoints may be written as elsewhere', () => {
-  for (const [given, meant] of [['a', 'a:9332'], ['tcp://a:1', 'a:1'], ['http://a:1/', 'a:1'], ['[::1]', '[::1]:9332']]) {
+  for (const [given, meant] of [
+    ['a', 'a:9332'],
+    ['tcp://a:1', 'a:1'],
+    ['http://a:1/', 'a:1'],
+    ['[::1]', '[::1]:9332'],
+  ]) {
     assert.equal(address(given), `tcp://${meant}`);
   }
   assert.equal(address('ipc:///run/x y'), 'ipc:///run/x y');
@@ -68,7 +96,10 @@ test('endpoints may be written as elsewhere', () => {
 
 test('a refusal names the one of many that failed', () => {
   const operation = op.transaction({ then: [op.put('a', '1'), op.put('b', '1')] });
-  const items = [[codes.BATCH_ABORTED, null], [codes.IS_LOCK_NODE, null]];
+  const items = [
+    [codes.BATCH_ABORTED, null],
+    [codes.IS_LOCK_NODE, null],
+  ];
   assert.equal(blamed(operation, { code: codes.IS_LOCK_NODE, body: [true, items] }), 'b');
   assert.equal(blamed(op.removeMany(['a', 'b']), { code: codes.IS_LOCK_NODE, body: items }), 'b');
   assert.equal(blamed(op.remove('a'), { code: codes.DENIED, body: null }), 'a');

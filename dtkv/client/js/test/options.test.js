@@ -17,11 +17,37 @@ const then = [op.put('k', 'v')];
 
 /** Every call that takes options, with the arguments before them. @type {Record<string, unknown[]>} */
 const calls = {
-  get: ['k'], getAt: ['k', 1], getMany: [['k']], stat: ['k'], list: ['k'], count: ['k'], diff: ['k', 1, 2], put: ['k', 'v'],
-  putMany: [{ k: 'v' }], mkdir: ['k'], remove: ['k'], removeMany: [['k']], removeRange: ['k', {}], move: ['k', 'l'],
-  compareAndSet: ['k', null, 'v'], increment: ['k', 1], touch: ['k', 1000], transaction: [{ then }], forget: [1],
-  openSession: [1, 1000], keepSession: [1n], closeSession: [1n], sessionInfo: [1n], command: [1, ''], query: [1, ''], status: [],
-  watch: ['k'], lock: ['k'], tryLock: ['k'], lead: ['k'], holders: ['k'],
+  get: ['k'],
+  getAt: ['k', 1],
+  getMany: [['k']],
+  stat: ['k'],
+  list: ['k'],
+  count: ['k'],
+  diff: ['k', 1, 2],
+  put: ['k', 'v'],
+  putMany: [{ k: 'v' }],
+  mkdir: ['k'],
+  remove: ['k'],
+  removeMany: [['k']],
+  removeRange: ['k', {}],
+  move: ['k', 'l'],
+  compareAndSet: ['k', null, 'v'],
+  increment: ['k', 1],
+  touch: ['k', 1000],
+  transaction: [{ then }],
+  forget: [1],
+  openSession: [1, 1000],
+  keepSession: [1n],
+  closeSession: [1n],
+  sessionInfo: [1n],
+  command: [1, ''],
+  query: [1, ''],
+  status: [],
+  watch: ['k'],
+  lock: ['k'],
+  tryLock: ['k'],
+  lead: ['k'],
+  holders: ['k'],
 };
 
 /** @param {string} name @param {unknown} options */
@@ -32,14 +58,35 @@ async function call(name, options) {
 
 test('the list above has every call', () => {
   const others = ['constructor', 'connect', 'close'];
-  assert.deepEqual(Object.getOwnPropertyNames(Store.prototype).filter((name) => !others.includes(name)).sort(), Object.keys(calls).sort());
+  assert.deepEqual(
+    Object.getOwnPropertyNames(Store.prototype)
+      .filter((name) => !others.includes(name))
+      .sort(),
+    Object.keys(calls).sort(),
+  );
 });
 
 test('every call refuses unknown names, wrong types and options that are not an object', async () => {
   /** @type {object[]} */
-  const wrong = [{ iff: 1 }, { iff: undefined }, { constructor: 1 }, { guard: undefined }, { signal: {} }, { timeout: NaN }, { timeout: '1s' }];
+  const wrong = [
+    { iff: 1 },
+    { iff: undefined },
+    { constructor: 1 },
+    { guard: undefined },
+    { signal: {} },
+    { timeout: NaN },
+    { timeout: '1s' },
+  ];
   for (const name in calls) {
-    for (const options of [...wrong, 5000, true, new Map([['guard', lock]]), [lock], lock, AbortSignal.abort()]) {
+    for (const options of [
+      ...wrong,
+      5000,
+      true,
+      new Map([['guard', lock]]),
+      [lock],
+      lock,
+      AbortSignal.abort(),
+    ]) {
       await assert.rejects(call(name, options), TypeError, `${name} ${JSON.stringify(options)}`);
     }
   }
@@ -53,10 +100,15 @@ test('options that come one place too late are refused', async () => {
         return Symbol.asyncIterator in result ? result.next() : result;
       };
       await assert.rejects(late, /would be ignored/, name);
-      if (name in op && name !== 'command') assert.throws(() => op[name](...before, options, { ttl: 5 }), /would be ignored/, name);
+      if (name in op && name !== 'command') {
+        assert.throws(() => op[name](...before, options, { ttl: 5 }), /would be ignored/, name);
+      }
     }
   }
-  await assert.rejects(/** @type {any} */ (connect)('ipc://none', {}, { ttl: 5000 }), /would be ignored/);
+  await assert.rejects(
+    /** @type {any} */ (connect)('ipc://none', {}, { ttl: 5000 }),
+    /would be ignored/,
+  );
   const watch = store.watch('k');
   await assert.rejects(watch.next(undefined, { signal: AbortSignal.abort() }), /would be ignored/);
   watch.close();
@@ -64,18 +116,37 @@ test('options that come one place too late are refused', async () => {
 
 test('what is not a collection is refused', async () => {
   const stream = { async *[Symbol.asyncIterator]() {} };
-  for (const wrong of [Promise.resolve([]), stream, stream[Symbol.asyncIterator](), 5, '', 'ab', Buffer.alloc(0), null, () => [], new Array(1)]) {
-    for (const name of ['putMany', 'getMany', 'removeMany']) await assert.rejects(store[name](wrong), TypeError, name);
+  for (const wrong of [
+    Promise.resolve([]),
+    stream,
+    stream[Symbol.asyncIterator](),
+    5,
+    '',
+    'ab',
+    Buffer.alloc(0),
+    null,
+    () => [],
+    new Array(1),
+  ]) {
+    for (const name of ['putMany', 'getMany', 'removeMany']) {
+      await assert.rejects(store[name](wrong), TypeError, name);
+    }
     assert.throws(() => op.transaction({ if: wrong, then }), TypeError);
   }
-  for (const entry of ['ab', ['k'], ['k', 'v', { ttl: 5000 }], { k: 'v' }]) assert.throws(() => op.putMany([entry]), TypeError);
+  for (const entry of ['ab', ['k'], ['k', 'v', { ttl: 5000 }], { k: 'v' }]) {
+    assert.throws(() => op.putMany([entry]), TypeError);
+  }
   const pairs = new Map([['k', 'v']]);
-  for (const same of [pairs, pairs.entries(), [...pairs]]) assert.deepEqual(op.putMany(same).body, op.putMany({ k: 'v' }).body);
+  for (const same of [pairs, pairs.entries(), [...pairs]]) {
+    assert.deepEqual(op.putMany(same).body, op.putMany({ k: 'v' }).body);
+  }
   assert.deepEqual(op.getMany(pairs.keys()).body, op.getMany(['k']).body);
 });
 
 test('index 0 is not taken for the current state', async () => {
-  for (const name of ['list', 'count']) for (const at of [0, 0n]) await assert.rejects(call(name, { at }), /1 or more/);
+  for (const name of ['list', 'count']) {
+    for (const at of [0, 0n]) await assert.rejects(call(name, { at }), /1 or more/);
+  }
 });
 
 test('a condition whose range is undefined is about one key, with a warning', async () => {
@@ -86,11 +157,25 @@ test('a condition whose range is undefined is about one key, with a warning', as
 });
 
 test('an operation may be the callback of map or Array.from', () => {
-  const firsts = { get: 'k', stat: 'k', remove: 'k', mkdir: 'k', list: 'k', getMany: ['k'], removeMany: ['k'], putMany: { k: 'v' }, transaction: { then } };
+  const firsts = {
+    get: 'k',
+    stat: 'k',
+    remove: 'k',
+    mkdir: 'k',
+    list: 'k',
+    getMany: ['k'],
+    removeMany: ['k'],
+    putMany: { k: 'v' },
+    transaction: { then },
+  };
   for (const [name, first] of Object.entries(firsts)) {
     const { body } = op[name](first);
     for (const made of [[first, first].map(op[name]), Array.from([first, first], op[name])]) {
-      assert.deepEqual(made.map((/** @type {any} */ each) => each.body), [body, body], name);
+      assert.deepEqual(
+        made.map((/** @type {any} */ each) => each.body),
+        [body, body],
+        name,
+      );
     }
   }
 });
@@ -101,10 +186,17 @@ test('a call with one argument may be the callback of map or forEach', async () 
   await closed.close();
   for (const [name, [first]] of Object.entries(calls).filter(([, before]) => before.length === 1)) {
     const asked = waitsForEver.includes(name) ? closed : store;
-    const outcome = (/** @type {any} */ result) => (Symbol.asyncIterator in result ? result.next() : result).catch((/** @type {any} */ error) => error.code);
+    const outcome = (/** @type {any} */ result) =>
+      (Symbol.asyncIterator in result ? result.next() : result).catch(
+        (/** @type {any} */ error) => error.code,
+      );
     const direct = await outcome(asked[name](first));
     assert.ok(direct, name);
-    assert.deepEqual(await Promise.all([first, first].map(asked[name], asked).map(outcome)), [direct, direct], name);
+    assert.deepEqual(
+      await Promise.all([first, first].map(asked[name], asked).map(outcome)),
+      [direct, direct],
+      name,
+    );
   }
   await assert.rejects(Promise.all(['no address'].map(/** @type {any} */ (connect))), /HOST:PORT/);
 });
@@ -113,8 +205,12 @@ test('a wait on a watch ignores what then passes, but not a limit that it cannot
   const watch = store.watch('k');
   watch.close();
   for (const name of ['ready', 'next']) {
-    for (const result of [{ index: 1, created: true }, 'v', false, null]) await Promise.resolve(result).then(watch[name].bind(watch));
-    for (const limit of [{ timeout: 5 }, { signal: 5 }, AbortSignal.abort()]) await assert.rejects(watch[name](limit), TypeError);
+    for (const result of [{ index: 1, created: true }, 'v', false, null]) {
+      await Promise.resolve(result).then(watch[name].bind(watch));
+    }
+    for (const limit of [{ timeout: 5 }, { signal: 5 }, AbortSignal.abort()]) {
+      await assert.rejects(watch[name](limit), TypeError);
+    }
   }
 });
 
@@ -150,8 +246,13 @@ test('an option that the call cannot honour is refused', async () => {
 });
 
 test('an option that asks for nothing is accepted', async () => {
-  await assert.rejects(call('get', { recursive: false, ttl: undefined, timeout: undefined }), { code: 'TIMEOUT' });
-  assert.deepEqual(op.put('a.b', 'v', { parents: undefined, session: undefined }).body, op.put('a.b', 'v').body);
+  await assert.rejects(call('get', { recursive: false, ttl: undefined, timeout: undefined }), {
+    code: 'TIMEOUT',
+  });
+  assert.deepEqual(
+    op.put('a.b', 'v', { parents: undefined, session: undefined }).body,
+    op.put('a.b', 'v').body,
+  );
 });
 
 test('no condition is dropped', () => {
@@ -168,11 +269,29 @@ test('no condition is dropped', () => {
     () => op.put('k', 'v', { guard: lock }),
     () => op.removeRange('k', { from: 'a', to: undefined }),
     () => op.getAt('k', undefined),
-    ...[{ exists: undefined }, { exists: 'false' }, { value: undefined }, { version: undefined }, { token: null }, { toString: 1 }].map(asking),
-    ...[{ version: { less: undefined } }, { version: { less: 5, greater: 1 } }, { value: 'v', version: 1 }].map(asking),
-    ...[undefined, {}, 'v', { value: 'v', version: 1 }, { value: undefined }, { version: undefined }, { versoin: 1 }, { index: 1, x: 1 }].map(
-      (expected) => () => op.compareAndSet('k', expected, 'v'),
-    ),
+    ...[
+      { exists: undefined },
+      { exists: 'false' },
+      { value: undefined },
+      { version: undefined },
+      { token: null },
+      { toString: 1 },
+    ].map(asking),
+    ...[
+      { version: { less: undefined } },
+      { version: { less: 5, greater: 1 } },
+      { value: 'v', version: 1 },
+    ].map(asking),
+    ...[
+      undefined,
+      {},
+      'v',
+      { value: 'v', version: 1 },
+      { value: undefined },
+      { version: undefined },
+      { versoin: 1 },
+      { index: 1, x: 1 },
+    ].map((expected) => () => op.compareAndSet('k', expected, 'v')),
   ]) {
     assert.throws(wrong, TypeError, String(wrong));
   }

@@ -60,7 +60,10 @@ test('a release during an outage returns, and still reaches the cluster afterwar
   world.pass(2500);
   assert.equal(released, 1);
   world.core.nodes.connected(world.link(A));
-  assert.deepEqual(world.asked(A).map(({ operation }) => operation), [91]);
+  assert.deepEqual(
+    world.asked(A).map(({ operation }) => operation),
+    [91],
+  );
 });
 
 test('closing waits for a release that is under way', () => {
@@ -75,7 +78,10 @@ test('closing waits for a release that is under way', () => {
 test('closing waits for a session that is being opened, and closes it', () => {
   const world = new World([A]).up(A);
   const { call } = world.submit();
-  const [opening] = world.frames(A).flat().filter(({ operation }) => operation === 90);
+  const [opening] = world
+    .frames(A)
+    .flat()
+    .filter(({ operation }) => operation === 90);
   world.core.cancel(call, new Error('aborted'));
   world.core.close(() => {});
   assert(!world.core.closed);
@@ -110,7 +116,10 @@ test('closing a store without a node ends every wait', async () => {
   const store = new Store([], { timeout: Infinity, ttl: 1000 }, undefined);
   const waits = Promise.allSettled([store.lock('l'), store.put('k', 'v'), store.watch('k').next()]);
   await store.close();
-  assert.deepEqual((await waits).map((one) => (one.status === 'rejected' ? one.reason.code : one.value)), ['CLOSED', 'CLOSED', { done: true, value: undefined }]);
+  assert.deepEqual(
+    (await waits).map((one) => (one.status === 'rejected' ? one.reason.code : one.value)),
+    ['CLOSED', 'CLOSED', { done: true, value: undefined }],
+  );
   await assert.rejects(store.lock('l'), { code: 'CLOSED' });
 });
 
@@ -119,17 +128,29 @@ test('a leader that cannot be reached is named', () => {
   const { outcome } = world.submit({ timeout: 5000 });
   while (!outcome.times) {
     for (const { id, link } of world.frames(A).flat()) {
-      world.core.received(link, { id, code: codes.NOT_LEADER, index: 0, body: null, message: '', leader: B, leaderId: 2 });
+      world.core.received(link, {
+        id,
+        code: codes.NOT_LEADER,
+        index: 0,
+        body: null,
+        message: '',
+        leader: B,
+        leaderId: 2,
+      });
     }
     world.pass(100);
   }
   assert.equal(outcome.error.code, 'TIMEOUT');
-  assert.match(outcome.error.message, /node 2 leads group 1 at tcp:\/\/b:1, which cannot be reached/);
+  assert.match(
+    outcome.error.message,
+    /node 2 leads group 1 at tcp:\/\/b:1, which cannot be reached/,
+  );
 });
 
 test('every frame asks for strict checking', () => {
   const world = new World([A]);
-  const header = () => [...decodeMulti(world.core.frame(world.link(A)) ?? [], { mapKeyConverter: String })][0];
+  const header = () =>
+    [...decodeMulti(world.core.frame(world.link(A)) ?? [], { mapKeyConverter: String })][0];
   world.core.nodes.connected(world.link(A));
   assert.deepEqual(header(), { 4: true });
   world.core.client = 9n;
@@ -151,6 +172,9 @@ for (const name of /** @type {const} */ (['DENIED', 'SESSION_UNKNOWN'])) {
     const [second] = world.asked(A);
     assert.deepEqual(second.options, first.options);
     world.answer(second, codes.DENIED);
-    assert.deepEqual([outcome.code, outcome.error, world.link(A).up], [codes.DENIED, undefined, true]);
+    assert.deepEqual(
+      [outcome.code, outcome.error, world.link(A).up],
+      [codes.DENIED, undefined, true],
+    );
   });
 }

@@ -56,7 +56,8 @@ function play(seed) {
     if (request.link.address !== agreed.leader) {
       return world.answer(request, codes.NOT_LEADER, { leader: chance(0.8) ? agreed.leader : '' });
     }
-    const refused = chance(0.1) && [codes.BUSY, codes.NOT_READY, codes.STOPPING][Math.floor(random() * 3)];
+    const refused =
+      chance(0.1) && [codes.BUSY, codes.NOT_READY, codes.STOPPING][Math.floor(random() * 3)];
     if (refused) return world.answer(request, refused);
     if (request.operation === 90) {
       agreed.sessions.set(world.sessions + 1, new Map());
@@ -82,7 +83,9 @@ function play(seed) {
     const now = underWay.filter(() => chance(0.5));
     underWay = underWay.filter((request) => !now.includes(request));
     for (const request of now) serve(request);
-    if (chance(0.02)) world.core.nodes.disconnected(world.link(ADDRESSES[Math.floor(random() * 3)]), 'gone');
+    if (chance(0.02)) {
+      world.core.nodes.disconnected(world.link(ADDRESSES[Math.floor(random() * 3)]), 'gone');
+    }
     if (chance(0.02)) agreed.leader = ADDRESSES[Math.floor(random() * 3)];
     if (chance(0.002)) agreed.sessions.clear();
     world.pass(Math.floor(random() * 10));

@@ -25,16 +25,21 @@ async function errors(calls) {
 }
 
 /** @param {Record<string, string>} ends @returns {Range} */
-const within = (ends) => Object.fromEntries(Object.entries(ends).map(([end, name]) => [end, bytes(name)]));
+const within = (ends) =>
+  Object.fromEntries(Object.entries(ends).map(([end, name]) => [end, bytes(name)]));
 /** Of list and count. @param {{ range?: Record<string, string>, at?: string }} call */
-const which = ({ range, at }) => ({ range: range && within(range), at: at === undefined ? undefined : Number(at) });
+const which = ({ range, at }) => ({
+  range: range && within(range),
+  at: at === undefined ? undefined : Number(at),
+});
 /** @param {string | undefined} digits */
 const id = (digits) => (digits === undefined ? undefined : BigInt(digits));
 
 /** @type {Record<string, (...asked: any[]) => Operation<any>>} */
 const operations = {
   get: (path) => op.get(bytes(path)),
-  put: (path, value, session) => op.put(bytes(path), bytes(value), { parents: false, session: id(session) }),
+  put: (path, value, session) =>
+    op.put(bytes(path), bytes(value), { parents: false, session: id(session) }),
   remove: (path, absentOk) => op.remove(bytes(path), { absentOk }),
   remove_range: (path, range) => op.removeRange(bytes(path), within(range)),
   list: (path, range) => op.list(bytes(path), { range: within(range) }),
@@ -43,17 +48,31 @@ const operations = {
 };
 
 /** The cases' words in comparisons that are others here. @type {Record<string, string>} */
-const words = { modified: 'index', created: 'createIndex', session: 'owner', '==': 'equal', '!=': 'notEqual', '<': 'less', '>': 'greater' };
+const words = {
+  modified: 'index',
+  created: 'createIndex',
+  session: 'owner',
+  '==': 'equal',
+  '!=': 'notEqual',
+  '<': 'less',
+  '>': 'greater',
+};
 
 /** @param {any[]} condition @returns {Condition} */
 function condition([kind, path, operand, relation, given, range]) {
   const at = { path: bytes(path) };
   if (kind === 'compare') {
     const comparison = { [words[relation]]: operand === 'value' ? bytes(given) : BigInt(given) };
-    return /** @type {any} */ ({ ...at, [words[operand] ?? operand]: comparison, ...(range && { range: within(range) }) });
+    return /** @type {any} */ ({
+      ...at,
+      [words[operand] ?? operand]: comparison,
+      ...(range && { range: within(range) }),
+    });
   }
   if (kind === 'value') return { ...at, value: bytes(operand) };
-  return kind === 'version' ? { ...at, version: Number(operand) } : { ...at, exists: kind === 'exists' };
+  return kind === 'version'
+    ? { ...at, version: Number(operand) }
+    : { ...at, exists: kind === 'exists' };
 }
 
 /** @param {any} asked */
@@ -78,7 +97,10 @@ function outcome({ succeeded, results }) {
 /** @type {Record<string, (call: any, store: Store) => Promise<object | void>>} */
 const calls = {
   async open({ client, endpoints, timeout_ms, session_ttl_ms, key_file }) {
-    stores.set(client, await connect(endpoints, { timeout: timeout_ms, ttl: session_ttl_ms, keyFile: key_file }));
+    stores.set(
+      client,
+      await connect(endpoints, { timeout: timeout_ms, ttl: session_ttl_ms, keyFile: key_file }),
+    );
   },
   async close({ client }, store) {
     await store?.close(); // a case may have closed it
@@ -91,20 +113,33 @@ const calls = {
   },
   async put({ path, value, guard, session, options }, store) {
     const held = guard && { path: bytes(guard[0]), token: Number(guard[1]) };
-    const { index } = await store.put(path, bytes(value), { parents: false, session: id(session), ...options, ...(held && { guard: held }) });
+    const { index } = await store.put(path, bytes(value), {
+      parents: false,
+      session: id(session),
+      ...options,
+      ...(held && { guard: held }),
+    });
     return { index: String(index) };
   },
   async put_temp({ path, value, ttl_ms, options }, store) {
-    await store.put(path, bytes(value), { ...options, ...(ttl_ms ? { ttl: ttl_ms } : { owned: true }) });
+    await store.put(path, bytes(value), {
+      ...options,
+      ...(ttl_ms ? { ttl: ttl_ms } : { owned: true }),
+    });
   },
   async mkdir({ path, options }, store) {
     if (!(await store.mkdir(path, options)).created) throw new DongtingError(4);
   },
   async remove({ path, recursive, absent_ok, options }, store) {
-    if (!(await store.remove(path, { ...options, recursive, absentOk: absent_ok }))) throw new DongtingError(2);
+    if (!(await store.remove(path, { ...options, recursive, absentOk: absent_ok }))) {
+      throw new DongtingError(2);
+    }
   },
   async remove_range({ path, range, absent_ok, options }, store) {
-    return { count: (await store.removeRange(path, within(range), { ...options, absentOk: absent_ok })).count };
+    return {
+      count: (await store.removeRange(path, within(range), { ...options, absentOk: absent_ok }))
+        .count,
+    };
   },
   async count({ path, options, ...call }, store) {
     return { count: await store.count(path, { ...options, ...which(call) }) };
@@ -130,29 +165,52 @@ const calls = {
   },
   async list({ path, recursive, reverse, options, ...call }, store) {
     const names = [];
-    for await (const { name } of store.list(path, { ...options, recursive, reverse, ...which(call) })) names.push(text(toBytes(name)));
+    for await (const { name } of store.list(path, {
+      ...options,
+      recursive,
+      reverse,
+      ...which(call),
+    })) {
+      names.push(text(toBytes(name)));
+    }
     return { names };
   },
   async increment({ path, by, options }, store) {
     return { number: String(await store.increment(path, BigInt(by), options)) };
   },
   async compare_and_set({ path, expected, version, value, options }, store) {
-    const state = version ? { version: Number(version) } : expected === null ? null : { value: bytes(expected) };
-    if (!(await store.compareAndSet(path, state, maybe(value), options))) throw new DongtingError(14);
+    const state = version
+      ? { version: Number(version) }
+      : expected === null
+        ? null
+        : { value: bytes(expected) };
+    if (!(await store.compareAndSet(path, state, maybe(value), options))) {
+      throw new DongtingError(14);
+    }
   },
   async batch_get({ paths }, store) {
     return { values: (await store.getMany(paths.map(bytes))).map(text) };
   },
   async batch_put({ pairs, atomic }, store) {
     const entries = pairs.map((/** @type {string[]} */ pair) => pair.map(bytes));
-    if (!atomic) return errors(entries.map((/** @type {[Buffer, Buffer]} */ [path, value]) => store.put(path, value, { parents: false })));
+    if (!atomic) {
+      return errors(
+        entries.map((/** @type {[Buffer, Buffer]} */ [path, value]) =>
+          store.put(path, value, { parents: false }),
+        ),
+      );
+    }
     await store.putMany(entries, { parents: false });
     return { errors: entries.map(() => null) };
   },
   async batch_remove({ paths, atomic, absent_ok }, store) {
     const all = paths.map(bytes);
     if (atomic) await store.removeMany(all, { absentOk: absent_ok });
-    const gone = await Promise.all(all.map((/** @type {Buffer} */ path) => atomic || store.remove(path, { absentOk: absent_ok })));
+    const gone = await Promise.all(
+      all.map(
+        (/** @type {Buffer} */ path) => atomic || store.remove(path, { absentOk: absent_ok }),
+      ),
+    );
     return { errors: gone.map((one) => (one ? null : 'NOT_FOUND')) };
   },
   async transaction(asked, store) {
@@ -160,7 +218,9 @@ const calls = {
   },
   async lock({ client, path, wait_ms, lease_ms }, store) {
     const options = lease_ms ? { ttl: lease_ms } : {};
-    const lock = wait_ms ? await store.lock(path, { ...options, timeout: wait_ms }) : await store.tryLock(path, options);
+    const lock = wait_ms
+      ? await store.lock(path, { ...options, timeout: wait_ms })
+      : await store.tryLock(path, options);
     if (!lock) throw new DongtingError(28);
     locks.set(client + lock.path, lock);
     return { token: String(lock.token) };
@@ -170,7 +230,9 @@ const calls = {
   },
   async lost({ client, path }) {
     const signal = locks.get(client + text(path))?.signal;
-    if (!signal?.aborted) await new Promise((resolve) => signal?.addEventListener('abort', resolve));
+    if (!signal?.aborted) {
+      await new Promise((resolve) => signal?.addEventListener('abort', resolve));
+    }
   },
   async unlock({ client, path }) {
     await locks.get(client + text(path))?.release();
@@ -208,12 +270,16 @@ async function answer(line) {
   /** @type {object} */
   let said;
   try {
-    const gives = await calls[name]({ ...call, options }, /** @type {Store} */ (stores.get(call.client)));
+    const gives = await calls[name](
+      { ...call, options },
+      /** @type {Store} */ (stores.get(call.client)),
+    );
     said = { gives: gives ?? {} };
   } catch (error) {
     if (error instanceof DongtingError) said = { fails: error.code, says: error.message };
-    else if (name === 'open' && error instanceof TypeError) said = { fails: 'INVALID', says: error.message };
-    else throw error;
+    else if (name === 'open' && error instanceof TypeError) {
+      said = { fails: 'INVALID', says: error.message };
+    } else throw error;
   }
   process.stdout.write(`${JSON.stringify({ id: number, ...said })}\n`);
 }

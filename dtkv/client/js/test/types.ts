@@ -25,7 +25,9 @@ const sum: bigint = await store.increment('a');
 const session: bigint = await store.openSession(1, 1000);
 await store.transaction({
   if: [{ path: 'a', range: { prefix: 'b' }, owner: { notEqual: session } }],
-  then: [op.transaction({ then: [op.put('a.b', '1', { session }), op.removeRange('a', { to: 'b' })] })],
+  then: [
+    op.transaction({ then: [op.put('a.b', '1', { session }), op.removeRange('a', { to: 'b' })] }),
+  ],
 });
 // @ts-expect-error: only values are attached
 await store.mkdir('a', { session });

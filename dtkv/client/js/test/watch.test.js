@@ -56,12 +56,20 @@ class Served {
   /** What the user is given, shortly. */
   taken() {
     const events = [];
-    for (let event; (event = this.watch.take()); ) events.push(`${event.type} ${event.path} ${event.index}`);
+    for (let event; (event = this.watch.take());) {
+      events.push(`${event.type} ${event.path} ${event.index}`);
+    }
     return events;
   }
 }
 
-const put = (/** @type {string} */ path, /** @type {number} */ index) => [1, index, 1, path, [0, Buffer.from('x')]];
+const put = (/** @type {string} */ path, /** @type {number} */ index) => [
+  1,
+  index,
+  1,
+  path,
+  [0, Buffer.from('x')],
+];
 
 test('changes are told in their order, entries whole', () => {
   const served = new Served();
@@ -168,7 +176,11 @@ test('a node that is behind a slow user is not told to go on', () => {
   const acks = () => served.asked().filter(({ operation }) => operation === 95).length;
   served.push(1, [put('app.a', 11)], 11);
   assert.equal(acks(), 1);
-  served.push(1, Array.from({ length: 1100 }, () => put('app.a', 12)), 12);
+  served.push(
+    1,
+    Array.from({ length: 1100 }, () => put('app.a', 12)),
+    12,
+  );
   assert.equal(acks(), 0);
   served.taken();
   assert.equal(acks(), 1);

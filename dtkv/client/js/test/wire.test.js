@@ -13,9 +13,14 @@ const read = (path) => readFileSync(new URL(`../../../../${path}`, import.meta.u
 const page = read('docs/PROTOCOL.md');
 
 /** @type {{ name: string, kind: string, bytes: Buffer, text: string }[]} */
-const vectors = [...page.matchAll(/```vector\nname: (.*)\nkind: (.*)\nhex: ([^]*?)\n(?:read|id): +(.*)/g)].map(
-  ([, name, kind, hex, text]) => ({ name, kind, bytes: Buffer.from(hex.replace(/\s/g, ''), 'hex'), text }),
-);
+const vectors = [
+  ...page.matchAll(/```vector\nname: (.*)\nkind: (.*)\nhex: ([^]*?)\n(?:read|id): +(.*)/g),
+].map(([, name, kind, hex, text]) => ({
+  name,
+  kind,
+  bytes: Buffer.from(hex.replace(/\s/g, ''), 'hex'),
+  text,
+}));
 
 /** Maps as they are written. @param {any} value @returns {any} */
 function asMaps(value) {
@@ -41,12 +46,26 @@ test("replies are read as the protocol's examples", () => {
     const [{ id, code, index }] = replies(bytes);
     assert(text.startsWith(`[${id}, ${code}, ${index}, `), name);
   }
-  const { leader, message } = [...replies(/** @type {any} */ (vectors.find(({ name }) => name === 'reply-not-leader')).bytes)][0];
+  const { leader, message } = [
+    ...replies(/** @type {any} */ (vectors.find(({ name }) => name === 'reply-not-leader')).bytes),
+  ][0];
   assert.deepEqual([leader, message], ['tcp://10.0.0.3:9332', 'not the leader of group 1']);
 });
 
 test('numbers are exact or refused', () => {
-  const numbers = [0, 127, 128, 65535, 65536, 2 ** 32 - 1, 2 ** 32, Number.MAX_SAFE_INTEGER, -1, 2n ** 64n - 1n, -(2n ** 63n)];
+  const numbers = [
+    0,
+    127,
+    128,
+    65535,
+    65536,
+    2 ** 32 - 1,
+    2 ** 32,
+    Number.MAX_SAFE_INTEGER,
+    -1,
+    2n ** 64n - 1n,
+    -(2n ** 63n),
+  ];
   for (const number of numbers) {
     const [back] = [...decodeMulti(encode(number), { useBigInt64: true })];
     assert.equal(BigInt(/** @type {any} */ (back)), BigInt(number));
@@ -56,7 +75,15 @@ test('numbers are exact or refused', () => {
 });
 
 test('names of any bytes come back as they were', () => {
-  for (const bytes of [[], [0x61], [0xff, 0x00, 0x20], [0xc3, 0xa9], [0xc3], [0xf0, 0x9f, 0x98, 0x80, 0x80], [0xed, 0xb2, 0x80]]) {
+  for (const bytes of [
+    [],
+    [0x61],
+    [0xff, 0x00, 0x20],
+    [0xc3, 0xa9],
+    [0xc3],
+    [0xf0, 0x9f, 0x98, 0x80, 0x80],
+    [0xed, 0xb2, 0x80],
+  ]) {
     assert.deepEqual([...toBytes(toText(Uint8Array.from(bytes)))], bytes);
   }
   assert.equal(toText(Buffer.from('é')), 'é');
@@ -65,10 +92,18 @@ test('names of any bytes come back as they were', () => {
 
 test("each code has its name and the C client's text", () => {
   const table = page.slice(page.indexOf('## 6. Codes'), page.indexOf('## 7.'));
-  const rows = [...table.matchAll(/\| (\d+) \| ([A-Z_]+) (?=\|)/g)].map(([, number, name]) => [name, Number(number)]);
+  const rows = [...table.matchAll(/\| (\d+) \| ([A-Z_]+) (?=\|)/g)].map(([, number, name]) => [
+    name,
+    Number(number),
+  ]);
   assert(rows.length > 60);
-  assert.deepEqual(Object.fromEntries(rows), Object.fromEntries(Object.entries(codes).filter(([, number]) => number < 128)));
-  for (const [, number, text] of read('transport/protocol/protocol_code.h').matchAll(/X \(\w+, (\d+), "(.*?)"\)/g)) {
+  assert.deepEqual(
+    Object.fromEntries(rows),
+    Object.fromEntries(Object.entries(codes).filter(([, number]) => number < 128)),
+  );
+  for (const [, number, text] of read('transport/protocol/protocol_code.h').matchAll(
+    /X \(\w+, (\d+), "(.*?)"\)/g,
+  )) {
     assert.equal(new DongtingError(Number(number)).message, text);
   }
 });
@@ -83,7 +118,11 @@ curve
     public-key = "${own.publicKey}"
     secret-key = "${own.secretKey}"
 `;
-  const key = { ...own, clusterKeys: [newer.publicKey, older.publicKey], endpoints: ['tcp://a:1', 'tcp://b:1'] };
+  const key = {
+    ...own,
+    clusterKeys: [newer.publicKey, older.publicKey],
+    endpoints: ['tcp://a:1', 'tcp://b:1'],
+  };
   assert.deepEqual(readKey(text), key);
   assert.throws(() => readKey(text.replace('cluster-key', 'other')), /no cluster-key/);
 });

@@ -18,9 +18,7 @@ const SESSION_OPEN = 90;
 
 /** Texts for bytes, so that tests read well. @param {any} value @returns {any} */
 const plain = (value) =>
-  value instanceof Uint8Array ? toText(value)
-  : Array.isArray(value) ? value.map(plain)
-  : value;
+  value instanceof Uint8Array ? toText(value) : Array.isArray(value) ? value.map(plain) : value;
 
 export class World {
   /** @type {Link[]} */ opened = [];
@@ -57,7 +55,7 @@ export class World {
   frames(address) {
     const link = this.link(address);
     const frames = [];
-    for (let frame; (frame = link.up && this.core.frame(link)); ) {
+    for (let frame; (frame = link.up && this.core.frame(link));) {
       const objects = [...decodeMulti(frame, { useBigInt64: true, mapKeyConverter: String })];
       const requests = /** @type {any[][]} */ (objects.filter(Array.isArray));
       frames.push(
@@ -83,10 +81,12 @@ export class World {
 
   /** What every client asks for first. @param {Asked} request */
   greet(request) {
-    if (request.operation === HELLO) this.answer(request, 0, { body: [1, 0, 7, 1, 9n, { session_replies_max: 1024 }, [1], ''] });
-    else if (request.operation === CONFIG_GET) this.answer(request, 76);
-    else if (request.operation === SESSION_OPEN) this.answer(request, 0, { body: [++this.sessions, request.body[0]] });
-    else return false;
+    if (request.operation === HELLO) {
+      this.answer(request, 0, { body: [1, 0, 7, 1, 9n, { session_replies_max: 1024 }, [1], ''] });
+    } else if (request.operation === CONFIG_GET) this.answer(request, 76);
+    else if (request.operation === SESSION_OPEN) {
+      this.answer(request, 0, { body: [++this.sessions, request.body[0]] });
+    } else return false;
     return true;
   }
 
@@ -107,7 +107,8 @@ export class World {
       paths: ['a'],
       write: true,
       timeout: 10000,
-      done: (error, reply) => Object.assign(outcome, { error, code: reply?.code, times: outcome.times + 1 }),
+      done: (error, reply) =>
+        Object.assign(outcome, { error, code: reply?.code, times: outcome.times + 1 }),
       ...request,
     });
     return { call, outcome };

@@ -42,6 +42,7 @@ def measured(run: Callable[[], int]) -> Result:
 
 def by_threads(call: Callable[[int], Any], threads: int, seconds: float) -> Result:
     """So many threads, each with one call after the other."""
+
     def run() -> int:
         done = [0] * threads
         end = time.monotonic() + seconds
@@ -50,12 +51,14 @@ def by_threads(call: Callable[[int], Any], threads: int, seconds: float) -> Resu
             while not done[mine] or time.monotonic() < end:
                 call(mine * 1000 + done[mine] % 1000)
                 done[mine] += 1
+
         workers = [threading.Thread(target=work, args=(number,)) for number in range(threads)]
         for worker in workers:
             worker.start()
         for worker in workers:
             worker.join()
         return sum(done)
+
     return measured(run)
 
 
@@ -67,6 +70,7 @@ async def by_tasks(call: Callable[[int], Awaitable[Any]], tasks: int, seconds: f
         while not done[mine] or time.monotonic() < end:
             await call(mine * 1000 + done[mine] % 1000)
             done[mine] += 1
+
     await asyncio.gather(*(work(number) for number in range(tasks)))
     return sum(done)
 
@@ -90,7 +94,10 @@ class Dongting:
                 await store.put("bench.k0", VALUE)
                 if reads:
                     return await by_tasks(lambda _: store.get("bench.k0"), count, seconds)
-                return await by_tasks(lambda number: store.put(f"bench.k{number}", VALUE), count, seconds)
+                return await by_tasks(
+                    lambda number: store.put(f"bench.k{number}", VALUE), count, seconds
+                )
+
         return measured(lambda: asyncio.run(run()))
 
 
@@ -98,11 +105,30 @@ class Redis:
     name = "redis-py"
 
     def __init__(self, workspace: lib.Workspace) -> None:
-        self.redis, self.aio = (importlib.import_module(name) for name in ("redis", "redis.asyncio"))  # main has looked for it
+        self.redis, self.aio = (
+            importlib.import_module(name) for name in ("redis", "redis.asyncio")
+        )  # main has looked for it
         self.port = lib.free_ports(1)[0]
-        workspace.processes.append(subprocess.Popen(
-            ["redis-server", "--port", str(self.port), "--bind", "127.0.0.1", "--dir", workspace.directory("redis"),
-             "--appendonly", "yes", "--appendfsync", "always", "--save", ""], stdout=subprocess.DEVNULL))
+        workspace.processes.append(
+            subprocess.Popen(
+                [
+                    "redis-server",
+                    "--port",
+                    str(self.port),
+                    "--bind",
+                    "127.0.0.1",
+                    "--dir",
+                    workspace.directory("redis"),
+                    "--appendonly",
+                    "yes",
+                    "--appendfsync",
+                    "always",
+                    "--save",
+                    "",
+                ],
+                stdout=subprocess.DEVNULL,
+            )
+        )
         lib.until(self._answers, "Redis answers")
 
     def _client(self) -> Any:
@@ -128,20 +154,29 @@ class Redis:
             try:
                 if reads:
                     return await by_tasks(lambda _: client.get("bench.k0"), count, seconds)
-                return await by_tasks(lambda number: client.set(f"bench.k{number}", VALUE), count, seconds)
+                return await by_tasks(
+                    lambda number: client.set(f"bench.k{number}", VALUE), count, seconds
+                )
             finally:
                 await client.connection_pool.disconnect()
+
         return measured(lambda: asyncio.run(run()))
 
 
 def shown(values: Sequence[float], unit: float = 1.0) -> str:
-    low, middle, high = (round(value / unit, 1) for value in (min(values), statistics.median(values), max(values)))
+    low, middle, high = (
+        round(value / unit, 1) for value in (min(values), statistics.median(values), max(values))
+    )
     return f"{middle:g} ({low:g} to {high:g})"
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description="This client beside redis-py; see the first lines of this file.")
-    parser.add_argument("--build", default=os.path.join(ROOT, "build/release"), help="where dtd was built")
+    parser = argparse.ArgumentParser(
+        description="This client beside redis-py; see the first lines of this file."
+    )
+    parser.add_argument(
+        "--build", default=os.path.join(ROOT, "build/release"), help="where dtd was built"
+    )
     parser.add_argument("--seconds", type=float, default=2.0, help="of each measurement")
     parser.add_argument("--turns", type=int, default=5)
     parser.add_argument("--dir", help="where the data goes: put it on the disk you want to measure")
@@ -159,10 +194,15 @@ def main() -> int:
                 found: Dict[str, List[Result]] = {store.name: [] for store in stores}
                 for _ in range(arguments.turns):
                     for store in stores:
-                        found[store.name].append(getattr(store, way)(reads, count, arguments.seconds))
+                        found[store.name].append(
+                            getattr(store, way)(reads, count, arguments.seconds)
+                        )
                 for name, results in found.items():
                     speeds, cpus = zip(*results)
-                    print(f"| {'get' if reads else 'put'}, {count} {way} | {name} | {shown(speeds, 1e3)} | {shown(cpus)} |", flush=True)
+                    print(
+                        f"| {'get' if reads else 'put'}, {count} {way} | {name} | {shown(speeds, 1e3)} | {shown(cpus)} |",
+                        flush=True,
+                    )
     finally:
         workspace.close(False)
     return 0

@@ -6,5 +6,18 @@ from .operations import WISHED, If, Node, Outcome, Range, SessionInfo
 from .sync import Lock, Store, Watch, connect
 from .watch import Change
 
-__all__ = ["WISHED", "Change", "If", "Lock", "Node", "Outcome", "Range", "SessionInfo", "Store", "Watch", "connect", "do"]
+__all__ = [
+    "WISHED",
+    "Change",
+    "If",
+    "Lock",
+    "Node",
+    "Outcome",
+    "Range",
+    "SessionInfo",
+    "Store",
+    "Watch",
+    "connect",
+    "do",
+]
 __all__ += errors.__all__

@@ -9,8 +9,21 @@ from __future__ import annotations
 import asyncio
 import weakref
 from types import TracebackType
-from typing import (TYPE_CHECKING, Any, AsyncIterator, Callable, Coroutine, Deque, Dict, Generator, List, Optional, Set,
-                    Type, TypeVar)
+from typing import (
+    TYPE_CHECKING,
+    Any,
+    AsyncIterator,
+    Callable,
+    Coroutine,
+    Deque,
+    Dict,
+    Generator,
+    List,
+    Optional,
+    Set,
+    Type,
+    TypeVar,
+)
 
 from . import clock, operations as do
 from .arguments import to_seconds
@@ -21,7 +34,17 @@ from .keys import KeyFile
 from .listing import Listing
 from .lock import Lock as LockCore
 from .operations import Node, Request
-from .shell import Endpoints, Guard, Position, Process, View, dressed, open_with, release_timeout, result_of
+from .shell import (
+    Endpoints,
+    Guard,
+    Position,
+    Process,
+    View,
+    dressed,
+    open_with,
+    release_timeout,
+    result_of,
+)
 from .sockets import Sockets
 from .watch import Change, Watch as WatchCore
 
@@ -39,15 +62,21 @@ class Runner(Process):
     def __init__(self, endpoints: List[str], key_file: Optional[KeyFile], **options: Any) -> None:
         super().__init__()
         self._loop = asyncio.get_running_loop()
-        self._sockets = Sockets(key_file, lambda fd: self._loop.add_reader(fd, self._look, fd), self._loop.remove_reader,
-                                self.post_from_any_thread)
+        self._sockets = Sockets(
+            key_file,
+            lambda fd: self._loop.add_reader(fd, self._look, fd),
+            self._loop.remove_reader,
+            self.post_from_any_thread,
+        )
         self.engine = Engine(self._sockets, endpoints, now=clock.now(), **options)
         self._sockets.links = self.engine.links
         self._tasks: Set[Task[Any]] = set()  # that somebody awaits
         self._turn_comes = False
         self._timer: Optional[asyncio.TimerHandle] = None
         self._due = FOREVER  # of the timer
-        self._stopped: Optional[asyncio.Future[None]] = None  # set when the closing begins, done when it has ended
+        self._stopped: Optional[
+            asyncio.Future[None]
+        ] = None  # set when the closing begins, done when it has ended
 
     def _soon(self) -> None:
         if not self._turn_comes and not self.ended:
@@ -87,7 +116,9 @@ class Runner(Process):
         except RuntimeError:  # the loop is closed, so the engine never runs again
             pass
 
-    async def wait(self, work: Coroutine[Any, Any, T], undo: Optional[Callable[[T], None]] = None) -> T:
+    async def wait(
+        self, work: Coroutine[Any, Any, T], undo: Optional[Callable[[T], None]] = None
+    ) -> T:
         """Have the engine do it, and await the result. If a cancellation comes together with the result, `undo` gets it."""
         try:
             self.check()
@@ -141,6 +172,7 @@ class Runner(Process):
 
     def _end(self, stopped: asyncio.Future[None]) -> None:
         """Runs in the engine. The callers that still wait are failed after the engine has finished its turn."""
+
         def end() -> None:
             stopped.set_result(None)
             self.ended = True
@@ -150,33 +182,46 @@ class Runner(Process):
             if self._timer:
                 self._timer.cancel()
             self._sockets.end()
+
         self._loop.call_soon(end)
 
 
-def _doing(make: Callable[P, Request[T]]) -> Callable[Concatenate[Store, P], Coroutine[Any, Any, T]]:
+def _doing(
+    make: Callable[P, Request[T]]
+) -> Callable[Concatenate[Store, P], Coroutine[Any, Any, T]]:
     async def method(self: Store, /, *arguments: P.args, **named: P.kwargs) -> T:
         return await self.run(make(*arguments, **named))
+
     return dressed(method, make)
 
 
-def _listing(make: Callable[Concatenate[Engine, Options, P], Listing]) -> Callable[Concatenate[Store, P], Nodes]:
+def _listing(
+    make: Callable[Concatenate[Engine, Options, P], Listing]
+) -> Callable[Concatenate[Store, P], Nodes]:
     def list(self: Store, /, *arguments: P.args, **named: P.kwargs) -> Nodes:
         return Nodes(self, make(self._runner.engine, self._options, *arguments, **named))
+
     return dressed(list, make, 2)
 
 
-def _watching(make: Callable[Concatenate[Engine, P], WatchCore]) -> Callable[Concatenate[Store, P], Watch]:
+def _watching(
+    make: Callable[Concatenate[Engine, P], WatchCore]
+) -> Callable[Concatenate[Store, P], Watch]:
     def watch(self: Store, /, *arguments: P.args, **named: P.kwargs) -> Watch:
         self._runner.check()
         core = make(self._runner.engine, *arguments, **named)
         self._runner.post(lambda: None)
         return Watch(self, core)
+
     return dressed(watch, make, 1)
 
 
-def _locking(make: Callable[Concatenate[Engine, P], LockCore]) -> Callable[Concatenate[Store, P], Lock]:
+def _locking(
+    make: Callable[Concatenate[Engine, P], LockCore]
+) -> Callable[Concatenate[Store, P], Lock]:
     def lock(self: Store, /, *arguments: P.args, **named: P.kwargs) -> Lock:
         return Lock(self, make(self._runner.engine, *arguments, **named))
+
     return dressed(lock, make, 1)
 
 
@@ -199,7 +244,9 @@ class Store(View):
         only the session of the group that holds that path.
         """
         engine = self._runner.engine
-        return await self._runner.wait(engine.wait_lost(timeout, path), lambda lost: engine.keep_loss(lost, path))
+        return await self._runner.wait(
+            engine.wait_lost(timeout, path), lambda lost: engine.keep_loss(lost, path)
+        )
 
     async def close(self) -> None:
         """Close the store's sessions and connections. This releases its locks and removes its owned keys.
@@ -211,8 +258,12 @@ class Store(View):
     async def __aenter__(self) -> Store:
         return self
 
-    async def __aexit__(self, kind: Optional[Type[BaseException]], error: Optional[BaseException],
-                        trace: Optional[TracebackType]) -> None:
+    async def __aexit__(
+        self,
+        kind: Optional[Type[BaseException]],
+        error: Optional[BaseException],
+        trace: Optional[TracebackType],
+    ) -> None:
         await self.close()
 
     ping = _doing(do.ping)
@@ -273,13 +324,17 @@ class Watch(Position):
     def __init__(self, store: Store, core: WatchCore) -> None:
         super().__init__(core)
         self._store = store
-        weakref.finalize(self, store._runner.post_from_any_thread, core.close)  # nobody can read it any more
+        weakref.finalize(
+            self, store._runner.post_from_any_thread, core.close
+        )  # nobody can read it any more
 
     async def next(self, timeout: float = FOREVER) -> Optional[Change]:
         """Return the next change, or None if none arrives within `timeout` seconds or the watch is closed."""
         deadline = clock.now() + to_seconds("timeout", timeout)
         try:
-            change = await self._store._runner.take(self._core.changes, lambda: self._core.wait(deadline))
+            change = await self._store._runner.take(
+                self._core.changes, lambda: self._core.wait(deadline)
+            )
         except StopAsyncIteration:
             return None
         return change
@@ -303,8 +358,12 @@ class Watch(Position):
             raise
         return self
 
-    async def __aexit__(self, kind: Optional[Type[BaseException]], error: Optional[BaseException],
-                        trace: Optional[TracebackType]) -> None:
+    async def __aexit__(
+        self,
+        kind: Optional[Type[BaseException]],
+        error: Optional[BaseException],
+        trace: Optional[TracebackType],
+    ) -> None:
         self.close()
 
 
@@ -344,8 +403,12 @@ class Lock(Guard):
         await self.acquire()
         return self
 
-    async def __aexit__(self, kind: Optional[Type[BaseException]], error: Optional[BaseException],
-                        trace: Optional[TracebackType]) -> None:
+    async def __aexit__(
+        self,
+        kind: Optional[Type[BaseException]],
+        error: Optional[BaseException],
+        trace: Optional[TracebackType],
+    ) -> None:
         if self._process.is_here():
             try:
                 await self._release(release_timeout(self._store._options, error))
@@ -360,10 +423,21 @@ class connect:
     The arguments are those of `dongting.connect`.
     """
 
-    def __init__(self, endpoints: Endpoints = None, *, key: Optional[str] = None, timeout: float = 10.0,
-                 connect_timeout: float = 5.0, session_ttl: float = 30.0, group: int = 0, name: str = "python") -> None:
+    def __init__(
+        self,
+        endpoints: Endpoints = None,
+        *,
+        key: Optional[str] = None,
+        timeout: float = 10.0,
+        connect_timeout: float = 5.0,
+        session_ttl: float = 30.0,
+        group: int = 0,
+        name: str = "python",
+    ) -> None:
         self._arguments = open_with(endpoints, key)
-        self._timeouts = to_seconds("timeout", timeout), to_seconds("connect_timeout", connect_timeout)
+        self._timeouts = to_seconds("timeout", timeout), to_seconds(
+            "connect_timeout", connect_timeout
+        )
         self._options: Dict[str, Any] = {"group": group, "session_ttl": session_ttl, "name": name}
         self._store: Optional[Store] = None
 
@@ -383,7 +457,11 @@ class connect:
     async def __aenter__(self) -> Store:
         return await self._open()
 
-    async def __aexit__(self, kind: Optional[Type[BaseException]], error: Optional[BaseException],
-                        trace: Optional[TracebackType]) -> None:
+    async def __aexit__(
+        self,
+        kind: Optional[Type[BaseException]],
+        error: Optional[BaseException],
+        trace: Optional[TracebackType],
+    ) -> None:
         if self._store:
             await self._store.close()

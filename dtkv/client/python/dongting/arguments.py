@@ -55,8 +55,12 @@ def to_items(name: str, items: Iterable[T], example: str) -> Iterable[T]:
     if isinstance(items, (list, tuple)):
         return items
     if inspect.isawaitable(items):
-        raise TypeError(f"{name} must be a list such as [{example}], not {type(items).__name__}: await it first")
-    if isinstance(items, (str, bytes)) or not (hasattr(items, "__iter__") or hasattr(items, "__getitem__")):
+        raise TypeError(
+            f"{name} must be a list such as [{example}], not {type(items).__name__}: await it first"
+        )
+    if isinstance(items, (str, bytes)) or not (
+        hasattr(items, "__iter__") or hasattr(items, "__getitem__")
+    ):
         raise TypeError(f"{name} must be a list such as [{example}], not {type(items).__name__}")
     return items
 

@@ -10,8 +10,24 @@ themselves, is waited for as long as its time limit allows, and ends when it is 
 import random
 from typing import TYPE_CHECKING, Any, Dict, Optional
 
-from .codes import (BUSY, CLOSED, DENIED, DISK_FAILED, MOVED, NOT_LEADER, NOT_READY, OUTCOME_UNKNOWN, SESSION_SEQ_STALE,
-                    SESSION_UNKNOWN, SESSION_WINDOW_FULL, SPANS_GROUPS, STOPPING, TIMEOUT, TOO_STALE, UNKNOWN_GROUP)
+from .codes import (
+    BUSY,
+    CLOSED,
+    DENIED,
+    DISK_FAILED,
+    MOVED,
+    NOT_LEADER,
+    NOT_READY,
+    OUTCOME_UNKNOWN,
+    SESSION_SEQ_STALE,
+    SESSION_UNKNOWN,
+    SESSION_WINDOW_FULL,
+    SPANS_GROUPS,
+    STOPPING,
+    TIMEOUT,
+    TOO_STALE,
+    UNKNOWN_GROUP,
+)
 from .errors import error_of, is_known
 from .kernel import Promise, backoff
 from .links import Link
@@ -21,31 +37,41 @@ from .session import Session
 if TYPE_CHECKING:
     from .engine import Engine, Options
 
-ATTEMPT_S = 2.0    # a node that is silent for so long is left
-HOPS_AT_ONCE = 4   # from group to group; then a mount point is being changed
+ATTEMPT_S = 2.0  # a node that is silent for so long is left
+HOPS_AT_ONCE = 4  # from group to group; then a mount point is being changed
 PAUSE_S = (0.002, 0.25)  # before the next attempt
-STALE = 2          # read-mode
+STALE = 2  # read-mode
 
-PASSING = (NOT_LEADER, NOT_READY, BUSY, TIMEOUT, STOPPING, DISK_FAILED, OUTCOME_UNKNOWN)  # the cluster may recover
+PASSING = (
+    NOT_LEADER,
+    NOT_READY,
+    BUSY,
+    TIMEOUT,
+    STOPPING,
+    DISK_FAILED,
+    OUTCOME_UNKNOWN,
+)  # the cluster may recover
 
 
 class Call:
-    def __init__(self, engine: "Engine", request: Request[Any], options: "Options", group: int, lane: int) -> None:
+    def __init__(
+        self, engine: "Engine", request: Request[Any], options: "Options", group: int, lane: int
+    ) -> None:
         self.engine = engine
         self.request = request
         self.options = options
         self.deadline = engine.kernel.now + options.timeout
-        self.home = group        # where it begins, and begins anew
+        self.home = group  # where it begins, and begins anew
         self.group = engine.places.route(request.places) or group
-        self.lane = lane         # which session of the group
+        self.lane = lane  # which session of the group
         self.link: Optional[Link] = None
         self.session: Optional[Session] = None
         self.number: Optional[Promise[int]] = None
-        self.perhaps = False     # an attempt may have been carried out
+        self.perhaps = False  # an attempt may have been carried out
         self.failures = 0
-        self.strangers = 0       # nodes that do not know the group
+        self.strangers = 0  # nodes that do not know the group
         self.hops = 0
-        self.led = False         # here by a mount point
+        self.led = False  # here by a mount point
 
     async def run(self) -> Reply:
         """The outcome. A reply of code 77 says that it is not known."""
@@ -60,7 +86,11 @@ class Call:
                     pause = self._pause() if refusal.code in PASSING else None
                 else:
                     pause = self._judge(reply)
-                if pause is None or self.engine.kernel.now + pause >= self.deadline or self.engine.closed:
+                if (
+                    pause is None
+                    or self.engine.kernel.now + pause >= self.deadline
+                    or self.engine.closed
+                ):
                     return self._outcome(reply)
                 if pause:
                     await self.engine.nap(pause)
@@ -94,8 +124,14 @@ class Call:
             assert self.session
             if number == 0:
                 self.number = None
-                late = engine.kernel.now >= self.deadline  # else the session has ended, and the next one is asked
-                why = "too many writes are in flight" if self.session.is_open() else "cannot open a session in time"
+                late = (
+                    engine.kernel.now >= self.deadline
+                )  # else the session has ended, and the next one is asked
+                why = (
+                    "too many writes are in flight"
+                    if self.session.is_open()
+                    else "cannot open a session in time"
+                )
                 return Reply(TIMEOUT if late else BUSY, 0, None, {3: why})
             if self.session.ended.known:  # without a session it would happen each time it arrives
                 return Reply(SESSION_UNKNOWN, 0, None, {})
@@ -105,11 +141,20 @@ class Call:
         self.link = link
         if link is None:
             refused, text = engine.links.trouble()
-            return Reply(CLOSED if engine.closed else DENIED if refused else TIMEOUT, 0, None, {3: text})
+            return Reply(
+                CLOSED if engine.closed else DENIED if refused else TIMEOUT, 0, None, {3: text}
+            )
         left = self.deadline - engine.kernel.now
         sent = engine.kernel.now
-        reply = await engine.links.ask(link, self.request.operation, self.request.body, self.group, left, options,
-                                       min(left, ATTEMPT_S) if self.request.numbered else left)
+        reply = await engine.links.ask(
+            link,
+            self.request.operation,
+            self.request.body,
+            self.group,
+            left,
+            options,
+            min(left, ATTEMPT_S) if self.request.numbered else left,
+        )
         if reply is None:
             engine.links.leave(self.group, link)
             if link.heard <= sent and engine.kernel.now - sent >= ATTEMPT_S:
@@ -131,7 +176,11 @@ class Call:
     def _pause(self, at_once: int = 0) -> float:
         """Before the next attempt: longer each time, but for the first ones that may be made at once."""
         self.failures += 1
-        return 0.0 if self.failures <= at_once else backoff(PAUSE_S, self.failures) * random.uniform(0.5, 1.0)
+        return (
+            0.0
+            if self.failures <= at_once
+            else backoff(PAUSE_S, self.failures) * random.uniform(0.5, 1.0)
+        )
 
     def _judge(self, reply: Optional[Reply]) -> Optional[float]:
         """How long to wait before it is sent again; None: this is the end of it."""
@@ -149,7 +198,9 @@ class Call:
             return None if self.perhaps else self._pause()
         if code in (OUTCOME_UNKNOWN, DISK_FAILED):
             self.perhaps = not self.request.reads
-        elif code not in (NOT_READY, STOPPING, TOO_STALE, BUSY) and (code != SESSION_WINDOW_FULL or not self.number):
+        elif code not in (NOT_READY, STOPPING, TOO_STALE, BUSY) and (
+            code != SESSION_WINDOW_FULL or not self.number
+        ):
             return None
         if code in (NOT_READY, STOPPING, TOO_STALE, DISK_FAILED) and self.link:
             links.leave(self.group, self.link)
@@ -162,7 +213,9 @@ class Call:
         leader = leader and links.address_of(node, leader)
         if leader and leader != self.link.address:
             links.prefer(self.group, leader)
-            pause = self._pause(at_once=3)  # two nodes that name each other must not be asked in a tight loop
+            pause = self._pause(
+                at_once=3
+            )  # two nodes that name each other must not be asked in a tight loop
         else:
             links.leave(self.group, self.link)
             pause = 0.01 + self._pause()
@@ -199,12 +252,27 @@ class Call:
 
     def _outcome(self, reply: Optional[Reply]) -> Reply:
         if reply is None:
-            reply = Reply(CLOSED if self.engine.closed else TIMEOUT, 0, None, {3: "no answer within the time limit"})
-        cause = self.engine.links.unreachable_leader(self.group) if reply.code in (NOT_LEADER, TIMEOUT) else ""
+            reply = Reply(
+                CLOSED if self.engine.closed else TIMEOUT,
+                0,
+                None,
+                {3: "no answer within the time limit"},
+            )
+        cause = (
+            self.engine.links.unreachable_leader(self.group)
+            if reply.code in (NOT_LEADER, TIMEOUT)
+            else ""
+        )
         if cause:
             reply = reply._replace(extras={**reply.extras, 3: cause})
         unsure = not self.request.reads and not is_known(reply.code) and reply.code >= 64
-        if unsure or (self.perhaps and (reply.code >= 64 or reply.code in (SESSION_UNKNOWN, SESSION_SEQ_STALE, SESSION_WINDOW_FULL))):
+        if unsure or (
+            self.perhaps
+            and (
+                reply.code >= 64
+                or reply.code in (SESSION_UNKNOWN, SESSION_SEQ_STALE, SESSION_WINDOW_FULL)
+            )
+        ):
             why = to_text(reply.extras.get(3) or "") or str(error_of(reply.code))
             return Reply(OUTCOME_UNKNOWN, 0, None, {3: f"{error_of(OUTCOME_UNKNOWN)} ({why})"})
         return reply

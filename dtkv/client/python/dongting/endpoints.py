@@ -21,9 +21,11 @@ def to_address(endpoint: str) -> str:
         return address
     scheme = re.match("(tcp|http)://", address, re.IGNORECASE)  # other stores' clients want http://
     if scheme:
-        address = address[scheme.end():].rstrip("/")
+        address = address[scheme.end() :].rstrip("/")
     if not address or re.search(r"[\s,/]", address):
-        raise ValueError(f"{endpoint!r} is not an endpoint: write HOST:PORT, with the port on which a node serves clients")
+        raise ValueError(
+            f"{endpoint!r} is not an endpoint: write HOST:PORT, with the port on which a node serves clients"
+        )
     if re.fullmatch(r"[0-9a-fA-F.]*(:[0-9a-fA-F.]*){2,}(%[^:]+)?", address):
         address = f"[{address}]"
     host, colon, port = address.rpartition(":")

@@ -17,9 +17,13 @@ from .session import Session
 
 T = TypeVar("T")
 
-UNDER_WAY = 1000  # requests at a time; others wait here, as a node drops answers that are not read soon
+UNDER_WAY = (
+    1000  # requests at a time; others wait here, as a node drops answers that are not read soon
+)
 GOODBYE_S = 1.0  # at most, for closing sessions
-OPENING_S = 0.75  # the part of GOODBYE_S that may be spent waiting for a session that is being opened
+OPENING_S = (
+    0.75  # the part of GOODBYE_S that may be spent waiting for a session that is being opened
+)
 ANY_GROUP = -1  # the scope of a wait_lost without a path; other scopes are groups
 
 
@@ -27,29 +31,41 @@ class Options(NamedTuple):
     """How requests are carried out."""
 
     timeout: float = 10.0
-    guards: Tuple[Tuple[bytes, int], ...] = ()  # locks and their tokens, without which writes are refused
-    stale: Optional[float] = None               # reads may show a state so many seconds old, from any node
-    min_index: int = 0                          # reads wait until the node knows the write of this index
+    guards: Tuple[
+        Tuple[bytes, int], ...
+    ] = ()  # locks and their tokens, without which writes are refused
+    stale: Optional[float] = None  # reads may show a state so many seconds old, from any node
+    min_index: int = 0  # reads wait until the node knows the write of this index
 
 
 class Engine:
-    def __init__(self, network: Network, endpoints: Sequence[str], *, group: int = 0, session_ttl: float = 30.0,
-                 name: str = "python", now: float = 0.0) -> None:
+    def __init__(
+        self,
+        network: Network,
+        endpoints: Sequence[str],
+        *,
+        group: int = 0,
+        session_ttl: float = 30.0,
+        name: str = "python",
+        now: float = 0.0,
+    ) -> None:
         group = to_number("group", group, high=(1 << 32) - 1)
         if not isinstance(name, (str, bytes, type(None))):
             raise TypeError(f"name must be a str, not {name!r}")
         self.kernel = Kernel(now)
         self.places = Places()
-        self.links = Links(self.kernel, network, [to_address(endpoint) for endpoint in endpoints], group, name)
+        self.links = Links(
+            self.kernel, network, [to_address(endpoint) for endpoint in endpoints], group, name
+        )
         self.group = group
         self.session_ttl = to_ms(session_ttl, "session_ttl") / 1000
         self.closed = False
         self._sessions: Dict[Tuple[int, int], Session] = {}  # by group and lane
         self._gate = Gate(self.kernel, UNDER_WAY)
         self._naps: Set[Promise[None]] = set()
-        self._lanes: Dict[bytes, Set[int]] = {}              # by path of a lock: those taken
-        self._unreported: Set[int] = set()                   # scopes with a loss that wait_lost has yet to report
-        self._losses: Counter[int] = Counter()               # by scope: how many sessions have been lost
+        self._lanes: Dict[bytes, Set[int]] = {}  # by path of a lock: those taken
+        self._unreported: Set[int] = set()  # scopes with a loss that wait_lost has yet to report
+        self._losses: Counter[int] = Counter()  # by scope: how many sessions have been lost
         self._next_loss: Promise[None] = Promise(self.kernel)
 
     def run(self, now: float) -> float:
@@ -67,7 +83,9 @@ class Engine:
 
     def has_session(self, lane: int) -> bool:
         """Is a session of this lane open in any group? If not, the lane holds no lock and waits for none."""
-        return any(session.is_open() for (_, other), session in self._sessions.items() if other == lane)
+        return any(
+            session.is_open() for (_, other), session in self._sessions.items() if other == lane
+        )
 
     @staticmethod
     def options(timeout: float) -> Options:
@@ -89,7 +107,11 @@ class Engine:
         """An open session has ended. Only lane 0 owns keys: the other lanes hold locks, which report their own loss."""
         if self._sessions.get((session.group, 0)) is not session:
             return
-        scopes = [session.group, ANY_GROUP] if session.owns_keys or session.group == self.group else [session.group]
+        scopes = (
+            [session.group, ANY_GROUP]
+            if session.owns_keys or session.group == self.group
+            else [session.group]
+        )
         self._unreported.update(scopes)
         self._losses.update(scopes)
         self._next_loss.resolve(None)
@@ -117,13 +139,17 @@ class Engine:
         if lost:
             self._unreported.add(self._scope(path))
 
-    async def ask(self, request: Request[Any], options: Options = Options(), lane: int = 0) -> Reply:
+    async def ask(
+        self, request: Request[Any], options: Options = Options(), lane: int = 0
+    ) -> Reply:
         """The outcome of a request, whatever its code."""
         return await Call(self, request, options, self.group, lane).run()
 
     async def ask_again(self, operation: int, body: Sequence[Any], group: int) -> Reply:
         """The same for what is asked of one group, and does no harm if it happens twice."""
-        return await Call(self, Request(operation, body, lambda _: None, reads=True), Options(), group, 0).run()
+        return await Call(
+            self, Request(operation, body, lambda _: None, reads=True), Options(), group, 0
+        ).run()
 
     async def nap(self, seconds: float) -> None:
         """Sleep, but not beyond the end of the store."""
@@ -139,7 +165,10 @@ class Engine:
         """Carry out a request of the user, in its turn; raises unless it succeeds."""
         deadline = self.kernel.now + options.timeout
         if not await self._gate.enter(deadline):
-            raise error_of(TIMEOUT, f"the request was not sent in time, because {UNDER_WAY} others are in flight")
+            raise error_of(
+                TIMEOUT,
+                f"the request was not sent in time, because {UNDER_WAY} others are in flight",
+            )
         try:
             return await self._do(request, options._replace(timeout=deadline - self.kernel.now))
         finally:
@@ -157,7 +186,9 @@ class Engine:
                 for part in parts:
                     part.cancel()
         if reply.code not in request.good:
-            raise error_of(reply.code, to_text(reply.extras.get(3) or ""), operations.blamed(request, reply))
+            raise error_of(
+                reply.code, to_text(reply.extras.get(3) or ""), operations.blamed(request, reply)
+            )
         return request.read(reply)
 
     async def connect(self, timeout: float) -> None:
@@ -177,7 +208,9 @@ class Engine:
             nap.resolve(None)
         sessions = [session for session in self._sessions.values() if not session.ended.known]
         for session in sessions:
-            if not session.id and self.links.ready():  # a node may be opening it, and closing it takes its id
+            if (
+                not session.id and self.links.ready()
+            ):  # a node may be opening it, and closing it takes its id
                 await self.kernel.wait(session.ended, began + OPENING_S)
         self.links.give_up()
         left = max(GOODBYE_S - OPENING_S, began + GOODBYE_S - self.kernel.now)
@@ -185,8 +218,12 @@ class Engine:
         for session in sessions:
             if session.id:
                 # Only the leader does it, and who leads may have changed.
-                goodbyes += [self.kernel.spawn(self.links.ask(link, SESSION_CLOSE, [session.id], session.group, left))
-                             for link in self.links.ready()]
+                goodbyes += [
+                    self.kernel.spawn(
+                        self.links.ask(link, SESSION_CLOSE, [session.id], session.group, left)
+                    )
+                    for link in self.links.ready()
+                ]
                 session.end()
         for goodbye in goodbyes:
             await goodbye

@@ -26,7 +26,11 @@ _by_code: Dict[int, Type[DongtingError]] = {ERROR: DongtingError}
 def _error(code: int, name: str, text: str, *also: Type[Exception]) -> Type[DongtingError]:
     words = "".join(word.capitalize() for word in name.split("_"))
     bases: Tuple[Type[Exception], ...] = (DongtingError, *also)
-    made = type(words, bases, {"code": code, "name": name, "text": text, "__doc__": text, "__module__": __name__})
+    made = type(
+        words,
+        bases,
+        {"code": code, "name": name, "text": text, "__doc__": text, "__module__": __name__},
+    )
     assert issubclass(made, DongtingError)
     _by_code[code] = made
     return made

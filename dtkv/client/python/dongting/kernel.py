@@ -8,7 +8,18 @@ and in tests that need no time at all.
 import heapq
 import logging
 from collections import deque
-from typing import Any, Callable, Coroutine, Deque, Generator, Generic, List, Optional, Tuple, TypeVar
+from typing import (
+    Any,
+    Callable,
+    Coroutine,
+    Deque,
+    Generator,
+    Generic,
+    List,
+    Optional,
+    Tuple,
+    TypeVar,
+)
 
 T = TypeVar("T")
 FOREVER = float("inf")
@@ -131,7 +142,9 @@ class Kernel:
         self.ready: Deque[Callable[[], None]] = deque()
         self._timers: List[Tuple[float, int, Promise[Any], Any]] = []
         self._count = 0
-        self._sweep_at = TIMERS_MIN  # with this many timers, those that nobody waits for any more are dropped
+        self._sweep_at = (
+            TIMERS_MIN  # with this many timers, those that nobody waits for any more are dropped
+        )
 
     def spawn(self, coroutine: Coroutine[Any, Any, T]) -> Task[T]:
         task = Task(self, coroutine)
@@ -149,6 +162,7 @@ class Kernel:
                 pass
             except Exception:
                 log.exception("a task in the background failed")
+
         task.then(look)
         return task
 
@@ -167,6 +181,7 @@ class Kernel:
 
         def wake() -> None:
             woken.resolve(None)
+
         promise.then(wake)
         if deadline < FOREVER:
             self.at(deadline, woken, None)

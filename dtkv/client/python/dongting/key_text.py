@@ -20,10 +20,10 @@ Z85 = "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ.-:+=^!/*?&
 
 
 class Key(NamedTuple):
-    public: bytes          # all keys are in Z85, as ZeroMQ wants them
+    public: bytes  # all keys are in Z85, as ZeroMQ wants them
     secret: bytes
-    cluster: List[bytes]   # a node proves that it has one of these
-    endpoints: List[str]   # where the nodes are, if the file says so
+    cluster: List[bytes]  # a node proves that it has one of these
+    endpoints: List[str]  # where the nodes are, if the file says so
 
 
 def _decode(data: bytes) -> str:
@@ -53,7 +53,9 @@ def _read_value(name: str, text: str) -> str:
         return value
     if "\u2018" <= text[:1] <= "\u201f":
         raise ValueError('these are typographic quotes; write " instead')
-    if name.endswith("-key") and all(len(word) == 40 and set(word) <= set(Z85) for word in re.split(", *", text)):
+    if name.endswith("-key") and all(
+        len(word) == 40 and set(word) <= set(Z85) for word in re.split(", *", text)
+    ):
         return text  # "#" is a digit of Z85 here, not the start of a comment
     return text.partition("#")[0].rstrip(BLANKS)
 
@@ -72,12 +74,19 @@ def _read_key(name: str, text: str) -> bytes:
     """A key in Z85 or in hexadecimal digits, returned in Z85."""
     if re.fullmatch("[0-9a-fA-F]{64}", text):
         words = struct.unpack(">8I", bytes.fromhex(text))
-        return "".join(Z85[word // 85 ** power % 85] for word in words for power in range(4, -1, -1)).encode()
+        return "".join(
+            Z85[word // 85**power % 85] for word in words for power in range(4, -1, -1)
+        ).encode()
     if len(text) != 40:
-        raise ValueError(f"{name} has {len(text)} characters, but a key has 40, or 64 hexadecimal digits")
+        raise ValueError(
+            f"{name} has {len(text)} characters, but a key has 40, or 64 hexadecimal digits"
+        )
     for start in range(0, 40, 5):
-        digits = [Z85.find(letter) for letter in reversed(text[start:start + 5])]
-        if -1 in digits or sum(digit * 85 ** power for power, digit in enumerate(digits)) >= 1 << 32:
+        digits = [Z85.find(letter) for letter in reversed(text[start : start + 5])]
+        if (
+            -1 in digits
+            or sum(digit * 85**power for power, digit in enumerate(digits)) >= 1 << 32
+        ):
             raise ValueError(f"{name} is not a valid key: a character was changed")
     return text.encode()
 
@@ -95,14 +104,18 @@ class _Settings:
         if value is None:
             self.section = name
         elif name == "kind" and value == "cluster":
-            raise ValueError("this is the key of a cluster, which only nodes may have; "
-                             "make a client key with: dtctl key new FILE --cluster KEY")
+            raise ValueError(
+                "this is the key of a cluster, which only nodes may have; "
+                "make a client key with: dtctl key new FILE --cluster KEY"
+            )
         elif name == "kind" and value != "client":
             raise ValueError("kind must be cluster or client")
         elif name == "cluster-key":
             self.cluster += [_read_key(name, word) for word in re.findall(r"[^, \t]+", value)]
             if len(self.cluster) > CLUSTER_KEYS_MAX:
-                raise ValueError(f"there are more than {CLUSTER_KEYS_MAX} cluster keys; remove those that are no longer used")
+                raise ValueError(
+                    f"there are more than {CLUSTER_KEYS_MAX} cluster keys; remove those that are no longer used"
+                )
         elif name == "endpoints":
             self.endpoints = split_endpoints(value)
         elif name in ("public-key", "secret-key") and self.section == "curve":
@@ -124,10 +137,18 @@ def parse_key(data: bytes) -> Key:
         except ValueError as error:
             raise ValueError(f"line {number}: {error}") from None
     if "public-key" not in settings.pair:
-        raise ValueError("it has a secret-key but no public-key" if settings.pair
-                         else "there is no key in it; make one with: dtctl key new FILE --cluster KEY")
+        raise ValueError(
+            "it has a secret-key but no public-key"
+            if settings.pair
+            else "there is no key in it; make one with: dtctl key new FILE --cluster KEY"
+        )
     if "secret-key" not in settings.pair:
         raise ValueError("it is only the public half of a key: it has no secret-key")
     if not settings.cluster:
         raise ValueError("it has no cluster-key; add one with: dtctl key trust FILE KEY")
-    return Key(settings.pair["public-key"], settings.pair["secret-key"], settings.cluster, settings.endpoints)
+    return Key(
+        settings.pair["public-key"],
+        settings.pair["secret-key"],
+        settings.cluster,
+        settings.endpoints,
+    )

@@ -59,13 +59,25 @@ def refusal(encrypts: bool, event: str, value: int) -> Tuple[str, bool]:
     sees nothing but the close. A node that is stopping, or a load balancer without nodes, looks the same.
     """
     if event == "auth" and value == 400:
-        return ("the node does not know this client's key; ask an administrator to add it (dtctl access add)" if encrypts
-                else "the node denies access to this user"), True
+        return (
+            "the node does not know this client's key; ask an administrator to add it (dtctl access add)"
+            if encrypts
+            else "the node denies access to this user"
+        ), True
     if event == "mechanism":
-        return ("the node's connections are not encrypted; leave the key out" if encrypts
-                else "the node's connections are encrypted; a key is needed"), True
+        return (
+            "the node's connections are not encrypted; leave the key out"
+            if encrypts
+            else "the node's connections are encrypted; a key is needed"
+        ), True
     if event == "detail" and encrypts:
-        return "the key may be wrong: its cluster-key is not this node's, or the node's connections are not encrypted", False
+        return (
+            "the key may be wrong: its cluster-key is not this node's, or the node's connections are not encrypted",
+            False,
+        )
     if event == "detail":
-        return "the other side closed the connection: a key is needed, or this is not a node's client endpoint", False
+        return (
+            "the other side closed the connection: a key is needed, or this is not a node's client endpoint",
+            False,
+        )
     return "no connection", False

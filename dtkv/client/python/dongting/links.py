@@ -18,30 +18,47 @@ from .kernel import Kernel, Promise, backoff
 from .operations import CONFIG_GET, HELLO, Reply, to_text
 
 IDLE, OPENING, GREETING, READY = range(4)
-OPEN_S = 5.0            # for a connection, and again for its greeting
-PATIENCE_S = 1.0        # for those of a leader, before others are asked whether it still leads
-LEARN_S = 60.0          # after that a node is asked again who belongs to the group
-LOOK_AGAIN_S = 0.05     # while no node is ready
-PAUSE_S = (0.05, 2.0)   # after a failure, doubled each time up to the second
+OPEN_S = 5.0  # for a connection, and again for its greeting
+PATIENCE_S = 1.0  # for those of a leader, before others are asked whether it still leads
+LEARN_S = 60.0  # after that a node is asked again who belongs to the group
+LOOK_AGAIN_S = 0.05  # while no node is ready
+PAUSE_S = (0.05, 2.0)  # after a failure, doubled each time up to the second
 FRAME_BYTES_MAX = 8 * 1024 * 1024
-REDIRECT_S = 5.0        # a node's word on who leads explains a failure for this long
-REVOKED = (SESSION_UNKNOWN, DENIED)  # the answers that a revoked key gets on a connection that stays open
-CLIENT_ID, STRICT = 1, 4  # keys of the frame header; STRICT asks a node to refuse what it does not understand
+REDIRECT_S = 5.0  # a node's word on who leads explains a failure for this long
+REVOKED = (
+    SESSION_UNKNOWN,
+    DENIED,
+)  # the answers that a revoked key gets on a connection that stays open
+CLIENT_ID, STRICT = (
+    1,
+    4,
+)  # keys of the frame header; STRICT asks a node to refuse what it does not understand
 
 
 class Network(Protocol):
     """What does the sending. It tells Links what happens by `expect`, `opened`, `lost` and `received`."""
 
-    def open(self, address: str, attempt: int) -> None: ...
-    def close(self, address: str) -> None: ...
-    def send(self, address: str, frame: bytes) -> None: ...
-    def reload_key(self) -> bool: ...  # True: the key has changed, which may have ended connections
+    def open(self, address: str, attempt: int) -> None:
+        ...
+
+    def close(self, address: str) -> None:
+        ...
+
+    def send(self, address: str, frame: bytes) -> None:
+        ...
+
+    def reload_key(self) -> bool:
+        ...  # True: the key has changed, which may have ended connections
 
 
 def unpack(frame: bytes) -> List[Any]:
     """All objects of a frame; ValueError if it is no whole number of them."""
-    unpacker = msgpack.Unpacker(raw=False, strict_map_key=False, unicode_errors="surrogateescape",
-                                max_buffer_size=2 * FRAME_BYTES_MAX)
+    unpacker = msgpack.Unpacker(
+        raw=False,
+        strict_map_key=False,
+        unicode_errors="surrogateescape",
+        max_buffer_size=2 * FRAME_BYTES_MAX,
+    )
     unpacker.feed(frame)
     objects = list(unpacker)
     if unpacker.tell() != len(frame):
@@ -56,15 +73,15 @@ class Link:
         self.address = address
         self.given = given  # by the user, not by a node
         self.state = IDLE
-        self.began = 0.0    # the connection
-        self.limit = 0.0    # the connection is given up if it is not ready by then
-        self.node = 0       # the id with which the node greeted
-        self.attempt = 0    # counts connections
-        self.failures = 0   # in a row
-        self.due = 0.0      # no new attempt before
-        self.heard = 0.0    # when it last said something
-        self.trouble = ""   # why there is no connection
-        self.refusals = 0   # in a row: the node turned us away
+        self.began = 0.0  # the connection
+        self.limit = 0.0  # the connection is given up if it is not ready by then
+        self.node = 0  # the id with which the node greeted
+        self.attempt = 0  # counts connections
+        self.failures = 0  # in a row
+        self.due = 0.0  # no new attempt before
+        self.heard = 0.0  # when it last said something
+        self.trouble = ""  # why there is no connection
+        self.refusals = 0  # in a row: the node turned us away
         self.waiting: Dict[int, Promise[Optional[Reply]]] = {}
         self.streams: Dict[int, Callable[[Optional[Reply]], None]] = {}
         self.outbox: List[bytes] = []
@@ -77,13 +94,15 @@ class Link:
 class Redirect(NamedTuple):
     """What a node last said about the leader of a group."""
 
-    node: int    # the leader's id; 0 if it was not given
-    link: Link   # to the leader's address
-    at: float    # when it was said
+    node: int  # the leader's id; 0 if it was not given
+    link: Link  # to the leader's address
+    at: float  # when it was said
 
 
 class Links:
-    def __init__(self, kernel: Kernel, network: Network, addresses: Sequence[str], group: int, name: str) -> None:
+    def __init__(
+        self, kernel: Kernel, network: Network, addresses: Sequence[str], group: int, name: str
+    ) -> None:
         self.kernel = kernel
         self.network = network
         self.limits: Dict[str, int] = {}
@@ -92,11 +111,13 @@ class Links:
         self._name = name
         self._links = {address: Link(address, given=True) for address in addresses}
         self._leaders: Dict[int, Link] = {}  # by group, as nodes said it
-        self._left: Dict[int, Link] = {}     # by group: whom to ask last
+        self._left: Dict[int, Link] = {}  # by group: whom to ask last
         self._changed: Promise[None] = Promise(kernel)
         self._next_id = 1
         self._redirects: Dict[int, Redirect] = {}  # by group
-        self._pack: Callable[[Any], bytes] = msgpack.Packer(use_bin_type=True).pack  # a Packer is for one thread only
+        self._pack: Callable[[Any], bytes] = msgpack.Packer(
+            use_bin_type=True
+        ).pack  # a Packer is for one thread only
         self._header = self._pack({CLIENT_ID: random.getrandbits(63) | 1, STRICT: True})
         self._dirty: Dict[str, Link] = {}
 
@@ -106,8 +127,11 @@ class Links:
         """The node that leads a group, as far as known, else another one that is ready. None: there is none in time."""
         while not self.closed:
             link = self._leaders.get(group)
-            if link is None or not self._start(link) or (
-                    link.state != READY and self.kernel.now - link.began > PATIENCE_S):
+            if (
+                link is None
+                or not self._start(link)
+                or (link.state != READY and self.kernel.now - link.began > PATIENCE_S)
+            ):
                 link = self._another(group)
             if link and link.state == READY:
                 self._leaders[group] = link
@@ -154,7 +178,9 @@ class Links:
 
     def redirect(self, group: int, node: int, address: str) -> None:
         """A node refused a request and named the leader. Remembered for `unreachable_leader`."""
-        self._redirects[group] = Redirect(node, self._links.get(address) or Link(address), self.kernel.now)
+        self._redirects[group] = Redirect(
+            node, self._links.get(address) or Link(address), self.kernel.now
+        )
 
     def unreachable_leader(self, group: int) -> str:
         """A message if the group has a leader that this client cannot reach, as through a tunnel to a follower."""
@@ -168,8 +194,10 @@ class Links:
         else:
             return ""
         leader = f"node {named.node}" if named.node else "another node"
-        return (f"{leader} leads the group at {named.link.address}, which cannot be reached from here ({why}); "
-                "if you connect through a tunnel or a forwarded port, point it at that node")
+        return (
+            f"{leader} leads the group at {named.link.address}, which cannot be reached from here ({why}); "
+            "if you connect through a tunnel or a forwarded port, point it at that node"
+        )
 
     def leave(self, group: int, link: Link) -> None:
         """Ask another node for this group next time."""
@@ -182,7 +210,11 @@ class Links:
 
     def trouble(self) -> Tuple[bool, str]:
         """Why no node is ready, and whether that will stay so."""
-        texts = [f"{link.address}: {link.trouble or 'no answer'}" for link in self._links.values() if link.state != READY]
+        texts = [
+            f"{link.address}: {link.trouble or 'no answer'}"
+            for link in self._links.values()
+            if link.state != READY
+        ]
         return all(link.is_hopeless() for link in self._links.values()), "; ".join(texts)
 
     # --- connections ---
@@ -207,6 +239,7 @@ class Links:
         def expire() -> None:
             if (link.attempt, link.limit) == (attempt, limit) and link.state in (OPENING, GREETING):
                 self.closed_by(link, waits_for or "no answer")
+
         self.kernel.sleep(seconds).then(expire)
 
     def opened(self, address: str) -> None:
@@ -223,7 +256,11 @@ class Links:
             return
         if reply.code != 0:
             why = to_text(reply.extras.get(3, "")) or "check that this is a node's client endpoint"
-            self.closed_by(link, f"the handshake failed with code {reply.code}: {why}", refused=reply.code == PROTOCOL_VERSION)
+            self.closed_by(
+                link,
+                f"the handshake failed with code {reply.code}: {why}",
+                refused=reply.code == PROTOCOL_VERSION,
+            )
             return
         link.state = READY
         link.node = reply.body[3]
@@ -240,11 +277,15 @@ class Links:
         """Ask a node where the others of the group are."""
         reply = await self.ask(link, CONFIG_GET, None, self._group, OPEN_S)
         if reply and reply.code == 0:
-            members = {to_text(member.get("service") or "") for member in reply.body.get("members", ())} - {""}
+            members = {
+                to_text(member.get("service") or "") for member in reply.body.get("members", ())
+            } - {""}
             for address in members - set(self._links):
                 self._links[address] = Link(address)
             leaders = self._leaders.values()  # of other groups, too
-            for old in [link for link in self._links.values() if link.state == IDLE and not link.given]:
+            for old in [
+                link for link in self._links.values() if link.state == IDLE and not link.given
+            ]:
                 if old.address not in members and old not in leaders:
                     del self._links[old.address]
 
@@ -300,8 +341,16 @@ class Links:
 
     # --- messages ---
 
-    async def ask(self, link: Link, operation: int, body: Any, group: int, limit_s: float,
-                  options: Optional[Dict[int, Any]] = None, wait_s: float = 0.0) -> Optional[Reply]:
+    async def ask(
+        self,
+        link: Link,
+        operation: int,
+        body: Any,
+        group: int,
+        limit_s: float,
+        options: Optional[Dict[int, Any]] = None,
+        wait_s: float = 0.0,
+    ) -> Optional[Reply]:
         """Send a request and wait for its answer. None: none came in time (wait_s), or the connection ended."""
         number = self.post(link, operation, body, group, limit_s, options)
         if not number:
@@ -314,8 +363,15 @@ class Links:
             link.waiting.pop(number, None)
             promise.resolve(None)  # after a cancellation, this releases the timer
 
-    def post(self, link: Link, operation: int, body: Any, group: int, limit_s: float,
-             options: Optional[Dict[int, Any]] = None) -> int:
+    def post(
+        self,
+        link: Link,
+        operation: int,
+        body: Any,
+        group: int,
+        limit_s: float,
+        options: Optional[Dict[int, Any]] = None,
+    ) -> int:
         """Queue a request and return its id; 0: it is too big."""
         number = self._next_id
         self._next_id += 1

@@ -4,7 +4,19 @@ from collections import deque
 from typing import TYPE_CHECKING, Deque, List, Optional, Set, Tuple
 
 from .arguments import to_number
-from .operations import MOUNTS_ONLY, RECURSIVE, LIST, Node, Range, Request, Text, page, to_path, to_text, to_value
+from .operations import (
+    MOUNTS_ONLY,
+    RECURSIVE,
+    LIST,
+    Node,
+    Range,
+    Request,
+    Text,
+    page,
+    to_path,
+    to_text,
+    to_value,
+)
 
 if TYPE_CHECKING:
     from .engine import Engine, Options
@@ -22,10 +34,29 @@ class Listing:
     limit: return at most this many items.
     """
 
-    def __init__(self, engine: "Engine", options: "Options", path: Text = "", *, recursive: bool = False,
-                 values: bool = True, meta: bool = False, within: Optional[Range] = None, reverse: bool = False,
-                 at: Optional[int] = None, limit: Optional[int] = None) -> None:
-        page(path, recursive=recursive, values=values, meta=meta, within=within, reverse=reverse, at=at)  # checks them
+    def __init__(
+        self,
+        engine: "Engine",
+        options: "Options",
+        path: Text = "",
+        *,
+        recursive: bool = False,
+        values: bool = True,
+        meta: bool = False,
+        within: Optional[Range] = None,
+        reverse: bool = False,
+        at: Optional[int] = None,
+        limit: Optional[int] = None,
+    ) -> None:
+        page(
+            path,
+            recursive=recursive,
+            values=values,
+            meta=meta,
+            within=within,
+            reverse=reverse,
+            at=at,
+        )  # checks them
         # The shells take nodes from here themselves, after their wait has ended. So a cancelled wait takes none.
         self.nodes: Deque[Node] = deque()
         self._engine = engine
@@ -34,7 +65,9 @@ class Listing:
         self._within, self._reverse, self._at = within, reverse, at
         self._wanted = None if limit is None else to_number("limit", limit)  # still
         self._mounts: Set[str] = set()
-        self._left: List[Tuple[bytes, Optional[bytes]]] = [(to_path(path), None)]  # where to go on; the last comes first
+        self._left: List[Tuple[bytes, Optional[bytes]]] = [
+            (to_path(path), None)
+        ]  # where to go on; the last comes first
 
     async def fill(self) -> bool:
         """Fetch pages until `nodes` is not empty. False: the listing has ended.
@@ -46,9 +79,20 @@ class Listing:
             path, after = position
             if self._recursive and not self._values and after is None:
                 await self._find_mounts(path)
-            got = await self._engine.do(page(path, recursive=self._recursive, values=self._values, meta=self._meta,
-                                             after=after, within=self._within, reverse=self._reverse, at=self._at,
-                                             limit=self._wanted or 0), self._options)
+            got = await self._engine.do(
+                page(
+                    path,
+                    recursive=self._recursive,
+                    values=self._values,
+                    meta=self._meta,
+                    after=after,
+                    within=self._within,
+                    reverse=self._reverse,
+                    at=self._at,
+                    limit=self._wanted or 0,
+                ),
+                self._options,
+            )
             if self._wanted == 0 or not self._left or self._left[-1] is not position:
                 continue  # another caller fetched this page meanwhile, or the listing was closed
             self._left.pop()
@@ -67,9 +111,16 @@ class Listing:
     async def _find_mounts(self, path: bytes) -> None:
         """Without values nodes do not say what they are."""
         prefix = path + b"." if path else b""
-        names = await self._engine.do(Request(
-            LIST, [path, MOUNTS_ONLY | RECURSIVE], lambda reply: [to_text(prefix + to_value(item[0])) for item in reply.body[0]],
-            places=[path], reads=True), self._options)
+        names = await self._engine.do(
+            Request(
+                LIST,
+                [path, MOUNTS_ONLY | RECURSIVE],
+                lambda reply: [to_text(prefix + to_value(item[0])) for item in reply.body[0]],
+                places=[path],
+                reads=True,
+            ),
+            self._options,
+        )
         self._mounts.update(names)
 
     def _up_to_a_mount(self, path: bytes, nodes: List[Node]) -> List[Node]:
@@ -79,6 +130,6 @@ class Listing:
                 mount = to_path(node.path)
                 if self._left and self._left[-1][0] == path:
                     self._left.pop()
-                self._left += [(path, mount[len(path) + 1 if path else 0:]), (mount, None)]
-                return nodes[:number + 1]
+                self._left += [(path, mount[len(path) + 1 if path else 0 :]), (mount, None)]
+                return nodes[: number + 1]
         return nodes

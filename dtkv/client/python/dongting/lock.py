@@ -11,25 +11,53 @@ import msgpack
 
 from .arguments import to_flag, to_ms, to_number, to_seconds
 from .call import PASSING
-from .codes import DENIED, FENCED, LOCK_BY_OTHER, LOCK_BY_SELF, NOT_FOUND, NOT_LOCK_NODE, SESSION_UNKNOWN, SUCCESS
+from .codes import (
+    DENIED,
+    FENCED,
+    LOCK_BY_OTHER,
+    LOCK_BY_SELF,
+    NOT_FOUND,
+    NOT_LOCK_NODE,
+    SESSION_UNKNOWN,
+    SUCCESS,
+)
 from .errors import DongtingError, Fenced, error_of
 from .kernel import FOREVER, Cancelled, Promise, Task, log
-from .operations import LOCK, LOCK_RENEW, PARENTS, UNLOCK, Reply, Request, Text, to_path, to_text, to_value
+from .operations import (
+    LOCK,
+    LOCK_RENEW,
+    PARENTS,
+    UNLOCK,
+    Reply,
+    Request,
+    Text,
+    to_path,
+    to_text,
+    to_value,
+)
 from .watch import Watch
 
 if TYPE_CHECKING:
     from .engine import Engine
 
 WAIT_FOREVER = 9007199254740991
-ASK_S = 10.0   # for one request
-LOOK_S = 5.0   # a waiter asks again after so long, should nobody tell it that its turn has come
+ASK_S = 10.0  # for one request
+LOOK_S = 5.0  # a waiter asks again after so long, should nobody tell it that its turn has come
 RETRY_S = 0.05  # before a lock whose grant came too late is asked for again
 RAN_OUT = "the lease ran out"
 
 
 class Lock:
-    def __init__(self, engine: "Engine", path: Text, value: Text = b"", *, lease: float = 10.0, shared: bool = False,
-                 permits: int = 0) -> None:
+    def __init__(
+        self,
+        engine: "Engine",
+        path: Text,
+        value: Text = b"",
+        *,
+        lease: float = 10.0,
+        shared: bool = False,
+        permits: int = 0,
+    ) -> None:
         """Make a lock object, without acquiring the lock. Use it in a `with` statement, or call `acquire`.
 
         value: what other clients can read about the holder, with `holder`.
@@ -41,13 +69,13 @@ class Lock:
         if shared and permits:
             raise ValueError("a lock is either shared or has permits: give only one of the two")
         self.path = to_path(path)
-        self.token = 0         # of our grant, higher than any before; 0: not held
-        self.until = 0.0       # it is held until then for sure
+        self.token = 0  # of our grant, higher than any before; 0: not held
+        self.until = 0.0  # it is held until then for sure
         self.lost: Promise[str] = Promise(engine.kernel)  # why
-        self._expired = 0      # the token of the grant whose lease `remaining` found to have ended
+        self._expired = 0  # the token of the grant whose lease `remaining` found to have ended
         self._renewing: Optional[Task[None]] = None
         self._engine = engine
-        self._lane = -1        # the session it is in; -1: neither held nor wanted
+        self._lane = -1  # the session it is in; -1: neither held nor wanted
         self._lease = lease
         self._arguments = [to_ms(lease, "lease"), to_value(value), max(1, permits)]
         self._mode = 2 if permits else int(shared)
@@ -66,12 +94,18 @@ class Lock:
 
     async def _ask(self, operation: int, body: Any, lane: int, limit_s: float) -> Reply:
         options = self._engine.options(timeout=max(0.001, limit_s))
-        return await self._engine.ask(Request(operation, [self.path, *body], lambda _: None, places=[self.path]), options, lane)
+        return await self._engine.ask(
+            Request(operation, [self.path, *body], lambda _: None, places=[self.path]),
+            options,
+            lane,
+        )
 
     async def acquire(self, timeout: float = FOREVER) -> bool:
         """Wait for the lock, so many seconds at most; 0: only if it is free. False: it was not had in time."""
         if self._lane >= 0:
-            raise RuntimeError(f"{to_text(self.path)}: this lock object already holds the lock or is waiting for it")
+            raise RuntimeError(
+                f"{to_text(self.path)}: this lock object already holds the lock or is waiting for it"
+            )
         timeout = to_seconds("timeout", timeout)
         lane = self._lane = self._engine.take_lane(self.path)
         try:
@@ -90,9 +124,13 @@ class Lock:
         last_try = deadline if timeout > 0 else kernel.now + ASK_S
         while True:
             sent, left = kernel.now, deadline - kernel.now
-            wait_ms = 0 if timeout <= 0 else WAIT_FOREVER if left > 1e9 else max(1, round(left * 1000))
+            wait_ms = (
+                0 if timeout <= 0 else WAIT_FOREVER if left > 1e9 else max(1, round(left * 1000))
+            )
             limit_s = ASK_S if timeout <= 0 else max(0.1, min(ASK_S, left))
-            reply = await self._ask(LOCK, [self._mode, wait_ms, *self._arguments, PARENTS], lane, limit_s)
+            reply = await self._ask(
+                LOCK, [self._mode, wait_ms, *self._arguments, PARENTS], lane, limit_s
+            )
             if reply.code in (SUCCESS, LOCK_BY_SELF):
                 if self._granted(reply, lane, sent):
                     return True
@@ -124,7 +162,11 @@ class Lock:
             while kernel.now < until:
                 for change in await watch.take(until - kernel.now):
                     there = there or change.kind == "put"
-                    if change.kind == "remove" or not there or (change.value and msgpack.unpackb(change.value)[0] == 1):
+                    if (
+                        change.kind == "remove"
+                        or not there
+                        or (change.value and msgpack.unpackb(change.value)[0] == 1)
+                    ):
                         return
         except DongtingError:  # who may lock and not read asks for the lock again
             await kernel.sleep(min(1.0, max(0.0, deadline - kernel.now)))
@@ -154,7 +196,9 @@ class Lock:
     async def _renew(self, lane: int, sent: float) -> str:
         """Keep the lease from running out. Returns why the lock was lost."""
         kernel = self._engine.kernel
-        session = self._engine.session(self._engine.places.route([self.path]) or self._engine.group, lane)
+        session = self._engine.session(
+            self._engine.places.route([self.path]) or self._engine.group, lane
+        )
         while not await kernel.wait(session.ended, min(sent + self._lease / 3, self.until)):
             if not self.remaining(kernel.now):
                 return RAN_OUT
@@ -188,15 +232,24 @@ class Lock:
             self._give_up()
             self.lost.resolve(RAN_OUT)
         if not self.token:
-            raise Fenced(f"{to_text(self.path)}: the lock is not held" + (f": {self.lost.result()}" if self.lost.known else ""))
+            raise Fenced(
+                f"{to_text(self.path)}: the lock is not held"
+                + (f": {self.lost.result()}" if self.lost.known else "")
+            )
         if not await kernel.wait(self._give_up(), min(kernel.now + timeout, self.until)):
-            log.warning("the cluster has not confirmed the release of the lock %s; at the latest, it ends with its lease",
-                        to_text(self.path))
+            log.warning(
+                "the cluster has not confirmed the release of the lock %s; at the latest, it ends with its lease",
+                to_text(self.path),
+            )
 
     async def wait_lost(self, timeout: float) -> Optional[str]:
         """Wait until it is lost, and say why. None: it was not, in time."""
         kernel, lost = self._engine.kernel, self.lost
-        return lost.result() if await kernel.wait(lost, kernel.now + to_seconds("timeout", timeout)) else None
+        return (
+            lost.result()
+            if await kernel.wait(lost, kernel.now + to_seconds("timeout", timeout))
+            else None
+        )
 
     def guard(self) -> Tuple[bytes, int]:
         """For Options.guards: what is written with it is refused once the lock has passed on."""

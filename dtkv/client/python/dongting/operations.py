@@ -5,8 +5,23 @@ requests. A path consists of names joined by dots, as str or bytes. Values are b
 """
 
 import warnings
-from typing import (Any, Callable, Dict, Generic, Iterable, List, Literal, Mapping, NamedTuple, Optional, Sequence,
-                    Tuple, TypeVar, Union, get_args)
+from typing import (
+    Any,
+    Callable,
+    Dict,
+    Generic,
+    Iterable,
+    List,
+    Literal,
+    Mapping,
+    NamedTuple,
+    Optional,
+    Sequence,
+    Tuple,
+    TypeVar,
+    Union,
+    get_args,
+)
 
 import msgpack
 
@@ -19,20 +34,48 @@ Text = Union[str, bytes]
 
 # Operations and flags of docs/PROTOCOL.md, section 4.
 PING, HELLO, GET, PUT, STATUS, CONFIG_GET = 1, 2, 5, 6, 46, 57
-REMOVE, MKDIR, LIST, BATCH_GET, BATCH_PUT, BATCH_REMOVE, COMPARE_AND_SET = 70, 71, 72, 73, 74, 75, 76
+REMOVE, MKDIR, LIST, BATCH_GET, BATCH_PUT, BATCH_REMOVE, COMPARE_AND_SET = (
+    70,
+    71,
+    72,
+    73,
+    74,
+    75,
+    76,
+)
 WATCH_OPEN, WATCH_REMOVE, WATCH_ADD, PUT_TEMP, MKDIR_TEMP, UPDATE_TTL = 77, 78, 79, 80, 81, 82
 LOCK, UNLOCK, LOCK_RENEW, MOVE, INCREMENT, TRANSACTION = 83, 84, 86, 87, 88, 89
 COMMAND, QUERY = 68, 69
 SESSION_OPEN, SESSION_CLOSE, SESSION_KEEPALIVE, GUARDED, WATCH_ACK, GET_AT = 90, 91, 92, 94, 95, 96
-RANGE_LIST, RANGE_REMOVE, PUT_ATTACHED, SESSION_OPEN_AS, SESSION_GET, FORGET = 108, 109, 113, 114, 115, 116
+RANGE_LIST, RANGE_REMOVE, PUT_ATTACHED, SESSION_OPEN_AS, SESSION_GET, FORGET = (
+    108,
+    109,
+    113,
+    114,
+    115,
+    116,
+)
 
-PARENTS, PREVIOUS, RECURSIVE, KEYS_ONLY, META, ATOMIC, COUNT_ONLY, OWNED, KEEP_TTL, CONVERT, SEQUENTIAL = (
-    1 << bit for bit in range(11))
+(
+    PARENTS,
+    PREVIOUS,
+    RECURSIVE,
+    KEYS_ONLY,
+    META,
+    ATOMIC,
+    COUNT_ONLY,
+    OWNED,
+    KEEP_TTL,
+    CONVERT,
+    SEQUENTIAL,
+) = (1 << bit for bit in range(11))
 MOUNTS_ONLY, ABSENT_OK, REVERSE = 8192, 16384, 32768
 
 ONLY_CREATED = (0,)  # the good codes of a mkdir whose directory must not exist
 
-WISHED = 1 << 63  # set in session ids that clients choose, and clear in those that the cluster assigns
+WISHED = (
+    1 << 63
+)  # set in session ids that clients choose, and clear in those that the cluster assigns
 
 
 class Reply(NamedTuple):
@@ -46,29 +89,57 @@ class Reply(NamedTuple):
 
 def _warn_of_truth_test(what: str) -> bool:
     """`a and b` drops one of the two. Raising would break `if condition:`, which Python asks in the same way."""
-    warnings.warn(f"`and` and `or` do not combine {what}s: Python keeps one of them and drops the other. Put them in a "
-                  "list, [a, b], which means a and b. For a or b, nest a transaction in `otherwise`. To test for a "
-                  f"missing {what}, write `is None`.", RuntimeWarning, stacklevel=3)
+    warnings.warn(
+        f"`and` and `or` do not combine {what}s: Python keeps one of them and drops the other. Put them in a "
+        "list, [a, b], which means a and b. For a or b, nest a transaction in `otherwise`. To test for a "
+        f"missing {what}, write `is None`.",
+        RuntimeWarning,
+        stacklevel=3,
+    )
     return True
 
 
 class Request(Generic[T]):
     """One operation: what is sent, where it belongs, and what its answer means."""
 
-    __slots__ = ("operation", "body", "places", "read", "good", "reads", "numbered", "apart", "owns")
+    __slots__ = (
+        "operation",
+        "body",
+        "places",
+        "read",
+        "good",
+        "reads",
+        "numbered",
+        "apart",
+        "owns",
+    )
 
-    def __init__(self, operation: int, body: Optional[Sequence[Any]], read: Callable[[Reply], T], *,
-                 places: Sequence[bytes] = (), good: Sequence[int] = (0, 3), reads: bool = False, numbered: bool = True,
-                 apart: "Optional[Callable[[], List[Request[Any]]]]" = None, owns: bool = False) -> None:
+    def __init__(
+        self,
+        operation: int,
+        body: Optional[Sequence[Any]],
+        read: Callable[[Reply], T],
+        *,
+        places: Sequence[bytes] = (),
+        good: Sequence[int] = (0, 3),
+        reads: bool = False,
+        numbered: bool = True,
+        apart: "Optional[Callable[[], List[Request[Any]]]]" = None,
+        owns: bool = False,
+    ) -> None:
         self.operation = operation
         self.body = body
-        self.read = read      # the answer's meaning; asked only if its code is good
+        self.read = read  # the answer's meaning; asked only if its code is good
         self.places = places  # the paths that decide which group it goes to
         self.good = good
-        self.reads = reads    # it changes nothing, or nothing more by being sent again
-        self.numbered = numbered  # False: a write that no session makes happen once, so it is not sent again
-        self.apart = apart    # requests whose results make the same list, for paths in different groups
-        self.owns = owns      # it may create a key that the store's session owns
+        self.reads = reads  # it changes nothing, or nothing more by being sent again
+        self.numbered = (
+            numbered  # False: a write that no session makes happen once, so it is not sent again
+        )
+        self.apart = (
+            apart  # requests whose results make the same list, for paths in different groups
+        )
+        self.owns = owns  # it may create a key that the store's session owns
 
     def __bool__(self) -> bool:
         return _warn_of_truth_test("operation")
@@ -83,14 +154,14 @@ class Node(NamedTuple):
     path: str
     flags: int
     value: Optional[bytes]
-    created: int = 0         # index of the write that created it
-    modified: int = 0        # index of the last write that changed it
-    version: int = 0         # 1 when it is created, and one more after each change
+    created: int = 0  # index of the write that created it
+    modified: int = 0  # index of the last write that changed it
+    version: int = 0  # 1 when it is created, and one more after each change
     child_version: int = 0
-    created_ms: int = 0      # since 1970, by the leader's clock
+    created_ms: int = 0  # since 1970, by the leader's clock
     modified_ms: int = 0
     writer: int = 0
-    session: int = 0         # the session that owns it; 0: none
+    session: int = 0  # the session that owns it; 0: none
     ttl_ms: int = 0
     left_ms: int = 0
 
@@ -142,15 +213,15 @@ class Range(NamedTuple):
 class Page(NamedTuple):
     nodes: List[Node]
     after: Optional[bytes]  # where the next one begins; None: there is none
-    at: int                 # the index up to which it saw
+    at: int  # the index up to which it saw
 
 
 class SessionInfo(NamedTuple):
     """The lifetime of a session, and the paths of the keys that it owns, in byte order."""
 
     ttl_ms: int
-    left_ms: int            # until it expires, unless it is kept alive
-    owned: int              # how many keys and directories it owns
+    left_ms: int  # until it expires, unless it is kept alive
+    owned: int  # how many keys and directories it owns
     paths: List[str]
     after: Optional[bytes]  # pass it to session_info for more paths; None: there are no more
 
@@ -219,6 +290,7 @@ def _nothing(_reply: Reply) -> None:
 
 # --- reading -------------------------------------------------------------------------------------
 
+
 def ping() -> Request[None]:
     """Check that a node answers."""
     return Request(PING, None, _nothing, reads=True)
@@ -235,62 +307,108 @@ def get(path: Text, *, at: Optional[int] = None) -> Request[Optional[bytes]]:
     at: read the value as it was at this index.
     """
     key = to_path(path)
-    return Request(GET if at is None else GET_AT, [key] if at is None else [key, to_number("at", at)],
-                   lambda reply: to_value(reply.body[1]) if reply.body and reply.body[1] is not None else None,
-                   places=[key], good=(0, NOT_FOUND), reads=True)
+    return Request(
+        GET if at is None else GET_AT,
+        [key] if at is None else [key, to_number("at", at)],
+        lambda reply: to_value(reply.body[1]) if reply.body and reply.body[1] is not None else None,
+        places=[key],
+        good=(0, NOT_FOUND),
+        reads=True,
+    )
 
 
 def node(path: Text) -> Request[Node]:
     """Return a key or directory with its metadata. Raises NotFound if it does not exist."""
     key = to_path(path)
-    return Request(GET, [key, META], lambda reply: to_node(key, reply.body), places=[key], reads=True)
+    return Request(
+        GET, [key, META], lambda reply: to_node(key, reply.body), places=[key], reads=True
+    )
 
 
 def exists(path: Text) -> Request[bool]:
     """Return whether a key or a directory exists at this path."""
     key = to_path(path)
-    return Request(GET, [key], lambda reply: reply.code == 0, places=[key], good=(0, NOT_FOUND), reads=True)
+    return Request(
+        GET, [key], lambda reply: reply.code == 0, places=[key], good=(0, NOT_FOUND), reads=True
+    )
 
 
-def page(path: Text = "", *, recursive: bool = False, values: bool = True, meta: bool = False, limit: int = 0,
-         after: Optional[bytes] = None, within: Optional[Range] = None, reverse: bool = False,
-         at: Optional[int] = None) -> Request[Page]:
+def page(
+    path: Text = "",
+    *,
+    recursive: bool = False,
+    values: bool = True,
+    meta: bool = False,
+    limit: int = 0,
+    after: Optional[bytes] = None,
+    within: Optional[Range] = None,
+    reverse: bool = False,
+    at: Optional[int] = None,
+) -> Request[Page]:
     """Return one page of a directory's children, sorted by name. `store.list` iterates over all pages."""
     key = to_path(path)
-    flags = RECURSIVE * to_flag("recursive", recursive) | KEYS_ONLY * (not to_flag("values", values)) | META * to_flag("meta", meta)
+    flags = (
+        RECURSIVE * to_flag("recursive", recursive)
+        | KEYS_ONLY * (not to_flag("values", values))
+        | META * to_flag("meta", meta)
+    )
     prefix = key + b"." if key else b""
 
     def read(reply: Reply) -> Page:
-        nodes = [to_node(prefix + to_value(item[0]), item[1] if len(item) > 1 and item[1] else (0, None))
-                 for item in reply.body[0]]
+        nodes = [
+            to_node(prefix + to_value(item[0]), item[1] if len(item) > 1 and item[1] else (0, None))
+            for item in reply.body[0]
+        ]
         return Page(nodes, reply.body[1], reply.at if at is None else at)
-    operation, body = _listing(key, flags | REVERSE * to_flag("reverse", reverse), within, at, limit, after)
+
+    operation, body = _listing(
+        key, flags | REVERSE * to_flag("reverse", reverse), within, at, limit, after
+    )
     return Request(operation, body, read, places=[key], reads=True)
 
 
-def count(path: Text = "", *, recursive: bool = False, within: Optional[Range] = None,
-          at: Optional[int] = None) -> Request[int]:
+def count(
+    path: Text = "",
+    *,
+    recursive: bool = False,
+    within: Optional[Range] = None,
+    at: Optional[int] = None,
+) -> Request[int]:
     """Return the number of keys and directories in a directory.
 
     recursive: count the whole subtree, except what is behind mount points.
     within, at: as for `list`.
     """
     key = to_path(path)
-    operation, body = _listing(key, COUNT_ONLY | RECURSIVE * to_flag("recursive", recursive), within, at)
+    operation, body = _listing(
+        key, COUNT_ONLY | RECURSIVE * to_flag("recursive", recursive), within, at
+    )
     return Request(operation, body, lambda reply: int(reply.body[2]), places=[key], reads=True)
 
 
-def _listing(key: bytes, flags: int, within: Optional[Range], at: Optional[int], limit: int = 0,
-             after: Optional[bytes] = None) -> Tuple[int, List[Any]]:
+def _listing(
+    key: bytes,
+    flags: int,
+    within: Optional[Range],
+    at: Optional[int],
+    limit: int = 0,
+    after: Optional[bytes] = None,
+) -> Tuple[int, List[Any]]:
     """Operation and body. Only list goes below the children, and only range_list goes backwards or into the past."""
     limit = to_number("limit", limit or 0)
     at = None if at is None else to_number("at", at)
-    if at == 0:  # a node would read it as "now", whereas get(at=0) reads the state before the first write
-        raise ValueError("at must be the index of a write, which is 1 or more; omit it to read the current state")
+    if (
+        at == 0
+    ):  # a node would read it as "now", whereas get(at=0) reads the state before the first write
+        raise ValueError(
+            "at must be the index of a write, which is 1 or more; omit it to read the current state"
+        )
     if within is None and at is None and not flags & REVERSE:
         return LIST, [key, flags, limit or None, None, after]
     if flags & RECURSIVE:
-        raise ValueError("within, reverse and at apply to the children of one directory, and cannot be used with recursive")
+        raise ValueError(
+            "within, reverse and at apply to the children of one directory, and cannot be used with recursive"
+        )
     ends = to_ends(Range() if within is None else within)
     if after is not None:
         ends[1 if flags & REVERSE else 0] = after
@@ -303,9 +421,17 @@ def get_many(paths: Iterable[Text]) -> Request[List[Optional[bytes]]]:
     The values are a consistent snapshot only if all keys are in one group.
     """
     keys = to_paths(paths)
-    return Request(BATCH_GET, [keys], lambda reply: [to_value(found[1]) if found and found[1] is not None else None
-                                                     for _, found in reply.body],
-                   places=keys, reads=True, apart=lambda: [get(key) for key in keys])
+    return Request(
+        BATCH_GET,
+        [keys],
+        lambda reply: [
+            to_value(found[1]) if found and found[1] is not None else None
+            for _, found in reply.body
+        ],
+        places=keys,
+        reads=True,
+        apart=lambda: [get(key) for key in keys],
+    )
 
 
 def holder(path: Text) -> Request[Optional[bytes]]:
@@ -317,13 +443,24 @@ def holder(path: Text) -> Request[Optional[bytes]]:
             state, _, _, _, _, value = msgpack.unpackb(contender[1])[:6]
             return to_value(value) if state == 1 else None
         return None
+
     return Request(LIST, [key, 0, 1], read, places=[key], good=(0, NOT_FOUND), reads=True)
 
 
 # --- writing -------------------------------------------------------------------------------------
 
-def put(path: Text, value: Text, *, ttl: Optional[float] = None, owned: bool = False, session: Optional[int] = None,
-        keep_ttl: bool = False, convert: bool = False, parents: bool = True) -> Request[int]:
+
+def put(
+    path: Text,
+    value: Text,
+    *,
+    ttl: Optional[float] = None,
+    owned: bool = False,
+    session: Optional[int] = None,
+    keep_ttl: bool = False,
+    convert: bool = False,
+    parents: bool = True,
+) -> Request[int]:
     """Set the value of a key, and return the index of the write.
 
     ttl: the key expires after this many seconds, unless it is written or touched again.
@@ -336,35 +473,67 @@ def put(path: Text, value: Text, *, ttl: Optional[float] = None, owned: bool = F
     """
     key, flags = to_path(path), _parents(parents)
     if keep_ttl or convert or owned:
-        flags |= KEEP_TTL * to_flag("keep_ttl", keep_ttl) | CONVERT * to_flag("convert", convert) | OWNED * to_flag("owned", owned)
+        flags |= (
+            KEEP_TTL * to_flag("keep_ttl", keep_ttl)
+            | CONVERT * to_flag("convert", convert)
+            | OWNED * to_flag("owned", owned)
+        )
     if keep_ttl and convert:
-        raise ValueError("keep_ttl keeps the lifetime of a key and convert changes it: give only one of the two")
+        raise ValueError(
+            "keep_ttl keeps the lifetime of a key and convert changes it: give only one of the two"
+        )
     if session is not None:
         if ttl is not None or owned:
-            raise ValueError("session cannot be combined with ttl or owned: an attached key lives as long as its session")
-        return Request(PUT_ATTACHED, [key, to_value(value), to_number("session", session), flags], _index, places=[key])
+            raise ValueError(
+                "session cannot be combined with ttl or owned: an attached key lives as long as its session"
+            )
+        return Request(
+            PUT_ATTACHED,
+            [key, to_value(value), to_number("session", session), flags],
+            _index,
+            places=[key],
+        )
     if ttl is None and not owned:
         return Request(PUT, [key, to_value(value), flags], _index, places=[key])
-    return Request(PUT_TEMP, [key, to_value(value), 0 if ttl is None else to_ms(ttl), flags], _index, places=[key],
-                   owns=bool(owned))
+    return Request(
+        PUT_TEMP,
+        [key, to_value(value), 0 if ttl is None else to_ms(ttl), flags],
+        _index,
+        places=[key],
+        owns=bool(owned),
+    )
 
 
 def put_next(path: Text, value: Text, *, parents: bool = True) -> Request[str]:
     """Create a key whose name is `path` followed by an increasing sequence number, and return its path."""
     key = to_path(path)
-    return Request(PUT, [key, to_value(value), SEQUENTIAL | _parents(parents)], lambda reply: to_text(reply.body),
-                   places=[_parent(key)])
+    return Request(
+        PUT,
+        [key, to_value(value), SEQUENTIAL | _parents(parents)],
+        lambda reply: to_text(reply.body),
+        places=[_parent(key)],
+    )
 
 
 def swap(path: Text, value: Text, *, parents: bool = True) -> Request[Optional[bytes]]:
     """Set the value of a key, and return the previous value, or None if there was none."""
     key = to_path(path)
-    return Request(PUT, [key, to_value(value), PREVIOUS | _parents(parents)],
-                   lambda reply: to_value(reply.body[1]) if reply.body else None, places=[key])
+    return Request(
+        PUT,
+        [key, to_value(value), PREVIOUS | _parents(parents)],
+        lambda reply: to_value(reply.body[1]) if reply.body else None,
+        places=[key],
+    )
 
 
-def compare_and_set(path: Text, value: Optional[Text], *, expected: Optional[Text] = None,
-                    version: Optional[int] = None, parents: bool = True) -> Request[bool]:
+def compare_and_set(
+    path: Text,
+    value: Optional[Text],
+    *,
+    expected: Optional[Text] = None,
+    version: Optional[int] = None,
+    parents: bool = True,
+) -> Request[bool]:
     """Set a key only if a condition holds, and return whether it held. A `value` of None removes the key.
 
     expected: the value that the key must have.
@@ -374,19 +543,39 @@ def compare_and_set(path: Text, value: Optional[Text], *, expected: Optional[Tex
     """
     key = to_path(path)
     if expected is not None and version is not None:
-        raise ValueError("compare_and_set takes either expected or version; to check both, use a transaction "
-                         "with If.value and If.version")
-    wanted = to_number("version", version) if version is not None else None if expected is None else to_value(expected)
-    return Request(COMPARE_AND_SET, [key, int(version is not None), wanted, None if value is None else to_value(value),
-                                     _parents(parents) * (value is not None)],
-                   lambda reply: reply.code != CAS_MISMATCH, places=[key], good=(0, 3, CAS_MISMATCH))
+        raise ValueError(
+            "compare_and_set takes either expected or version; to check both, use a transaction "
+            "with If.value and If.version"
+        )
+    wanted = (
+        to_number("version", version)
+        if version is not None
+        else None
+        if expected is None
+        else to_value(expected)
+    )
+    return Request(
+        COMPARE_AND_SET,
+        [
+            key,
+            int(version is not None),
+            wanted,
+            None if value is None else to_value(value),
+            _parents(parents) * (value is not None),
+        ],
+        lambda reply: reply.code != CAS_MISMATCH,
+        places=[key],
+        good=(0, 3, CAS_MISMATCH),
+    )
 
 
 def increment(path: Text, by: int = 1, *, parents: bool = True) -> Request[int]:
     """Add `by` to a key that holds a decimal number, and return the sum. A missing key counts as 0."""
     key = to_path(path)
     by = to_number("by", by, -(1 << 63), (1 << 63) - 1)
-    return Request(INCREMENT, [key, by, _parents(parents)], lambda reply: int(reply.body[0]), places=[key])
+    return Request(
+        INCREMENT, [key, by, _parents(parents)], lambda reply: int(reply.body[0]), places=[key]
+    )
 
 
 def remove(path: Text, *, recursive: bool = False, missing_ok: bool = False) -> Request[bool]:
@@ -396,8 +585,17 @@ def remove(path: Text, *, recursive: bool = False, missing_ok: bool = False) -> 
     missing_ok: count a missing key as removed. Without this, a missing key fails a transaction.
     """
     key = to_path(path)
-    return Request(REMOVE, [key, RECURSIVE * to_flag("recursive", recursive) | ABSENT_OK * to_flag("missing_ok", missing_ok)], lambda reply: reply.code == 0,
-                   places=[_parent(key)], good=(0, NOT_FOUND))
+    return Request(
+        REMOVE,
+        [
+            key,
+            RECURSIVE * to_flag("recursive", recursive)
+            | ABSENT_OK * to_flag("missing_ok", missing_ok),
+        ],
+        lambda reply: reply.code == 0,
+        places=[_parent(key)],
+        good=(0, NOT_FOUND),
+    )
 
 
 def remove_range(path: Text, within: Range, *, missing_ok: bool = False) -> Request[int]:
@@ -406,12 +604,22 @@ def remove_range(path: Text, within: Range, *, missing_ok: bool = False) -> Requ
     missing_ok: treat a missing directory as empty.
     """
     key = to_path(path)
-    return Request(RANGE_REMOVE, [key, *to_ends(within), ABSENT_OK * to_flag("missing_ok", missing_ok)], lambda reply: int(reply.body[2]),
-                   places=[key])
+    return Request(
+        RANGE_REMOVE,
+        [key, *to_ends(within), ABSENT_OK * to_flag("missing_ok", missing_ok)],
+        lambda reply: int(reply.body[2]),
+        places=[key],
+    )
 
 
-def mkdir(path: Text, *, ttl: Optional[float] = None, owned: bool = False, exist_ok: bool = True,
-          parents: bool = True) -> Request[int]:
+def mkdir(
+    path: Text,
+    *,
+    ttl: Optional[float] = None,
+    owned: bool = False,
+    exist_ok: bool = True,
+    parents: bool = True,
+) -> Request[int]:
     """Create a directory, and return the index of the write. `ttl`, `owned` and `parents` are as for `put`."""
     key = to_path(path)
     good = (0, DIR_EXISTS) if to_flag("exist_ok", exist_ok) else ONLY_CREATED
@@ -427,10 +635,23 @@ def mkdir(path: Text, *, ttl: Optional[float] = None, owned: bool = False, exist
         if reply.body[0]:
             return reply.at
         found = to_node(key, reply.body[1][0][1])
-        code = VALUE_EXISTS if not found.is_directory else DIR_EXISTS if found.is_temporary else NOT_TEMP_NODE
+        code = (
+            VALUE_EXISTS
+            if not found.is_directory
+            else DIR_EXISTS
+            if found.is_temporary
+            else NOT_TEMP_NODE
+        )
         raise errors.error_of(code, subject=to_text(key))
-    return Request(TRANSACTION, [[If.absent(key).body], [[MKDIR_TEMP, body]], [[GET, [key]]]], read, places=[key], good=good,
-                   owns=owned)
+
+    return Request(
+        TRANSACTION,
+        [[If.absent(key).body], [[MKDIR_TEMP, body]], [[GET, [key]]]],
+        read,
+        places=[key],
+        good=good,
+        owns=owned,
+    )
 
 
 def move(source: Text, target: Text, *, parents: bool = True) -> Request[int]:
@@ -446,12 +667,15 @@ def touch(path: Text, ttl: float) -> Request[None]:
 
 
 def _errors(keys: Sequence[bytes]) -> Callable[[Reply], List[Optional[errors.DongtingError]]]:
-    return lambda reply: [None if item[0] in (0, 3) else errors.error_of(item[0], subject=to_text(key))
-                          for key, item in zip(keys, reply.body)]
+    return lambda reply: [
+        None if item[0] in (0, 3) else errors.error_of(item[0], subject=to_text(key))
+        for key, item in zip(keys, reply.body)
+    ]
 
 
-def put_many(values: Mapping[Text, Text], *, atomic: bool = True,
-             parents: bool = True) -> Request[List[Optional[errors.DongtingError]]]:
+def put_many(
+    values: Mapping[Text, Text], *, atomic: bool = True, parents: bool = True
+) -> Request[List[Optional[errors.DongtingError]]]:
     """Set several keys atomically.
 
     atomic: if False, each key succeeds or fails separately, and the result has an error or None for each.
@@ -460,19 +684,33 @@ def put_many(values: Mapping[Text, Text], *, atomic: bool = True,
         raise TypeError(f"values must be a dict of paths and values, not {type(values).__name__}")
     keys = [to_path(path) for path in values]
     pairs = [[key, to_value(value)] for key, value in zip(keys, values.values())]
-    return Request(BATCH_PUT, [pairs, ATOMIC * to_default_flag("atomic", atomic) | _parents(parents)], _errors(keys), places=keys)
+    return Request(
+        BATCH_PUT,
+        [pairs, ATOMIC * to_default_flag("atomic", atomic) | _parents(parents)],
+        _errors(keys),
+        places=keys,
+    )
 
 
-def remove_many(paths: Iterable[Text], *, atomic: bool = True,
-                missing_ok: bool = False) -> Request[List[Optional[errors.DongtingError]]]:
+def remove_many(
+    paths: Iterable[Text], *, atomic: bool = True, missing_ok: bool = False
+) -> Request[List[Optional[errors.DongtingError]]]:
     """Remove several keys atomically.
 
     atomic: as for `put_many`.
     missing_ok: a key that does not exist is not an error.
     """
     keys = to_paths(paths)
-    return Request(BATCH_REMOVE, [keys, ATOMIC * to_default_flag("atomic", atomic) | ABSENT_OK * to_flag("missing_ok", missing_ok)], _errors(keys),
-                   places=[_parent(key) for key in keys])
+    return Request(
+        BATCH_REMOVE,
+        [
+            keys,
+            ATOMIC * to_default_flag("atomic", atomic)
+            | ABSENT_OK * to_flag("missing_ok", missing_ok),
+        ],
+        _errors(keys),
+        places=[_parent(key) for key in keys],
+    )
 
 
 def forget(index: int) -> Request[None]:
@@ -482,6 +720,7 @@ def forget(index: int) -> Request[None]:
 
 # --- sessions with client-chosen ids -----------------------------------------------------------
 
+
 def open_session(number: int, ttl: float) -> Request[int]:
     """Open a session with an id of your choice, and return that id, which is `WISHED | number`.
 
@@ -489,7 +728,12 @@ def open_session(number: int, ttl: float) -> Request[int]:
     open. After OutcomeUnknown, that may be the session that the earlier call opened.
     """
     number = to_number("number", number)
-    return Request(SESSION_OPEN_AS, [WISHED | number, to_ms(ttl)], lambda reply: int(reply.body[0]), numbered=False)
+    return Request(
+        SESSION_OPEN_AS,
+        [WISHED | number, to_ms(ttl)],
+        lambda reply: int(reply.body[0]),
+        numbered=False,
+    )
 
 
 def keep_session(session: int) -> Request[None]:
@@ -507,22 +751,32 @@ def session_info(session: int, *, after: Optional[bytes] = None) -> Request[Sess
 
     One result has up to a megabyte of paths. Pass its `after` to the next call to get more.
     """
+
     def read(reply: Reply) -> SessionInfo:
         (_, ttl_ms, left_ms, owned, *_), paths, more = reply.body[:3]
         return SessionInfo(ttl_ms, left_ms, owned, [to_text(path) for path in paths], more)
+
     return Request(SESSION_GET, [to_number("session", session), after], read, reads=True)
 
 
 # --- state machines of applications --------------------------------------------------------------
 
+
 def command(number: int, data: Text) -> Request[Tuple[int, bytes]]:
     """Run a command exactly once in a group's custom state machine, and return the reply's number and bytes."""
-    return Request(COMMAND, [number, to_value(data)], lambda reply: (reply.body[0], to_value(reply.body[1])))
+    return Request(
+        COMMAND, [number, to_value(data)], lambda reply: (reply.body[0], to_value(reply.body[1]))
+    )
 
 
 def query(number: int, data: Text) -> Request[Tuple[int, bytes]]:
     """Send a read-only query to a group's custom state machine, and return the reply's number and bytes."""
-    return Request(QUERY, [number, to_value(data)], lambda reply: (reply.body[0], to_value(reply.body[1])), reads=True)
+    return Request(
+        QUERY,
+        [number, to_value(data)],
+        lambda reply: (reply.body[0], to_value(reply.body[1])),
+        reads=True,
+    )
 
 
 # --- transactions --------------------------------------------------------------------------------
@@ -541,7 +795,9 @@ def _number_of(word: str, words: Any) -> int:
 class If:
     """A condition of a transaction. To require several conditions, put them in a list; `and` and `or` drop one."""
 
-    def __init__(self, kind: int, path: Text, operand: Union[None, int, bytes, List[Any]] = None) -> None:
+    def __init__(
+        self, kind: int, path: Text, operand: Union[None, int, bytes, List[Any]] = None
+    ) -> None:
         self.path = to_path(path)
         self.body = [kind, self.path] if operand is None else [kind, self.path, operand]
 
@@ -574,8 +830,15 @@ class If:
         return cls(4, path, to_value(value))
 
     @classmethod
-    def compare(cls, path: Text, what: What, relation: Relation, given: Union[int, Text], *,
-                within: Optional[Range] = None) -> "If":
+    def compare(
+        cls,
+        path: Text,
+        what: What,
+        relation: Relation,
+        given: Union[int, Text],
+        *,
+        within: Optional[Range] = None,
+    ) -> "If":
         """Compare the field `what` of a key with `given`.
 
         within: `path` is a directory, and the comparison must hold for each of its children in this range.
@@ -584,21 +847,31 @@ class If:
         """
         if isinstance(given, int) == (what == "value"):
             raise TypeError(f"{what} cannot be compared with {type(given).__name__}")
-        comparison = [_number_of(what, What), _number_of(relation, Relation),
-                      to_number(what, given) if isinstance(given, int) else to_value(given)]
-        return cls(8, path, comparison) if within is None else cls(9, path, [*comparison, *to_ends(within)])
+        comparison = [
+            _number_of(what, What),
+            _number_of(relation, Relation),
+            to_number(what, given) if isinstance(given, int) else to_value(given),
+        ]
+        return (
+            cls(8, path, comparison)
+            if within is None
+            else cls(9, path, [*comparison, *to_ends(within)])
+        )
 
 
 def _branch(name: str, requests: Iterable[Request[Any]]) -> List[Request[Any]]:
     branch = to_list(name, requests, Request, "do.put(path, value)")
     # A node lets a transaction continue after a mkdir whose directory exists.
     if any(request.good == ONLY_CREATED for request in branch):
-        raise ValueError("mkdir(exist_ok=False) cannot be part of a transaction: use the condition If.absent(path)")
+        raise ValueError(
+            "mkdir(exist_ok=False) cannot be part of a transaction: use the condition If.absent(path)"
+        )
     return branch
 
 
-def transaction(conditions: Iterable[If], then: Iterable[Request[Any]],
-                otherwise: Iterable[Request[Any]] = ()) -> Request[Outcome]:
+def transaction(
+    conditions: Iterable[If], then: Iterable[Request[Any]], otherwise: Iterable[Request[Any]] = ()
+) -> Request[Outcome]:
     """Run `then` if all conditions hold, and `otherwise` if they do not. The transaction is atomic and isolated.
 
     Transactions can be nested three deep. The conditions of nested transactions are also evaluated before any
@@ -609,27 +882,60 @@ def transaction(conditions: Iterable[If], then: Iterable[Request[Any]],
     both: List[Request[Any]] = [*then, *otherwise]
 
     def read(reply: Reply) -> Outcome:
-        succeeded, items = (msgpack.unpackb(reply.body) if isinstance(reply.body, bytes) else reply.body)[:2]
-        return Outcome(succeeded, [request.read(Reply(code, reply.at, body, {}))
-                                   for request, (code, body) in zip(then if succeeded else otherwise, items)])
+        succeeded, items = (
+            msgpack.unpackb(reply.body) if isinstance(reply.body, bytes) else reply.body
+        )[:2]
+        return Outcome(
+            succeeded,
+            [
+                request.read(Reply(code, reply.at, body, {}))
+                for request, (code, body) in zip(then if succeeded else otherwise, items)
+            ],
+        )
+
     # One in another travels packed, and so does its answer.
-    branches = [[[request.operation, msgpack.packb(request.body) if request.operation == TRANSACTION else request.body]
-                 for request in branch] for branch in (then, otherwise)]
-    places = [condition.path for condition in conditions] + [place for request in both for place in request.places]
-    return Request(TRANSACTION, [[condition.body for condition in conditions], *branches], read, places=places,
-                   reads=all(request.reads for request in both), owns=any(request.owns for request in both))
+    branches = [
+        [
+            [
+                request.operation,
+                msgpack.packb(request.body) if request.operation == TRANSACTION else request.body,
+            ]
+            for request in branch
+        ]
+        for branch in (then, otherwise)
+    ]
+    places = [condition.path for condition in conditions] + [
+        place for request in both for place in request.places
+    ]
+    return Request(
+        TRANSACTION,
+        [[condition.body for condition in conditions], *branches],
+        read,
+        places=places,
+        reads=all(request.reads for request in both),
+        owns=any(request.owns for request in both),
+    )
 
 
 def guarded(guards: Sequence[Tuple[bytes, int]], request: Request[T]) -> Request[T]:
     """Wrap a write, so that it is applied only while these locks are held with these fencing tokens."""
-    return Request(GUARDED, [[list(guard) for guard in guards], request.operation, request.body], request.read,
-                   places=[path for path, _ in guards] + list(request.places), good=request.good, owns=request.owns)
+    return Request(
+        GUARDED,
+        [[list(guard) for guard in guards], request.operation, request.body],
+        request.read,
+        places=[path for path, _ in guards] + list(request.places),
+        good=request.good,
+        owns=request.owns,
+    )
 
 
 def blamed(request: Request[Any], reply: Reply) -> str:
     """What a refusal is about: the item of a batch or transaction that failed, or the path."""
-    operation, body = (request.body[1:3] if request.operation == GUARDED and request.body
-                       else (request.operation, request.body))
+    operation, body = (
+        request.body[1:3]
+        if request.operation == GUARDED and request.body
+        else (request.operation, request.body)
+    )
     if not body:
         return ""
     if isinstance(body[0], bytes):

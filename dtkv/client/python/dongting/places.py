@@ -10,8 +10,11 @@ class Places:
     def learn(self, mount: bytes, group: int) -> None:
         """Remember a mount point; group 0: its subtree has left. What is known below it was said by another group."""
         below = mount + b"."
-        self._groups = {path: other for path, other in self._groups.items()
-                        if path != mount and not path.startswith(below)}
+        self._groups = {
+            path: other
+            for path, other in self._groups.items()
+            if path != mount and not path.startswith(below)
+        }
         if group:
             self._groups[mount] = group
 

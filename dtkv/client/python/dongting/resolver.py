@@ -26,11 +26,13 @@ def _to_text(address: Tuple[Any, ...]) -> str:
 
 def look_up(name: str, both_families: bool, answer: Callable[[List[str], str], None]) -> None:
     """Begin a lookup. `answer` is called once, on any thread, with the addresses or the reason why there are none."""
+
     def run() -> None:
         addresses, why = _ask(name, socket.AF_INET)
         if both_families or not addresses:
             addresses += _ask(name, socket.AF_INET6)[0]
         answer(addresses, why)
+
     try:
         # A lookup cannot be interrupted. As a daemon, its thread does not delay the end of the program.
         threading.Thread(target=run, name="dongting-lookup", daemon=True).start()

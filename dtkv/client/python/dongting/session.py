@@ -24,8 +24,8 @@ class Session:
         self.group = group
         self.ttl = ttl
         self.ended: Promise[None] = Promise(engine.kernel)  # lost or closed, with all it owned
-        self.refusal: Optional[Reply] = None                # why it was not opened
-        self.owns_keys = False                              # a write with owned=True was sent in it
+        self.refusal: Optional[Reply] = None  # why it was not opened
+        self.owns_keys = False  # a write with owned=True was sent in it
         self.ack = 1
         self._next = 1
         self._settled: Set[int] = set()
@@ -74,7 +74,11 @@ class Session:
         ask = self._engine.ask_again
         reply = await ask(SESSION_OPEN, [round(self.ttl * 1000)], self.group)
         if reply.code != 0:
-            self.refusal = reply._replace(extras={3: f"cannot open a session: {to_text(reply.extras.get(3) or '') or error_of(reply.code)}"})
+            self.refusal = reply._replace(
+                extras={
+                    3: f"cannot open a session: {to_text(reply.extras.get(3) or '') or error_of(reply.code)}"
+                }
+            )
             self.end()
             return
         self.id, ttl_ms = reply.body

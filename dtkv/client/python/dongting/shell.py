@@ -45,7 +45,9 @@ def dressed(method: F, source: Callable[..., Any], skip: int = 0) -> F:
     method.__qualname__ = f"Store.{method.__name__}"
     method.__doc__ = source.__doc__ or source.__init__.__doc__  # type: ignore[misc]
     method.__signature__ = signature.replace(  # type: ignore[attr-defined]
-        parameters=[own, *list(signature.parameters.values())[skip:]], return_annotation=inspect.Signature.empty)
+        parameters=[own, *list(signature.parameters.values())[skip:]],
+        return_annotation=inspect.Signature.empty,
+    )
     return method
 
 
@@ -112,13 +114,19 @@ def _to_guard(guard: GuardLike) -> Tuple[bytes, int]:
     if isinstance(guard, Guard):
         return guard._core.guard()
     if not isinstance(guard, (tuple, list)) or len(guard) != 2:
-        raise TypeError(f"guards must be a list of locks or of (path, token) pairs, but one item is {guard!r}")
+        raise TypeError(
+            f"guards must be a list of locks or of (path, token) pairs, but one item is {guard!r}"
+        )
     return to_path(guard[0]), to_number("token", guard[1])
 
 
 def release_timeout(options: Options, error: Optional[BaseException]) -> float:
     """How long leaving the `with` of a lock waits for the cluster. Ctrl-C and cancellations are not kept waiting."""
-    return options.timeout if error is None or isinstance(error, Exception) else min(options.timeout, HURRY_S)
+    return (
+        options.timeout
+        if error is None or isinstance(error, Exception)
+        else min(options.timeout, HURRY_S)
+    )
 
 
 class Position:
@@ -138,10 +146,18 @@ class View:
 
     def __init__(self, options: Options) -> None:
         self._options = options
-        self._origin: Optional[View] = None  # which closes the connections when nobody needs it any more
+        self._origin: Optional[
+            View
+        ] = None  # which closes the connections when nobody needs it any more
 
-    def using(self: V, *, timeout: Optional[float] = None, stale: Optional[float] = None, min_index: Optional[int] = None,
-              guards: Iterable[GuardLike] = ()) -> V:
+    def using(
+        self: V,
+        *,
+        timeout: Optional[float] = None,
+        stale: Optional[float] = None,
+        min_index: Optional[int] = None,
+        guards: Iterable[GuardLike] = (),
+    ) -> V:
         """Return a view of this store that shares its connections and has other options.
 
         timeout: seconds for each call.
@@ -154,7 +170,9 @@ class View:
         if timeout is not None:
             changes["timeout"] = to_seconds("timeout", timeout)
         if stale is not None:
-            changes["stale"] = to_seconds("stale", stale) or None  # only a linearizable read is 0 seconds old
+            changes["stale"] = (
+                to_seconds("stale", stale) or None
+            )  # only a linearizable read is 0 seconds old
             if stale < 0:
                 raise ValueError(f"stale must be 0 or more seconds, not {stale}")
         if min_index is not None:

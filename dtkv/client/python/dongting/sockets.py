@@ -15,13 +15,19 @@ from .key_text import Key
 from .keys import KeyFile, refusal
 from .links import FRAME_BYTES_MAX, OPEN_S, Links
 
-EVENTS = (zmq.EVENT_HANDSHAKE_SUCCEEDED | zmq.EVENT_HANDSHAKE_FAILED_NO_DETAIL | zmq.EVENT_HANDSHAKE_FAILED_PROTOCOL
-          | zmq.EVENT_HANDSHAKE_FAILED_AUTH | zmq.EVENT_DISCONNECTED | zmq.EVENT_CLOSED)
+EVENTS = (
+    zmq.EVENT_HANDSHAKE_SUCCEEDED
+    | zmq.EVENT_HANDSHAKE_FAILED_NO_DETAIL
+    | zmq.EVENT_HANDSHAKE_FAILED_PROTOCOL
+    | zmq.EVENT_HANDSHAKE_FAILED_AUTH
+    | zmq.EVENT_DISCONNECTED
+    | zmq.EVENT_CLOSED
+)
 REASONS = {zmq.EVENT_HANDSHAKE_FAILED_NO_DETAIL: "detail", zmq.EVENT_HANDSHAKE_FAILED_AUTH: "auth"}
 
 
 class Pair(NamedTuple):
-    dealer: Any   # zmq.Socket
+    dealer: Any  # zmq.Socket
     monitor: Any
 
 
@@ -30,23 +36,36 @@ class Route:
 
     def __init__(self, address: str) -> None:
         self.host = Host(address)
-        self.needs_address = False      # a connection is wanted, and waits for the lookup of the host name
-        self.connecting = False         # the handshake with the host's current address has not succeeded yet
+        self.needs_address = (
+            False  # a connection is wanted, and waits for the lookup of the host name
+        )
+        self.connecting = (
+            False  # the handshake with the host's current address has not succeeded yet
+        )
         self.key: Optional[Key] = None  # the key with which the last connection was made
-        self.cluster_key = 0            # which of the key file's cluster keys the node is expected to have
+        self.cluster_key = 0  # which of the key file's cluster keys the node is expected to have
 
 
 class Sockets:
-    def __init__(self, key_file: Optional[KeyFile], added: Callable[[int], None], removed: Callable[[int], object],
-                 post: Callable[[Callable[[], None]], None]) -> None:
+    def __init__(
+        self,
+        key_file: Optional[KeyFile],
+        added: Callable[[int], None],
+        removed: Callable[[int], object],
+        post: Callable[[Callable[[], None]], None],
+    ) -> None:
         """added, removed: descriptors to wait for. When one has something to read call `look`, and `pump` until it is False.
 
         post: may be called from any thread, and has the engine's thread run a callback.
         """
         self.links: Links  # set by the shell, before anything is opened
-        self._context: Any = None  # a zmq.Context from the first connection on, so a failed `connect` leaves none
+        self._context: Any = (
+            None  # a zmq.Context from the first connection on, so a failed `connect` leaves none
+        )
         self._key_file = key_file
-        self._key_failed = False  # the last handshake failed, so the key file is read again before the next one
+        self._key_failed = (
+            False  # the last handshake failed, so the key file is read again before the next one
+        )
         self._added, self._removed, self._post = added, removed, post
         self._routes: Dict[str, Route] = {}
         self._pairs: Dict[str, Pair] = {}
@@ -60,14 +79,19 @@ class Sockets:
         route = self._routes[address]
         host = route.host
         if host.needs_lookup(self.links.kernel.now):
-            resolver.look_up(host.name, host.begin_lookup(),
-                             lambda found, why: self._post(lambda: self._looked_up(address, found, why)))
+            resolver.look_up(
+                host.name,
+                host.begin_lookup(),
+                lambda found, why: self._post(lambda: self._looked_up(address, found, why)),
+            )
         target = host.target()
         if target:
             self._connect(address, target)
         else:
             route.needs_address = True
-            self.links.expect(address, OPEN_S, f"the name server has not answered for host {host.name!r}")
+            self.links.expect(
+                address, OPEN_S, f"the name server has not answered for host {host.name!r}"
+            )
 
     def _looked_up(self, address: str, found: List[str], why: str) -> None:
         route = self._routes[address]
@@ -88,7 +112,11 @@ class Sockets:
             return False
         for address, route in self._routes.items():
             route.cluster_key = 0
-            if address in self._pairs and route.key and route.key.public != self._key_file.key.public:
+            if (
+                address in self._pairs
+                and route.key
+                and route.key.public != self._key_file.key.public
+            ):
                 route.connecting = False  # the address has not failed
                 self.links.lost(address, "the client key has changed")
         self.links.key_changed()
@@ -120,7 +148,9 @@ class Sockets:
         for socket in pair:
             self._added(socket.fd)
         self._monitors.add(pair.monitor.fd)
-        self._fresh = self._events = True  # a descriptor tells nothing before its socket was found empty once
+        self._fresh = (
+            self._events
+        ) = True  # a descriptor tells nothing before its socket was found empty once
         return pair
 
     @staticmethod
@@ -174,7 +204,9 @@ class Sockets:
         events, self._events, self._fresh = self._events, False, False
         found = False
         for address, pair in list(self._pairs.items()):
-            if self._pairs.get(address) is not pair:  # news of another connection led to a new key, which ended this one
+            if (
+                self._pairs.get(address) is not pair
+            ):  # news of another connection led to a new key, which ended this one
                 continue
             frames = self._read(pair.dealer.recv)
             changes = self._read(pair.monitor.recv_multipart) if events else ()
@@ -204,9 +236,13 @@ class Sockets:
             route.host.worked()
             self.links.opened(address)
             return
-        kind = REASONS.get(event, "mechanism" if value == zmq.PROTOCOL_ERROR_ZMTP_MECHANISM_MISMATCH else "")
+        kind = REASONS.get(
+            event, "mechanism" if value == zmq.PROTOCOL_ERROR_ZMTP_MECHANISM_MISMATCH else ""
+        )
         why, final = refusal(self._key_file is not None, kind, value)
-        if self._key_file and route.connecting and event != zmq.EVENT_CLOSED:  # CLOSED: no TCP connection came about
+        if (
+            self._key_file and route.connecting and event != zmq.EVENT_CLOSED
+        ):  # CLOSED: no TCP connection came about
             self._choose_next_key(route, self._key_file, refused=final)
             # A refusal is not final while the key is being replaced.
             final = final and route.key == self._key_file.key and not self._key_file.trouble
@@ -219,7 +255,9 @@ class Sockets:
         self.reload_key()
         if route.key != key_file.key:
             route.connecting = False
-        elif not refused:  # a node that refuses the client key has already proved that it has the cluster key
+        elif (
+            not refused
+        ):  # a node that refuses the client key has already proved that it has the cluster key
             route.cluster_key = (route.cluster_key + 1) % len(key_file.key.cluster)
             route.connecting = route.cluster_key == 0
 

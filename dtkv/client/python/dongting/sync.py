@@ -13,7 +13,19 @@ import threading
 import weakref
 from collections import deque
 from types import TracebackType
-from typing import TYPE_CHECKING, Any, Callable, Coroutine, Deque, Iterator, List, Optional, Set, Type, TypeVar
+from typing import (
+    TYPE_CHECKING,
+    Any,
+    Callable,
+    Coroutine,
+    Deque,
+    Iterator,
+    List,
+    Optional,
+    Set,
+    Type,
+    TypeVar,
+)
 
 from . import clock, operations as do
 from .arguments import to_seconds
@@ -25,7 +37,18 @@ from .listing import Listing
 from .lock import Lock as LockCore
 from .operations import Node, Request
 from .poller import Poller
-from .shell import HURRY_S, Endpoints, Guard, Position, Process, View, dressed, open_with, release_timeout, result_of
+from .shell import (
+    HURRY_S,
+    Endpoints,
+    Guard,
+    Position,
+    Process,
+    View,
+    dressed,
+    open_with,
+    release_timeout,
+    result_of,
+)
 from .sockets import Sockets
 from .watch import Change, Watch as WatchCore
 
@@ -47,7 +70,7 @@ class Runner(Process):
         self.engine = Engine(self._sockets, endpoints, now=clock.now(), **options)
         self._sockets.links = self.engine.links
         self._queue: Deque[Callable[[], None]] = deque()  # from other threads
-        self._tasks: Set[Task[Any]] = set()               # that somebody waits for
+        self._tasks: Set[Task[Any]] = set()  # that somebody waits for
         self._asleep = False
         self._closer: Optional[Task[None]] = None
         self._running = threading.Lock()  # held by the thread until its sockets are closed
@@ -79,7 +102,9 @@ class Runner(Process):
         if self.has_forked():
             return
         for task in list(self._tasks):
-            task.fail(OutcomeUnknown(self.why) if self.why else Closed())  # after a failure nobody knows what was under way
+            task.fail(
+                OutcomeUnknown(self.why) if self.why else Closed()
+            )  # after a failure nobody knows what was under way
         self.engine.kernel.run(clock.now())
         self._sockets.end()
         self._poller.close()
@@ -178,7 +203,9 @@ class Runner(Process):
     def stop_unused(self) -> None:
         """The finalizer of a store. It runs wherever garbage is collected, and the hub of green threads must not wait."""
         greenlet = sys.modules.get("greenlet")
-        if greenlet is None or greenlet.getcurrent().parent is None:  # a hub is never a main greenlet
+        if (
+            greenlet is None or greenlet.getcurrent().parent is None
+        ):  # a hub is never a main greenlet
             self.stop()
         elif self.is_here():
             atexit.register(self.stop)
@@ -188,26 +215,37 @@ class Runner(Process):
 def _doing(make: Callable[P, Request[T]]) -> Callable[Concatenate[Store, P], T]:
     def method(self: Store, /, *arguments: P.args, **named: P.kwargs) -> T:
         return self.run(make(*arguments, **named))
+
     return dressed(method, make)
 
 
-def _listing(make: Callable[Concatenate[Engine, Options, P], Listing]) -> Callable[Concatenate[Store, P], Nodes]:
+def _listing(
+    make: Callable[Concatenate[Engine, Options, P], Listing]
+) -> Callable[Concatenate[Store, P], Nodes]:
     def list(self: Store, /, *arguments: P.args, **named: P.kwargs) -> Nodes:
         return Nodes(self, make(self._runner.engine, self._options, *arguments, **named))
+
     return dressed(list, make, 2)
 
 
-def _watching(make: Callable[Concatenate[Engine, P], WatchCore]) -> Callable[Concatenate[Store, P], Watch]:
+def _watching(
+    make: Callable[Concatenate[Engine, P], WatchCore]
+) -> Callable[Concatenate[Store, P], Watch]:
     def watch(self: Store, /, *arguments: P.args, **named: P.kwargs) -> Watch:
         async def begin() -> Watch:
             return Watch(self, make(self._runner.engine, *arguments, **named))
+
         return self._runner.wait(begin(), Watch.close)
+
     return dressed(watch, make, 1)
 
 
-def _locking(make: Callable[Concatenate[Engine, P], LockCore]) -> Callable[Concatenate[Store, P], Lock]:
+def _locking(
+    make: Callable[Concatenate[Engine, P], LockCore]
+) -> Callable[Concatenate[Store, P], Lock]:
     def lock(self: Store, /, *arguments: P.args, **named: P.kwargs) -> Lock:
         return Lock(self, make(self._runner.engine, *arguments, **named))
+
     return dressed(lock, make, 1)
 
 
@@ -231,7 +269,9 @@ class Store(View):
         only the session of the group that holds that path.
         """
         engine = self._runner.engine
-        return self._runner.wait(engine.wait_lost(timeout, path), lambda lost: engine.keep_loss(lost, path))
+        return self._runner.wait(
+            engine.wait_lost(timeout, path), lambda lost: engine.keep_loss(lost, path)
+        )
 
     def close(self) -> None:
         """Close the store's sessions and connections. This releases its locks and removes its owned keys."""
@@ -241,8 +281,12 @@ class Store(View):
     def __enter__(self) -> Store:
         return self
 
-    def __exit__(self, kind: Optional[Type[BaseException]], error: Optional[BaseException],
-                 trace: Optional[TracebackType]) -> None:
+    def __exit__(
+        self,
+        kind: Optional[Type[BaseException]],
+        error: Optional[BaseException],
+        trace: Optional[TracebackType],
+    ) -> None:
         self.close()
 
     ping = _doing(do.ping)
@@ -329,8 +373,12 @@ class Watch(Position):
             self.close()
             raise
 
-    def __exit__(self, kind: Optional[Type[BaseException]], error: Optional[BaseException],
-                 trace: Optional[TracebackType]) -> None:
+    def __exit__(
+        self,
+        kind: Optional[Type[BaseException]],
+        error: Optional[BaseException],
+        trace: Optional[TracebackType],
+    ) -> None:
         self.close()
 
 
@@ -367,14 +415,21 @@ class Lock(Guard):
         async def enter() -> Lock:
             await self._core.acquire()
             return self
+
         return self._store._runner.wait(enter(), self._give_back)
 
-    def __exit__(self, kind: Optional[Type[BaseException]], error: Optional[BaseException],
-                 trace: Optional[TracebackType]) -> None:
+    def __exit__(
+        self,
+        kind: Optional[Type[BaseException]],
+        error: Optional[BaseException],
+        trace: Optional[TracebackType],
+    ) -> None:
         token = self._core.token
         try:  # not through `release`: an interruption on the way there would leave the lock held
             if self._process.is_here():
-                self._store._runner.wait(self._core.release(release_timeout(self._store._options, error)))
+                self._store._runner.wait(
+                    self._core.release(release_timeout(self._store._options, error))
+                )
         except DongtingError:
             if error is None:
                 raise
@@ -383,8 +438,16 @@ class Lock(Guard):
             raise
 
 
-def connect(endpoints: Endpoints = None, *, key: Optional[str] = None, timeout: float = 10.0, connect_timeout: float = 5.0,
-            session_ttl: float = 30.0, group: int = 0, name: str = "python") -> Store:
+def connect(
+    endpoints: Endpoints = None,
+    *,
+    key: Optional[str] = None,
+    timeout: float = 10.0,
+    connect_timeout: float = 5.0,
+    session_ttl: float = 30.0,
+    group: int = 0,
+    name: str = "python",
+) -> Store:
     """Open a store, and wait until a node answers.
 
     endpoints: HOST:PORT of one or more nodes, as a list or separated by commas. The other nodes are discovered.
@@ -395,7 +458,9 @@ def connect(endpoints: Endpoints = None, *, key: Optional[str] = None, timeout: 
     group: the Raft group in which paths start; 0 means the node's first group.
     name: the client's name in the logs of nodes.
     """
-    options, connect_timeout = Options(to_seconds("timeout", timeout)), to_seconds("connect_timeout", connect_timeout)
+    options, connect_timeout = Options(to_seconds("timeout", timeout)), to_seconds(
+        "connect_timeout", connect_timeout
+    )
     runner = Runner(*open_with(endpoints, key), group=group, session_ttl=session_ttl, name=name)
     try:
         runner.start()

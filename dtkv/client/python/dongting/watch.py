@@ -8,24 +8,53 @@ from collections import deque
 from typing import TYPE_CHECKING, Any, Deque, Dict, List, NamedTuple, Optional, Sequence
 
 from .arguments import to_flag, to_number
-from .codes import CLIENT_REQ_ERROR, COMPACTED, DENIED, INVALID_KEY, KEY_TOO_LONG, LAGGED, MOVED, TIMEOUT, UNKNOWN_OPERATION
+from .codes import (
+    CLIENT_REQ_ERROR,
+    COMPACTED,
+    DENIED,
+    INVALID_KEY,
+    KEY_TOO_LONG,
+    LAGGED,
+    MOVED,
+    TIMEOUT,
+    UNKNOWN_OPERATION,
+)
 from .errors import DongtingError, error_of
 from .kernel import FOREVER, Promise, backoff, log
 from .links import READY, Link
-from .operations import WATCH_ACK, WATCH_ADD, WATCH_OPEN, WATCH_REMOVE, Node, Range, Reply, Text, to_ends, to_node, to_path, to_text
+from .operations import (
+    WATCH_ACK,
+    WATCH_ADD,
+    WATCH_OPEN,
+    WATCH_REMOVE,
+    Node,
+    Range,
+    Reply,
+    Text,
+    to_ends,
+    to_node,
+    to_path,
+    to_text,
+)
 
 if TYPE_CHECKING:
     from .engine import Engine
 
-OPEN_S = 3.0         # a node may take so long to begin
-BEAT_S = 2.0         # so often it is asked whether it hears its leader
-ANSWER_S = 2.5       # and has to answer
-STALE_MS = 3000      # a node whose state is older is left
+OPEN_S = 3.0  # a node may take so long to begin
+BEAT_S = 2.0  # so often it is asked whether it hears its leader
+ANSWER_S = 2.5  # and has to answer
+STALE_MS = 3000  # a node whose state is older is left
 PAUSE_S = (0.02, 1.0)
-WARN_AFTER = 20      # failures in a row, after which a warning is logged
-WINDOW = 1 << 20     # bytes sent ahead of what was taken
+WARN_AFTER = 20  # failures in a row, after which a warning is logged
+WINDOW = 1 << 20  # bytes sent ahead of what was taken
 
-FINAL = (INVALID_KEY, KEY_TOO_LONG, CLIENT_REQ_ERROR, UNKNOWN_OPERATION, DENIED)  # no other node would serve the watch
+FINAL = (
+    INVALID_KEY,
+    KEY_TOO_LONG,
+    CLIENT_REQ_ERROR,
+    UNKNOWN_OPERATION,
+    DENIED,
+)  # no other node would serve the watch
 CHANGES, CHANGES_MORE, STATE, STATE_END, ENDED = 1, 2, 3, 4, 6
 
 
@@ -67,8 +96,17 @@ class Inbox:
 
 
 class Watch:
-    def __init__(self, engine: "Engine", path: Text = "", *, initial: bool = False, after: Optional[int] = None,
-                 depth: int = 2, previous: bool = False, within: Optional[Range] = None) -> None:
+    def __init__(
+        self,
+        engine: "Engine",
+        path: Text = "",
+        *,
+        initial: bool = False,
+        after: Optional[int] = None,
+        depth: int = 2,
+        previous: bool = False,
+        within: Optional[Range] = None,
+    ) -> None:
         """Watch the changes at and below a path, which need not exist yet.
 
         initial: report the current state first, and then its changes.
@@ -80,22 +118,24 @@ class Watch:
         initial = to_flag("initial", initial)
         after = None if after is None else to_number("after", after)
         if initial and after is not None:
-            raise ValueError("a watch begins either with the present state (initial) or after an index: give only one of the two")
+            raise ValueError(
+                "a watch begins either with the present state (initial) or after an index: give only one of the two"
+            )
         self._ready: Promise[None] = Promise(engine.kernel)
         self._engine = engine
         self._path = to_path(path)
         self._depth, self._previous = to_number("depth", depth), to_flag("previous", previous)
         self._ends = [] if within is None else to_ends(within)
         self._wants_state = initial
-        self._missed = False           # the state that is to come stands for changes that were lost
-        self._reached = after          # everything up to this index has come
+        self._missed = False  # the state that is to come stands for changes that were lost
+        self._reached = after  # everything up to this index has come
         self._group = engine.places.route([self._path]) or engine.group
-        self._refusals = 0             # nodes in a row whose history does not reach back
+        self._refusals = 0  # nodes in a row whose history does not reach back
         self._over = False
         self._error: Optional[DongtingError] = None  # why
         # The shells take changes from here themselves, after their wait has ended. So a cancelled wait takes none.
         self.changes: Deque[Change] = deque()
-        self._trouble = ""             # the last refusal by a node
+        self._trouble = ""  # the last refusal by a node
         self._news: Promise[None] = Promise(engine.kernel)
         self._stream: Optional[List[Any]] = None  # link, id, last push that came, last acknowledged
         self._task = engine.kernel.background(self._serve())
@@ -105,7 +145,9 @@ class Watch:
     @property
     def at(self) -> Optional[int]:
         """Everything up to this index was taken."""
-        reached = self._reached  # first: the engine's thread may be adding changes, and then moves this on
+        reached = (
+            self._reached
+        )  # first: the engine's thread may be adding changes, and then moves this on
         try:
             return self.changes[0].at - 1
         except IndexError:
@@ -115,7 +157,9 @@ class Watch:
         """Wait until a node serves it: what is written from then on will come."""
         kernel = self._engine.kernel
         if not await kernel.wait(self._ready, kernel.now + timeout):
-            raise error_of(TIMEOUT, f"no node serves the watch: {self._cause()}", to_text(self._path))
+            raise error_of(
+                TIMEOUT, f"no node serves the watch: {self._cause()}", to_text(self._path)
+            )
         if self._error:
             raise self._error
 
@@ -172,7 +216,9 @@ class Watch:
                     reply = await self._follow(link)
                 except (TypeError, ValueError, LookupError) as error:
                     reply = None
-                    engine.links.closed_by(link, f"the reply is not valid in the Dongting protocol: {error}")
+                    engine.links.closed_by(
+                        link, f"the reply is not valid in the Dongting protocol: {error}"
+                    )
                 self._stream = None
                 failures = 0 if self._reached != reached else failures + 1
                 if reply:
@@ -185,7 +231,11 @@ class Watch:
                     self._end(error_of(DENIED, text))
                 failures += 1
             if failures == WARN_AFTER:
-                log.warning("no node serves the watch of %r, still trying: %s", to_text(self._path), self._cause())
+                log.warning(
+                    "no node serves the watch of %r, still trying: %s",
+                    to_text(self._path),
+                    self._cause(),
+                )
             if failures:
                 await engine.kernel.sleep(backoff(PAUSE_S, failures))
         self._end(self._error)
@@ -237,8 +287,13 @@ class Watch:
             if opened is None or opened.code:
                 return opened
             stream = opened.body[1]
-            added = await links.ask(link, WATCH_ADD, [stream, [[1, self._path, self._options(), *self._ends]]],
-                                    self._group, OPEN_S)
+            added = await links.ask(
+                link,
+                WATCH_ADD,
+                [stream, [[1, self._path, self._options(), *self._ends]]],
+                self._group,
+                OPEN_S,
+            )
             if added is None or added.code:
                 return added
             code, *more = added.body[0][1:]
@@ -272,6 +327,7 @@ class Watch:
             link.streams.pop(number, None)
             if opened and opened.code == 0:
                 links.post(link, WATCH_REMOVE, [opened.body[1], None], group, ANSWER_S)
+
         if inbox.replies:
             remove(inbox.replies[0])
         else:
@@ -290,8 +346,9 @@ class Watch:
         while True:
             await self._engine.kernel.sleep(BEAT_S)
             taken = self._stream[3] if self._stream else 0
-            reply = await self._engine.links.ask(link, WATCH_ACK, [stream, taken], self._group, ANSWER_S,
-                                                 {5: 2, 8: STALE_MS})
+            reply = await self._engine.links.ask(
+                link, WATCH_ACK, [stream, taken], self._group, ANSWER_S, {5: 2, 8: STALE_MS}
+            )
             if reply is None or reply.code:
                 inbox.put(None)
 
@@ -326,15 +383,20 @@ class Watch:
 
     def _gather(self, state: Dict[str, Change], kind: int, items: List[Any], at: int) -> None:
         """Put the state together: nobody is given a part of it, as another node may have to begin anew."""
-        for change in [self._change(item) for item in items if kind in (CHANGES, CHANGES_MORE, STATE)]:
+        for change in [
+            self._change(item) for item in items if kind in (CHANGES, CHANGES_MORE, STATE)
+        ]:
             state.pop(change.path, None)
             if change.kind == "put":
                 state[change.path] = change
         if kind == STATE_END:
             at = items[0][1]
             begin = [Change("missed", to_text(self._path), None, at)] if self._missed else []
-            self._give(begin + [change._replace(at=at) for change in state.values()]
-                       + [Change("complete", to_text(self._path), None, at)])
+            self._give(
+                begin
+                + [change._replace(at=at) for change in state.values()]
+                + [Change("complete", to_text(self._path), None, at)]
+            )
             self._wants_state = self._missed = False
             self._reached = at
 
@@ -343,4 +405,11 @@ class Watch:
         _, at, operation, path, *nodes = item
         node = to_node(path, nodes[0]) if nodes and nodes[0] else None
         previous = to_node(path, nodes[1]) if len(nodes) > 1 and nodes[1] else None
-        return Change("put" if operation == 1 else "remove", to_text(path), node.value if node else None, at, node, previous)
+        return Change(
+            "put" if operation == 1 else "remove",
+            to_text(path),
+            node.value if node else None,
+            at,
+            node,
+            previous,
+        )

@@ -53,7 +53,8 @@ const sessions = async () => (await other.status()).sessions;
 
 /** Neither the client nor the node has anything left of a wait. @param {unknown} sessionsBefore */
 async function checkNothingIsLeft(sessionsBefore) {
-  const idle = () => client.core.nodes.ups().every((link) => link.flight.size + link.outbox.size === 0);
+  const idle = () =>
+    client.core.nodes.ups().every((link) => link.flight.size + link.outbox.size === 0);
   await eventually(idle, 'a request or a stream is left in the client');
   assert.equal(client.watches.size, 0);
   assert.equal(client.core.open.size, 1);
@@ -88,12 +89,18 @@ async function atEveryPoint(delays, scenario) {
           if (entered === otherClient || ++entries !== point) return undefined;
           return delay === BEFORE ? abort() : () => afterSteps(delay, abort);
         };
-        const outcome = await wait(controller.signal).then((value) => ({ value }), (error) => ({ error }));
+        const outcome = await wait(controller.signal).then(
+          (value) => ({ value }),
+          (error) => ({ error }),
+        );
         onEntry = undefined;
         reached ||= entries >= point;
         if (!('error' in outcome)) return outcome;
         rejected++;
-        assert.equal(outcome.error instanceof OutcomeUnknownError ? outcome.error.cause : outcome.error, reason);
+        assert.equal(
+          outcome.error instanceof OutcomeUnknownError ? outcome.error.cause : outcome.error,
+          reason,
+        );
         return outcome;
       });
       assert.equal(getEventListeners(controller.signal, 'abort').length, 0);
@@ -115,7 +122,10 @@ test('a write happens if it resolves, and does not if it rejects with the reason
     const before = await store.increment('n');
     const { error } = await attempt((signal) => store.increment('n', 1, { signal }));
     const added = (await store.increment('n')) - before - 1n;
-    assert((!error ? [1n] : error === reason ? [0n] : [0n, 1n]).includes(added), `${added} after ${error}`);
+    assert(
+      (!error ? [1n] : error === reason ? [0n] : [0n, 1n]).includes(added),
+      `${added} after ${error}`,
+    );
   });
 });
 
@@ -124,9 +134,24 @@ test('every call follows its signal', async () => {
   const session = await store.openSession(1, 600000);
   /** @type {Record<string, any[]>} */
   const calls = {
-    get: ['k'], getAt: ['k', index], getMany: [['k']], stat: ['k'], list: ['d'], count: ['d'], diff: ['d', index - 1, 0],
-    holders: ['none'], status: [], keepSession: [session], sessionInfo: [session], put: ['k', '1'], putMany: [{ k: '1' }],
-    mkdir: ['d'], remove: ['none'], removeMany: [[]], removeRange: ['d', { from: 'x' }], compareAndSet: ['k', null, '1'],
+    get: ['k'],
+    getAt: ['k', index],
+    getMany: [['k']],
+    stat: ['k'],
+    list: ['d'],
+    count: ['d'],
+    diff: ['d', index - 1, 0],
+    holders: ['none'],
+    status: [],
+    keepSession: [session],
+    sessionInfo: [session],
+    put: ['k', '1'],
+    putMany: [{ k: '1' }],
+    mkdir: ['d'],
+    remove: ['none'],
+    removeMany: [[]],
+    removeRange: ['d', { from: 'x' }],
+    compareAndSet: ['k', null, '1'],
     transaction: [{ then: [op.put('k', '1')] }],
   };
   for (const [name, given] of Object.entries(calls)) {
@@ -149,7 +174,10 @@ function checkEffect({ error }, happened) {
 
 /** Whether a call is refused with this code. @param {string} code @param {Promise<unknown>} call */
 function isRefused(code, call) {
-  return call.then(() => false, (error) => error.code === code || Promise.reject(error));
+  return call.then(
+    () => false,
+    (error) => error.code === code || Promise.reject(error),
+  );
 }
 
 /** A write that was given up has happened, or never will, once a later one is answered. */
@@ -205,7 +233,10 @@ test('an aborted openSession or closeSession says whether the session is open', 
 for (const name of /** @type {const} */ (['command', 'query'])) {
   test(`a ${name} follows its signal`, async () => {
     // This node has no state machine of its own, so the answer that the abort races with is a refusal.
-    const { code } = await store[name](1, '').then(() => assert.fail('it is not refused'), (error) => error);
+    const { code } = await store[name](1, '').then(
+      () => assert.fail('it is not refused'),
+      (error) => error,
+    );
     await atEveryPoint(EVERY_STEP, async (attempt) => {
       await attempt((signal) => isRefused(code, store[name](1, '', { signal })));
     });
@@ -234,7 +265,10 @@ test('an aborted candidate leaves the queue, also when its turn has just come', 
   await atEveryPoint([BEFORE, 0, 1, 2, 3, 5], async (attempt) => {
     const first = await other.lock('l');
     let over = false;
-    const passOn = eventually(async () => over || (await other.count('l')) === 2, 'nobody queues').then(() => first.release());
+    const passOn = eventually(
+      async () => over || (await other.count('l')) === 2,
+      'nobody queues',
+    ).then(() => first.release());
     await attempt(async (signal) => {
       for await (const office of store.lead('l', { signal })) return assert(office.held);
     });
@@ -249,7 +283,9 @@ test('a watch that continues an aborted one misses nothing', async () => {
     /** @type {Promise<{ index: number }> | undefined} */ let written;
     /** @type {ReturnType<Store['watch']> | undefined} */ let watch;
     const { error } = await attempt(async (signal) => {
-      const changes = /** @type {any} */ (watch = /** @type {any} */ (store.watch('w', { signal })));
+      const changes = /** @type {any} */ (
+        watch = /** @type {any} */ (store.watch('w', { signal }))
+      );
       await changes.ready();
       written = other.put('w', '1');
       await changes.next();
@@ -257,7 +293,10 @@ test('a watch that continues an aborted one misses nothing', async () => {
     watch?.close();
     if (!error || !written) return;
     const { index } = await written;
-    assert(/** @type {number} */ (watch?.index) < index, 'the change that was not taken comes after watch.index');
+    assert(
+      /** @type {number} */ (watch?.index) < index,
+      'the change that was not taken comes after watch.index',
+    );
   });
 });
 
@@ -280,7 +319,9 @@ test('an aborted connect leaves no connection', async () => {
     const { value } = await attempt((signal) => connect(endpoint, { ...OPTIONS, signal }));
     if (value) assert.equal(await value.count('d'), 2);
     await value?.close();
-    for (const made of clients) assert(made === client || made === otherClient || made.core.nodes.links.size === 0);
+    for (const made of clients) {
+      assert(made === client || made === otherClient || made.core.nodes.links.size === 0);
+    }
   });
 });
 
