@@ -160,7 +160,7 @@ START_TEST (ports_that_share_a_socket_serve_all_who_connect)
                                                            &port_fixture_env, &options),
                           0);
     }
-    void *clients[CLIENTS];
+    void *clients[CLIENTS] = {0};
     for (int i = 0; i < CLIENTS; i++) {
         clients[i] = port_fixture_client_at (shared.endpoint, ZMQ_DEALER);
         ck_assert_int_eq (zmq_send (clients[i], &i, sizeof i, 0), sizeof i);

@@ -94,7 +94,7 @@ class Reading {
       );
     }
     if (this.kind === 'cluster') {
-      throw new TypeError(`it is the key of a cluster, which only nodes may have; ${REMEDY}`);
+      throw new TypeError(`it is a cluster key, which only nodes may have; ${REMEDY}`);
     }
     if (!secretKey) throw new TypeError('it is the public half of a key: it has no secret-key');
     if (!this.clusterKeys.length) {

@@ -105,7 +105,7 @@ class _Settings:
             self.section = name
         elif name == "kind" and value == "cluster":
             raise ValueError(
-                "this is the key of a cluster, which only nodes may have; "
+                "this is a cluster key, which only nodes may have; "
                 "make a client key with: dtctl key new FILE --cluster KEY"
             )
         elif name == "kind" and value != "client":
