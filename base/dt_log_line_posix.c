@@ -74,8 +74,7 @@ size_t dt_log_line_write (const dt_log_line_t *self, bool json, char to[DT_LOG_L
     char stamp[STAMP_BYTES], gap[GAP_BYTES] = "";
     s_stamp (self->wall_ms, stamp);
     if (self->left_out > 0) {
-        snprintf (gap, GAP_BYTES, "(%lld lines before this one were left out) ",
-                  (long long) self->left_out);
+        snprintf (gap, GAP_BYTES, "(%lld earlier lines were omitted) ", (long long) self->left_out);
     }
     if (json) {
         return s_write_json (self, stamp, gap, to);

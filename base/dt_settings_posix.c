@@ -132,7 +132,7 @@ int dt_settings_read_file (const dt_settings_t *self, const char *path)
     if (!file || ferror (file)) { // A directory can be opened, but not read.
         rc = FAIL (self, "cannot read configuration file %s: %s", path, strerror (errno));
     } else if (count > FILE_BYTES_MAX) {
-        rc = FAIL (self, "configuration file %s is over %d bytes", path, FILE_BYTES_MAX);
+        rc = FAIL (self, "configuration file %s is larger than %d bytes", path, FILE_BYTES_MAX);
     } else if (dt_text_decode (&decoder, bytes, count, &text) != 0 ||
                dt_text_end (&decoder, &text) != 0) {
         rc = FAIL (self, "configuration file %s: unknown text encoding; save it as UTF-8", path);

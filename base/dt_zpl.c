@@ -11,7 +11,7 @@ const char *dt_zpl_begin (dt_zpl_t *self, char *text, size_t bytes)
 {
     text[bytes] = 0;
     *self = (dt_zpl_t){.place = text};
-    return strlen (text) < bytes ? "it is not text" : NULL;
+    return strlen (text) < bytes ? "it is not a text file" : NULL;
 }
 
 // How many bytes the blank has that begins there; 0: none does. What is copied from web pages
@@ -64,7 +64,7 @@ static const char *s_read_value (dt_zpl_t *self, char *text)
         }
         // From U+2018 to U+201F.
         bool curly = s_begins (text, "\xe2\x80") && (text[2] & 0xf8) == 0x98;
-        return curly ? "these are typographic quotes; use \" instead" : NULL;
+        return curly ? "the value has typographic quotes; use \" instead" : NULL;
     }
     char *end = strchr (text + 1, *text);
     if (!end) {
@@ -81,7 +81,7 @@ static const char *s_read_line (dt_zpl_t *self, char *line)
     static const char form[] = "expected name = value";
     for (const char *place = line; *place; place++) {
         if ((unsigned char) *place < ' ' && *place != '\t') {
-            return "it has a control character";
+            return "the line contains a control character";
         }
     }
     char *end = line + strcspn (line, " \t=#\"'\xc2");

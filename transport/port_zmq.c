@@ -249,7 +249,7 @@ static int s_open_door (s_port_t *self, int at, const char *endpoint)
     };
     int zmq_errno = door->socket ? s_configure (self, door->socket) : errno;
     if (zmq_errno != 0) {
-        dt_log_error (self->env, "transport", "no socket for %s: %s", endpoint,
+        dt_log_error (self->env, "transport", "cannot create a socket for %s: %s", endpoint,
                       zmq_strerror (zmq_errno));
         return DT_ERR_IO;
     }

@@ -45,13 +45,13 @@ static void s_check_files (const dt_env_t *env, int max_sockets, uint64_t files)
         raised = limit;
     }
     if (raised.rlim_cur < need) {
-        dt_log_warn (
-            env, "transport",
-            "the process may open %llu files, %d sockets and the disk need %llu: raise the limit "
-            "(ulimit -n, LimitNOFILE=) or set a lower max-clients",
-            (unsigned long long) raised.rlim_cur, max_sockets, (unsigned long long) need);
+        dt_log_warn (env, "transport",
+                     "the process may open only %llu files, but its %d sockets and its data files "
+                     "need %llu file descriptors: raise the limit (ulimit -n, LimitNOFILE=) or set "
+                     "a lower max-clients",
+                     (unsigned long long) raised.rlim_cur, max_sockets, (unsigned long long) need);
     } else {
-        dt_log_info (env, "transport", "limit of open files raised from %llu to %llu",
+        dt_log_info (env, "transport", "raised the open file limit from %llu to %llu",
                      (unsigned long long) limit.rlim_cur, (unsigned long long) raised.rlim_cur);
     }
 }
@@ -69,13 +69,14 @@ void *transport_zmq_context_beside (const dt_env_t *env, int io_threads, int max
     s_check_files (env, max_sockets, files);
     void *context = zmq_ctx_new ();
     if (!context) {
-        dt_log_error (env, "transport", "no ZeroMQ context: %s", zmq_strerror (errno));
+        dt_log_error (env, "transport", "cannot create a ZeroMQ context: %s", zmq_strerror (errno));
         return NULL;
     }
     if (zmq_ctx_set (context, ZMQ_IO_THREADS, io_threads) != 0 ||
         zmq_ctx_set (context, ZMQ_MAX_SOCKETS, max_sockets) != 0) {
         dt_log_error (env, "transport",
-                      "ZeroMQ refuses %d I/O threads and %d sockets: %s; it permits %d sockets",
+                      "cannot configure ZeroMQ for %d I/O threads and %d sockets: %s; ZeroMQ "
+                      "allows at most %d sockets",
                       io_threads, max_sockets, zmq_strerror (errno),
                       zmq_ctx_get (context, ZMQ_SOCKET_LIMIT));
         zmq_ctx_term (context);

@@ -284,8 +284,8 @@ int zmq_edge_bind_failed (const dt_env_t *env, const char *endpoint, int zmq_err
     case EACCES:
     case EPERM:
         dt_log_error (env, "transport",
-                      "cannot listen on %s: not permitted (ports below 1024 "
-                      "need a privilege)",
+                      "cannot listen on %s: not permitted (ports below 1024 require root or "
+                      "CAP_NET_BIND_SERVICE)",
                       endpoint);
         return DT_ERR_PERMISSION;
     case EINVAL:
@@ -299,8 +299,8 @@ int zmq_edge_bind_failed (const dt_env_t *env, const char *endpoint, int zmq_err
                       zmq_strerror (zmq_errno),
                       strncmp (endpoint, "ipc://", 6) == 0
                           ? ""
-                          : "; an endpoint looks like tcp://ADDRESS:PORT, with an address or "
-                            "interface of this machine or *");
+                          : "; an endpoint looks like tcp://ADDRESS:PORT, where ADDRESS is * or an "
+                            "address or interface of this machine");
         return DT_ERR_INVALID;
     default:
         dt_log_error (env, "transport", "cannot listen on %s: %s", endpoint,

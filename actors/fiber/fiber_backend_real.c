@@ -307,7 +307,8 @@ void fiber_backend_real_tell_disk (const fiber_backend_real_t *self, const dt_en
     if (self->uring) {
         dt_log_info (env, "fiber", "disk calls go through io_uring");
     } else if (self->uring_refused) {
-        dt_log_warn (env, "fiber", "disk calls go through helper threads: io_uring is refused (%s)",
+        dt_log_warn (env, "fiber",
+                     "disk calls go through helper threads: io_uring is not available (%s)",
                      strerror (-self->uring_refused));
     } else {
         dt_log_info (env, "fiber", "disk calls go through helper threads, as configured");

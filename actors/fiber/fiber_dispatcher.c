@@ -27,8 +27,9 @@ fiber_dispatcher_t *fiber_dispatcher_new (const fiber_dispatcher_options_t *opti
     dt_assert (options->env != NULL);
     if (fiber_switch_shadow_stack ()) {
         dt_log_error (options->env, "fiber",
-                      "this thread runs with a hardware shadow stack, which fibers cannot switch; "
-                      "start the process without it (GLIBC_TUNABLES=glibc.cpu.hwcaps=-SHSTK)");
+                      "this thread runs with a hardware shadow stack, which is incompatible with "
+                      "fibers; start the process with shadow stacks disabled "
+                      "(GLIBC_TUNABLES=glibc.cpu.hwcaps=-SHSTK)");
         abort ();
     }
     fiber_dispatcher_t *self = aligned_alloc (64, sizeof *self);

@@ -325,8 +325,10 @@ static bool s_is_of_reachable_term (const raft_core_t *self, const raft_message_
     if (term <= self->hard_state.term || term - self->hard_state.term <= RAFT_TERM_LEAP_MAX) {
         return true;
     }
-    raft_trace (self, DT_LOG_WARN, "ignore message kind=%d from=%u: no election led to term=%lu",
-                (int) message->kind, message->from, term);
+    raft_trace (
+        self, DT_LOG_WARN,
+        "ignore message kind=%d from=%u: term=%lu is implausibly far ahead of this node's term",
+        (int) message->kind, message->from, term);
     return false;
 }
 

@@ -58,13 +58,13 @@ static const raft_state_mark_t *s_find (const raft_core_t *self, raft_index_t in
 static void s_mark_diverged (raft_core_t *self, raft_index_t at, raft_effects_t *effects)
 {
     raft_trace (self, DT_LOG_ERROR,
-                "this node's state differs from the others' after entry %lu: it serves no clients "
-                "until it has received a snapshot",
+                "this node's state differs from that of the other nodes after entry %lu: this node "
+                "will not serve clients until it has received a snapshot",
                 at);
     self->astray.at = at;
     self->astray.since_ns = self->now_ns;
     raft_read_fail (self, 0, DT_ERR_NOT_LEADER, effects);
-    raft_sleep_wake (self, "the state is wrong");
+    raft_sleep_wake (self, "this node's state has diverged");
 }
 
 void raft_divergence_hear (raft_core_t *self, raft_index_t at, raft_effects_t *effects)
@@ -78,7 +78,8 @@ void raft_divergence_restored (raft_core_t *self, raft_index_t index)
 {
     if (self->astray.at > 0) {
         raft_trace (self, DT_LOG_WARN,
-                    "this node's state matches the other nodes again, as of entry %lu", index);
+                    "this node's state matches that of the other nodes again, as of entry %lu",
+                    index);
     }
     self->astray = (raft_divergence_t){.restored = index};
 }
@@ -155,10 +156,10 @@ static void s_judge (raft_core_t *self, raft_peer_t *peer, raft_effects_t *effec
     s_sort (self, peer->differs, &agree, &differ);
     raft_vote_result_t result = raft_quorum_votes (raft_core_config_now (self), &agree, &differ);
     if (result == RAFT_VOTE_WON) {
-        raft_trace (
-            self, DT_LOG_ERROR,
-            "the state of node %u differs from the others' after entry %lu: sending it a snapshot",
-            peer->id, peer->differs);
+        raft_trace (self, DT_LOG_ERROR,
+                    "the state of node %u differs from that of the other nodes after entry %lu: "
+                    "sending it a snapshot",
+                    peer->id, peer->differs);
         peer->astray = peer->differs;
         peer->owed = true;
     } else if (s_outvoted (self, peer)) {
@@ -167,9 +168,9 @@ static void s_judge (raft_core_t *self, raft_peer_t *peer, raft_effects_t *effec
     } else if (result == RAFT_VOTE_LOST && !self->lead.disputed) {
         self->lead.disputed = true;
         raft_trace (self, DT_LOG_ERROR,
-                    "the states of nodes differ after entry %lu (node %u differs from this node), "
-                    "and no majority agrees: compare them with dtctl cluster, and replace the "
-                    "nodes that are wrong",
+                    "the replicas have diverged after entry %lu (node %u differs from this node), "
+                    "and no majority agrees on one state: compare the nodes with dtctl cluster, "
+                    "and replace those whose state is wrong",
                     peer->differs, peer->id);
     }
 }

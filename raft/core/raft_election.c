@@ -286,19 +286,19 @@ static bool s_is_eligible (const raft_core_t *self)
 static const char *s_may_not_lead (const raft_core_t *self)
 {
     if (!s_is_eligible (self)) {
-        return "no voter";
+        return "this node is not a voter";
     }
     if (self->retired) {
         return "retired";
     }
     if (self->stopping || self->install.index > 0 || self->repair_until > 0) {
-        return "stopping, installing or repairing";
+        return "this node is stopping, installing a snapshot or repairing its log";
     }
     if (self->now_ns < raft_divergence_barred_until_ns (self)) {
-        return "its state is wrong";
+        return "this node's state has diverged";
     }
     if (self->durable != raft_log_last (self->log) || !raft_core_term_durable (self)) {
-        return "the disk is behind";
+        return "this node's log or term is not on disk yet";
     }
     if (raft_lease_disk_stalls (self) && !raft_core_is_alone (self)) {
         return "the disk stalls"; // it would have to give up leading at once
@@ -311,7 +311,7 @@ static const char *s_may_not_campaign (const raft_core_t *self)
 {
     const char *why = s_may_not_lead (self);
     bool bound = self->now_ns < self->bound_until_ns;
-    return !why && bound ? "bound by what an earlier life may have promised" : why;
+    return !why && bound ? "this node may have promised a lease before it restarted" : why;
 }
 
 // Whether this node was the only voter for as long as it knows: no earlier life promised anything.
@@ -425,16 +425,16 @@ static const char *s_refuses (raft_core_t *self, raft_node_id_t from, const raft
         return "this node's log is being repaired";
     }
     if (self->now_ns < raft_divergence_barred_until_ns (self)) {
-        return "this node's state is wrong";
+        return "this node's state has diverged";
     }
     const raft_config_t *config = raft_core_config_now (self);
     if (vote->last_index == 0 && raft_log_last (self->log) == 0 && config &&
         vote->bootstrap_hash != raft_config_hash (config)) {
-        return "the group's first configuration differs from the one given here";
+        return "the candidate's initial configuration differs from this node's";
     }
     if (vote->last_index > 0 && raft_origin_differs (self, vote->bootstrap_hash)) {
         raft_origin_tell_stranger (self, from);
-        return "it was restored from another backup";
+        return "the candidate was restored from a different backup";
     }
     if (vote->transfer) {
         return NULL; // the leader to whom this node is bound renounced its lease [LEASE-2]
@@ -504,15 +504,15 @@ void raft_election_on_vote (raft_core_t *self, const raft_message_t *message,
         why = s_refuses (self, message->from, vote);
     }
     if (!why && trusts && !vote->transfer) {
-        why = "this node sleeps and its leader's is there";
+        why = "the group is asleep and its leader's node is still reachable";
     }
     if (!why && vote->pre) {
         if (vote->campaign_term <= self->hard_state.term) {
             why = "not a new term";
         } else if (self->hard_state.vote != message->from && self->now_ns < self->voted_until_ns) {
-            why = "somebody else campaigns";
+            why = "another node is campaigning";
         } else if (raft_lease_disk_stalls (self)) {
-            why = "the disk stalls, a vote could not be told";
+            why = "the disk is stalled, so a vote could not be saved";
         } else if (!s_is_up_to_date (self, vote)) {
             why = "its log is behind";
         }
@@ -539,11 +539,10 @@ static bool s_is_known_directory (raft_core_t *self, raft_node_id_t id, uint64_t
         dt_planted (DT_PLANTED_STRANGERS_DISK_VOTES)) {
         return true;
     }
-    raft_trace (
-        self, DT_LOG_WARN,
-        "ignore the vote of node %u: it came with another data directory; remove it and add "
-        "it under a new id",
-        id);
+    raft_trace (self, DT_LOG_WARN,
+                "ignoring the vote of node %u because its data directory has changed; remove that "
+                "node and add it under a new id",
+                id);
     return false;
 }
 
@@ -598,7 +597,7 @@ void raft_election_on_transfer (raft_core_t *self, const raft_message_t *message
     }
     if (self->role != RAFT_FOLLOWER || why) {
         raft_trace (self, DT_LOG_INFO, "refuse to take over from=%u: %s", message->from,
-                    why ? why : "no follower");
+                    why ? why : "this node is not a follower");
         return;
     }
     raft_time_hear (self, message->transfer.cluster_time_ms);

@@ -80,7 +80,8 @@ static void s_reject (raft_core_t *self, const raft_append_t *append)
 static bool s_truncate (raft_core_t *self, raft_index_t from, raft_effects_t *effects)
 {
     if (from <= self->commit) {
-        raft_core_fail (self, DT_ERR_CORRUPT, "a leader contradicts a committed entry", effects);
+        raft_core_fail (self, DT_ERR_CORRUPT,
+                        "the leader sent an entry that conflicts with a committed entry", effects);
         return false;
     }
     raft_trace (self, DT_LOG_INFO, "truncate from=%lu last=%lu", from, raft_log_last (self->log));
@@ -232,10 +233,10 @@ void raft_follow_on_append (raft_core_t *self, raft_message_t *message, raft_eff
         return;
     }
     if (!s_is_sound (self, message)) {
-        raft_trace (self, DT_LOG_ERROR,
-                    "ignore append from=%u prev=%lu: its entries contradict "
-                    "themselves, or are of a later version",
-                    message->from, message->append.prev_index);
+        raft_trace (
+            self, DT_LOG_ERROR,
+            "ignore append from=%u prev=%lu: the entries are inconsistent, or need a newer version",
+            message->from, message->append.prev_index);
         return;
     }
     if (message->term == self->hard_state.term && self->role == RAFT_LEADER) {

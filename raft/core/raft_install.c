@@ -34,15 +34,16 @@ void raft_install_forget (raft_core_t *self)
 static const char *s_useless (const raft_core_t *self, raft_index_t index)
 {
     if (self->role != RAFT_FOLLOWER || self->stopping) {
-        return "this node does not follow";
+        return "this node is not a follower, or is stopping";
     }
     if (self->install.begun || index <= self->install.index) {
-        return "another one is being installed";
+        return "another snapshot is being installed";
     }
     if (self->astray.at > 0) {
-        return index <= self->handed ? "it is no newer than the wrong state here" : NULL;
+        return index <= self->handed ? "it is no newer than this node's diverged state" : NULL;
     }
-    return index <= self->commit ? "everything in it is known committed" : NULL;
+    return index <= self->commit ? "this node has already committed every entry that it covers"
+                                 : NULL;
 }
 
 void raft_install_received (raft_core_t *self, const raft_event_t *event, raft_effects_t *effects)
@@ -51,7 +52,7 @@ void raft_install_received (raft_core_t *self, const raft_event_t *event, raft_e
     raft_index_t index = event->snapshot_received.index;
     const char *why = raft_level_knows (self, event->snapshot_received.config)
                           ? s_useless (self, index)
-                          : "it is of a later version";
+                          : "it needs a newer version";
     if (why) {
         raft_trace (self, DT_LOG_INFO, "ignore snapshot index=%lu from=%u: %s", index,
                     event->snapshot_received.from, why);
@@ -62,7 +63,8 @@ void raft_install_received (raft_core_t *self, const raft_event_t *event, raft_e
                    term == event->snapshot_received.term;
     if (has_all && self->astray.at == 0) {
         // The log has all of it: what a leader snapshotted is committed.
-        raft_trace (self, DT_LOG_INFO, "snapshot index=%lu: the log reaches it", index);
+        raft_trace (self, DT_LOG_INFO, "snapshot index=%lu: the log already contains this entry",
+                    index);
         self->commit = index;
         return;
     }

@@ -130,7 +130,7 @@ int raft_level_raise (raft_core_t *self, uint32_t level, const char **why, raft_
     raft_node_id_t node = 0;
     int rc = raft_core_judge_level (self, level, &node);
     if (rc != 0) {
-        *why = "a member may not know what it needs";
+        *why = "a member may run an older version that does not support this request";
         return rc;
     }
     const raft_config_at_t *latest = raft_config_stack_latest (self->configs);

@@ -118,7 +118,7 @@ static void s_answer (void *request, int rc, raft_index_t index, const char *why
 void raft_membership_abandon (raft_core_t *self, int rc, raft_effects_t *effects)
 {
     if (self->change.waits) {
-        s_answer (self->change.request, rc, 0, "the leader changed before it was committed",
+        s_answer (self->change.request, rc, 0, "the leader changed before the change was committed",
                   effects);
     }
     self->change = (raft_change_wait_t){0};
@@ -299,7 +299,7 @@ static void s_prepare (raft_core_t *self, void *request, const raft_change_t *ch
         raft_succession_plan (self, change, &next);
     }
     if (!fits) {
-        s_answer (request, DT_ERR_BAD_CHANGE, 0, "too many nodes", effects);
+        s_answer (request, DT_ERR_BAD_CHANGE, 0, "the group would have too many nodes", effects);
     } else if (raft_config_equal (&next, now)) {
         s_answer (request, 0, s_latest (self)->index, NULL, effects);
     } else {
@@ -313,7 +313,7 @@ static void s_set (raft_core_t *self, void *request, const raft_change_t *change
     const raft_config_at_t *latest = s_latest (self);
     if (raft_config_is_joint (&latest->config)) {
         s_answer (request, DT_ERR_CHANGE_BUSY, 0,
-                  "a change of members is under way: commit or abort it first", effects);
+                  "a membership change is under way: commit or abort it first", effects);
         return;
     }
     raft_node_id_t node;
@@ -364,7 +364,7 @@ static void s_leave (raft_core_t *self, void *request, const raft_change_t *chan
         return;
     }
     if (change->joint_index != 0 && change->joint_index != latest->index) {
-        s_answer (request, DT_ERR_BAD_CHANGE, 0, "a different change of members is under way",
+        s_answer (request, DT_ERR_BAD_CHANGE, 0, "a different membership change is under way",
                   effects);
         return;
     }
@@ -512,7 +512,7 @@ static void s_auto_commit (raft_core_t *self, raft_effects_t *effects)
 static void s_retire (raft_core_t *self, raft_effects_t *effects)
 {
     if (!raft_transfer_leave (self, effects)) {
-        raft_trace (self, DT_LOG_INFO, "step down term=%lu: no voter any more",
+        raft_trace (self, DT_LOG_INFO, "step down term=%lu: this node is no longer a voter",
                     self->hard_state.term);
         raft_election_follow (self, self->hard_state.term, 0, effects);
     }

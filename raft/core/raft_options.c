@@ -14,25 +14,32 @@ static int s_check_log (const raft_recovered_t *found, const char **reason)
 {
     if (found->log_first == 0) {
         bool empty = found->log_last == 0 && found->configs_count == 0;
-        return empty ? 0 : s_fail (reason, DT_ERR_CORRUPT, "an empty log has a last entry");
+        return empty ? 0
+                     : s_fail (reason, DT_ERR_CORRUPT,
+                               "the log is empty but records a last entry or a configuration");
     }
     if (found->log_last < found->log_first) {
-        return s_fail (reason, DT_ERR_CORRUPT, "the log ends before it begins");
+        return s_fail (reason, DT_ERR_CORRUPT,
+                       "the log's last index is lower than its first index");
     }
     if (found->log_first > found->snapshot_index + 1) {
-        return s_fail (reason, DT_ERR_GAP, "the log begins after the entry behind the snapshot");
+        return s_fail (reason, DT_ERR_GAP,
+                       "entries are missing between the snapshot and the start of the log");
     }
     if (found->log_last < found->snapshot_index) {
         return s_fail (reason, DT_ERR_GAP, "the log ends before the snapshot");
     }
     if (found->log_last_term == 0 || found->log_last_term < found->snapshot_term) {
-        return s_fail (reason, DT_ERR_CORRUPT, "the log's last term is below the snapshot's");
+        return s_fail (reason, DT_ERR_CORRUPT,
+                       "the log's last term is lower than the snapshot's term");
     }
     if (found->log_last == found->snapshot_index && found->log_last_term != found->snapshot_term) {
-        return s_fail (reason, DT_ERR_CORRUPT, "log and snapshot end with different terms");
+        return s_fail (reason, DT_ERR_CORRUPT,
+                       "the log and the snapshot end at the same index but with different terms");
     }
     if (found->log_last_term > found->hard_state.term) {
-        return s_fail (reason, DT_ERR_CORRUPT, "the log has a term above the hard state's");
+        return s_fail (reason, DT_ERR_CORRUPT,
+                       "the log's last term is higher than the term in the hard state");
     }
     return 0;
 }
@@ -43,7 +50,8 @@ static int s_check_snapshot (const raft_recovered_t *found, const char **reason)
         return 0;
     }
     if (found->snapshot_term == 0 || found->snapshot_term > found->hard_state.term) {
-        return s_fail (reason, DT_ERR_CORRUPT, "the snapshot has a term above the hard state's");
+        return s_fail (reason, DT_ERR_CORRUPT,
+                       "the snapshot's term is 0 or higher than the term in the hard state");
     }
     if (!found->snapshot_config || raft_config_validate (found->snapshot_config) != 0 ||
         found->snapshot_config_index > found->snapshot_index) {
@@ -59,15 +67,17 @@ static int s_check_configs (const raft_recovered_t *found, const char **reason)
         const raft_config_at_t *at = &found->configs[i];
         if (at->index <= last || at->index < found->log_first || at->index > found->log_last ||
             raft_config_validate (&at->config) != 0) {
-            return s_fail (reason, DT_ERR_CORRUPT, "a configuration of the log is not valid");
+            return s_fail (reason, DT_ERR_CORRUPT, "a configuration entry in the log is not valid");
         }
         if (at->index > found->snapshot_config_index && at->index <= found->snapshot_index) {
-            return s_fail (reason, DT_ERR_CORRUPT, "the snapshot's configuration is not the log's");
+            return s_fail (reason, DT_ERR_CORRUPT,
+                           "the snapshot's configuration does not match the one in the log");
         }
         last = at->index;
     }
     if (found->log_first > 0 && found->snapshot_index == 0 && found->configs_count == 0) {
-        return s_fail (reason, DT_ERR_CORRUPT, "neither log nor snapshot has a configuration");
+        return s_fail (reason, DT_ERR_CORRUPT,
+                       "neither the log nor a snapshot contains a configuration");
     }
     return 0;
 }
@@ -78,12 +88,13 @@ static int s_check_terms (const raft_recovered_t *found, const char **reason)
         const raft_term_run_t *run = &found->terms[i];
         bool after = i == 0 || (run->first > run[-1].first && run->term > run[-1].term);
         if (!after || run->first < found->log_first || run->first > found->log_last) {
-            return s_fail (reason, DT_ERR_CORRUPT, "the terms of the log are not in order");
+            return s_fail (reason, DT_ERR_CORRUPT, "the terms in the log are out of order");
         }
     }
     if (found->terms_count > 0 &&
         found->terms[found->terms_count - 1].term != found->log_last_term) {
-        return s_fail (reason, DT_ERR_CORRUPT, "the terms of the log do not end with its last one");
+        return s_fail (reason, DT_ERR_CORRUPT,
+                       "the log's list of terms does not end with the term of its last entry");
     }
     return 0;
 }
@@ -91,11 +102,13 @@ static int s_check_terms (const raft_recovered_t *found, const char **reason)
 int raft_core_options_check (const raft_core_options_t *options, const char **reason)
 {
     if (options->node_id == 0) {
-        return s_fail (reason, DT_ERR_INVALID, "node id 0 is nobody's");
+        return s_fail (reason, DT_ERR_INVALID, "the node id must not be 0");
     }
     if (options->election_timeout_ms > 600000 || options->heartbeat_ms > 60000 ||
         options->clock_drift_permille >= 500 || options->lease_guard_ms > 60000) {
-        return s_fail (reason, DT_ERR_INVALID, "a time limit is out of its range");
+        return s_fail (
+            reason, DT_ERR_INVALID,
+            "the election timeout, heartbeat interval, clock drift or lease guard is out of range");
     }
     if (options->bootstrap && raft_config_validate (options->bootstrap) != 0) {
         return s_fail (reason, DT_ERR_INVALID, "the bootstrap configuration is not valid");

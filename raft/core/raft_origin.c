@@ -25,8 +25,8 @@ void raft_origin_tell_stranger (raft_core_t *self, raft_node_id_t from)
     if (self->origin_stranger != from) { // it will ask again and again
         self->origin_stranger = from;
         raft_trace (self, DT_LOG_WARN,
-                    "refuse votes to=%u: node %u was restored from another backup than this node; "
-                    "restore all nodes of a cluster from the same backup",
+                    "refuse votes to=%u: node %u and this node were restored from different "
+                    "backups; restore all nodes of a cluster from the same backup",
                     from, from);
     }
 }
@@ -35,12 +35,12 @@ bool raft_origin_hear (raft_core_t *self, raft_node_id_t leader, uint64_t origin
                        raft_effects_t *effects)
 {
     if (raft_origin_differs (self, origin)) {
-        raft_trace (self, DT_LOG_ERROR, "the leader, node %u, was restored from another backup",
+        raft_trace (self, DT_LOG_ERROR, "the leader, node %u, was restored from a different backup",
                     leader);
         raft_core_fail (
             self, DT_ERR_FOREIGN,
-            "this node was restored from another backup than the group's other nodes: move its "
-            "data directory away and restore it from the backup that they used",
+            "this node was restored from another backup, not the one that the group's other nodes "
+            "used: move this node's data directory aside and restore it from their backup",
             effects);
         return false;
     }

@@ -169,11 +169,11 @@ static int s_may_append (raft_core_t *self, const batch_facts_t *facts, raft_roo
         return self->role == RAFT_CANDIDATE ? DT_ERR_NOT_READY : DT_ERR_NOT_LEADER;
     }
     if (self->transfer.to != 0) {
-        *why = "leadership is being handed over";
+        *why = "leadership is being transferred";
         return DT_ERR_NOT_READY;
     }
     if (self->astray.at > 0) {
-        *why = "the state is wrong here";
+        *why = "this node's state has diverged";
         return DT_ERR_NOT_READY;
     }
     if (self->settings.values[GROUP_SETTING_READ_ONLY]) {
@@ -195,7 +195,7 @@ static int s_may_append (raft_core_t *self, const batch_facts_t *facts, raft_roo
     raft_bound_t bound;
     raft_core_bound (self, &bound);
     if (needs < bound.room) {
-        *why = "there is no room for it";
+        *why = "there is not enough memory or disk space";
         return bound.rc;
     }
     // A batch over a limit of its own size is let in when nothing else is: it would never be.

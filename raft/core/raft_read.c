@@ -157,7 +157,7 @@ static int s_stage (raft_core_t *self, const raft_event_t *event, raft_pending_r
         return DT_ERR_STOPPING;
     }
     if (self->astray.at > 0) {
-        *why = "the state is wrong here";
+        *why = "this node's state has diverged";
         return DT_ERR_NOT_LEADER;
     }
     int64_t age_ns_max = (int64_t) event->read.age_ms_max * 1000000;

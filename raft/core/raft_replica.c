@@ -350,8 +350,9 @@ void raft_replica_settle (raft_core_t *self)
         } else if (reader->revoked == 0 && (reader->late || self->transfer.to != 0)) {
             // A late holder delays every write [RL-8]. A transfer elects the next leader without
             // waiting for the voters' promises, so no lease may be left by then [RL-9].
-            raft_trace (self, DT_LOG_DEBUG, "node %u has to stop answering reads: %s", peer->id,
-                        reader->late ? "writes wait for it" : "leadership is handed over");
+            raft_trace (self, DT_LOG_DEBUG, "revoking the read lease of node %u: %s", peer->id,
+                        reader->late ? "that node is delaying writes"
+                                     : "leadership is being transferred");
             // A new round tells replies to the revocation apart from those already in flight. The
             // leader keeps waiting for the peer until such a reply arrives or the lease expires.
             raft_lease_begin_round (self);

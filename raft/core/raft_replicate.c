@@ -75,11 +75,10 @@ static bool s_is_known_directory (raft_core_t *self, const raft_peer_t *peer, ui
         return true;
     }
     if (peer->directory_id != directory_id) { // say it once
-        raft_trace (
-            self, DT_LOG_ERROR,
-            "ignore node %u: it came with another data directory; remove it and add it under "
-            "a new id",
-            peer->id);
+        raft_trace (self, DT_LOG_ERROR,
+                    "ignoring node %u because its data directory has changed; remove that node and "
+                    "add it under a new id",
+                    peer->id);
     }
     return false;
 }

@@ -28,7 +28,7 @@ bool raft_retire_turns_away (raft_core_t *self, const raft_message_t *message,
         s_is_ahead (self, &message->vote)) {
         return false;
     }
-    raft_trace (self, DT_LOG_DEBUG, "turn away node=%u: it is no member since index=%lu",
+    raft_trace (self, DT_LOG_DEBUG, "turn away node=%u: it has not been a member since index=%lu",
                 message->from, at->index);
     raft_core_send (self, message->from, RAFT_MESSAGE_GONE, effects)->gone.config_index = at->index;
     return true;
@@ -63,7 +63,8 @@ void raft_retire_on_gone (raft_core_t *self, const raft_message_t *message, raft
     }
     self->asking = false;
     self->retired = true;
-    raft_trace (self, DT_LOG_WARN, "retire: %s; remove it from this node with dtctl group rm --on",
+    raft_trace (self, DT_LOG_WARN,
+                "retire: %s; remove the group from this node with dtctl group rm --on",
                 index == 0 ? "the group was removed from a majority of its nodes"
                            : "this node is no longer a member of the group");
 }

@@ -134,7 +134,7 @@ void raft_sleep_note (raft_core_t *self, const raft_event_t *event)
 bool raft_sleep_disturb (raft_core_t *self)
 {
     bool trusts = self->sleep.asleep && self->role == RAFT_FOLLOWER;
-    raft_sleep_wake (self, "somebody wants to lead");
+    raft_sleep_wake (self, "another node is campaigning");
     return trusts;
 }
 
@@ -174,13 +174,13 @@ void raft_sleep_peer_reached (raft_core_t *self, const raft_event_t *event)
     raft_node_list_remove (&self->sleep.lost, id);
     if (self->role == RAFT_LEADER) {
         if (raft_peers_find (self, id)) {
-            raft_sleep_wake (self, "a node is there again");
+            raft_sleep_wake (self, "a member is reachable again");
         }
     } else if (self->role == RAFT_FOLLOWER && self->leader == id) {
         if (event->peer_reached.restarted) {
             s_lose_leader (self); // whoever starts does not lead
         } else {
-            raft_sleep_wake (self, "the leader's node is there again");
+            raft_sleep_wake (self, "the leader's node is reachable again");
         }
     }
 }
@@ -257,7 +257,7 @@ static void s_settle_follower (raft_core_t *self, raft_effects_t *effects)
 {
     raft_sleep_t *sleep = &self->sleep;
     if (sleep->asleep && self->now_ns >= sleep->look_ns) {
-        raft_sleep_wake (self, "look after the leader");
+        raft_sleep_wake (self, "it is time to check on the leader");
     }
     if (self->now_ns >= sleep->call_ns && self->leader != 0 && raft_core_term_durable (self)) {
         sleep->call_ns = self->now_ns + s_heartbeat_ns (self);
@@ -325,7 +325,7 @@ static void s_settle_leader (raft_core_t *self, raft_effects_t *effects)
     raft_sleep_t *sleep = &self->sleep;
     int64_t idle_ns = s_after_ns (self);
     if (!s_is_idle (self)) {
-        raft_sleep_wake (self, "there is something to do");
+        raft_sleep_wake (self, "the group is no longer idle");
     } else if (sleep->asleep) {
         return;
     } else if (!sleep->asking && self->now_ns - sleep->busy_ns >= idle_ns) {
@@ -341,7 +341,7 @@ static void s_settle_leader (raft_core_t *self, raft_effects_t *effects)
                     raft_log_last (self->log));
         raft_effects_add (effects, RAFT_EFFECT_ASLEEP);
     } else if (sleep->asking && self->now_ns - sleep->asking_ns >= raft_core_promise_ns (self)) {
-        raft_sleep_wake (self, "not everybody sleeps");
+        raft_sleep_wake (self, "not all members went to sleep");
     }
 }
 
@@ -358,7 +358,7 @@ void raft_sleep_on_wake (raft_core_t *self, const raft_message_t *message, raft_
     if (peer) {
         peer->owed = true;
     } else if (self->role == RAFT_FOLLOWER && message->from == self->leader) {
-        raft_sleep_wake (self, "the leader gave up");
+        raft_sleep_wake (self, "the leader asked this node to wake up");
     }
 }
 

@@ -213,9 +213,9 @@ bool raft_succession_settle (raft_core_t *self, raft_effects_t *effects)
         }
         raft_config_t next = latest->config;
         if (s_succeed (node, &next) && s_keeps_quorum (self, &next)) {
-            raft_trace (self, DT_LOG_INFO, "node=%u has caught up: it becomes %s for node=%u",
-                        node->id, raft_config_is_joint (&next) ? "a voter" : "an observer",
-                        node->succeeds);
+            raft_trace (self, DT_LOG_INFO,
+                        "node=%u has caught up: it becomes %s to replace node=%u", node->id,
+                        raft_config_is_joint (&next) ? "a voter" : "an observer", node->succeeds);
             raft_succession_release (&latest->config, &next);
             raft_config_forget_strangers (&next);
             // The old voters keep their say, and the plan is used up, so it is not carried out twice.

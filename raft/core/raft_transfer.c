@@ -146,7 +146,7 @@ static int s_judge (raft_core_t *self, raft_node_id_t target, const char **why)
         return DT_ERR_NOT_READY;
     }
     if (target == 0) {
-        *why = "no other voter answers and has caught up";
+        *why = "no other voter is both reachable and caught up";
         return DT_ERR_NOT_READY;
     }
     if (self->transfer.to != 0 || self->transfer.waits) {
@@ -155,7 +155,7 @@ static int s_judge (raft_core_t *self, raft_node_id_t target, const char **why)
     }
     raft_peer_t *peer = raft_peers_find (self, target);
     if (!raft_config_is_voter (raft_core_config_now (self), target)) {
-        *why = "only a voter can lead";
+        *why = "only a voter can become the leader";
         return DT_ERR_BAD_CHANGE;
     }
     if (target != self->options.node_id && (!peer || !s_may_lead (self, peer))) {

@@ -118,7 +118,7 @@ const char *raft_change_judge (const raft_config_t *config, const raft_config_t 
             }
         }
         if (!*node->peer && config->nodes_count > 1) {
-            return "a node of the group has no address for peer traffic yet; set one with dtctl "
+            return "a member of the group has no address for peer traffic yet; set one with dtctl "
                    "member add ID --peer ENDPOINT --service ENDPOINT";
         }
     }
@@ -160,8 +160,8 @@ const char *raft_change_judge_places (const raft_config_t *config, const raft_co
             const raft_node_info_t *other = &config->nodes[j];
             if (j != i && (s_is_at (other, peer) || s_is_at (other, service)) &&
                 s_lives (core, other->id)) {
-                return "another member is at that address and is running; dtctl members lists the "
-                       "addresses";
+                return "another member is at that address, and that member is running; dtctl "
+                       "members lists the addresses";
             }
         }
     }

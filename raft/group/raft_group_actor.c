@@ -206,8 +206,8 @@ static void s_on_applied (raft_group_t *self, const machine_applied_t *applied)
     }
     if (applied->stopped) {
         raft_group_fail (self, DT_ERR_FOREIGN,
-                         "its state machine cannot apply a log entry; check that this node runs "
-                         "the same state machine and version as the other nodes");
+                         "the group's state machine cannot apply a log entry; check that this node "
+                         "runs the same state machine and version as the other nodes");
         return;
     }
     self->applied = applied->index;
@@ -415,8 +415,8 @@ static void s_refuse_failed (raft_group_t *self, net_requests_t *requests)
         raft_group_refuse_all (self, requests, self->failed_rc, self->failed_why);
     } else {
         raft_group_refuse_all (self, requests, DT_ERR_STOPPING,
-                               "the group has failed on this node; its status and the node's log "
-                               "say why");
+                               "the group has failed on this node; see the group's status or the "
+                               "node's log for the cause");
     }
 }
 

@@ -77,7 +77,7 @@ static void s_ignore_wrong_directory (raft_group_t *self, peer_message_t *peer)
     if (now_ns >= self->wrong_directory_log_ns) {
         self->wrong_directory_log_ns = now_ns + WRONG_DIRECTORY_LOG_NS;
         dt_log_error (self->env, actor_name (self->actor),
-                      "node %u is ignored: it runs with another data directory than group %u has "
+                      "ignoring node %u: its data directory is not the one that group %u has "
                       "recorded for it. Stop that node, and keep this node's data directory",
                       peer->node_id, self->options.group_id);
     }
@@ -109,7 +109,7 @@ void raft_group_on_peer (raft_group_t *self, peer_message_t *peer)
         }
     } else if (self->core) {
         dt_log_warn (self->env, actor_name (self->actor),
-                     "a message of kind %u from node %u cannot be read and is ignored", peer->kind,
+                     "ignoring a malformed message of kind %u from node %u", peer->kind,
                      peer->node_id);
     }
     actor_message_t *base = &peer->message;
@@ -302,7 +302,8 @@ void raft_group_lose_install (raft_group_t *self)
     if (self->install_resets) {
         // Neither the old state nor the new one is whole here.
         self->lost = true;
-        raft_group_fail (self, DT_ERR_DISK_FAILED, "the log failed while a snapshot was installed");
+        raft_group_fail (self, DT_ERR_DISK_FAILED,
+                         "the log failed while a snapshot was being installed");
     }
 }
 

@@ -122,7 +122,7 @@ void raft_group_refuse_held (raft_group_t *self)
 void raft_group_lose_replay (raft_group_t *self)
 {
     if (s_replaying (self)) {
-        raft_group_fail (self, DT_ERR_DISK_FAILED, "the log failed while it was replayed");
+        raft_group_fail (self, DT_ERR_DISK_FAILED, "the log failed while it was being replayed");
     }
 }
 

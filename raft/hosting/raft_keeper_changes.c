@@ -75,7 +75,7 @@ static bool s_has_room (const raft_keeper_t *self, uint32_t group_id, const char
     }
     *text = of_group >= CHANGES_OF_GROUP_MAX
                 ? "earlier changes to this group have not finished; check whether its disk hangs"
-                : "too many changes to groups have not finished; check whether a disk hangs";
+                : "too many changes to groups are still in progress; check for a stalled disk";
     return all < CHANGES_MAX && of_group < CHANGES_OF_GROUP_MAX;
 }
 

@@ -22,9 +22,8 @@ static void s_accept (raft_keeper_t *self, const raft_keeper_request_t *request,
         &(net_answer_t){.body = body ? body->data : NULL, .body_bytes = body ? body->bytes : 0});
 }
 
-static const char s_disk_text[] =
-    "the node's catalog or directory of groups cannot be changed; the "
-    "node's log says why";
+static const char s_disk_text[] = "cannot update the node's catalog of groups or a group's "
+                                  "directory; see the node's log for the cause";
 
 // --- opening -------------------------------------------------------------------------------------
 
@@ -76,7 +75,7 @@ static int s_open_with (raft_keeper_t *self, uint32_t group_id, bool existed,
     };
     int rc = raft_node_open_group (self->node, &group);
     if (rc != 0) {
-        *text = "the node is stopping; its next start opens the group";
+        *text = "the node is stopping; it will open the group when it next starts";
         group.machine->ops->destroy (group.machine);
     }
     return rc;
@@ -114,8 +113,8 @@ static int s_judge (const raft_keeper_t *self, uint32_t group_id, const dt_buffe
 {
     const group_entry_t *entry = group_catalog_find (self->catalog, group_id);
     if (entry && (entry->state == GROUP_REMOVING || entry->state == GROUP_REMOVED)) {
-        *text = "this node once had a group with this id and never takes it again; use another id "
-                "or another node";
+        *text = "this id belonged to a group that was removed from this node, so the node never "
+                "takes it again; use another id or another node";
         return DT_ERR_DENIED;
     }
     if (entry && (entry->bytes != definition->bytes ||
@@ -183,7 +182,7 @@ static const char *s_judge_config (const raft_keeper_t *self, const raft_config_
         raft_change_judge (config, raft_config_is_member (config, me) ? NULL : config);
     if (!text && !self->options->peer_port && !raft_config_is_sole_voter (config, me)) {
         text = "this node has no endpoint for other nodes: configure the setting replicate and "
-               "restart it";
+               "restart the node";
     }
     return text;
 }
@@ -196,7 +195,7 @@ static int s_read_plan (const raft_keeper_t *self, const net_requests_t *request
     *text = raft_change_read ((msgpack_slice_t){request->body, request->body_bytes}, plan);
     *text = *text ? *text : s_judge_config (self, &plan->config);
     if (requests->group_id == 0 || requests->group_id == PEER_GROUP_OF_NODE) {
-        *text = "a group's id is a number from 1 to 4294967294";
+        *text = "a group id must be a number from 1 to 4294967294";
     }
     return *text ? DT_ERR_BAD_CHANGE : s_read_settings (self, plan, text);
 }
@@ -256,7 +255,7 @@ static int s_take_out (raft_keeper_t *self, uint32_t group_id, const char **text
     }
     rc = raft_node_close_group (self->node, group_id);
     if (rc != 0) {
-        *text = "the node is stopping; its next start finishes the removal";
+        *text = "the node is stopping; it will finish removing the group when it next starts";
         return rc;
     }
     raft_keeper_take_catalog (self);
@@ -270,7 +269,8 @@ static void s_remove (raft_keeper_t *self, const raft_keeper_request_t *request)
     uint32_t group_id = request->asked->group_id;
     group_state_t state = s_state (self, group_id);
     if (state == 0) {
-        raft_keeper_refuse (self, request, DT_ERR_UNKNOWN_GROUP, "this node never had this group");
+        raft_keeper_refuse (self, request, DT_ERR_UNKNOWN_GROUP,
+                            "this node has never hosted this group");
         return;
     }
     const char *text = s_disk_text;
@@ -327,12 +327,12 @@ static const char *s_hint (const raft_keeper_t *self, uint32_t group_id,
                            raft_node_group_state_t state)
 {
     if (state == RAFT_NODE_GROUP_RETIRED) {
-        return "this node is no longer a member, or the group was removed: remove it from this "
-               "node with dtctl group rm --on";
+        return "this node is no longer a member, or the group was removed: remove the group from "
+               "this node with dtctl group rm --on";
     }
     return raft_keeper_is_changing (self, group_id)
-               ? "it is being added, removed or restarted; if that takes long, check whether its "
-                 "disk hangs"
+               ? "the group is being added, removed or restarted; if this takes a long time, check "
+                 "whether its disk hangs"
                : "";
 }
 

@@ -178,23 +178,24 @@ void raft_keeper_refer (raft_keeper_t *self, const raft_keeper_request_t *reques
     uint32_t asked = request->asked->group_id;
     uint32_t group_id = asked ? asked : self->options->default_group;
     const raft_host_t *host = raft_hosts_find (&self->hosts, group_id);
-    net_answer_t answer = {.code = DT_ERR_UNKNOWN_GROUP,
-                           .text = "this node has no such group, and knows no node that has it"};
+    net_answer_t answer = {
+        .code = DT_ERR_UNKNOWN_GROUP,
+        .text = "this node has no such group, and does not know of any node that hosts it"};
     if (host) {
-        answer.text = "this node has no such group; the node named in this reply has it";
+        answer.text = "this node has no such group; the node named in this reply hosts it";
         answer.leader_id = host->node_id;
         answer.leader_address = host->service[0] ? host->service : NULL;
     } else {
         const raft_node_info_t *node = s_who_knows_more (self);
         if (node) {
-            answer.text =
-                "this node has no such group; the node named in this reply may know where it is";
+            answer.text = "this node has no such group; the node named in this reply may know "
+                          "which nodes host it";
             answer.leader_id = node->id;
             answer.leader_address = node->service;
         } else if (s_may_hear_more (self)) {
             answer.code = DT_ERR_NOT_READY;
-            answer.text = "this node has no such group; it has just started and does not know yet "
-                          "which groups the other nodes have";
+            answer.text = "this node has no such group; the node has just started and does not yet "
+                          "know which groups the other nodes host";
         }
     }
     raft_keeper_reply (self, request, &answer);

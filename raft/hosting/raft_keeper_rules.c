@@ -92,8 +92,9 @@ void raft_keeper_recall_rules (raft_keeper_t *self)
     rc = rc ? rc : s_read_file (self, &record);
     if (rc != 0 && rc != DT_ERR_NOT_FOUND) {
         dt_log_warn (self->env, actor_name (self->actor),
-                     "%s/" RULES_FILE_NAME " cannot be used (%s). The node gets the access rules "
-                     "from its groups or from other nodes, and writes the file again",
+                     "%s/" RULES_FILE_NAME
+                     " cannot be used (%s). The node will get the access rules from its groups or "
+                     "from other nodes and rewrite the file",
                      self->options->data_name, dt_error_text (rc));
     }
     rules->is_recalled = true;
@@ -228,8 +229,8 @@ static void s_warn_if_unanswered (raft_keeper_t *self, int64_t now_ns)
         rules->warn_ns = now_ns + WARN_AGAIN_NS;
         dt_log_warn (self->env, actor_name (self->actor),
                      "no node in the setting `members` has answered for %" PRId64
-                     " s, so this node may not learn of new or changed access rules. List a node "
-                     "there that is running, is reachable, and has version 0.3.0 or later",
+                     " s, so this node may not learn of new or changed access rules. Add a node to "
+                     "`members` that is reachable and runs version 0.3.0 or later",
                      (now_ns - rules->answered_ns) / MS (1000));
     }
 }
@@ -311,10 +312,9 @@ static void s_stop_waiting_if_due (raft_keeper_t *self, int64_t now_ns)
     } else if (!rules->has_warned && now_ns - self->begun_ns >= WARN_NS) {
         rules->has_warned = true;
         dt_log_warn (self->env, actor_name (self->actor),
-                     "no node has told this one whether there are access rules, so it serves "
-                     "clients only through its admin socket. Check that a node in the setting "
-                     "`members` runs, can be "
-                     "reached, and has version 0.3.0 or later");
+                     "this node has not yet learned from another node whether there are access "
+                     "rules, so it serves clients only through its admin socket. Check that a node "
+                     "in the setting `members` is reachable and runs version 0.3.0 or later");
     }
 }
 
@@ -335,7 +335,7 @@ int raft_keeper_may_found (raft_keeper_t *self, const raft_keeper_request_t *req
     while (!raft_node_knows_rules (self->node)) {
         if (fiber_now_ns () >= deadline_ns ||
             fiber_sleep_until (fiber_now_ns () + ASK_UNSURE_NS) != 0) {
-            *text = "this node cannot create a group before it knows whether there are access "
+            *text = "this node cannot create a group until it knows whether there are access "
                     "rules; check that it can reach a node in its setting `members`";
             return DT_ERR_NOT_READY;
         }

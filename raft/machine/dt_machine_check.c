@@ -84,7 +84,7 @@ static void s_fail (s_check_t *self, const char *format, ...)
               : step->entry.type == DT_ENTRY_COMMAND ? "command"
                                                      : "clock, operation",
               step->entry.operation, step->entry.payload_bytes, text,
-              asked ? "; the machine asked for " : "", asked ? asked : "", asked ? " ()" : "");
+              asked ? "; the state machine called " : "", asked ? asked : "", asked ? " ()" : "");
 }
 
 // --- one call of a machine -----------------------------------------------------------------------
@@ -158,8 +158,8 @@ static bool s_compare (s_check_t *self, const char *what, const dt_buffer_t *lef
         at++;
     }
     if (at < left_bytes || at < right_bytes) {
-        s_fail (self, "%s differ from byte %zu on (%zu and %zu bytes)", what, at, left_bytes,
-                right_bytes);
+        s_fail (self, "%s differ starting at byte %zu (their sizes are %zu and %zu bytes)", what,
+                at, left_bytes, right_bytes);
         return false;
     }
     return true;
@@ -235,10 +235,11 @@ static void s_take_step (s_check_t *self)
             step->reply = s_hash (self->replies[LEADER]);
             due_ms = due;
             if (number == DT_MACHINE_STOP) {
-                s_fail (self, "the machine stops");
+                s_fail (self, "the state machine returned DT_MACHINE_STOP");
             }
         } else if (number != step->number) {
-            s_fail (self, "replicas answer %d and %d", step->number, number);
+            s_fail (self, "the replicas returned different results, %d and %d", step->number,
+                    number);
         } else if (s_compare (self, "replies", self->replies[LEADER], self->replies[i])) {
             if (digest != step->digest) {
                 s_fail (self, "digests differ");
@@ -346,7 +347,7 @@ static void s_restore (s_check_t *self, dt_machine_t *machine)
     rc = rc == 0 ? machine->ops->restore_finish (machine) : rc;
     machine_world_leave ();
     if (rc != 0) {
-        s_fail (self, "its own snapshot is refused with %d", rc);
+        s_fail (self, "the state machine rejected its own snapshot with error %d", rc);
     }
 }
 

@@ -438,7 +438,7 @@ static const char *s_late (const raft_node_t *self)
         return actor_name (self->stop_order[self->stop_next]);
     }
     return s_nets_drained (self) ? "the actor that manages groups"
-                                 : "the network: requests are still unanswered";
+                                 : "pending client requests to be answered";
 }
 
 int raft_node_stop (raft_node_t *self, int64_t deadline_ns)

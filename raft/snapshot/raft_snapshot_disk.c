@@ -182,10 +182,11 @@ static int s_find_newest (snapshot_disk_t *self)
     snapshot_report_t report;
     int rc = snapshot_store_newest (owner->store, &self->info, &report);
     if (report.damaged > 0) {
-        dt_log_error (owner->env, actor_name (owner->actor),
-                      "%u of %u snapshots are damaged; newest damaged: %s at offset %llu: %s",
-                      report.damaged, report.snapshots, report.file,
-                      (unsigned long long) report.offset, report.why);
+        dt_log_error (
+            owner->env, actor_name (owner->actor),
+            "%u of %u snapshots are damaged; the newest damaged one is %s, at offset %llu: %s",
+            report.damaged, report.snapshots, report.file, (unsigned long long) report.offset,
+            report.why);
     }
     return rc;
 }
@@ -232,7 +233,7 @@ static void s_on_restored (snapshot_disk_t *self, const machine_restored_t *rest
         dt_log_error (
             owner->env, actor_name (owner->actor),
             "snapshot %llu is intact, but the group's state machine rejects it: it was written by "
-            "a different state machine. Start the program that wrote it; nothing is lost",
+            "a different state machine. Start the program that wrote the snapshot; nothing is lost",
             (unsigned long long) self->info.index);
         rc = DT_ERR_FOREIGN;
     }

@@ -165,9 +165,8 @@ static void s_finish (snapshot_receiver_t *self, const peer_message_t *message)
         return;
     }
     dt_log_info (owner->env, actor_name (owner->actor),
-                 "snapshot %llu of node %u received, "
-                 "%llu bytes",
-                 (unsigned long long) info.index, self->from, (unsigned long long) info.file_bytes);
+                 "snapshot %llu from node %u received, %llu bytes", (unsigned long long) info.index,
+                 self->from, (unsigned long long) info.file_bytes);
     free (self->received_meta);
     self->received_meta = dt_memdup (self->meta, sizeof *self->meta);
     self->received_bytes = info.file_bytes;

@@ -360,7 +360,7 @@ void raft_snapshot_send_on_reply (raft_snapshots_t *owner, const peer_message_t 
     int rc = snapshot_reply_decode (message->data, message->bytes, &reply);
     if (rc != 0) {
         dt_log_warn (owner->env, actor_name (owner->actor),
-                     "snapshot reply of node %u ignored, %zu bytes: %s", message->node_id,
+                     "ignoring a snapshot reply from node %u, %zu bytes: %s", message->node_id,
                      message->bytes, dt_error_text (rc));
         return;
     }

@@ -19,7 +19,7 @@ static const char s_help[] =
     "dtutl - inspect the data directory of a stopped node. dtutl never modifies anything.\n"
     "\n"
     "usage: dtutl dump|verify WHAT --data-dir DIR [--group G] [-o simple|json]\n"
-    "       dtutl verify snapshot FILE        a file from dtctl snapshot save\n"
+    "       dtutl verify snapshot FILE        verify a file written by dtctl snapshot save\n"
     "       dtutl dump log --data-dir DIR [--from INDEX] [--to INDEX] ...\n"
     "       dtutl help\n"
     "\n"
@@ -29,26 +29,28 @@ static const char s_help[] =
     "WHAT is one of\n"
     "  identity     the cluster and node that the directory belongs to\n"
     "  hard-state   term, vote and commit index of each group\n"
-    "  snapshot     the snapshots of each group, verified by dump too\n"
-    "  log          each group's log: segments and entries, or (verify) what a start would find\n"
-    "  index        the index files of the logs (derived; a bad one can be deleted)\n"
+    "  snapshot     each group's snapshots (dump also verifies them)\n"
+    "  log          each group's log: dump prints its segments and entries, and verify reports\n"
+    "               what the node would find at startup\n"
+    "  index        the index files of the logs (you can delete a bad one; the node rebuilds it)\n"
     "  all          all of the above\n"
     "\n"
     "options\n"
     "  --data-dir DIR        the node's data directory\n"
-    "  --group G             this raft group only; default: all groups\n"
+    "  --group G             read only this Raft group (default: all groups)\n"
     "  -o, --output FORMAT   simple: `kind name=value ...`; json: one object per line, \"schema\": "
     "1\n"
-    "  --from I, --to I      dump log: first and last index to print\n"
+    "  --from I, --to I      the first and last index that dump log prints\n"
     "  -h, --help            show this help\n"
     "  -v, --version         show the version\n"
     "\n"
-    "Payloads and configurations are printed as text, with \\xNN for other bytes. JSON has them\n"
-    "as base64 in NAME_base64 and, if they are UTF-8, as text in NAME. Digests and identifiers,\n"
-    "except the cluster id, are 16 hexadecimal digits. In JSON, numbers above 2^53 are strings.\n"
+    "Payloads and configurations are printed as text, with \\xNN for unprintable bytes. JSON output\n"
+    "has them as base64 in NAME_base64 and, if they are UTF-8, also as text in NAME. Digests and\n"
+    "identifiers, except the cluster id, are printed as 16 hexadecimal digits. In JSON, numbers\n"
+    "above 2^53 are strings.\n"
     "\n"
     "exit codes\n"
-    "  0  no damage (a torn last write of a log is not damage: the next start removes it)\n"
+    "  0  no damage (an incomplete last write is not damage: the node discards it at startup)\n"
     "  1  disk error, permission denied, or a format newer than this version\n"
     "  2  wrong usage\n"
     "  3  no such directory, group or file\n"
@@ -191,11 +193,11 @@ static int s_parse (dtutl_t *self, int argc, char **argv)
     }
     self->verify = strcmp (verb, "verify") == 0;
     if (!self->what) {
-        return s_usage ("name what to read: identity, hard-state, snapshot, log, index or all",
+        return s_usage ("specify what to read: identity, hard-state, snapshot, log, index or all",
                         NULL);
     }
     if (self->data_dir && self->file) {
-        return s_usage ("give either --data-dir or a file, not both", self->file);
+        return s_usage ("specify either --data-dir or a file, not both", self->file);
     }
     return self->data_dir || self->file ? 0 : s_usage ("--data-dir is missing", NULL);
 }
@@ -288,7 +290,7 @@ static void s_run (dtutl_t *self)
         return;
     }
     if (rc) {
-        s_complain (self, rc, "it cannot be locked");
+        s_complain (self, rc, "the directory cannot be locked");
         return;
     }
     self->identity_why = NULL;

@@ -43,7 +43,7 @@ static int s_read_file (dtutl_t *self, const char *path, uint8_t **data, size_t 
     }
     rc = file->ops->size (file, &size);
     if (rc == 0 && (size < HEAD_BYTES || size > LOG_INDEX_FILE_BYTES_MAX)) {
-        *why = "impossible size";
+        *why = "the file has an invalid size";
         rc = DT_ERR_CORRUPT;
     }
     if (rc == 0) {
@@ -81,7 +81,7 @@ static int s_check_points (dtutl_t *self, const char *directory, const dtutl_seg
             got == sizeof record_bytes && log_record_decode_header (record_bytes, &scope, &record);
         bool marker = valid && record.entry.type == LOG_RECORD_MARKER;
         if (!valid || record.entry.index + marker != point->index) {
-            *why = "an index position does not lead to the record of its entry";
+            *why = "an offset in the index does not point to the record of its entry";
             rc = DT_ERR_CORRUPT;
         }
     }
@@ -132,7 +132,7 @@ static int s_load (dtutl_t *self, const char *directory, uint64_t seq,
         bool sane = key->last_index >= key->first_index &&
                     key->last_index - key->first_index < LOG_INDEX_FILE_BYTES_MAX * 64ull;
         if (!sane || !log_index_decode (index, key, data, bytes)) {
-            *why = "it is damaged, or belongs to an earlier use of its segment file";
+            *why = "the index file is damaged, or belongs to an earlier use of its segment file";
             rc = DT_ERR_CORRUPT;
         }
     }
@@ -145,7 +145,7 @@ static void s_show_file (dtutl_t *self, uint32_t group, const char *directory, u
 {
     log_index_t index = {0};
     log_index_key_t key = {0};
-    const char *why = "its segment is gone";
+    const char *why = "the segment of this index file no longer exists";
     json_t *object = dtutl_object ("index", &group);
     int rc = DT_ERR_CORRUPT;
     if (segment && segment->rc == 0) {
@@ -165,7 +165,9 @@ static void s_show_file (dtutl_t *self, uint32_t group, const char *directory, u
     dtutl_exit_t before = self->result;
     dtutl_add_result (self, object, rc, rc == DT_ERR_CORRUPT ? why : NULL);
     if (rc == DT_ERR_CORRUPT) {
-        dtutl_add_text (object, "note", "not used; it can be deleted, and the node rebuilds it");
+        dtutl_add_text (
+            object, "note",
+            "the node ignores this index file; you can delete it, and the node will rebuild it");
         self->result = strcmp (self->what, "all") == 0 ? before : self->result;
     }
     dtutl_emit (self, object);

@@ -62,7 +62,9 @@ static void s_add_report (json_t *object, const log_report_t *report)
     }
     if (report->verdict == LOG_VERDICT_TORN) {
         dtutl_add_number (object, "torn_bytes", report->torn_bytes);
-        dtutl_add_text (object, "note", "an unfinished last write; the next start cuts it off");
+        dtutl_add_text (
+            object, "note",
+            "the last write is incomplete; the node will discard it when it next starts");
     }
 }
 
@@ -310,7 +312,7 @@ static void s_walk (dtutl_t *self, uint32_t group, const dtutl_segment_t *segmen
                                          : dt_error_text (rc);
             break;
         case LOG_RUN_UNWRITTEN:
-            why = "nothing was written from here on";
+            why = "nothing was written beyond this offset";
             break;
         case LOG_RUN_BAD:
             why = walk->run.why;

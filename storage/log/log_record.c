@@ -215,7 +215,7 @@ log_run_result_t log_run_next (log_run_t *self, log_record_t *record)
     uint64_t bytes = log_record_bytes (record->entry.payload_bytes);
     if (record->entry.payload_bytes > LOG_ENTRY_PAYLOAD_BYTES_MAX ||
         bytes > self->limit - self->position) {
-        return s_bad (self, "the record does not fit into its segment");
+        return s_bad (self, "the record extends past the end of its segment");
     }
     if (self->bytes - at < bytes) {
         return s_more (self, bytes);

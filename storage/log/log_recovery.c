@@ -153,7 +153,7 @@ static int s_load_chain (log_recovery_t *self, uint64_t *seq)
             if (header->salt != next->salt || header->first_index > next->first_index) {
                 return log_recovery_corrupt (
                     self, next->seq, 0, 0,
-                    "the segment does not continue the previous segment that its header names");
+                    "the segment's header does not match the previous segment");
             }
         }
         bool oldest = (header->flags & LOG_SEGMENT_RESTART) != 0 ||
@@ -233,7 +233,7 @@ int log_recovery_load_window (log_recovery_t *self, vfs_file_t *file, const log_
     }
     if (got < run->need) {
         return log_recovery_corrupt (self, segment->header.seq, run->position + got, 0,
-                                     "the file is shorter than it was");
+                                     "the file has been truncated");
     }
     run->data = self->window;
     run->bytes = got;
@@ -340,7 +340,8 @@ static int s_scan_last (log_recovery_t *self, log_segment_t *segment, vfs_file_t
     uint64_t seq = segment->header.seq;
     if (segment->file_bytes < segment->header.segment_bytes) {
         // It had its full size before it got its name.
-        return log_recovery_corrupt (self, seq, segment->file_bytes, 0, "the file was cut short");
+        return log_recovery_corrupt (self, seq, segment->file_bytes, 0,
+                                     "the file has been truncated");
     }
     s_begin (self, segment, &run);
     for (;;) {
@@ -355,7 +356,7 @@ static int s_scan_last (log_recovery_t *self, log_segment_t *segment, vfs_file_t
             }
             if (record.entry.type == LOG_RECORD_END) {
                 return log_recovery_corrupt (self, seq, record.offset, segment->last_index + 1,
-                                             "the segment that continues this one is missing");
+                                             "the next segment is missing");
             }
             break;
         case LOG_RUN_MORE: {

@@ -138,8 +138,8 @@ static int s_repair_tail (log_recovery_t *self, const log_segment_t *segment)
     int rc = 0;
     if (self->torn_to > 0) {
         dt_log_warn (self->options->env, "log",
-                     "%s: an unfinished write of %llu bytes at offset %llu is cut off after entry "
-                     "%llu (%s)",
+                     "%s: an unfinished write of %llu bytes at offset %llu was cut off; the log "
+                     "now ends at entry %llu (%s)",
                      self->report->file, (unsigned long long) self->report->torn_bytes,
                      (unsigned long long) self->torn_from, (unsigned long long) segment->last_index,
                      self->report->why);

@@ -80,7 +80,7 @@ int log_recovery_survey (log_recovery_t *self, vfs_file_t *file, const log_segme
         }
         if (got < bytes) {
             return log_recovery_corrupt (self, segment->header.seq, from + got, 0,
-                                         "the file is shorter than it was");
+                                         "the file has been truncated");
         }
         for (size_t at = 0; at < bytes;) {
             uint64_t sector_end = log_align (from + at + 1, LOG_FLUSH_ALIGN) - from;
@@ -206,14 +206,15 @@ int log_recovery_check_bounds (log_recovery_t *self)
     uint64_t hint = options->durable_hint;
     if (hint > last->last_index && hint > options->snapshot_index) {
         return log_recovery_corrupt (self, last->header.seq, last->end_offset, last->last_index + 1,
-                                     "entries that were committed are missing at the end");
+                                     "committed entries are missing from the end of the log");
     }
     uint64_t snapshot = options->snapshot_index;
     uint64_t before = oldest->header.first_index - 1;
     if (before > snapshot) {
         log_recovery_place (self, oldest->header.seq, 0, snapshot + 1,
                             "the log begins after the end of the snapshot");
-        dt_log_error (options->env, "log", "%s: the log begins at %llu, the snapshot ends at %llu",
+        dt_log_error (options->env, "log",
+                      "%s: the log begins at entry %llu, but the snapshot ends at entry %llu",
                       self->report->file, (unsigned long long) before + 1,
                       (unsigned long long) snapshot);
         return DT_ERR_GAP;

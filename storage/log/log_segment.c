@@ -106,7 +106,7 @@ int log_segment_header_decode (const uint8_t *block, log_segment_header_t *heade
     if (header->segment_bytes < LOG_SEGMENT_BYTES_MIN ||
         header->segment_bytes > LOG_SEGMENT_BYTES_MAX || header->first_index == 0 ||
         header->first_index > INT64_MAX || header->prev_seq >= header->seq) {
-        *why = "the segment header has impossible values";
+        *why = "the segment header contains invalid values";
         return DT_ERR_CORRUPT;
     }
     return 0;

@@ -26,7 +26,8 @@ int log_store_fail (log_store_t *self, int rc, const char *what)
     dt_assert (rc != 0);
     if (self->failed == 0) {
         self->failed = DT_ERR_DISK_FAILED;
-        dt_log_error (self->env, "log", "%s: %s failed: %s; nothing more is written here",
+        dt_log_error (self->env, "log",
+                      "%s: %s failed: %s; no further writes will be made to this log",
                       self->directory, what, dt_error_text (rc));
     }
     return self->failed;

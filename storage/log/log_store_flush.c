@@ -24,7 +24,7 @@ int log_store_roll (log_store_t *self, const log_roll_t *roll)
         roll->segment_bytes > self->least_bytes ? roll->segment_bytes : self->least_bytes;
     int fit_rc = log_spares_resize (&self->spares, self->least_bytes, self->segment_bytes);
     if (fit_rc) {
-        return log_store_fail (self, fit_rc, "closing a spare");
+        return log_store_fail (self, fit_rc, "closing a spare segment");
     }
     log_spare_t spare;
     if (!log_spares_take (&self->spares, bytes, &spare)) {
@@ -72,7 +72,7 @@ int log_store_roll (log_store_t *self, const log_roll_t *roll)
         if (rc == 0 && !dt_planted (DT_PLANTED_SKIP_DIRECTORY_SYNC)) {
             rc = self->vfs->ops->sync_directory (self->vfs, self->directory);
         }
-        rc = rc ? log_store_fail (self, rc, "naming a segment") : 0;
+        rc = rc ? log_store_fail (self, rc, "renaming a segment") : 0;
     }
     if (rc) {
         (void) spare.file->ops->close (spare.file);

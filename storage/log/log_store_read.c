@@ -123,7 +123,8 @@ static int s_collect (log_store_t *self, read_t *read, log_run_t *run, log_batch
             return 0; // if it is damage, the next read begins with it
         }
         if (result != LOG_RUN_RECORD) {
-            return s_damaged (self, read, run, result == LOG_RUN_BAD ? run->why : "no record");
+            return s_damaged (self, read, run,
+                              result == LOG_RUN_BAD ? run->why : "no record was found");
         }
         const log_entry_t *entry = &record.entry;
         bool is_entry = entry->type <= LOG_ENTRY_TYPE_LAST;
@@ -156,7 +157,7 @@ static int s_read_runs (log_store_t *self, read_t *read, log_batch_t **batch_p)
         log_run_t run = log_store_run (self, read->segment, read->place.offset, read->place.chain);
         uint64_t bytes = want > need ? want : need;
         if (run.limit < run.position) {
-            return s_damaged (self, read, &run, "the file is shorter than it was");
+            return s_damaged (self, read, &run, "the file has been truncated");
         }
         bytes = bytes < run.limit - run.position ? bytes : run.limit - run.position;
         dt_blob_t *blob = dt_blob_new (bytes);
@@ -171,9 +172,9 @@ static int s_read_runs (log_store_t *self, read_t *read, log_batch_t **batch_p)
         if (rc == 0 && self->changes != read->changes) {
             rc = DT_ERR_AGAIN;
         } else if (rc == 0 && run.bytes < need && unreadable != UINT64_MAX) {
-            rc = s_damaged (self, read, &run, "the disk cannot read it");
+            rc = s_damaged (self, read, &run, "the disk cannot read the record");
         } else if (rc == 0 && run.bytes < need) {
-            rc = s_damaged (self, read, &run, "the file is shorter than it was");
+            rc = s_damaged (self, read, &run, "the file has been truncated");
         }
         log_batch_t *batch = NULL;
         if (rc == 0) {

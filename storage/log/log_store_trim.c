@@ -21,7 +21,7 @@ static int s_remove (log_store_t *self, log_segment_t *segment, uint64_t *retire
     if (rc == 0 && segment->index_saved) {
         log_index_path (path, self->directory, segment->header.seq);
         rc = self->vfs->ops->unlink (self->vfs, path);
-        rc = rc && rc != DT_ERR_NOT_FOUND ? log_store_fail (self, rc, "removing an index") : 0;
+        rc = rc && rc != DT_ERR_NOT_FOUND ? log_store_fail (self, rc, "removing an index file") : 0;
     }
     if (rc == 0) {
         log_segment_path (path, self->directory, segment->header.seq);
@@ -191,7 +191,7 @@ static int s_shorten (log_store_t *self, log_segment_t *segment, bool was_curren
     uint64_t bytes = log_align (segment->end_offset + LOG_SEGMENT_RESERVED, 4096);
     if (rc == 0 && bytes < segment->file_bytes) {
         rc = file->ops->truncate (file, bytes);
-        rc = rc ? log_store_fail (self, rc, "shortening a segment") : 0;
+        rc = rc ? log_store_fail (self, rc, "truncating a segment") : 0;
         segment->file_bytes = bytes;
     }
     if (!was_current) {
@@ -483,7 +483,7 @@ static int s_prepare (log_store_t *self)
 {
     s_fit_short_disk (self);
     int rc = log_spares_limit (&self->spares, self->is_short ? 1 : self->spares_max);
-    rc = rc ? log_store_fail (self, rc, "removing a spare") : log_store_reap (self);
+    rc = rc ? log_store_fail (self, rc, "removing a spare segment") : log_store_reap (self);
     log_segment_t *segment;
     while (rc == 0 && (segment = s_without_index (self)) != NULL) {
         rc = s_save_index (self, segment);

@@ -15,13 +15,13 @@ void log_writer_fail (log_writer_t *self, int rc)
     self->failed = true;
     if (rc == DT_ERR_NO_SPACE) {
         dt_log_warn (self->env, actor_name (self->actor),
-                     "the disk under %s is full and the node is stopping: writes that wait for "
-                     "space are abandoned",
+                     "the disk under %s is full and the node is stopping: abandoning the writes "
+                     "that are waiting for space",
                      self->directory);
     } else {
         dt_log_error (self->env, actor_name (self->actor),
-                      "the disk under %s failed (%s): the group stops; when the disk works again, "
-                      "run dtctl group restart",
+                      "the disk under %s failed (%s): stopping the group; once the disk works "
+                      "again, run dtctl group restart",
                       self->directory, dt_error_text (rc));
     }
     log_writer_failed_t *failed = log_writer_message_new (LOG_WRITER_FAILED);
@@ -37,8 +37,8 @@ void log_writer_tell_full (log_writer_t *self, bool on)
     self->full = on;
     if (on) {
         dt_log_warn (self->env, actor_name (self->actor),
-                     "no space left for the log under %s: writes are refused, reads continue; free "
-                     "some space on that disk",
+                     "no space left for the log under %s: writes are refused, but reads continue; "
+                     "free some space on that disk",
                      self->directory);
     } else {
         dt_log_info (self->env, actor_name (self->actor), "there is space for the log again");
@@ -151,10 +151,12 @@ static void s_tell_stalled (log_writer_t *self, bool on, int64_t since_ns)
     int64_t taken_ms = (fiber_now_ns () - since_ns) / 1000000;
     if (on) {
         dt_log_warn (self->env, actor_name (self->actor),
-                     "the disk under %s has not finished a write for %lld ms; writes wait for it",
+                     "the disk under %s has not finished a write for %lld ms; writes are blocked "
+                     "until it does",
                      self->directory, (long long) taken_ms);
     } else {
-        dt_log_info (self->env, actor_name (self->actor), "the disk under %s writes again: %lld ms",
+        dt_log_info (self->env, actor_name (self->actor),
+                     "the disk under %s completes writes again after stalling for %lld ms",
                      self->directory, (long long) taken_ms);
     }
     log_writer_stalled_t *stalled = log_writer_message_new (LOG_WRITER_STALLED);

@@ -84,7 +84,7 @@ static int s_scan (log_writer_t *self, const log_writer_open_t *open, log_writer
     }
     dt_log_warn (self->env, actor_name (self->actor),
                  "the log under %s is damaged in a part that the snapshot covers: discarding the "
-                 "entries before %llu",
+                 "entries before index %llu",
                  self->directory, (unsigned long long) open->snapshot_index);
     log_batch_unref (&opened->configs);
     opened->terms_count = 0;
@@ -136,12 +136,11 @@ static int s_open_hard_state (log_writer_t *self, const log_writer_open_t *open,
 static void s_say_opened (log_writer_t *self, const char *path, int rc, const log_report_t *report)
 {
     if (rc == DT_ERR_CORRUPT) {
-        dt_log_error (
-            self->env, actor_name (self->actor),
-            "log %s is corrupt: file %s, offset %llu, entry %llu: %s; nothing was changed; "
-            "see dtutl verify log",
-            path, report->file, (unsigned long long) report->offset,
-            (unsigned long long) report->index, report->why);
+        dt_log_error (self->env, actor_name (self->actor),
+                      "log %s is corrupt: file %s, offset %llu, entry %llu: %s; no files were "
+                      "changed; run dtutl verify log for details",
+                      path, report->file, (unsigned long long) report->offset,
+                      (unsigned long long) report->index, report->why);
     } else if (rc == 0) {
         bool clean = report->verdict == LOG_VERDICT_CLEAN; // as thousands of others
         dt_log (self->env, clean ? DT_LOG_DEBUG : DT_LOG_INFO, actor_name (self->actor),
@@ -149,7 +148,7 @@ static void s_say_opened (log_writer_t *self, const char *path, int rc, const lo
                 (unsigned long long) report->first_index, (unsigned long long) report->last_index,
                 (unsigned long long) report->entries,
                 report->verdict == LOG_VERDICT_TORN      ? "an unfinished last write was cut off"
-                : report->verdict == LOG_VERDICT_CORRUPT ? "the intact part of a damaged log"
+                : report->verdict == LOG_VERDICT_CORRUPT ? "the rest of the log is damaged"
                                                          : "clean");
     }
 }
@@ -161,9 +160,9 @@ static void s_say_repair (log_writer_t *self, uint64_t last)
         snprintf (until, sizeof until, "%llu", (unsigned long long) self->repair_until);
     }
     dt_log_error (self->env, actor_name (self->actor),
-                  "REPAIR: the log under %s lost entries: it ends at %llu, but entries up to %s "
-                  "may have been acknowledged. This node does not vote or count towards the quorum "
-                  "until it has fetched them from other nodes",
+                  "REPAIR: the log under %s lost entries: it ends at entry %llu, but entries up to "
+                  "%s may have been acknowledged. This node does not vote or count towards the "
+                  "quorum until it has fetched those entries from other nodes",
                   self->directory, (unsigned long long) last, until);
 }
 

@@ -83,8 +83,8 @@ static void s_count_entry (void *argument, const char *name, bool is_directory)
 static int s_refuse_content (data_dir_t *self, const char *name)
 {
     dt_log_error (self->env, "data",
-                  "%s is not empty (it contains '%s') but has no identity file: it is not a data "
-                  "directory, or the file was lost; choose another directory",
+                  "%s is not empty (it contains '%s') but has no identity file: either it is not a "
+                  "data directory, or the identity file was lost; choose another directory",
                   self->name, name);
     return DT_ERR_FOREIGN;
 }
@@ -115,9 +115,9 @@ static int s_initialise (data_dir_t *self, bool is_new, bool restored)
     }
     if (!is_new) {
         dt_log_error (self->env, "data",
-                      "%s is empty, expected the data of node %u of cluster %llu: if its disk was "
-                      "lost, remove the node from its groups and add it under a new id; if the "
-                      "node has never run, start it as a new node",
+                      "%s is empty, but it should contain the data of node %u of cluster %llu: if "
+                      "the node's disk was lost, remove the node from its groups and add it under "
+                      "a new id; if the node has never run, start it as a new node",
                       self->name, self->identity.node_id,
                       (unsigned long long) self->identity.cluster_id);
         return DT_ERR_NOT_FOUND;
@@ -147,7 +147,7 @@ static int s_check_owner (data_dir_t *self, const data_dir_identity_t *found)
         return 0;
     }
     dt_log_error (self->env, "data",
-                  "%s belongs to node %u of cluster %llu, expected node %u of cluster %llu: "
+                  "%s belongs to node %u of cluster %llu, but this is node %u of cluster %llu: "
                   "correct the configured node id, cluster id or directory",
                   self->name, found->node_id, (unsigned long long) found->cluster_id,
                   wanted->node_id, (unsigned long long) wanted->cluster_id);
@@ -167,8 +167,8 @@ static int s_open_existing (data_dir_t *self, const data_dir_identity_t *found)
         // The identity is written last: what it stands beside was there.
         dt_log_error (self->env, "data",
                       "%s has an identity file, but its directory '%s' is missing: the votes and "
-                      "log of node %u are lost, so it must not vote; restore the directory, or "
-                      "replace the node with one that has a new id (dtctl member replace)",
+                      "log of node %u are lost, so the node must not vote; restore the directory, "
+                      "or replace the node with one that has a new id (dtctl member replace)",
                       self->name, s_groups, self->identity.node_id);
         return DT_ERR_CORRUPT;
     }
@@ -189,13 +189,14 @@ static int s_refuse (data_dir_t *self, int rc, const char *why)
 {
     const char *remedy = "check the disk";
     if (rc == DT_ERR_NEWER_FORMAT) {
-        remedy = "run the version that wrote it, or a later one";
+        remedy = "run the version that wrote the directory, or a later one";
     } else if (rc == DT_ERR_CORRUPT) {
         remedy = "restore the file, or replace the node under a new id";
     } else if (rc == DT_ERR_PERMISSION) {
-        remedy = "give the node's user access to it";
+        remedy = "give the node's user access to the directory";
     }
-    dt_log_error (self->env, "data", "%s: %s (%s), expected node %u of cluster %llu: %s",
+    dt_log_error (self->env, "data",
+                  "%s: %s (%s), so node %u of cluster %llu cannot use the directory: %s",
                   self->name, why, dt_error_text (rc), self->identity.node_id,
                   (unsigned long long) self->identity.cluster_id, remedy);
     return rc;

@@ -61,7 +61,7 @@ int data_dir_identity_decode (const uint8_t *data, size_t bytes, data_dir_identi
         return DT_ERR_CORRUPT;
     }
     if (bytes_get_u32 (data + 12) != s_identity_crc (data)) {
-        *why = "the identity file has a wrong checksum";
+        *why = "the identity file has an incorrect checksum";
         return DT_ERR_CORRUPT;
     }
     if (bytes_get_u32 (data + 8) > DATA_DIR_VERSION) {

@@ -77,7 +77,8 @@ int disk_reserve_keep (disk_reserve_t *self)
     }
     unsigned whole_and_short = WHOLE | IS_SHORT; // else it was given meanwhile
     if (atomic_compare_exchange_strong (&self->state, &whole_and_short, WHOLE)) {
-        dt_log_info (self->options.env, "disk", "there is space again: all writes are accepted");
+        dt_log_info (self->options.env, "disk",
+                     "the disk has free space again: all writes are accepted");
     }
     return 0;
 }

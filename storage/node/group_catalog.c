@@ -94,7 +94,7 @@ static int s_check_header (const uint8_t *data, size_t bytes, const char **why)
         return s_refuse (why, DT_ERR_CORRUPT, "the catalog of groups has an unknown format");
     }
     if (bytes_get_u32 (data + 12) != s_crc (data, bytes)) {
-        return s_refuse (why, DT_ERR_CORRUPT, "the catalog of groups has a wrong checksum");
+        return s_refuse (why, DT_ERR_CORRUPT, "the catalog of groups has an incorrect checksum");
     }
     if (bytes_get_u32 (data + 8) > GROUP_CATALOG_VERSION) {
         return s_refuse (why, DT_ERR_NEWER_FORMAT, "the catalog of groups has a newer format");

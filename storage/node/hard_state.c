@@ -150,9 +150,10 @@ static int s_load_slot (const hard_state_options_t *options, vfs_file_t *file, u
         rc = hard_state_slot_decode (&options->identity, data, number, slot);
     }
     if (rc == 0 && slot->state == HARD_STATE_SLOT_BAD) {
-        dt_log_warn (options->env, "hard state",
-                     "%s: the copy of term and vote at offset %llu is damaged or cannot be read",
-                     options->path, (unsigned long long) offset);
+        dt_log_warn (
+            options->env, "hard state",
+            "%s: the copy of the term and vote at offset %llu is damaged or cannot be read",
+            options->path, (unsigned long long) offset);
     }
     return rc;
 }
@@ -181,10 +182,10 @@ static int s_load (const hard_state_options_t *options, vfs_file_t *file, loaded
     }
     rc = s_load_slots (options, file, loaded);
     if (rc == DT_ERR_NEWER_FORMAT) {
-        return s_refuse (options, rc, "start the version that wrote it, or a later one");
+        return s_refuse (options, rc, "run the version that wrote the file, or a later one");
     }
     if (rc == DT_ERR_FOREIGN) {
-        return s_refuse (options, rc, "it belongs to another cluster, group or node");
+        return s_refuse (options, rc, "the file belongs to another cluster, group or node");
     }
     if (rc) {
         return rc;
@@ -193,8 +194,8 @@ static int s_load (const hard_state_options_t *options, vfs_file_t *file, loaded
     return loaded->newest >= 0
                ? 0
                : s_refuse (options, DT_ERR_CORRUPT,
-                           "term and vote are lost: the copies that can still be read may be out "
-                           "of date; replace the node under a new id");
+                           "the term and vote are lost: the copies that can still be read may be "
+                           "out of date; replace the node under a new id");
 }
 
 static int s_write_slot (hard_state_t *self, const hard_state_value_t *value, uint64_t generation,

@@ -65,22 +65,22 @@ void snapshot_header_encode (snapshot_header_t *header, dt_buffer_t *out)
 int snapshot_header_peek (const uint8_t *data, uint32_t *header_bytes, const char **why)
 {
     if (bytes_get_u64 (data) != HEADER_MAGIC) {
-        return s_corrupt (why, "no snapshot header");
+        return s_corrupt (why, "the file has no snapshot header");
     }
     uint32_t bytes = bytes_get_u32 (data + 76);
     uint32_t version = bytes_get_u32 (data + 8);
     if (bytes < SNAPSHOT_HEADER_FIXED_BYTES || bytes > SNAPSHOT_HEADER_BYTES_MAX) {
-        return s_corrupt (why, "impossible size in the header");
+        return s_corrupt (why, "the header contains an invalid size");
     }
     if (version > SNAPSHOT_VERSION) {
         // Perhaps only a flipped bit: decode checks the crc, whose place never changes.
-        *why = "newer format version";
+        *why = "the file has a newer format version";
         *header_bytes = bytes;
         return DT_ERR_NEWER_FORMAT;
     }
     uint32_t config_bytes = bytes_get_u32 (data + 72);
     if (config_bytes > SNAPSHOT_CONFIG_BYTES_MAX || bytes != snapshot_header_size (config_bytes)) {
-        return s_corrupt (why, "impossible size in the header");
+        return s_corrupt (why, "the header contains an invalid size");
     }
     *header_bytes = bytes;
     return 0;
@@ -91,7 +91,7 @@ int snapshot_header_decode (const uint8_t *data, size_t bytes, snapshot_header_t
 {
     uint32_t header_bytes;
     if (bytes < SNAPSHOT_HEADER_FIXED_BYTES) {
-        return s_corrupt (why, "file too short for a header");
+        return s_corrupt (why, "the file is too short for a header");
     }
     uint32_t crc = bytes_get_u32 (data + 12);
     int rc = snapshot_header_peek (data, &header_bytes, why);
@@ -99,7 +99,7 @@ int snapshot_header_decode (const uint8_t *data, size_t bytes, snapshot_header_t
         return rc;
     }
     if (bytes != header_bytes || s_block_crc (0, data, bytes) != crc) {
-        return s_corrupt (why, "wrong checksum of the header");
+        return s_corrupt (why, "the header's checksum is wrong");
     }
     if (rc) {
         return rc;
@@ -140,10 +140,10 @@ int snapshot_chunk_verify (const uint8_t *chunk, uint32_t salt, uint32_t number,
         return s_corrupt (why, "a chunk is missing");
     }
     if (bytes_get_u32 (chunk + 8) != number || bytes_get_u32 (chunk + 12) != body_bytes) {
-        return s_corrupt (why, "wrong number or size of a chunk");
+        return s_corrupt (why, "a chunk has the wrong sequence number or size");
     }
     if (bytes_get_u32 (chunk + 4) != dt_crc32c (salt, chunk + 8, 8 + (size_t) body_bytes)) {
-        return s_corrupt (why, "wrong checksum of a chunk");
+        return s_corrupt (why, "a chunk's checksum is wrong");
     }
     return 0;
 }
@@ -200,13 +200,13 @@ int snapshot_trailer_decode (const uint8_t *data, const snapshot_header_t *heade
                              uint64_t file_bytes, snapshot_trailer_t *trailer, const char **why)
 {
     if (bytes_get_u64 (data) != TRAILER_MAGIC) {
-        return s_corrupt (why, "no trailer: the file is incomplete");
+        return s_corrupt (why, "the file is incomplete: it has no trailer");
     }
     if (bytes_get_u32 (data + 12) != s_block_crc (header->salt, data, SNAPSHOT_TRAILER_BYTES)) {
-        return s_corrupt (why, "wrong checksum of the trailer");
+        return s_corrupt (why, "the trailer's checksum is wrong");
     }
     if (bytes_get_u32 (data + 8) > SNAPSHOT_VERSION) {
-        *why = "newer format version";
+        *why = "the file has a newer format version";
         return DT_ERR_NEWER_FORMAT;
     }
     *trailer = (snapshot_trailer_t){
@@ -221,7 +221,7 @@ int snapshot_trailer_decode (const uint8_t *data, const snapshot_header_t *heade
         return s_corrupt (why, "the trailer belongs to another snapshot");
     }
     if (!s_trailer_fits (trailer, header, file_bytes)) {
-        return s_corrupt (why, "sizes in the trailer do not fit the file");
+        return s_corrupt (why, "the sizes in the trailer do not match the file");
     }
     return 0;
 }

@@ -47,7 +47,7 @@ static int s_read (snapshot_reader_t *self, void *data, size_t bytes, uint64_t o
         return rc == DT_ERR_CLOSED ? rc : DT_ERR_IO;
     }
     if (got < bytes) {
-        self->why = "file too short";
+        self->why = "the file is too short";
         return DT_ERR_CORRUPT;
     }
     return 0;
@@ -61,11 +61,11 @@ static int s_foreign (snapshot_reader_t *self)
         return 0;
     }
     dt_log_error (self->store->env, "snapshot",
-                  "%s belongs to group %u of cluster %llu, not to group %u of cluster %llu; "
-                  "move it away",
+                  "%s belongs to group %u of cluster %llu, not to group %u of cluster %llu; move "
+                  "the file out of the data directory",
                   self->path, found->group_id, (unsigned long long) found->cluster_id,
                   wanted->group_id, (unsigned long long) wanted->cluster_id);
-    self->why = "it belongs to another group or cluster";
+    self->why = "the snapshot belongs to another group or cluster";
     return DT_ERR_FOREIGN;
 }
 
@@ -94,7 +94,7 @@ static int s_read_header (snapshot_reader_t *self, uint64_t index, uint64_t term
     }
     rc = s_foreign (self);
     if (rc == 0 && (self->header.meta.index != index || self->header.meta.term != term)) {
-        self->why = "index or term differ from the file's name";
+        self->why = "the snapshot's index or term does not match its file name";
         rc = DT_ERR_CORRUPT;
     }
     return rc;
@@ -104,7 +104,7 @@ static int s_read_trailer (snapshot_reader_t *self)
 {
     uint8_t *data = self->chunk;
     if (self->file_bytes < (uint64_t) self->header.header_bytes + SNAPSHOT_TRAILER_BYTES) {
-        self->why = "file too short";
+        self->why = "the file is too short";
         return DT_ERR_CORRUPT;
     }
     int rc = s_read (self, data, SNAPSHOT_TRAILER_BYTES, self->file_bytes - SNAPSHOT_TRAILER_BYTES);
@@ -242,7 +242,7 @@ static int s_next (snapshot_reader_t *self, const uint8_t **data, size_t *bytes)
 {
     if (self->position == self->trailer.total_bytes) {
         if (self->in_order && self->digest != self->trailer.content_digest) {
-            self->why = "wrong digest of the content";
+            self->why = "the content does not match its digest";
             return DT_ERR_CORRUPT;
         }
         *bytes = 0;

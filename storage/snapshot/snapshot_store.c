@@ -57,7 +57,7 @@ int snapshot_disk_error (snapshot_store_t *store, int rc, const char *call, cons
         return rc;
     }
     dt_log_error (store->env, "snapshot",
-                  "group %u: cannot %s %s: %s; no more snapshots are written here",
+                  "group %u: cannot %s %s: %s; this node will write no more snapshots of the group",
                   store->identity.group_id, call, path, dt_error_text (rc));
     store->failed = DT_ERR_DISK_FAILED;
     return store->failed;
@@ -330,10 +330,10 @@ int snapshot_store_newest (snapshot_store_t *self, snapshot_info_t *info, snapsh
             break;
         }
         rc = DT_ERR_CORRUPT;
-        dt_log_error (self->env, "snapshot", "group %u: %s does not verify: %s (offset %llu); %s",
-                      self->identity.group_id, one.file, one.why, (unsigned long long) one.offset,
-                      i + 1 < count ? "trying the previous snapshot"
-                                    : "there is no other snapshot");
+        dt_log_error (
+            self->env, "snapshot", "group %u: %s failed verification: %s (offset %llu); %s",
+            self->identity.group_id, one.file, one.why, (unsigned long long) one.offset,
+            i + 1 < count ? "trying the previous snapshot" : "there is no other snapshot");
     }
     free (snapshots);
     if (report) {

@@ -180,7 +180,7 @@ static int s_read_back (snapshot_writer_t *self, snapshot_info_t *info)
     }
     if (rc) {
         dt_log_error (self->store->env, "snapshot",
-                      "group %u: %s was written and cannot be read back: %s (offset %llu)",
+                      "group %u: %s was written but cannot be read back: %s (offset %llu)",
                       self->store->identity.group_id, self->path, report.why,
                       (unsigned long long) report.offset);
         self->failed = rc == DT_ERR_IO ? DT_ERR_IO : DT_ERR_CORRUPT;

@@ -477,7 +477,7 @@ int vfs_posix_make_root (const char *root, const dt_env_t *env)
         return 0;
     }
     int error = errno;
-    dt_log_error (env, "disk", "make %s: %s (errno %d)", root, strerror (error), error);
+    dt_log_error (env, "disk", "cannot create %s: %s (errno %d)", root, strerror (error), error);
     return s_rc (error);
 }
 
@@ -487,7 +487,7 @@ int vfs_posix_new (const char *root, const dt_env_t *env, vfs_posix_t **self_p)
     if (fd < 0) {
         int error = errno;
         char reason[REASON_BYTES];
-        dt_log_error (env, "disk", "open %s: %s (errno %d)", root,
+        dt_log_error (env, "disk", "cannot open %s: %s (errno %d)", root,
                       s_reason (error, AT_FDCWD, root, reason), error);
         return s_rc (error);
     }

@@ -196,10 +196,11 @@ static bool s_await_descriptor (vfs_uring_t *self, const char *path)
     int64_t now_ns = fiber_now_ns ();
     if (now_ns >= self->scarce_log_ns) {
         self->scarce_log_ns = now_ns + SCARCE_LOG_NS;
-        dt_log_error (self->env, "disk",
-                      "no file descriptor is left to open %s, so writes wait: the process has too "
-                      "many clients or files; raise the limit (ulimit -n, LimitNOFILE=)",
-                      path);
+        dt_log_error (
+            self->env, "disk",
+            "no file descriptor is left to open %s, so writes are blocked: the process has too "
+            "many connections or open files; raise the limit (ulimit -n, LimitNOFILE=)",
+            path);
     }
     return fiber_sleep_until (now_ns + SCARCE_RETRY_NS) == 0;
 }

@@ -554,7 +554,8 @@ START_TEST (where_io_uring_is_refused_a_thread_does_its_work)
     s_rig_t rig;
     s_init (&rig, true);
     ck_assert_str_eq (fiber_backend_real_disk (rig.backend), "thread");
-    ck_assert_ptr_nonnull (strstr (rig.log.last, "io_uring is refused (Operation not permitted)"));
+    ck_assert_ptr_nonnull (
+        strstr (rig.log.last, "io_uring is not available (Operation not permitted)"));
     s_open_file (&rig);
     fiber_start (rig.group, "disk", s_disk_calls, &rig, NULL);
     s_run (&rig);

@@ -166,14 +166,14 @@ START_TEST (flood_of_log_lines_is_thinned_out_and_hides_no_other_level)
         dt_log_warn (&env, "test", "a broken frame");
     }
     bool told = false;
-    ck_assert_int_lt (s_count_lines (fd, "left out", &told), 40000);
+    ck_assert_int_lt (s_count_lines (fd, "were omitted", &told), 40000);
     dt_log_error (&env, "test", "the disk is full");
     bool found = false;
     s_count_lines (fd, "the disk is full", &found);
     ck_assert (found);
     while (!told) { // until the next line is due
         dt_log_warn (&env, "test", "a broken frame");
-        s_count_lines (fd, "left out", &told);
+        s_count_lines (fd, "were omitted", &told);
     }
     close (fd);
 }

@@ -120,17 +120,17 @@ START_TEST (what_is_wrong_with_a_file_is_named_with_its_line)
         size_t bytes;
         const char *why;
     } cases[] = {
-        {"a\0 = b", 6, "0: it is not text"},
-        {"abc\0", 4, "0: it is not text"},
+        {"a\0 = b", 6, "0: it is not a text file"},
+        {"abc\0", 4, "0: it is not a text file"},
         {"a = b\r\nc: d\r\n", 13, "a=b;2: expected name = value"},
         {"a b\n", 4, "1: expected name = value"},
         {"= b\n", 4, "1: expected name = value"},
         {"\n\na = \"b\n", 9, "3: a closing quote is missing"},
         {"a = \"b\" c\n", 10, "1: there is text after"},
-        {"a = \x01\n", 6, "1: it has a control character"},
+        {"a = \x01\n", 6, "1: the line contains a control character"},
         {"a = \xe2\x80\x9c"
          "b\xe2\x80\x9d\n",
-         12, "1: these are typographic quotes"},
+         12, "1: the value has typographic quotes"},
     };
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
         const char *said = s_read_config (cases[i].text, cases[i].bytes);

@@ -85,9 +85,10 @@ START_TEST (what_is_wrong_is_said_with_its_line)
     ck_assert_str_eq (s_wrong ("read", false),
                       "1 a permission must be followed by a path, or by . for everything");
     ck_assert_str_eq (s_wrong ("operate x", true),
-                      "1 operate applies to nodes and groups and takes no path");
-    ck_assert_str_eq (s_wrong ("key 12", false), "1 a client key is 64 hex digits, in lower case");
-    ck_assert_str_eq (s_wrong ("role a.b", false), "1 a role is one name without a dot");
+                      "1 the operate permission applies to nodes and groups and takes no path");
+    ck_assert_str_eq (s_wrong ("key 12", false), "1 a client key must be 64 lower-case hex digits");
+    ck_assert_str_eq (s_wrong ("role a.b", false),
+                      "1 a role name must not be empty or contain a dot");
     ck_assert_int_eq (s_wrong ("role a", true)[0], '1');
     ck_assert_int_eq (s_wrong ("key " KEY_A, true)[0], '1');
     ck_assert_int_eq (s_wrong (" read a", true)[0], '1');

@@ -168,8 +168,8 @@ START_TEST (what_is_granted_is_done_at_once)
     ck_assert_int_eq (kv_get (&s_kv, "app.a", 0), DTKV_DENIED);
     s_rules ("@access.who.alice", NULL);
     ck_assert_int_eq (kv_get (&s_kv, "secret.x", 0), DTKV_DENIED);
-    ck_assert_str_eq (s_why (),
-                      "anyone, without a principal's key, may do nothing (dtctl access add)");
+    ck_assert_str_eq (s_why (), "anyone has no permissions: the client has no key that is "
+                                "registered to a principal (see dtctl access add)");
 }
 END_TEST
 
@@ -501,7 +501,7 @@ START_TEST (a_wrong_rule_is_refused_with_its_line)
     ck_assert_int_eq (strncmp (s_why (), "line 2: ", 8), 0);
     ck_assert_int_eq (kv_put (&s_kv, "@access.who.cy", "read a\n" KEY ("aa"), 0),
                       DTKV_CLIENT_REQ_ERROR);
-    ck_assert_str_eq (s_why (), "line 2: alice has this key");
+    ck_assert_str_eq (s_why (), "line 2: alice already has this client key");
     ck_assert_int_eq (kv_put (&s_kv, "@access.x", "", 0), DTKV_CLIENT_REQ_ERROR);
     ck_assert_int_eq (kv_put (&s_kv, "@access.who.a b", "", 0), DTKV_CLIENT_REQ_ERROR);
     ck_assert_int_eq (kv_put_temp (&s_kv, "@access.who.cy", "", 1000, 0), DTKV_CLIENT_REQ_ERROR);

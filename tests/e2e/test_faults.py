@@ -244,7 +244,7 @@ def test_wrong_settings_are_refused(workspace):
     refused(node, 2, "segment-size", segment_size="5000")
     refused(node, 2, "unknown flag", frobnicate=1)
     refused(node, 2, "unknown key 'datadir'", config=workspace.file("bad.zpl", "datadir = /tmp\n"))
-    refused(node, 2, "not text", config=workspace.file("bin.zpl", b"\x00\x01\x02"))
+    refused(node, 2, "not a text file", config=workspace.file("bin.zpl", b"\x00\x01\x02"))
     refused(node, 2, "cannot read", config=workspace.directory("folder"))
     for endpoint in ("nonsense", "tcp://127.0.0.1", "tcp://127.0.0.1:70000", "tcp://:9332", "udp://127.0.0.1:1"):
         refused(node, 2, "is not a valid endpoint", service=endpoint)

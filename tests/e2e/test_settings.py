@@ -123,7 +123,7 @@ def test_a_file_is_read_as_editors_and_shells_write_it(workspace: lib.Workspace)
         workspace.file("binary.zpl", b"\x7fELF\0\0\1"),
         code=2,
     )
-    check("binary.zpl: it is not text" in ran.err, ran.err)
+    check("binary.zpl: it is not a text file" in ran.err, ran.err)
     path = workspace.file("wrong.zpl", text + "sevrice = *:7000\n")
     ran = dtd(workspace, "--check-config", "--config", path, code=2)
     check("line 4" in ran.err and "did you mean service?" in ran.err, ran.err)

@@ -155,20 +155,20 @@ END_TEST
 
 START_TEST (clocks_and_chance_are_found_and_named)
 {
-    s_expect (TALLY_ASKS_TIME, "replies differ from byte");
-    s_expect (TALLY_ASKS_TIME, "the machine asked for time ()");
-    s_expect (TALLY_ASKS_CHANCE, "the machine asked for random ()");
+    s_expect (TALLY_ASKS_TIME, "replies differ starting at byte");
+    s_expect (TALLY_ASKS_TIME, "the state machine called time ()");
+    s_expect (TALLY_ASKS_CHANCE, "the state machine called random ()");
 }
 END_TEST
 
 START_TEST (where_a_replica_runs_is_found_and_named)
 {
-    s_expect (TALLY_ASKS_PROCESS, "the machine asked for getpid ()");
-    s_expect (TALLY_ASKS_THREAD, "the machine asked for pthread_self ()");
-    s_expect (TALLY_ASKS_THREAD_ID, "the machine asked for gettid ()");
-    s_expect (TALLY_ASKS_HOST, "the machine asked for gethostname ()");
-    s_expect (TALLY_ASKS_PROCESSOR, "the machine asked for sched_getcpu ()");
-    s_expect (TALLY_ASKS_VARIABLE, "the machine asked for getenv ()");
+    s_expect (TALLY_ASKS_PROCESS, "the state machine called getpid ()");
+    s_expect (TALLY_ASKS_THREAD, "the state machine called pthread_self ()");
+    s_expect (TALLY_ASKS_THREAD_ID, "the state machine called gettid ()");
+    s_expect (TALLY_ASKS_HOST, "the state machine called gethostname ()");
+    s_expect (TALLY_ASKS_PROCESSOR, "the state machine called sched_getcpu ()");
+    s_expect (TALLY_ASKS_VARIABLE, "the state machine called getenv ()");
 }
 END_TEST
 

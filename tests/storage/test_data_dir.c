@@ -100,7 +100,8 @@ END_TEST
 START_TEST (empty_directory_of_a_node_that_is_not_new_is_refused)
 {
     ck_assert_int_eq (s_open_as (0xabc, 2, false), DT_ERR_NOT_FOUND);
-    ck_assert (quiet_env_said ("/data/x is empty, expected the data of node 2 of cluster 2748"));
+    ck_assert (quiet_env_said (
+        "/data/x is empty, but it should contain the data of node 2 of cluster 2748"));
     ck_assert (quiet_env_said ("under a new id"));
     ck_assert_uint_eq (vfs_sim_counters (s_disk)->changes, 0);
 }
@@ -110,7 +111,7 @@ START_TEST (directory_of_another_node_is_refused)
 {
     s_make ();
     ck_assert_int_eq (s_open_as (0xabc, 3, true), DT_ERR_FOREIGN);
-    ck_assert (quiet_env_said ("/data/x belongs to node 2 of cluster 2748, expected "
+    ck_assert (quiet_env_said ("/data/x belongs to node 2 of cluster 2748, but this is "
                                "node 3 of cluster 2748"));
 }
 END_TEST
@@ -244,7 +245,7 @@ START_TEST (newer_format_is_refused_with_the_remedy)
     data_dir_identity_encode (&identity, data);
     s_put_identity (data);
     ck_assert_int_eq (s_open_as (0xabc, 2, true), DT_ERR_NEWER_FORMAT);
-    ck_assert (quiet_env_said ("run the version that wrote it"));
+    ck_assert (quiet_env_said ("run the version that wrote the directory"));
 }
 END_TEST
 

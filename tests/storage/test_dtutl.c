@@ -387,7 +387,7 @@ START_TEST (damaged_snapshot_is_corrupt_and_says_where)
     s_flip ("groups/7/snapshots/00000000000000000010-00000000000000000003.snapshot", 4096 + 18);
     ck_assert_int_eq (s_run ("verify snapshot --data-dir %D -o json"), 9);
     json_t *snapshot = s_object ("snapshot", 0);
-    ck_assert_str_eq (s_text (snapshot, "why"), "wrong checksum of a chunk");
+    ck_assert_str_eq (s_text (snapshot, "why"), "a chunk's checksum is wrong");
     ck_assert_int_eq (s_integer (snapshot, "offset"), 4096);
     json_decref (snapshot);
 }
@@ -426,7 +426,7 @@ START_TEST (damaged_identity_is_corrupt)
     s_flip ("identity", 20);
     ck_assert_int_eq (s_run ("dump identity --data-dir %D -o json"), 9);
     json_t *identity = s_object ("identity", 0);
-    ck_assert_str_eq (s_text (identity, "why"), "the identity file has a wrong checksum");
+    ck_assert_str_eq (s_text (identity, "why"), "the identity file has an incorrect checksum");
     json_decref (identity);
     ck_assert_int_eq (s_run ("dump log --data-dir %D -o json"), 9);
     json_t *entry = s_object ("entry", 0); // the log is readable all the same

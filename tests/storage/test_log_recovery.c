@@ -423,7 +423,7 @@ START_TEST (entry_on_an_unreadable_page_is_damage_to_readers_and_no_other_is)
     }
     ck_assert_uint_gt (read, 5);
     ck_assert_uint_gt (damaged, 5);
-    ck_assert_ptr_nonnull (strstr (h.last_log, "the disk cannot read it"));
+    ck_assert_ptr_nonnull (strstr (h.last_log, "the disk cannot read the record"));
 }
 END_TEST
 

@@ -339,7 +339,7 @@ START_TEST (renamed_snapshot_is_refused)
     snapshot_info_t info;
     snapshot_report_t report;
     ck_assert_int_eq (snapshot_store_newest (s_store, &info, &report), DT_ERR_CORRUPT);
-    ck_assert_str_eq (report.why, "index or term differ from the file's name");
+    ck_assert_str_eq (report.why, "the snapshot's index or term does not match its file name");
 }
 END_TEST
 

@@ -230,7 +230,7 @@ START_TEST (what_is_wrong_is_told_by_name_and_without_the_key)
         {"    secret-key = ", "    secret-key ", "line 6: "},
         {"curve\n", "other\n", "an old key pair"},
         {"curve-old", "curve", "a different value appears earlier"},
-        {"\"cluster\"", "clutser", "kind is neither"},
+        {"\"cluster\"", "clutser", "kind must be cluster or client"},
         {"metadata", "metadata\ncluster-key = \"x,y\"", "cluster-key: it is truncated"},
         {"metadata", "metadata\nname = 'a\"b'", "a quote"},
     };

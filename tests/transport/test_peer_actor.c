@@ -259,7 +259,7 @@ START_TEST (a_second_process_with_a_nodes_id_is_refused_on_both_sides)
     peer_fixture_node_t *copy = peer_fixture_start (&(peer_fixture_options_t){.node_id = 2});
     peer_fixture_name (copy, 0, 1, peer_fixture_endpoint (one));
     peer_fixture_wait (peer_fixture_logged ("node 2 is claimed by two processes: incarnation",
-                                            "does not and is refused"));
+                                            "does not answer there and is refused"));
     peer_fixture_wait (
         peer_fixture_logged ("node 1 refuses this node", "node 2 is claimed by two processes"));
     peer_fixture_send (copy, &(peer_fixture_send_t){.node_id = 1, .kind = 9, .count = 1});
@@ -285,7 +285,7 @@ START_TEST (a_node_that_does_not_answer_at_its_address_is_told_so)
     void *nobody = s_listener (endpoint); // listens, but is no node
     peer_fixture_name (one, 0, 2, endpoint);
     peer_fixture_name (two, 0, 1, peer_fixture_endpoint (one));
-    peer_fixture_wait (peer_fixture_logged ("from node 2 because nobody answers for it", endpoint));
+    peer_fixture_wait (peer_fixture_logged ("from node 2 because it does not answer", endpoint));
     peer_fixture_wait (peer_fixture_logged ("node 1 refuses this node", "nobody answers"));
     peer_fixture_seen_t seen;
     peer_fixture_seen (one, 0, &seen);
@@ -363,8 +363,9 @@ START_TEST (a_node_of_another_cluster_is_refused_on_both_sides)
     peer_fixture_name (two, 0, 1, peer_fixture_endpoint (one));
     peer_fixture_wait (
         peer_fixture_logged ("refused node 2 of cluster 99", "belongs to cluster 1;"));
-    peer_fixture_wait (peer_fixture_logged ("node 1 at", "refuses this node: it belongs to "
-                                                         "cluster 1, this node to cluster 99"));
+    peer_fixture_wait (peer_fixture_logged ("node 1 at",
+                                            "refuses this node: it belongs to "
+                                            "cluster 1, but this node belongs to cluster 99"));
     peer_fixture_seen_t seen;
     peer_fixture_seen (one, 0, &seen);
     ck_assert_uint_eq (seen.reached, 0);
@@ -377,7 +378,8 @@ START_TEST (a_frame_for_another_node_is_refused_on_both_sides)
     peer_fixture_node_t *one = peer_fixture_start (&(peer_fixture_options_t){.node_id = 1});
     peer_fixture_node_t *two = peer_fixture_start (&(peer_fixture_options_t){.node_id = 2});
     peer_fixture_name (two, 0, 3, peer_fixture_endpoint (one));
-    peer_fixture_wait (peer_fixture_logged ("node 2 mistakes this node, 1, for node 3", "refused"));
+    peer_fixture_wait (
+        peer_fixture_logged ("node 2 because it mistook this node (node 1) for node 3", "refused"));
     peer_fixture_wait (peer_fixture_logged ("it is node 1, not node 3", "check the addresses"));
 }
 END_TEST
@@ -390,7 +392,7 @@ START_TEST (versions_and_own_ids_are_refused)
     s_read_refusal (sender, PEER_REFUSAL_VERSION, PEER_PROTOCOL_VERSION);
     s_send_frame (sender, &(peer_header_t){1, 1, 1, 55, 4}, 1, 5);
     s_read_refusal (sender, PEER_REFUSAL_CLAIMED, peer_fixture_boot_id (one));
-    peer_fixture_wait (peer_fixture_logged ("node 1 is claimed by two processes", "this one"));
+    peer_fixture_wait (peer_fixture_logged ("node 1 is claimed by two processes", "this process"));
     zmq_close (sender);
 }
 END_TEST

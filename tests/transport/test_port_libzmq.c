@@ -100,7 +100,7 @@ START_TEST (context_says_when_files_are_too_few)
     ck_assert_int_eq (setrlimit (RLIMIT_NOFILE, &limit), 0); // of this test's process only
     void *context = transport_zmq_context_new (&port_fixture_env, 1, 1000);
     ck_assert_ptr_nonnull (context);
-    ck_assert_ptr_nonnull (strstr (port_fixture_log, "may open 300 files"));
+    ck_assert_ptr_nonnull (strstr (port_fixture_log, "may open only 300 files"));
     ck_assert_ptr_nonnull (strstr (port_fixture_log, "3792"));
     zmq_ctx_term (context);
 }

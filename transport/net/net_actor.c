@@ -145,7 +145,7 @@ static bool s_take_share (net_t *self, const net_client_t *client, uint64_t id, 
     net_refuse (
         self, client, id, DT_ERR_BUSY,
         answer == NET_SHARE_WRITES
-            ? "this client is over its rate limit for writes on this node (client-writes-max)"
+            ? "this client has exceeded its rate limit for writes on this node (client-writes-max)"
             : "this client has too many requests in flight on this node (client-in-flight-max)");
     return false;
 }
@@ -191,8 +191,9 @@ static void s_on_request (net_t *self, const net_client_t *client,
         group = &self->keeper; // it also knows who hosts a group that is not here
     }
     if (!group) {
-        net_refuse (self, client, request->id, DT_ERR_UNKNOWN_GROUP,
-                    "this node has no such group; the reply to hello lists its groups");
+        net_refuse (
+            self, client, request->id, DT_ERR_UNKNOWN_GROUP,
+            "this node has no such group; the reply to a hello request lists the node's groups");
         return;
     }
     uint16_t kind = 0;

@@ -90,7 +90,7 @@ void net_hello (net_t *self, const net_client_t *client, const protocol_request_
     }
     if (hello.version != PROTOCOL_VERSION) {
         net_refuse (self, client, request->id, DT_ERR_PROTOCOL_VERSION,
-                    "this node speaks protocol version 1 only");
+                    "this node supports only protocol version 1");
         return;
     }
     dt_log_debug (self->env, "net", "hello from a client named '%.*s'",
@@ -170,7 +170,8 @@ void net_tell_slow (net_t *self, const net_client_t *client, const protocol_requ
         return;
     }
     if (protocol_number_read (request->body, &items_max) != 0) {
-        net_refuse (self, client, request->id, DT_ERR_MALFORMED, "slow takes [ items-max ? ]");
+        net_refuse (self, client, request->id, DT_ERR_MALFORMED,
+                    "the body of a slow request must be [ items-max ? ]");
         return;
     }
     dt_buffer_t body = {0};

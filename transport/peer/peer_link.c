@@ -97,8 +97,8 @@ static void s_make (peer_link_t *self, int64_t now_ns)
     int rc = links->port->connect (links->port, self->node_id, self->endpoint);
     self->made = rc == 0;
     if (rc != 0) {
-        dt_log_error (links->env, "peers", "no link to node %" PRIu32 " at %s: %s%s", self->node_id,
-                      self->endpoint, dt_error_text (rc),
+        dt_log_error (links->env, "peers", "cannot connect to node %" PRIu32 " at %s: %s%s",
+                      self->node_id, self->endpoint, dt_error_text (rc),
                       rc == DT_ERR_INVALID ? "; an endpoint looks like tcp://ADDRESS:PORT"
                                            : "; the process may be out of sockets or open files");
     }
@@ -121,8 +121,9 @@ void peer_link_open (peer_link_t *self, const char *endpoint, int64_t now_ns)
         return;
     }
     if (self->open) {
-        dt_log_info (self->links->env, "peers", "node %" PRIu32 " is at %s now, not at %s",
-                     self->node_id, endpoint, self->endpoint);
+        dt_log_info (self->links->env, "peers",
+                     "node %" PRIu32 " now has the address %s instead of %s", self->node_id,
+                     endpoint, self->endpoint);
     }
     self->open = true;
     snprintf (self->endpoint, sizeof self->endpoint, "%s", endpoint);

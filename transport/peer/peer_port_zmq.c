@@ -575,8 +575,8 @@ static int s_open (s_port_t *self)
 {
     self->router.socket = zmq_socket (self->context, ZMQ_ROUTER);
     if (!self->router.socket) {
-        dt_log_error (self->env, "transport", "no socket for %s: %s", self->options.endpoint,
-                      zmq_strerror (errno));
+        dt_log_error (self->env, "transport", "cannot create a socket for %s: %s",
+                      self->options.endpoint, zmq_strerror (errno));
         return DT_ERR_IO;
     }
     int zmq_errno = s_configure_router (self);

@@ -50,14 +50,14 @@ static void s_log_foreign (const peer_links_t *links, peer_refusal_code_t code,
         break;
     case PEER_REFUSAL_ADDRESSEE:
         dt_log_error (links->env, "peers",
-                      "node %" PRIu32 " mistakes this node, %" PRIu32 ", for node %" PRIu32
-                      ": refused; check the addresses in its configuration",
+                      "refused node %" PRIu32 " because it mistook this node (node %" PRIu32
+                      ") for node %" PRIu32 "; check the addresses in that node's configuration",
                       header->from, links->node_id, header->to);
         break;
     case PEER_REFUSAL_CLAIMED:
         dt_log_error (links->env, "peers",
-                      "node %" PRIu32 " is claimed by two processes: this one, and another one "
-                                      "whose messages are refused; stop one of them",
+                      "node %" PRIu32 " is claimed by two processes: this process and another one, "
+                                      "whose messages are refused; stop one of the two",
                       links->node_id);
         break;
     default:
@@ -149,13 +149,13 @@ void peer_refuse_life (peer_link_t *peer, const transport_route_t *route,
         dt_log_error (links->env, "peers",
                       "node %" PRIu32 " is claimed by two processes: incarnation %016" PRIx64
                       " answers at %s; incarnation %016" PRIx64
-                      " does not and is refused; stop that process",
+                      " does not answer there and is refused; stop the refused process",
                       peer->node_id, peer->identity.boot_id,
                       peer->endpoint[0] ? peer->endpoint : "an unknown address", header->boot_id);
     } else {
         dt_log_error (links->env, "peers",
                       "refused messages from node %" PRIu32
-                      " because nobody answers for it at %s; check that this is its address",
+                      " because it does not answer at %s; check that this is the node's address",
                       peer->node_id, peer->endpoint);
     }
 }
@@ -186,8 +186,8 @@ void peer_disbelieve (peer_link_t *peer, int64_t now_ns)
 {
     if (s_permits (&peer->refuse_log_ns, LOG_EVERY_NS, now_ns)) {
         dt_log_warn (peer->links->env, "peers",
-                     "ignoring node %" PRIu32
-                     ": it is not a member of this node's groups, and no member reports it as one",
+                     "ignoring node %" PRIu32 ": it is not a member of any of this node's groups, "
+                                              "and no other member reports that it is",
                      peer->node_id);
     }
 }
@@ -213,7 +213,7 @@ void peer_refused_us (peer_link_t *peer, const uint8_t *data, size_t bytes, int6
     case PEER_REFUSAL_CLUSTER:
         dt_log_error (links->env, "peers",
                       "node %" PRIu32 " at %s refuses this node: it belongs to cluster %" PRIu64
-                      ", this node to cluster %" PRIu64 "; check both configurations",
+                      ", but this node belongs to cluster %" PRIu64 "; check both configurations",
                       peer->node_id, peer->endpoint, refusal.expected, links->cluster_id);
         break;
     case PEER_REFUSAL_ADDRESSEE:
@@ -225,17 +225,16 @@ void peer_refused_us (peer_link_t *peer, const uint8_t *data, size_t bytes, int6
     case PEER_REFUSAL_CLAIMED:
         dt_log_error (links->env, "peers",
                       "node %" PRIu32 " refuses this node: node %" PRIu32
-                      " is claimed by two processes, and the other one, incarnation %016" PRIx64
-                      ", answers at the address the cluster has for it; stop one of them",
+                      " is claimed by two processes, and the other process (incarnation %016" PRIx64
+                      ") answers at the address recorded for that node id; stop one of the two",
                       peer->node_id, links->node_id, refusal.expected);
         break;
     case PEER_REFUSAL_UNPROVEN:
-        dt_log_error (
-            links->env, "peers",
-            "node %" PRIu32
-            " refuses this node: nobody answers at the address the cluster has for node %" PRIu32
-            "; check that it matches this node's replicate endpoint",
-            peer->node_id, links->node_id);
+        dt_log_error (links->env, "peers",
+                      "node %" PRIu32 " refuses this node: nobody answers at the address that the "
+                                      "cluster has recorded for node %" PRIu32
+                      "; check that this address matches this node's replicate endpoint",
+                      peer->node_id, links->node_id);
         break;
     case PEER_REFUSAL_KEY:
         dt_log_error (links->env, "peers",

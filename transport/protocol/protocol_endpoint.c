@@ -80,7 +80,7 @@ static const char *s_refuse_tcp (const char *text, size_t bytes)
         return "it has no port";
     }
     if (!s_is_port (colon + 1, (size_t) (end - colon - 1))) {
-        return "its port is not a number up to 65535";
+        return "its port is not a number from 0 to 65535";
     }
     size_t host_bytes = (size_t) (colon - text);
     if (host_bytes == 0) {

@@ -133,13 +133,13 @@ static const char *s_what (const msgpack_cursor_t *cursor)
     case MSGPACK_KIND_FLOAT:
         return "a float";
     case MSGPACK_KIND_BYTES:
-        return "a text or bytes";
+        return "text or bytes";
     case MSGPACK_KIND_ARRAY:
         return "an array";
     case MSGPACK_KIND_MAP:
         return "a map";
     default:
-        return "not of this protocol";
+        return "of an unsupported type";
     }
 }
 
@@ -154,9 +154,10 @@ static bool s_not (s_reader_t *self, const char *word, const char *wanted)
 {
     const char *what = s_what (&self->cursor);
     if (word) {
-        dt_buffer_printf (self->out, "`%.*s` is %s and not %s", s_word (word), word, what, wanted);
+        dt_buffer_printf (self->out, "`%.*s` is %s, but must be %s", s_word (word), word, what,
+                          wanted);
     } else {
-        dt_buffer_printf (self->out, "an element is %s and not %s", what, wanted);
+        dt_buffer_printf (self->out, "an element is %s, but must be %s", what, wanted);
     }
     return false;
 }
@@ -187,8 +188,8 @@ static bool s_number (s_reader_t *self, const char *word, const s_term_t *term)
     }
     uint64_t number = msgpack_cursor_uint (&self->cursor);
     if (term->limit && number > term->limit) {
-        dt_buffer_printf (self->out, "`%.*s` is %llu, at most %llu", s_word (word), word,
-                          (unsigned long long) number, (unsigned long long) term->limit);
+        dt_buffer_printf (self->out, "`%.*s` is %llu, but must be at most %llu", s_word (word),
+                          word, (unsigned long long) number, (unsigned long long) term->limit);
         return false;
     }
     self->last = number;
@@ -208,15 +209,16 @@ static bool s_bad_key (s_reader_t *self, const char *word, const msgpack_cursor_
     }
     if (msgpack_cursor_kind (&cursor) == MSGPACK_KIND_BYTES) {
         msgpack_slice_t text = msgpack_cursor_bytes (&cursor);
-        dt_buffer_printf (self->out, "a key is the text '");
+        dt_buffer_printf (self->out, "a map key is the text '");
         for (size_t i = 0; i < text.bytes && i < TEXT_SHOWN; i++) {
             dt_buffer_printf (self->out, "%c", isprint (text.data[i]) ? text.data[i] : '?');
         }
         dt_buffer_printf (self->out, "'");
     } else {
-        dt_buffer_printf (self->out, "a key is %s", s_what (&cursor));
+        dt_buffer_printf (self->out, "a map key is %s", s_what (&cursor));
     }
-    dt_buffer_printf (self->out, ": keys are numbers, their digits as text, or their names");
+    dt_buffer_printf (self->out, "; map keys are numbers, which may also be sent as digits in a "
+                                 "string or replaced by their names");
     return false;
 }
 
@@ -484,7 +486,7 @@ void protocol_explain_request (dt_buffer_t *out, const protocol_frame_t *frame)
             out,
             "session-seq needs a session-id: without it, a retry would apply this write again");
     }
-    dt_buffer_printf (out, "; a request is " REQUEST_FORM "%s",
+    dt_buffer_printf (out, "; a request has the form " REQUEST_FORM "%s",
                       frame->failed ? "; the rest of the message was dropped" : "");
     s_end (out);
 }

@@ -148,7 +148,7 @@ typedef enum {
     X (SESSION_NODES,     104, session_nodes,     READ,   OPERATE, NO,         FIRST,    NONE,    NO,          DENIED, NONE,    \
        "[ session-id, after ?, items-max ? ]") \
     X (SESSION_OPEN_AS,   114, session_open_as,   WRITE,  NONE,    NO,         ATTACHED, NONE,    NO,          YES,    SMALL,   \
-       "[ session-id, ttl-ms ]; the id is 2^63 or more") \
+       "[ session-id, ttl-ms ]; the id must be at least 2^63") \
     X (SESSION_GET,       115, session_get,       READ,   NONE,    NO,         FIRST,    NONE,    NO,          NO,     NONE,    \
        "[ session-id, after ?, items-max ? ]")
 
@@ -198,8 +198,8 @@ typedef enum {
     X (TRANSACTION,        89, transaction,       WRITE,  WRITE,   NO,         FIRST,    NESTED,  BOTH,        YES,    CONTENT, \
        "[ [ condition ... ], [ [ operation, body ] ... ], [ [ operation, body ] ... ] ?, flags ? ]") \
     X (GUARDED,            94, guarded,           WRITE,  LOCK,    NO,         FIRST,    GUARDS,  NO,          YES,    CONTENT, \
-       "[ [ [ lock-path, token ] ... ], operation, body ]; 1 to 16 guards, and a write that is no session's, lock's or " \
-       "guarded itself") \
+       "[ [ [ lock-path, token ] ... ], operation, body ]; 1 to 16 guards; the operation must be a write, " \
+       "but not a session, lock or guarded operation") \
     X (GET_AT,             96, get_at,            READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
        "[ path, index, flags ? ]") \
     X (DIFF,               97, diff,              READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \

@@ -151,7 +151,7 @@ int protocol_settings_read_text (const char *text, group_settings_t *settings, c
     const char *equals = strchr (text, '=');
     int at = equals ? protocol_setting_find (text, (size_t) (equals - text)) : -1;
     if (at < 0) {
-        *why = equals ? protocol_settings_rule : "a setting looks like sleep-after=10s";
+        *why = equals ? protocol_settings_rule : "expected NAME=VALUE, for example sleep-after=10s";
         return DT_ERR_BAD_CHANGE;
     }
     if (strcmp (equals + 1, "default") == 0) {

@@ -92,16 +92,16 @@ static int s_read_header (const zmtp_t *self, const uint8_t *data, size_t bytes,
     uint64_t size = large ? s_read_size (place) : *place;
     if (self->old_frames) {
         if (size == 0) {
-            return s_refuse (item, "a frame without flags");
+            return s_refuse (item, "it sent a frame without flags");
         }
         size--;
         frame->flags &= MORE;
     }
     if (frame->flags & ~FLAGS) {
-        return s_refuse (item, "a frame with unknown flags");
+        return s_refuse (item, "it sent a frame with unknown flags");
     }
     if (size > self->frame_bytes_max) {
-        return s_refuse (item, "a frame over the limit");
+        return s_refuse (item, "it sent a frame that exceeds the size limit");
     }
     frame->bytes = (size_t) size;
     return 1;
@@ -324,7 +324,7 @@ static int s_on_command (zmtp_t *self, const uint8_t *data, size_t bytes, zmtp_i
     } else if (s_is_named (data, bytes, "PING") && bytes >= 7) {
         size_t context = bytes - 7;
         if (context > PING_CONTEXT_BYTES_MAX) {
-            return s_refuse (item, "a PING that is too long");
+            return s_refuse (item, "it sent a PING that is too long");
         }
         self->patience_ms = ((uint32_t) data[5] << 8 | data[6]) * PING_TTL_UNIT_MS;
         dt_buffer_append (answer, (uint8_t[]){COMMAND, (uint8_t) (5 + context)}, 2);
@@ -384,7 +384,7 @@ static int s_on_frame (zmtp_t *self, const uint8_t *data, size_t bytes, zmtp_ite
     }
     bool command = frame.flags & COMMAND;
     if (command && (frame.flags & MORE || frame.bytes > ZMTP_COMMAND_BYTES_MAX)) {
-        return s_refuse (item, "a malformed command");
+        return s_refuse (item, "it sent a malformed command");
     }
     if (!command && self->stage != ZMTP_TRAFFIC) {
         return s_refuse (item, "it sent data before completing the handshake");

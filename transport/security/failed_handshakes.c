@@ -21,10 +21,10 @@ void failed_handshakes_add (failed_handshakes_t *self, const dt_env_t *env, cons
     dt_log_warn (
         env, "transport",
         "%" PRIu64
-        " connections ended before they %s, the last one at %s: a client of that endpoint needs %s",
+        " connections ended before they %s, most recently at %s: a client of that endpoint %s",
         self->untold, encrypted ? "were encrypted" : "completed the handshake", endpoint,
-        encrypted ? "a client key and the public key of this cluster (dtctl key)"
-                  : "no key, because the endpoint is not encrypted (dtctl --key none), and must "
-                    "speak ZeroMQ");
+        encrypted ? "needs a client key and the public key of this cluster (see dtctl key)"
+                  : "must speak ZeroMQ and needs no key, because the endpoint is not encrypted "
+                    "(dtctl --key none)");
     self->untold = 0;
 }

@@ -40,7 +40,8 @@ static int s_read_text (const reading_t *self, char *text, size_t room, const ch
 {
     size_t bytes = strlen (value) + 1;
     if (bytes > room || strchr (value, '"')) {
-        return key_file_complain (self->why, "line %u: %s has a quote in it or is over %zu bytes",
+        return key_file_complain (self->why,
+                                  "line %u: %s contains a quote or is longer than %zu bytes",
                                   self->line, name, room - 1);
     }
     memcpy (text, value, bytes);
@@ -68,7 +69,7 @@ static int s_read_kind (const reading_t *self, const char *value)
                                                        : KEY_FILE_UNKNOWN;
     return self->file->kind != KEY_FILE_UNKNOWN
                ? 0
-               : key_file_complain (self->why, "line %u: kind is neither cluster nor client",
+               : key_file_complain (self->why, "line %u: kind must be cluster or client",
                                     self->line);
 }
 
@@ -115,8 +116,8 @@ static int s_read_cluster_keys (const reading_t *self, const char *name, const c
             return 0;
         }
         if (file->cluster_key_count == CURVE_KEYRING_PAIRS) {
-            return key_file_complain (self->why, "line %u: %s: there are more than %d", self->line,
-                                      name, CURVE_KEYRING_PAIRS);
+            return key_file_complain (self->why, "line %u: %s: more than %d keys are listed",
+                                      self->line, name, CURVE_KEYRING_PAIRS);
         }
         char text[CURVE_KEY_TEXT_BYTES + 1]; // one more, to see that it is too long
         (void) snprintf (text, sizeof text, "%.*s", (int) bytes, value);
@@ -183,7 +184,7 @@ static int s_finish (const reading_t *self)
     curve_keyring_t *own = &self->file->own;
     for (size_t i = 0; i < CURVE_KEYRING_PAIRS; i++) {
         if (self->has_secret[i] && !self->has_public[i]) {
-            return key_file_complain (self->why, "%s has a secret-key and no public-key",
+            return key_file_complain (self->why, "%s has a secret-key but no public-key",
                                       s_pair_names[i]);
         }
         own->count += self->has_public[i] && own->count == i;
@@ -200,7 +201,7 @@ static int s_finish (const reading_t *self)
     }
     self->file->is_public = !self->has_secret[0];
     if (own->count > 1 && self->has_secret[0] != self->has_secret[1]) {
-        return key_file_complain (self->why, "only one of its two pairs has a secret-key");
+        return key_file_complain (self->why, "only one of its two key pairs has a secret-key");
     }
     return 0;
 }
@@ -247,7 +248,8 @@ int key_file_parse (key_file_t *self, const void *data, size_t bytes, key_file_c
 {
     memset (self, 0, sizeof *self);
     if (bytes > KEY_FILE_BYTES_MAX) {
-        return key_file_complain (why, "it is over %d bytes, which is too large for a key file",
+        return key_file_complain (why,
+                                  "it is larger than %d bytes, which is too large for a key file",
                                   KEY_FILE_BYTES_MAX);
     }
     dt_text_t decoder = {0};

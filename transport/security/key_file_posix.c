@@ -59,8 +59,8 @@ static int s_load (key_file_t *self, int fd, key_file_kind_t wanted, const char 
         return key_file_complain (why, "the key in %s cannot be used: %s", path, reason.text);
     }
     if (!self->is_public && s_is_open_to_others (&file)) {
-        (void) key_file_complain (why, "others can read the secret key in this file: chmod 600 %s",
-                                  path);
+        (void) key_file_complain (
+            why, "others can read the secret key in this file; run: chmod 600 %s", path);
         return DT_ERR_PERMISSION;
     }
     return 0;

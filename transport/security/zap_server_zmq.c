@@ -78,8 +78,8 @@ static void s_log_refusal (zap_server_t *self, zap_domain_t domain, const zap_re
     dt_log_warn (self->env, "transport", "%s: refused a connection from %s with key %s: %s%s",
                  zap_domain_name (domain), request->address,
                  request->curve ? curve_key_text (&request->key, text) : "none",
-                 domain == ZAP_NODES ? "it is not a cluster key or node key of this cluster"
-                                     : "it is not registered to any principal",
+                 domain == ZAP_NODES ? "the key is not a cluster key or node key of this cluster"
+                                     : "the key is not registered to any principal",
                  others);
 }
 
@@ -229,10 +229,11 @@ static long s_enforce (zap_server_t *self)
         self->enforce_ns = now_ns + ENFORCE_EVERY_NS + (int64_t) count * ENFORCE_EACH_NS;
         if (closed > 0 && now_ns >= self->oversized_ns) {
             self->oversized_ns = now_ns + OVERSIZED_QUIET_NS;
-            dt_log_warn (self->env, "transport",
-                         "closing connections that send too much data without finishing their "
-                         "handshake (%zu now; this is logged once a minute)",
-                         closed);
+            dt_log_warn (
+                self->env, "transport",
+                "closing connections that send too much data without finishing their handshake "
+                "(%zu closed just now; this message is logged at most once a minute)",
+                closed);
         }
     }
     return (long) ((self->enforce_ns - now_ns) / 1000000) + 1;

@@ -276,7 +276,8 @@ static const char *s_why_expired (const s_port_t *self, const s_client_t *client
         return client->greeted ? "its heartbeats stopped" : "it did not finish its handshake";
     }
     if (zmtp_budget_is_overdue (&self->budget, &client->claim, stream->partial_bytes, now_ns)) {
-        return "it sends a large frame too slowly while other clients wait for the memory";
+        return "it was sending a large frame too slowly while other clients were waiting for "
+               "buffer memory";
     }
     if (client->held > 0 && zmtp_stream_is_dead (stream, self->options.silence_ms)) {
         return "its machine does not answer";

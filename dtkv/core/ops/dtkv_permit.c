@@ -66,9 +66,9 @@ static int s_deny (const dtkv_permit_t *self, uint32_t right, const uint8_t *pat
     s_say (self->why, who->name, who->name_bytes);
     if (!dtkv_access_may_anything (who)) {
         dt_buffer_printf (self->why, who->number == DTKV_ACCESS_NOBODY
-                                         ? ", without a principal's key, may do nothing (dtctl "
-                                           "access add)"
-                                         : " may do nothing (dtctl access grant)");
+                                         ? " has no permissions: the client has no key that is "
+                                           "registered to a principal (see dtctl access add)"
+                                         : " has no permissions (see dtctl access grant)");
         return s_end (self, DTKV_DENIED);
     }
     dt_buffer_printf (self->why, " may not %s", verb);
@@ -172,7 +172,7 @@ static int s_judge_text (const dtkv_permit_t *self, msgpack_slice_t name, bool o
             dt_buffer_clear (self->why);
             dt_buffer_printf (self->why, "line %u: ", text.line);
             s_say (self->why, owner->name, owner->name_bytes);
-            dt_buffer_printf (self->why, " has this key");
+            dt_buffer_printf (self->why, " already has this client key");
             return s_end (self, DTKV_CLIENT_REQ_ERROR);
         }
     }
@@ -231,14 +231,14 @@ static int s_judge_rules (s_judge_t *judge, const dtkv_place_t *place)
     // Without the directory everybody may do everything: no remote slip of the hand can do that.
     if (path->bytes == TOP_BYTES && self->who->number != DTKV_ACCESS_LOCAL) {
         return s_refuse (self, DTKV_DENIED,
-                         "only the local administrator may change @access itself, by dtctl access "
+                         "only the local administrator may change @access itself; run dtctl access "
                          "on a node's machine");
     }
     int code = dtkv_permit_path (self, PROTOCOL_RIGHT_ADMIN, path->data, path->bytes);
     if (!code && self->access->source && path->bytes > TOP_BYTES) {
-        return s_refuse (self, DTKV_CLIENT_REQ_ERROR,
-                         "these rules are a copy of another group's (@access.copy says which): "
-                         "change them there");
+        return s_refuse (
+            self, DTKV_CLIENT_REQ_ERROR,
+            "these access rules are a copy; change them in the group that @access.copy names");
     }
     if (!code && !s_changes_rules (place)) {
         code = s_refuse (self, DTKV_CLIENT_REQ_ERROR,

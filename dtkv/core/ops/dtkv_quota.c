@@ -190,9 +190,9 @@ int dtkv_quota_judge_text (const dtkv_context_t *self, const dtkv_path_t *path,
     if (self->why) {
         dt_buffer_clear (self->why);
         dt_buffer_printf (self->why,
-                          "a quota has the lines `keys NUMBER`, `bytes NUMBER` or both, "
-                          "and optionally `warn PERCENT`; its name is the path with / for "
-                          "dots. dtctl quota set writes it");
+                          "a quota must contain the line `keys NUMBER`, `bytes NUMBER` or both, "
+                          "and may contain `warn PERCENT`. Its name is the path that it limits, "
+                          "with each dot replaced by /. Use dtctl quota set to write one");
         dt_buffer_append (self->why, "", 1);
     }
     return DTKV_INVALID_VALUE;

@@ -15,7 +15,7 @@ const char *dtkv_refusal_text (uint32_t operation, int code)
     case DTKV_CLIENT_REQ_ERROR:
         return row ? row->form : protocol_code_text (DTKV_CLIENT_REQ_ERROR);
     case DTKV_INVALID_KEY:
-        return "a path consists of names separated by dots; none may be empty";
+        return "a path must consist of non-empty names separated by dots";
     case DTKV_KEY_TOO_LONG:
         return "the path is longer than key_bytes_max or has more names than depth_max (see "
                "dtctl info)";
@@ -25,7 +25,8 @@ const char *dtkv_refusal_text (uint32_t operation, int code)
         return "the request has more than batch_items_max items (see dtctl info), or its ranges "
                "cover more than a million keys: split it into several requests";
     case DTKV_INVALID_TTL:
-        return "a time to live must be between 1 ms and 100 years, or for a session 1 s and 24 h";
+        return "a time to live must be between 1 ms and 100 years, or between 1 s and 24 h for a "
+               "session";
     default:
         return protocol_code_text ((uint32_t) code);
     }

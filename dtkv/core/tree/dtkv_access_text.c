@@ -59,7 +59,7 @@ static int s_digit (uint8_t byte)
 
 static const char *s_read_key (msgpack_slice_t rest, dtkv_access_line_t *line)
 {
-    static const char *const why = "a client key is 64 hex digits, in lower case";
+    static const char *const why = "a client key must be 64 lower-case hex digits";
     uint8_t *key = line->key;
     if (rest.bytes != 2 * KEY_BYTES) {
         return why;
@@ -81,7 +81,7 @@ static const char *s_read_role (msgpack_slice_t rest, dtkv_access_line_t *line)
     line->kind = DTKV_ACCESS_ROLE;
     line->text = rest;
     bool name = rest.bytes > 0 && !memchr (rest.data, '.', rest.bytes);
-    return name ? NULL : "a role is one name without a dot";
+    return name ? NULL : "a role name must not be empty or contain a dot";
 }
 
 static const char *s_read_grant (msgpack_slice_t verb, msgpack_slice_t rest,
@@ -92,13 +92,14 @@ static const char *s_read_grant (msgpack_slice_t verb, msgpack_slice_t rest,
         at++;
     }
     if (at == VERBS) {
-        return "a line begins with list, read, watch, write, lock, all, admin or operate; "
-               "a principal's line may also begin with role or key";
+        return "a line must begin with list, read, watch, write, lock, all, admin or operate; a "
+               "principal's line may also begin with role or key";
     }
     line->kind = DTKV_ACCESS_GRANT;
     line->rights = s_verbs[at].rights;
     if (line->rights == PROTOCOL_RIGHT_OPERATE) {
-        return rest.bytes ? "operate applies to nodes and groups and takes no path" : NULL;
+        return rest.bytes ? "the operate permission applies to nodes and groups and takes no path"
+                          : NULL;
     }
     if (s_is (rest, ".")) {
         return NULL;
@@ -118,7 +119,7 @@ static const char *s_read_number (msgpack_slice_t rest, dtkv_access_line_t *line
     line->kind = DTKV_ACCESS_NUMBER;
     for (size_t i = 0; i < rest.bytes; i++) {
         if (rest.data[i] < '0' || rest.data[i] > '9') {
-            return "a number has digits only";
+            return "a number must contain only digits";
         }
         line->number = line->number * 10 + (uint64_t) (rest.data[i] - '0');
     }
