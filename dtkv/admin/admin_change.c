@@ -156,14 +156,14 @@ static int s_add (const dt_group_t *now, const admin_change_t *change, dt_group_
                        "for clients");
     }
     if (change->kind == ADMIN_CHANGE_ADD_OBSERVER && admin_change_succeeds (now, change->id)) {
-        return s_fail (why, "it will become a voter once it has caught up; to keep it an observer, "
-                            "run dtctl config abort");
+        return s_fail (why, "the node will become a voter once it has caught up; to keep it an "
+                            "observer, run dtctl config abort");
     }
     bool same = s_locate (change, member) && admin_change_has (&now->observers, change->id);
     if (admin_change_has (&target->voters, change->id)) {
         s_take_out (&target->voters, change->id);
         if (target->voters.count == 0) {
-            return s_fail (why, "it is the only voter");
+            return s_fail (why, "the node is the only voter");
         }
     }
     if (!admin_change_has (&target->observers, change->id) &&
@@ -198,7 +198,7 @@ static int s_promote (const dt_group_t *now, const admin_change_t *change, dt_gr
         return 1;
     }
     if (!admin_change_has (&now->observers, change->id)) {
-        return s_fail (why, "it is not an observer: add it first, so that it can catch up");
+        return s_fail (why, "the node is not an observer: add it first, so that it can catch up");
     }
     return s_give_vote (target, change->id, why);
 }
@@ -211,7 +211,7 @@ static int s_remove (const dt_group_t *now, const admin_change_t *change, dt_gro
         return 1;
     }
     if (votes && now->voters.count == 1) {
-        return s_fail (why, "it is the only voter: add and promote another node first");
+        return s_fail (why, "the node is the only voter: add and promote another node first");
     }
     s_take_out (&target->voters, change->id);
     s_take_out (&target->observers, change->id);
@@ -229,8 +229,8 @@ static int s_succeed (const dt_group_t *now, const admin_change_t *change, dt_gr
     if (admin_change_succeeds (now, change->id)) {
         return admin_change_succeeds (now, change->id) == change->replaced
                    ? 1
-                   : s_fail (why, "it is about to replace another node; to cancel that, run dtctl "
-                                  "config abort");
+                   : s_fail (why, "the node is about to replace another node; to cancel the "
+                                  "replacement, run dtctl config abort");
     }
     int rc = s_add (now, change, target, why);
     if (rc >= 0) {

@@ -12,7 +12,7 @@ static const char s_help[] =
     "usage: dtbench [run] [options]     measure a node or cluster\n"
     "       dtbench probe [options]     measure the machine: raw echo and disk\n"
     "\n"
-    "  --endpoint LIST     tcp://host:port, several with commas (tcp://127.0.0.1:9332)\n"
+    "  --endpoint LIST     tcp://host:port, comma-separated (tcp://127.0.0.1:9332)\n"
     "  --key FILE          client key, if the cluster requires one (dtctl key new)\n"
     "  --group N           raft group; 0: the node's first group (0)\n"
     "  --groups N          with --plain: spread puts over N groups, starting at --group (1)\n"
@@ -28,7 +28,8 @@ static const char s_help[] =
     "  --clients N         client objects, each with a connection and an I/O thread (1)\n"
     "  --async | --sync    callbacks, or a thread per request (async)\n"
     "  --threads N         threads of --sync (1)\n"
-    "  --rate R            open loop: R requests per second; latency counts from the due time\n"
+    "  --rate R            open loop: R requests per second; latency is measured from the time\n"
+    "                      at which each request was due\n"
     "  --plain             no client library: one request per message, sent to the leader\n"
     "  --connections N     N plain connections in one thread, each with one request in flight\n"
     "  --session           use a session, so that each write is applied exactly once\n"
@@ -47,7 +48,7 @@ static const char s_help[] =
     "  --want-p99 MS       exit code 4 if the 99th percentile latency is above MS\n"
     "  --version           print the version\n"
     "\n"
-    "Exit code: 0, 1 if any request failed, 2 for wrong usage, 3 if no node answers, 4 too slow.\n";
+    "Exit codes: 0 success, 1 a request failed, 2 invalid usage, 3 no node answers, 4 too slow.\n";
 
 enum {
     OPTION_ENDPOINT = 256,

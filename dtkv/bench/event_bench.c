@@ -120,7 +120,7 @@ static void s_on_answer (void *argument, const protocol_reply_t *reply)
     }
     if (reply->code != DTKV_SUCCESS && reply->code != DTKV_SUCCESS_OVERWRITE &&
         reply->code != DTKV_DIR_EXISTS) {
-        s_fail ("a request was refused, code", reply->code);
+        s_fail ("a request was refused with code", reply->code);
     }
     answer->came = true;
     answer->index = reply->index;
@@ -195,7 +195,7 @@ static void s_on_push (void *argument, const protocol_reply_t *reply)
     round->seq = msgpack_cursor_uint (&cursor);
     uint32_t count = msgpack_cursor_array (&cursor);
     if (reply->code != 0 || (kind != DTKV_PUSH_EVENTS && kind != DTKV_PUSH_PROGRESS)) {
-        s_fail ("unexpected push message, kind", kind);
+        s_fail ("received a push message of an unexpected kind", kind);
     }
     uint64_t took_ns = dtbench_now_ns () - round->begun_ns;
     for (uint32_t i = 0; i < count; i++) {
@@ -329,7 +329,7 @@ static void s_on_load (void *argument, const protocol_reply_t *reply)
         return;
     }
     if (reply->code != DTKV_SUCCESS && reply->code != DTKV_SUCCESS_OVERWRITE) {
-        s_fail ("a write was refused, code", reply->code);
+        s_fail ("a write was refused with code", reply->code);
     }
     load->answered++;
     if (load->times) {

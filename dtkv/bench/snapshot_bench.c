@@ -248,8 +248,9 @@ static void s_group_run (void *argument)
 static void s_mkdir (const char *path)
 {
     if (mkdir (path, 0777) != 0 && errno != EEXIST) {
-        fprintf (stderr, "snapshot_bench: cannot make %s: %s; give another with --dir\n", path,
-                 strerror (errno));
+        fprintf (stderr,
+                 "snapshot_bench: cannot create %s: %s; choose another directory with --dir\n",
+                 path, strerror (errno));
         exit (EXIT_FAILURE);
     }
 }

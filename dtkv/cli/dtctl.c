@@ -152,7 +152,7 @@ static int s_take_consistency (dtctl_t *self)
     }
     if (dt_quantity_duration (text, &age_ms) != 0 || age_ms == 0 || age_ms > UINT32_MAX) {
         return dtctl_usage (
-            self, "--max-age %s: give a duration of 1ms to 49d, such as 500ms or 5s", text);
+            self, "--max-age %s: give a duration from 1ms to 49d, such as 500ms or 5s", text);
     }
     if (dtctl_args_value (&self->args, "consistency") && self->read_mode != DT_READ_STALE) {
         return dtctl_usage (self, "--max-age applies only to stale reads: leave out --consistency");
@@ -229,8 +229,8 @@ static int s_take_globals (dtctl_t *self, uint32_t *format)
     if (rc == 0 && timeout &&
         (dt_quantity_duration (timeout, &timeout_ms) != 0 || timeout_ms == 0 ||
          timeout_ms > S_TIMEOUT_MS_MAX)) {
-        rc = dtctl_usage (self, "--timeout %s: give a duration of 1ms to 10m, such as 500ms or 5s",
-                          timeout);
+        rc = dtctl_usage (
+            self, "--timeout %s: give a duration from 1ms to 10m, such as 500ms or 5s", timeout);
     }
     if (rc == 0) {
         rc = s_take_secret (self);
@@ -313,8 +313,8 @@ int dtctl_connect (dtctl_t *self)
         const char *key = dtctl_args_value (&self->args, "endpoint")
                               ? NULL
                               : dtctl_secret_of_others (&self->secret);
-        dtctl_complain ("no node answered at %s within %u ms; check that it is running at this "
-                        "address, or choose another with --endpoint%s%s",
+        dtctl_complain ("no node answered at %s within %u ms; check that a node is running at this "
+                        "address, or choose another address with --endpoint%s%s",
                         self->endpoints, self->timeout_ms,
                         key ? "; to use the nodes listed in your key file, give --key " : "",
                         key ? key : "");

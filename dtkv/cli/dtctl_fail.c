@@ -137,15 +137,16 @@ static const char *s_remedy (int code, dt_outcome_t outcome)
     case DT_PARENT_NOT_DIR:
         return "part of the path is a key, not a directory; check the parent path with dtctl ls";
     case DT_PARENT_DIR_NOT_EXISTS:
-        return "give -p to create it, or run dtctl mkdir -p";
+        return "give -p to create the parent directory, or run dtctl mkdir -p";
     case DT_HAS_CHILDREN:
-        return "dtctl rm -r removes it with all its contents";
+        return "dtctl rm -r removes the directory with all its contents";
     case DT_IS_TEMP_NODE:
-        return "it is temporary: put --keep-ttl replaces its value, --convert makes it permanent";
+        return "the key is temporary: put --keep-ttl replaces its value, and --convert makes it "
+               "permanent";
     case DT_NOT_TEMP_NODE:
-        return "it is permanent: --convert makes it temporary";
+        return "the key is permanent: --convert makes it temporary";
     case DT_NOT_OWNER:
-        return "give the session that owns it with --session";
+        return "use --session to name the session that owns the key";
     case DT_MOUNT_POINT:
         return "dtctl mounts lists the mount points; run dtctl unmount first";
     case DT_MOVED:
@@ -181,9 +182,9 @@ static const char *s_remedy (int code, dt_outcome_t outcome)
         return "remove keys or raise the quota; dtctl quota show prints the usage, dtctl quota set "
                "changes the limit";
     case DT_TOO_MANY_SESSIONS:
-        return "raise the nodes' sessions-max setting to allow more";
+        return "raise the nodes' sessions-max setting to allow more sessions";
     case DT_TOO_MANY_WATCHES:
-        return "raise the node's watches-max setting to allow more";
+        return "raise the node's watches-max setting to allow more watches";
     case DT_UNKNOWN_OPERATION:
         return "the group is not a key-value store, or the node is older than this dtctl";
     default:

@@ -31,15 +31,16 @@ int dtctl_take_path (dtctl_t *self, const char *text, bool root_allowed, dt_byte
     dtctl_path_trim (&text, &bytes);
     switch (dtctl_path_check (text, bytes, self->limits.key_bytes_max, self->limits.depth_max)) {
     case DTCTL_PATH_EMPTY_SEGMENT:
-        return dtctl_usage (self, "%s: a path is names joined by single dots, such as app.db.url",
-                            text);
+        return dtctl_usage (
+            self, "%s: a path must consist of names joined by single dots, such as app.db.url",
+            text);
     case DTCTL_PATH_TOO_LONG:
-        dtctl_complain ("%.40s...: the path has %zu bytes, the node allows %" PRIu64, text, bytes,
-                        self->limits.key_bytes_max);
+        dtctl_complain ("%.40s...: the path has %zu bytes, but the node allows at most %" PRIu64,
+                        text, bytes, self->limits.key_bytes_max);
         return DTCTL_EXIT_LIMIT;
     case DTCTL_PATH_TOO_DEEP:
-        dtctl_complain ("%.40s...: the path has %zu segments, the node allows %" PRIu64, text,
-                        dtctl_path_depth (text, bytes), self->limits.depth_max);
+        dtctl_complain ("%.40s...: the path has %zu segments, but the node allows at most %" PRIu64,
+                        text, dtctl_path_depth (text, bytes), self->limits.depth_max);
         return DTCTL_EXIT_LIMIT;
     case DTCTL_PATH_OK:
         break;
@@ -60,13 +61,13 @@ int dtctl_check_key (dtctl_t *self, const char *where, dt_bytes_t key, bool root
     case DTCTL_PATH_OK:
         return !root || root_allowed ? 0 : dtctl_usage (self, "%s: the root is not a key", where);
     case DTCTL_PATH_EMPTY_SEGMENT:
-        return dtctl_usage (self, "%s: a key is names joined by single dots", where);
+        return dtctl_usage (self, "%s: a key must consist of names joined by single dots", where);
     case DTCTL_PATH_TOO_LONG:
-        dtctl_complain ("%s: the key has %zu bytes, the node allows %" PRIu64, where, key.bytes,
-                        limits->key_bytes_max);
+        dtctl_complain ("%s: the key has %zu bytes, but the node allows at most %" PRIu64, where,
+                        key.bytes, limits->key_bytes_max);
         break;
     case DTCTL_PATH_TOO_DEEP:
-        dtctl_complain ("%s: the key has %zu segments, the node allows %" PRIu64, where,
+        dtctl_complain ("%s: the key has %zu segments, but the node allows at most %" PRIu64, where,
                         dtctl_path_depth (key.data, key.bytes), limits->depth_max);
         break;
     }
@@ -76,8 +77,8 @@ int dtctl_check_key (dtctl_t *self, const char *where, dt_bytes_t key, bool root
 int dtctl_check_value (dtctl_t *self, const char *where, dt_bytes_t value)
 {
     if (value.bytes > self->limits.value_bytes_max) {
-        dtctl_complain ("%s: the value has %zu bytes, the node allows %" PRIu64, where, value.bytes,
-                        self->limits.value_bytes_max);
+        dtctl_complain ("%s: the value has %zu bytes, but the node allows at most %" PRIu64, where,
+                        value.bytes, self->limits.value_bytes_max);
         return DTCTL_EXIT_LIMIT;
     }
     return 0;
@@ -168,8 +169,8 @@ int dtctl_take_value (dtctl_t *self, size_t argument, dt_buffer_t *buffer, dt_by
         return dtctl_usage (self, "the value is given twice, by --file and as an argument");
     }
     if (!file && !text) {
-        return dtctl_usage (self, "the value is missing: give it as an argument ('' is an empty "
-                                  "one), as --file FILE, or - to read standard input");
+        return dtctl_usage (self, "the value is missing: give it as an argument ('' for an empty "
+                                  "value), use --file FILE, or give - to read standard input");
     }
     static const char allowed[] = "the node allows for a value";
     int rc = 0;
@@ -178,7 +179,8 @@ int dtctl_take_value (dtctl_t *self, size_t argument, dt_buffer_t *buffer, dt_by
     } else if (file) {
         rc = dtctl_read_file (file, limit, allowed, buffer);
     } else if (strlen (text) > limit) {
-        dtctl_complain ("the value has %zu bytes, the node allows %" PRIu64, strlen (text), limit);
+        dtctl_complain ("the value has %zu bytes, but the node allows at most %" PRIu64,
+                        strlen (text), limit);
         return DTCTL_EXIT_LIMIT;
     } else {
         *value = dt_text (text);

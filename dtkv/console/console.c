@@ -115,7 +115,7 @@ static void s_answer_route (console_call_t *call)
     if (call->request->refused) {
         console_refuse (call, call->request->refused,
                         call->request->refused == 413 ? DT_VALUE_TOO_LONG : DT_BUSY,
-                        "the request body is over the limit of %d bytes, or too many large bodies "
+                        "the request body exceeds the limit of %d bytes, or too many large bodies "
                         "are being sent at once",
                         BODY_BYTES_MAX);
         return;

@@ -101,7 +101,8 @@ bool console_call_number (console_call_t *self, const char *name, uint64_t max, 
     char *end;
     uint64_t found = strtoull (text, &end, 10);
     if (*text < '0' || *text > '9' || *end || errno || found > max) {
-        console_refuse (self, 400, DT_INVALID, "%s must be a number up to %" PRIu64, name, max);
+        console_refuse (self, 400, DT_INVALID, "%s must be a number no greater than %" PRIu64, name,
+                        max);
         return false;
     }
     *number = found;

@@ -15,14 +15,14 @@ enum {
     NAP_MS = 200,
 };
 
-static const char s_no_quorum[] =
-    "a quorum of the new voters is not reachable, so the change is refused without \"force\"";
+static const char s_no_quorum[] = "a quorum of the new voters is not reachable, so the change is "
+                                  "refused unless you set \"force\"";
 
-static const char s_later[] =
-    "the group makes this change once the node has caught up; until then the node is an observer";
+static const char s_later[] = "the group will make this change once the node has caught up; until "
+                              "then the node is an observer";
 
-static const char s_later_if_known[] = "the group makes this change once the node has caught up, "
-                                       "unless a member runs an older version";
+static const char s_later_if_known[] = "the group will make this change once the node has caught "
+                                       "up, unless a member runs an older version";
 
 // --- what is asked -------------------------------------------------------------------------------
 
@@ -90,7 +90,7 @@ static void s_lead (console_call_t *call, uint32_t group, uint32_t node, bool dr
                   s_show_lists (config->leader, &config->voters, &config->observers),
                   s_show_lists (leader, &config->voters, &config->observers),
                   !votes        ? "the node is not a voter, so it cannot become the leader"
-                  : leader == 0 ? "the group chooses a suitable voter as its leader"
+                  : leader == 0 ? "the group will choose a suitable voter as its leader"
                                 : NULL);
     } else {
         console_fail (call, code, result);

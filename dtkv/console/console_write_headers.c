@@ -30,14 +30,15 @@ bool console_write_headers_check (console_call_t *call)
     const http_request_t *request = call->request;
     bool uses_body = strcmp (request->method, "DELETE") != 0;
     if (http_request_header (request, "Content-Range")) { // [RFC 9110 14.5]
-        return s_refuse (call, 400, "Content-Range is not supported: a value is written whole");
+        return s_refuse (call, 400,
+                         "Content-Range is not supported: a value cannot be written in parts");
     }
     if (http_request_header (request, "Range")) {
-        return s_refuse (call, 400, "Range is not supported: a value is written whole");
+        return s_refuse (call, 400, "Range is not supported: a value cannot be written in parts");
     }
     if (uses_body && s_has_other_coding (call, "Content-Encoding", "identity")) {
-        return s_refuse (call, 415,
-                         "a value is stored as it comes: send it without Content-Encoding");
+        return s_refuse (
+            call, 415, "a value is stored exactly as it is sent: send it without Content-Encoding");
     }
     if (uses_body && s_has_other_coding (call, "Transfer-Encoding", "chunked")) {
         return s_refuse (call, 400, "the only supported Transfer-Encoding is chunked");

@@ -303,10 +303,11 @@ static void s_take (dtd_settings_t *self, const node_texts_t *read)
             dt_log_warn (self->env, "dtd",
                          "%s has changed in the configuration; restart the node to apply it", name);
         } else if (differs && s_whose (self, i) != &self->given) {
-            dt_log_warn (self->env, "dtd",
-                         "%s has changed in the configuration, but a value set at run time "
-                         "overrides it; to apply it, run `dtctl node set %s default`",
-                         name, name);
+            dt_log_warn (
+                self->env, "dtd",
+                "%s has changed in the configuration, but a value set at run time overrides it; to "
+                "apply the configured value, run `dtctl node set %s default`",
+                name, name);
         }
         if (live) {
             s_replace (&self->given, i, read->values[i], read->sources[i]);

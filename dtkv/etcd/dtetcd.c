@@ -146,7 +146,7 @@ static bool s_look_at_limits (dtetcd_t *self)
     if (limits.value_bytes_max < ETCD_REQUEST_BYTES_MAX) {
         dt_log_warn (&self->env, s_part,
                      "the cluster refuses values above %" PRIu64
-                     " bytes, but etcd accepts them; to allow them, run: dtctl group set 1 "
+                     " bytes, which etcd accepts; to allow such values, run: dtctl group set 1 "
                      "value-bytes-max=1536KiB",
                      limits.value_bytes_max);
     }

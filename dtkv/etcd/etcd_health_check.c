@@ -41,7 +41,7 @@ static void s_on_read (void *user, const dt_result_t *result)
     bool led = result->code != DT_TIMEOUT && result->code != DT_NOT_READY &&
                result->code != DT_NOT_LEADER && result->code != DT_STOPPING;
     if (led && self->service->leaderless) {
-        dt_log_info (self->env, s_part, "the cluster answers again");
+        dt_log_info (self->env, s_part, "the cluster is reachable again");
     } else if (!led && !self->service->leaderless) {
         dt_log_warn (self->env, s_part,
                      "the cluster has no leader, or no node answers at --endpoint: %.*s",
@@ -57,11 +57,12 @@ static void s_log_denial (etcd_health_check_t *self)
     bool denied = client && client_open_is_denied (client);
     if (denied && !self->denied) {
         dt_log_warn (self->env, s_part,
-                     "the access rules deny this gateway a session, so writes without a login "
-                     "fail: its client key was revoked, or its principal was removed or has no "
-                     "write permission. See dtctl access show");
+                     "the access rules do not allow this gateway to open a session, so writes "
+                     "without a login fail: the gateway's client key was revoked, or its principal "
+                     "was removed or has no write permission. See dtctl access show");
     } else if (!denied && self->denied) {
-        dt_log_info (self->env, s_part, "the access rules allow this gateway a session again");
+        dt_log_info (self->env, s_part,
+                     "the access rules allow this gateway to open a session again");
     }
     self->denied = denied;
 }

@@ -214,7 +214,7 @@ static void s_tell_alone (const node_t *self, const node_group_t *group)
         dt_log_warn (
             self->env, s_part,
             "group %u begins with this node alone, because `members` lists no other node. Do not "
-            "start the same group separately on other nodes; add them with dtctl member add",
+            "start the same group separately on other nodes; add those nodes with dtctl member add",
             group->group_id);
     }
 }

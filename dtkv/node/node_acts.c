@@ -132,8 +132,9 @@ static void s_record_left_out (const node_acts_t *self, const node_acts_limit_t 
         }
         bool shared = i == NODE_ACTS_KEYS_MAX;
         dt_buffer_t details = {0};
-        dt_buffer_printf (&details, "%" PRIu64 " more refused requests%s have no line of their own",
-                          count, shared ? " of various keys" : "");
+        dt_buffer_printf (&details,
+                          "%" PRIu64 " more refused requests%s were not recorded individually",
+                          count, shared ? " from various client keys" : "");
         dtkv_act_t act = {
             .operation = "refusals_left_out",
             .key = shared ? DTKV_ACCESS_NOBODY : limit->allowances[i].key,

@@ -140,7 +140,7 @@ static void s_skip (dtkv_audit_t *audit, uint64_t index)
     audit->known = index;
     dt_log_warn (self->env, s_part,
                  "group %u was restored from a snapshot, so %s lacks some entries and records the "
-                 "gap; the audit files of other nodes may have them",
+                 "gap; the audit files of other nodes may have those entries",
                  audit->group_id, self->path);
 }
 
@@ -194,8 +194,8 @@ static void s_fail (node_audit_t *self, const char *what, int error)
     if (!atomic_exchange (&self->failing, true)) {
         dt_log_error (
             self->env, s_part,
-            "%s %s: %s. Client writes continue. Up to %d MiB of audit lines wait in memory; "
-            "further lines are lost. Free disk space, or check the file's permissions",
+            "%s %s: %s. Client writes continue. Up to %d MiB of audit lines are buffered in "
+            "memory; further lines are lost. Free disk space, or check the file's permissions",
             what, self->path, strerror (error), WAITING_BYTES >> 20);
     }
 }

@@ -135,7 +135,7 @@ static void s_read_rotated (const char *path, uint64_t directory_id, const dt_en
     }
     int fd = newest.name ? openat (dirfd (folder), newest.name, O_RDONLY | O_CLOEXEC) : -1;
     if (fd >= 0 && s_read (fd, progress) == 0) {
-        dt_log_info (env, "audit", "%s continues after %s", path, newest.name);
+        dt_log_info (env, "audit", "%s continues where %s ends", path, newest.name);
     }
     if (folder) {
         closedir (folder);

@@ -216,7 +216,7 @@ static int s_tell_lost (const node_backup_t *self, const log_report_t *report, c
     if (self->index == 0) {
         dt_log_error (env, s_part,
                       "nothing is left of group %" PRIu32
-                      "; to skip it, list only the other groups in --groups",
+                      " to restore; to skip the group, list only the other groups in --groups",
                       self->group_id);
         return DT_ERR_CORRUPT;
     }
@@ -235,7 +235,7 @@ static int s_tell_lost (const node_backup_t *self, const log_report_t *report, c
     dt_log_warn (env, s_part,
                  "LOST: group %" PRIu32 " is brought back as it was at entry %" PRIu64
                  ", written at %s; entries %" PRIu64
-                 "%s are lost; the last of them was written at %s",
+                 "%s are lost; the last lost entry was written at %s",
                  self->group_id, self->index, kept, self->index + 1, until, lost);
     return 0;
 }
@@ -311,7 +311,7 @@ static int s_load_saved (node_backup_t *self, const node_config_t *config, uint3
     if (rc == DT_ERR_NOT_FOUND) {
         dt_log_error (env, s_part,
                       "%s is missing, and the setting `groups` (default: 1) names that group. Add "
-                      "the file, or name only the groups of this backup in --groups, both now and "
+                      "the file, or list only the groups in this backup in --groups, both now and "
                       "when you start the node",
                       name);
         rc = DT_ERR_INVALID;

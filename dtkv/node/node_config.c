@@ -105,8 +105,8 @@ static const node_setting_t s_settings[SETTINGS] = {
         {"observers", KIND_MEMBERS, "", 0, 0, NULL,
          "Initial observers (non-voting replicas) of a new group, in the same format as members."},
     [SET_JOIN] = {"join", KIND_CHOICE, "no", 0, 0, s_no_yes,
-                  "yes: create no groups, and wait to be added to the cluster listed in members. "
-                  "no: start new groups with the configured members."},
+                  "yes: do not create any groups, and wait to be added to the cluster listed in "
+                  "members. no: start new groups with the configured members."},
     [SET_ELECTION_TIMEOUT] = {"election-time", KIND_DURATION, "1s", 50, 60000, NULL,
                               "Election timeout: the minimum time without hearing from the leader "
                               "before a new election starts."},
@@ -115,7 +115,7 @@ static const node_setting_t s_settings[SETTINGS] = {
          "Interval between the leader's heartbeats. At most a third of election-time."},
     [SET_SLEEP_AFTER] = {"sleep-after", KIND_DURATION, "3s", 0, 86400000, NULL,
                          "A group that has had no requests for this long stops sending heartbeats "
-                         "until the next request. 0s: never stop."},
+                         "until the next request. 0s: groups always send heartbeats."},
     [SET_READ_LEASE] = {"read-lease", KIND_CHOICE, "yes", 0, 0, protocol_read_leases,
                         "Who may serve linearizable reads from a lease. yes: the leader and busy "
                         "replicas; leader: only the leader; no: every read checks with a quorum."},
@@ -133,9 +133,9 @@ static const node_setting_t s_settings[SETTINGS] = {
                        "auto: choose by the number of processors and groups."},
     [SET_IO_THREADS] =
         {"io-threads", KIND_NUMBER, "0", 0, NODE_IO_THREADS_MAX, NULL,
-         "Number of ZeroMQ threads that carry and encrypt client traffic. Half as many again serve "
-         "peer traffic. 0: choose by the number of processors; with fewer than 8 processors, "
-         "unencrypted connections use no extra thread."},
+         "Number of ZeroMQ threads that carry and encrypt client traffic. Half that number of "
+         "additional threads serve peer traffic. 0: choose by the number of processors; if the "
+         "machine has fewer than 8, unencrypted connections use no extra thread."},
     [SET_DISK] = {"disk", KIND_CHOICE, "auto", 0, 0, s_disks,
                   "How the Raft log is written: io_uring, thread (blocking calls on a separate "
                   "thread), or auto (io_uring if the kernel allows it)."},
@@ -144,19 +144,20 @@ static const node_setting_t s_settings[SETTINGS] = {
                            "log starts with a file of 64KiB."},
     [SET_SNAPSHOT_AFTER] = {"snapshot-after", KIND_SIZE, "512MiB", 64 * KIB, 1024 * 1024 * MIB,
                             NULL,
-                            "Take a snapshot after at most this much log has been written since "
-                            "the last one. A group with little data takes it sooner."},
-    [SET_CATCH_UP_RATE] = {"catch-up-rate", KIND_SIZE, "64MiB", MIB, 1024 * 1024 * MIB, NULL,
-                           "Bytes per second sent to lagging nodes. The limit applies to all "
-                           "snapshots together, and separately to each node's log, which is always "
-                           "sent at least 1.5 times as fast as it grows."},
+                            "Maximum amount of Raft log that a group writes between two snapshots. "
+                            "A group with little data takes snapshots more often."},
+    [SET_CATCH_UP_RATE] =
+        {"catch-up-rate", KIND_SIZE, "64MiB", MIB, 1024 * 1024 * MIB, NULL,
+         "Rate limit, in bytes per second, for data sent to lagging nodes. It applies to all "
+         "snapshots together, and separately to the log entries sent to each node. Log entries are "
+         "always sent at least 1.5 times as fast as the log grows."},
     [SET_CLIENT_IN_FLIGHT_MAX] =
         {"client-in-flight-max", KIND_NUMBER, "0", 0, 10000000, NULL,
          "Maximum number of unanswered requests per client. A client is one client key, or one "
          "connection if there are no client keys. 0: only in-flight-max applies."},
     [SET_CLIENT_WRITES_MAX] = {"client-writes-max", KIND_NUMBER, "0", 0, 10000000, NULL,
-                               "Rate limit for writes per client and second. Further writes are "
-                               "answered with BUSY. 0: no limit."},
+                               "Maximum number of writes per second for each client. Further "
+                               "writes are answered with BUSY. 0: no limit."},
     [SET_IN_FLIGHT_MAX] = {"in-flight-max", KIND_NUMBER, "200000", 1, 10000000, NULL,
                            "Maximum number of unanswered requests on this node. Further requests "
                            "are answered with BUSY."},
@@ -167,13 +168,13 @@ static const node_setting_t s_settings[SETTINGS] = {
          "Memory limit for the data of all groups. Above it, only removals and small writes are "
          "accepted. 0: about half of the memory of the machine or container."},
     [SET_HISTORY_BYTES_MAX] = {"history-bytes-max", KIND_SIZE, "16MiB", 0, 1024 * 1024 * MIB, NULL,
-                               "Memory for each group's history of recent changes, which watches "
-                               "are served from. 0: no history and no watches."},
-    [SET_HISTORY_BYTES_TOTAL] = {"history-bytes-total", KIND_SIZE, "64MiB", 64 * KIB,
-                                 1024 * 1024 * MIB, NULL,
-                                 "Memory for the histories of all groups together. Each group that "
-                                 "receives writes may use an equal share of this value (or of its "
-                                 "own history-bytes-max, if that is larger), and at least 64KiB."},
+                               "Memory limit for each group's history of recent changes. Watches "
+                               "are served from this history. 0: no history and no watches."},
+    [SET_HISTORY_BYTES_TOTAL] =
+        {"history-bytes-total", KIND_SIZE, "64MiB", 64 * KIB, 1024 * 1024 * MIB, NULL,
+         "Memory limit for the histories of all groups together. Each group that receives writes "
+         "may use an equal share of this value (or of its own history-bytes-max, if that is "
+         "larger), and at least 64KiB."},
     [SET_WATCHES_MAX] = {"watches-max", KIND_NUMBER, "1000000", 0, 100000000, NULL,
                          "Maximum number of watches per group on this node."},
     [SET_MAX_CLIENTS] = {"max-clients", KIND_NUMBER, "10000", 1, 100000, NULL,
@@ -200,7 +201,7 @@ static const node_setting_t s_settings[SETTINGS] = {
     [SET_SLOW_REQUEST] =
         {"slow-request", KIND_DURATION, "100ms", 0, 3600000, NULL,
          "Log requests that take longer than this, with the time spent in each stage (at most one "
-         "line per second). `dtctl slow` lists slow requests. 0s: log none."},
+         "line per second). `dtctl slow` lists slow requests. 0s: do not log slow requests."},
 };
 
 int node_complain (node_complaint_t *why, const char *format, ...)
@@ -272,7 +273,7 @@ int node_setting_set (node_texts_t *texts, int at, const char *value, node_sourc
                       node_complaint_t *why)
 {
     if (strlen (value) > VALUE_BYTES_MAX) {
-        return node_complain (why, "%s: the value is over %d bytes", s_settings[at].name,
+        return node_complain (why, "%s: the value is longer than %d bytes", s_settings[at].name,
                               VALUE_BYTES_MAX);
     }
     char *before = texts->values[at];
@@ -326,7 +327,7 @@ static int s_parse_group (node_config_t *self, char *part, node_complaint_t *why
         rc = node_value_number (setting, rest ? rest : part, example, &last, why);
     }
     if (rc == 0 && last < first) {
-        rc = node_complain (why, "groups: %s-%s ends before it begins", part, rest);
+        rc = node_complain (why, "groups: the range %s-%s ends before it begins", part, rest);
     } else if (rc == 0 && last - first >= NODE_GROUPS_MAX - self->groups_count) {
         rc = node_complain (why, "groups: a node can host at most %d groups", NODE_GROUPS_MAX);
     }
@@ -385,8 +386,8 @@ static int s_convert_cluster (node_config_t *self, const node_texts_t *texts,
     self->heartbeat_ms = (uint32_t) numbers[SET_HEARTBEAT];
     self->members = dt_zalloc (1, sizeof *self->members);
     if (self->heartbeat_ms * 3 > self->election_timeout_ms) {
-        return node_complain (why, "heartbeat: must be at most a third of election-time, or one "
-                                   "lost heartbeat could start an election");
+        return node_complain (why, "heartbeat: must be at most a third of election-time, because "
+                                   "otherwise one lost heartbeat could start an election");
     }
     int rc = s_add_members (self, texts, SET_MEMBERS, why);
     if (rc == 0) {

@@ -99,7 +99,7 @@ static int s_finish_removal (const s_work_t *work, uint32_t group_id)
     data_dir_removed_path (path, group_id);
     int rc = group_steps_put_away (work->groups->catalog, work->vfs, group_id);
     if (rc == 0) {
-        dt_log_info (work->env, s_part, "the removal of group %u is finished; its data is in %s/%s",
+        dt_log_info (work->env, s_part, "the removal of group %u is complete; its data is in %s/%s",
                      group_id, work->config->data_dir, path);
     }
     return rc;

@@ -15,7 +15,8 @@ const char *node_listen_read (const char *text, bool near, char endpoint[NODE_LI
     size_t bytes = strlen (text);
     if (bytes > 0 && strspn (text, "0123456789") == bytes) {
         if (!near) {
-            return "a port is not enough; add the host name or address that other nodes connect to";
+            return "a port alone is not enough; add the host name or address that other nodes "
+                   "connect to";
         }
         snprintf (copy, sizeof copy, "127.0.0.1:%s", text);
         text = copy;

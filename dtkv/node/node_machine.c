@@ -38,14 +38,15 @@ int node_machines_check (const dt_server_machine_t *machines, size_t count, node
         }
         if (machine->last != 0 && (machine->group == 0 || machine->last < machine->group)) {
             return node_complain (
-                why, "machines: %.63s is for groups %u to %u, which is not a valid range",
+                why, "machines: %.63s is assigned to groups %u to %u, which is not a valid range",
                 machine->name, machine->group, machine->last);
         }
         for (size_t j = 0; j < i; j++) {
             if (s_overlap (&machines[j], machine)) {
                 uint32_t both =
                     machines[j].group > machine->group ? machines[j].group : machine->group;
-                return node_complain (why, "machines: %.63s and %.63s are both for group %u",
+                return node_complain (why,
+                                      "machines: %.63s and %.63s are both assigned to group %u",
                                       machines[j].name, machine->name, both);
             }
         }
@@ -73,7 +74,8 @@ const char *node_machine_lack (const node_config_t *config, const group_settings
     uint64_t wanted = settings->values[GROUP_SETTING_MACHINE];
     return wanted == 0 || s_exists (config, wanted)
                ? NULL
-               : "this node's program has no state machine with this name; dtd has only `tree`";
+               : "the program that runs this node has no state machine with this name; dtd has "
+                 "only `tree`";
 }
 
 static const dt_server_machine_t *s_find (const node_config_t *config, uint32_t group_id)

@@ -71,7 +71,7 @@ static int s_add (const raft_node_info_t *node, bool observer, raft_config_t *co
                   const char **why)
 {
     if (raft_config_is_member (config, node->id)) {
-        return s_fail (why, "this node is listed twice");
+        return s_fail (why, "the same node is listed twice");
     }
     raft_node_list_t *list = observer ? &config->observers : &config->voters;
     if (!raft_node_list_add (list, node->id) || !raft_config_describe (config, node)) {

@@ -223,11 +223,12 @@ static int s_check_empty (restore_t *self)
 static int s_check_cluster (restore_t *self)
 {
     if (self->identity.cluster_id == self->backup.cluster_id) {
-        dt_log_error (self->env, s_part,
-                      "the backup is from cluster %" PRIu64
-                      "; give the restored cluster another number with --cluster-id, so that "
-                      "running nodes of the old cluster cannot mistake it for their own",
-                      self->backup.cluster_id);
+        dt_log_error (
+            self->env, s_part,
+            "the backup is from cluster %" PRIu64
+            "; give the restored cluster another number with --cluster-id, so that running nodes "
+            "of the old cluster cannot mistake the restored cluster for their own",
+            self->backup.cluster_id);
         return DT_ERR_INVALID;
     }
     return 0;
@@ -323,15 +324,16 @@ static int s_check_leftover (const restore_t *self, const char *path)
     }
     dt_log_warn (self->env, s_part,
                  "node %" PRIu32 " is not a member of group %" PRIu32 " as of entry %" PRIu64
-                 ", the last one in %s. This copy lacks later writes, and may have access rules "
-                 "that were revoked since",
+                 ", the last entry in %s. This copy lacks later writes, and may have access rules "
+                 "that have since been revoked",
                  backup->node_id, backup->group_id, backup->index, path);
     if (self->config->restores_named_only) {
         return 0;
     }
     dt_log_error (self->env, s_part,
-                  "the leftover copy of group %" PRIu32 " is not restored: use the directory of a "
-                  "member, or list the groups that you want in --groups, with or without this one",
+                  "the leftover copy of group %" PRIu32
+                  " is not restored: use the data directory of a member of that group, or list the "
+                  "groups to restore in --groups, which may include this group",
                   backup->group_id);
     return DT_ERR_INVALID;
 }
@@ -426,9 +428,9 @@ static size_t s_name_missing (const restore_t *self)
         if (!node_backup_groups_find (&self->groups, group_id)) {
             dt_log_warn (self->env, s_part,
                          "group %" PRIu32
-                         " is left out: a mount point leads to it, but it is not in this backup; "
-                         "to restore it too, put the snapshots of all groups into one directory, "
-                         "each named group-ID.snapshot",
+                         " is left out: a mount point refers to the group, but the group is not in "
+                         "this backup; to restore it too, put the snapshots of all groups into one "
+                         "directory, each named group-ID.snapshot",
                          group_id);
             missing++;
         }

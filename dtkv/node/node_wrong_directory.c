@@ -15,19 +15,20 @@ static const char s_part[] = "node"; // in log lines
 
 static void s_log_remedy (const dt_env_t *env)
 {
-    dt_log_error (env, s_part,
-                  "if the original data directory is lost, let a node with a new id take this "
-                  "one's place (dtctl member replace). If a majority of the nodes lost theirs, "
-                  "restore a new cluster from an intact node's directory (dtd --restore DIR)");
+    dt_log_error (
+        env, s_part,
+        "if the original data directory is lost, let a node with a new id take this one's place "
+        "(dtctl member replace). If a majority of the nodes lost their data directories, restore a "
+        "new cluster from an intact node's directory (dtd --restore DIR)");
 }
 
 void node_wrong_directory_mark (const node_config_t *config, const dt_env_t *env,
                                 uint32_t witness_id)
 {
     dt_log_error (env, s_part,
-                  "node %u reports that the group knows this node by another data directory: "
-                  "start it with that one. %s was created later and does not have the cluster's "
-                  "data or access rules, so this node stops",
+                  "node %u reports that the group knows this node by another data directory: start "
+                  "it with that one. %s was created later and does not have the cluster's data or "
+                  "access rules, so this node is stopping",
                   witness_id, config->data_dir);
     s_log_remedy (env);
     dt_buffer_t text = {0};

@@ -133,7 +133,7 @@ START_TEST (wrong_flags_are_refused_with_a_proposal)
     s_refuse ("-Rx", "unknown flag -Rx; if it is an argument, write -- before it");
     s_refuse ("--timeout", "--timeout needs a value: --timeout DURATION");
     s_refuse ("-t", "--timeout needs a value: --timeout DURATION");
-    s_refuse ("--hex=maybe", "--hex is a switch: its only values are true and false");
+    s_refuse ("--hex=maybe", "--hex is a switch: its value can only be true or false");
     s_refuse ("-t 1s -t 2s", "--timeout is given twice");
 }
 END_TEST

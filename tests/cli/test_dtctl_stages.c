@@ -17,7 +17,7 @@ START_TEST (a_write_shows_disk_and_quorum_side_by_side)
                       "quorum        8.00 ms  |    ================================    |"
                       "  node 2 was the last\n"
                       "apply         1.00 ms  |                                    ====|\n"
-                      "the way       2.50 ms\n");
+                      "outside       2.50 ms\n");
     dt_buffer_clear (&text);
     dtctl_stages_tell (&text, &(dt_stages_t){1000, 3000, 9000, 2, 10000});
     dt_buffer_append (&text, "", 1);
@@ -32,7 +32,7 @@ START_TEST (stages_that_there_were_not_are_left_out)
     dt_buffer_t text = {0};
     dtctl_stages_draw (&text, "get", &(dt_stages_t){0}, 0);
     dt_buffer_append (&text, "", 1);
-    ck_assert_str_eq ((char *) text.data, "get took 0.00 ms\nthe way       0.00 ms\n");
+    ck_assert_str_eq ((char *) text.data, "get took 0.00 ms\noutside       0.00 ms\n");
     dt_buffer_clear (&text);
     dtctl_stages_tell (&text, &(dt_stages_t){.taken_us = 50, .answered_us = 300});
     dt_buffer_append (&text, "", 1);

@@ -83,8 +83,8 @@ END_TEST
 
 START_TEST (a_wrong_line_is_refused_with_the_place)
 {
-    s_refuse ("if\nput a 1", "an operation among the conditions", 2, 1);
-    s_refuse ("version a 1", "a condition among the operations", 1, 1);
+    s_refuse ("if\nput a 1", "this operation is among the conditions", 2, 1);
+    s_refuse ("version a 1", "this condition is among the operations", 1, 1);
     s_refuse ("then get a\nif exists a", "out of order", 2, 1);
     s_refuse ("else get a\nthen get a", "out of order", 2, 1);
     s_refuse ("if set a", "unknown condition", 1, 4);

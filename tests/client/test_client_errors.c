@@ -57,7 +57,7 @@ START_TEST (a_refused_call_says_why)
     ck_assert_str_eq (dt_client_why (), "a lock needs a client with a session");
     dt_call_options_t call = {.timeout_ms = 600001};
     ck_assert_int_eq (dt_client_get (client, dt_text ("a"), &call, NULL), DT_INVALID);
-    ck_assert_str_eq (dt_client_why (), "timeout_ms is over 600000");
+    ck_assert_str_eq (dt_client_why (), "timeout_ms must not exceed 600000");
     ck_assert_int_eq (dt_client_get (client, dt_bytes (NULL, 3), NULL, NULL), DT_INVALID);
     ck_assert_str_eq (dt_client_why (), "an argument is NULL or out of range");
     dt_client_batch_begin (client);

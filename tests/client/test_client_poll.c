@@ -277,7 +277,7 @@ START_TEST (a_port_that_speaks_something_else_is_named)
     dt_client_t *client;
     ck_assert_int_eq (dt_client_open_polled (&client, &options, NULL, error, sizeof error),
                       DT_MALFORMED);
-    ck_assert_ptr_nonnull (strstr (error, "is this a node's endpoint for clients?"));
+    ck_assert_ptr_nonnull (strstr (error, "check that this address is a node's client endpoint"));
     pthread_join (thread, NULL);
     close (listener);
 }

@@ -90,6 +90,23 @@ def test_one_command_makes_an_administrator_also_when_the_key_was_lost(
     )
 
 
+def test_init_says_when_it_makes_an_existing_key_an_administrators_key(
+    workspace: lib.Workspace,
+) -> None:
+    guarded = Guarded(workspace)
+    alice = guarded.add("alice")
+    guarded.admin("access", "rm", "alice")
+    guarded.ask(alice, "put", "a", "1", code=DENIED)
+    ran = guarded.init(alice)
+    check(f"note: {alice} already existed" in ran.err, ran.err)
+    check("the key in that file is now an administrator's key" in ran.err, ran.err)
+    check("already existed" not in ran.text, ran.text)
+    guarded.ask(alice, "access", "grant", "anyone", "read", "a")
+    for arguments in ([os.path.join(workspace.path, "new.key")], [alice, "--force"]):
+        said = guarded.init(*arguments).err
+        check("already existed" not in said, said)
+
+
 def test_the_first_administrator_comes_by_any_admin_socket(workspace: lib.Workspace) -> None:
     home = workspace.directory("home")
     environment = {**os.environ, "HOME": home}

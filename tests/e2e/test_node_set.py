@@ -47,7 +47,7 @@ def test_what_is_kept_holds_after_a_restart_and_beats_the_file(workspace: lib.Wo
     workspace.file("dtd.zpl", "slow-request = 250ms\n")
     node.process.send_signal(lib.signal.SIGHUP)
     node.wait_log(
-        "slow-request has changed in the configuration, but .* overrides it; to apply it, run `dtctl node set slow-request default`",
+        "slow-request has changed in the configuration, but .* overrides it; to apply the configured value, run `dtctl node set slow-request default`",
         before,
     )
     check_equal(setting(node, "slow-request"), ("30ms", "kept"))

@@ -78,7 +78,8 @@ def test_the_log_tells_of_a_cluster_that_is_not_there_or_takes_less_than_etcd(
     )
     node.resume()
     until(
-        lambda: "answers again" in gateway.log() and "value-bytes-max=1536KiB" in gateway.log(),
+        lambda: "is reachable again" in gateway.log()
+        and "value-bytes-max=1536KiB" in gateway.log(),
         "the log has the advice",
     )
     node.ctl("group", "set", "1", "value-bytes-max=1536KiB")

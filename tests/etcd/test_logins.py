@@ -167,7 +167,10 @@ def test_a_gateway_whose_principal_was_removed_says_so_once_and_asks_less_often(
 
     guarded.admin("access", "rm", "gateway")
     check("permission denied" in gateway.ctl("put", "a", "2", code=1).err, "a write is refused")
-    lib.until(lambda: "deny this gateway a session" in gateway.log(), "the log names the cause")
+    lib.until(
+        lambda: "do not allow this gateway to open a session" in gateway.log(),
+        "the log names the cause",
+    )
     # Each attempt is an entry. They pause for 1, 2 and 4 seconds; a slow machine only adds to that.
     first, began = index(), time.monotonic()
     lib.until(lambda: index() >= first + 3, "three more attempts", period_s=0.2)
@@ -177,7 +180,7 @@ def test_a_gateway_whose_principal_was_removed_says_so_once_and_asks_less_often(
     guarded.admin("access", "add", "gateway", key)
     gateway.ctl("put", "a", "3")
     lib.until(lambda: "a session again" in gateway.log(), "the log says that it is over")
-    check_equal(gateway.log().count("deny this gateway"), 1, "lines about the cause")
+    check_equal(gateway.log().count("do not allow this gateway"), 1, "lines about the cause")
 
 
 if __name__ == "__main__":

@@ -460,16 +460,17 @@ START_TEST (wrong_machines_are_named)
                                             {1, "", tally_new, NULL, 0}};
     char error[300] = "";
     ck_assert_int_eq (s_start_with (machines, 2, error, sizeof error), DT_SERVER_USAGE);
-    ck_assert_str_eq (error, "machines: one and two are both for group 7");
+    ck_assert_str_eq (error, "machines: one and two are both assigned to group 7");
     ck_assert_int_eq (s_start_with (machines + 1, 2, error, sizeof error), DT_SERVER_USAGE);
     ck_assert_ptr_nonnull (strstr (error, "entry 2 needs a name"));
     const dt_server_machine_t ranges[] = {{5, "one", tally_new, NULL, 8},
                                           {8, "two", tally_new, NULL, 9},
                                           {9, "three", tally_new, NULL, 8}};
     ck_assert_int_eq (s_start_with (ranges, 2, error, sizeof error), DT_SERVER_USAGE);
-    ck_assert_str_eq (error, "machines: one and two are both for group 8");
+    ck_assert_str_eq (error, "machines: one and two are both assigned to group 8");
     ck_assert_int_eq (s_start_with (ranges + 2, 1, error, sizeof error), DT_SERVER_USAGE);
-    ck_assert_str_eq (error, "machines: three is for groups 9 to 8, which is not a valid range");
+    ck_assert_str_eq (error,
+                      "machines: three is assigned to groups 9 to 8, which is not a valid range");
 }
 END_TEST
 

@@ -104,7 +104,7 @@ START_TEST (where_a_node_listens_may_be_written_short)
     s_refuse ("service", "127.0.0.1:70000", "from 0 to 65535");
     s_refuse ("service", "http://127.0.0.1:7000", "tcp://");
     s_refuse ("service", "tcp://a:1,tcp://b:2", "is not a valid endpoint");
-    s_refuse ("replicate", "7000", "a port is not enough");
+    s_refuse ("replicate", "7000", "a port alone is not enough");
 }
 END_TEST
 

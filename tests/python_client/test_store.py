@@ -341,7 +341,7 @@ print("parent", lock.held, store.get("here"), flush=True)
         ran.lines,
         [
             "child False",
-            "the store was opened before a fork: connect again in this process",
+            "the client was opened before a fork: connect again in this process",
             "parent True b'1'",
         ],
     )

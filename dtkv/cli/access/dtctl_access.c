@@ -125,8 +125,9 @@ static int s_edit (dtctl_t *self, const char *name, bool is_role, s_edit_fn *edi
         again = false;
         rc = s_read (self, &rule);
         if (rc == 0 && rule.version == 0 && !make) {
-            dtctl_complain ("access: there is no %s %s; dtctl access show lists all",
-                            is_role ? "role" : "principal", name);
+            dtctl_complain (
+                "access: there is no %s %s; dtctl access show lists all principals and roles",
+                is_role ? "role" : "principal", name);
             rc = DTCTL_EXIT_NOT_FOUND;
         } else if (rc == 0 && !(line ? edit (&rule.text, line) : rule.version == 0)) {
             if (edit == dtctl_rules_remove) {
@@ -235,7 +236,9 @@ static int s_begin (dtctl_t *self)
 
 // The key's file, *path for the caller to free: that which is there, or a new one. Whoever names one to
 // all commands means it here, too, or they would be refused from now on.
-static int s_own_key (dtctl_t *self, const char *file, char *line, size_t bytes, char **path)
+// *reused is set to whether the key in an existing file is used.
+static int s_own_key (dtctl_t *self, const char *file, char *line, size_t bytes, char **path,
+                      bool *reused)
 {
     const char *named = dtctl_args_value (&self->args, "key");
     file = file || !named || strcmp (named, "none") == 0 ? file : named;
@@ -244,10 +247,8 @@ static int s_own_key (dtctl_t *self, const char *file, char *line, size_t bytes,
         return dtctl_usage (
             self, "access init: there is no home directory for the default key file; give a FILE");
     }
-    int rc = 0;
-    if (access (*path, F_OK) != 0 || dtctl_args_has (&self->args, "force")) {
-        rc = dtctl_key_make (self, *path);
-    }
+    *reused = access (*path, F_OK) == 0 && !dtctl_args_has (&self->args, "force");
+    int rc = *reused ? 0 : dtctl_key_make (self, *path);
     return rc ? rc : s_key_line_of_file (*path, line, bytes);
 }
 
@@ -258,11 +259,12 @@ static int s_init (dtctl_t *self, const char *file)
 {
     char line[PATH_BYTES];
     char *key = NULL;
+    bool reused = false;
     const char *name = dtctl_args_value (&self->args, "name");
     name = name ? name : "admin";
     s_rule_t rule;
     int rc = s_name (self, &rule, name, false);
-    rc = rc ? rc : s_own_key (self, file, line, sizeof line, &key);
+    rc = rc ? rc : s_own_key (self, file, line, sizeof line, &key, &reused);
     if (rc == 0) {
         dtctl_admin_socket_find (self);
         rc = dtctl_connect (self);
@@ -270,7 +272,6 @@ static int s_init (dtctl_t *self, const char *file)
     if (rc == 0) {
         dtctl_admin_socket_lead (self, key);
     }
-    free (key);
     if (rc == 0 && dtctl_args_has (&self->args, "open")) {
         // Before anything is in force: nobody is to be shut out for a moment.
         bool is_there, in_force;
@@ -284,10 +285,16 @@ static int s_init (dtctl_t *self, const char *file)
     if (rc == DTCTL_EXIT_UNAVAILABLE) {
         dtctl_admin_socket_complain (self);
     }
+    if (rc == 0 && reused) {
+        dtctl_complain ("note: %s already existed, so no new client key was created; the key in "
+                        "that file is now an administrator's key",
+                        key);
+    }
+    free (key);
     rc = rc ? rc : s_show (self, name, false);
     if (rc == 0 && !dtctl_args_has (&self->args, "open")) {
-        dtctl_complain ("note: from now on only principals have access; dtctl access grant anyone "
-                        "VERB PATH sets what all others may do");
+        dtctl_complain ("note: from now on only principals have access; to set what all others may "
+                        "do, run dtctl access grant anyone VERB PATH");
     }
     if (rc == 0) {
         s_note_older_keys (self, line);
@@ -486,7 +493,7 @@ static void s_note_keys_of (dtctl_t *self, const char *name, const s_rule_t *rul
         if (!*noted) {
             *noted = true;
             dtctl_complain ("note: older administrator keys stay valid. If one was lost or stolen, "
-                            "revoke it with its command:");
+                            "revoke it with the matching command below:");
         }
         dt_buffer_t command = {0};
         dt_buffer_printf (&command, "dtctl --endpoint");
@@ -526,8 +533,8 @@ static void s_note_older_keys (dtctl_t *self, const char *new_line)
     }
     if (rc != 0 || !dt_list_done (list)) {
         dtctl_complain (
-            "note: older administrator keys stay valid, and could not all be listed. "
-            "dtctl access show lists them; dtctl access revoke NAME key KEY revokes one");
+            "note: older administrator keys stay valid, but dtctl could not list all of them. List "
+            "them with dtctl access show, and revoke a key with dtctl access revoke NAME key KEY");
     }
     dt_list_close (&list);
 }

@@ -126,7 +126,7 @@ void dtctl_admin_socket_complain (dtctl_t *self)
     if (!s_find_leader (self, self->client, &leader) || leader.id == self->limits.node_id) {
         return;
     }
-    dtctl_complain ("note: an admin socket reaches only its own node, and node %" PRIu32
-                    " leads: do it on its machine, %s",
+    dtctl_complain ("note: this command must run on the leader, because an admin socket reaches "
+                    "only its own node; node %" PRIu32 " leads: do it on its machine, %s",
                     leader.id, *leader.service ? leader.service : "whose address is not known");
 }

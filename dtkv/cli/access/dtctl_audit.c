@@ -200,9 +200,10 @@ static void s_look_for_loss (s_search_t *self, const char *text, size_t bytes)
     if (memmem (text, bytes < MARK_END_MAX ? bytes : MARK_END_MAX, mark, sizeof mark - 1) &&
         dtctl_audit_line_read (&line, text, bytes)) {
         self->lacks = true;
-        dtctl_complain ("audit: lines before %.*s may be missing: the node's file was deleted, "
-                        "replaced or truncated; another node's files may have them",
-                        DT_CALENDAR_BYTES, line.time);
+        dtctl_complain (
+            "audit: lines before %.*s may be missing: the node's audit file was deleted, replaced "
+            "or truncated; another node's audit files may have the missing lines",
+            DT_CALENDAR_BYTES, line.time);
     } else if (!self->is_past_until && !dtctl_audit_in_time (&self->question, text, bytes)) {
         self->is_past_until = dtctl_audit_line_read (&line, text, bytes);
     }
@@ -384,8 +385,9 @@ static int s_take_question (dtctl_t *self, dtctl_audit_question_t *question)
     const char *who = dtctl_args_value (&self->args, "who");
     dtctl_path_trim (&path, &bytes);
     if (dtctl_path_check (path, bytes, 0, 0) != DTCTL_PATH_OK) {
-        return dtctl_usage (self, "%s: a path is names joined by single dots, such as app.db.url",
-                            path);
+        return dtctl_usage (
+            self, "%s: a path must consist of names joined by single dots, such as app.db.url",
+            path);
     }
     dtctl_audit_ask_path (question, path, bytes);
     if (who) {

@@ -179,7 +179,8 @@ static int s_take_name (dtctl_t *self, key_file_t *file)
     size_t bytes = name ? strlen (name) : 0;
     for (size_t i = 0; i < bytes; i++) {
         if ((unsigned char) name[i] < ' ' || name[i] == '"' || bytes >= sizeof file->name) {
-            return dtctl_usage (self, "--name: at most %zu bytes, without quotes",
+            return dtctl_usage (self,
+                                "--name must be at most %zu bytes long and must not contain quotes",
                                 sizeof file->name - 1);
         }
         file->name[i] = name[i];
@@ -207,7 +208,7 @@ int dtctl_key_make (dtctl_t *self, const char *path)
 {
     int error = dtctl_key_file_make_folders (path);
     if (error) {
-        dtctl_complain ("cannot make the directory of %s: %s", path, strerror (error));
+        dtctl_complain ("cannot create the directory for %s: %s", path, strerror (error));
         return DTCTL_EXIT_ERROR;
     }
     return s_new (self, path, NULL);

@@ -160,10 +160,11 @@ static bool s_complain_of_stale_rules (const dt_group_t *config, const admin_nod
     bool any = false;
     for (uint32_t i = 0; i < config->members_count; i++) {
         if (states[i].rules_stale) {
-            dtctl_complain ("unhealthy: the access rules of node %" PRIu32 " may be outdated, "
-                            "because no node in its setting `members` answers. Start those nodes, "
-                            "or name a current node there and restart it",
-                            config->members[i].id);
+            dtctl_complain (
+                "unhealthy: the access rules of node %" PRIu32
+                " may be outdated, because no node in its setting `members` answers. Start those "
+                "nodes, or add a running node to `members` and restart the unhealthy node",
+                config->members[i].id);
             any = true;
         }
     }

@@ -120,7 +120,8 @@ static void s_add_group (dt_buffer_t *text, const dt_group_t *group)
     }
     for (uint32_t i = 0; i < group->settings_count; i++) {
         dt_buffer_printf (text, "%s = %" PRIu64 "%s\n", group->settings[i].name,
-                          group->settings[i].value, group->settings[i].given ? " (its own)" : "");
+                          group->settings[i].value,
+                          group->settings[i].given ? " (set for the group)" : "");
     }
 }
 
@@ -162,7 +163,7 @@ static void s_add_groups (s_bundle_t *self, const dt_group_node_t *node, dt_clie
         s_add_members (self, client, &options);
     }
     if (count > GROUPS_MAX) {
-        dt_buffer_printf (&self->text, "\n%" PRIu32 " more groups are left out\n",
+        dt_buffer_printf (&self->text, "\n%" PRIu32 " more groups are not shown\n",
                           count - GROUPS_MAX);
     }
     dt_result_free (&result);
@@ -256,7 +257,8 @@ static void s_add_report (s_bundle_t *self, const dt_group_node_t *node, dt_clie
     }
     if (!done) {
         s_section (self, node, "settings, metrics, log");
-        dt_buffer_printf (&self->text, "not available: the node's program does not collect them\n");
+        dt_buffer_printf (&self->text, "not available: the application that runs this node does "
+                                       "not collect this information\n");
     }
 }
 
@@ -277,7 +279,7 @@ static uint32_t s_connect_all (s_bundle_t *self)
             const char *why = self->work->ctl->unknown;
             self->clients[i] = NULL;
             s_section (self, node, "identity");
-            dt_buffer_printf (&self->text, "it does not answer at %s%s%s\n", node->service,
+            dt_buffer_printf (&self->text, "the node does not answer at %s%s%s\n", node->service,
                               *why ? ": " : "", why);
         }
     }

@@ -103,8 +103,8 @@ dt_group_t *dtctl_group_latest (dtctl_t *self, int *rc)
         silent += config->leader != 0; // perhaps it cannot be reached from here
         if (silent >= LEADER_ASKS || dtctl_now_ms () >= deadline_ms) {
             if (config->index == 0 && !dtctl_args_has (&self->args, "dry-run")) {
-                dtctl_complain (
-                    "nothing was changed: no leader answered with the group's current members");
+                dtctl_complain ("nothing was changed: the group's current members are unknown, "
+                                "because no leader answered");
                 *rc = DTCTL_EXIT_UNAVAILABLE;
             }
             return config;

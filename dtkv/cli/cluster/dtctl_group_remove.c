@@ -128,9 +128,9 @@ static int s_check_left_over (dtctl_nodes_t *work, const dt_node_ids_t *places)
         bool answers = dtctl_nodes_list (work, dtctl_nodes_find (work, id), false, &found);
         if (!answers || (found.state[0] && strcmp (found.state, "is left over") != 0)) {
             dtctl_complain ("group %" PRIu32 " was not removed from any node: no other node "
-                            "reported its members, so node %" PRIu32
-                            " may still be one. Run the same command again when they answer, or "
-                            "remove the whole group with dtctl group rm %" PRIu32,
+                            "reported the group's members, so node %" PRIu32
+                            " may still be a member. Run the same command again when the other "
+                            "nodes answer, or remove the whole group with dtctl group rm %" PRIu32,
                             work->group, id, work->group);
             return DTCTL_EXIT_UNAVAILABLE;
         }
@@ -171,8 +171,9 @@ static int s_check_mounts (const dtctl_nodes_t *work)
     dt_buffer_t path = {0};
     int rc = 0;
     if (dtctl_mount_leads_to (work->ctl, work->group, &path)) {
-        dtctl_complain ("group %" PRIu32 " was not removed from any node: the mounted subtree %.*s "
-                                         "lives in it. Unmount it first; see dtctl unmount --help",
+        dtctl_complain ("group %" PRIu32
+                        " was not removed from any node: the mounted subtree %.*s lives in it. "
+                        "Unmount the subtree first; see dtctl unmount --help",
                         work->group, (int) path.bytes, (const char *) path.data);
         rc = DTCTL_EXIT_PRECONDITION;
     }

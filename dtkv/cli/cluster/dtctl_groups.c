@@ -26,8 +26,8 @@ static void s_know_all (dtctl_nodes_t *work)
 
 static int s_tell_absent (const dtctl_nodes_t *work)
 {
-    dtctl_complain ("group %" PRIu32 " is on none of the %" PRIu32 " nodes asked", work->group,
-                    work->count);
+    dtctl_complain ("group %" PRIu32 " is on none of the %" PRIu32 " nodes that dtctl contacted",
+                    work->group, work->count);
     return DTCTL_EXIT_NOT_FOUND;
 }
 

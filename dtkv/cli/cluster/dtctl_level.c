@@ -99,8 +99,9 @@ static void s_learn_members (s_survey_t *self, dt_client_t *client, uint32_t gro
     }
     for (uint32_t i = 0; i < config->members_count; i++) {
         if (!dtctl_nodes_find (&self->nodes, config->members[i].id)) {
-            dtctl_complain ("node %" PRIu32 " of group %" PRIu32 " was not asked for its groups: "
-                            "run the command at that node, too",
+            dtctl_complain ("node %" PRIu32 " of group %" PRIu32
+                            " was not asked which groups it hosts: run the command again with that "
+                            "node as --endpoint",
                             config->members[i].id, group);
             self->incomplete = true;
         }
@@ -172,8 +173,9 @@ static void s_follow_mount (s_survey_t *self, dt_client_t *client, uint32_t grou
         s_survey_new_nodes (self);
     }
     if (s_find_group (self, group) == self->groups_count) {
-        dtctl_complain ("group %" PRIu32 ", mounted at %.*s, is left out: no node that answers "
-                        "hosts it. Name one of its nodes with --node",
+        dtctl_complain ("group %" PRIu32
+                        ", mounted at %.*s, is left out: none of the nodes that answered hosts it. "
+                        "Name one of the group's nodes with --node",
                         group, (int) path.bytes, (const char *) path.data);
         self->incomplete = true;
     }
@@ -228,7 +230,7 @@ static void s_survey (s_survey_t *self)
     if (!may_list) {
         dtctl_complain (
             "note: mount points were not followed, because that needs the list permission on the "
-            "root (.); groups that share no node with those shown are left out");
+            "root (.); a group is left out if it shares no node with the groups shown");
     }
     if (self->groups_count > 0) {
         qsort (self->groups, self->groups_count, sizeof *self->groups, s_compare_groups);
@@ -320,8 +322,8 @@ static int s_visit_all (s_survey_t *self, bool raises)
         return DTCTL_EXIT_UNAVAILABLE;
     }
     if (left.count > 0) {
-        dtctl_complain ("the level of %" PRIu32 " of %zu groups %s: remove the cause, then run "
-                        "the command again",
+        dtctl_complain ("the level of %" PRIu32
+                        " of %zu groups %s: fix the cause, then run the command again",
                         left.count, self->groups_count, raises ? "was not raised" : "is unknown");
         return left.denied ? DTCTL_EXIT_DENIED : DTCTL_EXIT_UNAVAILABLE;
     }

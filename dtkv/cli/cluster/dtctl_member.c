@@ -582,8 +582,9 @@ int dtctl_member (dtctl_t *self)
                              done ? " already" : "");
         if (change.kind == ADMIN_CHANGE_REMOVE && self->group) {
             fprintf (stderr,
-                     "its part of group %" PRIu32 " stays there until dtctl group rm %" PRIu32
-                     " --on %" PRIu64 "\n",
+                     "the replica of group %" PRIu32
+                     " stays on that node until you run dtctl group rm %" PRIu32 " --on %" PRIu64
+                     "\n",
                      self->group, self->group, id);
         }
     }

@@ -36,7 +36,7 @@ int dtctl_mount (dtctl_t *self)
     dt_bytes_t path;
     const char *number = self->args.arguments[1];
     if (dtctl_parse_number (number, UINT32_MAX, &group) != 0 || group == 0) {
-        return dtctl_usage (self, "%s: give the number of a group; dtctl group ls shows them",
+        return dtctl_usage (self, "%s: give the number of a group; dtctl group ls lists the groups",
                             number);
     }
     int rc = s_take (self, &path);
@@ -51,7 +51,7 @@ int dtctl_mount (dtctl_t *self)
     uint32_t there;
     int code = dt_client_mount (self->client, path, (uint32_t) group, &options, &result);
     if (code == DT_MOVED && result && dt_result_moved (result, &mount, &there)) {
-        dtctl_complain ("mount %s: it is already mounted on group %" PRIu32
+        dtctl_complain ("mount %s: the path is already mounted on group %" PRIu32
                         "; run dtctl unmount first",
                         self->args.arguments[0], there);
         rc = DTCTL_EXIT_PRECONDITION;
@@ -97,8 +97,8 @@ int dtctl_unmount (dtctl_t *self)
     }
     if (!dt_code_is_success (code)) {
         if (code == DT_UNKNOWN_GROUP) {
-            dtctl_complain ("unmount %s: if its group and all its data are permanently lost, "
-                            "unmount it with --force",
+            dtctl_complain ("unmount %s: if the mounted group and all its data are permanently "
+                            "lost, give --force",
                             self->args.arguments[0]);
         }
         return dtctl_fail_free ("unmount", path, code, &result);

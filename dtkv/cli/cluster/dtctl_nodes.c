@@ -351,7 +351,7 @@ int dtctl_nodes_tell_left (const dtctl_left_t *left)
     if (left->count == 0) {
         return 0;
     }
-    dtctl_complain ("the work is not done on %" PRIu32
+    dtctl_complain ("the operation was not done on %" PRIu32
                     " %s: fix the problem shown above, then run the same command again",
                     left->count, left->count == 1 ? "node" : "nodes");
     return left->denied ? DTCTL_EXIT_DENIED : DTCTL_EXIT_UNAVAILABLE;

@@ -27,8 +27,8 @@ void dtctl_trace_end (const char *what, int64_t began_us, const dt_result_t *res
     }
     uint64_t whole_us = (uint64_t) (dtctl_now_ns () / 1000 - began_us);
     if (!result || !dt_result_stages (result, &stages)) {
-        dtctl_complain ("%s took %.2f ms; the node did not report the stages: it runs an older "
-                        "version, or did not handle the request from its start",
+        dtctl_complain ("%s took %.2f ms; the node did not report the stages: either it runs an "
+                        "older version, or it did not handle the request from the beginning",
                         what, (double) whole_us / 1000);
         return;
     }
@@ -145,10 +145,11 @@ static int s_gather (dtctl_nodes_t *work, s_items_t *items)
         if (dt_code_is_success (code) && s_take (items, node->id, work->ctl->group, result)) {
             rc = 0;
         } else {
-            dtctl_complain ("node %" PRIu32 ": %s", node->id,
-                            code == DT_UNKNOWN_OPERATION
-                                ? "it runs an older version, which does not record slow requests"
-                                : dt_code_text (code));
+            dtctl_complain (
+                "node %" PRIu32 ": %s", node->id,
+                code == DT_UNKNOWN_OPERATION
+                    ? "the node runs an older version, which does not record slow requests"
+                    : dt_code_text (code));
         }
         dt_result_free (&result);
     }

@@ -62,7 +62,7 @@ void dtctl_stages_draw (dt_buffer_t *out, const char *what, const dt_stages_t *s
             dt_buffer_printf (out, "\n");
         }
     }
-    dt_buffer_printf (out, "%-8s %9.2f ms\n", "the way",
+    dt_buffer_printf (out, "%-8s %9.2f ms\n", "outside",
                       s_ms (whole_us > end_us ? whole_us - end_us : 0));
 }
 

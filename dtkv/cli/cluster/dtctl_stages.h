@@ -14,7 +14,7 @@
 //     disk      1.80 ms  |======================================  |
 //     quorum    1.85 ms  |=======================================|  node 2 was the last
 //     apply     0.03 ms  |                                       =|
-//     the way   0.40 ms
+//     outside   0.40 ms
 void dtctl_stages_draw (dt_buffer_t *out, const char *what, const dt_stages_t *stages,
                         uint64_t whole_us);
 

@@ -202,14 +202,13 @@ static bool s_fits (const s_batch_t *self, dtctl_line_verb_t verb, size_t bytes)
 static int s_refuse_atomic (s_batch_t *self, dtctl_line_verb_t verb, uint64_t number)
 {
     if (self->lines[0].verb != verb) {
-        return dtctl_usage (
-            self->dtctl,
-            "line %" PRIu64
-            ": an atomic batch must be puts only or removals only, and this one began with %s",
-            number, s_verb_name (self->lines[0].verb));
+        return dtctl_usage (self->dtctl,
+                            "line %" PRIu64 ": an atomic batch must contain only puts or only "
+                            "removals, and this batch began with %s",
+                            number, s_verb_name (self->lines[0].verb));
     }
-    dtctl_complain ("line %" PRIu64 ": an atomic batch holds at most %" PRIu64 " operations and "
-                    "%" PRIu64 " bytes",
+    dtctl_complain ("line %" PRIu64 ": an atomic batch can contain at most %" PRIu64
+                    " operations and %" PRIu64 " bytes",
                     number, self->items_max, self->bytes_max);
     return DTCTL_EXIT_LIMIT;
 }

@@ -302,8 +302,8 @@ static int s_list (dtctl_t *self, dtctl_range_t *range)
     const dt_result_t *refusal = rc == DTCTL_EXIT_DENIED ? dt_list_result (list) : NULL;
     if (refusal && !keys_only && !longer && !values &&
         memmem (refusal->message.data, refusal->message.bytes, "needs read", 10)) {
-        dtctl_complain (
-            "note: the list permission is enough to see only the names: dtctl ls --keys-only");
+        dtctl_complain ("note: to see only the names, run dtctl ls --keys-only, which needs only "
+                        "the list permission");
     }
     dt_list_close (&list);
     return rc;

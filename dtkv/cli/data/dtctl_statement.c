@@ -132,9 +132,10 @@ static bool s_take_verb (dtctl_statements_t *self, dtctl_words_t *words, const d
                                "create-index, child-version, owner or lock"
                              : "unknown operation; use get, ls, put, rm, mkdir, mv or incr";
     } else if (conditions && !dtctl_verb_is_condition (item->verb)) {
-        problem = "an operation among the conditions; write `then` before it";
+        problem = "this operation is among the conditions; write `then` before it";
     } else if (!conditions && dtctl_verb_is_condition (item->verb)) {
-        problem = "a condition among the operations; write conditions after `if` and before `then`";
+        problem =
+            "this condition is among the operations; write conditions after `if` and before `then`";
     }
     if (problem) {
         words->place = word->written;

@@ -100,13 +100,14 @@ static int s_check (dtctl_t *self, const dtctl_statements_t *statements)
         return dtctl_usage (self, "the transaction is empty");
     }
     if (statements->count > limits->batch_items_max) {
-        dtctl_complain ("txn: it has %zu conditions and operations, but the node allows %" PRIu64
-                        "; make it several transactions",
-                        statements->count, limits->batch_items_max);
+        dtctl_complain (
+            "txn: the transaction has %zu conditions and operations, but the node allows %" PRIu64
+            "; make it several transactions",
+            statements->count, limits->batch_items_max);
         return DTCTL_EXIT_LIMIT;
     }
     if (bytes > limits->frame_bytes_max / 2) {
-        dtctl_complain ("txn: it has %" PRIu64 " bytes, but the limit is %" PRIu64
+        dtctl_complain ("txn: the transaction has %" PRIu64 " bytes, but the limit is %" PRIu64
                         "; make it several transactions",
                         bytes, limits->frame_bytes_max / 2);
         return DTCTL_EXIT_LIMIT;

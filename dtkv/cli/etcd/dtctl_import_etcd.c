@@ -154,11 +154,11 @@ static int s_check_room (s_import_t *self)
     int64_t count = ((const Etcdserverpb__RangeResponse *) answer)->count;
     protobuf_c_message_free_unpacked (answer, NULL);
     if (count > 0 && !dtctl_args_has (&self->dtctl->args, "replace")) {
-        snprintf (
-            mirror->refusal, sizeof mirror->refusal,
-            "the destination has %" PRId64
-            " keys already; --replace overwrites them with the keys of FROM and removes the rest",
-            count);
+        snprintf (mirror->refusal, sizeof mirror->refusal,
+                  "the destination has %" PRId64
+                  " keys already; --replace copies the keys of FROM over them and removes the keys "
+                  "that FROM does not have",
+                  count);
         return DTCTL_ETCD_PRECONDITION;
     }
     return 0;
@@ -183,7 +183,8 @@ static int s_fail (s_import_t *self, int code)
     }
     if (!self->waiting) {
         dtctl_progress_clear (&self->progress);
-        dtctl_complain ("import-etcd: %s; trying again until it answers", mirror_error (mirror));
+        dtctl_complain ("import-etcd: %s; trying again until the server answers",
+                        mirror_error (mirror));
     }
     self->waiting = true;
     self->equal = false;
@@ -199,7 +200,7 @@ static int s_compare (s_import_t *self)
     self->changes = self->mirror.changes;
     int code = mirror_is_equal (&self->mirror, thorough, &self->equal, &self->revision);
     if (code == 0 && self->waiting) {
-        dtctl_complain ("import-etcd: the server answers again");
+        dtctl_complain ("import-etcd: the server is reachable again");
         self->waiting = false;
     }
     if (code == 0 && self->equal && !self->told) {

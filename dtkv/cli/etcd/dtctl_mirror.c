@@ -226,7 +226,7 @@ static int s_take_events (mirror_t *self, Mvccpb__Event *const *events, size_t c
 static int s_take (mirror_t *self, const Etcdserverpb__WatchResponse *answer)
 {
     if (answer->canceled && answer->compact_revision == 0) {
-        snprintf (self->refusal, sizeof self->refusal, "the watch was ended: %s",
+        snprintf (self->refusal, sizeof self->refusal, "the watch was cancelled: %s",
                   answer->cancel_reason);
         return DTCTL_ETCD_PRECONDITION;
     }

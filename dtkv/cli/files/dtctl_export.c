@@ -361,7 +361,7 @@ static int s_run (s_export_t *self, dt_bytes_t path)
         dtctl_complain ("export: stopped: %s", strerror (self->disk_error));
         rc = DTCTL_EXIT_ERROR;
     } else if (dtctl_interrupted ()) {
-        dtctl_complain ("export: interrupted; run the same command again to complete it");
+        dtctl_complain ("export: interrupted; run the same command again to complete the export");
         rc = DTCTL_EXIT_SIGNAL;
     } else if (!dt_list_done (list) && code == DT_PARENT_NOT_DIR) {
         dtctl_complain ("export %.*s: this is a key, not a directory; read it with dtctl get",

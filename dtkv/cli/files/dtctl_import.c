@@ -197,11 +197,13 @@ static bool s_make_key (s_import_t *self, const dtctl_walk_entry_t *entry)
     switch (dtctl_path_check (self->key.data, self->key.bytes, limits->key_bytes_max,
                               limits->depth_max)) {
     case DTCTL_PATH_TOO_LONG:
-        snprintf (why, sizeof why, "its key would have %zu bytes, the node allows %" PRIu64,
+        snprintf (why, sizeof why,
+                  "its key would have %zu bytes, but the node allows at most %" PRIu64,
                   self->key.bytes, limits->key_bytes_max);
         break;
     case DTCTL_PATH_TOO_DEEP:
-        snprintf (why, sizeof why, "its key would have %zu segments, the node allows %" PRIu64,
+        snprintf (why, sizeof why,
+                  "its key would have %zu segments, but the node allows at most %" PRIu64,
                   dtctl_path_depth (self->key.data, self->key.bytes), limits->depth_max);
         break;
     default:
@@ -416,7 +418,7 @@ static int s_exit (s_import_t *self)
                         dtctl_interrupted () ? "interrupted" : "stopped", counts->keys,
                         counts->unknown, counts->unserved);
         if (counts->stop_exit != DTCTL_EXIT_DENIED || counts->unknown) {
-            dtctl_complain ("run the same command again to complete it");
+            dtctl_complain ("run the same command again to complete the import");
         }
         return dtctl_interrupted () ? DTCTL_EXIT_SIGNAL
                : counts->unknown    ? DTCTL_EXIT_UNKNOWN

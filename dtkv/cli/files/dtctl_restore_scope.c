@@ -27,7 +27,8 @@ int dtctl_restore_scope_check_backup (const dtctl_restore_scope_t *self)
     }
     if (mount->group == 0) {
         dtctl_complain ("%s: nothing was done: %.*s had left group %" PRIu32
-                        " when this backup was taken; use the backup of the group that stored it",
+                        " before this backup was taken; use the backup of the group that stored "
+                        "the subtree at that time",
                         s_restore, (int) mount->path_bytes, (const char *) mount->path,
                         self->group);
     } else {
@@ -116,12 +117,12 @@ static int s_refuse_above_mount (const dtctl_restore_scope_t *self, dtctl_t *ctl
     while (dt_list_next (list, &item) == DT_SUCCESS) {
         uint32_t group = 0;
         if (dt_node_group (&item.node, &group) && group == self->group) {
-            dtctl_complain ("%s: nothing was done: the file is a backup of group %" PRIu32
-                            ", but %.*s lives in group %" PRIu32 "; restore %.*s%s%.*s from it",
-                            s_restore, self->group, (int) shown.bytes, (const char *) shown.data,
-                            owner, (int) self->from.bytes, (const char *) shown.data,
-                            self->from.bytes ? "." : "", (int) item.name.bytes,
-                            (const char *) item.name.data);
+            dtctl_complain (
+                "%s: nothing was done: the file is a backup of group %" PRIu32
+                ", but %.*s lives in group %" PRIu32 "; restore %.*s%s%.*s from this backup",
+                s_restore, self->group, (int) shown.bytes, (const char *) shown.data, owner,
+                (int) self->from.bytes, (const char *) shown.data, self->from.bytes ? "." : "",
+                (int) item.name.bytes, (const char *) item.name.data);
             rc = DTCTL_EXIT_PRECONDITION;
         }
     }

@@ -38,7 +38,7 @@ static int s_show (dtctl_t *self, const char *done, uint64_t index, uint64_t byt
 static int s_fail (const char *name, int error)
 {
     if (dtctl_interrupted ()) {
-        dtctl_complain ("%s: interrupted, nothing is saved", s_save);
+        dtctl_complain ("%s: interrupted; nothing is saved", s_save);
         return DTCTL_EXIT_SIGNAL;
     }
     dtctl_complain ("%s: cannot write %s: %s", s_save, name, strerror (error));
@@ -170,7 +170,7 @@ static int s_make_folder (const char *folder, bool *made)
         dt_buffer_deinit (&parent);
     }
     if (error) {
-        dtctl_complain ("%s: cannot make %s: %s", s_save, folder, strerror (error));
+        dtctl_complain ("%s: cannot create %s: %s", s_save, folder, strerror (error));
         return DTCTL_EXIT_ERROR;
     }
     return 0;
@@ -222,8 +222,9 @@ static void s_name_older_files (const char *folder, const dt_result_t *hosted)
         int end = 0;
         if (sscanf (entry->d_name, "group-%10" SCNu32 ".snapshot%n", &group, &end) == 1 &&
             end > 0 && entry->d_name[end] == 0 && !s_is_hosted (hosted, group)) {
-            dtctl_complain ("note: %s/%s is from an earlier backup; dtd --restore restores it too",
-                            folder, entry->d_name);
+            dtctl_complain (
+                "note: %s/%s is from an earlier backup; dtd --restore will restore that file too",
+                folder, entry->d_name);
         }
     }
     if (directory) {
@@ -241,7 +242,8 @@ static int s_save_group (dtctl_t *self, const char *folder)
     int rc = s_save_as (self, file);
     dtctl_output_simple (self->out, rc ? "not saved\n" : "");
     if (rc != 0 && access (file, F_OK) == 0) {
-        dtctl_complain ("note: %s is from an earlier backup; dtd --restore restores it too", file);
+        dtctl_complain (
+            "note: %s is from an earlier backup; dtd --restore will restore that file too", file);
     }
     dt_buffer_deinit (&name);
     return rc;

@@ -160,9 +160,10 @@ static void s_tell_left (const s_restore_t *self)
                         s_restore, plan->mounts);
     }
     if (plan->blocked > 0) {
-        dtctl_complain ("%s: left out: %" PRIu64
-                        " keys whose paths are now taken by locks, temporary keys or mount points",
-                        s_restore, plan->blocked);
+        dtctl_complain (
+            "%s: left out: %" PRIu64
+            " keys whose paths are now occupied by locks, temporary keys or mount points",
+            s_restore, plan->blocked);
     }
 }
 
@@ -170,10 +171,10 @@ static void s_tell_other_group (const s_restore_t *self)
 {
     if (self->other_group) {
         const dt_bytes_t to = self->to.bytes ? self->to : dt_text (".");
-        dtctl_complain (
-            "note: the file is a backup of group %" PRIu32 ", and the keys at %.*s that "
-            "it replaces are in group %" PRIu32,
-            self->scope.group, (int) to.bytes, (const char *) to.data, self->other_group);
+        dtctl_complain ("note: the file is a backup of group %" PRIu32
+                        ", and the keys at %.*s that the restore replaces are in group %" PRIu32,
+                        self->scope.group, (int) to.bytes, (const char *) to.data,
+                        self->other_group);
     }
 }
 
@@ -303,7 +304,7 @@ static int s_carry_out (s_restore_t *self)
     dt_txn_destroy (&self->txn);
     if (rc != 0) {
         dtctl_complain ("%s: %" PRIu64 " of %" PRIu64
-                        " changes were made%s; the same command does the rest",
+                        " changes were made%s; the same command does the rest if you run it again",
                         s_restore, self->done, self->created + self->set + self->removed,
                         rc == DTCTL_EXIT_UNKNOWN ? ", perhaps more" : "");
     }

@@ -81,8 +81,8 @@ static void s_renew_rules (dtctl_t *self, uint64_t *index)
     if (code == DT_SESSION_UNKNOWN && result) {
         *index = result->index > *index ? result->index : *index;
     } else {
-        dtctl_complain ("note: the backup has the access rules of the group's last write, because "
-                        "the group is not accepting writes: %s",
+        dtctl_complain ("note: the backup contains the access rules as of the group's last write, "
+                        "because the group is not accepting writes: %s",
                         dt_code_text (code));
     }
     dt_result_free (&result);
@@ -122,7 +122,7 @@ static const char *s_cause (int code)
     case DT_TIMEOUT:
     case DT_OUTCOME_UNKNOWN:
     case DT_INSTALL_SNAPSHOT:
-        return "the node did not confirm in time that it is current; it is behind or cut off";
+        return "the node did not confirm in time that it is up to date; it is behind or cut off";
     case DT_TOO_STALE:
         return "the node's data may be older than --max-age";
     default:
@@ -224,7 +224,7 @@ static int s_take (dtctl_t *self, const char *action, uint32_t read_mode, bool n
         }
         if (dtctl_now_ms () >= deadline_ms) {
             dtctl_complain ("%s: the node is still writing another snapshot after %" PRIu64
-                            " ms; --timeout waits longer",
+                            " ms; use --timeout to wait longer",
                             action, wait_ms);
             return DTCTL_EXIT_UNAVAILABLE;
         }
@@ -264,7 +264,7 @@ int dtctl_snapshot_take_for_backup (dtctl_t *self, dtctl_taken_t *taken)
     // The read may have been answered by another node, which is further than this one.
     while (rc == 0 && taken->index < index) {
         if (dtctl_interrupted ()) {
-            dtctl_complain ("%s: interrupted, nothing is saved", s_save);
+            dtctl_complain ("%s: interrupted; nothing is saved", s_save);
             return DTCTL_EXIT_SIGNAL;
         }
         if (dtctl_now_ms () >= deadline_ms) {

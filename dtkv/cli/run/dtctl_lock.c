@@ -164,9 +164,10 @@ static int s_acquire (s_run_t *self)
         return DTCTL_EXIT_PRECONDITION;
     }
     if (event.code == DT_CLIENT_REQ_ERROR) {
-        dtctl_complain ("lock %s: other clients use it in a different mode: all must give the same "
-                        "--semaphore, or none; dtctl lock --list shows them",
-                        self->ctl->args.arguments[0]);
+        dtctl_complain (
+            "lock %s: other clients use this lock in a different mode: all clients must give the "
+            "same --semaphore or all must omit it; dtctl lock --list shows the other clients",
+            self->ctl->args.arguments[0]);
         return DTCTL_EXIT_PRECONDITION;
     }
     return dtctl_fail_right (self->ctl->command->name, self->options.path, event.code, "lock");
@@ -217,7 +218,7 @@ static int s_run_command (s_run_t *self)
         }
     }
     if (end.lost) {
-        dtctl_complain ("the lock was lost, the command was ended");
+        dtctl_complain ("the lock was lost, so the command was stopped");
         return DTCTL_EXIT_LOST;
     }
     return dtctl_child_exit (&end);
@@ -330,7 +331,7 @@ static int s_lock (dtctl_t *self)
         return rc;
     }
     if (pipe2 (run.events, O_CLOEXEC | O_NONBLOCK) != 0) {
-        dtctl_complain ("cannot make a pipe: %s", strerror (errno));
+        dtctl_complain ("cannot create a pipe: %s", strerror (errno));
         return DTCTL_EXIT_ERROR;
     }
     rc = s_run_locked (&run);
@@ -452,7 +453,7 @@ int dtctl_unlock (dtctl_t *self)
 {
     dt_bytes_t path;
     if (!dtctl_args_has (&self->args, "force")) {
-        return dtctl_usage (self, "a lock is released when its holder's command ends; to take it "
+        return dtctl_usage (self, "a lock is released when its holder's command exits; to take it "
                                   "from the holder now, give --force");
     }
     uint64_t token = 0;

@@ -31,8 +31,9 @@ static int s_open (dtctl_t *self)
     }
     if (text && (dt_quantity_duration (text, &ttl_ms) != 0 || ttl_ms < S_TTL_MS_MIN ||
                  (ttl_ms > S_TTL_MS_MAX && !wished))) {
-        return dtctl_usage (self, "--ttl %s: give a duration of 1s to 24h; a longer one needs --id",
-                            text);
+        return dtctl_usage (
+            self, "--ttl %s: give a duration from 1s to 24h; a longer duration requires --id",
+            text);
     }
     int rc = dtctl_take_number (self, "id", UINT64_MAX, &id);
     rc = rc == 0 ? dtctl_connect (self) : rc;
@@ -62,8 +63,8 @@ static int s_keep_or_close (dtctl_t *self, bool close)
         return dtctl_usage (self, "--ttl is only for session open");
     }
     if (dtctl_args_has (&self->args, "id")) {
-        return dtctl_usage (self, "--id is only for session open; give the session id that session "
-                                  "open printed as an argument");
+        return dtctl_usage (self, "--id is only for session open; to name an existing session, "
+                                  "give its id as an argument");
     }
     if (dtctl_parse_number (text, UINT64_MAX, &id) != 0 || id == 0) {
         return dtctl_usage (

@@ -135,8 +135,9 @@ static void s_check_lease (s_supervisor_t *self)
     if (left_ns <= self->options->lease_ns / 10) {
         self->killing = self->lost = true;
     } else if ((left_ns <= self->options->lease_ns / 3 || self->fd < 0) && !self->asked) {
-        self->options->say (self->fd < 0 ? "dtctl is gone: asking the command to end"
-                                         : "the lock cannot be renewed: asking the command to end");
+        self->options->say (self->fd < 0
+                                ? "dtctl is gone: asking the command to exit"
+                                : "the lock cannot be renewed: asking the command to exit");
         self->asked = self->lost = true;
         dtctl_family_tell (SIGTERM, s_patience_ms (self));
     }
@@ -251,7 +252,7 @@ static bool s_check_remaining (s_supervisor_t *self)
                          "without the lock, this process itself must be detached. Detach a "
                          "pipeline or a list of commands as a whole: "
                          "setsid sh -c 'server | logger' &"
-                       : "is still running although it was asked to end");
+                       : "is still running although it was asked to exit");
     }
     for (size_t i = 0; !going && self->has_lease && i < family.count; i++) {
         s_say_who (self, &family.items[i], "keeps running as a daemon, without the lock");

@@ -108,8 +108,8 @@ static int s_run_command (s_run_t *self)
     }
     int code = dtctl_child_exit (&end);
     if (code && !dtctl_interrupted ()) {
-        dtctl_complain ("the command ended with %d; to retry the change that it failed on, resume "
-                        "with --from %" PRIu64,
+        dtctl_complain ("the command ended with exit code %d; to retry the change that it failed "
+                        "on, resume with --from %" PRIu64,
                         code, self->done_index);
     }
     return code;
@@ -255,7 +255,8 @@ static void s_note_mounts (s_run_t *self)
     while (dt_list_next (list, &item) == DT_SUCCESS) {
         if (dt_node_group (&item.node, &group) && s_is_selected (self, item.name)) {
             dtctl_complain ("note: %.*s%s%.*s is a mount point of group %" PRIu32
-                            ": this watch reports nothing behind it; watch it separately",
+                            ": this watch reports no changes in the mounted subtree; watch that "
+                            "subtree separately",
                             (int) path.bytes, path.bytes ? (const char *) path.data : "",
                             path.bytes ? "." : "", (int) item.name.bytes,
                             (const char *) item.name.data, group);
@@ -279,7 +280,8 @@ static int s_take_event (s_run_t *self, const dt_watch_event_t *event)
     case DT_WATCH_PROGRESS:
         return s_tell (self, &(s_news_t){event->index, "progress", NULL});
     case DT_WATCH_AWAY:
-        dtctl_complain ("left the node: %s; looking for another node, nothing is lost",
+        dtctl_complain ("the watch was disconnected from its node: %s; looking for another node to "
+                        "resume the watch, so nothing is lost",
                         dt_code_text (event->code));
         return 0;
     case DT_WATCH_GAP:

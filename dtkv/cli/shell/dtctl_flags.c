@@ -7,7 +7,7 @@ const dtctl_flag_t dtctl_global_flags[] = {
     {"endpoint", 'e', "ADDRESS",
      "node to connect to: HOST, HOST:PORT or tcp://HOST:PORT (default: 127.0.0.1:9332)", true},
     {"key", 0, "FILE",
-     "client key file, or none (default: ~/.config/dongting/key if the node needs one)", false},
+     "client key file, or `none` (default: ~/.config/dongting/key if a key is needed)", false},
     {"group", 'g', "NUMBER", "raft group to use (default: the node's first group)", false},
     {"timeout", 't', "DURATION", "request timeout, such as 500ms, 5s or 2m (default: 5s)", false},
     {"output", 'o', "FORMAT", "output format: simple, table or json (default: simple)", false},
@@ -18,8 +18,8 @@ const dtctl_flag_t dtctl_global_flags[] = {
     {"min-index", 0, "INDEX", "make reads wait until the node has applied this index", false},
     {"guard", 0, "LOCK=TOKEN", "write only while the lock is still held with this fencing token",
      true},
-    {"session", 0, "ID", "write as this session; needed to create or change keys that it owns",
-     false},
+    {"session", 0, "ID",
+     "write in this session; required to create or change the keys that it owns", false},
     {"no-color", 0, NULL, "do not use colours on a terminal", false},
     {"help", 'h', NULL, "show help", false},
     {0},
@@ -60,19 +60,19 @@ const dtctl_flag_t dtctl_global_flags[] = {
 
 #define S_FLAG_TTL                                                                                 \
     {                                                                                              \
-        "ttl", 0, "DURATION",                                                                      \
-            "make it temporary: it expires after this time, such as 500ms, 30s or 5m", false       \
+        "ttl", 0, "DURATION", "make the key expire after this time, such as 500ms, 30s or 5m",     \
+            false                                                                                  \
     }
 
 #define S_FLAG_OWNED                                                                               \
     {                                                                                              \
         "owned", 0, NULL,                                                                          \
-            "make it owned by the session in --session, and remove it when that ends", false       \
+            "make the session in --session own the key; the key is removed when it ends", false    \
     }
 #define S_FLAG_CONVERT                                                                             \
     {                                                                                              \
         "convert", 0, NULL,                                                                        \
-            "allow a change from permanent to temporary (--ttl, --owned), or back", false          \
+            "allow a permanent key to become temporary (--ttl, --owned), or the reverse", false    \
     }
 #define S_FLAG_PREFIX(text)                                                                        \
     {                                                                                              \
@@ -80,7 +80,7 @@ const dtctl_flag_t dtctl_global_flags[] = {
     }
 #define S_FLAG_FROM_NAME                                                                           \
     {                                                                                              \
-        "from", 0, "NAME", "only children with this name or a later one", false                    \
+        "from", 0, "NAME", "only children whose names sort at or after this name", false           \
     }
 #define S_FLAG_TO_NAME                                                                             \
     {                                                                                              \
@@ -125,13 +125,13 @@ const dtctl_flag_t dtctl_group_flags[] = {
     {"voters", 0, "IDS",
      "add: the voters, such as 1,2,3 (default: the voters of the group in --group)", false},
     {"observers", 0, "IDS", "add: the observers", false},
-    {"waiting", 0, "IDS", "add: nodes that host the group but wait for `member add` to join it",
-     false},
+    {"waiting", 0, "IDS",
+     "add: nodes that host the group but become members only after `member add`", false},
     {"node", 0, "NODE", "addresses of an additional node: 4=tcp://HOST:9331,tcp://HOST:9332", true},
     {"snapshot", 0, NULL, "rm: first make the group read-only and take a snapshot on each node",
      false},
     {"on", 0, "IDS",
-     "restart: these nodes (default: where it failed); rm: only leftover replicas there", false},
+     "restart, rm: act only on these nodes (default for restart: where the group failed)", false},
     {"dry-run", 'n', NULL, "only show what would be done on which node", false},
     {0},
 };
@@ -166,8 +166,8 @@ const dtctl_flag_t dtctl_elect_flags[] = {
 const dtctl_flag_t dtctl_session_flags[] = {
     {"ttl", 0, "DURATION",
      "open: the session expires after this long without a keepalive (default: 60s)", false},
-    {"id", 0, "NUMBER", "open: derive the id from this number; fails while that id is in use",
-     false},
+    {"id", 0, "NUMBER",
+     "open: derive the id from this number; fails if a session with that id is open", false},
     {"long", 'l', NULL, "ls: show the keys that each session owns", false},
     {"limit", 0, "NUMBER", "ls: show at most this many sessions", false},
     {0},
@@ -177,7 +177,7 @@ const dtctl_flag_t dtctl_key_flags[] = {
     {"name", 0, "TEXT", "new: the name of the key's owner", false},
     {"force", 0, NULL, "new, new-cluster: overwrite an existing file; the key in it is lost",
      false},
-    {"switch", 0, NULL, "rotate: make nodes present the new key", false},
+    {"switch", 0, NULL, "rotate: make the nodes start using the new key", false},
     {"finish", 0, NULL, "rotate: remove the old key", false},
     {0},
 };
@@ -186,7 +186,8 @@ const dtctl_flag_t dtctl_access_flags[] = {
     {"open", 0, NULL, "init: clients that are not principals keep the access that they have now",
      false},
     {"name", 0, "TEXT", "init: the administrator's name (default: admin)", false},
-    {"cluster", 0, "FILE|KEY", "init: the cluster key that a new key file trusts", false},
+    {"cluster", 0, "FILE|KEY", "init: the cluster key to trust if a new client key file is created",
+     false},
     {"force", 0, NULL, "init: replace the client key in FILE with a new one; the old key is lost",
      false},
     {0},
@@ -195,8 +196,8 @@ const dtctl_flag_t dtctl_quota_flags[] = {
     {"keys", 0, "NUMBER", "set: maximum number of keys and directories (default: no limit)", false},
     {"bytes", 0, "SIZE",
      "set: maximum total size of names and values, such as 64MiB (default: no limit)", false},
-    {"warn", 0, "PERCENT", "set: report the quota as `near` from this percentage on (default: 80)",
-     false},
+    {"warn", 0, "PERCENT",
+     "set: report the quota as `near` at or above this percentage (default: 80)", false},
     {"near", 0, NULL, "show: only quotas that are near or full", false},
     {0},
 };
@@ -206,7 +207,7 @@ const dtctl_flag_t dtctl_watch_flags[] = {
     {"from", 0, "INDEX",
      "start after this index, which must still be in the history (default: now)", false},
     {"depth", 0, "WHAT",
-     "subtree, children (direct ones), or node (only PATH itself) (default: subtree)", false},
+     "what to watch: subtree (default), children (direct children) or node (only PATH)", false},
     S_FLAG_PREFIX ("only children whose names begin with TEXT, and their subtrees"),
     {"only", 0, "CHANGE", "report only this kind of change: put or remove", false},
     {"keys-only", 'k', NULL, "show only names, without values", false},
@@ -220,12 +221,12 @@ const dtctl_flag_t dtctl_watch_flags[] = {
      false},
     {"together", 0, NULL, "run the command once for all pending changes, not once per change",
      false},
-    {"list", 0, NULL, "only list the watches on this node and their lag", false},
+    {"list", 0, NULL, "list the watches on this node and their lag, instead of watching", false},
     {0},
 };
 const dtctl_flag_t dtctl_unlock_flags[] = {
     {"force", 0, NULL, "confirm that you want to take the lock from its holder", false},
-    {"token", 0, "NUMBER", "only if the holder has this fencing token", false},
+    {"token", 0, "NUMBER", "release the lock only if the holder has this fencing token", false},
     {0},
 };
 const dtctl_flag_t dtctl_get_flags[] = {
@@ -267,7 +268,7 @@ const dtctl_flag_t dtctl_list_flags[] = {
     S_FLAG_LONG,
     {"values", 'v', NULL, "show values, escaped to stay on one line", false},
     {"keys-only", 'k', NULL,
-     "show only names; the fastest listing, but it does not mark directories", false},
+     "show only names; this is the fastest listing, but it does not mark directories", false},
     {"count-only", 'c', NULL, "print only the number of entries", false},
     {"limit", 0, "NUMBER", "show at most this many entries", false},
     S_FLAG_PREFIX ("only children whose names begin with TEXT"),
@@ -328,8 +329,8 @@ const dtctl_flag_t dtctl_import_flags[] = {
 };
 const dtctl_flag_t dtctl_import_etcd_flags[] = {
     {"to", 0, "ENDPOINT", "the destination (default: http://127.0.0.1:2379)", false},
-    {"replace", 0, NULL,
-     "allow a destination that has keys, and remove those that FROM does not have", false},
+    {"replace", 0, NULL, "allow a non-empty destination, and remove its keys that are not in FROM",
+     false},
     {"once", 0, NULL, "exit as soon as both sides are in sync", false},
     {"ca", 0, "FILE", "CA certificates to verify the servers with (default: the system's)", false},
     {"cert", 0, "FILE", "client certificate, for servers that require one", false},
@@ -364,9 +365,9 @@ const dtctl_flag_t dtctl_ping_flags[] = {
 };
 
 const dtctl_flag_t dtctl_complete_flags[] = {
-    {"raw", 0, NULL, "also print names with spaces or quotes, unescaped; the shell escapes them",
-     false},
-    {"line", 0, "LINE", "bash's command line up to the cursor; prints the text to insert", false},
+    {"raw", 0, NULL,
+     "include names with spaces or quotes, and leave it to the shell to escape them", false},
+    {"line", 0, "LINE", "complete this bash command line, which ends at the cursor", false},
     {"breaks", 0, "CHARACTERS",
      "with --line: the characters at which bash splits words (COMP_WORDBREAKS)", false},
     {0},

@@ -77,7 +77,7 @@ static size_t s_find_letter (const dtctl_args_t *self, char letter)
 static const char *s_instead (const char *argument, size_t bytes)
 {
     static const char *const words[][2] = {
-        {"--prefix", "ls -Rv, or watch without it"},
+        {"--prefix", "ls -Rv, or watch without this flag"},
         {"--keys-only", "ls -R"},
         {"--print-value-only", "get without a flag, which prints only the value"},
         {"--lease", "--ttl, or --owned with --session"},
@@ -151,7 +151,7 @@ static int s_set_switch (dtctl_args_t *self, size_t flag, const char *value, dt_
         return 0;
     }
     if (strcmp (value, "true") != 0 && strcmp (value, "1") != 0) {
-        dt_buffer_printf (problem, "--%s is a switch: its only values are true and false",
+        dt_buffer_printf (problem, "--%s is a switch: its value can only be true or false",
                           self->flags[flag]->name);
         return DT_ERR_USAGE;
     }

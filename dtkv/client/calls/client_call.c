@@ -108,7 +108,7 @@ int dt_client_ask_async (dt_client_t *self, dt_operation_t operation, dt_bytes_t
 {
     const protocol_row_t *row = protocol_row (operation);
     if (!row || (row->kind != PROTOCOL_KIND_READ && row->kind != PROTOCOL_KIND_WRITE)) {
-        return client_refuse (DT_INVALID, "the operation is not a read or a write of the store");
+        return client_refuse (DT_INVALID, "the operation is neither a read nor a write");
     }
     uint8_t flags = row->kind == PROTOCOL_KIND_READ ? SLOT_SAFE : SLOT_WRITE;
     client_call_t call = {(uint8_t) operation, flags, options, callback, user, {0}};
@@ -301,9 +301,8 @@ int dt_client_compare_and_set_async (dt_client_t *self, dt_bytes_t path,
     }
     // 0 would mean absent, which is another question than "equals 0", which nothing does.
     if (condition->compare != DT_COMPARE_VALUE && !condition->absent && condition->number == 0) {
-        return client_refuse (
-            DT_INVALID,
-            "a version or index is never 0; set `absent` to require that the key does not exist");
+        return client_refuse (DT_INVALID, "a version or index must not be 0; set `absent` to "
+                                          "require that the key does not exist");
     }
     client_call_t call = {DT_OPERATION_COMPARE_AND_SET, SLOT_WRITE, options, callback, user, {0}};
     client_route_call (self, &call, path);

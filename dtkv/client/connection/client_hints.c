@@ -69,7 +69,7 @@ bool client_hints_explain (const client_hints_t *self, const client_loop_t *loop
     }
     snprintf (text, text_bytes,
               "node %u %s the group, but its address %s cannot be reached from here%s; unless that "
-              "node is down, add an endpoint that reaches it, such as a tunnel to it%s",
+              "node is down, add an endpoint that reaches it, such as a tunnel%s",
               (unsigned) hint->node_id, hint->leads ? "leads" : "hosts", link->address, reason,
               hint->leads ? ", or transfer the leadership to a node that you can reach" : "");
     return true;

@@ -60,7 +60,8 @@ enum {
 // The lower half of the id of a request for a group's members; the upper half is the group.
 #define CLIENT_MEMBERS_ID UINT32_C (0xfffffffe)
 #define CLIENT_NEVER      INT64_MAX
-#define CLIENT_NO_NODE    "the reply cannot be parsed; is this a node's endpoint for clients?"
+#define CLIENT_NO_NODE                                                                             \
+    "the reply cannot be parsed; check that this address is a node's client endpoint"
 // The frame limit until a node has reported its own.
 #define CLIENT_FRAME_BYTES_DEFAULT (8u << 20)
 

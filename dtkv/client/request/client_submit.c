@@ -359,10 +359,10 @@ static const char *s_refuse (const client_call_t *call, const dt_call_options_t 
                              uint32_t timeout_ms)
 {
     if (timeout_ms > CLIENT_TIMEOUT_MS_MAX) {
-        return "timeout_ms is over 600000";
+        return "timeout_ms must not exceed 600000";
     }
     if (options->read_mode > DT_READ_STALE) {
-        return "there is no such read_mode";
+        return "read_mode is not valid";
     }
     return s_refuse_guards (call, options);
 }
@@ -420,8 +420,8 @@ int client_request_begin (client_request_t *self, dt_client_t *client, const cli
     size_t bytes = PREFIX_BYTES_MAX + OPTIONS_BYTES_MAX + s_guards_room (options) + body_bytes;
     if (bytes + CLIENT_HEADER_SESSION_BYTES >
         atomic_load_explicit (&client->frame_bytes_max, memory_order_relaxed)) {
-        return client_refuse (
-            DT_TOO_BIG, "the request is larger than the node takes in one frame (frame_bytes_max)");
+        return client_refuse (DT_TOO_BIG, "the request exceeds the maximum size that the node "
+                                          "takes in one frame (frame_bytes_max)");
     }
     bool own = client_on_io_thread (client);
     bool follow;

@@ -19,9 +19,9 @@ const char *client_secret_refusal (const client_secret_t *self, client_end_t end
                           "match this node's"
                         : NULL;
     case CLIENT_END_REFUSED:
-        return encrypts
-                   ? "the node does not know this client's key; have it added (dtctl access add)"
-                   : "the node does not allow this user to connect";
+        return encrypts ? "the node does not know this client's key; ask an administrator to add "
+                          "it (dtctl access add)"
+                        : "the node does not allow this user to connect";
     case CLIENT_END_MECHANISM:
         return encrypts ? "the node's connections are not encrypted; leave the key out"
                         : "the node's connections are encrypted; a key is needed";

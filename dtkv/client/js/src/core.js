@@ -161,7 +161,7 @@ export class Core {
       link.outbox.add(call);
       if (link.outbox.size === 1) this.net.wake(link);
     } else if (call.request.link) {
-      this.settle(call, new DongtingError(codes.STOPPING, 'the connection is gone'));
+      this.settle(call, new DongtingError(codes.STOPPING, 'the connection was closed'));
     } else {
       call.queue = this.#waiting;
       call.queue.add(call);

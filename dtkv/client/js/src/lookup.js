@@ -25,7 +25,9 @@ function lookupInProcess(name, family) {
       typeof found === 'string' ? reject(new Error(found)) : resolve(found),
     );
     child.on('error', reject);
-    child.on('disconnect', () => reject(new Error('the helper process for the lookup has ended')));
+    child.on('disconnect', () =>
+      reject(new Error('the helper process for host name lookups has exited')),
+    );
   });
 }
 

@@ -535,7 +535,7 @@ function holds(condition) {
   const [[name, operand] = ['', undefined], ...more] = Object.entries(asked);
   if (!name || more.length) {
     throw new TypeError(
-      'a condition must have exactly one test, such as "value" or "version"; put further tests into further conditions',
+      'a condition must have exactly one test, such as "value" or "version"; use a separate condition for each test',
     );
   }
   if (range !== undefined) return [9, text(path), [...comparison(name, operand), ...ends(range)]];
@@ -581,7 +581,7 @@ export function transaction(branches, options = {}) {
   options = unlessIndex(options);
   checkBranches(branches);
   if (options.parents !== undefined && !options.parents) {
-    throw new TypeError('give "parents" to the operations of a transaction');
+    throw new TypeError('set "parents" on the individual operations, not on the transaction');
   }
   const { if: questions = [], then = [], else: otherwise = [] } = branches;
   const all = [...then, ...otherwise];

@@ -133,7 +133,7 @@ export function checkOptions(call, options, names) {
     }
     const hint =
       OF_REQUEST.includes(name) && !names.includes('signal')
-        ? '; in a transaction, give it to store.transaction'
+        ? '; in a transaction, pass this option to store.transaction'
         : '';
     throw new TypeError(`unknown option "${name}" for ${call}${hint}`);
   }
@@ -237,7 +237,7 @@ export function guardsOf(options) {
   const guards = [options.guard].flat();
   if (!guards.length || !guards.every((guard) => isBytes(guard?.path) && isWhole(guard?.token))) {
     throw new TypeError(
-      `option "guard" must be a lock or a list of locks, not ${shown(options.guard)}; leave it out to write without one`,
+      `option "guard" must be a lock or a list of locks, not ${shown(options.guard)}; leave it out to write without a guard`,
     );
   }
   return /** @type {{ path: string, token: number }[]} */ (guards);

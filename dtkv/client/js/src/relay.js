@@ -28,7 +28,7 @@ class Relay {
     );
     this.#child.on('error', (error) => this.#ended(startFailure(error)));
     this.#child.on('disconnect', () =>
-      this.#ended('the helper process of this worker thread has ended'),
+      this.#ended('the helper process of this worker thread has exited'),
     );
   }
 

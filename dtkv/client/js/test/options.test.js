@@ -229,7 +229,7 @@ test('an option that the call cannot honour is refused', async () => {
     ['get', { recursive: true }, /"recursive" for get/],
     ['list', { count: true }, /"count" for list/],
     ['count', { limit: 1 }, /"limit" for count/],
-    ['transaction', { parents: false }, /to the operations/],
+    ['transaction', { parents: false }, /on the individual operations/],
     ['remove', { recursive: 'false' }, /true or false, not 'false'/],
     ['put', { guard: [] }, /a lock or a list of locks/],
     ['put', { guard: [lock, undefined] }, /a lock or a list of locks/],

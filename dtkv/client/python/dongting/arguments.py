@@ -72,5 +72,7 @@ def to_list(name: str, items: Iterable[Any], kind: Type[T], example: str) -> Lis
     found = list(to_items(name, items, example))
     for item in found:
         if not isinstance(item, kind):
-            raise TypeError(f"{name} must hold items such as {example}, not {type(item).__name__}")
+            raise TypeError(
+                f"{name} must contain items such as {example}, not {type(item).__name__}"
+            )
     return found

@@ -167,7 +167,7 @@ class Engine:
         if not await self._gate.enter(deadline):
             raise error_of(
                 TIMEOUT,
-                f"the request was not sent in time, because {UNDER_WAY} others are in flight",
+                f"the request was not sent in time, because {UNDER_WAY} other requests are in flight",
             )
         try:
             return await self._do(request, options._replace(timeout=deadline - self.kernel.now))

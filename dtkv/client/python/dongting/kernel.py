@@ -161,7 +161,7 @@ class Kernel:
             except Cancelled:
                 pass
             except Exception:
-                log.exception("a task in the background failed")
+                log.exception("a background task failed")
 
         task.then(look)
         return task

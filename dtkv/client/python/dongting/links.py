@@ -62,7 +62,7 @@ def unpack(frame: bytes) -> List[Any]:
     unpacker.feed(frame)
     objects = list(unpacker)
     if unpacker.tell() != len(frame):
-        raise ValueError("the frame ends within an object")
+        raise ValueError("the frame ends in the middle of an object")
     return objects
 
 
@@ -196,7 +196,8 @@ class Links:
         leader = f"node {named.node}" if named.node else "another node"
         return (
             f"{leader} leads the group at {named.link.address}, which cannot be reached from here ({why}); "
-            "if you connect through a tunnel or a forwarded port, point it at that node"
+            "if you connect through a tunnel or a forwarded port, "
+            "point the tunnel or port at that node"
         )
 
     def leave(self, group: int, link: Link) -> None:

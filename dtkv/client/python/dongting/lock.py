@@ -67,7 +67,7 @@ class Lock:
         """
         shared, permits = to_flag("shared", shared), to_number("permits", permits)
         if shared and permits:
-            raise ValueError("a lock is either shared or has permits: give only one of the two")
+            raise ValueError("shared and permits cannot be combined: give only one of them")
         self.path = to_path(path)
         self.token = 0  # of our grant, higher than any before; 0: not held
         self.until = 0.0  # it is held until then for sure
@@ -238,7 +238,8 @@ class Lock:
             )
         if not await kernel.wait(self._give_up(), min(kernel.now + timeout, self.until)):
             log.warning(
-                "the cluster has not confirmed the release of the lock %s; at the latest, it ends with its lease",
+                "the cluster has not confirmed the release of the lock %s; "
+                "the lock will be released when its lease expires, at the latest",
                 to_text(self.path),
             )
 

@@ -74,7 +74,7 @@ class Process:
 
     def check(self) -> None:
         if self.has_forked():
-            raise Closed("the store was opened before a fork: connect again in this process")
+            raise Closed("the client was opened before a fork: connect again in this process")
         if self.ended:
             raise Closed(self.why)
 

@@ -90,8 +90,8 @@ class Runner(Process):
                 while not self._is_done():
                     self._turn()
             except BaseException as error:  # a green thread can be hit by KeyboardInterrupt, too
-                log.exception("a store has failed")
-                self.why = f"the store has failed: {error!r}"
+                log.exception("a client has failed")
+                self.why = f"the client has failed: {error!r}"
                 if not isinstance(error, Exception):
                     raise
             finally:

@@ -119,7 +119,7 @@ class Watch:
         after = None if after is None else to_number("after", after)
         if initial and after is not None:
             raise ValueError(
-                "a watch begins either with the present state (initial) or after an index: give only one of the two"
+                "a watch begins either with the current state (initial) or after an index: give only one of the two"
             )
         self._ready: Promise[None] = Promise(engine.kernel)
         self._engine = engine
