@@ -131,7 +131,7 @@ const dtctl_flag_t dtctl_group_flags[] = {
     {"snapshot", 0, NULL, "rm: first make the group read-only and take a snapshot on each node",
      false},
     {"on", 0, "IDS",
-     "restart, rm: act only on these nodes (default for restart: where the group failed)", false},
+     "restart, rm: only on these nodes (restart defaults to where the group failed)", false},
     {"dry-run", 'n', NULL, "only show what would be done on which node", false},
     {0},
 };

@@ -130,7 +130,7 @@ class Call:
                 why = (
                     "too many writes are in flight"
                     if self.session.is_open()
-                    else "timed out while opening a session"
+                    else "cannot open a session: the request timed out"
                 )
                 return Reply(TIMEOUT if late else BUSY, 0, None, {3: why})
             if self.session.ended.known:  # without a session it would happen each time it arrives
