@@ -73,11 +73,11 @@ static void s_note_verdict (raft_core_t *self, raft_peer_t *peer, bool off)
     }
     peer->clock.off = off;
     raft_trace (self, off ? DT_LOG_WARN : DT_LOG_INFO,
-                "node %u's clock gained %ld ppm on this one's, %ld are permitted: %s", peer->id,
+                "node %u's clock gained %ld ppm on this node's (the limit is %ld): %s", peer->id,
                 peer->clock.error_ppm, s_permitted_ppm (self),
-                !off                           ? "leases may rest on it again"
-                : raft_lease_has_clocks (self) ? "no lease rests on it"
-                                               : "leases end, reads ask a quorum");
+                !off                           ? "leases rely on that node again"
+                : raft_lease_has_clocks (self) ? "leases do not rely on that node"
+                                               : "leases are off, so reads check with a quorum");
 }
 
 // Begin a window with an answer that came now.

@@ -181,7 +181,7 @@ static int s_may_append (raft_core_t *self, const batch_facts_t *facts, raft_roo
         return DT_ERR_READ_ONLY;
     }
     if (!facts->commands_only) {
-        *why = "an entry is no command";
+        *why = "an entry is not a command";
         return DT_ERR_INVALID;
     }
     if (facts->payload_bytes_max > self->options.payload_bytes_max) {

@@ -163,7 +163,7 @@ static int s_stage (raft_core_t *self, const raft_event_t *event, raft_pending_r
     int64_t age_ns_max = (int64_t) event->read.age_ms_max * 1000000;
     read->bounded = stale && age_ns_max > 0;
     if (stale && !read->bounded && s_may_go_back (self)) {
-        *why = "this node does not have again what it had before its start";
+        *why = "this node has not yet caught up to its state before the restart";
         return DT_ERR_NOT_READY;
     }
     if (stale && (!read->bounded || s_age_ns (self) <= age_ns_max)) {
@@ -206,7 +206,7 @@ void raft_read (raft_core_t *self, const raft_event_t *event, raft_effects_t *ef
     int rc = s_stage (self, event, &read, &why);
     if (rc == 0 && event->read.deadline_ns <= self->now_ns) {
         rc = DT_ERR_TIMEOUT;
-        why = "too late when it came";
+        why = "its timeout had expired when it arrived";
     } else if (rc == 0 && read.stage == RAFT_STAGE_APPLY && s_is_served (self, read.index)) {
         s_answer_host (read.request, 0, read.index, effects);
         return;

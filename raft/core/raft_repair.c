@@ -23,7 +23,7 @@ void raft_repair_note_last (raft_core_t *self, raft_index_t last)
     if (last < self->repair_until) {
         self->repair_until = last;
     }
-    raft_trace (self, DT_LOG_INFO, "repair: what is lost is at most up to %lu", self->repair_until);
+    raft_trace (self, DT_LOG_INFO, "repair: entries may be missing up to index %lu", self->repair_until);
 }
 
 void raft_repair_settle (raft_core_t *self, raft_effects_t *effects)
@@ -32,7 +32,7 @@ void raft_repair_settle (raft_core_t *self, raft_effects_t *effects)
     if (self->repair_until == 0 || self->role != RAFT_FOLLOWER || sound < self->repair_until) {
         return;
     }
-    raft_trace (self, DT_LOG_WARN, "repaired: the log is whole again up to %lu", sound);
+    raft_trace (self, DT_LOG_WARN, "repaired: the log is complete again up to index %lu", sound);
     // What was lost may have been shown.
     self->shown = self->shown > self->repair_until ? self->shown : self->repair_until;
     self->repair_until = 0;

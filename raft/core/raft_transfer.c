@@ -110,7 +110,7 @@ static void s_leave (raft_core_t *self)
     const raft_peer_t *heir = s_heir (self);
     if (heir && (astray || s_others_have_room (self))) {
         int64_t timeout_ns = raft_core_promise_ns (self);
-        raft_trace (self, DT_LOG_WARN, "the %s here: somebody else has to lead",
+        raft_trace (self, DT_LOG_WARN, "the %s here, so another node must lead",
                     astray ? "state is wrong" : "disk is full");
         self->transfer = (raft_transfer_t){.deadline_ns = self->now_ns + timeout_ns};
         self->lead.leave_ns = self->now_ns + 2 * timeout_ns;
@@ -206,7 +206,7 @@ static void s_pass_over (raft_core_t *self, raft_effects_t *effects)
     if (heir) {
         s_ask (self, heir->id);
     } else {
-        s_give_up (self, DT_ERR_NOT_READY, "nobody who was asked can lead now", effects);
+        s_give_up (self, DT_ERR_NOT_READY, "no node that was asked can become the leader now", effects);
     }
 }
 
