@@ -62,7 +62,7 @@ groups:
         expr: dongting_group_disk_full == 1 or dongting_group_disk_ok == 0
         labels: {severity: page}
         annotations:
-          summary: "The disk of group {{ $labels.group }} on {{ $labels.instance }} is full, stalled or has failed"
+          summary: "The disk of group {{ $labels.group }} on {{ $labels.instance }} is full, has stalled or has failed"
           description: "Free disk space, or check the disk. See docs/TROUBLESHOOTING.md."
 
       - alert: DongtingDiskFillsUp
@@ -126,7 +126,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "The clocks of the members of group {{ $labels.group }} run at different rates"
-          description: "Check time synchronization on the nodes that the leader's log names."
+          description: "Check time synchronization on the nodes named in the leader's log."
 
       - alert: DongtingRefusedConnections
         expr: rate(dongting_connections_refused_total[5m]) > 1 or rate(dongting_connections_unencrypted_total[5m]) > 1
@@ -146,7 +146,7 @@ groups:
         expr: dongting_rules_stale == 1
         for: 5m
         labels: {severity: page}
-        annotations: {summary: "{{ $labels.instance }} may enforce outdated access rules; check its setting members"}
+        annotations: {summary: "{{ $labels.instance }} may enforce outdated access rules; check the node's `members` setting"}
 
       - alert: DongtingAuditFails
         expr: dongting_audit_failing == 1 or increase(dongting_audit_lines_lost_total[1h]) > 0

@@ -151,9 +151,8 @@ static int s_add (const dt_group_t *now, const admin_change_t *change, dt_group_
         return s_fail (why, "the group already has 32 nodes, which is the limit");
     }
     if (!known && (!change->peer || !change->service)) {
-        return s_fail (why,
-                       "a new node needs --peer and --service, its endpoints for other nodes and "
-                       "for clients");
+        return s_fail (why, "a new node needs --peer (its endpoint for other nodes) and --service "
+                            "(its endpoint for clients)");
     }
     if (change->kind == ADMIN_CHANGE_ADD_OBSERVER && admin_change_succeeds (now, change->id)) {
         return s_fail (why, "the node will become a voter once it has caught up; to keep it an "

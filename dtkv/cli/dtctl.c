@@ -557,7 +557,8 @@ static int s_exit_unavailable (const dtctl_t *self, uint64_t writes_before)
     if (self->read_failed || !self->client || dt_client_writes (self->client) == writes_before) {
         return DTCTL_EXIT_UNAVAILABLE;
     }
-    dtctl_complain ("%s: the work completed before this error stays done", self->command->name);
+    dtctl_complain ("%s: any work that was completed before this error stays done",
+                    self->command->name);
     return DTCTL_EXIT_UNKNOWN;
 }
 

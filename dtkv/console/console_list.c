@@ -227,7 +227,8 @@ void console_list (console_call_t *self)
         console_call_text (self, "match", &query.match)) {
         query.limit = query.limit ? query.limit : 1;
         if (count && query.match.bytes > 0) {
-            console_refuse (self, 400, DT_INVALID, "count cannot be combined with match");
+            console_refuse (self, 400, DT_INVALID,
+                            "the parameter count cannot be combined with match");
         } else if (count) {
             s_show_count (self, query.recursive);
         } else {

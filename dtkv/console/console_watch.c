@@ -211,7 +211,8 @@ static bool s_read_id (console_call_t *call, uint32_t *group, uint64_t *index)
     id = console_path_word (&word, id);
     if (sscanf (id, "%9" SCNu32 ".%18" SCNu64 "%n", group, index, &end) != 2 || id[end] ||
         *group == 0) {
-        console_refuse (call, 400, DT_INVALID, "after must be an event id, like 1.5021");
+        console_refuse (call, 400, DT_INVALID,
+                        "the parameter after must be an event id, like 1.5021");
         return false;
     }
     return true;

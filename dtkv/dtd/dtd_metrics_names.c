@@ -17,7 +17,7 @@ static const struct {
     {"memory_bytes", "Memory used by the data of all groups."},
     {"memory_max_bytes", "Memory limit for data. Above it, writes that add data are refused."},
     {"insecure",
-     "1 if other machines can connect without a client key and the setting insecure is not yes."},
+     "1 if other machines can connect without a client key, unless the setting insecure is yes."},
     {"rules_stale", "1 if no other node confirms the access rules, so they may be outdated."},
     {"audit_failing",
      "1 if the audit file cannot be written and its lines are buffered in memory."},

@@ -56,10 +56,11 @@ static void s_log_denial (etcd_health_check_t *self)
     const dt_client_t *client = etcd_store_client (self->service->store);
     bool denied = client && client_open_is_denied (client);
     if (denied && !self->denied) {
-        dt_log_warn (self->env, s_part,
-                     "the access rules do not allow this gateway to open a session, so writes "
-                     "without a login fail: the gateway's client key was revoked, or its principal "
-                     "was removed or has no write permission. See dtctl access show");
+        dt_log_warn (
+            self->env, s_part,
+            "the access rules do not allow this gateway to open a session, so writes "
+            "without a login fail. Either the gateway's client key was revoked, or its principal "
+            "was removed or has no write permission. See dtctl access show");
     } else if (!denied && self->denied) {
         dt_log_info (self->env, s_part,
                      "the access rules allow this gateway to open a session again");

@@ -309,11 +309,12 @@ static int s_load_saved (node_backup_t *self, const node_config_t *config, uint3
     snprintf (name, sizeof name, "group-%" PRIu32 ".snapshot", group_id);
     int rc = s_load_file (self, config, name, env, vfs);
     if (rc == DT_ERR_NOT_FOUND) {
-        dt_log_error (env, s_part,
-                      "%s is missing, and the setting `groups` (default: 1) names that group. Add "
-                      "the file, or list only the groups in this backup in --groups, both now and "
-                      "when you start the node",
-                      name);
+        dt_log_error (
+            env, s_part,
+            "%s is missing, but its group is listed in the setting `groups` (default: 1). Add the "
+            "file, or set --groups to the groups that this backup contains, both now and "
+            "when you start the node",
+            name);
         rc = DT_ERR_INVALID;
     } else if (rc == 0 && self->group_id != group_id) {
         dt_log_error (env, s_part, "%s is a backup of group %" PRIu32 ": rename or remove it", name,

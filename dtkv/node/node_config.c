@@ -131,11 +131,11 @@ static const node_setting_t s_settings[SETTINGS] = {
                        "How work is divided among threads. compact: one thread for everything; "
                        "spread: one thread per subsystem; a number: that many threads for groups; "
                        "auto: choose by the number of processors and groups."},
-    [SET_IO_THREADS] =
-        {"io-threads", KIND_NUMBER, "0", 0, NODE_IO_THREADS_MAX, NULL,
-         "Number of ZeroMQ threads that carry and encrypt client traffic. Half that number of "
-         "additional threads serve peer traffic. 0: choose by the number of processors; if the "
-         "machine has fewer than 8, unencrypted connections use no extra thread."},
+    [SET_IO_THREADS] = {"io-threads", KIND_NUMBER, "0", 0, NODE_IO_THREADS_MAX, NULL,
+                        "Number of ZeroMQ threads that carry and encrypt client traffic. The node "
+                        "also starts half as many threads for peer traffic. 0: choose by the "
+                        "number of processors. With 0 on a machine that has fewer than 8 "
+                        "processors, unencrypted connections use no extra thread."},
     [SET_DISK] = {"disk", KIND_CHOICE, "auto", 0, 0, s_disks,
                   "How the Raft log is written: io_uring, thread (blocking calls on a separate "
                   "thread), or auto (io_uring if the kernel allows it)."},
@@ -172,9 +172,10 @@ static const node_setting_t s_settings[SETTINGS] = {
                                "are served from this history. 0: no history and no watches."},
     [SET_HISTORY_BYTES_TOTAL] =
         {"history-bytes-total", KIND_SIZE, "64MiB", 64 * KIB, 1024 * 1024 * MIB, NULL,
-         "Memory limit for the histories of all groups together. Each group that receives writes "
-         "may use an equal share of this value (or of its own history-bytes-max, if that is "
-         "larger), and at least 64KiB."},
+         "Memory limit for the histories of all groups together. It is divided equally among the "
+         "groups that receive writes, and each gets at least 64KiB. If a group's history-bytes-max "
+         "is larger than this limit, that group's share is calculated from history-bytes-max "
+         "instead."},
     [SET_WATCHES_MAX] = {"watches-max", KIND_NUMBER, "1000000", 0, 100000000, NULL,
                          "Maximum number of watches per group on this node."},
     [SET_MAX_CLIENTS] = {"max-clients", KIND_NUMBER, "10000", 1, 100000, NULL,

@@ -151,7 +151,11 @@ static int s_enter (const s_work_t *work)
         dt_buffer_deinit (&definition);
     }
     free (ids);
-    return rc == 0 ? 0 : s_say (work, rc, "cannot record the groups from the setting `groups`");
+    return rc == 0
+               ? 0
+               : s_say (
+                     work, rc,
+                     "cannot add the groups listed in the setting `groups` to the node's catalog");
 }
 
 static int s_make_directories (const s_work_t *work)

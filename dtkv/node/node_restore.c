@@ -330,11 +330,12 @@ static int s_check_leftover (const restore_t *self, const char *path)
     if (self->config->restores_named_only) {
         return 0;
     }
-    dt_log_error (self->env, s_part,
-                  "the leftover copy of group %" PRIu32
-                  " is not restored: use the data directory of a member of that group, or list the "
-                  "groups to restore in --groups, which may include this group",
-                  backup->group_id);
+    dt_log_error (
+        self->env, s_part,
+        "the leftover copy of group %" PRIu32
+        " is not restored: use the data directory of a member of that group. To restore this copy "
+        "anyway, list its group in --groups along with the other groups to restore",
+        backup->group_id);
     return DT_ERR_INVALID;
 }
 

@@ -17,7 +17,7 @@ static void s_log_remedy (const dt_env_t *env)
 {
     dt_log_error (
         env, s_part,
-        "if the original data directory is lost, let a node with a new id take this one's place "
+        "if the original data directory is lost, replace this node with one that has a new id "
         "(dtctl member replace). If a majority of the nodes lost their data directories, restore a "
         "new cluster from an intact node's directory (dtd --restore DIR)");
 }

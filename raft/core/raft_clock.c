@@ -32,7 +32,8 @@ void raft_clock_note_suspended (raft_core_t *self, const raft_event_t *event)
     if (self->role != RAFT_LEADER || dt_planted (DT_PLANTED_LEASE_THROUGH_SUSPEND)) {
         return;
     }
-    raft_trace (self, DT_LOG_INFO, "the lease ends: the machine was suspended for at least %ld ms",
+    raft_trace (self, DT_LOG_INFO,
+                "giving up the lease because the machine was suspended for at least %ld ms",
                 more_ns / MILLION);
     for (uint32_t i = 0; i < self->lead.peers_count; i++) {
         self->lead.peers[i].clock = (raft_peer_clock_t){0};
@@ -73,8 +74,8 @@ static void s_note_verdict (raft_core_t *self, raft_peer_t *peer, bool off)
     }
     peer->clock.off = off;
     raft_trace (self, off ? DT_LOG_WARN : DT_LOG_INFO,
-                "node %u's clock gained %ld ppm on this node's (the limit is %ld): %s", peer->id,
-                peer->clock.error_ppm, s_permitted_ppm (self),
+                "node %u's clock rate differs from this node's by %ld ppm (the limit is %ld): %s",
+                peer->id, peer->clock.error_ppm, s_permitted_ppm (self),
                 !off                           ? "leases rely on that node again"
                 : raft_lease_has_clocks (self) ? "leases do not rely on that node"
                                                : "leases are off, so reads check with a quorum");

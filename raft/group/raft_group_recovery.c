@@ -232,20 +232,19 @@ static void s_compare_with_given (const raft_group_t *self)
     s_write_members (&now, &at->config);
     const raft_node_info_t *moved = s_moved (given, &at->config);
     if (before.bytes != now.bytes || memcmp (before.data, now.data, now.bytes) != 0) {
+        dt_log_warn (self->env, actor_name (self->actor),
+                     "the members configured on this node differ from the group's members: this "
+                     "node has %.*s, but log entry %" PRIu64
+                     " has %.*s. The group uses the members in the log. Correct the settings "
+                     "`members` and `observers`",
+                     (int) before.bytes, (const char *) before.data, at->index, (int) now.bytes,
+                     (const char *) now.data);
+    } else if (moved) {
         dt_log_warn (
             self->env, actor_name (self->actor),
-            "the members configured on this node differ from the group's members: this node has "
-            "%.*s, but log entry %" PRIu64
-            ", which takes precedence, has %.*s. Correct the settings `members` and `observers`",
-            (int) before.bytes, (const char *) before.data, at->index, (int) now.bytes,
-            (const char *) now.data);
-    } else if (moved) {
-        dt_log_warn (self->env, actor_name (self->actor),
-                     "the address configured for node %" PRIu32
-                     ", %s, differs from the address that the group uses: log entry %" PRIu64
-                     ", which takes precedence, has %s. Correct the setting `members`",
-                     moved->id, moved->peer, at->index,
-                     raft_config_node (&at->config, moved->id)->peer);
+            "node %" PRIu32 " is configured with the address %s, but log entry %" PRIu64
+            " has %s. The group uses the address in the log. Correct the setting `members`",
+            moved->id, moved->peer, at->index, raft_config_node (&at->config, moved->id)->peer);
     }
     dt_buffer_deinit (&before);
     dt_buffer_deinit (&now);

@@ -239,7 +239,7 @@ static void s_on_restored (snapshot_disk_t *self, const machine_restored_t *rest
     }
     if (rc == 0 && restored->digest != self->info.state_digest) {
         dt_log_error (owner->env, actor_name (owner->actor),
-                      "snapshot %llu does not restore the state that it was taken from",
+                      "the state restored from snapshot %llu differs from the state that was saved",
                       (unsigned long long) self->info.index);
         rc = DT_ERR_CORRUPT;
     }

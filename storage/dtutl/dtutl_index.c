@@ -132,7 +132,7 @@ static int s_load (dtutl_t *self, const char *directory, uint64_t seq,
         bool sane = key->last_index >= key->first_index &&
                     key->last_index - key->first_index < LOG_INDEX_FILE_BYTES_MAX * 64ull;
         if (!sane || !log_index_decode (index, key, data, bytes)) {
-            *why = "the index file is damaged, or belongs to an earlier use of its segment file";
+            *why = "the index file is damaged, or was written before its segment file was reused";
             rc = DT_ERR_CORRUPT;
         }
     }

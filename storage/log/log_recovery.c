@@ -95,7 +95,8 @@ static int s_check_header (log_recovery_t *self, const uint8_t *block, uint64_t 
 static int s_open_readable (log_recovery_t *self, uint64_t seq, vfs_file_t **file)
 {
     int rc = log_recovery_open_segment (self, seq, VFS_READ, file);
-    return rc == DT_ERR_IO ? log_recovery_corrupt (self, seq, 0, 0, "the disk cannot open the file")
+    return rc == DT_ERR_IO ? log_recovery_corrupt (self, seq, 0, 0,
+                                                   "a disk error occurred while opening the file")
                            : rc;
 }
 
@@ -120,7 +121,8 @@ static int s_load_header (log_recovery_t *self, uint64_t seq)
         rc = close_rc;
     }
     if (rc == 0 && unreadable == 0) {
-        rc = log_recovery_corrupt (self, seq, 0, 0, "the disk cannot read the segment header");
+        rc = log_recovery_corrupt (self, seq, 0, 0,
+                                   "a disk error occurred while reading the segment header");
     }
     if (rc == 0 && got < LOG_SEGMENT_HEADER_BYTES) {
         rc = log_recovery_corrupt (self, seq, got, 0, "the file is shorter than a segment header");

@@ -172,7 +172,7 @@ static int s_read_runs (log_store_t *self, read_t *read, log_batch_t **batch_p)
         if (rc == 0 && self->changes != read->changes) {
             rc = DT_ERR_AGAIN;
         } else if (rc == 0 && run.bytes < need && unreadable != UINT64_MAX) {
-            rc = s_damaged (self, read, &run, "the disk cannot read the record");
+            rc = s_damaged (self, read, &run, "a disk error occurred while reading the record");
         } else if (rc == 0 && run.bytes < need) {
             rc = s_damaged (self, read, &run, "the file has been truncated");
         }

@@ -347,7 +347,7 @@ def test_members_come_and_go(work):
     cluster.ctl("put", "x", "2", timeout="20s")  # 3 and 4 are a quorum of 2, 3, 4
     start = os.path.getsize(cluster.nodes[2].log_path)
     cluster.nodes[2].start(wait=False)
-    cluster.nodes[2].wait_log(r"this node has voters 1,2,3, observers none, but log entry \d+, which takes precedence, has voters 2,3,4",
+    cluster.nodes[2].wait_log(r"this node has voters 1,2,3, observers none, but log entry \d+ has voters 2,3,4",
                               start)
     cluster.settle()
     ran = cluster.ctl("member", "remove", "3", "--dry-run")

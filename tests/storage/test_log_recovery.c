@@ -50,7 +50,8 @@ START_TEST (unreadable_page_anywhere_never_loses_an_entry)
             if (log_image_never_lost (all, all) == DT_ERR_CORRUPT) {
                 ck_assert_str_eq (h.report.file, log_harness_segment (seq));
                 ck_assert_uint_eq (h.report.offset, at);
-                ck_assert_ptr_nonnull (strstr (h.report.why, "the disk cannot read"));
+                ck_assert (strstr (h.report.why, "disk error occurred while reading the segment") ||
+                           strstr (h.report.why, "the disk cannot read this place"));
                 refused++;
             }
         }
@@ -423,7 +424,7 @@ START_TEST (entry_on_an_unreadable_page_is_damage_to_readers_and_no_other_is)
     }
     ck_assert_uint_gt (read, 5);
     ck_assert_uint_gt (damaged, 5);
-    ck_assert_ptr_nonnull (strstr (h.last_log, "the disk cannot read the record"));
+    ck_assert_ptr_nonnull (strstr (h.last_log, "disk error occurred while reading the record"));
 }
 END_TEST
 

@@ -380,7 +380,8 @@ START_TEST (a_frame_for_another_node_is_refused_on_both_sides)
     peer_fixture_name (two, 0, 3, peer_fixture_endpoint (one));
     peer_fixture_wait (
         peer_fixture_logged ("node 2 because it mistook this node (node 1) for node 3", "refused"));
-    peer_fixture_wait (peer_fixture_logged ("it is node 1, not node 3", "check the addresses"));
+    peer_fixture_wait (
+        peer_fixture_logged ("that address belongs to node 1, not node 3", "check the addresses"));
 }
 END_TEST
 

@@ -60,8 +60,8 @@ static const case_t s_bodies[] = {
     {PROTOCOL_WATCH_ADD, HEX ("\x92\x03\x91\x93\x01\xa1p\x81\x01\x03"),
      "`depth` is 3, but must be at most 2"},
     {PROTOCOL_WATCH_ADD, HEX ("\x92\x03\x91\x93\x01\xa1p\x81\xa4note\x01"),
-     "`watch-options`: a map key is the text 'note'; map keys are numbers, which may also be sent "
-     "as digits in a string or replaced by their names"},
+     "`watch-options`: a map key is the text 'note'; map keys are numbers, but you may also send "
+     "a key as a string of digits or as its name"},
     {PROTOCOL_WATCH_ADD,
      HEX ("\x92\x03\x91\x93\x01\xa1p\x82\x01\x01\xa1"
           "1\x01"),

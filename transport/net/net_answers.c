@@ -171,7 +171,7 @@ void net_tell_slow (net_t *self, const net_client_t *client, const protocol_requ
     }
     if (protocol_number_read (request->body, &items_max) != 0) {
         net_refuse (self, client, request->id, DT_ERR_MALFORMED,
-                    "the body of a slow request must be [ items-max ? ]");
+                    "the body of a `slow` request must be [ items-max ? ]");
         return;
     }
     dt_buffer_t body = {0};

@@ -218,8 +218,8 @@ void peer_refused_us (peer_link_t *peer, const uint8_t *data, size_t bytes, int6
         break;
     case PEER_REFUSAL_ADDRESSEE:
         dt_log_error (links->env, "peers",
-                      "the node at %s refuses this node: it is node %" PRIu64 ", not node %" PRIu32
-                      "; check the addresses in the configuration",
+                      "the node at %s refuses this node: that address belongs to node %" PRIu64
+                      ", not node %" PRIu32 "; check the addresses in the configuration",
                       peer->endpoint, refusal.expected, peer->node_id);
         break;
     case PEER_REFUSAL_CLAIMED:

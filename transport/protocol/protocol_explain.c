@@ -217,8 +217,9 @@ static bool s_bad_key (s_reader_t *self, const char *word, const msgpack_cursor_
     } else {
         dt_buffer_printf (self->out, "a map key is %s", s_what (&cursor));
     }
-    dt_buffer_printf (self->out, "; map keys are numbers, which may also be sent as digits in a "
-                                 "string or replaced by their names");
+    dt_buffer_printf (
+        self->out,
+        "; map keys are numbers, but you may also send a key as a string of digits or as its name");
     return false;
 }
 

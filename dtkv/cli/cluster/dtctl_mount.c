@@ -82,9 +82,10 @@ int dtctl_unmount (dtctl_t *self)
     dt_result_t *result;
     int code = dt_client_unmount (self->client, path, &options, &result);
     if (code == DT_BATCH_TOO_LARGE) {
-        dtctl_complain ("unmount %s: the subtree is too large to remove in one request; first run "
-                        "dtctl --group GROUP rm -r %s, with the group that dtctl mounts shows",
-                        self->args.arguments[0], self->args.arguments[0]);
+        dtctl_complain (
+            "unmount %s: the subtree is too large to remove in one request; first run "
+            "dtctl --group GROUP rm -r %s, where GROUP is the group listed by `dtctl mounts`",
+            self->args.arguments[0], self->args.arguments[0]);
         dt_result_free (&result);
         return DTCTL_EXIT_LIMIT;
     }

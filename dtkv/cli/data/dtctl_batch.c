@@ -218,7 +218,7 @@ static void s_doubt (s_batch_t *self, const char *text, size_t bytes, uint64_t n
 {
     if (!self->doubted && !self->separator && dtctl_line_is_doubtful (text, bytes)) {
         self->doubted = true;
-        dtctl_complain ("line %" PRIu64 ": as a row of a table with tabs, this line has a "
+        dtctl_complain ("line %" PRIu64 ": as a row of a table with tabs, this line would have a "
                                         "different meaning; give --tabs to read it as a row",
                         number);
     }

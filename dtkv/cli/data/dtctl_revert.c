@@ -156,13 +156,14 @@ int dtctl_revert (dtctl_t *self)
     if (rc == 0) {
         s_build (&revert, self);
         if (revert.left > 0) {
-            dtctl_complain ("revert: locks and temporary keys stay unchanged: %zu", revert.left);
+            dtctl_complain ("revert: locks and temporary keys stay unchanged (%zu skipped)",
+                            revert.left);
         }
         if (revert.steps > self->limits.batch_items_max) {
-            dtctl_complain (
-                "revert: %zu keys differ, which needs %zu operations, but the node allows %" PRIu64
-                " in one transaction; revert smaller subtrees one by one",
-                revert.count, revert.steps, self->limits.batch_items_max);
+            dtctl_complain ("revert: %zu keys differ; reverting them needs %zu operations, but the "
+                            "node allows %" PRIu64
+                            " in one transaction; revert smaller subtrees one by one",
+                            revert.count, revert.steps, self->limits.batch_items_max);
             rc = DTCTL_EXIT_LIMIT;
         } else if (revert.count > 0 && !dtctl_args_has (&self->args, "dry-run")) {
             rc = s_send (&revert, self, path);

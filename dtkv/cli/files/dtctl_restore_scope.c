@@ -117,12 +117,13 @@ static int s_refuse_above_mount (const dtctl_restore_scope_t *self, dtctl_t *ctl
     while (dt_list_next (list, &item) == DT_SUCCESS) {
         uint32_t group = 0;
         if (dt_node_group (&item.node, &group) && group == self->group) {
-            dtctl_complain (
-                "%s: nothing was done: the file is a backup of group %" PRIu32
-                ", but %.*s lives in group %" PRIu32 "; restore %.*s%s%.*s from this backup",
-                s_restore, self->group, (int) shown.bytes, (const char *) shown.data, owner,
-                (int) self->from.bytes, (const char *) shown.data, self->from.bytes ? "." : "",
-                (int) item.name.bytes, (const char *) item.name.data);
+            dtctl_complain ("%s: nothing was done: the file is a backup of group %" PRIu32
+                            ", but %.*s lives in group %" PRIu32
+                            "; to use this backup, restore %.*s%s%.*s instead",
+                            s_restore, self->group, (int) shown.bytes, (const char *) shown.data,
+                            owner, (int) self->from.bytes, (const char *) shown.data,
+                            self->from.bytes ? "." : "", (int) item.name.bytes,
+                            (const char *) item.name.data);
             rc = DTCTL_EXIT_PRECONDITION;
         }
     }
@@ -138,7 +139,7 @@ static int s_refuse_removals (const dtctl_restore_scope_t *self, uint32_t owner,
                     s_restore, self->group, (int) shown.bytes, (const char *) shown.data,
                     owner == self->group ? "was mounted on" : "lives in", owner,
                     owner == self->group ? " after the backup was taken" : "");
-    dtctl_complain ("%s: it would remove %" PRIu64
+    dtctl_complain ("%s: the restore would remove %" PRIu64
                     " keys that this backup does not cover; keep them with --keep-new, or restore "
                     "to another path with --to",
                     s_restore, removals);

@@ -172,7 +172,7 @@ static void s_tell_other_group (const s_restore_t *self)
     if (self->other_group) {
         const dt_bytes_t to = self->to.bytes ? self->to : dt_text (".");
         dtctl_complain ("note: the file is a backup of group %" PRIu32
-                        ", and the keys at %.*s that the restore replaces are in group %" PRIu32,
+                        ", but the restore replaces keys at %.*s, which are in group %" PRIu32,
                         self->scope.group, (int) to.bytes, (const char *) to.data,
                         self->other_group);
     }

@@ -270,7 +270,8 @@ int dtctl_snapshot_take_for_backup (dtctl_t *self, dtctl_taken_t *taken)
         if (dtctl_now_ms () >= deadline_ms) {
             char cause[128];
             snprintf (cause, sizeof cause,
-                      "node %" PRIu32 " is behind, at index %" PRIu64 " of %" PRIu64,
+                      "node %" PRIu32 " is behind: it is at index %" PRIu64
+                      ", but must reach index %" PRIu64,
                       taken->node_id, taken->index, index);
             return s_refuse_old (cause);
         }

@@ -248,8 +248,8 @@ static bool s_check_remaining (s_supervisor_t *self)
         self->said = true;
         s_say_who (self, s_culprit (&family, workers),
                    self->has_lease
-                       ? "is still running: the lock is held until that ends. To run "
-                         "without the lock, this process itself must be detached. Detach a "
+                       ? "is still running: the lock is held until that ends. To let a process run "
+                         "without the lock, detach that process itself. Detach a "
                          "pipeline or a list of commands as a whole: "
                          "setsid sh -c 'server | logger' &"
                        : "is still running although it was asked to exit");

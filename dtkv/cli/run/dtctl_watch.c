@@ -218,8 +218,8 @@ static int s_fail_gap (const dt_watch_event_t *event)
 {
     if (event->code == DT_CLIENT_REQ_ERROR) {
         dtctl_complain ("cannot resume from index %" PRIu64 ": the group is only at index %" PRIu64
-                        ", so it was restored from a backup or the index belongs to another group "
-                        "or cluster; --restart starts from the current state",
+                        ", so either the group was restored from a backup, or the index belongs to "
+                        "another group or cluster; --restart starts from the current state",
                         event->index, event->oldest_index);
         return DTCTL_EXIT_GAP;
     }

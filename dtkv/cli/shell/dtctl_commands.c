@@ -314,8 +314,8 @@ const dtctl_command_t dtctl_commands[] = {
      dtctl_import_flags, 1, 1, dtctl_import},
     {"export", s_backup, "PATH DIR", "copy a subtree into a directory of files",
      "The reverse of import. DIR is created if it is missing. A file that already exists for a key is\n"
-     "overwritten and keeps its permissions; other files are not touched. Only you can read new\n"
-     "files, because values may be secrets. Nothing is ever written outside DIR.\n"
+     "overwritten and keeps its permissions; other files are not touched. New files are readable\n"
+     "only by you, because values may be secrets. Nothing is ever written outside DIR.\n"
      "\n"
      "A name that is not a valid file name is URL-encoded and gets the suffix .dtkey. For example, the\n"
      "key /app/host is written to %2Fapp%2Fhost.dtkey, and import restores the original name.\n"
@@ -434,11 +434,11 @@ const dtctl_command_t dtctl_commands[] = {
     {"level", s_cluster, "show|raise",
      "show the feature level of all groups, or raise it to finish an upgrade",
      "After an upgrade, a group keeps its feature level until a request needs a higher one. That\n"
-     "request is refused while a member is down, so raise the level once you want to keep the\n"
-     "new version. Afterwards, nodes cannot be downgraded to a version that lacks the level.\n"
+     "request is refused while a member is down, so raise the level as soon as you decide to keep\n"
+     "the new version. Afterwards, nodes cannot be downgraded to a version that lacks the level.\n"
      "\n"
-     "dtctl finds nodes through the groups' member lists, and covers every group on them. The exit\n"
-     "code is 6 if a node does not answer or a group was not raised; the output says why.\n"
+     "dtctl finds nodes through the groups' member lists, and covers every group on those nodes.\n"
+     "The exit code is 6 if a node does not answer or a group was not raised; the output says why.\n"
      "\n"
      "  dtctl level show\n"
      "  dtctl level raise\n",
@@ -461,8 +461,8 @@ const dtctl_command_t dtctl_commands[] = {
      "\n"
      "dtctl contacts each node directly: the members of the group given by --group, and the nodes\n"
      "given by --node. If a node does not answer, run the same command again to finish the job.\n"
-     "Because dtctl contacts no other nodes, ls omits them and any group that only they host.\n"
-     "Likewise, after member remove 3, the command rm 1 --on 3 needs --node 3=PEER,SERVICE.\n"
+     "If dtctl does not contact a node, ls omits that node and any group that only it hosts.\n"
+     "Once node 3 is no longer a member, `group rm 1 --on 3` needs --node 3=PEER,SERVICE to reach it.\n"
      "\n"
      "Settings:\n"
      GROUP_SETTINGS_TABLE (SETTING_LINE)

@@ -19,7 +19,7 @@ const dtctl_flag_t dtctl_global_flags[] = {
     {"guard", 0, "LOCK=TOKEN", "write only while the lock is still held with this fencing token",
      true},
     {"session", 0, "ID",
-     "write in this session; required to create or change the keys that it owns", false},
+     "write in this session; required to create or change keys owned by the session", false},
     {"no-color", 0, NULL, "do not use colours on a terminal", false},
     {"help", 'h', NULL, "show help", false},
     {0},
@@ -67,7 +67,7 @@ const dtctl_flag_t dtctl_global_flags[] = {
 #define S_FLAG_OWNED                                                                               \
     {                                                                                              \
         "owned", 0, NULL,                                                                          \
-            "make the session in --session own the key; the key is removed when it ends", false    \
+            "make --session the key's owner; the key is removed when that session ends", false     \
     }
 #define S_FLAG_CONVERT                                                                             \
     {                                                                                              \
@@ -131,8 +131,8 @@ const dtctl_flag_t dtctl_group_flags[] = {
     {"snapshot", 0, NULL, "rm: first make the group read-only and take a snapshot on each node",
      false},
     {"on", 0, "IDS",
-     "restart, rm: only on these nodes (restart defaults to where the group failed)", false},
-    {"dry-run", 'n', NULL, "only show what would be done on which node", false},
+     "restart, rm: only on these nodes (default for restart: where the group failed)", false},
+    {"dry-run", 'n', NULL, "only show what would be done on each node", false},
     {0},
 };
 const dtctl_flag_t dtctl_config_flags[] = {

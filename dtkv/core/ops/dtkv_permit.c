@@ -238,7 +238,7 @@ static int s_judge_rules (s_judge_t *judge, const dtkv_place_t *place)
     if (!code && self->access->source && path->bytes > TOP_BYTES) {
         return s_refuse (
             self, DTKV_CLIENT_REQ_ERROR,
-            "these access rules are a copy; change them in the group that @access.copy names");
+            "these access rules are a copy; change them in the group named in @access.copy");
     }
     if (!code && !s_changes_rules (place)) {
         code = s_refuse (self, DTKV_CLIENT_REQ_ERROR,

@@ -73,7 +73,7 @@ static const char *s_read_key (msgpack_slice_t rest, dtkv_access_line_t *line)
     }
     line->kind = DTKV_ACCESS_KEY;
     line->number = curve_key_number (key);
-    return line->number > 1 ? NULL : "a client key cannot begin with so many zeros";
+    return line->number > 1 ? NULL : "the client key begins with too many zeros";
 }
 
 static const char *s_read_role (msgpack_slice_t rest, dtkv_access_line_t *line)

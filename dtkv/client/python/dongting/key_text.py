@@ -121,7 +121,7 @@ class _Settings:
         elif name in ("public-key", "secret-key") and self.section == "curve":
             key = _read_key(name, value)
             if self.pair.setdefault(name, key) != key:
-                raise ValueError(f"there is a different {name} above; are these two files in one?")
+                raise ValueError(f"a different {name} appears earlier; were two files joined?")
 
 
 def parse_key(data: bytes) -> Key:

@@ -48,7 +48,7 @@ class KeyFile:
             self.key = read_key(self._path) if self._is_regular else before
             self.trouble = ""
         except (OSError, ValueError) as error:
-            self.trouble = f"the key file cannot be read again: {error}"
+            self.trouble = f"cannot reload the key file: {error}"
         return self.key != before
 
 

@@ -401,13 +401,13 @@ def _listing(
         at == 0
     ):  # a node would read it as "now", whereas get(at=0) reads the state before the first write
         raise ValueError(
-            "at must be the index of a write, which is 1 or more; omit it to read the current state"
+            "`at` must be the index of a write (1 or more); omit it to read the current state"
         )
     if within is None and at is None and not flags & REVERSE:
         return LIST, [key, flags, limit or None, None, after]
     if flags & RECURSIVE:
         raise ValueError(
-            "within, reverse and at apply to the children of one directory, and cannot be used with recursive"
+            "`within`, `reverse` and `at` apply to the children of one directory, and cannot be used with recursive"
         )
     ends = to_ends(Range() if within is None else within)
     if after is not None:
