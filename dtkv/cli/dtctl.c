@@ -254,11 +254,19 @@ static bool s_may_share (const dtctl_t *self)
            s_has_key_of (self, self->shell);
 }
 
+static bool s_is_access_init (const dtctl_t *self)
+{
+    return self->command && self->command->run == dtctl_access && self->args.arguments_count > 0 &&
+           strcmp (self->args.arguments[0], "init") == 0;
+}
+
 // Nodes turned us away, or the user's own key cannot be used.
 static int s_fail_key (const dtctl_t *self, const char *error)
 {
     const dtctl_secret_t *secret = &self->secret;
-    if (!secret->path) {
+    if (s_is_access_init (self) && !secret->is_named) {
+        dtctl_complain ("%s", error); // the command adds its own advice: use the admin socket
+    } else if (!secret->path) {
         dtctl_complain ("%s: give --key FILE; dtctl key new creates a client key", error);
     } else if (secret->is_named) {
         dtctl_complain ("%s (using the client key in %s)", error, secret->path);

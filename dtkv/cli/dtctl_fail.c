@@ -238,6 +238,17 @@ static void s_hint_guard (dt_buffer_t *text, int code)
     }
 }
 
+// NOT_LEADER names the leader if the node knows one. NOT_READY never does, and has other causes too,
+// so it allows only a guess.
+static void s_hint_quorum (dt_buffer_t *text, int code, const dt_result_t *result)
+{
+    if (code == DT_NOT_LEADER && result && result->leader_node_id == 0) {
+        dt_buffer_printf (text, "; the group has no known leader and may have lost its quorum");
+    } else if (code == DT_NOT_READY) {
+        dt_buffer_printf (text, "; the group may have no leader because it has lost its quorum");
+    }
+}
+
 int dtctl_fail (const char *action, dt_bytes_t path, int code, const dt_result_t *result)
 {
     dt_outcome_t outcome = result ? result->outcome : DT_OUTCOME_NOT_DONE;
@@ -262,6 +273,8 @@ int dtctl_fail (const char *action, dt_bytes_t path, int code, const dt_result_t
         dt_buffer_append (&text, " (", 2);
         dtctl_text_escape (&text, result->message.data, result->message.bytes);
         dt_buffer_append (&text, ")", 1);
+    } else {
+        s_hint_quorum (&text, code, result);
     }
     if (remedy) {
         dt_buffer_printf (&text, "; %s", remedy);
@@ -272,7 +285,7 @@ int dtctl_fail (const char *action, dt_bytes_t path, int code, const dt_result_t
             &text, "; if you copied this escaped name from ls, write it in the shell as $'%.*s'",
             (int) path.bytes, (const char *) path.data);
     }
-    if (code == DT_NOT_FOUND && path.bytes && memchr (path.data, '/', path.bytes)) {
+    if (code == DT_NOT_FOUND && dtctl_path_has_slashes_only (path.data, path.bytes)) {
         s_hint_dots (&text, path);
     }
     if (code == DT_NOT_LEADER && result && result->leader_address.bytes && !explained) {

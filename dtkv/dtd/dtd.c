@@ -254,9 +254,10 @@ static int s_run (dtd_t *self)
         return rc;
     }
     dtd_config_remark (&self->config, &self->env);
-    rc = node_start (&self->node, &self->config.node, &self->env);
+    const char *why = NULL;
+    rc = node_start (&self->node, &self->config.node, &self->env, &why);
     if (rc != 0) {
-        dt_log_error (&self->env, "dtd", "cannot start: %s%s", dt_error_text (rc), s_remedy (rc));
+        dt_log_error (&self->env, "dtd", "cannot start: %s%s", why, s_remedy (rc));
         return rc;
     }
     dtd_settings_run (self->settings, self->node, &self->env);

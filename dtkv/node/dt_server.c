@@ -133,7 +133,7 @@ int dt_server_start (dt_server_t **node_p, const dt_server_options_t *options, c
     node_complaint_t why = {""};
     int rc = s_new (node_p, options, &why);
     if (rc == 0) {
-        rc = node_start (&(*node_p)->node, &(*node_p)->config, &(*node_p)->env);
+        rc = node_start (&(*node_p)->node, &(*node_p)->config, &(*node_p)->env, NULL);
     }
     if (rc != 0) {
         s_tell (*node_p, rc, &why, error, error_bytes);

@@ -314,7 +314,7 @@ static void s_new_node (node_t *self)
     }
 }
 
-static int s_start (node_t *self)
+static int s_start (node_t *self, const char **why)
 {
     node_pairs_t pairs = {0}; // first: a node that must not start leaves no data directory behind
     int rc = node_keys_begin (self->config, self->env, &pairs.cluster);
@@ -323,7 +323,10 @@ static int s_start (node_t *self)
         rc = node_own_key_load (self->config, self->env, &pairs.own);
         self->key = pairs.own.pairs[0].public_key;
     }
-    rc = rc ? rc : s_open_audit (self);
+    if (rc == 0) {
+        rc = s_open_audit (self);
+        *why = rc ? "the audit file cannot be used" : NULL;
+    }
     node_threads_t threads = node_threads (self->config, s_processors (), self->groups.count);
     if (!node_ports_share (self->config->service)) {
         threads.fronts = 1;
@@ -382,7 +385,7 @@ static void s_free (node_t **self_p)
     free (self);
 }
 
-int node_start (node_t **self_p, const node_config_t *config, const dt_env_t *env)
+int node_start (node_t **self_p, const node_config_t *config, const dt_env_t *env, const char **why)
 {
     node_t *self = dt_zalloc (1, sizeof *self);
     self->config = config;
@@ -392,9 +395,13 @@ int node_start (node_t **self_p, const node_config_t *config, const dt_env_t *en
     sigset_t all, before;
     sigfillset (&all);
     pthread_sigmask (SIG_SETMASK, &all, &before);
-    int rc = s_start (self);
+    const char *cause = NULL;
+    int rc = s_start (self, &cause);
     pthread_sigmask (SIG_SETMASK, &before, NULL);
     if (rc != 0) {
+        if (why) {
+            *why = cause ? cause : dt_error_text (rc);
+        }
         s_free (&self);
         return rc;
     }

@@ -21,7 +21,8 @@ typedef struct node node_t;
 // actor_system_init_process was called before. Errors are logged with what is wrong and the remedy.
 // DT_ERR_IN_USE: data directory or endpoint. DT_ERR_FOREIGN, DT_ERR_CORRUPT, DT_ERR_NEWER_FORMAT:
 // the directory. DT_ERR_PERMISSION, DT_ERR_INVALID, DT_ERR_IO.
-int node_start (node_t **self_p, const node_config_t *config, const dt_env_t *env);
+// On failure, *why is a short, static text that names the cause. `why` may be NULL.
+int node_start (node_t **self_p, const node_config_t *config, const dt_env_t *env, const char **why);
 
 // All groups that have not failed have a leader, here or elsewhere. Any thread.
 bool node_ready (const node_t *self);

@@ -183,8 +183,9 @@ static int s_check_hard_state (const s_work_t *work, uint32_t group_id)
         work->groups->lost++;
         dt_log_error (work->env, s_part,
                       "this node hosted group %u, but %s/groups/%u/hard_state is missing, so its "
-                      "data is lost. Restore the data and restart the group (dtctl group restart "
-                      "%u), or replace this node (dtctl member replace)",
+                      "data is lost. Restore the data and start the node again (if other groups "
+                      "keep it running: dtctl group restart %u), or replace this node (dtctl "
+                      "member replace)",
                       group_id, work->config->data_dir, group_id, group_id);
     }
     return rc;

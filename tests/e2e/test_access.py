@@ -107,6 +107,35 @@ def test_init_says_when_it_makes_an_existing_key_an_administrators_key(
         check("already existed" not in said, said)
 
 
+def test_init_over_tcp_names_the_admin_socket(workspace: lib.Workspace) -> None:
+    guarded = Guarded(workspace)
+    stranger = os.path.join(workspace.path, "stranger.key")
+    guarded.run("key", "new", stranger, "--cluster", guarded.cluster_key)
+    os.remove(os.path.join(guarded.home, ".config/dongting/key"))
+    for flags in ([], ["--key", stranger]):
+        said = guarded.admin(*flags, "access", "init", stranger, code=DENIED).err
+        check_equal(said.count("--endpoint ipc://DATA-DIR/admin.sock"), 1, said)
+        check("--key FILE" not in said, said)
+
+
+def test_mistakes_in_a_grant_are_explained(workspace: lib.Workspace) -> None:
+    guarded = Guarded(workspace)
+    guarded.add("alice")
+    grant = ("access", "grant", "alice")
+    ran = guarded.admin(*grant, "read", "/app/")
+    check("note: /app/ is a single name" in ran.err and "read /app/" in ran.text, ran)
+    check_equal(guarded.admin(*grant, "read", "etcd./app/").err, "")
+    check_equal(guarded.admin("access", "revoke", "alice", "read", "/app/").err, "")
+    for words, reason in (
+        (["readwrite", "app"], "readwrite is not a permission"),
+        (["read"], "must be followed by a path"),
+        (["operate", "app"], "takes no path"),
+        (["role"], "must be followed by a role"),
+    ):
+        said = guarded.admin(*grant, *words, code=2).err
+        check(reason in said, said)
+
+
 def test_the_first_administrator_comes_by_any_admin_socket(workspace: lib.Workspace) -> None:
     home = workspace.directory("home")
     environment = {**os.environ, "HOME": home}

@@ -331,6 +331,9 @@ def test_a_file_that_is_none_is_refused(workspace: lib.Workspace) -> None:
     node.wait_log(r"cannot append to audit-file .*/passwd: its content is not an audit log")
     until(lambda: not node.alive(), "it ends")
     check_equal(content(path), "root:x:0:0\n", "content")
+    check_equal(node.process.returncode, 1, "exit code")
+    check("cannot start: the audit file cannot be used" in node.log(), node.log())
+    check("belongs to another" not in node.log(), node.log())
 
 
 if __name__ == "__main__":

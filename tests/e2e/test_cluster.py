@@ -514,6 +514,7 @@ def test_missing_parts_of_a_directory_are_refused_and_told(work):
         away.process = None
         said = [line for line in away.log().splitlines() if "dtctl member replace" in line][-1]
         check(os.path.basename(part) in said or part == "groups/1", f"without {part}: {said}")
+        check("group restart" not in said or "start the node again" in said, f"the node has exited: {said}")
         if part == "groups/1":
             shutil.rmtree(path, ignore_errors=True)  # it may have been made again, empty
         check(not os.path.exists(path), f"{part} was made again")

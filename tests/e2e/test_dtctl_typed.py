@@ -66,6 +66,41 @@ def test_slashes_are_explained_and_never_rewritten(workspace: Workspace) -> None
     check("root is ." in node.ctl("rm", "/", code=3).err, "rm of the root")
 
 
+def test_no_other_spelling_is_suggested_for_a_path_with_dots(workspace: Workspace) -> None:
+    node = workspace.node()
+    for path in ("etcd./a/b.c", "/a/b.c"):
+        said = node.ctl("get", path, code=3).err
+        check(path in said and "a.b.c" not in said, said)
+
+
+def test_flags_of_etcdctl_are_answered_with_the_command_to_run(workspace: Workspace) -> None:
+    node = workspace.node()
+    for arguments, advice in (
+        (["get", "--prefix", "app"], "below a directory, run dtctl ls -Rv PATH"),
+        (["get", "--keys-only", "app"], "run dtctl ls -R PATH"),
+        (["get", "--print-value-only", "app"], "prints only the value by default"),
+        (["snapshot", "restore", "x.db", "--data-dir", "y"], "run dtd --restore FILE"),
+    ):
+        said = node.ctl(*arguments, code=2).err
+        check(advice in said, said)
+
+
+def test_a_lost_quorum_is_named_as_a_possible_cause(workspace: Workspace) -> None:
+    cluster = lib.Cluster(workspace).start()
+    leader = cluster.leader()
+    survivor = next(number for number in cluster.nodes if number != leader)
+    for number, node in cluster.nodes.items():
+        if number != survivor:
+            node.kill()
+    for arguments in (["put", "k", "v"], ["get", "k"]):
+
+        def names_the_quorum(arguments: list[str] = arguments) -> bool:
+            ran = cluster.nodes[survivor].ctl("--timeout", "1s", *arguments, code=6)
+            return "lost its quorum" in ran.err
+
+        lib.until(names_the_quorum, f"{arguments[0]} names the quorum")
+
+
 def test_version_and_help_are_found_wherever_they_are_looked_for(workspace: Workspace) -> None:
     dtctl = workspace.program("dtctl")
     version = lib.run([dtctl, "--version"])

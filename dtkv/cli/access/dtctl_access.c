@@ -188,7 +188,11 @@ static int s_look (dtctl_t *self, bool *is_there, bool *in_force)
     *is_there = code == DT_SUCCESS && dt_result_node (result, &node);
     *in_force = *is_there && node.meta.writer == DTKV_ACCESS_LOCAL;
     if (code != DT_SUCCESS && code != DT_NOT_FOUND) {
-        return dtctl_fail_free ("access init", dt_text (DTKV_ACCESS_PATH), code, &result);
+        int rc = dtctl_fail_free ("access init", dt_text (DTKV_ACCESS_PATH), code, &result);
+        if (code == DT_DENIED) {
+            dtctl_admin_socket_advise ();
+        }
+        return rc;
     }
     dt_result_free (&result);
     return 0;
@@ -226,9 +230,7 @@ static int s_begin (dtctl_t *self)
     rc = rc ? rc : s_look (self, &is_there, &in_force);
     if (rc == 0 && !in_force) {
         (void) s_clear (self);
-        dtctl_complain (
-            "access init works only through a node's admin socket: run it on the node's machine, "
-            "as root or as the node's user, with --endpoint ipc://DATA-DIR/admin.sock");
+        dtctl_admin_socket_advise ();
         return DTCTL_EXIT_DENIED;
     }
     return rc;
@@ -268,6 +270,9 @@ static int s_init (dtctl_t *self, const char *file)
     if (rc == 0) {
         dtctl_admin_socket_find (self);
         rc = dtctl_connect (self);
+        if (rc == DTCTL_EXIT_DENIED) {
+            dtctl_admin_socket_advise ();
+        }
     }
     if (rc == 0) {
         dtctl_admin_socket_lead (self, key);
@@ -558,6 +563,16 @@ static int s_remove (dtctl_t *self, const char *name, bool is_role)
     return 0;
 }
 
+// Ask the parser of the rules, so that there is only one list of permissions.
+static bool s_is_permission (const char *word)
+{
+    char line[PATH_BYTES];
+    const char *why;
+    dtkv_access_line_t grant;
+    (void) snprintf (line, sizeof line, "%s .", word);
+    return s_read_grant (line, &grant, &why) || s_read_grant (word, &grant, &why);
+}
+
 // Join the words of a line: `read app.db`, `role billing`, `key FILE`.
 static int s_join (dtctl_t *self, size_t from, char line[LINE_BYTES])
 {
@@ -574,7 +589,19 @@ static int s_join (dtctl_t *self, size_t from, char line[LINE_BYTES])
         return dtctl_usage (self, "the path is too long");
     }
     bool role = strcmp (verb, "role") == 0 && rest && *rest;
-    return role || s_read_grant (line, &grant, &why) ? 0 : dtctl_usage (self, "%s", why);
+    if (role || s_read_grant (line, &grant, &why)) {
+        return 0;
+    }
+    if (strcmp (verb, "role") == 0 || strcmp (verb, "key") == 0) {
+        return dtctl_usage (self, "the word %s must be followed by a %s", verb, verb);
+    }
+    if (!strchr (verb, ' ') && !s_is_permission (verb)) {
+        return dtctl_usage (self,
+                            "%s is not a permission; use one of list, read, watch, write, lock, "
+                            "all, admin or operate",
+                            verb);
+    }
+    return dtctl_usage (self, "%s", why);
 }
 
 // A role may be granted before it is made, or misspelt.
@@ -640,6 +667,11 @@ static int s_run (dtctl_t *self, const char *verb, const char *name, bool is_rol
     rc = s_edit (self, name, is_role, takes ? dtctl_rules_remove : dtctl_rules_add,
                  count > 2 ? line : NULL, make && !takes);
     rc = rc ? rc : s_show_changed (self, name, is_role);
+    const char *why;
+    dtkv_access_line_t grant;
+    if (rc == 0 && !takes && !adds && s_read_grant (line, &grant, &why)) {
+        dtctl_note_slashes ((dt_bytes_t){grant.text.data, grant.text.bytes});
+    }
     bool roles = !takes && !adds && strcmp (self->args.arguments[2], "role") == 0;
     return rc || !roles ? rc : s_note_role (self, self->args.arguments[3]);
 }

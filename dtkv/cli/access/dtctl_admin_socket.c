@@ -120,6 +120,13 @@ void dtctl_admin_socket_lead (dtctl_t *self, const char *key)
     dtctl_secret_deinit (&secret);
 }
 
+void dtctl_admin_socket_advise (void)
+{
+    dtctl_complain (
+        "access init works only through a node's admin socket: run it on the node's machine, "
+        "as root or as the node's user, with --endpoint ipc://DATA-DIR/admin.sock");
+}
+
 void dtctl_admin_socket_complain (dtctl_t *self)
 {
     dt_group_node_t leader;

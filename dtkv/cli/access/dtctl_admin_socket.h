@@ -15,6 +15,9 @@ void dtctl_admin_socket_find (dtctl_t *self);
 // it, the writes that follow tell.
 void dtctl_admin_socket_lead (dtctl_t *self, const char *key);
 
+// After a refusal, say that `access init` needs the admin socket, and how to reach it.
+void dtctl_admin_socket_advise (void);
+
 // Complain that this admin socket is not the leader's, and say where the leader is.
 void dtctl_admin_socket_complain (dtctl_t *self);
 

@@ -77,10 +77,13 @@ static size_t s_find_letter (const dtctl_args_t *self, char letter)
 static const char *s_instead (const char *argument, size_t bytes)
 {
     static const char *const words[][2] = {
-        {"--prefix", "ls -Rv, or watch without this flag"},
-        {"--keys-only", "ls -R"},
-        {"--print-value-only", "get without a flag, which prints only the value"},
-        {"--lease", "--ttl, or --owned with --session"},
+        {"--prefix", "to read all keys below a directory, run dtctl ls -Rv PATH; dtctl watch PATH "
+                     "watches them without a flag"},
+        {"--keys-only", "to list only the names of keys, run dtctl ls -R PATH"},
+        {"--print-value-only", "dtctl get prints only the value by default"},
+        {"--lease", "for a temporary key, use --ttl, or --owned with --session"},
+        {"--data-dir", "dtctl connects to a running node (--endpoint); to restore a backup into a "
+                       "data directory, run dtd --restore FILE --data-dir DIR"},
     };
     for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
         if (s_is_name (words[i][0], argument, bytes)) {
@@ -100,7 +103,7 @@ static void s_unknown (const dtctl_args_t *self, const char *argument, size_t by
     dt_buffer_printf (problem, "unknown flag %.*s", (int) bytes, argument);
     const char *instead = s_instead (argument, bytes);
     if (instead) {
-        dt_buffer_printf (problem, "; in dtctl: %s", instead);
+        dt_buffer_printf (problem, "; %s", instead);
         return;
     }
     if (bytes > 2 && argument[1] == '-') {
