@@ -29,6 +29,7 @@ typedef struct {
     int64_t replayed_ns; // When all groups were seen to have replayed their logs; 0: not yet.
     int64_t answered_ns; // When a hub answered last.
     int64_t warn_ns;     // The log does not say again before this time that none does.
+    int64_t warn_directory_ns; // Nor before this time that a node has the wrong directory.
     int64_t save_ns;     // When the file is looked at next; FIBER_FOREVER: it is up to date.
     dt_buffer_t saved;   // What the file holds.
     bool is_recalled;    // The file was read.

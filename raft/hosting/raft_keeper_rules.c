@@ -187,6 +187,24 @@ static void s_answer (raft_keeper_t *self, uint32_t node_id, const msgpack_slice
     raft_keeper_tell_seeds (self, node_id);
 }
 
+// The indexes of a group that was founded again may be higher than those of the real one, so its
+// rules would replace the real rules and outlast the recovery.
+static bool s_is_from_wrong_directory (raft_keeper_t *self, const peer_message_t *told)
+{
+    if (!raft_seeds_disown (&self->seeds, told->node_id, told->directory_id)) {
+        return false;
+    }
+    int64_t now_ns = fiber_now_ns ();
+    if (now_ns >= self->rules.warn_directory_ns) {
+        self->rules.warn_directory_ns = now_ns + WARN_AGAIN_NS;
+        dt_log_error (self->env, actor_name (self->actor),
+                      "ignoring the access rules of node %u: it runs with another data directory "
+                      "than group %u has recorded for it. Stop that node",
+                      told->node_id, self->seeds.group_id);
+    }
+    return true;
+}
+
 void raft_keeper_hear_rules (raft_keeper_t *self, const peer_message_t *told)
 {
     const net_guard_t *guard = s_guard (self);
@@ -196,7 +214,8 @@ void raft_keeper_hear_rules (raft_keeper_t *self, const peer_message_t *told)
     }
     bool is_hub = raft_keeper_is_hub (self, told->node_id);
     // A hub need not be a member of any group here. Other strangers only say what they host.
-    if (told->stranger && !is_hub && told->kind != RAFT_KEEPER_TELLS_HOSTED) {
+    if (told->kind != RAFT_KEEPER_TELLS_HOSTED &&
+        ((told->stranger && !is_hub) || s_is_from_wrong_directory (self, told))) {
         return;
     }
     if (told->kind == RAFT_KEEPER_TELLS_RULES) {

@@ -6,7 +6,7 @@
 #include "transport/protocol/msgpack_cursor.h"
 #include "transport/protocol/msgpack_writer.h"
 
-enum { SEEDS_ELEMENTS = 4, NODE_ELEMENTS = 3, UNKNOWN_DEPTH_MAX = 2 };
+enum { SEEDS_ELEMENTS = 4, NODE_ELEMENTS = 4, UNKNOWN_DEPTH_MAX = 2 };
 
 void raft_seeds_write (const raft_seeds_t *self, dt_buffer_t *out)
 {
@@ -21,6 +21,7 @@ void raft_seeds_write (const raft_seeds_t *self, dt_buffer_t *out)
         msgpack_write_uint (out, self->nodes[i].id);
         msgpack_write_text (out, self->nodes[i].peer);
         msgpack_write_text (out, self->nodes[i].service);
+        msgpack_write_uint (out, self->nodes[i].directory_id);
     }
 }
 
@@ -55,6 +56,7 @@ static void s_read_node (raft_seeds_t *self, msgpack_cursor_t *cursor)
     node->id = (raft_node_id_t) msgpack_cursor_uint_max (cursor, UINT32_MAX);
     s_read_endpoint (cursor, node->peer);
     s_read_endpoint (cursor, node->service);
+    node->directory_id = msgpack_cursor_uint (cursor);
     s_skip_rest (cursor, NODE_ELEMENTS, elements);
     if (node->id == 0 || raft_seeds_have (self, node->id)) {
         msgpack_cursor_fail (cursor);
@@ -102,6 +104,18 @@ bool raft_seeds_have (const raft_seeds_t *self, raft_node_id_t id)
     for (uint32_t i = 0; i < self->count; i++) {
         if (self->nodes[i].id == id) {
             return true;
+        }
+    }
+    return false;
+}
+
+bool raft_seeds_disown (const raft_seeds_t *self, raft_node_id_t id, uint64_t directory_id)
+{
+    for (uint32_t i = 0; i < self->count; i++) {
+        const raft_node_info_t *node = &self->nodes[i];
+        if (node->id == id) {
+            return directory_id != 0 && node->directory_id != 0 &&
+                   node->directory_id != directory_id;
         }
     }
     return false;

@@ -321,7 +321,9 @@ def test_a_node_outside_the_first_group_changes_its_key_again_and_again(
         workspace.file("node2/new-key")
         start = len(node.log())
         node.process.send_signal(signal.SIGHUP)
-        return bool(node.wait_log("(this node has a new key)|has not reached all nodes", start).group(1))
+        return bool(
+            node.wait_log("(this node has a new key)|has not reached all nodes", start).group(1)
+        )
 
     for _ in range(2):
         lib.until(renews, "a new key without any group", period_s=0.2)

@@ -190,6 +190,42 @@ def test_a_node_follows_the_rules_when_all_its_members_are_replaced(
     until(lambda: reads(guarded, alice), "the node remembers whom to ask")
 
 
+def test_a_node_ignores_the_rules_of_a_founder_that_lost_its_disk(workspace: lib.Workspace) -> None:
+    """The founder creates its group again. The new rules let everyone in, and have a higher index than the real ones."""
+    guarded = Guarded(workspace, spare=1)
+    founder, alice, nobody = (
+        guarded.cluster.nodes[1],
+        guarded.add("alice", "read far"),
+        stranger(guarded),
+    )
+    node = start_joiner(guarded, "none")
+    add_group_to_joiner(guarded)
+    remembered = os.path.join(node.data_dir, "access_rules")
+    until(
+        lambda: guarded.cluster.peer[1].encode() in open(remembered, "rb").read(),
+        "the node knows the members",
+    )
+    founder.stop()
+    os.rename(founder.data_dir, founder.data_dir + ".real")
+    founder.start()
+    for number in range(30):
+        guarded.ask_locally(1, "put", f"key{number}", "1")
+    guarded.init("--open")
+    node.wait_log("ignoring the access rules of node 1")
+    for restarts in (False, True):
+        if restarts:
+            node.restart()
+        time.sleep(1.5)  # three times as long as a change of the rules takes to arrive
+        until(lambda: reads(guarded, alice), "Alice reads")
+        check(not reads(guarded, nobody), "the stranger does not read")
+    founder.stop()
+    shutil.rmtree(founder.data_dir)
+    os.rename(founder.data_dir + ".real", founder.data_dir)
+    founder.start()
+    guarded.admin("access", "revoke", "alice", "read", "far")
+    until(lambda: not reads(guarded, alice), "the node follows the real rules again")
+
+
 def test_founders_without_groups_do_not_wait_for_rules(workspace: lib.Workspace) -> None:
     """With this election time, waiting for them would take a minute."""
     cluster = lib.Cluster(workspace, 2, spare=1, groups="none", election_time="20s")

@@ -28,7 +28,9 @@ START_TEST (seeds_are_read_as_they_were_written)
 {
     s_fill (&s_offered, 7, 300, 4);
     s_offered.is_from_leader = true;
+    s_offered.nodes[0].directory_id = UINT64_MAX;
     ck_assert (s_travels (0));
+    ck_assert_uint_eq (s_known.nodes[0].directory_id, UINT64_MAX);
     ck_assert_uint_eq (s_known.group_id, 7);
     ck_assert_uint_eq (s_known.index, 300);
     ck_assert (s_known.is_from_leader);
@@ -81,6 +83,18 @@ START_TEST (a_newer_list_or_that_of_another_group_is_taken_unless_it_is_empty)
 }
 END_TEST
 
+START_TEST (only_a_member_with_another_recorded_directory_is_disowned)
+{
+    s_fill (&s_known, 1, 100, 1);
+    s_known.nodes[0].directory_id = 7;
+    ck_assert (raft_seeds_disown (&s_known, 1, 8));
+    ck_assert (!raft_seeds_disown (&s_known, 1, 7));
+    ck_assert (!raft_seeds_disown (&s_known, 1, 0)); // an older version does not say which it has
+    ck_assert (!raft_seeds_disown (&s_known, 2, 8));
+    ck_assert (!raft_seeds_disown (&s_known, 3, 8));
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("raft_seeds");
@@ -89,6 +103,7 @@ int main (void)
     tcase_add_test (facts, short_bytes_and_wrong_ids_are_refused);
     tcase_add_test (facts, an_older_list_is_taken_only_from_the_leader);
     tcase_add_test (facts, a_newer_list_or_that_of_another_group_is_taken_unless_it_is_empty);
+    tcase_add_test (facts, only_a_member_with_another_recorded_directory_is_disowned);
     suite_add_tcase (suite, facts);
     SRunner *runner = srunner_create (suite);
     srunner_run_all (runner, CK_ENV);

@@ -58,6 +58,7 @@ static void s_answer (peers_t *self, const peer_link_t *peer, const peer_message
                                    .to = peer->node_id,
                                    .boot_id = self->links.boot_id,
                                });
+    peer_directories_write (&frame, &(peer_directories_t){.sender = self->links.directory_id});
     peer_part_write (&frame, message->group_id, message->kind, 0, message->head.bytes);
     dt_buffer_append (&frame, message->head.data, message->head.bytes);
     self->port->send_refusal (self->port, &peer->route, frame.data, frame.bytes);
@@ -317,10 +318,17 @@ static bool s_take_answer (peers_t *self, peer_link_t *peer, dt_blob_t *blob, in
         return false;
     }
     const peer_header_t *header = &frame.header;
-    if (header->cluster_id == self->links.cluster_id && header->from == peer->node_id &&
-        header->to == self->links.node_id && peer_frame_next (&frame, &part) == 1 &&
-        part.group == PEER_GROUP_OF_NODE) {
-        s_deliver (self, peer, &part, blob, true, 0, now_ns);
+    if (header->cluster_id != self->links.cluster_id || header->from != peer->node_id ||
+        header->to != self->links.node_id) {
+        return true;
+    }
+    uint64_t directory_id = 0;
+    while (peer_frame_next (&frame, &part) == 1) {
+        if (part.group == 0 && part.kind == PEER_LINK_DIRECTORIES) {
+            directory_id = peer_directories_read (&part).sender;
+        } else if (part.group == PEER_GROUP_OF_NODE) {
+            s_deliver (self, peer, &part, blob, true, directory_id, now_ns);
+        }
     }
     return true;
 }

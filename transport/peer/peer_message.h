@@ -69,7 +69,7 @@ typedef struct {
     const uint8_t *data;     // sending: second part of the body; receiving: the whole body; in blob
     size_t bytes;            // of data
     // Receiving: the id of the sender's data directory if none of the sender's groups has recorded
-    // this node's; otherwise 0.
+    // this node's, and in every answer; otherwise 0.
     uint64_t directory_id;
 } peer_message_t;
 
