@@ -75,11 +75,11 @@ static int s_judge (const dtbench_report_t *report)
     bool slow = report->rate < options->rate_wanted;
     bool late = options->p99_ms_wanted > 0 && p99_ms > options->p99_ms_wanted;
     if (slow) {
-        fprintf (stderr, "dtbench: too slow: %.0f requests/s, but --want-rate is %.0f\n",
+        fprintf (stderr, "dtbench: too slow: %.0f requests/s; at least %.0f wanted\n",
                  report->rate, options->rate_wanted);
     }
     if (late) {
-        fprintf (stderr, "dtbench: too slow: p99 %.3f ms, but --want-p99 is %.3f\n", p99_ms,
+        fprintf (stderr, "dtbench: too slow: p99 %.3f ms; at most %.3f wanted\n", p99_ms,
                  options->p99_ms_wanted);
     }
     return slow || late ? 4 : 0;

@@ -94,7 +94,7 @@ static int s_check_exposed (const dtetcd_listen_t *self, const dtetcd_options_t 
     }
     bool meant = strcmp (options->insecure, "yes") == 0;
     dt_log (env, meant ? DT_LOG_INFO : DT_LOG_WARN, s_part,
-            meant ? "anyone who can connect to %s has full access (insecure yes)"
+            meant ? "anyone who can connect to %s has full access, because --insecure is yes"
                   : "ANYONE WHO CAN CONNECT TO %s CAN READ AND CHANGE ALL KEYS. Require client "
                     "certificates (https://..., --cert, --cert-key, --client-ca), or confirm that "
                     "you trust everyone on the network (--insecure yes)",
