@@ -62,7 +62,14 @@ REWORDED: dict[str, dict[str, tuple[tuple[str, str, str], ...]]] = {
             ("dtctl", "still to come", "is in the future"),
             ("groups", "removed nowhere", "not removed from any node"),
         ),
-        "dtd": (("start_stop", "the log goes on here", "the log continues here"),),
+        "dtd": (
+            ("start_stop", "the log goes on here", "the log continues here"),
+            (
+                "cluster",
+                r"given voters 1,2,3, observers none; by entry \d+ of the log, which counts,",
+                r"this node has voters 1,2,3, observers none, but log entry \d+ has",
+            ),
+        ),
     },
     "0.2.0": {
         "dtctl": (
