@@ -14,7 +14,7 @@ from typing import Any
 
 import lib
 from lib import check, check_equal
-from test_access import Guarded
+from test_access import DENIED, Guarded
 
 
 def reload(node: lib.Node) -> str:
@@ -333,6 +333,49 @@ def test_a_node_outside_the_first_group_changes_its_key_again_and_again(
     for value in ("1", "2"):
         lib.until(renews, "a new key with a group of its own", period_s=0.2)
         guarded.admin("-g", "5", "put", "a", value)
+
+
+def test_a_node_outside_the_first_group_follows_the_rules_while_its_key_changes(
+    workspace: lib.Workspace,
+) -> None:
+    """Node 1 never learns the node key of node 3, so it would reject a connection with that key."""
+    guarded = Guarded(workspace, 2, spare=1)  # a node without peers accepts any key
+    cluster = guarded.cluster
+    node = cluster._node(
+        3, groups="none", join="yes", members=f"1={cluster.peer[1]},{cluster.service[1]}"
+    ).start()
+    guarded.admin(
+        "group", "add", "5", "--voters", "3", "--node", f"3={cluster.peer[3]},{cluster.service[3]}"
+    )
+    node.wait_log("note key of node=3")
+
+    def renews() -> bool:
+        workspace.file("node3/new-key")
+        start = len(node.log())
+        node.process.send_signal(signal.SIGHUP)
+        said = node.wait_log("(this node has a new key)|has not reached all nodes", start)
+        return bool(said.group(1))
+
+    def wait_for_write(key: str, code: int, wait_s: float) -> None:
+        lib.until(
+            lambda: guarded.ask(key, "-g", "5", "put", "a", "1", node=3, code=None).code == code,
+            f"a write at node 3 ends with exit code {code}",
+            wait_s=wait_s,
+            period_s=0.05,
+        )
+
+    for name in ("alice", "bob"):
+        key = guarded.add(name, "all .")
+        wait_for_write(key, 0, lib.WAIT_S)
+        start = len(node.log())
+        lib.until(renews, "a new key", period_s=0.2)
+        node.wait_log("all groups know this node by its new key", start)
+        time.sleep(1.5)  # links move to a new node key after a second
+        guarded.admin("access", "rm", name)
+        wait_for_write(key, DENIED, 3)
+        node.restart()
+    log = cluster.nodes[1].log()
+    check("is not a cluster key or node key" not in log, log)
 
 
 if __name__ == "__main__":

@@ -27,6 +27,7 @@ typedef struct {
 size_t peer_keys_ways (const peer_keys_t *self);
 
 // One of them: the pair to show, and what the other side is to show. The first is the likeliest.
+// The last cluster.count ways are those that present a cluster key.
 const curve_pair_t *peer_keys_way (const peer_keys_t *self, size_t way, curve_key_t *theirs);
 
 // Whether a public key is one that this node may show now.

@@ -94,7 +94,10 @@ static void s_make (peer_link_t *self, int64_t now_ns)
     self->astray = false;
     self->refused_ns[PEER_CONTROL] = 0;
     self->refused_ns[PEER_BULK] = 0;
-    int rc = links->port->connect (links->port, self->node_id, self->endpoint);
+    peer_port_t *port = links->port;
+    int rc = port->connect_outsider && !self->may_know_our_key
+                 ? port->connect_outsider (port, self->node_id, self->endpoint)
+                 : port->connect (port, self->node_id, self->endpoint);
     self->made = rc == 0;
     if (rc != 0) {
         dt_log_error (links->env, "peers", "cannot connect to node %" PRIu32 " at %s: %s%s",

@@ -53,6 +53,7 @@ typedef struct {
     uint64_t who;                               // what the connection of its last frame proves
     peer_known_by_t known_by;                   // what its last frame came by; NONE: the cluster's
     int64_t keyless_until_ns;                   // it may not know yet that it is known by that
+    bool may_know_our_key;                      // it has shared a group, or asked for the node key
     uint32_t members[PEER_MEMBERS_MAX];         // of its groups, as it told
     uint32_t members_count;                     //
     int64_t members_ns;                         // when it is to be told of ours

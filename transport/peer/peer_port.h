@@ -38,6 +38,11 @@ struct peer_port {
     // no sockets left. While the address of a host is looked up, the link is not connected.
     int (*connect) (peer_port_t *self, uint32_t node_id, const char *endpoint);
 
+    // Like connect, for a node that shares no group with this one and so would reject its node key.
+    // A new link presents only the cluster key, until that node is pinned or asks for the node key
+    // (prove). NULL: use connect.
+    int (*connect_outsider) (peer_port_t *self, uint32_t node_id, const char *endpoint);
+
     // Say now and then whether the link to a node works. True: its host has another address now
     // than the link leads to, or it may show another key, so connect anew. NULL: neither ever is.
     bool (*follow) (peer_port_t *self, uint32_t node_id, bool works);

@@ -43,11 +43,12 @@ typedef struct {
     resolver_name_t *name;                     // of the node's host, owned
     bool complained;                           // that its host is not found
     int tries;                                 // of keys, since it took something
-    size_t way;                // of peer_keys_way, by which its channels are connected
+    size_t way;                // of s_ways, by which its channels are connected
     curve_key_t shown, theirs; // public keys of that
     int64_t renew_ns;          // there is a better one from then on; 0: there is none
     int64_t refused_ns;        // it takes nothing since then; 0: it does
     bool took;                 // something, by these channels
+    bool is_outsider;          // presents only the cluster key; see connect_outsider
 } s_link_t;
 
 typedef struct {
@@ -101,6 +102,12 @@ static void s_close_channels (s_link_t *link)
     }
 }
 
+// How many ways a link tries in turn. They are the last ones of peer_keys_way.
+static size_t s_ways (const s_port_t *self, const s_link_t *link)
+{
+    return link->is_outsider ? self->keys.cluster.count : peer_keys_ways (&self->keys);
+}
+
 // Options take effect at connect [ZMQ-3]. No heartbeats: they abort the process when a finite
 // queue is full [ZMQ-4]; the owner's hellos and TCP find dead peers.
 static int s_configure_dealer (const s_port_t *self, s_link_t *link, void *socket,
@@ -126,8 +133,10 @@ static int s_configure_dealer (const s_port_t *self, s_link_t *link, void *socke
         {ZMQ_IPV6, zmq_edge_is_ipv6 (endpoint)},       //
     };
     int zmq_errno = zmq_edge_choose_threads (socket, self->options.io_threads);
-    if (zmq_errno == 0 && peer_keys_ways (&self->keys) > 0) {
-        const curve_pair_t *pair = peer_keys_way (&self->keys, link->way, &link->theirs);
+    size_t ways = s_ways (self, link);
+    if (zmq_errno == 0 && ways > 0) {
+        size_t way = peer_keys_ways (&self->keys) - ways + link->way % ways;
+        const curve_pair_t *pair = peer_keys_way (&self->keys, way, &link->theirs);
         link->shown = pair->public_key;
         zmq_errno = curve_zmq_connect (socket, pair, &link->theirs);
     }
@@ -196,9 +205,8 @@ static bool s_has_old_keys (const s_port_t *self, const s_link_t *link)
              curve_keyring_has (&self->keys.cluster, &link->theirs));
 }
 
-static int s_connect (peer_port_t *base, uint32_t node_id, const char *endpoint)
+static int s_make_link (s_port_t *self, uint32_t node_id, const char *endpoint, bool is_outsider)
 {
-    s_port_t *self = s_self (base);
     s_link_t *link = s_find (self, node_id);
     if (strlen (endpoint) >= RESOLVER_GIVEN_BYTES) {
         return DT_ERR_INVALID;
@@ -222,6 +230,7 @@ static int s_connect (peer_port_t *base, uint32_t node_id, const char *endpoint)
     } else {
         link = &self->links[self->links_count++];
         *link = (s_link_t){.node_id = node_id, .name = resolver_open (self->resolver, endpoint)};
+        link->is_outsider = is_outsider;
         resolver_round (self->resolver, self->env->now_ns (self->env));
     }
     link->serial = ++self->serials;
@@ -232,6 +241,16 @@ static int s_connect (peer_port_t *base, uint32_t node_id, const char *endpoint)
         s_close_channels (link); // the address stays known
     }
     return rc;
+}
+
+static int s_connect (peer_port_t *base, uint32_t node_id, const char *endpoint)
+{
+    return s_make_link (s_self (base), node_id, endpoint, false);
+}
+
+static int s_connect_outsider (peer_port_t *base, uint32_t node_id, const char *endpoint)
+{
+    return s_make_link (s_self (base), node_id, endpoint, true);
 }
 
 static void s_complain (const s_port_t *self, s_link_t *link)
@@ -248,7 +267,7 @@ static void s_complain (const s_port_t *self, s_link_t *link)
 // The node that a link leads to took nothing since it was tried in one way: it may want another key.
 static bool s_tries_next_way (const s_port_t *self, const s_link_t *link, int64_t now_ns)
 {
-    return peer_keys_ways (&self->keys) > 1 && link->refused_ns != 0 &&
+    return s_ways (self, link) > 1 && link->refused_ns != 0 &&
            now_ns - link->refused_ns >= KEY_TRIED_NS << link->tries;
 }
 
@@ -387,6 +406,16 @@ static void s_let_in (const s_port_t *self)
     }
 }
 
+static bool s_is_pinned (const s_port_t *self, uint32_t node_id)
+{
+    for (size_t i = 0; i < self->keys.pins_count; i++) {
+        if (self->keys.pins[i].node_id == node_id) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void s_pin (peer_port_t *base, const peer_pin_t *pins, size_t count)
 {
     s_port_t *self = s_self (base);
@@ -396,6 +425,14 @@ static void s_pin (peer_port_t *base, const peer_pin_t *pins, size_t count)
         memcpy (self->keys.pins, pins, count * sizeof *pins);
     }
     s_let_in (self);
+    for (int i = 0; i < self->links_count; i++) {
+        s_link_t *link = &self->links[i];
+        if (link->is_outsider && s_is_pinned (self, link->node_id)) { // it shares a group now
+            link->is_outsider = false;
+            link->way = 0;
+            link->renew_ns = self->keys.proves ? self->env->now_ns (self->env) + PROVE_AFTER_NS : 0;
+        }
+    }
 }
 
 // Whether a link shows the key by which this node is likeliest known.
@@ -414,6 +451,10 @@ static void s_prove (peer_port_t *base, uint32_t node_id)
     self->keys.proves = self->keys.own.count > 0;
     for (int i = 0; i < self->links_count && self->keys.proves; i++) {
         s_link_t *link = &self->links[i];
+        if (link->is_outsider && link->node_id != node_id) {
+            continue;
+        }
+        link->is_outsider = false;
         bool proven = s_shows_best (self, link);
         if (!proven && (is_new || link->node_id == node_id)) {
             link->renew_ns = is_new ? now_ns + PROVE_AFTER_NS : now_ns;
@@ -443,22 +484,15 @@ static void s_renew (peer_port_t *base, bool all_know)
     int64_t renew_ns = self->env->now_ns (self->env) + PROVE_AFTER_NS;
     for (int i = 0; i < self->links_count && self->keys.proves; i++) {
         s_link_t *link = &self->links[i];
+        if (link->is_outsider) {
+            continue;
+        }
         link->way = 0;
         if (!s_shows_best (self, link)) {
             link->renew_ns = renew_ns;
             renew_ns += RENEW_EVERY_NS;
         }
     }
-}
-
-static bool s_is_pinned (const s_port_t *self, uint32_t node_id)
-{
-    for (size_t i = 0; i < self->keys.pins_count; i++) {
-        if (self->keys.pins[i].node_id == node_id) {
-            return true;
-        }
-    }
-    return false;
 }
 
 static bool s_renewed (peer_port_t *base)
@@ -613,6 +647,7 @@ int peer_port_zmq_new (peer_port_t **self_p, void *zmq_context, const dt_env_t *
     self->base = (peer_port_t){
         .receive = s_receive,
         .connect = s_connect,
+        .connect_outsider = s_connect_outsider,
         .follow = s_follow,
         .disconnect = s_disconnect,
         .send = s_send,

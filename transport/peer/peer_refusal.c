@@ -200,6 +200,7 @@ void peer_refused_us (peer_link_t *peer, const uint8_t *data, size_t bytes, int6
     }
     peer->astray |= refusal.code == PEER_REFUSAL_CLUSTER || refusal.code == PEER_REFUSAL_ADDRESSEE;
     if (refusal.code == PEER_REFUSAL_KEY && peer->links->port->prove) {
+        peer->may_know_our_key = true;
         peer->links->port->prove (peer->links->port, peer->node_id);
     }
     // A claim may be of this node's last life, which others still believe in.

@@ -164,6 +164,7 @@ static peer_named_t s_name (peer_table_t *self, peer_group_t *group, const peer_
         peer->keyless_until_ns =
             peer->memberships > 0 ? now_ns + 2 * self->links->dead_after_ns : 0;
     }
+    peer->may_know_our_key |= group->group_id != PEER_GROUP_OF_NODE;
     peer_link_open (peer, node->endpoint, now_ns);
     tell = tell || !s_names (group, node->node_id);
     if (tell && (peer->silent || peer_link_connected (peer, now_ns))) {
