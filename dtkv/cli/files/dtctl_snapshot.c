@@ -10,6 +10,7 @@
 
 #include "dtkv/cli/dtctl.h"
 #include "dtkv/cli/dtctl_progress.h"
+#include "dtkv/cli/files/dtctl_snapshot_replace.h"
 #include "dtkv/cli/files/dtctl_snapshot_take.h"
 #include "dtkv/cli/text/dtctl_target.h"
 #include "dtkv/client/dt_client_group.h"
@@ -139,6 +140,9 @@ static int s_save_as (dtctl_t *self, const char *name)
                  ? dtctl_usage (self, "a snapshot is binary data and is not written to a terminal: "
                                       "save it in a file, or send it through a pipe")
                  : s_fill (self, &backup);
+    if (rc == 0) {
+        rc = dtctl_snapshot_protect_old (&backup.target, name, self->read_mode == DT_READ_STALE);
+    }
     if (rc != 0) {
         dtctl_target_abandon (&backup.target);
         return rc;
