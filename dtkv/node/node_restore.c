@@ -9,14 +9,17 @@
 #include "base/dt_hash.h"
 #include "base/dt_level.h"
 #include "base/dt_memory.h"
+#include "dtkv/core/ops/dtkv_rules.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 #include "dtkv/machine/dtkv_machine.h"
 #include "dtkv/node/node_backup.h"
+#include "dtkv/node/node_backup_rules.h"
 #include "dtkv/node/node_spool.h"
 #include "storage/log/log_store.h"
 #include "storage/node/data_dir.h"
 #include "storage/node/group_catalog.h"
 #include "storage/node/hard_state.h"
+#include "storage/node/rules_file.h"
 #include "storage/snapshot/snapshot_store.h"
 #include "storage/vfs/vfs_posix.h"
 
@@ -34,6 +37,7 @@ typedef struct {
     uint64_t origin;              // of the group
     node_backup_groups_t groups;  // Those that the backup has, and those that the settings name.
     node_backup_groups_t mounted; // Those that mount points of the restored groups lead to.
+    rules_edition_t *rules; // The newest that the directory has; NULL: the groups need none.
 } restore_t;
 
 // --- one group -----------------------------------------------------------------------------------
@@ -46,6 +50,24 @@ static uint64_t s_origin (const node_backup_t *backup)
     return dt_hash64 (words, sizeof words, 0) | 1;
 }
 
+// Turn the entry that raises the index into one that renews the group's copy of the access rules.
+static void s_renew_rules (restore_t *self, dt_entry_t *entry)
+{
+    const dt_buffer_t *written = &self->rules->written;
+    entry->type = DT_ENTRY_COMMAND;
+    entry->operation = DTKV_RULES_COPY;
+    entry->wall_ms = self->backup.wall_ms;
+    entry->payload = written->data;
+    entry->payload_bytes = (uint32_t) written->bytes;
+    // Nodes that were given different rules have different states, so they must refuse each other.
+    self->origin = dt_hash64 (written->data, written->bytes, self->origin) | 1;
+    dt_log_info (self->env, s_part,
+                 "group %" PRIu32 " gets the access rules from the file " RULES_FILE_NAME
+                 ", which is newer than the group's own copy%s",
+                 self->backup.group_id,
+                 self->rules->version.in_force ? "" : " and says that the rules were removed");
+}
+
 // Indexes go on far above those that were ever given out.
 static int s_raise_index (restore_t *self)
 {
@@ -54,15 +76,17 @@ static int s_raise_index (restore_t *self)
         return DT_ERR_TOO_BIG;
     }
     backup->index += NODE_RESTORE_STEP;
+    dt_entry_t entry = {
+        .type = DT_ENTRY_NOOP,
+        .index = backup->index,
+        .term = backup->term,
+        .cluster_time_ms = backup->cluster_time_ms,
+    };
+    if (self->rules && node_backup_rules_are_newer (self->rules, backup)) {
+        s_renew_rules (self, &entry);
+    }
     dt_buffer_t reply = {0};
-    int rc = backup->machine->ops->apply (backup->machine,
-                                          &(dt_entry_t){
-                                              .type = DT_ENTRY_NOOP,
-                                              .index = backup->index,
-                                              .term = backup->term,
-                                              .cluster_time_ms = backup->cluster_time_ms,
-                                          },
-                                          &reply);
+    int rc = backup->machine->ops->apply (backup->machine, &entry, &reply);
     dt_buffer_deinit (&reply);
     return rc == DT_MACHINE_STOP ? DT_ERR_CORRUPT : 0;
 }
@@ -339,6 +363,24 @@ static int s_check_leftover (const restore_t *self, const char *path)
     return DT_ERR_INVALID;
 }
 
+// If the rules group itself is restored, its rules apply to all groups. The node may have heard of
+// later rules from other nodes, but a copy cannot replace the rules in the group that makes them.
+static void s_note_rules_group (restore_t *self, uint64_t index)
+{
+    if (!self->rules || self->rules->version.group != self->backup.group_id) {
+        return;
+    }
+    if (self->rules->version.index > index) {
+        dt_log_warn (self->env, s_part,
+                     "the node knew the access rules as of entry %" PRIu64 " of group %" PRIu32
+                     ", but its replica of that group ends at entry %" PRIu64
+                     ". The restored rules may lack later changes; check them with dtctl access "
+                     "show",
+                     self->rules->version.index, self->backup.group_id, index);
+    }
+    rules_edition_release (&self->rules);
+}
+
 // `group` NULL: the backup is one file, of whatever group.
 static int s_restore_group (restore_t *self, const char *path, const node_backup_group_t *group)
 {
@@ -358,6 +400,7 @@ static int s_restore_group (restore_t *self, const char *path, const node_backup
     }
     if (rc == 0 && index > 0) {
         s_note_restored (self);
+        s_note_rules_group (self, index);
         dt_log_info (self->env, s_part,
                      "group %" PRIu32 " is as it was at entry %" PRIu64
                      "; that entry now has index %" PRIu64,
@@ -375,10 +418,17 @@ static bool s_is_wanted (const restore_t *self, const node_backup_group_t *group
 static int s_restore_directory (restore_t *self, const char *path)
 {
     int rc = node_backup_groups_list (&self->groups, self->config, path, self->env);
-    for (size_t i = 0; rc == 0 && i < self->groups.count; i++) {
-        const node_backup_group_t group = self->groups.items[i];
-        rc = s_is_wanted (self, &group) ? s_restore_group (self, path, &group) : 0;
+    self->rules = rc == 0 ? node_backup_rules_load (path, self->env) : NULL;
+    // The rules group comes first, because the other groups need the file's rules only without it.
+    uint32_t rules_group = self->rules ? self->rules->version.group : 0;
+    for (int pass = 0; pass < 2; pass++) {
+        for (size_t i = 0; rc == 0 && i < self->groups.count; i++) {
+            const node_backup_group_t group = self->groups.items[i];
+            bool is_due = (group.group_id == rules_group) == (pass == 0);
+            rc = is_due && s_is_wanted (self, &group) ? s_restore_group (self, path, &group) : 0;
+        }
     }
+    rules_edition_release (&self->rules);
     if (rc == 0 && self->identity.group_id == 0) {
         dt_log_error (self->env, s_part, "%s has no data for any of the groups to restore", path);
         rc = DT_ERR_NOT_FOUND;

@@ -346,6 +346,71 @@ def test_a_group_that_is_restored_by_itself_keeps_its_rules(workspace: lib.Works
         node.restart()
 
 
+def restore_directory(guarded: Guarded, source: str, name: str, *flags: str) -> str:
+    """Restore a data directory, and start the new node in the place of node 2. Returns the restore's log."""
+    node = guarded.cluster.nodes[2] = guarded.workspace.node(
+        name, start=False, groups=103, cluster_key=guarded.cluster_key
+    )
+    dtd = guarded.workspace.program("dtd")
+    ran = lib.run([dtd, "--restore", source, "--data-dir", node.data_dir, *flags])
+    guarded.cluster.service[2] = node.start().endpoint
+    return ran.err
+
+
+def test_a_restored_directory_has_the_newest_rules_that_its_node_knew(
+    workspace: lib.Workspace,
+) -> None:
+    guarded = Guarded(workspace, spare=1, election_time="300ms")
+    alice, bob = guarded.add("alice", "read far"), guarded.add("bob", "read far")
+    old = start_joiner(guarded, "none")
+    add_group_to_joiner(guarded)
+    check(reads(guarded, bob), "Bob reads")
+    guarded.admin("access", "rm", "bob")
+    remembered = os.path.join(old.data_dir, "access_rules")
+    until(lambda: b"who.bob" not in open(remembered, "rb").read(), "the node saves the change")
+    old.stop()
+    guarded.cluster.nodes[1].stop()
+
+    for name, flags in (("all", ()), ("named", ("--groups", "103"))):
+        said = restore_directory(guarded, old.data_dir, name, *flags)
+        check("gets the access rules from the file access_rules" in said, said)
+        check(reads(guarded, alice) and not reads(guarded, bob), "only Alice reads")
+    node = guarded.cluster.nodes[2]
+    node.stop()
+    os.remove(os.path.join(node.data_dir, "access_rules"))
+    node.start()
+    check(reads(guarded, alice) and not reads(guarded, bob), "the group itself has the rules")
+    # The manual's way to rules of its own.
+    guarded.ask_locally(2, "rm", "-r", "--yes", "@access")
+    guarded.ask_locally(2, "access", "init", "--cluster", guarded.cluster_key)
+    for _ in range(2):
+        check(not reads(guarded, alice) and not reads(guarded, bob), "the old rules are gone")
+        guarded.run("--endpoint", node.endpoint, "put", "a", "1")
+        node.restart()
+
+    with open(remembered, "r+b") as file:
+        file.seek(40)
+        file.write(b"rot")
+    said = restore_directory(guarded, old.data_dir, "damaged", "--groups", "103")
+    check("access_rules cannot be used" in said, said)
+
+
+def test_a_restored_directory_has_rules_that_were_made_after_the_last_write(
+    workspace: lib.Workspace,
+) -> None:
+    guarded = Guarded(workspace, spare=1, election_time="300ms")
+    guarded.ask_locally(1, "rm", "-r", "--yes", "@access")
+    old = start_joiner(guarded, "none")
+    add_group_to_joiner(guarded)
+    guarded.init()
+    alice, nobody = guarded.add("alice", "read far"), stranger(guarded)
+    remembered = os.path.join(old.data_dir, "access_rules")
+    until(lambda: b"read far" in open(remembered, "rb").read(), "the node saves the rules")
+    old.stop()
+    restore_directory(guarded, old.data_dir, "restored", "--groups", "103")
+    check(reads(guarded, alice) and not reads(guarded, nobody), "only Alice reads")
+
+
 def test_a_node_that_nobody_answers_reports_that_its_rules_are_stale(
     workspace: lib.Workspace,
 ) -> None:
