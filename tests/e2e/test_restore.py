@@ -183,7 +183,7 @@ def test_a_file_removes_nothing_of_another_group(workspace: lib.Workspace) -> No
     before = listed(node, ".")
     for path in (".", "site"):
         said = node.ctl("snapshot", "restore", other, path, "--yes", code=4).err
-        check("restore site.sensors from it" in said, said)
+        check("restore site.sensors instead" in said, said)
         node.ctl("snapshot", "restore", other, path, "--dry-run", code=4)
     node.ctl("snapshot", "restore", other, ".", "--to", "site", "--yes", code=4)
     for path in ("site.sensors", "site.sensors.hall"):
