@@ -226,6 +226,28 @@ def test_a_node_ignores_the_rules_of_a_founder_that_lost_its_disk(workspace: lib
     until(lambda: not reads(guarded, alice), "the node follows the real rules again")
 
 
+def test_a_former_member_follows_the_rules_after_a_restart(workspace: lib.Workspace) -> None:
+    """The other members knew it by its node key, which they no longer accept."""
+    guarded = Guarded(workspace, 3)
+    cluster, alice = guarded.cluster, guarded.add("alice", "read far")
+    add_group_to_joiner(guarded)
+    until(
+        lambda: any("note key of node=2" in node.log() for node in cluster.nodes.values()),
+        "node 2 has a node key",
+    )
+    guarded.admin("--timeout", "20s", "member", "remove", "2")
+    cluster.nodes[2].stop()
+    guarded.admin("access", "revoke", "alice", "read", "far")
+    time.sleep(8)  # a removed node is still trusted for two link timeouts of 3 s
+    cluster.nodes[2].start(wait=False)
+    until(
+        lambda: exit_code(guarded, alice, 2, "--group", "103", "get", "far.password") == DENIED,
+        "the node hears that she may not",
+    )
+    guarded.admin("access", "grant", "alice", "read", "far")
+    until(lambda: reads(guarded, alice), "the node hears that she may again")
+
+
 def test_founders_without_groups_do_not_wait_for_rules(workspace: lib.Workspace) -> None:
     """With this election time, waiting for them would take a minute."""
     cluster = lib.Cluster(workspace, 2, spare=1, groups="none", election_time="20s")

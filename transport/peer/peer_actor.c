@@ -243,7 +243,10 @@ static void s_on_life (peers_t *self, const transport_message_t *message, peer_f
     const peer_header_t *header = &frame->header;
     const transport_route_t *route = &message->route;
     peer_link_t *peer = peer_table_add (&self->table, header->from);
-    if (!peer_link_is_proven (peer, message->who, now_ns)) {
+    // A former member can connect only with the cluster key, because its node key is not accepted
+    // any more. It may then ask what any stranger may ask, above all for the access rules.
+    bool is_stranger = message->who == 0 && !peer_table_believes (&self->table, peer, now_ns);
+    if (!peer_link_is_proven (peer, message->who, now_ns) && !is_stranger) {
         peer->refused++;
         peer_refuse_key (peer, route, now_ns);
         return;
