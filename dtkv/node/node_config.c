@@ -89,8 +89,9 @@ static const node_setting_t s_settings[SETTINGS] = {
          "Endpoint for other nodes, like tcp://10.0.0.1:9331. Empty: the node runs alone."},
     [SET_CLUSTER_KEY] =
         {"cluster-key", KIND_PATH, "", 0, 0, NULL,
-         "File with the cluster key, the same on every node. With it, connections from clients and "
-         "nodes are encrypted. Create it with `dtctl key new-cluster`. Empty: no encryption."},
+         "File with the cluster key, the same on every node. If it is set, connections from "
+         "clients and nodes are encrypted. Create the file with `dtctl key new-cluster`. Empty: "
+         "no encryption."},
     [SET_INSECURE] =
         {"insecure", KIND_CHOICE, "warn", 0, 0, s_insecure,
          "What to do if other machines can reach the node and there is no cluster key. warn: log a "
@@ -103,16 +104,18 @@ static const node_setting_t s_settings[SETTINGS] = {
                      "node's id, peer endpoint and client endpoint. Empty: only this node."},
     [SET_OBSERVERS] =
         {"observers", KIND_MEMBERS, "", 0, 0, NULL,
-         "Initial observers (non-voting replicas) of a new group, in the same format as members."},
+         "Initial observers (non-voting replicas) of a new group, in the same format as the "
+         "setting `members`."},
     [SET_JOIN] = {"join", KIND_CHOICE, "no", 0, 0, s_no_yes,
-                  "yes: do not create any groups, and wait to be added to the cluster listed in "
-                  "members. no: start new groups with the configured members."},
+                  "Whether the node joins an existing cluster. yes: do not create any groups, and "
+                  "wait to be added to the cluster that the setting `members` lists. no: start "
+                  "new groups with the configured members."},
     [SET_ELECTION_TIMEOUT] = {"election-time", KIND_DURATION, "1s", 50, 60000, NULL,
                               "Election timeout: the minimum time without hearing from the leader "
                               "before a new election starts."},
     [SET_HEARTBEAT] =
         {"heartbeat", KIND_DURATION, "100ms", 5, 6000, NULL,
-         "Interval between the leader's heartbeats. At most a third of election-time."},
+         "Interval between the leader's heartbeats. It must be at most a third of election-time."},
     [SET_SLEEP_AFTER] = {"sleep-after", KIND_DURATION, "3s", 0, 86400000, NULL,
                          "A group that has had no requests for this long stops sending heartbeats "
                          "until the next request. 0s: groups always send heartbeats."},
@@ -134,27 +137,28 @@ static const node_setting_t s_settings[SETTINGS] = {
     [SET_IO_THREADS] = {"io-threads", KIND_NUMBER, "0", 0, NODE_IO_THREADS_MAX, NULL,
                         "Number of ZeroMQ threads that carry and encrypt client traffic. The node "
                         "also starts half as many threads for peer traffic. 0: choose by the "
-                        "number of processors. With 0 on a machine that has fewer than 8 "
+                        "number of processors. If the value is 0 and the machine has fewer than 8 "
                         "processors, unencrypted connections use no extra thread."},
     [SET_DISK] = {"disk", KIND_CHOICE, "auto", 0, 0, s_disks,
                   "How the Raft log is written: io_uring, thread (blocking calls on a separate "
                   "thread), or auto (io_uring if the kernel allows it)."},
     [SET_SEGMENT_BYTES] = {"segment-size", KIND_SIZE, "64MiB", 64 * KIB, 1024 * MIB, NULL,
-                           "Maximum size of one file of the Raft log, a multiple of 4KiB. A new "
-                           "log starts with a file of 64KiB."},
+                           "Maximum size of one file of the Raft log. It must be a multiple of "
+                           "4KiB. A new log starts with a file of 64KiB."},
     [SET_SNAPSHOT_AFTER] = {"snapshot-after", KIND_SIZE, "512MiB", 64 * KIB, 1024 * 1024 * MIB,
                             NULL,
                             "Maximum amount of Raft log that a group writes between two snapshots. "
                             "A group with little data takes snapshots more often."},
     [SET_CATCH_UP_RATE] =
         {"catch-up-rate", KIND_SIZE, "64MiB", MIB, 1024 * 1024 * MIB, NULL,
-         "Rate limit, in bytes per second, for data sent to lagging nodes. It applies to all "
-         "snapshots together, and separately to the log entries sent to each node. Log entries are "
-         "always sent at least 1.5 times as fast as the log grows."},
+         "Rate limit, in bytes per second, for data sent to lagging nodes. All snapshot transfers "
+         "share one limit. The log entries sent to each node have a separate limit of the same "
+         "size, but they are always sent at least 1.5 times as fast as the log grows."},
     [SET_CLIENT_IN_FLIGHT_MAX] =
         {"client-in-flight-max", KIND_NUMBER, "0", 0, 10000000, NULL,
-         "Maximum number of unanswered requests per client. A client is one client key, or one "
-         "connection if there are no client keys. 0: only in-flight-max applies."},
+         "Maximum number of unanswered requests per client. All connections with the same client "
+         "key count as one client. Without client keys, each connection counts as a client. 0: "
+         "only in-flight-max applies."},
     [SET_CLIENT_WRITES_MAX] = {"client-writes-max", KIND_NUMBER, "0", 0, 10000000, NULL,
                                "Maximum number of writes per second for each client. Further "
                                "writes are answered with BUSY. 0: no limit."},
@@ -165,8 +169,9 @@ static const node_setting_t s_settings[SETTINGS] = {
                           "Maximum number of sessions per group."},
     [SET_MEMORY_MAX] =
         {"memory-max", KIND_SIZE, "0", 0, 1024 * 1024 * MIB, NULL,
-         "Memory limit for the data of all groups. Above it, only removals and small writes are "
-         "accepted. 0: about half of the memory of the machine or container."},
+         "Memory limit for the data of all groups. When the data exceeds this limit, only "
+         "removals and small writes are accepted. 0: about half of the memory of the machine or "
+         "container."},
     [SET_HISTORY_BYTES_MAX] = {"history-bytes-max", KIND_SIZE, "16MiB", 0, 1024 * 1024 * MIB, NULL,
                                "Memory limit for each group's history of recent changes. Watches "
                                "are served from this history. 0: no history and no watches."},
@@ -174,12 +179,13 @@ static const node_setting_t s_settings[SETTINGS] = {
         {"history-bytes-total", KIND_SIZE, "64MiB", 64 * KIB, 1024 * 1024 * MIB, NULL,
          "Memory limit for the histories of all groups together. It is divided equally among the "
          "groups that receive writes, and each gets at least 64KiB. If a group's history-bytes-max "
-         "is larger than this limit, that group's share is calculated from history-bytes-max "
-         "instead."},
+         "is larger than this limit, that group's share is calculated as if history-bytes-max "
+         "were the total."},
     [SET_WATCHES_MAX] = {"watches-max", KIND_NUMBER, "1000000", 0, 100000000, NULL,
                          "Maximum number of watches per group on this node."},
     [SET_MAX_CLIENTS] = {"max-clients", KIND_NUMBER, "10000", 1, 100000, NULL,
-                         "Number of client connections to reserve file descriptors for."},
+                         "Number of client connections for which the node reserves file "
+                         "descriptors."},
     [SET_STOP_TIMEOUT] = {"stop-timeout", KIND_DURATION, "30s", 100, 600000, NULL,
                           "Maximum time for a graceful shutdown."},
     [SET_AUDIT_FILE] = {"audit-file", KIND_PATH, "", 0, 0, NULL,

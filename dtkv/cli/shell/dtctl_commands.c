@@ -52,8 +52,8 @@ const dtctl_command_t dtctl_commands[] = {
      "\n"
      "  dtctl ls\n"
      "  dtctl ls -lR app\n"
-     "  dtctl ls -Rv app                   names and values, separated by a tab\n"
-     "  dtctl ls -R --count-only app       a mount point counts as one entry\n"
+     "  dtctl ls -Rv app                   print names and values, separated by a tab\n"
+     "  dtctl ls -R --count-only app       count the entries; a mount point counts as one entry\n"
      "  dtctl ls -o json app | jq -r .name.text\n"
      "  dtctl ls app.users --prefix adm\n"
      "  dtctl ls app.jobs --from 2026-01-31 --to 2026-02 --reverse --limit 10\n",
@@ -61,8 +61,8 @@ const dtctl_command_t dtctl_commands[] = {
     {"rm", s_keys, "KEY", "remove a key or a directory",
      "To remove a directory that is not empty, give -r, and confirm on the terminal or with -y.\n"
      "A subtree with more entries than batch_items_max (see dtctl info) is removed in several steps.\n"
-     "With --prefix, --from or --to, KEY names a directory. The directory and its subdirectories\n"
-     "stay, and only the keys in it whose names match are removed.\n"
+     "With --prefix, --from or --to, KEY names a directory. Only the matching keys in that directory\n"
+     "are removed. The directory itself and its subdirectories are kept.\n"
      "\n"
      "  dtctl rm app.db.url\n"
      "  dtctl rm -rn app                   count what would be removed\n"
@@ -80,8 +80,8 @@ const dtctl_command_t dtctl_commands[] = {
      dtctl_mkdir_flags, 1, 1, dtctl_mkdir},
     {"mv", s_keys, "KEY NEW-KEY", "move or rename a key or a directory",
      "The move is atomic: readers see either the old or the new state. NEW-KEY must not exist (exit\n"
-     "code 4) and must not be inside KEY. One move is limited to batch_items_max keys (exit code 8;\n"
-     "see dtctl info). Locks and temporary keys cannot be moved.\n"
+     "code 4) and must not be inside KEY. A move of more than batch_items_max keys (see dtctl info)\n"
+     "fails with exit code 8. Locks and temporary keys cannot be moved.\n"
      "\n"
      "  dtctl mv app.next app.current\n"
      "  dtctl mv -p app archive.2026.app\n",
@@ -112,7 +112,7 @@ const dtctl_command_t dtctl_commands[] = {
      "  dtctl cas app.leader --version 7 --remove\n",
      dtctl_cas_flags, 1, 2, dtctl_cas},
     {"txn", s_transactions, "LINE... | -",
-     "run an atomic transaction: if conditions, then operations, else operations",
+     "run an atomic if/then/else transaction",
      "Each line is `if CONDITION`, `then OPERATION` or `else OPERATION`. A line without one of these\n"
      "words continues the current section. Quotes and comments work as in dtctl batch.\n"
      "\n"
@@ -120,8 +120,8 @@ const dtctl_command_t dtctl_commands[] = {
      "  exists KEY           absent KEY             value KEY VALUE\n"
      "  version KEY N        index KEY N            create-index KEY N\n"
      "  owner KEY SESSION    child-version KEY N    lock KEY TOKEN\n"
-     "To compare, write =, !=, < or > before VALUE, N or SESSION. In such a comparison, N is 0 for a\n"
-     "missing key. Write --children before KEY to test all children of a directory.\n"
+     "To compare, write =, !=, < or > before VALUE, N or SESSION. In a comparison with N, a missing\n"
+     "key counts as 0. Write --children before KEY to test all children of a directory.\n"
      "\n"
      "Operations:\n"
      "  get KEY              put [-p] [--previous] [--attach=ID] KEY VALUE\n"
@@ -144,7 +144,7 @@ const dtctl_command_t dtctl_commands[] = {
      "Each line is `put KEY VALUE`, `rm KEY` or `get KEY`. A # starts a comment. Quote words that\n"
      "contain spaces: '...' is taken literally, and \"...\" allows the escapes \\\\ \\\" \\n \\r \\t \\0 \\xNN.\n"
      "The file may also be a table saved by a spreadsheet, with the columns put, KEY and VALUE.\n"
-     "Its encoding must be UTF-8 or UTF-16.\n"
+     "The file's encoding must be UTF-8 or UTF-16.\n"
      "\n"
      "Each line succeeds or fails separately. The exit code is that of the first failure.\n"
      "\n"
@@ -152,10 +152,10 @@ const dtctl_command_t dtctl_commands[] = {
      "  dtctl batch --atomic changes.txt\n",
      dtctl_batch_flags, 1, 1, dtctl_batch},
     {"watch", s_history, "PATH [-- COMMAND...]", "print changes as they happen",
-     "Prints one line per change: the index, put or remove, the path, and the value. The path of a\n"
-     "directory ends with a dot. PATH does not have to exist. The watch survives restarts and\n"
-     "failovers, and reports each change exactly once. To resume later, pass the last printed index\n"
-     "to --from. The exit code is 12 if no node's history reaches back to that index.\n"
+     "Prints one line per change: the index, the kind of change (put or remove), the path, and the\n"
+     "value. The path of a directory ends with a dot. PATH does not have to exist. The watch survives\n"
+     "restarts and failovers, and reports each change exactly once. To resume later, pass the last\n"
+     "printed index to --from. The exit code is 12 if no node's history reaches back that far.\n"
      "\n"
      "If you give a COMMAND, it runs once per change, one run at a time, with the value on its\n"
      "standard input. Its environment has DONGTING_WATCH_INDEX, DONGTING_WATCH_CHANGE,\n"
@@ -176,7 +176,7 @@ const dtctl_command_t dtctl_commands[] = {
      dtctl_watch_flags, 0, DTCTL_ARGUMENTS_MAX, dtctl_watch},
     {"diff", s_history, "PATH FROM [TO]", "show what changed in a subtree between two indexes",
      "An index is the position of a write in the group's log, like a revision in etcd. Without TO,\n"
-     "diff compares with the current state. Nodes keep only recent history.\n"
+     "diff compares the state at FROM with the current state. Nodes keep only recent history.\n"
      "\n"
      "Prints one line per key or directory that differs: + (created), - (removed) or ~ (changed), the\n"
      "path, and the old and new values. The path of a directory ends with a dot. A key that was\n"
@@ -187,9 +187,9 @@ const dtctl_command_t dtctl_commands[] = {
      dtctl_diff_flags, 2, 3, dtctl_diff},
     {"revert", s_history, "PATH INDEX", "roll a subtree back to its state at an earlier index",
      "The rollback is atomic. If the subtree changes while revert runs, nothing is written and the\n"
-     "exit code is 4. One rollback is limited to batch_items_max keys (exit code 8; see dtctl info).\n"
-     "Locks and temporary keys are not touched. Nodes keep only recent history. You can undo a revert\n"
-     "with another revert.\n"
+     "exit code is 4. A rollback of more than batch_items_max keys (see dtctl info) fails with exit\n"
+     "code 8. Locks and temporary keys are not touched. INDEX must be recent enough to be in the\n"
+     "history. You can undo a revert with another revert.\n"
      "\n"
      "  dtctl revert -n app 1234           show what would change\n"
      "  dtctl revert app 1234\n",
@@ -203,7 +203,8 @@ const dtctl_command_t dtctl_commands[] = {
     {"lock", s_locks, "PATH [-- COMMAND...]", "run a command while holding a lock",
      "Waits for the lock, runs the command, and releases the lock when the command exits. Without a\n"
      "command, it prints the lock's fencing token and holds the lock until you interrupt it.\n"
-     "The exit code is the command's, or 4 if --wait expired, or 11 if the lock was lost.\n"
+     "dtctl exits with the command's exit code, with 4 if --wait expired, or with 11 if the lock\n"
+     "was lost.\n"
      "\n"
      "The command's environment has DONGTING_LOCK_PATH and DONGTING_LOCK_TOKEN. The token increases\n"
      "each time the lock is granted, so other systems can reject writes that carry an older token.\n"
@@ -213,13 +214,14 @@ const dtctl_command_t dtctl_commands[] = {
      "\n"
      "dtctl renews the lease while the command runs. If renewal fails, the command and all processes\n"
      "that it started get SIGTERM when a third of the lease is left, and SIGKILL when a tenth is left.\n"
-     "If a renewal shows that the lock is lost, these processes are killed immediately. After\n"
-     "unlock --force, the command keeps running until the next renewal.\n"
+     "If a renewal shows that the lock is lost, these processes are killed immediately. If someone runs\n"
+     "`dtctl unlock --force`, the command keeps running until the next renewal.\n"
      "\n"
      "Background jobs of the command (`rsync ... &`) keep the lock until they exit. A process that\n"
-     "detaches (nohup, setsid, ssh-agent) continues without the lock, and so does a shell that only\n"
-     "waits for such a process. Detach a pipeline as a whole: setsid sh -c 'server | logger' &.\n"
-     "If dtctl itself runs under nohup, it may not recognize nohup in the command: use setsid.\n"
+     "detaches (nohup, setsid, ssh-agent) does not keep the lock. Neither does a shell that is only\n"
+     "waiting for a detached process. To detach a whole pipeline, use setsid sh -c 'server | logger' &.\n"
+     "If dtctl itself runs under nohup, it may not notice that the command has detached a process with\n"
+     "nohup. In that case, detach the process with setsid.\n"
      "A detached server inherits DTCTL_GUARD, so its own dtctl writes fail once the lock is released.\n"
      "To avoid that, start it with env -u DTCTL_GUARD setsid server &.\n"
      "\n"
@@ -229,8 +231,8 @@ const dtctl_command_t dtctl_commands[] = {
      "  dtctl lock --list jobs.nightly\n",
      dtctl_lock_flags, 1, DTCTL_ARGUMENTS_MAX, dtctl_lock},
     {"unlock", s_locks, "PATH", "force the release of a lock that another client holds",
-     "Writes that the holder guards with the lock fail immediately. The holder learns that it has\n"
-     "lost the lock when it next renews its lease.\n"
+     "As soon as the lock is released, the former holder's guarded writes (see --guard) fail. The\n"
+     "former holder learns that it has lost the lock when it next renews its lease.\n"
      "\n"
      "  dtctl unlock jobs.nightly --force\n"
      "  dtctl unlock jobs.nightly --force --token 1234\n",
@@ -239,7 +241,7 @@ const dtctl_command_t dtctl_commands[] = {
      "join a leader election, and run a command while elected",
      "Works like dtctl lock, and also publishes the candidate's name to other clients.\n"
      "A candidate must give that name with --value.\n"
-     "With --observe, it prints the token and value of the current leader and of each new leader.\n"
+     "With --observe, it prints the fencing token and name of the current leader and of each new one.\n"
      "Token 0 means that there is no leader.\n"
      "\n"
      "  dtctl elect scheduler --value $(hostname) -- ./scheduler\n"
@@ -255,10 +257,11 @@ const dtctl_command_t dtctl_commands[] = {
      "\n"
      "A session expires when its time to live passes with no keepalive or write. When it ends,\n"
      "all keys that it owns are removed. The exit code is 3 if the session has already ended.\n"
-     "A session belongs to one group. For keys in a mounted subtree, give --group to each command.\n"
+     "A session belongs to one group. To use a session for keys in a mounted subtree, give that\n"
+     "subtree's group with --group in each command.\n"
      "\n"
-     "Session 0 means no session. In JSON, session and owner_session are numbers, which jq and\n"
-     "JavaScript may round; session_id and owner_session_id are the exact ids as strings.\n"
+     "Session 0 means no session. The JSON fields session and owner_session are numbers, which jq and\n"
+     "JavaScript may round. The fields session_id and owner_session_id have the exact ids as strings.\n"
      "\n"
      "  id=$(dtctl session open --ttl 30s)\n"
      "  dtctl put --session $id --owned services.web.7 up\n"
@@ -276,22 +279,24 @@ const dtctl_command_t dtctl_commands[] = {
      "status FILE         verify a backup without contacting a node; exit code 9 if it is damaged\n"
      "restore FILE PATH   restore the subtree at PATH from a backup into the running cluster\n"
      "\n"
-     "A backup contains every write that was acknowledged before it began, so save fails on a\n"
-     "node that is lagging or cut off from the others. To save that node's data anyway, give\n"
-     "--consistency stale.\n"
+     "A backup contains every write that was acknowledged before the backup began. For that reason,\n"
+     "`snapshot save` fails on a node that is lagging or cut off from the others. To save that node's\n"
+     "data anyway, give --consistency stale.\n"
      "FILE is replaced atomically and only its owner can read it. To create a new cluster from FILE\n"
-     "or DIR, use `dtd --restore`; if the backup does not have group 1, add --groups G.\n"
+     "or DIR, use `dtd --restore`. If the backup does not contain group 1, also give dtd the\n"
+     "backup's groups with --groups.\n"
      "\n"
-     "If FILE holds a backup of the same group with a higher index, the cluster may have lost data.\n"
-     "save then either fails with exit code 4 or keeps the old file as FILE.kept-N, and says which.\n"
+     "If FILE already holds a backup of the same group with a higher index than the new backup, the\n"
+     "cluster may have lost data. In that case, dtctl either fails with exit code 4 or keeps the old\n"
+     "file as FILE.kept-N. Its message tells you which of the two happened.\n"
      "\n"
-     "save --all covers only the groups that the node hosts. If one group cannot be saved, dtctl\n"
-     "saves the other groups, reports the group that failed, and exits with an error.\n"
+     "`snapshot save --all` covers only the groups that the node hosts. If one group cannot be saved,\n"
+     "dtctl saves the other groups, reports the group that failed, and exits with an error.\n"
      "\n"
-     "restore uses ordinary writes: one transaction if the changes fit, otherwise several. If it is\n"
-     "interrupted, run it again. It does not restore or change locks, temporary keys or mount points.\n"
-     "It loads the whole backup into memory.\n"
-     "For status and restore, - is standard input, which is first copied to a file in /tmp.\n"
+     "`snapshot restore` uses ordinary writes. It splits the changes into several transactions if they\n"
+     "do not fit in one. If the restore is interrupted, run it again. It does not restore or change\n"
+     "locks, temporary keys or mount points. It loads the whole backup into memory.\n"
+     "If FILE is -, `status` and `restore` first copy standard input to a file in /tmp and read that.\n"
      "\n"
      "  dtctl snapshot save monday.snapshot --timeout 5m\n"
      "  dtctl snapshot save - | gzip > monday.snapshot.gz\n"
@@ -322,7 +327,7 @@ const dtctl_command_t dtctl_commands[] = {
      "\n"
      "A name that is not a valid file name is URL-encoded and gets the suffix .dtkey. For example, the\n"
      "key /app/host is written to %2Fapp%2Fhost.dtkey, and import restores the original name.\n"
-     "A key is skipped with a message if a directory, pipe or device already has its file name.\n"
+     "If a key's file name is taken by a directory, pipe or device, the key is skipped with a message.\n"
      "\n"
      "  dtctl export etc /tmp/etc-copy && diff -r /etc /tmp/etc-copy\n",
      dtctl_export_flags, 2, 2, dtctl_export},
@@ -332,9 +337,10 @@ const dtctl_command_t dtctl_commands[] = {
      "with etcd's v3 API. It then mirrors each change, and keeps transactions atomic. Versions and\n"
      "revisions are not preserved. To migrate back to etcd, swap the two endpoints.\n"
      "\n"
-     "dtctl reports when both sides are in sync, and resumes if a side was unreachable. Stop it with\n"
-     "Ctrl-C. The exit code is 0 if both sides were in sync at that moment.\n"
-     "FROM and ENDPOINT are [http[s]://][USER:PASSWORD@]HOST:PORT, or several separated by commas.\n"
+     "dtctl reports when both sides are in sync, and resumes after either side has been unreachable.\n"
+     "Stop it with Ctrl-C. The exit code is 0 if both sides were in sync at that moment.\n"
+     "FROM and ENDPOINT have the form [http[s]://][USER:PASSWORD@]HOST:PORT. Separate several\n"
+     "addresses with commas.\n"
      "\n"
      "  dtctl import-etcd old1:2379,old2:2379 --to http://127.0.0.1:2379\n"
      "  dtctl import-etcd 127.0.0.1:2379 --to old1:2379 --replace       migrate back\n",
@@ -363,7 +369,7 @@ const dtctl_command_t dtctl_commands[] = {
      "Asks each node of the group for its slowest requests in each minute of the last hour. Prints\n"
      "one line per request, slowest first: the time, the latency, the node, the operation, and the\n"
      "milliseconds spent in each stage. Requests that were processed together share one line.\n"
-     "The disk and quorum stages run in parallel. Covers all groups unless you give --group.\n"
+     "The disk and quorum stages run in parallel. All groups are included unless you give --group.\n"
      "\n"
      "  dtctl slow\n"
      "  dtctl slow -o json | jq 'select(.took_us > 100000)'\n",
@@ -380,7 +386,8 @@ const dtctl_command_t dtctl_commands[] = {
      dtctl_debug_flags, 1, 2, dtctl_debug},
     {"members", s_cluster, "",
      "list the members of the group, with their roles and replication lag",
-     "Shows the leader's view. If no leader answers, it shows only which nodes are members.\n"
+     "The information comes from the leader. If no leader answers, dtctl shows only which nodes are\n"
+     "members.\n"
      "\n"
      "  dtctl members -o table\n",
      NULL, 0, 0, dtctl_members},
@@ -396,8 +403,8 @@ const dtctl_command_t dtctl_commands[] = {
      "                  OLD may be down\n"
      "\n"
      "Start a new node with --join yes before you add it. A node that already hosts another group gets\n"
-     "this group automatically, and needs no --peer or --service. To record that a member has moved,\n"
-     "run add with its new --peer or --service.\n"
+     "this group automatically, and needs no --peer or --service. If a member's address has changed,\n"
+     "run `member add` with the member's new --peer or --service.\n"
      "\n"
      "The group promotes a new node even if dtctl stops waiting. Use dtctl members to see the progress,\n"
      "and dtctl config abort to cancel the promotion.\n"
@@ -410,8 +417,10 @@ const dtctl_command_t dtctl_commands[] = {
      "  dtctl member remove 2 --dry-run\n",
      dtctl_member_flags, 1, 3, dtctl_member},
     {"config", s_cluster, "commit|abort", "commit or abort an unfinished membership change",
-     "A change is unfinished if you started it with dtctl member --prepare, or if the leader failed\n"
-     "during it. abort also cancels pending promotions: observers that are catching up stay observers.\n"
+     "A membership change is left unfinished if you start it with `dtctl member --prepare`, or if the\n"
+     "leader fails during the change. `config commit` completes the change, and `config abort` undoes\n"
+     "it. `config abort` also cancels pending promotions, so observers that are catching up do not\n"
+     "become voters.\n"
      "\n"
      "  dtctl member remove 3 --prepare\n"
      "  dtctl config commit --dry-run\n"
@@ -436,12 +445,14 @@ const dtctl_command_t dtctl_commands[] = {
      dtctl_node_flags, 1, DTCTL_ARGUMENTS_MAX, dtctl_node},
     {"level", s_cluster, "show|raise",
      "show the feature level of all groups, or raise it to finish an upgrade",
-     "After an upgrade, a group keeps its feature level until a request needs a higher one. That\n"
-     "request is refused while a member is down, so raise the level as soon as you decide to keep\n"
-     "the new version. Afterwards, nodes cannot be downgraded to a version that lacks the level.\n"
+     "After an upgrade, a group keeps its feature level until a request needs a higher level. Such a\n"
+     "request is refused while any member is down, so raise the level as soon as you decide to keep\n"
+     "the new version. Once the level is raised, nodes cannot be downgraded to a version that does not\n"
+     "support that level.\n"
      "\n"
      "dtctl finds nodes through the groups' member lists, and covers every group on those nodes.\n"
-     "The exit code is 6 if a node does not answer or a group was not raised; the output says why.\n"
+     "The exit code is 6 if a node does not answer or a group's level could not be raised. The output\n"
+     "gives the reason.\n"
      "\n"
      "  dtctl level show\n"
      "  dtctl level raise\n",
@@ -450,22 +461,22 @@ const dtctl_command_t dtctl_commands[] = {
      "ls | rm|status|restart|show ID | add ID [KEY=VALUE...] | set ID KEY=VALUE...",
      "add, remove, inspect or configure raft groups",
      "ls        list all groups: the nodes that host them, their leaders, and any failures\n"
-     "status    show the same for one group\n"
+     "status    show the nodes, the leader and any failures of one group\n"
      "show      show a group's current settings\n"
      "add       create a group with the given settings, and wait until it has a leader. A group id\n"
      "          can never be reused. machine=NAME selects a state machine built into the node program\n"
-     "set       change a group's settings on all its nodes at run time; machine cannot be changed.\n"
-     "          The value `default` makes each node use its own setting\n"
+     "set       change a group's settings on all its nodes at run time. The setting `machine` cannot\n"
+     "          be changed. The value `default` makes each node use its own setting\n"
      "rm        remove a group from all its nodes. The group refuses new requests and finishes those\n"
      "          it has accepted, and dtctl prints where the data is kept. With --on 3, remove only\n"
      "          the replica that is left on node 3 after that node has left the group\n"
      "restart   restart a group on the nodes where it has failed, once you have repaired the disk.\n"
-     "          With --on 3, restart it on node 3 whatever its state\n"
+     "          With --on 3, restart the group on node 3 even if it has not failed there\n"
      "\n"
-     "dtctl contacts each node directly: the members of the group given by --group, and the nodes\n"
-     "given by --node. If a node does not answer, run the same command again to finish the job.\n"
-     "If dtctl does not contact a node, ls omits that node and any group that only it hosts.\n"
-     "Once node 3 is no longer a member, `group rm 1 --on 3` needs --node 3=PEER,SERVICE to reach it.\n"
+     "dtctl directly contacts the members of the group given by --group, and any nodes given by --node.\n"
+     "If a node does not answer, run the same command again to finish the job. `group ls` omits all\n"
+     "other nodes, and any group that is hosted only on those nodes. To reach a node that is no longer\n"
+     "a member, give its addresses, as in `group rm 1 --on 3 --node 3=PEER,SERVICE`.\n"
      "\n"
      "Settings:\n"
      GROUP_SETTINGS_TABLE (SETTING_LINE)
@@ -492,8 +503,8 @@ const dtctl_command_t dtctl_commands[] = {
      "  dtctl import /tmp/sensors --to sensors\n",
      dtctl_unmount_flags, 1, 1, dtctl_unmount},
     {"mounts", s_groups, "", "list the mount points and their groups",
-     "Prints one line per mount point: the path, a tab, and the group. Group 0 means that the subtree\n"
-     "is no longer stored in the group given by --group.\n"
+     "Prints one line per mount point: the path, a tab, and the group. A mount point with group 0 marks\n"
+     "a subtree that is no longer stored in the group that you asked (see --group).\n"
      "\n"
      "  dtctl mounts\n"
      "  dtctl mounts -o table\n",
@@ -509,9 +520,9 @@ const dtctl_command_t dtctl_commands[] = {
      "trust FILE CLUSTER  make the client key file FILE trust a cluster key. CLUSTER is the cluster key\n"
      "                    file, its public key, or two public keys as NEW,OLD during a rotation\n"
      "rotate FILE         change the cluster key in three steps. After each step, copy the file\n"
-     "                    to all nodes and reload them. Without a flag: add a new key. With\n"
-     "                    --switch, once all clients trust the new key: start using it. With\n"
-     "                    --finish: remove the old key\n"
+     "                    to all nodes and reload them. First, run it without a flag to add a new key.\n"
+     "                    Once all clients trust the new key, run it with --switch to start using that\n"
+     "                    key. Finally, run it with --finish to remove the old key\n"
      "\n"
      "  dtctl key new-cluster cluster.key\n"
      "  dtctl key new alice.key --name alice --cluster cluster.key -e db1,db2,db3\n"
@@ -521,17 +532,20 @@ const dtctl_command_t dtctl_commands[] = {
      "manage principals (users), roles and permissions",
      "A principal is a user or service, identified by its client keys. It has roles and permissions.\n"
      "A permission is a VERB on a subtree: list, read, watch, write, lock, admin or all.\n"
-     "The verb all stands for list, read, watch, write and lock.\n"
-     "The PATH . is the whole tree. The verb operate takes no path, and allows managing nodes and groups.\n"
+     "The verb `all` stands for list, read, watch, write and lock. Use . as PATH for the whole tree.\n"
+     "The verb `operate` takes no path, and allows the principal to manage nodes and groups.\n"
      "\n"
      "init [FILE]              create the first administrator, or a new one if the client key was lost.\n"
      "                         Run it on a node's machine, as root or as the node's user. It creates\n"
      "                         the key file FILE if needed (default: ~/.config/dongting/key).\n"
      "                         It uses the node's admin socket: --endpoint ipc://DIR/admin.sock.\n"
-     "                         On a follower, it first tries to transfer leadership to that node\n"
-     "add NAME [KEY|FILE]      create a principal with this public key, or add the key to the principal\n"
-     "grant NAME VERB PATH     grant a permission. Also: grant NAME role ROLE, grant --role ROLE VERB PATH\n"
-     "revoke NAME VERB PATH    revoke a permission. Also: revoke NAME role ROLE, revoke NAME key KEY\n"
+     "                         If the node is a follower, init first tries to make it the leader\n"
+     "add NAME [KEY|FILE]      create a principal with this public key. If the principal already\n"
+     "                         exists, add the key to it\n"
+     "grant NAME VERB PATH     grant a permission. To give a principal a role, use `grant NAME role ROLE`.\n"
+     "                         To give a role a permission, use `grant --role ROLE VERB PATH`\n"
+     "revoke NAME VERB PATH    revoke a permission. To revoke a role or a client key, use\n"
+     "                         `revoke NAME role ROLE` or `revoke NAME key KEY`\n"
      "show [NAME]              show all rules, or those of NAME. Without permission to see all rules,\n"
      "                         you see only your own rules\n"
      "rm NAME                  remove a principal and end its sessions in every group\n"
@@ -542,13 +556,15 @@ const dtctl_command_t dtctl_commands[] = {
      "  dtctl access grant anyone read app.common\n",
      dtctl_access_flags, 1, 4, dtctl_access},
     {"audit", s_security, "PATH FILE...", "search audit files for who changed or removed a key",
-     "Reads a node's audit files in any order, including rotated and gzipped ones; - is standard input.\n"
-     "It does not contact a node. Prints one line per write at or below PATH, oldest first: the time,\n"
+     "Reads a node's audit files, including rotated and gzipped ones. You can give the files in any\n"
+     "order, and - means standard input. The command does not contact a node.\n"
+     "\n"
+     "It prints one line per write at or below PATH, oldest first: the time,\n"
      "the principal, the operation, the path and the result. Removing a directory counts as removing\n"
      "everything in it. Keys that expired are shown with the operation `expire`.\n"
      "The exit code is 12 if the files have gaps in the requested period.\n"
      "\n"
-     "Administrative actions have details in a sixth column. To see actions that have no path, such as\n"
+     "A sixth column gives details of administrative actions. To see actions that have no path, such as\n"
      "changes to members and groups, use . as PATH, and read the audit file of the node that\n"
      "handled the request.\n"
      "\n"
@@ -557,10 +573,10 @@ const dtctl_command_t dtctl_commands[] = {
      "  dtctl audit . --operation remove -o json audit.log audit.log.1\n",
      dtctl_audit_flags, 1, DTCTL_ARGUMENTS_MAX, dtctl_audit},
     {"quota", s_security, "set|show|rm [PATH]", "limit the number of keys or bytes in a subtree",
-     "set     set or replace the quota on PATH. A limit that you omit is unlimited. The PATH . is the\n"
-     "        whole group\n"
+     "set     set or replace the quota on PATH. If you omit --keys or --bytes, that amount is not\n"
+     "        limited. Use . as PATH for the whole group\n"
      "show    print each quota at or below PATH: the path, the state (ok, near or full) and the usage\n"
-     "rm      remove the quota. The keys stay\n"
+     "rm      remove the quota on PATH. No keys are removed\n"
      "\n"
      "Quotas can be nested, and all of them apply. A write that would exceed a quota fails with exit\n"
      "code 8. A write that does not increase the usage is always allowed.\n"
@@ -593,7 +609,7 @@ const dtctl_command_t dtctl_commands[] = {
      NULL, 0, 0, dtctl_shell},
     {"completion", s_self, "bash|zsh|fish", "print a Tab completion script for bash, zsh or fish",
      "  source <(dtctl completion bash)\n"
-     "  source <(dtctl completion zsh)     after compinit\n"
+     "  source <(dtctl completion zsh)     run this after compinit\n"
      "  dtctl completion fish | source\n",
      NULL, 1, 1, dtctl_completion_script},
     {"complete", s_self, "-- WORDS... | --line LINE",

@@ -67,7 +67,7 @@ const dtctl_flag_t dtctl_global_flags[] = {
 #define S_FLAG_OWNED                                                                               \
     {                                                                                              \
         "owned", 0, NULL,                                                                          \
-            "make --session the key's owner; the key is removed when that session ends", false     \
+            "the session in --session owns the key, which is removed when the session ends", false \
     }
 #define S_FLAG_CONVERT                                                                             \
     {                                                                                              \
@@ -80,11 +80,11 @@ const dtctl_flag_t dtctl_global_flags[] = {
     }
 #define S_FLAG_FROM_NAME                                                                           \
     {                                                                                              \
-        "from", 0, "NAME", "only children whose names sort at or after this name", false           \
+        "from", 0, "NAME", "include only children whose names sort at or after this name", false   \
     }
 #define S_FLAG_TO_NAME                                                                             \
     {                                                                                              \
-        "to", 0, "NAME", "only children whose names sort before this name", false                  \
+        "to", 0, "NAME", "include only children whose names sort before this name", false          \
     }
 
 const dtctl_flag_t dtctl_put_flags[] = {
@@ -95,8 +95,8 @@ const dtctl_flag_t dtctl_put_flags[] = {
     S_FLAG_OWNED,
     S_FLAG_CONVERT,
     {"keep-ttl", 0, NULL, "replace the value of a temporary key and keep its expiry", false},
-    {"attach", 0, "ID", "remove the key when this session ends; other clients can still change it",
-     false},
+    {"attach", 0, "ID",
+     "remove the key when session ID ends; other clients can still change the key", false},
     {"sequential", 's', NULL, "append an increasing 20-digit number to the key", false},
     S_FLAG_TRACE,
     {0},
@@ -108,8 +108,8 @@ const dtctl_flag_t dtctl_member_flags[] = {
     {"observer", 0, NULL, "add: keep the node as an observer, which does not vote", false},
     {"force", 0, NULL, "proceed even if the node has not caught up or no live quorum would remain",
      false},
-    {"prepare", 0, NULL,
-     "only start the change; finish it with config commit or undo it with config abort", false},
+    {"prepare", 0, NULL, "only start the change; then run `config commit` or `config abort`",
+     false},
     {"dry-run", 'n', NULL, "only show the old and new membership", false},
     {0},
 };
@@ -124,14 +124,15 @@ const dtctl_flag_t dtctl_snapshot_flags[] = {
 const dtctl_flag_t dtctl_group_flags[] = {
     {"voters", 0, "IDS",
      "add: the voters, such as 1,2,3 (default: the voters of the group in --group)", false},
-    {"observers", 0, "IDS", "add: the observers", false},
+    {"observers", 0, "IDS",
+     "add: the nodes that are observers (non-voting replicas) of the new group", false},
     {"waiting", 0, "IDS",
      "add: nodes that host the group but become members only after `member add`", false},
     {"node", 0, "NODE", "addresses of an additional node: 4=tcp://HOST:9331,tcp://HOST:9332", true},
     {"snapshot", 0, NULL, "rm: first make the group read-only and take a snapshot on each node",
      false},
     {"on", 0, "IDS",
-     "restart, rm: only on these nodes (default for restart: where the group failed)", false},
+     "restart, rm: use only these nodes (default for restart: where the group failed)", false},
     {"dry-run", 'n', NULL, "only show what would be done on each node", false},
     {0},
 };
@@ -167,13 +168,14 @@ const dtctl_flag_t dtctl_session_flags[] = {
     {"ttl", 0, "DURATION",
      "open: the session expires after this long without a keepalive (default: 60s)", false},
     {"id", 0, "NUMBER",
-     "open: derive the id from this number; fails if a session with that id is open", false},
+     "open: derive the session id from this number; fail if that session is open", false},
     {"long", 'l', NULL, "ls: show the keys that each session owns", false},
     {"limit", 0, "NUMBER", "ls: show at most this many sessions", false},
     {0},
 };
 const dtctl_flag_t dtctl_key_flags[] = {
-    {"cluster", 0, "FILE", "new: the cluster key file, or its public key", false},
+    {"cluster", 0, "FILE", "new: the cluster key to trust, given as its file or as its public key",
+     false},
     {"name", 0, "TEXT", "new: the name of the key's owner", false},
     {"force", 0, NULL, "new, new-cluster: overwrite an existing file; the key in it is lost",
      false},
@@ -182,7 +184,7 @@ const dtctl_flag_t dtctl_key_flags[] = {
     {0},
 };
 const dtctl_flag_t dtctl_access_flags[] = {
-    {"role", 0, NULL, "NAME is a role, not a principal", false},
+    {"role", 0, NULL, "treat NAME as a role, not a principal", false},
     {"open", 0, NULL, "init: clients that are not principals keep the access that they have now",
      false},
     {"name", 0, "TEXT", "init: the administrator's name (default: admin)", false},
@@ -198,7 +200,7 @@ const dtctl_flag_t dtctl_quota_flags[] = {
      "set: maximum total size of names and values, such as 64MiB (default: no limit)", false},
     {"warn", 0, "PERCENT",
      "set: report the quota as `near` at or above this percentage (default: 80)", false},
-    {"near", 0, NULL, "show: only quotas that are near or full", false},
+    {"near", 0, NULL, "show: list only quotas that are near or full", false},
     {0},
 };
 const dtctl_flag_t dtctl_watch_flags[] = {
@@ -208,7 +210,7 @@ const dtctl_flag_t dtctl_watch_flags[] = {
      "start after this index, which must still be in the history (default: now)", false},
     {"depth", 0, "WHAT",
      "what to watch: subtree (default), children (direct children) or node (only PATH)", false},
-    S_FLAG_PREFIX ("only children whose names begin with TEXT, and their subtrees"),
+    S_FLAG_PREFIX ("include only children whose names begin with TEXT, and their subtrees"),
     {"only", 0, "CHANGE", "report only this kind of change: put or remove", false},
     {"keys-only", 'k', NULL, "show only names, without values", false},
     {"previous", 0, NULL, "also show the previous value", false},
@@ -216,7 +218,7 @@ const dtctl_flag_t dtctl_watch_flags[] = {
     {"restart", 0, NULL, "if changes were missed, start again from the current state", false},
     {"progress", 0, NULL, "while nothing changes, print the current index every second", false},
     {"count", 'n', "NUMBER",
-     "exit after this many changes; changes with the same index are all printed", false},
+     "exit after this many changes, but first print all changes of the last index", false},
     {"wait", 'w', "DURATION", "exit after this time; the exit code is 4 if --count was not reached",
      false},
     {"together", 0, NULL, "run the command once for all pending changes, not once per change",
@@ -240,8 +242,8 @@ const dtctl_flag_t dtctl_audit_flags[] = {
     {"since", 0, "WHEN", "start of the period: an age (2h, 3d) or a UTC time (2026-01-31T23:59)",
      false},
     {"until", 0, "WHEN", "end of the period, in the same form as --since", false},
-    {"who", 0, "WHO", "only actions of this principal, given by name or number", false},
-    {"operation", 0, "NAME", "only this operation, such as put or remove", false},
+    {"who", 0, "WHO", "show only actions of this principal, given by name or number", false},
+    {"operation", 0, "NAME", "show only this operation, such as put or remove", false},
     {0},
 };
 const dtctl_flag_t dtctl_diff_flags[] = {
@@ -258,7 +260,7 @@ const dtctl_flag_t dtctl_remove_flags[] = {
     {"recursive", 'r', NULL, "remove a directory and everything in it", false},
     {"yes", 'y', NULL, "do not ask for confirmation", false},
     {"dry-run", 'n', NULL, "only count what would be removed", false},
-    S_FLAG_PREFIX ("only children whose names begin with TEXT"),
+    S_FLAG_PREFIX ("include only children whose names begin with TEXT"),
     S_FLAG_FROM_NAME,
     S_FLAG_TO_NAME,
     {0},
@@ -271,7 +273,7 @@ const dtctl_flag_t dtctl_list_flags[] = {
      "show only names; this is the fastest listing, but it does not mark directories", false},
     {"count-only", 'c', NULL, "print only the number of entries", false},
     {"limit", 0, "NUMBER", "show at most this many entries", false},
-    S_FLAG_PREFIX ("only children whose names begin with TEXT"),
+    S_FLAG_PREFIX ("include only children whose names begin with TEXT"),
     S_FLAG_FROM_NAME,
     S_FLAG_TO_NAME,
     {"reverse", 0, NULL, "list in reverse order", false},
@@ -306,7 +308,8 @@ const dtctl_flag_t dtctl_cas_flags[] = {
     {0},
 };
 const dtctl_flag_t dtctl_batch_flags[] = {
-    {"atomic", 0, NULL, "apply all lines or none; they must be all put or all rm", false},
+    {"atomic", 0, NULL,
+     "apply all lines or none; the file must have only put lines or only rm lines", false},
     S_FLAG_TABS,
     S_FLAG_PARENTS,
     {0},
