@@ -22,11 +22,11 @@
     X (SLEEP_AFTER, "sleep-after", DURATION, 0, 86400000, 0, RAFT, DT_LEVEL_FIRST,                 \
        "a time from 0s (the group never sleeps) to 24h")                                           \
     X (READ_LEASE, "read-lease", LEASE, 0, 2, 1, RAFT, DT_LEVEL_FIRST,                             \
-       "leader, yes, or no: linearizable reads use a lease on the leader, any replica, or none")   \
+       "yes (any replica may hold a read lease), leader (only the leader may), or no")             \
     X (SNAPSHOT_AFTER, "snapshot-after", SIZE, 64 * GROUP_SETTINGS_KIB, GROUP_SETTINGS_TIB, 0,     \
-       RAFT, DT_LEVEL_FIRST, "a size from 64KiB to 1TiB of log")                                   \
+       RAFT, DT_LEVEL_FIRST, "an amount of log from 64KiB to 1TiB")                                \
     X (HISTORY_BYTES_MAX, "history-bytes-max", SIZE, 64 * GROUP_SETTINGS_KIB, GROUP_SETTINGS_TIB,  \
-       0, MACHINE, DT_LEVEL_FIRST, "a size from 64KiB to 1TiB of memory")                          \
+       0, MACHINE, DT_LEVEL_FIRST, "a memory size from 64KiB to 1TiB")                             \
     X (READ_ONLY, "read-only", SWITCH, 0, 1, 0, RAFT, DT_LEVEL_FIRST, "yes or no")                 \
     X (MACHINE, "machine", NAME, '!', GROUP_SETTING_NAME_LAST, 0, BIRTH, DT_LEVEL_FIRST,           \
        "the name of a state machine, of at most 8 characters")                                     \

@@ -205,7 +205,7 @@ static bool s_follow_mounts (s_survey_t *self, s_group_t group)
     dt_client_close (&client);
     // A group that keeps no tree does not know the operation, and has no mount points.
     if (code != DT_SUCCESS && code != DT_UNKNOWN_OPERATION && code != DT_DENIED) {
-        dtctl_complain ("the mount points in group %" PRIu32 " were not followed: %s", group.id,
+        dtctl_complain ("skipped the groups that are mounted in group %" PRIu32 ": %s", group.id,
                         dt_code_text (code));
         self->incomplete = true;
     }
