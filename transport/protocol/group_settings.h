@@ -22,7 +22,8 @@
     X (SLEEP_AFTER, "sleep-after", DURATION, 0, 86400000, 0, RAFT, DT_LEVEL_FIRST,                 \
        "a time from 0s (the group never sleeps) to 24h")                                           \
     X (READ_LEASE, "read-lease", LEASE, 0, 2, 1, RAFT, DT_LEVEL_FIRST,                             \
-       "yes (any replica may hold a read lease), leader (only the leader may), or no")             \
+       "leader, yes, or no: linearizable reads use a lease on the leader only, on any replica, "   \
+       "or not at all")                                                                            \
     X (SNAPSHOT_AFTER, "snapshot-after", SIZE, 64 * GROUP_SETTINGS_KIB, GROUP_SETTINGS_TIB, 0,     \
        RAFT, DT_LEVEL_FIRST, "an amount of log from 64KiB to 1TiB")                                \
     X (HISTORY_BYTES_MAX, "history-bytes-max", SIZE, 64 * GROUP_SETTINGS_KIB, GROUP_SETTINGS_TIB,  \
