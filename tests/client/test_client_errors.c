@@ -24,7 +24,7 @@ START_TEST (a_wrong_list_of_nodes_is_quoted)
     s_expect ("a:1;b:2", "endpoints: 'tcp://a:1;b:2': an IPv6 address must be in brackets, like "
                          "tcp://[::1]:9332");
     s_expect ("a:0", "endpoints: 'tcp://a:0': its port is not a number from 1 to 65535");
-    s_expect ("a:1, b:x", "endpoints: 'tcp://b:x': its port is not a number up to 65535");
+    s_expect ("a:1, b:x", "endpoints: 'tcp://b:x': its port is not a number from 0 to 65535");
     s_expect ("a:1 :7", "endpoints: 'tcp://:7': it has no host");
     s_expect ("udp://a:1", "endpoints: 'udp://a:1': it does not begin with tcp://");
     s_expect ("1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17", "endpoints: 'tcp://1:9332': its host is "
