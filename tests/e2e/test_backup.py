@@ -460,8 +460,8 @@ def test_the_leftover_copy_of_a_removed_node_is_restored_only_by_name(workspace)
     cluster.ctl("member", "remove", "3")
     removed = cluster.nodes[3]
     removed.wait_log(r"group 1: config index=\d+ voters=2 observers=0 next_voters=0")
+    removed.stop()  # for a moment, the leader still sends entries to a node that it has removed
     cluster.ctl("put", "k", "new")
-    removed.stop()
     said = _restore(workspace.node("refused", start=False), removed.data_dir, code=1)
     check("node 3 is not a member of group 1" in said and "is complete" not in said, said)
     said = _restore(workspace.node("without", start=False), removed.data_dir, groups="2")

@@ -138,6 +138,7 @@ def test_what_encrypted_nodes_say_no_network_sees(workspace: lib.Workspace) -> N
     for settings, shown in cases:
         cluster, taps = tapped_cluster(workspace, **settings)
         first = leader(workspace, cluster)
+        ask(workspace, cluster.nodes[first], "ls")  # dtctl waits until the new leader serves
         service = taps[2 * first - 1].endpoint
         client = (
             connect(service, public) if settings else dongting_client.Client(service, timeout=10.0)
