@@ -261,6 +261,7 @@ def test_ctrl_c_and_the_terminal_are_the_commands(workspace):
         while what not in seen:
             seen += os.read(here, 1000)
     expect(b"ready")
+    time.sleep(0.5)  # bash may defer a trap whose signal arrives just before `read` blocks
     os.write(here, b"\x03")
     expect(b"interrupted")
     os.write(here, b"\x03word\n")
