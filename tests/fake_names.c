@@ -2,6 +2,7 @@
 
 #include <dlfcn.h>
 #include <netdb.h>
+#include <pthread.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -32,22 +33,25 @@ static bool s_find (const char *host, char *rest, size_t room)
     return found;
 }
 
-static void s_wait (long ms)
+// Wait for the name server. `cancel_state` is the state of cancellation that the caller had set.
+static void s_wait (long ms, int cancel_state)
 {
     // Not nanosleep: ThreadSanitizer minds threads that are cancelled there.
     struct timespec time = {ms / 1000, ms % 1000 * 1000000};
+    pthread_setcancelstate (cancel_state, NULL);
     pselect (0, NULL, NULL, NULL, &time, NULL);
+    pthread_setcancelstate (PTHREAD_CANCEL_DISABLE, NULL);
 }
 
-int getaddrinfo (const char *host, const char *service, const struct addrinfo *hints,
-                 struct addrinfo **list)
+static int s_look_up (const char *host, const char *service, const struct addrinfo *hints,
+                      struct addrinfo **list, int cancel_state)
 {
     s_getaddrinfo_t *real = (s_getaddrinfo_t *) dlsym (RTLD_NEXT, "getaddrinfo");
     char rest[256], *next;
     if (!s_find (host, rest, sizeof rest)) {
         return real (host, service, hints, list);
     }
-    s_wait (strtol (rest, &next, 10));
+    s_wait (strtol (rest, &next, 10), cancel_state);
     struct addrinfo numeric = hints ? *hints : (struct addrinfo){0}, **last = list;
     numeric.ai_flags |= AI_NUMERICHOST;
     *list = NULL;
@@ -58,6 +62,18 @@ int getaddrinfo (const char *host, const char *service, const struct addrinfo *h
         }
     }
     return *list ? 0 : EAI_NONAME;
+}
+
+// A thread can be cancelled only while it waits. ThreadSanitizer fails a program whose thread is
+// cancelled inside the real getaddrinfo, because its own wrapper then never returns.
+int getaddrinfo (const char *host, const char *service, const struct addrinfo *hints,
+                 struct addrinfo **list)
+{
+    int cancel_state;
+    pthread_setcancelstate (PTHREAD_CANCEL_DISABLE, &cancel_state);
+    int rc = s_look_up (host, service, hints, list, cancel_state);
+    pthread_setcancelstate (cancel_state, NULL);
+    return rc;
 }
 
 void fake_names_say (const char *lines)
