@@ -15,10 +15,10 @@
     X (PROTOCOL_VERSION, 65, "protocol version not supported")                                     \
     X (UNKNOWN_OPERATION, 66, "unknown operation")                                                 \
     X (UNKNOWN_GROUP, 67, "unknown raft group")                                                    \
-    X (NOT_LEADER, 68, "not the leader of the group")                                              \
+    X (NOT_LEADER, 68, "the node is not the leader of the group")                                  \
     X (NOT_READY, 69, "group not ready yet")                                                       \
     X (BUSY, 70, "too many requests in progress")                                                  \
-    X (TIMEOUT, 71, "time limit passed, not carried out")                                          \
+    X (TIMEOUT, 71, "the request timed out and was not carried out")                               \
     X (NO_SPACE, 72, "no space left on the node's disk")                                           \
     X (STOPPING, 73, "the node is stopping")                                                       \
     X (DISK_FAILED, 74, "the node's disk failed")                                                  \
@@ -27,13 +27,13 @@
     X (OUTCOME_UNKNOWN, 77, "outcome unknown: it may or may not have happened")                    \
     X (CORRUPT, 78, "data is corrupt")                                                             \
     X (SNAPSHOT_BUSY, 79, "a snapshot is already being taken")                                     \
-    X (TOO_STALE, 80, "this node's state is older than allowed")                                   \
-    X (CHANGE_BUSY, 81, "another change of the configuration is not finished")                     \
-    X (NOT_CAUGHT_UP, 82, "a node to become voter has not caught up")                              \
-    X (NO_QUORUM, 83, "the change would leave no live quorum")                                     \
-    X (BAD_CHANGE, 84, "the change does not fit the configuration in force")                       \
+    X (TOO_STALE, 80, "the node's data is older than the request allows")                          \
+    X (CHANGE_BUSY, 81, "another membership change is still in progress")                          \
+    X (NOT_CAUGHT_UP, 82, "the node cannot become a voter until it has caught up")                 \
+    X (NO_QUORUM, 83, "the change would leave too few live voters for a quorum")                   \
+    X (BAD_CHANGE, 84, "the change is not valid for the group's current membership")               \
     X (READ_ONLY, 85, "the group is read-only")                                                    \
-    X (NO_MEMORY, 86, "the nodes' memory for data is full")
+    X (NO_MEMORY, 86, "the nodes have reached their memory limit for data")
 
 // Inside one process.
 #define DT_ERROR_INNER_TABLE(X)                                                                    \
@@ -51,8 +51,8 @@
     X (PERMISSION, 139, "permission denied")                                                       \
     X (UNSUPPORTED, 140, "not supported on this machine")                                          \
     X (USAGE, 141, "wrong usage")                                                                  \
-    X (GAP, 142, "entries are missing between snapshot and log")                                   \
-    X (NO_FILES, 143, "the process may open no more files")
+    X (GAP, 142, "entries are missing between the snapshot and the log")                           \
+    X (NO_FILES, 143, "the process has reached its limit on open files")
 
 #define DT_ERROR_TABLE(X)                                                                          \
     DT_ERROR_ANSWER_TABLE (X)                                                                      \

@@ -162,7 +162,7 @@ static int s_add (const dt_group_t *now, const admin_change_t *change, dt_group_
     if (admin_change_has (&target->voters, change->id)) {
         s_take_out (&target->voters, change->id);
         if (target->voters.count == 0) {
-            return s_fail (why, "the node is the only voter");
+            return s_fail (why, "the node is the only voter, and a group needs at least one");
         }
     }
     if (!admin_change_has (&target->observers, change->id) &&
@@ -197,7 +197,8 @@ static int s_promote (const dt_group_t *now, const admin_change_t *change, dt_gr
         return 1;
     }
     if (!admin_change_has (&now->observers, change->id)) {
-        return s_fail (why, "the node is not an observer: add it first, so that it can catch up");
+        return s_fail (why, "the node is not an observer: first add it with dtctl member add, so "
+                            "that it can catch up");
     }
     return s_give_vote (target, change->id, why);
 }

@@ -99,7 +99,7 @@ static bool s_receive (void *dealer, int flags, s_reply_fn *fn, void *argument)
         fn (argument, &reply);
     }
     if (rc != 0) {
-        s_fail ("a frame of replies is malformed", 0);
+        s_fail ("the node sent a malformed reply frame", 0);
     }
     zmq_msg_close (&message);
     return true;
@@ -207,7 +207,7 @@ static void s_on_push (void *argument, const protocol_reply_t *reply)
         uint64_t index = msgpack_cursor_uint (&inside);
         round->index = round->index ? round->index : index;
         if (index != round->index) {
-            s_fail ("received the change of a different write, entry", index);
+            s_fail ("a watch reported an unexpected write; its index", index);
         }
         dt_histogram_add (round->times, took_ns);
         round->items++;
@@ -419,7 +419,7 @@ static void s_expire (s_bench_t *self)
     if (load.nodes != all - self->options->nodes) {
         s_fail ("keys did not expire; number left", load.nodes);
     }
-    printf ("%u temporary nodes ended together, in %.0f ms; %u other writes a second\n",
+    printf ("%u temporary keys expired together in %.0f ms, with %u other writes per second\n",
             self->options->nodes, (double) took_ns / 1e6, self->options->rate);
     s_print ("a write before", &before);
     s_print ("a write meanwhile", &during);

@@ -187,7 +187,7 @@ int main (int argc, char **argv)
     }
     bench.value = malloc (bench.value_bytes);
     if (!bench.value || bench.value_bytes > DTKV_LIMITS_DEFAULT.value_bytes_max) {
-        fprintf (stderr, "kv_core_bench: --value is over the limit\n");
+        fprintf (stderr, "kv_core_bench: --value exceeds the maximum value size\n");
         return 2;
     }
     memset (bench.value, 'v', bench.value_bytes);

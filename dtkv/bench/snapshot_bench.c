@@ -156,7 +156,7 @@ static void s_print (const s_bench_t *self, const char *what, const s_clock_t *s
     double seconds = (double) (self->env.now_ns (&self->env) - since->start_ns) / 1e9;
     double processor_s = s_processor_s () - since->processor_s;
     double megabytes = (double) self->bytes / 1e6;
-    printf ("%-32s %8.3f s %8.0f MB/s %8.2f ms of processor per MB\n", what, seconds,
+    printf ("%-32s %8.3f s %8.0f MB/s %8.2f ms of CPU time per MB\n", what, seconds,
             megabytes / seconds, processor_s * 1000 / megabytes);
     fflush (stdout);
 }

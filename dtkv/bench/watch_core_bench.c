@@ -161,7 +161,7 @@ static void s_unwatched (core_bench_t *self)
     qsort (off, ROUNDS, sizeof *off, s_compare);
     qsort (on, ROUNDS, sizeof *on, s_compare);
     qsort (watched, ROUNDS, sizeof *watched, s_compare);
-    core_bench_print ("put, no history (least of 21 rounds)", off[0]);
+    core_bench_print ("put, no history (fastest of 21 rounds)", off[0]);
     core_bench_print ("put, history, nobody watches", on[0]);
     core_bench_print ("put, history, others are watched", watched[0]);
     dtkv_watches_destroy (&watches);
@@ -190,7 +190,7 @@ static void s_register (core_bench_t *self, uint64_t count)
     }
     double ns = (double) (core_bench_now_ns () - start) / (double) count;
     double bytes = (double) (core_bench_resident_bytes () - before) / (double) count;
-    core_bench_print ("watch_add, each of a path of its own", ns);
+    core_bench_print ("watch_add, each on a different path", ns);
     printf ("%-44s %8.0f bytes\n", "memory of a watch", bytes);
     dtkv_watches_destroy (&watches);
     core_bench_close (self);
@@ -245,7 +245,7 @@ int main (int argc, char **argv)
         } else if (number <= DTKV_LIMITS_DEFAULT.value_bytes_max) {
             bench.value_bytes = (uint32_t) number;
         } else {
-            fprintf (stderr, "watch_core_bench: --value is over the limit\n");
+            fprintf (stderr, "watch_core_bench: --value exceeds the maximum value size\n");
             return 2;
         }
     }

@@ -144,7 +144,7 @@ static const char *s_remedy (int code, dt_outcome_t outcome)
         return "the key is temporary: put --keep-ttl replaces its value, and --convert makes it "
                "permanent";
     case DT_NOT_TEMP_NODE:
-        return "the key is permanent: --convert makes it temporary";
+        return "the key is permanent: add --convert to make it temporary";
     case DT_NOT_OWNER:
         return "use --session to name the session that owns the key";
     case DT_MOUNT_POINT:
@@ -318,14 +318,17 @@ int dtctl_fail_right (const char *action, dt_bytes_t path, int code, const char 
 
 int dtctl_fail_answer (const char *action)
 {
-    dtctl_complain ("%s: the node's answer could not be read; see dtctl version", action);
+    dtctl_complain ("%s: the node's answer could not be read; run dtctl version to compare the "
+                    "versions of dtctl and the node",
+                    action);
     return DTCTL_EXIT_ERROR;
 }
 
 int dtctl_fail_written (const char *action)
 {
     dtctl_complain (
-        "%s: the write was done, but the node's answer could not be read; see dtctl version",
+        "%s: the write was done, but the node's answer could not be read; run dtctl version to "
+        "compare the versions of dtctl and the node",
         action);
     return DTCTL_EXIT_UNKNOWN;
 }

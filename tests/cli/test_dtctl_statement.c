@@ -83,8 +83,8 @@ END_TEST
 
 START_TEST (a_wrong_line_is_refused_with_the_place)
 {
-    s_refuse ("if\nput a 1", "this operation is among the conditions", 2, 1);
-    s_refuse ("version a 1", "this condition is among the operations", 1, 1);
+    s_refuse ("if\nput a 1", "an operation is not allowed in the `if` section", 2, 1);
+    s_refuse ("version a 1", "a condition is not allowed in a `then` or `else` section", 1, 1);
     s_refuse ("then get a\nif exists a", "out of order", 2, 1);
     s_refuse ("else get a\nthen get a", "out of order", 2, 1);
     s_refuse ("if set a", "unknown condition", 1, 4);
@@ -126,7 +126,7 @@ START_TEST (wrong_json_is_refused)
     s_refuse ("{\"then\":[{\"verb\":\"get\",\"path\":\"a\",\"vlaue\":1}]}", "no field `vlaue`", 0,
               0);
     s_refuse ("{\"then\":[{\"verb\":\"put\",\"path\":\"a\",\"value\":{\"base64\":\"A\"}}]}",
-              "base64 of `value`", 0, 0);
+              "`value` is not valid base64", 0, 0);
     s_refuse ("{\"if\":[{\"verb\":\"version\",\"path\":\"a\",\"number\":-1}]}",
               "not a 64-bit integer", 0, 0);
     s_refuse ("{\"if\":[{\"verb\":\"version\",\"path\":\"a\",\"number\":1.5}]}",

@@ -428,7 +428,7 @@ def test_a_backup_of_an_idle_group_has_the_current_rules(workspace):
     guarded.admin("group", "set", "103", "read-only=yes")
     guarded.admin("access", "rm", "alice")
     said = guarded.admin("snapshot", "save", "--group", "103", f"{folder}/read-only").err
-    check("rules as of the group's last write" in said and "not ready" not in said, said)
+    check("date from the group's last write" in said and "not ready" not in said, said)
     guarded.cluster.nodes[1].stop()
 
     alone.nodes[1].start(wait=False)

@@ -188,7 +188,7 @@ def test_a_file_removes_nothing_of_another_group(workspace: lib.Workspace) -> No
     node.ctl("snapshot", "restore", other, ".", "--to", "site", "--yes", code=4)
     for path in ("site.sensors", "site.sensors.hall"):
         said = node.ctl("snapshot", "restore", first, path, "--yes", code=3).err
-        check("lived in group 103" in said, said)
+        check("was stored in group 103" in said, said)
     node.ctl("snapshot", "restore", first, ".", "--yes")
     check_equal(listed(node, "."), before)
     for path in ("site.sensors", "site.sensors.hall"):

@@ -298,8 +298,8 @@ static int s_init (dtctl_t *self, const char *file)
     free (key);
     rc = rc ? rc : s_show (self, name, false);
     if (rc == 0 && !dtctl_args_has (&self->args, "open")) {
-        dtctl_complain ("note: from now on only principals have access; to set what all others may "
-                        "do, run dtctl access grant anyone VERB PATH");
+        dtctl_complain ("note: from now on, only principals (registered users) have access; to set "
+                        "what all others may do, run dtctl access grant anyone VERB PATH");
     }
     if (rc == 0) {
         s_note_older_keys (self, line);
@@ -593,7 +593,8 @@ static int s_join (dtctl_t *self, size_t from, char line[LINE_BYTES])
         return 0;
     }
     if (strcmp (verb, "role") == 0 || strcmp (verb, "key") == 0) {
-        return dtctl_usage (self, "the word %s must be followed by a %s", verb, verb);
+        return dtctl_usage (self, "the word `%s` must be followed by %s", verb,
+                            strcmp (verb, "role") == 0 ? "the name of a role" : "a public key");
     }
     if (!strchr (verb, ' ') && !s_is_permission (verb)) {
         return dtctl_usage (self,
@@ -624,8 +625,9 @@ static int s_note_role (dtctl_t *self, const char *name)
 static int s_show_changed (dtctl_t *self, const char *name, bool is_role)
 {
     if (!s_may_see_all (self)) {
-        dtctl_complain ("note: it is done, but you no longer have permission to see all rules; to "
-                        "create an administrator, run dtctl access init on the leader's machine");
+        dtctl_complain ("note: you asked for a change and it is done, but you no longer have "
+                        "permission to see all access rules; to create an administrator, run dtctl "
+                        "access init on the leader's machine");
         return 0;
     }
     return s_show (self, name, is_role);

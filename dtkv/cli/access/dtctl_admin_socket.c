@@ -112,8 +112,9 @@ void dtctl_admin_socket_lead (dtctl_t *self, const char *key)
     if (s_open (&secret, leader.service, &client) == DT_SUCCESS) {
         const dt_call_options_t options = {.group = self->group, .timeout_ms = self->timeout_ms};
         if (dt_code_is_success (dt_client_group_transfer (client, me, &options, NULL, NULL))) {
-            dtctl_complain ("note: node %" PRIu32 " leads now, instead of node %" PRIu32, me,
-                            leader.id);
+            dtctl_complain ("note: node %" PRIu32
+                            " leads now; dtctl transferred the leadership to it from node %" PRIu32,
+                            me, leader.id);
         }
         dt_client_close (&client);
     }

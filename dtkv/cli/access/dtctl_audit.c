@@ -225,8 +225,8 @@ static void s_take_line (s_search_t *self, const char *text, size_t bytes)
     }
     if (line.missing_from) {
         self->lacks = true;
-        dtctl_complain ("audit: the file lacks entries %" PRIu64 " to %" PRIu64 " of group %" PRIu64
-                        "; another node's files may have them",
+        dtctl_complain ("audit: the audit file has no record of log entries %" PRIu64 " to %" PRIu64
+                        " of group %" PRIu64 "; another node's audit files may cover those entries",
                         line.missing_from, line.index, line.group);
     } else if (dtctl_audit_is_wanted (&self->question, &line)) {
         dtctl_audit_deed_t deed;

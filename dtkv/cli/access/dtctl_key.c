@@ -18,8 +18,8 @@ static int s_make_pair (curve_pair_t *pair)
     if (curve_zmq_exists () && curve_zmq_make_pair (pair) == 0) {
         return 0;
     }
-    dtctl_complain ("the libzmq of this system cannot encrypt: it was built without CURVE, which "
-                    "needs libsodium");
+    dtctl_complain ("the installed libzmq cannot encrypt, because it was built without CURVE "
+                    "support; install a libzmq that was built with libsodium");
     return DTCTL_EXIT_ERROR;
 }
 
@@ -117,7 +117,9 @@ static int s_read_cluster_file (key_file_t *file, const char *path)
         return rc;
     }
     if (from.kind == KEY_FILE_CLIENT && from.cluster_key_count == 0) {
-        dtctl_complain ("%s is a client key file that does not contain a cluster key", path);
+        dtctl_complain ("the client key file %s does not contain the cluster's public key; give "
+                        "the cluster key file or its public key instead",
+                        path);
         rc = DTCTL_EXIT_USAGE;
     } else if (from.kind == KEY_FILE_CLIENT) {
         file->cluster_key_count = from.cluster_key_count;
@@ -391,9 +393,9 @@ int dtctl_key (dtctl_t *self)
     }
     if (files != (verb->has_cluster ? 2 : 1)) {
         return dtctl_usage (self, "key %s needs %s", verb->name,
-                            verb->has_cluster
-                                ? "a client key file, and the cluster key file or its public key"
-                                : "one file");
+                            verb->has_cluster ? "two arguments: a client key file, and either the "
+                                                "cluster key file or the cluster's public key"
+                                              : "one file");
     }
     return verb->run (self, arguments[1], verb->has_cluster ? arguments[2] : NULL);
 }

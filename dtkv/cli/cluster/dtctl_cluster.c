@@ -76,8 +76,8 @@ static void s_show_program (dtctl_output_t *out, const s_program_t *program)
     if (*program->version) {
         dtctl_output_simple (out, "  version %s, %s%s", program->version,
                              can_go_back ? "can go back to "
-                             : known     ? "cannot go back to an older one"
-                                         : "not known whether it can go back",
+                             : known     ? "cannot go back to an older version"
+                                         : "not known whether it can be downgraded",
                              can_go_back ? oldest : "");
     }
     dtctl_output_simple (out, "\n");
@@ -148,8 +148,8 @@ static void s_warn_of_insecure (const dt_group_t *config, const admin_node_t *st
         }
     }
     if (*list) {
-        dtctl_complain ("anyone who can connect to these nodes may read and change everything: %s "
-                        "(see cluster-key and insecure in dtd --help)",
+        dtctl_complain ("anyone who can connect to the following nodes may read and change "
+                        "everything: %s (see the settings cluster-key and insecure in dtd --help)",
                         list);
     }
 }
@@ -160,11 +160,11 @@ static bool s_complain_of_stale_rules (const dt_group_t *config, const admin_nod
     bool any = false;
     for (uint32_t i = 0; i < config->members_count; i++) {
         if (states[i].rules_stale) {
-            dtctl_complain (
-                "unhealthy: the access rules of node %" PRIu32
-                " may be outdated, because no node in its setting `members` answers. Start those "
-                "nodes, or add a running node to `members` and restart the unhealthy node",
-                config->members[i].id);
+            dtctl_complain ("unhealthy: the access rules of node %" PRIu32
+                            " may be outdated, because none of the nodes listed in its `members` "
+                            "setting answers. Start those nodes, or add a running node to that "
+                            "setting and restart the unhealthy node",
+                            config->members[i].id);
             any = true;
         }
     }

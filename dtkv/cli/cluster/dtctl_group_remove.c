@@ -86,8 +86,8 @@ static bool s_take_snapshot (const dtctl_nodes_t *work, const dt_group_node_t *n
         bool done = taken && index >= work->read_only;
         if (done || !waits || dtctl_now_ms () >= deadline_ms) {
             dtctl_nodes_show (work, work->group, node->id,
-                              done    ? "has taken a snapshot of the last state"
-                              : taken ? "has not got all entries yet"
+                              done    ? "has taken a snapshot of the group's final state"
+                              : taken ? "has not received all log entries yet"
                                       : dt_code_text (code),
                               "");
             return done;
@@ -156,9 +156,9 @@ static int s_take_places (dtctl_nodes_t *work, dt_node_ids_t *places)
         }
     }
     if (places->count > 0 && dtctl_args_has (&work->ctl->args, "snapshot")) {
-        return dtctl_usage (work->ctl,
-                            "--snapshot and --on cannot be combined: --snapshot is for removing a "
-                            "whole group, --on for leftover replicas on single nodes");
+        return dtctl_usage (
+            work->ctl, "--snapshot and --on cannot be combined: use --snapshot when you remove a "
+                       "whole group, and --on when you remove a leftover replica from a node");
     }
     rc = dtctl_nodes_check_ids (work, places);
     return rc == 0 && work->voters.count == 0 ? s_check_left_over (work, places) : rc;

@@ -208,7 +208,9 @@ static int s_restart (dtctl_nodes_t *work, const dt_group_t *config)
         return s_tell_absent (work);
     }
     if (rc == 0 && done == 0) {
-        dtctl_output_simple (work->ctl->out, "group %" PRIu32 " has failed on no node\n",
+        dtctl_output_simple (work->ctl->out,
+                             "group %" PRIu32
+                             " has not failed on any node, so nothing was restarted\n",
                              work->group);
     }
     return rc ? rc : dtctl_nodes_tell_left (&left);

@@ -99,8 +99,9 @@ static void s_learn_members (s_survey_t *self, dt_client_t *client, uint32_t gro
     }
     for (uint32_t i = 0; i < config->members_count; i++) {
         if (!dtctl_nodes_find (&self->nodes, config->members[i].id)) {
-            dtctl_complain ("node %" PRIu32 " of group %" PRIu32
-                            " was not asked which groups it hosts: run the command again with that "
+            dtctl_complain ("some groups may be left out, because dtctl did not ask node %" PRIu32
+                            " (a member of group %" PRIu32
+                            ") which groups it hosts: run the command again with that "
                             "node as --endpoint",
                             config->members[i].id, group);
             self->incomplete = true;
@@ -229,8 +230,8 @@ static void s_survey (s_survey_t *self)
     }
     if (!may_list) {
         dtctl_complain (
-            "note: mount points were not followed, because that needs the list permission on the "
-            "root (.); a group is left out if it shares no node with the groups shown");
+            "note: dtctl could not look for mounted groups, because you lack the list permission "
+            "on the root (.). Any group that shares no node with the groups shown is left out");
     }
     if (self->groups_count > 0) {
         qsort (self->groups, self->groups_count, sizeof *self->groups, s_compare_groups);
@@ -293,7 +294,9 @@ static int s_visit (dtctl_nodes_t *nodes, const s_group_t *group, bool raises)
     const char *state = raises ? "not raised" : "unknown";
     int code = 0;
     if (level == 0) {
-        snprintf (why, sizeof why, "node %" PRIu32 " does not report it: see dtctl group status",
+        snprintf (why, sizeof why,
+                  "node %" PRIu32
+                  " does not report the group's feature level: see dtctl group status",
                   group->node_id);
         code = DT_TIMEOUT;
     } else if (!raises) {
@@ -322,9 +325,10 @@ static int s_visit_all (s_survey_t *self, bool raises)
         return DTCTL_EXIT_UNAVAILABLE;
     }
     if (left.count > 0) {
-        dtctl_complain ("the level of %" PRIu32
-                        " of %zu groups %s: fix the cause, then run the command again",
-                        left.count, self->groups_count, raises ? "was not raised" : "is unknown");
+        dtctl_complain (
+            "in %" PRIu32
+            " of %zu groups, the feature level %s: fix the cause, then run the command again",
+            left.count, self->groups_count, raises ? "was not raised" : "is unknown");
         return left.denied ? DTCTL_EXIT_DENIED : DTCTL_EXIT_UNAVAILABLE;
     }
     return self->incomplete ? DTCTL_EXIT_UNAVAILABLE : 0;

@@ -108,7 +108,8 @@ int dtctl_members (dtctl_t *self)
     }
     if (rc == 0 && config->joint) {
         fprintf (stderr,
-                 "a change is under way (index %" PRIu64 "): dtctl config commit or abort\n",
+                 "a membership change is under way (index %" PRIu64
+                 "): finish it with dtctl config commit, or cancel it with dtctl config abort\n",
                  config->index);
         s_print_lists ("next", &config->next_voters, &config->next_observers);
     }
@@ -207,7 +208,8 @@ static int s_prepare (dtctl_t *self, const dt_group_t *config, dt_group_plan_t *
     bool forced = dtctl_args_has (&self->args, "force");
     if ((forced || dtctl_args_has (&self->args, "dry-run")) &&
         !admin_group_lives (config, &target->voters)) {
-        fprintf (stderr, "no quorum of these voters is alive: %s\n",
+        fprintf (stderr,
+                 "too few of the voters in the new membership are alive to form a quorum: %s\n",
                  forced ? "the group will not accept writes until a quorum is back"
                         : "the change would be refused without --force");
     }
@@ -220,8 +222,10 @@ static int s_prepare (dtctl_t *self, const dt_group_t *config, dt_group_plan_t *
     int rc = s_ask_patiently (
         self, &(s_wish_t){.action = "change", .plan = target, .deadline_ms = tries->deadline_ms});
     if (rc == 0 && waits) {
-        dtctl_output_simple (self->out, "prepared, both lists decide: dtctl config commit goes on "
-                                        "to the new one, dtctl config abort back\n");
+        dtctl_output_simple (
+            self->out,
+            "prepared: the group now needs a majority of both the old and the new voters. Finish "
+            "the change with dtctl config commit, or cancel it with dtctl config abort\n");
     }
     return rc;
 }
@@ -393,7 +397,7 @@ static int s_votes_already (dtctl_t *self, admin_change_t *change)
         }
     }
     dtctl_output_simple (self->out, "node %" PRIu32 " is a voter%s\n", id,
-                         done ? " already" : ", and at its new address");
+                         done ? " already" : ", and its address has been updated");
     return 0;
 }
 
@@ -602,12 +606,11 @@ static int s_show_end (dtctl_t *self, bool commit)
     }
     if (rc == 0 && !config->joint && waiting > 0 && !commit) {
         dtctl_output_simple (self->out,
-                             "%" PRIu32
-                             " observers would stay observers; now they are to vote once "
-                             "they have caught up\n",
+                             "%" PRIu32 " pending promotions would be cancelled, so those "
+                                        "observers would not become voters after catching up\n",
                              waiting);
     } else if (rc == 0 && !config->joint) {
-        dtctl_output_simple (self->out, "no change is under way\n");
+        dtctl_output_simple (self->out, "no membership change is under way\n");
     } else if (rc == 0) {
         s_print_lists ("before", &config->voters, &config->observers);
         s_print_lists ("and", &config->next_voters, &config->next_observers);
@@ -638,7 +641,7 @@ int dtctl_config (dtctl_t *self)
             &(s_wish_t){.action = verb, .commits = commit, .deadline_ms = s_deadline_ms (self)});
     }
     if (rc == 0) {
-        dtctl_output_simple (self->out, "no change is under way any more\n");
+        dtctl_output_simple (self->out, "the membership change is no longer under way\n");
     }
     return rc;
 }

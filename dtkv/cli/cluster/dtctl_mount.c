@@ -99,7 +99,7 @@ int dtctl_unmount (dtctl_t *self)
     if (!dt_code_is_success (code)) {
         if (code == DT_UNKNOWN_GROUP) {
             dtctl_complain ("unmount %s: if the mounted group and all its data are permanently "
-                            "lost, give --force",
+                            "lost, give --force to remove the mount point anyway",
                             self->args.arguments[0]);
         }
         return dtctl_fail_free ("unmount", path, code, &result);

@@ -27,7 +27,8 @@ void dtctl_trace_end (const char *what, int64_t began_us, const dt_result_t *res
     }
     uint64_t whole_us = (uint64_t) (dtctl_now_ns () / 1000 - began_us);
     if (!result || !dt_result_stages (result, &stages)) {
-        dtctl_complain ("%s took %.2f ms; the node did not report the stages: either it runs an "
+        dtctl_complain ("%s took %.2f ms; the node did not report the time spent in each stage: "
+                        "either it runs an "
                         "older version, or it did not handle the request from the beginning",
                         what, (double) whole_us / 1000);
         return;

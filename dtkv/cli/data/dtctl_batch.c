@@ -218,8 +218,9 @@ static void s_doubt (s_batch_t *self, const char *text, size_t bytes, uint64_t n
 {
     if (!self->doubted && !self->separator && dtctl_line_is_doubtful (text, bytes)) {
         self->doubted = true;
-        dtctl_complain ("line %" PRIu64 ": as a row of a table with tabs, this line would have a "
-                                        "different meaning; give --tabs to read it as a row",
+        dtctl_complain ("line %" PRIu64
+                        ": as a row of a table, this line would have a different meaning. Its tabs "
+                        "were read as spaces; give --tabs to read them as column separators",
                         number);
     }
 }

@@ -210,7 +210,9 @@ int dtctl_quota (dtctl_t *self)
             self, "quota %s: unknown subcommand; the subcommands are set, show and rm", verb);
     }
     if (!show && !text) {
-        return dtctl_usage (self, "quota %s: which path? Use . for the whole group", verb);
+        return dtctl_usage (
+            self, "quota %s: specify which path the quota applies to; use . for the whole group",
+            verb);
     }
     if ((!set && (dtctl_args_has (&self->args, "keys") || dtctl_args_has (&self->args, "bytes") ||
                   dtctl_args_has (&self->args, "warn"))) ||

@@ -132,10 +132,11 @@ static bool s_take_verb (dtctl_statements_t *self, dtctl_words_t *words, const d
                                "create-index, child-version, owner or lock"
                              : "unknown operation; use get, ls, put, rm, mkdir, mv or incr";
     } else if (conditions && !dtctl_verb_is_condition (item->verb)) {
-        problem = "this operation is among the conditions; write `then` before it";
-    } else if (!conditions && dtctl_verb_is_condition (item->verb)) {
         problem =
-            "this condition is among the operations; write conditions after `if` and before `then`";
+            "an operation is not allowed in the `if` section; write `then` before the operation";
+    } else if (!conditions && dtctl_verb_is_condition (item->verb)) {
+        problem = "a condition is not allowed in a `then` or `else` section; write conditions "
+                  "after `if` and before `then`";
     }
     if (problem) {
         words->place = word->written;
@@ -173,8 +174,8 @@ static bool s_take_flag (dtctl_words_t *words, const dtctl_word_t *word, dtctl_s
         item->children = true;
     } else if (!needs.attach || !s_take_attach (words, word, item)) {
         words->place = word->written;
-        return dtctl_words_fail (words,
-                                 "unknown flag for this statement; quote a key that begins with -");
+        return dtctl_words_fail (words, "unknown flag for this statement; if this is a key that "
+                                        "begins with a hyphen, put it in quotes");
     }
     return true;
 }

@@ -49,11 +49,11 @@ static bool s_bytes (s_reader_t *self, const json_t *value, const char *name, si
         dt_buffer_append (words, json_string_value (value), json_string_length (value));
     } else if (json_is_string (base64)) {
         if (dt_base64_read (words, json_string_value (base64), json_string_length (base64))) {
-            return s_fail (self, "the base64 of `%s` is malformed", name);
+            return s_fail (self, "the field `%s` is not valid base64", name);
         }
     } else if (json_is_string (hex)) {
         if (dtctl_text_unhex (words, json_string_value (hex), json_string_length (hex))) {
-            return s_fail (self, "the hex of `%s` is malformed", name);
+            return s_fail (self, "the field `%s` is not valid hexadecimal", name);
         }
     } else if (value) {
         return s_fail (self, "`%s` must be a string, {\"base64\":...} or {\"hex\":...}", name);
@@ -191,7 +191,8 @@ static bool s_item (s_reader_t *self, json_t *object, dtctl_section_t section)
         s_relation (self, json_object_get (object, "relation"), &item) &&
         s_attach (self, json_object_get (object, "attach"), &item);
     if (good && !dtctl_statements_add (self->statements, &item)) {
-        return s_fail (self, "more than %d conditions and operations", DTCTL_STATEMENTS_MAX);
+        return s_fail (self, "the transaction has more than %d conditions and operations",
+                       DTCTL_STATEMENTS_MAX);
     }
     return good;
 }

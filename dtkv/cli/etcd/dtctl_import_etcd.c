@@ -132,7 +132,8 @@ static int s_check_apart (s_import_t *self)
     code = s_has_lease (mirror->from, id, &same);
     int revoked = s_revoke (mirror->to, id);
     if (same) {
-        snprintf (mirror->refusal, sizeof mirror->refusal, "FROM and --to are the same etcd");
+        snprintf (mirror->refusal, sizeof mirror->refusal,
+                  "the source (FROM) and the destination (--to) are the same etcd cluster");
         return DTCTL_ETCD_INVALID;
     }
     return code ? code : revoked;
@@ -156,8 +157,8 @@ static int s_check_room (s_import_t *self)
     if (count > 0 && !dtctl_args_has (&self->dtctl->args, "replace")) {
         snprintf (mirror->refusal, sizeof mirror->refusal,
                   "the destination has %" PRId64
-                  " keys already; --replace copies the keys of FROM over them and removes the keys "
-                  "that FROM does not have",
+                  " keys already; give --replace to overwrite them with the source's keys and to "
+                  "remove any key that the source does not have",
                   count);
         return DTCTL_ETCD_PRECONDITION;
     }

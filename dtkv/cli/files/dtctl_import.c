@@ -217,7 +217,8 @@ static bool s_make_key (s_import_t *self, const dtctl_walk_entry_t *entry)
 static bool s_too_large (s_import_t *self, const char *path, uint64_t bytes, bool exact)
 {
     char why[128];
-    snprintf (why, sizeof why, "it has %s%" PRIu64 " bytes, a value may have %" PRIu64,
+    snprintf (why, sizeof why,
+              "the file has %s%" PRIu64 " bytes, a value may have %" PRIu64 " at most",
               exact ? "" : "at least ", bytes, self->file_bytes_max);
     s_skip (self, path, why);
     return false;
@@ -321,8 +322,8 @@ static bool s_take (s_import_t *self, const dtctl_walk_entry_t *entry)
         return true;
     case DTCTL_WALK_STRAY:
         s_skip (self, entry->path,
-                "its directory holds the first part of a long key name, and this file name is not "
-                "a valid continuation");
+                "export splits a long key name into a directory name and a file name; this file is "
+                "in such a directory, but its name is not a valid second part");
         return true;
     }
     return true;

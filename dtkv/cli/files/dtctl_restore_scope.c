@@ -26,14 +26,15 @@ int dtctl_restore_scope_check_backup (const dtctl_restore_scope_t *self)
         return 0;
     }
     if (mount->group == 0) {
-        dtctl_complain ("%s: nothing was done: %.*s had left group %" PRIu32
-                        " before this backup was taken; use the backup of the group that stored "
-                        "the subtree at that time",
-                        s_restore, (int) mount->path_bytes, (const char *) mount->path,
-                        self->group);
+        dtctl_complain (
+            "%s: nothing was done: the subtree %.*s was no longer stored in group %" PRIu32
+            " when this backup was taken; use the backup of the group that stored "
+            "the subtree at that time",
+            s_restore, (int) mount->path_bytes, (const char *) mount->path, self->group);
     } else {
         dtctl_complain ("%s: nothing was done: the file is a backup of group %" PRIu32
-                        ", and %.*s lived in group %" PRIu32 "; use that group's backup",
+                        ", but the subtree %.*s was stored in group %" PRIu32
+                        " at that time; use that group's backup",
                         s_restore, self->group, (int) mount->path_bytes, (const char *) mount->path,
                         mount->group);
     }

@@ -88,9 +88,10 @@ static int s_keep (const char *path, const char *name, const char *reason)
         error = rename (path, (const char *) kept.data) == 0 ? 0 : errno;
     }
     if (error != 0) {
-        dtctl_complain ("snapshot save: %s is not replaced, because %s, and the old file cannot be "
-                        "kept as %s: %s; save to another file, or remove the old one",
-                        name, reason, (const char *) kept.data, strerror (error));
+        dtctl_complain (
+            "snapshot save: %s is not replaced. The old backup must be kept, because %s, but it "
+            "cannot be renamed to %s: %s. Save to another file, or remove the old one",
+            name, reason, (const char *) kept.data, strerror (error));
     } else {
         dtctl_complain ("note: the previous %s is kept as %s, because %s; remove that file if you "
                         "do not need it",
@@ -136,8 +137,8 @@ static int s_judge (const dtctl_target_t *target, const char *name, bool is_stal
         // A cluster that began again with empty disks passes the old index sooner or later.
         bool is_new_history = voters.changed > 0 && voters.same == 0;
         return is_new_history ? s_keep (target->path, name,
-                                        "the nodes have other data directories than they had when "
-                                        "that backup was taken")
+                                        "the nodes' data directories have been replaced since that "
+                                        "backup was taken")
                               : 0;
     }
     // A cluster that was made again on purpose has a new directory on every node, and so has one

@@ -208,7 +208,7 @@ static int s_permit (const s_restore_t *self)
     dt_buffer_deinit (&question);
     if (!yes) {
         dtctl_complain ("%s: nothing was done: it would change %" PRIu64 " keys and remove %" PRIu64
-                        "; give --yes to proceed, or --dry-run to list them",
+                        "; give --yes to proceed, or --dry-run to list those keys",
                         s_restore, self->set, self->removed);
     }
     return yes ? 0 : DTCTL_EXIT_USAGE;
@@ -303,10 +303,11 @@ static int s_carry_out (s_restore_t *self)
     dtctl_progress_clear (&self->progress);
     dt_txn_destroy (&self->txn);
     if (rc != 0) {
-        dtctl_complain ("%s: %" PRIu64 " of %" PRIu64
-                        " changes were made%s; the same command does the rest if you run it again",
-                        s_restore, self->done, self->created + self->set + self->removed,
-                        rc == DTCTL_EXIT_UNKNOWN ? ", perhaps more" : "");
+        dtctl_complain (
+            "%s: %" PRIu64 " of %" PRIu64
+            " changes were made%s; run the same command again to make the remaining changes",
+            s_restore, self->done, self->created + self->set + self->removed,
+            rc == DTCTL_EXIT_UNKNOWN ? ", perhaps more" : "");
     }
     return rc;
 }

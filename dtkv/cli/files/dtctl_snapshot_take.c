@@ -81,8 +81,8 @@ static void s_renew_rules (dtctl_t *self, uint64_t *index)
     if (code == DT_SESSION_UNKNOWN && result) {
         *index = result->index > *index ? result->index : *index;
     } else {
-        dtctl_complain ("note: the backup contains the access rules as of the group's last write, "
-                        "because the group is not accepting writes: %s",
+        dtctl_complain ("note: the access rules in this backup date from the group's last write "
+                        "and may be outdated, because the group is not accepting writes: %s",
                         dt_code_text (code));
     }
     dt_result_free (&result);
@@ -156,7 +156,8 @@ static int s_find_index_to_reach (dtctl_t *self, uint64_t *index)
         rc = rc ? rc : dtctl_fail (s_save, dt_bytes (NULL, 0), code, result);
         rc = rc ? rc : DTCTL_EXIT_ERROR;
     } else if (!s_node_checks_backups (self) || self->read_mode == DT_READ_STALE) {
-        rc = s_refuse_old ("the group's state machine has no read request that reports its index");
+        rc = s_refuse_old ("dtctl cannot check that the node is up to date, because the group's "
+                           "state machine has no read request that reports its index");
     }
     dt_result_free (&result);
     return rc;

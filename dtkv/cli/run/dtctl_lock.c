@@ -139,9 +139,9 @@ static int s_acquire (s_run_t *self)
 {
     dt_lock_event_t event;
     if (s_waits_for_itself (self)) {
-        dtctl_complain (
-            "lock %s: this command already runs under that lock, and would wait for itself",
-            self->ctl->args.arguments[0]);
+        dtctl_complain ("lock %s: this command is already running under the same lock, so it would "
+                        "wait for itself",
+                        self->ctl->args.arguments[0]);
         return DTCTL_EXIT_PRECONDITION;
     }
     int code = dt_lock_new (&self->lock, self->ctl->client, &self->options);
@@ -164,10 +164,10 @@ static int s_acquire (s_run_t *self)
         return DTCTL_EXIT_PRECONDITION;
     }
     if (event.code == DT_CLIENT_REQ_ERROR) {
-        dtctl_complain (
-            "lock %s: other clients use this lock in a different mode: all clients must give the "
-            "same --semaphore or all must omit it; dtctl lock --list shows the other clients",
-            self->ctl->args.arguments[0]);
+        dtctl_complain ("lock %s: other clients use this lock in a different mode. Either all "
+                        "clients must give the same --semaphore value, or all must omit the flag. "
+                        "dtctl lock --list shows the other clients",
+                        self->ctl->args.arguments[0]);
         return DTCTL_EXIT_PRECONDITION;
     }
     return dtctl_fail_right (self->ctl->command->name, self->options.path, event.code, "lock");

@@ -136,7 +136,7 @@ static void s_check_lease (s_supervisor_t *self)
         self->killing = self->lost = true;
     } else if ((left_ns <= self->options->lease_ns / 3 || self->fd < 0) && !self->asked) {
         self->options->say (self->fd < 0
-                                ? "dtctl is gone: asking the command to exit"
+                                ? "the main dtctl process is gone: asking the command to exit"
                                 : "the lock cannot be renewed: asking the command to exit");
         self->asked = self->lost = true;
         dtctl_family_tell (SIGTERM, s_patience_ms (self));
@@ -147,8 +147,8 @@ static void s_say_who (s_supervisor_t *self, const dtctl_process_t *process, con
 {
     char text[512];
     snprintf (text, sizeof text,
-              "the command has ended, but %s (process %ld), which it started, %s", process->name,
-              (long) process->pid, what);
+              "the command has ended, but a program that it started, %s (process %ld), %s",
+              process->name, (long) process->pid, what);
     self->options->say (text);
 }
 
@@ -248,10 +248,9 @@ static bool s_check_remaining (s_supervisor_t *self)
         self->said = true;
         s_say_who (self, s_culprit (&family, workers),
                    self->has_lease
-                       ? "is still running: the lock is held until that ends. To let a process run "
-                         "without the lock, detach that process itself. Detach a "
-                         "pipeline or a list of commands as a whole: "
-                         "setsid sh -c 'server | logger' &"
+                       ? "is still running: the lock is held until that ends. To let a program run "
+                         "without the lock, start it with setsid. For a pipeline or a list of "
+                         "commands, apply setsid to the whole: setsid sh -c 'server | logger' &"
                        : "is still running although it was asked to exit");
     }
     for (size_t i = 0; !going && self->has_lease && i < family.count; i++) {

@@ -217,15 +217,16 @@ static int s_tell_changes (s_run_t *self, const dt_watch_event_t *event)
 static int s_fail_gap (const dt_watch_event_t *event)
 {
     if (event->code == DT_CLIENT_REQ_ERROR) {
-        dtctl_complain ("cannot resume from index %" PRIu64 ": the group is only at index %" PRIu64
-                        ", so either the group was restored from a backup, or the index belongs to "
-                        "another group or cluster; --restart starts from the current state",
-                        event->index, event->oldest_index);
+        dtctl_complain (
+            "cannot resume from index %" PRIu64 ": the group is only at index %" PRIu64
+            ", so either the group was restored from a backup, or the index belongs to "
+            "another group or cluster; give --restart to watch from the current state instead",
+            event->index, event->oldest_index);
         return DTCTL_EXIT_GAP;
     }
     dtctl_complain ("cannot resume from index %" PRIu64
                     ": the nodes only have the history after index %" PRIu64
-                    "; --restart starts from the current state",
+                    "; give --restart to watch from the current state instead",
                     event->index, event->oldest_index);
     return DTCTL_EXIT_GAP;
 }
@@ -280,8 +281,8 @@ static int s_take_event (s_run_t *self, const dt_watch_event_t *event)
     case DT_WATCH_PROGRESS:
         return s_tell (self, &(s_news_t){event->index, "progress", NULL});
     case DT_WATCH_AWAY:
-        dtctl_complain ("the watch was disconnected from its node: %s; looking for another node to "
-                        "resume the watch, so nothing is lost",
+        dtctl_complain ("the watch was disconnected from its node: %s; looking for another node. "
+                        "The watch will resume where it stopped, so nothing is lost",
                         dt_code_text (event->code));
         return 0;
     case DT_WATCH_GAP:

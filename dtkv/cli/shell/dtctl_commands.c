@@ -218,10 +218,11 @@ const dtctl_command_t dtctl_commands[] = {
      "`dtctl unlock --force`, the command keeps running until the next renewal.\n"
      "\n"
      "Background jobs of the command (`rsync ... &`) keep the lock until they exit. A process that\n"
-     "detaches (nohup, setsid, ssh-agent) does not keep the lock. Neither does a shell that is only\n"
-     "waiting for a detached process. To detach a whole pipeline, use setsid sh -c 'server | logger' &.\n"
-     "If dtctl itself runs under nohup, it may not notice that the command has detached a process with\n"
-     "nohup. In that case, detach the process with setsid.\n"
+     "detaches (nohup, setsid, ssh-agent) does not keep the lock. A shell that is only waiting\n"
+     "for a detached process does not keep the lock either. To detach a whole pipeline, use\n"
+     "setsid sh -c 'server | logger' &.\n"
+     "If dtctl itself runs under nohup, use setsid to detach processes, because dtctl may not\n"
+     "recognize a process that was detached with nohup.\n"
      "A detached server inherits DTCTL_GUARD, so its own dtctl writes fail once the lock is released.\n"
      "To avoid that, start it with env -u DTCTL_GUARD setsid server &.\n"
      "\n"
@@ -255,8 +256,9 @@ const dtctl_command_t dtctl_commands[] = {
      "keepalive   renew a session\n"
      "close       end a session\n"
      "\n"
-     "A session expires when its time to live passes with no keepalive or write. When it ends,\n"
-     "all keys that it owns are removed. The exit code is 3 if the session has already ended.\n"
+     "A session expires if it receives no keepalive or write within its time to live. When a\n"
+     "session ends, the keys it owns are removed. The exit code is 3 if the session has already\n"
+     "ended.\n"
      "A session belongs to one group. To use a session for keys in a mounted subtree, give that\n"
      "subtree's group with --group in each command.\n"
      "\n"
@@ -283,8 +285,8 @@ const dtctl_command_t dtctl_commands[] = {
      "`snapshot save` fails on a node that is lagging or cut off from the others. To save that node's\n"
      "data anyway, give --consistency stale.\n"
      "FILE is replaced atomically and only its owner can read it. To create a new cluster from FILE\n"
-     "or DIR, use `dtd --restore`. If the backup does not contain group 1, also give dtd the\n"
-     "backup's groups with --groups.\n"
+     "or DIR, use `dtd --restore`. If the backup does not contain group 1, also pass --groups\n"
+     "to dtd, with the ids of the groups in the backup.\n"
      "\n"
      "If FILE already holds a backup of the same group with a higher index than the new backup, the\n"
      "cluster may have lost data. In that case, dtctl either fails with exit code 4 or keeps the old\n"
@@ -434,9 +436,9 @@ const dtctl_command_t dtctl_commands[] = {
      "show a node's settings, or change them at run time",
      "settings   print each setting's name, value and source. Settings marked `live` can be\n"
      "           changed at run time\n"
-     "set        change settings immediately. A change lasts until the node restarts, or permanently\n"
-     "           with --keep. It overrides flags, environment variables and the configuration file.\n"
-     "           The value `default` removes the override\n"
+     "set        change settings immediately. A change lasts until the node restarts. With\n"
+     "           --keep, it is permanent. It overrides flags, environment variables and the\n"
+     "           configuration file. The value `default` removes the override\n"
      "\n"
      "  dtctl node settings\n"
      "  dtctl node set log-level debug slow-request 20ms\n"
@@ -445,6 +447,7 @@ const dtctl_command_t dtctl_commands[] = {
      dtctl_node_flags, 1, DTCTL_ARGUMENTS_MAX, dtctl_node},
     {"level", s_cluster, "show|raise",
      "show the feature level of all groups, or raise it to finish an upgrade",
+     "A group's feature level determines which features the group may use.\n"
      "After an upgrade, a group keeps its feature level until a request needs a higher level. Such a\n"
      "request is refused while any member is down, so raise the level as soon as you decide to keep\n"
      "the new version. Once the level is raised, nodes cannot be downgraded to a version that does not\n"
@@ -474,9 +477,9 @@ const dtctl_command_t dtctl_commands[] = {
      "          With --on 3, restart the group on node 3 even if it has not failed there\n"
      "\n"
      "dtctl directly contacts the members of the group given by --group, and any nodes given by --node.\n"
-     "If a node does not answer, run the same command again to finish the job. `group ls` omits all\n"
-     "other nodes, and any group that is hosted only on those nodes. To reach a node that is no longer\n"
-     "a member, give its addresses, as in `group rm 1 --on 3 --node 3=PEER,SERVICE`.\n"
+     "`group ls` lists only those nodes and the groups that they host. If a node does not answer, run\n"
+     "the same command again to finish the job. To reach a node that is no longer a member, give its\n"
+     "addresses, as in `group rm 1 --on 3 --node 3=PEER,SERVICE`.\n"
      "\n"
      "Settings:\n"
      GROUP_SETTINGS_TABLE (SETTING_LINE)
@@ -503,8 +506,8 @@ const dtctl_command_t dtctl_commands[] = {
      "  dtctl import /tmp/sensors --to sensors\n",
      dtctl_unmount_flags, 1, 1, dtctl_unmount},
     {"mounts", s_groups, "", "list the mount points and their groups",
-     "Prints one line per mount point: the path, a tab, and the group. A mount point with group 0 marks\n"
-     "a subtree that is no longer stored in the group that you asked (see --group).\n"
+     "Prints one line per mount point: the path, a tab, and the group. If a line shows group 0,\n"
+     "that subtree is no longer stored in the group that dtctl queried (see --group).\n"
      "\n"
      "  dtctl mounts\n"
      "  dtctl mounts -o table\n",
