@@ -109,7 +109,8 @@ static void s_answer_route (console_call_t *call)
         return;
     }
     if (!console_path_read (&call->path, rest, &call->directory)) {
-        console_refuse (call, 400, DT_INVALID_KEY, "write a percent sign as %%25");
+        console_refuse (call, 400, DT_INVALID_KEY,
+                        "the path has invalid percent-encoding; write a percent sign as %%25");
         return;
     }
     if (call->request->refused) {

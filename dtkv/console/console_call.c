@@ -116,7 +116,9 @@ bool console_call_text (console_call_t *self, const char *name, dt_buffer_t *tex
         return false;
     }
     if (raw && !console_path_decode (text, raw)) {
-        console_refuse (self, 400, DT_INVALID, "%s: write a percent sign as %%25", name);
+        console_refuse (
+            self, 400, DT_INVALID,
+            "the parameter %s has invalid percent-encoding; write a percent sign as %%25", name);
         return false;
     }
     return true;
@@ -130,7 +132,9 @@ bool console_call_place (console_call_t *self, const char *name, dt_buffer_t *pa
         return false;
     }
     if (raw && !console_path_read (path, raw, &directory)) {
-        console_refuse (self, 400, DT_INVALID, "%s: write a percent sign as %%25", name);
+        console_refuse (
+            self, 400, DT_INVALID,
+            "the parameter %s has invalid percent-encoding; write a percent sign as %%25", name);
         return false;
     }
     return true;

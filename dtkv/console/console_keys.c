@@ -44,7 +44,8 @@ static void s_show (console_call_t *self, const dt_result_t *result, bool meta)
         return;
     }
     if (!meta && !node.has_value && past) {
-        console_refuse (self, 409, DT_DIR_EXISTS, "the path was a directory at that index");
+        console_refuse (self, 409, DT_DIR_EXISTS,
+                        "the path was a directory at the requested index, so it had no value");
         return;
     }
     if (!meta && (!node.has_value || console_is_directory (&node))) {
@@ -99,7 +100,7 @@ void console_keys_get (console_call_t *self)
     if (dt_code_is_success (code)) {
         s_show (self, result, meta);
     } else if (code == DT_CLIENT_REQ_ERROR && past) {
-        console_refuse (self, 400, code, "that index is in the future");
+        console_refuse (self, 400, code, "the requested index is in the future");
     } else {
         console_fail (self, code, result);
     }

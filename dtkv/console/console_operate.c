@@ -169,16 +169,17 @@ static int s_confirm_succession (console_call_t *call, const s_request_t *reques
     int code = console_view_config (&asker, request->group, config, &result);
     if (!dt_code_is_success (code)) {
         console_refuse (call, 503, code,
-                        "node %u is an observer; it is not known whether it will replace node %u, "
-                        "so repeat the request",
+                        "node %u is now an observer, but the console could not confirm that it "
+                        "will replace node %u; repeat the request",
                         change->id, change->replaced);
     } else if (admin_change_belongs (config, change->replaced) &&
                admin_change_succeeds (config, change->id) != change->replaced) {
         code = DT_BAD_CHANGE;
-        console_refuse (call, 409, code,
-                        "a member runs an older version: node %u is an observer, but node %u stays "
-                        "a member; remove the old node once the new one has caught up",
-                        change->id, change->replaced);
+        console_refuse (
+            call, 409, code,
+            "node %u is now an observer, but it will not replace node %u automatically, because a "
+            "member runs an older version. Remove the old node once the new one has caught up",
+            change->id, change->replaced);
     }
     dt_result_free (&result);
     free (config);

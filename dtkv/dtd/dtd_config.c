@@ -93,9 +93,9 @@ static void s_compare_data_dirs (dtd_config_t *self, const node_texts_t *file)
     const char *there = file->values[at];
     node_complaint_t remark;
     if (here && there && strcmp (here, there) != 0) {
-        (void) node_complain (&remark,
-                              "data-dir is %.200s, which overrides the value in %.60s (%.200s)",
-                              here, self->config_file, there);
+        (void) node_complain (
+            &remark, "using %.200s as data-dir, although the file %.60s sets data-dir to %.200s",
+            here, self->config_file, there);
         dt_buffer_append (&self->remarks, remark.text, strlen (remark.text) + 1);
     }
 }

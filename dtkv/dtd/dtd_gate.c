@@ -129,12 +129,12 @@ static void s_close (dtd_gate_t *self, struct rlimit *limit)
         s_hear (self->listeners[crowded], false);
         self->deaf[crowded] = true;
         s_hold_back (self, limit, 0);
-        dt_log_error (
-            self->env, "dtd",
-            "%s have all descriptors in use except the %llu reserved ones; new connections wait "
-            "until others close. Raise the open file limit (ulimit -n, LimitNOFILE=)",
-            crowded == 0 ? "clients" : "connections to the peer endpoint",
-            (unsigned long long) s_room (limit));
+        dt_log_error (self->env, "dtd",
+                      "%s have all descriptors in use except the %llu reserved ones, so the node "
+                      "is at its limit on open files. New connections wait until others close. "
+                      "Raise the open file limit (ulimit -n, LimitNOFILE=)",
+                      crowded == 0 ? "clients" : "connections to the peer endpoint",
+                      (unsigned long long) s_room (limit));
     }
 }
 

@@ -178,7 +178,8 @@ static bool s_follow_file (dtd_log_t *self)
         self->torn = false;
         self->lacks_file = false;
         self->watch = (dt_file_watch_t){0};
-        snprintf (text, sizeof text, "dtd: log file %.800s was %s; the log continues here", name,
+        snprintf (text, sizeof text,
+                  "dtd: log file %.800s was %s; the log continues here, in a new file", name,
                   dt_file_fate_text (fate));
         (void) s_say (self, DT_LOG_WARN, text);
     } else if (!self->lacks_file) {

@@ -58,7 +58,7 @@ static void s_gather (dtd_metrics_t *self)
         metrics_add_groups (&self->text, &(metrics_groups_t){self->client, self->env, deadline_ns,
                                                              &self->complaints});
     } else {
-        dt_buffer_printf (&self->complaints, "node: it does not answer its clients\n");
+        dt_buffer_printf (&self->complaints, "node: the node does not answer its clients\n");
     }
     s_add (self, "ready", self->complaints.bytes == 0);
 }

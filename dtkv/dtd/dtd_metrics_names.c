@@ -7,18 +7,19 @@ static const struct {
     const char *help;
 } s_rows[] = {
     // The process.
-    {"build_info", "Always 1. The label has the running version."},
+    {"build_info", "Always 1. The label gives the version of the running program."},
     {"process_start_time_seconds", "Start time of the process, in seconds since 1970."},
     {"process_cpu_seconds_total", "CPU time used by the process."},
-    {"thread_cpu_seconds_total", "CPU time used by the threads with this name."},
+    {"thread_cpu_seconds_total", "CPU time used by threads, by thread name."},
     {"process_resident_memory_bytes", "Resident memory of the process."},
     {"process_open_fds", "Open file descriptors."},
     {"process_max_fds", "Limit on open file descriptors."},
     {"memory_bytes", "Memory used by the data of all groups."},
     {"memory_max_bytes", "Memory limit for data. Above it, writes that add data are refused."},
     {"insecure",
-     "1 if other machines can connect without a client key, unless the setting insecure is yes."},
-    {"rules_stale", "1 if no other node confirms the access rules, so they may be outdated."},
+     "1 if other machines can connect without a client key and the setting insecure is not yes."},
+    {"rules_stale", "1 if this node's access rules may be outdated because no other node has "
+                    "answered its requests for them."},
     {"audit_failing",
      "1 if the audit file cannot be written and its lines are buffered in memory."},
     {"audit_lines_lost_total", "Audit lines missing from this node's audit file."},
@@ -48,7 +49,7 @@ static const struct {
     {"log_write_duration_seconds", "Latency of durable Raft log writes on this node."},
     {"peer_round_trip_seconds", "Round-trip time of heartbeats to another node."},
     // A group: how it serves.
-    {"group_up", "1 if the group responds on this node."},
+    {"group_up", "1 if this node's replica of the group responds to requests."},
     {"group_role_leader", "1 if this node is the group's leader."},
     {"group_ready", "1 if this node can serve linearizable requests for the group."},
     {"group_leader", "Node id of the leader, or 0 if no leader is known."},
@@ -65,7 +66,7 @@ static const struct {
     {"group_lease_ms", "Same as dongting_group_lease_seconds, in milliseconds."},
     {"group_clocks_ok",
      "1 if all members' clocks run at the same rate as the leader's. Reported by the leader."},
-    {"group_level", "Feature level that the group uses."},
+    {"group_level", "Feature level (cluster version) that the group uses."},
     {"group_level_known", "Highest feature level that all members support."},
     // A group: its members, as the leader sees them.
     {"group_member_active", "1 if the leader has heard from the member recently."},
@@ -77,7 +78,7 @@ static const struct {
     {"group_durable_index", "Index of the last entry on this node's disk."},
     {"group_commit_index", "Index of the last entry known to be committed."},
     {"group_applied_index", "Index of the last entry applied to the state machine."},
-    {"group_config_index", "Index of the entry with the current membership."},
+    {"group_config_index", "Index of the log entry that set the group's current membership."},
     {"group_compared_index", "Index at which the replicas' states were last compared."},
     {"group_uncommitted_bytes", "Bytes of log entries waiting for a quorum."},
     {"group_cluster_time_seconds",
@@ -92,7 +93,8 @@ static const struct {
     // A group: its disk, snapshots and backups.
     {"group_disk_ok", "1 if the group's disk is working."},
     {"group_disk_full", "1 if the group's disk is full."},
-    {"group_repairing", "1 if the log has lost entries and is fetching them from other nodes."},
+    {"group_repairing",
+     "1 if this replica has lost log entries and is fetching them from other nodes."},
     {"group_astray", "1 if this replica has diverged and is waiting for a snapshot."},
     {"group_repairs_total", "Times that the log or state was repaired from other nodes."},
     {"group_snapshot_index",

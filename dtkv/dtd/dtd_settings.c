@@ -165,7 +165,8 @@ static int s_read_change (msgpack_cursor_t *cursor, node_texts_t wanted[2], bool
     if (!node_setting_is_live (at)) {
         return node_complain (
             why,
-            "%s cannot be changed at run time: change the flag, variable or file, then restart",
+            "%s cannot be changed at run time: set it with a flag, an environment variable or the "
+            "configuration file, then restart the node",
             node_setting_name (at));
     }
     if (back) {

@@ -54,7 +54,7 @@ static int s_listen (dtetcd_listen_t *self, const char *url, size_t bytes,
         return DT_ERR_USAGE;
     }
     if (secure && !*options->cert) {
-        dt_log_error (env, s_part, "listen: https needs --cert and --cert-key");
+        dt_log_error (env, s_part, "listen: an https URL needs --cert and --cert-key");
         return DT_ERR_USAGE;
     }
     if (self->count == DTETCD_LISTEN_MAX) {
@@ -85,11 +85,12 @@ static int s_check_exposed (const dtetcd_listen_t *self, const dtetcd_options_t 
         return 0;
     }
     if (strcmp (options->insecure, "no") == 0) {
-        dt_log_error (env, s_part,
-                      "insecure: anyone who can connect to %s could read and change all keys. "
-                      "Require client certificates: listen at https://... with --cert, --cert-key "
-                      "and --client-ca. Or, if you trust everyone on the network: --insecure yes",
-                      options->listen);
+        dt_log_error (
+            env, s_part,
+            "insecure: anyone who can connect to %s could read and change all keys. To require "
+            "client certificates, listen on an https:// URL and give --cert, --cert-key and "
+            "--client-ca. If you trust everyone on the network, give --insecure yes instead",
+            options->listen);
         return DT_ERR_USAGE;
     }
     bool meant = strcmp (options->insecure, "yes") == 0;

@@ -11,9 +11,11 @@
 // X (member, name, default, help) for every setting.
 #define DTETCD_SETTINGS(X)                                                                         \
     X (listen, "listen", "http://127.0.0.1:2379",                                                  \
-       "URLs to serve clients on, separated by commas. https:// URLs require cert.")               \
+       "URLs to serve clients on, separated by commas. An https:// URL requires the setting "      \
+       "`cert`.")                                                                                  \
     X (advertise, "advertise", "",                                                                 \
-       "URL that clients use to reach this gateway. Empty: the first URL in listen.")              \
+       "URL that clients use to reach this gateway. Empty: the first URL in the setting "          \
+       "`listen`.")                                                                                \
     X (endpoint, "endpoint", "tcp://127.0.0.1:9332",                                               \
        "Client endpoints of the cluster's nodes, separated by commas, nearest first.")             \
     X (key, "key", "",                                                                             \

@@ -58,9 +58,9 @@ static void s_log_denial (etcd_health_check_t *self)
     if (denied && !self->denied) {
         dt_log_warn (
             self->env, s_part,
-            "the access rules do not allow this gateway to open a session, so writes "
-            "without a login fail. Either the gateway's client key was revoked, or its principal "
-            "was removed or has no write permission. See dtctl access show");
+            "the access rules do not allow this gateway to open a session, so writes from clients "
+            "that have not logged in will fail. Either the gateway's client key was revoked, or "
+            "its principal was removed or has no write permission. See dtctl access show");
     } else if (!denied && self->denied) {
         dt_log_info (self->env, s_part,
                      "the access rules allow this gateway to open a session again");

@@ -99,7 +99,7 @@ static int s_check_inner (const session_machine_t *self, uint32_t operation, con
     msgpack_slice_t payload;
     bool unknown = false;
     if (!s_unpack (body, bytes, &number, &payload, &unknown)) {
-        *text = "the request body must be [ number, bytes ], where number is below 65536";
+        *text = "the request body must be an array [ number, bytes ], where number is below 65536";
         return DTKV_CLIENT_REQ_ERROR;
     }
     const dt_machine_ops_t *ops = self->inner->ops;

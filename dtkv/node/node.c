@@ -139,7 +139,7 @@ static void s_on_wrong_directory (void *argument, uint32_t witness_id)
 {
     const node_t *self = argument;
     node_wrong_directory_mark (self->config, self->env, witness_id);
-    fiber_fatal (DT_ERR_FOREIGN, "this node runs with the wrong data directory");
+    fiber_fatal (DT_ERR_FOREIGN, "this node was started with the wrong data directory");
 }
 
 static int s_open_audit (node_t *self)

@@ -139,8 +139,9 @@ static void s_skip (dtkv_audit_t *audit, uint64_t index)
     pthread_mutex_unlock (&self->lock);
     audit->known = index;
     dt_log_warn (self->env, s_part,
-                 "group %u was restored from a snapshot, so %s lacks some entries and records the "
-                 "gap; the audit files of other nodes may have those entries",
+                 "group %u was restored from a snapshot, so some of its entries are missing from "
+                 "the audit file %s. The file records the gap. The audit files of other nodes may "
+                 "have the missing entries",
                  audit->group_id, self->path);
 }
 
@@ -234,7 +235,7 @@ static void s_change_file (node_audit_t *self, int fd)
     size_t begun = self->progress.begun.bytes;
     if ((begun > 0 && ftruncate (self->fd, lseek (self->fd, 0, SEEK_END) - (off_t) begun) != 0) ||
         fdatasync (self->fd) != 0) {
-        s_fail (self, "cannot finish writing the previous", errno);
+        s_fail (self, "cannot finish writing the previous audit file", errno);
     }
     self->done -= begun;
     node_audit_progress_drop_partial (&self->progress);

@@ -26,8 +26,8 @@ int node_audit_file_open (const char *path, const char **why)
     if (fd < 0 || fstat (fd, &file) != 0) {
         *why = strerror (errno);
     } else if (!S_ISREG (file.st_mode)) {
-        *why = "it is not a regular file, so the node could not find the file's last line after a "
-               "restart";
+        *why = "it is not a regular file; the node needs a regular file so that it can read the "
+               "last line after a restart";
     } else if (flock (fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
         *why = "another node is writing to it";
         close (fd);

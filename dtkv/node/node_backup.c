@@ -214,10 +214,11 @@ static int s_tell_lost (const node_backup_t *self, const log_report_t *report, c
     char lost[32];
     char until[64] = " and later (if any)";
     if (self->index == 0) {
-        dt_log_error (env, s_part,
-                      "nothing is left of group %" PRIu32
-                      " to restore; to skip the group, list only the other groups in --groups",
-                      self->group_id);
+        dt_log_error (
+            env, s_part,
+            "nothing is left of group %" PRIu32
+            " that could be restored; to skip the group, list only the other groups in --groups",
+            self->group_id);
         return DT_ERR_CORRUPT;
     }
     if (report->lost_until <= self->index) {
@@ -309,16 +310,17 @@ static int s_load_saved (node_backup_t *self, const node_config_t *config, uint3
     snprintf (name, sizeof name, "group-%" PRIu32 ".snapshot", group_id);
     int rc = s_load_file (self, config, name, env, vfs);
     if (rc == DT_ERR_NOT_FOUND) {
-        dt_log_error (
-            env, s_part,
-            "%s is missing, but its group is listed in the setting `groups` (default: 1). Add the "
-            "file, or set --groups to the groups that this backup contains, both now and "
-            "when you start the node",
-            name);
+        dt_log_error (env, s_part,
+                      "the backup has no file %s, but the setting `groups` (default: 1) lists that "
+                      "group. Add the file, or list only the backup's groups in --groups. Use the "
+                      "same list when you start the node",
+                      name);
         rc = DT_ERR_INVALID;
     } else if (rc == 0 && self->group_id != group_id) {
-        dt_log_error (env, s_part, "%s is a backup of group %" PRIu32 ": rename or remove it", name,
-                      self->group_id);
+        dt_log_error (env, s_part,
+                      "%s is a backup of group %" PRIu32
+                      ", which does not match the file name; rename or remove the file",
+                      name, self->group_id);
         rc = DT_ERR_INVALID;
     }
     return rc;

@@ -37,8 +37,9 @@ rules_edition_t *node_backup_rules_load (const char *path, const dt_env_t *env)
     if (!rules && rc != DT_ERR_NOT_FOUND) {
         dt_log_warn (env, "backup",
                      "%s/" RULES_FILE_NAME
-                     " cannot be used (%s). Unless the rules group is restored too, each group has "
-                     "the access rules as of its last write; check them with dtctl access show",
+                     " cannot be used (%s). Unless you also restore the group that stores the "
+                     "access rules, each group keeps the rules that were in force at its last "
+                     "write. Check the rules with dtctl access show",
                      path, dt_error_text (rc ? rc : DT_ERR_CORRUPT));
     }
     if (rules && rules->version.index == 0) {

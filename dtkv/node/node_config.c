@@ -107,9 +107,9 @@ static const node_setting_t s_settings[SETTINGS] = {
          "Initial observers (non-voting replicas) of a new group, in the same format as the "
          "setting `members`."},
     [SET_JOIN] = {"join", KIND_CHOICE, "no", 0, 0, s_no_yes,
-                  "Whether the node joins an existing cluster. yes: do not create any groups, and "
-                  "wait to be added to the cluster that the setting `members` lists. no: start "
-                  "new groups with the configured members."},
+                  "Whether the node joins an existing cluster. yes: the node creates no groups and "
+                  "waits to be added to the cluster whose nodes are listed in the setting "
+                  "`members`. no: the node starts new groups with the configured members."},
     [SET_ELECTION_TIMEOUT] = {"election-time", KIND_DURATION, "1s", 50, 60000, NULL,
                               "Election timeout: the minimum time without hearing from the leader "
                               "before a new election starts."},
@@ -119,9 +119,11 @@ static const node_setting_t s_settings[SETTINGS] = {
     [SET_SLEEP_AFTER] = {"sleep-after", KIND_DURATION, "3s", 0, 86400000, NULL,
                          "A group that has had no requests for this long stops sending heartbeats "
                          "until the next request. 0s: groups always send heartbeats."},
-    [SET_READ_LEASE] = {"read-lease", KIND_CHOICE, "yes", 0, 0, protocol_read_leases,
-                        "Who may serve linearizable reads from a lease. yes: the leader and busy "
-                        "replicas; leader: only the leader; no: every read checks with a quorum."},
+    [SET_READ_LEASE] =
+        {"read-lease", KIND_CHOICE, "yes", 0, 0, protocol_read_leases,
+         "Which replicas may hold a read lease, which lets them serve linearizable reads without "
+         "contacting other nodes. yes: the leader and any replica that serves many reads; leader: "
+         "only the leader; no: none, so every such read checks with a quorum."},
     [SET_NODE_ID] = {"node-id", KIND_NUMBER, "1", 1, UINT32_MAX, NULL,
                      "Id of this node, unique in the cluster."},
     [SET_CLUSTER_ID] = {"cluster-id", KIND_NUMBER, "0", 0, UINT64_MAX, NULL,
@@ -134,11 +136,11 @@ static const node_setting_t s_settings[SETTINGS] = {
                        "How work is divided among threads. compact: one thread for everything; "
                        "spread: one thread per subsystem; a number: that many threads for groups; "
                        "auto: choose by the number of processors and groups."},
-    [SET_IO_THREADS] = {"io-threads", KIND_NUMBER, "0", 0, NODE_IO_THREADS_MAX, NULL,
-                        "Number of ZeroMQ threads that carry and encrypt client traffic. The node "
-                        "also starts half as many threads for peer traffic. 0: choose by the "
-                        "number of processors. If the value is 0 and the machine has fewer than 8 "
-                        "processors, unencrypted connections use no extra thread."},
+    [SET_IO_THREADS] =
+        {"io-threads", KIND_NUMBER, "0", 0, NODE_IO_THREADS_MAX, NULL,
+         "Number of ZeroMQ threads that carry and encrypt client traffic. The node also starts "
+         "half as many threads for traffic between nodes. 0: choose by the number of processors; "
+         "with fewer than 8 processors, no separate thread is used for unencrypted connections."},
     [SET_DISK] = {"disk", KIND_CHOICE, "auto", 0, 0, s_disks,
                   "How the Raft log is written: io_uring, thread (blocking calls on a separate "
                   "thread), or auto (io_uring if the kernel allows it)."},
@@ -149,11 +151,11 @@ static const node_setting_t s_settings[SETTINGS] = {
                             NULL,
                             "Maximum amount of Raft log that a group writes between two snapshots. "
                             "A group with little data takes snapshots more often."},
-    [SET_CATCH_UP_RATE] =
-        {"catch-up-rate", KIND_SIZE, "64MiB", MIB, 1024 * 1024 * MIB, NULL,
-         "Rate limit, in bytes per second, for data sent to lagging nodes. All snapshot transfers "
-         "share one limit. The log entries sent to each node have a separate limit of the same "
-         "size, but they are always sent at least 1.5 times as fast as the log grows."},
+    [SET_CATCH_UP_RATE] = {"catch-up-rate", KIND_SIZE, "64MiB", MIB, 1024 * 1024 * MIB, NULL,
+                           "Rate limit, in bytes per second, for data sent to lagging nodes. All "
+                           "snapshot transfers share one limit. Log entries are limited to the "
+                           "same rate, separately for each node. If necessary, the limit for log "
+                           "entries is raised to 1.5 times the rate at which the log grows."},
     [SET_CLIENT_IN_FLIGHT_MAX] =
         {"client-in-flight-max", KIND_NUMBER, "0", 0, 10000000, NULL,
          "Maximum number of unanswered requests per client. All connections with the same client "
@@ -179,8 +181,8 @@ static const node_setting_t s_settings[SETTINGS] = {
         {"history-bytes-total", KIND_SIZE, "64MiB", 64 * KIB, 1024 * 1024 * MIB, NULL,
          "Memory limit for the histories of all groups together. It is divided equally among the "
          "groups that receive writes, and each gets at least 64KiB. If a group's history-bytes-max "
-         "is larger than this limit, that group's share is calculated as if history-bytes-max "
-         "were the total."},
+         "is larger than this limit, the group instead gets its history-bytes-max divided by the "
+         "number of groups that receive writes."},
     [SET_WATCHES_MAX] = {"watches-max", KIND_NUMBER, "1000000", 0, 100000000, NULL,
                          "Maximum number of watches per group on this node."},
     [SET_MAX_CLIENTS] = {"max-clients", KIND_NUMBER, "10000", 1, 100000, NULL,
@@ -405,10 +407,13 @@ static int s_convert_cluster (node_config_t *self, const node_texts_t *texts,
     }
     bool named = self->members->voters.count > 0;
     if (!named && self->members->observers.count > 0) {
-        return node_complain (why, "observers: also list the voters in `members`");
+        return node_complain (
+            why, "observers: this setting requires the setting `members`, which lists the voters");
     }
     if (self->join && !named) {
-        return node_complain (why, "join: list the nodes of the cluster to join in `members`");
+        return node_complain (
+            why,
+            "join: the setting `members` must list the nodes of the cluster that this node joins");
     }
     if (self->join && raft_config_is_member (self->members, self->node_id)) {
         return node_complain (

@@ -127,11 +127,11 @@ START_TEST (wrong_flags_are_refused_with_a_proposal)
     s_refuse ("--recursiv", "unknown flag --recursiv; did you mean --recursive?");
     s_refuse ("--tiemout=5s", "unknown flag --tiemout; did you mean --timeout?");
     s_refuse ("--frobnicate",
-              "unknown flag --frobnicate; if it is an argument, write -- before it");
+              "unknown flag --frobnicate; if it is an argument and not a flag, write -- before it");
     s_refuse ("--lease=5",
               "unknown flag --lease; for a temporary key, use --ttl, or --owned with --session");
     s_refuse ("-r", "unknown flag -r; did you mean -R, --recursive?");
-    s_refuse ("-Rx", "unknown flag -Rx; if it is an argument, write -- before it");
+    s_refuse ("-Rx", "unknown flag -Rx; if it is an argument and not a flag, write -- before it");
     s_refuse ("--timeout", "--timeout needs a value: --timeout DURATION");
     s_refuse ("-t", "--timeout needs a value: --timeout DURATION");
     s_refuse ("--hex=maybe", "--hex is a switch: its value can only be true or false");

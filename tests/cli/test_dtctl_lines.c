@@ -151,8 +151,9 @@ START_TEST (what_is_no_good_row_is_refused)
     s_expect ("put,a\n", "line 1: the value is missing; write '' for an empty value|");
     s_expect ("put,a,5\" wide\n",
               "line 1: a cell that contains a quote must be quoted, with the inner quote doubled|");
-    s_expect ("put,a,\"5\" wide\n",
-              "line 1: text follows the cell's closing quote; write a quote inside a cell twice|");
+    s_expect (
+        "put,a,\"5\" wide\n",
+        "line 1: text follows the cell's closing quote; to put a quote inside a cell, double it|");
 }
 END_TEST
 

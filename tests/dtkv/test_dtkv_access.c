@@ -81,9 +81,9 @@ START_TEST (what_is_wrong_is_said_with_its_line)
     ck_assert_str_eq (s_wrong ("", false), "");
     ck_assert_str_eq (s_wrong ("read a.b\n\nall .\nrole x\noperate\nkey " KEY_A "\n", false), "");
     ck_assert_str_eq (s_wrong ("read a\n\nread a..b", false),
-                      "3 a permission must be followed by a path, or by . for everything");
+                      "3 a permission must be followed by a path, or by a dot (.) for all paths");
     ck_assert_str_eq (s_wrong ("read", false),
-                      "1 a permission must be followed by a path, or by . for everything");
+                      "1 a permission must be followed by a path, or by a dot (.) for all paths");
     ck_assert_str_eq (s_wrong ("operate x", true),
                       "1 the operate permission applies to nodes and groups and takes no path");
     ck_assert_str_eq (s_wrong ("key 12", false), "1 a client key must be 64 lower-case hex digits");

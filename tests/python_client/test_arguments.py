@@ -66,7 +66,7 @@ class Conditions(unittest.TestCase):
     def test_and_and_or_warn_that_they_drop_a_condition_or_operation(self) -> None:
         first: Any
         for first in (If.exists("a"), do.put("a", "1")):
-            with self.assertWarnsRegex(RuntimeWarning, "Put them in a list") as caught:
+            with self.assertWarnsRegex(RuntimeWarning, "put them in a list") as caught:
                 self.assertIs(first or None, first)
             self.assertEqual(caught.filename, __file__)
 

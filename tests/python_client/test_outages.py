@@ -154,7 +154,7 @@ class Tunnels(unittest.TestCase):
         return world
 
     def test_the_error_names_the_leader_that_cannot_be_reached(self) -> None:
-        for leader, why in ((B, "refused"), (A, "node 1 answers at that address")):
+        for leader, why in ((B, "refused"), (A, "node 1 answers at that address instead")):
             for timeout in (0.5, 10, 25):
                 world = self.follower(leader)
                 for work in (

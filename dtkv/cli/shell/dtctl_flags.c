@@ -15,11 +15,12 @@ const dtctl_flag_t dtctl_global_flags[] = {
     {"consistency", 0, "MODE",
      "read consistency: linearizable, readindex or stale (default: linearizable)", false},
     {"max-age", 0, "DURATION", "allow stale reads of data that is at most this old", false},
-    {"min-index", 0, "INDEX", "make reads wait until the node has applied this index", false},
-    {"guard", 0, "LOCK=TOKEN", "write only while the lock is still held with this fencing token",
-     true},
-    {"session", 0, "ID",
-     "write in this session; required to create or change keys owned by the session", false},
+    {"min-index", 0, "INDEX", "make reads wait until the node has applied the log up to this index",
+     false},
+    {"guard", 0, "LOCK=TOKEN",
+     "write only if the lock LOCK is still held with the fencing token TOKEN", true},
+    {"session", 0, "ID", "send writes in session ID; needed to create or change keys that it owns",
+     false},
     {"no-color", 0, NULL, "do not use colours on a terminal", false},
     {"help", 'h', NULL, "show help", false},
     {0},
@@ -67,7 +68,7 @@ const dtctl_flag_t dtctl_global_flags[] = {
 #define S_FLAG_OWNED                                                                               \
     {                                                                                              \
         "owned", 0, NULL,                                                                          \
-            "the session in --session owns the key, which is removed when the session ends", false \
+            "make the session in --session own the key; the key is removed when it ends", false    \
     }
 #define S_FLAG_CONVERT                                                                             \
     {                                                                                              \
@@ -103,11 +104,13 @@ const dtctl_flag_t dtctl_put_flags[] = {
 };
 const dtctl_flag_t dtctl_parents_flags[] = {S_FLAG_PARENTS, {0}};
 const dtctl_flag_t dtctl_member_flags[] = {
-    {"peer", 0, "ENDPOINT", "the new node's address for other nodes: tcp://HOST:9331", false},
-    {"service", 0, "ENDPOINT", "the new node's address for clients: tcp://HOST:9332", false},
+    {"peer", 0, "ENDPOINT",
+     "address at which other nodes reach the new node, such as tcp://HOST:9331", false},
+    {"service", 0, "ENDPOINT",
+     "address at which clients reach the new node, such as tcp://HOST:9332", false},
     {"observer", 0, NULL, "add: keep the node as an observer, which does not vote", false},
-    {"force", 0, NULL, "proceed even if the node has not caught up or no live quorum would remain",
-     false},
+    {"force", 0, NULL,
+     "proceed even if the node has not caught up or the group would lose its quorum", false},
     {"prepare", 0, NULL, "only start the change; then run `config commit` or `config abort`",
      false},
     {"dry-run", 'n', NULL, "only show the old and new membership", false},
@@ -115,7 +118,7 @@ const dtctl_flag_t dtctl_member_flags[] = {
 };
 const dtctl_flag_t dtctl_snapshot_flags[] = {
     {"all", 0, NULL, "save: back up every group on the node", false},
-    {"to", 0, "PATH", "restore: write the subtree to this path instead", false},
+    {"to", 0, "PATH", "restore: write the subtree to PATH instead of its original path", false},
     {"dry-run", 'n', NULL, "restore: only show what would change", false},
     {"keep-new", 0, NULL, "restore: keep keys that are not in the backup", false},
     {"yes", 'y', NULL, "restore: do not ask for confirmation", false},
@@ -123,16 +126,17 @@ const dtctl_flag_t dtctl_snapshot_flags[] = {
 };
 const dtctl_flag_t dtctl_group_flags[] = {
     {"voters", 0, "IDS",
-     "add: the voters, such as 1,2,3 (default: the voters of the group in --group)", false},
+     "add: ids of the voting nodes, such as 1,2,3 (default: the same as in --group)", false},
     {"observers", 0, "IDS",
      "add: the nodes that are observers (non-voting replicas) of the new group", false},
     {"waiting", 0, "IDS",
      "add: nodes that host the group but become members only after `member add`", false},
-    {"node", 0, "NODE", "addresses of an additional node: 4=tcp://HOST:9331,tcp://HOST:9332", true},
+    {"node", 0, "NODE",
+     "id and addresses of another node, such as 4=tcp://HOST:9331,tcp://HOST:9332", true},
     {"snapshot", 0, NULL, "rm: first make the group read-only and take a snapshot on each node",
      false},
     {"on", 0, "IDS",
-     "restart, rm: use only these nodes (default for restart: where the group failed)", false},
+     "restart, rm: act only on these nodes (restart default: where the group failed)", false},
     {"dry-run", 'n', NULL, "only show what would be done on each node", false},
     {0},
 };
@@ -143,8 +147,8 @@ const dtctl_flag_t dtctl_config_flags[] = {
 const dtctl_flag_t dtctl_lock_flags[] = {
     {"shared", 0, NULL, "take a shared lock, which other clients with --shared can also hold",
      false},
-    {"semaphore", 0, "NUMBER", "allow this many holders; all clients must give the same number",
-     false},
+    {"semaphore", 0, "NUMBER",
+     "let this many clients hold the lock at once; all must give the same number", false},
     {"wait", 'w', "DURATION",
      "wait at most this long for the lock; 0ms: do not wait (default: no limit)", false},
     {"lease", 0, "DURATION",
@@ -157,7 +161,8 @@ const dtctl_flag_t dtctl_lock_flags[] = {
 };
 const dtctl_flag_t dtctl_elect_flags[] = {
     {"value", 0, "TEXT", "the name of this candidate", false},
-    {"observe", 0, NULL, "do not take part; print the current leader and each new leader", false},
+    {"observe", 0, NULL,
+     "print the current leader and each new leader, without becoming a candidate", false},
     {"wait", 'w', "DURATION", "give up if not elected within this time (default: no limit)", false},
     {"lease", 0, "DURATION",
      "end the leadership this long after dtctl stops renewing it (default: 10s)", false},
@@ -174,8 +179,8 @@ const dtctl_flag_t dtctl_session_flags[] = {
     {0},
 };
 const dtctl_flag_t dtctl_key_flags[] = {
-    {"cluster", 0, "FILE", "new: the cluster key to trust, given as its file or as its public key",
-     false},
+    {"cluster", 0, "FILE",
+     "new: the cluster key that the client will trust (a key file or a public key)", false},
     {"name", 0, "TEXT", "new: the name of the key's owner", false},
     {"force", 0, NULL, "new, new-cluster: overwrite an existing file; the key in it is lost",
      false},
@@ -185,7 +190,7 @@ const dtctl_flag_t dtctl_key_flags[] = {
 };
 const dtctl_flag_t dtctl_access_flags[] = {
     {"role", 0, NULL, "treat NAME as a role, not a principal", false},
-    {"open", 0, NULL, "init: clients that are not principals keep the access that they have now",
+    {"open", 0, NULL, "init: let clients without a registered key keep their current access",
      false},
     {"name", 0, "TEXT", "init: the administrator's name (default: admin)", false},
     {"cluster", 0, "FILE|KEY", "init: the cluster key to trust if a new client key file is created",
@@ -199,13 +204,13 @@ const dtctl_flag_t dtctl_quota_flags[] = {
     {"bytes", 0, "SIZE",
      "set: maximum total size of names and values, such as 64MiB (default: no limit)", false},
     {"warn", 0, "PERCENT",
-     "set: report the quota as `near` at or above this percentage (default: 80)", false},
-    {"near", 0, NULL, "show: list only quotas that are near or full", false},
+     "set: mark the quota `near` (nearly full) at this percentage used (default: 80)", false},
+    {"near", 0, NULL, "show: list only quotas that are full or nearly full", false},
     {0},
 };
 const dtctl_flag_t dtctl_watch_flags[] = {
-    {"initial", 'i', NULL, "first print the existing keys and an end marker, then the changes",
-     false},
+    {"initial", 'i', NULL,
+     "print the existing keys first, then a line that marks their end, then changes", false},
     {"from", 0, "INDEX",
      "start after this index, which must still be in the history (default: now)", false},
     {"depth", 0, "WHAT",
@@ -218,9 +223,9 @@ const dtctl_flag_t dtctl_watch_flags[] = {
     {"restart", 0, NULL, "if changes were missed, start again from the current state", false},
     {"progress", 0, NULL, "while nothing changes, print the current index every second", false},
     {"count", 'n', "NUMBER",
-     "exit after this many changes, but first print all changes of the last index", false},
-    {"wait", 'w', "DURATION", "exit after this time; the exit code is 4 if --count was not reached",
-     false},
+     "exit after this many changes; changes made by one write are all printed", false},
+    {"wait", 'w', "DURATION",
+     "exit after this time, with code 4 if fewer than --count changes have arrived", false},
     {"together", 0, NULL, "run the command once for all pending changes, not once per change",
      false},
     {"list", 0, NULL, "list the watches on this node and their lag, instead of watching", false},
@@ -242,7 +247,8 @@ const dtctl_flag_t dtctl_audit_flags[] = {
     {"since", 0, "WHEN", "start of the period: an age (2h, 3d) or a UTC time (2026-01-31T23:59)",
      false},
     {"until", 0, "WHEN", "end of the period, in the same form as --since", false},
-    {"who", 0, "WHO", "show only actions of this principal, given by name or number", false},
+    {"who", 0, "WHO", "show only the actions of this principal (user), given by name or number",
+     false},
     {"operation", 0, "NAME", "show only this operation, such as put or remove", false},
     {0},
 };
@@ -326,15 +332,16 @@ const dtctl_flag_t dtctl_import_flags[] = {
      false},
     {"max-file-size", 0, "SIZE",
      "skip files larger than this, such as 64KiB (default: the value size limit)", false},
-    {"acked-log", 0, "FILE", "append each acknowledged key to a file", false},
+    {"acked-log", 0, "FILE", "append the name of each key to FILE once its write is acknowledged",
+     false},
     S_FLAG_SKIP_OK,
     {0},
 };
 const dtctl_flag_t dtctl_import_etcd_flags[] = {
     {"to", 0, "ENDPOINT", "the destination (default: http://127.0.0.1:2379)", false},
-    {"replace", 0, NULL, "allow a non-empty destination, and remove its keys that are not in FROM",
-     false},
-    {"once", 0, NULL, "exit as soon as both sides are in sync", false},
+    {"replace", 0, NULL,
+     "allow a non-empty destination, and remove any keys there that the source lacks", false},
+    {"once", 0, NULL, "exit as soon as the destination has caught up with the source", false},
     {"ca", 0, "FILE", "CA certificates to verify the servers with (default: the system's)", false},
     {"cert", 0, "FILE", "client certificate, for servers that require one", false},
     {"cert-key", 0, "FILE",
@@ -352,7 +359,7 @@ const dtctl_flag_t dtctl_debug_flags[] = {
 };
 const dtctl_flag_t dtctl_node_flags[] = {
     {"all", 0, NULL, "apply to every node of the group, not only the node in --endpoint", false},
-    {"keep", 0, NULL, "set: keep the change across restarts", false},
+    {"keep", 0, NULL, "set: keep the new value when the node restarts", false},
     {"node", 0, "NODE", "with --all, also contact this node: 4=tcp://HOST:9331,tcp://HOST:9332",
      true},
     {0},
@@ -368,9 +375,10 @@ const dtctl_flag_t dtctl_ping_flags[] = {
 };
 
 const dtctl_flag_t dtctl_complete_flags[] = {
-    {"raw", 0, NULL,
-     "include names with spaces or quotes, and leave it to the shell to escape them", false},
-    {"line", 0, "LINE", "complete this bash command line, which ends at the cursor", false},
+    {"raw", 0, NULL, "also print names that contain spaces or quotes; the shell must escape them",
+     false},
+    {"line", 0, "LINE",
+     "print completions for LINE, the text of a bash command line up to the cursor", false},
     {"breaks", 0, "CHARACTERS",
      "with --line: the characters at which bash splits words (COMP_WORDBREAKS)", false},
     {0},

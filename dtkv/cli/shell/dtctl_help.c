@@ -45,7 +45,7 @@ static void s_help_command (dtctl_t *self, const dtctl_command_t *command)
                          command->arguments, command->flags ? " [flags]" : "");
     s_text (self, command->details);
     s_flags (self, "Flags", command->flags);
-    s_text (self, "\nGlobal flags and exit codes: dtctl help\n");
+    s_text (self, "\nRun dtctl help for the global flags and exit codes.\n");
 }
 
 static void s_help_all (dtctl_t *self)
@@ -71,7 +71,7 @@ static void s_help_all (dtctl_t *self)
             "\n"
             "Exit codes\n"
             "  0    success\n"
-            "  1    any other failure, or files were skipped\n"
+            "  1    a failure that is not listed below, or import or export skipped some files\n"
             "  2    invalid command line or input\n"
             "  3    not found: the key or its parent directory does not exist\n"
             "  4    a condition does not hold, or the request conflicts with the current state\n"
@@ -82,8 +82,8 @@ static void s_help_all (dtctl_t *self)
             "  9    data is corrupt\n"
             "  10   txn: the conditions did not hold, and the `else` section ran\n"
             "  11   lock: the lock was lost, and the command was stopped\n"
-            "  12   watch: the missed changes are no longer in the history; audit: the files have "
-            "gaps\n"
+            "  12   watch: changes were missed and are no longer in the history\n"
+            "       audit: entries are missing from the audit files\n"
             "  130  interrupted by SIGINT (after SIGTERM, the shell reports 143)\n"
             "\n"
             "Run dtctl COMMAND --help for the details of a command, with examples.\n");

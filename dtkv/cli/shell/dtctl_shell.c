@@ -47,9 +47,11 @@ static bool s_split (s_line_t *self, const char *line, size_t bytes)
     while (dtctl_words_next (&words, &word)) {
         if (self->count == DTCTL_ARGUMENTS_MAX ||
             (word.bytes && memchr (self->text.data + word.at, 0, word.bytes))) {
-            dtctl_words_fail (&words, self->count == DTCTL_ARGUMENTS_MAX
-                                          ? "too many words; use dtctl batch for many keys"
-                                          : "\\0 is not allowed in the shell; use dtctl batch");
+            dtctl_words_fail (
+                &words,
+                self->count == DTCTL_ARGUMENTS_MAX
+                    ? "the command has too many arguments; to work on many keys, use dtctl batch"
+                    : "a zero byte (\\0) is not allowed in the shell; use dtctl batch");
             break;
         }
         places[self->count++] = word.at;

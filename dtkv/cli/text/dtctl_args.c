@@ -77,8 +77,8 @@ static size_t s_find_letter (const dtctl_args_t *self, char letter)
 static const char *s_instead (const char *argument, size_t bytes)
 {
     static const char *const words[][2] = {
-        {"--prefix", "to read all keys below a directory, run dtctl ls -Rv PATH; dtctl watch PATH "
-                     "watches them without a flag"},
+        {"--prefix", "to read all keys below a directory, run dtctl ls -Rv PATH; to watch them, "
+                     "run dtctl watch PATH"},
         {"--keys-only", "to list only the names of keys, run dtctl ls -R PATH"},
         {"--print-value-only", "dtctl get prints only the value by default"},
         {"--lease", "for a temporary key, use --ttl, or --owned with --session"},
@@ -122,7 +122,7 @@ static void s_unknown (const dtctl_args_t *self, const char *argument, size_t by
         dt_buffer_printf (problem, "; did you mean -%c, --%s?", other, self->flags[flag]->name);
         return;
     }
-    dt_buffer_printf (problem, "; if it is an argument, write -- before it");
+    dt_buffer_printf (problem, "; if it is an argument and not a flag, write -- before it");
 }
 
 // Take a flag's value. DT_ERR_USAGE: it was given already.

@@ -195,7 +195,7 @@ bool dtctl_row_next (dtctl_words_t *self, dtctl_word_t *word)
     }
     if (self->place < self->end && *self->place != row->separator) {
         return dtctl_words_fail (
-            self, "text follows the cell's closing quote; write a quote inside a cell twice");
+            self, "text follows the cell's closing quote; to put a quote inside a cell, double it");
     }
     row->has_begun = true;
     row->has_ended = self->place == self->end;

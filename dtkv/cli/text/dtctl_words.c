@@ -73,7 +73,7 @@ static bool s_read_escape (dtctl_words_t *self)
     static const char names[] = "\\\"nrt0";
     static const char bytes[] = "\\\"\n\r\t";
     if (self->place == self->end) {
-        return dtctl_words_fail (self, "the line ends inside an escape");
+        return dtctl_words_fail (self, "the line ends inside an escape sequence");
     }
     char name = *self->place++;
     if (name == 'x') {

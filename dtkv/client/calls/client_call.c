@@ -301,8 +301,8 @@ int dt_client_compare_and_set_async (dt_client_t *self, dt_bytes_t path,
     }
     // 0 would mean absent, which is another question than "equals 0", which nothing does.
     if (condition->compare != DT_COMPARE_VALUE && !condition->absent && condition->number == 0) {
-        return client_refuse (DT_INVALID, "a version or index must not be 0; set `absent` to "
-                                          "require that the key does not exist");
+        return client_refuse (DT_INVALID, "the version or index in a condition must not be 0; set "
+                                          "`absent` to require that the key does not exist");
     }
     client_call_t call = {DT_OPERATION_COMPARE_AND_SET, SLOT_WRITE, options, callback, user, {0}};
     client_route_call (self, &call, path);

@@ -89,9 +89,9 @@ static int s_ask_plan (dt_client_t *self, dt_admin_t operation, const dt_group_p
         *result_p = NULL;
     }
     if (!s_is_sound (plan, operation)) {
-        return client_refuse (
-            DT_INVALID,
-            "the plan has too many nodes or settings, or an endpoint that is not NUL-terminated");
+        return client_refuse (DT_INVALID,
+                              "the plan for the group lists too many nodes or settings, or one of "
+                              "its endpoints is not NUL-terminated");
     }
     dt_buffer_t body = {0};
     client_plan_write (&body, plan);

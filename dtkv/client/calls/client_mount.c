@@ -206,7 +206,9 @@ static int s_mount (s_mount_t *self, uint32_t group)
     }
     if (holder == group) {
         return s_refuse (self, DT_BAD_CHANGE,
-                         "the path already lives in group %u without a mount point", group);
+                         "the path already lives in group %u without a mount point, so there is no "
+                         "need to mount that group there",
+                         group);
     }
     code = s_prepare (self, group, &left);
     if (code) {
@@ -230,7 +232,7 @@ int dt_client_mount (dt_client_t *self, dt_bytes_t path, uint32_t group,
 {
     s_mount_t mount;
     int code = group ? s_begin (&mount, self, path, options)
-                     : client_refuse (DT_INVALID, "the group to mount must not be 0");
+                     : client_refuse (DT_INVALID, "the id of the group to mount must not be 0");
     if (!group) {
         mount.result = NULL;
     }

@@ -61,15 +61,15 @@ bool client_hints_explain (const client_hints_t *self, const client_loop_t *loop
     const client_link_t *link = &loop->links[hint->link];
     char reason[REASON_BYTES] = "";
     if (link->state == LINK_READY) {
-        snprintf (reason, sizeof reason, ": node %u answers at that address",
+        snprintf (reason, sizeof reason, ": node %u answers at that address instead",
                   (unsigned) link->node_id);
     } else if (link->name && resolver_name_unknown (link->name)) {
         snprintf (reason, sizeof reason, ": " CLIENT_HOST_UNKNOWN, link->name->host,
                   resolver_name_unknown (link->name));
     }
     snprintf (text, text_bytes,
-              "node %u %s the group, but its address %s cannot be reached from here%s; unless that "
-              "node is down, add an endpoint that reaches it, such as a tunnel%s",
+              "node %u %s the group, but its address %s cannot be reached from here%s. If the node "
+              "is running, give the client an endpoint that reaches it, such as a tunnel%s",
               (unsigned) hint->node_id, hint->leads ? "leads" : "hosts", link->address, reason,
               hint->leads ? ", or transfer the leadership to a node that you can reach" : "");
     return true;

@@ -11,7 +11,9 @@
 #include "dtkv/client/connection/client_loop.h"
 
 // A format that takes the name of the host and the resolver's reason.
-#define CLIENT_HOST_UNKNOWN "the cluster names host '%s', which is unknown here: %s"
+#define CLIENT_HOST_UNKNOWN                                                                        \
+    "the cluster refers this client to host '%s', which is unknown here (the name cannot be "      \
+    "resolved): %s"
 
 enum { CLIENT_HINTS_MAX = 8 }; // groups; the oldest hint makes way for another group's
 

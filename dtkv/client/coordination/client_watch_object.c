@@ -511,8 +511,9 @@ int dt_watch_range_new (dt_watch_t **watch_p, dt_client_t *client,
 {
     if (!range || !s_is_valid_range (range, options)) {
         *watch_p = NULL;
-        return client_refuse (DT_INVALID, "a range watch needs a range with bounds of at most "
-                                          "65535 bytes, and a depth other than DT_WATCH_NODE");
+        return client_refuse (DT_INVALID,
+                              "invalid range watch: the range must not be NULL, each bound may "
+                              "have at most 65535 bytes, and the depth must not be DT_WATCH_NODE");
     }
     return s_new (watch_p, client, options, range);
 }
@@ -602,7 +603,8 @@ int dt_watch_restart (dt_watch_t *self)
     }
     return restarts
                ? DT_SUCCESS
-               : client_refuse (DT_INVALID, "a watch can be restarted only after DT_WATCH_GAP");
+               : client_refuse (DT_INVALID,
+                                "a watch can be restarted only after it has reported DT_WATCH_GAP");
 }
 
 void dt_watch_ask (dt_watch_t *self)

@@ -6,7 +6,8 @@
 #define CLIENT_NO_BYTES "an argument is NULL or out of range"
 #define CLIENT_NO_FLAGS "this call takes no flags"
 #define CLIENT_TOO_MANY_LANES                                                                      \
-    "the client has used too many combinations of group and principal; open another client"
+    "this client has sent requests to too many groups or on behalf of too many principals; open "  \
+    "another client"
 
 // Note for this thread why a call ends, as static text.
 void client_note_why (const char *why);

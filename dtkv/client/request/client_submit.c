@@ -420,8 +420,9 @@ int client_request_begin (client_request_t *self, dt_client_t *client, const cli
     size_t bytes = PREFIX_BYTES_MAX + OPTIONS_BYTES_MAX + s_guards_room (options) + body_bytes;
     if (bytes + CLIENT_HEADER_SESSION_BYTES >
         atomic_load_explicit (&client->frame_bytes_max, memory_order_relaxed)) {
-        return client_refuse (DT_TOO_BIG, "the request exceeds the maximum size that the node "
-                                          "takes in one frame (frame_bytes_max)");
+        return client_refuse (
+            DT_TOO_BIG,
+            "the request is larger than the node's limit for one frame (frame_bytes_max)");
     }
     bool own = client_on_io_thread (client);
     bool follow;

@@ -23,8 +23,9 @@ const char *client_secret_refusal (const client_secret_t *self, client_end_t end
                           "it (dtctl access add)"
                         : "the node does not allow this user to connect";
     case CLIENT_END_MECHANISM:
-        return encrypts ? "the node's connections are not encrypted; leave the key out"
-                        : "the node's connections are encrypted; a key is needed";
+        return encrypts
+                   ? "the node's connections are not encrypted; leave the key out when you connect"
+                   : "the node's connections are encrypted; a key is needed";
     case CLIENT_END_MALFORMED:
     case CLIENT_END_ELSE:
         break;

@@ -236,9 +236,9 @@ static int s_judge_rules (s_judge_t *judge, const dtkv_place_t *place)
     }
     int code = dtkv_permit_path (self, PROTOCOL_RIGHT_ADMIN, path->data, path->bytes);
     if (!code && self->access->source && path->bytes > TOP_BYTES) {
-        return s_refuse (
-            self, DTKV_CLIENT_REQ_ERROR,
-            "these access rules are a copy; change them in the group named in @access.copy");
+        return s_refuse (self, DTKV_CLIENT_REQ_ERROR,
+                         "this group has only a copy of the access rules; change them in the group "
+                         "that the key @access.copy names");
     }
     if (!code && !s_changes_rules (place)) {
         code = s_refuse (self, DTKV_CLIENT_REQ_ERROR,

@@ -189,10 +189,10 @@ int dtkv_quota_judge_text (const dtkv_context_t *self, const dtkv_path_t *path,
     }
     if (self->why) {
         dt_buffer_clear (self->why);
-        dt_buffer_printf (self->why,
-                          "a quota must contain the line `keys NUMBER`, `bytes NUMBER` or both, "
-                          "and may contain `warn PERCENT`. A quota is named after the path that it "
-                          "limits, with slashes for dots. Use dtctl quota set to write a quota");
+        dt_buffer_printf (
+            self->why, "a quota must contain the line `keys NUMBER`, `bytes NUMBER` or both, and "
+                       "may contain `warn PERCENT`. A quota's name is the path that it limits, "
+                       "with each dot replaced by a slash. Use dtctl quota set to write a quota");
         dt_buffer_append (self->why, "", 1);
     }
     return DTKV_INVALID_VALUE;

@@ -73,7 +73,9 @@ static const char *s_read_key (msgpack_slice_t rest, dtkv_access_line_t *line)
     }
     line->kind = DTKV_ACCESS_KEY;
     line->number = curve_key_number (key);
-    return line->number > 1 ? NULL : "the client key begins with too many zeros";
+    return line->number > 1 ? NULL
+                            : "this client key cannot be used because it begins with too many "
+                              "zeros; create another key";
 }
 
 static const char *s_read_role (msgpack_slice_t rest, dtkv_access_line_t *line)
@@ -107,7 +109,7 @@ static const char *s_read_grant (msgpack_slice_t verb, msgpack_slice_t rest,
     // Left out by mistake it must not mean everything.
     dtkv_path_t path;
     if (rest.bytes == 0 || dtkv_path_parse (&path, rest.data, rest.bytes, limits) != 0) {
-        return "a permission must be followed by a path, or by . for everything";
+        return "a permission must be followed by a path, or by a dot (.) for all paths";
     }
     line->rights &= ~(uint32_t) PROTOCOL_RIGHT_OPERATE;
     line->text = rest;

@@ -137,7 +137,7 @@ export class Sockets {
 /** Why a handshake failed, if the node did not say. @param {KeySource | undefined} keys */
 function mismatch(keys) {
   return keys
-    ? "the handshake failed: the key file's cluster-key is not this node's, or the node does not encrypt"
+    ? "the handshake failed: either the key file's cluster-key is not this node's cluster key, or the node does not encrypt connections"
     : 'the node may want a key (pass keyFile), or this is not a Dongting node';
 }
 

@@ -172,14 +172,14 @@ def shown(values: Sequence[float], unit: float = 1.0) -> str:
 
 def main() -> int:
     parser = argparse.ArgumentParser(
-        description="This client beside redis-py; see the first lines of this file."
+        description="Compare the speed of this client with that of redis-py."
     )
     parser.add_argument(
         "--build", default=os.path.join(ROOT, "build/release"), help="where dtd was built"
     )
-    parser.add_argument("--seconds", type=float, default=2.0, help="of each measurement")
+    parser.add_argument("--seconds", type=float, default=2.0, help="duration of each measurement")
     parser.add_argument("--turns", type=int, default=5)
-    parser.add_argument("--dir", help="where the data goes: put it on the disk you want to measure")
+    parser.add_argument("--dir", help="data directory, on the disk that you want to measure")
     arguments = parser.parse_args()
     if arguments.dir:
         os.environ["TMPDIR"] = arguments.dir

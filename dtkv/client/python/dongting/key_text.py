@@ -79,7 +79,7 @@ def _read_key(name: str, text: str) -> bytes:
         ).encode()
     if len(text) != 40:
         raise ValueError(
-            f"{name} has {len(text)} characters, but a key has 40, or 64 hexadecimal digits"
+            f"{name} has {len(text)} characters, but a key must be 40 characters or 64 hexadecimal digits"
         )
     for start in range(0, 40, 5):
         digits = [Z85.find(letter) for letter in reversed(text[start : start + 5])]
@@ -87,7 +87,7 @@ def _read_key(name: str, text: str) -> bytes:
             -1 in digits
             or sum(digit * 85**power for power, digit in enumerate(digits)) >= 1 << 32
         ):
-            raise ValueError(f"{name} is not a valid key: a character was changed")
+            raise ValueError(f"{name} is not a valid key: at least one character is wrong")
     return text.encode()
 
 
@@ -121,7 +121,9 @@ class _Settings:
         elif name in ("public-key", "secret-key") and self.section == "curve":
             key = _read_key(name, value)
             if self.pair.setdefault(name, key) != key:
-                raise ValueError(f"a different {name} appears earlier; were two files joined?")
+                raise ValueError(
+                    f"a different {name} appears earlier in the file; were two files joined?"
+                )
 
 
 def parse_key(data: bytes) -> Key:

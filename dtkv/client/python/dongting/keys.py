@@ -66,13 +66,14 @@ def refusal(encrypts: bool, event: str, value: int) -> Tuple[str, bool]:
         ), True
     if event == "mechanism":
         return (
-            "the node's connections are not encrypted; leave the key out"
+            "the node's connections are not encrypted; leave the key out when you connect"
             if encrypts
             else "the node's connections are encrypted; a key is needed"
         ), True
     if event == "detail" and encrypts:
         return (
-            "the key may be wrong: its cluster-key is not this node's, or the node's connections are not encrypted",
+            "the key may be wrong: the key file's cluster-key does not match this node's, "
+            "or the node's connections are not encrypted",
             False,
         )
     if event == "detail":

@@ -190,7 +190,7 @@ class Links:
         if named.link.state != READY:
             why = named.link.trouble or "no answer"
         elif named.node not in (0, named.link.node):
-            why = f"node {named.link.node} answers at that address"
+            why = f"node {named.link.node} answers at that address instead"
         else:
             return ""
         leader = f"node {named.node}" if named.node else "another node"

@@ -90,8 +90,8 @@ class Reply(NamedTuple):
 def _warn_of_truth_test(what: str) -> bool:
     """`a and b` drops one of the two. Raising would break `if condition:`, which Python asks in the same way."""
     warnings.warn(
-        f"`and` and `or` do not combine {what}s: Python keeps one of them and drops the other. Put them in a "
-        "list, [a, b], which means a and b. For a or b, nest a transaction in `otherwise`. To test for a "
+        f"`and` and `or` do not combine {what}s: Python keeps one of them and drops the other. To require both, "
+        "put them in a list: [a, b]. To require either one, nest a transaction in `otherwise`. To test for a "
         f"missing {what}, write `is None`.",
         RuntimeWarning,
         stacklevel=3,
@@ -485,7 +485,7 @@ def put(
     if session is not None:
         if ttl is not None or owned:
             raise ValueError(
-                "session cannot be combined with ttl or owned: an attached key lives as long as its session"
+                "session cannot be combined with ttl or owned: the key is removed when that session ends"
             )
         return Request(
             PUT_ATTACHED,

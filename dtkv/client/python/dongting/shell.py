@@ -174,7 +174,7 @@ class View:
                 to_seconds("stale", stale) or None
             )  # only a linearizable read is 0 seconds old
             if stale < 0:
-                raise ValueError(f"stale must be 0 or more seconds, not {stale}")
+                raise ValueError(f"the argument `stale` must be 0 or more seconds, not {stale}")
         if min_index is not None:
             changes["min_index"] = to_number("min_index", min_index)
         added = [_to_guard(guard) for guard in to_items("guards", guards, "lock")]

@@ -90,7 +90,9 @@ class Sockets:
         else:
             route.needs_address = True
             self.links.expect(
-                address, OPEN_S, f"the name server has not answered for host {host.name!r}"
+                address,
+                OPEN_S,
+                f"the name server has not answered the lookup of host {host.name!r}",
             )
 
     def _looked_up(self, address: str, found: List[str], why: str) -> None:

@@ -158,7 +158,7 @@ class Watch:
         kernel = self._engine.kernel
         if not await kernel.wait(self._ready, kernel.now + timeout):
             raise error_of(
-                TIMEOUT, f"no node serves the watch: {self._cause()}", to_text(self._path)
+                TIMEOUT, f"no node is serving the watch: {self._cause()}", to_text(self._path)
             )
         if self._error:
             raise self._error
@@ -232,7 +232,7 @@ class Watch:
                 failures += 1
             if failures == WARN_AFTER:
                 log.warning(
-                    "no node serves the watch of %r, still trying: %s",
+                    "no node is serving the watch on %r; the client is still trying: %s",
                     to_text(self._path),
                     self._cause(),
                 )
