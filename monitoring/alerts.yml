@@ -16,7 +16,7 @@ groups:
         for: 1m
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.instance }} has a group that is not ready"
+          summary: "{{ $labels.instance }} hosts a Raft group that is not ready to serve requests"
           description: "The node's /readyz page gives the reason. See docs/TROUBLESHOOTING.md."
 
       - alert: DongtingNobodyLeads
@@ -118,7 +118,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} lost data of group {{ $labels.group }} and recovered it from other nodes"
-          description: "The cluster has lost nothing. Check that machine for disk or RAM faults. See docs/TROUBLESHOOTING.md."
+          description: "The cluster has lost nothing. Check this node's machine for disk or RAM faults. See docs/TROUBLESHOOTING.md."
 
       - alert: DongtingClocksDiffer
         expr: dongting_group_clocks_ok == 0
@@ -133,7 +133,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.instance }} is refusing unauthenticated or unencrypted connections"
-          description: "The node's log has the addresses and public keys. See docs/SECURITY.md."
+          description: "The node's log lists the addresses and public keys of the refused clients. See docs/SECURITY.md."
 
       - alert: DongtingInsecure
         expr: dongting_insecure == 1

@@ -183,9 +183,9 @@ static int s_check_hard_state (const s_work_t *work, uint32_t group_id)
         work->groups->lost++;
         dt_log_error (work->env, s_part,
                       "this node hosted group %u, but %s/groups/%u/hard_state is missing, so its "
-                      "data is lost. Restore the data and start the node again (if other groups "
-                      "keep it running: dtctl group restart %u), or replace this node (dtctl "
-                      "member replace)",
+                      "data is lost. Restore the data and start the node again; if the node is "
+                      "still running for other groups, run dtctl group restart %u instead. If you "
+                      "cannot restore the data, replace this node (dtctl member replace)",
                       group_id, work->config->data_dir, group_id, group_id);
     }
     return rc;
@@ -290,8 +290,9 @@ int node_groups_load (node_groups_t *self, vfs_t *vfs, const dt_env_t *env,
     }
     if (rc == 0 && self->count > RAFT_NODE_GROUPS_MAX) {
         rc = DT_ERR_TOO_BIG;
-        dt_log_error (env, s_part, "%s: %zu groups to host, but the limit is %d", config->data_dir,
-                      self->count, RAFT_NODE_GROUPS_MAX);
+        dt_log_error (env, s_part,
+                      "%s: this node has %zu groups to host, but a node can host at most %d",
+                      config->data_dir, self->count, RAFT_NODE_GROUPS_MAX);
     }
     return rc;
 }

@@ -31,12 +31,12 @@ static int s_read (const char *path, const curve_keyring_t *before, curve_keyrin
         keys->pairs[0] = file.own.pairs[1];
         keys->pairs[1] = file.own.pairs[0];
         *state = file.step == KEY_FILE_ANNOUNCED
-                     ? ", the old key, and also accepts the new key; the next step is dtctl key "
+                     ? " (the old key) and also accepts the new key; the next step is dtctl key "
                        "rotate --switch"
-                     : ", the old key; the file has no rotation-step, so the next reload or "
-                       "restart switches to the new key";
+                     : " (the old key); the key file has no rotation-step line, so the node will "
+                       "switch to the new key at its next reload or restart";
     } else if (keys->count > 1) {
-        *state = ", the new key, and still accepts the old key; the next step is dtctl key rotate "
+        *state = " (the new key) and still accepts the old key; the next step is dtctl key rotate "
                  "--finish";
     }
     key_file_wipe (&file);
@@ -105,7 +105,9 @@ int node_keys_begin (const node_config_t *config, const dt_env_t *env, curve_key
         dt_log_info (env, "node", "cluster-key is being rotated: this node presents %s%s",
                      curve_key_text (&keys->pairs[0].public_key, text), state);
     } else if (exposed && config->insecure == NODE_INSECURE_YES) {
-        dt_log_info (env, "node", "whoever reaches %s has full access (insecure yes)", exposed);
+        dt_log_info (env, "node",
+                     "whoever reaches %s has full access, because the setting `insecure` is yes",
+                     exposed);
     } else if (exposed) {
         dt_log_warn (env, "node",
                      "WHOEVER REACHES %s CAN READ AND CHANGE ALL DATA. Create a cluster key (dtctl "

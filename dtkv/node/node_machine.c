@@ -32,9 +32,10 @@ int node_machines_check (const dt_server_machine_t *machines, size_t count, node
         const dt_server_machine_t *machine = &machines[i];
         size_t bytes = machine->name ? strlen (machine->name) : 0;
         if (bytes == 0 || bytes > SESSION_MACHINE_NAME_BYTES_MAX || !machine->create) {
-            return node_complain (
-                why, "machines: entry %zu needs a name of 1 to %d bytes and a create function",
-                i + 1, SESSION_MACHINE_NAME_BYTES_MAX);
+            return node_complain (why,
+                                  "machines: entry %zu in the list of state machines needs a name "
+                                  "of 1 to %d bytes and a create function",
+                                  i + 1, SESSION_MACHINE_NAME_BYTES_MAX);
         }
         if (machine->last != 0 && (machine->group == 0 || machine->last < machine->group)) {
             return node_complain (

@@ -40,9 +40,10 @@ static int s_read_endpoint (s_part_t part, char endpoint[RAFT_ENDPOINT_BYTES_MAX
                        "tcp://host:port (or ipc://@name on one machine), each of at most 95 bytes");
     }
     if (!protocol_endpoint_is_address (endpoint, strlen (endpoint))) {
-        return s_fail (why, "other machines cannot connect to this address; use the machine's name "
-                            "or address, like 1=tcp://10.0.0.1:9331,tcp://10.0.0.1:9332 (the "
-                            "listen addresses in replicate and service can stay as they are)");
+        return s_fail (why,
+                       "other machines cannot connect to this address; use the machine's name or "
+                       "address, like 1=tcp://10.0.0.1:9331,tcp://10.0.0.1:9332 (you need not "
+                       "change the listen addresses in the settings `replicate` and `service`)");
     }
     return 0;
 }

@@ -95,8 +95,8 @@ int node_own_key_renew (const node_config_t *config, const dt_env_t *env, bool i
     }
     (void) unlink (trigger);
     dt_log_info (env, s_part,
-                 "this node has a new key, %s; the node will use the new node key once all its "
-                 "groups have recorded that key",
+                 "this node has a new key, %s; the node will start using this node key once all of "
+                 "its groups have recorded it",
                  curve_key_text (&own->pairs[0].public_key, text));
     return 0;
 }

@@ -43,7 +43,8 @@ int node_plan_write (const dt_server_group_t *plan, const raft_config_t *preset,
         rc = s_read_members (plan, config, why);
     } else if (plan->observers) {
         rc = node_complain (
-            why, "observers '%.60s' are given without members; list the voters in members",
+            why,
+            "`observers` is set to '%.60s', but `members` is not set; list the voters in `members`",
             plan->observers);
     }
     if (rc == 0 && plan->settings) {

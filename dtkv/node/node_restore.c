@@ -63,9 +63,10 @@ static void s_renew_rules (restore_t *self, dt_entry_t *entry)
     self->origin = dt_hash64 (written->data, written->bytes, self->origin) | 1;
     dt_log_info (self->env, s_part,
                  "group %" PRIu32 " gets the access rules from the file " RULES_FILE_NAME
-                 ", which is newer than the group's own copy%s",
+                 ", which is newer than the rules stored in the group%s",
                  self->backup.group_id,
-                 self->rules->version.in_force ? "" : " and says that the rules were removed");
+                 self->rules->version.in_force ? ""
+                                               : "; that file records that the rules were removed");
 }
 
 // Indexes go on far above those that were ever given out.
@@ -348,8 +349,8 @@ static int s_check_leftover (const restore_t *self, const char *path)
     }
     dt_log_warn (self->env, s_part,
                  "node %" PRIu32 " is not a member of group %" PRIu32 " as of entry %" PRIu64
-                 ", the last entry in %s. This copy lacks later writes, and may have access rules "
-                 "that have since been revoked",
+                 ", the last entry in %s. The node's leftover copy of the group lacks later "
+                 "writes, and may have access rules that have since been revoked",
                  backup->node_id, backup->group_id, backup->index, path);
     if (self->config->restores_named_only) {
         return 0;
@@ -372,8 +373,9 @@ static void s_note_rules_group (restore_t *self, uint64_t index)
     }
     if (self->rules->version.index > index) {
         dt_log_warn (self->env, s_part,
-                     "the node knew the access rules as of entry %" PRIu64 " of group %" PRIu32
-                     ", but its replica of that group ends at entry %" PRIu64
+                     "the backed-up node had seen the access rules as of entry %" PRIu64
+                     " of group %" PRIu32
+                     ", but its copy of that group's data ends at entry %" PRIu64
                      ". The restored rules may lack later changes; check them with dtctl access "
                      "show",
                      self->rules->version.index, self->backup.group_id, index);
@@ -403,7 +405,7 @@ static int s_restore_group (restore_t *self, const char *path, const node_backup
         s_note_rules_group (self, index);
         dt_log_info (self->env, s_part,
                      "group %" PRIu32 " is as it was at entry %" PRIu64
-                     "; that entry now has index %" PRIu64,
+                     " of the backup; in the restored group, that entry has index %" PRIu64,
                      backup->group_id, index, backup->index);
     }
     node_backup_deinit (backup);
@@ -481,7 +483,7 @@ static size_t s_name_missing (const restore_t *self)
                          "group %" PRIu32
                          " is left out: a mount point refers to the group, but the group is not in "
                          "this backup; to restore it too, put the snapshots of all groups into one "
-                         "directory, each named group-ID.snapshot",
+                         "directory and name each file group-ID.snapshot",
                          group_id);
             missing++;
         }
@@ -496,8 +498,8 @@ static void s_report (const restore_t *self)
         dt_log_info (self->env, s_part, "%s is complete: start the node", self->config->data_dir);
     } else {
         dt_log_warn (self->env, s_part,
-                     "%s lacks %zu of the groups (listed above); start the node only if you do not "
-                     "need them",
+                     "%s lacks %zu of the groups, as listed above; start the node only if you do "
+                     "not need the missing groups",
                      self->config->data_dir, missing);
     }
 }
@@ -514,8 +516,9 @@ int node_restore_into (vfs_t *vfs, const node_config_t *config, const char *back
     };
     if (config->join) {
         dt_log_error (env, s_part,
-                      "cannot restore a joining node, which gets its data from the cluster; "
-                      "restore the initial members, then let other nodes join them");
+                      "cannot restore a node that is set to join a cluster, because such a node "
+                      "gets its data from the cluster. Restore the initial members first, and then "
+                      "let the other nodes join");
         return DT_ERR_INVALID;
     }
     if (self.identity.cluster_id == 0) {

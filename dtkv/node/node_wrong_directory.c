@@ -25,14 +25,16 @@ static void s_log_remedy (const dt_env_t *env)
 void node_wrong_directory_mark (const node_config_t *config, const dt_env_t *env,
                                 uint32_t witness_id)
 {
-    dt_log_error (env, s_part,
-                  "node %u reports that the group knows this node by another data directory: start "
-                  "it with that one. %s was created later and does not have the cluster's data or "
-                  "access rules, so this node is stopping",
-                  witness_id, config->data_dir);
+    dt_log_error (
+        env, s_part,
+        "node %u reports that the group knows this node by another data directory: start it with "
+        "that one. The current data directory, %s, was created later than the original and does "
+        "not have the cluster's data or access rules, so this node is stopping",
+        witness_id, config->data_dir);
     s_log_remedy (env);
     dt_buffer_t text = {0};
-    dt_buffer_printf (&text, "Node %u has recorded another data directory for node %u.\n",
+    dt_buffer_printf (&text,
+                      "Node %u reported that this is not the original data directory of node %u.\n",
                       witness_id, config->node_id);
     if (node_file_write (config->data_dir, MARK_NAME, &text) != 0) {
         dt_log_error (env, s_part, "cannot write %s/" MARK_NAME ": %s; do not restart this node",
@@ -48,10 +50,11 @@ int node_wrong_directory_check (const node_config_t *config, const dt_env_t *env
     if (access (path, F_OK) != 0) {
         return 0;
     }
-    dt_log_error (env, s_part,
-                  "cannot start: %s records that the group knows this node by another data "
-                  "directory: start it with that one",
-                  path);
+    dt_log_error (
+        env, s_part,
+        "cannot start because this is not the node's original data directory. The file %s records "
+        "that the group knows this node by another data directory: start it with that one",
+        path);
     s_log_remedy (env);
     return DT_ERR_FOREIGN;
 }

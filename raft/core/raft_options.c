@@ -16,7 +16,8 @@ static int s_check_log (const raft_recovered_t *found, const char **reason)
         bool empty = found->log_last == 0 && found->configs_count == 0;
         return empty ? 0
                      : s_fail (reason, DT_ERR_CORRUPT,
-                               "the log has no entries, but a last entry or a configuration was given");
+                               "the log is reported as empty, but also as having a last entry or a "
+                               "configuration entry");
     }
     if (found->log_last < found->log_first) {
         return s_fail (reason, DT_ERR_CORRUPT,

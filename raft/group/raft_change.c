@@ -160,8 +160,8 @@ const char *raft_change_judge_places (const raft_config_t *config, const raft_co
             const raft_node_info_t *other = &config->nodes[j];
             if (j != i && (s_is_at (other, peer) || s_is_at (other, service)) &&
                 s_lives (core, other->id)) {
-                return "another member is at that address, and that member is running; dtctl "
-                       "members lists the addresses";
+                return "another member is at that address and is running; run dtctl members to see "
+                       "which addresses are in use";
             }
         }
     }

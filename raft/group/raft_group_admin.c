@@ -153,8 +153,8 @@ static void s_on_prepare (raft_group_t *self, net_requests_t *requests)
     why = why ? why : raft_change_judge (target, at ? &at->config : NULL);
     why = why ? why : raft_change_judge_places (target, self->core);
     if (!self->peers && target->nodes_count > 1) {
-        why = "this node has no endpoint for other nodes: configure the setting replicate and "
-              "restart the node";
+        why = "this node has no endpoint for other nodes to connect to: configure the setting "
+              "replicate and restart the node";
     }
     if (why) {
         raft_group_refuse_all (self, requests, DT_ERR_BAD_CHANGE, why);

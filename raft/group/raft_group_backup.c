@@ -101,7 +101,7 @@ void raft_group_on_snapshot_read (raft_group_t *self, net_requests_t *requests)
         raft_group_refuse_all (self, requests, DT_ERR_NO_QUORUM,
                                "this snapshot may lack acknowledged writes: the node is cut off, "
                                "has no leader, is behind or was removed. Take the backup from "
-                               "another node, or use the read mode stale to accept old data");
+                               "another node, or set the read mode to `stale` to accept old data");
         return;
     }
     actor_answer (self->actor, self->snapshot, &requests->message);

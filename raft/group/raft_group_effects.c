@@ -75,7 +75,8 @@ static void s_refuse_batch (raft_group_t *self, const raft_effect_t *effect)
     bool named = bound.rc != 0 && bound.rc == effect->refuse.rc;
     if (named) {
         snprintf (text, sizeof text,
-                  "the %s of node %" PRIu32 " is full; removals are still accepted",
+                  "the %s of node %" PRIu32
+                  " is full; requests that remove data are still accepted",
                   bound.rc == DT_ERR_NO_MEMORY ? "memory" : "disk", bound.node);
     }
     raft_group_refuse (self, requests, effect->refuse.from, effect->refuse.to, effect->refuse.rc,

@@ -77,8 +77,9 @@ static void s_ignore_wrong_directory (raft_group_t *self, peer_message_t *peer)
     if (now_ns >= self->wrong_directory_log_ns) {
         self->wrong_directory_log_ns = now_ns + WRONG_DIRECTORY_LOG_NS;
         dt_log_error (self->env, actor_name (self->actor),
-                      "ignoring node %u: its data directory is not the one that group %u has "
-                      "recorded for it. Stop that node, and keep this node's data directory",
+                      "ignoring node %u: it is running with a different data directory from the "
+                      "one that group %u has recorded for it. Stop the ignored node. Do not delete "
+                      "the data directory of the node that logs this message",
                       peer->node_id, self->options.group_id);
     }
     actor_message_t *message = &peer->message;

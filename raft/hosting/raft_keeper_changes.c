@@ -98,7 +98,7 @@ void raft_keeper_begin (raft_keeper_t *self, raft_keeper_request_t *request)
     *place = change;
     if (!fiber_start (actor_group (self->actor), "change", s_carry_out, change, NULL)) {
         raft_keeper_refuse (self, &change->request, DT_ERR_BUSY,
-                            "not enough memory for another change");
+                            "not enough memory for another change to this node's groups");
         s_end (change);
     }
 }

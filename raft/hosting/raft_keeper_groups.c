@@ -113,8 +113,8 @@ static int s_judge (const raft_keeper_t *self, uint32_t group_id, const dt_buffe
 {
     const group_entry_t *entry = group_catalog_find (self->catalog, group_id);
     if (entry && (entry->state == GROUP_REMOVING || entry->state == GROUP_REMOVED)) {
-        *text = "this id belonged to a group that was removed from this node, so the node never "
-                "takes it again; use another id or another node";
+        *text = "a group with this id was removed from this node. Once an id has been removed, the "
+                "node never takes it again; use another id or another node";
         return DT_ERR_DENIED;
     }
     if (entry && (entry->bytes != definition->bytes ||
@@ -152,7 +152,8 @@ static int s_let_in (raft_keeper_t *self, uint32_t group_id, const dt_buffer_t *
         rc = s_open (self, group_id, text);
     }
     if (rc == 0) {
-        dt_log_info (self->env, actor_name (self->actor), "group %u is on this node", group_id);
+        dt_log_info (self->env, actor_name (self->actor), "group %u is hosted on this node",
+                     group_id);
     }
     return rc;
 }
@@ -181,8 +182,8 @@ static const char *s_judge_config (const raft_keeper_t *self, const raft_config_
     const char *text =
         raft_change_judge (config, raft_config_is_member (config, me) ? NULL : config);
     if (!text && !self->options->peer_port && !raft_config_is_sole_voter (config, me)) {
-        text = "this node has no endpoint for other nodes: configure the setting replicate and "
-               "restart the node";
+        text = "this node has no endpoint for other nodes to connect to: configure the setting "
+               "replicate and restart the node";
     }
     return text;
 }
@@ -327,8 +328,8 @@ static const char *s_hint (const raft_keeper_t *self, uint32_t group_id,
                            raft_node_group_state_t state)
 {
     if (state == RAFT_NODE_GROUP_RETIRED) {
-        return "this node is no longer a member, or the group was removed: remove the group from "
-               "this node with dtctl group rm --on";
+        return "this node is no longer a member of the group, or the group was removed; remove the "
+               "leftover replica with dtctl group rm GROUP --on NODE";
     }
     return raft_keeper_is_changing (self, group_id)
                ? "the group is being added, removed or restarted; if this takes a long time, check "

@@ -198,8 +198,8 @@ static bool s_is_from_wrong_directory (raft_keeper_t *self, const peer_message_t
     if (now_ns >= self->rules.warn_directory_ns) {
         self->rules.warn_directory_ns = now_ns + WARN_AGAIN_NS;
         dt_log_error (self->env, actor_name (self->actor),
-                      "ignoring the access rules of node %u: it runs with another data directory "
-                      "than group %u has recorded for it. Stop that node",
+                      "ignoring the access rules of node %u: it is running with a different data "
+                      "directory from the one that group %u has recorded for it. Stop that node",
                       told->node_id, self->seeds.group_id);
     }
     return true;
@@ -248,8 +248,8 @@ static void s_warn_if_unanswered (raft_keeper_t *self, int64_t now_ns)
         rules->warn_ns = now_ns + WARN_AGAIN_NS;
         dt_log_warn (self->env, actor_name (self->actor),
                      "no node in the setting `members` has answered for %" PRId64
-                     " s, so this node may not learn of new or changed access rules. Add a node to "
-                     "`members` that is reachable and runs version 0.3.0 or later",
+                     " s, so this node may not learn of new or changed access rules. Add to "
+                     "`members` a reachable node that runs version 0.3.0 or later",
                      (now_ns - rules->answered_ns) / MS (1000));
     }
 }

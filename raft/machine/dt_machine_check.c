@@ -316,8 +316,8 @@ static void s_go_on_snapshot (s_check_t *self)
     }
     s_end_snapshot (self, BUSY, &self->reading);
     if (s_compare (self,
-                   "two snapshots of the same state (the second was read in pieces while entries "
-                   "were applied)",
+                   "two snapshots of the same state (the second was read in pieces while further "
+                   "entries were being applied)",
                    self->expected, self->read)) {
         dt_buffer_t *old = self->snapshot;
         self->snapshot = self->read;

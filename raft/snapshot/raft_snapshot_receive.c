@@ -287,7 +287,7 @@ static void s_handle (snapshot_receiver_t *self, const peer_message_t *message)
         return;
     }
     dt_log_warn (owner->env, actor_name (owner->actor),
-                 "ignoring a snapshot chunk from node %u, %zu bytes: %s", message->node_id,
+                 "ignoring a snapshot chunk from node %u (%zu bytes): %s", message->node_id,
                  message->bytes, dt_error_text (rc));
     if (rc == DT_ERR_CORRUPT && self->writer && message->node_id == self->from) {
         s_acknowledge (self, message, true);

@@ -287,7 +287,7 @@ static void s_report (snapshot_sender_t *self, int rc)
 {
     raft_snapshots_t *owner = self->snapshots;
     dt_log (owner->env, rc ? DT_LOG_WARN : DT_LOG_INFO, actor_name (owner->actor),
-            "snapshot %llu to node %u, %llu of %llu bytes: %s",
+            "transfer of snapshot %llu to node %u ended after %llu of %llu bytes: %s",
             (unsigned long long) self->info.index, self->node_id, (unsigned long long) self->acked,
             (unsigned long long) self->info.total_bytes, rc ? dt_error_text (rc) : "delivered");
     snapshot_sent_t *sent = raft_snapshots_message_new (SNAPSHOT_SENT);
@@ -360,7 +360,7 @@ void raft_snapshot_send_on_reply (raft_snapshots_t *owner, const peer_message_t 
     int rc = snapshot_reply_decode (message->data, message->bytes, &reply);
     if (rc != 0) {
         dt_log_warn (owner->env, actor_name (owner->actor),
-                     "ignoring a snapshot reply from node %u, %zu bytes: %s", message->node_id,
+                     "ignoring a snapshot reply from node %u (%zu bytes): %s", message->node_id,
                      message->bytes, dt_error_text (rc));
         return;
     }

@@ -132,7 +132,8 @@ static int s_load (dtutl_t *self, const char *directory, uint64_t seq,
         bool sane = key->last_index >= key->first_index &&
                     key->last_index - key->first_index < LOG_INDEX_FILE_BYTES_MAX * 64ull;
         if (!sane || !log_index_decode (index, key, data, bytes)) {
-            *why = "the index file is damaged, or was written before its segment file was reused";
+            *why = "the index file is damaged, or is out of date because its log segment file has "
+                   "since been reused";
             rc = DT_ERR_CORRUPT;
         }
     }
@@ -145,7 +146,7 @@ static void s_show_file (dtutl_t *self, uint32_t group, const char *directory, u
 {
     log_index_t index = {0};
     log_index_key_t key = {0};
-    const char *why = "the segment of this index file no longer exists";
+    const char *why = "the log segment that this index file describes no longer exists";
     json_t *object = dtutl_object ("index", &group);
     int rc = DT_ERR_CORRUPT;
     if (segment && segment->rc == 0) {

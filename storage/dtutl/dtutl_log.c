@@ -308,7 +308,7 @@ static void s_walk (dtutl_t *self, uint32_t group, const dtutl_segment_t *segmen
         case LOG_RUN_MORE:
             rc = s_load (walk);
             why = rc == 0                ? NULL
-                  : rc == DT_ERR_CORRUPT ? "the file is shorter than its records"
+                  : rc == DT_ERR_CORRUPT ? "the file ends before its last record does"
                                          : dt_error_text (rc);
             break;
         case LOG_RUN_UNWRITTEN:

@@ -224,7 +224,7 @@ log_run_result_t log_run_next (log_run_t *self, log_record_t *record)
         dt_crc32c (self->chain, from + CHAIN_CRC_FROM,
                    LOG_RECORD_HEADER_BYTES - CHAIN_CRC_FROM + record->entry.payload_bytes);
     if (chain != record->chain && !dt_planted (DT_PLANTED_NO_CRC_CHAIN)) {
-        return s_bad (self, "the record does not continue the checksum chain");
+        return s_bad (self, "the record's checksum, which also covers earlier records, is wrong");
     }
     record->entry.payload = from + LOG_RECORD_HEADER_BYTES;
     record->offset = self->position;

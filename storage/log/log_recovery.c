@@ -228,7 +228,7 @@ int log_recovery_load_window (log_recovery_t *self, vfs_file_t *file, const log_
     }
     if (unreadable < run->position + run->need) {
         return log_recovery_corrupt (self, segment->header.seq, unreadable, segment->last_index + 1,
-                                     "the disk cannot read this place");
+                                     "the disk cannot read this place in the file");
     }
     if (unreadable < run->position + got) {
         got = unreadable - run->position; // what stands before it may be sound

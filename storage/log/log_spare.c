@@ -207,8 +207,8 @@ static int s_give_up (log_spares_t *self, const log_spare_t *spare, int rc)
     char path[LOG_PATH_BYTES];
     log_spare_path (path, self->directory, spare->number);
     if (!self->told_full) { // it is tried again and again
-        dt_log_warn (self->env, "log", "no space for a segment of %u bytes (%s)", spare->bytes,
-                     path);
+        dt_log_warn (self->env, "log", "no space for a new log segment of %u bytes (%s)",
+                     spare->bytes, path);
     }
     self->told_full = true;
     int unlink_rc = self->vfs->ops->unlink (self->vfs, path);

@@ -156,7 +156,7 @@ static void s_tell_stalled (log_writer_t *self, bool on, int64_t since_ns)
                      self->directory, (long long) taken_ms);
     } else {
         dt_log_info (self->env, actor_name (self->actor),
-                     "the disk under %s completes writes again after stalling for %lld ms",
+                     "the disk under %s is completing writes again after stalling for %lld ms",
                      self->directory, (long long) taken_ms);
     }
     log_writer_stalled_t *stalled = log_writer_message_new (LOG_WRITER_STALLED);

@@ -83,8 +83,8 @@ static int s_scan (log_writer_t *self, const log_writer_open_t *open, log_writer
         return rc;
     }
     dt_log_warn (self->env, actor_name (self->actor),
-                 "the log under %s is damaged in a part that the snapshot covers: discarding the "
-                 "entries before index %llu",
+                 "the log under %s is damaged in a part that is no longer needed because a "
+                 "snapshot covers it: discarding the entries before index %llu",
                  self->directory, (unsigned long long) open->snapshot_index);
     log_batch_unref (&opened->configs);
     opened->terms_count = 0;

@@ -84,8 +84,8 @@ static int s_refuse (const dt_env_t *env, const char *group_path, const char *wh
     dt_log_error (
         env, "data",
         "%s/%s is missing, although the data directory shows that it existed: this node's votes or "
-        "acknowledged writes are lost, so the node must not vote; mount or restore %s/%s as it "
-        "was, or replace the node with one that has a new id (dtctl member replace)",
+        "acknowledged writes are lost, so the node must not vote. Mount or restore %s/%s exactly "
+        "as it was, or replace the node with one that has a new id (dtctl member replace)",
         group_path, what, group_path, what);
     return DT_ERR_CORRUPT;
 }

@@ -193,9 +193,10 @@ static int s_load (const hard_state_options_t *options, vfs_file_t *file, loaded
     loaded->newest = hard_state_slots_newest (loaded->slots);
     return loaded->newest >= 0
                ? 0
-               : s_refuse (options, DT_ERR_CORRUPT,
-                           "the term and vote are lost: the copies that can still be read may be "
-                           "out of date; replace the node under a new id");
+               : s_refuse (
+                     options, DT_ERR_CORRUPT,
+                     "the node's Raft term and vote are lost, because the copies of them that can "
+                     "still be read may be out of date; replace the node under a new id");
 }
 
 static int s_write_slot (hard_state_t *self, const hard_state_value_t *value, uint64_t generation,

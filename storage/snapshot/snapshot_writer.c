@@ -176,7 +176,8 @@ static int s_read_back (snapshot_writer_t *self, snapshot_info_t *info)
     if (rc == 0 && (info->state_digest != self->trailer.state_digest ||
                     info->total_bytes != self->trailer.total_bytes)) {
         rc = DT_ERR_CORRUPT;
-        snprintf (report.why, sizeof report.why, "the data read back belongs to another snapshot");
+        snprintf (report.why, sizeof report.why,
+                  "the file was read back after writing and contains a different snapshot");
     }
     if (rc) {
         dt_log_error (self->store->env, "snapshot",

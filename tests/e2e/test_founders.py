@@ -161,7 +161,7 @@ def test_an_intact_founder_follows_no_leader_that_lost_its_disk(workspace: Works
         )
     cluster.ctl("put", "kept", "impostor")
     intact = cluster.nodes[1].start(wait=False)
-    intact.wait_log(r"ignoring node [23]: its data directory is not the one")
+    intact.wait_log(r"ignoring node [23]: it is running with a different data directory")
     for number in (2, 3):
         cluster.nodes[number].kill()
     check_equal(cluster.ctl("get", "kept", "--consistency", "stale").text, "original")

@@ -194,7 +194,7 @@ END_TEST
 
 START_TEST (snapshot_that_moves_is_found)
 {
-    s_expect (TALLY_SNAPSHOT_MOVES, "read in pieces while entries were applied");
+    s_expect (TALLY_SNAPSHOT_MOVES, "read in pieces while further entries were being applied");
 }
 END_TEST
 

@@ -273,7 +273,7 @@ START_TEST (groups_come_and_go_by_the_application)
     ck_assert_ptr_nonnull (strstr (error, "write a node as"));
     plan = (dt_server_group_t){.observers = "2=tcp://127.0.0.1:1,tcp://127.0.0.1:2"};
     ck_assert_int_eq (dt_server_group_add (node, 7, &plan, error, sizeof error), DT_SERVER_USAGE);
-    ck_assert_ptr_nonnull (strstr (error, "without members"));
+    ck_assert_ptr_nonnull (strstr (error, "but `members` is not set"));
     plan = (dt_server_group_t){.settings = "read-only=no sleep-after=soon"};
     ck_assert_int_eq (dt_server_group_add (node, 7, &plan, error, sizeof error), DT_SERVER_USAGE);
     ck_assert_ptr_nonnull (strstr (error, "'sleep-after=soon': sleep-after is a time"));

@@ -60,7 +60,7 @@ class Locks(unittest.TestCase):
         self.answers = [[0, 7, [7, b"c", 10000]]]
         self.world.result(self.lock.acquire(0))
         self.renewed = [37, 0, None]
-        self.assertIn("not the current grant", str(self.world.result(self.lock.wait_lost(60))))
+        self.assertIn("not that of a current lock", str(self.world.result(self.lock.wait_lost(60))))
 
     def test_a_lock_of_somebody_else_is_not_waited_for_unless_asked(self) -> None:
         self.answers = [[28, 7, None]]

@@ -103,7 +103,7 @@ START_TEST (what_is_no_key_is_told_why)
         {"JTKVSB%%)wK0E.X)V>+}o?pNmC{O&4W4b!Ni{Lh", "truncated"},
         {"JTKVSB%%)wK0E.X)V>+}o?pNmC{O&4W4b!Ni{Lh66", "not a key"},
         {"JTKVSB%%)wK0E.X)V>+}o?pNmC{O&4W4b!Ni{Lh~", "character"},
-        {"#####B%%)wK0E.X)V>+}o?pNmC{O&4W4b!Ni{Lh6", "changed"},
+        {"#####B%%)wK0E.X)V>+}o?pNmC{O&4W4b!Ni{Lh6", "characters is wrong"},
         {"00112233445566778899aabbccddeeff00112233445566778899aabbccddeefg", "character"},
         {"00112233445566778899aabbccddeeff00112233445566778899aabbccddeeff0", "not a key"},
     };
@@ -229,7 +229,7 @@ START_TEST (what_is_wrong_is_told_by_name_and_without_the_key)
         {secret, "", "secret-key: it is empty"},
         {"    secret-key = ", "    secret-key ", "line 6: "},
         {"curve\n", "other\n", "an old key pair"},
-        {"curve-old", "curve", "a different value appears earlier"},
+        {"curve-old", "curve", "has a different value earlier in the file"},
         {"\"cluster\"", "clutser", "kind must be cluster or client"},
         {"metadata", "metadata\ncluster-key = \"x,y\"", "cluster-key: it is truncated"},
         {"metadata", "metadata\nname = 'a\"b'", "a quote"},

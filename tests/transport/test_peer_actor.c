@@ -258,8 +258,8 @@ START_TEST (a_second_process_with_a_nodes_id_is_refused_on_both_sides)
     s_pair (&one, &two, &(peer_fixture_options_t){.dead_after_ms = 300});
     peer_fixture_node_t *copy = peer_fixture_start (&(peer_fixture_options_t){.node_id = 2});
     peer_fixture_name (copy, 0, 1, peer_fixture_endpoint (one));
-    peer_fixture_wait (peer_fixture_logged ("node 2 is claimed by two processes: incarnation",
-                                            "does not answer there and is refused"));
+    peer_fixture_wait (peer_fixture_logged ("node 2 is claimed by two processes: one process",
+                                            "Messages from the second process are refused"));
     peer_fixture_wait (
         peer_fixture_logged ("node 1 refuses this node", "node 2 is claimed by two processes"));
     peer_fixture_send (copy, &(peer_fixture_send_t){.node_id = 1, .kind = 9, .count = 1});
@@ -393,7 +393,8 @@ START_TEST (versions_and_own_ids_are_refused)
     s_read_refusal (sender, PEER_REFUSAL_VERSION, PEER_PROTOCOL_VERSION);
     s_send_frame (sender, &(peer_header_t){1, 1, 1, 55, 4}, 1, 5);
     s_read_refusal (sender, PEER_REFUSAL_CLAIMED, peer_fixture_boot_id (one));
-    peer_fixture_wait (peer_fixture_logged ("node 1 is claimed by two processes", "this process"));
+    peer_fixture_wait (
+        peer_fixture_logged ("node 1 is claimed by two processes", "same node id as this one"));
     zmq_close (sender);
 }
 END_TEST

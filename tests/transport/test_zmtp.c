@@ -86,7 +86,7 @@ enum { DIALOGS = sizeof s_dialogs / sizeof *s_dialogs };
 #define OPENING      SIGNATURE "\3"
 #define DEALERS_3    OPENING "\1NULL" ZEROS_16 ZEROS_16 ZEROS_16 READY
 #define ZEROS_47     ZEROS_16 ZEROS_16 "\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0"
-#define NO_NODE      "end: its ZMTP greeting is not that of a node\n"
+#define NO_NODE      "end: its ZMTP greeting is older than any that a Dongting node sends\n"
 
 // What a DEALER hears.
 static const s_dialog_t s_answers[] = {

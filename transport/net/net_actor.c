@@ -191,9 +191,9 @@ static void s_on_request (net_t *self, const net_client_t *client,
         group = &self->keeper; // it also knows who hosts a group that is not here
     }
     if (!group) {
-        net_refuse (
-            self, client, request->id, DT_ERR_UNKNOWN_GROUP,
-            "this node has no such group; the reply to a hello request lists the node's groups");
+        net_refuse (self, client, request->id, DT_ERR_UNKNOWN_GROUP,
+                    "this node has no such group; send a `hello` request to get the list of the "
+                    "node's groups");
         return;
     }
     uint16_t kind = 0;

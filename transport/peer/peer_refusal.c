@@ -56,8 +56,9 @@ static void s_log_foreign (const peer_links_t *links, peer_refusal_code_t code,
         break;
     case PEER_REFUSAL_CLAIMED:
         dt_log_error (links->env, "peers",
-                      "node %" PRIu32 " is claimed by two processes: this process and another one, "
-                                      "whose messages are refused; stop one of the two",
+                      "node %" PRIu32
+                      " is claimed by two processes: another process uses the same node id as this "
+                      "one, and its messages are refused. Stop one of the two processes",
                       links->node_id);
         break;
     default:
@@ -105,7 +106,8 @@ bool peer_refuse_foreign (peer_refuser_t *self, const peer_links_t *links,
         return false;
     }
     if (s_permits (&self->refusal_ns[code], REFUSAL_EVERY_NS, now_ns)) {
-        s_tell (links, route, code, "refused; see the log of this node", expected);
+        s_tell (links, route, code,
+                "the message was refused; see the log of the node that refused it", expected);
     }
     if (s_permits (&self->log_ns[code], LOG_EVERY_NS, now_ns)) {
         s_log_foreign (links, code, frame);
@@ -135,8 +137,8 @@ void peer_refuse_life (peer_link_t *peer, const transport_route_t *route,
     bool claimed = life == PEER_LIFE_CLAIMED;
     if (s_permits (&peer->refusal_ns, REFUSAL_EVERY_NS, now_ns)) {
         s_tell (links, route, claimed ? PEER_REFUSAL_CLAIMED : PEER_REFUSAL_UNPROVEN,
-                claimed ? "another process answers for this node id"
-                        : "nobody answers at the address of this node id",
+                claimed ? "another process is already running with this node id"
+                        : "no process answers at the address recorded for this node id",
                 claimed ? peer->identity.boot_id : 0);
     }
     if (claimed && !peer_identity_insists (&peer->identity, header->boot_id, now_ns)) {
@@ -147,9 +149,10 @@ void peer_refuse_life (peer_link_t *peer, const transport_route_t *route,
     }
     if (claimed) {
         dt_log_error (links->env, "peers",
-                      "node %" PRIu32 " is claimed by two processes: incarnation %016" PRIx64
-                      " answers at %s; incarnation %016" PRIx64
-                      " does not answer there and is refused; stop the refused process",
+                      "node %" PRIu32
+                      " is claimed by two processes: one process (incarnation %016" PRIx64
+                      ") answers at %s, and the other (incarnation %016" PRIx64
+                      ") does not. Messages from the second process are refused; stop that process",
                       peer->node_id, peer->identity.boot_id,
                       peer->endpoint[0] ? peer->endpoint : "an unknown address", header->boot_id);
     } else {
@@ -164,13 +167,14 @@ void peer_refuse_life (peer_link_t *peer, const transport_route_t *route,
 void peer_refuse_key (peer_link_t *peer, const transport_route_t *route, int64_t now_ns)
 {
     if (s_permits (&peer->refusal_ns, REFUSAL_EVERY_NS, now_ns)) {
-        s_tell (peer->links, route, PEER_REFUSAL_KEY, "this node id has its own node key", 0);
+        s_tell (peer->links, route, PEER_REFUSAL_KEY,
+                "a node with this id must authenticate with its own node key", 0);
     }
     if (s_lasts (peer->links, &peer->strange_since_ns, &peer->strange_ns, now_ns) &&
         s_permits (&peer->refuse_log_ns, LOG_EVERY_NS, now_ns)) {
         dt_log_error (peer->links->env, "peers",
                       "refused a peer that claims to be node %" PRIu32
-                      ": it has the cluster key, but not the node key of that node",
+                      ": it has the cluster key, but not that node's own key",
                       peer->node_id);
     }
 }
@@ -178,7 +182,8 @@ void peer_refuse_key (peer_link_t *peer, const transport_route_t *route, int64_t
 void peer_advise_key (peer_link_t *peer, const transport_route_t *route, int64_t now_ns)
 {
     if (s_permits (&peer->refusal_ns, LOG_EVERY_NS, now_ns)) {
-        s_tell (peer->links, route, PEER_REFUSAL_KEY, "this node id has a newer node key", 0);
+        s_tell (peer->links, route, PEER_REFUSAL_KEY,
+                "a newer node key is recorded for this node id", 0);
     }
 }
 
@@ -240,8 +245,9 @@ void peer_refused_us (peer_link_t *peer, const uint8_t *data, size_t bytes, int6
     case PEER_REFUSAL_KEY:
         dt_log_error (links->env, "peers",
                       "node %" PRIu32 " refuses this node: the group knows node %" PRIu32
-                      " by another key than that in node.key of this data directory; restore that "
-                      "file, or replace the node with one that has a new id (dtctl member replace)",
+                      " by another key than that in node.key in this node's data directory. "
+                      "Restore the original node.key file, or replace the node with one that has a "
+                      "new id (dtctl member replace)",
                       peer->node_id, links->node_id);
         break;
     case PEER_REFUSAL_VERSION:

@@ -22,10 +22,10 @@
     X (SLEEP_AFTER, "sleep-after", DURATION, 0, 86400000, 0, RAFT, DT_LEVEL_FIRST,                 \
        "a time from 0s (the group never sleeps) to 24h")                                           \
     X (READ_LEASE, "read-lease", LEASE, 0, 2, 1, RAFT, DT_LEVEL_FIRST,                             \
-       "leader, yes, or no: linearizable reads use a lease on the leader only, on any replica, "   \
-       "or not at all")                                                                            \
+       "leader, yes, or no: linearizable reads may use a lease on the leader only (leader), on "   \
+       "any replica (yes), or never (no)")                                                         \
     X (SNAPSHOT_AFTER, "snapshot-after", SIZE, 64 * GROUP_SETTINGS_KIB, GROUP_SETTINGS_TIB, 0,     \
-       RAFT, DT_LEVEL_FIRST, "an amount of log from 64KiB to 1TiB")                                \
+       RAFT, DT_LEVEL_FIRST, "a log size from 64KiB to 1TiB")                                      \
     X (HISTORY_BYTES_MAX, "history-bytes-max", SIZE, 64 * GROUP_SETTINGS_KIB, GROUP_SETTINGS_TIB,  \
        0, MACHINE, DT_LEVEL_FIRST, "a memory size from 64KiB to 1TiB")                             \
     X (READ_ONLY, "read-only", SWITCH, 0, 1, 0, RAFT, DT_LEVEL_FIRST, "yes or no")                 \

@@ -33,7 +33,7 @@
     X (NOT_TEMP_NODE, 19, "not a temporary node")                                                  \
     X (IS_TEMP_NODE, 20, "a temporary node")                                                       \
     X (INVALID_TTL, 21, "invalid time to live")                                                    \
-    X (TTL_INDEX_MISMATCH, 22, "the time to live was renewed meanwhile")                           \
+    X (TTL_INDEX_MISMATCH, 22, "the time to live has since been renewed")                          \
     X (UNDER_TEMP_DIR, 23, "under a temporary directory")                                          \
     X (PARENT_IS_LOCK, 24, "the parent is a lock")                                                 \
     X (NOT_LOCK_NODE, 25, "not a lock")                                                            \
@@ -41,24 +41,24 @@
     X (LOCK_BY_SELF, 27, "locked by the caller")                                                   \
     X (LOCK_BY_OTHER, 28, "locked by somebody else")                                               \
     X (BATCH_ABORTED, 29, "not done because another item of the batch failed")                     \
-    X (BATCH_TOO_LARGE, 30, "batch too large: over the limit of one request")                      \
+    X (BATCH_TOO_LARGE, 30, "batch too large for a single request")                                \
     X (SESSION_UNKNOWN, 31, "the session does not exist or has expired")                           \
-    X (SESSION_SEQ_STALE, 32, "session sequence below the acknowledged one")                       \
+    X (SESSION_SEQ_STALE, 32, "the sequence number was already acknowledged")                      \
     X (SESSION_WINDOW_FULL, 33, "too many unacknowledged writes in the session")                   \
     X (TOO_MANY_SESSIONS, 34, "too many sessions")                                                 \
     X (INVALID_CURSOR, 35, "invalid list cursor")                                                  \
-    X (NOT_A_COUNTER, 36, "not a counter, or out of its range")                                    \
-    X (FENCED, 37, "not the current grant of the lock")                                            \
-    X (TOO_MANY_OWNED, 38, "the session owns too much")                                            \
-    X (COMPACTED, 39, "older than the history kept")                                               \
+    X (NOT_A_COUNTER, 36, "the value is not a counter, or would go out of range")                  \
+    X (FENCED, 37, "the fencing token is not that of a current lock holder")                       \
+    X (TOO_MANY_OWNED, 38, "the session owns too many keys, directories or locks")                 \
+    X (COMPACTED, 39, "the index is older than the retained history")                              \
     X (WATCH_UNKNOWN, 40, "no such watch or stream")                                               \
     X (TOO_MANY_WATCHES, 41, "too many watches")                                                   \
     X (LAGGED, 42, "the watcher could not keep up")                                                \
     X (MOVED, 43, "the subtree lives in another group")                                            \
-    X (MOUNT_POINT, 44, "a mount point, or one is below it")                                       \
+    X (MOUNT_POINT, 44, "the path is a mount point or contains one")                               \
     X (SPANS_GROUPS, 45, "the paths live in different groups")                                     \
     X (OVER_QUOTA, 46, "over a quota")                                                             \
-    X (SESSION_EXISTS, 47, "a session of that id is open")
+    X (SESSION_EXISTS, 47, "a session with that id is already open")
 
 // All of them: from 64 on those of requests that did not reach the store, or not certainly.
 #define PROTOCOL_CODE_TABLE(X)                                                                     \

@@ -298,7 +298,8 @@ static bool s_operand (s_reader_t *self, const char *word, const s_term_t *term)
     enum { EXISTS, ABSENT, VALUE = 4, COMPARE = 8, ALL_COMPARE };
     if (self->last == EXISTS || self->last == ABSENT) {
         if (msgpack_cursor_take_unknown (&self->cursor, MSGPACK_DEPTH_MAX) && self->strict) {
-            dt_buffer_printf (self->out, "a condition of kind 0 or 1 takes no `operand`");
+            dt_buffer_printf (self->out,
+                              "a condition of kind 0 (exists) or 1 (absent) takes no `operand`");
             return false;
         }
         return true;

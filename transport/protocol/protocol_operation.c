@@ -7,11 +7,12 @@
     _Static_assert((PROTOCOL_AUDIT_##audit != PROTOCOL_AUDIT_NO) ==                                \
                        (PROTOCOL_KIND_##kind == PROTOCOL_KIND_WRITE ||                             \
                         PROTOCOL_RIGHT_##right >= PROTOCOL_RIGHT_OPERATE),                         \
-                   #name ": exactly the writes and the administrative operations are audited");    \
+                   #name ": writes and administrative operations must be audited, and no others"); \
     _Static_assert(PROTOCOL_KIND_##kind == PROTOCOL_KIND_WRITE ||                                  \
                        (PROTOCOL_SPACE_##space == PROTOCOL_SPACE_NONE &&                           \
                         !(PROTOCOL_INSIDE_##inside & PROTOCOL_INSIDE_GUARDED)),                    \
-                   #name ": only a write needs space or can be guarded");
+                   #name                                                                           \
+                   ": only a write operation may require free space or be guarded by a lock");
 PROTOCOL_OPERATION_TABLE (CHECK)
 #undef CHECK
 

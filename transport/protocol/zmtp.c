@@ -151,7 +151,7 @@ size_t zmtp_put_envelope (const zmtp_t *self, uint8_t prefix[ZMTP_PREFIX_BYTES_M
 static int s_on_oldest (zmtp_t *self, zmtp_item_t *item)
 {
     if (self->is_dealer) {
-        return s_refuse (item, "its ZMTP greeting is not that of a node");
+        return s_refuse (item, "its ZMTP greeting is older than any that a Dongting node sends");
     }
     self->old_frames = true;
     self->stage = ZMTP_IDENTITY;
@@ -191,7 +191,7 @@ static int s_on_revision (zmtp_t *self, const uint8_t *data, size_t bytes, zmtp_
         return s_want (item, 1);
     }
     if (data[0] < s_revision && self->is_dealer) {
-        return s_refuse (item, "its ZMTP greeting is not that of a node");
+        return s_refuse (item, "its ZMTP greeting is older than any that a Dongting node sends");
     }
     if (data[0] < s_revision) {
         self->old_frames = data[0] == 0;

@@ -33,7 +33,7 @@ static const char *s_read_z85 (curve_key_t *key, const char *text)
             word = word * 85 + (uint64_t) (digit - s_z85);
         }
         if (word > UINT32_MAX) {
-            return "it is not a valid key: a character was changed";
+            return "it is not a valid key: at least one of its characters is wrong";
         }
         for (int j = 3; j >= 0; j--, word >>= 8) {
             key->bytes[i + j] = (uint8_t) word;

@@ -18,13 +18,13 @@ void failed_handshakes_add (failed_handshakes_t *self, const dt_env_t *env, cons
                      : self->quiet_ns > QUIET_MAX_NS / 2 ? QUIET_MAX_NS
                                                          : 2 * self->quiet_ns;
     self->told_ns = now_ns;
-    dt_log_warn (
-        env, "transport",
-        "%" PRIu64
-        " connections ended before they %s, most recently at %s: a client of that endpoint %s",
-        self->untold, encrypted ? "were encrypted" : "completed the handshake", endpoint,
-        encrypted ? "needs a client key and the public key of this cluster (see dtctl key)"
-                  : "must speak ZeroMQ and needs no key, because the endpoint is not encrypted "
-                    "(dtctl --key none)");
+    dt_log_warn (env, "transport",
+                 "%" PRIu64 " connections ended before they %s, most recently on the endpoint %s. "
+                 "A client of that endpoint %s",
+                 self->untold, encrypted ? "were encrypted" : "completed the handshake", endpoint,
+                 encrypted
+                     ? "needs a client key and the public key of this cluster (see dtctl key)"
+                     : "must speak ZeroMQ and needs no key, because the endpoint is not encrypted "
+                       "(dtctl --key none)");
     self->untold = 0;
 }

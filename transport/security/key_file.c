@@ -97,7 +97,8 @@ static int s_read_key (const reading_t *self, curve_key_t *key, bool is_there, c
     curve_key_t read;
     const char *wrong = curve_key_read (&read, value);
     if (!wrong && is_there && curve_key_compare (key, &read) != 0) {
-        wrong = "a different value appears earlier; were two files concatenated?";
+        wrong =
+            "this field has a different value earlier in the file; were two files concatenated?";
     }
     if (!wrong) {
         *key = read;
@@ -196,8 +197,9 @@ static int s_finish (const reading_t *self)
     }
     // A copy that ends after the new pair would otherwise look like a finished rotation.
     if (self->file->step != KEY_FILE_NO_STEP && own->count == 1) {
-        return key_file_complain (self->why, "it has a rotation-step but no curve-old pair; copy "
-                                             "the whole file again, or remove that line");
+        return key_file_complain (self->why,
+                                  "it has a rotation-step line but no old key pair (curve-old); "
+                                  "copy the whole file again, or remove the rotation-step line");
     }
     self->file->is_public = !self->has_secret[0];
     if (own->count > 1 && self->has_secret[0] != self->has_secret[1]) {
@@ -291,7 +293,7 @@ int key_file_check (const key_file_t *self, key_file_kind_t wanted, key_file_com
     if (wanted == KEY_FILE_CLIENT && self->cluster_key_count == 0) {
         return key_file_complain (why,
                                   "it has no cluster-key, which is needed to authenticate the "
-                                  "nodes; run dtctl key show on the cluster key file to get it");
+                                  "nodes; to get it, run dtctl key show on the cluster key file");
     }
     return 0;
 }

@@ -280,7 +280,7 @@ static const char *s_why_expired (const s_port_t *self, const s_client_t *client
                "buffer memory";
     }
     if (client->held > 0 && zmtp_stream_is_dead (stream, self->options.silence_ms)) {
-        return "its machine does not answer";
+        return "the client's machine no longer responds";
     }
     return NULL;
 }
@@ -314,7 +314,8 @@ static void s_on_readable (s_port_t *self, s_client_t *client)
     ptrdiff_t bytes = zmtp_stream_read (&client->stream, &self->scratch, &self->chunk);
     if (bytes < 0 && client->stream.zmtp.stage == ZMTP_GREETING) {
         // A libzmq that encrypts may read this port's mechanism, and go, before it has sent its own.
-        s_refuse (self, client, "it disconnected on learning that this endpoint is not encrypted");
+        s_refuse (self, client,
+                  "it disconnected when it found that this endpoint is not encrypted");
     } else if (bytes < 0) {
         s_end (self, client);
     } else if (bytes > 0) {
