@@ -1,0 +1,3 @@
+dt_library (dt_cluster
+    SOURCES cluster_catalog.c
+    LINK dt_protocol dt_base)

@@ -1,0 +1,237 @@
+// cluster_catalog - what a cluster consists of: its nodes, groups, mount points and plans.
+//
+// This is a plain value that does no I/O. The catalog group replicates it, every node keeps a copy,
+// and clients receive it. Fields that are marked "observed" change all the time. They are not
+// replicated: whoever builds a view of the cluster fills them in from the nodes' reports.
+//
+// A group's own log is the authority on its members, and a group's tree on its mount points. The
+// catalog follows them, so commands that change one group directly keep working.
+
+#ifndef CLUSTER_CATALOG_H
+#define CLUSTER_CATALOG_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+enum {
+    CLUSTER_MEMBERS_MAX = 32,    // Most voters, and most observers, of one group.
+    CLUSTER_NODES_MAX = 1024,    // Most nodes in a catalog, removed ones included.
+    CLUSTER_GROUPS_MAX = 65536,  // Most groups in a catalog.
+    CLUSTER_MOUNTS_MAX = 65536,  // Most mount points in a catalog.
+    CLUSTER_PLANS_MAX = 64,      // Most plans in a catalog. The oldest ended plan makes way.
+    CLUSTER_STEPS_MAX = 16,      // Most steps of one plan that are in progress together.
+    CLUSTER_ENDPOINT_BYTES = 96, // These sizes include the terminating NUL.
+    CLUSTER_NAME_BYTES = 64,
+    CLUSTER_TEXT_BYTES = 256,
+    CLUSTER_KEY_BYTES = 32,
+};
+
+// A set of node ids, in ascending order.
+typedef struct {
+    uint32_t count;
+    uint32_t ids[CLUSTER_MEMBERS_MAX];
+} cluster_ids_t;
+
+//     NEW --add--> ACTIVE --drain--> DRAINING --> DRAINED --remove--> REMOVED
+//      ^             | ^                | cancel     | add
+//      +-------------+ +----------------+------------+
+//       `member remove` took its last replica
+//
+// The numbers of all enums in this file are stored and sent.
+typedef enum {
+    CLUSTER_NODE_NEW = 1,      // It has introduced itself. Other nodes do not trust it yet.
+    CLUSTER_NODE_ACTIVE = 2,   // It may be given replicas.
+    CLUSTER_NODE_DRAINING = 3, // A plan is moving its replicas away.
+    CLUSTER_NODE_DRAINED = 4,  // It has no replicas and is given none.
+    CLUSTER_NODE_REMOVED = 5,  // It has left the cluster for good. Its id is not used again.
+} cluster_node_state_t;
+
+typedef struct {
+    uint32_t id;
+    uint32_t state;                       // A cluster_node_state_t.
+    char peer[CLUSTER_ENDPOINT_BYTES];    // Where other nodes reach it.
+    char service[CLUSTER_ENDPOINT_BYTES]; // Where clients reach it; empty if not known.
+    char zone[CLUSTER_NAME_BYTES];        // Its failure domain; empty if it has none.
+    char version[CLUSTER_NAME_BYTES];     // Its release; empty if it has never reported.
+    uint64_t directory_id;                // Of its data directory; 0 if not known.
+    uint8_t key[CLUSTER_KEY_BYTES];       // Its public node key; all zero if it has none.
+    bool is_embedded;                     // It runs inside an application, not as dtd.
+    bool was_added; // An operator added it, so it stays ACTIVE even without replicas.
+
+    // Observed.
+    bool is_up;                // It has answered recently.
+    uint64_t memory_bytes;     // Used by the data of its groups.
+    uint64_t memory_bytes_max; // Its limit for that; 0 if not known.
+    bool is_disk_full;         // It must not be given replicas.
+} cluster_node_t;
+
+typedef struct {
+    uint32_t id;
+    uint64_t config_index;   // Of the configuration that the lists come from.
+    cluster_ids_t voters;    // During a joint configuration, the old voters.
+    cluster_ids_t observers; // Includes those that wait to become voters.
+    bool is_tree;            // False if it runs the state machine of an application.
+
+    // Observed.
+    uint32_t leader;           // 0 if it has none.
+    bool is_changing;          // A change of its members is not finished.
+    cluster_ids_t next_voters; // During a joint configuration, the new voters. Otherwise empty.
+    cluster_ids_t healthy;     // The members whose replicas run and have caught up.
+    uint64_t bytes;            // The size of its state.
+    uint64_t load;             // Its recent log entries and reads per second.
+} cluster_group_t;
+
+typedef struct {
+    char *path;          // Owned. A NUL follows it, but it may also contain one.
+    uint32_t path_bytes; // Without that NUL.
+    uint32_t parent;     // The group that holds the mount point.
+    uint32_t group;      // The group that holds the subtree.
+} cluster_mount_t;
+
+typedef enum {
+    CLUSTER_STEP_MOVE = 1,   // Replace the replica on `from` by one on `to`, in the same role.
+    CLUSTER_STEP_ADD = 2,    // Add a voter on `to`.
+    CLUSTER_STEP_REMOVE = 3, // Remove the replica on `from`.
+    CLUSTER_STEP_LEAD = 4,   // Transfer leadership from `from` to `to`.
+} cluster_step_kind_t;
+
+typedef struct {
+    uint32_t kind; // A cluster_step_kind_t.
+    uint32_t group;
+    uint32_t from; // A node id, or 0.
+    uint32_t to;   // A node id, or 0.
+} cluster_step_t;
+
+typedef enum {
+    CLUSTER_PLAN_ADD = 1,     // Admit `node`, and give it its share of replicas and leaders.
+    CLUSTER_PLAN_DRAIN = 2,   // Move all replicas off `node`.
+    CLUSTER_PLAN_REMOVE = 3,  // The same, and then remove `node` from the cluster.
+    CLUSTER_PLAN_REPLACE = 4, // Move all replicas of `node` to `successor`, and remove `node`.
+    CLUSTER_PLAN_BALANCE = 5, // Spread replicas and leaders over the nodes and zones.
+} cluster_plan_kind_t;
+
+enum {
+    CLUSTER_PLAN_SHRINK = 1,       // DRAIN, REMOVE: drop a replica that no other node can take.
+    CLUSTER_PLAN_EMPTY = 2,        // ADD: only admit the node.
+    CLUSTER_PLAN_LEADERS_ONLY = 4, // BALANCE: move no replicas.
+};
+
+// What a plan is to achieve. Its steps are derived from this and from the cluster as it is.
+typedef struct {
+    uint32_t kind;      // A cluster_plan_kind_t.
+    uint32_t flags;     // Bits of the enum above.
+    uint32_t node;      // 0 for BALANCE.
+    uint32_t successor; // Only for REPLACE.
+    uint32_t replicas; // ADD, BALANCE: give groups with fewer voters this many. 0: keep the number.
+} cluster_goal_t;
+
+//     QUEUED --> RUNNING --> DONE
+//        |          |------> FAILED
+//        |          v
+//        |      CANCELLING
+//        +----------+------> CANCELLED
+typedef enum {
+    CLUSTER_PLAN_QUEUED = 1,
+    CLUSTER_PLAN_RUNNING = 2,
+    CLUSTER_PLAN_CANCELLING = 3, // The steps in progress are being finished or undone.
+    CLUSTER_PLAN_DONE = 4,
+    CLUSTER_PLAN_FAILED = 5,
+    CLUSTER_PLAN_CANCELLED = 6,
+} cluster_plan_state_t;
+
+typedef struct {
+    uint64_t id;    // From 1, in order of submission.
+    uint64_t token; // Chosen by the client, so that a repeated request starts no second plan.
+    cluster_goal_t goal;
+    uint32_t state;                          // A cluster_plan_state_t.
+    uint32_t steps_done;                     // Never decreases.
+    uint32_t steps_total;                    // Those done and an estimate of the rest.
+    uint32_t steps_count;                    // Of `steps`.
+    cluster_step_t steps[CLUSTER_STEPS_MAX]; // Recorded before they begin, each of another group.
+    uint64_t created_ms;                     // Wall-clock time.
+    uint64_t ended_ms;                       // Wall-clock time; 0 until it has ended.
+    char asked_by[CLUSTER_NAME_BYTES];       // For operators.
+    char message[CLUSTER_TEXT_BYTES];        // What it waits for, or why it has failed.
+} cluster_plan_t;
+
+// Settings of the cluster as a whole. Zero selects the default of each.
+typedef struct {
+    bool balances;                        // Balance continuously. Off by default.
+    uint32_t moves_max;                   // Most replicas that move at a time. Default: 2.
+    char leader_zone[CLUSTER_NAME_BYTES]; // Leaders prefer this zone.
+} cluster_settings_t;
+
+// The newest complete backup of the whole cluster. All zero if there has been none.
+typedef struct {
+    uint64_t taken_ms; // Wall-clock time.
+    uint32_t node;     // The node that took it on its schedule; 0 if a client took it.
+} cluster_backup_t;
+
+// All zero is an empty catalog. Each array is owned, and ordered by id; mounts are ordered by path
+// and then by parent.
+typedef struct {
+    uint64_t cluster_id;
+    uint32_t generation;   // From 1. It grows when the catalog is rebuilt. 0: there is no catalog.
+    uint64_t version;      // Grows with each change within a generation.
+    uint64_t created_ms;   // Wall-clock time at which the first generation was made.
+    uint32_t first_group;  // The group that holds the root of the tree.
+    uint32_t rules_group;  // The group that holds the access rules; 0 if there are none.
+    cluster_group_t group; // The catalog's own group. It is not among `groups`.
+    cluster_settings_t settings;
+    cluster_backup_t backup;
+
+    cluster_node_t *nodes;
+    size_t nodes_count;
+    cluster_group_t *groups;
+    size_t groups_count;
+    cluster_mount_t *mounts;
+    size_t mounts_count;
+    cluster_plan_t *plans;
+    size_t plans_count;
+
+    // Observed.
+    uint32_t reconciler; // The node that built this view. 0: it does not come from a reconciler.
+} cluster_catalog_t;
+
+// Free the arrays, and leave an empty catalog.
+void cluster_catalog_deinit (cluster_catalog_t *self);
+
+// Replace the contents of `self` by a deep copy of `other`.
+void cluster_catalog_copy (cluster_catalog_t *self, const cluster_catalog_t *other);
+
+// Find a record; NULL if there is none. A pointer is valid until its array changes.
+cluster_node_t *cluster_catalog_node (const cluster_catalog_t *self, uint32_t id);
+cluster_group_t *cluster_catalog_group (const cluster_catalog_t *self, uint32_t id);
+cluster_plan_t *cluster_catalog_plan (const cluster_catalog_t *self, uint64_t id);
+
+// Find a record, or insert one that is all zero but for its id. NULL if the limit is reached.
+cluster_node_t *cluster_catalog_put_node (cluster_catalog_t *self, uint32_t id);
+cluster_group_t *cluster_catalog_put_group (cluster_catalog_t *self, uint32_t id);
+cluster_plan_t *cluster_catalog_put_plan (cluster_catalog_t *self, uint64_t id);
+cluster_mount_t *cluster_catalog_put_mount (cluster_catalog_t *self, uint32_t parent,
+                                            const void *path, size_t path_bytes);
+
+// Remove a record if it exists.
+void cluster_catalog_drop_node (cluster_catalog_t *self, uint32_t id);
+void cluster_catalog_drop_group (cluster_catalog_t *self, uint32_t id);
+void cluster_catalog_drop_plan (cluster_catalog_t *self, uint64_t id);
+void cluster_catalog_drop_mount (cluster_catalog_t *self, uint32_t parent, const void *path,
+                                 size_t path_bytes);
+
+bool cluster_ids_has (const cluster_ids_t *self, uint32_t id);
+// False if the set is full. Adding a member again, or removing a stranger, changes nothing.
+bool cluster_ids_add (cluster_ids_t *self, uint32_t id);
+void cluster_ids_remove (cluster_ids_t *self, uint32_t id);
+
+// Whether a node is a voter, a future voter or an observer of the group.
+bool cluster_group_has (const cluster_group_t *self, uint32_t node_id);
+
+bool cluster_plan_has_ended (const cluster_plan_t *self);
+
+// The words that users see, such as "draining". Static; "unknown" for other numbers.
+const char *cluster_node_state_name (uint32_t state);
+const char *cluster_plan_kind_name (uint32_t kind);
+const char *cluster_plan_state_name (uint32_t state);
+
+#endif // CLUSTER_CATALOG_H
