@@ -113,6 +113,21 @@ typedef enum {
     X (NODE_SET,          120, node_set,          NODE,   OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
        "[ [ [ name, text or nil ] ... ], keep ? ]")
 
+// The cluster as a whole. Any node answers, with the help of the reconciler.
+#define PROTOCOL_CLUSTER_TABLE(X) \
+    X (CLUSTER_GET,       121, cluster_get,       NODE,   OPERATE, NO,         FIRST,    NONE,    NO,          DENIED, NONE,    \
+       "[ flags ? ]") \
+    X (PLAN_SUBMIT,       122, plan_submit,       NODE,   OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
+       "[ goal, token, dry-run ]") \
+    X (PLAN_CANCEL,       123, plan_cancel,       NODE,   OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
+       "[ plan-id, dry-run ? ]") \
+    X (CLUSTER_SET,       124, cluster_set,       NODE,   OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
+       "[ [ name, text or nil ] ... ]") \
+    X (CATALOG_REBUILD,   125, catalog_rebuild,   NODE,   ADMIN,   NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
+       "[ dry-run ? ]") \
+    X (BACKUP_NOTE,       126, backup_note,       NODE,   ADMIN,   NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
+       "nil")
+
 // A group, whatever its state machine.
 #define PROTOCOL_GROUP_TABLE(X) \
     X (TRANSFER_LEADER,    44, transfer_leader,   ADMIN,  OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
@@ -237,6 +252,7 @@ typedef enum {
 
 #define PROTOCOL_OPERATION_TABLE(X)                                                                \
     PROTOCOL_NODE_TABLE (X)                                                                        \
+    PROTOCOL_CLUSTER_TABLE (X)                                                                     \
     PROTOCOL_GROUP_TABLE (X)                                                                       \
     PROTOCOL_SESSION_TABLE (X)                                                                     \
     PROTOCOL_MACHINE_TABLE (X)                                                                     \
@@ -248,6 +264,19 @@ typedef enum {
     PROTOCOL_OPERATION_TABLE (PROTOCOL_OPERATION_ENUM)
 #undef PROTOCOL_OPERATION_ENUM
 } protocol_operation_t;
+
+// The flags of cluster_get.
+enum {
+    PROTOCOL_CLUSTER_FRESH = 1, // The reconciler first asks all nodes for new reports.
+    PROTOCOL_CLUSTER_LOCAL = 2, // The node answers from its own copy.
+    PROTOCOL_CLUSTER_PLANS = 4, // The reply has only the head and the plans.
+};
+
+// Whether the operation is one of PROTOCOL_CLUSTER_TABLE.
+static inline bool protocol_is_of_cluster (uint32_t operation)
+{
+    return operation >= PROTOCOL_CLUSTER_GET && operation <= PROTOCOL_BACKUP_NOTE;
+}
 
 // A row.
 typedef struct {

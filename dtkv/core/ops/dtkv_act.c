@@ -21,6 +21,9 @@ enum {
 static const char *const s_labels[PROTOCOL_ROWS][LABELS_MAX] = {
     [PROTOCOL_GROUP_ADD] = {"voters", "observers", "nodes", "flags", "settings"},
     [PROTOCOL_NODE_SET] = {"settings", "keep"},
+    [PROTOCOL_PLAN_SUBMIT] = {"goal", "token", "dry run"},
+    [PROTOCOL_PLAN_CANCEL] = {"plan", "dry run"},
+    [PROTOCOL_CATALOG_REBUILD] = {"dry run"},
     [PROTOCOL_TRANSFER_LEADER] = {"to node"},
     [PROTOCOL_CONFIG_PREPARE] = {"voters", "observers", "nodes", "flags", NULL, "made from"},
     [PROTOCOL_CONFIG_COMMIT] = {"joint index"},

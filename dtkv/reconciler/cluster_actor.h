@@ -1,0 +1,67 @@
+// cluster_actor - a node's part in the cluster as a whole.
+//
+// Each node that has a peer endpoint has one such actor. It reports the node and its replicas, keeps
+// the node's durable copy of the catalog, derives from that copy which nodes are trusted, and answers
+// the operations of PROTOCOL_CLUSTER_TABLE. On the node that leads the catalog group, it is also the
+// reconciler. It has fibers but no thread, and runs in the simulator as it does in a process.
+//
+// The order of calls is: raft_node_new, cluster_actor_new, start the hosts, raft_node_stop (which
+// stops this actor first), join the hosts, cluster_actor_destroy, raft_node_destroy.
+
+#ifndef CLUSTER_ACTOR_H
+#define CLUSTER_ACTOR_H
+
+#include "dtkv/cluster/cluster_catalog.h"
+#include "dtkv/cluster/cluster_health.h"
+#include "raft/node/raft_node.h"
+
+typedef struct cluster_actor cluster_actor_t;
+
+// The texts are copied, and NULL means empty. The node's id, keys, version, disk and memory are taken
+// from the options of `node`.
+typedef struct {
+    raft_node_t *node; // Borrowed. It has a peer port and a keeper.
+    const char *peer;  // Where other nodes reach this one. If empty, its groups' configurations say.
+    const char *zone;
+    bool is_embedded;
+    uint32_t first_group; // The group that holds the root of the tree; 0 if this node does not know.
+} cluster_actor_options_t;
+
+// Create the actor on the host of the node's keeper, before the hosts run.
+cluster_actor_t *cluster_actor_new (const cluster_actor_options_t *options);
+
+// Free it after the hosts were joined. Accepts NULL.
+void cluster_actor_destroy (cluster_actor_t **self_p);
+
+// What this node knows about the cluster, for metrics.
+typedef struct {
+    // These come from this node's copy of the catalog. All are zero while it has none.
+    uint32_t generation;
+    uint64_t version;
+    uint64_t created_ms;
+    cluster_settings_t settings;
+    cluster_backup_t backup;
+    uint32_t nodes; // Those that are neither new nor removed.
+    uint32_t groups;
+    uint32_t plans_running; // Plans that have not ended.
+    bool has_failed_plan;   // The plan that ended last has failed.
+
+    uint32_t reconciler; // The reconciler that this node has heard from lately; 0 if there is none.
+
+    // The rest is valid only on the reconciler, once all nodes have had time to report.
+    bool is_reconciler;
+    cluster_health_t health;
+    int catalog_tolerates; // cluster_health_tolerates of the catalog's own group.
+} cluster_summary_t;
+
+// Any thread. It waits for no other node and no disk. With a NULL actor, the summary is all zero.
+cluster_summary_t cluster_actor_summary (cluster_actor_t *self);
+
+// Replace the contents of `catalog` by this node's copy, which has no observed fields. Any thread.
+void cluster_actor_copy (cluster_actor_t *self, cluster_catalog_t *catalog);
+
+// The reconciler's view, with its observed fields; NULL if this node is not the reconciler. For the
+// simulator, while no host runs.
+const cluster_catalog_t *cluster_actor_view (const cluster_actor_t *self);
+
+#endif // CLUSTER_ACTOR_H
