@@ -268,6 +268,9 @@ def test_dtctl_tells_who_removed_a_key(workspace: lib.Workspace) -> None:
         [["the local administrator", "remove", "app", "SUCCESS"]],
         "who removed it",
     )
+    mistaken = audit("app.db.url", "--operation", "rm", path)
+    check("has no operation `rm`" in mistaken.err, f"a command's name is noted: {mistaken.err}")
+    check_equal(audit("app.db.url", "--operation", "move", path).err, "", "no note for no match")
     record = audit(
         "app.db.url", "--operation", "remove", "--since", "1h", "-o", "json", path
     ).record()

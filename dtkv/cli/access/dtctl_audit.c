@@ -14,6 +14,7 @@
 #include "dtkv/cli/access/dtctl_audit_line.h"
 #include "dtkv/cli/dtctl.h"
 #include "dtkv/cli/text/dtctl_path.h"
+#include "transport/protocol/protocol_operation.h"
 
 enum { PIECE_BYTES = 1024 * 1024 };
 
@@ -38,6 +39,7 @@ typedef struct {
     dt_buffer_t details; // of that act
     bool is_past_until;  // a line later than --until was read
     bool is_covered;     // that was in an earlier file, so later losses do not matter
+    bool has_found;      // a line was shown
     bool lacks;          // lines are missing that might have answered
 } s_search_t;
 
@@ -86,18 +88,17 @@ static void s_record_of_act (s_search_t *self, const dtctl_audit_line_t *line, c
     }
 }
 
-// Did somebody ask for it? If not, it was the group itself.
-static bool s_was_asked (const dtctl_audit_line_t *line)
+// Whether the group or the node does this by itself, without a request from a client.
+static bool s_is_internal (dt_bytes_t operation)
 {
     static const char *const names[] = {"expire", "rules_copy", "audit_file_lost"};
-    const dt_bytes_t operation = line->operation;
     for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
         if (operation.bytes == strlen (names[i]) &&
             memcmp (operation.data, names[i], operation.bytes) == 0) {
-            return false;
+            return true;
         }
     }
-    return true;
+    return false;
 }
 
 // A principal is known by its name, or else by its number.
@@ -108,7 +109,7 @@ static void s_simple (s_search_t *self, const dtctl_audit_line_t *line,
     s_simple_text (self, "", dt_bytes (line->time, DT_CALENDAR_BYTES));
     if (line->name.bytes > 0) {
         s_simple_text (self, "\t", dt_bytes (self->name.data, self->name.bytes));
-    } else if (!s_was_asked (line)) {
+    } else if (s_is_internal (line->operation)) {
         dtctl_output_simple (out, "\t-");
     } else {
         dtctl_output_simple (out, "\t%" PRIu64, line->principal);
@@ -162,6 +163,7 @@ static void s_show (s_search_t *self, const dtctl_audit_line_t *line,
     dt_buffer_clear (&self->name);
     dtctl_audit_text (deed->path, &self->path);
     dtctl_audit_text (line->name, &self->name);
+    self->has_found = true;
     s_simple (self, line, deed, result);
     s_record (self, line, deed, result);
 }
@@ -400,6 +402,22 @@ static int s_take_question (dtctl_t *self, dtctl_audit_question_t *question)
     return rc ? rc : s_take_when (self, "until", question->until, &question->until_bytes);
 }
 
+// Otherwise a search for `rm`, the name of a command, would suggest that nothing was removed.
+static void s_note_unknown_operation (const char *name)
+{
+    for (uint32_t operation = 0; operation < PROTOCOL_ROWS; operation++) {
+        const char *known = protocol_operation_name (operation);
+        if (known && strcmp (known, name) == 0) {
+            return;
+        }
+    }
+    if (!s_is_internal (dt_text (name))) {
+        dtctl_complain ("audit: note: the protocol has no operation `%s`; --operation takes names "
+                        "such as put, remove, move, transaction and expire",
+                        name);
+    }
+}
+
 int dtctl_audit (dtctl_t *self)
 {
     // `--file audit.log*` names one file as the flag's value, and the others behind it.
@@ -419,6 +437,9 @@ int dtctl_audit (dtctl_t *self)
     s_search_t search = {.ctl = self};
     int rc = s_take_question (self, &search.question);
     rc = rc ? rc : s_search_all (&search, names, count);
+    if (rc == 0 && !search.has_found && search.question.operation) {
+        s_note_unknown_operation (search.question.operation);
+    }
     dtctl_audit_question_deinit (&search.question);
     dt_buffer_deinit (&search.path);
     dt_buffer_deinit (&search.name);
