@@ -236,7 +236,7 @@ static int s_tell_lost (const node_backup_t *self, const log_report_t *report, c
     dt_log_warn (env, s_part,
                  "LOST: group %" PRIu32 " is brought back as it was at entry %" PRIu64
                  ", written at %s; entries %" PRIu64
-                 "%s are lost; the last lost entry was written at %s",
+                 "%s are lost; the last one with a readable time was written at %s",
                  self->group_id, self->index, kept, self->index + 1, until, lost);
     return 0;
 }

@@ -253,7 +253,7 @@ static void s_compact (raft_core_t *self, raft_effects_t *effects)
     raft_index_t upto = s_spare (self, snapshot->index - keep);
     if (upto < snapshot->index - keep) {
         raft_trace (self, DT_LOG_INFO,
-                    "keeping the log from entry %lu because a node still needs entries up to %lu",
+                    "keeping the log from entry %lu for a lagging node, instead of compacting it up to %lu",
                     upto < raft_log_first (self->log) ? raft_log_first (self->log) : upto + 1,
                     snapshot->index - keep);
     }

@@ -81,7 +81,7 @@ static int s_check_points (dtutl_t *self, const char *directory, const dtutl_seg
             got == sizeof record_bytes && log_record_decode_header (record_bytes, &scope, &record);
         bool marker = valid && record.entry.type == LOG_RECORD_MARKER;
         if (!valid || record.entry.index + marker != point->index) {
-            *why = "an offset in the index does not point to the record of its entry";
+            *why = "the index has a wrong file offset for a log entry";
             rc = DT_ERR_CORRUPT;
         }
     }

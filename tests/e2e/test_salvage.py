@@ -91,7 +91,8 @@ def test_what_stands_before_a_damaged_record_comes_back(workspace: lib.Workspace
     said = _restore(new, old, "--salvage")
     found = re.search(
         r"LOST: group 1 is brought back as it was at entry (\d+), written at 2\d\d\d-\S+Z; "
-        r"entries (\d+) to (\d+) at most are lost; the last lost entry was written at 2\d\d\d-\S+Z",
+        r"entries (\d+) to (\d+) at most are lost; "
+        r"the last one with a readable time was written at 2\d\d\d-\S+Z",
         said,
     )
     if not found:
