@@ -22,7 +22,15 @@ import dongting_client as dongting
 
 GROUP_REMOVE = 53
 LINES_MAX = 60  # refusals of one key that get a line in one minute
-ONLY_LOOK = {"slow", "report", "node_settings", "session_list", "session_nodes", "watch_list"}
+ONLY_LOOK = {
+    "slow",
+    "report",
+    "node_settings",
+    "cluster_get",
+    "session_list",
+    "session_nodes",
+    "watch_list",
+}
 OVERRIDE, CSI = "\u202e", "\u009b"
 
 

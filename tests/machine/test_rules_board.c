@@ -89,7 +89,8 @@ START_TEST (every_request_about_nodes_and_groups_takes_a_right)
 {
     s_rule ("@access.who.alice", KEY_ALICE "all .");
 #define RIGHT(NAME, number, name, kind, right, ...) PROTOCOL_RIGHT_##right,
-    static const uint32_t rights[] = {PROTOCOL_NODE_TABLE (RIGHT) PROTOCOL_GROUP_TABLE (RIGHT)};
+    static const uint32_t rights[] = {PROTOCOL_NODE_TABLE (RIGHT) PROTOCOL_CLUSTER_TABLE (RIGHT)
+                                          PROTOCOL_GROUP_TABLE (RIGHT)};
 #undef RIGHT
     for (size_t i = 0; i < sizeof rights / sizeof *rights; i++) {
         ck_assert_int_eq (s_judge (ALICE, rights[i]), rights[i] ? DT_ERR_DENIED : 0);
