@@ -33,13 +33,17 @@ static int s_compare_plans (const void *item, const void *other)
     return s_order (((const cluster_plan_t *) item)->id, ((const cluster_plan_t *) other)->id);
 }
 
-static int s_compare_mounts (const void *item, const void *other)
+int cluster_mount_compare (const cluster_mount_t *a, const cluster_mount_t *b)
 {
-    const cluster_mount_t *a = item, *b = other;
     size_t shared = a->path_bytes < b->path_bytes ? a->path_bytes : b->path_bytes;
     int order = shared ? memcmp (a->path, b->path, shared) : 0;
     order = order ? order : s_order (a->path_bytes, b->path_bytes);
     return order ? order : s_order (a->parent, b->parent);
+}
+
+static int s_compare_mounts (const void *item, const void *other)
+{
+    return cluster_mount_compare (item, other);
 }
 
 static const s_kind_t s_nodes = {sizeof (cluster_node_t), CLUSTER_NODES_MAX, s_compare_nodes};

@@ -219,6 +219,9 @@ void cluster_catalog_drop_plan (cluster_catalog_t *self, uint64_t id);
 void cluster_catalog_drop_mount (cluster_catalog_t *self, uint32_t parent, const void *path,
                                  size_t path_bytes);
 
+// The order of mounts in a catalog, with a result like that of strcmp.
+int cluster_mount_compare (const cluster_mount_t *a, const cluster_mount_t *b);
+
 bool cluster_ids_has (const cluster_ids_t *self, uint32_t id);
 // False if the set is full. Adding a member again, or removing a stranger, changes nothing.
 bool cluster_ids_add (cluster_ids_t *self, uint32_t id);

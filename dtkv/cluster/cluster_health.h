@@ -12,7 +12,7 @@
 typedef struct {
     uint32_t groups_unavailable;  // They have no quorum or no leader.
     uint32_t groups_degraded;     // They serve clients, but a member is not healthy.
-    uint32_t groups_at_zone_risk; // One zone holds a quorum's worth, which the nodes could avoid.
+    uint32_t groups_at_zone_risk; // A zone has most voters, and the active nodes could avoid that.
     uint32_t nodes_down;          // Only nodes that have replicas are counted.
     int tolerates; // This many more nodes may fail, whichever they are. Negative: a quorum is lost.
     uint32_t weakest_group; // The first group that tolerates no more than that; 0 without groups.

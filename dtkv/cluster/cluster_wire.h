@@ -23,7 +23,7 @@ void cluster_wire_write (const cluster_catalog_t *self, cluster_wire_form_t form
 int cluster_wire_read (cluster_catalog_t *self, const void *data, size_t bytes);
 
 // A catalog as a set of named records, as the catalog group stores it. The names are "head",
-// "node.ID", "group.ID", "mount.NUMBER-AND-HASH" and "plan.ID". A NULL value means that the record
+// "node.ID", "group.ID", "mount.PARENT-HASH" and "plan.ID". A NULL value means that the record
 // was removed.
 typedef void (cluster_record_fn) (void *context, const char *name, const void *value, size_t bytes);
 
@@ -32,7 +32,8 @@ typedef void (cluster_record_fn) (void *context, const char *name, const void *v
 void cluster_wire_diff (const cluster_catalog_t *before, const cluster_catalog_t *after,
                         cluster_record_fn *fn, void *context);
 
-// Apply one such record. Observed fields keep their values. On failure, `self` is unchanged.
+// Apply one such record. Observed fields keep their values. On failure, `self` is unchanged. A
+// record of a kind that this version does not know is skipped.
 int cluster_wire_apply (cluster_catalog_t *self, const char *name, const void *value, size_t bytes);
 
 // Parts of requests and replies. A reader reports failure in the cursor.
