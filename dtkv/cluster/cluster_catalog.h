@@ -72,6 +72,7 @@ typedef struct {
     cluster_ids_t voters;    // During a joint configuration, the old voters.
     cluster_ids_t observers; // Includes those that wait to become voters.
     bool is_tree;            // False if it runs the state machine of an application.
+    cluster_ids_t leftovers; // Former members whose replicas a plan has yet to delete.
 
     // Observed.
     uint32_t leader;           // 0 if it has none.
@@ -99,8 +100,9 @@ typedef enum {
 typedef struct {
     uint32_t kind; // A cluster_step_kind_t.
     uint32_t group;
-    uint32_t from; // A node id, or 0.
-    uint32_t to;   // A node id, or 0.
+    uint32_t from;  // A node id, or 0.
+    uint32_t to;    // A node id, or 0.
+    uint32_t marks; // How far the reconciler has got with it. The planner leaves this 0.
 } cluster_step_t;
 
 typedef enum {
@@ -127,9 +129,9 @@ typedef struct {
 } cluster_goal_t;
 
 //     QUEUED --> RUNNING --> DONE
-//        |          |------> FAILED
+//        |          |
 //        |          v
-//        |      CANCELLING
+//        |      CANCELLING --> FAILED
 //        +----------+------> CANCELLED
 typedef enum {
     CLUSTER_PLAN_QUEUED = 1,
@@ -153,6 +155,7 @@ typedef struct {
     uint64_t ended_ms;                       // Wall-clock time; 0 until it has ended.
     char asked_by[CLUSTER_NAME_BYTES];       // For operators.
     char message[CLUSTER_TEXT_BYTES];        // What it waits for, or why it has failed.
+    bool has_failed;                         // While it is CANCELLING: it will end as FAILED.
 } cluster_plan_t;
 
 // Settings of the cluster as a whole. Zero selects the default of each.
@@ -172,12 +175,13 @@ typedef struct {
 // and then by parent.
 typedef struct {
     uint64_t cluster_id;
-    uint32_t generation;   // From 1. It grows when the catalog is rebuilt. 0: there is no catalog.
-    uint64_t version;      // Grows with each change within a generation.
-    uint64_t created_ms;   // Wall-clock time at which the first generation was made.
-    uint32_t first_group;  // The group that holds the root of the tree.
-    uint32_t rules_group;  // The group that holds the access rules; 0 if there are none.
-    cluster_group_t group; // The catalog's own group. It is not among `groups`.
+    uint32_t generation;    // From 1. It grows when the catalog is rebuilt. 0: there is no catalog.
+    uint64_t version;       // Grows with each change within a generation.
+    uint64_t created_ms;    // Wall-clock time at which the first generation was made.
+    uint32_t first_group;   // The group that holds the root of the tree.
+    uint32_t rules_group;   // The group that holds the access rules; 0 if there are none.
+    cluster_group_t group;  // The catalog's own group. It is not among `groups`.
+    cluster_step_t tending; // The step in progress on that group. Its kind is 0 if there is none.
     cluster_settings_t settings;
     cluster_backup_t backup;
 
