@@ -9,6 +9,7 @@
 
 #include "actors/actor_system.h"
 #include "raft/group/raft_group_actor.h"
+#include "raft/hosting/raft_calls.h"
 #include "raft/machine/raft_machine_talk.h"
 #include "raft/machine/raft_side_effects.h"
 #include "raft/node/raft_lanes.h"
@@ -116,6 +117,7 @@ typedef struct {
     // See peers_wrong_directory_fn. May be NULL.
     void (*on_wrong_directory) (void *argument, uint32_t witness_id);
     void *wrong_directory_argument;
+    raft_calls_service_t cluster; // The service that makes node calls. It needs a catalog.
 } raft_node_options_t;
 
 // Create the actors of a node on hosts that do not run yet.

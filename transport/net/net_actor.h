@@ -40,6 +40,7 @@ typedef struct {
     net_check_fn *check;   // of the group
     void *check_argument;  // given to check and limits
     net_limits_fn *limits; // NULL: as the node says
+    bool is_hidden;        // Only node calls reach it. It is never listed, nor the default group.
 } net_group_t;
 
 typedef struct {

@@ -78,6 +78,7 @@ typedef struct {
     uint64_t min_index;      // the highest of its requests
     uint32_t group_id;       // it is for
     uint32_t group_life;     // of the group at the net actor
+    uint32_t by_node;        // The node whose call this is (net_calls.h); 0 for clients.
     uint32_t age_ms_max;     // of a stale read; 0: no bound; one for the whole batch
     uint64_t cluster_ms;     // a read on its way to the machine: the group's time; 0: not known
     uint8_t read_mode;       // one for the whole batch
