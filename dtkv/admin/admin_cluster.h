@@ -1,0 +1,113 @@
+// admin_cluster - a client's view of the whole cluster, and the requests that act on all of it.
+//
+// All calls block. They return the codes of dt_client.h, and must not be made in a callback of a
+// client.
+
+#ifndef ADMIN_CLUSTER_H
+#define ADMIN_CLUSTER_H
+
+#include "dtkv/client/dt_client.h"
+#include "dtkv/cluster/cluster_catalog.h"
+
+// Open a client with the caller's credentials, as dt_client_open does. A survey calls this from
+// several threads at once.
+typedef int (admin_cluster_open_fn) (void *context, dt_client_t **client_p,
+                                     const dt_client_options_t *options);
+
+enum {
+    ADMIN_CLUSTER_FRESH = 1,  // The reconciler collects new reports before it answers.
+    ADMIN_CLUSTER_LOCAL = 2,  // admin_cluster_get: only the copy of the node that answers.
+    ADMIN_CLUSTER_PLANS = 4,  // admin_cluster_get: only the head of the catalog and its plans.
+    ADMIN_CLUSTER_SURVEY = 8, // admin_cluster_view: ask the nodes even if there is a reconciler.
+    // admin_cluster_view: a survey also reads the mount points from the groups. Without this flag
+    // it does so only if there is no catalog.
+    ADMIN_CLUSTER_MOUNTS = 16,
+};
+
+// How to reach a cluster. Everything is borrowed until the call returns.
+typedef struct {
+    dt_client_t *client;         // Connected to any node.
+    const char *endpoints;       // Where a survey starts, separated by commas. May be NULL.
+    admin_cluster_open_fn *open; // NULL: dt_client_open.
+    void *context;               // For `open`.
+    uint32_t flags;              // ADMIN_CLUSTER_FRESH, _SURVEY and _MOUNTS.
+    uint32_t timeout_ms;         // Of one request; 0: 5 seconds.
+    uint32_t group;              // If not 0, a survey also follows the referrals to this group.
+    cluster_ids_t down;          // The caller has just waited for these nodes in vain.
+} admin_cluster_source_t;
+
+// All zero is empty.
+//
+// A node that did not answer is in the catalog with `is_up` false. A group that is known to exist,
+// but whose members nobody reported, has no voters. A survey leaves `load`, `memory_bytes_max` and,
+// without a catalog, `rules_group` at 0, and fills in the `version` of each node that answers.
+typedef struct {
+    cluster_catalog_t
+        catalog;             // `reconciler` is 0 if none answered; `generation` 0 if there is none.
+    int code;                // The result of cluster_get, such as DT_DENIED.
+    bool is_surveyed;        // The groups and the observed fields come from the nodes directly.
+    uint32_t nodes_silent;   // Nodes that may have replicas and did not answer.
+    uint32_t groups_unknown; // Groups whose members are not known.
+    bool knows_mounts;       // False if some mount points could not be read.
+    // No group can be missing from the view: the reconciler has listed them, or each node that any
+    // group, mount point or copy of the catalog names has answered. Without a catalog, a group that
+    // shares no node with the others is found only through its mount point or an endpoint.
+    bool is_complete;
+} admin_cluster_t;
+
+// Replace the contents of `self` by the present state of the cluster. This is the reconciler's view
+// if there is one and the principal may see it. Otherwise it is the result of a survey, which needs
+// no permission. A survey asks the nodes concurrently, waits at most 2 seconds for a connection,
+// and starts no new request after three times `timeout_ms`. Fails only if no node answers at all,
+// and `self` is then empty.
+int admin_cluster_view (admin_cluster_t *self, const admin_cluster_source_t *source);
+
+// Free what the view holds, and leave it empty.
+void admin_cluster_deinit (admin_cluster_t *self);
+
+// One request each, as docs/PROTOCOL.md describes them ------------------------------------------
+//
+// Outputs are set only on success. DT_MALFORMED: the reply could not be read. DT_UNKNOWN_OPERATION:
+// the node is older than 0.3.0. DT_NO_QUORUM: there is no reconciler.
+
+typedef struct {
+    dt_client_t *client;
+    uint32_t timeout_ms;              // 0: the client's default.
+    bool is_dry_run;                  // For the requests that have a dry run.
+    char why[2 * CLUSTER_TEXT_BYTES]; // Set by each call: the reason of a failure. May be empty.
+} admin_cluster_call_t;
+
+// cluster_get, with ADMIN_CLUSTER_FRESH, _LOCAL and _PLANS. Replaces the contents of `catalog`.
+int admin_cluster_get (admin_cluster_call_t *call, uint32_t flags, cluster_catalog_t *catalog);
+
+// The answer to plan_submit.
+typedef struct {
+    cluster_plan_t plan;   // Its id is 0 in a dry run.
+    cluster_step_t *steps; // The caller frees this. There may be fewer than plan.steps_total.
+    size_t steps_count;
+    char warning[CLUSTER_TEXT_BYTES];
+} admin_cluster_proposal_t;
+
+// plan_submit. A request that is repeated with the same token starts no second plan.
+int admin_cluster_submit (admin_cluster_call_t *call, const cluster_goal_t *goal, uint64_t token,
+                          admin_cluster_proposal_t *proposal);
+
+// plan_cancel.
+int admin_cluster_cancel (admin_cluster_call_t *call, uint64_t plan_id, cluster_plan_t *plan);
+
+typedef struct {
+    const char *name;
+    const char *value; // NULL restores the default.
+} admin_cluster_setting_t;
+
+// cluster_set. It has no dry run.
+int admin_cluster_set (admin_cluster_call_t *call, const admin_cluster_setting_t *settings,
+                       size_t count);
+
+// catalog_rebuild.
+int admin_cluster_rebuild (admin_cluster_call_t *call, uint32_t *generation, cluster_ids_t *voters);
+
+// backup_note. It has no dry run.
+int admin_cluster_note_backup (admin_cluster_call_t *call);
+
+#endif // ADMIN_CLUSTER_H
