@@ -21,6 +21,8 @@ dt_library (dt_storage
             node/data_dir_identity.c
             node/group_catalog.c
             node/group_steps.c
+            node/catalog_file.c
+            node/record_file.c
             node/rules_file.c
             node/data_dir_mark.c
             snapshot/snapshot_file.c

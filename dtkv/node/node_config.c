@@ -68,6 +68,7 @@ enum {
     SET_METRICS,
     SET_CONSOLE,
     SET_SLOW_REQUEST,
+    SET_ZONE,
     SETTINGS
 };
 
@@ -211,6 +212,10 @@ static const node_setting_t s_settings[SETTINGS] = {
         {"slow-request", KIND_DURATION, "100ms", 0, 3600000, NULL,
          "Log requests that take longer than this, with the time spent in each stage (at most one "
          "line per second). `dtctl slow` lists slow requests. 0s: do not log slow requests."},
+    [SET_ZONE] = {"zone", KIND_NAME, "", 0, NODE_ZONE_BYTES_MAX, NULL,
+                  "Failure domain of this node, such as a rack or an availability zone: up to 63 "
+                  "letters, digits, '-', '_' and '.'. Plans spread the replicas of each group over "
+                  "the zones. Empty: the node is in no zone."},
 };
 
 int node_complain (node_complaint_t *why, const char *format, ...)
@@ -484,6 +489,7 @@ static int s_convert (node_config_t *self, node_texts_t *texts, node_complaint_t
     self->data_dir = dt_strdup (texts->values[SET_DATA_DIR]);
     self->service = dt_strdup (texts->values[SET_SERVICE]);
     self->cluster_key = dt_strdup (texts->values[SET_CLUSTER_KEY]);
+    snprintf (self->zone, sizeof self->zone, "%s", texts->values[SET_ZONE]);
     self->insecure = (node_insecure_t) numbers[SET_INSECURE];
     self->admin_socket = dt_strdup (texts->values[SET_ADMIN_SOCKET]);
     self->audit_file = dt_strdup (texts->values[SET_AUDIT_FILE]);

@@ -15,7 +15,7 @@
 #include "raft/core/raft_config.h"
 #include "transport/net/net_shares.h"
 
-enum { NODE_GROUPS_MAX = 16384, NODE_IO_THREADS_MAX = 32 };
+enum { NODE_GROUPS_MAX = 16384, NODE_IO_THREADS_MAX = 32, NODE_ZONE_BYTES_MAX = 63 };
 
 typedef enum {
     NODE_PLACEMENT_AUTO,    // by processors and groups (node_threads.h)
@@ -82,6 +82,7 @@ typedef struct {
     bool log_json; // lines are JSON objects
     // A restore takes only `groups` from a directory, not all groups that are in it.
     bool restores_named_only;
+    char zone[NODE_ZONE_BYTES_MAX + 1]; // The node's failure domain; empty if it has none.
 } node_config_t;
 
 enum { NODE_SETTINGS_MAX = 64 };

@@ -177,6 +177,22 @@ static int s_strip (const node_setting_t *setting, char **text, node_complaint_t
     return 0;
 }
 
+static int s_check_name (const node_setting_t *setting, const char *text, node_complaint_t *why)
+{
+    static const char allowed[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.";
+    size_t bytes = strlen (text);
+    if (bytes > setting->high) {
+        return node_complain (why, "%s: the name has %zu bytes, but may have at most %u",
+                              setting->name, bytes, (unsigned) setting->high);
+    }
+    if (strspn (text, allowed) != bytes) {
+        return node_complain (why, "%s: '%s' may contain only letters, digits, '-', '_' and '.'",
+                              setting->name, text);
+    }
+    return 0;
+}
+
 int node_value_read (const node_setting_t *setting, char **text, uint64_t *number,
                      node_complaint_t *why)
 {
@@ -193,6 +209,8 @@ int node_value_read (const node_setting_t *setting, char **text, uint64_t *numbe
     case KIND_MEMBERS:
     case KIND_GROUPS:
         return 0;
+    case KIND_NAME:
+        return s_check_name (setting, *text, why);
     case KIND_ENDPOINT:
         return s_parse_endpoint (setting, text, why);
     case KIND_CHOICE:

@@ -173,6 +173,10 @@ void raft_node_pass_on_rules (raft_node_t *self, actor_t *from);
 // The groups this node has a part in, ascending; the caller frees them. Any thread.
 uint32_t *raft_node_taking_part (raft_node_t *self, uint32_t *count);
 
+// The hidden groups (protocol_catalog.h) that are open on this node, ascending, also those that have
+// failed or are left over. The caller frees them. Any thread, from raft_node_new on.
+uint32_t *raft_node_hidden_groups (raft_node_t *self, uint32_t *count);
+
 // What came from clients so far. Any thread.
 void raft_node_counters (const raft_node_t *self, net_counters_t *counters);
 

@@ -1,14 +1,7 @@
 // rules_file - the file in which a node remembers the access rules over restarts.
 //
-//     offset  bytes  what
-//     0       8      "DTRULES" and a zero
-//     8       4      version of the format
-//     12      4      CRC32C of everything after it
-//     16      8      cluster id
-//     24             the record, of which this layer knows nothing
-//
-// The file is replaced as a whole. It is a cache: a node that has none asks its groups or other
-// nodes, and versions before 0.3.0 ignore it.
+// The format is that of record_file.h, with the magic number "DTRULES". The file is a cache: a node
+// that has none asks its groups or other nodes, and versions before 0.3.0 ignore it.
 
 #ifndef RULES_FILE_H
 #define RULES_FILE_H

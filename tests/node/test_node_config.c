@@ -235,6 +235,25 @@ START_TEST (numbers_have_bounds)
 }
 END_TEST
 
+START_TEST (a_zone_is_a_short_plain_name)
+{
+    char name[NODE_ZONE_BYTES_MAX + 2] = "";
+    memset (name, 'z', NODE_ZONE_BYTES_MAX);
+    const char *const names[][2] = {{"", ""}, {" 'eu-West_1.a' ", "eu-West_1.a"}, {name, name}};
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        s_set ("zone", names[i][0]);
+        ck_assert_int_eq (node_config_load (&s_config, &s_texts, &s_why), 0);
+        ck_assert_str_eq (s_config.zone, names[i][1]);
+        s_end ();
+    }
+    name[NODE_ZONE_BYTES_MAX] = 'z';
+    s_refuse ("zone", name, "at most 63");
+    s_refuse ("zone", "rack 1", "only letters");
+    s_refuse ("zone", "a,b", "only letters");
+    s_refuse ("zone", "a\033[2J", "only letters");
+}
+END_TEST
+
 // --- members -------------------------------------------------------------------------------------
 
 #define A1 "tcp://10.0.0.1:9331"
@@ -320,6 +339,7 @@ int main (void)
     tcase_add_test (tcase, groups_may_have_blanks_between_them);
     tcase_add_test (tcase, each_number_is_the_one_that_was_given);
     tcase_add_test (tcase, numbers_have_bounds);
+    tcase_add_test (tcase, a_zone_is_a_short_plain_name);
     tcase_add_test (tcase, members_may_be_joined_by_blanks_or_commas);
     tcase_add_test (tcase, members_may_stand_one_by_one);
     tcase_add_test (tcase, no_list_of_members_is_taken_for_a_shorter_one);

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "base/dt_error.h"
+#include "storage/node/catalog_file.h"
 #include "storage/node/rules_file.h"
 #include "storage/vfs/vfs_sim.h"
 #include "tests/run_suite.h"
@@ -75,12 +76,55 @@ START_TEST (a_damaged_or_foreign_file_is_not_believed)
 }
 END_TEST
 
+// Whether the catalog's file holds exactly this record.
+static bool s_holds_catalog (vfs_t *vfs, const dt_buffer_t *wanted)
+{
+    dt_buffer_t record = {0};
+    ck_assert_int_eq (catalog_file_load (vfs, CLUSTER, &record), 0);
+    bool is_same =
+        record.bytes == wanted->bytes && memcmp (record.data, wanted->data, record.bytes) == 0;
+    dt_buffer_deinit (&record);
+    return is_same;
+}
+
+START_TEST (a_power_cut_leaves_the_old_catalog_or_the_new_one)
+{
+    dt_buffer_t old = {0}, large = {0};
+    dt_buffer_printf (&old, "old");
+    for (unsigned i = 0; large.bytes < 2 * 1024 * 1024; i++) {
+        dt_buffer_printf (&large, "%100u", i);
+    }
+    int rc = DT_ERR_IO;
+    for (uint64_t step = 1; rc != 0; step++) {
+        vfs_sim_disk_t *disk = vfs_sim_disk_new (step, &s_env);
+        ck_assert_int_eq (s_save (disk, "rules"), 0);
+        vfs_sim_t *mount = vfs_sim_mount (disk, "", NULL, NULL);
+        ck_assert_int_eq (catalog_file_save (vfs_sim_vfs (mount), CLUSTER, &old), 0);
+        vfs_sim_crash_at (disk, step);
+        rc = catalog_file_save (vfs_sim_vfs (mount), CLUSTER, &large);
+        vfs_sim_crash (disk);
+        vfs_sim_unmount (&mount);
+        mount = vfs_sim_mount (disk, "", NULL, NULL);
+        vfs_t *vfs = vfs_sim_vfs (mount);
+        ck_assert (s_holds_catalog (vfs, &large) || (rc != 0 && s_holds_catalog (vfs, &old)));
+        ck_assert_int_eq (s_holds (disk, CLUSTER, "rules"), 1);
+        ck_assert_int_eq (vfs->ops->rename (vfs, RULES_FILE_NAME, CATALOG_FILE_NAME), 0);
+        ck_assert_int_eq (catalog_file_load (vfs, CLUSTER, &old), DT_ERR_CORRUPT);
+        vfs_sim_unmount (&mount);
+        vfs_sim_disk_destroy (&disk);
+    }
+    dt_buffer_deinit (&old);
+    dt_buffer_deinit (&large);
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("rules_file");
     TCase *tcase = tcase_create ("file");
     tcase_add_loop_test (tcase, a_power_cut_leaves_the_old_record_or_the_new_one, 1, 20);
     tcase_add_test (tcase, a_damaged_or_foreign_file_is_not_believed);
+    tcase_add_test (tcase, a_power_cut_leaves_the_old_catalog_or_the_new_one);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }

@@ -1,7 +1,7 @@
 // protocol_admin - bodies of the requests about a group's members and leader, and their replies.
 //
 //     prepare        = [ voters, observers, [ [ id, peer, service ] ... ], flags ? ]  ; node ids
-//     group_add      = [ voters, observers, [ [ id, peer, service ] ... ], flags ?, settings ? ]
+//     group_add      = [ voters, observers, [ [ id, peer, service ] ... ], flags ?, settings ?, term ? ]
 //     commit, abort  = [ joint-index ? ]
 //     transfer       = [ node ? ]               ; 0: whoever is fit
 //     snapshot_read  = [ index, offset ]
@@ -33,6 +33,10 @@ enum {
     PROTOCOL_CHANGE_PATIENT = 4,
     PROTOCOL_CHANGE_SUCCEED = 8,
     PROTOCOL_GROUP_CHECK = 1, // flag of group_add: only say what is in the way
+    PROTOCOL_GROUP_RETURN = 2,       // Flag of group_add: wait to be added, even after a removal.
+    PROTOCOL_GROUP_DISCARD = 1,      // Flag of group_remove: delete the log and the snapshots.
+    PROTOCOL_GROUP_LIST_REMOVED = 1, // Flags of group_list: include the groups that were removed,
+    PROTOCOL_GROUP_LIST_CATALOG = 2, // or list the hidden groups instead (only in node calls).
 };
 
 // Parts of prepare and group_add: a list of node ids, and where a node is; succeeds: whose place it is to
