@@ -23,6 +23,7 @@ typedef struct {
     cluster_verdict_t verdict;
     cluster_step_t *steps; // Owned. Steps of one group must be done in this order.
     size_t count;
+    size_t more; // An estimate of the steps that `steps_max` left out; 0 only if there are none.
     char why[CLUSTER_TEXT_BYTES]; // With OK, this may hold a warning.
 } cluster_steps_t;
 
@@ -33,11 +34,27 @@ void cluster_steps_deinit (cluster_steps_t *self);
 void cluster_planner_plan (const cluster_catalog_t *catalog, const cluster_goal_t *goal,
                            cluster_steps_t *steps);
 
+// A whole plan for thousands of groups takes too long for one turn of a serving thread. These are
+// two ways to bound the work. All zero sets no bounds.
+typedef struct {
+    size_t steps_max; // Stop after this many steps, and estimate the rest. 0: no limit.
+    // If not NULL, this is called after each slice of about a millisecond, and may suspend the
+    // fiber. The catalog and the goal are not read again after its first call.
+    void (*pause) (void *context);
+    void *context;
+} cluster_planner_bounds_t;
+
+// As cluster_planner_plan. The steps are the first ones of the whole plan. A goal is refused
+// whatever the bounds, but a reason to wait may not be found until its step is among the first.
+void cluster_planner_plan_within (const cluster_catalog_t *catalog, const cluster_goal_t *goal,
+                                  const cluster_planner_bounds_t *bounds, cluster_steps_t *steps);
+
 // The next step that the catalog's own group needs: it should have up to five voters, on active
 // nodes in different zones. False if it needs none, or none is possible now.
 bool cluster_planner_tend_catalog (const cluster_catalog_t *catalog, cluster_step_t *step);
 
-// Change a catalog as a finished step would.
+// Change a catalog as a finished step would. The step may have begun, or be finished already. If a
+// leader's replica moves, the new replica is taken to lead.
 void cluster_planner_assume (cluster_catalog_t *catalog, const cluster_step_t *step);
 
 // A step in words, such as "group 7: move the replica from node 1 to node 4".
