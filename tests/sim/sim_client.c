@@ -557,10 +557,10 @@ static void s_on_session_reply (s_client_t *client, const s_slot_t *slot,
     }
 }
 
-// A node that does not lead says who does.
+// A node that does not lead says who does, and one without the group says who has it.
 static void s_on_refusal (s_client_t *client, s_slot_t *slot, const protocol_reply_t *reply)
 {
-    if (reply->code == -DT_ERR_NOT_LEADER) {
+    if (reply->code == -DT_ERR_NOT_LEADER || reply->code == -DT_ERR_UNKNOWN_GROUP) {
         client->node = (uint32_t) reply->leader_node_id - 1; // nobody: one by chance
         slot->deadline_ns = ASK_AGAIN;
     }

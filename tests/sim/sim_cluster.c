@@ -72,6 +72,10 @@ static void s_on_reply (void *argument, uint32_t client, const uint8_t *data, si
     sim_cluster_t *self = argument;
     sim_cluster_event (self, dt_hash64 (data, bytes, client));
     sim_cluster_event (self, (uint64_t) sim_cluster_now_ns (self));
+    if (client == SIM_CLUSTER_DIRECTOR) {
+        self->director->take (self->director->self, data, bytes);
+        return;
+    }
     if (client == SIM_CLUSTER_GUEST) {
         sim_cluster_guest_take (self, data, bytes);
         return;
@@ -112,7 +116,7 @@ static void s_act (sim_cluster_t *self)
     }
     int64_t now_ns = sim_cluster_now_ns (self);
     for (uint32_t i = 0; i < self->groups_count; i++) {
-        if (!s_is_quiet (self, &self->groups[i], now_ns)) {
+        if (!self->groups[i].is_gone && !s_is_quiet (self, &self->groups[i], now_ns)) {
             sim_clients_act (self->groups[i].clients, now_ns, ports, self->nodes_count);
             sim_registers_act (self->groups[i].registers, now_ns, ports, self->nodes_count);
             sim_watchers_act (self->groups[i].watchers, now_ns, ports, self->nodes_count);
@@ -129,11 +133,15 @@ static int64_t s_earlier (int64_t one, int64_t other)
 static int64_t s_next_ns (const sim_cluster_t *self, int64_t until_ns)
 {
     int64_t next_ns = s_earlier (until_ns, fiber_backend_sim_next_ns (self->world));
+    next_ns = s_earlier (next_ns, self->director_ns);
     next_ns = self->calm ? next_ns : s_earlier (next_ns, self->next_fault_ns);
     next_ns = self->calm ? next_ns : s_earlier (next_ns, self->guest.next_ns);
     next_ns = self->calm ? next_ns : s_earlier (next_ns, self->settings.next_ns);
     for (uint32_t i = 0; i < self->groups_count; i++) {
         const sim_cluster_group_t *group = &self->groups[i];
+        if (group->is_gone) {
+            continue;
+        }
         int64_t clients_ns = s_earlier (sim_clients_next_ns (group->clients),
                                         sim_registers_next_ns (group->registers));
         clients_ns = s_earlier (clients_ns, sim_watchers_next_ns (group->watchers));
@@ -163,6 +171,9 @@ static void s_step (sim_cluster_t *self, int64_t until_ns)
     s_act (self);
     sim_cluster_guest_act (self);
     sim_cluster_settings_act (self);
+    if (self->director_ns <= sim_cluster_now_ns (self)) {
+        self->director_ns = self->director->act (self->director->self);
+    }
     for (uint32_t i = 0; i < self->nodes_count; i++) {
         if (sim_cluster_node_due (&self->nodes[i])) {
             sim_cluster_node_step (&self->nodes[i]);
@@ -170,7 +181,7 @@ static void s_step (sim_cluster_t *self, int64_t until_ns)
     }
 }
 
-static void s_pass (sim_cluster_t *self, int64_t ns)
+void sim_cluster_pass (sim_cluster_t *self, int64_t ns)
 {
     int64_t until_ns = sim_cluster_now_ns (self) + ns;
     int64_t last_ns = -1;
@@ -212,6 +223,9 @@ const raft_core_t *sim_cluster_leader (const sim_cluster_t *self, uint32_t group
 // All members of a group's configuration have all its entries.
 static bool s_group_rests (const sim_cluster_t *self, const sim_cluster_group_t *group)
 {
+    if (group->is_gone) {
+        return true;
+    }
     raft_status_t status;
     const raft_core_t *leader = sim_cluster_leader (self, group->id, &status);
     if (!leader || status.applied != status.last || sim_clients_outstanding (group->clients) > 0 ||
@@ -314,7 +328,7 @@ static void s_await_rest (sim_cluster_t *self)
             sim_cluster_change_members (self, &self->groups[i], true);
         }
         rounds++;
-        s_pass (self, MS (20));
+        sim_cluster_pass (self, MS (20));
     }
     int64_t took_ns = sim_cluster_now_ns (self) - begin_ns;
     if (took_ns > self->totals->slowest_ns) {
@@ -334,8 +348,10 @@ static void s_await_rest (sim_cluster_t *self)
                         (int) (REST_WITHIN_NS / MS (1000)));
     }
     for (uint32_t i = 0; i < self->groups_count && !sim_cluster_failure (self); i++) {
-        s_compare_stores (self, &self->groups[i]);
-        sim_cluster_settings_judge (self, &self->groups[i]);
+        if (!self->groups[i].is_gone) {
+            s_compare_stores (self, &self->groups[i]);
+            sim_cluster_settings_judge (self, &self->groups[i]);
+        }
     }
 }
 
@@ -365,12 +381,12 @@ static void s_await_expiry (sim_cluster_t *self, sim_cluster_group_t *group)
     }
     uint64_t left_ms = due_ms > time_ms ? due_ms - time_ms : 0;
     for (int i = 0; i < HANDOVERS; i++) {
-        s_pass (self, MS ((int64_t) left_ms) / HANDOVERS);
+        sim_cluster_pass (self, MS ((int64_t) left_ms) / HANDOVERS);
         if (self->seed % 2 == 0) {
             sim_cluster_hand_over (self, group);
         }
     }
-    s_pass (self, MS (EXPIRES_LATE_MS));
+    sim_cluster_pass (self, MS (EXPIRES_LATE_MS));
     store = s_leading_store (self, group);
     if (store && dtkv_store_due_ms (store) == due_ms) {
         sim_check_fail (group->check, "group %u: what ends at %llu is there %d ms later", group->id,
@@ -383,7 +399,7 @@ static void s_await_quiet (sim_cluster_t *self)
     int64_t until_ns = sim_cluster_now_ns (self) + sim_cluster_left_patience_ns ();
     while (!sim_cluster_failure (self) && sim_cluster_left_restless (self) &&
            sim_cluster_now_ns (self) < until_ns) {
-        s_pass (self, MS (500));
+        sim_cluster_pass (self, MS (500));
     }
     uint32_t id = sim_cluster_left_restless (self);
     if (id && !sim_cluster_failure (self)) {
@@ -392,8 +408,7 @@ static void s_await_quiet (sim_cluster_t *self)
     }
 }
 
-// The liveness phase.
-static void s_come_to_rest (sim_cluster_t *self)
+void sim_cluster_come_to_rest (sim_cluster_t *self)
 {
     self->calm = true;
     sim_cluster_mend (self);
@@ -430,11 +445,13 @@ static int64_t s_world_ns (const void *cluster)
     return sim_cluster_now_ns (cluster);
 }
 
-static void s_init_group (sim_cluster_t *self, uint32_t id, dt_random_t *swarm)
+void sim_cluster_add_group (sim_cluster_t *self, dt_random_t *swarm)
 {
+    dt_assert (self->groups_count < SIM_CLUSTER_GROUPS_MAX);
+    uint32_t id = ++self->groups_count;
     sim_cluster_group_t *group = &self->groups[id - 1];
     group->id = id;
-    group->check = sim_check_new (&self->options.store, self->nodes_count, s_world_ns, self);
+    group->check = sim_check_new (&self->options.store, SIM_CLUSTER_NODES_MAX, s_world_ns, self);
     group->replicas = sim_cluster_check_new (group->check);
     self->options.groups[id - 1] =
         (sim_node_group_t){.group_id = id, .wrap = sim_check_wrap, .wrap_argument = group->check};
@@ -454,8 +471,8 @@ static void s_init_group (sim_cluster_t *self, uint32_t id, dt_random_t *swarm)
         .garbage_ppm = (uint32_t) dt_random_below (swarm, 20000),
         .snapshot_ppm = (uint32_t) dt_random_below (swarm, 20000),
         .quotas = self->seed % 16 == 11,
-        .mounts = self->seed % 15 == 9,
-        .pause_ns = (int64_t) dt_random_between (swarm, MS (10), MS (200)),
+        .mounts = self->has_mounts,
+        .pause_ns = (int64_t) dt_random_between (swarm, MS (10), MS (200)) * self->slowdown,
     });
     group->registers = sim_registers_new (&(sim_registers_options_t){
         .seed = dt_random_next (swarm),
@@ -464,10 +481,11 @@ static void s_init_group (sim_cluster_t *self, uint32_t id, dt_random_t *swarm)
         .first_number = (id - 1) * SIM_CLUSTER_NUMBERS + SIM_CLUSTER_REGISTERS,
         .count = (uint32_t) dt_random_between (swarm, 2, 5),
         .keys = (uint32_t) dt_random_between (swarm, 1, 4),
-        .pause_ns = (int64_t) dt_random_between (swarm, MS (10), MS (200)),
+        .pause_ns = (int64_t) dt_random_between (swarm, MS (10), MS (200)) * self->slowdown,
     });
     sim_watchers_options_t watchers = self->watchers;
     watchers.seed += id;
+    watchers.pause_ns *= self->slowdown;
     watchers.check = group->check;
     watchers.group = id;
     watchers.first_number = (id - 1) * SIM_CLUSTER_NUMBERS + SIM_CLUSTER_WATCHERS;
@@ -490,11 +508,16 @@ static void s_on_frame (void *argument, uint32_t from, uint32_t to, const uint8_
             sim_cluster_check_told (self->groups[part.group - 1].replicas, from, to, &part);
         }
         sim_cluster_left_told (self, from, &part);
+        if (self->director) {
+            self->director->told (self->director->self, from, to, &part);
+        }
     }
 }
 
-static void s_init_options (sim_cluster_t *self, dt_random_t *swarm)
+void sim_cluster_draw_options (sim_cluster_t *self, uint32_t members, dt_random_t *swarm)
 {
+    s_init_config (&self->config, members);
+    s_init_config (&self->contacts, SIM_CLUSTER_NODES_MAX);
     dtkv_store_options_t store = {
         .limits = DTKV_LIMITS_DEFAULT,
         .hash_seed = dt_random_next (&self->entropy),
@@ -522,19 +545,29 @@ static void s_init_options (sim_cluster_t *self, dt_random_t *swarm)
 // Half of the clusters have groups that sleep, some of them more groups.
 static void s_let_sleep (sim_cluster_t *self)
 {
-    dt_random_init_stream (&self->rest, self->seed, "rest");
     if (dt_random_chance (&self->rest, 1, 2)) {
         self->options.sleep_after_ms = (uint32_t) dt_random_between (&self->rest, 50, 1000);
         uint32_t more = (uint32_t) dt_random_below (&self->rest, SIM_CLUSTER_GROUPS_MAX - 1);
         more = dt_random_chance (&self->rest, 1, 2) ? more : 0;
         for (; more > 0; more--) {
-            s_init_group (self, ++self->groups_count, &self->rest);
+            sim_cluster_add_group (self, &self->rest);
         }
     }
 }
 
-static void s_init (sim_cluster_t *self, dt_random_t *swarm)
+sim_cluster_t *sim_cluster_new (uint64_t seed, bool verbose, dt_buffer_t *events,
+                                sim_cluster_totals_t *totals)
 {
+    sim_cluster_t *self = dt_zalloc (1, sizeof *self);
+    self->seed = seed;
+    self->verbose = verbose;
+    self->events = events;
+    self->totals = totals;
+    self->slowdown = 1;
+    self->has_mounts = seed % 15 == 9;
+    self->director_ns = self->guest.next_ns = self->settings.next_ns = INT64_MAX;
+    dt_random_init_stream (&self->guest.random, self->seed, "guest");
+    dt_random_init_stream (&self->rest, self->seed, "rest");
     dt_random_init_stream (&self->clock, self->seed, "clock");
     dt_random_init_stream (&self->disk_time, self->seed, "disk");
     dt_random_init_stream (&self->faults, self->seed, "faults");
@@ -547,14 +580,16 @@ static void s_init (sim_cluster_t *self, dt_random_t *swarm)
         sim_net_encrypt (self->net);
     }
     sim_net_watch (self->net, s_on_frame, self);
+    return self;
+}
+
+static void s_init (sim_cluster_t *self, dt_random_t *swarm)
+{
     uint32_t members = 3 + 2 * (uint32_t) dt_random_below (swarm, 2);
     self->nodes_count = members + (uint32_t) dt_random_below (swarm, 3);
-    s_init_config (&self->config, members);
-    s_init_config (&self->contacts, SIM_CLUSTER_NODES_MAX);
-    s_init_options (self, swarm);
-    self->groups_count = (uint32_t) dt_random_between (swarm, 1, 2);
-    for (uint32_t id = 1; id <= self->groups_count; id++) {
-        s_init_group (self, id, swarm);
+    sim_cluster_draw_options (self, members, swarm);
+    for (uint64_t count = dt_random_between (swarm, 1, 2); count > 0; count--) {
+        sim_cluster_add_group (self, swarm);
     }
     s_let_sleep (self);
     sim_cluster_guest_init (self);
@@ -588,8 +623,10 @@ static void s_add_counters (sim_cluster_t *self)
     }
 }
 
-static void s_deinit (sim_cluster_t *self, sim_result_t *result)
+void sim_cluster_destroy (sim_cluster_t **self_p, sim_result_t *result)
 {
+    sim_cluster_t *self = *self_p;
+    *self_p = NULL;
     for (uint32_t i = 0; i < self->nodes_count; i++) {
         sim_cluster_event (self, vfs_sim_digest (self->nodes[i].disk));
         self->totals->faults[SIM_CLUSTER_FAULT_stall] +=
@@ -611,27 +648,23 @@ static void s_deinit (sim_cluster_t *self, sim_result_t *result)
     }
     sim_net_destroy (&self->net);
     fiber_backend_sim_destroy (&self->world);
+    free (self);
 }
 
 void sim_cluster_run (uint64_t seed, bool verbose, dt_buffer_t *events,
                       sim_cluster_totals_t *totals, sim_result_t *result)
 {
-    sim_cluster_t *self = dt_zalloc (1, sizeof *self);
-    self->seed = seed;
-    self->verbose = verbose;
-    self->events = events;
-    self->totals = totals;
+    sim_cluster_t *self = sim_cluster_new (seed, verbose, events, totals);
     dt_random_t swarm;
     dt_random_init_stream (&swarm, seed, "swarm");
     s_init (self, &swarm);
     self->next_fault_ns = sim_cluster_now_ns (self) + self->mean_fault_ns;
-    s_pass (self, (int64_t) dt_random_between (&swarm, MS (2000), MS (20000)));
+    sim_cluster_pass (self, (int64_t) dt_random_between (&swarm, MS (2000), MS (20000)));
     if (!sim_cluster_failure (self)) {
-        s_come_to_rest (self);
+        sim_cluster_come_to_rest (self);
     }
     if (!sim_cluster_failure (self) && sim_cluster_rot (self)) {
         s_await_rest (self);
     }
-    s_deinit (self, result);
-    free (self);
+    sim_cluster_destroy (&self, result);
 }

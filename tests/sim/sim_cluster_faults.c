@@ -296,7 +296,8 @@ void sim_cluster_break (sim_cluster_t *self)
     }
     sim_cluster_fault_t fault = s_draw_fault (self);
     uint32_t place = (uint32_t) dt_random_below (&self->faults, self->nodes_count);
-    sim_cluster_node_t *node = &self->nodes[place];
+    uint32_t aimed = self->director ? self->director->aim (self->director->self) : 0;
+    sim_cluster_node_t *node = &self->nodes[aimed ? aimed - 1 : place];
     if (s_break_cluster (self, fault)) {
         s_count (self, fault, 0);
     } else if (s_break_disk (node, fault) || (node->node && s_break_node (node, fault))) {

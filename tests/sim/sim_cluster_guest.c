@@ -16,7 +16,6 @@ enum { REQUEST_MS = 5000, PAUSE_MS_MAX = 400 };
 void sim_cluster_guest_init (sim_cluster_t *self)
 {
     sim_cluster_guest_t *guest = &self->guest;
-    dt_random_init_stream (&guest->random, self->seed, "guest");
     guest->comes = dt_random_chance (&guest->random, 1, 2);
     dt_random_t stay;
     dt_random_init_stream (&stay, self->seed, "guest stays");

@@ -21,6 +21,7 @@ enum {
     SIM_CLUSTER_GUEST = 950,        // of who asks for the guest (sim_cluster_guest.c)
     SIM_CLUSTER_GUEST_ID = 100,     // group
     SIM_CLUSTER_SETTINGS = 960,     // of who changes its settings (sim_cluster_settings.c)
+    SIM_CLUSTER_DIRECTOR = 970,     // of the director
     SIM_CLUSTER_SETTINGS_MAX = 200, // such changes in a run
     SIM_CLUSTER_GROUPS_MAX = SIM_NODE_GROUPS_MAX - 1, // and the guest
     SIM_CLUSTER_DRIFT_PPM = 4900, // clocks' rates differ by less than the 10 permille raft allows
@@ -56,6 +57,7 @@ typedef struct {
     sim_watchers_t *watchers;
     int64_t quiet_from_ns;  // its clients stand still from then ...
     int64_t quiet_until_ns; // ... until then
+    bool is_gone;           // An operator has removed it, so its clients have stopped.
     uint64_t set_index;     // of the newest settings it said it had taken; 0: none
 } sim_cluster_group_t;
 
@@ -82,7 +84,28 @@ typedef struct {
     uint64_t index[SIM_CLUSTER_SETTINGS_MAX]; // where they stand; 0: nobody said so
 } sim_cluster_settings_t;
 
+// What another program adds to this world. Each function gets `self` as its first argument.
+typedef struct {
+    void *self;
+    // Adjust the options with which a node is about to start.
+    void (*configure) (void *self, const sim_cluster_node_t *node, sim_node_options_t *options);
+    // A node has had a turn, or its life has ended.
+    void (*look) (void *self, const sim_cluster_node_t *node);
+    // A node has sent this part of a frame to another.
+    void (*told) (void *self, uint32_t from, uint32_t to, const peer_part_t *part);
+    // A frame of replies has come for the client SIM_CLUSTER_DIRECTOR.
+    void (*take) (void *self, const uint8_t *data, size_t bytes);
+    // Do what is due, and return when the next thing will be.
+    int64_t (*act) (void *self);
+    // The id of the node that the next fault should hit; 0 leaves that to chance.
+    uint32_t (*aim) (void *self);
+} sim_cluster_director_t;
+
 struct sim_cluster {
+    const sim_cluster_director_t *director; // NULL: there is none.
+    int64_t director_ns;                    // When the director acts next.
+    uint32_t slowdown;                      // Clients pause this many times as long as usual.
+    bool has_mounts;                        // Clients mount and unmount subtrees.
     uint64_t seed;
     bool verbose;
     dt_random_t clock, disk_time, faults, entropy; // streams
@@ -114,6 +137,25 @@ struct sim_cluster {
     dt_buffer_t *events;
     sim_cluster_totals_t *totals;
 };
+
+// Create a world that has neither nodes nor groups yet.
+sim_cluster_t *sim_cluster_new (uint64_t seed, bool verbose, dt_buffer_t *events,
+                                sim_cluster_totals_t *totals);
+
+// End the run: fill in its result, add its counters to the totals, and free everything.
+void sim_cluster_destroy (sim_cluster_t **self_p, sim_result_t *result);
+
+// Draw what all nodes have in common. The first `members` nodes found the cluster.
+void sim_cluster_draw_options (sim_cluster_t *self, uint32_t members, dt_random_t *swarm);
+
+// Add the checkers and the clients of the next group. Call this before the nodes start.
+void sim_cluster_add_group (sim_cluster_t *self, dt_random_t *swarm);
+
+// Let so much time pass, or less if something is found wrong.
+void sim_cluster_pass (sim_cluster_t *self, int64_t ns);
+
+// The liveness phase: faults end, clients finish, and all replicas of a group reach one state.
+void sim_cluster_come_to_rest (sim_cluster_t *self);
 
 int64_t sim_cluster_now_ns (const sim_cluster_t *self);
 

@@ -122,6 +122,9 @@ static void s_begin_life (sim_cluster_node_t *self)
     options.endpoint = self->endpoint;
     options.bootstrap = self->joins ? NULL : &cluster->config;
     options.contacts = self->joins ? &cluster->contacts : NULL;
+    if (cluster->director) {
+        cluster->director->configure (cluster->director->self, self, &options);
+    }
     self->node = sim_node_start (&options);
 }
 
@@ -135,6 +138,9 @@ void sim_cluster_node_end (sim_cluster_node_t *self, void (*end) (sim_node_t **)
     sim_clock_destroy (&self->clock);
     for (uint32_t i = 0; i < cluster->groups_count; i++) {
         sim_cluster_check_ended (cluster->groups[i].replicas, self->id);
+    }
+    if (cluster->director) {
+        cluster->director->look (cluster->director->self, self);
     }
     self->start_ns = sim_cluster_now_ns (cluster) +
                      (int64_t) dt_random_below (&cluster->faults, (uint64_t) restart_ns);
@@ -178,6 +184,9 @@ static void s_look (sim_cluster_node_t *self)
         } else { // it recovers: another life of the replica, if not of the node
             sim_cluster_check_ended (group->replicas, self->id);
         }
+    }
+    if (cluster->director) {
+        cluster->director->look (cluster->director->self, self);
     }
 }
 

@@ -24,7 +24,7 @@
 #include "actors/fiber/fiber_backend_sim.h"
 #include "transport/peer/peer_port.h"
 
-enum { SIM_NET_NODES_MAX = 16 };
+enum { SIM_NET_NODES_MAX = 128 };
 
 typedef struct sim_net sim_net_t;
 

@@ -87,7 +87,7 @@ static void s_split (sim_net_t *self, uint32_t bridge)
     uint64_t sides = dt_random_next (&self->random);
     for (size_t i = 0; i < self->nodes_count; i++) {
         for (size_t j = 0; j < i; j++) {
-            bool apart = (sides >> i & 1) != (sides >> j & 1);
+            bool apart = (sides >> i % 64 & 1) != (sides >> j % 64 & 1);
             if (apart && self->nodes[i] != bridge && self->nodes[j] != bridge) {
                 s_cut_both (self, self->nodes[i], self->nodes[j]);
             }

@@ -207,9 +207,9 @@ static void s_on_reply (sim_registers_t *self, s_client_t *client, const protoco
     sim_check_reply (self->options.check, &client->request, reply, client->acknowledged);
     if (reply->code >= 64) {
         s_record (self, client, s_refused (client, reply->code), now_ns);
-        // Nobody: one by chance.
-        client->node =
-            reply->code == -DT_ERR_NOT_LEADER ? (uint32_t) reply->leader_node_id - 1 : client->node;
+        if (reply->code == -DT_ERR_NOT_LEADER || reply->code == -DT_ERR_UNKNOWN_GROUP) {
+            client->node = (uint32_t) reply->leader_node_id - 1; // nobody: one by chance
+        }
         return;
     }
     client->op.index = reply->index;
