@@ -431,6 +431,20 @@ static uint64_t s_number (void *argument, uint64_t who)
     return rules_board_number (argument, who);
 }
 
+static void s_name (void *argument, uint64_t who, dt_buffer_t *name)
+{
+    static const dtkv_access_t no_rules = {
+        .anyone = {.name = (const uint8_t *) DTKV_ACCESS_ANYONE,
+                   .name_bytes = sizeof DTKV_ACCESS_ANYONE - 1},
+    };
+    rules_edition_t *edition = NULL;
+    rules_board_take (argument, &edition);
+    const dtkv_principal_t *found = dtkv_access_who (edition ? &edition->access : &no_rules, who);
+    dt_buffer_append (name, found->name, found->name_bytes);
+    dt_buffer_append (name, "", 1);
+    rules_edition_release (&edition);
+}
+
 static uint16_t s_lacks (void *argument, uint32_t group_id, bool first, dt_buffer_t *payload)
 {
     return rules_board_lacks (argument, group_id, first, payload) ? DTKV_RULES_COPY : 0;
@@ -442,6 +456,7 @@ net_guard_t rules_board_guard (rules_board_t *self)
         .argument = self,
         .judge = s_judge,
         .number = s_number,
+        .name = s_name,
         .lacks = s_lacks,
         .knowledge = s_knowledge,
         .recall = s_recall,

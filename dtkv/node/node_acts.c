@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include <pthread.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -103,7 +104,8 @@ static void s_record (const node_acts_t *self, const dtkv_act_t *act)
     }
 }
 
-// Record an act of the client in act->key, under the name that the rules have for it now.
+// Record an act of the client in act->key, under the name that the rules have for it now, unless
+// the act has a name already.
 static void s_record_by_key (const node_acts_t *self, dtkv_act_t *act)
 {
     static const dtkv_access_t no_rules = {
@@ -116,7 +118,9 @@ static void s_record_by_key (const node_acts_t *self, dtkv_act_t *act)
         dtkv_access_who (edition ? &edition->access : &no_rules, act->key);
     act->wall_ms = (uint64_t) self->env->wall_ms (self->env);
     act->principal = who->number;
-    act->name = (msgpack_slice_t){who->name, who->name_bytes};
+    if (!act->name.data) {
+        act->name = (msgpack_slice_t){who->name, who->name_bytes};
+    }
     s_record (self, act);
     rules_edition_release (&edition);
 }
@@ -243,6 +247,11 @@ void node_acts_take_request (void *argument, const net_act_t *request)
         .details = {details.data, details.bytes},
         .code = request->code,
     };
+    char node[sizeof "node 4294967295"];
+    if (request->by_node != 0) {
+        snprintf (node, sizeof node, "node %" PRIu32, request->by_node);
+        act.name = (msgpack_slice_t){(const uint8_t *) node, strlen (node)};
+    }
     s_record_by_key (self, &act);
     dt_buffer_deinit (&details);
 }

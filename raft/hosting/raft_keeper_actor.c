@@ -5,6 +5,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "raft/hosting/raft_calls_actor.h"
 #include "raft/hosting/raft_keeper_internal.h"
 #include "transport/peer/peer_message.h"
 #include "transport/protocol/protocol_operation.h"
@@ -101,10 +102,25 @@ static void s_on_news (raft_keeper_t *self, const actor_message_t *message)
     }
 }
 
+// The net actors bound the number of these requests, so the cluster actor's mailbox takes them all.
+static void s_on_cluster_request (raft_keeper_t *self, actor_message_t *message)
+{
+    if (self->calls) {
+        actor_answer (self->actor, self->calls, message);
+        return;
+    }
+    raft_calls_answer_client (self->actor, self->options, self->options->cluster.on_client_alone,
+                              (const net_requests_t *) message);
+    actor_message_free (&message);
+}
+
 static void s_on_message (raft_keeper_t *self, actor_message_t *message)
 {
     if (message->type == KEEPER_CALL) {
         s_on_call (self, (raft_keeper_call_t *) message);
+    } else if (message->type == NET_ADMIN &&
+               protocol_is_of_cluster (((const net_requests_t *) message)->items[0].operation)) {
+        s_on_cluster_request (self, message);
     } else if (message->type == NET_ADMIN) {
         s_on_request (self, &(raft_keeper_request_t){.message = message,
                                                      .asked = (const net_requests_t *) message});
@@ -184,6 +200,11 @@ void raft_keeper_connect (raft_keeper_t *self, actor_t *net, actor_t *peers)
 {
     self->net = net;
     self->peers = peers;
+}
+
+void raft_keeper_connect_calls (raft_keeper_t *self, actor_t *calls)
+{
+    self->calls = calls;
 }
 
 static void s_end_call (actor_message_t *message)

@@ -73,6 +73,7 @@ struct raft_keeper {
     group_catalog_t *catalog;           // borrowed; of options
     actor_t *net;                       // takes the answers
     actor_t *peers;                     // reaches other keepers; NULL: there are none
+    actor_t *calls;                     // the cluster actor; NULL: there is none
     int64_t begun_ns;                   // when this node began
     raft_hosts_t hosts;                 // what other nodes host
     raft_keeper_near_t *near;           // owned: nodes that are there

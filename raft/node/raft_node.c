@@ -94,6 +94,16 @@ static void s_take_lanes (raft_node_t *self, const raft_node_options_t *options)
     }
 }
 
+static void s_new_calls (raft_node_t *self)
+{
+    if (self->peers && self->options.cluster.run) {
+        self->calls = raft_calls_new (self, &self->options, net_actor (self->nets[0]),
+                                      peers_actor (self->peers));
+        peers_set_calls (self->peers, raft_calls_actor (self->calls));
+        raft_keeper_connect_calls (self->keeper, raft_calls_actor (self->calls));
+    }
+}
+
 raft_node_t *raft_node_new (const raft_node_options_t *options)
 {
     dt_assert (options->groups_count >= 1 || options->catalog);
@@ -120,6 +130,7 @@ raft_node_t *raft_node_new (const raft_node_options_t *options)
         for (size_t i = 0; i < options->fronts_count; i++) {
             net_set_keeper (self->nets[i], raft_keeper_actor (self->keeper));
         }
+        s_new_calls (self);
     }
     for (size_t i = 0; i < options->groups_count; i++) {
         raft_node_host (self, &options->groups[i]);
@@ -309,6 +320,14 @@ void raft_node_take_own (raft_node_t *self, const curve_keyring_t *own)
     }
 }
 
+curve_key_t raft_node_own_key (raft_node_t *self)
+{
+    pthread_mutex_lock (&self->lock);
+    const curve_key_t key = self->options.node_key;
+    pthread_mutex_unlock (&self->lock);
+    return key;
+}
+
 bool raft_node_own_is_known (const raft_node_t *self)
 {
     return !self->peers || peers_own_is_known (self->peers);
@@ -336,6 +355,9 @@ void raft_node_stop_begin (raft_node_t *self)
     atomic_store (&self->stopping, true);
     for (size_t i = 0; i < self->options.fronts_count; i++) {
         net_drain (self->nets[i]);
+    }
+    if (self->calls) {
+        raft_calls_stop_begin (self->calls);
     }
     s_end_streams (self);
 }
@@ -387,14 +409,17 @@ static void s_set_stop_order (raft_node_t *self)
     }
 }
 
+static bool s_stopped (actor_t *actor)
+{
+    fiber_group_request_stop (actor_group (actor));
+    return fiber_group_finished (actor_group (actor));
+}
+
+// The cluster actor asks the keeper, so it stops first.
 static bool s_stopped_keeper (raft_node_t *self)
 {
-    if (!self->keeper) {
-        return true;
-    }
-    fiber_group_t *group = actor_group (raft_keeper_actor (self->keeper));
-    fiber_group_request_stop (group);
-    return fiber_group_finished (group);
+    return (!self->calls || s_stopped (raft_calls_actor (self->calls))) &&
+           (!self->keeper || s_stopped (raft_keeper_actor (self->keeper)));
 }
 
 // Groups stop side by side, each kind of actor after the one before it: those up to here may be
@@ -437,8 +462,12 @@ static const char *s_late (const raft_node_t *self)
     if (self->stop_order) {
         return actor_name (self->stop_order[self->stop_next]);
     }
-    return s_nets_drained (self) ? "the actor that manages groups"
-                                 : "pending client requests to be answered";
+    if (!s_nets_drained (self)) {
+        return "pending client requests to be answered";
+    }
+    bool has_calls =
+        self->calls && !fiber_group_finished (actor_group (raft_calls_actor (self->calls)));
+    return has_calls ? "the cluster actor" : "the actor that manages groups";
 }
 
 int raft_node_stop (raft_node_t *self, int64_t deadline_ns)
@@ -464,6 +493,7 @@ void raft_node_destroy (raft_node_t **self_p)
     for (size_t i = 0; i < self->groups_count; i++) {
         raft_hosted_destroy (&self->groups[i]);
     }
+    raft_calls_destroy (&self->calls);
     raft_keeper_destroy (&self->keeper);
     disk_keeper_destroy (&self->disk_keeper);
     peers_destroy (&self->peers);

@@ -199,6 +199,9 @@ void raft_node_take_keys (raft_node_t *self, const curve_keyring_t *keys);
 // This node's own key is being changed: its pairs are these, the newest first. The same way.
 void raft_node_take_own (raft_node_t *self, const curve_keyring_t *own);
 
+// The public part of this node's newest key; all zero if it has none. Any thread.
+curve_key_t raft_node_own_key (raft_node_t *self);
+
 // Whether its groups and the nodes it talks to know it by the newest, so that another change may
 // begin. Any thread.
 bool raft_node_own_is_known (const raft_node_t *self);

@@ -27,8 +27,7 @@ enum {
 
 // --- batches -------------------------------------------------------------------------------------
 
-// Hand a batch to its group. What the group's mailbox does not take is answered BUSY.
-static void s_seal (net_t *self, net_served_t *group, net_batch_t *batch)
+void net_seal (net_t *self, net_served_t *group, net_batch_t *batch)
 {
     if (!batch->requests) {
         return;
@@ -74,7 +73,7 @@ static void s_add (net_t *self, net_served_t *group, uint16_t kind, const net_cl
 {
     net_batch_t *batch = &group->batches[kind - NET_WRITE];
     if (!net_batch_fits (batch, request, frame)) {
-        s_seal (self, group, batch);
+        net_seal (self, group, batch);
     }
     s_list (self, group);
     // What the keeper is asked is about the group that the request names.
@@ -109,7 +108,7 @@ static void s_seal_all (net_t *self, bool idle)
         group->filling = false;
         bool waits = s_waits (self, group, idle);
         for (int kind = waits ? WRITES + 1 : WRITES; kind < NET_KINDS; kind++) {
-            s_seal (self, group, &group->batches[kind]);
+            net_seal (self, group, &group->batches[kind]);
         }
         if (waits && group->writer.writes == 0) {
             s_list (self, group);
@@ -150,25 +149,6 @@ static bool s_take_share (net_t *self, const net_client_t *client, uint64_t id, 
     return false;
 }
 
-// What needs no group.
-static void s_answer_here (net_t *self, const net_client_t *client,
-                           const protocol_request_t *request)
-{
-    switch (request->operation) {
-    case PROTOCOL_HELLO:
-        net_hello (self, client, request);
-        break;
-    case PROTOCOL_SLOW:
-        net_tell_slow (self, client, request);
-        break;
-    case PROTOCOL_REPORT:
-        net_tell_report (self, client, request);
-        break;
-    default: // PROTOCOL_PING
-        net_reply (self, client, &(protocol_reply_t){.id = request->id});
-    }
-}
-
 static void s_on_request (net_t *self, const net_client_t *client,
                           const protocol_request_t *request, dt_blob_t *frame)
 {
@@ -179,7 +159,7 @@ static void s_on_request (net_t *self, const net_client_t *client,
     const protocol_row_t *row = protocol_row (request->operation);
     uint8_t row_kind = row ? row->kind : (uint8_t) PROTOCOL_KIND_READ; // the group refuses it
     if (row_kind == PROTOCOL_KIND_PORT) {
-        s_answer_here (self, client, request);
+        net_answer_here (self, client, request);
         return;
     }
     bool of_node = row_kind == PROTOCOL_KIND_NODE;
@@ -302,6 +282,10 @@ static bool s_receive (net_t *self)
 
 static void s_send (net_t *self, net_reply_frame_t *frame)
 {
+    if (__builtin_expect (frame->client.route.door == NET_DOOR_OF_CALLS, 0)) {
+        net_return_calls (self, frame);
+        return;
+    }
     transport_port_t *port = self->options.port;
     frame->client.route.door -= self->options.number * TRANSPORT_DOORS_MAX;
     int rc = port->send (port, &frame->client.route, frame->client.delimiter, &frame->frame);
@@ -379,12 +363,18 @@ static net_served_t *s_whose (net_t *self, const net_replies_t *replies)
         return &self->keeper;
     }
     net_served_t *group = net_find_group (self, replies->group_id);
+    group = group ? group : net_find_any_group (self, replies->group_id);
     return group && group->incarnation == replies->group_life ? group : NULL;
 }
 
 static void s_on_mail (net_t *self, actor_message_t *message)
 {
-    dt_assert (message->type == NET_REPLIES);
+    if (message->type != NET_REPLIES) {
+        dt_assert (message->type == NET_CALL);
+        net_on_call (self, (const net_call_t *) message);
+        actor_message_free (&message);
+        return;
+    }
     net_replies_t *replies = (net_replies_t *) message;
     s_tell_witness (self, replies);
     for (uint32_t i = 0; i < replies->count && net_common_limits (self->common); i++) {

@@ -26,13 +26,14 @@ void net_witness_reply (net_t *self, const net_client_t *client, const protocol_
         .group_id = request->group || of_node ? request->group : self->options.default_group,
         .code = reply->code,
         .body = request->body,
+        .by_node = self->call ? self->call->node_id : 0,
     };
     net_witnessed_add (&self->replies->witnessed, &act, reply->body);
 }
 
 void net_refuse (net_t *self, const net_client_t *client, uint64_t id, int code, const char *text)
 {
-    net_count (&self->counters.refused, 1);
+    net_count (&self->counters.refused, self->call ? 0 : 1);
     text = text ? text : dt_error_text (code);
     protocol_reply_t reply = {.id = id, .code = (uint32_t) (code < 0 ? -code : code)};
     if (self->told++ < TOLD_MAX) {
@@ -191,4 +192,22 @@ void net_tell_report (net_t *self, const net_client_t *client, const protocol_re
     net_reply (self, client,
                &(protocol_reply_t){.id = request->id, .body = {body.data, body.bytes}});
     dt_buffer_deinit (&body);
+}
+
+void net_answer_here (net_t *self, const net_client_t *client,
+                           const protocol_request_t *request)
+{
+    switch (request->operation) {
+    case PROTOCOL_HELLO:
+        net_hello (self, client, request);
+        break;
+    case PROTOCOL_SLOW:
+        net_tell_slow (self, client, request);
+        break;
+    case PROTOCOL_REPORT:
+        net_tell_report (self, client, request);
+        break;
+    default: // PROTOCOL_PING
+        net_reply (self, client, &(protocol_reply_t){.id = request->id});
+    }
 }

@@ -31,6 +31,8 @@ typedef struct {
     int (*judge) (void *argument, uint64_t who, uint32_t operation, dt_buffer_t *why);
     // The number by which he is known as a writer; 0: none.
     uint64_t (*number) (void *argument, uint64_t who);
+    // Append the name of the client's principal, as text with its NUL.
+    void (*name) (void *argument, uint64_t who, dt_buffer_t *name);
     // Rules that a group's log lacks: append the payload of an entry that brings them, and return its
     // operation. 0: it lacks none. first: only if it has none at all.
     uint16_t (*lacks) (void *argument, uint32_t group_id, bool first, dt_buffer_t *payload);

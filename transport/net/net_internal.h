@@ -1,5 +1,5 @@
-// net_internal - the state of a net actor, shared by net_actor.c, net_answers.c, net_groups.c and
-// nobody else. What every request passes through is inline.
+// net_internal - the state of a net actor, shared by net_actor.c, net_answers.c, net_calls.c,
+// net_groups.c and nobody else. What every request passes through is inline.
 
 #ifndef NET_INTERNAL_H
 #define NET_INTERNAL_H
@@ -8,6 +8,7 @@
 
 #include "transport/net/net_actor.h"
 #include "transport/net/net_batch.h"
+#include "transport/net/net_calls.h"
 #include "transport/net/net_crowd.h"
 
 enum { NET_KINDS = 3 }; // NET_WRITE, NET_READ, NET_ADMIN
@@ -24,6 +25,7 @@ struct net_served {
     net_batch_t batches[NET_KINDS]; // by kind
     bool filling;                   // in the list of those whose batches may be sent
     net_served_t *next_filling;     //
+    net_served_t *next_hidden;      // The next one in net_t.hidden.
 };
 
 // As net_counters_t.
@@ -55,6 +57,9 @@ struct net {
     atomic_size_t in_flight; // accepted and not yet answered; written by the actor's thread only
     atomic_bool draining;    // new requests are refused
     bool knows_rules;        // the guard was seen to be sure, which it stays
+    net_served_t *hidden;    // Owned: the list of hidden groups, which are not in `groups`.
+    actor_t *calls;          // Gets the replies to node calls; NULL before the first call.
+    const net_call_t *call;  // The node call that is being looked at, or NULL.
 };
 
 static inline void net_count (atomic_uint_least64_t *counter, uint64_t more)
@@ -92,6 +97,19 @@ static inline net_served_t *net_find_group (const net_t *self, uint32_t group_id
     bool found = place < self->groups_count && self->ids[place] == group_id;
     return found ? self->groups[place] : NULL;
 }
+
+// The same, but it finds hidden groups too.
+net_served_t *net_find_any_group (const net_t *self, uint32_t group_id);
+
+// Hand a batch to its group. What the group's mailbox does not take is answered BUSY.
+void net_seal (net_t *self, net_served_t *group, net_batch_t *batch);
+
+// Answer an operation of kind PROTOCOL_KIND_PORT.
+void net_answer_here (net_t *self, const net_client_t *client, const protocol_request_t *request);
+
+// Begin to carry out a node call, and pass on a frame of replies to such calls.
+void net_on_call (net_t *self, const net_call_t *call);
+void net_return_calls (net_t *self, net_reply_frame_t *frame);
 
 // Note how the request that is being looked at was answered, if that is worth it (net_witness.h).
 void net_witness_reply (net_t *self, const net_client_t *client, const protocol_reply_t *reply);

@@ -243,6 +243,7 @@ static __attribute__ ((cold, noinline)) void s_witness (net_replies_t *self,
     const net_request_t *request = &requests->items[at];
     const net_act_t act = {
         .who = requests->clients[request->client].who,
+        .by_node = requests->by_node,
         .operation = request->operation,
         .group_id = requests->group_id,
         .code = s_number (answer->code),

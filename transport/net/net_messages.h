@@ -24,6 +24,8 @@ enum {
     NET_READ,        // to be answered from the state
     NET_ADMIN,       // one request about the group itself: status, snapshot_take; or to the keeper,
                      // about the groups of the node
+    // The actor that makes node calls to net: net_call_t (net_calls.h).
+    NET_CALL,
     // Any actor to net: net_replies_t.
     NET_REPLIES = 250,
 };

@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "transport/protocol/protocol_catalog.h"
+
 // watch_add succeeds as a whole and answers [ [ watch, code, ... ] ... ].
 static bool s_denies_a_watch (msgpack_slice_t reply)
 {
@@ -22,6 +24,9 @@ static bool s_denies_a_watch (msgpack_slice_t reply)
 
 void net_witnessed_add (net_witnessed_t *self, const net_act_t *request, msgpack_slice_t reply)
 {
+    if (request->by_node != 0 && protocol_is_catalog_group (request->group_id)) {
+        return; // Hidden groups leave no trace.
+    }
     self->denied += request->code == (uint32_t) -DT_ERR_DENIED ||
                     (request->operation == PROTOCOL_WATCH_ADD && s_denies_a_watch (reply));
     if (!net_is_administrative (request->operation)) {

@@ -29,6 +29,7 @@ enum {
 struct peers {
     actor_t *actor;            // owned by its host
     actor_host_t *host;        // borrowed
+    actor_t *calls;            // Gets node calls and their replies; NULL if they are ignored.
     peer_links_t links;        // what all links share
     peer_port_t *port;         // owned
     peer_table_t table;        // groups and peers
@@ -46,9 +47,11 @@ struct peers {
 // A node that shares no group with this one has no address here, so there can be no link to it.
 static void s_answer (peers_t *self, const peer_link_t *peer, const peer_message_t *message)
 {
-    dt_assert (message->group_id == PEER_GROUP_OF_NODE);
-    dt_assert (message->bytes == 0);
-    if (peer->route.bytes == 0 || message->head.bytes > PEER_BODY_BYTES_MAX) {
+    dt_assert (message->group_id == PEER_GROUP_OF_NODE || message->group_id == 0);
+    const transport_route_t *route =
+        message->group_id == 0 ? &((const peer_call_t *) message)->route : &peer->route;
+    size_t bytes = message->head.bytes + message->bytes;
+    if (route->bytes == 0 || bytes > PEER_BODY_BYTES_MAX) {
         return;
     }
     dt_buffer_t frame = {0};
@@ -59,9 +62,10 @@ static void s_answer (peers_t *self, const peer_link_t *peer, const peer_message
                                    .boot_id = self->links.boot_id,
                                });
     peer_directories_write (&frame, &(peer_directories_t){.sender = self->links.directory_id});
-    peer_part_write (&frame, message->group_id, message->kind, 0, message->head.bytes);
+    peer_part_write (&frame, message->group_id, message->kind, 0, bytes);
     dt_buffer_append (&frame, message->head.data, message->head.bytes);
-    self->port->send_refusal (self->port, &peer->route, frame.data, frame.bytes);
+    dt_buffer_append (&frame, message->data, message->bytes);
+    self->port->send_refusal (self->port, route, frame.data, frame.bytes);
     dt_buffer_deinit (&frame);
 }
 
@@ -84,8 +88,12 @@ static void s_on_mail (peers_t *self, actor_message_t *message, int64_t now_ns)
         s_on_message (self, (peer_message_t *) message);
         return;
     }
-    dt_assert (message->type == PEER_NODES);
-    peer_table_name (&self->table, (peer_nodes_t *) message, now_ns);
+    if (message->type == PEER_LISTED) {
+        peer_table_list (&self->table, (peer_listed_t *) message, now_ns);
+    } else {
+        dt_assert (message->type == PEER_NODES);
+        peer_table_name (&self->table, (peer_nodes_t *) message, now_ns);
+    }
     actor_message_free (&message);
 }
 
@@ -105,7 +113,10 @@ static void s_deliver (peers_t *self, peer_link_t *peer, const peer_part_t *part
     bool believed = peer_table_believes (&self->table, peer, now_ns);
     if (!is_answer && !s_may_say (part, believed)) {
         peer->refused++;
-        peer_disbelieve (peer, now_ns);
+        // A node that waits to be added offers its access rules as soon as it has a link.
+        if (peer->listing.node_id == 0 || part->group != PEER_GROUP_OF_NODE) {
+            peer_disbelieve (peer, now_ns);
+        }
         return;
     }
     peer_group_t *group = peer_table_group (&self->table, part->group);
@@ -138,6 +149,44 @@ static void s_deliver (peers_t *self, peer_link_t *peer, const peer_part_t *part
 static bool s_taken (peer_life_t life)
 {
     return life == PEER_LIFE_KNOWN || life == PEER_LIFE_NEW;
+}
+
+static peer_call_t *s_new_call (const peer_link_t *peer, const peer_part_t *part, dt_blob_t *frame)
+{
+    peer_call_t *call = peer_call_new (peer->node_id, part->kind);
+    call->base.blob = dt_blob_ref (frame);
+    call->base.data = part->data;
+    call->base.bytes = part->bytes;
+    return call;
+}
+
+static void s_deliver_call (peers_t *self, peer_call_t *call)
+{
+    peer_message_t *message = &call->base;
+    if (!self->calls || actor_send (self->actor, self->calls, &message->message) != 0) {
+        peer_message_destroy (&message);
+    }
+}
+
+// Any node may call, and the receiver of the call judges it by the facts that are added here. A node
+// without an address cannot prove that it has restarted, so it is heard in any incarnation.
+static void s_on_call (peers_t *self, const peer_link_t *peer, const transport_route_t *route,
+                       const peer_part_t *part, peer_life_t life, dt_blob_t *frame)
+{
+    if (!s_taken (life) && life != PEER_LIFE_WAITS && peer->open) {
+        return;
+    }
+    peer_call_t *call = s_new_call (peer, part, frame);
+    transport_route_copy (&call->route, route);
+    call->is_early = life == PEER_LIFE_WAITS;
+    call->has_link = s_taken (life) && peer->open && peer->identity.proven;
+    call->needs_key = self->port->closed;
+    call->member_directory_id = peer->directory_id;
+    const curve_key_t *key = peer_known_key (&peer->known, peer->who);
+    if (key && peer->known_by != PEER_KNOWN_BY_NONE) {
+        call->key = *key;
+    }
+    s_deliver_call (self, call);
 }
 
 // A part about the link. Probes are answered to lives that are not proven too, or two nodes that
@@ -224,6 +273,10 @@ static void s_take_apart (peers_t *self, peer_link_t *peer, const transport_rout
             if (s_taken (life) || asks) {
                 s_deliver (self, peer, &part, blob, false, directory_id, now_ns);
             }
+            continue;
+        }
+        if (part.kind == PEER_LINK_CALL || part.kind == PEER_LINK_CALL_REPLY) {
+            s_on_call (self, peer, route, &part, life, blob);
             continue;
         }
         peer_life_t before = life;
@@ -329,6 +382,8 @@ static bool s_take_answer (peers_t *self, peer_link_t *peer, dt_blob_t *blob, in
     while (peer_frame_next (&frame, &part) == 1) {
         if (part.group == 0 && part.kind == PEER_LINK_DIRECTORIES) {
             directory_id = peer_directories_read (&part).sender;
+        } else if (part.group == 0 && part.kind == PEER_LINK_CALL_REPLY) {
+            s_deliver_call (self, s_new_call (peer, &part, blob));
         } else if (part.group == PEER_GROUP_OF_NODE) {
             s_deliver (self, peer, &part, blob, true, directory_id, now_ns);
         }
@@ -486,7 +541,13 @@ void peers_add_group (peers_t *self, uint32_t group_id, actor_t *actor)
 
 void peers_remove_group (peers_t *self, uint32_t group_id)
 {
-    peer_table_remove_group (&self->table, group_id);
+    peer_table_remove_group (&self->table, group_id,
+                             fiber_dispatcher_round_ns (actor_host_dispatcher (self->host)));
+}
+
+void peers_set_calls (peers_t *self, actor_t *actor)
+{
+    self->calls = actor;
 }
 
 void peers_take_keys (peers_t *self, const curve_keyring_t *keys)

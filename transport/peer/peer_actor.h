@@ -54,6 +54,9 @@ void peers_add_group (peers_t *self, uint32_t group_id, actor_t *actor);
 // this group named are closed.
 void peers_remove_group (peers_t *self, uint32_t group_id);
 
+// Name the actor that gets node calls and their replies (peer_call_t), before the host starts.
+void peers_set_calls (peers_t *self, actor_t *actor);
+
 // Use other keys of the cluster (peer_port_t.take_keys). On the host's thread.
 void peers_take_keys (peers_t *self, const curve_keyring_t *keys);
 

@@ -73,6 +73,26 @@ bool peer_known_is_current (const peer_known_t *self, uint64_t who)
     return false;
 }
 
+const curve_key_t *peer_known_key (const peer_known_t *self, uint64_t who)
+{
+    for (size_t i = 0; i < PEER_KNOWN_KEYS; i++) {
+        const curve_key_t *key = &self->keys[i].key;
+        if (curve_key_is_set (key) && peer_known_who ((uint32_t) who, key) == who) {
+            return key;
+        }
+    }
+    return NULL;
+}
+
+uint32_t peer_known_references (const peer_known_t *self)
+{
+    uint32_t references = 0;
+    for (size_t i = 0; i < PEER_KNOWN_KEYS; i++) {
+        references += self->keys[i].groups;
+    }
+    return references;
+}
+
 // The node shows a key that groups have: it needs the others no more.
 static void s_end_old (peer_known_t *self, int64_t until_ns)
 {

@@ -43,6 +43,12 @@ uint64_t peer_known_who (uint32_t node_id, const curve_key_t *key);
 // Whether `who` proves a key that some group still has in its configuration.
 bool peer_known_is_current (const peer_known_t *self, uint64_t who);
 
+// The key that `who` proves, or NULL if it is not one of these.
+const curve_key_t *peer_known_key (const peer_known_t *self, uint64_t who);
+
+// How many times keys have been added and not dropped.
+uint32_t peer_known_references (const peer_known_t *self);
+
 typedef enum {
     PEER_KNOWN_BY_NONE, // that key does not count
     PEER_KNOWN_BY_OLD,  // it does, but the node should have come by another one long since

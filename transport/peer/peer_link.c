@@ -20,6 +20,7 @@ peer_link_t *peer_link_new (peer_links_t *links, uint32_t node_id)
     peer_link_t *self = dt_zalloc (1, sizeof *self);
     self->links = links;
     self->node_id = node_id;
+    self->listed_key = PEER_KNOWN_KEYS;
     self->remake_wait_ns = links->dead_after_ns;
     peer_identity_init (&self->identity, links->dead_after_ns);
     peer_queue_init (&self->queue, links->bytes_max);

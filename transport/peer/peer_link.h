@@ -87,6 +87,9 @@ typedef struct {
     uint64_t lost;    // messages in frames that were dropped
     uint64_t refused; // frames of it
     uint64_t stale;   // frames of it
+
+    peer_listing_t listing; // Its entry in the last PEER_LISTED; all zero if it had none.
+    uint8_t listed_key;     // Where `known` holds the listed key; PEER_KNOWN_KEYS if it does not.
 } peer_link_t;
 
 peer_link_t *peer_link_new (peer_links_t *links, uint32_t node_id);

@@ -28,6 +28,30 @@ void peer_message_destroy (peer_message_t **self_p)
     }
 }
 
+peer_call_t *peer_call_new (uint32_t node_id, uint8_t kind)
+{
+    peer_call_t *self = dt_zalloc (1, sizeof *self);
+    self->base.message.type = PEER_MESSAGE;
+    self->base.message.free_fn = s_message_free;
+    self->base.node_id = node_id;
+    self->base.kind = kind;
+    return self;
+}
+
+static void s_listed_free (actor_message_t *message)
+{
+    free (message);
+}
+
+peer_listed_t *peer_listed_new (size_t count)
+{
+    peer_listed_t *self = dt_zalloc (1, sizeof *self + count * sizeof self->nodes[0]);
+    self->message.type = PEER_LISTED;
+    self->message.free_fn = s_listed_free;
+    self->count = count;
+    return self;
+}
+
 static void s_nodes_free (actor_message_t *message)
 {
     free (((peer_nodes_t *) message)->nodes);

@@ -18,6 +18,7 @@
 #include "base/dt_blob.h"
 #include "base/dt_buffer.h"
 #include "transport/security/curve_key.h"
+#include "transport/transport_port.h"
 
 enum {
     // Group (or snapshot actor) to peer actor, and peer actor to group.
@@ -28,6 +29,8 @@ enum {
     PEER_REACHED, // peer_reached_t: a node came, or came back in another life
     PEER_LOST,    // peer_reached_t: a node has been silent for silent_after_ms
     PEER_RENEWS,  // peer_renews_t: a node, perhaps this one, has another key of its own
+    // The actor that makes node calls to the peer actor.
+    PEER_LISTED, // peer_listed_t
 };
 
 // The two one-way links to a peer. Bulk never delays control.
@@ -78,6 +81,40 @@ peer_message_t *peer_message_new (void);
 
 // Free a message that no actor holds. Accepts NULL.
 void peer_message_destroy (peer_message_t **self_p);
+
+// A node call or its reply (raft/hosting/raft_calls.h). Every message of group 0 is one of these.
+// Older nodes ignore unknown parts of that group without counting or logging them.
+typedef struct {
+    peer_message_t base;     // With is_answer, it is sent along `route` and may have a second part.
+    transport_route_t route; // The connection on which the call arrived.
+
+    // The peer actor sets the rest when it receives one.
+    bool is_early;   // The sender's incarnation is still being verified, so the call must not run.
+    bool has_link;   // This node's link is known to lead to the sender.
+    bool needs_key;  // Connections are encrypted, so a node can prove a node key.
+    curve_key_t key; // The node key that the connection proved; all zero if there is none.
+    uint64_t member_directory_id; // As a group here has recorded it for the sender; 0 if none has.
+} peer_call_t;
+
+// Create an empty one, which is freed like any peer_message_t.
+peer_call_t *peer_call_new (uint32_t node_id, uint8_t kind);
+
+// A node that is known apart from any group.
+typedef struct {
+    uint32_t node_id;
+    char endpoint[PEER_ENDPOINT_BYTES_MAX + 1]; // Empty if no link is wanted.
+    bool is_trusted;                            // It is believed as a member is.
+    curve_key_t key; // A trusted node must prove this key, unless a group has recorded one.
+} peer_listing_t;
+
+// Replaces the previous list of such nodes.
+typedef struct {
+    actor_message_t message; // PEER_LISTED
+    size_t count;
+    peer_listing_t nodes[];
+} peer_listed_t;
+
+peer_listed_t *peer_listed_new (size_t count);
 
 // A node of a group, as the group's configuration knows it.
 typedef struct {

@@ -634,7 +634,7 @@ static void s_fill_in (peer_port_zmq_options_t *options)
     DEFAULT (receive_messages_max, 64);
     DEFAULT (send_messages_max, 1000);
     DEFAULT (link_bytes_max, (size_t) 16 << 20);
-    DEFAULT (links_max, 64);
+    DEFAULT (links_max, 192);
 #undef DEFAULT
 }
 

@@ -35,7 +35,7 @@ typedef struct {
     int receive_messages_max;    // unread, per connection; 64
     int send_messages_max;       // unsent, per DEALER; 1000
     size_t link_bytes_max;       // unsent in frames of 256 bytes and more, per DEALER; 16 MiB
-    int links_max;               // nodes connected to at once; 64
+    int links_max;               // nodes connected to at once; 192
     const curve_keyring_t *keys; // of the cluster, copied; none: connections are plain
     const curve_keyring_t *own;  // of this node, the newest first, copied; NULL: it has none
     zap_server_t *judge;         // told of connections that end early; NULL: nobody is

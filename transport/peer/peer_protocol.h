@@ -31,7 +31,9 @@ enum {
     X (PROBE_ANSWER, 3, "probe-answer")                                                            \
     X (MEMBERS, 4, "members")                                                                      \
     X (KEY, 5, "key")                                                                              \
-    X (DIRECTORIES, 6, "directories")
+    X (DIRECTORIES, 6, "directories")                                                              \
+    X (CALL, 7, "call")                                                                            \
+    X (CALL_REPLY, 8, "call-reply")
 
 typedef enum {
 #define PEER_LINK_ENUM(NAME, number, name) PEER_LINK_##NAME = number,

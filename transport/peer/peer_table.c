@@ -55,21 +55,24 @@ static void s_forget (peer_table_t *self, size_t place)
     self->last = NULL;
     peer_link_destroy (&self->peers[place]);
     self->peers[place] = self->peers[--self->peers_count];
-    self->strangers--;
 }
 
-static void s_forget_oldest_stranger (peer_table_t *self)
+static void s_make_room_for_stranger (peer_table_t *self)
 {
     size_t oldest = SIZE_MAX;
+    size_t strangers = 0;
     for (size_t i = 0; i < self->peers_count; i++) {
         const peer_link_t *peer = self->peers[i];
-        if (peer->references == 0 &&
-            (oldest == SIZE_MAX || peer->heard_ns < self->peers[oldest]->heard_ns)) {
+        if (peer->references > 0 || peer->listing.node_id != 0) {
+            continue;
+        }
+        if (strangers++ == 0 || peer->heard_ns < self->peers[oldest]->heard_ns) {
             oldest = i;
         }
     }
-    dt_assert (oldest != SIZE_MAX);
-    s_forget (self, oldest);
+    if (strangers >= STRANGERS_MAX) {
+        s_forget (self, oldest);
+    }
 }
 
 // Anybody can name node ids in frames, so their number is bounded.
@@ -77,14 +80,11 @@ peer_link_t *peer_table_add (peer_table_t *self, uint32_t node_id)
 {
     peer_link_t *peer = peer_table_find (self, node_id);
     if (!peer) {
-        if (self->strangers >= STRANGERS_MAX) {
-            s_forget_oldest_stranger (self);
-        }
+        s_make_room_for_stranger (self);
         size_t bytes = (self->peers_count + 1) * sizeof (peer_link_t *);
         self->peers = dt_realloc (self->peers, bytes);
         peer = peer_link_new (self->links, node_id);
         self->peers[self->peers_count++] = peer;
-        self->strangers++;
     }
     return peer;
 }
@@ -146,24 +146,28 @@ void peer_table_reached (peer_table_t *self, peer_link_t *peer, bool new_life)
 
 void peer_table_watch (peer_table_t *self, peer_link_t *peer, int64_t now_ns)
 {
-    if (!peer->silent && peer->references > 0 && peer_link_silent (peer, now_ns)) {
+    if (!peer->silent && peer->open && peer_link_silent (peer, now_ns)) {
         peer->silent = true;
         s_tell_all (self, peer, false);
     }
+}
+
+// Returns the key's place in peer->known.
+static uint8_t s_add_key (peer_link_t *peer, const curve_key_t *key, int64_t now_ns)
+{
+    if (curve_key_is_set (key) && !peer_known_any (&peer->known)) {
+        // Where it was a member before without one it has to learn of it, and to connect again.
+        peer->keyless_until_ns =
+            peer->memberships > 0 ? now_ns + 2 * peer->links->dead_after_ns : 0;
+    }
+    return peer_known_add (&peer->known, key);
 }
 
 static peer_named_t s_name (peer_table_t *self, peer_group_t *group, const peer_node_t *node,
                             bool tell, int64_t now_ns)
 {
     peer_link_t *peer = peer_table_add (self, node->node_id);
-    if (peer->references++ == 0) {
-        self->strangers--;
-    }
-    if (curve_key_is_set (&node->key) && !peer_known_any (&peer->known)) {
-        // Where it was a member before without one it has to learn of it, and to connect again.
-        peer->keyless_until_ns =
-            peer->memberships > 0 ? now_ns + 2 * self->links->dead_after_ns : 0;
-    }
+    peer->references++;
     peer->may_know_our_key |= group->group_id != PEER_GROUP_OF_NODE;
     peer_link_open (peer, node->endpoint, now_ns);
     tell = tell || !s_names (group, node->node_id);
@@ -176,7 +180,7 @@ static peer_named_t s_name (peer_table_t *self, peer_group_t *group, const peer_
         peer->directory_id = node->directory_id;
         peer->directory_groups++;
     }
-    return (peer_named_t){node->node_id, peer_known_add (&peer->known, &node->key), has_directory};
+    return (peer_named_t){node->node_id, s_add_key (peer, &node->key, now_ns), has_directory};
 }
 
 static void s_unname (peer_table_t *self, const peer_named_t *named)
@@ -188,23 +192,43 @@ static void s_unname (peer_table_t *self, const peer_named_t *named)
     if (named->has_directory && --peer->directory_groups == 0) {
         peer->directory_id = 0;
     }
-    if (--peer->references == 0) {
-        peer_link_close (peer);
-        self->strangers++;
-    }
+    peer->references--; // s_note_members closes the link if nobody else needs it
 }
 
-// Have those let in by keys of their own that are members now.
+// Groups are the authority on a node's address and key, so the list only fills their gaps. A list
+// that is out of date must not keep a replaced key valid, nor lead a group's link astray.
+static void s_follow_listing (peer_link_t *peer, int64_t now_ns)
+{
+    const peer_listing_t *listing = &peer->listing;
+    if (peer->references == 0 && listing->endpoint[0]) {
+        peer_link_open (peer, listing->endpoint, now_ns);
+    } else if (peer->references == 0) {
+        peer_link_close (peer);
+    }
+    bool is_held = peer->listed_key < PEER_KNOWN_KEYS;
+    bool is_wanted = listing->is_trusted && peer_known_references (&peer->known) == is_held;
+    if (is_held && is_wanted &&
+        curve_key_compare (&peer->known.keys[peer->listed_key].key, &listing->key) == 0) {
+        return;
+    }
+    peer_known_drop (&peer->known, peer->listed_key);
+    peer->listed_key = is_wanted ? s_add_key (peer, &listing->key, now_ns) : PEER_KNOWN_KEYS;
+}
+
+// Have members and trusted nodes let in by keys of their own. If not all fit, members come first.
 static void s_pin (const peer_table_t *self, int64_t now_ns)
 {
     peer_port_t *port = self->links->port;
     peer_pin_t pins[PEER_PINS_MAX];
     size_t count = 0;
-    for (size_t i = 0; port->pin && i < self->peers_count; i++) {
-        const peer_link_t *peer = self->peers[i];
-        for (size_t j = 0; j < PEER_KNOWN_KEYS && count < PEER_PINS_MAX; j++) {
-            if (peer->memberships > 0 && peer_known_counts (&peer->known, j, now_ns)) {
-                pins[count++] = (peer_pin_t){peer->node_id, peer->known.keys[j].key};
+    for (int members = 1; port->pin && members >= 0; members--) {
+        for (size_t i = 0; i < self->peers_count; i++) {
+            const peer_link_t *peer = self->peers[i];
+            bool is_due = peer->memberships > 0 ? members : !members && peer->listing.is_trusted;
+            for (size_t j = 0; is_due && j < PEER_KNOWN_KEYS && count < PEER_PINS_MAX; j++) {
+                if (peer_known_counts (&peer->known, j, now_ns)) {
+                    pins[count++] = (peer_pin_t){peer->node_id, peer->known.keys[j].key};
+                }
             }
         }
     }
@@ -217,6 +241,9 @@ static void s_pin (const peer_table_t *self, int64_t now_ns)
 static void s_note_members (peer_table_t *self, int64_t now_ns)
 {
     peer_links_t *links = self->links;
+    for (size_t i = 0; i < self->peers_count; i++) {
+        s_follow_listing (self->peers[i], now_ns);
+    }
     s_pin (self, now_ns);
     links->members_count = 0;
     for (size_t i = 0; i < self->peers_count; i++) {
@@ -258,7 +285,29 @@ bool peer_table_believes (const peer_table_t *self, const peer_link_t *peer, int
 {
     return !self->links->port->closed || peer->memberships > 0 || now_ns < peer->former_until_ns ||
            self->links->members_count == 0 || dt_planted (DT_PLANTED_STRANGERS_BELIEVED) ||
-           s_is_vouched_for (self, peer->node_id, now_ns);
+           peer->listing.is_trusted || s_is_vouched_for (self, peer->node_id, now_ns);
+}
+
+void peer_table_list (peer_table_t *self, const peer_listed_t *listed, int64_t now_ns)
+{
+    for (size_t i = 0; i < self->peers_count; i++) {
+        peer_listing_t *listing = &self->peers[i]->listing;
+        *listing = (peer_listing_t){.node_id = listing->node_id};
+    }
+    for (size_t i = 0; i < listed->count; i++) {
+        dt_assert (listed->nodes[i].node_id != self->links->node_id);
+        peer_table_add (self, listed->nodes[i].node_id)->listing = listed->nodes[i];
+    }
+    // Only now may the others count as strangers: a peer must not be forgotten while it has a link.
+    for (size_t i = 0; i < self->peers_count; i++) {
+        peer_link_t *peer = self->peers[i];
+        size_t at = 0;
+        while (at < listed->count && listed->nodes[at].node_id != peer->node_id) {
+            at++;
+        }
+        peer->listing.node_id = at < listed->count ? peer->node_id : 0;
+    }
+    s_note_members (self, now_ns);
 }
 
 // --- this node's own key -------------------------------------------------------------------------
@@ -411,7 +460,7 @@ void peer_table_add_group (peer_table_t *self, uint32_t group_id, actor_t *actor
     }
 }
 
-void peer_table_remove_group (peer_table_t *self, uint32_t group_id)
+void peer_table_remove_group (peer_table_t *self, uint32_t group_id, int64_t now_ns)
 {
     peer_group_t *group = peer_table_group (self, group_id);
     dt_assert (group);
@@ -423,7 +472,7 @@ void peer_table_remove_group (peer_table_t *self, uint32_t group_id)
     s_know_me (self, group, &(curve_key_t){{0}});
     size_t after = (size_t) (&self->groups[--self->groups_count] - group);
     memmove (group, group + 1, after * sizeof *group);
-    s_note_members (self, INT64_MIN / 2);
+    s_note_members (self, now_ns);
 }
 
 void peer_table_deinit (peer_table_t *self)

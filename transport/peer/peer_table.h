@@ -1,8 +1,8 @@
 // peer_table - the groups of this node, the nodes they name, and the nodes that were heard. Used by
 // the peer actor only, on its thread.
 //
-// A node's link is open while some group names it. Nodes that no group names are remembered, in
-// bounded number, for whose life they are.
+// A node's link is open while some group names it, or while it is listed with an endpoint. Other
+// nodes are remembered, in bounded number, for whose life they are.
 
 #ifndef PEER_TABLE_H
 #define PEER_TABLE_H
@@ -32,7 +32,6 @@ typedef struct {
     size_t groups_count;  //
     peer_link_t **peers;  // owned, each too
     size_t peers_count;   //
-    size_t strangers;     // peers without references
     size_t outdated;      // groups that know this node by another key than its newest
     bool has_renewed;     // this node has changed its key since it started
     int64_t remind_ns;    // when they are to be told again
@@ -45,7 +44,7 @@ void peer_table_deinit (peer_table_t *self);
 void peer_table_add_group (peer_table_t *self, uint32_t group_id, actor_t *actor);
 
 // Forget one that is there (asserted), and whom it named.
-void peer_table_remove_group (peer_table_t *self, uint32_t group_id);
+void peer_table_remove_group (peer_table_t *self, uint32_t group_id, int64_t now_ns);
 
 // NULL: not there. find_again is quicker if it is the same as the last time.
 peer_group_t *peer_table_group (peer_table_t *self, uint32_t group_id);
@@ -58,6 +57,9 @@ peer_link_t *peer_table_add (peer_table_t *self, uint32_t node_id);
 // The nodes a group names from now on: open and close links. What a group that was removed said
 // last is ignored.
 void peer_table_name (peer_table_t *self, const peer_nodes_t *nodes, int64_t now_ns);
+
+// The nodes that are known apart from any group, from now on.
+void peer_table_list (peer_table_t *self, const peer_listed_t *listed, int64_t now_ns);
 
 // Whether what a peer says to groups counts. Always, unless the port is closed: then a node that was
 // taken out is not heard any more, though it has the cluster's key. A node may not know who was added

@@ -1,0 +1,79 @@
+// raft_calls_internal - the state of the cluster actor, shared by raft_calls*.c and nobody else.
+
+#ifndef RAFT_CALLS_INTERNAL_H
+#define RAFT_CALLS_INTERNAL_H
+
+#include "raft/hosting/raft_call_wire.h"
+#include "raft/hosting/raft_calls_actor.h"
+
+#define RAFT_CALLS_MS(n) (INT64_C (1000000) * (n))
+
+enum { RAFT_CALLS_RECENT = 1024 }; // So many calls are remembered, to recognize duplicates.
+
+// Each kind of caller has its own limits, so that neither strangers nor clients can keep the
+// reconciler out.
+typedef enum {
+    RAFT_CALLS_OF_TRUSTED,
+    RAFT_CALLS_OF_STRANGERS,
+    RAFT_CALLS_OF_CLIENTS,
+    RAFT_CALLS_POOLS,
+} raft_calls_pool_t;
+
+typedef struct {
+    size_t count; // Calls in progress.
+    size_t bytes; // The sum of their bodies.
+} raft_calls_load_t;
+
+typedef struct raft_calls_waiter raft_calls_waiter_t;
+typedef struct raft_calls_job raft_calls_job_t;
+
+struct raft_calls {
+    actor_t *actor;                     // Owned by its host.
+    const dt_env_t *env;                // Borrowed.
+    raft_node_t *node;                  // Borrowed.
+    const raft_node_options_t *options; // The node's.
+    actor_t *net;                       // Carries out requests on this node.
+    actor_t *peers;                     // Reaches other nodes.
+    fiber_t *service;                   // Runs the service; NULL when that has ended.
+    bool is_stopping;                   // Once this is set, nothing new begins.
+
+    raft_calls_waiter_t *waiters; // The calls that wait for replies, each on its fiber's stack.
+    uint64_t made;                // Counts all calls, so that ids differ even if entropy is poor.
+    raft_calls_load_t waiting;    // Those of them that the service made.
+
+    raft_calls_job_t *jobs;                     // Owned: the calls that are being answered.
+    raft_calls_load_t served[RAFT_CALLS_POOLS]; // Those jobs, by kind of caller.
+    uint64_t recent[RAFT_CALLS_RECENT];         // A ring of the ids of trusted nodes' last calls.
+    size_t recent_next;                         // The place in it that is overwritten next.
+
+    raft_call_node_t *nodes; // Owned: the list that the service has set.
+    size_t nodes_count;      // Its length.
+    raft_call_epoch_t epoch; // Calls with a lower epoch are refused.
+};
+
+// raft_calls.c
+// Carry out a request on this node for the node `by_node`. Results as for raft_calls_request.
+int raft_calls_carry_out (raft_calls_t *self, uint32_t by_node, const raft_call_t *call,
+                          raft_call_reply_t *reply);
+// Give a message to the service of this node.
+void raft_calls_hand_over (raft_calls_t *self, const raft_call_sender_t *sender,
+                           const raft_call_t *call, raft_call_reply_t *reply);
+// Copy a body into a message for the peer actor, choose its channel, and send it.
+void raft_calls_send (raft_calls_t *self, peer_call_t *message, const void *body, size_t bytes);
+// Make the reply a refusal.
+void raft_calls_refuse (raft_call_reply_t *reply, int code, const char *text);
+
+// raft_calls_serve.c
+// Begin to answer another node's call, or a client's request. Both take the message.
+void raft_calls_on_call (raft_calls_t *self, peer_call_t *message);
+void raft_calls_on_client (raft_calls_t *self, net_requests_t *requests);
+void raft_calls_cancel_jobs (raft_calls_t *self);
+
+// raft_calls_trust.c
+raft_call_sender_t raft_calls_judge (const raft_calls_t *self, const peer_call_t *message,
+                                     uint64_t directory_id);
+// Whether a call may run, given its sender and its epoch. If not, the reply is set to the refusal.
+bool raft_calls_admit (raft_calls_t *self, const raft_call_sender_t *sender, bool is_message,
+                       raft_call_epoch_t epoch, raft_call_reply_t *reply);
+
+#endif // RAFT_CALLS_INTERNAL_H
