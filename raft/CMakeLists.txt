@@ -13,6 +13,7 @@ dt_library (dt_raft
             hosting/raft_keeper_hubs.c hosting/raft_keeper_rules.c
             group/raft_group_backup.c
             group/raft_group_orphans.c
+            hosting/raft_keeper_hidden.c hosting/raft_keeper_list.c
             snapshot/raft_snapshot_actor.c
             snapshot/raft_snapshot_disk.c snapshot/raft_snapshot_read.c snapshot/raft_snapshot_receive.c snapshot/raft_snapshot_send.c
     LINK dt_raft_wire dt_raft_core dt_storage_actor dt_transport_actor dt_storage dt_security dt_protocol dt_actors)

@@ -10,6 +10,7 @@ dt_library (dt_storage
             log/log_recovery_cut.c
             log/log_recovery_repair.c
             log/log_recovery_verdict.c
+            log/log_return.c
             log/log_sector.c
             log/log_segment.c
             log/log_spare.c
@@ -22,6 +23,7 @@ dt_library (dt_storage
             node/group_catalog.c
             node/group_steps.c
             node/catalog_file.c
+            node/hidden_groups.c
             node/record_file.c
             node/rules_file.c
             node/data_dir_mark.c
@@ -29,6 +31,7 @@ dt_library (dt_storage
             snapshot/snapshot_reader.c
             snapshot/snapshot_store.c
             snapshot/snapshot_writer.c
+            vfs/vfs_below.c
             vfs/vfs_bounded.c
     LINK dt_base)
 

@@ -32,6 +32,7 @@
 #include "raft/hosting/raft_keeper_actor.h"
 #include "raft/node/raft_node.h"
 #include "storage/node/data_dir.h"
+#include "storage/node/hidden_groups.h"
 #include "storage/vfs/disk_kind_posix.h"
 #include "storage/vfs/vfs_posix.h"
 #include "transport/protocol/protocol_endpoint.h"
@@ -131,6 +132,10 @@ static int s_open_data_dir (node_t *self)
     if (rc == 0) {
         rc = node_groups_load (&self->groups, vfs_posix_vfs (self->vfs), self->env, self->config,
                                self->cluster_id);
+    }
+    if (rc == 0 && *self->config->replicate) {
+        self->groups.hidden = hidden_groups_load (vfs_posix_vfs (self->vfs), self->env,
+                                                  data_dir_identity (self->data_dir));
     }
     return rc;
 }
@@ -286,6 +291,8 @@ static void s_new_node (node_t *self)
         .groups = groups,
         .groups_count = self->groups.count,
         .catalog = self->groups.catalog,
+        .hidden = self->groups.hidden,
+        .new_hidden_machine = node_machine_new_hidden,
         .service = s_known_endpoint (self),
         .insecure = node_is_insecure (self),
         // A node that joins founds nothing, and its group refuses a wrong directory.

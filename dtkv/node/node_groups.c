@@ -10,6 +10,7 @@
 #include "raft/node/raft_node.h"
 #include "storage/node/data_dir.h"
 #include "storage/node/group_steps.h"
+#include "transport/protocol/protocol_catalog.h"
 
 static const char s_part[] = "groups"; // in log lines
 
@@ -128,6 +129,31 @@ static int s_settle (const s_work_t *work)
 
 // --- the groups of the settings ------------------------------------------------------------------
 
+// A group that got a reserved id from an earlier release keeps it, also through a restore.
+static int s_refuse_reserved (const s_work_t *work)
+{
+    for (size_t i = 0; i < work->config->groups_count; i++) {
+        uint32_t group_id = work->config->groups[i];
+        if (!protocol_is_catalog_group (group_id) ||
+            group_catalog_find (work->groups->catalog, group_id)) {
+            continue;
+        }
+        bool exists = false;
+        int rc = group_steps_has_hard_state (work->vfs, group_id, &exists);
+        if (rc != 0) {
+            return s_say (work, rc, "cannot read the directory of a group");
+        }
+        if (!exists) {
+            dt_log_error (work->env, s_part,
+                          "the setting `groups` lists %u, but the ids " PROTOCOL_CATALOG_IDS
+                          " are reserved for the cluster's catalog; choose another id",
+                          group_id);
+            return DT_ERR_USAGE;
+        }
+    }
+    return 0;
+}
+
 // Those the catalog does not know yet; all in one change of it.
 static int s_enter (const s_work_t *work)
 {
@@ -217,7 +243,10 @@ static int s_host (const s_work_t *work, const group_entry_t *entry, bool named)
     if (group.first) {
         group.settings = group.first->settings;
     }
-    if (named) { // the settings know better where the nodes are now
+    // A founder whose replica has returned waits for the members of that time, and founds nothing.
+    bool has_returned = group.first && group.existed && !work->config->join &&
+                        !raft_config_is_member (group.first, work->config->node_id);
+    if (named && !has_returned) { // the settings know better where the nodes are now
         free (group.first);
         group.first = work->config->join ? NULL : s_copy_config (work->config->members);
     }
@@ -271,6 +300,9 @@ int node_groups_load (node_groups_t *self, vfs_t *vfs, const dt_env_t *env,
         rc = s_finish_removals (&work);
     }
     if (rc == 0) {
+        rc = s_refuse_reserved (&work);
+    }
+    if (rc == 0) {
         rc = s_enter (&work);
     }
     if (rc == 0) {
@@ -310,5 +342,6 @@ void node_groups_deinit (node_groups_t *self)
     }
     free (self->groups);
     group_catalog_destroy (&self->catalog);
+    group_catalog_destroy (&self->hidden);
     *self = (node_groups_t){0};
 }

@@ -155,6 +155,15 @@ dt_machine_t *node_machine_new (const node_config_t *config, uint32_t group_id,
     return machine;
 }
 
+dt_machine_t *node_machine_new_hidden (const dt_env_t *env, uint32_t group_id)
+{
+    return dtkv_machine_new (&(dtkv_store_options_t){
+        .limits = DTKV_LIMITS_DEFAULT,
+        .hash_seed = env->entropy (env),
+        .group_id = group_id,
+    });
+}
+
 static void s_tell_time (dt_machine_t *machine, uint64_t cluster_ms)
 {
     if (!dtkv_machine_tell_time (machine, cluster_ms)) {

@@ -41,4 +41,7 @@ const char *node_machine_lack (const node_config_t *config, const group_settings
 // The limits that machines of the node have, for hello.
 void node_machine_limits (const node_config_t *config, protocol_limits_t *told);
 
+// The machine of a hidden group: a tree without history, audit, access rules or a limit on memory.
+dt_machine_t *node_machine_new_hidden (const dt_env_t *env, uint32_t group_id);
+
 #endif // NODE_MACHINE_H

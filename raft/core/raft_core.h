@@ -53,6 +53,7 @@ typedef struct {
                                // acknowledged (UINT64_MAX: nobody knows how far); no vote and no
                                // quorum until they are back. Durable: given again at every start
                                // until the REPAIRED effect [DISK-12]
+    bool has_returned; // The repair is that of a replica that has returned, not one of damage.
 } raft_recovered_t;
 
 typedef struct {

@@ -218,8 +218,11 @@ void raft_follow_tell_term (raft_core_t *self, raft_node_id_t to, raft_effects_t
 {
     // Who has no vote must not depose anybody.
     const raft_config_t *config = raft_core_config_now (self);
-    if (config && raft_config_is_voter (config, self->options.node_id) &&
-        raft_core_term_durable (self)) {
+    bool votes = config && raft_config_is_voter (config, self->options.node_id);
+    // A replica that has returned may have kept a higher term than the group ever reached. It could
+    // never follow that group's leader, so it causes one election.
+    bool is_stuck = self->options.recovered.has_returned && raft_log_last (self->log) == 0;
+    if ((votes || is_stuck) && raft_core_term_durable (self)) {
         raft_core_send (self, to, RAFT_MESSAGE_APPEND_REPLY, effects);
     }
 }

@@ -82,6 +82,7 @@ void raft_membership_push (raft_core_t *self, raft_index_t index, const raft_con
         self->configs = raft_config_stack_new (index, config);
     }
     self->bootstrap_due = false;
+    self->gone.count = 0; // A node that had let the group go may be returning.
     raft_trace (self, DT_LOG_INFO, "config index=%lu voters=%u observers=%u next_voters=%u", index,
                 config->voters.count, config->observers.count, config->next_voters.count);
     s_changed (self, effects);

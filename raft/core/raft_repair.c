@@ -32,7 +32,8 @@ void raft_repair_settle (raft_core_t *self, raft_effects_t *effects)
     if (self->repair_until == 0 || self->role != RAFT_FOLLOWER || sound < self->repair_until) {
         return;
     }
-    raft_trace (self, DT_LOG_WARN, "repaired: the log is complete again up to index %lu", sound);
+    raft_trace (self, self->options.recovered.has_returned ? DT_LOG_INFO : DT_LOG_WARN,
+                "repaired: the log is complete again up to index %lu", sound);
     // What was lost may have been shown.
     self->shown = self->shown > self->repair_until ? self->shown : self->repair_until;
     self->repair_until = 0;

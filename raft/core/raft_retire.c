@@ -51,7 +51,7 @@ void raft_retire_on_gone (raft_core_t *self, const raft_message_t *message, raft
     const raft_node_list_t nobody = {0};
     raft_index_t index = message->gone.config_index;
     if (index == 0) {
-        raft_node_list_add (&self->gone, message->from); // a node never takes a group back
+        raft_node_list_add (&self->gone, message->from); // until the configuration changes
         if (raft_quorum_votes (&at->config, &nobody, &self->gone) != RAFT_VOTE_LOST) {
             return; // the others may still elect somebody
         }

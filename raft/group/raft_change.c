@@ -64,7 +64,7 @@ const char *raft_change_read (msgpack_slice_t body, raft_plan_t *plan)
     if (elements > 4) {
         plan->settings = msgpack_cursor_object (&cursor, SKIP_DEPTH);
     }
-    // In group_add this place is not used and may hold anything. The form of config_prepare was
+    // Without RETURN, group_add lets this place hold anything. The form of config_prepare was
     // checked when the request arrived.
     if (elements > 5 && msgpack_cursor_kind (&cursor) == MSGPACK_KIND_UINT) {
         plan->index = msgpack_cursor_uint (&cursor);

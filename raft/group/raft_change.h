@@ -12,7 +12,8 @@ typedef struct {
     raft_config_t config;     // voters, observers and where they are
     uint32_t flags;           // PROTOCOL_CHANGE_*, PROTOCOL_GROUP_CHECK
     msgpack_slice_t settings; // group_add: for protocol_settings_read; borrowed; may be empty
-    uint64_t index;           // prepare: of the configuration it was made from; 0: whichever
+    uint64_t index;           // prepare: of the configuration it was made from; 0: whichever.
+                              // group_add with RETURN: the term of the group's leader; 0: none
     raft_node_id_t successor; // prepare: an observer that is to take the place of another one,
     raft_node_id_t succeeds;  // this; 0: none is
 } raft_plan_t;

@@ -368,6 +368,15 @@ static void s_tick_if_due (raft_group_t *self)
 
 // --- failing -------------------------------------------------------------------------------------
 
+void raft_group_warn_hidden (const raft_group_t *self, int rc, const char *why)
+{
+    dt_log_warn (actor_host_env (actor_host_of (self->actor)), actor_name (self->actor),
+                 "this node's replica of the cluster's catalog has failed: %s (%s). The node's "
+                 "groups are not affected. The cluster replaces the replica if the catalog still "
+                 "has a quorum",
+                 why, dt_error_text (rc));
+}
+
 void raft_group_fail (raft_group_t *self, int rc, const char *why)
 {
     if (self->failed_rc != 0) {
@@ -377,6 +386,10 @@ void raft_group_fail (raft_group_t *self, int rc, const char *why)
     self->failed_rc = rc;
     self->failed_why = why;
     atomic_store (&self->failure, rc);
+    if (self->options.is_hidden) {
+        raft_group_warn_hidden (self, rc, why);
+        return;
+    }
     if (!self->options.alive || atomic_fetch_sub (self->options.alive, 1) == 1) {
         self->fatal = true;
         fiber_fatal (rc, why); // nothing is left to serve
@@ -474,13 +487,14 @@ static void s_run (void *argument)
 raft_group_t *raft_group_new (actor_host_t *host, const raft_group_options_t *options)
 {
     raft_group_t *self = dt_zalloc (1, sizeof *self);
-    self->env = actor_host_env (host);
+    self->env = options->env ? options->env : actor_host_env (host);
     self->opened_ns = self->env->now_ns (self->env);
     self->options = *options;
     self->bootstrap =
         options->bootstrap ? dt_memdup (options->bootstrap, sizeof *self->bootstrap) : NULL;
     self->held_tail = &self->held;
     self->replay_next = 1;
+    atomic_init (&self->member_index, UINT64_MAX);
     self->recovery_end_ns = FIBER_FOREVER;
     raft_effects_init (&self->effects);
     self->actor = actor_new (host, &(actor_options_t){
@@ -541,6 +555,12 @@ const raft_core_t *raft_group_core (const raft_group_t *self)
 bool raft_group_ready (const raft_group_t *self)
 {
     return atomic_load (&self->ready);
+}
+
+raft_index_t raft_group_member_index (const raft_group_t *self)
+{
+    raft_index_t index = atomic_load (&self->member_index);
+    return index == UINT64_MAX && raft_group_failure (self) != 0 ? 0 : index;
 }
 
 int raft_group_failure (const raft_group_t *self)

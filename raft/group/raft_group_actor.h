@@ -69,6 +69,8 @@ typedef struct {
     bool closes_orphans;           // its machine can be asked for MACHINE_ORPHANS
     raft_needs_fn *needs;          // NULL: every write needs ANY
     net_guard_t guard;             // of the node
+    const dt_env_t *env; // Borrowed. NULL selects that of the host.
+    bool is_hidden;      // It holds the cluster's catalog. Its failure never ends the process.
 } raft_group_options_t;
 
 // To the keeper of the node: this node has no part in the group any more, or has again. No more
@@ -124,6 +126,10 @@ bool raft_group_has_entries (const raft_group_t *self);
 
 // Retired: this node has no part in the group any more. Any thread.
 bool raft_group_retired (const raft_group_t *self);
+
+// The index of the latest configuration, if this node is a member of that; otherwise 0. UINT64_MAX
+// while the group recovers. Any thread.
+raft_index_t raft_group_member_index (const raft_group_t *self);
 
 // Why the group has failed; 0: it has not. Any thread.
 int raft_group_failure (const raft_group_t *self);

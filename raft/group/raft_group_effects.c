@@ -160,7 +160,11 @@ static void s_status (raft_group_t *self, const raft_effect_t *effect)
     atomic_store (&self->settled, effect->status.ready || effect->status.retired ||
                                       (effect->status.role == RAFT_FOLLOWER && led));
     s_tell_keeper (self, effect->status.retired);
-    atomic_store (&self->disk_failure, effect->status.failed_rc);
+    int rc = effect->status.failed_rc;
+    if (atomic_exchange (&self->disk_failure, rc) != rc && rc != 0 && self->options.is_hidden &&
+        self->failed_rc == 0) {
+        raft_group_warn_hidden (self, rc, "its files cannot be used");
+    }
 }
 
 // What the core does not do itself of the group's settings.
@@ -222,7 +226,7 @@ static void s_carry_out (raft_group_t *self, raft_effect_t *effect)
         raft_group_install (self, effect);
         break;
     case RAFT_EFFECT_REPAIRED:
-        self->tally.repairs++;
+        self->tally.repairs += !self->has_returned;
         actor_answer (self->actor, self->log_writer, log_writer_message_new (LOG_WRITER_REPAIRED));
         break;
     case RAFT_EFFECT_CONFIG:

@@ -73,6 +73,8 @@ struct raft_group {
     atomic_bool settled;                            // there is a leader, here or elsewhere
     atomic_bool waits;                              // for other voters, who may not run yet
     atomic_bool retired;                            // this node has no part in the group any more
+    atomic_uint_least64_t member_index;             // See raft_group_member_index.
+    bool has_returned;                              // See raft_recovered_t.
     atomic_bool replayed;                           // it has applied what it found committed
     atomic_bool has_entries;                        // and that was something
     raft_group_barrier_t barrier;                   // for the guard of the access rules
@@ -130,6 +132,9 @@ bool raft_group_on_barrier (raft_group_t *self, const raft_effect_t *effect);
 // raft_group_actor.c
 // Give an event to the core, with the clocks as they are now [LEASE-4].
 void raft_group_step (raft_group_t *self, raft_event_t *event);
+// Tell the operator that a hidden group has failed. Its other log lines are muted.
+void raft_group_warn_hidden (const raft_group_t *self, int rc, const char *why);
+
 // How fast nodes that are behind are sent the log for now; 0: no limit.
 uint64_t raft_group_catch_up_rate (const raft_group_t *self);
 

@@ -16,6 +16,7 @@ void raft_group_send (raft_group_t *self, const raft_message_t *message)
 {
     if (self->peers) {
         peer_message_t *peer = raft_wire_encode (&self->wire, self->options.group_id, message);
+        peer->kind |= self->options.is_hidden ? PEER_KIND_HIDDEN : 0;
         actor_answer (self->actor, self->peers, &peer->message);
     }
 }
@@ -88,6 +89,12 @@ static void s_ignore_wrong_directory (raft_group_t *self, peer_message_t *peer)
 
 void raft_group_on_peer (raft_group_t *self, peer_message_t *peer)
 {
+    if (((peer->kind & PEER_KIND_HIDDEN) != 0) != self->options.is_hidden) {
+        actor_message_t *foreign = &peer->message; // It is from another group with the same id.
+        actor_message_free (&foreign);
+        return;
+    }
+    peer->kind &= (uint8_t) ~PEER_KIND_HIDDEN;
     if (s_is_from_wrong_directory (self, peer)) {
         s_ignore_wrong_directory (self, peer);
         return;
@@ -161,7 +168,8 @@ static void s_add_node (const raft_group_t *self, const raft_node_info_t *info, 
         node->node_id = info->id;
         node->member = member;
         node->key = info->key;
-        node->directory_id = info->directory_id;
+        // Only the groups of users decide whether a founder has the wrong data directory.
+        node->directory_id = self->options.is_hidden ? 0 : info->directory_id;
         memcpy (node->endpoint, info->peer, sizeof node->endpoint);
     }
 }
@@ -209,6 +217,8 @@ void raft_group_new_config (raft_group_t *self, const raft_effect_t *effect)
     self->nodes.count = config->nodes_count;
     self->nodes.items = dt_memdup (config->nodes, config->nodes_count * sizeof config->nodes[0]);
     self->nodes.index = effect->config.index;
+    bool is_member = raft_config_is_member (config, self->options.node_id);
+    atomic_store (&self->member_index, is_member ? effect->config.index : 0);
     raft_group_tell_nodes (self);
     raft_group_tell_members (self);
 }

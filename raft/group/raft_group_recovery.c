@@ -142,6 +142,7 @@ static void s_fill_recovered (raft_recovered_t *recovered, const snapshot_loaded
     recovered->hard_state = (raft_hard_state_t){opened->hard_state.term, opened->hard_state.vote};
     recovered->noted = opened->hard_state.commit;
     recovered->repair_until = opened->hard_state.repair_until;
+    recovered->has_returned = opened->hard_state.repair_until == HARD_STATE_RETURNED;
     recovered->log_first = opened->first;
     recovered->log_last = opened->last;
     recovered->log_last_term = opened->last_term;
@@ -269,6 +270,9 @@ static void s_start (raft_group_t *self, const log_writer_opened_t *opened)
         const raft_config_at_t *known = raft_core_config (self->core); // NULL: it is to be added
         atomic_store (&self->waits,
                       !known || !raft_config_is_sole_voter (&known->config, self->options.node_id));
+        bool is_member = known && raft_config_is_member (&known->config, self->options.node_id);
+        atomic_store (&self->member_index, is_member ? known->index : 0);
+        self->has_returned = options.recovered.has_returned;
         s_compare_with_given (self);
         free (self->bootstrap);
         self->bootstrap = NULL;

@@ -3,10 +3,12 @@
 
 #include "actors/actor_host.h"
 #include "base/dt_assert.h"
+#include "base/dt_env_muted.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "raft/hosting/raft_calls_actor.h"
 #include "raft/hosting/raft_keeper_internal.h"
+#include "storage/node/hidden_groups.h"
 #include "transport/peer/peer_message.h"
 #include "transport/protocol/protocol_operation.h"
 
@@ -33,14 +35,35 @@ void raft_keeper_refuse (raft_keeper_t *self, const raft_keeper_request_t *reque
                          const char *text)
 {
     const net_requests_t *asked = request->asked;
-    dt_log_warn (self->env, actor_name (self->actor), "%s of group %u refused: %s (%s)",
+    // The node that called knows what to make of a refusal, and often asks again.
+    const dt_env_t *env = asked->by_node != 0 ? &self->muted : self->env;
+    dt_log_warn (env, actor_name (self->actor), "%s of group %u refused: %s (%s)",
                  protocol_operation_name (asked->items[0].operation), asked->group_id, text,
                  dt_error_text (rc));
     raft_keeper_reply (self, request, &(net_answer_t){.code = rc, .text = text});
 }
 
+uint64_t raft_keeper_number (const raft_keeper_request_t *request, uint32_t position)
+{
+    const net_request_t *item = &request->asked->items[0];
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, item->body, item->body_bytes);
+    if (item->body_bytes == 0 || msgpack_cursor_kind (&cursor) != MSGPACK_KIND_ARRAY ||
+        msgpack_cursor_array (&cursor) <= position) {
+        return 0;
+    }
+    for (uint32_t i = 0; i < position; i++) {
+        msgpack_cursor_skip (&cursor, MSGPACK_DEPTH_MAX);
+    }
+    return msgpack_cursor_kind (&cursor) == MSGPACK_KIND_UINT ? msgpack_cursor_uint (&cursor) : 0;
+}
+
 static void s_on_request (raft_keeper_t *self, raft_keeper_request_t *request)
 {
+    if (!raft_keeper_admits (self, request)) {
+        actor_message_free (&request->message);
+        return;
+    }
     switch (request->asked->items[0].operation) {
     case PROTOCOL_GROUP_ADD:
     case PROTOCOL_GROUP_REMOVE:
@@ -184,6 +207,8 @@ raft_keeper_t *raft_keeper_new (actor_host_t *host, raft_node_t *node,
     self->options = options;
     self->vfs = options->lanes[0].vfs;
     self->catalog = options->catalog;
+    self->hidden_vfs = vfs_below_init (&self->hidden_directory, self->vfs, HIDDEN_GROUPS_DIRECTORY);
+    dt_env_muted_init (&self->muted, self->env);
     self->unsettled = true;
     self->change_ended = fiber_condition_new ("change of the group");
     self->catalog_free = fiber_condition_new ("catalog");

@@ -37,6 +37,9 @@ void raft_keeper_connect (raft_keeper_t *self, actor_t *net, actor_t *peers);
 // Name the actor that answers the operations on the cluster (raft_calls.h), before the host starts.
 void raft_keeper_connect_calls (raft_keeper_t *self, actor_t *calls);
 
+// Open the hidden groups that the node has, before the host starts.
+void raft_keeper_open_hidden (raft_keeper_t *self);
+
 // What the program around the node asks, as a client would.
 typedef struct {
     uint32_t operation;      // protocol_operation_t, of the node

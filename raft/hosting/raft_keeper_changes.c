@@ -120,30 +120,39 @@ void raft_keeper_leave_catalog (raft_keeper_t *self)
 }
 
 // A group that has recovered once has promised something, and is never begun anew [DISK-13].
-static void s_settle (void *argument)
+static void s_settle_catalog (raft_keeper_t *self, const raft_keeper_place_t *place)
 {
-    raft_keeper_t *self = argument;
-    vfs_t *vfs = self->vfs;
     uint32_t *ids = NULL;
     size_t count = 0;
     size_t left = 0;
-    int rc = group_catalog_failure (self->catalog);
+    int rc = group_catalog_failure (place->catalog);
     if (rc == 0) {
-        rc = group_steps_find_settled (self->catalog, vfs, &ids, &count, &left);
+        rc = group_steps_find_settled (place->catalog, place->vfs, &ids, &count, &left);
         if (rc == 0) {
             raft_keeper_take_catalog (self);
-            rc = group_steps_note_settled (self->catalog, vfs, ids, count);
+            rc = group_steps_note_settled (place->catalog, place->vfs, ids, count);
             raft_keeper_leave_catalog (self);
         }
         if (rc != 0) {
-            dt_log_error (self->env, actor_name (self->actor),
+            dt_log_error (place->env, actor_name (self->actor),
                           "cannot record in the catalog that groups have started (%s)",
                           dt_error_text (rc));
         }
     }
     free (ids);
-    self->full = rc == DT_ERR_NO_SPACE;
+    self->full = self->full || rc == DT_ERR_NO_SPACE;
     self->unsettled = self->unsettled || self->full || (rc == 0 && left > 0);
+}
+
+static void s_settle (void *argument)
+{
+    raft_keeper_t *self = argument;
+    self->full = false;
+    s_settle_catalog (self, &(raft_keeper_place_t){self->catalog, self->vfs, self->env});
+    if (self->options->hidden) {
+        s_settle_catalog (
+            self, &(raft_keeper_place_t){self->options->hidden, self->hidden_vfs, &self->muted});
+    }
     self->settles = false;
     actor_wake (self->actor);
 }

@@ -1,4 +1,4 @@
-// What is asked of a keeper: groups to add, remove, start again, or list.
+// What is asked of a keeper: groups to add, remove or start again.
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -8,8 +8,10 @@
 #include "base/dt_memory.h"
 #include "raft/group/raft_change.h"
 #include "raft/hosting/raft_keeper_internal.h"
+#include "storage/log/log_return.h"
 #include "storage/node/data_dir.h"
 #include "storage/node/group_steps.h"
+#include "storage/node/hidden_groups.h"
 #include "transport/protocol/protocol_operation.h"
 
 // --- answers -------------------------------------------------------------------------------------
@@ -25,13 +27,25 @@ static void s_accept (raft_keeper_t *self, const raft_keeper_request_t *request,
 static const char s_disk_text[] = "cannot update the node's catalog of groups or a group's "
                                   "directory; see the node's log for the cause";
 
+static const char s_full_text[] = "this node already hosts the maximum number of groups";
+
 // --- opening -------------------------------------------------------------------------------------
+
+static group_catalog_t *s_catalog (const raft_keeper_t *self, uint32_t group_id)
+{
+    return raft_keeper_place (self, group_id).catalog;
+}
+
+static vfs_t *s_vfs (const raft_keeper_t *self, uint32_t group_id)
+{
+    return raft_keeper_place (self, group_id).vfs;
+}
 
 // What stands in the catalog, which may change whenever a disk is waited for: looked up anew or
 // taken out before. 0: the group is not known.
 static group_state_t s_state (const raft_keeper_t *self, uint32_t group_id)
 {
-    const group_entry_t *entry = group_catalog_find (self->catalog, group_id);
+    const group_entry_t *entry = group_catalog_find (s_catalog (self, group_id), group_id);
     return entry ? entry->state : (group_state_t) 0;
 }
 
@@ -41,7 +55,7 @@ static int s_may_start (const raft_keeper_t *self, uint32_t group_id, bool *has,
 {
     bool served = s_state (self, group_id) == GROUP_SERVING;
     *text = s_disk_text;
-    int rc = group_steps_has_hard_state (self->vfs, group_id, has);
+    int rc = group_steps_has_hard_state (s_vfs (self, group_id), group_id, has);
     if (rc == 0 && served && !*has) {
         rc = DT_ERR_CORRUPT; // [DISK-13]
         *text = "the group was on this node before, but its hard_state file is missing: its data "
@@ -53,7 +67,7 @@ static int s_may_start (const raft_keeper_t *self, uint32_t group_id, bool *has,
 // What the group began with here; *config, which the caller frees, is NULL if that is nothing.
 static int s_read_definition (const raft_keeper_t *self, uint32_t group_id, raft_config_t **config)
 {
-    const group_entry_t *entry = group_catalog_find (self->catalog, group_id);
+    const group_entry_t *entry = group_catalog_find (s_catalog (self, group_id), group_id);
     *config = entry->bytes > 0 ? dt_zalloc (1, sizeof **config) : NULL;
     return *config ? raft_config_decode (entry->definition, entry->bytes, *config) : 0;
 }
@@ -63,15 +77,18 @@ static int s_open_with (raft_keeper_t *self, uint32_t group_id, bool existed,
 {
     const raft_node_options_t *options = self->options;
     bool begins = config && raft_config_is_member (config, options->node_id);
+    bool is_hidden = raft_keeper_is_hidden (self, group_id);
     raft_node_group_t group = {
+        .is_hidden = is_hidden,
         .group_id = group_id,
         .existed = existed,
         .bootstrap = begins ? config : NULL,
         .contacts = begins   ? NULL
                     : config ? config
                              : options->contacts,
-        .machine = options->new_machine (options->machine_argument, group_id,
-                                         config ? &config->settings : NULL),
+        .machine = is_hidden ? options->new_hidden_machine (self->env, group_id)
+                             : options->new_machine (options->machine_argument, group_id,
+                                                     config ? &config->settings : NULL),
     };
     int rc = raft_node_open_group (self->node, &group);
     if (rc != 0) {
@@ -81,20 +98,26 @@ static int s_open_with (raft_keeper_t *self, uint32_t group_id, bool existed,
     return rc;
 }
 
-// Open a group of the catalog that is not open. *text: what is wrong.
-static int s_open (raft_keeper_t *self, uint32_t group_id, const char **text)
+int raft_keeper_open (raft_keeper_t *self, uint32_t group_id, bool existed, const char **text)
 {
     raft_config_t *config;
-    bool has = false;
     *text = s_disk_text;
     int rc = s_read_definition (self, group_id, &config);
     if (rc == 0) {
-        rc = s_may_start (self, group_id, &has, text);
-    }
-    if (rc == 0) {
-        rc = s_open_with (self, group_id, has, config, text);
+        rc = s_open_with (self, group_id, existed, config, text);
     }
     free (config);
+    return rc;
+}
+
+// Open a group of the catalog that is not open. *text: what is wrong.
+static int s_open (raft_keeper_t *self, uint32_t group_id, const char **text)
+{
+    bool has = false;
+    int rc = s_may_start (self, group_id, &has, text);
+    if (rc == 0) {
+        rc = raft_keeper_open (self, group_id, has, text);
+    }
     self->unsettled = true;
     return rc;
 }
@@ -111,7 +134,7 @@ static bool s_is_open (const raft_keeper_t *self, uint32_t group_id)
 static int s_judge (const raft_keeper_t *self, uint32_t group_id, const dt_buffer_t *definition,
                     const char **text)
 {
-    const group_entry_t *entry = group_catalog_find (self->catalog, group_id);
+    const group_entry_t *entry = group_catalog_find (s_catalog (self, group_id), group_id);
     if (entry && (entry->state == GROUP_REMOVING || entry->state == GROUP_REMOVED)) {
         *text = "a group with this id was removed from this node. Once an id has been removed, the "
                 "node never takes it again; use another id or another node";
@@ -124,36 +147,47 @@ static int s_judge (const raft_keeper_t *self, uint32_t group_id, const dt_buffe
         return DT_ERR_BAD_CHANGE;
     }
     *text = s_disk_text;
-    return group_catalog_failure (self->catalog);
+    return group_catalog_failure (s_catalog (self, group_id));
+}
+
+// The directory of the hidden groups is made for the first of them.
+static int s_make_place (const raft_keeper_t *self, uint32_t group_id)
+{
+    return raft_keeper_is_hidden (self, group_id) ? hidden_groups_make_directories (self->vfs) : 0;
 }
 
 // Enter it into the catalog and make its directory.
 static int s_enter (raft_keeper_t *self, uint32_t group_id, const dt_buffer_t *definition)
 {
-    vfs_t *vfs = self->vfs;
+    vfs_t *vfs = s_vfs (self, group_id);
     if (s_state (self, group_id) != 0) {
         return group_steps_make_directory (vfs, group_id);
     }
+    int rc = s_make_place (self, group_id);
+    if (rc != 0) {
+        return rc;
+    }
     raft_keeper_take_catalog (self);
-    int rc = group_steps_begin (self->catalog, vfs, group_id, definition->data, definition->bytes);
+    rc = group_steps_begin (s_catalog (self, group_id), vfs, group_id, definition->data,
+                            definition->bytes);
     raft_keeper_leave_catalog (self);
     return rc;
 }
 
-// Enter it, if it is not known, and open it, if it is not open.
+// Enter it, if it is not known, and open it, if it is not open. A known one needs no definition.
 static int s_let_in (raft_keeper_t *self, uint32_t group_id, const dt_buffer_t *definition,
                      const char **text)
 {
     int rc = s_enter (self, group_id, definition);
     if (rc == DT_ERR_TOO_BIG) {
-        *text = "this node already hosts the maximum number of groups";
+        *text = s_full_text;
     }
     if (rc == 0 && !s_is_open (self, group_id)) {
         rc = s_open (self, group_id, text);
     }
     if (rc == 0) {
-        dt_log_info (self->env, actor_name (self->actor), "group %u is hosted on this node",
-                     group_id);
+        dt_log_info (raft_keeper_place (self, group_id).env, actor_name (self->actor),
+                     "group %u is hosted on this node", group_id);
     }
     return rc;
 }
@@ -201,29 +235,113 @@ static int s_read_plan (const raft_keeper_t *self, const net_requests_t *request
     return *text ? DT_ERR_BAD_CHANGE : s_read_settings (self, plan, text);
 }
 
+// Add a group without the flag RETURN. 0, or what *text says.
+static int s_add_new (raft_keeper_t *self, const raft_keeper_request_t *request,
+                      const raft_plan_t *plan, const char **text)
+{
+    uint32_t group_id = request->asked->group_id;
+    dt_buffer_t definition = {0};
+    raft_config_encode (&plan->config, &definition);
+    int rc = s_judge (self, group_id, &definition, text);
+    if (rc == 0 && s_state (self, group_id) == 0 && !raft_keeper_is_hidden (self, group_id)) {
+        rc = raft_keeper_may_found (self, request, &plan->config, text);
+    }
+    if (rc == 0 && !(plan->flags & PROTOCOL_GROUP_CHECK)) {
+        rc = s_let_in (self, group_id, &definition, text);
+    }
+    dt_buffer_deinit (&definition);
+    return rc;
+}
+
+// Give a group that is not hosted its files and its entry back. 0, or what *text says.
+static int s_take_back (raft_keeper_t *self, uint32_t group_id, const raft_plan_t *plan,
+                        const char **text)
+{
+    const raft_node_options_t *node = self->options;
+    const log_return_options_t options = {
+        .vfs = s_vfs (self, group_id),
+        .env = &self->muted, // A hard state that is damaged is not an emergency here.
+        .identity = {node->cluster_id, group_id, node->node_id},
+        .term = plan->index,
+        .segment_bytes = raft_keeper_is_hidden (self, group_id) ? RAFT_NODE_HIDDEN_SEGMENT_BYTES
+                                                                : node->segment_bytes,
+    };
+    int rc = log_return_check (&options);
+    if (rc != 0) {
+        *text = "the term and vote that this node had in the group are lost, because the removed "
+                "group's directory was deleted or is damaged; repeat the request with the term of "
+                "the group's leader";
+        return rc;
+    }
+    if (plan->flags & PROTOCOL_GROUP_CHECK) {
+        return 0;
+    }
+    rc = s_make_place (self, group_id);
+    rc = rc ? rc : log_return_prepare (&options);
+    if (rc != 0) {
+        return rc;
+    }
+    dt_buffer_t definition = {0};
+    raft_config_encode (&plan->config, &definition);
+    raft_keeper_take_catalog (self);
+    rc = group_catalog_return (s_catalog (self, group_id), options.vfs, group_id, definition.data,
+                               definition.bytes);
+    raft_keeper_leave_catalog (self);
+    dt_buffer_deinit (&definition);
+    *text = rc == DT_ERR_TOO_BIG ? s_full_text : s_disk_text;
+    return rc;
+}
+
+// Add a group with the flag RETURN: see to it that this node has a replica, which never begins
+// the group but waits for its members. 0, or what *text says.
+static int s_add_returning (raft_keeper_t *self, const raft_keeper_request_t *request,
+                            raft_plan_t *plan, const char **text)
+{
+    uint32_t group_id = request->asked->group_id;
+    group_state_t state = s_state (self, group_id);
+    bool is_hosted = state == GROUP_CREATING || state == GROUP_SERVING;
+    if (!is_hosted && raft_config_is_voter (&plan->config, self->options->node_id)) {
+        *text = "a replica cannot return as a voter; remove this node from the group first, and "
+                "then add it as an observer";
+        return DT_ERR_BAD_CHANGE;
+    }
+    if (state == GROUP_REMOVING) {
+        *text = "the removal of this group from this node is not finished; repeat it first";
+        return DT_ERR_CHANGE_BUSY;
+    }
+    (void) raft_node_list_remove (&plan->config.observers, self->options->node_id);
+    raft_config_forget_strangers (&plan->config);
+    // If the directory of the hidden groups was deleted, the node starts anyway and does not know
+    // which of them it had.
+    bool may_have_had = raft_keeper_is_hidden (self, group_id) && plan->index != 0;
+    if (state == 0 && !may_have_had) {
+        return s_add_new (self, request, plan, text);
+    }
+    *text = s_disk_text;
+    int rc = group_catalog_failure (s_catalog (self, group_id));
+    if (rc == 0 && !is_hosted) {
+        rc = s_take_back (self, group_id, plan, text);
+    }
+    if (rc == 0 && !(plan->flags & PROTOCOL_GROUP_CHECK)) {
+        rc = s_let_in (self, group_id, NULL, text);
+    }
+    return rc;
+}
+
 static void s_add (raft_keeper_t *self, const raft_keeper_request_t *request)
 {
     raft_plan_t *plan = dt_zalloc (1, sizeof *plan);
-    dt_buffer_t definition = {0};
-    uint32_t group_id = request->asked->group_id;
     const char *text;
     int rc = s_read_plan (self, request->asked, plan, &text);
     if (rc == 0) {
-        raft_config_encode (&plan->config, &definition);
-        rc = s_judge (self, group_id, &definition, &text);
-    }
-    if (rc == 0 && s_state (self, group_id) == 0) {
-        rc = raft_keeper_may_found (self, request, &plan->config, &text);
-    }
-    if (rc == 0 && !(plan->flags & PROTOCOL_GROUP_CHECK)) {
-        rc = s_let_in (self, group_id, &definition, &text);
+        rc = plan->flags & PROTOCOL_GROUP_RETURN ? s_add_returning (self, request, plan, &text)
+                                                 : s_add_new (self, request, plan, &text);
     }
     if (rc == 0) {
         s_accept (self, request, NULL);
     } else {
         raft_keeper_refuse (self, request, rc, text);
     }
-    dt_buffer_deinit (&definition);
     free (plan);
 }
 
@@ -232,7 +350,10 @@ static void s_tell_place (raft_keeper_t *self, const raft_keeper_request_t *requ
     char path[DATA_DIR_PATH_BYTES];
     char whole[1024];
     data_dir_removed_path (path, request->asked->group_id);
-    snprintf (whole, sizeof whole, "%s/%s", self->options->data_name, path);
+    snprintf (whole, sizeof whole, "%s/%s%s", self->options->data_name,
+              raft_keeper_is_hidden (self, request->asked->group_id) ? HIDDEN_GROUPS_DIRECTORY "/"
+                                                                     : "",
+              path);
     dt_buffer_t body = {0};
     msgpack_write_array (&body, 1);
     msgpack_write_text (&body, whole);
@@ -243,12 +364,12 @@ static void s_tell_place (raft_keeper_t *self, const raft_keeper_request_t *requ
 // Take a group out that is known and has not gone yet. 0, or what *text says.
 static int s_take_out (raft_keeper_t *self, uint32_t group_id, const char **text)
 {
-    vfs_t *vfs = self->vfs;
+    vfs_t *vfs = s_vfs (self, group_id);
     int rc = 0;
     *text = s_disk_text;
     if (s_state (self, group_id) != GROUP_REMOVING) {
         raft_keeper_take_catalog (self);
-        rc = group_catalog_move (self->catalog, vfs, group_id, GROUP_REMOVING);
+        rc = group_catalog_move (s_catalog (self, group_id), vfs, group_id, GROUP_REMOVING);
         raft_keeper_leave_catalog (self);
     }
     if (rc != 0) {
@@ -260,9 +381,27 @@ static int s_take_out (raft_keeper_t *self, uint32_t group_id, const char **text
         return rc;
     }
     raft_keeper_take_catalog (self);
-    rc = group_steps_put_away (self->catalog, vfs, group_id);
+    rc = group_steps_put_away (s_catalog (self, group_id), vfs, group_id);
     raft_keeper_leave_catalog (self);
     return rc;
+}
+
+// A request that was delayed must not delete a replica that has joined the group again since. So the
+// sender names a configuration that does not have this node. 0, or what *text says.
+static int s_may_discard (raft_keeper_t *self, uint32_t group_id, raft_index_t config_index,
+                          const char **text)
+{
+    raft_index_t member_index = raft_node_member_index (self->node, group_id);
+    if (member_index == UINT64_MAX) {
+        *text = "the group is recovering; try again soon";
+        return DT_ERR_NOT_READY;
+    }
+    if (member_index > config_index) {
+        *text = "this node is a member of the group in a newer configuration than the one that the "
+                "request names, so its replica is not discarded";
+        return DT_ERR_BAD_CHANGE;
+    }
+    return 0;
 }
 
 static void s_remove (raft_keeper_t *self, const raft_keeper_request_t *request)
@@ -275,12 +414,21 @@ static void s_remove (raft_keeper_t *self, const raft_keeper_request_t *request)
         return;
     }
     const char *text = s_disk_text;
-    int rc = group_catalog_failure (self->catalog);
+    int rc = group_catalog_failure (s_catalog (self, group_id));
+    bool discards = raft_keeper_number (request, 0) & PROTOCOL_GROUP_DISCARD;
+    if (rc == 0 && discards && state != GROUP_REMOVING) {
+        rc = s_may_discard (self, group_id, raft_keeper_number (request, 1), &text);
+    }
     if (rc == 0 && state != GROUP_REMOVED) {
         rc = s_take_out (self, group_id, &text);
     }
+    // Nobody could make use of what a hidden group leaves.
+    if (rc == 0 && (discards || raft_keeper_is_hidden (self, group_id))) {
+        rc = data_dir_discard_removed (s_vfs (self, group_id), group_id);
+    }
     if (rc == 0) {
-        dt_log_info (self->env, actor_name (self->actor), "group %u has left this node", group_id);
+        dt_log_info (raft_keeper_place (self, group_id).env, actor_name (self->actor),
+                     "group %u has left this node", group_id);
         s_tell_place (self, request);
     } else {
         raft_keeper_refuse (self, request, rc, text);
@@ -307,60 +455,12 @@ static void s_restart (raft_keeper_t *self, const raft_keeper_request_t *request
         rc = s_open (self, group_id, &text);
     }
     if (rc == 0) {
-        dt_log_info (self->env, actor_name (self->actor), "group %u is restarting", group_id);
+        dt_log_info (raft_keeper_place (self, group_id).env, actor_name (self->actor),
+                     "group %u is restarting", group_id);
         s_accept (self, request, NULL);
     } else {
         raft_keeper_refuse (self, request, rc, text);
     }
-}
-
-static const char *s_state_name (raft_node_group_state_t state)
-{
-    static const char *const names[] = {
-        [RAFT_NODE_GROUP_CLOSED] = "closed",        [RAFT_NODE_GROUP_STARTS] = "starts",
-        [RAFT_NODE_GROUP_LEADS] = "leads",          [RAFT_NODE_GROUP_FOLLOWS] = "follows",
-        [RAFT_NODE_GROUP_RETIRED] = "is left over", [RAFT_NODE_GROUP_FAILED] = "has failed",
-    };
-    return names[state];
-}
-
-static const char *s_hint (const raft_keeper_t *self, uint32_t group_id,
-                           raft_node_group_state_t state)
-{
-    if (state == RAFT_NODE_GROUP_RETIRED) {
-        return "this node is no longer a member of the group, or the group was removed; remove the "
-               "leftover replica with dtctl group rm GROUP --on NODE";
-    }
-    return raft_keeper_is_changing (self, group_id)
-               ? "the group is being added, removed or restarted; if this takes a long time, check "
-                 "whether its disk hangs"
-               : "";
-}
-
-static void s_list (raft_keeper_t *self, const raft_keeper_request_t *request)
-{
-    size_t count;
-    uint32_t hosted = 0;
-    const group_entry_t *entries = group_catalog_entries (self->catalog, &count);
-    for (size_t i = 0; i < count; i++) {
-        hosted += entries[i].state != GROUP_REMOVED;
-    }
-    dt_buffer_t body = {0};
-    msgpack_write_array (&body, hosted);
-    for (size_t i = 0; i < count; i++) {
-        if (entries[i].state != GROUP_REMOVED) {
-            int failure;
-            raft_node_group_state_t state =
-                raft_node_group_state (self->node, entries[i].group_id, &failure);
-            msgpack_write_array (&body, 3);
-            msgpack_write_uint (&body, entries[i].group_id);
-            msgpack_write_text (&body, s_state_name (state));
-            msgpack_write_text (&body, failure ? dt_error_text (failure)
-                                               : s_hint (self, entries[i].group_id, state));
-        }
-    }
-    s_accept (self, request, &body);
-    dt_buffer_deinit (&body);
 }
 
 void raft_keeper_handle (raft_keeper_t *self, const raft_keeper_request_t *request)
@@ -378,7 +478,7 @@ void raft_keeper_handle (raft_keeper_t *self, const raft_keeper_request_t *reque
         s_restart (self, request);
         break;
     case PROTOCOL_GROUP_LIST:
-        s_list (self, request);
+        raft_keeper_list (self, request);
         break;
     case PROTOCOL_NODE_SETTINGS:
     case PROTOCOL_NODE_SET:

@@ -9,6 +9,7 @@
 #include "raft/hosting/raft_hosts.h"
 #include "raft/hosting/raft_keeper_actor.h"
 #include "raft/hosting/raft_seeds.h"
+#include "storage/vfs/vfs_below.h"
 #include "transport/net/net_messages.h"
 #include "transport/peer/peer_message.h"
 
@@ -64,6 +65,13 @@ typedef struct {
     bool answered; // it has told what it hosts since it was reached, and was told again
 } raft_keeper_near_t;
 
+// Where a group is stored: with the node's own groups, or with the hidden ones. All is borrowed.
+typedef struct {
+    group_catalog_t *catalog; // Lists the group. NULL if it is hidden and the node hosts no such.
+    vfs_t *vfs;               // Its root holds that catalog.
+    const dt_env_t *env;      // Takes the log lines about the group.
+} raft_keeper_place_t;
+
 struct raft_keeper {
     actor_t *actor;                     // owned by its host
     const dt_env_t *env;                // borrowed
@@ -71,6 +79,10 @@ struct raft_keeper {
     const raft_node_options_t *options; // the node's
     vfs_t *vfs;                         // borrowed: of the first lane
     group_catalog_t *catalog;           // borrowed; of options
+    vfs_below_t hidden_directory;       // Implements hidden_vfs.
+    vfs_t *hidden_vfs;                  // Its root is the directory of the hidden groups.
+    dt_env_t muted;                     // Takes the log lines about hidden groups.
+    uint32_t id_taken;                  // The log has said that an ordinary group has this id.
     actor_t *net;                       // takes the answers
     actor_t *peers;                     // reaches other keepers; NULL: there are none
     actor_t *calls;                     // the cluster actor; NULL: there is none
@@ -102,9 +114,26 @@ void raft_keeper_reply (raft_keeper_t *self, const raft_keeper_request_t *reques
 // The same with an error, which is logged.
 void raft_keeper_refuse (raft_keeper_t *self, const raft_keeper_request_t *request, int rc,
                          const char *text);
+// An element of a request's body, counted from 0. It is 0 if it is missing or is not a number,
+// because earlier releases ignored the bodies of group_remove and group_list.
+uint64_t raft_keeper_number (const raft_keeper_request_t *request, uint32_t position);
 
 // raft_keeper_groups.c: carry out a request and answer it. A change of a group may wait for disks.
 void raft_keeper_handle (raft_keeper_t *self, const raft_keeper_request_t *request);
+
+// Open a group that is in its catalog and is not open. `existed`: it had a hard state. It waits for
+// no disk. Returns 0, or an error with the reason in *text.
+int raft_keeper_open (raft_keeper_t *self, uint32_t group_id, bool existed, const char **text);
+
+// raft_keeper_list.c: answer group_list.
+void raft_keeper_list (raft_keeper_t *self, const raft_keeper_request_t *request);
+
+// raft_keeper_hidden.c
+// Whether an id stands for a hidden group on this node, which need not host that group.
+bool raft_keeper_is_hidden (const raft_keeper_t *self, uint32_t group_id);
+raft_keeper_place_t raft_keeper_place (const raft_keeper_t *self, uint32_t group_id);
+// Whether the sender of a request may use its group id. If not, the request has been refused.
+bool raft_keeper_admits (raft_keeper_t *self, const raft_keeper_request_t *request);
 
 // raft_keeper_settings.c: have the program around the node answer what is about its settings.
 void raft_keeper_ask_settings (raft_keeper_t *self, const raft_keeper_request_t *request);

@@ -468,7 +468,7 @@ raft_machine_host_t *raft_machine_host_new (actor_host_t *host,
                                             const raft_machine_host_options_t *options)
 {
     raft_machine_host_t *self = dt_zalloc (1, sizeof *self);
-    self->env = actor_host_env (host);
+    self->env = options->env ? options->env : actor_host_env (host);
     self->machine = options->machine;
     self->talk = options->talk;
     self->side_effects = options->trail;

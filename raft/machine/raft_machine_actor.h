@@ -119,6 +119,7 @@ typedef struct {
     raft_machine_talk_t talk;
     raft_side_effects_t trail; // of its group
     uint32_t group_id;
+    const dt_env_t *env; // Borrowed. NULL selects that of the host.
 } raft_machine_host_options_t;
 
 // Create the actor on a host.

@@ -7,6 +7,7 @@
 
 #include "actors/actor_host.h"
 #include "base/dt_assert.h"
+#include "base/dt_env_muted.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "raft/node/raft_node_internal.h"
@@ -110,6 +111,7 @@ raft_node_t *raft_node_new (const raft_node_options_t *options)
     dt_assert (options->groups_count <= RAFT_NODE_GROUPS_MAX);
     raft_node_t *self = dt_zalloc (1, sizeof *self);
     self->env = actor_host_env (options->peers);
+    dt_env_muted_init (&self->muted, self->env);
     self->options = *options;
     self->options.groups = NULL;
     self->options.fronts = NULL;
@@ -135,6 +137,9 @@ raft_node_t *raft_node_new (const raft_node_options_t *options)
     for (size_t i = 0; i < options->groups_count; i++) {
         raft_node_host (self, &options->groups[i]);
     }
+    if (self->keeper) {
+        raft_keeper_open_hidden (self->keeper);
+    }
     return self;
 }
 
@@ -154,7 +159,7 @@ static bool s_all (raft_node_t *self, bool (*is_so_far) (const raft_group_t *gro
     for (size_t i = 0; all && i < self->groups_count; i++) {
         size_t place = (self->unsettled + i) % self->groups_count;
         const raft_hosted_t *hosted = self->groups[place];
-        if (!is_so_far (hosted->group) && !atomic_load (&hosted->closing)) {
+        if (!hosted->is_hidden && !is_so_far (hosted->group) && !atomic_load (&hosted->closing)) {
             self->unsettled = place;
             all = false;
         }
@@ -183,8 +188,11 @@ raft_node_replay_t raft_node_replay (raft_node_t *self)
 {
     raft_node_replay_t replay = {.is_done = true};
     pthread_mutex_lock (&self->lock);
-    replay.groups = self->groups_count;
     for (size_t i = 0; i < self->groups_count; i++) {
+        if (self->groups[i]->is_hidden) {
+            continue;
+        }
+        replay.groups++;
         replay.is_done = replay.is_done && raft_group_replayed (self->groups[i]->group);
         replay.has_entries = replay.has_entries || raft_group_has_entries (self->groups[i]->group);
     }
@@ -202,7 +210,7 @@ int raft_node_failure (raft_node_t *self)
     int rc = 0;
     pthread_mutex_lock (&self->lock);
     for (size_t i = 0; rc == 0 && i < self->groups_count; i++) {
-        rc = raft_group_failure (self->groups[i]->group);
+        rc = self->groups[i]->is_hidden ? 0 : raft_group_failure (self->groups[i]->group);
     }
     pthread_mutex_unlock (&self->lock);
     return rc;
@@ -219,7 +227,7 @@ void raft_node_pass_on_rules (raft_node_t *self, actor_t *from)
 {
     pthread_mutex_lock (&self->lock);
     for (size_t i = 0; i < self->groups_count; i++) {
-        if (!atomic_load (&self->groups[i]->closing)) {
+        if (!self->groups[i]->is_hidden && !atomic_load (&self->groups[i]->closing)) {
             actor_message_t *message = dt_zalloc (1, sizeof *message);
             message->type = RAFT_GROUP_RULES;
             message->free_fn = s_free_message;

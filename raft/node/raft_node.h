@@ -23,6 +23,9 @@ typedef struct raft_node raft_node_t;
 
 enum { RAFT_NODE_GROUPS_MAX = 16384 };
 
+// The largest log file of a hidden group. One entry must fit in it.
+enum { RAFT_NODE_HIDDEN_SEGMENT_BYTES = 4 * 1024 * 1024 };
+
 // Where the actors of some of the groups run. Lanes share no host.
 typedef struct {
     actor_host_t *raft;
@@ -45,6 +48,7 @@ typedef struct {
     const raft_config_t
         *contacts; // borrowed for the call: whom to link with until then; NULL: nobody
     bool existed;  // it had a hard state: without one its data is lost [DISK-13]
+    bool is_hidden; // It holds the cluster's catalog (protocol_catalog.h).
 } raft_node_group_t;
 
 // The settings of the program that runs the node, for operators who ask and change them. `answer`
@@ -118,6 +122,10 @@ typedef struct {
     void (*on_wrong_directory) (void *argument, uint32_t witness_id);
     void *wrong_directory_argument;
     raft_calls_service_t cluster; // The service that makes node calls. It needs a catalog.
+    // Borrowed, like `catalog`: the list of the hidden groups (storage/node/hidden_groups.h), which
+    // the node opens by itself. NULL if it cannot host any.
+    group_catalog_t *hidden;
+    dt_machine_t *(*new_hidden_machine) (const dt_env_t *env, uint32_t group_id);
 } raft_node_options_t;
 
 // Create the actors of a node on hosts that do not run yet.
@@ -166,6 +174,9 @@ typedef enum {
 
 // Any thread. *failure: why it has failed, or 0.
 raft_node_group_state_t raft_node_group_state (raft_node_t *self, uint32_t group_id, int *failure);
+
+// See raft_group_member_index; 0 if the group is not open. By the keeper.
+raft_index_t raft_node_member_index (raft_node_t *self, uint32_t group_id);
 
 // Tell its groups that there are newer rules, on behalf of an actor that runs.
 void raft_node_pass_on_rules (raft_node_t *self, actor_t *from);

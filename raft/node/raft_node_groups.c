@@ -9,6 +9,8 @@
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "raft/node/raft_node_internal.h"
+#include "storage/node/hidden_groups.h"
+#include "transport/protocol/protocol_catalog.h"
 #include "transport/protocol/protocol_operation.h"
 
 #define POLL_NS INT64_C (1000000)
@@ -21,6 +23,17 @@ enum {
     UNCOMMITTED_BYTES_MAX = 64 * 1024 * 1024,
     UNCOMMITTED_PART = 8, // of the memory for states, at most
 };
+
+// The cluster's catalog is small and rarely changes, and its replicas must stay cheap.
+enum {
+    HIDDEN_SNAPSHOT_AFTER_BYTES = 4 * 1024 * 1024,
+    HIDDEN_LOG_KEEP_ENTRIES = 1000,
+    HIDDEN_LOG_RETAIN_BYTES = 256 * 1024,
+    HIDDEN_SLEEP_AFTER_MS = 3000,
+    HIDDEN_SPARES_MAX = 1,
+};
+
+enum { NAME_BYTES = 64 }; // Of an actor.
 
 // What is on its way to the state is not counted there yet, and must not overdraw it by much. This
 // bounds what a leader proposes. What a follower takes must not depend on its memory: it has to
@@ -47,12 +60,49 @@ static int s_check (void *argument, uint32_t operation, const uint8_t *body, siz
     return code;
 }
 
+static void s_name (const raft_hosted_t *self, const char *part, char name[static NAME_BYTES])
+{
+    if (self->is_hidden) {
+        snprintf (name, NAME_BYTES, "catalog-%s-%u", part,
+                  protocol_catalog_generation (self->group_id));
+    } else {
+        snprintf (name, NAME_BYTES, "%s-%u", part, self->group_id);
+    }
+}
+
+static const dt_env_t *s_env (const raft_node_t *node, const raft_hosted_t *self)
+{
+    return self->is_hidden ? &node->muted : NULL;
+}
+
+// A hidden group has no part in the access rules, the metrics or the limit on memory, and the
+// node's settings for groups are not meant for it.
+static void s_hide (const raft_node_t *node, raft_group_options_t *options)
+{
+    options->is_hidden = true;
+    options->env = &node->muted;
+    options->alive = NULL;
+    options->guard = (net_guard_t){0};
+    options->closes_orphans = false;
+    options->measures = NULL;
+    options->memory = NULL;
+    options->uncommitted_bytes_max = UNCOMMITTED_BYTES_MAX;
+    options->snapshot_after_entries = 0;
+    options->log_keep_entries = HIDDEN_LOG_KEEP_ENTRIES;
+    options->log_keep_bytes = HIDDEN_SNAPSHOT_AFTER_BYTES / 2;
+    options->log_retain_bytes = HIDDEN_LOG_RETAIN_BYTES;
+    group_settings_give (&options->presets, GROUP_SETTING_SNAPSHOT_AFTER,
+                         HIDDEN_SNAPSHOT_AFTER_BYTES);
+    group_settings_give (&options->presets, GROUP_SETTING_SLEEP_AFTER, HIDDEN_SLEEP_AFTER_MS);
+    group_settings_give (&options->presets, GROUP_SETTING_HISTORY_BYTES_MAX, 0);
+}
+
 static void s_new_raft_group (raft_node_t *node, raft_hosted_t *self,
                               const raft_node_group_t *group)
 {
     const raft_node_options_t *options = &node->options;
-    char name[64];
-    snprintf (name, sizeof name, "raft-%u", group->group_id);
+    char name[NAME_BYTES];
+    s_name (self, "raft", name);
     raft_group_options_t wanted = {0};
     wanted.name = name;
     wanted.group_id = group->group_id;
@@ -87,6 +137,9 @@ static void s_new_raft_group (raft_node_t *node, raft_hosted_t *self,
         wanted.pace = &node->pace;
         wanted.replica_reads_min = options->replica_reads_min;
     }
+    if (self->is_hidden) {
+        s_hide (node, &wanted);
+    }
     self->group = raft_group_new (node->lanes[self->lane].raft, &wanted);
 }
 
@@ -104,41 +157,51 @@ static void s_new_disk_actors (raft_node_t *node, raft_hosted_t *self)
 {
     const raft_node_options_t *options = &node->options;
     const raft_lane_t *lane = &node->lanes[self->lane];
-    char name[64];
+    char name[NAME_BYTES];
     char directory[64];
-    snprintf (directory, sizeof directory, "groups/%u", self->group_id);
+    snprintf (directory, sizeof directory, "%sgroups/%u",
+              self->is_hidden ? HIDDEN_GROUPS_DIRECTORY "/" : "", self->group_id);
+    uint32_t segment_bytes =
+        self->is_hidden ? RAFT_NODE_HIDDEN_SEGMENT_BYTES : options->segment_bytes;
+    uint32_t spares_max = self->is_hidden ? HIDDEN_SPARES_MAX : s_spares (options);
     storage_identity_t identity = {options->cluster_id, self->group_id, options->node_id};
-    snprintf (name, sizeof name, "log-%u", self->group_id);
+    s_name (self, "log", name);
     self->log_writer = log_writer_new (lane->disk, &(log_writer_options_t){
                                                        .name = name,
                                                        .vfs = lane->vfs,
                                                        .directory = directory,
                                                        .identity = identity,
-                                                       .segment_bytes = options->segment_bytes,
-                                                       .spares_max = s_spares (options),
+                                                       .segment_bytes = segment_bytes,
+                                                       .spares_max = spares_max,
+                                                       .env = s_env (node, self),
                                                        .reserve = options->reserve,
                                                    });
-    snprintf (name, sizeof name, "snapshot-%u", self->group_id);
+    s_name (self, "snapshot", name);
     self->snapshots = raft_snapshots_new (lane->disk, &(raft_snapshots_options_t){
                                                           .name = name,
                                                           .vfs = lane->vfs,
                                                           .directory = directory,
                                                           .identity = identity,
                                                           .pace = &node->pace,
+                                                          .env = s_env (node, self),
+                                                          .is_hidden = self->is_hidden,
                                                           .reserve = options->reserve,
                                                       });
 }
 
 static void s_new_machine (const raft_node_t *node, raft_hosted_t *self, dt_machine_t *machine)
 {
-    char name[64];
-    snprintf (name, sizeof name, "kv-%u", self->group_id);
+    char name[NAME_BYTES];
+    s_name (self, "kv", name);
+    const raft_side_effects_t trail =
+        self->is_hidden ? (raft_side_effects_t){0} : node->options.trail;
     self->machine =
         raft_machine_host_new (node->lanes[self->lane].machine, &(raft_machine_host_options_t){
                                                                     .name = name,
                                                                     .machine = machine,
                                                                     .talk = node->options.talk,
-                                                                    .trail = node->options.trail,
+                                                                    .trail = trail,
+                                                                    .env = s_env (node, self),
                                                                     .group_id = self->group_id,
                                                                 });
 }
@@ -152,7 +215,7 @@ static void s_connect (raft_node_t *node, raft_hosted_t *self)
     actor_t *peers = node->peers ? peers_actor (node->peers) : NULL;
     raft_group_connect (self->group, log_writer_actor (self->log_writer), machine_actor,
                         snapshot_actor, net, peers,
-                        node->keeper ? raft_keeper_actor (node->keeper) : NULL);
+                        node->keeper && !self->is_hidden ? raft_keeper_actor (node->keeper) : NULL);
     raft_machine_host_connect (self->machine, raft_actor, snapshot_actor, net);
     raft_snapshots_connect (self->snapshots, raft_actor, machine_actor, peers, net);
 }
@@ -232,6 +295,7 @@ static void s_let_clients_in (void *argument)
                        .check = s_check,
                        .check_argument = raft_machine_host_machine (order->hosted->machine),
                        .limits = order->node->options.talk.limits,
+                       .is_hidden = order->hosted->is_hidden,
                    });
 }
 
@@ -288,7 +352,7 @@ static void s_strike (raft_node_t *self, const raft_hosted_t *hosted)
     self->groups_count--;
     memmove (&self->groups[place], &self->groups[place + 1],
              (self->groups_count - place) * sizeof *self->groups);
-    self->lane_groups[hosted->lane]--;
+    self->lane_groups[hosted->lane] -= !hosted->is_hidden;
     pthread_mutex_unlock (&self->lock);
 }
 
@@ -305,10 +369,11 @@ void raft_node_host (raft_node_t *self, const raft_node_group_t *group)
 {
     raft_hosted_t *hosted = dt_zalloc (1, sizeof *hosted);
     hosted->group_id = group->group_id;
-    hosted->lane = s_take_lane (self);
+    hosted->is_hidden = group->is_hidden;
+    hosted->lane = group->is_hidden ? 0 : s_take_lane (self);
     hosted->contacts =
         group->contacts ? dt_memdup (group->contacts, sizeof *group->contacts) : NULL;
-    atomic_fetch_add (&self->alive, 1);
+    atomic_fetch_add (&self->alive, !group->is_hidden);
     s_new_raft_group (self, hosted, group);
     s_new_disk_actors (self, hosted);
     s_new_machine (self, hosted, group->machine);
@@ -427,7 +492,7 @@ int raft_node_close_group (raft_node_t *self, uint32_t group_id)
     s_on_peers (self, hosted, s_forget_peers);
     s_dismiss (hosted);
     s_strike (self, hosted);
-    if (raft_group_failure (hosted->group) == 0) {
+    if (!hosted->is_hidden && raft_group_failure (hosted->group) == 0) {
         atomic_fetch_sub (&self->alive, 1);
     }
     s_destroy (self, hosted);
@@ -462,6 +527,12 @@ raft_node_group_state_t raft_node_group_state (raft_node_t *self, uint32_t group
     return raft_group_settled (hosted->group) ? RAFT_NODE_GROUP_FOLLOWS : RAFT_NODE_GROUP_STARTS;
 }
 
+raft_index_t raft_node_member_index (raft_node_t *self, uint32_t group_id)
+{
+    const raft_hosted_t *hosted = s_find (self, group_id);
+    return hosted ? raft_group_member_index (hosted->group) : 0;
+}
+
 static int s_compare_ids (const void *one, const void *other)
 {
     uint32_t a = *(const uint32_t *) one;
@@ -469,18 +540,30 @@ static int s_compare_ids (const void *one, const void *other)
     return (a > b) - (a < b);
 }
 
-uint32_t *raft_node_taking_part (raft_node_t *self, uint32_t *count)
+// The hidden groups, or the others in which this node has a part.
+static uint32_t *s_list (raft_node_t *self, bool are_hidden, uint32_t *count)
 {
     pthread_mutex_lock (&self->lock);
     uint32_t *ids = dt_malloc ((self->groups_count + 1) * sizeof *ids);
     *count = 0;
     for (size_t i = 0; i < self->groups_count; i++) {
         const raft_hosted_t *hosted = self->groups[i];
-        if (!atomic_load (&hosted->closing) && !raft_group_retired (hosted->group)) {
+        if (hosted->is_hidden == are_hidden && !atomic_load (&hosted->closing) &&
+            (are_hidden || !raft_group_retired (hosted->group))) {
             ids[(*count)++] = hosted->group_id;
         }
     }
     pthread_mutex_unlock (&self->lock);
     qsort (ids, *count, sizeof *ids, s_compare_ids);
     return ids;
+}
+
+uint32_t *raft_node_taking_part (raft_node_t *self, uint32_t *count)
+{
+    return s_list (self, false, count);
+}
+
+uint32_t *raft_node_hidden_groups (raft_node_t *self, uint32_t *count)
+{
+    return s_list (self, true, count);
 }

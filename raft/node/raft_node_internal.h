@@ -18,6 +18,7 @@ enum { RAFT_HOSTED_ACTORS = 4 };
 // The actors of one group.
 typedef struct {
     uint32_t group_id;
+    bool is_hidden;          // It counts for nothing that is said about the node as a whole.
     size_t lane;             // where they run
     raft_config_t *contacts; // owned; see raft_node_group_t; NULL: none
     raft_group_t *group;
@@ -29,6 +30,7 @@ typedef struct {
 
 struct raft_node {
     const dt_env_t *env;         // borrowed
+    dt_env_t muted;              // The env of the hidden groups.
     raft_node_options_t options; // `groups` and `fronts` are not kept; `lanes` are these:
     raft_lane_t lanes[RAFT_LANES_MAX];
     raft_recoveries_t recoveries[RAFT_LANES_MAX]; // of each lane's groups

@@ -68,7 +68,7 @@ void raft_snapshots_send (raft_snapshots_t *self, uint32_t node_id, uint64_t ter
     message->node_id = node_id;
     message->group_id = self->options.identity.group_id;
     message->term = term;
-    message->kind = kind;
+    message->kind = self->options.is_hidden ? kind | PEER_KIND_HIDDEN : kind;
     message->channel = PEER_BULK;
     message->head = *head;
     *head = (dt_buffer_t){0};
@@ -235,7 +235,7 @@ static void s_set_options (raft_snapshots_t *self, const raft_snapshots_options_
 raft_snapshots_t *raft_snapshots_new (actor_host_t *host, const raft_snapshots_options_t *options)
 {
     raft_snapshots_t *self = dt_zalloc (1, sizeof *self);
-    self->env = actor_host_env (host);
+    self->env = options->env ? options->env : actor_host_env (host);
     s_set_options (self, options);
     self->ended = fiber_condition_new ("ended");
     self->disk = raft_snapshot_disk_new (self);

@@ -111,6 +111,8 @@ typedef struct {
     uint32_t resend_ms;    // without an answer, at first; doubles up to eightfold; 0: 500
     uint32_t resend_max;   // times in a row, then the node does not answer; 0: 8
     uint32_t idle_ms;      // receiving: a transfer that stands still this long is given up; 0: 60 s
+    const dt_env_t *env; // Borrowed. NULL selects that of the host.
+    bool is_hidden;      // Its messages carry PEER_KIND_HIDDEN.
 } raft_snapshots_options_t;
 
 // Create the actor on a host.

@@ -441,7 +441,7 @@ static void s_run (void *argument)
 log_writer_t *log_writer_new (actor_host_t *host, const log_writer_options_t *options)
 {
     log_writer_t *self = dt_zalloc (1, sizeof *self);
-    self->env = actor_host_env (host);
+    self->env = options->env ? options->env : actor_host_env (host);
     self->options = *options;
     self->directory = dt_strdup (options->directory);
     self->options.directory = self->directory;

@@ -155,6 +155,13 @@ static void s_say_opened (log_writer_t *self, const char *path, int rc, const lo
 
 static void s_say_repair (log_writer_t *self, uint64_t last)
 {
+    if (self->repair_until == HARD_STATE_RETURNED) {
+        dt_log_info (self->env, actor_name (self->actor),
+                     "the replica under %s has returned to this node, and does not vote until it "
+                     "has caught up",
+                     self->directory);
+        return;
+    }
     char until[24] = "unknown";
     if (self->repair_until != UINT64_MAX) {
         snprintf (until, sizeof until, "%llu", (unsigned long long) self->repair_until);

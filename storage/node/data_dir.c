@@ -316,6 +316,11 @@ static bool s_parse_group (const char *name, const char *suffix, uint32_t *group
     return value <= UINT32_MAX;
 }
 
+bool data_dir_parse_group (const char *name, uint32_t *group_id)
+{
+    return s_parse_group (name, "", group_id);
+}
+
 typedef struct {
     const char *suffix;
     uint32_t *ids; // owned
@@ -489,6 +494,23 @@ void data_dir_removed_path (char *path, uint32_t group_id)
 {
     int bytes = snprintf (path, DATA_DIR_PATH_BYTES, "%s/removed-%u", s_groups, group_id);
     dt_assert (bytes < DATA_DIR_PATH_BYTES);
+}
+
+int data_dir_discard_removed (vfs_t *vfs, uint32_t group_id)
+{
+    // The directories stay: either may be a link to another disk.
+    static const char *const parts[] = {"snapshots", "log"};
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && i < sizeof parts / sizeof parts[0]; i++) {
+        char path[DATA_DIR_PATH_BYTES];
+        data_dir_removed_path (path, group_id);
+        size_t used = strlen (path);
+        snprintf (path + used, sizeof path - used, "/%s", parts[i]);
+        rc = s_clear (vfs, path);
+        rc = rc ? rc : vfs->ops->sync_directory (vfs, path);
+        rc = rc == DT_ERR_NOT_FOUND ? 0 : rc;
+    }
+    return rc;
 }
 
 int data_dir_put_group_away (vfs_t *vfs, uint32_t group_id)

@@ -6,7 +6,9 @@
 //     groups/<group id>/snapshots/ snapshot_store.h
 //     groups/<group id>/hard_state hard_state.h
 //     groups.catalog               group_catalog.h
-//     groups/removed-<group id>/   what a removed group has left; nothing reads it any more
+//     groups/removed-<group id>/   what a removed group has left; log_return.h
+//     cluster/                     hidden_groups.h
+//     cluster_catalog              catalog_file.h
 //
 // A node that lost its disk must not start as if it had never voted [DISK-13]: an empty directory
 // is only taken when the caller says that the node is new. Every refusal is logged with the
@@ -115,6 +117,13 @@ int data_dir_put_group_away (vfs_t *vfs, uint32_t group_id);
 
 // The name the above gives it, relative to the data directory, for a buffer of DATA_DIR_PATH_BYTES.
 void data_dir_removed_path (char *path, uint32_t group_id);
+
+// Delete the log and the snapshots of a removed group, durably. Its hard state stays, because the
+// group may return. 0 if there is nothing to delete.
+int data_dir_discard_removed (vfs_t *vfs, uint32_t group_id);
+
+// Read the name of a group's directory. False if it is not one.
+bool data_dir_parse_group (const char *name, uint32_t *group_id);
 
 // The ids of the groups on disk, ascending: fills up to max and returns how many there are;
 // negative: DT_ERR_IO. vfs: that of the data directory.

@@ -358,6 +358,43 @@ int group_catalog_add_many (group_catalog_t *self, vfs_t *vfs, const uint32_t *g
     return s_save (self, vfs);
 }
 
+static bool s_has_room (const group_catalog_t *self, uint32_t group_id)
+{
+    return (s_find (self, group_id) || self->count < GROUP_CATALOG_ENTRIES_MAX) &&
+           s_live (self) < GROUP_CATALOG_LIVE_MAX;
+}
+
+void group_catalog_recall (group_catalog_t *self, uint32_t group_id, group_state_t state)
+{
+    dt_assert (group_id != 0);
+    if (!s_find (self, group_id) && s_has_room (self, group_id)) {
+        self->entries = dt_realloc (self->entries, (self->count + 1) * sizeof *self->entries);
+        s_enter (self, group_id, NULL, 0);
+        s_find (self, group_id)->state = state;
+    }
+}
+
+int group_catalog_save (group_catalog_t *self, vfs_t *vfs)
+{
+    return s_save (self, vfs);
+}
+
+int group_catalog_return (group_catalog_t *self, vfs_t *vfs, uint32_t group_id,
+                          const uint8_t *definition, size_t bytes)
+{
+    if (bytes > GROUP_DEFINITION_BYTES_MAX || !s_has_room (self, group_id)) {
+        return DT_ERR_TOO_BIG;
+    }
+    group_catalog_recall (self, group_id, GROUP_REMOVED);
+    group_entry_t *entry = s_find (self, group_id);
+    dt_assert (entry->state == GROUP_REMOVED);
+    free (entry->definition);
+    entry->state = GROUP_SERVING;
+    entry->definition = bytes > 0 ? dt_memdup (definition, bytes) : NULL;
+    entry->bytes = (uint32_t) bytes;
+    return s_save (self, vfs);
+}
+
 static bool s_is_move (group_state_t from, group_state_t to)
 {
     switch (to) {

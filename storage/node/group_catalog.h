@@ -7,6 +7,8 @@
 //     (none) -> CREATING -> SERVING -> REMOVING -> REMOVED
 //                   \__________________/
 //
+// A group that returns (storage/log/log_return.h) goes from REMOVED, or from none, to SERVING.
+//
 //     CREATING  it is to be here, and may have no files yet
 //     SERVING   it had a hard state: without one its data is lost [DISK-13]
 //     REMOVING  it is to go; whatever a crash left of it is put away at the next start
@@ -98,6 +100,16 @@ int group_catalog_move (group_catalog_t *self, vfs_t *vfs, uint32_t group_id, gr
 // The same for several groups, all or none of them.
 int group_catalog_move_many (group_catalog_t *self, vfs_t *vfs, const uint32_t *group_ids,
                              size_t count, group_state_t state);
+
+// Enter a group that is REMOVED or unknown as SERVING, durably, once its files are ready. Errors as
+// for group_catalog_add.
+int group_catalog_return (group_catalog_t *self, vfs_t *vfs, uint32_t group_id,
+                          const uint8_t *definition, size_t bytes);
+
+// To rebuild a catalog that was lost: enter a group without a definition, in memory only. Nothing
+// happens if it is known or there is no room. group_catalog_save then writes the file.
+void group_catalog_recall (group_catalog_t *self, uint32_t group_id, group_state_t state);
+int group_catalog_save (group_catalog_t *self, vfs_t *vfs);
 
 // The error of the disk that ended all changes; 0: none.
 int group_catalog_failure (const group_catalog_t *self);

@@ -22,6 +22,10 @@ typedef struct {
                            // one (UINT64_MAX: unknown), and they are not back yet [DISK-12]
 } hard_state_value_t;
 
+// The repair_until of a replica that has returned to its node with an empty log (log_return.h). It
+// means the same as UINT64_MAX, but nothing is wrong with the disk.
+#define HARD_STATE_RETURNED (UINT64_MAX - 1)
+
 typedef struct {
     vfs_t *vfs;                  // borrowed for the life of the object
     const dt_env_t *env;         // borrowed; for log lines

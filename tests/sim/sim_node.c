@@ -15,6 +15,7 @@
 #include "dtkv/node/node_rules.h"
 #include "raft/node/raft_node.h"
 #include "storage/node/data_dir.h"
+#include "storage/node/hidden_groups.h"
 #include "storage/vfs/vfs_bounded.h"
 #include "transport/net/net_crowd.h"
 
@@ -58,9 +59,14 @@ static int s_open_data_dir (sim_node_t *self)
             .is_new = true,
         },
         &self->data_dir);
-    return rc ? rc
-              : node_groups_load (&self->groups, vfs_sim_vfs (self->mount), self->options.env,
-                                  &self->config, self->options.cluster_id);
+    rc = rc ? rc
+            : node_groups_load (&self->groups, vfs_sim_vfs (self->mount), self->options.env,
+                                &self->config, self->options.cluster_id);
+    if (rc == 0 && self->options.has_hidden_groups) {
+        self->groups.hidden = hidden_groups_load (vfs_sim_vfs (self->mount), self->options.env,
+                                                  data_dir_identity (self->data_dir));
+    }
+    return rc;
 }
 
 // What dtd would have been told by its settings.
@@ -222,6 +228,8 @@ static void s_start_node (sim_node_t *self)
         .groups = groups,
         .groups_count = self->groups.count,
         .catalog = self->groups.catalog,
+        .hidden = self->groups.hidden,
+        .new_hidden_machine = node_machine_new_hidden,
         .contacts = self->options.contacts,
         .data_name = "sim",
         .level = dtkv_request_level,

@@ -71,6 +71,7 @@ typedef struct {
     size_t groups_count;
     uint64_t (*who) (uint32_t client);                      // what connections prove; NULL: nothing
     void (*tell_who) (dt_machine_t *machine, uint64_t who); // before each request; may be NULL
+    bool has_hidden_groups; // It may host the cluster's catalog.
 } sim_node_options_t;
 
 // Start a node on the disk: recovery begins with the next turns of the dispatcher.

@@ -73,8 +73,10 @@ static const case_t s_bodies[] = {
      "`after` is text or bytes, but must be a whole number"},
     {PROTOCOL_GROUP_REMOVE, HEX ("\xc0"), NULL},
     {PROTOCOL_GROUP_REMOVE, HEX ("\x90"), NULL},
-    {PROTOCOL_GROUP_REMOVE, HEX ("\x91\x07"),
-     "this operation takes no arguments; group_remove takes nil"},
+    {PROTOCOL_GROUP_REMOVE, HEX ("\x92\x01\x07"), NULL},
+    {PROTOCOL_GROUP_REMOVE, HEX ("\x91\x07"), "`remove-flags` is 7, but must be at most 1"},
+    {PROTOCOL_GROUP_RESTART, HEX ("\x91\x07"),
+     "this operation takes no arguments; group_restart takes nil"},
     {PROTOCOL_CONFIG_SET, HEX ("\x92\x92\xa1n\x01\x92\xa1m\xc0"), NULL},
     {250, HEX ("\x91\x07"), NULL},
 };

@@ -103,7 +103,7 @@ static void s_on_mail (peers_t *self, actor_message_t *message, int64_t now_ns)
 // has: what others say of rules or of the log, only members say.
 static bool s_may_say (const peer_part_t *part, bool believed)
 {
-    return believed || part->kind == PEER_KIND_VOTE;
+    return believed || (part->kind & ~PEER_KIND_HIDDEN) == PEER_KIND_VOTE;
 }
 
 // An answer comes from a node that this one has chosen to ask, so the asker judges it.

@@ -48,6 +48,10 @@ typedef enum {
 // to the group of the node, which may know what became of it.
 #define PEER_KIND_VOTE 1
 
+// This bit is set in the kind of each message of a hidden group. Another node may have an ordinary
+// group with the same id (protocol_catalog.h), and the two must never take each other's messages.
+#define PEER_KIND_HIDDEN 0x80
+
 enum {
     PEER_CHANNELS = 2,
     PEER_ENDPOINT_BYTES_MAX = 95,                           // without the NUL

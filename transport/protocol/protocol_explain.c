@@ -104,6 +104,10 @@ static const s_term_t s_terms[] = {
     {.name = "after", .kind = TERM_AFTER},
     {.name = "settings", .kind = TERM_SETTINGS},
     {.name = "succeeds", .added = true},
+    {.name = "term", .added = true},
+    {.name = "remove-flags", .limit = 1, .added = true},
+    {.name = "config-index", .added = true},
+    {.name = "list-flags", .limit = 3, .added = true},
     {.name = "wanted", .kind = TERM_ANY},
     {.name = NULL},
 };

@@ -101,11 +101,11 @@ typedef enum {
     X (REPORT,            107, report,            PORT,   OPERATE, NO,         FIRST,    NONE,    NO,          DENIED, NONE,    \
        "nil") \
     X (GROUP_ADD,          52, group_add,         NODE,   OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
-       "[ [ voter ... ], [ observer ... ], [ [ node, peer, service ] ... ], add-flags ?, settings ? ]") \
+       "[ [ voter ... ], [ observer ... ], [ [ node, peer, service ] ... ], add-flags ?, settings ?, term ? ]") \
     X (GROUP_REMOVE,       53, group_remove,      NODE,   OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
-       "nil") \
+       "[ remove-flags ?, config-index ? ]") \
     X (GROUP_LIST,         55, group_list,        NODE,   NONE,    NO,         FIRST,    NONE,    NO,          NO,     NONE,    \
-       "nil") \
+       "[ list-flags ? ]") \
     X (GROUP_RESTART,      58, group_restart,     NODE,   OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
        "nil") \
     X (NODE_SETTINGS,     119, node_settings,     NODE,   OPERATE, NO,         FIRST,    NONE,    NO,          DENIED, NONE,    \

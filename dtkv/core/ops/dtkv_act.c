@@ -19,7 +19,8 @@ enum {
 
 // What the elements of a body are called. An operation without a row has them shown unnamed.
 static const char *const s_labels[PROTOCOL_ROWS][LABELS_MAX] = {
-    [PROTOCOL_GROUP_ADD] = {"voters", "observers", "nodes", "flags", "settings"},
+    [PROTOCOL_GROUP_ADD] = {"voters", "observers", "nodes", "flags", "settings", "term"},
+    [PROTOCOL_GROUP_REMOVE] = {"flags", "configuration"},
     [PROTOCOL_NODE_SET] = {"settings", "keep"},
     [PROTOCOL_PLAN_SUBMIT] = {"goal", "token", "dry run"},
     [PROTOCOL_PLAN_CANCEL] = {"plan", "dry run"},
