@@ -1,0 +1,187 @@
+#include "dtkv/backup/backup_fetch.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "base/dt_error.h"
+
+enum {
+    ATTEMPTS_MAX = 5, // At one replica whose snapshots keep disappearing.
+    BUSY_PAUSE_MS = 100,
+    BUSY_WAIT_MS = 10 * 60 * 1000,
+};
+
+// The attempts at one group.
+typedef struct {
+    backup_fetch_t *fetch;
+    backup_replica_t replica; // The one that is being asked.
+    backup_why_t why;         // Why the last attempt failed.
+    uint64_t offset;          // So many bytes of the last attempt are in the sink.
+    int sink_rc;              // A failure of the sink ends all attempts.
+} s_attempts_t;
+
+int backup_why (backup_why_t *self, int rc, const char *format, ...)
+{
+    va_list arguments;
+    va_start (arguments, format);
+    (void) vsnprintf (self->text, sizeof self->text, format, arguments);
+    va_end (arguments);
+    return rc;
+}
+
+static int s_pause (s_attempts_t *self, uint32_t duration_ms)
+{
+    const backup_source_t *source = self->fetch->source;
+    return source->pause (source->context, duration_ms)
+               ? 0
+               : backup_why (&self->why, DT_ERR_INTERRUPTED, "interrupted");
+}
+
+static int s_take (s_attempts_t *self)
+{
+    const backup_source_t *source = self->fetch->source;
+    int rc = DT_ERR_SNAPSHOT_BUSY;
+    for (uint32_t waited_ms = 0; rc == DT_ERR_SNAPSHOT_BUSY && waited_ms < BUSY_WAIT_MS;
+         waited_ms += BUSY_PAUSE_MS) {
+        rc = s_pause (self, waited_ms ? BUSY_PAUSE_MS : 0);
+        rc = rc ? rc
+                : source->take (source->context, self->replica, &self->fetch->taken, &self->why);
+    }
+    return rc;
+}
+
+static int s_copy_piece (s_attempts_t *self, dt_buffer_t *piece)
+{
+    const backup_fetch_t *fetch = self->fetch;
+    dt_buffer_clear (piece);
+    int rc = s_pause (self, 0);
+    rc = rc ? rc
+            : fetch->source->read (fetch->source->context, self->replica, &fetch->taken,
+                                   self->offset, piece, &self->why);
+    if (rc != 0) {
+        return rc;
+    }
+    if (piece->bytes == 0 || piece->bytes > fetch->taken.bytes - self->offset) {
+        return backup_why (&self->why, DT_ERR_AGAIN, "the snapshot's size has changed");
+    }
+    self->offset += piece->bytes;
+    self->sink_rc = fetch->sink->write (fetch->sink->context, piece->data, piece->bytes);
+    return self->sink_rc;
+}
+
+// Whether the file is intact, and is the snapshot that was asked for.
+static int s_judge (s_attempts_t *self, backup_scan_t *scan)
+{
+    const backup_fetch_t *fetch = self->fetch;
+    backup_group_t *found = fetch->found;
+    int rc = backup_scan_finish (scan, found);
+    if (rc != 0) {
+        return backup_why (&self->why, rc, "its snapshot cannot be used: %s",
+                           backup_scan_why (scan));
+    }
+    uint64_t cluster_id = fetch->catalog ? fetch->catalog->cluster_id : 0;
+    if ((fetch->group && found->id != fetch->group) || found->index != fetch->taken.index ||
+        (cluster_id && found->cluster_id != cluster_id)) {
+        rc = backup_why (&self->why, DT_ERR_FOREIGN,
+                         "it sent a snapshot of group %" PRIu32 " of cluster %" PRIu64
+                         " at index %" PRIu64 " instead",
+                         found->id, found->cluster_id, found->index);
+        backup_group_deinit (found);
+    }
+    return rc;
+}
+
+static int s_copy (s_attempts_t *self)
+{
+    const backup_fetch_t *fetch = self->fetch;
+    backup_scan_t *scan = fetch->found ? backup_scan_new (fetch->taken.bytes, NULL) : NULL;
+    dt_buffer_t piece = {0};
+    self->offset = 0;
+    self->sink_rc = fetch->sink->begin ? fetch->sink->begin (fetch->sink->context) : 0;
+    int rc = self->sink_rc;
+    bool is_intact = true;
+    while (rc == 0 && is_intact && self->offset < fetch->taken.bytes) {
+        rc = s_copy_piece (self, &piece);
+        is_intact = rc != 0 || !scan || backup_scan_feed (scan, piece.data, piece.bytes) == 0;
+    }
+    if (rc == 0 && scan) {
+        rc = s_judge (self, scan);
+    }
+    dt_buffer_deinit (&piece);
+    backup_scan_destroy (&scan);
+    return rc;
+}
+
+static bool s_may_start_over (const s_attempts_t *self, int rc)
+{
+    return rc != DT_ERR_DENIED && rc != DT_ERR_INTERRUPTED && self->sink_rc == 0 &&
+           (self->offset == 0 || self->fetch->sink->begin);
+}
+
+static int s_try_replica (s_attempts_t *self)
+{
+    int rc;
+    unsigned attempts = 0;
+    do {
+        rc = s_take (self);
+        rc = rc || !self->fetch->sink ? rc : s_copy (self);
+    } while (rc == DT_ERR_AGAIN && ++attempts < ATTEMPTS_MAX && s_may_start_over (self, rc));
+    return rc;
+}
+
+// List the nodes to ask, in order. Returns their number, which is at least 1.
+static size_t s_order (const backup_fetch_t *self, uint32_t nodes[BACKUP_MEMBERS_MAX])
+{
+    const cluster_group_t *group =
+        self->catalog ? cluster_catalog_group (self->catalog, self->group) : NULL;
+    const uint32_t nearest = self->source->nearest;
+    const bool is_near = !group || cluster_group_has (group, nearest);
+    size_t count = 0;
+    if (is_near) {
+        nodes[count++] = 0;
+    }
+    for (int pass = 0; group && pass < 4; pass++) {
+        const cluster_ids_t *ids = pass % 2 == 0 ? &group->voters : &group->observers;
+        for (uint32_t i = 0; i < ids->count; i++) {
+            bool is_healthy = cluster_ids_has (&group->healthy, ids->ids[i]);
+            if (ids->ids[i] != nearest && is_healthy == (pass < 2)) {
+                nodes[count++] = ids->ids[i];
+            }
+        }
+    }
+    if (!is_near) {
+        nodes[count++] = 0; // The members may have changed, and this node may know where they are.
+    }
+    return count;
+}
+
+static void s_add_reason (backup_fetch_t *self, const s_attempts_t *attempts)
+{
+    const backup_why_t before = self->why;
+    const uint32_t node = attempts->replica.node ? attempts->replica.node : self->source->nearest;
+    if (!self->catalog) {
+        self->why = attempts->why;
+    } else {
+        (void) backup_why (&self->why, 0, "%s%snode %" PRIu32 ": %s", before.text,
+                           *before.text ? ". " : "", node, attempts->why.text);
+    }
+}
+
+int backup_fetch (backup_fetch_t *self)
+{
+    s_attempts_t attempts = {.fetch = self, .replica.group = self->group};
+    uint32_t nodes[BACKUP_MEMBERS_MAX];
+    const size_t count = s_order (self, nodes);
+    int rc = DT_ERR_NO_QUORUM;
+    self->why = (backup_why_t){""};
+    for (size_t i = 0; i < count && rc != 0 && s_may_start_over (&attempts, rc); i++) {
+        attempts.replica.node = nodes[i];
+        rc = s_try_replica (&attempts);
+        if (rc != 0 && attempts.sink_rc == 0) {
+            s_add_reason (self, &attempts);
+        }
+    }
+    bool is_final = rc == 0 || rc == DT_ERR_DENIED || rc == DT_ERR_INTERRUPTED || attempts.sink_rc;
+    return is_final ? rc : DT_ERR_NO_QUORUM;
+}

@@ -1,0 +1,34 @@
+// backup_fetch - gets a fresh snapshot of one group from whichever member can give one.
+
+#ifndef BACKUP_FETCH_H
+#define BACKUP_FETCH_H
+
+#include "dtkv/backup/backup_scan.h"
+
+// Where the snapshot's file goes. Both callbacks return 0 or a DT_ERR_* code, and report their own
+// failures.
+typedef struct {
+    void *context;
+    // Called before the first byte of each attempt; it drops what earlier attempts have written.
+    // NULL for a pipe, which gets no second attempt after its first byte.
+    int (*begin) (void *context);
+    backup_bytes_fn *write;
+} backup_sink_t;
+
+typedef struct {
+    const backup_source_t *source;
+    const cluster_catalog_t *catalog; // Names the members. NULL: only the nearest node is asked.
+    uint32_t group;                   // May be 0 without a catalog: the nearest node's first group.
+    const backup_sink_t *sink;        // NULL: only find out whether a snapshot can be taken.
+    backup_group_t *found; // Filled on success; the caller deinits it. NULL: the file is not checked.
+
+    backup_taken_t taken; // Set on success.
+    backup_why_t why;     // Set on failure. It names each node that was tried.
+} backup_fetch_t;
+
+// Members are tried in this order: the nearest node, those that are healthy, and the others.
+// DT_ERR_NO_QUORUM: no member gave a snapshot. DT_ERR_DENIED, DT_ERR_INTERRUPTED: as the source
+// said. Any other error is the sink's.
+int backup_fetch (backup_fetch_t *self);
+
+#endif // BACKUP_FETCH_H

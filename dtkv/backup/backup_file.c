@@ -1,0 +1,211 @@
+#include "dtkv/backup/backup_file.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <sodium.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/dt_assert.h"
+#include "base/dt_error.h"
+#include "base/dt_memory.h"
+
+enum {
+    BLOCK_BYTES = 64 * 1024,
+    HEADER_BYTES = crypto_secretstream_xchacha20poly1305_HEADERBYTES,
+    MESSAGE_BYTES = BLOCK_BYTES + crypto_secretstream_xchacha20poly1305_ABYTES,
+    TAG_FINAL = crypto_secretstream_xchacha20poly1305_TAG_FINAL,
+};
+
+struct backup_file {
+    crypto_generichash_state hash; // Of the bytes that were written or read.
+    int fd;
+    backup_why_t *why;
+    uint64_t bytes; // Written or read so far.
+    bool is_encrypted;
+    backup_key_t key; // Of this file.
+    crypto_secretstream_xchacha20poly1305_state stream;
+    size_t waiting; // So many bytes of `block` are not encrypted yet.
+    uint8_t block[BLOCK_BYTES];
+    uint8_t message[MESSAGE_BYTES];
+};
+
+int backup_file_error (int error)
+{
+    return error == ENOSPC || error == EDQUOT ? DT_ERR_NO_SPACE
+           : error == ENOENT                  ? DT_ERR_NOT_FOUND
+                                              : DT_ERR_IO;
+}
+
+static int s_fail (backup_file_t *self)
+{
+    return backup_why (self->why, backup_file_error (errno), "%s", strerror (errno));
+}
+
+backup_file_t *backup_file_new (int fd, const char *name, const backup_key_t *key,
+                                backup_why_t *why)
+{
+    // The state of the hash needs a stricter alignment than malloc gives.
+    backup_file_t *self = aligned_alloc (_Alignof(backup_file_t), sizeof *self);
+    dt_assert (self);
+    memset (self, 0, sizeof *self);
+    self->fd = fd;
+    self->why = why;
+    self->is_encrypted = key != NULL;
+    backup_cipher_init ();
+    (void) crypto_generichash_init (&self->hash, NULL, 0, BACKUP_CHECKSUM_BYTES);
+    if (key) {
+        backup_key_derive (key, name, &self->key);
+    }
+    return self;
+}
+
+void backup_file_destroy (backup_file_t **self_p)
+{
+    backup_file_t *self = *self_p;
+    if (!self) {
+        return;
+    }
+    (void) close (self->fd); // A file that matters has been synced.
+    sodium_memzero (self, sizeof *self);
+    free (self);
+    *self_p = NULL;
+}
+
+// --- writing -------------------------------------------------------------------------------------
+
+static int s_put (backup_file_t *self, const uint8_t *data, size_t bytes)
+{
+    (void) crypto_generichash_update (&self->hash, data, bytes);
+    self->bytes += bytes;
+    while (bytes > 0) {
+        ssize_t count = write (self->fd, data, bytes);
+        if (count < 0 && errno != EINTR) {
+            return s_fail (self);
+        }
+        data += count > 0 ? count : 0;
+        bytes -= count > 0 ? (size_t) count : 0;
+    }
+    return 0;
+}
+
+static int s_put_block (backup_file_t *self, uint8_t tag)
+{
+    unsigned long long bytes = 0;
+    int rc = 0;
+    if (self->bytes == 0) {
+        (void) crypto_secretstream_xchacha20poly1305_init_push (&self->stream, self->message,
+                                                                self->key.bytes);
+        rc = s_put (self, self->message, HEADER_BYTES);
+    }
+    (void) crypto_secretstream_xchacha20poly1305_push (&self->stream, self->message, &bytes,
+                                                       self->block, self->waiting, NULL, 0, tag);
+    self->waiting = 0;
+    return rc ? rc : s_put (self, self->message, (size_t) bytes);
+}
+
+int backup_file_write (backup_file_t *self, const void *data, size_t bytes)
+{
+    if (!self->is_encrypted) {
+        return s_put (self, data, bytes);
+    }
+    int rc = 0;
+    for (size_t done = 0; rc == 0 && done < bytes;) {
+        size_t space = BLOCK_BYTES - self->waiting;
+        size_t taken = bytes - done < space ? bytes - done : space;
+        memcpy (self->block + self->waiting, (const uint8_t *) data + done, taken);
+        self->waiting += taken;
+        done += taken;
+        rc = taken == space ? s_put_block (self, 0) : 0;
+    }
+    return rc;
+}
+
+int backup_file_finish (backup_file_t *self, backup_stored_t *stored)
+{
+    int rc = self->is_encrypted ? s_put_block (self, TAG_FINAL) : 0;
+    if (rc == 0 && fsync (self->fd) != 0) {
+        rc = s_fail (self);
+    }
+    if (rc == 0) {
+        stored->bytes = self->bytes;
+        (void) crypto_generichash_final (&self->hash, stored->checksum, sizeof stored->checksum);
+    }
+    return rc;
+}
+
+// --- reading -------------------------------------------------------------------------------------
+
+// Read into `message`. *got is less than `wanted` only at the end of the file.
+static int s_get (backup_file_t *self, size_t wanted, size_t *got)
+{
+    ssize_t count = 1;
+    for (*got = 0; *got < wanted && count != 0; *got += count > 0 ? (size_t) count : 0) {
+        count = read (self->fd, self->message + *got, wanted - *got);
+        if (count < 0 && errno != EINTR) {
+            return s_fail (self);
+        }
+    }
+    (void) crypto_generichash_update (&self->hash, self->message, *got);
+    return 0;
+}
+
+static int s_read_plain (backup_file_t *self, backup_bytes_fn *take, void *context)
+{
+    size_t got = BLOCK_BYTES;
+    int rc = 0;
+    while (rc == 0 && got == BLOCK_BYTES) {
+        rc = s_get (self, BLOCK_BYTES, &got);
+        rc = rc || !take ? rc : take (context, self->message, got);
+    }
+    return rc;
+}
+
+static int s_read_encrypted (backup_file_t *self, backup_bytes_fn *take, void *context)
+{
+    size_t got = 0;
+    uint8_t tag = 0;
+    int rc = s_get (self, HEADER_BYTES, &got);
+    (void) crypto_secretstream_xchacha20poly1305_init_pull (&self->stream, self->message,
+                                                            self->key.bytes);
+    while (rc == 0 && tag != TAG_FINAL) {
+        unsigned long long bytes = 0;
+        rc = s_get (self, MESSAGE_BYTES, &got);
+        if (rc == 0 && crypto_secretstream_xchacha20poly1305_pull (&self->stream, self->block,
+                                                                   &bytes, &tag, self->message, got,
+                                                                   NULL, 0) != 0) {
+            rc = backup_why (self->why, DT_ERR_CORRUPT,
+                             "it cannot be decrypted; it was changed or is from another backup");
+        }
+        rc = rc || !take ? rc : take (context, self->block, (size_t) bytes);
+    }
+    return rc;
+}
+
+int backup_file_read (backup_file_t *self, const backup_stored_t *expected, backup_bytes_fn *take,
+                      void *context)
+{
+    struct stat status;
+    if (fstat (self->fd, &status) != 0) {
+        return s_fail (self);
+    }
+    if (!S_ISREG (status.st_mode)) {
+        return backup_why (self->why, DT_ERR_CORRUPT, "it is not a regular file");
+    }
+    if (expected && (uint64_t) status.st_size != expected->bytes) {
+        return backup_why (self->why, DT_ERR_CORRUPT,
+                           "it has %" PRIu64 " bytes, but the manifest says %" PRIu64
+                           "; it was truncated, changed or replaced",
+                           (uint64_t) status.st_size, expected->bytes);
+    }
+    int rc = self->is_encrypted ? s_read_encrypted (self, take, context)
+                                : s_read_plain (self, take, context);
+    uint8_t checksum[BACKUP_CHECKSUM_BYTES];
+    (void) crypto_generichash_final (&self->hash, checksum, sizeof checksum);
+    if (rc == 0 && expected && memcmp (checksum, expected->checksum, sizeof checksum) != 0) {
+        rc = backup_why (self->why, DT_ERR_CORRUPT,
+                         "its checksum differs from the manifest; it was changed or replaced");
+    }
+    return rc;
+}

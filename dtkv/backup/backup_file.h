@@ -1,0 +1,39 @@
+// backup_file - writes and reads one file of a backup, with its checksum and its encryption.
+//
+// A file that is not encrypted holds its content as it is. An encrypted file is a stream of
+// libsodium's crypto_secretstream_xchacha20poly1305: the header, and then messages with 64 KiB of
+// content each. The last message is shorter, may be empty, and has the tag FINAL. The checksum
+// covers the bytes on the disk, so it can be checked without a key.
+//
+// The calls return 0 or a DT_ERR_* code, and explain failures of their own in *why.
+
+#ifndef BACKUP_FILE_H
+#define BACKUP_FILE_H
+
+#include "dtkv/backup/backup_cipher.h"
+#include "dtkv/backup/backup_scan.h"
+
+typedef struct backup_file backup_file_t;
+
+// Take over the descriptor of an open file. `key` is the backup key, or NULL to leave the bytes as
+// they are. `why` is borrowed for the life of the object.
+backup_file_t *backup_file_new (int fd, const char *name, const backup_key_t *key,
+                                backup_why_t *why);
+
+// Close the file. Accepts NULL.
+void backup_file_destroy (backup_file_t **self_p);
+
+int backup_file_write (backup_file_t *self, const void *data, size_t bytes);
+
+// Write the rest, and wait until the file is on the disk.
+int backup_file_finish (backup_file_t *self, backup_stored_t *stored);
+
+// Hand the whole content to `take`, which may be NULL. The content is known to be the expected one
+// only when this call succeeds. `expected` may be NULL. DT_ERR_CORRUPT: the file differs.
+int backup_file_read (backup_file_t *self, const backup_stored_t *expected, backup_bytes_fn *take,
+                      void *context);
+
+// The DT_ERR_* code for an errno value.
+int backup_file_error (int error);
+
+#endif // BACKUP_FILE_H

@@ -1,0 +1,76 @@
+#include "dtkv/backup/backup_manifest.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "base/dt_error.h"
+#include "base/dt_escape.h"
+#include "base/dt_memory.h"
+
+void backup_manifest_deinit (backup_manifest_t *self)
+{
+    for (size_t i = 0; i < self->groups_count; i++) {
+        backup_group_deinit (&self->groups[i]);
+    }
+    free (self->groups);
+    dt_buffer_deinit (&self->secret);
+    *self = (backup_manifest_t){0};
+}
+
+// Where a group is in the array, or belongs.
+static size_t s_position (const backup_manifest_t *self, uint32_t id)
+{
+    size_t low = 0;
+    size_t high = self->groups_count;
+    while (low < high) {
+        size_t middle = low + (high - low) / 2;
+        if (self->groups[middle].id < id) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
+backup_group_t *backup_manifest_group (const backup_manifest_t *self, uint32_t id)
+{
+    size_t at = s_position (self, id);
+    return at < self->groups_count && self->groups[at].id == id ? &self->groups[at] : NULL;
+}
+
+void backup_manifest_drop (backup_manifest_t *self, uint32_t id)
+{
+    backup_group_t *group = backup_manifest_group (self, id);
+    if (group) {
+        size_t after = --self->groups_count - (size_t) (group - self->groups);
+        backup_group_deinit (group);
+        memmove (group, group + 1, after * sizeof *group);
+    }
+}
+
+void backup_manifest_put (backup_manifest_t *self, backup_group_t *group)
+{
+    backup_manifest_drop (self, group->id);
+    size_t at = s_position (self, group->id);
+    self->groups = dt_realloc (self->groups, (self->groups_count + 1) * sizeof *group);
+    memmove (self->groups + at + 1, self->groups + at, (self->groups_count++ - at) * sizeof *group);
+    self->groups[at] = *group;
+    *group = (backup_group_t){0};
+}
+
+bool backup_manifest_resolves (const backup_manifest_t *self, const dtkv_mount_t *mount,
+                               backup_why_t *why)
+{
+    const backup_group_t *target = backup_manifest_group (self, mount->group);
+    if (mount->group == 0 || (target && backup_group_holds (target, mount))) {
+        return true;
+    }
+    dt_buffer_t path = {0};
+    dt_escape_append (&path, mount->path, mount->path_bytes);
+    (void) backup_why (why, 0, "the mount point %.*s leads to group %" PRIu32 ", which %s",
+                       (int) (path.bytes < 300 ? path.bytes : 300), (const char *) path.data,
+                       mount->group, target ? "does not hold that subtree" : "is not in the backup");
+    dt_buffer_deinit (&path);
+    return false;
+}

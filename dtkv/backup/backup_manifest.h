@@ -1,0 +1,63 @@
+// backup_manifest - the list of everything that belongs to one backup. It does no I/O.
+//
+// The text is a JSON object, whose fields docs/BACKUP.md describes. Its field "checksum" covers all
+// other fields, in compact form with sorted keys. Readers ignore fields that they do not know.
+//
+// The manifest of an encrypted backup leaves out digests and mount points. Its field "secret" holds
+// the whole manifest once more, with those, and encrypted. That copy also authenticates the rest.
+
+#ifndef BACKUP_MANIFEST_H
+#define BACKUP_MANIFEST_H
+
+#include "dtkv/backup/backup_cipher.h"
+#include "dtkv/backup/backup_group.h"
+
+#define BACKUP_MANIFEST_NAME "manifest.json"
+
+enum {
+    BACKUP_MANIFEST_VERSION = 1,
+    BACKUP_MANIFEST_BYTES_MAX = 256 * 1024 * 1024,
+};
+
+// All zero is empty.
+typedef struct {
+    uint64_t cluster_id;
+    uint64_t started_ms;  // The backup has every write that was acknowledged before this time.
+    uint64_t finished_ms; // Wall-clock time, like started_ms.
+    uint32_t first_group; // The group that holds the root of the tree.
+    backup_stored_t catalog;
+    backup_group_t *groups; // Owned, and ordered by id.
+    size_t groups_count;
+    backup_recipient_t recipients[BACKUP_RECIPIENTS_MAX];
+    size_t recipients_count; // 0 if the backup is not encrypted.
+    dt_buffer_t secret;      // Not empty while the digests and mount points are still encrypted.
+} backup_manifest_t;
+
+void backup_manifest_deinit (backup_manifest_t *self);
+
+// NULL if there is no such group. The pointer is valid until a group is put or dropped.
+backup_group_t *backup_manifest_group (const backup_manifest_t *self, uint32_t id);
+
+// Add a group, or replace the one with its id. This takes over what *group owns, and empties it.
+void backup_manifest_put (backup_manifest_t *self, backup_group_t *group);
+
+// Remove a group if it is there.
+void backup_manifest_drop (backup_manifest_t *self, uint32_t id);
+
+// Whether a mount point leads to a saved group that holds its subtree. If not, *why says so.
+bool backup_manifest_resolves (const backup_manifest_t *self, const dtkv_mount_t *mount,
+                               backup_why_t *why);
+
+// Append the text. `key` is the backup key, which is needed only if there are recipients.
+void backup_manifest_write (const backup_manifest_t *self, const backup_key_t *key,
+                            dt_buffer_t *out);
+
+// Fill an empty manifest from a text that is not trusted. DT_ERR_CORRUPT or DT_ERR_NEWER_FORMAT
+// leave it empty.
+int backup_manifest_read (backup_manifest_t *self, const void *text, size_t bytes,
+                          backup_why_t *why);
+
+// Decrypt the secret part. DT_ERR_CORRUPT: it does not match the rest, and `self` is unchanged.
+int backup_manifest_unlock (backup_manifest_t *self, const backup_key_t *key, backup_why_t *why);
+
+#endif // BACKUP_MANIFEST_H

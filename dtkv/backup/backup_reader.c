@@ -1,0 +1,384 @@
+#include "dtkv/backup/backup_reader.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+
+#include "base/dt_assert.h"
+#include "base/dt_error.h"
+#include "base/dt_memory.h"
+#include "dtkv/backup/backup_dir.h"
+#include "dtkv/cluster/cluster_wire.h"
+#include "dtkv/core/dtkv_snapshot.h"
+#include "transport/security/key_file_posix.h"
+
+struct backup_reader {
+    backup_reader_options_t options;
+    backup_dir_t dir;
+    backup_manifest_t manifest;
+    bool has_manifest; // Otherwise `manifest` was made up, and has no checksums.
+    backup_key_t key;  // Valid if the backup is encrypted and not locked.
+    size_t strangers;  // Files of other backups that the last listing found.
+};
+
+// One pass over a file.
+typedef struct {
+    const backup_reader_t *reader;
+    backup_bytes_fn *take; // NULL: the file is not decrypted, and only its checksum counts.
+    void *context;
+} s_pass_t;
+
+static backup_name_t s_name (const backup_reader_t *self, uint32_t group)
+{
+    return backup_name (group, self->manifest.recipients_count > 0);
+}
+
+static int s_fail (const backup_reader_t *self, int rc, const char *name, const char *why)
+{
+    dt_log_error (self->options.env, BACKUP_LOG_PART, "%s/%s: %s", self->dir.path, name, why);
+    return rc;
+}
+
+// --- files ---------------------------------------------------------------------------------------
+
+static int s_pass_on (void *context, const void *data, size_t bytes)
+{
+    const s_pass_t *pass = context;
+    if (pass->reader->options.is_interrupted && pass->reader->options.is_interrupted ()) {
+        return DT_ERR_INTERRUPTED;
+    }
+    return pass->take ? pass->take (pass->context, data, bytes) : 0;
+}
+
+static int s_open_file (const backup_reader_t *self, const char *name, int *fd)
+{
+    *fd = backup_dir_open_file (&self->dir, name);
+    return *fd >= 0          ? 0
+           : errno == ENOENT ? s_fail (self, DT_ERR_CORRUPT, name, "the file is missing")
+                             : s_fail (self, DT_ERR_IO, name, strerror (errno));
+}
+
+// Takes over `fd`. The errors of the pass's own callback are not logged.
+static int s_read_file (const backup_reader_t *self, int fd, const backup_name_t *name,
+                        const backup_stored_t *stored, s_pass_t pass)
+{
+    backup_why_t why = {""};
+    const backup_key_t *key = name->is_encrypted && pass.take ? &self->key : NULL;
+    backup_file_t *file = backup_file_new (fd, name->text, key, &why);
+    int rc = backup_file_read (file, self->has_manifest ? stored : NULL, s_pass_on, &pass);
+    backup_file_destroy (&file);
+    return rc && *why.text ? s_fail (self, rc, name->text, why.text) : rc;
+}
+
+// `listed` is NULL while a manifest is being made up.
+static int s_scan (const backup_reader_t *self, uint32_t id, const backup_group_t *listed,
+                   const backup_consumer_t *consumer, backup_group_t *found)
+{
+    const backup_name_t name = s_name (self, id);
+    struct stat status = {0};
+    int fd = -1;
+    int rc = s_open_file (self, name.text, &fd);
+    if (rc != 0) {
+        return rc;
+    }
+    (void) fstat (fd, &status); // The reading reports a failure of this.
+    backup_scan_t *scan =
+        backup_scan_new (listed ? listed->bytes : (uint64_t) status.st_size, consumer);
+    rc = s_read_file (self, fd, &name, listed ? &listed->stored : NULL,
+                      (s_pass_t){self, backup_scan_feed, scan});
+    rc = rc ? rc : backup_scan_finish (scan, found);
+    if (backup_scan_why (scan)) {
+        (void) s_fail (self, rc, name.text, backup_scan_why (scan));
+    }
+    backup_scan_destroy (&scan);
+    return rc;
+}
+
+// --- opening -------------------------------------------------------------------------------------
+
+static int s_adopt_file (void *context, const char *file, const backup_name_t *name)
+{
+    backup_reader_t *self = context;
+    if (name->kind != BACKUP_NAME_GROUP) {
+        return 0;
+    }
+    backup_manifest_t *manifest = &self->manifest;
+    backup_group_t group = {0};
+    int rc = s_scan (self, name->group, NULL, NULL, &group);
+    if (rc == 0 && (group.id != name->group ||
+                    (manifest->groups_count > 0 && group.cluster_id != manifest->cluster_id))) {
+        backup_why_t why;
+        (void) backup_why (&why, 0,
+                           "it is a backup of group %" PRIu32 " of cluster %" PRIu64
+                           ", which does not match its name or the other files",
+                           group.id, group.cluster_id);
+        rc = s_fail (self, DT_ERR_CORRUPT, file, why.text);
+    }
+    if (rc == 0) {
+        manifest->cluster_id = group.cluster_id;
+        backup_manifest_put (manifest, &group);
+    }
+    backup_group_deinit (&group);
+    return rc;
+}
+
+static int s_make_up_manifest (backup_reader_t *self)
+{
+    if (backup_dir_is_managed (self->dir.path)) {
+        return s_fail (self, DT_ERR_CORRUPT, BACKUP_MANIFEST_NAME,
+                       "the file is missing, so the backup is not complete");
+    }
+    int rc = backup_dir_list (&self->dir, s_adopt_file, self);
+    if (rc == 0 && self->manifest.groups_count == 0) {
+        dt_log_error (self->options.env, BACKUP_LOG_PART, "there is no backup in %s",
+                      self->dir.path);
+        rc = DT_ERR_NOT_FOUND;
+    }
+    return rc;
+}
+
+static int s_refuse_key (const backup_reader_t *self, const char *problem)
+{
+    dt_buffer_t keys = {0};
+    for (size_t i = 0; i < self->manifest.recipients_count; i++) {
+        char text[CURVE_KEY_TEXT_BYTES];
+        dt_buffer_printf (&keys, "%s%s", i ? " or " : "",
+                          curve_key_text (&self->manifest.recipients[i].public_key, text));
+    }
+    dt_log_error (self->options.env, BACKUP_LOG_PART,
+                  "the backup in %s is encrypted%s. Use --decrypt-with FILE, where FILE has the "
+                  "secret key for the public key %.*s",
+                  self->dir.path, problem, (int) keys.bytes, (const char *) keys.data);
+    dt_buffer_deinit (&keys);
+    return DT_ERR_PERMISSION;
+}
+
+static int s_unlock (backup_reader_t *self)
+{
+    backup_manifest_t *manifest = &self->manifest;
+    key_file_t file;
+    key_file_complaint_t complaint;
+    backup_why_t why;
+    if (key_file_load (&file, self->options.key_file, KEY_FILE_UNKNOWN, &complaint) != 0) {
+        dt_log_error (self->options.env, BACKUP_LOG_PART, "%s", complaint.text);
+        return DT_ERR_PERMISSION;
+    }
+    int rc =
+        backup_key_unseal (&self->key, manifest->recipients, manifest->recipients_count, &file.own);
+    key_file_wipe (&file);
+    if (rc != 0) {
+        return s_refuse_key (self, ", and the key file that you gave does not open it");
+    }
+    rc = backup_manifest_unlock (manifest, &self->key, &why);
+    return rc ? s_fail (self, rc, BACKUP_MANIFEST_NAME, why.text) : 0;
+}
+
+static int s_read_manifest (backup_reader_t *self)
+{
+    backup_why_t why;
+    int rc = backup_dir_read_manifest (&self->dir, &self->manifest, &why);
+    self->has_manifest = rc == 0;
+    if (rc == DT_ERR_NOT_FOUND) {
+        return s_make_up_manifest (self);
+    }
+    return rc ? s_fail (self, rc, BACKUP_MANIFEST_NAME, why.text) : 0;
+}
+
+int backup_reader_open (const backup_reader_options_t *options, backup_reader_t **self_p)
+{
+    backup_reader_t *self = dt_zalloc (1, sizeof *self);
+    self->options = *options;
+    int rc = backup_dir_open (&self->dir, options->directory, options->env);
+    rc = rc ? rc : s_read_manifest (self);
+    if (rc == 0 && options->key_file && backup_reader_is_locked (self)) {
+        rc = s_unlock (self);
+    } else if (rc == 0 && options->key_file) {
+        dt_log_warn (options->env, BACKUP_LOG_PART,
+                     "the backup in %s is not encrypted, so the key is not used", self->dir.path);
+    }
+    if (rc != 0) {
+        backup_reader_close (&self);
+        return rc;
+    }
+    *self_p = self;
+    return 0;
+}
+
+void backup_reader_close (backup_reader_t **self_p)
+{
+    backup_reader_t *self = *self_p;
+    if (!self) {
+        return;
+    }
+    backup_dir_close (&self->dir);
+    backup_manifest_deinit (&self->manifest);
+    curve_wipe (&self->key, sizeof self->key);
+    free (self);
+    *self_p = NULL;
+}
+
+const backup_manifest_t *backup_reader_manifest (const backup_reader_t *self)
+{
+    return &self->manifest;
+}
+
+bool backup_reader_has_manifest (const backup_reader_t *self)
+{
+    return self->has_manifest;
+}
+
+bool backup_reader_is_locked (const backup_reader_t *self)
+{
+    return self->manifest.secret.bytes > 0;
+}
+
+int backup_reader_require_key (const backup_reader_t *self)
+{
+    return backup_reader_is_locked (self) ? s_refuse_key (self, "") : 0;
+}
+
+// --- the layout ----------------------------------------------------------------------------------
+
+static int s_check_name (void *context, const char *file, const backup_name_t *name)
+{
+    backup_reader_t *self = context;
+    if (name->kind == BACKUP_NAME_OTHER && file[0] != '.' && strncmp (file, "kept-", 5) != 0) {
+        dt_log_warn (self->options.env, BACKUP_LOG_PART,
+                     "%s/%s is not a part of the backup, and is ignored", self->dir.path, file);
+    }
+    bool is_data = name->kind == BACKUP_NAME_GROUP || name->kind == BACKUP_NAME_CATALOG;
+    bool is_listed = name->is_encrypted == (self->manifest.recipients_count > 0) &&
+                     (name->group == 0 || backup_manifest_group (&self->manifest, name->group));
+    if (is_data && !is_listed) {
+        (void) s_fail (self, 0, file,
+                       "the manifest does not list this file; it is from another backup");
+        self->strangers++;
+    }
+    return 0;
+}
+
+static int s_gather (void *context, const void *data, size_t bytes)
+{
+    dt_buffer_append (context, data, bytes);
+    return 0;
+}
+
+static int s_check_catalog (backup_reader_t *self)
+{
+    const backup_name_t name = s_name (self, 0);
+    const bool is_locked = backup_reader_is_locked (self);
+    cluster_catalog_t catalog = {0};
+    dt_buffer_t content = {0};
+    int fd = -1;
+    int rc = self->manifest.catalog.bytes > BACKUP_MANIFEST_BYTES_MAX
+                 ? s_fail (self, DT_ERR_CORRUPT, name.text, "it is too large")
+                 : s_open_file (self, name.text, &fd);
+    rc = rc ? rc
+            : s_read_file (self, fd, &name, &self->manifest.catalog,
+                           (s_pass_t){self, is_locked ? NULL : s_gather, &content});
+    // A catalog of a newer format is no obstacle, because a restored cluster makes its own.
+    if (rc == 0 && !is_locked &&
+        cluster_wire_read (&catalog, content.data, content.bytes) == DT_ERR_MALFORMED) {
+        rc = s_fail (self, DT_ERR_CORRUPT, name.text, "it is not a catalog");
+    }
+    cluster_catalog_deinit (&catalog);
+    dt_buffer_deinit (&content);
+    return rc;
+}
+
+static int s_check_mounts (const backup_reader_t *self)
+{
+    int rc = 0;
+    for (size_t i = 0; i < self->manifest.groups_count; i++) {
+        const backup_group_t *group = &self->manifest.groups[i];
+        for (uint32_t j = 0; j < group->mounts.count; j++) {
+            backup_why_t why;
+            if (!backup_manifest_resolves (&self->manifest, &group->mounts.items[j], &why)) {
+                rc = s_fail (self, DT_ERR_CORRUPT, s_name (self, group->id).text, why.text);
+            }
+        }
+    }
+    return rc;
+}
+
+int backup_reader_check_layout (backup_reader_t *self)
+{
+    self->strangers = 0;
+    int listing = backup_dir_list (&self->dir, s_check_name, self);
+    int catalog = self->has_manifest ? s_check_catalog (self) : 0;
+    int mounts = s_check_mounts (self);
+    return listing ? listing : catalog ? catalog : self->strangers ? DT_ERR_CORRUPT : mounts;
+}
+
+// --- groups --------------------------------------------------------------------------------------
+
+int backup_reader_check_file (backup_reader_t *self, const backup_group_t *group)
+{
+    const backup_name_t name = s_name (self, group->id);
+    int fd = -1;
+    int rc = s_open_file (self, name.text, &fd);
+    return rc ? rc : s_read_file (self, fd, &name, &group->stored, (s_pass_t){.reader = self});
+}
+
+static bool s_is_as_listed (const backup_group_t *found, const backup_group_t *listed)
+{
+    bool is_same = found->id == listed->id && found->cluster_id == listed->cluster_id &&
+                   found->index == listed->index && found->digest == listed->digest &&
+                   found->is_tree == listed->is_tree && found->mounts.count == listed->mounts.count;
+    for (uint32_t i = 0; is_same && i < found->mounts.count; i++) {
+        is_same = backup_group_has_mount (listed, &found->mounts.items[i]);
+    }
+    return is_same;
+}
+
+int backup_reader_read (backup_reader_t *self, const backup_group_t *group,
+                        const backup_consumer_t *consumer)
+{
+    backup_group_t found = {0};
+    int rc = backup_reader_require_key (self);
+    rc = rc ? rc : s_scan (self, group->id, group, consumer, &found);
+    if (rc == 0 && !s_is_as_listed (&found, group)) {
+        rc = s_fail (self, DT_ERR_CORRUPT, s_name (self, group->id).text,
+                     "it is not the snapshot that the manifest describes");
+    }
+    backup_group_deinit (&found);
+    return rc;
+}
+
+// The restore remembers its first error, and the file's checksum gives the better explanation.
+static int s_feed (void *context, const void *data, size_t bytes)
+{
+    (void) dtkv_restore_feed (context, data, bytes);
+    return 0;
+}
+
+int backup_reader_load (backup_reader_t *self, const backup_group_t *group, dtkv_store_t **store_p)
+{
+    dt_assert (group->is_tree);
+    dtkv_store_t *store = NULL;
+    dtkv_restore_t *restore =
+        dtkv_restore_new (&(dtkv_store_options_t){.limits = DTKV_LIMITS_DEFAULT});
+    int rc = backup_reader_read (self, group, &(backup_consumer_t){restore, NULL, s_feed});
+    if (rc == 0 && (dtkv_restore_finish (restore, &store) != 0 ||
+                    dtkv_store_digest (store) != group->digest)) {
+        rc = s_fail (self, DT_ERR_CORRUPT, s_name (self, group->id).text,
+                     "its data does not load into a state with the recorded digest");
+        dtkv_store_destroy (&store);
+    }
+    dtkv_restore_destroy (&restore);
+    if (rc == 0) {
+        *store_p = store;
+    }
+    return rc;
+}
+
+int backup_reader_verify (backup_reader_t *self, const backup_group_t *group)
+{
+    dtkv_store_t *store = NULL;
+    int rc = backup_reader_is_locked (self) ? backup_reader_check_file (self, group)
+             : group->is_tree               ? backup_reader_load (self, group, &store)
+                                            : backup_reader_read (self, group, NULL);
+    dtkv_store_destroy (&store);
+    return rc;
+}

@@ -1,0 +1,65 @@
+// backup_reader - reads and verifies the backup in a directory. It needs no node, and writes nothing.
+//
+// It also reads a directory from `dtctl snapshot save --all`, which has no manifest. The reader then
+// makes one up from the files that it finds.
+//
+// The calls return 0 or a DT_ERR_* code, and log each failure with the file's name. DT_ERR_CORRUPT:
+// a file is missing, damaged, or does not belong to the backup.
+
+#ifndef BACKUP_READER_H
+#define BACKUP_READER_H
+
+#include "base/dt_env.h"
+#include "dtkv/backup/backup_manifest.h"
+#include "dtkv/backup/backup_scan.h"
+#include "dtkv/core/dtkv_store.h"
+
+typedef struct backup_reader backup_reader_t;
+
+typedef struct {
+    const char *directory;         // Borrowed for the life of the reader.
+    const char *key_file;          // Has the secret key of a recipient. May be NULL.
+    const dt_env_t *env;           // Borrowed for the life of the reader.
+    bool (*is_interrupted) (void); // Asked while files are read. May be NULL.
+} backup_reader_options_t;
+
+// DT_ERR_NOT_FOUND: there is no backup. DT_ERR_PERMISSION: the key file does not open the backup.
+// DT_ERR_IN_USE: a backup is being written there. DT_ERR_NEWER_FORMAT.
+int backup_reader_open (const backup_reader_options_t *options, backup_reader_t **self_p);
+
+// Accepts NULL.
+void backup_reader_close (backup_reader_t **self_p);
+
+// Valid for the life of the reader.
+const backup_manifest_t *backup_reader_manifest (const backup_reader_t *self);
+
+// False for a directory from `snapshot save --all`.
+bool backup_reader_has_manifest (const backup_reader_t *self);
+
+// Whether the backup is encrypted and no key was given. Only sizes and checksums can be checked then.
+bool backup_reader_is_locked (const backup_reader_t *self);
+
+// DT_ERR_PERMISSION if the backup is locked; the message names the public keys that would open it.
+int backup_reader_require_key (const backup_reader_t *self);
+
+// Check everything but the groups' files: the catalog, the mount points, and that the directory has
+// no file of another backup. All faults are logged.
+int backup_reader_check_layout (backup_reader_t *self);
+
+// Check the size and checksum of a group's file. `group` is one of the manifest's, here and below.
+int backup_reader_check_file (backup_reader_t *self, const backup_group_t *group);
+
+// Hand a group's snapshot to a consumer, which may be NULL, and compare it with the manifest. What
+// the consumer has received is valid only if the call succeeds. Its errors are not logged.
+int backup_reader_read (backup_reader_t *self, const backup_group_t *group,
+                        const backup_consumer_t *consumer);
+
+// Load a group that is a tree into memory, and compare the digest of the result with the manifest.
+// The caller destroys *store_p.
+int backup_reader_load (backup_reader_t *self, const backup_group_t *group, dtkv_store_t **store_p);
+
+// Check a group as thoroughly as possible: load a tree, read the snapshot of another state machine,
+// or only check the file if the backup is locked.
+int backup_reader_verify (backup_reader_t *self, const backup_group_t *group);
+
+#endif // BACKUP_READER_H

@@ -1,0 +1,34 @@
+// backup_save - writes a backup of every group of a cluster into a directory.
+//
+// The backup is fresh and whole, or the call fails and leaves the directory as it was. Fresh: it has
+// every write that was acknowledged before the call. Whole: it has every group that the source
+// knows, and each mount point in it leads to a saved group that holds the subtree. The groups are
+// saved one after another, so they are not from the same instant.
+//
+// The call blocks, and holds about one chunk of a snapshot in memory, however large the groups are.
+
+#ifndef BACKUP_SAVE_H
+#define BACKUP_SAVE_H
+
+#include "base/dt_env.h"
+#include "dtkv/backup/backup_manifest.h"
+
+typedef struct {
+    const char *directory; // It is made if it is missing, but its parent must exist.
+    const backup_source_t *source;
+    const dt_env_t *env;           // Gives the time, and takes errors and warnings.
+    const curve_key_t *recipients; // The public keys to encrypt the backup to.
+    size_t recipients_count;       // From 0, for no encryption, to BACKUP_RECIPIENTS_MAX.
+} backup_save_options_t;
+
+// On success, *manifest is filled, and the caller deinits it. Each failure is logged with its cause:
+//
+//     DT_ERR_NO_QUORUM     The cluster could not be surveyed, or a group could not be saved.
+//     DT_ERR_CHANGE_BUSY   Groups or mount points kept changing, or a mount is half done.
+//     DT_ERR_EXISTS        The directory holds something that this backup must not replace.
+//     DT_ERR_IN_USE        Another process uses the directory.
+//     DT_ERR_INVALID       A recipient's key cannot be used.
+//     DT_ERR_DENIED, DT_ERR_INTERRUPTED, and the errors of the disk.
+int backup_save (const backup_save_options_t *options, backup_manifest_t *manifest);
+
+#endif // BACKUP_SAVE_H

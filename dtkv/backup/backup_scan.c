@@ -1,0 +1,269 @@
+// Two parsers run one inside the other: one for the file (storage/snapshot/snapshot_file.h), and one
+// for the records of a tree (dtkv/core/tree/dtkv_record.c). Each gathers the bytes of its next part
+// and then handles that part. The inner parser skips values, and stops after the last key.
+
+#include "dtkv/backup/backup_scan.h"
+
+#include <stdlib.h>
+
+#include "base/dt_error.h"
+#include "base/dt_memory.h"
+#include "dtkv/core/tree/dtkv_record.h"
+
+typedef struct s_parser s_parser_t;
+
+// Handles a part, and sets the parser to the next one. If it only raises `wanted`, it is called
+// again with more bytes.
+typedef int (s_part_fn) (backup_scan_t *self, s_parser_t *parser);
+
+struct s_parser {
+    s_part_fn *handle; // NULL after the last part.
+    size_t skipped;    // So many bytes are dropped before the part begins.
+    size_t wanted;     // The size of the part.
+    dt_buffer_t part;  // What has arrived of it.
+};
+
+struct backup_scan {
+    backup_consumer_t consumer;
+    backup_group_t group; // What has been found so far.
+    int rc;               // The first error.
+    const char *why;      // Explains rc, unless the consumer caused it.
+
+    s_parser_t file;
+    snapshot_header_t header; // Its configuration is not kept.
+    uint64_t left;            // Bytes between the last handled part and the trailer.
+    uint32_t chunks;          // Handled so far.
+    uint64_t content_digest;  // Of those chunks.
+
+    s_parser_t tree;
+    uint64_t nodes_left;                   // Records of keys and directories that are still to come.
+    dtkv_node_record_t record;             // The one whose name is being read.
+    dt_buffer_t path;                      // Of the last record.
+    uint32_t depth;                        // Of the last record.
+    uint32_t ends[DTKV_DEPTH_CEILING + 1]; // The length of that path up to each depth.
+};
+
+static int s_expect (s_parser_t *parser, s_part_fn *handle, size_t bytes)
+{
+    parser->handle = handle;
+    parser->wanted = bytes;
+    dt_buffer_clear (&parser->part);
+    return 0;
+}
+
+static int s_corrupt (backup_scan_t *self, const char *why)
+{
+    self->why = why;
+    return DT_ERR_CORRUPT;
+}
+
+// *bytes becomes the number of bytes that follow the parser's last part.
+static int s_run (backup_scan_t *self, s_parser_t *parser, const uint8_t *data, size_t *bytes)
+{
+    int rc = 0;
+    while (rc == 0 && parser->handle && *bytes > 0) {
+        size_t missing = parser->skipped ? parser->skipped : parser->wanted - parser->part.bytes;
+        size_t taken = missing < *bytes ? missing : *bytes;
+        if (parser->skipped) {
+            parser->skipped -= taken;
+        } else {
+            dt_buffer_append (&parser->part, data, taken);
+            rc = taken == missing ? parser->handle (self, parser) : 0;
+        }
+        data += taken;
+        *bytes -= taken;
+    }
+    return rc;
+}
+
+// --- the tree ------------------------------------------------------------------------------------
+
+static const char s_bad_tree[] = "the snapshot's tree is not valid";
+
+static s_part_fn s_on_record;
+
+static int s_next_record (backup_scan_t *self, s_parser_t *parser)
+{
+    return s_expect (parser, self->nodes_left-- > 0 ? s_on_record : NULL, DTKV_NODE_BYTES);
+}
+
+static int s_on_name (backup_scan_t *self, s_parser_t *parser)
+{
+    const dtkv_node_record_t *record = &self->record;
+    self->path.bytes = self->ends[record->depth - 1];
+    dt_buffer_append (&self->path, ".", record->depth > 1);
+    dt_buffer_append (&self->path, parser->part.data, record->name_bytes);
+    self->depth = record->depth;
+    self->ends[self->depth] = (uint32_t) self->path.bytes;
+    uint32_t group = 0;
+    if (!(record->flags & DTKV_NODE_MOUNT)) {
+        parser->skipped = record->value_bytes;
+    } else if (!dtkv_mount_read (parser->part.data + record->name_bytes, record->value_bytes,
+                                 &group) ||
+               !backup_group_add_mount (&self->group, self->path.data, self->path.bytes, group)) {
+        return s_corrupt (self, s_bad_tree);
+    }
+    return s_next_record (self, parser);
+}
+
+static int s_on_record (backup_scan_t *self, s_parser_t *parser)
+{
+    enum { MOUNT_VALUE_BYTES_MAX = 10 }; // A group's id in decimal.
+    dtkv_node_record_t *record = &self->record;
+    dtkv_record_read_node (parser->part.data, record);
+    size_t value_bytes = record->flags & DTKV_NODE_MOUNT ? record->value_bytes : 0;
+    if (parser->part.data[0] != DTKV_RECORD_NODE || record->depth > self->depth + 1 ||
+        record->depth > DTKV_DEPTH_CEILING || (record->depth == 0) != (record->name_bytes == 0) ||
+        value_bytes > MOUNT_VALUE_BYTES_MAX) {
+        return s_corrupt (self, s_bad_tree);
+    }
+    // The root comes first, and the header does not count it.
+    return record->depth == 0 ? s_next_record (self, parser)
+                              : s_expect (parser, s_on_name, record->name_bytes + value_bytes);
+}
+
+static int s_on_tree_header (backup_scan_t *self, s_parser_t *parser)
+{
+    dtkv_header_t header;
+    int bytes = dtkv_record_read_header (parser->part.data, parser->part.bytes, &header);
+    if (bytes == DT_ERR_CORRUPT) {
+        return s_expect (parser, NULL, 0); // This is the state machine of an application.
+    }
+    if (bytes < 0) {
+        self->why = "the snapshot's tree has a newer format version";
+        return bytes;
+    }
+    if (bytes == 0) {
+        parser->wanted++;
+        return 0;
+    }
+    self->group.is_tree = true;
+    self->nodes_left = header.nodes;
+    return s_expect (parser, s_on_record, DTKV_NODE_BYTES);
+}
+
+// --- the file ------------------------------------------------------------------------------------
+
+static s_part_fn s_on_chunk;
+
+static int s_on_trailer (backup_scan_t *self, s_parser_t *parser)
+{
+    snapshot_trailer_t trailer;
+    int rc = snapshot_trailer_decode (parser->part.data, &self->header, self->group.bytes, &trailer,
+                                      &self->why);
+    if (rc != 0) {
+        return rc;
+    }
+    if (trailer.content_digest != self->content_digest) {
+        return s_corrupt (self, "the content does not match its digest");
+    }
+    if (self->group.is_tree && self->tree.handle) {
+        return s_corrupt (self, s_bad_tree);
+    }
+    self->group.digest = trailer.state_digest;
+    return s_expect (parser, NULL, 0);
+}
+
+// Account for the part that was just handled. All chunks but the last are full.
+static int s_next_chunk (backup_scan_t *self, s_parser_t *parser)
+{
+    enum { FULL_BYTES = SNAPSHOT_CHUNK_HEADER_BYTES + SNAPSHOT_CHUNK_BYTES };
+    if (self->left == parser->part.bytes) {
+        return s_expect (parser, s_on_trailer, SNAPSHOT_TRAILER_BYTES);
+    }
+    if (self->left <= parser->part.bytes + SNAPSHOT_CHUNK_HEADER_BYTES) {
+        return s_corrupt (self, "the file is too short");
+    }
+    self->left -= parser->part.bytes;
+    return s_expect (parser, s_on_chunk, self->left < FULL_BYTES ? self->left : FULL_BYTES);
+}
+
+static int s_on_chunk (backup_scan_t *self, s_parser_t *parser)
+{
+    const uint8_t *body = parser->part.data + SNAPSHOT_CHUNK_HEADER_BYTES;
+    const size_t bytes = parser->part.bytes - SNAPSHOT_CHUNK_HEADER_BYTES;
+    size_t rest = bytes;
+    int rc = snapshot_chunk_verify (parser->part.data, self->header.salt, self->chunks++,
+                                    (uint32_t) bytes, &self->why);
+    rc = rc ? rc : s_run (self, &self->tree, body, &rest);
+    if (rc == 0 && self->consumer.on_state) {
+        rc = self->consumer.on_state (self->consumer.context, body, bytes);
+    }
+    self->content_digest = snapshot_digest_step (self->content_digest, body, bytes);
+    return rc ? rc : s_next_chunk (self, parser);
+}
+
+static int s_on_header (backup_scan_t *self, s_parser_t *parser)
+{
+    uint32_t bytes = 0;
+    int rc = snapshot_header_peek (parser->part.data, &bytes, &self->why);
+    // Only the checksum of the whole header tells a newer version from a damaged version number.
+    if ((rc == 0 || rc == DT_ERR_NEWER_FORMAT) && bytes > parser->part.bytes) {
+        parser->wanted = bytes;
+        return 0;
+    }
+    if (rc != DT_ERR_CORRUPT) {
+        rc = snapshot_header_decode (parser->part.data, bytes, &self->header, &self->why);
+    }
+    if (rc != 0) {
+        return rc;
+    }
+    backup_group_read_header (&self->group, &self->header);
+    if (self->consumer.on_header) {
+        rc = self->consumer.on_header (self->consumer.context, &self->header);
+    }
+    self->header.meta.config = NULL;
+    return rc ? rc : s_next_chunk (self, parser);
+}
+
+backup_scan_t *backup_scan_new (uint64_t file_bytes, const backup_consumer_t *consumer)
+{
+    backup_scan_t *self = dt_zalloc (1, sizeof *self);
+    self->consumer = consumer ? *consumer : (backup_consumer_t){0};
+    self->group.bytes = file_bytes;
+    self->left = file_bytes > SNAPSHOT_TRAILER_BYTES ? file_bytes - SNAPSHOT_TRAILER_BYTES : 0;
+    (void) s_expect (&self->file, s_on_header, SNAPSHOT_HEADER_FIXED_BYTES);
+    (void) s_expect (&self->tree, s_on_tree_header, DTKV_HEADER_BYTES);
+    return self;
+}
+
+void backup_scan_destroy (backup_scan_t **self_p)
+{
+    backup_scan_t *self = *self_p;
+    if (!self) {
+        return;
+    }
+    backup_group_deinit (&self->group);
+    dt_buffer_deinit (&self->file.part);
+    dt_buffer_deinit (&self->tree.part);
+    dt_buffer_deinit (&self->path);
+    free (self);
+    *self_p = NULL;
+}
+
+int backup_scan_feed (void *scan, const void *data, size_t bytes)
+{
+    backup_scan_t *self = scan;
+    self->rc = self->rc ? self->rc : s_run (self, &self->file, data, &bytes);
+    if (self->rc == 0 && bytes > 0) {
+        self->rc = s_corrupt (self, "the file continues after the end of the snapshot");
+    }
+    return self->rc;
+}
+
+int backup_scan_finish (backup_scan_t *self, backup_group_t *group)
+{
+    if (self->rc == 0 && self->file.handle) {
+        self->rc = s_corrupt (self, "the file is too short");
+    }
+    if (self->rc == 0) {
+        *group = self->group;
+        self->group = (backup_group_t){0};
+    }
+    return self->rc;
+}
+
+const char *backup_scan_why (const backup_scan_t *self)
+{
+    return self->rc ? self->why : NULL;
+}

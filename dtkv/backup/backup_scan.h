@@ -1,0 +1,38 @@
+// backup_scan - checks a snapshot file while it passes by, and finds its mount points.
+//
+// The file is seen once, from its first byte to its last, so it may come from the network or out of
+// a decryption. The scan holds one chunk of the file at a time. It does no I/O.
+
+#ifndef BACKUP_SCAN_H
+#define BACKUP_SCAN_H
+
+#include "dtkv/backup/backup_group.h"
+
+// Takes the next bytes of a stream. An error, DT_ERR_*, ends the stream and is passed on.
+typedef int (backup_bytes_fn) (void *context, const void *data, size_t bytes);
+
+// Receives the parts of a snapshot, each after its checksum was checked. Both may be NULL.
+typedef struct {
+    void *context;
+    int (*on_header) (void *context, const snapshot_header_t *header);
+    backup_bytes_fn *on_state; // The state machine's own stream.
+} backup_consumer_t;
+
+typedef struct backup_scan backup_scan_t;
+
+// Begin with a file of this size. The consumer is copied, and may be NULL.
+backup_scan_t *backup_scan_new (uint64_t file_bytes, const backup_consumer_t *consumer);
+
+void backup_scan_destroy (backup_scan_t **self_p);
+
+// A backup_bytes_fn whose context is a scan. DT_ERR_CORRUPT, DT_ERR_NEWER_FORMAT and the errors of
+// the consumer are final.
+int backup_scan_feed (void *scan, const void *data, size_t bytes);
+
+// Call this at the end of the file. On success, *group is filled, and the caller deinits it.
+int backup_scan_finish (backup_scan_t *self, backup_group_t *group);
+
+// What is wrong with the file, in static words; NULL if the scan has found nothing wrong.
+const char *backup_scan_why (const backup_scan_t *self);
+
+#endif // BACKUP_SCAN_H

@@ -1,0 +1,59 @@
+// backup_source - where a backup gets its data from.
+//
+// dtctl implements these callbacks with the client library, and a node can implement them with node
+// calls. All of them may block, and all are called on the thread that takes the backup.
+//
+// A callback returns 0 or a DT_ERR_* code, and explains a failure in *why. DT_ERR_DENIED and
+// DT_ERR_INTERRUPTED are final. After any other error, another member of the group is tried.
+
+#ifndef BACKUP_SOURCE_H
+#define BACKUP_SOURCE_H
+
+#include "base/dt_buffer.h"
+#include "dtkv/cluster/cluster_catalog.h"
+
+// A reason for people, such as "the node has no leader".
+typedef struct {
+    char text[512];
+} backup_why_t;
+
+// Write a reason. Returns rc.
+int backup_why (backup_why_t *self, int rc, const char *format, ...)
+    __attribute__ ((format (printf, 3, 4)));
+
+// The replica that is asked.
+typedef struct {
+    uint32_t group;
+    uint32_t node; // 0: the nearest node, or wherever that node redirects the request.
+} backup_replica_t;
+
+// A snapshot that a node has on its disk.
+typedef struct {
+    uint64_t index;   // The last log entry that it contains.
+    uint64_t bytes;   // The size of its file.
+    uint32_t node_id; // The node that has it. Another node's file of the same index differs.
+} backup_taken_t;
+
+typedef struct {
+    void *context;    // The first argument of each callback.
+    uint32_t nearest; // The node that is cheapest to ask. It is tried first if it is a member.
+
+    // Fill an empty catalog with the cluster as it is now: the first group, every group that the
+    // catalog or any node knows, their members, and the mount points if they are known.
+    int (*survey) (void *context, cluster_catalog_t *catalog, backup_why_t *why);
+
+    // Have the replica take a snapshot that contains every write acknowledged before this call. If
+    // the group holds a copy of the access rules, first send it a write that changes nothing, so
+    // that its leader renews the copy. DT_ERR_SNAPSHOT_BUSY: the call is repeated after a pause.
+    int (*take) (void *context, backup_replica_t replica, backup_taken_t *taken, backup_why_t *why);
+
+    // Append the piece of the snapshot's file that starts at `offset` to `piece`. DT_ERR_AGAIN: the
+    // snapshot is no longer available, but a new one may be taken at the same replica.
+    int (*read) (void *context, backup_replica_t replica, const backup_taken_t *taken,
+                 uint64_t offset, dt_buffer_t *piece, backup_why_t *why);
+
+    // Pause for so long, which may be 0. Returns false if the backup is to be given up.
+    bool (*pause) (void *context, uint32_t duration_ms);
+} backup_source_t;
+
+#endif // BACKUP_SOURCE_H
