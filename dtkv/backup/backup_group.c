@@ -28,10 +28,11 @@ static void s_read_members (backup_group_t *self, const raft_config_t *config)
     self->members = dt_zalloc (self->members_count + 1, sizeof *self->members);
     for (size_t i = 0; i < self->members_count; i++) {
         const raft_node_info_t *node = &config->nodes[i];
-        self->members[i] = (backup_member_t){.node = node->id, .directory_id = node->directory_id};
-        for (uint32_t voter = 0; voter < config->voters.count; voter++) {
-            self->members[i].is_voter |= config->voters.ids[voter] == node->id;
-        }
+        self->members[i] = (backup_member_t){
+            .node = node->id,
+            .is_voter = raft_node_list_has (&config->voters, node->id),
+            .directory_id = node->directory_id,
+        };
     }
 }
 
