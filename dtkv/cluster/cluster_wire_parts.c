@@ -88,7 +88,7 @@ static bool s_ids_equal (const cluster_ids_t *one, const cluster_ids_t *other)
 void cluster_wire_write_head (const cluster_catalog_t *self, cluster_wire_form_t form,
                               dt_buffer_t *out)
 {
-    msgpack_write_array (out, 9);
+    msgpack_write_array (out, 10);
     msgpack_write_uint (out, self->cluster_id);
     msgpack_write_uint (out, self->generation);
     msgpack_write_uint (out, self->version);
@@ -103,11 +103,12 @@ void cluster_wire_write_head (const cluster_catalog_t *self, cluster_wire_form_t
     msgpack_write_array (out, 2);
     msgpack_write_uint (out, self->backup.taken_ms);
     msgpack_write_uint (out, self->backup.node);
+    cluster_wire_write_step (&self->tending, out);
 }
 
 void cluster_wire_read_head (cluster_catalog_t *self, msgpack_cursor_t *cursor)
 {
-    uint32_t unknown = cluster_wire_enter (cursor, 9);
+    uint32_t unknown = cluster_wire_enter (cursor, 10);
     self->cluster_id = msgpack_cursor_uint (cursor);
     self->generation = s_read_u32 (cursor);
     self->version = msgpack_cursor_uint (cursor);
@@ -126,6 +127,7 @@ void cluster_wire_read_head (cluster_catalog_t *self, msgpack_cursor_t *cursor)
     self->backup.taken_ms = msgpack_cursor_uint (cursor);
     self->backup.node = s_read_u32 (cursor);
     cluster_wire_leave (cursor, unknown_backup);
+    cluster_wire_read_step (&self->tending, cursor);
     cluster_wire_leave (cursor, unknown);
 }
 
@@ -187,12 +189,13 @@ void cluster_wire_read_node (cluster_node_t *self, msgpack_cursor_t *cursor)
 void cluster_wire_write_group (const cluster_group_t *self, cluster_wire_form_t form,
                                dt_buffer_t *out)
 {
-    msgpack_write_array (out, 6);
+    msgpack_write_array (out, 7);
     msgpack_write_uint (out, self->id);
     msgpack_write_uint (out, self->config_index);
     s_write_ids (&self->voters, out);
     s_write_ids (&self->observers, out);
     msgpack_write_bool (out, self->is_tree);
+    s_write_ids (&self->leftovers, out);
     if (form == CLUSTER_WIRE_STORED) {
         msgpack_write_nil (out);
         return;
@@ -212,12 +215,13 @@ void cluster_wire_write_group (const cluster_group_t *self, cluster_wire_form_t 
 
 void cluster_wire_read_group (cluster_group_t *self, msgpack_cursor_t *cursor)
 {
-    uint32_t unknown = cluster_wire_enter (cursor, 6);
+    uint32_t unknown = cluster_wire_enter (cursor, 7);
     self->id = s_read_u32 (cursor);
     self->config_index = msgpack_cursor_uint (cursor);
     s_read_ids (&self->voters, cursor);
     s_read_ids (&self->observers, cursor);
     self->is_tree = msgpack_cursor_bool (cursor);
+    s_read_ids (&self->leftovers, cursor);
     if (!msgpack_cursor_take_nil (cursor)) {
         uint32_t unknown_observed = cluster_wire_enter (cursor, 6);
         self->leader = s_read_u32 (cursor);
@@ -277,27 +281,29 @@ void cluster_wire_read_goal (cluster_goal_t *self, msgpack_cursor_t *cursor)
 
 void cluster_wire_write_step (const cluster_step_t *self, dt_buffer_t *out)
 {
-    msgpack_write_array (out, 4);
+    msgpack_write_array (out, 5);
     msgpack_write_uint (out, self->kind);
     msgpack_write_uint (out, self->group);
     msgpack_write_uint (out, self->from);
     msgpack_write_uint (out, self->to);
+    msgpack_write_uint (out, self->marks);
 }
 
 void cluster_wire_read_step (cluster_step_t *self, msgpack_cursor_t *cursor)
 {
-    uint32_t unknown = cluster_wire_enter (cursor, 4);
+    uint32_t unknown = cluster_wire_enter (cursor, 5);
     self->kind = s_read_u32 (cursor);
     self->group = s_read_u32 (cursor);
     self->from = s_read_u32 (cursor);
     self->to = s_read_u32 (cursor);
+    self->marks = s_read_u32 (cursor);
     cluster_wire_leave (cursor, unknown);
 }
 
 void cluster_wire_write_plan (const cluster_plan_t *self, dt_buffer_t *out)
 {
     dt_assert (self->steps_count <= CLUSTER_STEPS_MAX);
-    msgpack_write_array (out, 11);
+    msgpack_write_array (out, 12);
     msgpack_write_uint (out, self->id);
     msgpack_write_uint (out, self->token);
     cluster_wire_write_goal (&self->goal, out);
@@ -312,12 +318,13 @@ void cluster_wire_write_plan (const cluster_plan_t *self, dt_buffer_t *out)
     msgpack_write_uint (out, self->ended_ms);
     s_write_text (self->asked_by, sizeof self->asked_by, out);
     s_write_text (self->message, sizeof self->message, out);
+    msgpack_write_bool (out, self->has_failed);
 }
 
 void cluster_wire_read_plan (cluster_plan_t *self, msgpack_cursor_t *cursor)
 {
     memset (self, 0, sizeof *self);
-    uint32_t unknown = cluster_wire_enter (cursor, 11);
+    uint32_t unknown = cluster_wire_enter (cursor, 12);
     self->id = msgpack_cursor_uint (cursor);
     self->token = msgpack_cursor_uint (cursor);
     cluster_wire_read_goal (&self->goal, cursor);
@@ -337,5 +344,6 @@ void cluster_wire_read_plan (cluster_plan_t *self, msgpack_cursor_t *cursor)
     self->ended_ms = msgpack_cursor_uint (cursor);
     s_read_text (self->asked_by, sizeof self->asked_by, cursor);
     s_read_text (self->message, sizeof self->message, cursor);
+    self->has_failed = msgpack_cursor_bool (cursor);
     cluster_wire_leave (cursor, unknown);
 }

@@ -1,16 +1,16 @@
 // cluster_wire_parts - the records that a catalog consists of. Private to cluster_wire.
 //
 //     head      [ cluster-id, generation, version, created-ms, first-group, rules-group, group,
-//                 [ balances, moves-max, leader-zone ], [ backup-ms, backup-node ] ]
+//                 [ balances, moves-max, leader-zone ], [ backup-ms, backup-node ], tending-step ]
 //     node      [ id, state, peer, service, zone, version, directory-id, key, is-embedded,
 //                 was-added, nil or [ is-up, memory-bytes, memory-bytes-max, is-disk-full ] ]
-//     group     [ id, config-index, voters, observers, is-tree,
+//     group     [ id, config-index, voters, observers, is-tree, leftovers,
 //                 nil or [ leader, is-changing, next-voters, healthy, bytes, load ] ]
 //     mount     [ path, parent, group ]
 //     plan      [ id, token, goal, state, steps-done, steps-total, [ step ... ], created-ms,
-//                 ended-ms, asked-by, message ]
+//                 ended-ms, asked-by, message, has-failed ]
 //     goal      [ kind, flags, node, successor, replicas ]
-//     step      [ kind, group, from, to ]
+//     step      [ kind, group, from, to, marks ]
 //
 // The observed fields are nil in the stored form. A set of nodes is an array of ascending ids, and
 // `healthy` is nil if it equals `voters`. A key is empty if the node has none. Kinds, states and
