@@ -144,6 +144,15 @@
        "a node that was taken out is heard as if it were still a member")                          \
     X (SUCCESSOR_FORGOTTEN, "successor-forgotten",                                                 \
        "a leader makes nobody a voter who was to become one before it led")                        \
+    X (SOURCE_REMOVED_EARLY, "source-removed-early",                                               \
+       "a move removes the old replica before the new one has caught up")                          \
+    X (STEPS_FORGOTTEN, "steps-forgotten", "a new reconciler forgets the steps in progress")       \
+    X (PLAN_FORGOTTEN, "plan-forgotten", "a new reconciler does not continue the running plan")    \
+    X (DONE_WITH_GROUP_LEFT, "done-with-group-left", "a plan is done while one step is left")      \
+    X (TOKEN_IGNORED, "token-ignored", "a request that is repeated starts a second plan")          \
+    X (STEP_NOT_UNDONE, "step-not-undone", "a step that is given up leaves its observer behind")   \
+    X (LEFTOVER_FORGOTTEN, "leftover-forgotten",                                                   \
+       "the replica of a node that was down when it was moved is never deleted")                   \
     X (FULL_IS_STALLED, "full-is-stalled",                                                         \
        "a leader whose entries wait for room gives up, as if its disk did not answer")
 
