@@ -159,7 +159,7 @@ DT_PUBLIC void dt_server_reopen_audit (dt_server_t *node);
 // on; `dtctl group` does the same from outside. A group is added on each of its nodes, with the
 // same plan. Each can be called again and then does nothing. The data of a removed group stays in
 // the data directory, in groups/removed-ID (with its last state in a snapshot, if one is taken as
-// dt_client_group_remove says); its id is never used again on this node. Waits until it is done. 0,
+// dt_client_group_remove says); adding its id again is refused. Waits until it is done. 0,
 // or a negative error with the reason in `error` (may be NULL). Any thread; not from the log
 // function.
 

@@ -150,7 +150,7 @@ static int s_judge (const raft_keeper_t *self, uint32_t group_id, const dt_buffe
     return group_catalog_failure (s_catalog (self, group_id));
 }
 
-// The directory of the hidden groups is made for the first of them.
+// The directory of the hidden groups is made for the first of them, and again if it was deleted.
 static int s_make_place (const raft_keeper_t *self, uint32_t group_id)
 {
     return raft_keeper_is_hidden (self, group_id) ? hidden_groups_make_directories (self->vfs) : 0;
@@ -365,9 +365,9 @@ static void s_tell_place (raft_keeper_t *self, const raft_keeper_request_t *requ
 static int s_take_out (raft_keeper_t *self, uint32_t group_id, const char **text)
 {
     vfs_t *vfs = s_vfs (self, group_id);
-    int rc = 0;
+    int rc = s_make_place (self, group_id);
     *text = s_disk_text;
-    if (s_state (self, group_id) != GROUP_REMOVING) {
+    if (rc == 0 && s_state (self, group_id) != GROUP_REMOVING) {
         raft_keeper_take_catalog (self);
         rc = group_catalog_move (s_catalog (self, group_id), vfs, group_id, GROUP_REMOVING);
         raft_keeper_leave_catalog (self);

@@ -1,4 +1,4 @@
-// group_catalog - which groups a node hosts, and which it must never host again.
+// group_catalog - which groups a node hosts, and which were removed from it.
 //
 // One file of the data directory, `groups.catalog`, written anew for every change: temporary file,
 // sync, rename, sync of the directory. So a change has happened or it has not, and the file says of

@@ -71,14 +71,6 @@ static int s_finish_changes (group_catalog_t *catalog, vfs_t *vfs)
     return rc ? rc : group_steps_settle (catalog, vfs, &left);
 }
 
-// A killed process may have left names in the cache only, and they are relied on now [DISK-9].
-static int s_sync_names (vfs_t *vfs)
-{
-    int rc = vfs->ops->sync_directory (vfs, "");
-    rc = rc ? rc : vfs->ops->sync_directory (vfs, "groups");
-    return rc == DT_ERR_NOT_FOUND ? 0 : rc;
-}
-
 group_catalog_t *hidden_groups_load (vfs_t *outer, const dt_env_t *env,
                                      const data_dir_identity_t *identity)
 {
@@ -96,7 +88,9 @@ group_catalog_t *hidden_groups_load (vfs_t *outer, const dt_env_t *env,
         (void) group_catalog_entries (catalog, &count);
     }
     if (count > 0) {
-        rc = s_sync_names (vfs);
+        // A killed process may have left names in the cache only [DISK-9].
+        rc = hidden_groups_make_directories (outer);
+        rc = rc ? rc : vfs->ops->sync_directory (vfs, "groups");
     }
     if (rc != 0) {
         dt_log_warn (env, s_part,

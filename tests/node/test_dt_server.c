@@ -292,6 +292,29 @@ START_TEST (groups_come_and_go_by_the_application)
 }
 END_TEST
 
+START_TEST (the_ids_of_the_catalog_are_refused_and_a_zone_is_taken)
+{
+    dt_server_t *node;
+    char error[256] = "";
+    char directory[128];
+    char service[160];
+    snprintf (directory, sizeof directory, "%s/reserved", s_place);
+    snprintf (service, sizeof service, "ipc://@%s", directory);
+    const dt_server_setting_t settings[] = {
+        {"data-dir", directory}, {"service", service}, {"zone", "a"}, {"groups", "1,4294960001"}};
+    dt_server_options_t options = {.settings = settings, .settings_count = 4};
+    ck_assert_int_eq (dt_server_start (&node, &options, error, sizeof error), DT_SERVER_USAGE);
+    ck_assert_ptr_nonnull (strstr (error, "reserved for the cluster's catalog"));
+    options.settings_count = 3;
+    ck_assert_int_eq (dt_server_start (&node, &options, error, sizeof error), 0);
+    ck_assert_int_eq (dt_server_group_add (node, 4294965000, NULL, error, sizeof error),
+                      DT_SERVER_BAD_CHANGE);
+    ck_assert_ptr_nonnull (strstr (error, "4294960001 to 4294965000 are reserved"));
+    ck_assert_int_eq (dt_server_group_remove (node, 4294965000, NULL, 0), DT_SERVER_UNKNOWN_GROUP);
+    ck_assert_int_eq (dt_server_stop (&node, WAIT_MS), 0);
+}
+END_TEST
+
 START_TEST (process_that_ends_without_a_stop_has_its_own_exit_code)
 {
     for (int i = 0; i < 5; i++) {
@@ -501,6 +524,7 @@ int main (void)
     tcase_add_test (tcase, two_nodes_of_one_process_do_not_share_data);
     tcase_add_test (tcase, three_nodes_of_one_process_are_a_cluster);
     tcase_add_test (tcase, groups_come_and_go_by_the_application);
+    tcase_add_test (tcase, the_ids_of_the_catalog_are_refused_and_a_zone_is_taken);
     tcase_add_test (tcase, log_goes_to_the_application);
     tcase_add_test (tcase, log_function_that_hangs_holds_up_nothing_but_the_stop);
     tcase_add_test (tcase, process_that_ends_without_a_stop_has_its_own_exit_code);

@@ -261,6 +261,24 @@ START_TEST (crash_at_every_step_of_finishing_a_removal_ends_it_all_the_same)
 }
 END_TEST
 
+START_TEST (only_a_group_that_exists_may_have_a_reserved_id)
+{
+    s_config.groups[1] = 4294960001;
+    ck_assert_int_eq (s_load (), DT_ERR_USAGE);
+    ck_assert (quiet_env_said ("are reserved for the cluster's catalog; choose another id"));
+    // An earlier release or a restore has made it.
+    ck_assert_int_eq (s_vfs->ops->mkdir (s_vfs, "groups/4294960001"), 0);
+    s_put ("groups/4294960001/hard_state");
+    for (int start = 0; start < 2; start++) {
+        ck_assert_int_eq (s_load (), 0);
+        ck_assert_uint_eq (s_groups.groups[1].group_id, 4294960001);
+    }
+    s_config.groups[0] = 4294960000;
+    s_config.groups[1] = 4294965001;
+    ck_assert_int_eq (s_load (), 0);
+}
+END_TEST
+
 int main (void)
 {
     TCase *tcase = tcase_create ("node_groups");
@@ -278,6 +296,7 @@ int main (void)
     tcase_add_test (tcase, a_catalog_that_is_gone_is_refused_where_it_knew_more_than_the_settings);
     tcase_add_test (tcase, crash_at_every_step_of_a_first_start_can_be_taken_up);
     tcase_add_test (tcase, crash_at_every_step_of_finishing_a_removal_ends_it_all_the_same);
+    tcase_add_test (tcase, only_a_group_that_exists_may_have_a_reserved_id);
     Suite *suite = suite_create ("node_groups");
     suite_add_tcase (suite, tcase);
     return run_suite (suite);

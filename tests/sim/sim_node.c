@@ -228,6 +228,7 @@ static void s_start_node (sim_node_t *self)
         .groups = groups,
         .groups_count = self->groups.count,
         .catalog = self->groups.catalog,
+        .cluster = self->options.cluster,
         .hidden = self->groups.hidden,
         .new_hidden_machine = node_machine_new_hidden,
         .contacts = self->options.contacts,

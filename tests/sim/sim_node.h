@@ -12,6 +12,7 @@
 #include "base/dt_env.h"
 #include "dtkv/core/dtkv_store.h"
 #include "raft/core/raft_core.h"
+#include "raft/hosting/raft_calls.h"
 #include "raft/machine/dt_machine.h"
 #include "storage/vfs/vfs_sim.h"
 #include "tests/sim/sim_net.h"
@@ -72,6 +73,7 @@ typedef struct {
     uint64_t (*who) (uint32_t client);                      // what connections prove; NULL: nothing
     void (*tell_who) (dt_machine_t *machine, uint64_t who); // before each request; may be NULL
     bool has_hidden_groups; // It may host the cluster's catalog.
+    raft_calls_service_t cluster; // The service that makes node calls; all zero if there is none.
 } sim_node_options_t;
 
 // Start a node on the disk: recovery begins with the next turns of the dispatcher.
