@@ -178,15 +178,34 @@ static int s_after_call (reconciler_step_t *self, int rc)
     return s_wait (self, self->calls.why, PATIENCE_NS, true);
 }
 
+static bool s_is_listed (const reconciler_step_t *self, uint32_t node_id)
+{
+    const cluster_group_t *group = reconciler_find_group (s_view (self), self->step.group);
+    return group && cluster_group_has (group, node_id);
+}
+
 // End the step, after deleting the replica that it has made useless. A node that cannot do that now
 // does not hold up the plan: its replica is noted for later.
-static int s_clean_up (reconciler_step_t *self, bool is_done, uint32_t leftover, bool group_exists)
+static int s_clean_up (reconciler_step_t *self, bool is_done, uint32_t leftover)
 {
-    int rc = leftover != 0 && group_exists ? reconciler_calls_confirm (&self->calls) : 0;
+    const reconciler_port_t *port = self->calls.port;
+    if (leftover == 0) {
+        return s_end (self, is_done, 0);
+    }
+    int rc = reconciler_calls_confirm (&self->calls);
     if (rc != 0) {
         return s_after_call (self, rc);
     }
-    if (leftover == 0 || !reconciler_is_up (s_view (self), leftover)) {
+    // The catalog drops a group whose voters have removed it, so it has to know the new voters first.
+    if (s_is_listed (self, leftover) && (rc = port->refresh (port->self)) != 0) {
+        return rc;
+    }
+    if (s_is_listed (self, leftover)) {
+        reconciler_format (self->calls.why, sizeof self->calls.why,
+                           "group %u has not reported its new members", self->step.group);
+        return s_wait (self, self->calls.why, PATIENCE_NS, false);
+    }
+    if (!reconciler_is_up (s_view (self), leftover)) {
         return s_end (self, is_done, leftover);
     }
     rc = reconciler_calls_delete (&self->calls, leftover);
@@ -199,24 +218,28 @@ static int s_clean_up (reconciler_step_t *self, bool is_done, uint32_t leftover,
     return s_end (self, is_done, rc == 0 ? 0 : leftover);
 }
 
-// An operator has removed the group from its members. The step's target may not have been one yet.
+// An operator has removed the group from its members, and may not have known of the step's target.
 static int s_abandon (reconciler_step_t *self)
 {
-    uint32_t marks = self->step.marks;
-    bool may_be_orphan = marks & RECONCILER_MARK_CHECKED && !(marks & RECONCILER_MARK_JOINED);
+    const cluster_step_t *step = &self->step;
+    int rc = 0;
+    if (step->marks & RECONCILER_MARK_CHECKED && !(step->marks & RECONCILER_MARK_KEEPS_TARGET) &&
+        reconciler_is_up (s_view (self), step->to)) {
+        rc = reconciler_calls_retire (&self->calls, step->to);
+    }
+    if (rc != 0 && !reconciler_is_over (rc) && fiber_now_ns () - self->progress_ns < PATIENCE_NS) {
+        return STEP_WAITS;
+    }
     reconciler_format (self->setback, sizeof self->setback, "%s", self->calls.why);
-    self->calls.config.index = 0; // A node that has become a member after all keeps its data.
-    return s_clean_up (self, false, may_be_orphan ? self->step.to : 0, false);
+    return reconciler_is_over (rc) ? rc : s_end (self, false, 0);
 }
 
-static void s_watch_progress (reconciler_step_t *self)
+static void s_watch_progress (reconciler_step_t *self, bool catches_up)
 {
     const reconciler_config_t *config = &self->calls.config;
     const reconciler_member_t *target = reconciler_config_member (config, self->step.to);
     uint64_t progress = 1 + config->index;
     // The target moves on with every write to the group, which counts only while the step waits for it.
-    bool catches_up =
-        reconciler_step_decide (&self->step, config).action == RECONCILER_ACTION_CATCH_UP;
     if (catches_up) {
         progress += target->match + target->applied;
     }
@@ -249,8 +272,7 @@ static int s_act (reconciler_step_t *self, const reconciler_decision_t *decision
     case RECONCILER_ACTION_FAIL:
         return s_give_up (self, decision->why, decision->action == RECONCILER_ACTION_FAIL);
     default:
-        return s_clean_up (self, decision->action == RECONCILER_ACTION_DONE, decision->leftover,
-                           true);
+        return s_clean_up (self, decision->action == RECONCILER_ACTION_DONE, decision->leftover);
     }
 }
 
@@ -282,9 +304,8 @@ static int s_round (reconciler_step_t *self)
         return reconciler_is_over (rc) ? rc
                                        : s_wait (self, self->calls.why, PATIENCE_NS, !has_begun);
     }
-    s_watch_progress (self);
-    const reconciler_decision_t decision =
-        reconciler_step_decide (&self->step, &self->calls.config);
+    const reconciler_decision_t decision = reconciler_step_decide (&self->step, &self->calls.config);
+    s_watch_progress (self, decision.action == RECONCILER_ACTION_CATCH_UP);
     return s_act (self, &decision);
 }
 

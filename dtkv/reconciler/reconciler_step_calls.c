@@ -207,3 +207,11 @@ int reconciler_calls_delete (reconciler_calls_t *self, uint32_t node_id)
     int rc = s_send (self, call, "delete its replica of", &body, NULL);
     return rc == DT_ERR_UNKNOWN_GROUP ? 0 : rc;
 }
+
+int reconciler_calls_retire (reconciler_calls_t *self, uint32_t node_id)
+{
+    dt_buffer_t body = {0};
+    reconciler_call_t call = {.node_id = node_id, .operation = PROTOCOL_GROUP_REMOVE};
+    int rc = s_send (self, call, "remove its replica of", &body, NULL);
+    return rc == DT_ERR_UNKNOWN_GROUP ? 0 : rc;
+}

@@ -37,6 +37,9 @@ int reconciler_calls_give (reconciler_calls_t *self, uint32_t node_id);
 // Delete a node's replica. The configuration that was read must be confirmed and lack the node.
 int reconciler_calls_delete (reconciler_calls_t *self, uint32_t node_id);
 
+// Remove a node's replica of a group that has been removed. Its files are kept, as on the other nodes.
+int reconciler_calls_retire (reconciler_calls_t *self, uint32_t node_id);
+
 // Find a data group or the catalog's own group; NULL if there is none.
 cluster_group_t *reconciler_find_group (const cluster_catalog_t *catalog, uint32_t group_id);
 
