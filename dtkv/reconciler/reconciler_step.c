@@ -304,7 +304,8 @@ static int s_round (reconciler_step_t *self)
         return reconciler_is_over (rc) ? rc
                                        : s_wait (self, self->calls.why, PATIENCE_NS, !has_begun);
     }
-    const reconciler_decision_t decision = reconciler_step_decide (&self->step, &self->calls.config);
+    const reconciler_decision_t decision =
+        reconciler_step_decide (&self->step, &self->calls.config);
     s_watch_progress (self, decision.action == RECONCILER_ACTION_CATCH_UP);
     return s_act (self, &decision);
 }

@@ -87,10 +87,13 @@ static void s_read_settings (reconciler_config_t *self, msgpack_cursor_t *cursor
     }
 }
 
-static bool s_describes (const reconciler_config_t *self, const cluster_ids_t *ids)
+// Whether each of `ids` is described, and none of them is also among `others`.
+static bool s_describes (const reconciler_config_t *self, const cluster_ids_t *ids,
+                         const cluster_ids_t *others)
 {
     for (uint32_t i = 0; i < ids->count; i++) {
-        if (!reconciler_config_member (self, ids->ids[i])) {
+        if (!reconciler_config_member (self, ids->ids[i]) ||
+            cluster_ids_has (others, ids->ids[i])) {
             return false;
         }
     }
@@ -127,7 +130,8 @@ int reconciler_config_read (reconciler_config_t *self, const void *data, size_t 
         }
     }
     bool is_valid = msgpack_cursor_finished (&cursor) && self->voters.count > 0 &&
-                    s_describes (self, &self->voters) && s_describes (self, &self->observers);
+                    s_describes (self, &self->voters, &self->observers) &&
+                    s_describes (self, &self->observers, &self->voters);
     return is_valid ? 0 : DT_ERR_MALFORMED;
 }
 

@@ -1,0 +1,3 @@
+dt_test (test_reconciler_step_rules SOURCES test_reconciler_step_rules.c LINK dt_reconciler_plans)
+dt_test (test_reconciler_plans SOURCES test_reconciler_plans.c fake_cluster.c LINK dt_reconciler_plans)
+dt_fuzz (fuzz_reconciler_step SOURCES fuzz_reconciler_step.c LINK dt_reconciler_plans)

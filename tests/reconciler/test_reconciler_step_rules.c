@@ -1,0 +1,250 @@
+// What a step does next, for each kind of configuration that it can meet.
+
+#include <check.h>
+#include <string.h>
+
+#include "dtkv/reconciler/reconciler_step_rules.h"
+#include "tests/run_suite.h"
+
+enum {
+    INDEX = 100,
+    CHECKED = RECONCILER_MARK_CHECKED,
+    JOINED = CHECKED | RECONCILER_MARK_JOINED,
+    OBSERVER = RECONCILER_MARK_OBSERVER,
+    KEEPS = RECONCILER_MARK_KEEPS_TARGET,
+    UNDO = RECONCILER_MARK_UNDO,
+};
+
+static reconciler_config_t s_config;
+static reconciler_decision_t s_decision;
+
+// Each digit is a node.
+static cluster_ids_t s_ids (const char *digits)
+{
+    cluster_ids_t ids = {0};
+    for (; *digits; digits++) {
+        cluster_ids_add (&ids, (uint32_t) (*digits - '0'));
+    }
+    return ids;
+}
+
+// A group in which the first voter leads and all other members have caught up.
+static void s_group (const char *voters, const char *observers)
+{
+    s_config = (reconciler_config_t){
+        .index = INDEX, .voters = s_ids (voters), .observers = s_ids (observers)};
+    s_config.leader = s_config.voters.ids[0];
+    for (uint32_t id = 1; id <= 9; id++) {
+        if (id == s_config.leader) {
+            s_config.members[s_config.members_count++].id = id;
+        } else if (cluster_ids_has (&s_config.voters, id) ||
+                   cluster_ids_has (&s_config.observers, id)) {
+            s_config.members[s_config.members_count++] = (reconciler_member_t){
+                .id = id, .is_active = true, .match = INDEX, .applied = INDEX};
+        }
+    }
+}
+
+static reconciler_member_t *s_member (uint32_t id)
+{
+    return reconciler_config_member (&s_config, id);
+}
+
+static reconciler_action_t s_decide (uint32_t kind, uint32_t from, uint32_t to, uint32_t marks)
+{
+    s_decision = reconciler_step_decide (&(cluster_step_t){kind, 7, from, to, marks}, &s_config);
+    return s_decision.action;
+}
+
+// The step that moves the replica from node 3 to node 4.
+static reconciler_action_t s_move (uint32_t marks)
+{
+    return s_decide (CLUSTER_STEP_MOVE, 3, 4, marks);
+}
+
+static bool s_gives (const char *voters, const char *observers)
+{
+    const reconciler_lists_t lists = {s_ids (voters), s_ids (observers)};
+    return memcmp (&lists, &s_decision.lists, sizeof lists) == 0;
+}
+
+START_TEST (a_move_adds_an_observer_and_then_swaps_in_one_change)
+{
+    s_group ("123", "9");
+    ck_assert (s_move (0) == RECONCILER_ACTION_MARK && s_decision.marks == CHECKED);
+    ck_assert (s_move (CHECKED) == RECONCILER_ACTION_JOIN && s_gives ("123", "49"));
+    s_group ("123", "49");
+    ck_assert (s_move (CHECKED) == RECONCILER_ACTION_MARK);
+    ck_assert (s_move (CHECKED | s_decision.marks) == RECONCILER_ACTION_CHANGE);
+    ck_assert (s_gives ("124", "9"));
+    s_group ("124", "9");
+    ck_assert (s_move (JOINED) == RECONCILER_ACTION_DONE && s_decision.leftover == 3);
+}
+END_TEST
+
+START_TEST (the_source_stays_until_the_target_has_caught_up)
+{
+    s_group ("123", "4");
+    s_member (4)->applied = INDEX - 1;
+    ck_assert (s_move (JOINED) == RECONCILER_ACTION_CATCH_UP);
+    s_group ("123", "4");
+    s_member (2)->match = INDEX + 5001;
+    ck_assert (s_move (JOINED) == RECONCILER_ACTION_CATCH_UP);
+    s_group ("123", "4");
+    s_member (4)->is_repairing = true;
+    ck_assert (s_move (JOINED) == RECONCILER_ACTION_CATCH_UP);
+    s_group ("123", "4");
+    s_member (4)->is_damaged = true;
+    ck_assert (s_move (JOINED) == RECONCILER_ACTION_WAIT);
+    s_group ("123", "4");
+    s_member (4)->is_active = false;
+    ck_assert (s_move (JOINED) == RECONCILER_ACTION_WAIT);
+}
+END_TEST
+
+START_TEST (a_dead_source_is_replaced)
+{
+    s_group ("123", "4");
+    *s_member (3) = (reconciler_member_t){.id = 3};
+    ck_assert (s_move (JOINED) == RECONCILER_ACTION_CHANGE && s_gives ("124", ""));
+}
+END_TEST
+
+START_TEST (an_observer_is_replaced_by_an_observer)
+{
+    s_group ("12", "3");
+    ck_assert (s_move (0) == RECONCILER_ACTION_MARK && s_decision.marks == (CHECKED | OBSERVER));
+    s_group ("12", "34");
+    ck_assert (s_move (JOINED | OBSERVER) == RECONCILER_ACTION_CHANGE && s_gives ("12", "4"));
+    s_group ("12", "4");
+    ck_assert (s_move (JOINED | OBSERVER) == RECONCILER_ACTION_DONE);
+}
+END_TEST
+
+START_TEST (an_only_voter_keeps_its_replica_until_it_has_handed_over)
+{
+    s_group ("3", "");
+    ck_assert (s_move (CHECKED) == RECONCILER_ACTION_JOIN);
+    s_group ("3", "4");
+    ck_assert (s_move (JOINED) == RECONCILER_ACTION_CHANGE && s_gives ("4", ""));
+    s_group ("4", "");
+    s_config.leader = 3;
+    s_member (4)->applied = INDEX;
+    ck_assert (s_move (JOINED) == RECONCILER_ACTION_WAIT);
+}
+END_TEST
+
+START_TEST (nothing_follows_from_a_configuration_that_may_not_last)
+{
+    s_group ("124", "");
+    s_config.index++;
+    ck_assert (s_move (JOINED) == RECONCILER_ACTION_WAIT);
+    s_group ("123", "4");
+    s_config.is_joint = true;
+    ck_assert (s_move (JOINED | UNDO) == RECONCILER_ACTION_WAIT);
+    ck_assert_ptr_nonnull (strstr (s_decision.why, "dtctl config commit"));
+    s_config.commits_itself = true;
+    ck_assert (s_move (JOINED | UNDO) == RECONCILER_ACTION_WAIT);
+}
+END_TEST
+
+START_TEST (undoing_removes_only_the_steps_own_observer)
+{
+    s_group ("123", "49");
+    ck_assert (s_move (JOINED | UNDO) == RECONCILER_ACTION_CHANGE && s_gives ("123", "9"));
+    ck_assert (s_move (0) == RECONCILER_ACTION_MARK && s_decision.marks == (JOINED | KEEPS));
+    ck_assert (s_move (JOINED | KEEPS | UNDO) == RECONCILER_ACTION_UNDONE && !s_decision.leftover);
+    s_group ("123", "9");
+    ck_assert (s_move (CHECKED | UNDO) == RECONCILER_ACTION_UNDONE && s_decision.leftover == 4);
+    ck_assert (s_move (UNDO) == RECONCILER_ACTION_UNDONE && !s_decision.leftover);
+    s_group ("124", "");
+    ck_assert (s_move (JOINED | UNDO) == RECONCILER_ACTION_DONE && s_decision.leftover == 3);
+}
+END_TEST
+
+START_TEST (an_operators_change_is_never_undone)
+{
+    s_group ("1234", ""); // The target was promoted.
+    ck_assert (s_move (JOINED) == RECONCILER_ACTION_GIVE_UP);
+    ck_assert (s_move (JOINED | UNDO) == RECONCILER_ACTION_UNDONE && !s_decision.leftover);
+    s_group ("123", "4"); // It is to replace another node.
+    s_member (4)->succeeds = 2;
+    ck_assert (s_move (JOINED) == RECONCILER_ACTION_GIVE_UP);
+    ck_assert (s_move (JOINED | UNDO) == RECONCILER_ACTION_UNDONE && !s_decision.leftover);
+    s_group ("123", "45"); // Another node is to replace the source.
+    s_member (5)->succeeds = 3;
+    ck_assert (s_move (JOINED) == RECONCILER_ACTION_GIVE_UP);
+    s_group ("12", "4"); // The source was removed.
+    ck_assert (s_move (JOINED) == RECONCILER_ACTION_GIVE_UP);
+    s_group ("12", "34"); // The source was demoted.
+    ck_assert (s_move (JOINED) == RECONCILER_ACTION_GIVE_UP);
+    s_group ("123", ""); // The target was removed.
+    ck_assert (s_move (JOINED) == RECONCILER_ACTION_FAIL);
+    s_group ("124", ""); // The same move was made first, so the old replica is not the step's.
+    ck_assert (s_move (0) == RECONCILER_ACTION_GIVE_UP);
+    ck_assert (s_move (CHECKED | UNDO) == RECONCILER_ACTION_UNDONE && !s_decision.leftover);
+}
+END_TEST
+
+START_TEST (a_voter_is_added_once_it_has_caught_up)
+{
+    s_group ("12", "4");
+    ck_assert (s_decide (CLUSTER_STEP_ADD, 0, 4, JOINED) == RECONCILER_ACTION_CHANGE);
+    ck_assert (s_gives ("124", ""));
+    s_group ("124", "");
+    ck_assert (s_decide (CLUSTER_STEP_ADD, 0, 4, JOINED) == RECONCILER_ACTION_DONE);
+    ck_assert_uint_eq (s_decision.leftover, 0);
+}
+END_TEST
+
+START_TEST (a_voter_that_is_needed_is_not_removed)
+{
+    s_group ("12345", "");
+    ck_assert (s_decide (CLUSTER_STEP_REMOVE, 3, 0, JOINED) == RECONCILER_ACTION_CHANGE);
+    ck_assert (s_gives ("1245", ""));
+    s_member (5)->is_active = false;
+    ck_assert (s_decide (CLUSTER_STEP_REMOVE, 3, 0, JOINED) == RECONCILER_ACTION_WAIT);
+    ck_assert (s_decide (CLUSTER_STEP_REMOVE, 5, 0, JOINED) == RECONCILER_ACTION_CHANGE);
+    s_group ("3", "");
+    ck_assert (s_decide (CLUSTER_STEP_REMOVE, 3, 0, JOINED) == RECONCILER_ACTION_GIVE_UP);
+}
+END_TEST
+
+START_TEST (only_a_voter_that_has_caught_up_is_made_the_leader)
+{
+    s_group ("123", "4");
+    ck_assert (s_decide (CLUSTER_STEP_LEAD, 1, 2, 0) == RECONCILER_ACTION_TRANSFER);
+    ck_assert (s_decide (CLUSTER_STEP_LEAD, 2, 1, 0) == RECONCILER_ACTION_DONE);
+    ck_assert (s_decide (CLUSTER_STEP_LEAD, 1, 4, 0) == RECONCILER_ACTION_GIVE_UP);
+    s_member (2)->is_active = false;
+    ck_assert (s_decide (CLUSTER_STEP_LEAD, 1, 2, 0) == RECONCILER_ACTION_WAIT);
+}
+END_TEST
+
+START_TEST (a_step_of_a_later_version_fails_its_plan)
+{
+    s_group ("123", "");
+    ck_assert (s_decide (99, 3, 4, 0) == RECONCILER_ACTION_FAIL);
+    ck_assert (s_decide (99, 3, 4, UNDO) == RECONCILER_ACTION_UNDONE);
+}
+END_TEST
+
+int main (void)
+{
+    Suite *suite = suite_create ("reconciler_step_rules");
+    TCase *tests = tcase_create ("rules");
+    tcase_add_test (tests, a_move_adds_an_observer_and_then_swaps_in_one_change);
+    tcase_add_test (tests, the_source_stays_until_the_target_has_caught_up);
+    tcase_add_test (tests, a_dead_source_is_replaced);
+    tcase_add_test (tests, an_observer_is_replaced_by_an_observer);
+    tcase_add_test (tests, an_only_voter_keeps_its_replica_until_it_has_handed_over);
+    tcase_add_test (tests, nothing_follows_from_a_configuration_that_may_not_last);
+    tcase_add_test (tests, undoing_removes_only_the_steps_own_observer);
+    tcase_add_test (tests, an_operators_change_is_never_undone);
+    tcase_add_test (tests, a_voter_is_added_once_it_has_caught_up);
+    tcase_add_test (tests, a_voter_that_is_needed_is_not_removed);
+    tcase_add_test (tests, only_a_voter_that_has_caught_up_is_made_the_leader);
+    tcase_add_test (tests, a_step_of_a_later_version_fails_its_plan);
+    suite_add_tcase (suite, tests);
+    return run_suite (suite);
+}
