@@ -33,7 +33,7 @@ def test_a_group_with_a_reserved_id_keeps_working(workspace: Workspace) -> None:
         cluster.ctl("--group", RESERVED, "put", f"after.{number}", "new", "--parents")
     for node in cluster.nodes.values():
         check_equal(node.ctl("--group", RESERVED, "get", "a").text.strip(), "old", node.name)
-    check_equal(len(cluster.ctl("--group", RESERVED, "ls", "after").lines()), 3, "keys")
+    check_equal(len(cluster.ctl("--group", RESERVED, "ls", "after").lines), 3, "keys")
     cluster.ctl("group", "rm", RESERVED)
 
 
