@@ -103,7 +103,7 @@ int admin_cluster_submit (admin_cluster_call_t *call, const cluster_goal_t *goal
     msgpack_write_array (&body, 3);
     cluster_wire_write_goal (goal, &body);
     msgpack_write_uint (&body, token);
-    msgpack_write_bool (&body, call->is_dry_run);
+    msgpack_write_uint (&body, call->is_dry_run);
     s_reply_t reply;
     int code = s_ask (call, DT_ADMIN_PLAN_SUBMIT, &body, &reply);
     if (code == DT_SUCCESS) {
@@ -117,7 +117,7 @@ int admin_cluster_cancel (admin_cluster_call_t *call, uint64_t plan_id, cluster_
     dt_buffer_t body = {0};
     msgpack_write_array (&body, 2);
     msgpack_write_uint (&body, plan_id);
-    msgpack_write_bool (&body, call->is_dry_run);
+    msgpack_write_uint (&body, call->is_dry_run);
     s_reply_t reply;
     cluster_plan_t read = {0};
     int code = s_ask (call, DT_ADMIN_PLAN_CANCEL, &body, &reply);
@@ -155,7 +155,7 @@ int admin_cluster_rebuild (admin_cluster_call_t *call, uint32_t *generation, clu
 {
     dt_buffer_t body = {0};
     msgpack_write_array (&body, 1);
-    msgpack_write_bool (&body, call->is_dry_run);
+    msgpack_write_uint (&body, call->is_dry_run);
     s_reply_t reply;
     uint32_t next = 0;
     cluster_ids_t ids = {0};

@@ -265,8 +265,9 @@ def test_a_group_is_taken_from_one_node_only_when_that_has_no_part_in_it(workspa
     cluster.ctl("group", "rm", "5", "--on", "3")
     cluster.ctl("group", "rm", "5", "--on", "3")  # again: nothing happens
     check_equal(set(_hosts(cluster, 5)), {1, 2})
-    ran = cluster.ctl("--group", "5", "member", "add", "3", code=4)
-    check("never takes it again" in ran.text, ran.text)
+    cluster.ctl("--group", "5", "member", "add", "3", timeout="30s")  # the node takes the group back
+    check_equal(set(_hosts(cluster, 5)), {1, 2, 3})
+    check_equal(cluster.nodes[3].ctl("--group", "5", "--consistency", "stale", "get", "a").text.strip(), "x")
 
 
 def test_a_group_is_removed_from_the_node_that_answered_and_from_no_other_endpoint(workspace):

@@ -8,6 +8,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/cluster/dtctl_nodes.h"
+#include "transport/protocol/protocol_admin.h"
 
 // Where the node is: as the command line says, or else as the group knows it, or that of requests
 // that name none.
@@ -19,6 +20,9 @@ static void s_locate (dtctl_nodes_t *work, const admin_change_t *change, dt_grou
         work->group = 0;
         dtctl_nodes_learn (work, &nobody);
         work->group = group;
+    }
+    if (!change->peer && !change->service) {
+        dtctl_nodes_look_up (work, &(dt_node_ids_t){1, {change->id}});
     }
     const dt_group_node_t *known = dtctl_nodes_find (work, change->id);
     if (known) {
@@ -43,6 +47,34 @@ static void s_name_machine (const dt_group_t *config, dt_group_plan_t *plan)
     }
 }
 
+static int s_check (const dtctl_nodes_t *work, const dt_group_node_t *node, dt_group_plan_t *plan)
+{
+    const dtctl_question_t question = {.plan = plan, .wait_ms = work->ctl->timeout_ms};
+    plan->flags |= DT_GROUP_CHECK;
+    int code = dtctl_nodes_ask (work, node, &question, NULL);
+    plan->flags &= ~(uint32_t) DT_GROUP_CHECK;
+    return code;
+}
+
+// A node refuses a group that it had before, unless it is asked to take it back. The plan stays as
+// it is if the node cannot do that, for example because it is older than 0.3.0.
+static void s_allow_return (const dtctl_nodes_t *work, const dt_group_t *config,
+                            const dt_group_node_t *node, dt_group_plan_t *plan)
+{
+    if (s_check (work, node, plan) != DT_DENIED) {
+        return;
+    }
+    // The leader's term stands in for the node's lost vote only once its removal is committed.
+    bool is_out = dtctl_group_is_from_leader (config) && !config->joint &&
+                  !admin_change_may_vanish (config) && !admin_change_has (&config->voters, node->id);
+    plan->flags = PROTOCOL_GROUP_RETURN;
+    plan->index = is_out ? config->term : 0;
+    if (s_check (work, node, plan) != DT_SUCCESS) {
+        plan->flags = 0;
+        plan->index = 0;
+    }
+}
+
 // The configuration as it is: the node waits until it is added to that.
 static int s_give (dtctl_nodes_t *work, const dt_group_t *config, const dt_group_node_t *node)
 {
@@ -52,15 +84,18 @@ static int s_give (dtctl_nodes_t *work, const dt_group_t *config, const dt_group
     plan->members_count = config->members_count;
     memcpy (plan->members, config->members, sizeof plan->members);
     s_name_machine (config, plan);
+    s_allow_return (work, config, node, plan);
     const dtctl_question_t question = {.plan = plan, .wait_ms = work->ctl->timeout_ms};
     int code = dtctl_nodes_do (work, node, &question, "is there", false);
     free (plan);
     return dt_code_is_success (code) || code == DT_TIMEOUT ? 0 : DTCTL_EXIT_PRECONDITION;
 }
 
-// The number of the group of requests that name none; 0: not known.
-static uint32_t s_default_group (dtctl_t *self)
+uint32_t dtctl_group_id (dtctl_t *self)
 {
+    if (self->group != 0) {
+        return self->group;
+    }
     const dt_call_options_t options = dtctl_call_options (self, 0);
     uint32_t group = 0;
     dt_result_t *result = NULL;
@@ -101,7 +136,7 @@ int dtctl_group_bring (dtctl_t *self, const dt_group_t *config, admin_change_t *
     s_locate (work, change, place);
     change->peer = place->peer[0] ? place->peer : NULL;
     change->service = place->service[0] ? place->service : NULL;
-    work->group = work->group ? work->group : s_default_group (self);
+    work->group = dtctl_group_id (self);
     dt_limits_t limits;
     dtctl_hosted_t found;
     bool answers = change->service && dtctl_nodes_identify (work, place, &limits);

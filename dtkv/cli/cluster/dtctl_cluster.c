@@ -10,6 +10,7 @@
 #include "dtkv/admin/admin_node.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/cluster/dtctl_level.h"
+#include "dtkv/cli/cluster/dtctl_others.h"
 
 enum { ASK_MS_MAX = 2000 }; // a dead node must not hold up the others
 
@@ -88,7 +89,8 @@ static void s_show_program (dtctl_output_t *out, const s_program_t *program)
 }
 
 static void s_show (dtctl_t *self, const dt_group_t *config, const dt_group_node_t *member,
-                    const admin_node_t *state, const s_program_t *program, uint64_t reach)
+                    const admin_node_t *state, const s_program_t *program, uint64_t reach,
+                    const dtctl_others_t *others)
 {
     dtctl_output_t *out = self->out;
     uint64_t lag =
@@ -120,6 +122,7 @@ static void s_show (dtctl_t *self, const dt_group_t *config, const dt_group_node
     dtctl_output_text (out, "health", admin_node_condition (state));
     dtctl_output_text (out, "service", member->service);
     s_show_program (out, program);
+    dtctl_others_output (others, out);
     dtctl_output_end (out);
 }
 
@@ -182,23 +185,32 @@ int dtctl_cluster (dtctl_t *self)
     admin_node_t states[DT_GROUP_NODES_MAX];
     s_program_t programs[DT_GROUP_NODES_MAX] = {0};
     uint64_t reach = 0;
+    cluster_ids_t down = {0};
     for (uint32_t i = 0; i < config->members_count; i++) {
         const char *endpoint = config->members[i].service;
         bool alone = config->members_count == 1 && !*endpoint; // then it never said where it is
         states[i] = s_ask_node (self, config->members[i].id, alone ? self->endpoints : endpoint,
                                 &programs[i]);
         reach = states[i].applied_index > reach ? states[i].applied_index : reach;
+        if (!states[i].answers) {
+            cluster_ids_add (&down, config->members[i].id);
+        }
+    }
+    dtctl_others_t others = {0};
+    if (self->group == 0) {
+        dtctl_others_init (&others, self, &down);
     }
     admin_nodes_compare (states, config->members_count);
     dt_node_ids_t well = {0};
     bool full = false;
     for (uint32_t i = 0; i < config->members_count; i++) {
         full = full || (states[i].answers && states[i].disk_full);
-        s_show (self, config, &config->members[i], &states[i], &programs[i], reach);
+        s_show (self, config, &config->members[i], &states[i], &programs[i], reach, &others);
         if (strcmp (admin_node_health (&states[i]), "ok") == 0) {
             well.ids[well.count++] = config->members[i].id;
         }
     }
+    dtctl_output_flush (self->out);
     s_warn_of_insecure (config, states);
     if (s_complain_of_stale_rules (config, states)) {
         rc = DTCTL_EXIT_UNAVAILABLE;
@@ -207,6 +219,10 @@ int dtctl_cluster (dtctl_t *self)
         s_complain (config, &well, full);
         rc = DTCTL_EXIT_UNAVAILABLE;
     }
+    if (dtctl_others_tell (&others) != 0) {
+        rc = DTCTL_EXIT_UNAVAILABLE;
+    }
+    dtctl_others_deinit (&others);
     free (config);
     return rc;
 }

@@ -26,7 +26,7 @@ enum {
 
 typedef struct {
     dtctl_nodes_t *work;
-    dt_client_t *clients[DT_GROUP_NODES_MAX]; // owned; NULL: the node does not answer
+    dt_client_t *clients[CLUSTER_NODES_MAX]; // owned; NULL: the node does not answer
     dt_buffer_t text;
 } s_bundle_t;
 

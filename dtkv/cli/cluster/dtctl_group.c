@@ -83,7 +83,7 @@ dt_group_t *dtctl_group_config (dtctl_t *self, int *rc)
 }
 
 // Only who leads follows the others.
-static bool s_is_from_leader (const dt_group_t *config)
+bool dtctl_group_is_from_leader (const dt_group_t *config)
 {
     bool follows = config->leader != 0 && config->members_count <= 1;
     for (uint32_t i = 0; i < config->members_count; i++) {
@@ -97,7 +97,7 @@ dt_group_t *dtctl_group_latest (dtctl_t *self, int *rc)
     uint64_t deadline_ms = dtctl_now_ms () + self->timeout_ms;
     for (uint32_t silent = 0;;) {
         dt_group_t *config = s_config (self, true, rc);
-        if (*rc != 0 || s_is_from_leader (config)) {
+        if (*rc != 0 || dtctl_group_is_from_leader (config)) {
             return config;
         }
         silent += config->leader != 0; // perhaps it cannot be reached from here

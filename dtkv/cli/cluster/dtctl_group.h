@@ -19,7 +19,10 @@ dt_group_t *dtctl_group_config (dtctl_t *self, int *rc);
 // by which the leader tells whether it still holds.
 dt_group_t *dtctl_group_latest (dtctl_t *self, int *rc);
 
-// The same from whichever node answers: who is in the group and where, without waiting for a
+// Whether a configuration is the leader's own answer.
+bool dtctl_group_is_from_leader (const dt_group_t *config);
+
+// The configuration from whichever node answers: who is in the group and where, without waiting for a
 // leader.
 dt_group_t *dtctl_group_members (dtctl_t *self, int *rc);
 
@@ -28,6 +31,9 @@ dt_group_t *dtctl_group_members (dtctl_t *self, int *rc);
 // complaining.
 int dtctl_group_bring (dtctl_t *self, const dt_group_t *config, admin_change_t *change,
                        dt_group_node_t *place);
+
+// The id of the command's group, also if --group was not given. 0: it is not known.
+uint32_t dtctl_group_id (dtctl_t *self);
 
 // Does a subtree of the tree live in a group? Then *path is one. False also if that is not known:
 // the tree does not answer, or is none.

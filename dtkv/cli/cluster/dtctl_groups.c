@@ -22,6 +22,9 @@ static void s_know_all (dtctl_nodes_t *work)
     if (work->group) {
         dtctl_nodes_learn (work, &nobody);
     }
+    if (work->group && work->voters.count == 0) { // It may have failed on all its nodes.
+        dtctl_nodes_know_cluster (work);
+    }
 }
 
 static int s_tell_absent (const dtctl_nodes_t *work)
@@ -118,6 +121,11 @@ static int s_take_plan (dtctl_nodes_t *work, const dt_group_t *config, dt_group_
     for (uint32_t i = 0; i < work->count; i++) {
         bool waits = admin_change_has (&work->waiting, work->nodes[i].id);
         if (s_is_wanted (work, &work->nodes[i]) && !waits && work->nodes[i].peer[0]) {
+            if (plan->members_count == DT_GROUP_NODES_MAX) {
+                return rc ? rc
+                          : dtctl_usage (work->ctl, "a group can have at most %d members",
+                                         DT_GROUP_NODES_MAX);
+            }
             plan->members[plan->members_count++] = work->nodes[i];
         }
     }
@@ -288,6 +296,10 @@ int dtctl_groups (dtctl_t *self)
     dt_group_t *config = NULL;
     bool alone = verb->run == s_list || verb->run == s_restart;
     int rc = alone ? dtctl_nodes_begin_alone (work, self) : dtctl_nodes_begin (work, self, &config);
+    // The other verbs look further only if they must. With --group, `group ls` keeps to its nodes.
+    if (rc == 0 && (verb->run == dtctl_group_remove || (id == 0 && self->group == 0))) {
+        dtctl_nodes_know_cluster (work);
+    }
     if (rc == 0) {
         rc = verb->run (work, config);
     }

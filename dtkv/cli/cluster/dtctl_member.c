@@ -11,6 +11,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/admin/admin_change.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
+#include "dtkv/cli/cluster/dtctl_others.h"
 #include "dtkv/cli/dtctl.h"
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "transport/protocol/protocol_endpoint_list.h"
@@ -420,6 +421,17 @@ static int s_add (dtctl_t *self, const dt_group_t *config, admin_change_t *chang
     return rc;
 }
 
+// A member with its addresses. They are empty if the node is not a member.
+static dt_group_node_t s_find_member (const dt_group_t *config, uint32_t id)
+{
+    for (uint32_t i = 0; i < config->members_count; i++) {
+        if (config->members[i].id == id) {
+            return config->members[i];
+        }
+    }
+    return (dt_group_node_t){.id = id};
+}
+
 static int s_member_add (dtctl_t *self, uint32_t id)
 {
     admin_change_t change = {.kind = ADMIN_CHANGE_ADD_OBSERVER,
@@ -429,18 +441,28 @@ static int s_member_add (dtctl_t *self, uint32_t id)
     int rc = 0;
     dt_group_t *config = dtctl_group_latest (self, &rc);
     bool voter = rc == 0 && admin_change_has (&config->voters, id);
+    dt_group_node_t member = s_find_member (config, id);
+    bool moves = admin_change_belongs (config, id) &&
+                 ((change.peer && strcmp (change.peer, member.peer) != 0) ||
+                  (change.service && strcmp (change.service, member.service) != 0));
+    if (change.service) {
+        snprintf (member.service, sizeof member.service, "%s", change.service);
+    }
     if (rc == 0 && !voter) {
         rc = s_add (self, config, &change);
     }
     free (config);
     if (voter) {
-        return s_votes_already (self, &change);
+        rc = s_votes_already (self, &change);
     }
     bool dry_run = dtctl_args_has (&self->args, "dry-run");
     bool stays = dtctl_args_has (&self->args, "observer") || dry_run;
-    if (rc == 0 && (s_carries_out (self) || (stays && !dry_run))) {
+    if (rc == 0 && !voter && (s_carries_out (self) || (stays && !dry_run))) {
         dtctl_output_simple (self->out, "node %" PRIu32 " is %s\n", id,
                              stays ? "an observer" : "a voter");
+    }
+    if (rc == 0 && moves) {
+        dtctl_others_name_groups (self, DTCTL_OTHERS_MOVED, &member, 0);
     }
     return rc;
 }
@@ -481,6 +503,7 @@ static int s_member_replace (dtctl_t *self, uint32_t old)
     bool done;
     dt_group_t *config = dtctl_group_latest (self, &rc);
     bool joined = rc == 0 && admin_change_has (&config->voters, (uint32_t) id);
+    const dt_group_node_t member = s_find_member (config, old);
     bool relieves = rc == 0 && admin_change_is_succession (config, &replace);
     dt_group_node_t place = {0};
     if (rc == 0 && !admin_change_belongs (config, old) &&
@@ -501,6 +524,9 @@ static int s_member_replace (dtctl_t *self, uint32_t old)
     if (rc == 0 && s_carries_out (self)) {
         dtctl_output_simple (self->out,
                              "node %" PRIu64 " has taken the place of node %" PRIu32 "\n", id, old);
+    }
+    if (rc == 0) {
+        dtctl_others_name_groups (self, DTCTL_OTHERS_REPLACED, &member, (uint32_t) id);
     }
     return rc;
 }
@@ -571,6 +597,15 @@ int dtctl_member (dtctl_t *self)
             self, "member %s: unknown subcommand; use ls, add, promote, demote, remove or replace",
             verb);
     }
+    dt_group_node_t member = {0};
+    if (change.kind == ADMIN_CHANGE_REMOVE) { // Afterwards the group no longer has its address.
+        dt_group_t *config = dtctl_group_members (self, &rc);
+        member = s_find_member (config, change.id);
+        free (config);
+    }
+    if (rc != 0) {
+        return rc;
+    }
     bool done;
     bool patient = change.kind == ADMIN_CHANGE_PROMOTE && s_leaves_it_to_group (self);
     rc = s_request (self, &change, patient, &done);
@@ -591,6 +626,9 @@ int dtctl_member (dtctl_t *self)
                      "\n",
                      self->group, self->group, id);
         }
+    }
+    if (rc == 0 && change.kind == ADMIN_CHANGE_REMOVE) {
+        dtctl_others_name_groups (self, DTCTL_OTHERS_REMOVED, &member, 0);
     }
     return rc;
 }

@@ -8,6 +8,7 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/cli/cluster/dtctl_nodes.h"
+#include "dtkv/cli/cluster/dtctl_plan.h"
 #include "transport/protocol/msgpack_cursor.h"
 #include "transport/protocol/msgpack_writer.h"
 
@@ -163,7 +164,7 @@ static int s_write_changes (s_work_t *self)
     return 0;
 }
 
-int dtctl_node (dtctl_t *self)
+int dtctl_node_settings (dtctl_t *self)
 {
     const char *verb = self->args.arguments[0];
     bool sets = strcmp (verb, "set") == 0;
@@ -174,10 +175,6 @@ int dtctl_node (dtctl_t *self)
         .count = self->args.arguments_count - 1,
         .step = sets ? 2 : 1,
     };
-    if (!sets && strcmp (verb, "settings") != 0) {
-        return dtctl_usage (self, "node %s: unknown subcommand; use node settings or node set",
-                            verb);
-    }
     int rc = sets ? s_write_changes (&work) : 0;
     rc = rc ? rc : dtctl_connect (self);
     if (rc == 0 && dtctl_args_has (&self->args, "all")) {

@@ -8,6 +8,8 @@
 #include "base/dt_memory.h"
 #include "dtkv/admin/admin_change.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
+#include "dtkv/cli/cluster/dtctl_view.h"
+#include "dtkv/cluster/cluster_health.h"
 #include "transport/protocol/protocol_endpoint_list.h"
 
 // --- nodes ---------------------------------------------------------------------------------------
@@ -24,7 +26,7 @@ dt_group_node_t *dtctl_nodes_find (dtctl_nodes_t *work, uint32_t id)
 
 static void s_know (dtctl_nodes_t *work, const dt_group_node_t *node)
 {
-    if (!dtctl_nodes_find (work, node->id) && work->count < DT_GROUP_NODES_MAX &&
+    if (!dtctl_nodes_find (work, node->id) && work->count < CLUSTER_NODES_MAX &&
         node->service[0]) {
         work->nodes[work->count++] = *node;
     }
@@ -181,6 +183,79 @@ void dtctl_nodes_know (dtctl_nodes_t *work, const dt_group_t *config)
     }
 }
 
+// The view stays empty if no node answers. The endpoints are left out of a survey, because they
+// may name unrelated nodes that have the same cluster id.
+static void s_get_view (const dtctl_nodes_t *work, admin_cluster_t *view)
+{
+    admin_cluster_source_t source = dtctl_view_source (work->ctl, ADMIN_CLUSTER_FRESH);
+    source.endpoints = NULL;
+    source.group = work->group;
+    (void) admin_cluster_view (view, &source);
+}
+
+static dt_group_node_t s_addresses_of (const cluster_node_t *node)
+{
+    dt_group_node_t place = {.id = node->id};
+    snprintf (place.peer, sizeof place.peer, "%s", node->peer);
+    snprintf (place.service, sizeof place.service, "%s", node->service);
+    return place;
+}
+
+void dtctl_nodes_look_up (dtctl_nodes_t *work, const dt_node_ids_t *ids)
+{
+    admin_cluster_t view = {0};
+    bool has_view = false;
+    for (uint32_t i = 0; i < ids->count; i++) {
+        if (dtctl_nodes_find (work, ids->ids[i])) {
+            continue;
+        }
+        if (!has_view) {
+            s_get_view (work, &view);
+            has_view = true;
+        }
+        const cluster_node_t *node = cluster_catalog_node (&view.catalog, ids->ids[i]);
+        if (node && node->state != CLUSTER_NODE_REMOVED) {
+            const dt_group_node_t place = s_addresses_of (node);
+            s_know (work, &place);
+        }
+        if (node && node->state == CLUSTER_NODE_NEW) { // Only the node itself vouches for this.
+            dtctl_view_remark ("note: node %" PRIu32 " is not a member of any group, and says that "
+                               "it is at %s (clients: %s)",
+                               node->id, node->peer, node->service);
+        }
+    }
+    admin_cluster_deinit (&view);
+}
+
+// A node that is down matters if it is a member. One that is up may also have a leftover replica.
+static bool s_matters (const dtctl_nodes_t *work, const cluster_catalog_t *catalog,
+                       const cluster_node_t *node)
+{
+    const bool answers = node->is_up && node->state != CLUSTER_NODE_REMOVED;
+    if (work->group == 0) {
+        return answers || cluster_health_share (catalog, node->id).replicas > 0;
+    }
+    const cluster_group_t *group = cluster_catalog_group (catalog, work->group);
+    const dt_group_node_t place = s_addresses_of (node);
+    dtctl_hosted_t found;
+    return (group && cluster_group_has (group, node->id)) ||
+           (answers && dtctl_nodes_list (work, &place, false, &found) && found.state[0]);
+}
+
+void dtctl_nodes_know_cluster (dtctl_nodes_t *work)
+{
+    admin_cluster_t view = {0};
+    s_get_view (work, &view);
+    for (size_t i = 0; i < view.catalog.nodes_count; i++) {
+        const cluster_node_t *node = &view.catalog.nodes[i];
+        if (!dtctl_nodes_find (work, node->id) && s_matters (work, &view.catalog, node)) {
+            const dt_group_node_t place = s_addresses_of (node);
+            s_know (work, &place);
+        }
+    }
+    admin_cluster_deinit (&view);
+}
+
 // Nodes that have no group yet are known by the flag alone.
 static bool s_has_no_group (dtctl_t *self, int *rc)
 {
@@ -259,6 +334,7 @@ int dtctl_nodes_read_ids (dtctl_t *self, const char *flag, dt_node_ids_t *ids)
 
 int dtctl_nodes_check_ids (dtctl_nodes_t *work, const dt_node_ids_t *ids)
 {
+    dtctl_nodes_look_up (work, ids);
     for (uint32_t i = 0; i < ids->count; i++) {
         if (!dtctl_nodes_find (work, ids->ids[i])) {
             return dtctl_usage (work->ctl,

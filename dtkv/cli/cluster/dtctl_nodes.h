@@ -5,6 +5,7 @@
 
 #include "dtkv/cli/dtctl.h"
 #include "dtkv/client/dt_client_group.h"
+#include "dtkv/cluster/cluster_catalog.h"
 
 enum { DTCTL_NODES_ASK_MS = 2000 }; // a dead node must not hold up the others
 
@@ -14,7 +15,7 @@ typedef struct {
     uint32_t group; // 0: all groups
     uint32_t leader;
     uint32_t count;
-    dt_group_node_t nodes[DT_GROUP_NODES_MAX];
+    dt_group_node_t nodes[CLUSTER_NODES_MAX];
     dt_node_ids_t voters, observers; // of the group, or of the one to be made
     dt_node_ids_t waiting;           // get the group, and wait until its members add them
     uint64_t read_only; // index at which the group took its last write; 0: it takes some
@@ -82,6 +83,12 @@ int dtctl_nodes_check_ids (dtctl_nodes_t *work, const dt_node_ids_t *ids);
 
 // Know the members of a group.
 void dtctl_nodes_know (dtctl_nodes_t *work, const dt_group_t *config);
+
+// Know those of these nodes that are not known yet, if the cluster has their addresses.
+void dtctl_nodes_look_up (dtctl_nodes_t *work, const dt_node_ids_t *ids);
+
+// Know the other nodes of the cluster that have to do with work->group, or with any group if it is 0.
+void dtctl_nodes_know_cluster (dtctl_nodes_t *work);
 
 // Know the node at each endpoint, as it names itself.
 void dtctl_nodes_know_endpoints (dtctl_nodes_t *work);

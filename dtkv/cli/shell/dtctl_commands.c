@@ -4,6 +4,7 @@
 
 #include "dtkv/cli/cluster/dtctl_level.h"
 #include "dtkv/cli/cluster/dtctl_nodes.h"
+#include "dtkv/cli/cluster/dtctl_plan.h"
 #include "dtkv/cli/dtctl.h"
 #include "dtkv/cli/shell/dtctl_flags.h"
 #include "transport/protocol/protocol_settings.h"
@@ -348,12 +349,17 @@ const dtctl_command_t dtctl_commands[] = {
      "  dtctl import-etcd 127.0.0.1:2379 --to old1:2379 --replace       migrate back\n",
      dtctl_import_etcd_flags, 1, 1, dtctl_import_etcd},
     {"cluster", s_monitoring, "",
-     "check the health of every node in the group: role, indexes, lag, disk",
-     "Contacts each node directly. The exit code is 6 if a node does not answer or is unhealthy.\n"
-     "Also shows each node's version, and the oldest version to which the node can be downgraded\n"
-     "and still run all the groups that it hosts.\n"
+     "check the health of every node and group",
+     "Contacts each node directly. Prints one line per member of the group: its role, indexes, lag and\n"
+     "health, its version, and the oldest version to which the node can be downgraded and still run\n"
+     "all the groups that it hosts. The exit code is 6 if a member does not answer or is unhealthy.\n"
      "\n"
-     "  dtctl cluster -o table\n",
+     "Without --group, it also checks all other groups. It names the groups in trouble on standard\n"
+     "error, and says there how many more nodes may fail. The exit code is then also 6 if any group is\n"
+     "degraded or unavailable. In JSON, the fields that begin with cluster_ cover all groups.\n"
+     "\n"
+     "  dtctl cluster -o table\n"
+     "  dtctl cluster --group 103\n",
      NULL, 0, 0, dtctl_cluster},
     {"status", s_monitoring, "", "show the current state of one node",
      "  dtctl status\n"
@@ -386,6 +392,76 @@ const dtctl_command_t dtctl_commands[] = {
      "  dtctl debug bundle\n"
      "  dtctl debug bundle - | less\n",
      dtctl_debug_flags, 1, 2, dtctl_debug},
+    {"node", s_cluster, "ls|add|drain|remove|replace|settings|set [ID...|NAME...]",
+     "list, add, drain, remove or replace whole nodes, or change their settings",
+     "ls                 list all nodes, with their state, replicas, leaders, version and zone\n"
+     "add ID             admit a node that is running, and give it its share of the replicas. Prints\n"
+     "                   the node's address and node key; use --dry-run to check them first\n"
+     "drain ID           move all replicas off a node. The node stays in the cluster, and `node add`\n"
+     "                   puts it back into service\n"
+     "remove ID          move all replicas off a node, and remove the node for good. It may be down\n"
+     "replace OLD NEW    admit NEW, move all replicas of OLD to it, and remove OLD. OLD may be down\n"
+     "settings [NAME...] print each setting's name, value and source. Settings marked `live` can be\n"
+     "                   changed at run time\n"
+     "set NAME VALUE...  change settings immediately. A change lasts until the node restarts. With\n"
+     "                   --keep, it is permanent. It overrides flags, environment variables and the\n"
+     "                   configuration file. The value `default` removes the override\n"
+     "\n"
+     "add, drain, remove and replace act on all groups. Each starts a plan and shows its progress. The\n"
+     "cluster carries out the plan even if dtctl exits; see dtctl plan --help, also for the exit codes.\n"
+     "A group's fault tolerance is never lowered on the way, unless you give --shrink.\n"
+     "\n"
+     "  dtctl node ls\n"
+     "  dtctl node add 4 --dry-run\n"
+     "  dtctl node replace 2 5\n"
+     "  dtctl node remove 3 --shrink\n"
+     "  dtctl node set log-level debug slow-request 20ms\n"
+     "  dtctl node set --all --keep client-writes-max 5000\n"
+     "  dtctl node set log-level default\n",
+     dtctl_node_flags, 1, DTCTL_ARGUMENTS_MAX, dtctl_node},
+    {"balance", s_cluster, "", "spread replicas and leaders evenly over the nodes and zones",
+     "Starts a plan and shows its progress; see dtctl plan --help. A group's fault tolerance is never\n"
+     "lowered on the way. To balance continuously, run `dtctl catalog set balance yes`.\n"
+     "\n"
+     "  dtctl balance --dry-run\n"
+     "  dtctl balance --leaders-only\n"
+     "  dtctl balance --replicas 3         also give three voters to each group that has fewer\n",
+     dtctl_balance_flags, 0, 0, dtctl_balance},
+    {"plan", s_cluster, "ls|show|follow|cancel [ID]",
+     "list, follow or cancel the plans that move replicas between nodes",
+     "ls            list the recent plans: id, state, steps done, time of creation and goal\n"
+     "show [ID]     show a plan, who asked for it, and the steps in progress\n"
+     "follow [ID]   show the progress of a plan until it ends\n"
+     "cancel ID     finish or undo the steps in progress, and begin no others. Completed steps stay\n"
+     "\n"
+     "Without an ID, show and follow take the oldest plan that has not ended, or else the latest one.\n"
+     "Ctrl-C stops only dtctl, not the plan.\n"
+     "\n"
+     "A command that follows a plan exits with code 0 if the plan is done, 1 if it has failed, 4 if it\n"
+     "was refused or cancelled, and 7 if dtctl stopped waiting before the plan ended.\n"
+     "\n"
+     "  dtctl plan ls\n"
+     "  dtctl plan follow 12 --wait 10m\n"
+     "  dtctl plan cancel 12\n",
+     dtctl_plan_flags, 1, 2, dtctl_plan},
+    {"catalog", s_cluster, "show|set|rebuild [NAME VALUE...]",
+     "show or change the settings of the whole cluster, or rebuild its catalog",
+     "The catalog is the replicated list of the cluster's nodes, groups, plans and settings.\n"
+     "\n"
+     "show               show the settings, the catalog's voters, and the node that runs the plans\n"
+     "set NAME VALUE...  change settings. The value `default` restores a setting's default\n"
+     "rebuild            create a new catalog on the nodes that are left, if a majority of the\n"
+     "                   catalog's voters is lost for good. It does not touch the data of any group\n"
+     "\n"
+     "Settings:\n"
+     "  balance: yes or no (default). Whether the cluster balances itself continuously\n"
+     "  moves-max: 1 to 16 (default: 2). How many replicas may move at a time\n"
+     "  leader-zone: the zone in which balancing places the leaders (default: none)\n"
+     "\n"
+     "  dtctl catalog show\n"
+     "  dtctl catalog set balance yes moves-max 4\n"
+     "  dtctl catalog rebuild --dry-run\n",
+     dtctl_catalog_flags, 1, DTCTL_ARGUMENTS_MAX, dtctl_catalog},
     {"members", s_cluster, "",
      "list the members of the group, with their roles and replication lag",
      "The information comes from the leader. If no leader answers, dtctl shows only which nodes are\n"
@@ -403,6 +479,8 @@ const dtctl_command_t dtctl_commands[] = {
      "remove ID         remove a node from the group\n"
      "replace OLD NEW   add NEW and, once it has caught up, replace OLD with NEW in one change.\n"
      "                  OLD may be down\n"
+     "\n"
+     "This command changes one group. To change all groups of a node, use dtctl node.\n"
      "\n"
      "Start a new node with --join yes before you add it. A node that already hosts another group gets\n"
      "this group automatically, and needs no --peer or --service. If a member's address has changed,\n"
@@ -432,19 +510,6 @@ const dtctl_command_t dtctl_commands[] = {
      "transfer leadership to node ID, or to any suitable voter",
      "  dtctl transfer-leader 2\n",
      NULL, 0, 1, dtctl_transfer},
-    {"node", s_cluster, "settings [NAME...] | set NAME VALUE...",
-     "show a node's settings, or change them at run time",
-     "settings   print each setting's name, value and source. Settings marked `live` can be\n"
-     "           changed at run time\n"
-     "set        change settings immediately. A change lasts until the node restarts. With\n"
-     "           --keep, it is permanent. It overrides flags, environment variables and the\n"
-     "           configuration file. The value `default` removes the override\n"
-     "\n"
-     "  dtctl node settings\n"
-     "  dtctl node set log-level debug slow-request 20ms\n"
-     "  dtctl node set --all --keep client-writes-max 5000\n"
-     "  dtctl node set log-level default\n",
-     dtctl_node_flags, 1, DTCTL_ARGUMENTS_MAX, dtctl_node},
     {"level", s_cluster, "show|raise",
      "show the feature level of all groups, or raise it to finish an upgrade",
      "A group's feature level determines which features the group may use.\n"
@@ -476,10 +541,9 @@ const dtctl_command_t dtctl_commands[] = {
      "restart   restart a group on the nodes where it has failed, once you have repaired the disk.\n"
      "          With --on 3, restart the group on node 3 even if it has not failed there\n"
      "\n"
-     "dtctl directly contacts the members of the group given by --group, and any nodes given by --node.\n"
-     "`group ls` lists only those nodes and the groups that they host. If a node does not answer, run\n"
-     "the same command again to finish the job. To reach a node that is no longer a member, give its\n"
-     "addresses, as in `group rm 1 --on 3 --node 3=PEER,SERVICE`.\n"
+     "dtctl contacts each node directly, and learns the addresses from the cluster. Use --node for a\n"
+     "node that the cluster does not know. With --group, `group ls` lists only that group's nodes. If a\n"
+     "node does not answer, run the same command again to finish the job.\n"
      "\n"
      "Settings:\n"
      GROUP_SETTINGS_TABLE (SETTING_LINE)

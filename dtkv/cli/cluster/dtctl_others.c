@@ -1,0 +1,233 @@
+#include "dtkv/cli/cluster/dtctl_others.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "dtkv/cli/cluster/dtctl_group.h"
+
+enum { S_LINES_MAX = 5 }; // If more groups have the same trouble, one line lists them.
+
+void dtctl_others_init (dtctl_others_t *self, dtctl_t *ctl, const cluster_ids_t *down)
+{
+    // The reconciler's reports may be a moment old, and this command promises to ask each node.
+    admin_cluster_source_t source = dtctl_view_source (ctl, ADMIN_CLUSTER_SURVEY);
+    source.down = *down;
+    *self = (dtctl_others_t){.is_wanted = true};
+    self->code = admin_cluster_view (&self->view, &source);
+    self->health = cluster_health (&self->view.catalog);
+}
+
+void dtctl_others_deinit (dtctl_others_t *self)
+{
+    admin_cluster_deinit (&self->view);
+}
+
+void dtctl_others_output (const dtctl_others_t *self, dtctl_output_t *out)
+{
+    if (self->is_wanted && self->code == DT_SUCCESS &&
+        dtctl_output_format (out) == DTCTL_FORMAT_JSON) {
+        dtctl_output_number (out, "cluster_groups", self->view.catalog.groups_count);
+        dtctl_output_number (out, "cluster_groups_degraded", self->health.groups_degraded);
+        dtctl_output_number (out, "cluster_groups_unavailable", self->health.groups_unavailable);
+        dtctl_output_number (out, "cluster_nodes_down", self->health.nodes_down);
+        dtctl_output_signed (out, "cluster_tolerates", self->health.tolerates);
+        dtctl_output_bool (out, "cluster_complete", self->view.is_complete);
+    }
+}
+
+static dtctl_ids_t s_unhealthy_members (const cluster_catalog_t *catalog,
+                                        const cluster_group_t *group)
+{
+    dtctl_ids_t members = {0};
+    for (size_t i = 0; i < catalog->nodes_count; i++) {
+        const uint32_t id = catalog->nodes[i].id;
+        if (cluster_group_has (group, id) && !cluster_ids_has (&group->healthy, id)) {
+            dtctl_ids_add (&members, id);
+        }
+    }
+    return members;
+}
+
+static bool s_is_unavailable (const cluster_group_t *group)
+{
+    return group->leader == 0 || cluster_health_tolerates (group) < 0;
+}
+
+static void s_tell_group (const cluster_catalog_t *catalog, const cluster_group_t *group)
+{
+    dtctl_ids_t members = s_unhealthy_members (catalog, group);
+    const int tolerates = cluster_health_tolerates (group);
+    char outlook[64];
+    if (group->voters.count == 0) {
+        snprintf (outlook, sizeof outlook, "unavailable: it runs on no node that answered");
+    } else if (s_is_unavailable (group)) {
+        snprintf (outlook, sizeof outlook, "unavailable: it has no %s",
+                  tolerates < 0 ? "healthy quorum" : "leader");
+    } else {
+        snprintf (outlook, sizeof outlook, "degraded: it tolerates %d more failed voter%s",
+                  tolerates, dtctl_plural ((uint64_t) tolerates));
+    }
+    dtctl_complain ("group %" PRIu32 " is %s%s%s", group->id, outlook,
+                    members.count ? "; it is not healthy on " : "",
+                    members.count ? dtctl_ids_text (&members, "node") : "");
+}
+
+static void s_tell_groups (const cluster_catalog_t *catalog, bool unavailable)
+{
+    dtctl_ids_t groups = {0};
+    for (size_t i = 0; i < catalog->groups_count; i++) {
+        const cluster_group_t *group = &catalog->groups[i];
+        if (s_is_unavailable (group) == unavailable &&
+            (unavailable || s_unhealthy_members (catalog, group).count > 0)) {
+            dtctl_ids_add (&groups, group->id);
+        }
+    }
+    if (groups.count > S_LINES_MAX) {
+        dtctl_complain ("%" PRIu32 " groups are %s: %s. Check one with dtctl --group %" PRIu32
+                        " cluster",
+                        groups.count, unavailable ? "unavailable" : "degraded",
+                        dtctl_ids_text (&groups, "group"), groups.ids[0]);
+        return;
+    }
+    for (uint32_t i = 0; i < groups.count; i++) {
+        s_tell_group (catalog, cluster_catalog_group (catalog, groups.ids[i]));
+    }
+}
+
+// Returns the number of nodes that belong to the cluster.
+static uint32_t s_tell_nodes (const cluster_catalog_t *catalog)
+{
+    dtctl_ids_t down = {0}, idle = {0}, waiting = {0};
+    uint32_t count = 0;
+    for (size_t i = 0; i < catalog->nodes_count; i++) {
+        const cluster_node_t *node = &catalog->nodes[i];
+        const bool has_replicas = cluster_health_share (catalog, node->id).replicas > 0;
+        const bool belongs = has_replicas || (node->state != CLUSTER_NODE_NEW &&
+                                              node->state != CLUSTER_NODE_REMOVED);
+        count += belongs;
+        if (belongs && !node->is_up) {
+            dtctl_ids_add (has_replicas ? &down : &idle, node->id);
+        } else if (node->state == CLUSTER_NODE_NEW && node->is_up) {
+            dtctl_ids_add (&waiting, node->id);
+        }
+    }
+    if (down.count > 0) {
+        dtctl_complain ("no answer from %s. Start a node that is down, or move its replicas with "
+                        "dtctl node replace or dtctl node remove",
+                        dtctl_ids_text (&down, "node"));
+    }
+    if (idle.count > 0) {
+        dtctl_view_remark ("note: down, but without replicas: %s", dtctl_ids_text (&idle, "node"));
+    }
+    if (waiting.count > 0) {
+        dtctl_view_remark ("note: waiting for dtctl node add: %s",
+                           dtctl_ids_text (&waiting, "node"));
+    }
+    return count;
+}
+
+static void s_tell_notes (const dtctl_others_t *self)
+{
+    const cluster_catalog_t *catalog = &self->view.catalog;
+    if (catalog->generation != 0 && catalog->reconciler == 0) {
+        dtctl_view_remark ("note: the cluster's catalog has no quorum, so plans cannot run; see "
+                           "dtctl catalog show");
+    }
+    if (self->health.groups_at_zone_risk > 0) {
+        dtctl_view_remark ("note: %" PRIu32 " group%s would not survive the loss of one zone; "
+                           "dtctl balance spreads the replicas over the zones",
+                           self->health.groups_at_zone_risk,
+                           dtctl_plural (self->health.groups_at_zone_risk));
+    }
+    dtctl_ids_t plans = {0};
+    for (size_t i = 0; i < catalog->plans_count; i++) {
+        if (!cluster_plan_has_ended (&catalog->plans[i])) {
+            dtctl_ids_add (&plans, (uint32_t) catalog->plans[i].id);
+        }
+    }
+    if (plans.count > 0) {
+        dtctl_view_remark ("note: in progress: %s; see dtctl plan ls",
+                           dtctl_ids_text (&plans, "plan"));
+    }
+}
+
+int dtctl_others_tell (const dtctl_others_t *self)
+{
+    if (!self->is_wanted) {
+        return 0;
+    }
+    if (self->code != DT_SUCCESS) {
+        dtctl_complain ("the other groups were not checked, because no node answered");
+        return DTCTL_EXIT_UNAVAILABLE;
+    }
+    const cluster_catalog_t *catalog = &self->view.catalog;
+    const cluster_health_t *health = &self->health;
+    if (catalog->groups_count > 1) { // The lines about the members say all about a sole group.
+        s_tell_groups (catalog, true);
+        s_tell_groups (catalog, false);
+    }
+    const uint32_t nodes = s_tell_nodes (catalog);
+    dtctl_view_tell_gaps (&self->view);
+    s_tell_notes (self);
+    if (nodes > 1 && health->tolerates >= 0) {
+        char weakest[48] = "";
+        if (catalog->groups_count > 1) {
+            snprintf (weakest, sizeof weakest, " (the limit is set by group %" PRIu32 ")",
+                      health->weakest_group);
+        }
+        dtctl_view_remark ("the cluster has %zu group%s on %" PRIu32
+                           " nodes, and tolerates %d more failed node%s%s",
+                           catalog->groups_count, dtctl_plural (catalog->groups_count), nodes,
+                           health->tolerates, dtctl_plural ((uint64_t) health->tolerates), weakest);
+    }
+    // A silent node without replicas is only a note. Running out of time is a failure.
+    const bool is_cut_short = !self->view.is_complete && self->view.nodes_silent == 0;
+    return health->groups_degraded > 0 || health->groups_unavailable > 0 || is_cut_short
+               ? DTCTL_EXIT_UNAVAILABLE
+               : 0;
+}
+
+void dtctl_others_name_groups (dtctl_t *ctl, dtctl_others_change_t change,
+                               const dt_group_node_t *node, uint32_t successor)
+{
+    // No other group may lead to the node any more, so the survey is given its address.
+    admin_cluster_source_t source = dtctl_view_source (ctl, ADMIN_CLUSTER_FRESH);
+    source.endpoints = node->service[0] ? node->service : ctl->endpoints;
+    admin_cluster_t view = {0};
+    const uint32_t changed = dtctl_group_id (ctl);
+    const bool is_known = admin_cluster_view (&view, &source) == DT_SUCCESS;
+    dtctl_ids_t groups = {0};
+    for (size_t i = 0; i < view.catalog.groups_count; i++) {
+        const cluster_group_t *group = &view.catalog.groups[i];
+        if (group->id != changed && cluster_group_has (group, node->id)) {
+            dtctl_ids_add (&groups, group->id);
+        }
+    }
+    char advice[160];
+    if (change == DTCTL_OTHERS_REMOVED) {
+        snprintf (advice, sizeof advice,
+                  "To take it out of all groups, run dtctl node remove %" PRIu32, node->id);
+    } else if (change == DTCTL_OTHERS_REPLACED) {
+        snprintf (advice, sizeof advice,
+                  "To replace it in all groups, run dtctl node replace %" PRIu32 " %" PRIu32,
+                  node->id, successor);
+    } else {
+        snprintf (advice, sizeof advice,
+                  "Each group records the address: repeat this command with --group for each of "
+                  "them, and check with dtctl node ls");
+    }
+    dtctl_output_flush (ctl->out);
+    if (groups.count > 0) {
+        dtctl_view_remark ("note: this command changes one group, and node %" PRIu32
+                           " is also a member of %s. %s",
+                           node->id, dtctl_ids_text (&groups, "group"), advice);
+    }
+    if (is_known) {
+        dtctl_view_tell_gaps (&view);
+    } else {
+        dtctl_view_remark ("note: dtctl could not find out whether node %" PRIu32
+                           " is a member of further groups; check with dtctl node ls",
+                           node->id);
+    }
+    admin_cluster_deinit (&view);
+}

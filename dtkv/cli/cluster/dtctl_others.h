@@ -1,0 +1,41 @@
+// dtctl_others - what the commands about one group say about the cluster's other groups.
+//
+// All of it goes to standard error or into new JSON fields, so their released output is unchanged.
+
+#ifndef DTCTL_OTHERS_H
+#define DTCTL_OTHERS_H
+
+#include "dtkv/cli/cluster/dtctl_view.h"
+#include "dtkv/client/dt_client_group.h"
+#include "dtkv/cluster/cluster_health.h"
+
+// The judgement of all groups, for `dtctl cluster`. All zero means that none was asked for.
+typedef struct {
+    bool is_wanted;
+    int code; // Of the survey. The rest is valid if it has succeeded.
+    admin_cluster_t view;
+    cluster_health_t health;
+} dtctl_others_t;
+
+// Survey the cluster, without waiting again for the nodes in `down`.
+void dtctl_others_init (dtctl_others_t *self, dtctl_t *ctl, const cluster_ids_t *down);
+void dtctl_others_deinit (dtctl_others_t *self);
+
+// Add the fields about the whole cluster to a JSON record.
+void dtctl_others_output (const dtctl_others_t *self, dtctl_output_t *out);
+
+// Name the groups and nodes in trouble, and sum up. Returns the exit code.
+int dtctl_others_tell (const dtctl_others_t *self);
+
+typedef enum {
+    DTCTL_OTHERS_REMOVED,  // `member remove`
+    DTCTL_OTHERS_REPLACED, // `member replace`
+    DTCTL_OTHERS_MOVED,    // `member add` with a new address
+} dtctl_others_change_t;
+
+// After a change of one group, name the other groups that have the node, and the command that
+// changes them all. `successor` is only for DTCTL_OTHERS_REPLACED.
+void dtctl_others_name_groups (dtctl_t *ctl, dtctl_others_change_t change,
+                               const dt_group_node_t *node, uint32_t successor);
+
+#endif // DTCTL_OTHERS_H

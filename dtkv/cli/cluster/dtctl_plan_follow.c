@@ -1,0 +1,176 @@
+// dtctl_plan_follow - waits for a plan to end, and shows its progress on standard error.
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
+
+#include "dtkv/cli/cluster/dtctl_group.h"
+#include "dtkv/cli/cluster/dtctl_plan.h"
+#include "dtkv/cli/text/dtctl_text.h"
+#include "dtkv/cluster/cluster_planner.h"
+
+enum {
+    S_POLL_MS = 200,
+    S_ASK_MS = 2000,       // A node waits for about a second for the reconciler.
+    S_SILENCE_MS = 3000,   // An election takes less time, and is not worth a remark.
+    S_GIVE_UP_MS = 60000,  // Without an answer from a reconciler.
+    S_LINE_MIN_MS = 1000,  // Between two lines, if the output is not a terminal.
+    S_LINE_MAX_MS = 60000, // Then a line is repeated, so that a log shows that dtctl still waits.
+    S_BAR_WIDTH = 20,
+};
+
+typedef struct {
+    bool is_terminal;
+    bool has_bar;                      // The cursor is at the end of the bar.
+    char last[3 * CLUSTER_TEXT_BYTES]; // The line that was printed last.
+    uint64_t last_ms;                  // When it was printed.
+} s_progress_t;
+
+static void s_clear (s_progress_t *self)
+{
+    if (self->has_bar) {
+        fputs ("\r\033[K", stderr);
+        self->has_bar = false;
+    }
+}
+
+// A line that wraps could not be written over, so it is cut at the terminal's width.
+static void s_draw_bar (s_progress_t *self, const cluster_plan_t *plan, const char *text)
+{
+    struct winsize size = {0};
+    size_t columns =
+        ioctl (STDERR_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col ? size.ws_col : 80;
+    uint64_t filled =
+        plan->steps_total ? (uint64_t) plan->steps_done * S_BAR_WIDTH / plan->steps_total : 0;
+    dt_buffer_t line = {0};
+    for (uint64_t i = 0; i < S_BAR_WIDTH; i++) {
+        dt_buffer_printf (&line, "%s%c", i ? "" : "[", i < filled ? '#' : '-');
+    }
+    dt_buffer_printf (&line, "] ");
+    dtctl_text_controls (&line, text, strlen (text));
+    // No character is wider than it is long. The cut must not split a UTF-8 sequence.
+    size_t bytes = line.bytes < columns ? line.bytes : columns - 1;
+    while (bytes > 0 && bytes < line.bytes && (line.data[bytes] & 0xc0) == 0x80) {
+        bytes--;
+    }
+    fprintf (stderr, "\r\033[K%.*s", (int) bytes, (const char *) line.data);
+    dt_buffer_deinit (&line);
+    self->has_bar = true;
+}
+
+static void s_show (s_progress_t *self, const cluster_plan_t *plan, bool is_cut_off)
+{
+    char step[CLUSTER_TEXT_BYTES] = "";
+    if (plan->steps_count > 0) {
+        cluster_step_describe (&plan->steps[0], step);
+    }
+    const char *detail = is_cut_off         ? "waiting for the cluster's catalog to answer"
+                         : plan->message[0] ? plan->message
+                                            : step;
+    char text[sizeof self->last];
+    snprintf (text, sizeof text, "plan %" PRIu64 " %s, %" PRIu32 "/%" PRIu32 " steps%s%s", plan->id,
+              cluster_plan_state_name (plan->state), plan->steps_done, plan->steps_total,
+              *detail ? ": " : "", detail);
+    const uint64_t age_ms = dtctl_now_ms () - self->last_ms;
+    if (self->is_terminal) {
+        s_draw_bar (self, plan, text);
+    } else if (!self->last[0] ||
+               age_ms >= (strcmp (text, self->last) != 0 ? S_LINE_MIN_MS : S_LINE_MAX_MS)) {
+        dtctl_view_remark ("%s", text);
+        memcpy (self->last, text, sizeof text);
+        self->last_ms = dtctl_now_ms ();
+    }
+}
+
+typedef enum {
+    S_NEWS_FRESH,  // The plan is up to date.
+    S_NEWS_SILENT, // No reconciler has answered.
+    S_NEWS_GONE,   // The reconciler does not have the plan.
+} s_news_t;
+
+static s_news_t s_poll (dtctl_reconciler_t *reconciler, cluster_plan_t *plan)
+{
+    cluster_catalog_t catalog = {0};
+    admin_cluster_call_t call = {.client = reconciler->call.client, .timeout_ms = S_ASK_MS};
+    s_news_t news = S_NEWS_SILENT;
+    if (admin_cluster_get (&call, ADMIN_CLUSTER_PLANS, &catalog) == DT_SUCCESS) {
+        const cluster_plan_t *found = cluster_catalog_plan (&catalog, plan->id);
+        // A rebuilt catalog may give the same id to another plan.
+        bool is_same =
+            found && found->token == plan->token && found->created_ms == plan->created_ms;
+        // A node's copy may be old, but the end of a plan is final.
+        if (is_same && (catalog.reconciler != 0 || cluster_plan_has_ended (found))) {
+            *plan = *found;
+            news = S_NEWS_FRESH;
+        } else if (catalog.reconciler != 0) {
+            news = S_NEWS_GONE;
+        }
+    }
+    cluster_catalog_deinit (&catalog);
+    return news;
+}
+
+static int s_leave (const cluster_plan_t *plan, const char *why, int exit_code)
+{
+    dtctl_complain ("%s. Plan %" PRIu64 " continues in the cluster: follow it with dtctl plan "
+                    "follow %" PRIu64 ", or cancel it with dtctl plan cancel %" PRIu64,
+                    why, plan->id, plan->id, plan->id);
+    return exit_code;
+}
+
+static int s_judge (const cluster_plan_t *plan, cluster_plan_state_t wanted)
+{
+    if (plan->state == wanted) {
+        return 0;
+    }
+    if (plan->state == CLUSTER_PLAN_DONE) {
+        dtctl_complain ("plan %" PRIu64 " was done before it could be cancelled", plan->id);
+        return DTCTL_EXIT_PRECONDITION;
+    }
+    const bool is_cancelled = plan->state == CLUSTER_PLAN_CANCELLED;
+    dtctl_complain ("plan %" PRIu64 " %s after %" PRIu32 " step%s%s%s", plan->id,
+                    is_cancelled ? "was cancelled" : "has failed", plan->steps_done,
+                    dtctl_plural (plan->steps_done), plan->message[0] ? ": " : "", plan->message);
+    return is_cancelled ? DTCTL_EXIT_PRECONDITION : DTCTL_EXIT_ERROR;
+}
+
+int dtctl_plan_follow (dtctl_reconciler_t *reconciler, cluster_plan_t *plan,
+                       cluster_plan_state_t wanted, uint64_t wait_ms)
+{
+    s_progress_t progress = {.is_terminal = isatty (STDERR_FILENO) != 0};
+    const uint64_t start_ms = dtctl_now_ms ();
+    uint64_t heard_ms = start_ms;
+    s_news_t news = S_NEWS_FRESH;
+    while (!cluster_plan_has_ended (plan) && news != S_NEWS_GONE && !dtctl_interrupted () &&
+           dtctl_now_ms () - start_ms < wait_ms && dtctl_now_ms () - heard_ms < S_GIVE_UP_MS) {
+        s_show (&progress, plan, dtctl_now_ms () - heard_ms >= S_SILENCE_MS);
+        if (news == S_NEWS_FRESH) {
+            dtctl_nap (S_POLL_MS);
+        } else {
+            dtctl_reconciler_turn (reconciler);
+        }
+        news = s_poll (reconciler, plan);
+        heard_ms = news == S_NEWS_SILENT ? heard_ms : dtctl_now_ms ();
+    }
+    s_clear (&progress);
+    if (cluster_plan_has_ended (plan)) {
+        return s_judge (plan, wanted);
+    }
+    if (news == S_NEWS_GONE) {
+        dtctl_complain ("plan %" PRIu64
+                        " is no longer in the catalog, which may have been rebuilt. "
+                        "Check the result with dtctl node ls, and repeat the command if necessary",
+                        plan->id);
+        return DTCTL_EXIT_UNKNOWN;
+    }
+    if (dtctl_interrupted ()) {
+        return s_leave (plan, "interrupted", DTCTL_EXIT_SIGNAL);
+    }
+    return s_leave (plan,
+                    dtctl_now_ms () - start_ms >= wait_ms
+                        ? "the time given by --wait has passed"
+                        : "the cluster's catalog has not answered for a minute",
+                    DTCTL_EXIT_UNKNOWN);
+}

@@ -1,0 +1,276 @@
+// dtctl_plan_submit - the commands that start a plan: node add, drain, remove, replace, and balance.
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "base/dt_env_posix.h"
+#include "dtkv/cli/cluster/dtctl_group.h"
+#include "dtkv/cli/cluster/dtctl_plan.h"
+#include "dtkv/cli/text/dtctl_parse.h"
+#include "dtkv/cluster/cluster_health.h"
+#include "dtkv/cluster/cluster_planner.h"
+
+enum { S_POLL_MS = 200 };
+
+const dtctl_flag_t dtctl_balance_flags[] = {
+    {"replicas", 0, "NUMBER", "also add voters to each group that has fewer than this number",
+     false},
+    {"leaders-only", 0, NULL, "only transfer leadership, and move no replicas", false},
+    {"dry-run", 'n', NULL, "only show the steps, and the failures tolerated before and after",
+     false},
+    {"no-wait", 0, NULL, "start the plan, print its id and exit", false},
+    {"wait", 'w', "DURATION", "stop waiting after this time, with exit code 7 (default: no limit)",
+     false},
+    {0},
+};
+
+typedef struct {
+    dtctl_t *ctl;
+    cluster_goal_t goal;
+    uint64_t token; // The same in every attempt, so that they start one plan.
+    uint64_t wait_ms;
+    dtctl_reconciler_t reconciler;
+    cluster_node_t admitted; // The node that the goal admits. Its id is 0 if there is none.
+    admin_cluster_proposal_t proposal;
+} s_work_t;
+
+// Read a fresh view. A node that has just started needs a moment to introduce itself.
+static int s_read (s_work_t *self)
+{
+    dtctl_reconciler_t *reconciler = &self->reconciler;
+    const uint32_t id = reconciler->admitted;
+    const uint64_t deadline_ms = dtctl_now_ms () + self->ctl->timeout_ms;
+    for (;;) {
+        int code = dtctl_reconciler_read (reconciler, ADMIN_CLUSTER_FRESH);
+        if (code != DT_SUCCESS) {
+            return dtctl_reconciler_fail (reconciler, code);
+        }
+        const cluster_node_t *node = cluster_catalog_node (&reconciler->catalog, id);
+        const bool is_late = dtctl_now_ms () >= deadline_ms;
+        // The reconciler has the better words for a node that is known but cannot be used.
+        if (id == 0 || (node && (node->is_up || node->state == CLUSTER_NODE_REMOVED || is_late))) {
+            self->admitted = node ? *node : (cluster_node_t){0};
+            return 0;
+        }
+        if (is_late) {
+            dtctl_complain ("node %" PRIu32 " has not contacted the cluster. Start it with the "
+                            "cluster key and the address of a member, and check its log. To wait "
+                            "longer for it, raise --timeout",
+                            id);
+            return DTCTL_EXIT_NOT_FOUND;
+        }
+        dtctl_nap (S_POLL_MS);
+    }
+}
+
+static void s_introduce (const cluster_node_t *node)
+{
+    char key[2 * CLUSTER_KEY_BYTES + 1];
+    dtctl_node_key_text (node, key);
+    dtctl_view_remark ("node %" PRIu32 " is at %s (clients: %s), version %s%s%s, %s%s", node->id,
+                       node->peer, node->service, node->version[0] ? node->version : "unknown",
+                       node->zone[0] ? ", zone " : "", node->zone,
+                       *key ? "node key " : "without a node key", key);
+}
+
+static void s_output_admitted (const s_work_t *self)
+{
+    dtctl_output_t *out = self->ctl->out;
+    if (self->admitted.id != 0 && dtctl_output_format (out) == DTCTL_FORMAT_JSON) {
+        char key[2 * CLUSTER_KEY_BYTES + 1];
+        dtctl_node_key_text (&self->admitted, key);
+        dtctl_output_text (out, "peer", self->admitted.peer);
+        dtctl_output_text (out, "service", self->admitted.service);
+        dtctl_output_text (out, "key", key);
+    }
+}
+
+static void s_describe_tolerance (int tolerates, char *text, size_t room)
+{
+    if (tolerates < 0) {
+        snprintf (text, room, "a group has no quorum");
+    } else {
+        snprintf (text, room, "tolerates %d more failed node%s", tolerates,
+                  dtctl_plural ((uint64_t) tolerates));
+    }
+}
+
+// A table has a row for each step. The JSON record holds the steps and the summary.
+static void s_show_dry_run (s_work_t *self)
+{
+    dtctl_t *ctl = self->ctl;
+    const admin_cluster_proposal_t *proposal = &self->proposal;
+    cluster_catalog_t *catalog = &self->reconciler.catalog;
+    const bool is_table = dtctl_output_format (ctl->out) == DTCTL_FORMAT_TABLE;
+    const int before = cluster_health (catalog).tolerates;
+    char text[CLUSTER_TEXT_BYTES];
+    for (size_t i = 0; i < proposal->steps_count; i++) {
+        cluster_step_describe (&proposal->steps[i], text);
+        dtctl_view_print (ctl, "%s", text);
+        cluster_planner_assume (catalog, &proposal->steps[i]);
+        if (is_table) {
+            dtctl_output_begin (ctl->out);
+            dtctl_plan_output_step (ctl->out, &proposal->steps[i]);
+            dtctl_output_end (ctl->out);
+        }
+    }
+    const int after = cluster_health (catalog).tolerates;
+    const bool is_cut = proposal->plan.steps_total > proposal->steps_count;
+    const size_t total = is_cut ? proposal->plan.steps_total : proposal->steps_count;
+    dtctl_plan_describe (&self->goal, text);
+    if (!is_table) {
+        dtctl_output_begin (ctl->out);
+        dtctl_output_text (ctl->out, "goal", text);
+        dtctl_output_number (ctl->out, "steps_total", total);
+        dtctl_plan_output_steps (ctl->out, "steps", proposal->steps, proposal->steps_count);
+        dtctl_output_signed (ctl->out, "tolerates_before", before);
+        dtctl_output_signed (ctl->out, "tolerates_after", after);
+        dtctl_output_text (ctl->out, "warning", proposal->warning);
+        s_output_admitted (self);
+        dtctl_output_end (ctl->out);
+        dtctl_output_flush (ctl->out);
+    }
+    dtctl_view_remark ("dry run (%s): %zu step%s; nothing was changed", text, total,
+                       dtctl_plural (total));
+    s_describe_tolerance (before, text, sizeof text);
+    dtctl_view_remark ("before: %s", text);
+    s_describe_tolerance (after, text, sizeof text);
+    dtctl_view_remark ("after%s: %s", is_cut ? " the steps that are listed" : "", text);
+}
+
+static int s_carry_out (s_work_t *self)
+{
+    dtctl_t *ctl = self->ctl;
+    cluster_plan_t *plan = &self->proposal.plan;
+    int rc = 0;
+    if (cluster_plan_has_ended (plan) || !dtctl_args_has (&ctl->args, "no-wait")) {
+        rc = dtctl_plan_follow (&self->reconciler, plan, CLUSTER_PLAN_DONE, self->wait_ms);
+    } else {
+        dtctl_view_remark ("follow the plan with dtctl plan follow %" PRIu64, plan->id);
+    }
+    dtctl_plan_print_state (ctl, plan);
+    dtctl_output_begin (ctl->out);
+    dtctl_plan_output (ctl->out, plan);
+    s_output_admitted (self);
+    dtctl_output_end (ctl->out);
+    return rc;
+}
+
+static int s_send (admin_cluster_call_t *call, void *context)
+{
+    s_work_t *self = context;
+    return admin_cluster_submit (call, &self->goal, self->token, &self->proposal);
+}
+
+static int s_submit (s_work_t *self)
+{
+    dtctl_reconciler_t *reconciler = &self->reconciler;
+    dt_env_t env;
+    dt_env_posix_init (&env, STDERR_FILENO, DT_LOG_ERROR);
+    self->token = env.entropy (&env) | 1;
+    if (self->admitted.id != 0) {
+        s_introduce (&self->admitted);
+    }
+    // From here on a plan may exist, and the user must hear about it even after Ctrl-C.
+    dtctl_catch_signals ();
+    reconciler->call.is_dry_run = dtctl_args_has (&self->ctl->args, "dry-run");
+    int code = dtctl_reconciler_ask (reconciler, s_send, self);
+    if (code != DT_SUCCESS) {
+        return dtctl_reconciler_fail (reconciler, code);
+    }
+    if (self->proposal.warning[0]) {
+        dtctl_complain ("warning: %s", self->proposal.warning);
+    }
+    if (reconciler->call.is_dry_run) {
+        s_show_dry_run (self);
+        return 0;
+    }
+    return s_carry_out (self);
+}
+
+static int s_run (dtctl_t *ctl, const cluster_goal_t *goal)
+{
+    s_work_t self = {.ctl = ctl, .goal = *goal};
+    int rc = dtctl_plan_take_wait (ctl, &self.wait_ms);
+    rc = rc ? rc : dtctl_reconciler_init (&self.reconciler, ctl);
+    self.reconciler.admitted = goal->kind == CLUSTER_PLAN_ADD ? goal->node : goal->successor;
+    rc = rc ? rc : s_read (&self);
+    rc = rc ? rc : s_submit (&self);
+    free (self.proposal.steps);
+    dtctl_reconciler_deinit (&self.reconciler);
+    return rc;
+}
+
+static int s_take_node (dtctl_t *self, size_t argument, uint32_t *id)
+{
+    const char *text = self->args.arguments[argument];
+    uint64_t number = 0;
+    if (dtctl_parse_number (text, UINT32_MAX, &number) != 0 || number == 0) {
+        return dtctl_usage (self, "'%s': a node id must be a number, 1 or higher", text);
+    }
+    *id = (uint32_t) number;
+    return 0;
+}
+
+// `opposite` is the flag that forbids new replicas.
+static int s_take_replicas (dtctl_t *self, const char *opposite, uint32_t *replicas)
+{
+    const char *text = dtctl_args_value (&self->args, "replicas");
+    uint64_t number = 0;
+    if (text && (dtctl_parse_number (text, CLUSTER_MEMBERS_MAX, &number) != 0 || number == 0)) {
+        return dtctl_usage (self, "--replicas %s: give a number from 1 to %d", text,
+                            CLUSTER_MEMBERS_MAX);
+    }
+    *replicas = (uint32_t) number;
+    return dtctl_verb_refuse_both (self, "replicas", opposite);
+}
+
+int dtctl_node_add (dtctl_t *self)
+{
+    cluster_goal_t goal = {.kind = CLUSTER_PLAN_ADD,
+                           .flags = dtctl_args_has (&self->args, "empty") ? CLUSTER_PLAN_EMPTY : 0};
+    int rc = s_take_node (self, 1, &goal.node);
+    rc = rc ? rc : s_take_replicas (self, "empty", &goal.replicas);
+    return rc ? rc : s_run (self, &goal);
+}
+
+static int s_vacate (dtctl_t *self, cluster_plan_kind_t kind)
+{
+    cluster_goal_t goal = {
+        .kind = kind, .flags = dtctl_args_has (&self->args, "shrink") ? CLUSTER_PLAN_SHRINK : 0};
+    int rc = s_take_node (self, 1, &goal.node);
+    return rc ? rc : s_run (self, &goal);
+}
+
+int dtctl_node_drain (dtctl_t *self)
+{
+    return s_vacate (self, CLUSTER_PLAN_DRAIN);
+}
+
+int dtctl_node_remove (dtctl_t *self)
+{
+    return s_vacate (self, CLUSTER_PLAN_REMOVE);
+}
+
+int dtctl_node_replace (dtctl_t *self)
+{
+    cluster_goal_t goal = {.kind = CLUSTER_PLAN_REPLACE};
+    int rc = s_take_node (self, 1, &goal.node);
+    rc = rc ? rc : s_take_node (self, 2, &goal.successor);
+    if (rc == 0 && goal.node == goal.successor) {
+        rc = dtctl_usage (self, "node replace OLD NEW: give two different node ids");
+    }
+    return rc ? rc : s_run (self, &goal);
+}
+
+int dtctl_balance (dtctl_t *self)
+{
+    cluster_goal_t goal = {
+        .kind = CLUSTER_PLAN_BALANCE,
+        .flags = dtctl_args_has (&self->args, "leaders-only") ? CLUSTER_PLAN_LEADERS_ONLY : 0};
+    int rc = dtctl_verb_refuse_group (self);
+    rc = rc ? rc : s_take_replicas (self, "leaders-only", &goal.replicas);
+    return rc ? rc : s_run (self, &goal);
+}

@@ -1,0 +1,150 @@
+#include "dtkv/cli/cluster/dtctl_reconciler.h"
+
+#include <stdio.h>
+
+#include "dtkv/cli/cluster/dtctl_group.h"
+
+enum { S_PAUSE_MS = 200, S_CONNECT_MS = 1000 };
+
+int dtctl_reconciler_init (dtctl_reconciler_t *self, dtctl_t *ctl)
+{
+    int rc = dtctl_connect (ctl);
+    *self = (dtctl_reconciler_t){.ctl = ctl,
+                                 .call = {.client = ctl->client, .timeout_ms = ctl->timeout_ms}};
+    return rc;
+}
+
+void dtctl_reconciler_deinit (dtctl_reconciler_t *self)
+{
+    dt_client_close (&self->own);
+    cluster_catalog_deinit (&self->catalog);
+}
+
+bool dtctl_reconciler_may_recover (int code)
+{
+    return code == DT_NO_QUORUM || code == DT_OUTCOME_UNKNOWN ||
+           dtctl_exit_of (code, DT_OUTCOME_NOT_DONE) == DTCTL_EXIT_UNAVAILABLE;
+}
+
+// The next node in turn. NULL stands for the command's own endpoints, which have a turn too.
+static const cluster_node_t *s_next_node (dtctl_reconciler_t *self)
+{
+    for (;;) {
+        size_t place = self->turns++ % (self->catalog.nodes_count + 1);
+        if (place == self->catalog.nodes_count) {
+            return NULL;
+        }
+        // A node that has only introduced itself is not trusted, so it is not asked either.
+        const cluster_node_t *node = &self->catalog.nodes[place];
+        if (node->service[0] && node->state != CLUSTER_NODE_REMOVED &&
+            (node->state != CLUSTER_NODE_NEW || node->id == self->admitted)) {
+            return node;
+        }
+    }
+}
+
+void dtctl_reconciler_turn (dtctl_reconciler_t *self)
+{
+    dtctl_t *ctl = self->ctl;
+    dtctl_nap (S_PAUSE_MS);
+    const cluster_node_t *node = s_next_node (self);
+    dt_client_options_t options;
+    dt_client_options_init (&options);
+    options.endpoints = node ? node->service : ctl->endpoints;
+    options.name = "dtctl plan"; // It must not share the connections of the command's client.
+    options.connect_timeout_ms = S_CONNECT_MS;
+    dt_client_t *client = NULL;
+    dt_limits_t limits;
+    char error[DTCTL_ERROR_BYTES];
+    if (dtctl_open (&ctl->secret, &client, &options, error, sizeof error) == DT_SUCCESS &&
+        dt_client_limits (client, &limits) == DT_SUCCESS &&
+        limits.cluster_id == ctl->limits.cluster_id) {
+        dt_client_close (&self->own);
+        self->call.client = self->own = client;
+    } else {
+        dt_client_close (&client);
+    }
+}
+
+int dtctl_reconciler_read (dtctl_reconciler_t *self, uint32_t flags)
+{
+    const uint64_t deadline_ms = dtctl_now_ms () + self->ctl->timeout_ms;
+    bool has_copy = false;
+    for (;;) {
+        int code = admin_cluster_get (&self->call, flags, &self->catalog);
+        if (code == DT_SUCCESS && self->catalog.reconciler != 0) {
+            return DT_SUCCESS;
+        }
+        has_copy |= code == DT_SUCCESS;
+        if (!has_copy && !dtctl_reconciler_may_recover (code)) {
+            return code;
+        }
+        if (dtctl_now_ms () >= deadline_ms || dtctl_interrupted ()) {
+            return has_copy ? DT_NO_QUORUM : code;
+        }
+        dtctl_reconciler_turn (self);
+    }
+}
+
+int dtctl_reconciler_ask (dtctl_reconciler_t *self, dtctl_reconciler_request_fn *request,
+                          void *context)
+{
+    // The first attempt may use up one timeout on a node that has just died.
+    const uint64_t deadline_ms = dtctl_now_ms () + 2 * (uint64_t) self->ctl->timeout_ms;
+    for (bool is_repeated = false;; is_repeated = true) {
+        int code = request (&self->call, context);
+        // A node of an older release may be among those that the command turns to.
+        if (!dtctl_reconciler_may_recover (code) &&
+            !(is_repeated && code == DT_UNKNOWN_OPERATION)) {
+            return code;
+        }
+        // Even NO_QUORUM leaves a doubt, because the reconciler may have died after its commit.
+        if (dtctl_now_ms () >= deadline_ms || dtctl_interrupted ()) {
+            return self->call.is_dry_run ? DT_TIMEOUT : DT_OUTCOME_UNKNOWN;
+        }
+        dtctl_reconciler_turn (self);
+    }
+}
+
+int dtctl_reconciler_fail (const dtctl_reconciler_t *self, int code)
+{
+    const dtctl_t *ctl = self->ctl;
+    char action[64];
+    snprintf (action, sizeof action, "%s%s%s", ctl->command->name,
+              ctl->args.arguments_count ? " " : "",
+              ctl->args.arguments_count ? ctl->args.arguments[0] : "");
+    if (code == DT_UNKNOWN_OPERATION) {
+        dtctl_complain ("%s: node %u has no cluster catalog, because it runs alone without the "
+                        "setting `replicate`, or is older than version 0.3.0",
+                        action, ctl->limits.node_id);
+        return DTCTL_EXIT_PRECONDITION;
+    }
+    if (code == DT_NO_QUORUM && self->catalog.generation == 0) {
+        dtctl_complain ("%s: the cluster has no catalog yet. It gets one when it has two or more "
+                        "nodes, and most voters of the first group run version 0.3.0 or later",
+                        action);
+        return DTCTL_EXIT_UNAVAILABLE;
+    }
+    if (code == DT_NO_QUORUM) {
+        dtctl_ids_t voters = {0};
+        for (uint32_t i = 0; i < self->catalog.group.voters.count; i++) {
+            dtctl_ids_add (&voters, self->catalog.group.voters.ids[i]);
+        }
+        dtctl_complain ("%s: the cluster's catalog has no quorum. Start a majority of its voters "
+                        "(%s), or run dtctl catalog rebuild if they are lost for good",
+                        action, dtctl_ids_text (&voters, "node"));
+        return DTCTL_EXIT_UNAVAILABLE;
+    }
+    if (code == DT_OUTCOME_UNKNOWN) {
+        dtctl_complain ("%s: the request was not confirmed, but it may have taken effect; check "
+                        "with dtctl plan ls and dtctl catalog show",
+                        action);
+        return DTCTL_EXIT_UNKNOWN;
+    }
+    if (code == DT_MALFORMED && !self->call.why[0]) {
+        return dtctl_fail_answer (action);
+    }
+    const dt_result_t result = {
+        .code = code, .outcome = DT_OUTCOME_NOT_DONE, .message = dt_text (self->call.why)};
+    return dtctl_fail (action, dt_bytes (NULL, 0), code, &result);
+}

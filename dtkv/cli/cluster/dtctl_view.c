@@ -1,0 +1,216 @@
+#include "dtkv/cli/cluster/dtctl_view.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "dtkv/cli/text/dtctl_text.h"
+
+// dtctl_open records what it learns in the secret, so each thread works on a copy.
+static int s_open (void *context, dt_client_t **client_p, const dt_client_options_t *options)
+{
+    const dtctl_t *self = context;
+    dtctl_secret_t secret;
+    char error[DTCTL_ERROR_BYTES];
+    dtctl_secret_copy (&secret, &self->secret);
+    int code = dtctl_open (&secret, client_p, options, error, sizeof error);
+    dtctl_secret_deinit (&secret);
+    return code;
+}
+
+admin_cluster_source_t dtctl_view_source (dtctl_t *self, uint32_t flags)
+{
+    return (admin_cluster_source_t){.client = self->client,
+                                    .endpoints = self->endpoints,
+                                    .open = s_open,
+                                    .context = self,
+                                    .flags = flags,
+                                    .timeout_ms = self->timeout_ms};
+}
+
+int dtctl_view_get (dtctl_t *self, uint32_t flags, admin_cluster_t *view)
+{
+    int rc = self->client ? 0 : dtctl_connect (self);
+    if (rc != 0) {
+        return rc;
+    }
+    const admin_cluster_source_t source = dtctl_view_source (self, flags);
+    int code = admin_cluster_view (view, &source);
+    return code == DT_SUCCESS ? 0
+                              : dtctl_fail (self->command->name, dt_bytes (NULL, 0), code, NULL);
+}
+
+void dtctl_view_tell_gaps (const admin_cluster_t *view)
+{
+    const cluster_catalog_t *catalog = &view->catalog;
+    dtctl_ids_t silent = {0}, unknown = {0};
+    if (view->is_complete) {
+        return;
+    }
+    for (size_t i = 0; i < catalog->nodes_count; i++) {
+        const cluster_node_t *node = &catalog->nodes[i];
+        if (!node->is_up &&
+            (node->state == CLUSTER_NODE_ACTIVE || node->state == CLUSTER_NODE_DRAINING)) {
+            dtctl_ids_add (&silent, node->id);
+        }
+    }
+    for (size_t i = 0; i < catalog->groups_count; i++) {
+        if (catalog->groups[i].voters.count == 0) {
+            dtctl_ids_add (&unknown, catalog->groups[i].id);
+        }
+    }
+    if (silent.count > 0) {
+        dtctl_complain ("%s did not answer: groups that no other node hosts may have been left out",
+                        dtctl_ids_text (&silent, "node"));
+    }
+    if (unknown.count > 0) {
+        dtctl_complain ("no node reported the members of %s", dtctl_ids_text (&unknown, "group"));
+    }
+    if (silent.count == 0 && unknown.count == 0) {
+        dtctl_complain ("some nodes were not asked in time: raise --timeout");
+    }
+}
+
+const char *dtctl_plural (uint64_t count)
+{
+    return count == 1 ? "" : "s";
+}
+
+void dtctl_ids_add (dtctl_ids_t *self, uint32_t id)
+{
+    if (self->count < sizeof self->ids / sizeof *self->ids) {
+        self->ids[self->count] = id;
+    }
+    self->count++;
+}
+
+const char *dtctl_ids_text (dtctl_ids_t *self, const char *noun)
+{
+    const uint32_t room = sizeof self->ids / sizeof *self->ids;
+    dt_buffer_t text = {0};
+    dt_buffer_printf (&text, "%s%s", noun, dtctl_plural (self->count));
+    for (uint32_t i = 0; i < self->count && i < room; i++) {
+        const char *before = i == 0 ? " " : i + 1 == self->count ? " and " : ", ";
+        dt_buffer_printf (&text, "%s%" PRIu32, before, self->ids[i]);
+    }
+    if (self->count > room) {
+        dt_buffer_printf (&text, " and %" PRIu32 " more", self->count - room);
+    }
+    snprintf (self->text, sizeof self->text, "%.*s", (int) text.bytes, (const char *) text.data);
+    dt_buffer_deinit (&text);
+    return self->text;
+}
+
+void dtctl_view_output_ids (dtctl_output_t *out, const char *name, const cluster_ids_t *ids)
+{
+    dt_buffer_t list = {0};
+    dt_buffer_append (&list, "[", 1);
+    for (uint32_t i = 0; i < ids->count; i++) {
+        dt_buffer_printf (&list, "%s%" PRIu32, i ? "," : "", ids->ids[i]);
+    }
+    dt_buffer_append (&list, "]", 1);
+    dtctl_output_json (out, name, list.data, list.bytes);
+    dt_buffer_deinit (&list);
+}
+
+static void s_format_line (dt_buffer_t *line, const char *format, va_list args)
+{
+    char *text;
+    int bytes = vasprintf (&text, format, args);
+    if (bytes >= 0) {
+        dtctl_text_controls (line, text, (size_t) bytes);
+        free (text);
+    }
+    dt_buffer_append (line, "\n", 1);
+}
+
+void dtctl_view_print (dtctl_t *self, const char *format, ...)
+{
+    dt_buffer_t line = {0};
+    va_list args;
+    va_start (args, format);
+    s_format_line (&line, format, args);
+    va_end (args);
+    dtctl_output_simple_raw (self->out, line.data, line.bytes);
+    dt_buffer_deinit (&line);
+}
+
+void dtctl_view_remark (const char *format, ...)
+{
+    dt_buffer_t line = {0};
+    va_list args;
+    va_start (args, format);
+    s_format_line (&line, format, args);
+    va_end (args);
+    fprintf (stderr, "%.*s", (int) line.bytes, (const char *) line.data);
+    dt_buffer_deinit (&line);
+}
+
+static bool s_takes_flag (const dtctl_verb_t *verb, const char *name)
+{
+    for (size_t i = 0; verb->flags[i]; i++) {
+        if (strcmp (verb->flags[i], name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static int s_refuse_verb (dtctl_t *self, const dtctl_verb_t *verbs)
+{
+    dt_buffer_t names = {0};
+    for (const dtctl_verb_t *verb = verbs; verb->name; verb++) {
+        dt_buffer_printf (&names, "%s%s",
+                          verb == verbs  ? ""
+                          : verb[1].name ? ", "
+                                         : " or ",
+                          verb->name);
+    }
+    int rc = dtctl_usage (self, "%s %s: unknown subcommand; use %.*s", self->command->name,
+                          self->args.arguments[0], (int) names.bytes, (const char *) names.data);
+    dt_buffer_deinit (&names);
+    return rc;
+}
+
+int dtctl_verb_run (dtctl_t *self, const dtctl_verb_t *verbs)
+{
+    const char *command = self->command->name;
+    const dtctl_verb_t *verb = verbs;
+    while (verb->name && strcmp (verb->name, self->args.arguments[0]) != 0) {
+        verb++;
+    }
+    if (!verb->name) {
+        return s_refuse_verb (self, verbs);
+    }
+    const size_t count = self->args.arguments_count - 1;
+    if (count < verb->arguments_min || count > verb->arguments_max) {
+        return dtctl_usage (self, "wrong number of arguments; use %s %s%s%s", command, verb->name,
+                            *verb->arguments ? " " : "", verb->arguments);
+    }
+    for (const dtctl_flag_t *flag = self->command->flags; flag->name; flag++) {
+        if (dtctl_args_has (&self->args, flag->name) && !s_takes_flag (verb, flag->name)) {
+            return dtctl_usage (self, "%s %s takes no --%s", command, verb->name, flag->name);
+        }
+    }
+    int rc = verb->takes_group ? 0 : dtctl_verb_refuse_group (self);
+    return rc ? rc : verb->run (self);
+}
+
+int dtctl_verb_refuse_group (dtctl_t *self)
+{
+    if (self->group == 0) {
+        return 0;
+    }
+    return dtctl_usage (self, "this command covers all groups: leave out --group, and unset "
+                              "DTCTL_GROUP. To change one group, use dtctl member");
+}
+
+int dtctl_verb_refuse_both (dtctl_t *self, const char *flag, const char *other)
+{
+    if (dtctl_args_has (&self->args, flag) && dtctl_args_has (&self->args, other)) {
+        return dtctl_usage (self, "--%s and --%s cannot be combined", flag, other);
+    }
+    return 0;
+}

@@ -1,0 +1,64 @@
+// dtctl_view - what the commands about the whole cluster share: its view, and words for it.
+
+#ifndef DTCTL_VIEW_H
+#define DTCTL_VIEW_H
+
+#include "dtkv/admin/admin_cluster.h"
+#include "dtkv/cli/dtctl.h"
+
+// The source of a view, with the command's client, endpoints, key and timeout. Call dtctl_connect
+// first. `flags` are those of admin_cluster_source_t.
+admin_cluster_source_t dtctl_view_source (dtctl_t *self, uint32_t flags);
+
+// Connect if necessary, and get the view. Returns 0, or an exit code after complaining.
+int dtctl_view_get (dtctl_t *self, uint32_t flags, admin_cluster_t *view);
+
+// Say which nodes did not answer and which groups are not known, if the view is not complete.
+void dtctl_view_tell_gaps (const admin_cluster_t *view);
+
+// A list of ids for a sentence, such as "3, 5 and 8". All zero is empty.
+typedef struct {
+    uint32_t count;   // Of all that were added.
+    uint32_t ids[12]; // The first ones. The others are only counted.
+    char text[200];   // Holds the result of dtctl_ids_text.
+} dtctl_ids_t;
+
+void dtctl_ids_add (dtctl_ids_t *self, uint32_t id);
+
+// The list after its noun: "node 3", "nodes 3 and 5", "groups 1, 2, ... and 988 more".
+const char *dtctl_ids_text (dtctl_ids_t *self, const char *noun);
+
+// "s" unless the count is 1.
+const char *dtctl_plural (uint64_t count);
+
+// Add a field to the record that is a JSON array of ids.
+void dtctl_view_output_ids (dtctl_output_t *out, const char *name, const cluster_ids_t *ids);
+
+// Print a line of results in the simple format, or of remarks on standard error. The line may be of
+// any length and may hold text from nodes, because its control characters are escaped.
+void dtctl_view_print (dtctl_t *self, const char *format, ...)
+    __attribute__ ((format (printf, 2, 3)));
+void dtctl_view_remark (const char *format, ...) __attribute__ ((format (printf, 1, 2)));
+
+// A subcommand.
+typedef struct {
+    const char *name;
+    const char *arguments; // For messages, such as "OLD NEW".
+    size_t arguments_min;  // After the subcommand's name.
+    size_t arguments_max;
+    dtctl_run_fn *run;
+    const char *flags[7]; // Those of the command's flags that it takes, up to a NULL.
+    bool takes_group;     // --group means something to it.
+} dtctl_verb_t;
+
+// Run the subcommand that the first argument names. A flag that it would ignore is refused. The
+// table ends at an entry without a name. Returns the exit code.
+int dtctl_verb_run (dtctl_t *self, const dtctl_verb_t *verbs);
+
+// Refuse --group for a command that acts on all groups. Returns 0, or an exit code.
+int dtctl_verb_refuse_group (dtctl_t *self);
+
+// Refuse two flags together. Returns 0, or an exit code.
+int dtctl_verb_refuse_both (dtctl_t *self, const char *flag, const char *other);
+
+#endif // DTCTL_VIEW_H
