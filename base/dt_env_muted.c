@@ -42,6 +42,6 @@ void dt_env_muted_init (dt_env_t *self, const dt_env_t *outer)
         .entropy = s_entropy,
         .log = s_log,
         .log_level = dt_env_log_level (outer) == DT_LOG_DEBUG ? DT_LOG_DEBUG : DT_LOG_INFO,
-        .context = (void *) (uintptr_t) outer,
+        .context = (void *) outer, // It is only read.
     };
 }
