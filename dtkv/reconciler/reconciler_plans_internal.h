@@ -52,6 +52,8 @@ struct reconciler_plans {
     uint32_t fibers_count;        // Workers and other fibers that have not ended.
     uint64_t current_id;          // The plan that had the last turn.
     uint32_t swept_group;         // No step may touch this group now; 0 if there is none.
+    cluster_ids_t lacking;        // The catalog's voters that are up but not healthy.
+    int64_t lacking_ns;           // Since when that set has been the same.
     int64_t transfer_ns;          // No transfer of leadership starts before then.
     int64_t balance_ns;           // Continuous balancing looks at the cluster next then.
 };

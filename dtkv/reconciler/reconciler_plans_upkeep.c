@@ -12,6 +12,9 @@
 #define TEND_PACE_NS  RECONCILER_MS (50)
 #define SWEEP_PACE_NS RECONCILER_MS (500)
 
+// A voter of the catalog's group that is not healthy for this long is replaced.
+#define FAILED_NS RECONCILER_MS (30000)
+
 // The pause after work that has failed. It doubles each time.
 #define PAUSE_MIN_NS RECONCILER_MS (500)
 #define PAUSE_MAX_NS RECONCILER_MS (30000)
@@ -65,34 +68,6 @@ static bool s_find_handover (const cluster_catalog_t *view, cluster_step_t *step
     return false;
 }
 
-static bool s_find_step (const cluster_catalog_t *view, cluster_step_t *step)
-{
-    *step = view->tending;
-    return step->kind != 0 || s_find_handover (view, step) ||
-           cluster_planner_tend_catalog (view, step);
-}
-
-// Carry out the step that the group needs according to a fresh view. DT_ERR_AGAIN: it was undone.
-static int s_take_step (reconciler_plans_t *self)
-{
-    const reconciler_port_t *port = self->port;
-    cluster_step_t step;
-    int rc = port->refresh (port->self);
-    if (rc != 0 || !s_find_step (reconciler_plans_view (self), &step)) {
-        return rc;
-    }
-    rc = port->edit (port->self, s_edit_tending, &step);
-    if (rc != 0) {
-        return rc;
-    }
-    reconciler_step_t *tending = dt_malloc (sizeof *tending);
-    reconciler_step_init (tending, port, 0, &step);
-    rc = reconciler_step_run (tending);
-    rc = rc == 0 && !tending->is_done ? DT_ERR_AGAIN : rc;
-    free (tending);
-    return rc;
-}
-
 // The voters that run this version but whose replicas are not healthy. They may have none, because
 // they were down or not yet upgraded when the group was founded.
 static cluster_ids_t s_find_lacking (const cluster_catalog_t *view)
@@ -106,6 +81,53 @@ static cluster_ids_t s_find_lacking (const cluster_catalog_t *view)
         }
     }
     return lacking;
+}
+
+// A replica that stays unhealthy on a running node has failed, and no operator can repair a hidden
+// group. Removing it costs no fault tolerance, and the planner then adds a new one.
+static bool s_find_failed (const reconciler_plans_t *self, cluster_step_t *step)
+{
+    const cluster_catalog_t *view = reconciler_plans_view (self);
+    const cluster_ids_t lacking = s_find_lacking (view);
+    for (uint32_t i = 0; i < lacking.count && fiber_now_ns () - self->lacking_ns >= FAILED_NS;
+         i++) {
+        uint32_t id = lacking.ids[i];
+        if (cluster_ids_has (&self->lacking, id) && id != view->reconciler) {
+            *step =
+                (cluster_step_t){.kind = CLUSTER_STEP_REMOVE, .group = view->group.id, .from = id};
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool s_find_step (const reconciler_plans_t *self, cluster_step_t *step)
+{
+    const cluster_catalog_t *view = reconciler_plans_view (self);
+    *step = view->tending;
+    return step->kind != 0 || s_find_handover (view, step) ||
+           cluster_planner_tend_catalog (view, step) || s_find_failed (self, step);
+}
+
+// Carry out the step that the group needs according to a fresh view. DT_ERR_AGAIN: it was undone.
+static int s_take_step (reconciler_plans_t *self)
+{
+    const reconciler_port_t *port = self->port;
+    cluster_step_t step;
+    int rc = port->refresh (port->self);
+    if (rc != 0 || !s_find_step (self, &step)) {
+        return rc;
+    }
+    rc = port->edit (port->self, s_edit_tending, &step);
+    if (rc != 0) {
+        return rc;
+    }
+    reconciler_step_t *tending = dt_malloc (sizeof *tending);
+    reconciler_step_init (tending, port, 0, &step);
+    rc = reconciler_step_run (tending);
+    rc = rc == 0 && !tending->is_done ? DT_ERR_AGAIN : rc;
+    free (tending);
+    return rc;
 }
 
 static int s_supply (reconciler_plans_t *self, const cluster_ids_t *lacking)
@@ -131,11 +153,12 @@ static int s_supply (reconciler_plans_t *self, const cluster_ids_t *lacking)
 
 // A step on the group may be stuck for the very reason that a voter lacks its replica, so this runs in
 // the fiber that sweeps.
-static int s_supply_if_due (reconciler_plans_t *self, s_retry_t *retry, cluster_ids_t *supplied)
+static int s_supply_if_due (reconciler_plans_t *self, s_retry_t *retry)
 {
     const cluster_ids_t lacking = s_find_lacking (reconciler_plans_view (self));
-    if (memcmp (&lacking, supplied, sizeof lacking) != 0) {
-        *supplied = lacking;
+    if (memcmp (&lacking, &self->lacking, sizeof lacking) != 0) {
+        self->lacking = lacking;
+        self->lacking_ns = fiber_now_ns ();
         s_note_result (retry, true);
     }
     if (lacking.count == 0 || fiber_now_ns () < retry->due_ns) {
@@ -155,7 +178,7 @@ void reconciler_plans_tend (reconciler_plans_t *self)
     while (!reconciler_is_over (rc)) {
         cluster_step_t step;
         // The pause is for the step that has failed. Any other step may be urgent.
-        if (s_find_step (reconciler_plans_view (self), &step) &&
+        if (s_find_step (self, &step) &&
             (fiber_now_ns () >= retry.due_ns || memcmp (&step, &failed, sizeof step) != 0)) {
             failed = step;
             rc = s_take_step (self);
@@ -200,15 +223,14 @@ void reconciler_plans_sweep (reconciler_plans_t *self)
 {
     s_retry_t retry = {0};
     s_retry_t supply_retry = {0};
-    cluster_ids_t supplied = {0};
     int rc = 0;
     while (!reconciler_is_over (rc)) {
-        rc = s_supply_if_due (self, &supply_retry, &supplied);
+        rc = s_supply_if_due (self, &supply_retry);
         if (!reconciler_is_over (rc) && fiber_now_ns () >= retry.due_ns) {
             rc = s_sweep_groups (self);
             s_note_result (&retry, rc == 0);
         }
-        int64_t due_ns = supplied.count > 0 ? supply_retry.due_ns : retry.due_ns;
+        int64_t due_ns = self->lacking.count > 0 ? supply_retry.due_ns : retry.due_ns;
         rc = reconciler_is_over (rc) ? rc : s_rest (self->port, due_ns, SWEEP_PACE_NS);
     }
 }

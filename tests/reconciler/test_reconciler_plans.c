@@ -380,6 +380,17 @@ SCRIPT (a_founder_that_was_down_gets_the_catalog, 1)
     fake_assert_tidy ();
 }
 
+SCRIPT (a_failed_replica_of_the_catalog_is_made_again, 1)
+{
+    fake_group_t *group = &fake.groups[FAKE_CATALOG];
+    group->caught_up_ns[3] = INT64_MAX;
+    fake_sleep (20);
+    ck_assert_uint_eq (fake.edits, 0);
+    FAKE_AWAIT (!cluster_ids_has (&group->replicas, 3));
+    FAKE_AWAIT (group->voters.count == 3);
+    fake_assert_tidy ();
+}
+
 SCRIPT (continuous_balancing_comes_to_rest, 6)
 {
     fake_sleep (100);
@@ -439,6 +450,7 @@ int main (void)
     tcase_add_test (tests, a_group_that_an_operator_removes_leaves_no_orphan);
     tcase_add_test (tests, the_catalog_leaves_a_node_that_released_commands_took_out);
     tcase_add_test (tests, a_founder_that_was_down_gets_the_catalog);
+    tcase_add_test (tests, a_failed_replica_of_the_catalog_is_made_again);
     tcase_add_test (tests, continuous_balancing_comes_to_rest);
     tcase_add_test (tests, continuous_balancing_makes_way_for_an_operator);
     tcase_add_loop_test (tests, a_plan_and_its_cancellation_survive_a_crash_at_any_point, 0, 2);
