@@ -25,7 +25,7 @@ dt_library (dt_storage
             node/catalog_file.c
             node/hidden_groups.c
             node/record_file.c
-            node/rules_file.c
+            node/rules_file.c node/seed_file.c
             node/data_dir_mark.c
             snapshot/snapshot_file.c
             snapshot/snapshot_reader.c

@@ -17,7 +17,7 @@ dt_library (dt_resolver SOURCES resolver.c LINK dt_protocol dt_base Threads::Thr
 # The edges to ZeroMQ.
 dt_library (dt_transport_zmq
     SOURCES peer/peer_keys.c peer/peer_port_zmq.c port_zmq.c port_zmq_ledger.c security/curve_zmq.c security/key_file_posix.c security/zap_server_zmq.c transport_context.c zmq_edge.c
-            security/pending_handshakes_linux.c
+            peer/peer_seed_zmq.c security/pending_handshakes_linux.c
     LINK dt_resolver dt_protocol dt_security dt_base PkgConfig::ZMQ Threads::Threads)
 
 add_subdirectory (zmtp)

@@ -27,6 +27,7 @@
 #include "dtkv/node/node.h"
 #include "dtkv/node/node_keys.h"
 #include "dtkv/node/node_restore.h"
+#include "dtkv/node/node_seed.h"
 #include "transport/protocol/protocol.h"
 
 enum { EXIT_USAGE = 2, EXIT_CORRUPT = 9, EXIT_IN_USE = 10 };
@@ -254,6 +255,12 @@ static int s_run (dtd_t *self)
         return rc;
     }
     dtd_config_remark (&self->config, &self->env);
+    node_complaint_t complaint;
+    rc = node_seed_resolve (&self->config.node, &self->env, &complaint);
+    if (rc != 0) {
+        dt_log_error (&self->env, "dtd", "cannot start: %s", complaint.text);
+        return rc;
+    }
     const char *why = NULL;
     rc = node_start (&self->node, &self->config.node, &self->env, &why);
     if (rc != 0) {

@@ -14,6 +14,7 @@
 #include "dtkv/node/node.h"
 #include "dtkv/node/node_machine.h"
 #include "dtkv/node/node_restore.h"
+#include "dtkv/node/node_seed.h"
 #include "transport/protocol/protocol_operation.h"
 
 enum {
@@ -132,6 +133,9 @@ int dt_server_start (dt_server_t **node_p, const dt_server_options_t *options, c
     pthread_once (&once, actor_system_init_process);
     node_complaint_t why = {""};
     int rc = s_new (node_p, options, &why);
+    if (rc == 0) {
+        rc = node_seed_resolve (&(*node_p)->config, &(*node_p)->env, &why);
+    }
     if (rc == 0) {
         rc = node_start (&(*node_p)->node, &(*node_p)->config, &(*node_p)->env, NULL);
     }

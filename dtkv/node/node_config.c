@@ -69,6 +69,7 @@ enum {
     SET_CONSOLE,
     SET_SLOW_REQUEST,
     SET_ZONE,
+    SET_SEED,
     SETTINGS
 };
 
@@ -111,6 +112,10 @@ static const node_setting_t s_settings[SETTINGS] = {
                   "Whether the node joins an existing cluster. yes: the node creates no groups and "
                   "waits to be added to the cluster whose nodes are listed in the setting "
                   "`members`. no: the node starts new groups with the configured members."},
+    [SET_SEED] = {"seed", KIND_ENDPOINT, "", 0, 0, NULL,
+                  "Join the cluster of the node at this peer endpoint, like tcp://10.0.0.1:9331. "
+                  "The node learns the cluster id and the members there and stores them, so "
+                  "restarts need no seed. It hosts no group until `dtctl node add` gives it some."},
     [SET_ELECTION_TIMEOUT] = {"election-time", KIND_DURATION, "1s", 50, 60000, NULL,
                               "Election timeout: the minimum time without hearing from the leader "
                               "before a new election starts."},
@@ -388,6 +393,31 @@ static bool s_is_address (const char *endpoint)
     return bytes <= RAFT_ENDPOINT_BYTES_MAX && protocol_endpoint_is_address (endpoint, bytes);
 }
 
+// The rest of such a node's settings come from the seed (node_seed.h).
+static int s_convert_seed (node_config_t *self, const node_texts_t *texts, node_complaint_t *why)
+{
+    if (self->members->nodes_count > 0) {
+        return node_complain (why, "seed: a node with a seed learns the members from it; remove "
+                                   "either `seed`, or the settings `members` and `observers`");
+    }
+    if (!self->join && texts->sources[SET_JOIN] != NODE_SOURCE_DEFAULT) {
+        return node_complain (why, "seed: a node with a seed always joins, but `join` is set to "
+                                   "no; remove one of the two settings");
+    }
+    if (!*self->replicate) {
+        return node_complain (why, "replicate: give this node an endpoint for other nodes, like "
+                                   "tcp://127.0.0.1:9331");
+    }
+    if (!s_is_address (self->seed) || strcmp (self->seed, self->replicate) == 0) {
+        return node_complain (why,
+                              "seed: %s is not the address of another node; use the setting "
+                              "`replicate` of a node that is in the cluster already",
+                              self->seed);
+    }
+    self->join = true;
+    return 0;
+}
+
 // Who begins a new group: the members named, or this node alone.
 static int s_convert_cluster (node_config_t *self, const node_texts_t *texts,
                               const uint64_t *numbers, node_complaint_t *why)
@@ -411,6 +441,12 @@ static int s_convert_cluster (node_config_t *self, const node_texts_t *texts,
         return rc;
     }
     bool named = self->members->voters.count > 0;
+    self->names_members = named;
+    self->names_groups = texts->sources[SET_GROUPS] != NODE_SOURCE_DEFAULT;
+    self->seed = dt_strdup (texts->values[SET_SEED]);
+    if (*self->seed) {
+        return s_convert_seed (self, texts, why);
+    }
     if (!named && self->members->observers.count > 0) {
         return node_complain (
             why, "observers: this setting requires the setting `members`, which lists the voters");
@@ -560,6 +596,7 @@ void node_config_deinit (node_config_t *self)
     free (self->admin_socket);
     free (self->cluster_key);
     free (self->members);
+    free (self->seed);
     free (self->audit_file);
     free (self->log_file);
     free (self->pid_file);

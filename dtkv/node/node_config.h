@@ -83,6 +83,9 @@ typedef struct {
     // A restore takes only `groups` from a directory, not all groups that are in it.
     bool restores_named_only;
     char zone[NODE_ZONE_BYTES_MAX + 1]; // The node's failure domain; empty if it has none.
+    char *seed;         // Owned. The peer endpoint to join through (node_seed.h); may be empty.
+    bool names_members; // The setting `members` lists nodes.
+    bool names_groups;  // The setting `groups` was given, and is not just its default.
 } node_config_t;
 
 enum { NODE_SETTINGS_MAX = 64 };

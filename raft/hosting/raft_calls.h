@@ -43,12 +43,12 @@ typedef struct {
 } raft_call_epoch_t;
 
 typedef struct {
-    uint32_t node_id;        // The receiver. It may be this node.
-    uint32_t group_id;       // A request may name a hidden group. A message passes this through.
-    uint32_t operation;      // A protocol_operation_t, or any number that the service gives a message.
-    uint32_t read_mode;      // A protocol_read_mode_t. It applies to requests only.
-    const void *body;        // Borrowed. In a request, one msgpack array, or no bytes for nil.
-    size_t bytes;            // The length of the body.
+    uint32_t node_id;   // The receiver. It may be this node.
+    uint32_t group_id;  // A request may name a hidden group. A message passes this through.
+    uint32_t operation; // A protocol_operation_t, or any number that the service gives a message.
+    uint32_t read_mode; // A protocol_read_mode_t. It applies to requests only.
+    const void *body;   // Borrowed. In a request, one msgpack array, or no bytes for nil.
+    size_t bytes;       // The length of the body.
     raft_call_epoch_t epoch; // The receiver refuses the call if it has seen a higher one.
     int64_t deadline_ns;     // On the clock of fiber_now_ns.
 } raft_call_t;

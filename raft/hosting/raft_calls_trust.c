@@ -27,6 +27,9 @@ void raft_calls_set_nodes (raft_calls_t *self, const raft_call_node_t *nodes, si
         listing->is_trusted =
             node->trust == RAFT_CALL_TRUST_ALWAYS && curve_key_is_set (&node->key);
         listing->key = node->key;
+        if (node->trust != RAFT_CALL_TRUST_IF_MEMBER) {
+            listing->directory_id = node->directory_id ? node->directory_id : UINT64_MAX;
+        }
         // The port has a limited number of sockets, and the groups must always find some.
         if (node->endpoint[0] && links++ < RAFT_CALLS_LINKS_MAX) {
             memcpy (listing->endpoint, node->endpoint, sizeof listing->endpoint);

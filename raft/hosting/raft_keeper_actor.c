@@ -106,6 +106,8 @@ static void s_on_news (raft_keeper_t *self, const actor_message_t *message)
     } else if (message->type == PEER_REACHED || message->type == PEER_LOST) {
         raft_keeper_on_reached (self, ((const peer_reached_t *) message)->node_id,
                                 message->type == PEER_REACHED);
+    } else if (message->type == PEER_MESSAGE && ((const peer_message_t *) message)->group_id == 0) {
+        raft_keeper_answer_seed (self, (const peer_call_t *) message);
     } else if (message->type == PEER_MESSAGE &&
                ((const peer_message_t *) message)->group_id != PEER_GROUP_OF_NODE) {
         raft_keeper_turn_away (self, (const peer_message_t *) message);

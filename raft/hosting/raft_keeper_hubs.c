@@ -12,6 +12,8 @@
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
 #include "raft/hosting/raft_keeper_internal.h"
+#include "transport/peer/peer_protocol.h"
+#include "transport/protocol/msgpack_writer.h"
 
 // The nodes of the setting `members`; NULL: they are not hubs.
 static const raft_config_t *s_configured (const raft_keeper_t *self)
@@ -128,6 +130,44 @@ void raft_keeper_tell_seeds (raft_keeper_t *self, uint32_t node_id)
     raft_seeds_write (seeds, &message->head);
     seeds->is_from_leader = false;
     actor_answer (self->actor, self->peers, &message->message);
+}
+
+// These two sources know of nodes that share no group with this one, even without a catalog.
+static bool s_is_id_taken (const raft_keeper_t *self, uint32_t node_id, uint64_t directory_id)
+{
+    for (uint32_t i = 0; directory_id == 0 && i < self->hosts.count; i++) {
+        if (self->hosts.nodes[i].node_id == node_id && self->hosts.nodes[i].count > 0) {
+            return true;
+        }
+    }
+    return raft_seeds_disown (&self->seeds, node_id, directory_id ? directory_id : UINT64_MAX);
+}
+
+// The seeds are the best answer, because they follow changes of membership and know the rules.
+void raft_keeper_answer_seed (raft_keeper_t *self, const peer_call_t *asked)
+{
+    if (!raft_node_knows_rules (self->node)) {
+        return; // This node has only just started. The question is repeated.
+    }
+    raft_seeds_t *members = dt_memdup (&self->seeds, sizeof *members);
+    const raft_config_t *known = self->options->contacts;
+    if (members->count == 0 && known) {
+        members->count = known->nodes_count;
+        memcpy (members->nodes, known->nodes, known->nodes_count * sizeof known->nodes[0]);
+    }
+    if (members->count == 0) {
+        members->nodes[members->count++] = (raft_node_info_t){.id = self->options->node_id};
+    }
+    uint32_t node_id = asked->base.node_id;
+    peer_call_t *answer = peer_call_new (node_id, PEER_LINK_SEED_ANSWER);
+    answer->base.is_answer = true;
+    transport_route_copy (&answer->route, &asked->route);
+    msgpack_write_bool (&answer->base.head,
+                        asked->is_id_taken ||
+                            s_is_id_taken (self, node_id, asked->base.directory_id));
+    raft_seeds_write (members, &answer->base.head);
+    actor_answer (self->actor, self->peers, &answer->base.message);
+    free (members);
 }
 
 static void s_offer (raft_keeper_t *self, const raft_seeds_t *offered)

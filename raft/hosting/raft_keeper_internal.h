@@ -180,6 +180,8 @@ bool raft_keeper_hosts (const raft_keeper_t *self, uint32_t group_id);
 void raft_keeper_name (raft_keeper_t *self, uint32_t node_id, const char *endpoint);
 // Send the seeds to a node that has told what it hosts.
 void raft_keeper_tell_seeds (raft_keeper_t *self, uint32_t node_id);
+// Tell a new node, which has this one as its setting `seed`, whom it can join.
+void raft_keeper_answer_seed (raft_keeper_t *self, const peer_call_t *asked);
 // Take seeds from another node, or from a group of this one.
 void raft_keeper_hear_seeds (raft_keeper_t *self, const peer_message_t *told);
 void raft_keeper_on_members (raft_keeper_t *self, const raft_group_members_t *members);

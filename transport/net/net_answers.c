@@ -194,8 +194,7 @@ void net_tell_report (net_t *self, const net_client_t *client, const protocol_re
     dt_buffer_deinit (&body);
 }
 
-void net_answer_here (net_t *self, const net_client_t *client,
-                           const protocol_request_t *request)
+void net_answer_here (net_t *self, const net_client_t *client, const protocol_request_t *request)
 {
     switch (request->operation) {
     case PROTOCOL_HELLO:

@@ -16,7 +16,7 @@ typedef struct {
     actor_message_t message; // NET_CALL
     actor_t *from;           // Gets the reply. It is the same actor for all calls.
     uint32_t node_id;        // The node that calls.
-    dt_buffer_t frame;       // Owned: a frame of the client protocol. Only its first request counts.
+    dt_buffer_t frame; // Owned: a frame of the client protocol. Only its first request counts.
 } net_call_t;
 
 // Create an empty call, which is freed with actor_message_free.

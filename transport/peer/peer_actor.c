@@ -45,11 +45,9 @@ struct peers {
 // --- what groups say ---------------------------------------------------------------------------
 
 // A node that shares no group with this one has no address here, so there can be no link to it.
-static void s_answer (peers_t *self, const peer_link_t *peer, const peer_message_t *message)
+static void s_answer (peers_t *self, const transport_route_t *route, const peer_message_t *message)
 {
     dt_assert (message->group_id == PEER_GROUP_OF_NODE || message->group_id == 0);
-    const transport_route_t *route =
-        message->group_id == 0 ? &((const peer_call_t *) message)->route : &peer->route;
     size_t bytes = message->head.bytes + message->bytes;
     if (route->bytes == 0 || bytes > PEER_BODY_BYTES_MAX) {
         return;
@@ -58,7 +56,7 @@ static void s_answer (peers_t *self, const peer_link_t *peer, const peer_message
     peer_header_write (&frame, &(peer_header_t){
                                    .cluster_id = self->links.cluster_id,
                                    .from = self->links.node_id,
-                                   .to = peer->node_id,
+                                   .to = message->node_id,
                                    .boot_id = self->links.boot_id,
                                });
     peer_directories_write (&frame, &(peer_directories_t){.sender = self->links.directory_id});
@@ -72,14 +70,16 @@ static void s_answer (peers_t *self, const peer_link_t *peer, const peer_message
 static void s_on_message (peers_t *self, peer_message_t *message)
 {
     peer_link_t *peer = peer_table_find_again (&self->table, message->node_id);
-    if (peer && message->is_answer) {
-        s_answer (self, peer, message);
-        peer_message_destroy (&message);
-    } else if (peer) {
+    if (peer && !message->is_answer) {
         peer_link_push (peer, message);
-    } else {
-        peer_message_destroy (&message);
+        return;
     }
+    if (message->is_answer && message->group_id == 0) {
+        s_answer (self, &((const peer_call_t *) message)->route, message);
+    } else if (peer) {
+        s_answer (self, &peer->route, message);
+    }
+    peer_message_destroy (&message);
 }
 
 static void s_on_mail (peers_t *self, actor_message_t *message, int64_t now_ns)
@@ -327,6 +327,40 @@ static void s_on_life (peers_t *self, const transport_message_t *message, peer_f
     }
 }
 
+// A member for which no directory is recorded has been added but has never run, so its id is free
+// for the node that asks. A node that is heard right now holds its id even if nobody has added it.
+static bool s_is_id_taken (const peers_t *self, uint32_t node_id, uint64_t directory_id,
+                           int64_t now_ns)
+{
+    const peer_link_t *peer = peer_table_find (&self->table, node_id);
+    if (!peer) {
+        return node_id == self->links.node_id;
+    }
+    uint64_t recorded = peer->directory_id ? peer->directory_id : peer->listing.directory_id;
+    return recorded != 0 ? recorded != directory_id
+                         : directory_id == 0 && peer_link_connected (peer, now_ns);
+}
+
+// The question leaves no trace in the table, since the id in it may belong to another node.
+static bool s_on_seed (peers_t *self, const transport_route_t *route, const peer_frame_t *frame,
+                       int64_t now_ns)
+{
+    uint64_t directory_id;
+    const peer_group_t *keeper = peer_table_group (&self->table, PEER_GROUP_OF_NODE);
+    if (!keeper || !peer_seed_read (frame, &directory_id)) {
+        return false;
+    }
+    peer_call_t *call = peer_call_new (frame->header.from, PEER_LINK_SEED);
+    transport_route_copy (&call->route, route);
+    call->is_id_taken = s_is_id_taken (self, frame->header.from, directory_id, now_ns);
+    peer_message_t *message = &call->base;
+    message->directory_id = directory_id;
+    if (actor_send (self->actor, keeper->actor, &message->message) != 0) {
+        peer_message_destroy (&message);
+    }
+    return true;
+}
+
 static void s_on_frame (peers_t *self, transport_message_t *message, int64_t now_ns)
 {
     dt_blob_t *blob = transport_message_keep (message); // entries stay in the log's memory
@@ -334,6 +368,11 @@ static void s_on_frame (peers_t *self, transport_message_t *message, int64_t now
     int rc = peer_frame_read (&frame, dt_blob_data (blob), dt_blob_bytes (blob));
     if (rc == DT_ERR_MALFORMED) {
         self->counters.malformed++;
+    }
+    if (rc == 0 && frame.header.cluster_id == 0 &&
+        s_on_seed (self, &message->route, &frame, now_ns)) {
+        dt_blob_unref (&blob);
+        return;
     }
     if (peer_refuse_foreign (&self->refuser, &self->links, &message->route, &frame, rc, now_ns)) {
         self->counters.foreign += rc != DT_ERR_MALFORMED;

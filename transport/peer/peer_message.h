@@ -98,6 +98,10 @@ typedef struct {
     bool needs_key;  // Connections are encrypted, so a node can prove a node key.
     curve_key_t key; // The node key that the connection proved; all zero if there is none.
     uint64_t member_directory_id; // As a group here has recorded it for the sender; 0 if none has.
+
+    // A PEER_LINK_SEED, which goes to the group of the node, has only the route, base.directory_id
+    // and this: another node has, or once had, the sender's id.
+    bool is_id_taken;
 } peer_call_t;
 
 // Create an empty one, which is freed like any peer_message_t.
@@ -109,6 +113,7 @@ typedef struct {
     char endpoint[PEER_ENDPOINT_BYTES_MAX + 1]; // Empty if no link is wanted.
     bool is_trusted;                            // It is believed as a member is.
     curve_key_t key; // A trusted node must prove this key, unless a group has recorded one.
+    uint64_t directory_id; // The id is taken for good by the node with this directory; 0: it is not.
 } peer_listing_t;
 
 // Replaces the previous list of such nodes.

@@ -193,6 +193,29 @@ bool peer_key_read (const peer_part_t *part, curve_key_t *key)
     return curve_key_is_set (key);
 }
 
+void peer_seed_write (dt_buffer_t *frame, uint32_t node_id, uint64_t directory_id)
+{
+    uint8_t body[MSGPACK_HEADER_BYTES_MAX];
+    size_t bytes = (size_t) (msgpack_put_uint (body, directory_id) - body);
+    peer_header_write (frame, &(peer_header_t){.from = node_id, .to = UINT32_MAX, .boot_id = 1});
+    peer_part_write (frame, 0, PEER_LINK_SEED, 0, bytes);
+    dt_buffer_append (frame, body, bytes);
+}
+
+bool peer_seed_read (const peer_frame_t *frame, uint64_t *directory_id)
+{
+    peer_frame_t rest = *frame;
+    peer_part_t part;
+    if (frame->header.cluster_id != 0 || peer_frame_next (&rest, &part) != 1 || part.group != 0 ||
+        part.kind != PEER_LINK_SEED) {
+        return false;
+    }
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, part.data, part.bytes);
+    *directory_id = msgpack_cursor_uint (&cursor);
+    return cursor.rc == 0;
+}
+
 void peer_refusal_write (dt_buffer_t *frame, peer_refusal_code_t code, const char *text,
                          uint64_t expected)
 {

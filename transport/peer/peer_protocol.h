@@ -33,7 +33,9 @@ enum {
     X (KEY, 5, "key")                                                                              \
     X (DIRECTORIES, 6, "directories")                                                              \
     X (CALL, 7, "call")                                                                            \
-    X (CALL_REPLY, 8, "call-reply")
+    X (CALL_REPLY, 8, "call-reply")                                                                \
+    X (SEED, 9, "seed")                                                                            \
+    X (SEED_ANSWER, 10, "seed-answer")
 
 typedef enum {
 #define PEER_LINK_ENUM(NAME, number, name) PEER_LINK_##NAME = number,
@@ -122,6 +124,13 @@ void peer_directories_write (dt_buffer_t *frame, const peer_directories_t *direc
 
 // All zero if the part is malformed.
 peer_directories_t peer_directories_read (const peer_part_t *part);
+
+// Append a whole frame in which a new node asks for the cluster's id and members. It knows neither
+// the cluster nor the receiver. directory_id is 0 if it has no data directory yet.
+void peer_seed_write (dt_buffer_t *frame, uint32_t node_id, uint64_t directory_id);
+
+// Whether a frame, of which only the header was read, is such a question.
+bool peer_seed_read (const peer_frame_t *frame, uint64_t *directory_id);
 
 // Why a sender is refused, told on the connection its frame came by.
 typedef struct {
