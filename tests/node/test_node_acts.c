@@ -7,6 +7,7 @@
 #include "dtkv/node/node_acts.h"
 #include "dtkv/node/node_acts_limit.h"
 #include "tests/run_suite.h"
+#include "transport/protocol/protocol_catalog.h"
 
 enum { DENIED = -DT_ERR_DENIED };
 
@@ -81,9 +82,18 @@ START_TEST (each_operation_that_needs_operate_or_admin_is_recorded)
         }
     }
     // Only what changes nothing and reveals no value may succeed without a line.
-    ck_assert_str_eq (unrecorded,
-                      "watch_list session_list session_nodes slow report node_settings "
-                      "cluster_get ");
+    ck_assert_str_eq (unrecorded, "watch_list session_list session_nodes slow report node_settings "
+                                  "cluster_get ");
+}
+END_TEST
+
+START_TEST (a_node_call_is_recorded_under_the_calling_node_unless_its_group_is_hidden)
+{
+    net_act_t call = {.who = 1, .by_node = 3, .operation = PROTOCOL_GROUP_REMOVE, .group_id = 7};
+    ck_assert_int_eq (s_answer (call), 1);
+    ck_assert_str_eq (s_last, "audit: node 3: group_remove, group 7: done");
+    call.group_id = protocol_catalog_group (1);
+    ck_assert_int_eq (s_answer (call), 0);
 }
 END_TEST
 
@@ -151,6 +161,8 @@ int main (void)
     tcase_set_timeout (tcase, 120);
     tcase_add_checked_fixture (tcase, s_begin, s_end);
     tcase_add_test (tcase, each_operation_that_needs_operate_or_admin_is_recorded);
+    tcase_add_test (tcase,
+                    a_node_call_is_recorded_under_the_calling_node_unless_its_group_is_hidden);
     tcase_add_test (tcase, a_backup_has_one_line_wherever_it_begins);
     tcase_add_test (tcase, any_body_can_be_described);
     tcase_add_test (tcase, refusals_over_the_limit_are_counted_in_one_line_when_the_period_ends);

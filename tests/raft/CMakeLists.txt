@@ -97,6 +97,7 @@ dt_test (test_raft_wire SOURCES test_raft_wire.c LINK dt_raft_wire)
 dt_test (test_raft_snapshot_wire SOURCES test_raft_snapshot_wire.c LINK dt_raft_wire)
 dt_test (test_raft_hosts SOURCES test_raft_hosts.c LINK dt_raft_wire)
 dt_test (test_raft_seeds SOURCES test_raft_seeds.c LINK dt_raft_wire)
+dt_fuzz (fuzz_raft_call_wire SOURCES fuzz_raft_call_wire.c LINK dt_raft_wire)
 dt_fuzz (fuzz_raft_hosts SOURCES fuzz_raft_hosts.c LINK dt_raft_wire)
 dt_fuzz (fuzz_raft_snapshot_wire SOURCES fuzz_raft_snapshot_wire.c LINK dt_raft_wire)
 
