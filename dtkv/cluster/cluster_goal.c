@@ -60,8 +60,10 @@ static bool s_check_fields (const cluster_goal_t *goal, char *why)
                          CLUSTER_MEMBERS_MAX, goal->replicas);
     }
     if (goal->successor != 0 && goal->successor == goal->node) {
-        return s_refuse (why, "node %" PRIu32 " cannot replace itself; start the new node with an "
-                         "id of its own", goal->node);
+        return s_refuse (why,
+                         "node %" PRIu32 " cannot replace itself; start the new node with an "
+                         "id of its own",
+                         goal->node);
     }
     return true;
 }
@@ -70,12 +72,16 @@ static bool s_check_arriving (const cluster_catalog_t *catalog, uint32_t id, cha
 {
     const cluster_node_t *node = cluster_catalog_node (catalog, id);
     if (!node) {
-        return s_refuse (why, "node %" PRIu32 " is not known to the cluster; start it with --join, "
-                         "and wait until `dtctl node ls` shows it", id);
+        return s_refuse (why,
+                         "node %" PRIu32 " is not known to the cluster; start it with --join, "
+                         "and wait until `dtctl node ls` shows it",
+                         id);
     }
     if (node->state == CLUSTER_NODE_REMOVED) {
-        return s_refuse (why, "node %" PRIu32 " was removed, and its id cannot be used again; "
-                         "start it with a new id and an empty data directory", id);
+        return s_refuse (why,
+                         "node %" PRIu32 " was removed, and its id cannot be used again; "
+                         "start it with a new id and an empty data directory",
+                         id);
     }
     if (node->state == CLUSTER_NODE_DRAINING) {
         return s_refuse (why, "node %" PRIu32 " is being drained; wait for that plan, or cancel it",
@@ -99,19 +105,25 @@ static bool s_check_leaving (const cluster_catalog_t *catalog, const cluster_goa
 {
     const cluster_node_t *node = cluster_catalog_node (catalog, goal->node);
     if (!node) {
-        return s_refuse (why, "node %" PRIu32 " is not known to the cluster; `dtctl node ls` lists "
-                         "the nodes", goal->node);
+        return s_refuse (why,
+                         "node %" PRIu32 " is not known to the cluster; `dtctl node ls` lists "
+                         "the nodes",
+                         goal->node);
     }
     // `member add` can put a removed node back into a group. It must be possible to undo that.
     if (node->state == CLUSTER_NODE_REMOVED && !s_has_replicas (catalog, node->id)) {
-        return s_refuse (why, "node %" PRIu32 " was already removed; `dtctl node ls` lists the "
-                         "nodes", node->id);
+        return s_refuse (why,
+                         "node %" PRIu32 " was already removed; `dtctl node ls` lists the "
+                         "nodes",
+                         node->id);
     }
     // A drained node is trusted, so draining a stranger would admit it.
     if (node->state == CLUSTER_NODE_NEW && goal->kind == CLUSTER_PLAN_DRAIN &&
         !s_has_replicas (catalog, node->id)) {
-        return s_refuse (why, "node %" PRIu32 " has not been added and has nothing to drain; stop "
-                         "it, or use `dtctl node remove`", node->id);
+        return s_refuse (why,
+                         "node %" PRIu32 " has not been added and has nothing to drain; stop "
+                         "it, or use `dtctl node remove`",
+                         node->id);
     }
     return true;
 }
@@ -124,8 +136,10 @@ static bool s_check_replicas (const cluster_catalog_t *catalog, uint32_t replica
         active += catalog->nodes[i].state == CLUSTER_NODE_ACTIVE;
     }
     return replicas <= active ||
-           s_refuse (why, "%" PRIu32 " replicas need as many active nodes, but the cluster has "
-                     "%" PRIu32 "; add nodes first with `dtctl node add`", replicas, active);
+           s_refuse (why,
+                     "%" PRIu32 " replicas need as many active nodes, but the cluster has "
+                     "%" PRIu32 "; add nodes first with `dtctl node add`",
+                     replicas, active);
 }
 
 bool cluster_goal_check (const cluster_catalog_t *catalog, const cluster_goal_t *goal,

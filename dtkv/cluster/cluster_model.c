@@ -139,8 +139,7 @@ static void s_copy_group (cluster_model_t *self, cluster_model_group_t *group,
     if (source->leader != 0 && cluster_model_is_voter (group, leader)) {
         s_set_leader (self, group, leader);
     }
-    group->is_available =
-        group->leader != CLUSTER_NOBODY && cluster_health_tolerates (source) >= 0;
+    group->is_available = group->leader != CLUSTER_NOBODY && cluster_health_tolerates (source) >= 0;
 }
 
 static size_t s_members_max (const cluster_model_t *self, const cluster_group_t *group)

@@ -64,7 +64,8 @@ typedef struct {
 
 typedef struct {
     cluster_topology_t *topology;
-    cluster_model_node_t *nodes; // One more than the topology counts, for nodes that are not listed.
+    cluster_model_node_t
+        *nodes; // One more than the topology counts, for nodes that are not listed.
     cluster_model_group_t *groups;
     size_t groups_count;
     uint16_t *members;               // Holds the members of all groups.
@@ -96,8 +97,8 @@ bool cluster_model_step (cluster_model_t *self, cluster_step_kind_t kind,
 
 // Give a verdict and its reason. The first report of the gravest verdict is kept. With
 // CLUSTER_VERDICT_OK, it is a warning.
-void cluster_model_report (cluster_model_t *self, cluster_verdict_t verdict, const char *format, ...)
-    __attribute__ ((format (printf, 3, 4)));
+void cluster_model_report (cluster_model_t *self, cluster_verdict_t verdict, const char *format,
+                           ...) __attribute__ ((format (printf, 3, 4)));
 
 // The same for a node that cannot take a replica of a group, or any replica if `group` is NULL.
 void cluster_model_report_obstacle (cluster_model_t *self, cluster_verdict_t verdict,

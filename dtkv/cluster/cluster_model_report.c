@@ -20,7 +20,8 @@ static bool s_is_kept (cluster_model_t *self, cluster_verdict_t verdict)
     return verdict == self->steps->verdict && self->reports++ == 0;
 }
 
-void cluster_model_report (cluster_model_t *self, cluster_verdict_t verdict, const char *format, ...)
+void cluster_model_report (cluster_model_t *self, cluster_verdict_t verdict, const char *format,
+                           ...)
 {
     if (s_is_kept (self, verdict)) {
         va_list arguments;
@@ -61,10 +62,9 @@ void cluster_model_report_obstacle (cluster_model_t *self, cluster_verdict_t ver
     } else if (obstacle == CLUSTER_OBSTACLE_MEMORY) {
         s_report_memory (self, verdict, group, node);
     } else {
-        cluster_model_report (self, verdict,
-                              "node %" PRIu32 " cannot take a replica of group %" PRIu32
-                              " because %s",
-                              id, group->id, causes[obstacle]);
+        cluster_model_report (
+            self, verdict, "node %" PRIu32 " cannot take a replica of group %" PRIu32 " because %s",
+            id, group->id, causes[obstacle]);
     }
 }
 
@@ -90,7 +90,8 @@ void cluster_model_report_group (cluster_model_t *self, cluster_verdict_t verdic
                               id, id);
     } else if (self->nodes[group->sick].is_down) {
         cluster_model_report (self, verdict,
-                              "group %" PRIu32 " is degraded because node %" PRIu32 " is down; start "
+                              "group %" PRIu32 " is degraded because node %" PRIu32
+                              " is down; start "
                               "that node, or replace or remove it, and then run `dtctl balance`",
                               id, self->topology->ids[group->sick]);
     } else {

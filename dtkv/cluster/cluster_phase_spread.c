@@ -49,9 +49,9 @@ static uint32_t s_start (const cluster_model_node_t *node)
 static double s_leader_factor (const cluster_model_t *model, uint16_t from, uint16_t to)
 {
     const cluster_model_node_t *source = &model->nodes[from], *target = &model->nodes[to];
-    const double leaders = (double) target->sums[CLUSTER_MEASURE_LEADERS] + 1;
-    const bool helps = (double) source->sums[CLUSTER_MEASURE_LEADERS] > leaders &&
-                       leaders * model->scales[CLUSTER_MEASURE_LEADERS] <= 1 &&
+    const double average = 1 / model->scales[CLUSTER_MEASURE_LEADERS];
+    const bool helps = (double) source->sums[CLUSTER_MEASURE_LEADERS] - 0.5 > average &&
+                       (double) target->sums[CLUSTER_MEASURE_LEADERS] + 0.5 < average &&
                        source->is_in_leader_zone <= target->is_in_leader_zone;
     return helps ? 1.02 : 0.5;
 }
@@ -124,8 +124,8 @@ static s_best_t s_find_move (const s_spread_t *spread, uint16_t from)
     s_best_t best = {0};
     for (int n = 0, f = 0; !best.group && (n < near.count || f < far.count);) {
         const bool is_near =
-            f == far.count || (n < near.count && spread->pressures[near.nodes[n]] <=
-                                                     spread->pressures[far.nodes[f]]);
+            f == far.count ||
+            (n < near.count && spread->pressures[near.nodes[n]] <= spread->pressures[far.nodes[f]]);
         const uint16_t to = is_near ? near.nodes[n++] : far.nodes[f++];
         cluster_gap_t gap;
         cluster_score_gap (spread->model, spread->layer, from, to, &gap);

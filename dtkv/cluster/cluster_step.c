@@ -41,9 +41,10 @@ static void s_change_members (cluster_catalog_t *catalog, cluster_group_t *group
                               const cluster_step_t *step)
 {
     // If a move is finished already, its new replica shows the role.
-    const bool is_voter =
-        step->kind == CLUSTER_STEP_ADD || cluster_ids_has (&group->voters, step->from) ||
-        cluster_ids_has (&group->voters, step->to) || cluster_ids_has (&group->next_voters, step->to);
+    const bool is_voter = step->kind == CLUSTER_STEP_ADD ||
+                          cluster_ids_has (&group->voters, step->from) ||
+                          cluster_ids_has (&group->voters, step->to) ||
+                          cluster_ids_has (&group->next_voters, step->to);
     if (step->kind != CLUSTER_STEP_ADD) {
         s_leave (catalog, group, step->from);
     }
@@ -51,8 +52,8 @@ static void s_change_members (cluster_catalog_t *catalog, cluster_group_t *group
         s_join (catalog, group, step->to, is_voter);
     }
     if (step->kind != CLUSTER_STEP_ADD && group->leader == step->from) {
-        group->leader = cluster_ids_has (&group->voters, step->to) ? step->to
-                                                                   : s_healthy_voter (group);
+        group->leader =
+            cluster_ids_has (&group->voters, step->to) ? step->to : s_healthy_voter (group);
     }
     group->is_changing = false;
     group->next_voters = (cluster_ids_t){0};

@@ -11,7 +11,9 @@
 #include "dtkv/cluster/cluster_catalog.h"
 #include "transport/protocol/msgpack_cursor.h"
 
-enum { CLUSTER_CATALOG_FORMAT = 1 };
+enum {
+    CLUSTER_CATALOG_FORMAT = 1, // Of a whole catalog, and of each record.
+};
 
 typedef enum {
     CLUSTER_WIRE_STORED,   // Only the replicated fields.

@@ -7,7 +7,7 @@ import re
 import release  # noqa: F401  where lib is
 from lib import ROOT, Workspace, check_equal, main
 
-CONSTANT = r"^\s+(\w+_VERSION|CONFIG_FORMAT\w*|DTKV_SNAPSHOT_\w+) = (\d+),"
+CONSTANT = r"^\s+(\w+_VERSION|CLUSTER_CATALOG_FORMAT|CONFIG_FORMAT\w*|DTKV_SNAPSHOT_\w+) = (\d+),"
 CONDITIONS = r"DTKV_\w*(IF|CONDITION|WHAT)_"  # what a transaction compares
 
 
@@ -27,7 +27,7 @@ def test_each_stored_format_is_listed_with_its_version_and_commit(_workspace: Wo
         listed[constant] = max(listed.get(constant, 0), int(version))
     found = {
         constant: int(version)
-        for folder in ("storage", "raft/core", "dtkv/core")
+        for folder in ("storage", "raft/core", "dtkv/core", "dtkv/cluster")
         for path in glob.glob(os.path.join(ROOT, folder, "**/*.[ch]"), recursive=True)
         for constant, version in re.findall(CONSTANT, _read(path), re.M)
         if not re.match(CONDITIONS, constant)

@@ -1,0 +1,266 @@
+// The folder KEPT holds made_sample in format 1: whole, and as records. Never change its files.
+
+#include <stdio.h>
+#include <string.h>
+
+#include "dtkv/cluster/cluster_wire.h"
+#include "tests/cluster/made_cluster.h"
+#include "tests/run_suite.h"
+
+static cluster_catalog_t s_sample, s_read;
+static dt_buffer_t s_buffer, s_names;
+
+static void s_setup (void)
+{
+    made_sample (&s_sample);
+}
+
+static void s_teardown (void)
+{
+    cluster_catalog_deinit (&s_sample);
+    cluster_catalog_deinit (&s_read);
+    dt_buffer_deinit (&s_buffer);
+    dt_buffer_deinit (&s_names);
+}
+
+static int s_write_and_read (cluster_wire_form_t form)
+{
+    dt_buffer_clear (&s_buffer);
+    cluster_wire_write (&s_sample, form, &s_buffer);
+    return cluster_wire_read (&s_read, s_buffer.data, s_buffer.bytes);
+}
+
+static void s_apply (void *context, const char *name, const void *value, size_t bytes)
+{
+    dt_buffer_printf (&s_names, "%s%s ", value ? "" : "-", name);
+    ck_assert_int_eq (cluster_wire_apply (context, name, value, bytes), 0);
+}
+
+// Bring s_read up to s_sample, and return the names of the records. A '-' marks a removal.
+static const char *s_catch_up (void)
+{
+    cluster_catalog_t before = {0};
+    cluster_catalog_copy (&before, &s_read);
+    dt_buffer_clear (&s_names);
+    cluster_wire_diff (&before, &s_sample, s_apply, &s_read);
+    dt_buffer_append (&s_names, "", 1);
+    cluster_catalog_deinit (&before);
+    return (const char *) s_names.data;
+}
+
+#define APPLY(name, text) cluster_wire_apply (&s_read, name, text, sizeof text - 1)
+
+START_TEST (observed_form_keeps_every_field)
+{
+    ck_assert_int_eq (s_write_and_read (CLUSTER_WIRE_OBSERVED), 0);
+    ck_assert (made_equal (&s_read, &s_sample));
+}
+END_TEST
+
+START_TEST (stored_form_keeps_only_replicated_fields)
+{
+    made_sample (&s_read);
+    ck_assert_int_eq (s_write_and_read (CLUSTER_WIRE_STORED), 0);
+    made_unobserved (&s_sample);
+    ck_assert (made_equal (&s_read, &s_sample));
+}
+END_TEST
+
+START_TEST (empty_catalog_can_be_sent)
+{
+    cluster_catalog_deinit (&s_sample);
+    ck_assert_int_eq (s_write_and_read (CLUSTER_WIRE_OBSERVED), 0);
+    ck_assert (made_equal (&s_read, &s_sample));
+}
+END_TEST
+
+static void s_load_kept (const char *name)
+{
+    char path[sizeof KEPT + 64];
+    snprintf (path, sizeof path, "%s/%s", KEPT, name);
+    FILE *file = fopen (path, "rb");
+    ck_assert_msg (file, "cannot open %s", path);
+    dt_buffer_clear (&s_buffer);
+    s_buffer.bytes = fread (dt_buffer_reserve (&s_buffer, 4096), 1, 4096, file);
+    fclose (file);
+}
+
+START_TEST (kept_catalog_of_format_1_is_readable)
+{
+    s_load_kept ("catalog");
+    ck_assert_int_eq (cluster_wire_read (&s_read, s_buffer.data, s_buffer.bytes), 0);
+    ck_assert (made_equal (&s_read, &s_sample));
+}
+END_TEST
+
+// This also fails if the name of a record changes, because no kept file has the new name.
+static void s_apply_kept (void *context, const char *name, const void *value, size_t bytes)
+{
+    (void) value;
+    (void) bytes;
+    s_load_kept (name);
+    s_apply (context, name, s_buffer.data, s_buffer.bytes);
+}
+
+START_TEST (kept_records_of_format_1_are_readable)
+{
+    cluster_wire_diff (&(cluster_catalog_t){0}, &s_sample, s_apply_kept, &s_read);
+    made_unobserved (&s_sample);
+    ck_assert (made_equal (&s_read, &s_sample));
+}
+END_TEST
+
+START_TEST (large_catalog_is_compact)
+{
+    cluster_catalog_deinit (&s_sample);
+    made_cluster (&s_sample, (made_shape_t){100, 3, 10000, 1});
+    ck_assert_int_eq (s_write_and_read (CLUSTER_WIRE_OBSERVED), 0);
+    ck_assert (made_equal (&s_read, &s_sample));
+    ck_assert_uint_lt (s_buffer.bytes, 320 * 1024);
+    ck_assert_int_eq (s_write_and_read (CLUSTER_WIRE_STORED), 0);
+    ck_assert_uint_lt (s_buffer.bytes, 200 * 1024);
+}
+END_TEST
+
+START_TEST (cut_or_padded_catalog_is_refused_and_leaves_nothing)
+{
+    cluster_wire_write (&s_sample, CLUSTER_WIRE_OBSERVED, &s_buffer);
+    const size_t whole = s_buffer.bytes;
+    dt_buffer_append (&s_buffer, "", 1);
+    for (size_t bytes = 0; bytes <= whole + 1; bytes++) {
+        ck_assert_int_eq (cluster_wire_read (&s_read, s_buffer.data, bytes),
+                          bytes == whole ? 0 : DT_ERR_MALFORMED);
+        ck_assert (made_equal (&s_read, bytes == whole ? &s_sample : &(cluster_catalog_t){0}));
+    }
+}
+END_TEST
+
+START_TEST (records_out_of_order_are_refused)
+{
+    const uint32_t ids[] = {1, 0, 70001};
+    for (size_t i = 0; i < sizeof ids / sizeof *ids; i++) {
+        s_sample.nodes[1].id = ids[i];
+        ck_assert_int_eq (s_write_and_read (CLUSTER_WIRE_STORED), DT_ERR_MALFORMED);
+    }
+}
+END_TEST
+
+START_TEST (newer_format_is_told_from_damage)
+{
+    ck_assert_int_eq (cluster_wire_read (&s_read, "\x91\x02", 2), DT_ERR_NEWER_FORMAT);
+    ck_assert_int_eq (cluster_wire_read (&s_read, "\x91\x01", 2), DT_ERR_MALFORMED);
+    ck_assert_int_eq (APPLY ("group.5", "\x92\x02\xc0"), DT_ERR_NEWER_FORMAT);
+}
+END_TEST
+
+START_TEST (appended_elements_and_new_kinds_of_records_are_skipped)
+{
+    // Both the record and the group in it have one element more than format 1.
+    ck_assert_int_eq (
+        APPLY ("group.5", "\x93\x01\x98\x05\x09\x92\x01\x02\x90\xc3\x90\xc0\x91\xa1x\x07"), 0);
+    ck_assert_uint_eq (cluster_catalog_group (&s_read, 5)->config_index, 9);
+    ck_assert_int_eq (APPLY ("headline", "?"), 0);
+
+    cluster_wire_write (&s_sample, CLUSTER_WIRE_OBSERVED, &s_buffer);
+    s_buffer.data[0]++;
+    dt_buffer_append (&s_buffer, "\x81\x01\x02", 3);
+    ck_assert_int_eq (cluster_wire_read (&s_read, s_buffer.data, s_buffer.bytes), 0);
+    ck_assert (made_equal (&s_read, &s_sample));
+}
+END_TEST
+
+START_TEST (bad_record_changes_nothing)
+{
+    made_sample (&s_read);
+#define GROUP_1(voters) "\x92\x01\x97\x01\x09" voters "\x90\xc3\x90\xc0"
+    ck_assert_int_eq (APPLY ("group.900", GROUP_1 ("\x91\x01")), DT_ERR_MALFORMED);
+    ck_assert_int_eq (APPLY ("group.01", GROUP_1 ("\x91\x01")), DT_ERR_MALFORMED);
+    ck_assert_int_eq (APPLY ("node.1", GROUP_1 ("\x91\x01")), DT_ERR_MALFORMED);
+    ck_assert_int_eq (APPLY ("head", GROUP_1 ("\x91\x01")), DT_ERR_MALFORMED);
+    ck_assert_int_eq (APPLY ("group.1", GROUP_1 ("\x92\x02\x01")), DT_ERR_MALFORMED);
+    ck_assert_int_eq (APPLY ("group.1", GROUP_1 ("\x91\x00")), DT_ERR_MALFORMED);
+    ck_assert_int_eq (APPLY ("group.1", GROUP_1 ("\x91\x01") "\x01"), DT_ERR_MALFORMED);
+    ck_assert_int_eq (APPLY ("mount.1-0", "\x92\x01\x93\xa1/\x01\x02"), DT_ERR_MALFORMED);
+    ck_assert_int_eq (cluster_wire_apply (&s_read, "node.4294967297", NULL, 0), DT_ERR_MALFORMED);
+    ck_assert (made_equal (&s_read, &s_sample));
+    ck_assert_int_eq (APPLY ("group.1", GROUP_1 ("\x91\x01")), 0);
+}
+END_TEST
+
+START_TEST (diff_names_only_what_has_changed)
+{
+    made_sample (&s_read);
+    ck_assert_str_eq (s_catch_up (), "");
+    s_sample.version++;
+    strcpy (s_sample.nodes[2].zone, "z");
+    s_sample.groups[1].config_index++;
+    cluster_catalog_drop_group (&s_sample, 1);
+    cluster_catalog_drop_plan (&s_sample, 6);
+    ck_assert_str_eq (s_catch_up (), "head node.3 -group.1 group.900 -plan.6 ");
+    // So applying a record has kept the observed fields.
+    ck_assert (made_equal (&s_read, &s_sample));
+    made_unobserved (&s_sample);
+    ck_assert_str_eq (s_catch_up (), "");
+}
+END_TEST
+
+START_TEST (mounts_are_changed_and_removed_by_name)
+{
+    made_sample (&s_read);
+    cluster_catalog_put_mount (&s_sample, 1, "/a", 2)->group = 5;
+    cluster_catalog_put_mount (&s_sample, 2, "/jobs", 5)->group = 6;
+    cluster_catalog_put_mount (&s_sample, 900, "/jobs/\0\xff", 8)->group = 8;
+    s_catch_up ();
+    cluster_catalog_drop_mount (&s_sample, 1, "/jobs", 5);
+    s_catch_up ();
+    ck_assert (made_equal (&s_read, &s_sample));
+}
+END_TEST
+
+START_TEST (full_array_takes_a_record_in_place_of_another)
+{
+    for (uint64_t id = 10; s_sample.plans_count < CLUSTER_PLANS_MAX; id++) {
+        cluster_catalog_put_plan (&s_sample, id);
+    }
+    s_catch_up ();
+    cluster_catalog_drop_plan (&s_sample, 20);
+    cluster_catalog_put_plan (&s_sample, 1);
+    ck_assert_str_eq (s_catch_up (), "-plan.20 plan.1 ");
+}
+END_TEST
+
+START_TEST (removing_every_record_leaves_an_empty_catalog)
+{
+    s_catch_up ();
+    ck_assert_int_eq (cluster_wire_apply (&s_read, "head", NULL, 0), 0);
+    ck_assert_uint_eq (s_read.generation, 0);
+    cluster_catalog_deinit (&s_sample);
+    s_catch_up ();
+    ck_assert (made_equal (&s_read, &s_sample));
+}
+END_TEST
+
+int main (void)
+{
+    Suite *suite = suite_create ("cluster_wire");
+    TCase *tcase = tcase_create ("all");
+    tcase_set_timeout (tcase, 60);
+    tcase_add_checked_fixture (tcase, s_setup, s_teardown);
+    tcase_add_test (tcase, observed_form_keeps_every_field);
+    tcase_add_test (tcase, stored_form_keeps_only_replicated_fields);
+    tcase_add_test (tcase, empty_catalog_can_be_sent);
+    tcase_add_test (tcase, kept_catalog_of_format_1_is_readable);
+    tcase_add_test (tcase, kept_records_of_format_1_are_readable);
+    tcase_add_test (tcase, large_catalog_is_compact);
+    tcase_add_test (tcase, cut_or_padded_catalog_is_refused_and_leaves_nothing);
+    tcase_add_test (tcase, records_out_of_order_are_refused);
+    tcase_add_test (tcase, newer_format_is_told_from_damage);
+    tcase_add_test (tcase, appended_elements_and_new_kinds_of_records_are_skipped);
+    tcase_add_test (tcase, bad_record_changes_nothing);
+    tcase_add_test (tcase, diff_names_only_what_has_changed);
+    tcase_add_test (tcase, mounts_are_changed_and_removed_by_name);
+    tcase_add_test (tcase, full_array_takes_a_record_in_place_of_another);
+    tcase_add_test (tcase, removing_every_record_leaves_an_empty_catalog);
+    suite_add_tcase (suite, tcase);
+    return run_suite (suite);
+}
