@@ -9,7 +9,6 @@
 #include "raft/node/raft_node.h"
 #include "tests/run_suite.h"
 #include "tests/sim/calls_world.h"
-#include "transport/peer/peer_protocol.h"
 #include "transport/protocol/protocol_catalog.h"
 #include "transport/protocol/protocol_operation.h"
 
@@ -163,6 +162,19 @@ START_TEST (the_list_gives_trust_and_takes_it_away)
 }
 END_TEST
 
+START_TEST (a_joiner_obeys_a_member_as_soon_as_it_has_listed_it)
+{
+    calls_world_init (&s_world, _i);
+    const raft_call_node_t joiner =
+        calls_world_describe (&s_world, STRANGER, RAFT_CALL_TRUST_ALWAYS);
+    const raft_call_node_t member = calls_world_describe (&s_world, 1, RAFT_CALL_TRUST_ALWAYS);
+    calls_world_list (&s_world, STRANGER, &member);
+    calls_world_list (&s_world, 1, &joiner);
+    ck_assert_int_eq (s_ping (1, STRANGER), 0);
+    ck_assert_int_eq (s_ping (STRANGER, 1), 0);
+}
+END_TEST
+
 START_TEST (the_cluster_key_alone_is_not_enough)
 {
     calls_world_init (&s_world, 1);
@@ -235,28 +247,12 @@ START_TEST (only_calls_reach_a_hidden_group)
 }
 END_TEST
 
-static void s_note_frame (void *argument, uint32_t from, uint32_t to, const uint8_t *data,
-                          size_t bytes)
-{
-    (void) from;
-    (void) to;
-    peer_frame_t frame;
-    peer_part_t part;
-    bool has_raft = false;
-    ck_assert_int_eq (peer_frame_read (&frame, data, bytes), 0);
-    while (peer_frame_next (&frame, &part) == 1) {
-        has_raft = has_raft || part.group == 1;
-    }
-    if (has_raft && bytes > *(size_t *) argument) {
-        *(size_t *) argument = bytes;
-    }
-}
-
+// A large frame fills its connection while it is under way, and a heartbeat would be refused there.
 START_TEST (large_bodies_arrive_apart_from_heartbeats)
 {
     calls_world_init (&s_world, _i);
-    size_t raft_frame_bytes = 0;
-    sim_net_watch (s_world.net, s_note_frame, &raft_frame_bytes);
+    sim_net_set_faults (s_world.net, &(sim_net_faults_t){.delay_min_ns = MS (100),
+                                                         .capacity_bytes = RAFT_CALL_BYTES_MAX});
     uint8_t *body = dt_zalloc (RAFT_CALL_BYTES_MAX + 1, 1);
     body[RAFT_CALL_BYTES_MAX - 1] = 7;
     raft_call_t call = {.node_id = 1, .operation = ECHO, .body = body};
@@ -268,9 +264,7 @@ START_TEST (large_bodies_arrive_apart_from_heartbeats)
     }
     call.bytes++;
     ck_assert_int_eq (s_message (2, call), DT_ERR_TOO_BIG);
-    calls_world_pass (&s_world, 500);
-    ck_assert (raft_frame_bytes > 0 && raft_frame_bytes < 1024);
-    sim_net_watch (s_world.net, NULL, NULL);
+    ck_assert_uint_eq (sim_net_counters (s_world.net)->faults[SIM_NET_FAULT_refused_full], 0);
     free (body);
 }
 END_TEST
@@ -370,6 +364,7 @@ int main (void)
         bad_requests_are_refused_and_no_call_counts_as_a_client,
         a_stranger_is_answered_but_not_obeyed,
         the_list_gives_trust_and_takes_it_away,
+        a_joiner_obeys_a_member_as_soon_as_it_has_listed_it,
         a_call_of_a_lower_epoch_does_nothing,
         only_calls_reach_a_hidden_group,
         strangers_cannot_crowd_out_members,

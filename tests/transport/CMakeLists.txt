@@ -45,6 +45,7 @@ dt_library (dt_peer_fixture
     LINK dt_transport_actor dt_transport_zmq dt_actors dt_base_posix Threads::Threads)
 dt_link_check (dt_peer_fixture)
 dt_test (test_peer_actor SOURCES test_peer_actor.c LINK dt_peer_fixture)
+dt_test (test_peer_calls SOURCES test_peer_calls.c LINK dt_transport_actor dt_transport_zmq dt_base_posix Threads::Threads)
 dt_test (test_peer_port SOURCES test_peer_port.c ${PROJECT_SOURCE_DIR}/tests/fake_names.c
          LINK dt_transport_zmq dt_base_posix Threads::Threads ${CMAKE_DL_LIBS})
 dt_test (test_net_shares SOURCES test_net_shares.c LINK dt_transport_actor)

@@ -170,8 +170,8 @@ static void s_deliver_call (peers_t *self, peer_call_t *call)
 
 // Any node may call, and the receiver of the call judges it by the facts that are added here. A node
 // without an address cannot prove that it has restarted, so it is heard in any incarnation.
-static void s_on_call (peers_t *self, const peer_link_t *peer, const transport_route_t *route,
-                       const peer_part_t *part, peer_life_t life, dt_blob_t *frame)
+static void s_on_call (peers_t *self, peer_link_t *peer, const transport_route_t *route,
+                       const peer_part_t *part, peer_life_t life, dt_blob_t *frame, int64_t now_ns)
 {
     if (!s_taken (life) && life != PEER_LIFE_WAITS && peer->open) {
         return;
@@ -182,6 +182,12 @@ static void s_on_call (peers_t *self, const peer_link_t *peer, const transport_r
     call->has_link = s_taken (life) && peer->open && peer->identity.proven;
     call->needs_key = self->port->closed;
     call->member_directory_id = peer->directory_id;
+    // Its node key has only just been recorded here. Groups still hear it by the cluster key, but
+    // its call would be denied, so it is asked to change over and to call again.
+    if (call->needs_key && peer->who == 0 && now_ns < peer->keyless_until_ns) {
+        peer_refuse_key (peer, route, now_ns);
+        call->is_early = true;
+    }
     const curve_key_t *key = peer_known_key (&peer->known, peer->who);
     if (key && peer->known_by != PEER_KNOWN_BY_NONE) {
         call->key = *key;
@@ -276,7 +282,7 @@ static void s_take_apart (peers_t *self, peer_link_t *peer, const transport_rout
             continue;
         }
         if (part.kind == PEER_LINK_CALL || part.kind == PEER_LINK_CALL_REPLY) {
-            s_on_call (self, peer, route, &part, life, blob);
+            s_on_call (self, peer, route, &part, life, blob, now_ns);
             continue;
         }
         peer_life_t before = life;

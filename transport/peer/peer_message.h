@@ -93,7 +93,7 @@ typedef struct {
     transport_route_t route; // The connection on which the call arrived.
 
     // The peer actor sets the rest when it receives one.
-    bool is_early;   // The sender's incarnation is still being verified, so the call must not run.
+    bool is_early;   // The sender's incarnation or key is not verified yet: the call must not run.
     bool has_link;   // This node's link is known to lead to the sender.
     bool needs_key;  // Connections are encrypted, so a node can prove a node key.
     curve_key_t key; // The node key that the connection proved; all zero if there is none.
