@@ -1,0 +1,331 @@
+// Groups and mount points. The nodes follow from them, in cluster_fold_nodes.c.
+
+#include "dtkv/reconciler/cluster_fold.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/dt_assert.h"
+#include "base/dt_memory.h"
+#include "dtkv/cluster/cluster_wire_parts.h"
+
+// One node's word on a group.
+typedef struct {
+    const cluster_source_t *source;
+    const cluster_replica_t *replica;
+} s_word_t;
+
+// All that the nodes say about one group.
+typedef struct {
+    s_word_t *words;
+    size_t count;
+} s_words_t;
+
+// Visits the groups of all reports in ascending order.
+typedef struct {
+    const cluster_fold_t *fold;
+    size_t *places; // For each source, its next replica.
+    uint32_t group; // The group in hand.
+    s_words_t said; // What the nodes say about it.
+} s_merge_t;
+
+static s_merge_t s_merge_begin (const cluster_fold_t *fold)
+{
+    return (s_merge_t){.fold = fold,
+                       .places = dt_zalloc (fold->count + 1, sizeof (size_t)),
+                       .said.words = dt_zalloc (fold->count + 1, sizeof (s_word_t))};
+}
+
+// Returns false after the last group, and frees the merge.
+static bool s_merge_next (s_merge_t *merge)
+{
+    s_words_t *said = &merge->said;
+    said->count = 0;
+    for (size_t i = 0; i < merge->fold->count; i++) {
+        const cluster_source_t *source = merge->fold->sources[i];
+        size_t *place = &merge->places[i];
+        *place += *place < source->report.count && source->report.replicas[*place].group == merge->group;
+        if (*place == source->report.count) {
+            continue;
+        }
+        const cluster_replica_t *replica = &source->report.replicas[*place];
+        if (said->count > 0 && replica->group < said->words[0].replica->group) {
+            said->count = 0;
+        }
+        if (said->count == 0 || replica->group == said->words[0].replica->group) {
+            said->words[said->count++] = (s_word_t){source, replica};
+        }
+    }
+    if (said->count == 0) {
+        free (merge->places);
+        free (said->words);
+        return false;
+    }
+    merge->group = said->words[0].replica->group;
+    return true;
+}
+
+static bool s_is_mounted (const cluster_catalog_t *catalog, uint32_t group)
+{
+    for (size_t i = 0; i < catalog->mounts_count; i++) {
+        if (catalog->mounts[i].group == group) {
+            return true;
+        }
+    }
+    return false;
+}
+
+// Whether a replica's configuration may be entered. `stored` is the group's record, or NULL.
+static bool s_counts (const cluster_fold_t *fold, const cluster_catalog_t *catalog,
+                      const cluster_group_t *stored, s_word_t word)
+{
+    const cluster_replica_t *replica = word.replica;
+    uint32_t node_id = word.source->node_id;
+    if (!replica->config || replica->state == CLUSTER_REPLICA_REMOVED) {
+        return false;
+    }
+    if (word.source->is_stranger) {
+        // Without a leader, it may be the last replica of a group that was removed long ago.
+        const cluster_node_t *node = cluster_catalog_node (catalog, node_id);
+        return !stored && replica->leader != 0 && node && node->state == CLUSTER_NODE_NEW &&
+               (!fold->is_guarded || s_is_mounted (catalog, replica->group));
+    }
+    // A retired replica may be left from an earlier group with the same id.
+    return replica->state != CLUSTER_REPLICA_RETIRED ||
+           (stored && cluster_group_has (stored, node_id));
+}
+
+// The replica with the newest configuration, unless the catalog has a newer one.
+static const cluster_replica_t *s_newest (const cluster_fold_t *fold,
+                                          const cluster_catalog_t *catalog,
+                                          const cluster_group_t *stored, s_words_t said)
+{
+    const cluster_replica_t *newest = NULL;
+    for (size_t i = 0; i < said.count; i++) {
+        const cluster_replica_t *replica = said.words[i].replica;
+        if (s_counts (fold, catalog, stored, said.words[i]) &&
+            (!newest || replica->config->index > newest->config->index)) {
+            newest = replica;
+        }
+    }
+    return newest && stored && newest->config->index < stored->config_index ? NULL : newest;
+}
+
+static bool s_is_removed (const cluster_ids_t *voters, s_words_t said)
+{
+    uint32_t removed = 0;
+    for (size_t i = 0; i < said.count; i++) {
+        const s_word_t *word = &said.words[i];
+        removed += word->replica->state == CLUSTER_REPLICA_REMOVED && !word->source->is_stranger &&
+                   cluster_ids_has (voters, word->source->node_id);
+    }
+    return removed > voters->count / 2;
+}
+
+// An operator who makes a drained or removed node a member again wants it to be used.
+static void s_welcome (cluster_catalog_t *catalog, const cluster_group_t *before,
+                       const cluster_ids_t *members)
+{
+    for (uint32_t i = 0; i < members->count; i++) {
+        cluster_node_t *node = cluster_catalog_node (catalog, members->ids[i]);
+        if (node && !cluster_group_has (before, node->id) &&
+            (node->state == CLUSTER_NODE_DRAINED || node->state == CLUSTER_NODE_REMOVED)) {
+            node->state = CLUSTER_NODE_ACTIVE;
+        }
+    }
+}
+
+static void s_take_config (cluster_group_t *group, const cluster_replica_t *replica)
+{
+    const cluster_config_t *config = replica->config;
+    dt_assert (config->index >= group->config_index);
+    group->config_index = config->index;
+    group->voters = config->voters;
+    group->observers = config->observers;
+    group->next_voters = config->next_voters;
+    group->is_tree = replica->is_tree;
+}
+
+static bool s_is_live (const cluster_group_t *group, s_word_t word)
+{
+    return word.source->is_up && !word.source->is_stranger &&
+           word.replica->state == CLUSTER_REPLICA_RUNNING &&
+           cluster_group_has (group, word.source->node_id);
+}
+
+// The word that counts on who leads: one of the highest term, and the leader's own if there is one.
+static const s_word_t *s_witness (const cluster_group_t *group, s_words_t said)
+{
+    const s_word_t *best = NULL;
+    for (size_t i = 0; i < said.count; i++) {
+        const s_word_t *word = &said.words[i];
+        const cluster_replica_t *replica = word->replica;
+        if (!s_is_live (group, *word) || replica->leader == 0) {
+            continue;
+        }
+        bool is_better = best && replica->term == best->replica->term &&
+                         best->replica->leader != best->source->node_id &&
+                         (replica->leader == word->source->node_id || replica->is_current);
+        best = !best || replica->term > best->replica->term || is_better ? word : best;
+    }
+    return best;
+}
+
+// Without the leader's own word, each replica speaks for itself. This is the case while the leader
+// runs an older version, and while the group has no leader.
+static void s_observe_members (cluster_group_t *group, s_words_t said)
+{
+    if (group->leader != 0) {
+        (void) cluster_ids_add (&group->healthy, group->leader);
+    }
+    for (size_t i = 0; i < said.count; i++) {
+        const s_word_t *word = &said.words[i];
+        if (s_is_live (group, *word) && (group->leader == 0 || word->replica->is_current)) {
+            (void) cluster_ids_add (&group->healthy, word->source->node_id);
+        }
+    }
+}
+
+// Returns the replica whose mount points are up to date, or NULL.
+static const cluster_replica_t *s_observe (cluster_group_t *group, s_words_t said)
+{
+    const s_word_t *witness = s_witness (group, said);
+    group->leader = witness ? witness->replica->leader : 0;
+    group->is_changing = group->next_voters.count > 0 || (witness && witness->replica->is_changing);
+    if (witness && witness->source->node_id == group->leader) {
+        group->healthy = witness->replica->healthy;
+    } else {
+        s_observe_members (group, said);
+    }
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < said.count; i++) {
+        const s_word_t *word = &said.words[i];
+        if (s_is_live (group, *word)) {
+            group->load += word->replica->load;
+            bytes = word->replica->bytes > bytes ? word->replica->bytes : bytes;
+        } else if (word->source->is_up && !word->source->is_stranger) {
+            // The leader of a sleeping group may not notice for a while that a replica has stopped.
+            cluster_ids_remove (&group->healthy, word->source->node_id);
+        }
+    }
+    group->bytes = bytes ? bytes : group->bytes;
+    return witness && witness->replica->is_current ? witness->replica : NULL;
+}
+
+static void s_clear_observed (cluster_group_t *group)
+{
+    group->leader = 0;
+    group->healthy = (cluster_ids_t){0};
+    group->load = 0;
+}
+
+// What a fold has found. The arrays have one item for each of the catalog's groups.
+typedef struct {
+    const cluster_config_t **configs;   // See cluster_fold_nodes.
+    const cluster_replica_t **mounters; // The replica whose mount points count; NULL: keep them.
+    const cluster_config_t *own;        // The configuration of the catalog's own group.
+} s_found_t;
+
+// Enter and drop groups. Returns whether a group looks removed but was kept.
+static bool s_fold_members (const cluster_fold_t *fold, cluster_catalog_t *catalog)
+{
+    bool needs_fresh = false;
+    for (s_merge_t merge = s_merge_begin (fold); s_merge_next (&merge);) {
+        bool is_own = merge.group == catalog->group.id;
+        cluster_group_t *group =
+            is_own ? &catalog->group : cluster_catalog_group (catalog, merge.group);
+        const cluster_replica_t *newest = s_newest (fold, catalog, group, merge.said);
+        if (!newest && !group) {
+            continue;
+        }
+        if (!is_own && s_is_removed (newest ? &newest->config->voters : &group->voters, merge.said)) {
+            needs_fresh = needs_fresh || (group && !fold->is_fresh);
+            if (fold->is_fresh) {
+                cluster_catalog_drop_group (catalog, merge.group);
+            }
+            continue;
+        }
+        group = group ? group : cluster_catalog_put_group (catalog, merge.group);
+        if (group && newest && !is_own) {
+            s_welcome (catalog, group, &newest->config->voters);
+            s_welcome (catalog, group, &newest->config->observers);
+        }
+        if (group && newest) {
+            s_take_config (group, newest);
+        }
+    }
+    return needs_fresh;
+}
+
+// The configuration that the group's record was made from, as a trusted node has reported it.
+static const cluster_config_t *s_config_of (const cluster_group_t *group, s_words_t said)
+{
+    for (size_t i = 0; i < said.count; i++) {
+        const cluster_config_t *config = said.words[i].replica->config;
+        if (config && config->index == group->config_index && !said.words[i].source->is_stranger) {
+            return config;
+        }
+    }
+    return NULL;
+}
+
+static void s_fold_mounts (cluster_catalog_t *catalog, const cluster_replica_t *const *mounters)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < catalog->mounts_count; i++) {
+        const cluster_group_t *parent = cluster_catalog_group (catalog, catalog->mounts[i].parent);
+        if (parent && !mounters[parent - catalog->groups]) {
+            catalog->mounts[kept++] = catalog->mounts[i];
+        } else {
+            free (catalog->mounts[i].path);
+        }
+    }
+    catalog->mounts_count = kept;
+    for (size_t i = 0; i < catalog->groups_count; i++) {
+        if (!mounters[i] || mounters[i]->mounts.bytes == 0) {
+            continue;
+        }
+        msgpack_cursor_t cursor;
+        msgpack_cursor_init (&cursor, mounters[i]->mounts.data, mounters[i]->mounts.bytes);
+        for (uint32_t left = msgpack_cursor_array (&cursor); left > 0; left--) {
+            uint32_t unknown = cluster_wire_enter (&cursor, 2);
+            msgpack_slice_t path = msgpack_cursor_bytes (&cursor);
+            uint32_t target = (uint32_t) msgpack_cursor_uint (&cursor);
+            cluster_wire_leave (&cursor, unknown);
+            cluster_mount_t *mount =
+                cluster_catalog_put_mount (catalog, catalog->groups[i].id, path.data, path.bytes);
+            if (mount) {
+                mount->group = target;
+            }
+        }
+        dt_assert (cursor.rc == 0); // The reader of reports has checked them.
+    }
+}
+
+bool cluster_fold (const cluster_fold_t *self, cluster_catalog_t *catalog)
+{
+    bool needs_fresh = s_fold_members (self, catalog);
+    s_found_t found = {
+        .configs = dt_zalloc (catalog->groups_count + 1, sizeof *found.configs),
+        .mounters = dt_zalloc (catalog->groups_count + 1, sizeof *found.mounters),
+    };
+    s_clear_observed (&catalog->group);
+    for (size_t i = 0; i < catalog->groups_count; i++) {
+        s_clear_observed (&catalog->groups[i]);
+    }
+    for (s_merge_t merge = s_merge_begin (self); s_merge_next (&merge);) {
+        cluster_group_t *group = cluster_catalog_group (catalog, merge.group);
+        if (merge.group == catalog->group.id) {
+            (void) s_observe (&catalog->group, merge.said);
+            found.own = s_config_of (&catalog->group, merge.said);
+        } else if (group) {
+            found.mounters[group - catalog->groups] = s_observe (group, merge.said);
+            found.configs[group - catalog->groups] = s_config_of (group, merge.said);
+        }
+    }
+    s_fold_mounts (catalog, found.mounters);
+    cluster_fold_nodes (self, catalog, found.configs, found.own);
+    free (found.configs);
+    free (found.mounters);
+    return needs_fresh;
+}

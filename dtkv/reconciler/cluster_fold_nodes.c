@@ -1,0 +1,230 @@
+// The records of the nodes. A group's configuration is the authority on a member's data directory
+// and addresses, because operators set those with commands that change one group. A node is the
+// authority on its own zone, version and key.
+
+#include "dtkv/reconciler/cluster_fold.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/dt_memory.h"
+#include "dtkv/reconciler/cluster_trust.h"
+
+// What the data groups say about one node.
+typedef struct {
+    bool is_member;
+    bool is_healthy;              // Some group's leader hears from it.
+    const cluster_member_t *best; // The description that agrees most with what is known.
+    int agreement;                // How much that is.
+    const cluster_source_t *source;
+} s_facts_t;
+
+static bool s_is_unbound (const cluster_catalog_t *catalog, const cluster_node_t *node)
+{
+    return node->state == CLUSTER_NODE_NEW && !cluster_trust_has (catalog, node);
+}
+
+static void s_enter (cluster_catalog_t *catalog, const cluster_ids_t *ids)
+{
+    for (uint32_t i = 0; i < ids->count; i++) {
+        cluster_node_t *node = cluster_catalog_put_node (catalog, ids->ids[i]);
+        if (node && node->state == 0) {
+            node->state = CLUSTER_NODE_NEW;
+        }
+    }
+}
+
+static void s_enter_all (const cluster_fold_t *fold, cluster_catalog_t *catalog)
+{
+    size_t strangers = 0;
+    for (size_t i = 0; i < catalog->nodes_count; i++) {
+        strangers += catalog->nodes[i].state == CLUSTER_NODE_NEW;
+    }
+    s_enter (catalog, &catalog->group.voters);
+    s_enter (catalog, &catalog->group.observers);
+    for (size_t i = 0; i < catalog->groups_count; i++) {
+        s_enter (catalog, &catalog->groups[i].voters);
+        s_enter (catalog, &catalog->groups[i].observers);
+    }
+    for (size_t i = 0; i < fold->count && strangers < CLUSTER_STRANGERS_MAX; i++) {
+        const cluster_source_t *source = fold->sources[i];
+        if (source->is_up && !cluster_catalog_node (catalog, source->node_id)) {
+            s_enter (catalog, &(cluster_ids_t){1, {source->node_id}});
+            strangers++;
+        }
+    }
+}
+
+// Groups can disagree while an operator changes them one by one. The record then stays as it is,
+// unless the node itself confirms the new address.
+static void s_weigh (s_facts_t *facts, const cluster_node_t *node, const cluster_member_t *member)
+{
+    const cluster_source_t *source = facts->source;
+    int agreement = 1 + (strcmp (member->peer, node->peer) == 0);
+    agreement += source && !source->is_stranger && strcmp (member->peer, source->report.node.peer) == 0 ? 2 : 0;
+    agreement += member->directory_id != 0 ? 4 : 0;
+    agreement += member->directory_id == node->directory_id && node->directory_id != 0 ? 8 : 0;
+    if (agreement > facts->agreement) {
+        facts->agreement = agreement;
+        facts->best = member;
+    }
+}
+
+static void s_gather (const cluster_catalog_t *catalog, const cluster_group_t *group,
+                      const cluster_config_t *config, s_facts_t *all)
+{
+    const cluster_ids_t *lists[] = {&group->voters, &group->observers};
+    for (size_t list = 0; list < 2; list++) {
+        for (uint32_t i = 0; i < lists[list]->count; i++) {
+            const cluster_node_t *node = cluster_catalog_node (catalog, lists[list]->ids[i]);
+            if (!node) {
+                continue; // The catalog is full.
+            }
+            s_facts_t *facts = &all[node - catalog->nodes];
+            const cluster_member_t *member = cluster_config_member (config, node->id);
+            facts->is_member = true;
+            facts->is_healthy |= group->leader != 0 && cluster_ids_has (&group->healthy, node->id);
+            if (member) {
+                s_weigh (facts, node, member);
+            }
+        }
+    }
+}
+
+static void s_take_member (cluster_node_t *node, const cluster_member_t *member)
+{
+    if (member->directory_id != 0 && member->directory_id != node->directory_id) {
+        // Another installation has taken the id. What the former one reported does not apply to it.
+        *node = (cluster_node_t){.id = node->id,
+                                 .state = node->state,
+                                 .was_added = node->was_added,
+                                 .directory_id = member->directory_id};
+    }
+    if (member->peer[0]) {
+        memcpy (node->peer, member->peer, sizeof node->peer);
+    }
+    if (member->service[0]) {
+        memcpy (node->service, member->service, sizeof node->service);
+    }
+    if (!node->version[0] || !cluster_trust_is_key (node->key)) {
+        memcpy (node->key, member->key, sizeof node->key);
+    }
+}
+
+static void s_take_report (cluster_node_t *node, const s_facts_t *facts)
+{
+    const cluster_node_t *own = &facts->source->report.node;
+    node->directory_id = own->directory_id;
+    memcpy (node->key, own->key, sizeof node->key);
+    memcpy (node->zone, own->zone, sizeof node->zone);
+    memcpy (node->version, own->version, sizeof node->version);
+    node->is_embedded = own->is_embedded;
+    if (own->peer[0] && (!facts->is_member || !node->peer[0])) {
+        memcpy (node->peer, own->peer, sizeof node->peer);
+    }
+    bool has_service = facts->best ? facts->best->service[0] : facts->is_member && node->service[0];
+    if (own->service[0] && !has_service) {
+        memcpy (node->service, own->service, sizeof node->service);
+    }
+    node->memory_bytes = own->memory_bytes;
+    node->memory_bytes_max = own->memory_bytes_max;
+    node->is_disk_full = own->is_disk_full;
+}
+
+// Whether a report is from the node that a record describes.
+static bool s_is_own_report (const cluster_catalog_t *catalog, const cluster_node_t *node,
+                             const s_facts_t *facts)
+{
+    const cluster_source_t *source = facts->source;
+    if (!source || source->report.node.id != node->id || node->state == CLUSTER_NODE_REMOVED) {
+        return false;
+    }
+    const cluster_node_t *own = &source->report.node;
+    if (s_is_unbound (catalog, node) && !facts->is_member) {
+        return true;
+    }
+    if (!source->is_stranger) {
+        return node->directory_id == 0 || node->directory_id == own->directory_id;
+    }
+    // A member that has just been upgraded may share no group with the node that it talks to. It
+    // gains nothing by this but the chance to prove the key that its groups have recorded.
+    return node->directory_id == own->directory_id &&
+           memcmp (node->key, own->key, sizeof node->key) == 0 && !node->version[0];
+}
+
+static uint32_t s_state (const cluster_node_t *node, bool is_member, const cluster_config_t *own)
+{
+    if (node->state != CLUSTER_NODE_NEW && node->state != CLUSTER_NODE_ACTIVE) {
+        return node->state;
+    }
+    // The catalog's group refuses a node that has come back with another data directory. While the
+    // node is NEW, the plans take it out of that group.
+    const cluster_member_t *voter = cluster_config_member (own, node->id);
+    if (voter && voter->directory_id != 0 && node->directory_id != 0 &&
+        voter->directory_id != node->directory_id) {
+        return CLUSTER_NODE_NEW;
+    }
+    return is_member || node->was_added ? CLUSTER_NODE_ACTIVE : CLUSTER_NODE_NEW;
+}
+
+static bool s_is_in_a_plan (const cluster_catalog_t *catalog, uint32_t node_id)
+{
+    for (size_t i = 0; i < catalog->plans_count; i++) {
+        const cluster_plan_t *plan = &catalog->plans[i];
+        if (!cluster_plan_has_ended (plan) &&
+            (plan->goal.node == node_id || plan->goal.successor == node_id)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+// The running data replicas of an untrusted node whose groups the catalog lacks.
+static uint32_t s_count_unlisted (const cluster_catalog_t *catalog, const cluster_source_t *source)
+{
+    uint32_t count = 0;
+    for (size_t i = 0; source && source->is_stranger && i < source->report.count; i++) {
+        const cluster_replica_t *replica = &source->report.replicas[i];
+        count += replica->state == CLUSTER_REPLICA_RUNNING && replica->config &&
+                 replica->group != catalog->group.id &&
+                 !cluster_catalog_group (catalog, replica->group);
+    }
+    return count;
+}
+
+void cluster_fold_nodes (const cluster_fold_t *self, cluster_catalog_t *catalog,
+                         const cluster_config_t *const *configs, const cluster_config_t *own)
+{
+    s_enter_all (self, catalog);
+    s_facts_t *all = dt_zalloc (catalog->nodes_count + 1, sizeof *all);
+    for (size_t i = 0; i < self->count; i++) {
+        const cluster_node_t *node = cluster_catalog_node (catalog, self->sources[i]->node_id);
+        if (node) {
+            all[node - catalog->nodes].source = self->sources[i];
+        }
+    }
+    for (size_t i = 0; i < catalog->groups_count; i++) {
+        s_gather (catalog, &catalog->groups[i], configs[i], all);
+    }
+    for (size_t i = catalog->nodes_count; i-- > 0;) {
+        cluster_node_t *node = &catalog->nodes[i];
+        const s_facts_t *facts = &all[i];
+        const cluster_member_t *member = facts->best;
+        member = member || node->peer[0] ? member : cluster_config_member (own, node->id);
+        if (member) {
+            s_take_member (node, member);
+        }
+        bool has_reported = s_is_own_report (catalog, node, facts);
+        if (has_reported) {
+            s_take_report (node, facts);
+        }
+        node->is_up = (has_reported && facts->source->is_up) || facts->is_healthy;
+        node->state = s_state (node, facts->is_member, own);
+        node->groups_unlisted = has_reported ? s_count_unlisted (catalog, facts->source) : 0;
+        if (self->forgets && !facts->source && !facts->is_member && s_is_unbound (catalog, node) &&
+            !s_is_in_a_plan (catalog, node->id)) {
+            cluster_catalog_drop_node (catalog, node->id);
+        }
+    }
+    free (all);
+}

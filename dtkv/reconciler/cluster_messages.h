@@ -1,0 +1,104 @@
+// cluster_messages - what the cluster actors of different nodes say to each other. Pure.
+//
+//     message      body                                                   reply
+//     GREET        [ stamp, wants-copy, introduction ]                    welcome
+//     POLL         [ stamp, term, boot-id, since, is-fresh, base, news ]  [ stamp, report ]
+//     INTRODUCE    [ is-trusted, introduction ]                           none
+//     FORWARD      [ asked-by, operation, body ]                          that of the operation
+//
+//     stamp        [ generation, founding-id, created-ms, version ]
+//     welcome      [ directory-id, takes-requests, stamp, reconciler, hosted-generation, copy ]
+//
+// `introduction` and `report` (cluster_report.h), `copy` (cluster_wire.h), `news` and `body` are
+// bins, which may be empty. Later versions may append elements to any array. Readers return 0 or
+// DT_ERR_MALFORMED, and the slices that they fill in point into their input.
+
+#ifndef CLUSTER_MESSAGES_H
+#define CLUSTER_MESSAGES_H
+
+#include "dtkv/cluster/cluster_wire.h"
+#include "dtkv/reconciler/cluster_trust.h"
+
+typedef enum {
+    CLUSTER_GREET = 1,     // From any node to any other, to find the catalog and the reconciler.
+    CLUSTER_POLL = 2,      // From the reconciler. It updates the copy and fetches the report.
+    CLUSTER_INTRODUCE = 3, // To the reconciler, about a node that has greeted the sender.
+    CLUSTER_FORWARD = 4,   // To the reconciler, with the request of a client.
+} cluster_message_t;
+
+typedef struct {
+    cluster_stamp_t stamp; // Of the sender's copy.
+    bool wants_copy;       // If the receiver's copy supersedes it.
+    msgpack_slice_t introduction;
+} cluster_greeting_t;
+
+typedef struct {
+    uint64_t directory_id;
+    bool takes_requests;        // It trusts the greeter, and has finished starting.
+    cluster_stamp_t stamp;      // Of its copy.
+    uint32_t reconciler;        // The one that it hears from; 0 if there is none.
+    uint32_t hosted_generation; // The highest of which it has a replica; 0 if there is none.
+    msgpack_slice_t copy;       // Only a trusted greeter gets it.
+} cluster_welcome_t;
+
+typedef struct {
+    cluster_stamp_t stamp; // Of the reconciler's catalog.
+    uint64_t term;         // Its term in the catalog group.
+    uint64_t boot_id;      // These two name the report that the reconciler has from the receiver.
+    uint64_t since;
+    bool is_fresh;        // The receiver must look at its replicas again before it answers.
+    uint64_t base;        // The version that `news` applies to. With 0, `news` is a whole catalog.
+    msgpack_slice_t news; // Otherwise it is a run of records; see cluster_news_add.
+} cluster_poll_t;
+
+typedef struct {
+    cluster_stamp_t stamp;  // Of the node's copy, after the poll.
+    msgpack_slice_t report; // Empty if the node follows another catalog or a later reconciler.
+} cluster_polled_t;
+
+typedef struct {
+    bool is_trusted; // The sender trusts the node that it introduces.
+    msgpack_slice_t introduction;
+} cluster_introduce_t;
+
+typedef struct {
+    char asked_by[CLUSTER_NAME_BYTES];
+    uint32_t operation;
+    msgpack_slice_t body;
+} cluster_forward_t;
+
+void cluster_greeting_write (const cluster_greeting_t *self, dt_buffer_t *out);
+int cluster_greeting_read (cluster_greeting_t *self, const void *data, size_t bytes);
+void cluster_welcome_write (const cluster_welcome_t *self, dt_buffer_t *out);
+int cluster_welcome_read (cluster_welcome_t *self, const void *data, size_t bytes);
+void cluster_poll_write (const cluster_poll_t *self, dt_buffer_t *out);
+int cluster_poll_read (cluster_poll_t *self, const void *data, size_t bytes);
+void cluster_polled_write (const cluster_polled_t *self, dt_buffer_t *out);
+int cluster_polled_read (cluster_polled_t *self, const void *data, size_t bytes);
+void cluster_introduce_write (const cluster_introduce_t *self, dt_buffer_t *out);
+int cluster_introduce_read (cluster_introduce_t *self, const void *data, size_t bytes);
+void cluster_forward_write (const cluster_forward_t *self, dt_buffer_t *out);
+int cluster_forward_read (cluster_forward_t *self, const void *data, size_t bytes);
+
+// A record of cluster_wire_diff. `value.data` is NULL if the record was removed.
+typedef struct {
+    char name[CLUSTER_NAME_BYTES];
+    msgpack_slice_t value;
+} cluster_record_t;
+
+// Append a record to the dt_buffer_t `news`, as a name followed by a bin or nil. Runs of records can
+// be concatenated. This is a cluster_record_fn.
+void cluster_news_add (void *news, const char *name, const void *value, size_t bytes);
+
+// Read the next record. False at the end, and if the cursor has failed.
+bool cluster_news_next (msgpack_cursor_t *cursor, cluster_record_t *record);
+
+// Apply a run of records. On failure, some of them may have been applied.
+int cluster_news_apply (cluster_catalog_t *catalog, msgpack_slice_t news);
+
+// Apply the body of cluster_set. Returns 0, or DT_ERR_MALFORMED or DT_ERR_BAD_CHANGE with a reason in
+// `why`. On failure, the settings are unchanged.
+int cluster_settings_apply (cluster_settings_t *self, msgpack_slice_t body,
+                            char why[CLUSTER_TEXT_BYTES]);
+
+#endif // CLUSTER_MESSAGES_H

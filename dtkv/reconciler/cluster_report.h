@@ -1,0 +1,103 @@
+// cluster_report - what a node says about itself and its replicas.
+//
+// A node keeps its own report up to date, and numbers each change. The reconciler keeps a mirror of
+// every node's report, and asks only for the changes since the number that it has. Pure.
+//
+//     report   [ boot-id, since, sequence, node, [ replica ... ] ]
+//     replica  [ group, state, term, leader, is-changing, is-current, is-tree, healthy, bytes, load,
+//                config or nil, [ [ path, group ] ... ] or nil ]
+//     config   [ index, voters, observers, next-voters,
+//                [ [ id, directory-id, key, peer, service ] ... ] ]
+//
+// Later versions may append elements to any of these arrays.
+
+#ifndef CLUSTER_REPORT_H
+#define CLUSTER_REPORT_H
+
+#include "dtkv/cluster/cluster_wire.h"
+
+// What a group's configuration has recorded about a member.
+typedef struct {
+    uint32_t id;
+    uint64_t directory_id;          // 0 if the group has not met the node yet.
+    uint8_t key[CLUSTER_KEY_BYTES]; // All zero if it has none.
+    char peer[CLUSTER_ENDPOINT_BYTES];
+    char service[CLUSTER_ENDPOINT_BYTES];
+} cluster_member_t;
+
+// A committed configuration.
+typedef struct {
+    uint64_t index;
+    cluster_ids_t voters;
+    cluster_ids_t observers; // All members that are not in `voters`.
+    cluster_ids_t next_voters;
+    uint32_t count;
+    cluster_member_t members[];
+} cluster_config_t;
+
+// The numbers are sent.
+typedef enum {
+    CLUSTER_REPLICA_CLOSED = 0,  // It is being opened or closed, or is still recovering.
+    CLUSTER_REPLICA_RUNNING = 1,
+    CLUSTER_REPLICA_RETIRED = 2, // The group continues without it, or has been removed.
+    CLUSTER_REPLICA_FAILED = 3,
+    CLUSTER_REPLICA_REMOVED = 4, // The node remembers that it has removed the replica.
+} cluster_replica_state_t;
+
+typedef struct {
+    uint32_t group;
+    uint32_t state; // A cluster_replica_state_t.
+    uint64_t term;
+    uint32_t leader;          // 0 if it knows none.
+    bool is_changing;         // A change of the members is not finished.
+    bool is_current;          // It has a leader, and has applied what was committed a moment ago.
+    bool is_tree;             // False for the state machine of an application.
+    cluster_ids_t healthy;    // Only a leader fills this in.
+    uint64_t bytes;           // The size of its state.
+    uint64_t load;            // Its reads per second. A leader adds the log entries.
+    cluster_config_t *config; // Owned. NULL if it knows no committed configuration.
+    dt_buffer_t mounts;       // Owned: the array of mount points in msgpack; empty if it has none.
+
+    // Only the reporting node uses the rest.
+    uint64_t changed;        // The report's sequence number when this replica last changed.
+    bool is_dirty;           // The scan in progress has found a change.
+    bool needs_machine;      // The scan in progress has to look at the state machine.
+    uint64_t commit;         // The commit index at the last scan that found a leader.
+    uint64_t applied;        // The applied index at the last scan.
+    uint64_t work;           // The reads and entries that were counted until `work_ns`.
+    int64_t work_ns;         // 0 if counting has to start again.
+} cluster_replica_t;
+
+// All zero is empty.
+typedef struct {
+    uint64_t boot_id;            // Of the reporting process. Sequence numbers start again with it.
+    uint64_t sequence;           // The number of the latest change.
+    cluster_node_t node;         // `state`, `was_added` and `is_up` mean nothing here.
+    cluster_replica_t *replicas; // Owned, and ordered by group.
+    size_t count;
+} cluster_report_t;
+
+void cluster_report_deinit (cluster_report_t *self);
+
+// Find a replica, or NULL. `put` inserts a closed one instead, which moves the others.
+cluster_replica_t *cluster_report_find (const cluster_report_t *self, uint32_t group);
+cluster_replica_t *cluster_report_put (cluster_report_t *self, uint32_t group);
+
+// A configuration with room for `count` members, and otherwise all zero. Free it with free ().
+cluster_config_t *cluster_config_new (uint32_t count);
+
+// NULL if the configuration does not describe the node. Accepts a NULL configuration.
+const cluster_member_t *cluster_config_member (const cluster_config_t *self, uint32_t node_id);
+
+// Write the node, and the replicas that changed after `since`. With 0, write all of them.
+void cluster_report_write (const cluster_report_t *self, uint64_t since, dt_buffer_t *out);
+
+// Write the short report with which a node introduces itself. It has a limited number of running
+// data replicas, without their mount points.
+void cluster_report_write_introduction (const cluster_report_t *self, dt_buffer_t *out);
+
+// Bring a mirror up to date. DT_ERR_MALFORMED, also for changes that do not follow what the mirror
+// has. The mirror is then unchanged.
+int cluster_report_read (cluster_report_t *self, const void *data, size_t bytes);
+
+#endif // CLUSTER_REPORT_H
