@@ -64,6 +64,7 @@ typedef struct {
     uint64_t memory_bytes;     // Used by the data of its groups.
     uint64_t memory_bytes_max; // Its limit for that; 0 if not known.
     bool is_disk_full;         // It must not be given replicas.
+    uint32_t groups_unlisted;  // A NEW node says that it hosts this many groups that are not listed.
 } cluster_node_t;
 
 typedef struct {
@@ -176,6 +177,7 @@ typedef struct {
 typedef struct {
     uint64_t cluster_id;
     uint32_t generation;    // From 1. It grows when the catalog is rebuilt. 0: there is no catalog.
+    uint64_t founding_id;   // Random. It tells apart two catalogs of the same generation.
     uint64_t version;       // Grows with each change within a generation.
     uint64_t created_ms;    // Wall-clock time at which the first generation was made.
     uint32_t first_group;   // The group that holds the root of the tree.

@@ -88,7 +88,7 @@ static bool s_ids_equal (const cluster_ids_t *one, const cluster_ids_t *other)
 void cluster_wire_write_head (const cluster_catalog_t *self, cluster_wire_form_t form,
                               dt_buffer_t *out)
 {
-    msgpack_write_array (out, 10);
+    msgpack_write_array (out, 11);
     msgpack_write_uint (out, self->cluster_id);
     msgpack_write_uint (out, self->generation);
     msgpack_write_uint (out, self->version);
@@ -104,11 +104,12 @@ void cluster_wire_write_head (const cluster_catalog_t *self, cluster_wire_form_t
     msgpack_write_uint (out, self->backup.taken_ms);
     msgpack_write_uint (out, self->backup.node);
     cluster_wire_write_step (&self->tending, out);
+    msgpack_write_uint (out, self->founding_id);
 }
 
 void cluster_wire_read_head (cluster_catalog_t *self, msgpack_cursor_t *cursor)
 {
-    uint32_t unknown = cluster_wire_enter (cursor, 10);
+    uint32_t unknown = cluster_wire_enter (cursor, 11);
     self->cluster_id = msgpack_cursor_uint (cursor);
     self->generation = s_read_u32 (cursor);
     self->version = msgpack_cursor_uint (cursor);
@@ -128,6 +129,7 @@ void cluster_wire_read_head (cluster_catalog_t *self, msgpack_cursor_t *cursor)
     self->backup.node = s_read_u32 (cursor);
     cluster_wire_leave (cursor, unknown_backup);
     cluster_wire_read_step (&self->tending, cursor);
+    self->founding_id = msgpack_cursor_uint (cursor);
     cluster_wire_leave (cursor, unknown);
 }
 
@@ -150,11 +152,12 @@ void cluster_wire_write_node (const cluster_node_t *self, cluster_wire_form_t fo
         msgpack_write_nil (out);
         return;
     }
-    msgpack_write_array (out, 4);
+    msgpack_write_array (out, 5);
     msgpack_write_bool (out, self->is_up);
     msgpack_write_uint (out, self->memory_bytes);
     msgpack_write_uint (out, self->memory_bytes_max);
     msgpack_write_bool (out, self->is_disk_full);
+    msgpack_write_uint (out, self->groups_unlisted);
 }
 
 void cluster_wire_read_node (cluster_node_t *self, msgpack_cursor_t *cursor)
@@ -176,11 +179,12 @@ void cluster_wire_read_node (cluster_node_t *self, msgpack_cursor_t *cursor)
     self->is_embedded = msgpack_cursor_bool (cursor);
     self->was_added = msgpack_cursor_bool (cursor);
     if (!msgpack_cursor_take_nil (cursor)) {
-        uint32_t unknown_observed = cluster_wire_enter (cursor, 4);
+        uint32_t unknown_observed = cluster_wire_enter (cursor, 5);
         self->is_up = msgpack_cursor_bool (cursor);
         self->memory_bytes = msgpack_cursor_uint (cursor);
         self->memory_bytes_max = msgpack_cursor_uint (cursor);
         self->is_disk_full = msgpack_cursor_bool (cursor);
+        self->groups_unlisted = s_read_u32 (cursor);
         cluster_wire_leave (cursor, unknown_observed);
     }
     cluster_wire_leave (cursor, unknown);

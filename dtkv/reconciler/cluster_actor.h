@@ -5,8 +5,8 @@
 // the operations of PROTOCOL_CLUSTER_TABLE. On the node that leads the catalog group, it is also the
 // reconciler. It has fibers but no thread, and runs in the simulator as it does in a process.
 //
-// The order of calls is: raft_node_new, cluster_actor_new, start the hosts, raft_node_stop (which
-// stops this actor first), join the hosts, cluster_actor_destroy, raft_node_destroy.
+// The order of calls is: cluster_actor_new, raft_node_new, start the hosts, raft_node_stop (which
+// stops this actor first), join the hosts, cluster_actor_destroy.
 
 #ifndef CLUSTER_ACTOR_H
 #define CLUSTER_ACTOR_H
@@ -18,17 +18,18 @@
 typedef struct cluster_actor cluster_actor_t;
 
 // The texts are copied, and NULL means empty. The node's id, keys, version, disk and memory are taken
-// from the options of `node`.
+// from the node's options.
 typedef struct {
-    raft_node_t *node; // Borrowed. It has a peer port and a keeper.
     const char *peer;  // Where other nodes reach this one. If empty, its groups' configurations say.
     const char *zone;
     bool is_embedded;
     uint32_t first_group; // The group that holds the root of the tree; 0 if this node does not know.
 } cluster_actor_options_t;
 
-// Create the actor on the host of the node's keeper, before the hosts run.
-cluster_actor_t *cluster_actor_new (const cluster_actor_options_t *options);
+// Create the actor, and enter it in `node->cluster`. The other fields of `node` must be complete, with
+// a peer port and a catalog of groups.
+cluster_actor_t *cluster_actor_new (const cluster_actor_options_t *options,
+                                    raft_node_options_t *node);
 
 // Free it after the hosts were joined. Accepts NULL.
 void cluster_actor_destroy (cluster_actor_t **self_p);

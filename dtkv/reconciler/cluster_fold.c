@@ -81,7 +81,8 @@ static bool s_counts (const cluster_fold_t *fold, const cluster_catalog_t *catal
 {
     const cluster_replica_t *replica = word.replica;
     uint32_t node_id = word.source->node_id;
-    if (!replica->config || replica->state == CLUSTER_REPLICA_REMOVED) {
+    if (!replica->config || replica->state == CLUSTER_REPLICA_REMOVED ||
+        replica->is_hidden != (replica->group == catalog->group.id)) {
         return false;
     }
     if (word.source->is_stranger) {

@@ -11,7 +11,7 @@
 //   - A stranger is listed as NEW, and changes nothing that the catalog already has. Its groups are
 //     entered only if a mount point leads to them, or if the cluster is not guarded.
 //
-// Pure. Folding the same reports again changes nothing.
+// Pure. One change can enable another, so fold again until nothing changes.
 
 #ifndef CLUSTER_FOLD_H
 #define CLUSTER_FOLD_H

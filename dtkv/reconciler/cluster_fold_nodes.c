@@ -106,7 +106,9 @@ static void s_take_member (cluster_node_t *node, const cluster_member_t *member)
     if (member->service[0]) {
         memcpy (node->service, member->service, sizeof node->service);
     }
-    if (!node->version[0] || !cluster_trust_is_key (node->key)) {
+    // A key that a stranger has claimed must not outlast one that a group has seen proven. A trusted
+    // node's own report follows, and overrides this with its newest key.
+    if (cluster_trust_is_key (member->key)) {
         memcpy (node->key, member->key, sizeof node->key);
     }
 }
@@ -152,6 +154,12 @@ static bool s_is_own_report (const cluster_catalog_t *catalog, const cluster_nod
            memcmp (node->key, own->key, sizeof node->key) == 0 && !node->version[0];
 }
 
+// A node that has just been admitted is still heard of only as a stranger.
+static bool s_is_heard (const cluster_node_t *node, const cluster_source_t *source)
+{
+    return source && source->is_up && source->report.node.directory_id == node->directory_id;
+}
+
 static uint32_t s_state (const cluster_node_t *node, bool is_member, const cluster_config_t *own)
 {
     if (node->state != CLUSTER_NODE_NEW && node->state != CLUSTER_NODE_ACTIVE) {
@@ -186,7 +194,7 @@ static uint32_t s_count_unlisted (const cluster_catalog_t *catalog, const cluste
     for (size_t i = 0; source && source->is_stranger && i < source->report.count; i++) {
         const cluster_replica_t *replica = &source->report.replicas[i];
         count += replica->state == CLUSTER_REPLICA_RUNNING && replica->config &&
-                 replica->group != catalog->group.id &&
+                 !replica->is_hidden &&
                  !cluster_catalog_group (catalog, replica->group);
     }
     return count;
@@ -210,7 +218,9 @@ void cluster_fold_nodes (const cluster_fold_t *self, cluster_catalog_t *catalog,
         cluster_node_t *node = &catalog->nodes[i];
         const s_facts_t *facts = &all[i];
         const cluster_member_t *member = facts->best;
-        member = member || node->peer[0] ? member : cluster_config_member (own, node->id);
+        if (!member && node->directory_id == 0) {
+            member = cluster_config_member (own, node->id);
+        }
         if (member) {
             s_take_member (node, member);
         }
@@ -218,7 +228,7 @@ void cluster_fold_nodes (const cluster_fold_t *self, cluster_catalog_t *catalog,
         if (has_reported) {
             s_take_report (node, facts);
         }
-        node->is_up = (has_reported && facts->source->is_up) || facts->is_healthy;
+        node->is_up = s_is_heard (node, facts->source) || facts->is_healthy;
         node->state = s_state (node, facts->is_member, own);
         node->groups_unlisted = has_reported ? s_count_unlisted (catalog, facts->source) : 0;
         if (self->forgets && !facts->source && !facts->is_member && s_is_unbound (catalog, node) &&

@@ -105,7 +105,7 @@ static void s_write_config (const cluster_config_t *config, dt_buffer_t *out)
 
 static void s_write_replica (const cluster_replica_t *replica, bool with_mounts, dt_buffer_t *out)
 {
-    msgpack_write_array (out, 12);
+    msgpack_write_array (out, 13);
     msgpack_write_uint (out, replica->group);
     msgpack_write_uint (out, replica->state);
     msgpack_write_uint (out, replica->term);
@@ -126,6 +126,7 @@ static void s_write_replica (const cluster_replica_t *replica, bool with_mounts,
     } else {
         msgpack_write_nil (out);
     }
+    msgpack_write_bool (out, replica->is_hidden);
 }
 
 static void s_write (const cluster_report_t *self, uint64_t since, bool is_introduction,
@@ -236,7 +237,7 @@ static void s_read_mounts (dt_buffer_t *mounts, msgpack_cursor_t *cursor)
 
 static void s_read_replica (cluster_report_t *report, msgpack_cursor_t *cursor)
 {
-    uint32_t unknown = cluster_wire_enter (cursor, 12);
+    uint32_t unknown = cluster_wire_enter (cursor, 13);
     uint32_t group = s_read_id (cursor);
     if (report->count > 0 && group <= report->replicas[report->count - 1].group) {
         msgpack_cursor_fail (cursor);
@@ -256,6 +257,7 @@ static void s_read_replica (cluster_report_t *report, msgpack_cursor_t *cursor)
     if (!msgpack_cursor_take_nil (cursor)) {
         s_read_mounts (&replica->mounts, cursor);
     }
+    replica->is_hidden = msgpack_cursor_bool (cursor);
     cluster_wire_leave (cursor, unknown);
 }
 

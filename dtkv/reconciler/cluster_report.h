@@ -5,7 +5,7 @@
 //
 //     report   [ boot-id, since, sequence, node, [ replica ... ] ]
 //     replica  [ group, state, term, leader, is-changing, is-current, is-tree, healthy, bytes, load,
-//                config or nil, [ [ path, group ] ... ] or nil ]
+//                config or nil, [ [ path, group ] ... ] or nil, is-hidden ]
 //     config   [ index, voters, observers, next-voters,
 //                [ [ id, directory-id, key, peer, service ] ... ] ]
 //
@@ -52,6 +52,7 @@ typedef struct {
     bool is_changing;         // A change of the members is not finished.
     bool is_current;          // It has a leader, and has applied what was committed a moment ago.
     bool is_tree;             // False for the state machine of an application.
+    bool is_hidden;           // It belongs to some generation of the catalog.
     cluster_ids_t healthy;    // Only a leader fills this in.
     uint64_t bytes;           // The size of its state.
     uint64_t load;            // Its reads per second. A leader adds the log entries.
@@ -60,6 +61,7 @@ typedef struct {
 
     // Only the reporting node uses the rest.
     uint64_t changed;        // The report's sequence number when this replica last changed.
+    bool is_seen;            // The scan in progress has found the replica open.
     bool is_dirty;           // The scan in progress has found a change.
     bool needs_machine;      // The scan in progress has to look at the state machine.
     uint64_t commit;         // The commit index at the last scan that found a leader.
@@ -93,7 +95,7 @@ const cluster_member_t *cluster_config_member (const cluster_config_t *self, uin
 void cluster_report_write (const cluster_report_t *self, uint64_t since, dt_buffer_t *out);
 
 // Write the short report with which a node introduces itself. It has a limited number of running
-// data replicas, without their mount points.
+// replicas, without their mount points.
 void cluster_report_write_introduction (const cluster_report_t *self, dt_buffer_t *out);
 
 // Bring a mirror up to date. DT_ERR_MALFORMED, also for changes that do not follow what the mirror

@@ -147,6 +147,7 @@ static void s_on_requests (raft_group_t *self, net_requests_t *requests)
     } else if (requests->message.type == NET_WRITE) {
         s_propose (self, requests);
     } else if (requests->message.type == NET_READ) {
+        self->tally.reads += requests->count;
         raft_group_step (self, &(raft_event_t){
                                    .kind = RAFT_EVENT_READ,
                                    .read = {.request = requests,
@@ -550,6 +551,11 @@ actor_t *raft_group_actor (raft_group_t *self)
 const raft_core_t *raft_group_core (const raft_group_t *self)
 {
     return self->core;
+}
+
+uint64_t raft_group_reads (const raft_group_t *self)
+{
+    return self->tally.reads;
 }
 
 bool raft_group_ready (const raft_group_t *self)

@@ -26,6 +26,7 @@ typedef struct {
 typedef struct {
     uint64_t leader_changes;    // terms of which a leader was seen, but for the first one
     raft_term_t led_term;       // the last of them; 0: none
+    uint64_t reads;             // Requests for reads, whatever their outcome was.
     uint64_t writes_refused;    // or their outcome is unknown
     uint64_t repairs;           // logs and states that were mended from the others
     uint64_t snapshot_taken_ms; // wall clock: when the newest one was saved; 0: before

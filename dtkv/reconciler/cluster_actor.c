@@ -1,0 +1,175 @@
+// How the actor starts and stops, and its main fiber.
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "actors/actor_host.h"
+#include "base/dt_assert.h"
+#include "base/dt_memory.h"
+#include "dtkv/machine/rules_edition.h"
+#include "dtkv/reconciler/reconciler.h"
+
+#define ROUND_NS CLUSTER_MS (500)
+
+fiber_t *cluster_actor_spawn (const char *name, fiber_fn *fn, void *argument)
+{
+    return fiber_start (fiber_group_of (fiber_self ()), name, fn, argument, NULL);
+}
+
+bool cluster_actor_rules (const cluster_actor_t *self, uint32_t *group, bool *are_in_force)
+{
+    const net_guard_t *guard = &self->options.guard;
+    bool is_sure = raft_node_knows_rules (self->node);
+    rules_version_t version = {0};
+    if (guard->write_version) {
+        dt_buffer_t written = {0};
+        guard->write_version (guard->argument, &written);
+        is_sure = rules_version_read (&version, written.data, written.bytes) && is_sure;
+        dt_buffer_deinit (&written);
+    }
+    *group = version.group;
+    *are_in_force = version.in_force;
+    return is_sure;
+}
+
+uint32_t cluster_actor_first_group (const cluster_actor_t *self)
+{
+    uint32_t group = self->first_group;
+    bool are_in_force;
+    if (group == 0 && !cluster_actor_rules (self, &group, &are_in_force)) {
+        return 0;
+    }
+    // If that group is gone, or the founders began without groups, the lowest one stands in.
+    const group_entry_t *entry = group_catalog_find (self->options.catalog, group);
+    if (group == 0 || (entry && entry->state == GROUP_REMOVED)) {
+        uint32_t count;
+        uint32_t *hosted = raft_node_taking_part (self->node, &count);
+        group = count > 0 ? hosted[0] : 0;
+        free (hosted);
+    }
+    return group;
+}
+
+int cluster_actor_send (cluster_actor_t *self, const raft_call_t *call, const dt_buffer_t *body,
+                        raft_call_reply_t *reply)
+{
+    raft_call_t whole = *call;
+    whole.body = body->data;
+    whole.bytes = body->bytes;
+    int rc = raft_calls_message (self->calls, &whole, reply);
+    return rc ? rc : reply->code;
+}
+
+// Look for the reconciler, or for a newer copy that names it. If there is none, found the catalog.
+static void s_search (cluster_actor_t *self)
+{
+    cluster_catalog_t known = {0};
+    cluster_survey_t survey = {0};
+    int rc = cluster_actor_known (self, &known);
+    rc = rc ? rc : cluster_actor_survey (self, &known, false, &survey);
+    if (rc == 0 && self->copy.generation == 0) {
+        cluster_actor_found (self, &known);
+    }
+    free (survey.sightings);
+    cluster_catalog_deinit (&known);
+}
+
+static void s_round (cluster_actor_t *self)
+{
+    cluster_actor_relink (self);
+    cluster_actor_remove_outdated (self);
+    if (self->must_outgrow_rival) {
+        cluster_actor_outgrow_rival (self);
+        self->must_outgrow_rival = false;
+    } else if (!self->reconciler && !cluster_actor_poller (self, CLUSTER_LONELY_NS)) {
+        s_search (self);
+    }
+}
+
+static void s_run (void *argument, raft_calls_t *calls)
+{
+    cluster_actor_t *self = argument;
+    self->calls = calls;
+    self->node = raft_calls_node (calls);
+    self->started_ns = fiber_now_ns ();
+    // The saver reads the file first, and then starts the scanner.
+    if (!cluster_actor_spawn ("catalog-file", cluster_actor_run_saver, self)) {
+        fiber_fatal (DT_ERR_BUSY, "cannot start the fibers of the cluster actor");
+    }
+    int rc = 0;
+    while (rc == 0 && !self->is_loaded) {
+        rc = fiber_condition_wait (self->changed, FIBER_FOREVER);
+    }
+    while (rc != DT_ERR_CANCELLED) {
+        int64_t next_ns = fiber_now_ns () + ROUND_NS;
+        s_round (self);
+        rc = fiber_cancelled (fiber_self ()) ? DT_ERR_CANCELLED : fiber_sleep_until (next_ns);
+    }
+    self->is_stopping = true;
+    if (self->reconciler) {
+        reconciler_end (self->reconciler);
+    }
+    fiber_condition_signal_all (self->changed);
+    fiber_condition_signal_all (self->scan_wanted);
+    fiber_condition_signal_all (self->save_wanted);
+}
+
+static void s_set_text (char *text, size_t bytes, const char *value)
+{
+    snprintf (text, bytes, "%s", value ? value : "");
+}
+
+cluster_actor_t *cluster_actor_new (const cluster_actor_options_t *options,
+                                    raft_node_options_t *node)
+{
+    dt_assert (node->peer_port);
+    dt_assert (node->catalog);
+    cluster_actor_t *self = dt_zalloc (1, sizeof *self);
+    self->env = actor_host_env (node->lanes[0].disk);
+    self->options = *node;
+    self->vfs = node->lanes[0].vfs;
+    self->first_group = options->first_group;
+    cluster_node_t *facts = &self->facts;
+    facts->id = node->node_id;
+    facts->directory_id = node->directory_id;
+    facts->is_embedded = options->is_embedded;
+    s_set_text (facts->peer, sizeof facts->peer, options->peer);
+    s_set_text (facts->service, sizeof facts->service, node->service);
+    s_set_text (facts->zone, sizeof facts->zone, options->zone);
+    s_set_text (facts->version, sizeof facts->version, node->server_version);
+    self->report.boot_id = node->boot_id;
+    self->changed = fiber_condition_new ("news of the cluster");
+    self->scan_wanted = fiber_condition_new ("request for a scan");
+    self->poll_wanted = fiber_condition_new ("request for a poll");
+    self->save_wanted = fiber_condition_new ("change of the catalog");
+    pthread_mutex_init (&self->lock, NULL);
+    node->cluster = (raft_calls_service_t){.argument = self,
+                                           .run = s_run,
+                                           .on_message = cluster_actor_on_message,
+                                           .on_client = cluster_actor_on_client};
+    return self;
+}
+
+void cluster_actor_destroy (cluster_actor_t **self_p)
+{
+    cluster_actor_t *self = *self_p;
+    *self_p = NULL;
+    if (!self) {
+        return;
+    }
+    dt_assert (!self->reconciler);
+    fiber_condition_destroy (&self->changed);
+    fiber_condition_destroy (&self->scan_wanted);
+    fiber_condition_destroy (&self->poll_wanted);
+    fiber_condition_destroy (&self->save_wanted);
+    pthread_mutex_destroy (&self->lock);
+    cluster_report_deinit (&self->report);
+    cluster_catalog_deinit (&self->copy);
+    free (self->listed);
+    free (self);
+}
+
+const cluster_catalog_t *cluster_actor_view (const cluster_actor_t *self)
+{
+    return self->reconciler && self->reconciler->is_ready ? &self->reconciler->view : NULL;
+}

@@ -1,0 +1,234 @@
+// The node's copy of the catalog: its file, and the trust, links and summary that follow from it.
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/dt_memory.h"
+#include "dtkv/reconciler/reconciler.h"
+#include "storage/node/catalog_file.h"
+
+#define SAVE_PAUSE_NS CLUSTER_MS (250)
+#define SAVE_RETRY_NS CLUSTER_MS (10000)
+
+uint32_t cluster_actor_poller (const cluster_actor_t *self, int64_t age_ns)
+{
+    return self->poller && fiber_now_ns () - self->polled_ns < age_ns ? self->poller : 0;
+}
+
+static bool s_needs_link (const cluster_actor_t *self, const cluster_node_t *node)
+{
+    if (self->reconciler && reconciler_calls (self->reconciler, node->id)) {
+        return true;
+    }
+    if (node->id == cluster_actor_poller (self, CLUSTER_SILENT_NS)) {
+        return true;
+    }
+    // At rest, only the reconciler has links to all nodes.
+    bool searches = !cluster_actor_poller (self, CLUSTER_LONELY_NS) &&
+                    fiber_now_ns () - self->started_ns > CLUSTER_LONELY_NS;
+    return (searches || self->surveys > 0) && cluster_trust_has (&self->copy, node);
+}
+
+static void s_list (const cluster_actor_t *self, const cluster_node_t *node, raft_call_node_t *entry)
+{
+    entry->node_id = node->id;
+    entry->directory_id = node->directory_id;
+    memcpy (entry->key.bytes, node->key, sizeof entry->key.bytes);
+    if (s_needs_link (self, node)) {
+        memcpy (entry->endpoint, node->peer, strlen (node->peer));
+    }
+    // A node that has never reported may run an older version, and only its groups vouch for it.
+    entry->trust = node->state == CLUSTER_NODE_REMOVED ? RAFT_CALL_TRUST_NEVER
+                   : cluster_trust_has (&self->copy, node) && node->version[0]
+                       ? RAFT_CALL_TRUST_ALWAYS
+                       : RAFT_CALL_TRUST_IF_MEMBER;
+}
+
+void cluster_actor_relink (cluster_actor_t *self)
+{
+    _Static_assert ((int) CLUSTER_ENDPOINT_BYTES <= PEER_ENDPOINT_BYTES_MAX + 1, "endpoints fit");
+    size_t count = self->copy.nodes_count;
+    raft_call_node_t *list = dt_zalloc (count + 1, sizeof *list);
+    for (size_t i = 0; i < count; i++) {
+        s_list (self, &self->copy.nodes[i], &list[i]);
+    }
+    if (count != self->listed_count ||
+        (count > 0 && memcmp (list, self->listed, count * sizeof *list) != 0)) {
+        raft_calls_set_nodes (self->calls, list, count);
+    }
+    free (self->listed);
+    self->listed = list;
+    self->listed_count = count;
+}
+
+// The lock is held.
+static void s_summarize (cluster_actor_t *self)
+{
+    const cluster_catalog_t *copy = &self->copy;
+    cluster_summary_t *summary = &self->summary;
+    summary->generation = copy->generation;
+    summary->version = copy->version;
+    summary->created_ms = copy->created_ms;
+    summary->settings = copy->settings;
+    summary->backup = copy->backup;
+    summary->groups = (uint32_t) copy->groups_count;
+    summary->nodes = 0;
+    for (size_t i = 0; i < copy->nodes_count; i++) {
+        uint32_t state = copy->nodes[i].state;
+        summary->nodes += state != CLUSTER_NODE_NEW && state != CLUSTER_NODE_REMOVED;
+    }
+    summary->plans_running = 0;
+    const cluster_plan_t *last = NULL;
+    for (size_t i = 0; i < copy->plans_count; i++) {
+        const cluster_plan_t *plan = &copy->plans[i];
+        summary->plans_running += !cluster_plan_has_ended (plan);
+        last = cluster_plan_has_ended (plan) && (!last || plan->ended_ms >= last->ended_ms) ? plan : last;
+    }
+    summary->has_failed_plan = last && last->state == CLUSTER_PLAN_FAILED;
+}
+
+static void s_on_changed (cluster_actor_t *self)
+{
+    self->is_unsaved = true;
+    if (self->reconciler && self->reconciler->generation < self->copy.generation) {
+        reconciler_end (self->reconciler);
+    }
+    cluster_actor_relink (self);
+    fiber_condition_signal (self->save_wanted);
+    fiber_condition_signal_all (self->changed);
+}
+
+void cluster_actor_adopt (cluster_actor_t *self, cluster_catalog_t *catalog)
+{
+    if (self->is_loaded && catalog->generation != self->copy.generation) {
+        dt_log_info (self->env, CLUSTER_LOG_PART, "this node has generation %u of the catalog",
+                     catalog->generation);
+    }
+    cluster_catalog_t old = self->copy;
+    pthread_mutex_lock (&self->lock);
+    self->copy = *catalog;
+    s_summarize (self);
+    pthread_mutex_unlock (&self->lock);
+    *catalog = (cluster_catalog_t){0};
+    cluster_catalog_deinit (&old);
+    s_on_changed (self);
+}
+
+void cluster_actor_offer (cluster_actor_t *self, msgpack_slice_t encoded)
+{
+    cluster_catalog_t offered = {0};
+    if (cluster_wire_read (&offered, encoded.data, encoded.bytes) == 0 &&
+        offered.cluster_id == self->options.cluster_id) {
+        const cluster_stamp_t stamp = cluster_stamp_of (&offered);
+        const cluster_stamp_t own = cluster_stamp_of (&self->copy);
+        if (cluster_stamp_supersedes (&stamp, &own)) {
+            cluster_actor_adopt (self, &offered);
+        }
+    }
+    cluster_catalog_deinit (&offered);
+}
+
+void cluster_actor_update (cluster_actor_t *self, msgpack_slice_t news)
+{
+    pthread_mutex_lock (&self->lock);
+    if (cluster_news_apply (&self->copy, news) != 0) {
+        self->copy.version = 0; // The reconciler then sends the whole catalog.
+    }
+    s_summarize (self);
+    pthread_mutex_unlock (&self->lock);
+    s_on_changed (self);
+}
+
+void cluster_actor_hear_of (cluster_actor_t *self, uint32_t reconciler)
+{
+    pthread_mutex_lock (&self->lock);
+    self->summary.reconciler = reconciler;
+    self->heard_ns = self->env->now_ns (self->env);
+    pthread_mutex_unlock (&self->lock);
+}
+
+cluster_summary_t cluster_actor_summary (cluster_actor_t *self)
+{
+    if (!self) {
+        return (cluster_summary_t){0};
+    }
+    pthread_mutex_lock (&self->lock);
+    cluster_summary_t summary = self->summary;
+    if (self->env->now_ns (self->env) - self->heard_ns > CLUSTER_SILENT_NS) {
+        summary.reconciler = 0;
+    }
+    pthread_mutex_unlock (&self->lock);
+    return summary;
+}
+
+void cluster_actor_copy (cluster_actor_t *self, cluster_catalog_t *catalog)
+{
+    dt_buffer_t stored = {0};
+    pthread_mutex_lock (&self->lock);
+    cluster_wire_write (&self->copy, CLUSTER_WIRE_STORED, &stored);
+    pthread_mutex_unlock (&self->lock);
+    cluster_catalog_deinit (catalog);
+    // This leaves the catalog empty on failure, which cannot happen with what was just written.
+    (void) cluster_wire_read (catalog, stored.data, stored.bytes);
+    dt_buffer_deinit (&stored);
+}
+
+static void s_load (cluster_actor_t *self)
+{
+    dt_buffer_t stored = {0};
+    cluster_catalog_t catalog = {0};
+    int rc = catalog_file_load (self->vfs, self->options.cluster_id, &stored);
+    rc = rc ? rc : cluster_wire_read (&catalog, stored.data, stored.bytes);
+    if (rc == 0) {
+        cluster_actor_adopt (self, &catalog);
+    } else if (rc != DT_ERR_NOT_FOUND) {
+        dt_log_warn (self->env, CLUSTER_LOG_PART,
+                     "cannot read the file " CATALOG_FILE_NAME
+                     " (%s); this node will get a new copy of the catalog from the other nodes",
+                     dt_error_text (rc));
+    }
+    dt_buffer_deinit (&stored);
+    self->is_unsaved = false;
+    self->is_loaded = true;
+    fiber_condition_signal_all (self->changed);
+}
+
+static int s_save (cluster_actor_t *self)
+{
+    dt_buffer_t stored = {0};
+    cluster_wire_write (&self->copy, CLUSTER_WIRE_STORED, &stored);
+    self->is_unsaved = false;
+    int rc = catalog_file_save (self->vfs, self->options.cluster_id, &stored);
+    self->is_unsaved = self->is_unsaved || rc != 0;
+    dt_buffer_deinit (&stored);
+    return rc;
+}
+
+// The node must not cancel a fiber that is waiting for the disk, so this is not the main fiber.
+void cluster_actor_run_saver (void *argument)
+{
+    cluster_actor_t *self = argument;
+    s_load (self);
+    if (!cluster_actor_spawn ("scanner", cluster_actor_run_scanner, self)) {
+        fiber_fatal (DT_ERR_BUSY, "cannot start the fibers of the cluster actor");
+    }
+    int rc = 0;
+    int64_t next_ns = 0;
+    while (!self->is_stopping) {
+        if (!self->is_unsaved || fiber_now_ns () < next_ns) {
+            (void) fiber_condition_wait (self->save_wanted, self->is_unsaved ? next_ns : FIBER_FOREVER);
+            continue;
+        }
+        int before = rc;
+        rc = s_save (self);
+        next_ns = fiber_now_ns () + (rc ? SAVE_RETRY_NS : SAVE_PAUSE_NS);
+        if (rc != 0 && before == 0) {
+            dt_log_warn (self->env, CLUSTER_LOG_PART,
+                         "cannot save the file " CATALOG_FILE_NAME " (%s); the node keeps trying",
+                         dt_error_text (rc));
+        }
+    }
+    if (self->is_unsaved && rc == 0) {
+        (void) s_save (self); // After a failure, the next start gets the changes from other nodes.
+    }
+}

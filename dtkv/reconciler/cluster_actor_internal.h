@@ -1,0 +1,143 @@
+// cluster_actor_internal - the state of the cluster actor, shared by the files of this folder.
+//
+// Its fibers are the main one (greets other nodes while no reconciler polls this one), the scanner,
+// the saver, one for each message or request that is being answered, and those of the reconciler.
+// The node cancels the main fiber and the handlers when it stops. The others see `is_stopping`.
+
+#ifndef CLUSTER_ACTOR_INTERNAL_H
+#define CLUSTER_ACTOR_INTERNAL_H
+
+#include <pthread.h>
+
+#include "dtkv/reconciler/cluster_actor.h"
+#include "dtkv/reconciler/cluster_founding.h"
+#include "dtkv/reconciler/cluster_report.h"
+
+#define CLUSTER_MS(count) (INT64_C (1000000) * (count))
+
+#define CLUSTER_POLL_NS   CLUSTER_MS (1000) // Between two polls of a node at rest.
+#define CLUSTER_CALL_NS   CLUSTER_MS (700)  // For a routine call.
+#define CLUSTER_LONELY_NS CLUSTER_MS (2200) // A node that is not polled this long greets others.
+#define CLUSTER_SILENT_NS CLUSTER_MS (3500) // A node that is not heard this long counts as down.
+#define CLUSTER_LOG_PART  "cluster"
+
+typedef struct reconciler reconciler_t;
+
+struct cluster_actor {
+    // These are constant once the main fiber has started.
+    const dt_env_t *env;
+    raft_node_options_t options; // The node's. Its arrays are not used.
+    vfs_t *vfs;
+    uint32_t first_group;
+    cluster_node_t facts; // What the settings say about this node.
+    raft_calls_t *calls;
+    raft_node_t *node;
+    int64_t started_ns;
+
+    bool is_loaded; // The file of the copy has been read.
+    bool is_stopping;
+    fiber_condition_t *changed; // Signalled for all that the fibers wait for, but the next three.
+    fiber_condition_t *scan_wanted;
+    fiber_condition_t *poll_wanted;
+    fiber_condition_t *save_wanted;
+
+    // Other threads write to the report during a scan. Read it only right after cluster_actor_scan.
+    cluster_report_t report;
+    uint64_t scans_wanted; // Scans are numbered from 1.
+    uint64_t scans_begun;
+    uint64_t scans_done;
+    int64_t scanned_ns; // When the last scan began.
+
+    pthread_mutex_t lock;      // Held to change the next three, and by other threads to read them.
+    cluster_catalog_t copy;    // Its observed fields mean nothing.
+    cluster_summary_t summary; // Its `reconciler` is the last one that this node has heard of.
+    int64_t heard_ns;          // When that was.
+    bool is_unsaved;
+
+    uint32_t poller;   // The reconciler that has polled this node last; 0 if none has.
+    int64_t polled_ns; // When that was.
+    raft_call_node_t *listed; // Owned: what raft_calls_set_nodes was given last.
+    size_t listed_count;
+    uint32_t surveys;       // While there are any of all nodes, links to all nodes are kept.
+    size_t next_greeted;    // The place among the known nodes at which the next greetings begin.
+    bool has_met_stranger;  // So the cluster has more than one node.
+    int64_t hasty_since_ns; // Since when a founding has been possible but hasty; 0 if it is not.
+    int64_t orphan_since_ns; // Since when a replica of an unborn generation has been here; or 0.
+    bool must_outgrow_rival; // The reconciler wants the next generation to be founded.
+    bool is_founding;         // A fiber is making a generation.
+    int64_t next_founding_ns; // The node makes none by itself before this time.
+    int64_t next_removal_ns;  // It removes no outdated replica before this time.
+
+    reconciler_t *reconciler; // NULL unless this node leads the catalog group.
+    uint32_t failed_terms;    // Reconcilers in a row that could not write to their group.
+    int64_t next_term_ns;     // No reconciler is started before this time.
+};
+
+// cluster_actor.c
+// Start a fiber of the actor. NULL if the node has run out of stacks.
+fiber_t *cluster_actor_spawn (const char *name, fiber_fn *fn, void *argument);
+// The group where the access rules are made or would be, and whether there are rules. The result is
+// false while the node is not sure.
+bool cluster_actor_rules (const cluster_actor_t *self, uint32_t *group, bool *are_in_force);
+// The first group as far as this node knows; 0 if it does not.
+uint32_t cluster_actor_first_group (const cluster_actor_t *self);
+// Send a message whose body is in a buffer. Returns the reply's code if there is a reply.
+int cluster_actor_send (cluster_actor_t *self, const raft_call_t *call, const dt_buffer_t *body,
+                        raft_call_reply_t *reply);
+
+// cluster_actor_copy.c
+void cluster_actor_run_saver (void *self);
+// Replace the copy by `catalog`, which is left empty.
+void cluster_actor_adopt (cluster_actor_t *self, cluster_catalog_t *catalog);
+// Adopt an encoded catalog if it supersedes the copy.
+void cluster_actor_offer (cluster_actor_t *self, msgpack_slice_t encoded);
+// Apply records to the copy.
+void cluster_actor_update (cluster_actor_t *self, msgpack_slice_t news);
+// Bring the lists of trusted nodes and of links up to date.
+void cluster_actor_relink (cluster_actor_t *self);
+// Note that a reconciler is alive.
+void cluster_actor_hear_of (cluster_actor_t *self, uint32_t reconciler);
+// The reconciler that has polled this node within `age_ns`; 0 if none has.
+uint32_t cluster_actor_poller (const cluster_actor_t *self, int64_t age_ns);
+
+// cluster_actor_scan.c
+void cluster_actor_run_scanner (void *self);
+// Wait until the report may be read. If `is_fresh`, it is from a scan that began after this call.
+// Returns 0, or DT_ERR_CANCELLED if the node is stopping.
+int cluster_actor_scan (cluster_actor_t *self, bool is_fresh);
+
+// cluster_actor_greet.c
+// Fill an empty catalog with the nodes that this node knows, itself included. Those that it knows
+// only from its settings have the state 0. Errors as for cluster_actor_scan.
+int cluster_actor_known (cluster_actor_t *self, cluster_catalog_t *known);
+// Greet known nodes at the same time, and adopt the newest copy among them. If `is_complete`, greet
+// all of them; otherwise greet a few, and introduce this node. The caller frees the sightings.
+int cluster_actor_survey (cluster_actor_t *self, const cluster_catalog_t *known, bool is_complete,
+                          cluster_survey_t *survey);
+// Ask a node for its copy, and adopt it if it supersedes this node's.
+void cluster_actor_fetch (cluster_actor_t *self, const cluster_node_t *node);
+void cluster_actor_on_greet (cluster_actor_t *self, const raft_call_asked_t *asked,
+                             raft_call_reply_t *reply);
+void cluster_actor_on_poll (cluster_actor_t *self, const raft_call_asked_t *asked,
+                            raft_call_reply_t *reply);
+
+// cluster_actor_found.c
+// Found the first catalog if that is this node's turn.
+void cluster_actor_found (cluster_actor_t *self, const cluster_catalog_t *known);
+// Found the next generation so that it supersedes a rival.
+void cluster_actor_outgrow_rival (cluster_actor_t *self);
+// Remove this node's replicas of generations that are not in use.
+void cluster_actor_remove_outdated (cluster_actor_t *self);
+void cluster_actor_on_rebuild (cluster_actor_t *self, const raft_call_asked_t *asked,
+                               raft_call_reply_t *reply);
+
+// cluster_actor_answer.c
+raft_call_handler_fn cluster_actor_on_message;
+raft_call_handler_fn cluster_actor_on_client;
+// Append the reply to cluster_get. Only the view of a reconciler is sent with its observed fields.
+void cluster_actor_write_catalog (const cluster_catalog_t *catalog, uint64_t flags,
+                                  dt_buffer_t *out);
+void cluster_actor_refuse (raft_call_reply_t *reply, int code, const char *format, ...)
+    __attribute__ ((format (printf, 3, 4)));
+
+#endif // CLUSTER_ACTOR_INTERNAL_H
