@@ -1,9 +1,11 @@
-// cluster_wire_parts - the records that a catalog consists of. Private to cluster_wire.
+// cluster_wire_parts - the records that a catalog consists of. Only nodes use them directly.
 //
 //     head      [ cluster-id, generation, version, created-ms, first-group, rules-group, group,
-//                 [ balances, moves-max, leader-zone ], [ backup-ms, backup-node ], tending-step ]
+//                 [ balances, moves-max, leader-zone ], [ backup-ms, backup-node ], tending-step,
+//                 founding-id ]
 //     node      [ id, state, peer, service, zone, version, directory-id, key, is-embedded,
-//                 was-added, nil or [ is-up, memory-bytes, memory-bytes-max, is-disk-full ] ]
+//                 was-added,
+//                 nil or [ is-up, memory-bytes, memory-bytes-max, is-disk-full, groups-unlisted ] ]
 //     group     [ id, config-index, voters, observers, is-tree, leftovers,
 //                 nil or [ leader, is-changing, next-voters, healthy, bytes, load ] ]
 //     mount     [ path, parent, group ]

@@ -65,6 +65,7 @@ struct node {
     uint64_t reserve_bytes;       // of the disk
     disk_reserve_t *reserve;      // NULL: the disk is too small for one
     raft_node_t *node;            // NULL: it was not started
+    cluster_actor_t *cluster;     // NULL if the node has no peer endpoint.
     int64_t trim_ns;              // when to give back what the start took; 0: not known yet
     raft_memory_t memory;         // of the groups' states
     node_audit_t *audit;          // NULL: nobody wants to know who changed what
@@ -246,6 +247,21 @@ static uint32_t s_segment_bytes (const node_t *self)
                            : fits);
 }
 
+static void s_new_cluster_actor (node_t *self, raft_node_options_t *options)
+{
+    const node_config_t *config = self->config;
+    const raft_node_info_t *me = raft_config_node (config->members, config->node_id);
+    bool is_address = protocol_endpoint_is_address (config->replicate, strlen (config->replicate));
+    self->cluster = cluster_actor_new (
+        &(cluster_actor_options_t){
+            .peer = me && me->peer[0] ? me->peer : is_address ? config->replicate : NULL,
+            .zone = config->zone,
+            .is_embedded = !config->steered,
+            .first_group = !config->join && config->groups_count > 0 ? config->groups[0] : 0,
+        },
+        options);
+}
+
 static void s_new_node (node_t *self)
 {
     raft_node_group_t *groups = dt_zalloc (self->groups.count + 1, sizeof *groups);
@@ -309,6 +325,9 @@ static void s_new_node (node_t *self)
         .settings = self->config->steered ? *self->config->steered : (raft_node_settings_t){0},
     };
     node_options_take (&options, self->config);
+    if (options.peer_port) {
+        s_new_cluster_actor (self, &options);
+    }
     self->ports.peers = NULL;
     self->node = raft_node_new (&options);
     if (self->reserve) {
@@ -380,6 +399,7 @@ static void s_free (node_t **self_p)
     node_t *self = *self_p;
     *self_p = NULL;
     raft_node_destroy (&self->node);
+    cluster_actor_destroy (&self->cluster);
     node_acts_destroy (&self->acts);
     node_audit_close (&self->audit);
     node_hosts_close (&self->hosts);
@@ -450,6 +470,11 @@ void node_memory (const node_t *self, uint64_t *bytes, uint64_t *bytes_max)
 {
     *bytes = atomic_load (&self->memory.bytes);
     *bytes_max = self->memory.bytes_max;
+}
+
+cluster_summary_t node_cluster_summary (const node_t *self)
+{
+    return cluster_actor_summary (self->cluster);
 }
 
 void node_counters (const node_t *self, net_counters_t *counters)

@@ -9,6 +9,7 @@
 #include "base/dt_version.h"
 #include "dtkv/node/node_audit.h"
 #include "dtkv/node/node_config.h"
+#include "dtkv/reconciler/cluster_actor.h"
 #include "raft/group/raft_measures.h"
 #include "transport/net/net_actor.h"
 #include "transport/security/zap_server_zmq.h"
@@ -97,5 +98,8 @@ int node_change_group (node_t *self, uint32_t operation, uint32_t group_id,
 // there, to be asked again or left to the end of the process. Everything acknowledged is on the
 // disk.
 int node_stop (node_t **self_p, uint64_t timeout_ms);
+
+// What the node knows about the cluster as a whole. All zero if it has no peer endpoint. Any thread.
+cluster_summary_t node_cluster_summary (const node_t *self);
 
 #endif // NODE_H

@@ -85,12 +85,14 @@ void cluster_founding_seed (cluster_catalog_t *catalog, const cluster_seed_t *se
     catalog->group = (cluster_group_t){.id = protocol_catalog_group (seed->generation)};
     catalog->tending = (cluster_step_t){0};
     for (size_t i = 0; i < catalog->plans_count; i++) {
-        // The copy may lack steps that had begun, so the plan cannot be resumed safely.
+        // The copy may lack steps that had begun, so the plan cannot be resumed safely. The steps
+        // that the copy has are finished or undone before the plan ends.
         cluster_plan_t *plan = &catalog->plans[i];
         if (!cluster_plan_has_ended (plan)) {
-            plan->state = CLUSTER_PLAN_FAILED;
-            plan->steps_count = 0;
-            plan->ended_ms = seed->now_ms;
+            bool has_begun = plan->state != CLUSTER_PLAN_QUEUED;
+            plan->state = has_begun ? CLUSTER_PLAN_CANCELLING : CLUSTER_PLAN_FAILED;
+            plan->has_failed = has_begun;
+            plan->ended_ms = has_begun ? 0 : seed->now_ms;
             snprintf (plan->message, sizeof plan->message,
                       "the catalog was rebuilt before the plan had ended; submit the plan again");
         }
