@@ -109,6 +109,8 @@ static const s_term_t s_terms[] = {
     {.name = "config-index", .added = true},
     {.name = "list-flags", .limit = 3, .added = true},
     {.name = "wanted", .kind = TERM_ANY},
+    {.name = "goal", .kind = TERM_ANY},
+    {.name = "dry-run", .limit = 1},
     {.name = NULL},
 };
 
