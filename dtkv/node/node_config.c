@@ -394,13 +394,13 @@ static bool s_is_address (const char *endpoint)
 }
 
 // The rest of such a node's settings come from the seed (node_seed.h).
-static int s_convert_seed (node_config_t *self, const node_texts_t *texts, node_complaint_t *why)
+static int s_convert_seed (const node_config_t *self, node_complaint_t *why)
 {
     if (self->members->nodes_count > 0) {
         return node_complain (why, "seed: a node with a seed learns the members from it; remove "
                                    "either `seed`, or the settings `members` and `observers`");
     }
-    if (!self->join && texts->sources[SET_JOIN] != NODE_SOURCE_DEFAULT) {
+    if (!self->join) {
         return node_complain (why, "seed: a node with a seed always joins, but `join` is set to "
                                    "no; remove one of the two settings");
     }
@@ -414,7 +414,6 @@ static int s_convert_seed (node_config_t *self, const node_texts_t *texts, node_
                               "`replicate` of a node that is in the cluster already",
                               self->seed);
     }
-    self->join = true;
     return 0;
 }
 
@@ -445,7 +444,7 @@ static int s_convert_cluster (node_config_t *self, const node_texts_t *texts,
     self->names_groups = texts->sources[SET_GROUPS] != NODE_SOURCE_DEFAULT;
     self->seed = dt_strdup (texts->values[SET_SEED]);
     if (*self->seed) {
-        return s_convert_seed (self, texts, why);
+        return s_convert_seed (self, why);
     }
     if (!named && self->members->observers.count > 0) {
         return node_complain (
@@ -576,13 +575,25 @@ void node_config_adjust (node_config_t *self, node_texts_t *texts)
     s_convert_live (self, numbers);
 }
 
+// A seed changes two defaults. They are changed in the texts, so that printed settings can be read
+// again with the same meaning.
+static const char *s_default (const node_texts_t *texts, int at)
+{
+    const char *seed = texts->values[SET_SEED];
+    bool has_seed = seed && seed[strspn (seed, " \t\r\n\"'")];
+    if (has_seed && at == SET_JOIN) {
+        return "yes";
+    }
+    return has_seed && at == SET_GROUPS ? "none" : s_settings[at].preset;
+}
+
 int node_config_load (node_config_t *self, node_texts_t *texts, node_complaint_t *why)
 {
     *self = (node_config_t){0};
     int rc = 0;
     for (int i = 0; rc == 0 && i < SETTINGS; i++) {
         if (!texts->values[i]) {
-            rc = node_setting_set (texts, i, s_settings[i].preset, NODE_SOURCE_DEFAULT, why);
+            rc = node_setting_set (texts, i, s_default (texts, i), NODE_SOURCE_DEFAULT, why);
         }
     }
     return rc == 0 ? s_convert (self, texts, why) : rc;

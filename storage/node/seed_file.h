@@ -11,7 +11,9 @@
 
 #define SEED_FILE_NAME "joined"
 
-enum { SEED_FILE_VERSION = 1 };
+enum {
+    SEED_FILE_VERSION = 1,
+};
 
 // As record_file_load and record_file_save.
 int seed_file_load (vfs_t *vfs, uint64_t cluster_id, dt_buffer_t *record);

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 import shutil
 
 import lib
@@ -134,6 +135,14 @@ def test_a_node_that_is_told_to_host_a_group_becomes_its_member(workspace):
     node.stop()
     shutil.rmtree(node.data_dir)
     says(refusal(cluster, "--seed", cluster.peer[1], node_id=2), "a node with id 2")
+
+
+def test_the_printed_settings_of_a_node_with_a_seed_can_be_read_again(workspace):
+    dtd = workspace.program("dtd")
+    settings = ["--seed", "tcp://127.0.0.1:7001", "--replicate", "tcp://127.0.0.1:7002"]
+    printed = lib.run([dtd, "--print-config", *settings]).text
+    check(re.search(r'^groups += "none"', printed, re.MULTILINE), printed)
+    lib.run([dtd, "--check-config", "--config", workspace.file("dtd.zpl", printed)])
 
 
 def test_a_seed_that_is_not_there_is_given_up(workspace):

@@ -19,6 +19,8 @@ VALUES = {
     "members": tuple(f"1=tcp://a{i}:1,tcp://a{i}:2 2=tcp://b:1,tcp://b:2" for i in range(3)),
     "observers": tuple(f"4=tcp://c{i}:1,tcp://c{i}:2" for i in range(3)),
     "join": ("yes", "no", "yes"),
+    "seed": ("tcp://10.0.0.1:7001", "tcp://10.0.0.1:7002", "tcp://10.0.0.1:7003"),
+    "zone": ("a", "b", "c"),
     "election-time": ("2s", "3s", "4s"),
     "heartbeat": ("50ms", "60ms", "70ms"),
     "sleep-after": ("0s", "1s", "2s"),
@@ -53,6 +55,7 @@ VALUES = {
 }
 # What some settings need beside them.
 BESIDE = {
+    "seed": {"replicate": "tcp://a:1"},
     "members": {"cluster-id": "7", "replicate": "tcp://a:1"},
     "observers": {"cluster-id": "7", "replicate": "tcp://a:1", "members": VALUES["members"][0]},
     "join": {"cluster-id": "7", "replicate": "tcp://a:1", "members": VALUES["members"][0]},
