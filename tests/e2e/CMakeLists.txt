@@ -42,6 +42,13 @@ foreach (name damaged_disk power_cut salvage)
     set_tests_properties (e2e_${name} PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
 endforeach ()
 
+# The reconciler waits half a minute before it replaces a replica, so that is a test of its own.
+set (hidden ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_hidden_group.py ${CMAKE_BINARY_DIR})
+set (replaced test_a_damaged_replica_is_replaced_while_the_node_serves)
+add_test (NAME e2e_hidden_group COMMAND ${hidden} --except ${replaced})
+add_test (NAME e2e_hidden_group_damage COMMAND ${hidden} ${replaced})
+set_tests_properties (e2e_hidden_group e2e_hidden_group_damage PROPERTIES LABELS e2e TIMEOUT 300)
+
 # One function needs Prometheus, so it is a test of its own.
 set (metrics ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_metrics.py ${CMAKE_BINARY_DIR})
 set (promtool test_prometheus_has_nothing_to_say_against_the_names)
@@ -60,7 +67,7 @@ foreach (script IN LISTS scripts)
 endforeach ()
 
 dt_schedule ("^script_bench" LABEL extended ALONE)
-dt_schedule ("^e2e_(alarms|debian|metrics_promtool|package|page)$" LABEL extended)
+dt_schedule ("^e2e_(alarms|debian|hidden_group_damage|metrics_promtool|package|page)$" LABEL extended)
 dt_schedule ("^e2e_(cluster|faults|groups|lock)$" COST 100)
 dt_schedule ("^e2e_(access|audit|backup|bad_input|debian|import_export|key_changes|page|power_cut)$" COST 30)
 dt_schedule ("^e2e_(quota|rights|rules_unknown|salvage|security|start_stop)$" COST 30)

@@ -73,5 +73,20 @@ def test_a_replica_leaves_under_the_release_and_catches_up_under_it(workspace: W
     check_equal(third.ctl("--group", "5", "get", "a").text.strip(), "kept", "the old value")
 
 
+def test_the_release_ignores_a_replica_of_the_catalog(workspace: Workspace) -> None:
+    cluster = Cluster(workspace).start()
+    third = cluster.nodes[3]
+    hidden = os.path.join(third.data_dir, "cluster/groups", RESERVED + ".known")
+    until(lambda: os.path.exists(hidden), "the node has a replica of the catalog", 60, 0.05)
+    for build in (release.BUILD, workspace.build):
+        third.kill()
+        third.build = build
+        start = os.path.getsize(third.log_path)
+        third.start()
+        third.ctl("put", "a", build)
+        check(RESERVED not in third.ctl("group", "ls").text + third.log(start), "it is seen")
+        check("has failed" not in third.log(start), "the replica has failed")
+
+
 if __name__ == "__main__":
     release.main(globals(), first="0.2.0")
