@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import re
 import shutil
+import signal
 
 import lib
 from lib import check, check_equal, until
@@ -75,6 +76,34 @@ def test_a_node_joins_a_guarded_cluster_and_restarts_without_its_seed(workspace)
         == DENIED,
         "the node hears of the changed rules",
     )
+
+
+def test_a_node_is_admitted_renews_its_key_and_takes_over_replicas(workspace):
+    guarded = Guarded(workspace, 3, spare=2)
+    cluster = guarded.cluster
+    guarded.admin("put", "greeting", "hello")
+    node = cluster.nodes[4] = seeded(cluster, 4).start(seed=cluster.peer[1])
+    until(
+        lambda: guarded.admin("node", "add", "4", "--empty", code=None).code == 0,
+        "the node is admitted",
+        period_s=0.2,
+    )
+
+    def renews():
+        """The node refuses until the nodes that it talks to know its last key."""
+        workspace.file("node4/new-key")
+        start = len(node.log())
+        node.process.send_signal(signal.SIGHUP)
+        return node.wait_log("(this node has a new key)|has not reached all nodes", start).group(1)
+
+    until(renews, "a new key while it shares no group", period_s=0.2)
+    node.restart()
+    guarded.admin("node", "replace", "3", "4", "--wait", "100s")
+    check_equal(guarded.ask_locally(4, "get", "greeting").text.strip(), "hello")
+    check(re.search(r"audit: node \d: group_add, group 1: done", node.log()), "who added the group")
+    key = ("--cluster-key", guarded.cluster_key)
+    cluster.nodes[3].stop()
+    says(refusal(cluster, *key, "--seed", cluster.peer[4], node_id=3), "a node with id 3")
 
 
 def test_mistakes_in_an_encrypted_cluster_are_explained(workspace):
