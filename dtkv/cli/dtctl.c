@@ -168,7 +168,9 @@ static bool s_needs_no_node (const dtctl_t *self)
     dtctl_run_fn *run = self->command ? self->command->run : NULL;
     return self->offline || run == dtctl_key || run == dtctl_audit ||
            (run == dtctl_snapshot && self->args.arguments_count > 0 &&
-            strcmp (self->args.arguments[0], "status") == 0);
+            strcmp (self->args.arguments[0], "status") == 0) ||
+           (run == dtctl_backup && self->args.arguments_count > 0 &&
+            strcmp (self->args.arguments[0], "verify") == 0);
 }
 
 // Was the same key named, or none?
@@ -377,8 +379,7 @@ static const char *s_translate (const char *word)
         {"observer", "member add ID --observer, or member remove ID"},
         {"node", "member add ID, or member remove ID"},
         {"lease", "put --ttl for one key, or session open for several keys"},
-        {"backup", "snapshot save"},
-        {"restore", "dtd --restore"},
+        {"restore", "backup restore, or dtd --restore"},
         {"rmr", "rm -r"},
         {"keys", "ls -R"},
         {"find", "ls -R"},

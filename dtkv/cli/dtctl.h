@@ -241,6 +241,9 @@ int dtctl_watch_list (dtctl_t *self);
 int dtctl_slow (dtctl_t *self);
 int dtctl_debug (dtctl_t *self);
 
+// backup save, verify and restore.
+int dtctl_backup (dtctl_t *self);
+
 // snapshot status: whether the snapshot in a file is whole. No node is asked.
 int dtctl_snapshot_status (dtctl_t *self, const char *file);
 
@@ -250,6 +253,10 @@ int dtctl_snapshot_restore (dtctl_t *self, const char *file, const char *path);
 // Show what becomes of a node: "+", "create".
 void dtctl_show_change (dtctl_t *self, const char *mark, const char *action, dt_bytes_t path,
                         bool directory);
+
+// The same, with the group whose own tree holds the node. 0: no group is shown.
+void dtctl_show_change_in (dtctl_t *self, const char *mark, const char *action, dt_bytes_t path,
+                           bool directory, uint32_t group);
 
 // For commands with the flag --trace: around one call. The end draws where the time went, on
 // standard error; result NULL: nobody answered. Without the flag both do nothing.

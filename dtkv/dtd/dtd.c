@@ -306,6 +306,7 @@ static int s_restore (dtd_t *self)
     dtd_config_remark (&self->config, &self->env);
     int groups = node_setting_find ("groups", strlen ("groups"));
     self->config.node.restores_named_only = self->config.texts.sources[groups] == NODE_SOURCE_FLAG;
+    self->config.node.restore_key_file = self->config.decrypt_with;
     return node_restore (&self->config.node, self->config.restore, self->config.salvage,
                          &self->env);
 }

@@ -133,6 +133,7 @@ int dtd_config_read (dtd_config_t *self, int argc, char **argv, node_complaint_t
         {"--salvage", .on = &self->salvage},
         {"config", .value = &self->config_file},
         {"restore", .value = &self->restore},
+        {"decrypt-with", .value = &self->decrypt_with},
         {0},
     };
     dt_settings_read_switches (flags, argc, argv);
@@ -147,6 +148,9 @@ int dtd_config_read (dtd_config_t *self, int argc, char **argv, node_complaint_t
     if (rc == 0 && self->salvage && !self->restore) {
         rc = node_complain (
             why, "--salvage requires --restore DIR, where DIR is the damaged data directory");
+    }
+    if (rc == 0 && self->decrypt_with && !self->restore) {
+        rc = node_complain (why, "--decrypt-with requires --restore DIR, where DIR is a backup");
     }
     if (rc == 0 && self->config_file && *self->config_file) {
         rc = s_read_file_below (self, why);
@@ -205,7 +209,7 @@ void dtd_config_help (void)
 {
     printf (
         "usage: dtd [--config FILE] [--SETTING VALUE]...\n"
-        "       dtd --restore BACKUP [--salvage] [--config FILE] [--SETTING VALUE]...\n"
+        "       dtd --restore BACKUP [--salvage] [--decrypt-with FILE] [--config FILE] [--SETTING VALUE]...\n"
         "       dtd --check-config | --print-config | --help | --version\n\n"
         "Runs one node of a Dongting cluster. It stores a tree of keys and values in data-dir and\n"
         "serves it to clients. On SIGTERM it answers the requests it has accepted, then exits.\n\n"
@@ -216,7 +220,9 @@ void dtd_config_help (void)
         "new cluster and needs a new cluster-id. BACKUP is a snapshot file, - for standard input,\n"
         "a directory of snapshots, or the data directory of a stopped node. All groups in a\n"
         "directory are restored, unless --groups lists only some. With --salvage, the data\n"
-        "directory may be damaged: the data before the damage is restored. See docs/BACKUP.md.\n"
+        "directory may be damaged: the data before the damage is restored. A directory from\n"
+        "`dtctl backup save` is checked against its manifest first. If it is encrypted, give the\n"
+        "key file with --decrypt-with. See docs/BACKUP.md.\n"
         "\nsettings:\n");
     for (int i = 0; i < node_settings_count; i++) {
         dt_settings_print_help (node_setting_name (i), node_setting_preset (i),

@@ -19,6 +19,7 @@ typedef struct {
     bool help, version;      // print and exit
     const char *config_file; // NULL: none
     const char *restore;     // make the data directory out of this backup and exit; NULL: run
+    const char *decrypt_with; // with restore: the key file that opens an encrypted backup
     bool salvage;            // with restore: what can be saved of a damaged data directory
 } dtd_config_t;
 

@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <time.h>
 
+#include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "dtkv/node/node_machine.h"
@@ -35,6 +36,24 @@ static void s_note_settings (node_backup_t *self, const uint8_t *data, size_t by
     free (config);
 }
 
+// Compare what came of feeding a snapshot to the machine. `refused`: the machine's first error.
+static int s_end_feeding (node_backup_t *self, int refused, uint64_t digest, const dt_env_t *env)
+{
+    const dt_machine_ops_t *ops = self->machine->ops;
+    if (refused == 0) {
+        refused = ops->restore_finish (self->machine);
+    }
+    if (refused != 0 && refused != DT_ERR_NEWER_FORMAT) { // its checksums are right
+        dt_log_error (env, s_part,
+                      "the backup of group %" PRIu32
+                      " belongs to a different state machine than this program uses for that "
+                      "group; restore it with the application that created it",
+                      self->group_id);
+        return DT_ERR_INVALID;
+    }
+    return refused ? refused : ops->digest (self->machine) != digest ? DT_ERR_CORRUPT : 0;
+}
+
 // Feed the whole snapshot to the machine and compare what came of it.
 static int s_feed (node_backup_t *self, snapshot_reader_t *reader, const snapshot_info_t *info,
                    const dt_env_t *env)
@@ -56,22 +75,7 @@ static int s_feed (node_backup_t *self, snapshot_reader_t *reader, const snapsho
             refused = ops->restore_feed (self->machine, data, bytes);
         }
     } while (rc == 0 && refused == 0 && bytes > 0);
-    if (rc == 0 && refused == 0) {
-        refused = ops->restore_finish (self->machine);
-    }
-    if (rc == 0 && refused != 0 && refused != DT_ERR_NEWER_FORMAT) { // its checksums are right
-        dt_log_error (env, s_part,
-                      "the backup of group %" PRIu32
-                      " belongs to a different state machine than this program uses for that "
-                      "group; restore it with the application that created it",
-                      self->group_id);
-        return DT_ERR_INVALID;
-    }
-    rc = rc ? rc : refused;
-    if (rc == 0 && ops->digest (self->machine) != info->state_digest) {
-        rc = DT_ERR_CORRUPT;
-    }
-    return rc;
+    return rc ? rc : s_end_feeding (self, refused, info->state_digest, env);
 }
 
 static bool s_hosts (const node_config_t *config, uint32_t group_id)
@@ -127,6 +131,60 @@ static int s_load_file (node_backup_t *self, const node_config_t *config, const 
         rc = DT_ERR_INVALID;
     }
     snapshot_reader_close (&reader);
+    return rc;
+}
+
+// --- directories with a manifest -----------------------------------------------------------------
+
+// A group's file on its way into a machine. The file is read once, and may be decrypted on the way.
+typedef struct {
+    node_backup_t *backup;
+    const node_config_t *config;
+    const dt_env_t *env;
+    int refused; // The machine's first error.
+} s_feeding_t;
+
+static int s_on_header (void *context, const snapshot_header_t *header)
+{
+    s_feeding_t *feeding = context;
+    node_backup_t *self = feeding->backup;
+    self->cluster_id = header->identity.cluster_id;
+    self->index = header->meta.index;
+    self->term = header->meta.term;
+    self->cluster_time_ms = header->meta.cluster_time_ms;
+    self->wall_ms = header->created_ms;
+    s_note_settings (self, header->meta.config, header->meta.config_bytes);
+    int rc = s_new_machine (self, feeding->config, feeding->env);
+    feeding->refused = rc ? 0 : self->machine->ops->restore_begin (self->machine);
+    return rc;
+}
+
+static int s_on_state (void *context, const void *data, size_t bytes)
+{
+    s_feeding_t *feeding = context;
+    dt_machine_t *machine = feeding->backup->machine;
+    if (feeding->refused == 0) {
+        feeding->refused = machine->ops->restore_feed (machine, data, bytes);
+    }
+    return 0;
+}
+
+int node_backup_load_listed (node_backup_t *self, const node_config_t *config,
+                             backup_reader_t *reader, const node_backup_group_t *group,
+                             const dt_env_t *env)
+{
+    *self = (node_backup_t){.group_id = group->group_id, .added = !group->named};
+    const backup_group_t *listed =
+        backup_manifest_group (backup_reader_manifest (reader), group->group_id);
+    s_feeding_t feeding = {self, config, env, 0};
+    dt_assert (listed);
+    int rc =
+        backup_reader_read (reader, listed, &(backup_consumer_t){&feeding, s_on_header, s_on_state});
+    rc = rc ? rc : s_end_feeding (self, feeding.refused, listed->digest, env);
+    if (rc != 0 && rc != DT_ERR_INVALID) {
+        dt_log_error (env, s_part, "group %" PRIu32 " cannot be restored: %s; use another backup",
+                      self->group_id, dt_error_text (rc));
+    }
     return rc;
 }
 

@@ -8,6 +8,7 @@
 #ifndef NODE_BACKUP_H
 #define NODE_BACKUP_H
 
+#include "dtkv/backup/backup_reader.h"
 #include "dtkv/node/node_backup_groups.h"
 #include "dtkv/node/node_config.h"
 #include "raft/machine/dt_machine.h"
@@ -39,6 +40,11 @@ bool node_backup_is_directory (const char *path);
 // may be damaged; DT_ERR_CORRUPT then means that nothing of the group is left. deinit in any case.
 int node_backup_load (node_backup_t *self, const node_config_t *config, const char *path,
                       const node_backup_group_t *group, bool salvage, const dt_env_t *env);
+
+// The same for a group that the manifest of a backup lists (dtctl backup save).
+int node_backup_load_listed (node_backup_t *self, const node_config_t *config,
+                             backup_reader_t *reader, const node_backup_group_t *group,
+                             const dt_env_t *env);
 
 void node_backup_deinit (node_backup_t *self);
 

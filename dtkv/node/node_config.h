@@ -82,6 +82,7 @@ typedef struct {
     bool log_json; // lines are JSON objects
     // A restore takes only `groups` from a directory, not all groups that are in it.
     bool restores_named_only;
+    const char *restore_key_file; // Borrowed. It opens an encrypted backup, and may be NULL.
     char zone[NODE_ZONE_BYTES_MAX + 1]; // The node's failure domain; empty if it has none.
     char *seed;         // Owned. The peer endpoint to join through (node_seed.h); may be empty.
     bool names_members; // The setting `members` lists nodes.

@@ -13,6 +13,7 @@
 #include "dtkv/core/tree/dtkv_tree.h"
 #include "dtkv/machine/dtkv_machine.h"
 #include "dtkv/node/node_backup.h"
+#include "dtkv/node/node_backup_manifest.h"
 #include "dtkv/node/node_backup_rules.h"
 #include "dtkv/node/node_spool.h"
 #include "storage/log/log_store.h"
@@ -33,6 +34,7 @@ typedef struct {
     bool salvage;
     vfs_t *vfs;                  // of the new data directory
     storage_identity_t identity; // of the group being made
+    backup_reader_t *reader;     // Of a backup with a manifest; otherwise NULL.
     node_backup_t backup;
     uint64_t origin;              // of the group
     node_backup_groups_t groups;  // Those that the backup has, and those that the settings name.
@@ -387,7 +389,9 @@ static void s_note_rules_group (restore_t *self, uint64_t index)
 static int s_restore_group (restore_t *self, const char *path, const node_backup_group_t *group)
 {
     node_backup_t *backup = &self->backup;
-    int rc = node_backup_load (backup, self->config, path, group, self->salvage, self->env);
+    int rc = self->reader && group
+                 ? node_backup_load_listed (backup, self->config, self->reader, group, self->env)
+                 : node_backup_load (backup, self->config, path, group, self->salvage, self->env);
     if (rc == 0) {
         rc = s_check_cluster (self);
     }
@@ -419,8 +423,13 @@ static bool s_is_wanted (const restore_t *self, const node_backup_group_t *group
 
 static int s_restore_directory (restore_t *self, const char *path)
 {
-    int rc = node_backup_groups_list (&self->groups, self->config, path, self->env);
-    self->rules = rc == 0 ? node_backup_rules_load (path, self->env) : NULL;
+    int rc = 0;
+    if (self->reader) {
+        node_backup_manifest_list (self->reader, self->config, &self->groups);
+    } else {
+        rc = node_backup_groups_list (&self->groups, self->config, path, self->env);
+    }
+    self->rules = rc == 0 && !self->reader ? node_backup_rules_load (path, self->env) : NULL;
     // The rules group comes first, because the other groups need the file's rules only without it.
     uint32_t rules_group = self->rules ? self->rules->version.group : 0;
     for (int pass = 0; pass < 2; pass++) {
@@ -504,10 +513,11 @@ static void s_report (const restore_t *self)
     }
 }
 
-int node_restore_into (vfs_t *vfs, const node_config_t *config, const char *backup, bool salvage,
-                       const dt_env_t *env)
+static int s_restore_into (vfs_t *vfs, const node_config_t *config, const char *backup,
+                           backup_reader_t *reader, bool salvage, const dt_env_t *env)
 {
     restore_t self = {
+        .reader = reader,
         .config = config,
         .env = env,
         .salvage = salvage,
@@ -533,12 +543,26 @@ int node_restore_into (vfs_t *vfs, const node_config_t *config, const char *back
     return rc;
 }
 
+int node_restore_into (vfs_t *vfs, const node_config_t *config, const char *backup, bool salvage,
+                       const dt_env_t *env)
+{
+    backup_reader_t *reader = NULL;
+    int rc = node_backup_manifest_open (config, backup, env, &reader);
+    rc = rc ? rc : s_restore_into (vfs, config, backup, reader, salvage, env);
+    backup_reader_close (&reader);
+    return rc;
+}
+
 int node_restore (const node_config_t *config, const char *backup, bool salvage,
                   const dt_env_t *env)
 {
     vfs_posix_t *vfs = NULL;
     node_spool_t spool = {.fd = -1};
-    int rc = vfs_posix_make_root (config->data_dir, env);
+    backup_reader_t *reader = NULL;
+    int rc = node_backup_manifest_open (config, backup, env, &reader);
+    if (rc == 0) {
+        rc = vfs_posix_make_root (config->data_dir, env);
+    }
     if (rc == 0) {
         rc = vfs_posix_new (config->data_dir, env, &vfs);
     }
@@ -546,9 +570,10 @@ int node_restore (const node_config_t *config, const char *backup, bool salvage,
         rc = node_spool_open (&spool, backup, config->data_dir, env);
     }
     if (rc == 0) {
-        rc = node_restore_into (vfs_posix_vfs (vfs), config, node_spool_path (&spool, backup),
-                                salvage, env);
+        rc = s_restore_into (vfs_posix_vfs (vfs), config, node_spool_path (&spool, backup), reader,
+                             salvage, env);
     }
+    backup_reader_close (&reader);
     node_spool_close (&spool);
     vfs_posix_destroy (&vfs);
     return rc;

@@ -9,6 +9,8 @@
 // Of a directory all groups are restored, also those that the settings do not name, unless
 // config->restores_named_only. The log names each group that is left out.
 //
+// A directory with a manifest is checked against it before anything is written.
+//
 // `salvage`: the backup may be a damaged data directory; what stands before the damage is brought
 // back, and the log says what is lost.
 

@@ -72,13 +72,26 @@ static void s_note (dtctl_t *ctl, const dt_diff_item_t *item, void *user)
 void dtctl_show_change (dtctl_t *self, const char *mark, const char *action, dt_bytes_t path,
                         bool directory)
 {
+    dtctl_show_change_in (self, mark, action, path, directory, 0);
+}
+
+void dtctl_show_change_in (dtctl_t *self, const char *mark, const char *action, dt_bytes_t path,
+                           bool directory, uint32_t group)
+{
     dtctl_output_simple (self->out, "%s ", mark);
     dtctl_output_simple_bytes (self->out, path.data, path.bytes);
-    dtctl_output_simple (self->out, "%s\n", directory ? "." : "");
+    dtctl_output_simple (self->out, "%s", directory ? "." : "");
+    if (group) {
+        dtctl_output_simple (self->out, "\t(group %" PRIu32 ")", group);
+    }
+    dtctl_output_simple (self->out, "\n");
     dtctl_output_begin (self->out);
     dtctl_output_text (self->out, "action", action);
     dtctl_output_bytes (self->out, "path", path.data, path.bytes);
     dtctl_output_bool (self->out, "directory", directory);
+    if (group) {
+        dtctl_output_number (self->out, "group", group);
+    }
     dtctl_output_end (self->out);
 }
 

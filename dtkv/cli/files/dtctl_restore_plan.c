@@ -182,6 +182,7 @@ void dtctl_restore_plan_take (dtctl_restore_plan_t *self, dt_bytes_t path, const
     } else if (!lasts) {
         s_stay (self, path);
         self->blocked += both;
+        self->blocked_by_mounts += both && (node->flags & DT_NODE_MOUNT);
         if (both) {
             s_note (&self->out, path.data, path.bytes, &self->has_out);
         }

@@ -49,6 +49,7 @@ typedef struct {
     size_t above_count, above_capacity;
     uint64_t temporary, locks, mounts; // left out of the backup
     uint64_t blocked;                  // of the backup, whose places are taken by such things
+    uint64_t blocked_by_mounts;        // those of them whose places are taken by mount points
     uint64_t same;                     // as they were
 } dtctl_restore_plan_t;
 

@@ -1,8 +1,6 @@
 // dtctl_snapshot_replace - protects the backup that `snapshot save` is about to replace.
 //
-// Within one history a linearizable backup never has a lower index than an earlier backup. A
-// cluster id does not identify a history, because nodes with empty disks found a new cluster with
-// the same id. So the data directories that the two snapshots record for the voters are compared too.
+// dtkv/backup/backup_group.h says how the two are compared.
 
 #ifndef DTCTL_SNAPSHOT_REPLACE_H
 #define DTCTL_SNAPSHOT_REPLACE_H

@@ -16,16 +16,35 @@
 
 enum { POLL_MS = 50, BUSY_WAIT_MS = 10 * 60 * 1000 };
 
-static const char s_save[] = "snapshot save";
+// One request for a snapshot.
+typedef struct {
+    dtctl_t *ctl;
+    const char *action; // For messages.
+    bool is_backup;
+    backup_why_t *why; // Takes the reason of a failure that another node might not have; may be NULL.
+} s_request_t;
 
-static int s_refuse_old (const char *cause)
+static int s_refuse_old (const s_request_t *request, const char *cause)
 {
-    dtctl_complain ("%s: nothing is saved, because the backup could lack acknowledged writes: %s",
-                    s_save, cause);
+    static const char risk[] = "the backup could lack acknowledged writes";
+    if (request->why) {
+        return backup_why (request->why, DTCTL_EXIT_UNAVAILABLE, "%s, because %s", risk, cause);
+    }
+    dtctl_complain ("%s: nothing is saved, because %s: %s", request->action, risk, cause);
     dtctl_complain ("%s: name another node with --endpoint (dtctl cluster shows them), wait longer "
                     "with --timeout, or save this node's old data with --consistency stale",
-                    s_save);
+                    request->action);
     return DTCTL_EXIT_UNAVAILABLE;
+}
+
+int dtctl_snapshot_fail (const char *action, int code, const dt_result_t *result, backup_why_t *why)
+{
+    if (!why || code == DT_DENIED) {
+        return dtctl_fail (action, dt_bytes (NULL, 0), code, result);
+    }
+    int rc = dtctl_exit_of (code, DT_OUTCOME_NOT_DONE);
+    bool is_absent = code == DT_UNKNOWN_GROUP || code == DT_OUTCOME_UNKNOWN;
+    return backup_why (why, is_absent ? DTCTL_EXIT_UNAVAILABLE : rc, "%s", dt_code_text (code));
 }
 
 // --- access rules --------------------------------------------------------------------------------
@@ -41,12 +60,13 @@ static int s_get_copy_mark (dtctl_t *self, uint32_t read_mode)
 // Call this when a step before the download was denied. It asks for the download itself, so that
 // the node names the permission for a backup and records a refused backup. Returns an exit code
 // after complaining, or 0 if the download is not denied.
-static int s_refuse_denied (dtctl_t *self)
+static int s_refuse_denied (const s_request_t *request)
 {
+    dtctl_t *self = request->ctl;
     const dt_call_options_t options = dtctl_call_options (self, 0);
     dt_result_t *result = NULL;
     int code = dt_client_snapshot_read (self->client, 0, 0, &options, &result);
-    int rc = code == DT_DENIED ? dtctl_fail (s_save, dt_bytes (NULL, 0), code, result) : 0;
+    int rc = code == DT_DENIED ? dtctl_fail (request->action, dt_bytes (NULL, 0), code, result) : 0;
     dt_result_free (&result);
     return rc;
 }
@@ -137,8 +157,9 @@ static bool s_node_checks_backups (const dtctl_t *self)
     return strncmp (version, "0.1.", 4) != 0 && strncmp (version, "0.2.", 4) != 0;
 }
 
-static int s_find_index_to_reach (dtctl_t *self, uint64_t *index)
+static int s_find_index_to_reach (const s_request_t *request, uint64_t *index)
 {
+    dtctl_t *self = request->ctl;
     *index = self->min_index;
     if (self->read_mode == DT_READ_STALE && self->max_age_ms == 0) {
         return 0;
@@ -150,13 +171,13 @@ static int s_find_index_to_reach (dtctl_t *self, uint64_t *index)
     if (code >= 0 && code < DT_MALFORMED && result && result->index > 0) {
         *index = result->index > *index ? result->index : *index;
     } else if (s_cause (code)) {
-        rc = s_refuse_old (s_cause (code));
+        rc = s_refuse_old (request, s_cause (code));
     } else if (code != DT_UNKNOWN_OPERATION) {
-        rc = code == DT_DENIED ? s_refuse_denied (self) : 0;
-        rc = rc ? rc : dtctl_fail (s_save, dt_bytes (NULL, 0), code, result);
+        rc = code == DT_DENIED ? s_refuse_denied (request) : 0;
+        rc = rc ? rc : dtctl_snapshot_fail (request->action, code, result, request->why);
         rc = rc ? rc : DTCTL_EXIT_ERROR;
     } else if (!s_node_checks_backups (self) || self->read_mode == DT_READ_STALE) {
-        rc = s_refuse_old ("dtctl cannot check that the node is up to date, because the group's "
+        rc = s_refuse_old (request, "dtctl cannot check that the node is up to date, because the group's "
                            "state machine has no read request that reports its index");
     }
     dt_result_free (&result);
@@ -173,7 +194,7 @@ static bool s_is (dt_bytes_t name, const char *text)
 // Under heavy writes a node begins each snapshot as soon as the last one ends, so a request would
 // never get its turn. Any snapshot that reaches what was committed at the first refusal will do.
 // *wanted is that index, 0 before the first call. Returns whether the node has such a snapshot.
-static bool s_adopt (dtctl_t *self, uint32_t node_id, uint64_t *wanted, dtctl_taken_t *taken)
+static bool s_adopt (dtctl_t *self, uint32_t node_id, uint64_t *wanted, backup_taken_t *taken)
 {
     const dt_call_options_t options = dtctl_call_options (self, 0);
     dt_result_t *result = NULL;
@@ -181,7 +202,7 @@ static bool s_adopt (dtctl_t *self, uint32_t node_id, uint64_t *wanted, dtctl_ta
     dt_status_item_t item;
     bool known = dt_code_is_success (dt_client_status (self->client, &options, &result)) &&
                  result->node_id == node_id && dt_result_status (result, &items);
-    *taken = (dtctl_taken_t){.node_id = node_id};
+    *taken = (backup_taken_t){.node_id = node_id};
     while (known && dt_status_item_next (&items, &item)) {
         if (s_is (item.name, "commit_index") && *wanted == 0) {
             *wanted = item.number;
@@ -197,9 +218,10 @@ static bool s_adopt (dtctl_t *self, uint32_t node_id, uint64_t *wanted, dtctl_ta
 
 // Ask until the node is not busy with another snapshot. `node_checks`: only the node can tell
 // whether the snapshot is current, so each attempt must ask it to.
-static int s_take (dtctl_t *self, const char *action, uint32_t read_mode, bool node_checks,
-                   dtctl_taken_t *taken)
+static int s_take (const s_request_t *request, bool node_checks, backup_taken_t *taken)
 {
+    dtctl_t *self = request->ctl;
+    const char *action = request->action;
     uint64_t wait_ms = dtctl_args_has (&self->args, "timeout") ? self->timeout_ms : BUSY_WAIT_MS;
     uint64_t deadline_ms = dtctl_now_ms () + wait_ms;
     uint64_t wanted = 0;
@@ -209,7 +231,7 @@ static int s_take (dtctl_t *self, const char *action, uint32_t read_mode, bool n
         dt_call_options_t options = dtctl_call_options (self, 0);
         // The node confirmed its state at the first attempt. Doing so again would raise the index
         // that it demands of a backup before it resets the alarm.
-        options.read_mode = wanted > 0 ? DT_READ_STALE : read_mode;
+        options.read_mode = wanted > 0 || !request->is_backup ? DT_READ_STALE : self->read_mode;
         code = dt_client_snapshot_take (self->client, &options, &result);
         if (code != DT_SNAPSHOT_BUSY) {
             break;
@@ -231,13 +253,15 @@ static int s_take (dtctl_t *self, const char *action, uint32_t read_mode, bool n
         }
         dtctl_nap (POLL_MS);
     }
-    int refused = code == DT_DENIED && action == s_save ? s_refuse_denied (self) : 0;
+    int refused = code == DT_DENIED && request->is_backup ? s_refuse_denied (request) : 0;
     if (refused) {
         dt_result_free (&result);
         return refused;
     }
     if (!dt_code_is_success (code)) {
-        return dtctl_fail_free (action, dt_bytes (NULL, 0), code, &result);
+        int rc = dtctl_snapshot_fail (action, code, result, request->why);
+        dt_result_free (&result);
+        return rc;
     }
     bool good = dt_result_snapshot (result, &taken->index, &taken->bytes);
     taken->node_id = result->node_id;
@@ -245,27 +269,28 @@ static int s_take (dtctl_t *self, const char *action, uint32_t read_mode, bool n
     return good ? 0 : dtctl_fail_answer (action);
 }
 
-int dtctl_snapshot_take (dtctl_t *self, dtctl_taken_t *taken)
+int dtctl_snapshot_take (dtctl_t *self, backup_taken_t *taken)
 {
-    return s_take (self, "snapshot take", DT_READ_STALE, false, taken);
+    return s_take (&(s_request_t){.ctl = self, .action = "snapshot take"}, false, taken);
 }
 
-int dtctl_snapshot_take_for_backup (dtctl_t *self, dtctl_taken_t *taken)
+int dtctl_snapshot_take_for_backup (dtctl_t *self, const char *action, backup_taken_t *taken, backup_why_t *why)
 {
+    const s_request_t *request = &(s_request_t){self, action, true, why};
     uint64_t index = 0;
     // Nodes do not record a denied read, so this finds most refusals without a misleading line.
-    int rc = s_get_copy_mark (self, DT_READ_STALE) == DT_DENIED ? s_refuse_denied (self) : 0;
-    rc = rc ? rc : s_find_index_to_reach (self, &index);
+    int rc = s_get_copy_mark (self, DT_READ_STALE) == DT_DENIED ? s_refuse_denied (request) : 0;
+    rc = rc ? rc : s_find_index_to_reach (request, &index);
     bool node_checks = index == self->min_index && self->read_mode != DT_READ_STALE;
     if (rc == 0 && self->read_mode != DT_READ_STALE) {
         s_renew_rules (self, &index);
     }
     uint64_t deadline_ms = dtctl_now_ms () + self->timeout_ms;
-    rc = rc ? rc : s_take (self, s_save, self->read_mode, node_checks, taken);
+    rc = rc ? rc : s_take (request, node_checks, taken);
     // The read may have been answered by another node, which is further than this one.
     while (rc == 0 && taken->index < index) {
         if (dtctl_interrupted ()) {
-            dtctl_complain ("%s: interrupted; nothing is saved", s_save);
+            dtctl_complain ("%s: interrupted; nothing is saved", action);
             return DTCTL_EXIT_SIGNAL;
         }
         if (dtctl_now_ms () >= deadline_ms) {
@@ -274,10 +299,10 @@ int dtctl_snapshot_take_for_backup (dtctl_t *self, dtctl_taken_t *taken)
                       "node %" PRIu32 " is behind: it is at index %" PRIu64
                       ", but must reach index %" PRIu64,
                       taken->node_id, taken->index, index);
-            return s_refuse_old (cause);
+            return s_refuse_old (request, cause);
         }
         dtctl_nap (4 * POLL_MS);
-        rc = s_take (self, s_save, self->read_mode, node_checks, taken);
+        rc = s_take (request, node_checks, taken);
     }
     return rc;
 }

@@ -6,21 +6,20 @@
 #ifndef DTCTL_SNAPSHOT_TAKE_H
 #define DTCTL_SNAPSHOT_TAKE_H
 
+#include "dtkv/backup/backup_source.h"
 #include "dtkv/cli/dtctl.h"
 
-// A snapshot that a node has on its disk.
-typedef struct {
-    uint64_t index;   // The last log entry that it contains.
-    uint64_t bytes;   // The size of its file.
-    uint32_t node_id; // The node that has it. Another node's file of the same index differs.
-} dtctl_taken_t;
-
 // Take a snapshot of whatever state the node has. This needs no leader.
-int dtctl_snapshot_take (dtctl_t *self, dtctl_taken_t *taken);
+int dtctl_snapshot_take (dtctl_t *self, backup_taken_t *taken);
 
 // Take a snapshot that contains every write acknowledged before this call, or that is as recent as
 // --consistency stale, --max-age and --min-index ask. Unless it is stale, it also has the current
-// access rules. Works with nodes of every version.
-int dtctl_snapshot_take_for_backup (dtctl_t *self, dtctl_taken_t *taken);
+// access rules. Works with nodes of every version. If `why` is not NULL, the caller can try another
+// node, so a failure of this node is explained there instead of on standard error.
+int dtctl_snapshot_take_for_backup (dtctl_t *self, const char *action, backup_taken_t *taken,
+                                    backup_why_t *why);
+
+// Explain a failed request in the same way. Returns the exit code.
+int dtctl_snapshot_fail (const char *action, int code, const dt_result_t *result, backup_why_t *why);
 
 #endif // DTCTL_SNAPSHOT_TAKE_H

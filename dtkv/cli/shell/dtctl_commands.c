@@ -274,11 +274,34 @@ const dtctl_command_t dtctl_commands[] = {
      "  id=$(dtctl session open --id 4711 --ttl 720h)   --id 4711 always gives the same $id\n"
      "  dtctl put --attach $id app.banner 'all is well'\n",
      dtctl_session_flags, 1, 2, dtctl_session},
+    {"backup", s_backup, "save DIR | verify DIR | restore DIR [PATH]",
+     "back up the whole cluster; verify or restore a backup",
+     "save DIR             back up every group, on whichever nodes it lives, into DIR\n"
+     "verify DIR           check a backup without contacting a node; exit code 9 if it is damaged\n"
+     "restore DIR [PATH]   put all keys, or the subtree at PATH, back into the running cluster\n"
+     "\n"
+     "A backup contains every write that was acknowledged before it began. The groups are saved one\n"
+     "after another, so they are not from the same instant. If a group cannot be saved, the command\n"
+     "names it and fails, and an earlier backup in DIR stays as it was.\n"
+     "\n"
+     "--encrypt-to takes a public key or a key file, such as one from `dtctl key new`, and can be\n"
+     "repeated. Without the secret key, `verify` checks only completeness and checksums.\n"
+     "\n"
+     "`restore` uses ordinary writes and follows mount points. It removes keys that are not in the\n"
+     "backup, after asking. It does not change access rules, quotas, locks, temporary keys, groups or\n"
+     "mount points. If it is interrupted, run it again. To restore everything into a new cluster, run\n"
+     "`dtd --restore DIR` on each new node instead. See docs/BACKUP.md.\n"
+     "\n"
+     "  dtctl backup save monday\n"
+     "  dtctl backup save monday --encrypt-to backup.key\n"
+     "  dtctl backup verify monday --decrypt-with backup.key\n"
+     "  dtctl backup restore monday app.db --dry-run\n",
+     dtctl_backup_flags, 2, 3, dtctl_backup},
     {"snapshot", s_backup, "take | save FILE | save --all DIR | status FILE | restore FILE PATH",
      "take, save, verify or restore a snapshot",
      "take                make the node write a snapshot to its own disk\n"
      "save FILE           back up the group to FILE while writes continue; - is standard output\n"
-     "save --all DIR      back up every group on the node, with one file per group in DIR\n"
+     "save --all DIR      back up every group of the cluster, with one file per group in DIR\n"
      "status FILE         verify a backup without contacting a node; exit code 9 if it is damaged\n"
      "restore FILE PATH   restore the subtree at PATH from a backup into the running cluster\n"
      "\n"
@@ -293,8 +316,10 @@ const dtctl_command_t dtctl_commands[] = {
      "cluster may have lost data. In that case, dtctl either fails with exit code 4 or keeps the old\n"
      "file as FILE.kept-N. Its message tells you which of the two happened.\n"
      "\n"
-     "`snapshot save --all` covers only the groups that the node hosts. If one group cannot be saved,\n"
-     "dtctl saves the other groups, reports the group that failed, and exits with an error.\n"
+     "If `snapshot save --all` cannot save a group, it saves the other groups, reports the group that\n"
+     "failed, and exits with an error. `dtctl backup save` instead saves all groups or none.\n"
+     "With a directory from either command as FILE, `status` and `restore` work like `backup verify`\n"
+     "and `backup restore`.\n"
      "\n"
      "`snapshot restore` uses ordinary writes. It splits the changes into several transactions if they\n"
      "do not fit in one. If the restore is interrupted, run it again. It does not restore or change\n"

@@ -116,8 +116,18 @@ const dtctl_flag_t dtctl_member_flags[] = {
     {"dry-run", 'n', NULL, "only show the old and new membership", false},
     {0},
 };
+const dtctl_flag_t dtctl_backup_flags[] = {
+    {"encrypt-to", 0, "KEY", "save: encrypt to this public key, or to the one in this key file", true},
+    {"decrypt-with", 0, "FILE", "verify, restore: the key file that opens an encrypted backup", false},
+    {"to", 0, "PATH", "restore: write the subtree to PATH instead of its original path", false},
+    {"dry-run", 'n', NULL, "restore: only show what would change", false},
+    {"keep-new", 0, NULL, "restore: keep keys that are not in the backup", false},
+    {"yes", 'y', NULL, "restore: do not ask for confirmation", false},
+    {0},
+};
 const dtctl_flag_t dtctl_snapshot_flags[] = {
-    {"all", 0, NULL, "save: back up every group on the node", false},
+    {"all", 0, NULL, "save: back up every group of the cluster", false},
+    {"decrypt-with", 0, "FILE", "status, restore: the key file that opens an encrypted backup", false},
     {"to", 0, "PATH", "restore: write the subtree to PATH instead of its original path", false},
     {"dry-run", 'n', NULL, "restore: only show what would change", false},
     {"keep-new", 0, NULL, "restore: keep keys that are not in the backup", false},

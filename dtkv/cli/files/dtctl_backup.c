@@ -1,0 +1,268 @@
+#include "dtkv/cli/files/dtctl_backup.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/dt_calendar.h"
+#include "base/dt_env_posix.h"
+#include "base/dt_error.h"
+#include "base/dt_memory.h"
+#include "dtkv/backup/backup_save.h"
+#include "dtkv/cli/dtctl_key_file.h"
+#include "dtkv/cli/files/dtctl_source.h"
+#include "transport/security/curve_key_read.h"
+#include "transport/security/key_file_posix.h"
+
+static const char s_save[] = "backup save";
+
+static void s_log (const dt_env_t *env, dt_log_level_t level, const char *line)
+{
+    const char *text = strchr (line, ':'); // The line begins with the name of a part.
+    dtctl_complain ("%s%s", level == DT_LOG_ERROR ? (const char *) env->context : "note", text);
+}
+
+void dtctl_backup_env (dt_env_t *env, const char *action)
+{
+    dt_env_posix_init (env, -1, DT_LOG_WARN);
+    env->log = s_log;
+    env->context = (void *) action;
+}
+
+int dtctl_backup_exit_of (int rc)
+{
+    switch (rc) {
+    case 0:
+        return DTCTL_EXIT_OK;
+    case DT_ERR_CORRUPT:
+        return DTCTL_EXIT_CORRUPT;
+    case DT_ERR_NO_QUORUM:
+    case DT_ERR_CHANGE_BUSY:
+        return DTCTL_EXIT_UNAVAILABLE;
+    case DT_ERR_EXISTS:
+    case DT_ERR_IN_USE:
+        return DTCTL_EXIT_PRECONDITION;
+    case DT_ERR_DENIED:
+    case DT_ERR_PERMISSION:
+        return DTCTL_EXIT_DENIED;
+    case DT_ERR_INVALID:
+        return DTCTL_EXIT_USAGE;
+    case DT_ERR_INTERRUPTED:
+        return DTCTL_EXIT_SIGNAL;
+    default:
+        return DTCTL_EXIT_ERROR;
+    }
+}
+
+static void s_show_group (dtctl_t *self, const backup_group_t *group, const char *result)
+{
+    dtctl_output_t *out = self->out;
+    dtctl_output_simple (out, "group %" PRIu32 ": %s, index %" PRIu64 ", %" PRIu64 " bytes\n",
+                         group->id, result, group->index, group->bytes);
+    dtctl_output_begin (out);
+    dtctl_output_id (out, "cluster_id", group->cluster_id);
+    dtctl_output_number (out, "group", group->id);
+    dtctl_output_number (out, "index", group->index);
+    dtctl_output_number (out, "bytes", group->bytes);
+    dtctl_output_time (out, "created", group->created_ms);
+    dtctl_output_text (out, "result", result);
+    dtctl_output_end (out);
+}
+
+static void s_show_whole (dtctl_t *self, const backup_manifest_t *manifest)
+{
+    char started[DT_CALENDAR_BYTES];
+    dt_calendar_write (manifest->started_ms, started);
+    dtctl_output_simple (self->out, "complete: %zu group%s of cluster %" PRIu64 ", begun at %.*s%s\n",
+                         manifest->groups_count, manifest->groups_count == 1 ? "" : "s",
+                         manifest->cluster_id, DT_CALENDAR_BYTES, started,
+                         manifest->recipients_count ? ", encrypted" : "");
+    if (manifest->groups_count > 1) {
+        dtctl_output_simple (self->out,
+                             "the groups were saved one after another, not at the same instant\n");
+    }
+}
+
+// --- save ----------------------------------------------------------------------------------------
+
+static int s_take_recipient (dtctl_t *self, const char *text, curve_key_t *key)
+{
+    if (!dtctl_key_file_is_meant (text)) {
+        return curve_key_read (key, text) == NULL
+                   ? 0
+                   : dtctl_usage (self, "--encrypt-to: give a public key or an existing key file");
+    }
+    key_file_t file;
+    key_file_complaint_t why;
+    if (key_file_load (&file, text, KEY_FILE_UNKNOWN, &why) != 0) {
+        return dtctl_usage (self, "--encrypt-to: %s", why.text);
+    }
+    *key = file.own.pairs[0].public_key;
+    key_file_wipe (&file);
+    return 0;
+}
+
+static int s_take_recipients (dtctl_t *self, curve_key_t keys[BACKUP_RECIPIENTS_MAX], size_t *count)
+{
+    const char *given = dtctl_args_value (&self->args, "encrypt-to");
+    char *list = given ? dt_strdup (given) : NULL;
+    int rc = 0;
+    for (char *rest = list; rc == 0 && rest;) {
+        rc = *count < BACKUP_RECIPIENTS_MAX
+                 ? s_take_recipient (self, strsep (&rest, ","), &keys[(*count)++])
+                 : dtctl_usage (self, "--encrypt-to: give at most %d keys", BACKUP_RECIPIENTS_MAX);
+    }
+    free (list);
+    return rc;
+}
+
+// A single node and a node older than 0.3.0 have no catalog in which to record a backup.
+static void s_record_backup (const dtctl_source_t *source)
+{
+    admin_cluster_call_t call = {.client = source->ctl->client,
+                                 .timeout_ms = source->ctl->timeout_ms};
+    int code = admin_cluster_note_backup (&call);
+    if (code != DT_SUCCESS && code != DT_UNKNOWN_OPERATION && source->view.catalog.generation > 0) {
+        dtctl_complain ("note: the backup is complete, but the cluster could not record it, so the "
+                        "alert for old backups is not reset: %s",
+                        *call.why ? call.why : dt_code_text (code));
+    }
+}
+
+static int s_save_to (dtctl_t *self, const char *directory)
+{
+    curve_key_t recipients[BACKUP_RECIPIENTS_MAX];
+    dtctl_source_t source;
+    dt_env_t env;
+    backup_manifest_t manifest = {0};
+    backup_save_options_t options = {directory, &source.source, &env, recipients, 0};
+    if (self->read_mode == DT_READ_STALE || self->min_index ||
+        dtctl_args_has (&self->args, "group")) {
+        return dtctl_usage (self, "a backup is always current and has all groups; for --group, "
+                                  "--min-index or a stale copy, use dtctl snapshot save");
+    }
+    int rc = s_take_recipients (self, recipients, &options.recipients_count);
+    rc = rc ? rc : dtctl_connect (self);
+    if (rc != 0) {
+        return rc;
+    }
+    dtctl_catch_signals ();
+    dtctl_backup_env (&env, s_save);
+    dtctl_source_init (&source, self, s_save);
+    rc = dtctl_backup_exit_of (backup_save (&options, &manifest));
+    dtctl_progress_clear (&source.progress);
+    for (size_t i = 0; i < manifest.groups_count; i++) {
+        s_show_group (self, &manifest.groups[i], "saved");
+    }
+    if (rc == 0) {
+        s_show_whole (self, &manifest);
+        dtctl_source_note_gaps (&source);
+        s_record_backup (&source);
+    } else {
+        dtctl_complain ("%s: nothing is saved; any earlier backup in %s is unchanged", s_save,
+                        directory);
+    }
+    backup_manifest_deinit (&manifest);
+    dtctl_source_deinit (&source);
+    return rc;
+}
+
+// --- verify --------------------------------------------------------------------------------------
+
+int dtctl_backup_open (dtctl_t *self, const char *directory, const dt_env_t *env,
+                       backup_reader_t **reader_p)
+{
+    const backup_reader_options_t options = {
+        .directory = directory,
+        .key_file = dtctl_args_value (&self->args, "decrypt-with"),
+        .env = env,
+        .is_interrupted = dtctl_interrupted,
+    };
+    return dtctl_backup_exit_of (backup_reader_open (&options, reader_p));
+}
+
+// Check every group, also after a failure. Returns the first failure.
+static int s_verify_groups (dtctl_t *self, backup_reader_t *reader)
+{
+    const backup_manifest_t *manifest = backup_reader_manifest (reader);
+    int first_rc = 0;
+    for (size_t i = 0; i < manifest->groups_count; i++) {
+        const backup_group_t *group = &manifest->groups[i];
+        int rc = backup_reader_verify (reader, group);
+        if (rc == DT_ERR_INTERRUPTED) {
+            return rc;
+        }
+        bool is_loaded = group->is_tree && !backup_reader_is_locked (reader);
+        s_show_group (self, group, rc ? "failed" : is_loaded ? "verified" : "checksum only");
+        first_rc = first_rc ? first_rc : rc;
+    }
+    return first_rc;
+}
+
+int dtctl_backup_verify (dtctl_t *self, const char *action, const char *directory)
+{
+    backup_reader_t *reader = NULL;
+    dt_env_t env;
+    dtctl_catch_signals ();
+    dtctl_backup_env (&env, action);
+    int rc = dtctl_backup_open (self, directory, &env, &reader);
+    if (rc != 0) {
+        return rc;
+    }
+    int layout = backup_reader_check_layout (reader);
+    int groups = s_verify_groups (self, reader);
+    rc = dtctl_backup_exit_of (groups ? groups : layout);
+    if (rc == 0 && backup_reader_has_manifest (reader)) {
+        s_show_whole (self, backup_reader_manifest (reader));
+    } else if (rc == 0) {
+        dtctl_complain ("note: %s has no manifest, so dtctl cannot check that it has every group, "
+                        "or that its files are from the same backup",
+                        directory);
+    }
+    if (rc == 0 && backup_reader_is_locked (reader)) {
+        dtctl_complain ("note: the backup is encrypted, so only its completeness and checksums were "
+                        "checked. To decrypt and load the groups, and to check their digests and "
+                        "mount points, add --decrypt-with FILE");
+    }
+    backup_reader_close (&reader);
+    return rc;
+}
+
+// --- the command ---------------------------------------------------------------------------------
+
+static int s_check_flags (dtctl_t *self, const char *verb)
+{
+    static const struct {
+        const char *flag, *verbs;
+    } flags[] = {{"encrypt-to", "save"},  {"decrypt-with", "verify and restore"},
+                 {"to", "restore"},       {"dry-run", "restore"},
+                 {"keep-new", "restore"}, {"yes", "restore"}};
+    for (size_t i = 0; i < sizeof flags / sizeof *flags; i++) {
+        if (dtctl_args_has (&self->args, flags[i].flag) && !strstr (flags[i].verbs, verb)) {
+            return dtctl_usage (self, "--%s applies only to backup %s", flags[i].flag,
+                                flags[i].verbs);
+        }
+    }
+    return 0;
+}
+
+int dtctl_backup (dtctl_t *self)
+{
+    const char *verb = self->args.arguments[0];
+    const char *directory = self->args.arguments[1];
+    const char *path = self->args.arguments_count > 2 ? self->args.arguments[2] : NULL;
+    const bool saves = strcmp (verb, "save") == 0;
+    const bool restores = strcmp (verb, "restore") == 0;
+    if ((!restores && (path || (!saves && strcmp (verb, "verify") != 0))) ||
+        strcmp (directory, "-") == 0) {
+        return dtctl_usage (self, "use backup save DIR, backup verify DIR or backup restore DIR "
+                                  "[PATH], where DIR is a directory");
+    }
+    int rc = s_check_flags (self, verb);
+    if (rc != 0) {
+        return rc;
+    }
+    return saves      ? s_save_to (self, directory)
+           : restores ? dtctl_backup_restore (self, "backup restore", directory, path)
+                      : dtctl_backup_verify (self, "backup verify", directory);
+}

@@ -1,0 +1,249 @@
+#include "dtkv/cli/files/dtctl_source.h"
+
+#include <inttypes.h>
+
+#include "base/dt_error.h"
+#include "dtkv/cli/cluster/dtctl_group.h"
+#include "dtkv/cli/cluster/dtctl_nodes.h"
+#include "dtkv/cli/files/dtctl_snapshot_take.h"
+
+enum { USUAL_FIRST_GROUP = 1 };
+
+typedef struct {
+    uint32_t node_id;
+    dt_client_t *client; // NULL if the node did not answer.
+} s_member_t;
+
+// --- the cluster ---------------------------------------------------------------------------------
+
+// A survey calls this on several threads, so each call works on its own copy of the client key.
+static int s_open (void *context, dt_client_t **client_p, const dt_client_options_t *options)
+{
+    const dtctl_t *ctl = context;
+    char error[DTCTL_ERROR_BYTES];
+    dtctl_secret_t secret;
+    dtctl_secret_copy (&secret, &ctl->secret);
+    int code = dtctl_open (&secret, client_p, options, error, sizeof error);
+    dtctl_secret_deinit (&secret);
+    return code;
+}
+
+// Without a catalog, the lowest group that was found passes for the first. That would be wrong if
+// group 1 lives on nodes that are down, and nothing leads from the other groups to it. So group 1 is
+// taken to exist unless every node answers and the nearest one denies it.
+static void s_suspect_first_group (dtctl_source_t *self)
+{
+    cluster_catalog_t *catalog = &self->view.catalog;
+    const dt_call_options_t options = {.group = USUAL_FIRST_GROUP,
+                                       .timeout_ms = self->ctl->timeout_ms};
+    if (catalog->generation == 0 && catalog->first_group != USUAL_FIRST_GROUP &&
+        (self->view.nodes_silent > 0 || cluster_catalog_group (catalog, USUAL_FIRST_GROUP) ||
+         dt_client_group_get (self->ctl->client, &options, NULL) != DT_UNKNOWN_GROUP)) {
+        (void) cluster_catalog_put_group (catalog, USUAL_FIRST_GROUP);
+        catalog->first_group = USUAL_FIRST_GROUP;
+    }
+}
+
+static int s_refresh_view (dtctl_source_t *self, backup_why_t *why)
+{
+    const admin_cluster_source_t cluster = {
+        .client = self->ctl->client,
+        .endpoints = self->ctl->endpoints,
+        .open = s_open,
+        .context = self->ctl,
+        .flags = ADMIN_CLUSTER_SURVEY | ADMIN_CLUSTER_MOUNTS,
+        .timeout_ms = self->ctl->timeout_ms,
+        .group = USUAL_FIRST_GROUP,
+    };
+    const admin_cluster_t *view = &self->view;
+    if (admin_cluster_view (&self->view, &cluster) != DT_SUCCESS) {
+        return backup_why (why, DT_ERR_TIMEOUT, "no node answered");
+    }
+    if (!view->is_complete && view->nodes_silent == 0 && view->groups_unknown == 0) {
+        return backup_why (why, DT_ERR_TIMEOUT,
+                           "the nodes did not answer in time; wait longer with --timeout");
+    }
+    s_suspect_first_group (self);
+    return 0;
+}
+
+static int s_survey (void *context, cluster_catalog_t *catalog, backup_why_t *why)
+{
+    dtctl_source_t *self = context;
+    int rc = s_refresh_view (self, why);
+    if (rc == 0) {
+        cluster_catalog_copy (catalog, &self->view.catalog);
+    }
+    return rc;
+}
+
+int dtctl_source_survey (dtctl_source_t *self)
+{
+    backup_why_t why;
+    if (s_refresh_view (self, &why) != 0) {
+        dtctl_complain ("%s: cannot list the groups of the cluster: %s", self->action, why.text);
+        return DTCTL_EXIT_UNAVAILABLE;
+    }
+    return 0;
+}
+
+void dtctl_source_note_gaps (const dtctl_source_t *self)
+{
+    const cluster_catalog_t *catalog = &self->view.catalog;
+    for (size_t i = 0; catalog->reconciler == 0 && i < catalog->nodes_count; i++) {
+        const cluster_node_t *node = &catalog->nodes[i];
+        if (!node->is_up &&
+            (node->state == CLUSTER_NODE_ACTIVE || node->state == CLUSTER_NODE_DRAINING)) {
+            dtctl_complain ("note: node %" PRIu32 " did not answer, and no current catalog could "
+                            "be read. If a group is known only to that node and is not mounted, "
+                            "it is not in the backup",
+                            node->id);
+        }
+    }
+}
+
+// --- one replica ---------------------------------------------------------------------------------
+
+// NULL if the node does not answer. That is remembered, so a dead node costs one wait at most.
+static dt_client_t *s_client (dtctl_source_t *self, uint32_t node_id)
+{
+    const s_member_t *known = (const s_member_t *) self->members.data;
+    for (size_t i = 0; i < self->members.bytes / sizeof *known; i++) {
+        if (known[i].node_id == node_id) {
+            return known[i].client;
+        }
+    }
+    const cluster_node_t *node = cluster_catalog_node (&self->view.catalog, node_id);
+    if (!node || !node->is_up) {
+        return NULL;
+    }
+    s_member_t member = {.node_id = node_id};
+    dt_client_options_t options;
+    dt_client_options_init (&options);
+    options.endpoints = node->service;
+    options.name = "dtctl backup";
+    options.connect_timeout_ms = self->ctl->timeout_ms;
+    if (s_open (self->ctl, &member.client, &options) != DT_SUCCESS) {
+        member.client = NULL;
+    }
+    dt_buffer_append (&self->members, &member, sizeof member);
+    return member.client;
+}
+
+// Make a context like the command's own, whose requests go to a replica.
+static int s_address (dtctl_source_t *self, backup_replica_t replica, dtctl_t *ctl,
+                      backup_why_t *why)
+{
+    *ctl = *self->ctl;
+    self->ctl->spent_ms = 0;
+    ctl->group = replica.group;
+    if (replica.node == 0) {
+        return 0;
+    }
+    ctl->client = s_client (self, replica.node);
+    return ctl->client && dt_client_limits (ctl->client, &ctl->limits) == DT_SUCCESS
+               ? 0
+               : backup_why (why, DT_ERR_TIMEOUT, "it does not answer");
+}
+
+// Where a failure is explained: in *why if another member can be tried, or else on standard error.
+static backup_why_t *s_explanation (const dtctl_source_t *self, backup_why_t *why)
+{
+    (void) backup_why (why, 0, "see the message above");
+    return self->view.catalog.groups_count > 0 ? why : NULL;
+}
+
+static int s_note_failure (dtctl_source_t *self, int exit_code)
+{
+    bool is_final = exit_code == DTCTL_EXIT_DENIED || exit_code == DTCTL_EXIT_SIGNAL;
+    self->exit_code = self->exit_code && !is_final ? self->exit_code : exit_code;
+    return exit_code == 0                   ? 0
+           : exit_code == DTCTL_EXIT_DENIED ? DT_ERR_DENIED
+           : exit_code == DTCTL_EXIT_SIGNAL ? DT_ERR_INTERRUPTED
+                                            : DT_ERR_NOT_READY;
+}
+
+static int s_take (void *context, backup_replica_t replica, backup_taken_t *taken,
+                   backup_why_t *why)
+{
+    dtctl_source_t *self = context;
+    dtctl_t ctl;
+    dtctl_progress_clear (&self->progress);
+    int rc = s_address (self, replica, &ctl, why);
+    return rc ? rc
+              : s_note_failure (self, dtctl_snapshot_take_for_backup (&ctl, self->action, taken,
+                                                                      s_explanation (self, why)));
+}
+
+// Why a reply shows that the snapshot can no longer be read. NULL: it does not.
+static const char *s_loss (int code, const dt_result_t *result, const backup_taken_t *taken)
+{
+    bool answered = dt_code_is_success (code) || code == DT_NOT_FOUND;
+    if (answered && result->node_id != taken->node_id) {
+        return "the node that took the snapshot stopped answering";
+    }
+    return code == DT_NOT_FOUND   ? "the node has replaced the snapshot with newer ones"
+           : code == DT_NO_QUORUM ? "the node lost its leader while it took the snapshot"
+                                  : NULL;
+}
+
+static int s_read (void *context, backup_replica_t replica, const backup_taken_t *taken,
+                   uint64_t offset, dt_buffer_t *piece, backup_why_t *why)
+{
+    dtctl_source_t *self = context;
+    dtctl_t ctl;
+    int rc = s_address (self, replica, &ctl, why);
+    if (rc != 0) {
+        return rc;
+    }
+    const dt_call_options_t options = dtctl_call_options (&ctl, 0);
+    dt_result_t *result = NULL;
+    dt_bytes_t bytes = {0};
+    uint64_t total = 0;
+    int code = dt_client_snapshot_read (ctl.client, taken->index, offset, &options, &result);
+    const char *loss = s_loss (code, result, taken);
+    if (loss) {
+        rc = backup_why (why, DT_ERR_AGAIN, "%s", loss);
+    } else if (!dt_code_is_success (code)) {
+        dtctl_progress_clear (&self->progress);
+        rc = s_note_failure (
+            self, dtctl_snapshot_fail (self->action, code, result, s_explanation (self, why)));
+    } else if (!dt_result_piece (result, &bytes, &total) || total != taken->bytes) {
+        rc = backup_why (why, DT_ERR_MALFORMED, "the node's answer does not fit its snapshot");
+    } else {
+        dt_buffer_append (piece, bytes.data, bytes.bytes);
+        self->bytes += bytes.bytes;
+        dtctl_progress_show (&self->progress, 0, self->bytes);
+    }
+    dt_result_free (&result);
+    return rc;
+}
+
+static bool s_pause (void *context, uint32_t duration_ms)
+{
+    (void) context;
+    if (duration_ms > 0) {
+        dtctl_nap (duration_ms);
+    }
+    return !dtctl_interrupted ();
+}
+
+void dtctl_source_init (dtctl_source_t *self, dtctl_t *ctl, const char *action)
+{
+    *self = (dtctl_source_t){
+        .source = {self, ctl->limits.node_id, s_survey, s_take, s_read, s_pause},
+        .ctl = ctl,
+        .action = action,
+    };
+    dtctl_progress_init (&self->progress, "saved");
+}
+
+void dtctl_source_deinit (dtctl_source_t *self)
+{
+    s_member_t *members = (s_member_t *) self->members.data;
+    for (size_t i = 0; i < self->members.bytes / sizeof *members; i++) {
+        dt_client_close (&members[i].client);
+    }
+    dt_buffer_deinit (&self->members);
+    admin_cluster_deinit (&self->view);
+}

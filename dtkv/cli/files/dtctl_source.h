@@ -1,0 +1,32 @@
+// dtctl_source - gives dtkv/backup its data through the client library.
+
+#ifndef DTCTL_SOURCE_H
+#define DTCTL_SOURCE_H
+
+#include "dtkv/admin/admin_cluster.h"
+#include "dtkv/backup/backup_source.h"
+#include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/dtctl_progress.h"
+
+typedef struct {
+    backup_source_t source;
+    dtctl_t *ctl;
+    const char *action;   // For messages.
+    admin_cluster_t view; // From the last survey. Before the first, failures are printed at once.
+    int exit_code;        // For a failed request: the first since the caller last set this to 0.
+    dtctl_progress_t progress;
+    uint64_t bytes;      // Read so far.
+    dt_buffer_t members; // The clients that were opened to single nodes.
+} dtctl_source_t;
+
+// `ctl` is connected. The source must not be moved afterwards.
+void dtctl_source_init (dtctl_source_t *self, dtctl_t *ctl, const char *action);
+void dtctl_source_deinit (dtctl_source_t *self);
+
+// Fill `view`. Returns 0, or an exit code after complaining.
+int dtctl_source_survey (dtctl_source_t *self);
+
+// Print a note if a node that did not answer the last survey could hide a group.
+void dtctl_source_note_gaps (const dtctl_source_t *self);
+
+#endif // DTCTL_SOURCE_H
