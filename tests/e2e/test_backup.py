@@ -207,7 +207,7 @@ def test_all_groups_of_a_node_come_back_together(workspace):
     check_equal(new.ctl("get", "k").out, b"one")
     check_equal(new.ctl("--group", "5", "get", "k").out, b"five")
     other = workspace.node("other", start=False, groups="1,6")
-    check("group-6.snapshot is missing" in _restore(other, folder, code=1), "what is missing")
+    check("has no file group-6.snapshot" in _restore(other, folder, code=1), "what is missing")
 
 
 def test_a_cluster_that_lost_its_majority_goes_on_from_what_a_node_has(workspace):
@@ -401,13 +401,16 @@ def test_a_restore_names_the_groups_that_it_leaves_out(workspace):
 
 
 def test_a_backup_of_all_groups_names_what_it_lacks(workspace):
-    cluster = lib.Cluster(workspace, 2).start()
+    cluster = lib.Cluster(workspace, 3).start()
     cluster.ctl("group", "add", "103", "--voters", "2")
     cluster.ctl("mount", "sensors", "103")
     folder = os.path.join(workspace.path, "all")
-    cluster.nodes[2].ctl("snapshot", "save", "--all", folder)
-    said = cluster.nodes[1].ctl("snapshot", "save", "--all", folder, code=1).err
-    check("lacks group 103, mounted at sensors" in said, said)
+    cluster.nodes[1].ctl("snapshot", "save", "--all", folder)
+    check_equal(sorted(os.listdir(folder)), ["group-1.snapshot", "group-103.snapshot"])
+    cluster.nodes[2].kill()
+    cluster.nodes[1].ctl("--timeout", "30s", "put", "k", "1")
+    said = cluster.nodes[1].ctl("--timeout", "1s", "snapshot", "save", "--all", folder, code=6).err
+    check("group 103 is not saved" in said, said)
     check("group-103.snapshot is from an earlier backup" in said, said)
 
 
@@ -419,8 +422,7 @@ def test_a_backup_of_an_idle_group_has_the_current_rules(workspace):
     guarded.admin("put", "m.x", "1")
     guarded.admin("access", "revoke", "bob", "all", "m")
     folder = os.path.join(workspace.path, "all")
-    check_equal(guarded.admin("snapshot", "save", "--all", folder).err,
-                "dtctl: note: --all covers only the groups that node 1 hosts\n")
+    check_equal(guarded.admin("snapshot", "save", "--all", folder).err, "")
     alone = lib.Cluster(workspace, 1, cluster_id=78, cluster_key=guarded.cluster_key, groups="103")
     alone.nodes[1].data_dir += "-alone"
     _restore(alone.nodes[1], f"{folder}/group-103.snapshot")
@@ -485,7 +487,7 @@ def test_a_group_without_a_quorum_does_not_keep_the_others_from_being_saved(work
 
     new = workspace.node("new", start=False)
     said = _restore(new, folder, code=1)
-    check("group-1.snapshot is missing" in said and "--groups" in said and "another backup" not in said, said)
+    check("has no file group-1.snapshot" in said and "--groups" in said and "another backup" not in said, said)
     _restore(new, folder, groups="2")
     check_equal(new.start(groups="2").ctl("--group", "2", "get", "k").out, b"two")
 

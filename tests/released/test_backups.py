@@ -71,5 +71,26 @@ def test_todays_node_refuses_its_old_data_to_the_released_dtctl(workspace: lib.W
     check_equal(backup_time(node), 0, "the time of the last backup")
 
 
+def test_todays_dtctl_backs_up_all_groups_of_released_nodes(workspace: lib.Workspace) -> None:
+    cluster = lib.Cluster(workspace)
+    for node in cluster.nodes.values():
+        node.build = release.BUILD
+    cluster.start()
+    cluster.ctl("group", "add", "104", "--voters", "2")
+    cluster.ctl("--group", "104", "put", "k", "far")
+    cluster.nodes[3].kill()
+    cluster.nodes[1].ctl("--timeout", "30s", "put", "k", "near")
+    folder = os.path.join(workspace.path, "backup")
+    said = cluster.nodes[1].ctl("backup", "save", folder).err
+    check(said.count("\n") == 1 and "node 3 did not answer" in said, said)
+    cluster.nodes[1].ctl("backup", "verify", folder)
+    new = workspace.node("new", start=False, groups="1,104")
+    new.build = release.BUILD
+    restore = [workspace.program("dtd", release.BUILD), "--restore", folder, "--groups", "1,104"]
+    lib.run([*restore, "--data-dir", new.data_dir])
+    check_equal(new.start().ctl("get", "k").text, "near")
+    check_equal(new.ctl("--group", "104", "get", "k").text, "far")
+
+
 if __name__ == "__main__":
     release.main(globals())

@@ -1,0 +1,6 @@
+dt_test (test_backup SOURCES test_backup.c fake_cluster.c LINK dt_backup dt_base_posix)
+# The test makes each of these calls fail, or crash, in turn.
+target_link_options (test_backup PRIVATE
+    LINKER:--wrap=renameat,--wrap=unlinkat,--wrap=linkat,--wrap=mkdirat,--wrap=fsync)
+dt_fuzz (fuzz_backup_manifest SOURCES fuzz_backup_manifest.c LINK dt_backup)
+dt_fuzz (fuzz_backup_scan SOURCES fuzz_backup_scan.c LINK dt_backup)

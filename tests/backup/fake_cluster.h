@@ -1,0 +1,41 @@
+// fake_cluster - a backup source whose groups are real stores in memory, on three pretended nodes.
+
+#ifndef FAKE_CLUSTER_H
+#define FAKE_CLUSTER_H
+
+#include "dtkv/backup/backup_source.h"
+#include "dtkv/core/dtkv_store.h"
+
+enum { FAKE_GROUPS_MAX = 8, FAKE_NODES = 3, FAKE_CLUSTER_ID = 77 };
+
+typedef struct fake_cluster fake_cluster_t;
+
+struct fake_cluster {
+    backup_source_t source;
+    dtkv_store_t *stores[FAKE_GROUPS_MAX]; // By group id; NULL if there is no such group.
+    bool is_unlisted[FAKE_GROUPS_MAX];     // A survey does not find the group.
+    bool lacks_quorum[FAKE_GROUPS_MAX];
+    unsigned takes[FAKE_GROUPS_MAX]; // Snapshots that were taken of each group.
+    int take_rc[FAKE_NODES + 1];     // What each node answers to the next take, once.
+    int read_rc[FAKE_NODES + 1];     // The same for the next read of a piece other than the first.
+    bool damages[FAKE_NODES + 1];    // The node's files have a wrong byte.
+    uint32_t last_node;              // The node that took the last snapshot.
+    // Called once, after the first snapshot of group `trigger` was taken.
+    void (*meanwhile) (fake_cluster_t *self);
+    uint32_t trigger;
+    dt_buffer_t file; // The last snapshot.
+};
+
+// Begin with the groups 1 to `groups`.
+void fake_cluster_init (fake_cluster_t *self, uint32_t groups);
+void fake_cluster_deinit (fake_cluster_t *self);
+
+// Make a group, or make it again without data.
+void fake_cluster_reset (fake_cluster_t *self, uint32_t group);
+
+// Each of these is one write to one group.
+void fake_cluster_put (fake_cluster_t *self, uint32_t group, const char *path, size_t value_bytes);
+void fake_cluster_mount (fake_cluster_t *self, uint32_t group, const char *path, uint32_t target);
+void fake_cluster_unmount (fake_cluster_t *self, uint32_t group, const char *path);
+
+#endif // FAKE_CLUSTER_H

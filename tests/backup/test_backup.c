@@ -1,0 +1,474 @@
+// Backups of a pretended cluster into real directories.
+
+#include <errno.h>
+#include <fcntl.h>
+#include <ftw.h>
+#include <sodium.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/dt_env_posix.h"
+#include "base/dt_error.h"
+#include "dtkv/backup/backup_dir.h"
+#include "dtkv/backup/backup_reader.h"
+#include "dtkv/backup/backup_save.h"
+#include "tests/backup/fake_cluster.h"
+#include "tests/run_suite.h"
+
+static fake_cluster_t cluster;
+static backup_manifest_t saved; // By the last backup that succeeded.
+static dt_env_t env;
+static char logged[16384];
+static char root[64];
+static int calls_left; // The call to the disk that takes this to 0 goes wrong.
+static bool crashes;   // That call ends the process. Otherwise it fails.
+
+// --- faults of the disk --------------------------------------------------------------------------
+
+static bool s_goes_wrong (void)
+{
+    if (calls_left == 0 || --calls_left > 0) {
+        return false;
+    }
+    if (crashes) {
+        _exit (3);
+    }
+    errno = ENOSPC;
+    return true;
+}
+
+#define WRAP(name, parameters, arguments)                                                          \
+    int __real_##name parameters;                                                                  \
+    int __wrap_##name parameters;                                                                  \
+    int __wrap_##name parameters { return s_goes_wrong () ? -1 : __real_##name arguments; }
+
+// NOLINTBEGIN
+WRAP (renameat, (int a, const char *b, int c, const char *d), (a, b, c, d))
+WRAP (linkat, (int a, const char *b, int c, const char *d, int e), (a, b, c, d, e))
+WRAP (unlinkat, (int a, const char *b, int c), (a, b, c))
+WRAP (mkdirat, (int a, const char *b, mode_t c), (a, b, c))
+
+int __wrap_fsync (int fd);
+
+// The tests cut no power, so they need not wait for the disk.
+int __wrap_fsync (int fd)
+{
+    (void) fd;
+    return s_goes_wrong () ? -1 : 0;
+}
+// NOLINTEND
+
+// --- helpers -------------------------------------------------------------------------------------
+
+static void s_log (const dt_env_t *self, dt_log_level_t level, const char *line)
+{
+    (void) self;
+    (void) level;
+    size_t used = strlen (logged);
+    snprintf (logged + used, sizeof logged - used, "%s\n", line);
+}
+
+#define assert_logged(text) ck_assert_msg (strstr (logged, text), "the log is: %.900s", logged)
+
+static int s_remove_one (const char *path, const struct stat *status, int kind, struct FTW *walk)
+{
+    (void) status;
+    (void) kind;
+    (void) walk;
+    return remove (path);
+}
+
+static void s_remove (const char *path)
+{
+    ck_assert_int_eq (nftw (path, s_remove_one, 8, FTW_DEPTH | FTW_PHYS), 0);
+}
+
+static void s_setup (void)
+{
+    strcpy (root, "/tmp/dt-backup-XXXXXX");
+    ck_assert (mkdtemp (root) && chdir (root) == 0);
+    dt_env_posix_init (&env, -1, DT_LOG_WARN);
+    env.log = s_log;
+    logged[0] = 0;
+    fake_cluster_init (&cluster, 3);
+}
+
+static void s_teardown (void)
+{
+    fake_cluster_deinit (&cluster);
+    backup_manifest_deinit (&saved);
+    s_remove (root);
+}
+
+static int s_save (void)
+{
+    backup_manifest_deinit (&saved);
+    return backup_save (&(backup_save_options_t){"b", &cluster.source, &env, NULL, 0}, &saved);
+}
+
+// *index: that of group 1. It may be NULL.
+static int s_verify (const char *directory, uint64_t *index)
+{
+    backup_reader_t *reader = NULL;
+    int rc = backup_reader_open (&(backup_reader_options_t){.directory = directory, .env = &env}, &reader);
+    rc = rc ? rc : backup_reader_check_layout (reader);
+    for (size_t i = 0; rc == 0 && i < backup_reader_manifest (reader)->groups_count; i++) {
+        rc = backup_reader_verify (reader, &backup_reader_manifest (reader)->groups[i]);
+    }
+    if (rc == 0 && index) {
+        ck_assert (backup_reader_has_manifest (reader));
+        *index = backup_reader_manifest (reader)->groups[0].index;
+    }
+    backup_reader_close (&reader);
+    return rc;
+}
+
+// The backup is intact, and has each group as it is now.
+static void s_assert_current (void)
+{
+    ck_assert_msg (s_verify ("b", NULL) == 0, "%.900s", logged);
+    for (uint32_t id = 1; id < FAKE_GROUPS_MAX; id++) {
+        const backup_group_t *group = backup_manifest_group (&saved, id);
+        ck_assert_int_eq (group != NULL, cluster.stores[id] != NULL);
+        ck_assert (!group || group->digest == dtkv_store_digest (cluster.stores[id]));
+    }
+}
+
+static void s_flip (const char *path, off_t offset)
+{
+    uint8_t byte = 0;
+    int fd = open (path, O_RDWR);
+    ck_assert_int_eq (pread (fd, &byte, 1, offset), 1);
+    byte ^= 1;
+    ck_assert_int_eq (pwrite (fd, &byte, 1, offset), 1);
+    close (fd);
+}
+
+// --- groups and mount points ---------------------------------------------------------------------
+
+START_TEST (a_quiet_cluster_is_read_once)
+{
+    fake_cluster_put (&cluster, 1, "a", 900000); // The mount point comes in the second chunk.
+    fake_cluster_put (&cluster, 1, "b", 900000);
+    fake_cluster_mount (&cluster, 1, "m", 3);
+    fake_cluster_mount (&cluster, 3, "n", 2);
+    ck_assert_int_eq (s_save (), 0);
+    s_assert_current ();
+    ck_assert_int_eq (cluster.takes[1] + cluster.takes[2] + cluster.takes[3], 3);
+    ck_assert (backup_group_has_mount (&saved.groups[0], &(dtkv_mount_t){(uint8_t *) "m", 1, 3}));
+    ck_assert_str_eq (logged, "");
+}
+
+START_TEST (a_group_that_only_a_mount_point_names_is_saved)
+{
+    cluster.is_unlisted[3] = true;
+    fake_cluster_mount (&cluster, 2, "m", 3);
+    ck_assert_int_eq (s_save (), 0);
+    s_assert_current ();
+}
+
+static void s_mount (fake_cluster_t *self)
+{
+    fake_cluster_mount (self, 1, "m", 3);
+    fake_cluster_put (self, 3, "moved", 1);
+}
+
+static void s_unmount (fake_cluster_t *self)
+{
+    fake_cluster_mount (self, 3, "m", 0);
+    fake_cluster_unmount (self, 1, "m");
+}
+
+START_TEST (a_mount_during_the_backup_is_in_both_groups)
+{
+    cluster.trigger = (uint32_t) _i;
+    cluster.meanwhile = s_mount;
+    ck_assert_int_eq (s_save (), 0);
+    s_assert_current ();
+}
+
+START_TEST (an_unmount_during_the_backup_is_in_both_groups)
+{
+    fake_cluster_mount (&cluster, 1, "m", 3);
+    cluster.trigger = (uint32_t) _i;
+    cluster.meanwhile = s_unmount;
+    ck_assert_int_eq (s_save (), 0);
+    s_assert_current ();
+}
+
+START_TEST (a_half_done_unmount_fails_the_backup)
+{
+    fake_cluster_mount (&cluster, 1, "m", 3);
+    fake_cluster_mount (&cluster, 3, "m", 0);
+    ck_assert_int_eq (s_save (), DT_ERR_CHANGE_BUSY);
+    assert_logged ("the mount point m leads to group 3, which does not hold that subtree");
+    ck_assert_int_ne (access ("b", F_OK), 0);
+}
+
+START_TEST (a_mount_point_of_a_lost_group_fails_the_backup)
+{
+    fake_cluster_mount (&cluster, 1, "m", 6);
+    ck_assert_int_eq (s_save (), DT_ERR_CHANGE_BUSY);
+    assert_logged ("the mount point m leads to group 6, which is not in the backup");
+}
+
+static void s_swap_groups (fake_cluster_t *self)
+{
+    dtkv_store_destroy (&self->stores[3]);
+    fake_cluster_reset (self, 4);
+}
+
+START_TEST (groups_may_come_and_go_during_the_backup)
+{
+    cluster.trigger = 1;
+    cluster.meanwhile = s_swap_groups;
+    ck_assert_int_eq (s_save (), 0);
+    s_assert_current ();
+}
+
+START_TEST (other_members_stand_in_for_those_that_fail)
+{
+    fake_cluster_deinit (&cluster);
+    fake_cluster_init (&cluster, 1);
+    cluster.take_rc[1] = DT_ERR_SNAPSHOT_BUSY;
+    cluster.read_rc[1] = DT_ERR_TIMEOUT;
+    cluster.damages[2] = true;
+    cluster.read_rc[3] = DT_ERR_AGAIN;
+    ck_assert_int_eq (s_save (), 0);
+    ck_assert_int_eq (cluster.last_node, 3);
+    ck_assert_int_eq (cluster.takes[1], 4);
+    s_assert_current ();
+}
+
+START_TEST (a_denial_is_not_tried_at_other_members)
+{
+    cluster.take_rc[1] = DT_ERR_DENIED;
+    ck_assert_int_eq (s_save (), DT_ERR_DENIED);
+    ck_assert_int_eq (cluster.takes[1], 0);
+}
+
+START_TEST (each_group_without_a_quorum_is_named_and_the_old_backup_stays)
+{
+    uint64_t index = 0;
+    ck_assert_int_eq (s_save (), 0);
+    fake_cluster_put (&cluster, 1, "new", 1);
+    cluster.lacks_quorum[2] = cluster.lacks_quorum[3] = true;
+    ck_assert_int_eq (s_save (), DT_ERR_NO_QUORUM);
+    assert_logged ("group 2 cannot be saved: node 1: no leader. node 2: no leader. node 3");
+    assert_logged ("group 3 cannot be saved");
+    ck_assert_int_eq (s_verify ("b", &index), 0);
+    ck_assert_uint_eq (index, 1);
+}
+
+// --- replacing -----------------------------------------------------------------------------------
+
+START_TEST (a_cluster_that_lost_writes_does_not_replace_its_backup)
+{
+    fake_cluster_put (&cluster, 2, "lost", 1);
+    ck_assert_int_eq (s_save (), 0);
+    fake_cluster_reset (&cluster, 2);
+    ck_assert_int_eq (s_save (), DT_ERR_EXISTS);
+    assert_logged ("holds group 2 at index 2, but the group is now only at index 1");
+    ck_assert_int_eq (s_verify ("b", NULL), 0);
+}
+
+// The second backup lacks a group, so it also has to preserve the first. Returns whether the fault
+// came before the second backup had finished.
+static bool s_replace_with_fault (int call)
+{
+    uint64_t index = 0;
+    int status = 0;
+    fake_cluster_reset (&cluster, 1);
+    fake_cluster_reset (&cluster, 3);
+    ck_assert_int_eq (s_save (), 0);
+    fake_cluster_put (&cluster, 1, "new", 1);
+    dtkv_store_destroy (&cluster.stores[3]);
+    pid_t child = fork ();
+    if (child == 0) {
+        calls_left = call;
+        _exit (s_save () != 0 ? 2 : calls_left == 0);
+    }
+    ck_assert_int_eq (waitpid (child, &status, 0), child);
+    ck_assert (WIFEXITED (status));
+    ck_assert_msg (s_verify ("b", &index) == 0, "after call %d: %.900s", call, logged);
+    ck_assert (index == 2 || WEXITSTATUS (status) >= 2); // Success means that the new one counts.
+    if (index == 2) {
+        ck_assert_int_eq (s_verify ("b/kept-1", &index), 0);
+        ck_assert_uint_eq (index, 1);
+    }
+    ck_assert_int_eq (s_save (), 0);
+    s_assert_current ();
+    ck_assert (access ("b/.draft", F_OK) && access ("b/.ready", F_OK) && access ("b/.moving", F_OK));
+    s_remove ("b");
+    return WEXITSTATUS (status) != 0;
+}
+
+START_TEST (a_crash_or_a_full_disk_at_any_step_leaves_one_whole_backup)
+{
+    int call = 1;
+    crashes = _i;
+    while (s_replace_with_fault (call)) {
+        logged[0] = 0;
+        call++;
+    }
+    ck_assert_int_gt (call, 25);
+}
+
+START_TEST (files_are_private_unless_the_old_backup_was_shared)
+{
+    struct stat status;
+    ck_assert_int_eq (s_save (), 0);
+    ck_assert (stat ("b", &status) == 0 && (status.st_mode & 0777) == 0700);
+    ck_assert (stat ("b/group-2.snapshot", &status) == 0 && (status.st_mode & 0777) == 0600);
+    ck_assert_int_eq (chmod ("b/manifest.json", 0644), 0);
+    ck_assert_int_eq (s_save (), 0);
+    ck_assert (stat ("b/group-2.snapshot", &status) == 0 && (status.st_mode & 0777) == 0640);
+}
+
+START_TEST (a_directory_in_use_or_of_something_else_is_refused)
+{
+    backup_dir_t other;
+    ck_assert_int_eq (backup_dir_open_draft (&other, "b", &env), 0);
+    ck_assert_int_eq (s_save (), DT_ERR_IN_USE);
+    ck_assert_int_eq (close (creat ("b/manifest.json", 0600)), 0);
+    backup_dir_close (&other);
+    ck_assert_int_eq (s_save (), DT_ERR_EXISTS);
+    assert_logged ("manifest.json of something else");
+}
+
+// --- verifying -----------------------------------------------------------------------------------
+
+START_TEST (every_changed_file_is_noticed)
+{
+    static const char *const files[] = {"b/manifest.json", "b/cluster.catalog", "b/group-2.snapshot"};
+    struct stat status;
+    fake_cluster_mount (&cluster, 2, "m", 3);
+    ck_assert_int_eq (s_save (), 0);
+    ck_assert_int_eq (stat (files[_i], &status), 0);
+    for (off_t offset = 0; offset < status.st_size; offset += 1 + status.st_size / 200) {
+        s_flip (files[_i], offset);
+        ck_assert_msg (s_verify ("b", NULL) != 0, "byte %d of %s", (int) offset, files[_i]);
+        s_flip (files[_i], offset);
+    }
+    ck_assert_int_eq (s_verify ("b", NULL), 0);
+    ck_assert_int_eq (truncate (files[_i], status.st_size - 2), 0);
+    ck_assert_int_eq (s_verify ("b", NULL), DT_ERR_CORRUPT);
+    ck_assert_int_eq (unlink (files[_i]), 0);
+    ck_assert_int_eq (s_verify ("b", NULL), DT_ERR_CORRUPT);
+}
+
+START_TEST (swapped_and_extra_files_are_noticed)
+{
+    ck_assert_int_eq (s_save (), 0);
+    ck_assert_int_eq (link ("b/group-2.snapshot", "b/group-7.snapshot"), 0);
+    ck_assert_int_eq (s_verify ("b", NULL), DT_ERR_CORRUPT);
+    assert_logged ("group-7.snapshot: the manifest does not list this file");
+    ck_assert_int_eq (rename ("b/group-3.snapshot", "b/group-2.snapshot"), 0);
+    ck_assert_int_eq (rename ("b/group-7.snapshot", "b/group-3.snapshot"), 0);
+    ck_assert_int_eq (s_verify ("b", NULL), DT_ERR_CORRUPT);
+    assert_logged ("group-2.snapshot: its checksum differs");
+}
+
+START_TEST (a_manifest_of_a_newer_version_is_not_called_damaged)
+{
+    static const char text[] = "{\"format\": \"dongting-backup\", \"version\": 2}";
+    backup_why_t why;
+    ck_assert_int_eq (backup_manifest_read (&saved, text, strlen (text), &why), DT_ERR_NEWER_FORMAT);
+}
+
+// --- encryption ----------------------------------------------------------------------------------
+
+static int s_gather (void *context, const void *data, size_t bytes)
+{
+    dt_buffer_append (context, data, bytes);
+    return 0;
+}
+
+static int s_decrypt (const char *name, const backup_key_t *key, dt_buffer_t *content)
+{
+    backup_why_t why;
+    backup_file_t *file = backup_file_new (open ("f", O_RDONLY), name, key, &why);
+    int rc = backup_file_read (file, NULL, s_gather, content);
+    backup_file_destroy (&file);
+    return rc;
+}
+
+START_TEST (an_encrypted_file_is_whole_or_refused)
+{
+    static const size_t sizes[] = {0, 1, 65535, 65536, 65537, 131072};
+    static uint8_t data[131072];
+    const backup_key_t key = {{1}};
+    backup_why_t why;
+    backup_stored_t stored;
+    dt_buffer_t content = {0};
+    memset (data, 'x', sizeof data);
+    backup_file_t *file = backup_file_new (creat ("f", 0600), "one", &key, &why);
+    ck_assert_int_eq (backup_file_write (file, data, sizes[_i]), 0);
+    ck_assert_int_eq (backup_file_finish (file, &stored), 0);
+    backup_file_destroy (&file);
+    ck_assert_int_eq (s_decrypt ("one", &key, &content), 0);
+    ck_assert_uint_eq (content.bytes, sizes[_i]);
+    ck_assert (sizes[_i] == 0 || memcmp (content.data, data, sizes[_i]) == 0);
+    ck_assert_int_eq (s_decrypt ("other", &key, &content), DT_ERR_CORRUPT);
+    // With a size of whole blocks, this removes exactly the last message.
+    ck_assert_int_eq (truncate ("f", (off_t) stored.bytes - 17), 0);
+    ck_assert_int_eq (s_decrypt ("one", &key, &content), DT_ERR_CORRUPT);
+    dt_buffer_deinit (&content);
+}
+
+START_TEST (the_secret_part_of_a_manifest_vouches_for_the_rest)
+{
+    curve_keyring_t keyring = {.count = 1};
+    curve_pair_t *pair = &keyring.pairs[0];
+    backup_manifest_t locked = {0};
+    backup_dir_t dir;
+    backup_key_t key;
+    backup_why_t why;
+    backup_cipher_init ();
+    crypto_box_keypair (pair->public_key.bytes, pair->secret_key.bytes);
+    fake_cluster_mount (&cluster, 1, "m", 3);
+    const backup_save_options_t options = {"b", &cluster.source, &env, &pair->public_key, 1};
+    ck_assert_int_eq (backup_save (&options, &saved), 0);
+    ck_assert_int_eq (backup_dir_open (&dir, "b", &env), 0);
+    ck_assert_int_eq (backup_dir_read_manifest (&dir, &locked, &why), 0);
+    backup_dir_close (&dir);
+    ck_assert (locked.groups[0].mounts.count == 0 && locked.groups[0].digest == 0);
+    ck_assert_int_eq (backup_key_unseal (&key, locked.recipients, 1, &keyring), 0);
+    locked.groups[1].index++;
+    ck_assert_int_eq (backup_manifest_unlock (&locked, &key, &why), DT_ERR_CORRUPT);
+    locked.groups[1].index--;
+    ck_assert_int_eq (backup_manifest_unlock (&locked, &key, &why), 0);
+    ck_assert_int_eq (locked.groups[0].mounts.count, 1);
+    backup_manifest_deinit (&locked);
+}
+
+int main (void)
+{
+    Suite *suite = suite_create ("backup");
+    TCase *tests = tcase_create ("backup");
+    tcase_set_timeout (tests, 100);
+    tcase_add_checked_fixture (tests, s_setup, s_teardown);
+    tcase_add_test (tests, a_quiet_cluster_is_read_once);
+    tcase_add_test (tests, a_group_that_only_a_mount_point_names_is_saved);
+    tcase_add_loop_test (tests, a_mount_during_the_backup_is_in_both_groups, 1, 4);
+    tcase_add_loop_test (tests, an_unmount_during_the_backup_is_in_both_groups, 1, 4);
+    tcase_add_test (tests, a_half_done_unmount_fails_the_backup);
+    tcase_add_test (tests, a_mount_point_of_a_lost_group_fails_the_backup);
+    tcase_add_test (tests, groups_may_come_and_go_during_the_backup);
+    tcase_add_test (tests, other_members_stand_in_for_those_that_fail);
+    tcase_add_test (tests, a_denial_is_not_tried_at_other_members);
+    tcase_add_test (tests, each_group_without_a_quorum_is_named_and_the_old_backup_stays);
+    tcase_add_test (tests, a_cluster_that_lost_writes_does_not_replace_its_backup);
+    tcase_add_loop_test (tests, a_crash_or_a_full_disk_at_any_step_leaves_one_whole_backup, 0, 2);
+    tcase_add_test (tests, files_are_private_unless_the_old_backup_was_shared);
+    tcase_add_test (tests, a_directory_in_use_or_of_something_else_is_refused);
+    tcase_add_loop_test (tests, every_changed_file_is_noticed, 0, 3);
+    tcase_add_test (tests, swapped_and_extra_files_are_noticed);
+    tcase_add_test (tests, a_manifest_of_a_newer_version_is_not_called_damaged);
+    tcase_add_loop_test (tests, an_encrypted_file_is_whole_or_refused, 0, 6);
+    tcase_add_test (tests, the_secret_part_of_a_manifest_vouches_for_the_rest);
+    suite_add_tcase (suite, tests);
+    return run_suite (suite);
+}

@@ -1,0 +1,252 @@
+"""dtctl backup: one backup of all groups, wherever they live."""
+
+import json
+import os
+import shutil
+from pathlib import Path
+
+import lib
+from lib import Cluster, Node, Workspace, check, check_equal
+from test_access import DENIED, Guarded
+
+FILES = ["cluster.catalog", "group-1.snapshot", "group-104.snapshot", "manifest.json"]
+
+
+def _offline(workspace: Workspace, *arguments: str, code: int = 0) -> lib.Ran:
+    return lib.run([workspace.program("dtctl"), *arguments], code=code)
+
+
+def _restore(node: Node, folder: Path, *flags: str, code: int = 0) -> str:
+    arguments = [node.workspace.program("dtd"), "--restore", str(folder), *flags]
+    for key, value in {"data_dir": node.data_dir, **node.settings}.items():
+        arguments += ["--" + key.replace("_", "-"), str(value)]
+    return lib.run(arguments, code=code).err
+
+
+def _contents(folder: Path) -> dict[str, bytes]:
+    return {path.name: path.read_bytes() for path in folder.iterdir()}
+
+
+def _keys(node: Node) -> list[str]:
+    return node.ctl("ls", "-R", ".").lines
+
+
+def _sharded(workspace: Workspace) -> Node:
+    """One node with a mount point inside a mounted subtree."""
+    node = workspace.node(groups="1,2,3,4")
+    node.ctl("put", "-p", "site.name", "x")
+    node.ctl("mount", "site.rooms", "2")
+    node.ctl("put", "site.rooms.count", "1")
+    node.ctl("mount", "site.rooms.hall", "3")
+    node.ctl("put", "site.rooms.hall.t", "21")
+    return node
+
+
+def test_groups_on_other_nodes_are_saved_or_named(workspace: Workspace) -> None:
+    cluster = Cluster(workspace, spare=1, election_time="300ms").start()
+    members = " ".join(f"{i}={cluster.peer[i]},{cluster.service[i]}" for i in (1, 2, 3))
+    apart = cluster._node(4, join="yes", members=members, groups="none").start()
+    where = f"4={cluster.peer[4]},{cluster.service[4]}"
+    cluster.ctl("group", "add", "104", "--voters", "4", "--node", where)
+    cluster.ctl("mount", "orders", "104")
+    cluster.ctl("put", "orders.o1", "paid")
+    cluster.ctl("put", "top", "1")
+    folder = Path(workspace.path, "backup")
+    for node in (apart, cluster.nodes[1]):
+        said = node.ctl("backup", "save", str(folder)).text
+        check("complete: 2 groups" in said and "not at the same instant" in said, said)
+        check_equal(sorted(_contents(folder)), FILES)
+    apart.ctl("snapshot", "save", "--all", workspace.directory("all"))
+    check_equal(sorted(os.listdir(workspace.directory("all"))), FILES[1:3])
+
+    cluster.ctl("put", "top", "2")
+    apart.ctl("backup", "restore", str(folder), "--yes")
+    check_equal(cluster.ctl("get", "top").text, "1", "after a restore at a node without group 1")
+
+    cluster.nodes[1].kill()
+    cluster.nodes[2].ctl("-t", "30s", "put", "late", "LATE")
+    apart.ctl("backup", "save", str(folder))
+    good = _contents(folder)
+    check(b"LATE" in good["group-1.snapshot"], "the backup beside a dead node is fresh")
+
+    cluster.nodes[2].kill()
+    said = apart.ctl("-t", "500ms", "backup", "save", str(folder), code=6).err
+    check("group 1 cannot be saved" in said and "group 104 cannot" not in said, said)
+    check(_contents(folder) == good, "the earlier backup is unchanged")
+    cluster.nodes[3].kill()
+    apart.kill()
+
+    new = Cluster(workspace, 2, cluster_id=4242, election_time="300ms")
+    for node in new.nodes.values():
+        node.data_dir += "-new"
+        check("is complete" in _restore(node, folder), "the restore has all groups")
+    new.start()
+    check_equal(new.ctl("get", "orders.o1").text, "paid")
+    check_equal(new.ctl("get", "late").text, "LATE")
+
+
+def test_an_incomplete_or_mixed_backup_is_refused_before_anything_is_written(
+    workspace: Workspace,
+) -> None:
+    node = _sharded(workspace)
+    older, newer, bad = (Path(workspace.path, name) for name in ("older", "newer", "bad"))
+    node.ctl("backup", "save", str(older))
+    node.ctl("put", "site.rooms.count", "2")
+    node.ctl("backup", "save", str(newer))
+    node.ctl("snapshot", "save", "--all", str(newer), code=4)
+    node.stop()
+    for command in (("backup", "verify"), ("snapshot", "status")):
+        records = _offline(workspace, *command, str(newer), "-o", "json").records()
+        check_equal([record["result"] for record in records], ["verified"] * 4)
+    new = workspace.node("new", start=False)
+    for name, spoil in (
+        ("manifest.json", os.remove),
+        ("group-4.snapshot", os.remove),
+        ("group-9.snapshot", lambda path: shutil.copy(older / "group-4.snapshot", path)),
+        ("group-3.snapshot", lambda path: os.truncate(path, 4200)),
+        ("group-2.snapshot", lambda path: shutil.copy(older / path.name, path)),
+    ):
+        shutil.rmtree(bad, ignore_errors=True)
+        shutil.copytree(newer, bad)
+        spoil(bad / name)
+        check(name in _offline(workspace, "backup", "verify", str(bad), code=9).err, name)
+        check(name in _restore(new, bad, code=9), name)
+        check(not os.path.exists(new.data_dir), f"nothing is written without a good {name}")
+    check("group 2 is left out" in _restore(new, bad, "--groups", "1,3"), "the intact groups")
+
+
+def test_a_restore_crosses_mount_points(workspace: Workspace) -> None:
+    node = _sharded(workspace)
+    node.ctl("--group", "4", "put", "own", "1")
+    folder, plain = os.path.join(workspace.path, "backup"), os.path.join(workspace.path, "all")
+    node.ctl("backup", "save", folder)
+    node.ctl("snapshot", "save", "--all", plain)
+    before = _keys(node)
+    for command in (("backup", "restore", folder), ("snapshot", "restore", plain, "site")):
+        node.ctl("put", "site.name", "y")
+        node.ctl("rm", "site.rooms.count")
+        node.ctl("put", "site.rooms.hall.new", "1")
+        changes = ["~ site.name", "+ site.rooms.count", "- site.rooms.hall.new"]
+        check_equal(node.ctl(*command, "--dry-run").lines, changes)
+        check("give --yes" in node.ctl(*command, code=2).err, "it asks first")
+        check_equal(node.ctl(*command, "--yes").err, "")
+        check_equal(_keys(node), before)
+    node.ctl("--group", "4", "rm", "own")
+    check_equal(node.ctl("backup", "restore", folder, "-n").lines, ["+ own\t(group 4)"])
+    node.ctl("backup", "restore", folder)
+    check_equal(node.ctl("--group", "4", "get", "own").text, "1")
+    node.ctl("backup", "restore", folder, "site.rooms", "--to", "copy")
+    check_equal(node.ctl("get", "copy.hall.t").text, "21")
+    node.ctl("backup", "restore", folder, "site.name", "--to", "name")
+    check_equal(node.ctl("get", "name").text, "x")
+    node.ctl("backup", "restore", folder, "site.rooms.nothing", code=3)
+    os.remove(f"{plain}/group-3.snapshot")
+    check("group 3" in node.ctl("snapshot", "restore", plain, "site", code=3).err, "it is named")
+    check("group 3" in node.ctl("snapshot", "status", plain, code=9).err, "it is named")
+
+
+def test_a_restore_follows_mount_points_that_have_changed(workspace: Workspace) -> None:
+    old = _sharded(workspace)
+    old.ctl("--group", "4", "put", "own", "1")
+    folder, plain = os.path.join(workspace.path, "backup"), os.path.join(workspace.path, "all")
+    old.ctl("backup", "save", folder)
+    old.ctl("snapshot", "save", "--all", plain)
+    new = workspace.node("new", groups="1,7,8")
+    for path, group in (("site", "7"), ("later", "8")):
+        new.ctl("mount", path, group)
+        new.ctl("put", f"{path}.junk", "1")
+    said = new.ctl("snapshot", "restore", plain, ".", "--yes", code=4).err
+    check("without a manifest" in said, said)
+    said = new.ctl("backup", "restore", folder, "--yes", code=1).err
+    check("group 4 is left out" in said and "group add" in said, said)
+    check_equal(new.ctl("--group", "7", "get", "site.rooms.hall.t").text, "21")
+    check_equal(new.ctl("get", "site.name").text, "x")
+    for path in ("site.junk", "later.junk"):
+        new.ctl("get", path, code=3)
+
+
+def test_an_encrypted_backup_shows_no_path_and_no_value(workspace: Workspace) -> None:
+    guarded = Guarded(workspace, 2, election_time="300ms")
+    guarded.admin("group", "add", "104", "--voters", "2")
+    guarded.admin("mount", "hiddenpath", "104")
+    guarded.admin("put", "hiddenpath.k", "HIDDENVALUE")
+    nightly = guarded.add("nightly", "admin .")
+    reader = guarded.add("reader", "read .")
+    keys = [os.path.join(workspace.path, name) for name in ("one.key", "two.key")]
+    public = [guarded.run("key", "new", key, "-o", "json").record()["public_key"] for key in keys]
+    folder = Path(workspace.path, "backup")
+    save = ("backup", "save", str(folder), "--encrypt-to", keys[0], "--encrypt-to", public[1])
+    guarded.ask(reader, *save, node=1, code=DENIED)
+    check(not folder.exists(), "a denied backup leaves nothing")
+    guarded.ask(nightly, *save, node=1)
+    for name, content in _contents(folder).items():
+        for secret in (b"hiddenpath", b"aGlkZGVucGF0", b"HIDDENVALUE", b"nightly", b"DTSNAPSH"):
+            check(secret not in content, f"{name} shows {secret!r}")
+    check("mounts" not in json.loads((folder / "manifest.json").read_text())["groups"][0], "mounts")
+
+    verify = ("backup", "verify", str(folder))
+    ran = _offline(workspace, *verify)
+    check("checksum only" in ran.text and "--decrypt-with" in ran.err, ran.text + ran.err)
+    for key in keys:
+        check_equal(_offline(workspace, *verify, "--decrypt-with", key).text.count("verified"), 2)
+    said = _offline(workspace, *verify, "--decrypt-with", reader, code=DENIED).err
+    check(public[0] in said, said)
+
+    guarded.admin("rm", "hiddenpath.k")
+    guarded.admin("backup", "restore", str(folder), code=DENIED)
+    guarded.admin("backup", "restore", str(folder), "--decrypt-with", keys[0])
+    check_equal(guarded.admin("get", "hiddenpath.k").text, "HIDDENVALUE")
+
+    new = Cluster(workspace, 1, cluster_id=4242, cluster_key=guarded.cluster_key)
+    new.nodes[1].data_dir += "-new"
+    check("is encrypted" in _restore(new.nodes[1], folder, code=1), "a restore needs the key")
+    _restore(new.nodes[1], folder, "--decrypt-with", keys[1])
+    new.nodes[1].start(wait=False)
+    ran = guarded.run("--key", reader, "-e", new.endpoints, "-t", "60s", "get", "hiddenpath.k")
+    check_equal(ran.text, "HIDDENVALUE")
+    os.truncate(folder / "group-104.snapshot.enc", 100)
+    _offline(workspace, *verify, code=9)
+
+
+def test_a_full_disk_leaves_the_earlier_backup(workspace: Workspace) -> None:
+    node = workspace.node()
+    small = workspace.directory("small")
+    lib.mount_small(small, 1)
+    try:
+        node.ctl("backup", "save", small)
+        good = _contents(Path(small))
+        for name in ("a", "b"):
+            node.ctl("put", name, "-", stdin=os.urandom(900000))
+        said = node.ctl("backup", "save", small, code=1).err
+        check("No space left on device" in said, said)
+        check(_contents(Path(small)) == good, "the earlier backup is unchanged")
+    finally:
+        lib.run(["umount", small])
+
+
+def test_flags_that_would_be_ignored_are_refused(workspace: Workspace) -> None:
+    node = workspace.node()
+    folder = os.path.join(workspace.path, "backup")
+    for arguments in (
+        ("save", folder, "--dry-run"),
+        ("save", folder, "--consistency", "stale"),
+        ("save", folder, "--group", "1"),
+        ("save", folder, "--encrypt-to", ""),
+        ("save", folder, "--encrypt-to", "0" * 64),
+        ("save", folder, "--encrypt-to", "./no.key"),
+        ("save", folder, "path"),
+        ("save", "-"),
+        ("verify", folder, "--encrypt-to", "1" * 64),
+        ("check", folder),
+    ):
+        node.ctl("backup", *arguments, code=2)
+        check(not os.path.exists(folder), f"{arguments} leaves nothing")
+    node.ctl("backup", "verify", workspace.directory("empty"), code=1)
+    stopped = workspace.node("stopped")
+    stopped.stop()
+    for other, cause in ((node, "in use"), (stopped, "data directory")):
+        check(cause in node.ctl("backup", "save", other.data_dir, code=4).err, cause)
+
+
+if __name__ == "__main__":
+    lib.main(globals())
