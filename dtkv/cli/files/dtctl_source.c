@@ -4,7 +4,7 @@
 
 #include "base/dt_error.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
-#include "dtkv/cli/cluster/dtctl_nodes.h"
+#include "dtkv/cli/cluster/dtctl_view.h"
 #include "dtkv/cli/files/dtctl_snapshot_take.h"
 
 enum { USUAL_FIRST_GROUP = 1 };
@@ -15,18 +15,6 @@ typedef struct {
 } s_member_t;
 
 // --- the cluster ---------------------------------------------------------------------------------
-
-// A survey calls this on several threads, so each call works on its own copy of the client key.
-static int s_open (void *context, dt_client_t **client_p, const dt_client_options_t *options)
-{
-    const dtctl_t *ctl = context;
-    char error[DTCTL_ERROR_BYTES];
-    dtctl_secret_t secret;
-    dtctl_secret_copy (&secret, &ctl->secret);
-    int code = dtctl_open (&secret, client_p, options, error, sizeof error);
-    dtctl_secret_deinit (&secret);
-    return code;
-}
 
 // Without a catalog, the lowest group that was found passes for the first. That would be wrong if
 // group 1 lives on nodes that are down, and nothing leads from the other groups to it. So group 1 is
@@ -46,15 +34,9 @@ static void s_suspect_first_group (dtctl_source_t *self)
 
 static int s_refresh_view (dtctl_source_t *self, backup_why_t *why)
 {
-    const admin_cluster_source_t cluster = {
-        .client = self->ctl->client,
-        .endpoints = self->ctl->endpoints,
-        .open = s_open,
-        .context = self->ctl,
-        .flags = ADMIN_CLUSTER_SURVEY | ADMIN_CLUSTER_MOUNTS,
-        .timeout_ms = self->ctl->timeout_ms,
-        .group = USUAL_FIRST_GROUP,
-    };
+    admin_cluster_source_t cluster =
+        dtctl_view_source (self->ctl, ADMIN_CLUSTER_SURVEY | ADMIN_CLUSTER_MOUNTS);
+    cluster.group = USUAL_FIRST_GROUP;
     const admin_cluster_t *view = &self->view;
     if (admin_cluster_view (&self->view, &cluster) != DT_SUCCESS) {
         return backup_why (why, DT_ERR_TIMEOUT, "no node answered");
@@ -118,12 +100,13 @@ static dt_client_t *s_client (dtctl_source_t *self, uint32_t node_id)
         return NULL;
     }
     s_member_t member = {.node_id = node_id};
+    char error[DTCTL_ERROR_BYTES];
     dt_client_options_t options;
     dt_client_options_init (&options);
     options.endpoints = node->service;
     options.name = "dtctl backup";
     options.connect_timeout_ms = self->ctl->timeout_ms;
-    if (s_open (self->ctl, &member.client, &options) != DT_SUCCESS) {
+    if (dtctl_open (&self->ctl->secret, &member.client, &options, error, sizeof error) != DT_SUCCESS) {
         member.client = NULL;
     }
     dt_buffer_append (&self->members, &member, sizeof member);
