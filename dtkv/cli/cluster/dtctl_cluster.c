@@ -38,9 +38,9 @@ static void s_ask_status (dtctl_t *self, dt_client_t *client, uint32_t id, admin
     dt_result_free (&result);
 }
 
-// Ask the node that is said to be at an endpoint.
+// Ask the node that is said to be at an endpoint. It is added to `down` if nobody is there.
 static admin_node_t s_ask_node (dtctl_t *self, uint32_t id, const char *endpoint,
-                                s_program_t *program)
+                                s_program_t *program, cluster_ids_t *down)
 {
     admin_node_t state = {.role = "?", .disk = "?"};
     dt_client_t *client;
@@ -56,6 +56,7 @@ static admin_node_t s_ask_node (dtctl_t *self, uint32_t id, const char *endpoint
     int code = dtctl_open (&self->secret, &client, &options, error, sizeof error);
     if (code != DT_SUCCESS) {
         snprintf (state.why, sizeof state.why, "%s", dtctl_is_telling (code, error) ? error : "");
+        cluster_ids_add (down, id);
         return state;
     }
     s_ask_status (self, client, id, &state);
@@ -190,11 +191,8 @@ int dtctl_cluster (dtctl_t *self)
         const char *endpoint = config->members[i].service;
         bool alone = config->members_count == 1 && !*endpoint; // then it never said where it is
         states[i] = s_ask_node (self, config->members[i].id, alone ? self->endpoints : endpoint,
-                                &programs[i]);
+                                &programs[i], &down);
         reach = states[i].applied_index > reach ? states[i].applied_index : reach;
-        if (!states[i].answers) {
-            cluster_ids_add (&down, config->members[i].id);
-        }
     }
     dtctl_others_t others = {0};
     if (self->group == 0) {

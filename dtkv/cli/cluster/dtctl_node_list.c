@@ -20,7 +20,8 @@ void dtctl_node_key_text (const cluster_node_t *node, char text[2 * CLUSTER_KEY_
 static void s_show (dtctl_t *self, const cluster_catalog_t *catalog, const cluster_node_t *node)
 {
     dtctl_output_t *out = self->out;
-    const cluster_share_t share = cluster_health_share (catalog, node->id);
+    cluster_share_t share = cluster_health_share (catalog, node->id);
+    share.leaders = node->is_up ? share.leaders : 0; // A group that sleeps may not know it yet.
     const char *health = node->state == CLUSTER_NODE_REMOVED ? "-"
                          : !node->is_up                      ? "down"
                          : node->is_disk_full                ? "disk-full"
