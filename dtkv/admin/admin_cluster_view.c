@@ -79,10 +79,12 @@ static void s_take_groups (s_survey_t *self, const admin_probe_t *probe)
 {
     cluster_catalog_t *catalog = &self->view->catalog;
     for (size_t i = 0; i < probe->replicas_count; i++) {
-        const admin_replica_t *replica = &probe->replicas[i];
-        cluster_catalog_put_group (&self->seen, replica->group.id);
-        if (replica->group.id != 0 && (replica->node_id != 0 || replica->group.voters.count > 0)) {
-            dt_buffer_append (&self->replicas, replica, sizeof *replica);
+        admin_replica_t replica = probe->replicas[i];
+        const cluster_node_t *node = cluster_catalog_node (catalog, replica.node_id);
+        replica.is_stranger = node && node->state == CLUSTER_NODE_NEW;
+        cluster_catalog_put_group (&self->seen, replica.group.id);
+        if (replica.group.id != 0 && (replica.node_id != 0 || replica.group.voters.count > 0)) {
+            dt_buffer_append (&self->replicas, &replica, sizeof replica);
         }
     }
     for (size_t i = 0; i < probe->named.mounts_count; i++) {
@@ -188,13 +190,15 @@ static bool s_follow_referrals (s_survey_t *self)
 }
 
 // By group. The best witness of a group comes first: the latest term, then its leader, and then
-// the latest configuration.
+// the latest configuration. A stranger comes last, because it may have started a group of its own
+// with the same id.
 static int s_compare_replicas (const void *one, const void *other)
 {
     const admin_replica_t *a = one, *b = other;
     const uint64_t keys[][2] = {
         {a->group.id, b->group.id},
         {b->group.voters.count > 0, a->group.voters.count > 0},
+        {a->is_stranger, b->is_stranger},
         {b->term, a->term},
         {b->leads, a->leads},
         {b->group.config_index, a->group.config_index},
@@ -213,7 +217,7 @@ static void s_fold_group (cluster_group_t *group, const admin_replica_t *replica
     // A node that was removed from the group may have raised its term in vain since. It does not
     // outvote a replica that knows a later configuration and has a leader.
     const admin_replica_t *best = replicas;
-    for (size_t i = 1; i < count && best->group.leader == 0; i++) {
+    for (size_t i = 1; i < count && best->group.leader == 0 && !replicas[i].is_stranger; i++) {
         const cluster_group_t *other = &replicas[i].group;
         if (other->config_index > best->group.config_index ||
             (other->config_index == best->group.config_index && replicas[i].leads)) {
@@ -304,7 +308,8 @@ static void s_fold_nodes (cluster_catalog_t *catalog)
 {
     for (size_t i = catalog->nodes_count; i-- > 0;) {
         cluster_node_t *node = &catalog->nodes[i];
-        if (node->state <= CLUSTER_NODE_NEW && s_is_member (catalog, node->id)) {
+        if (node->state <= CLUSTER_NODE_NEW && node->groups_unlisted == 0 &&
+            s_is_member (catalog, node->id)) {
             node->state = CLUSTER_NODE_ACTIVE;
         } else if (node->state == 0 && node->is_up) {
             node->state = CLUSTER_NODE_NEW;
@@ -392,6 +397,23 @@ static bool s_survey (admin_cluster_t *view, const admin_cluster_source_t *sourc
     return !has_more;
 }
 
+bool admin_cluster_is_silent (const cluster_node_t *node)
+{
+    return !node->is_up && (node->state == CLUSTER_NODE_ACTIVE ||
+                            node->state == CLUSTER_NODE_DRAINING || node->groups_unlisted > 0);
+}
+
+// Whether the catalog is the reconciler's, and no node has told it of groups that it does not list.
+static bool s_lists_all_groups (const cluster_catalog_t *catalog)
+{
+    for (size_t i = 0; i < catalog->nodes_count; i++) {
+        if (catalog->nodes[i].groups_unlisted > 0) {
+            return false;
+        }
+    }
+    return catalog->reconciler != 0;
+}
+
 // Count what is not known. Returns whether any node is up.
 static bool s_count_gaps (admin_cluster_t *self)
 {
@@ -400,8 +422,7 @@ static bool s_count_gaps (admin_cluster_t *self)
     for (size_t i = 0; i < catalog->nodes_count; i++) {
         const cluster_node_t *node = &catalog->nodes[i];
         any |= node->is_up;
-        self->nodes_silent += !node->is_up && (node->state == CLUSTER_NODE_ACTIVE ||
-                                               node->state == CLUSTER_NODE_DRAINING);
+        self->nodes_silent += admin_cluster_is_silent (node);
     }
     for (size_t i = 0; i < catalog->groups_count; i++) {
         self->groups_unknown += catalog->groups[i].voters.count == 0;
@@ -417,7 +438,8 @@ int admin_cluster_view (admin_cluster_t *self, const admin_cluster_source_t *giv
     admin_cluster_deinit (self);
     admin_cluster_call_t call = {.client = source.client, .timeout_ms = source.timeout_ms};
     self->code = admin_cluster_get (&call, source.flags & ADMIN_CLUSTER_FRESH, &self->catalog);
-    self->is_surveyed = self->catalog.reconciler == 0 || source.flags & ADMIN_CLUSTER_SURVEY;
+    const bool lists_all = s_lists_all_groups (&self->catalog);
+    self->is_surveyed = !lists_all || source.flags & ADMIN_CLUSTER_SURVEY;
     self->knows_mounts = true;
     dt_limits_t limits;
     int code = dt_client_limits (source.client, &limits);
@@ -430,8 +452,8 @@ int admin_cluster_view (admin_cluster_t *self, const admin_cluster_source_t *giv
         admin_cluster_deinit (self);
         return DT_TIMEOUT;
     }
-    self->is_complete = has_ended && self->groups_unknown == 0 &&
-                        (self->catalog.reconciler != 0 || self->nodes_silent == 0);
+    self->is_complete =
+        has_ended && self->groups_unknown == 0 && (lists_all || self->nodes_silent == 0);
     return DT_SUCCESS;
 }
 

@@ -163,7 +163,7 @@ static void s_check_zone (const cluster_catalog_t *catalog)
 
 static int s_set (dtctl_t *self)
 {
-    s_changes_t changes;
+    s_changes_t changes = {0};
     dtctl_reconciler_t reconciler = {0};
     const bool is_dry_run = dtctl_args_has (&self->args, "dry-run");
     int rc = s_take_changes (self, &changes);

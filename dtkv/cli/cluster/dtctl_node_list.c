@@ -78,7 +78,7 @@ int dtctl_node_list (dtctl_t *self)
     if (view.code == DT_DENIED) {
         dtctl_complain ("note: zones and nodes without replicas are left out, because you lack the "
                         "operate permission");
-    } else if (view.is_surveyed && catalog->generation != 0) {
+    } else if (catalog->reconciler == 0 && catalog->generation != 0) {
         dtctl_complain (
             "note: the cluster's catalog has no quorum, so dtctl asked the nodes itself");
     }

@@ -139,6 +139,18 @@ static void s_tell_notes (const dtctl_others_t *self)
                            self->health.groups_at_zone_risk,
                            dtctl_plural (self->health.groups_at_zone_risk));
     }
+    dtctl_ids_t unlisted = {0};
+    for (size_t i = 0; i < catalog->nodes_count; i++) {
+        if (catalog->nodes[i].groups_unlisted > 0) {
+            dtctl_ids_add (&unlisted, catalog->nodes[i].id);
+        }
+    }
+    if (unlisted.count > 0) {
+        dtctl_view_remark (
+            "note: the catalog and its plans leave out some groups on %s; admit each "
+            "node with dtctl node add ID --empty",
+            dtctl_ids_text (&unlisted, "node"));
+    }
     dtctl_ids_t plans = {0};
     for (size_t i = 0; i < catalog->plans_count; i++) {
         if (!cluster_plan_has_ended (&catalog->plans[i])) {
@@ -175,7 +187,7 @@ int dtctl_others_tell (const dtctl_others_t *self)
             snprintf (weakest, sizeof weakest, " (the limit is set by group %" PRIu32 ")",
                       health->weakest_group);
         }
-        dtctl_view_remark ("the cluster has %zu group%s on %" PRIu32
+        dtctl_view_remark ("the cluster has %zu group%s and %" PRIu32
                            " nodes, and tolerates %d more failed node%s%s",
                            catalog->groups_count, dtctl_plural (catalog->groups_count), nodes,
                            health->tolerates, dtctl_plural ((uint64_t) health->tolerates), weakest);

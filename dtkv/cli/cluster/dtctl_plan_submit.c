@@ -56,7 +56,7 @@ static int s_read (s_work_t *self)
         }
         if (is_late) {
             dtctl_complain ("node %" PRIu32 " has not contacted the cluster. Start it with the "
-                            "cluster key and the address of a member, and check its log. To wait "
+                            "cluster key and --seed, and check its log. To wait "
                             "longer for it, raise --timeout",
                             id);
             return DTCTL_EXIT_NOT_FOUND;

@@ -66,12 +66,49 @@ void dtctl_reconciler_turn (dtctl_reconciler_t *self)
     }
 }
 
+// A node that waits to be admitted has no catalog, but it refers clients to the first group.
+static void s_learn_members (dtctl_reconciler_t *self)
+{
+    const dt_call_options_t options = {.timeout_ms = S_CONNECT_MS};
+    dt_result_t *result = NULL;
+    dt_group_t config;
+    bool is_read = dt_client_group_get (self->call.client, &options, &result) == DT_SUCCESS &&
+                   dt_result_group (result, &config);
+    for (uint32_t i = 0; is_read && i < config.members_count; i++) {
+        cluster_node_t *node = cluster_catalog_put_node (&self->catalog, config.members[i].id);
+        if (node) {
+            node->state = CLUSTER_NODE_ACTIVE;
+            snprintf (node->service, sizeof node->service, "%s", config.members[i].service);
+        }
+    }
+    dt_result_free (&result);
+}
+
+// Ask once, and keep the best catalog so far. Returns a code.
+static int s_get (dtctl_reconciler_t *self, uint32_t flags)
+{
+    cluster_catalog_t got = {0};
+    cluster_catalog_t *kept = &self->catalog;
+    kept->reconciler = 0;
+    int code = admin_cluster_get (&self->call, flags, &got);
+    if (code == DT_SUCCESS &&
+        (got.reconciler != 0 || got.generation > kept->generation ||
+         (got.generation == kept->generation && got.version >= kept->version))) {
+        cluster_catalog_copy (kept, &got);
+    }
+    if (code == DT_SUCCESS && kept->generation == 0) {
+        s_learn_members (self);
+    }
+    cluster_catalog_deinit (&got);
+    return code;
+}
+
 int dtctl_reconciler_read (dtctl_reconciler_t *self, uint32_t flags)
 {
     const uint64_t deadline_ms = dtctl_now_ms () + self->ctl->timeout_ms;
     bool has_copy = false;
     for (;;) {
-        int code = admin_cluster_get (&self->call, flags, &self->catalog);
+        int code = s_get (self, flags);
         if (code == DT_SUCCESS && self->catalog.reconciler != 0) {
             return DT_SUCCESS;
         }

@@ -51,8 +51,7 @@ void dtctl_view_tell_gaps (const admin_cluster_t *view)
     }
     for (size_t i = 0; i < catalog->nodes_count; i++) {
         const cluster_node_t *node = &catalog->nodes[i];
-        if (!node->is_up &&
-            (node->state == CLUSTER_NODE_ACTIVE || node->state == CLUSTER_NODE_DRAINING)) {
+        if (admin_cluster_is_silent (node)) {
             dtctl_ids_add (&silent, node->id);
         }
     }

@@ -432,6 +432,7 @@ const dtctl_command_t dtctl_commands[] = {
      "                   --keep, it is permanent. It overrides flags, environment variables and the\n"
      "                   configuration file. The value `default` removes the override\n"
      "\n"
+     "Start a new node with `dtd --seed ENDPOINT`, the peer address of any node, before you admit it.\n"
      "add, drain, remove and replace act on all groups. Each starts a plan and shows its progress. The\n"
      "cluster carries out the plan even if dtctl exits; see dtctl plan --help, also for the exit codes.\n"
      "A group's fault tolerance is never lowered on the way, unless you give --shrink.\n"

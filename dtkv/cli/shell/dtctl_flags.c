@@ -369,7 +369,7 @@ const dtctl_flag_t dtctl_debug_flags[] = {
 };
 const dtctl_flag_t dtctl_node_flags[] = {
     {"empty", 0, NULL, "add: admit the node, but move no replicas to it", false},
-    {"replicas", 0, "NUMBER", "add: also add voters to each group that has fewer than this number",
+    {"replicas", 0, "NUMBER", "add: also make it a voter of each group with fewer voters than this",
      false},
     {"shrink", 0, NULL, "drain, remove: drop the replicas that no other node can take", false},
     {"dry-run", 'n', NULL, "only show the steps, and the failures tolerated before and after",
