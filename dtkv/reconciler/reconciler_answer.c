@@ -36,23 +36,11 @@ static bool s_edit_settings (void *argument, cluster_catalog_t *draft)
     return setting->reply->code == 0;
 }
 
-static bool s_edit_backup (void *backup, cluster_catalog_t *draft)
+static bool s_edit_backup (void *self, cluster_catalog_t *draft)
 {
-    draft->backup = *(const cluster_backup_t *) backup;
+    const dt_env_t *env = ((reconciler_t *) self)->actor->env;
+    draft->backup = (cluster_backup_t){.taken_ms = (uint64_t) env->wall_ms (env)};
     return true;
-}
-
-static int s_note_backup (reconciler_t *self, const cluster_forward_t *request,
-                          raft_call_reply_t *reply)
-{
-    const dt_env_t *env = self->actor->env;
-    uint64_t node;
-    if (protocol_number_read (request->body, &node) != 0 || node > UINT32_MAX) {
-        cluster_actor_refuse (reply, DT_ERR_MALFORMED, "%s", protocol_row (request->operation)->form);
-        return 0;
-    }
-    cluster_backup_t backup = {(uint64_t) env->wall_ms (env), (uint32_t) node};
-    return reconciler_edit (self, s_edit_backup, &backup);
 }
 
 static int s_ask_plans (reconciler_t *self, const cluster_forward_t *request,
@@ -84,7 +72,7 @@ static int s_carry_out (reconciler_t *self, const cluster_forward_t *request, in
     case PROTOCOL_CLUSTER_SET:
         return reconciler_edit (self, s_edit_settings, &(s_setting_t){request->body, reply});
     case PROTOCOL_BACKUP_NOTE:
-        return s_note_backup (self, request, reply);
+        return reconciler_edit (self, s_edit_backup, self);
     default:
         reply->code = DT_ERR_UNKNOWN_OPERATION;
         return 0;

@@ -305,7 +305,7 @@ void reconciler_meet (reconciler_t *self, const cluster_introduce_t *introduce)
     cluster_source_t *source = node ? &node->source : NULL;
     bool is_polled = node && node->poller;
     if (is_polled && introduce->is_trusted && !source->is_up) {
-        // The polls do not reach it, perhaps because it has a new address.
+        // The polls do not reach it, perhaps because the catalog has no address for it.
         self->is_dirty |= source->is_stranger || memcmp (&source->report.node, &report.node, sizeof report.node) != 0;
         if (source->is_stranger) {
             cluster_report_deinit (&source->report);

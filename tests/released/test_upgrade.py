@@ -58,6 +58,18 @@ def _change(
     cluster.caught_up()
 
 
+def _check_catalog(cluster: Cluster) -> None:
+    """The nodes have made a catalog from what they host, and it has all three of them as voters."""
+
+    def shown() -> tuple[object, ...]:
+        ran = cluster.ctl("catalog", "show", code=None)
+        fields = dict(line.split(None, 1) for line in ran.lines)
+        return tuple(fields.get(name) for name in ("generation", "voters", "groups", "mounts"))
+
+    wanted = ("1", "1,2,3", str(len(GROUPS)), "1")
+    until(lambda: shown() == wanted, f"the catalog shows {wanted}", period_s=0.2)
+
+
 def released_cluster(workspace: Workspace, **settings: str) -> Cluster:
     cluster = Cluster(workspace, groups="1,5", **SMALL, **settings)
     for node in cluster.nodes.values():
@@ -87,6 +99,7 @@ def upgrade_under_load(
     _lead(cluster, 3)  # the released one leads today's
     contents.use("mixed")
     change(3, workspace.build)
+    _check_catalog(cluster)
     change(1, release.BUILD, away=True)  # back, by a snapshot of today's
     _lead(cluster, 1)
 

@@ -1,0 +1,190 @@
+"""The cluster's catalog: how it is founded, who has a copy, and what happens without its quorum."""
+
+import os
+import re
+import shutil
+import types
+
+import lib
+import msgpack
+import zmq
+from lib import check, check_equal, until
+from test_access import Guarded
+
+GET, SET, REBUILD, BACKUP_NOTE = 121, 124, 125, 126
+FRESH, LOCAL = 1, 2
+MALFORMED, NO_QUORUM, BAD_CHANGE = 64, 83, 84
+NEW, ACTIVE = 1, 2
+
+
+def ask(node, operation, body):
+    """The code and the body of the reply, through the node's admin socket."""
+    with zmq.Context.instance().socket(zmq.DEALER) as socket:
+        socket.linger = 0
+        socket.connect(f"ipc://{node.data_dir}/admin.sock")
+        socket.send(msgpack.packb([1, operation, 0, 20000, body]))
+        check(socket.poll(30000), f"{node.name} answers")
+        reply = msgpack.unpackb(socket.recv_multipart()[-1], strict_map_key=False)
+    return reply[1], reply[3]
+
+
+def catalog(node, flags=FRESH):
+    code, body = ask(node, GET, [flags])
+    if code != 0:  # the node is starting
+        return types.SimpleNamespace(generation=0, reconciler=0, nodes={}, groups={}, voters=[])
+    _, head, nodes, groups, mounts, _, reconciler = msgpack.unpackb(body)[:7]
+    return types.SimpleNamespace(
+        generation=head[1],
+        version=head[2],
+        rules_group=head[5],
+        voters=head[6][2],
+        healthy=head[6][6] and (head[6][6][3] or head[6][2]),
+        moves_max=head[7][1],
+        backup_ms=head[8][0],
+        nodes={record[0]: record[1] for record in nodes},
+        peers={record[0]: record[2] for record in nodes},
+        zones={record[0]: record[4] for record in nodes},
+        groups={record[0]: record[2] for record in groups},
+        mounts={record[0]: record[2] for record in mounts},
+        reconciler=reconciler,
+    )
+
+
+def await_catalog(node, condition, what, flags=FRESH):
+    def look():
+        seen = catalog(node, flags)
+        return seen if seen.generation and (flags == LOCAL or seen.reconciler) and condition(seen) else None
+
+    return until(look, what, period_s=0.1)
+
+
+def join(cluster, number, **settings):
+    """Start a node that knows only node 1 and hosts no group."""
+    node = cluster._node(number, join="yes", members=f"1={cluster.peer[1]},{cluster.service[1]}", **settings)
+    node.settings["groups"] = "none"
+    cluster.nodes[number] = node
+    return node.start()
+
+
+def test_a_guarded_cluster_founds_its_catalog_and_trusts_only_what_it_is_told(workspace):
+    guarded = Guarded(workspace, 3, spare=2)
+    cluster = guarded.cluster
+    first = cluster.nodes[1]
+    seen = await_catalog(first, lambda c: c.voters == [1, 2, 3] and c.rules_group == 1, "founded")
+    check_equal((seen.generation, seen.groups), (1, {1: [1, 2, 3]}), "the first catalog")
+
+    empty, host = join(cluster, 4, zone="b"), join(cluster, 5)
+    guarded.admin("group", "add", "9", "--voters", "5", "--node", f"5={cluster.peer[5]},{cluster.service[5]}")
+    seen = await_catalog(first, lambda c: len(c.nodes) == 5, "the strangers are listed")
+    check_equal((seen.nodes[4], seen.nodes[5], seen.zones[4]), (NEW, NEW, "b"), "strangers")
+    check_equal(list(seen.groups), [1], "a stranger's group is not believed")
+    check_equal(catalog(empty).generation, 0, "a stranger has no copy")
+    check_equal(ask(empty, SET, [["moves-max", "9"]])[0], NO_QUORUM, "a stranger's request")
+
+    guarded.admin("mount", "eu", "9")
+    seen = await_catalog(host, lambda c: 9 in c.groups, "the mount point vouches for the group")
+    check_equal((seen.nodes[5], seen.mounts), (ACTIVE, {b"eu": 9}), "the mounted group")
+    guarded.admin("node", "add", "4", "--empty")
+    until(lambda: ask(empty, SET, [["moves-max", "3"]])[0] == 0, "node 4 forwards", period_s=0.1)
+    check_equal(ask(empty, SET, [["moves-max", "x"]])[0], BAD_CHANGE, "a wrong value")
+    check_equal(ask(empty, GET, [8])[0], MALFORMED, "an unknown flag")
+    await_catalog(empty, lambda c: c.moves_max == 3, "node 4 has the change", LOCAL)
+    for node in cluster.nodes.values():
+        warnings = re.findall(r".* (?:warn|error) +(?:cluster|groups|peers|\S*catalog).*", node.log())
+        check_equal(warnings, [], f"warnings of {node.name}")
+
+    for node in cluster.nodes.values():
+        node.stop()
+    empty.start(wait=False)
+    seen = await_catalog(empty, lambda c: True, "node 4 has read its copy", LOCAL)
+    check_equal((seen.groups, seen.moves_max), ({1: [1, 2, 3], 9: [5]}, 3), "the copy on its own")
+
+
+def test_data_is_served_without_the_catalogs_quorum_and_a_rebuild_keeps_the_settings(workspace):
+    cluster = lib.Cluster(workspace, 3).start()
+    survivor = cluster.nodes[1]
+    cluster.ctl("group", "add", "2", "--voters", "1")
+    await_catalog(survivor, lambda c: c.voters == [1, 2, 3] and 2 in c.groups, "founded")
+    check_equal(ask(survivor, REBUILD, [0])[0], BAD_CHANGE, "a rebuild of a sound catalog")
+    check_equal(ask(survivor, SET, [["moves-max", "5"]])[0], 0, "a setting")
+    check_equal(ask(survivor, BACKUP_NOTE, None)[0], 0, "a backup")
+    before = await_catalog(survivor, lambda c: c.backup_ms, "node 1 has the changes", LOCAL)
+
+    cluster.nodes[2].kill()
+    cluster.nodes[3].kill()
+    survivor.ctl("--group", "2", "put", "k", "v")
+    until(lambda: catalog(survivor).reconciler == 0, "there is no reconciler")
+    until(lambda: ask(survivor, BACKUP_NOTE, None)[0] == NO_QUORUM, "changes are refused")
+    check_equal(survivor.ctl("--group", "2", "get", "k").text.strip(), "v", "the data")
+
+    rebuilt = until(lambda: ask(survivor, REBUILD, [0])[1], "the catalog is rebuilt", period_s=0.2)
+    check_equal(rebuilt, [2, [1]], "the new generation and its voters")
+    seen = await_catalog(survivor, lambda c: c.generation == 2, "it has a reconciler")
+    check_equal((seen.moves_max, seen.groups), (5, before.groups), "what was kept")
+    check(seen.backup_ms >= before.backup_ms, "the backup is remembered")
+
+    # The two that come back are a quorum of the old generation, and give way all the same.
+    for number in (2, 3):
+        cluster.nodes[number].start(wait=False)
+    for node in cluster.nodes.values():
+        await_catalog(node, lambda c: c.generation == 2 and c.voters == [1, 2, 3], "one catalog")
+    cluster.ctl("group", "rm", "2")
+    await_catalog(survivor, lambda c: list(c.groups) == [1], "the removed group is gone")
+
+
+def test_emptied_founders_do_not_take_over_a_node_that_joined(workspace):
+    cluster = lib.Cluster(workspace, 1, spare=1).start()
+    founder, joined = cluster.nodes[1], join(cluster, 2)
+    await_catalog(founder, lambda c: 2 in c.nodes, "node 2 is listed")
+    founder.ctl("node", "add", "2", "--empty")
+    check_equal(ask(founder, SET, [["moves-max", "7"]])[0], 0, "a setting")
+    await_catalog(joined, lambda c: c.moves_max == 7, "node 2 has the copy", LOCAL)
+    founder.stop()
+    shutil.rmtree(founder.data_dir)
+    os.mkdir(founder.data_dir)
+    founder.start()
+    await_catalog(founder, lambda c: c.nodes.get(2) == NEW, "the new cluster meets node 2")
+    founder.ctl("node", "add", "2", "--empty", "--no-wait")
+    check_equal(ask(founder, SET, [["moves-max", "8"]])[0], 0, "a setting of the new cluster")
+    await_catalog(founder, lambda c: c.nodes[2] == ACTIVE, "the new cluster has polled node 2")
+    check_equal(catalog(joined, LOCAL).moves_max, 7, "node 2 keeps the catalog that it had")
+    check_equal(ask(joined, SET, [["moves-max", "9"]])[0], NO_QUORUM, "node 2 has no reconciler")
+
+
+def test_a_node_that_was_down_finds_the_catalog_after_its_founder_has_gone(workspace):
+    cluster = lib.Cluster(workspace, 1, spare=3).start()
+    founder, bridge, sleeper = cluster.nodes[1], join(cluster, 2), join(cluster, 3)
+    await_catalog(founder, lambda c: len(c.nodes) == 3, "the nodes are listed")
+    for number in "23":
+        founder.ctl("node", "add", number, "--empty")
+    await_catalog(sleeper, lambda c: c.voters == [1, 2, 3], "node 3 has the copy", LOCAL)
+    sleeper.stop()
+    join(cluster, 4)
+    await_catalog(founder, lambda c: 4 in c.nodes, "node 4 is listed")
+    founder.ctl("node", "replace", "1", "4")
+    founder.stop()
+
+    # Node 3 knows only nodes 1 and 2, and its settings name only node 1.
+    sleeper.start(wait=False)
+    seen = await_catalog(sleeper, lambda c: 4 in c.nodes, "node 3 has caught up", LOCAL)
+    check_equal(seen.groups, {1: [4]}, "what node 3 knows")
+    await_catalog(bridge, lambda c: c.healthy == c.voters, "all replicas of the catalog work")
+
+
+def test_the_catalog_follows_a_member_to_its_new_address_and_zone(workspace):
+    cluster = lib.Cluster(workspace, 3).start()
+    first, mover = cluster.nodes[1], cluster.nodes[3]
+    await_catalog(first, lambda c: c.voters == [1, 2, 3], "founded")
+    mover.stop()
+    address = f"tcp://127.0.0.1:{lib.free_ports(1)[0]}"
+    mover.start(wait=False, replicate=address, zone="z")
+    cluster.ctl("member", "add", "3", "--peer", address, "--service", cluster.service[3])
+    await_catalog(
+        mover,
+        lambda c: (c.peers[3], c.zones[3], c.healthy) == (address, "z", [1, 2, 3]),
+        "node 3 is back in the catalog's group",
+    )
+
+
+if __name__ == "__main__":
+    lib.main(globals())
