@@ -81,7 +81,8 @@ static void s_round (cluster_actor_t *self)
     if (self->must_outgrow_rival) {
         cluster_actor_outgrow_rival (self);
         self->must_outgrow_rival = false;
-    } else if (!self->reconciler && !cluster_actor_poller (self, CLUSTER_LONELY_NS)) {
+    } else if (!self->reconciler &&
+               (self->is_unproven || !cluster_actor_poller (self, CLUSTER_LONELY_NS))) {
         s_search (self);
     }
 }

@@ -41,6 +41,15 @@ static void s_on_introduce (cluster_actor_t *self, const raft_call_asked_t *aske
     }
 }
 
+static void s_on_prove (cluster_actor_t *self, const raft_call_asked_t *asked,
+                        raft_call_reply_t *reply)
+{
+    reconciler_node_t *node =
+        self->reconciler ? reconciler_node (self->reconciler, asked->sender.node_id) : NULL;
+    reply->code = node ? protocol_number_read ((msgpack_slice_t){asked->body, asked->bytes}, &node->token)
+                       : DT_ERR_NOT_LEADER;
+}
+
 static void s_on_forward (cluster_actor_t *self, const raft_call_asked_t *asked,
                           raft_call_reply_t *reply)
 {
@@ -65,6 +74,7 @@ void cluster_actor_on_message (void *argument, const raft_call_asked_t *asked,
         [CLUSTER_POLL] = cluster_actor_on_poll,
         [CLUSTER_INTRODUCE] = s_on_introduce,
         [CLUSTER_FORWARD] = s_on_forward,
+        [CLUSTER_PROVE] = s_on_prove,
     };
     cluster_actor_t *self = argument;
     if (asked->operation >= sizeof handlers / sizeof *handlers || !handlers[asked->operation]) {

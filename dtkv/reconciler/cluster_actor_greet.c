@@ -9,9 +9,11 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/reconciler/reconciler.h"
+#include "transport/protocol/protocol_admin.h"
 #include "transport/protocol/protocol_catalog.h"
 
 #define INTRODUCE_NS CLUSTER_MS (300)
+#define PROVE_NS     CLUSTER_MS (500)
 #define FETCH_NS     CLUSTER_MS (5000)
 
 enum {
@@ -302,6 +304,20 @@ static bool s_follow (cluster_actor_t *self, uint32_t reconciler, const cluster_
     return true;
 }
 
+static void s_prove (cluster_actor_t *self, uint32_t reconciler)
+{
+    self->token = self->token ? self->token : self->env->entropy (self->env) | 1;
+    dt_buffer_t body = {0};
+    raft_call_reply_t reply = {0};
+    protocol_number_write (&body, self->token);
+    const raft_call_t call = {.node_id = reconciler,
+                              .operation = CLUSTER_PROVE,
+                              .deadline_ns = fiber_now_ns () + PROVE_NS};
+    self->is_unproven = cluster_actor_send (self, &call, &body, &reply) != 0;
+    dt_buffer_deinit (&reply.body);
+    dt_buffer_deinit (&body);
+}
+
 void cluster_actor_on_poll (cluster_actor_t *self, const raft_call_asked_t *asked,
                             raft_call_reply_t *reply)
 {
@@ -312,6 +328,11 @@ void cluster_actor_on_poll (cluster_actor_t *self, const raft_call_asked_t *aske
     }
     dt_buffer_t report = {0};
     if (s_follow (self, asked->sender.node_id, &poll)) {
+        if (poll.wants_proof) {
+            s_prove (self, asked->sender.node_id);
+        } else {
+            self->is_unproven = false;
+        }
         if (cluster_actor_scan (self, poll.is_fresh) != 0) {
             reply->code = DT_ERR_STOPPING;
             return;
@@ -320,7 +341,7 @@ void cluster_actor_on_poll (cluster_actor_t *self, const raft_call_asked_t *aske
         cluster_report_write (&self->report, follows ? poll.since : 0, &report);
     }
     cluster_polled_write (
-        &(cluster_polled_t){cluster_stamp_of (&self->copy), {report.data, report.bytes}},
+        &(cluster_polled_t){cluster_stamp_of (&self->copy), {report.data, report.bytes}, self->token},
         &reply->body);
     dt_buffer_deinit (&report);
 }

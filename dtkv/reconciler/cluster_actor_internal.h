@@ -56,6 +56,8 @@ struct cluster_actor {
 
     uint32_t poller;   // The reconciler that has polled this node last; 0 if none has.
     int64_t polled_ns; // When that was.
+    uint64_t token;    // See CLUSTER_PROVE. It is 0 until a reconciler has asked for it.
+    bool is_unproven;  // The reconciler has not accepted the token.
     raft_call_node_t *listed; // Owned: what raft_calls_set_nodes was given last.
     size_t listed_count;
     uint32_t surveys;       // While there are any of all nodes, links to all nodes are kept.

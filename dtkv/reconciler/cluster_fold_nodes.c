@@ -157,7 +157,8 @@ static bool s_is_own_report (const cluster_catalog_t *catalog, const cluster_nod
 // A node that has just been admitted is still heard of only as a stranger.
 static bool s_is_heard (const cluster_node_t *node, const cluster_source_t *source)
 {
-    return source && source->is_up && source->report.node.directory_id == node->directory_id;
+    return source && source->is_up && source->report.node.directory_id == node->directory_id &&
+           memcmp (source->report.node.key, node->key, sizeof node->key) == 0;
 }
 
 static uint32_t s_state (const cluster_node_t *node, bool is_member, const cluster_config_t *own)

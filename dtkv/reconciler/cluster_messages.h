@@ -1,10 +1,12 @@
 // cluster_messages - what the cluster actors of different nodes say to each other. Pure.
 //
-//     message      body                                                   reply
-//     GREET        [ stamp, wants-copy, introduction ]                    welcome
-//     POLL         [ stamp, term, boot-id, since, is-fresh, base, news ]  [ stamp, report ]
-//     INTRODUCE    [ is-trusted, introduction ]                           none
-//     FORWARD      [ asked-by, operation, body ]                          that of the operation
+//     message      body                                      reply
+//     GREET        [ stamp, wants-copy, introduction ]       welcome
+//     POLL         [ stamp, term, boot-id, since, is-fresh,  [ stamp, report, token ]
+//                    base, news, wants-proof ]
+//     INTRODUCE    [ is-trusted, introduction ]              none
+//     FORWARD      [ asked-by, operation, body ]             that of the operation
+//     PROVE        [ token ]                                 none
 //
 //     stamp        [ generation, founding-id, created-ms, version ]
 //     welcome      [ directory-id, takes-requests, stamp, reconciler, hosted-generation, copy ]
@@ -24,6 +26,10 @@ typedef enum {
     CLUSTER_POLL = 2,      // From the reconciler. It updates the copy and fetches the report.
     CLUSTER_INTRODUCE = 3, // To the reconciler, about a node that has greeted the sender.
     CLUSTER_FORWARD = 4,   // To the reconciler, with the request of a client.
+
+    // To the reconciler. Only the sender of a call proves its node key, and the sender of a reply
+    // does not. So a node sends a secret token in a call, and repeats it in its replies to polls.
+    CLUSTER_PROVE = 5,
 } cluster_message_t;
 
 typedef struct {
@@ -49,11 +55,13 @@ typedef struct {
     bool is_fresh;        // The receiver must look at its replicas again before it answers.
     uint64_t base;        // The version that `news` applies to. With 0, `news` is a whole catalog.
     msgpack_slice_t news; // Otherwise it is a run of records; see cluster_news_add.
+    bool wants_proof;     // The receiver must send PROVE before it answers.
 } cluster_poll_t;
 
 typedef struct {
     cluster_stamp_t stamp;  // Of the node's copy, after the poll.
     msgpack_slice_t report; // Empty if the node follows another catalog or a later reconciler.
+    uint64_t token;         // As in PROVE.
 } cluster_polled_t;
 
 typedef struct {

@@ -22,6 +22,7 @@ typedef struct {
     fiber_t *poller;       // NULL if it is not polled.
     cluster_stamp_t stamp; // Of its copy.
     bool has_stamp;        // Whether that is known.
+    uint64_t token;        // What it has sent with CLUSTER_PROVE; 0 if nothing.
     uint64_t round;        // The latest round of fresh reports that it has answered.
     uint32_t failures;     // Polls in a row that have brought no report.
     int64_t heard_ns;      // When it last reported or introduced itself.

@@ -79,6 +79,12 @@ static bool s_is_behind (const reconciler_node_t *node)
     return node->has_stamp && cluster_stamp_supersedes (&stamp, &node->stamp);
 }
 
+static bool s_needs_proof (const reconciler_node_t *node)
+{
+    const raft_node_options_t *options = &node->reconciler->actor->options;
+    return curve_key_is_set (&options->node_key) && node->source.node_id != options->node_id;
+}
+
 static void s_write_poll (const reconciler_node_t *node, bool is_fresh, dt_buffer_t *body)
 {
     const reconciler_t *self = node->reconciler;
@@ -86,7 +92,8 @@ static void s_write_poll (const reconciler_node_t *node, bool is_fresh, dt_buffe
                            .term = self->term,
                            .boot_id = node->source.report.boot_id,
                            .since = node->source.report.sequence,
-                           .is_fresh = is_fresh};
+                           .is_fresh = is_fresh,
+                           .wants_proof = s_needs_proof (node) && (node->token == 0 || node->failures > 0)};
     dt_buffer_t news = {0};
     bool is_behind = s_is_behind (node) && node->source.node_id != self->actor->facts.id;
     if (is_behind && cluster_stamp_is_same_catalog (&poll.stamp, &node->stamp) &&
@@ -168,6 +175,13 @@ static int s_poll (reconciler_node_t *node)
     int rc = cluster_actor_send (self->actor, &call, &body, &reply);
     rc = rc ? rc : cluster_polled_read (&polled, reply.body.data, reply.body.bytes);
     node->has_stamp = node->has_stamp && node->failures < FAILURES_DOWN; // Send no copy in vain.
+    if (rc == 0 && polled.report.bytes > 0 && s_needs_proof (node) &&
+        (node->token == 0 || polled.token != node->token)) {
+        // It still needs the catalog, from which it learns how to reach this node.
+        node->stamp = polled.stamp;
+        node->has_stamp = true;
+        rc = DT_ERR_DENIED;
+    }
     if (rc == 0 && !self->is_over) {
         node->stamp = polled.stamp;
         node->has_stamp = true;

@@ -143,6 +143,9 @@ void raft_group_on_lost (raft_group_t *self, const peer_reached_t *lost)
 
 void raft_group_on_renews (raft_group_t *self, const peer_renews_t *renews)
 {
+    if (self->options.is_hidden) {
+        return;
+    }
     if (renews->node_id == self->options.node_id) {
         self->options.node_key = renews->key; // for a core that is still to be created
     }

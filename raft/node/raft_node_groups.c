@@ -80,6 +80,9 @@ static const dt_env_t *s_env (const raft_node_t *node, const raft_hosted_t *self
 static void s_hide (const raft_node_t *node, raft_group_options_t *options)
 {
     options->is_hidden = true;
+    // It records no node keys; the catalog lists them. A group takes a new member's key on trust,
+    // and would vouch for a node that has lost the key by which its other groups know it.
+    options->node_key = (curve_key_t){0};
     options->env = &node->muted;
     options->alive = NULL;
     options->guard = (net_guard_t){0};

@@ -44,6 +44,7 @@ def catalog(node, flags=FRESH):
         nodes={record[0]: record[1] for record in nodes},
         peers={record[0]: record[2] for record in nodes},
         zones={record[0]: record[4] for record in nodes},
+        keys={record[0]: record[7] for record in nodes},
         groups={record[0]: record[2] for record in groups},
         mounts={record[0]: record[2] for record in mounts},
         reconciler=reconciler,
@@ -89,6 +90,7 @@ def test_a_guarded_cluster_founds_its_catalog_and_trusts_only_what_it_is_told(wo
     check_equal(ask(empty, SET, [["moves-max", "x"]])[0], BAD_CHANGE, "a wrong value")
     check_equal(ask(empty, GET, [8])[0], MALFORMED, "an unknown flag")
     await_catalog(empty, lambda c: c.moves_max == 3, "node 4 has the change", LOCAL)
+    await_catalog(first, lambda c: c.healthy == c.voters == [1, 2, 3, 4, 5], "all host the catalog")
     for node in cluster.nodes.values():
         warnings = re.findall(r".* (?:warn|error) +(?:cluster|groups|peers|\S*catalog).*", node.log())
         check_equal(warnings, [], f"warnings of {node.name}")
@@ -98,6 +100,19 @@ def test_a_guarded_cluster_founds_its_catalog_and_trusts_only_what_it_is_told(wo
     empty.start(wait=False)
     seen = await_catalog(empty, lambda c: True, "node 4 has read its copy", LOCAL)
     check_equal((seen.groups, seen.moves_max), ({1: [1, 2, 3], 9: [5]}, 3), "the copy on its own")
+
+
+def test_a_node_that_has_lost_its_key_cannot_report_another_one(workspace):
+    guarded = Guarded(workspace, 3)
+    first, node = guarded.cluster.nodes[1], guarded.cluster.nodes[3]
+    before = await_catalog(first, lambda c: c.voters == [1, 2, 3] and all(c.keys.values()), "founded")
+    node.stop()
+    os.remove(os.path.join(node.data_dir, "node.key"))
+    start = len(node.log())
+    node.start(wait=False, zone="z")
+    node.wait_log("error .*by another key than that in node.key", start)
+    seen = await_catalog(first, lambda c: c.healthy == [1, 2], "node 3 does not count")
+    check_equal((seen.keys, seen.zones[3]), (before.keys, ""), "what the catalog has about node 3")
 
 
 def test_data_is_served_without_the_catalogs_quorum_and_a_rebuild_keeps_the_settings(workspace):
