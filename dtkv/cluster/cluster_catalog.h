@@ -64,7 +64,7 @@ typedef struct {
     uint64_t memory_bytes;     // Used by the data of its groups.
     uint64_t memory_bytes_max; // Its limit for that; 0 if not known.
     bool is_disk_full;         // It must not be given replicas.
-    uint32_t groups_unlisted;  // A NEW node says that it hosts this many groups that are not listed.
+    uint32_t groups_unlisted; // A NEW node says that it hosts this many groups that are not listed.
 } cluster_node_t;
 
 typedef struct {

@@ -92,7 +92,6 @@ static void s_run (void *argument, raft_calls_t *calls)
     cluster_actor_t *self = argument;
     self->calls = calls;
     self->node = raft_calls_node (calls);
-    self->started_ns = fiber_now_ns ();
     // The saver reads the file first, and then starts the scanner.
     if (!cluster_actor_spawn ("catalog-file", cluster_actor_run_saver, self)) {
         fiber_fatal (DT_ERR_BUSY, "cannot start the fibers of the cluster actor");

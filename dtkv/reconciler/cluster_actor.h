@@ -20,10 +20,11 @@ typedef struct cluster_actor cluster_actor_t;
 // The texts are copied, and NULL means empty. The node's id, keys, version, disk and memory are taken
 // from the node's options.
 typedef struct {
-    const char *peer;  // Where other nodes reach this one. If empty, its groups' configurations say.
+    const char *peer; // Where other nodes reach this one. If empty, its groups' configurations say.
     const char *zone;
     bool is_embedded;
-    uint32_t first_group; // The group that holds the root of the tree; 0 if this node does not know.
+    uint32_t
+        first_group; // The group that holds the root of the tree; 0 if this node does not know.
 } cluster_actor_options_t;
 
 // Create the actor, and enter it in `node->cluster`. The other fields of `node` must be complete, with

@@ -46,8 +46,9 @@ static void s_on_prove (cluster_actor_t *self, const raft_call_asked_t *asked,
 {
     reconciler_node_t *node =
         self->reconciler ? reconciler_node (self->reconciler, asked->sender.node_id) : NULL;
-    reply->code = node ? protocol_number_read ((msgpack_slice_t){asked->body, asked->bytes}, &node->token)
-                       : DT_ERR_NOT_LEADER;
+    reply->code =
+        node ? protocol_number_read ((msgpack_slice_t){asked->body, asked->bytes}, &node->token)
+             : DT_ERR_NOT_LEADER;
 }
 
 static void s_on_forward (cluster_actor_t *self, const raft_call_asked_t *asked,
@@ -120,8 +121,9 @@ static uint32_t s_seek (cluster_actor_t *self, int64_t deadline_ns)
         uint32_t reconciler = cluster_actor_poller (self, CLUSTER_SILENT_NS);
         raft_call_reply_t reply = {0};
         const cluster_forward_t ping = {.operation = PROTOCOL_PING};
-        bool is_alive =
-            reconciler && s_send_forward (self, reconciler, &ping, end_ns, &reply) == 0 && reply.code == 0;
+        bool is_alive = reconciler &&
+                        s_send_forward (self, reconciler, &ping, end_ns, &reply) == 0 &&
+                        reply.code == 0;
         dt_buffer_deinit (&reply.body);
         if (is_alive) {
             return reconciler;
@@ -148,7 +150,8 @@ static int s_forward (cluster_actor_t *self, const raft_call_asked_t *asked,
     if (s_send_forward (self, reconciler, &forward, deadline_ns, reply) != 0) {
         return DT_ERR_OUTCOME_UNKNOWN;
     }
-    return reply->code == DT_ERR_NOT_LEADER || reply->code == DT_ERR_OUTCOME_UNKNOWN ? reply->code : 0;
+    return reply->code == DT_ERR_NOT_LEADER || reply->code == DT_ERR_OUTCOME_UNKNOWN ? reply->code
+                                                                                     : 0;
 }
 
 void cluster_actor_write_catalog (const cluster_catalog_t *catalog, uint64_t flags,
@@ -236,7 +239,8 @@ void cluster_actor_on_client (void *argument, const raft_call_asked_t *asked,
     if (rc == DT_ERR_NOT_LEADER) {
         s_refuse_without_reconciler (self, reply);
     } else if (rc != 0) {
-        cluster_actor_refuse (reply, rc, "the reconciler did not finish the request in time; it is "
-                                         "safe to repeat");
+        cluster_actor_refuse (reply, rc,
+                              "the reconciler did not finish the request in time; it is "
+                              "safe to repeat");
     }
 }

@@ -25,11 +25,12 @@ static bool s_needs_link (const cluster_actor_t *self, const cluster_node_t *nod
     }
     // At rest, only the reconciler has links to all nodes.
     bool searches = !cluster_actor_poller (self, CLUSTER_LONELY_NS) &&
-                    fiber_now_ns () - self->started_ns > CLUSTER_LONELY_NS;
+                    fiber_now_ns () - self->adopted_ns > CLUSTER_LONELY_NS;
     return (searches || self->surveys > 0) && cluster_trust_has (&self->copy, node);
 }
 
-static void s_list (const cluster_actor_t *self, const cluster_node_t *node, raft_call_node_t *entry)
+static void s_list (const cluster_actor_t *self, const cluster_node_t *node,
+                    raft_call_node_t *entry)
 {
     entry->node_id = node->id;
     entry->directory_id = node->directory_id;
@@ -46,7 +47,7 @@ static void s_list (const cluster_actor_t *self, const cluster_node_t *node, raf
 
 void cluster_actor_relink (cluster_actor_t *self)
 {
-    _Static_assert ((int) CLUSTER_ENDPOINT_BYTES <= PEER_ENDPOINT_BYTES_MAX + 1, "endpoints fit");
+    _Static_assert((int) CLUSTER_ENDPOINT_BYTES <= PEER_ENDPOINT_BYTES_MAX + 1, "endpoints fit");
     size_t count = self->copy.nodes_count;
     raft_call_node_t *list = dt_zalloc (count + 1, sizeof *list);
     for (size_t i = 0; i < count; i++) {
@@ -82,7 +83,8 @@ static void s_summarize (cluster_actor_t *self)
     for (size_t i = 0; i < copy->plans_count; i++) {
         const cluster_plan_t *plan = &copy->plans[i];
         summary->plans_running += !cluster_plan_has_ended (plan);
-        last = cluster_plan_has_ended (plan) && (!last || plan->ended_ms >= last->ended_ms) ? plan : last;
+        last = cluster_plan_has_ended (plan) && (!last || plan->ended_ms >= last->ended_ms) ? plan
+                                                                                            : last;
     }
     summary->has_failed_plan = last && last->state == CLUSTER_PLAN_FAILED;
 }
@@ -104,6 +106,7 @@ void cluster_actor_adopt (cluster_actor_t *self, cluster_catalog_t *catalog)
         dt_log_info (self->env, CLUSTER_LOG_PART, "this node has generation %u of the catalog",
                      catalog->generation);
     }
+    self->adopted_ns = fiber_now_ns ();
     cluster_catalog_t old = self->copy;
     pthread_mutex_lock (&self->lock);
     self->copy = *catalog;
@@ -216,7 +219,8 @@ void cluster_actor_run_saver (void *argument)
     int64_t next_ns = 0;
     while (!self->is_stopping) {
         if (!self->is_unsaved || fiber_now_ns () < next_ns) {
-            (void) fiber_condition_wait (self->save_wanted, self->is_unsaved ? next_ns : FIBER_FOREVER);
+            (void) fiber_condition_wait (self->save_wanted,
+                                         self->is_unsaved ? next_ns : FIBER_FOREVER);
             continue;
         }
         int before = rc;

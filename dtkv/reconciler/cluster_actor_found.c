@@ -126,7 +126,8 @@ void cluster_actor_found (cluster_actor_t *self, const cluster_catalog_t *known)
     int64_t now_ns = fiber_now_ns ();
     self->hasty_since_ns = self->hasty_since_ns ? self->hasty_since_ns : now_ns;
     if (now_ns < self->next_founding_ns ||
-        (founding.is_hasty && now_ns - self->hasty_since_ns < s_patience_ns (founding.generation))) {
+        (founding.is_hasty &&
+         now_ns - self->hasty_since_ns < s_patience_ns (founding.generation))) {
         return;
     }
     self->is_founding = true;
@@ -186,10 +187,11 @@ static void s_rebuild (cluster_actor_t *self, const cluster_catalog_t *known,
 {
     int rc = s_create (self, known, founding);
     if (rc != 0) {
-        cluster_actor_refuse (reply, DT_ERR_NO_QUORUM,
-                              "a node did not create its replica of the new catalog (%s); check the "
-                              "logs of the nodes and try again",
-                              dt_error_text (rc));
+        cluster_actor_refuse (
+            reply, DT_ERR_NO_QUORUM,
+            "a node did not create its replica of the new catalog (%s); check the "
+            "logs of the nodes and try again",
+            dt_error_text (rc));
         return;
     }
     while (rc == 0 && (self->copy.generation < founding->generation ||
@@ -264,7 +266,9 @@ void cluster_actor_remove_outdated (cluster_actor_t *self)
     bool has_orphan = count > 0 && cluster_actor_poller (self, CLUSTER_SILENT_NS) &&
                       protocol_catalog_generation (hidden[count - 1]) > self->copy.generation;
     int64_t now_ns = fiber_now_ns ();
-    self->orphan_since_ns = !has_orphan ? 0 : self->orphan_since_ns ? self->orphan_since_ns : now_ns;
+    self->orphan_since_ns = !has_orphan             ? 0
+                            : self->orphan_since_ns ? self->orphan_since_ns
+                                                    : now_ns;
     for (uint32_t i = 0; i < count && now_ns >= self->next_removal_ns; i++) {
         uint32_t generation = protocol_catalog_generation (hidden[i]);
         bool is_orphan = has_orphan && generation > self->copy.generation &&

@@ -74,7 +74,8 @@ int cluster_actor_known (cluster_actor_t *self, cluster_catalog_t *known)
         *own = self->report.node;
         own->state = listed.state;
         memcpy (own->peer, listed.peer[0] ? listed.peer : self->facts.peer, sizeof own->peer);
-        memcpy (own->service, listed.service[0] ? listed.service : self->facts.service, sizeof own->service);
+        memcpy (own->service, listed.service[0] ? listed.service : self->facts.service,
+                sizeof own->service);
     }
     return 0;
 }
@@ -86,10 +87,10 @@ static bool s_greet (cluster_actor_t *self, const cluster_node_t *node, cluster_
     dt_buffer_t body = {0};
     greeting.stamp = cluster_stamp_of (&self->copy);
     cluster_greeting_write (&greeting, &body);
-    const raft_call_t call = {
-        .node_id = node->id,
-        .operation = CLUSTER_GREET,
-        .deadline_ns = fiber_now_ns () + (greeting.wants_copy ? FETCH_NS : CLUSTER_CALL_NS)};
+    const raft_call_t call = {.node_id = node->id,
+                              .operation = CLUSTER_GREET,
+                              .deadline_ns = fiber_now_ns () +
+                                             (greeting.wants_copy ? FETCH_NS : CLUSTER_CALL_NS)};
     int rc = cluster_actor_send (self, &call, &body, reply);
     dt_buffer_deinit (&body);
     if (rc != 0 || cluster_welcome_read (welcome, reply->body.data, reply->body.bytes) != 0) {
@@ -340,8 +341,9 @@ void cluster_actor_on_poll (cluster_actor_t *self, const raft_call_asked_t *aske
         bool follows = poll.boot_id == self->report.boot_id && poll.since <= self->report.sequence;
         cluster_report_write (&self->report, follows ? poll.since : 0, &report);
     }
-    cluster_polled_write (
-        &(cluster_polled_t){cluster_stamp_of (&self->copy), {report.data, report.bytes}, self->token},
-        &reply->body);
+    cluster_polled_write (&(cluster_polled_t){cluster_stamp_of (&self->copy),
+                                              {report.data, report.bytes},
+                                              self->token},
+                          &reply->body);
     dt_buffer_deinit (&report);
 }

@@ -32,7 +32,6 @@ struct cluster_actor {
     cluster_node_t facts; // What the settings say about this node.
     raft_calls_t *calls;
     raft_node_t *node;
-    int64_t started_ns;
 
     bool is_loaded; // The file of the copy has been read.
     bool is_stopping;
@@ -52,20 +51,21 @@ struct cluster_actor {
     cluster_catalog_t copy;    // Its observed fields mean nothing.
     cluster_summary_t summary; // Its `reconciler` is the last one that this node has heard of.
     int64_t heard_ns;          // When that was.
-    bool is_unsaved;
+    bool is_unsaved;           // The file lacks a change of the copy.
+    int64_t adopted_ns;        // When the copy was last replaced as a whole.
 
-    uint32_t poller;   // The reconciler that has polled this node last; 0 if none has.
-    int64_t polled_ns; // When that was.
-    uint64_t token;    // See CLUSTER_PROVE. It is 0 until a reconciler has asked for it.
-    bool is_unproven;  // The reconciler has not accepted the token.
+    uint32_t poller;          // The reconciler that has polled this node last; 0 if none has.
+    int64_t polled_ns;        // When that was.
+    uint64_t token;           // See CLUSTER_PROVE. It is 0 until a reconciler has asked for it.
+    bool is_unproven;         // The reconciler has not accepted the token.
     raft_call_node_t *listed; // Owned: what raft_calls_set_nodes was given last.
     size_t listed_count;
-    uint32_t surveys;       // While there are any of all nodes, links to all nodes are kept.
-    size_t next_greeted;    // The place among the known nodes at which the next greetings begin.
-    bool has_met_stranger;  // So the cluster has more than one node.
-    int64_t hasty_since_ns; // Since when a founding has been possible but hasty; 0 if it is not.
-    int64_t orphan_since_ns; // Since when a replica of an unborn generation has been here; or 0.
-    bool must_outgrow_rival; // The reconciler wants the next generation to be founded.
+    uint32_t surveys;         // While there are any of all nodes, links to all nodes are kept.
+    size_t next_greeted;      // The place among the known nodes at which the next greetings begin.
+    bool has_met_stranger;    // So the cluster has more than one node.
+    int64_t hasty_since_ns;   // Since when a founding has been possible but hasty; 0 if it is not.
+    int64_t orphan_since_ns;  // Since when a replica of an unborn generation has been here; or 0.
+    bool must_outgrow_rival;  // The reconciler wants the next generation to be founded.
     bool is_founding;         // A fiber is making a generation.
     int64_t next_founding_ns; // The node makes none by itself before this time.
     int64_t next_removal_ns;  // It removes no outdated replica before this time.

@@ -212,8 +212,9 @@ static void s_read_mounts (cluster_replica_t *replica, const dtkv_mounts_t *moun
             msgpack_write_uint (&written, mount->group);
         }
     }
-    replica->is_dirty |= written.bytes != replica->mounts.bytes ||
-                         (count > 0 && memcmp (written.data, replica->mounts.data, written.bytes) != 0);
+    replica->is_dirty |=
+        written.bytes != replica->mounts.bytes ||
+        (count > 0 && memcmp (written.data, replica->mounts.data, written.bytes) != 0);
     dt_buffer_deinit (&replica->mounts);
     replica->mounts = written;
 }
@@ -289,7 +290,8 @@ static void s_scan (cluster_actor_t *self)
     self->scans_begun++;
     self->scanned_ns = scan.now_ns;
     s_enter_replicas (self);
-    raft_node_inspect (self->node, &(raft_inspection_t){RAFT_INSPECT_CORES, 0, s_visit_core, &scan});
+    raft_node_inspect (self->node,
+                       &(raft_inspection_t){RAFT_INSPECT_CORES, 0, s_visit_core, &scan});
     if (scan.needs_machines) {
         raft_node_inspect (self->node,
                            &(raft_inspection_t){RAFT_INSPECT_MACHINES, 0, s_visit_machine, &scan});

@@ -44,7 +44,8 @@ static bool s_merge_next (s_merge_t *merge)
     for (size_t i = 0; i < merge->fold->count; i++) {
         const cluster_source_t *source = merge->fold->sources[i];
         size_t *place = &merge->places[i];
-        *place += *place < source->report.count && source->report.replicas[*place].group == merge->group;
+        *place +=
+            *place < source->report.count && source->report.replicas[*place].group == merge->group;
         if (*place == source->report.count) {
             continue;
         }
@@ -239,7 +240,8 @@ static bool s_fold_members (const cluster_fold_t *fold, cluster_catalog_t *catal
         if (!newest && !group) {
             continue;
         }
-        if (!is_own && s_is_removed (newest ? &newest->config->voters : &group->voters, merge.said)) {
+        if (!is_own &&
+            s_is_removed (newest ? &newest->config->voters : &group->voters, merge.said)) {
             needs_fresh = needs_fresh || (group && !fold->is_fresh);
             if (fold->is_fresh) {
                 cluster_catalog_drop_group (catalog, merge.group);

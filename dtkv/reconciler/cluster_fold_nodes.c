@@ -61,7 +61,9 @@ static void s_weigh (s_facts_t *facts, const cluster_node_t *node, const cluster
 {
     const cluster_source_t *source = facts->source;
     int agreement = 1 + (strcmp (member->peer, node->peer) == 0);
-    agreement += source && !source->is_stranger && strcmp (member->peer, source->report.node.peer) == 0 ? 2 : 0;
+    agreement +=
+        source && !source->is_stranger && strcmp (member->peer, source->report.node.peer) == 0 ? 2
+                                                                                               : 0;
     agreement += member->directory_id != 0 ? 4 : 0;
     agreement += member->directory_id == node->directory_id && node->directory_id != 0 ? 8 : 0;
     if (agreement > facts->agreement) {
@@ -195,8 +197,7 @@ static uint32_t s_count_unlisted (const cluster_catalog_t *catalog, const cluste
     for (size_t i = 0; source && source->is_stranger && i < source->report.count; i++) {
         const cluster_replica_t *replica = &source->report.replicas[i];
         count += replica->state == CLUSTER_REPLICA_RUNNING && replica->config &&
-                 !replica->is_hidden &&
-                 !cluster_catalog_group (catalog, replica->group);
+                 !replica->is_hidden && !cluster_catalog_group (catalog, replica->group);
     }
     return count;
 }

@@ -37,7 +37,7 @@ typedef struct {
 
 // The numbers are sent.
 typedef enum {
-    CLUSTER_REPLICA_CLOSED = 0,  // It is being opened or closed, or is still recovering.
+    CLUSTER_REPLICA_CLOSED = 0, // It is being opened or closed, or is still recovering.
     CLUSTER_REPLICA_RUNNING = 1,
     CLUSTER_REPLICA_RETIRED = 2, // The group continues without it, or has been removed.
     CLUSTER_REPLICA_FAILED = 3,
@@ -60,14 +60,14 @@ typedef struct {
     dt_buffer_t mounts;       // Owned: the array of mount points in msgpack; empty if it has none.
 
     // Only the reporting node uses the rest.
-    uint64_t changed;        // The report's sequence number when this replica last changed.
-    bool is_seen;            // The scan in progress has found the replica open.
-    bool is_dirty;           // The scan in progress has found a change.
-    bool needs_machine;      // The scan in progress has to look at the state machine.
-    uint64_t commit;         // The commit index at the last scan that found a leader.
-    uint64_t applied;        // The applied index at the last scan.
-    uint64_t work;           // The reads and entries that were counted until `work_ns`.
-    int64_t work_ns;         // 0 if counting has to start again.
+    uint64_t changed;   // The report's sequence number when this replica last changed.
+    bool is_seen;       // The scan in progress has found the replica open.
+    bool is_dirty;      // The scan in progress has found a change.
+    bool needs_machine; // The scan in progress has to look at the state machine.
+    uint64_t commit;    // The commit index at the last scan that found a leader.
+    uint64_t applied;   // The applied index at the last scan.
+    uint64_t work;      // The reads and entries that were counted until `work_ns`.
+    int64_t work_ns;    // 0 if counting has to start again.
 } cluster_replica_t;
 
 // All zero is empty.

@@ -39,7 +39,8 @@ static size_t s_place (const reconciler_t *self, uint32_t node_id)
 reconciler_node_t *reconciler_node (const reconciler_t *self, uint32_t node_id)
 {
     size_t at = s_place (self, node_id);
-    return at < self->sources_count && self->sources[at]->node_id == node_id ? s_at (self, at) : NULL;
+    return at < self->sources_count && self->sources[at]->node_id == node_id ? s_at (self, at)
+                                                                             : NULL;
 }
 
 static reconciler_node_t *s_put (reconciler_t *self, uint32_t node_id)
@@ -93,7 +94,8 @@ static void s_write_poll (const reconciler_node_t *node, bool is_fresh, dt_buffe
                            .boot_id = node->source.report.boot_id,
                            .since = node->source.report.sequence,
                            .is_fresh = is_fresh,
-                           .wants_proof = s_needs_proof (node) && (node->token == 0 || node->failures > 0)};
+                           .wants_proof =
+                               s_needs_proof (node) && (node->token == 0 || node->failures > 0)};
     dt_buffer_t news = {0};
     bool is_behind = s_is_behind (node) && node->source.node_id != self->actor->facts.id;
     if (is_behind && cluster_stamp_is_same_catalog (&poll.stamp, &node->stamp) &&
@@ -126,8 +128,8 @@ static void s_on_other_catalog (reconciler_node_t *node)
         }
         self->rival_seen_ns = now_ns;
         // A rival that wins may have lost its quorum, and would then never act.
-        self->actor->must_outgrow_rival |=
-            cluster_stamp_beats (&own, &node->stamp) || now_ns - self->rival_since_ns > RIVAL_WAIT_NS;
+        self->actor->must_outgrow_rival |= cluster_stamp_beats (&own, &node->stamp) ||
+                                           now_ns - self->rival_since_ns > RIVAL_WAIT_NS;
     }
 }
 
@@ -150,10 +152,9 @@ static int s_take_report (reconciler_node_t *node, msgpack_slice_t encoded)
         self->is_dirty = self->is_dirty || before.node.id != 0;
         return DT_ERR_FOREIGN;
     }
-    self->is_dirty |= !source->is_up || source->is_stranger ||
-                      before.boot_id != source->report.boot_id ||
-                      before.sequence != source->report.sequence ||
-                      memcmp (&before.node, own, sizeof *own) != 0;
+    self->is_dirty |=
+        !source->is_up || source->is_stranger || before.boot_id != source->report.boot_id ||
+        before.sequence != source->report.sequence || memcmp (&before.node, own, sizeof *own) != 0;
     source->is_up = true;
     source->is_stranger = false;
     node->heard_ns = fiber_now_ns ();
@@ -169,7 +170,8 @@ static int s_poll (reconciler_node_t *node)
     bool is_long = node->failures % LONG_CALL_EVERY == LONG_CALL_EVERY - 1;
     const raft_call_t call = {.node_id = node->source.node_id,
                               .operation = CLUSTER_POLL,
-                              .deadline_ns = fiber_now_ns () + (is_long ? LONG_CALL_NS : CLUSTER_CALL_NS)};
+                              .deadline_ns =
+                                  fiber_now_ns () + (is_long ? LONG_CALL_NS : CLUSTER_CALL_NS)};
     raft_call_reply_t reply = {0};
     cluster_polled_t polled = {0};
     int rc = cluster_actor_send (self->actor, &call, &body, &reply);
@@ -311,7 +313,8 @@ static bool s_is_repeated (const cluster_report_t *before, const cluster_report_
 void reconciler_meet (reconciler_t *self, const cluster_introduce_t *introduce)
 {
     cluster_report_t report = {0};
-    if (cluster_report_read (&report, introduce->introduction.data, introduce->introduction.bytes) != 0) {
+    if (cluster_report_read (&report, introduce->introduction.data,
+                             introduce->introduction.bytes) != 0) {
         return;
     }
     reconciler_node_t *node = reconciler_node (self, report.node.id);
@@ -320,7 +323,8 @@ void reconciler_meet (reconciler_t *self, const cluster_introduce_t *introduce)
     bool is_polled = node && node->poller;
     if (is_polled && introduce->is_trusted && !source->is_up) {
         // The polls do not reach it, perhaps because the catalog has no address for it.
-        self->is_dirty |= source->is_stranger || memcmp (&source->report.node, &report.node, sizeof report.node) != 0;
+        self->is_dirty |= source->is_stranger ||
+                          memcmp (&source->report.node, &report.node, sizeof report.node) != 0;
         if (source->is_stranger) {
             cluster_report_deinit (&source->report);
         }

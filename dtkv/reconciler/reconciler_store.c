@@ -5,12 +5,12 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
+#include "dtkv/cluster/cluster_wire_parts.h"
 #include "dtkv/reconciler/reconciler.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_admin.h"
 #include "transport/protocol/protocol_catalog.h"
 #include "transport/protocol/protocol_operation.h"
-#include "dtkv/cluster/cluster_wire_parts.h"
 
 #define REQUEST_NS CLUSTER_MS (5000)
 #define HEAD       "head"
@@ -265,7 +265,8 @@ void reconciler_readdress (reconciler_t *self)
 {
     const cluster_group_t *group = &self->view.group;
     const reconciler_node_t *own = reconciler_node (self, self->actor->facts.id);
-    const cluster_replica_t *replica = own ? cluster_report_find (&own->source.report, group->id) : NULL;
+    const cluster_replica_t *replica =
+        own ? cluster_report_find (&own->source.report, group->id) : NULL;
     const cluster_config_t *config = replica ? replica->config : NULL;
     bool has_moved = false;
     for (uint32_t i = 0; config && i < config->count; i++) {
@@ -290,7 +291,8 @@ void reconciler_readdress (reconciler_t *self)
     raft_call_reply_t reply = {0};
     int rc = s_request (self, (raft_call_t){.operation = PROTOCOL_CONFIG_PREPARE}, &body, &reply);
     dt_log_debug (self->actor->env, CLUSTER_LOG_PART,
-                  "changing an address in the catalog's group: %s %s", dt_error_text (rc), reply.text);
+                  "changing an address in the catalog's group: %s %s", dt_error_text (rc),
+                  reply.text);
     dt_buffer_deinit (&reply.body);
     dt_buffer_deinit (&body);
 }

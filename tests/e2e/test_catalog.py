@@ -54,14 +54,20 @@ def catalog(node, flags=FRESH):
 def await_catalog(node, condition, what, flags=FRESH):
     def look():
         seen = catalog(node, flags)
-        return seen if seen.generation and (flags == LOCAL or seen.reconciler) and condition(seen) else None
+        return (
+            seen
+            if seen.generation and (flags == LOCAL or seen.reconciler) and condition(seen)
+            else None
+        )
 
     return until(look, what, period_s=0.1)
 
 
 def join(cluster, number, **settings):
     """Start a node that knows only node 1 and hosts no group."""
-    node = cluster._node(number, join="yes", members=f"1={cluster.peer[1]},{cluster.service[1]}", **settings)
+    node = cluster._node(
+        number, join="yes", members=f"1={cluster.peer[1]},{cluster.service[1]}", **settings
+    )
     node.settings["groups"] = "none"
     cluster.nodes[number] = node
     return node.start()
@@ -75,7 +81,9 @@ def test_a_guarded_cluster_founds_its_catalog_and_trusts_only_what_it_is_told(wo
     check_equal((seen.generation, seen.groups), (1, {1: [1, 2, 3]}), "the first catalog")
 
     empty, host = join(cluster, 4, zone="b"), join(cluster, 5)
-    guarded.admin("group", "add", "9", "--voters", "5", "--node", f"5={cluster.peer[5]},{cluster.service[5]}")
+    guarded.admin(
+        "group", "add", "9", "--voters", "5", "--node", f"5={cluster.peer[5]},{cluster.service[5]}"
+    )
     seen = await_catalog(first, lambda c: len(c.nodes) == 5, "the strangers are listed")
     check_equal((seen.nodes[4], seen.nodes[5], seen.zones[4]), (NEW, NEW, "b"), "strangers")
     check_equal(list(seen.groups), [1], "a stranger's group is not believed")
@@ -92,7 +100,9 @@ def test_a_guarded_cluster_founds_its_catalog_and_trusts_only_what_it_is_told(wo
     await_catalog(empty, lambda c: c.moves_max == 3, "node 4 has the change", LOCAL)
     await_catalog(first, lambda c: c.healthy == c.voters == [1, 2, 3, 4, 5], "all host the catalog")
     for node in cluster.nodes.values():
-        warnings = re.findall(r".* (?:warn|error) +(?:cluster|groups|peers|\S*catalog).*", node.log())
+        warnings = re.findall(
+            r".* (?:warn|error) +(?:cluster|groups|peers|\S*catalog).*", node.log()
+        )
         check_equal(warnings, [], f"warnings of {node.name}")
 
     for node in cluster.nodes.values():
@@ -105,7 +115,9 @@ def test_a_guarded_cluster_founds_its_catalog_and_trusts_only_what_it_is_told(wo
 def test_a_node_that_has_lost_its_key_cannot_report_another_one(workspace):
     guarded = Guarded(workspace, 3)
     first, node = guarded.cluster.nodes[1], guarded.cluster.nodes[3]
-    before = await_catalog(first, lambda c: c.voters == [1, 2, 3] and all(c.keys.values()), "founded")
+    before = await_catalog(
+        first, lambda c: c.voters == [1, 2, 3] and all(c.keys.values()), "founded"
+    )
     node.stop()
     os.remove(os.path.join(node.data_dir, "node.key"))
     start = len(node.log())

@@ -140,8 +140,10 @@ START_TEST (a_new_node_is_trusted_only_while_it_hosts_the_catalog)
 {
     const cluster_catalog_t catalog = {.group.voters = s_three};
     ck_assert (cluster_trust_has (&catalog, &(cluster_node_t){.id = 3, .state = CLUSTER_NODE_NEW}));
-    ck_assert (!cluster_trust_has (&catalog, &(cluster_node_t){.id = 4, .state = CLUSTER_NODE_NEW}));
-    ck_assert (!cluster_trust_has (&catalog, &(cluster_node_t){.id = 3, .state = CLUSTER_NODE_REMOVED}));
+    ck_assert (
+        !cluster_trust_has (&catalog, &(cluster_node_t){.id = 4, .state = CLUSTER_NODE_NEW}));
+    ck_assert (
+        !cluster_trust_has (&catalog, &(cluster_node_t){.id = 3, .state = CLUSTER_NODE_REMOVED}));
 }
 END_TEST
 
@@ -165,8 +167,9 @@ static int s_set (cluster_settings_t *settings, const char *name, const char *va
 START_TEST (settings_change_together_or_not_at_all)
 {
     static const char *const wrong[][2] = {
-        {"balance", "true"}, {"moves-max", "0"},     {"moves-max", "17"},         {"moves-max", "2x"},
-        {"moves-max", ""},   {"leader-zone", "a b"}, {"moves-max", "4294967298"}, {"balanse", "no"},
+        {"balance", "true"},         {"moves-max", "0"}, {"moves-max", "17"},
+        {"moves-max", "2x"},         {"moves-max", ""},  {"leader-zone", "a b"},
+        {"moves-max", "4294967298"}, {"balanse", "no"},
     };
     cluster_settings_t settings = {0};
     for (size_t i = 0; i < sizeof wrong / sizeof *wrong; i++) {

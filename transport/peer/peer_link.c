@@ -292,7 +292,9 @@ static void s_watch_silence (peer_link_t *self, int64_t now_ns)
 {
     if (self->reached && !peer_link_connected (self, now_ns)) {
         self->reached = false;
-        dt_log_warn (self->links->env, "peers",
+        // Nodes without a common group close their links when they have no more calls to make.
+        bool is_routine = self->listing.node_id != 0 && self->references == 0;
+        dt_log (self->links->env, is_routine ? DT_LOG_INFO : DT_LOG_WARN, "peers",
                      "no message from node %" PRIu32 " for %" PRId64 " ms", self->node_id,
                      self->links->dead_after_ns / MS (1));
     }
