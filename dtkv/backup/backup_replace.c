@@ -50,7 +50,7 @@ static int s_compare (const backup_dir_t *dir, const backup_manifest_t *old,
             return s_refuse (dir, before, now);
         }
         if (verdict != BACKUP_REPLACE && !*reason->text) {
-            (void) backup_why (reason, 0, "of its group %" PRIu32 " (%s)", before->id, why.text);
+            (void) backup_why (reason, 0, "group %" PRIu32 " differs: %s", before->id, why.text);
         }
     }
     return 0;

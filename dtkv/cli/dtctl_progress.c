@@ -31,10 +31,14 @@ void dtctl_progress_show (dtctl_progress_t *self, uint64_t keys, uint64_t bytes)
     dt_buffer_t size = {0};
     dtctl_text_size (&size, bytes);
     uint64_t elapsed_ms = now_ms - self->start_ms;
-    fprintf (stderr, "%sdtctl: %s %" PRIu64 " keys, %.*s, %" PRIu64 " keys/s%s",
-             self->terminal ? "\r\033[K" : "", self->verb, keys, (int) size.bytes,
-             (char *) size.data, keys * 1000 / (elapsed_ms ? elapsed_ms : 1),
-             self->terminal ? "" : "\n");
+    fprintf (stderr, "%sdtctl: %s ", self->terminal ? "\r\033[K" : "", self->verb);
+    if (keys == 0 && bytes > 0) { // A backup does not count keys.
+        fprintf (stderr, "%.*s", (int) size.bytes, (char *) size.data);
+    } else {
+        fprintf (stderr, "%" PRIu64 " keys, %.*s, %" PRIu64 " keys/s", keys, (int) size.bytes,
+                 (char *) size.data, keys * 1000 / (elapsed_ms ? elapsed_ms : 1));
+    }
+    fputs (self->terminal ? "" : "\n", stderr);
     dt_buffer_deinit (&size);
     self->shown = self->terminal;
 }

@@ -4,9 +4,10 @@ import json
 import os
 import shutil
 from pathlib import Path
+from typing import Any
 
 import lib
-from lib import Cluster, Node, Workspace, check, check_equal
+from lib import Cluster, Node, Workspace, check, check_equal, until
 from test_access import DENIED, Guarded
 
 FILES = ["cluster.catalog", "group-1.snapshot", "group-104.snapshot", "manifest.json"]
@@ -83,6 +84,31 @@ def test_groups_on_other_nodes_are_saved_or_named(workspace: Workspace) -> None:
     new.start()
     check_equal(new.ctl("get", "orders.o1").text, "paid")
     check_equal(new.ctl("get", "late").text, "LATE")
+
+
+def test_the_catalog_records_a_backup_but_is_not_needed_for_it(workspace: Workspace) -> None:
+    cluster = Cluster(workspace, election_time="300ms").start()
+    node = cluster.nodes[1]
+
+    def catalog() -> dict[str, Any]:
+        ran = node.ctl("catalog", "show", "-o", "json", code=None)
+        return dict(ran.record()) if ran.code == 0 else {}
+
+    until(lambda: catalog().get("voters") == [1, 2, 3], "there is a catalog", period_s=0.1)
+    check(not catalog().get("last_backup_ms"), "there has been no backup")
+    folder = os.path.join(workspace.path, "backup")
+    check_equal(cluster.ctl("backup", "save", folder).err, "")
+    until(lambda: catalog().get("last_backup_ms"), "the backup is recorded", period_s=0.1)
+
+    cluster.ctl("group", "add", "5", "--voters", "1", "--observers", "2,3")
+    for number in (2, 3):
+        cluster.ctl("member", "remove", str(number), timeout="30s")
+    for number in (2, 3):
+        cluster.nodes[number].kill()
+    node.ctl("-t", "30s", "put", "late", "LATE")
+    ran = node.ctl("-t", "1s", "backup", "save", folder)
+    check("complete: 2 groups" in ran.text and "could not record it" in ran.err, ran.err)
+    check(b"LATE" in Path(folder, "group-1.snapshot").read_bytes(), "the backup is fresh")
 
 
 def test_an_incomplete_or_mixed_backup_is_refused_before_anything_is_written(

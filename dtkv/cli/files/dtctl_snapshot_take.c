@@ -101,9 +101,13 @@ static void s_renew_rules (dtctl_t *self, uint64_t *index)
     if (code == DT_SESSION_UNKNOWN && result) {
         *index = result->index > *index ? result->index : *index;
     } else {
-        dtctl_complain ("note: the access rules in this backup date from the group's last write "
+        char group[32] = "";
+        if (self->group) {
+            snprintf (group, sizeof group, " of group %" PRIu32, self->group);
+        }
+        dtctl_complain ("note: the access rules in this backup%s date from the group's last write "
                         "and may be outdated, because the group is not accepting writes: %s",
-                        dt_code_text (code));
+                        group, dt_code_text (code));
     }
     dt_result_free (&result);
 }
