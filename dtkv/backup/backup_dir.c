@@ -27,7 +27,8 @@ backup_name_t backup_name (uint32_t group, bool is_encrypted)
                           .is_encrypted = is_encrypted};
     const char *suffix = is_encrypted ? ".enc" : "";
     if (group) {
-        (void) snprintf (name.text, sizeof name.text, "group-%" PRIu32 ".snapshot%s", group, suffix);
+        (void) snprintf (name.text, sizeof name.text, "group-%" PRIu32 ".snapshot%s", group,
+                         suffix);
     } else {
         (void) snprintf (name.text, sizeof name.text, "cluster.catalog%s", suffix);
     }
@@ -162,7 +163,8 @@ static int s_open (backup_dir_t *self, int lock)
     if (!self->is_ready && errno == ENOENT) {
         self->inner_fd = s_open_inner (self->fd, s_moving);
     }
-    return self->inner_fd >= 0 || errno == ENOENT ? 0 : s_report (self, errno, "read the backup in");
+    return self->inner_fd >= 0 || errno == ENOENT ? 0
+                                                  : s_report (self, errno, "read the backup in");
 }
 
 // Take a committed backup through the remaining stages. Each step can be repeated.

@@ -20,7 +20,8 @@ typedef struct {
     const cluster_catalog_t *catalog; // Names the members. NULL: only the nearest node is asked.
     uint32_t group;                   // May be 0 without a catalog: the nearest node's first group.
     const backup_sink_t *sink;        // NULL: only find out whether a snapshot can be taken.
-    backup_group_t *found; // Filled on success; the caller deinits it. NULL: the file is not checked.
+    backup_group_t
+        *found; // Filled on success; the caller deinits it. NULL: the file is not checked.
 
     backup_taken_t taken; // Set on success.
     backup_why_t why;     // Set on failure. It names each node that was tried.

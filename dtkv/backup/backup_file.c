@@ -172,9 +172,9 @@ static int s_read_encrypted (backup_file_t *self, backup_bytes_fn *take, void *c
     while (rc == 0 && tag != TAG_FINAL) {
         unsigned long long bytes = 0;
         rc = s_get (self, MESSAGE_BYTES, &got);
-        if (rc == 0 && crypto_secretstream_xchacha20poly1305_pull (&self->stream, self->block,
-                                                                   &bytes, &tag, self->message, got,
-                                                                   NULL, 0) != 0) {
+        if (rc == 0 &&
+            crypto_secretstream_xchacha20poly1305_pull (&self->stream, self->block, &bytes, &tag,
+                                                        self->message, got, NULL, 0) != 0) {
             rc = backup_why (self->why, DT_ERR_CORRUPT,
                              "it cannot be decrypted; it was changed or is from another backup");
         }

@@ -70,7 +70,8 @@ bool backup_manifest_resolves (const backup_manifest_t *self, const dtkv_mount_t
     dt_escape (&path, mount->path, mount->path_bytes, "");
     (void) backup_why (why, 0, "the mount point %.*s leads to group %" PRIu32 ", which %s",
                        (int) (path.bytes < 300 ? path.bytes : 300), (const char *) path.data,
-                       mount->group, target ? "does not hold that subtree" : "is not in the backup");
+                       mount->group,
+                       target ? "does not hold that subtree" : "is not in the backup");
     dt_buffer_deinit (&path);
     return false;
 }

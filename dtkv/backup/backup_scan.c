@@ -36,10 +36,10 @@ struct backup_scan {
     uint64_t content_digest;  // Of those chunks.
 
     s_parser_t tree;
-    uint64_t nodes_left;                   // Records of keys and directories that are still to come.
-    dtkv_node_record_t record;             // The one whose name is being read.
-    dt_buffer_t path;                      // Of the last record.
-    uint32_t depth;                        // Of the last record.
+    uint64_t nodes_left;       // Records of keys and directories that are still to come.
+    dtkv_node_record_t record; // The one whose name is being read.
+    dt_buffer_t path;          // Of the last record.
+    uint32_t depth;            // Of the last record.
     uint32_t ends[DTKV_DEPTH_CEILING + 1]; // The length of that path up to each depth.
 };
 

@@ -23,11 +23,12 @@ static int s_check_group (backup_reader_t *reader, uint32_t id, const dt_env_t *
     if (listed) {
         return backup_reader_check_file (reader, listed);
     }
-    dt_log_error (env, BACKUP_LOG_PART,
-                  "the backup has no group %" PRIu32
-                  ", but the setting `groups` (default: 1) lists that group. List only the backup's "
-                  "groups in --groups, and use the same list when you start the node",
-                  id);
+    dt_log_error (
+        env, BACKUP_LOG_PART,
+        "the backup has no group %" PRIu32
+        ", but the setting `groups` (default: 1) lists that group. List only the backup's "
+        "groups in --groups, and use the same list when you start the node",
+        id);
     return DT_ERR_INVALID;
 }
 

@@ -104,15 +104,18 @@ static void s_write_file (fake_cluster_t *self, uint32_t group)
                                   .state_digest = dtkv_store_digest (self->stores[group]),
                                   .header_crc = header.crc};
     for (size_t at = 0; at < state.bytes; at += SNAPSHOT_CHUNK_BYTES) {
-        size_t bytes = state.bytes - at < SNAPSHOT_CHUNK_BYTES ? state.bytes - at : SNAPSHOT_CHUNK_BYTES;
+        size_t bytes =
+            state.bytes - at < SNAPSHOT_CHUNK_BYTES ? state.bytes - at : SNAPSHOT_CHUNK_BYTES;
         uint8_t *chunk = dt_buffer_reserve (&self->file, SNAPSHOT_CHUNK_HEADER_BYTES + bytes);
         memcpy (chunk + SNAPSHOT_CHUNK_HEADER_BYTES, state.data + at, bytes);
         snapshot_chunk_seal (chunk, SALT, trailer.chunks++, (uint32_t) bytes);
-        trailer.content_digest = snapshot_digest_step (trailer.content_digest, state.data + at, bytes);
+        trailer.content_digest =
+            snapshot_digest_step (trailer.content_digest, state.data + at, bytes);
         self->file.bytes += SNAPSHOT_CHUNK_HEADER_BYTES + bytes;
     }
     trailer.file_bytes = self->file.bytes + SNAPSHOT_TRAILER_BYTES;
-    snapshot_trailer_encode (&trailer, SALT, dt_buffer_reserve (&self->file, SNAPSHOT_TRAILER_BYTES));
+    snapshot_trailer_encode (&trailer, SALT,
+                             dt_buffer_reserve (&self->file, SNAPSHOT_TRAILER_BYTES));
     self->file.bytes += SNAPSHOT_TRAILER_BYTES;
     self->file.data[header.header_bytes + 20] ^= self->damages[self->last_node];
     dt_buffer_deinit (&state);
@@ -132,9 +135,11 @@ static int s_survey (void *context, cluster_catalog_t *catalog, backup_why_t *wh
         }
         cluster_catalog_put_group (catalog, id)->voters = (cluster_ids_t){FAKE_NODES, {1, 2, 3}};
         const dtkv_mounts_t *mounts = &dtkv_store_tree (self->stores[id])->mounts;
-        for (const dtkv_mount_t *mount = mounts->items; mounts->count && mount < mounts->items + mounts->count; mount++) {
+        for (const dtkv_mount_t *mount = mounts->items;
+             mounts->count && mount < mounts->items + mounts->count; mount++) {
             if (mount->group) {
-                cluster_catalog_put_mount (catalog, id, mount->path, mount->path_bytes)->group = mount->group;
+                cluster_catalog_put_mount (catalog, id, mount->path, mount->path_bytes)->group =
+                    mount->group;
             }
         }
     }
@@ -148,7 +153,8 @@ static int s_fail_once (int *rc, backup_why_t *why)
     return backup_why (why, planned, "planned failure");
 }
 
-static int s_take (void *context, backup_replica_t replica, backup_taken_t *taken, backup_why_t *why)
+static int s_take (void *context, backup_replica_t replica, backup_taken_t *taken,
+                   backup_why_t *why)
 {
     fake_cluster_t *self = context;
     self->last_node = replica.node ? replica.node : self->source.nearest;
@@ -159,7 +165,8 @@ static int s_take (void *context, backup_replica_t replica, backup_taken_t *take
         return s_fail_once (&self->take_rc[self->last_node], why);
     }
     s_write_file (self, replica.group);
-    *taken = (backup_taken_t){dtkv_store_applied_index (self->stores[replica.group]), self->file.bytes, self->last_node};
+    *taken = (backup_taken_t){dtkv_store_applied_index (self->stores[replica.group]),
+                              self->file.bytes, self->last_node};
     if (self->takes[replica.group]++ == 0 && replica.group == self->trigger) {
         self->meanwhile (self);
     }

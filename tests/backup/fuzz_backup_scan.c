@@ -46,10 +46,12 @@ int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes)
     }
     dt_buffer_t file = {0};
     dtkv_store_t *store = NULL;
-    dtkv_restore_t *restore = dtkv_restore_new (&(dtkv_store_options_t){.limits = DTKV_LIMITS_DEFAULT});
+    dtkv_restore_t *restore =
+        dtkv_restore_new (&(dtkv_store_options_t){.limits = DTKV_LIMITS_DEFAULT});
     s_wrap (data, bytes, &file);
     int rc = s_scan (file.data, file.bytes, &found);
-    if (dtkv_restore_feed (restore, data, bytes) == 0 && dtkv_restore_finish (restore, &store) == 0) {
+    if (dtkv_restore_feed (restore, data, bytes) == 0 &&
+        dtkv_restore_finish (restore, &store) == 0) {
         const dtkv_mounts_t *mounts = &dtkv_store_tree (store)->mounts;
         dt_assert (rc == 0);
         dt_assert (found.mounts.count == mounts->count);

@@ -42,7 +42,10 @@ static bool s_goes_wrong (void)
 #define WRAP(name, parameters, arguments)                                                          \
     int __real_##name parameters;                                                                  \
     int __wrap_##name parameters;                                                                  \
-    int __wrap_##name parameters { return s_goes_wrong () ? -1 : __real_##name arguments; }
+    int __wrap_##name parameters                                                                   \
+    {                                                                                              \
+        return s_goes_wrong () ? -1 : __real_##name arguments;                                     \
+    }
 
 // NOLINTBEGIN
 WRAP (renameat, (int a, const char *b, int c, const char *d), (a, b, c, d))
@@ -112,7 +115,8 @@ static int s_save (void)
 static int s_verify (const char *directory, uint64_t *index)
 {
     backup_reader_t *reader = NULL;
-    int rc = backup_reader_open (&(backup_reader_options_t){.directory = directory, .env = &env}, &reader);
+    int rc = backup_reader_open (&(backup_reader_options_t){.directory = directory, .env = &env},
+                                 &reader);
     rc = rc ? rc : backup_reader_check_layout (reader);
     for (size_t i = 0; rc == 0 && i < backup_reader_manifest (reader)->groups_count; i++) {
         rc = backup_reader_verify (reader, &backup_reader_manifest (reader)->groups[i]);
@@ -300,7 +304,8 @@ static bool s_replace_with_fault (int call)
     }
     ck_assert_int_eq (s_save (), 0);
     s_assert_current ();
-    ck_assert (access ("b/.draft", F_OK) && access ("b/.ready", F_OK) && access ("b/.moving", F_OK));
+    ck_assert (access ("b/.draft", F_OK) && access ("b/.ready", F_OK) &&
+               access ("b/.moving", F_OK));
     s_remove ("b");
     return WEXITSTATUS (status) != 0;
 }
@@ -342,7 +347,8 @@ START_TEST (a_directory_in_use_or_of_something_else_is_refused)
 
 START_TEST (every_changed_file_is_noticed)
 {
-    static const char *const files[] = {"b/manifest.json", "b/cluster.catalog", "b/group-2.snapshot"};
+    static const char *const files[] = {"b/manifest.json", "b/cluster.catalog",
+                                        "b/group-2.snapshot"};
     struct stat status;
     fake_cluster_mount (&cluster, 2, "m", 3);
     ck_assert_int_eq (s_save (), 0);
@@ -375,7 +381,8 @@ START_TEST (a_manifest_of_a_newer_version_is_not_called_damaged)
 {
     static const char text[] = "{\"format\": \"dongting-backup\", \"version\": 2}";
     backup_why_t why;
-    ck_assert_int_eq (backup_manifest_read (&saved, text, strlen (text), &why), DT_ERR_NEWER_FORMAT);
+    ck_assert_int_eq (backup_manifest_read (&saved, text, strlen (text), &why),
+                      DT_ERR_NEWER_FORMAT);
 }
 
 // --- encryption ----------------------------------------------------------------------------------

@@ -73,10 +73,10 @@ static void s_show_whole (dtctl_t *self, const backup_manifest_t *manifest)
 {
     char started[DT_CALENDAR_BYTES];
     dt_calendar_write (manifest->started_ms, started);
-    dtctl_output_simple (self->out, "complete: %zu group%s of cluster %" PRIu64 ", begun at %.*s%s\n",
-                         manifest->groups_count, manifest->groups_count == 1 ? "" : "s",
-                         manifest->cluster_id, DT_CALENDAR_BYTES, started,
-                         manifest->recipients_count ? ", encrypted" : "");
+    dtctl_output_simple (
+        self->out, "complete: %zu group%s of cluster %" PRIu64 ", begun at %.*s%s\n",
+        manifest->groups_count, manifest->groups_count == 1 ? "" : "s", manifest->cluster_id,
+        DT_CALENDAR_BYTES, started, manifest->recipients_count ? ", encrypted" : "");
     if (manifest->groups_count > 1) {
         dtctl_output_simple (self->out,
                              "the groups were saved one after another, not at the same instant\n");
@@ -220,9 +220,10 @@ int dtctl_backup_verify (dtctl_t *self, const char *action, const char *director
                         directory);
     }
     if (rc == 0 && backup_reader_is_locked (reader)) {
-        dtctl_complain ("note: the backup is encrypted, so only its completeness and checksums were "
-                        "checked. To decrypt and load the groups, and to check their digests and "
-                        "mount points, add --decrypt-with FILE");
+        dtctl_complain (
+            "note: the backup is encrypted, so only its completeness and checksums were "
+            "checked. To decrypt and load the groups, and to check their digests and "
+            "mount points, add --decrypt-with FILE");
     }
     backup_reader_close (&reader);
     return rc;

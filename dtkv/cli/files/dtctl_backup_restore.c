@@ -92,8 +92,9 @@ static int s_find_saved_group (const s_job_t *self, const s_tree_t *tree, s_piec
     }
     // Each mount point that resolves is deeper than the one before, so the loop ends.
     const dtkv_mount_t *mount;
-    while (piece->from.bytes > 0 && (mount = dtkv_mounts_above (&piece->saved->mounts,
-                                                                piece->from.data, piece->from.bytes))) {
+    while (
+        piece->from.bytes > 0 &&
+        (mount = dtkv_mounts_above (&piece->saved->mounts, piece->from.data, piece->from.bytes))) {
         if (mount->group == 0) {
             return s_refuse (self, DTCTL_EXIT_NOT_FOUND, s_bytes (&piece->from),
                              "had left that group when the backup was taken");
@@ -145,7 +146,8 @@ static int s_list_mounts (const s_job_t *self, const s_piece_t *piece, backup_gr
             (void) backup_group_add_mount (live, item.name.data, item.name.bytes, group);
         }
     }
-    bool is_no_directory = code == DT_NOT_FOUND || code == DT_VALUE_EXISTS || code == DT_PARENT_NOT_DIR;
+    bool is_no_directory =
+        code == DT_NOT_FOUND || code == DT_VALUE_EXISTS || code == DT_PARENT_NOT_DIR;
     int rc = dt_list_done (list) || is_no_directory
                  ? 0
                  : dtctl_fail (self->action, s_bytes (&piece->to), code, dt_list_result (list));

@@ -49,9 +49,10 @@ static int s_compare (dtctl_restore_t *self)
         while (!dtctl_interrupted () && (code = dt_list_next (list, &item)) == DT_SUCCESS) {
             dtctl_restore_plan_take (self->plan, item.name, &item.node);
         }
-        rc = dtctl_interrupted ()  ? DTCTL_EXIT_SIGNAL
-             : dt_list_done (list) ? 0
-                                   : dtctl_fail (self->action, self->to, code, dt_list_result (list));
+        rc = dtctl_interrupted () ? DTCTL_EXIT_SIGNAL
+             : dt_list_done (list)
+                 ? 0
+                 : dtctl_fail (self->action, self->to, code, dt_list_result (list));
         dt_list_close (&list);
     }
     dtctl_restore_plan_end (self->plan);

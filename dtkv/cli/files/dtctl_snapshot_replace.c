@@ -66,10 +66,10 @@ static int s_keep (const char *path, const char *name, const char *reason)
 
 static int s_refuse (const char *name, const backup_group_t *old, const backup_group_t *fresh)
 {
-    dtctl_complain (
-        "snapshot save: %s is not replaced: it holds group %" PRIu32 " of cluster %" PRIu64
-        " at index %" PRIu64 ", but the group is now only at index %" PRIu64,
-        name, old->id, old->cluster_id, old->index, fresh->index);
+    dtctl_complain ("snapshot save: %s is not replaced: it holds group %" PRIu32
+                    " of cluster %" PRIu64 " at index %" PRIu64
+                    ", but the group is now only at index %" PRIu64,
+                    name, old->id, old->cluster_id, old->index, fresh->index);
     dtctl_complain ("snapshot save: the cluster has lost writes, for example because a majority of "
                     "its nodes restarted with empty disks, so you may need the old backup. To save "
                     "the current data, choose another file or remove the old one");

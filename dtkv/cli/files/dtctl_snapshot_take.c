@@ -21,7 +21,8 @@ typedef struct {
     dtctl_t *ctl;
     const char *action; // For messages.
     bool is_backup;
-    backup_why_t *why; // Takes the reason of a failure that another node might not have; may be NULL.
+    backup_why_t
+        *why; // Takes the reason of a failure that another node might not have; may be NULL.
 } s_request_t;
 
 static int s_refuse_old (const s_request_t *request, const char *cause)
@@ -181,7 +182,8 @@ static int s_find_index_to_reach (const s_request_t *request, uint64_t *index)
         rc = rc ? rc : dtctl_snapshot_fail (request->action, code, result, request->why);
         rc = rc ? rc : DTCTL_EXIT_ERROR;
     } else if (!s_node_checks_backups (self) || self->read_mode == DT_READ_STALE) {
-        rc = s_refuse_old (request, "dtctl cannot check that the node is up to date, because the group's "
+        rc = s_refuse_old (request,
+                           "dtctl cannot check that the node is up to date, because the group's "
                            "state machine has no read request that reports its index");
     }
     dt_result_free (&result);
@@ -278,7 +280,8 @@ int dtctl_snapshot_take (dtctl_t *self, backup_taken_t *taken)
     return s_take (&(s_request_t){.ctl = self, .action = "snapshot take"}, false, taken);
 }
 
-int dtctl_snapshot_take_for_backup (dtctl_t *self, const char *action, backup_taken_t *taken, backup_why_t *why)
+int dtctl_snapshot_take_for_backup (dtctl_t *self, const char *action, backup_taken_t *taken,
+                                    backup_why_t *why)
 {
     const s_request_t *request = &(s_request_t){self, action, true, why};
     uint64_t index = 0;

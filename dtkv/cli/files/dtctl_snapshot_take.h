@@ -20,6 +20,7 @@ int dtctl_snapshot_take_for_backup (dtctl_t *self, const char *action, backup_ta
                                     backup_why_t *why);
 
 // Explain a failed request in the same way. Returns the exit code.
-int dtctl_snapshot_fail (const char *action, int code, const dt_result_t *result, backup_why_t *why);
+int dtctl_snapshot_fail (const char *action, int code, const dt_result_t *result,
+                         backup_why_t *why);
 
 #endif // DTCTL_SNAPSHOT_TAKE_H

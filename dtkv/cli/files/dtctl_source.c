@@ -106,7 +106,8 @@ static dt_client_t *s_client (dtctl_source_t *self, uint32_t node_id)
     options.endpoints = node->service;
     options.name = "dtctl backup";
     options.connect_timeout_ms = self->ctl->timeout_ms;
-    if (dtctl_open (&self->ctl->secret, &member.client, &options, error, sizeof error) != DT_SUCCESS) {
+    if (dtctl_open (&self->ctl->secret, &member.client, &options, error, sizeof error) !=
+        DT_SUCCESS) {
         member.client = NULL;
     }
     dt_buffer_append (&self->members, &member, sizeof member);
