@@ -3,6 +3,7 @@
 import json
 import os
 import shutil
+import subprocess
 from pathlib import Path
 from typing import Any
 
@@ -232,6 +233,19 @@ def test_an_encrypted_backup_shows_no_path_and_no_value(workspace: Workspace) ->
     check_equal(ran.text, "HIDDENVALUE")
     os.truncate(folder / "group-104.snapshot.enc", 100)
     _offline(workspace, *verify, code=9)
+
+
+def test_the_state_machine_of_an_application_is_saved_but_not_loaded(workspace: Workspace) -> None:
+    endpoint = f"tcp://127.0.0.1:{lib.free_ports(1)[0]}"
+    serve = [workspace.program("demos/queue/dtqueue"), "serve", "--service", endpoint]
+    serve += ["--data-dir", workspace.directory("queue")]
+    workspace.processes.append(subprocess.Popen(serve, stderr=subprocess.DEVNULL))
+    folder = Path(workspace.path, "backup")
+    lib.run([workspace.program("dtctl"), "-e", endpoint, "-t", "30s", "backup", "save", folder])
+    record = _offline(workspace, "backup", "verify", str(folder), "-o", "json").record()
+    check_equal(record["result"], "checksum only")
+    said = _restore(workspace.node(start=False), folder, code=1)
+    check("different state machine" in said, said)
 
 
 def test_a_full_disk_leaves_the_earlier_backup(workspace: Workspace) -> None:
