@@ -240,6 +240,11 @@ static int s_save_all (dtctl_source_t *source, const char *folder)
         rc = s_save_groups (source, &source->view.catalog, folder);
         dtctl_source_note_gaps (source);
     }
+    backup_why_t why;
+    if (dtctl_source_lacks_groups (source, &why)) {
+        dtctl_complain ("%s: the backup is not complete: %s", s_save, why.text);
+        rc = rc ? rc : DTCTL_EXIT_UNAVAILABLE;
+    }
     if (rc != 0 && made) {
         (void) rmdir (folder); // stays if a group is in it
     }

@@ -49,10 +49,29 @@ static int s_refresh_view (dtctl_source_t *self, backup_why_t *why)
     return 0;
 }
 
+bool dtctl_source_lacks_groups (const dtctl_source_t *self, backup_why_t *why)
+{
+    const cluster_catalog_t *catalog = &self->view.catalog;
+    for (size_t i = 0; i < catalog->nodes_count; i++) {
+        const cluster_node_t *node = &catalog->nodes[i];
+        if (!node->is_up && node->groups_unlisted > 0) {
+            (void) backup_why (why, 0,
+                               "node %" PRIu32 " hosts groups that the catalog does not list, and "
+                               "it does not answer at its client endpoint",
+                               node->id);
+            return true;
+        }
+    }
+    return false;
+}
+
 static int s_survey (void *context, cluster_catalog_t *catalog, backup_why_t *why)
 {
     dtctl_source_t *self = context;
     int rc = s_refresh_view (self, why);
+    if (rc == 0 && dtctl_source_lacks_groups (self, why)) {
+        rc = DT_ERR_NOT_READY;
+    }
     if (rc == 0) {
         cluster_catalog_copy (catalog, &self->view.catalog);
     }

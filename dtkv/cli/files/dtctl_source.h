@@ -26,6 +26,9 @@ void dtctl_source_deinit (dtctl_source_t *self);
 // Fill `view`. Returns 0, or an exit code after complaining.
 int dtctl_source_survey (dtctl_source_t *self);
 
+// Whether the last survey has certainly missed groups, whose ids are not known. *why then says so.
+bool dtctl_source_lacks_groups (const dtctl_source_t *self, backup_why_t *why);
+
 // Print a note if a node that did not answer the last survey could hide a group.
 void dtctl_source_note_gaps (const dtctl_source_t *self);
 
