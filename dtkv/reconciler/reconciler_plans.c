@@ -58,7 +58,7 @@ static reconciler_run_t *s_run (reconciler_plans_t *self, uint64_t id)
     }
     dt_assert (unused);
     cluster_steps_deinit (&unused->agenda);
-    *unused = (reconciler_run_t){.id = id, .reason_ns = fiber_now_ns ()};
+    *unused = (reconciler_run_t){.id = id, .reported_ns = fiber_now_ns ()};
     return unused;
 }
 
@@ -255,8 +255,8 @@ static uint64_t s_take_over (reconciler_plans_t *self)
         if (!cluster_plan_has_ended (plan) && plan->state != CLUSTER_PLAN_QUEUED) {
             id = plan->id;
             dt_log_info (self->port->env, "plans",
-                         "plan %" PRIu64 ", asked by %s: this node continues it after %u steps", id,
-                         plan->asked_by, plan->steps_done);
+                         "plan %" PRIu64 ", asked by %s: this node continues it (steps done: %u)",
+                         id, plan->asked_by, plan->steps_done);
         }
     }
     if (dt_planted (DT_PLANTED_STEPS_FORGOTTEN)) {

@@ -42,6 +42,7 @@ typedef struct {
     char waits_for[CLUSTER_TEXT_BYTES]; // Why it starts no step; empty if it does not wait.
     char reason[CLUSTER_TEXT_BYTES];    // What its message is to say that it waits for.
     int64_t reason_ns;                  // Since when that has been the reason.
+    int64_t reported_ns;                // When its message last gave the reason of the moment.
     int64_t warned_ns;                  // When that was last logged.
 } reconciler_run_t;
 

@@ -67,8 +67,8 @@ static void s_log_state (const reconciler_plans_t *self, uint64_t plan_id)
     const cluster_plan_t *plan = cluster_catalog_plan (reconciler_plans_view (self), plan_id);
     if (plan) {
         dt_log (self->port->env, plan->has_failed ? DT_LOG_WARN : DT_LOG_INFO, "plans",
-                "plan %" PRIu64 ", asked by %s: %s, with %u steps done%s%s", plan->id,
-                plan->asked_by, cluster_plan_state_name (plan->state), plan->steps_done,
+                "plan %" PRIu64 ", asked by %s: %s (steps done: %u)%s%s", plan->id, plan->asked_by,
+                cluster_plan_state_name (plan->state), plan->steps_done,
                 plan->message[0] ? ": " : "", plan->message);
     }
 }
@@ -167,6 +167,16 @@ static void s_reactivate (cluster_catalog_t *draft, cluster_node_t *node)
     node->was_added = node->was_added || !s_has_replicas (draft, node->id);
 }
 
+// The other nodes refuse the key of a removed node, so nothing can be deleted there any more.
+static void s_remove_node (cluster_catalog_t *draft, cluster_node_t *node)
+{
+    node->state = CLUSTER_NODE_REMOVED;
+    cluster_ids_remove (&draft->group.leftovers, node->id);
+    for (size_t i = 0; i < draft->groups_count; i++) {
+        cluster_ids_remove (&draft->groups[i].leftovers, node->id);
+    }
+}
+
 static bool s_edit_end (void *context, cluster_catalog_t *draft)
 {
     s_edit_t *edit = context;
@@ -188,7 +198,7 @@ static bool s_edit_end (void *context, cluster_catalog_t *draft)
         plan->state = CLUSTER_PLAN_DONE;
         plan->steps_total = plan->steps_done;
         if (node && plan->goal.kind != CLUSTER_PLAN_DRAIN) {
-            node->state = CLUSTER_NODE_REMOVED;
+            s_remove_node (draft, node);
         } else if (is_draining) {
             node->state = CLUSTER_NODE_DRAINED;
         }
@@ -251,19 +261,23 @@ int reconciler_plans_report (reconciler_plans_t *self, reconciler_run_t *run, co
         run->warned_ns = now_ns;
     }
     const cluster_plan_t *plan = cluster_catalog_plan (reconciler_plans_view (self), run->id);
-    if (!plan || cluster_plan_has_ended (plan) || now_ns - run->reason_ns < REPORT_AFTER_NS) {
+    if (!plan || cluster_plan_has_ended (plan)) {
         return 0;
     }
+    // A busy plan has a new reason every moment. None is reported, but an old one must not stay.
+    reason = now_ns - run->reason_ns < REPORT_AFTER_NS ? "" : run->reason;
     // The intervals double, so a long wait is neither silent nor fills the log.
     int64_t interval_ns = WARN_AFTER_NS + run->warned_ns - run->reason_ns;
-    if (run->reason[0] && plan->state != CLUSTER_PLAN_QUEUED &&
-        now_ns - run->warned_ns >= interval_ns) {
+    if (*reason && plan->state != CLUSTER_PLAN_QUEUED && now_ns - run->warned_ns >= interval_ns) {
         run->warned_ns = now_ns;
         dt_log_warn (self->port->env, "plans", "plan %" PRIu64 ", asked by %s: %s", plan->id,
                      plan->asked_by, plan->message);
     }
     if (s_is_reported (plan, run->reason)) {
+        run->reported_ns = now_ns;
+    }
+    if (now_ns - run->reported_ns < REPORT_AFTER_NS / 2 || s_is_reported (plan, reason)) {
         return 0;
     }
-    return s_edit (self, s_edit_report, &(s_edit_t){.plan_id = run->id, .text = run->reason});
+    return s_edit (self, s_edit_report, &(s_edit_t){.plan_id = run->id, .text = reason});
 }

@@ -154,8 +154,9 @@ static void s_log_submitted (const reconciler_plans_t *self, const cluster_plan_
                            plan->goal.successor ? " node %u with node %u" : " node %u",
                            plan->goal.node, plan->goal.successor);
     }
-    dt_log_info (self->port->env, "plans", "plan %" PRIu64 ", asked by %s: %s%s, in about %u steps",
-                 plan->id, plan->asked_by, cluster_plan_kind_name (plan->goal.kind), nodes,
+    dt_log_info (self->port->env, "plans",
+                 "plan %" PRIu64 ", asked by %s: %s%s (steps expected: %u)", plan->id,
+                 plan->asked_by, cluster_plan_kind_name (plan->goal.kind), nodes,
                  plan->steps_total);
 }
 

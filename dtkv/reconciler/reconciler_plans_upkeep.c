@@ -52,8 +52,8 @@ static bool s_is_active (const cluster_catalog_t *view, uint32_t node_id)
     return node && node->state == CLUSTER_NODE_ACTIVE;
 }
 
-// A reconciler whose own node is leaving hands over first. Once released commands have taken its last
-// replica, the other nodes no longer trust it, and it could not move anything.
+// A reconciler whose own node is leaving hands over first. An operator who has taken its last
+// replica may switch it off at any moment, and the catalog should not need an election then.
 static bool s_find_handover (const cluster_catalog_t *view, cluster_step_t *step)
 {
     const cluster_group_t *group = &view->group;

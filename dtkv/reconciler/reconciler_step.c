@@ -84,19 +84,6 @@ static bool s_edit_marks (void *context, cluster_catalog_t *draft)
     return true;
 }
 
-static void s_add_leftover (cluster_catalog_t *draft, cluster_group_t *group, uint32_t node_id)
-{
-    // Removed nodes rarely return, so they make way when the set is full.
-    for (uint32_t i = 0; group->leftovers.count == CLUSTER_MEMBERS_MAX && i < CLUSTER_MEMBERS_MAX;
-         i++) {
-        const cluster_node_t *node = cluster_catalog_node (draft, group->leftovers.ids[i]);
-        if (!node || node->state == CLUSTER_NODE_REMOVED) {
-            cluster_ids_remove (&group->leftovers, group->leftovers.ids[i]);
-        }
-    }
-    (void) cluster_ids_add (&group->leftovers, node_id); // Else `dtctl group ls` still shows it.
-}
-
 static bool s_edit_end (void *context, cluster_catalog_t *draft)
 {
     const s_edit_t *edit = context;
@@ -114,8 +101,11 @@ static bool s_edit_end (void *context, cluster_catalog_t *draft)
     }
     *record = (cluster_step_t){0};
     cluster_group_t *group = reconciler_find_group (draft, self->step.group);
-    if (group && edit->leftover != 0 && !dt_planted (DT_PLANTED_LEFTOVER_FORGOTTEN)) {
-        s_add_leftover (draft, group, edit->leftover);
+    const cluster_node_t *node = cluster_catalog_node (draft, edit->leftover);
+    if (group && node && node->state != CLUSTER_NODE_REMOVED &&
+        !dt_planted (DT_PLANTED_LEFTOVER_FORGOTTEN)) {
+        // If the set is full, the replica is left to the operator: `dtctl group ls` shows it.
+        (void) cluster_ids_add (&group->leftovers, node->id);
     }
     return true;
 }

@@ -294,8 +294,19 @@ SCRIPT (a_waiting_plan_says_why_and_lets_its_repair_go_first, 6)
     ck_assert_uint_eq (fake.terms, 2);
     ck_assert_uint_eq (fake.edits, edits);
     ck_assert_uint_eq (fake_finish (fake_start (s_replace (3, 4))), CLUSTER_PLAN_DONE);
+    ck_assert_uint_eq (fake.catalog.groups[0].leftovers.count, 0);
     ck_assert_uint_eq (fake_finish (id), CLUSTER_PLAN_DONE);
     fake_assert_tidy ();
+}
+
+SCRIPT (a_plan_that_gets_on_again_stops_saying_that_it_waits, 9)
+{
+    fake.catalog.settings.moves_max = 1;
+    uint64_t id = s_drain_slowly ();
+    fake.catch_up_ns = FAKE_SECONDS (0.3);
+    FAKE_AWAIT (strstr (fake_plan (id)->message, "node 4 is catching up with group 1"));
+    FAKE_AWAIT (fake_plan (id)->steps_done == 5);
+    ck_assert_str_eq (fake_plan (id)->message, "");
 }
 
 SCRIPT (a_group_without_a_leader_does_not_hold_up_the_others, 4)
@@ -442,6 +453,7 @@ int main (void)
     tcase_add_test (tests, a_target_that_dies_is_replaced_and_cleaned_up_when_it_returns);
     tcase_add_test (tests, only_what_a_plan_has_left_is_deleted);
     tcase_add_test (tests, a_waiting_plan_says_why_and_lets_its_repair_go_first);
+    tcase_add_test (tests, a_plan_that_gets_on_again_stops_saying_that_it_waits);
     tcase_add_test (tests, a_group_without_a_leader_does_not_hold_up_the_others);
     tcase_add_test (tests, a_plan_fails_if_its_steps_never_work);
     tcase_add_test (tests, a_plan_fails_with_the_reason_of_a_node_that_refuses);
