@@ -57,6 +57,14 @@ add_test (NAME e2e_metrics COMMAND ${metrics} --except ${promtool})
 add_test (NAME e2e_metrics_promtool COMMAND ${metrics} ${promtool})
 set_tests_properties (e2e_metrics e2e_metrics_promtool PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
 
+# One function copies large snapshots slowly, so it runs only in the extended suite.
+set (plans ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_plans.py ${CMAKE_BINARY_DIR})
+set (slow_move test_a_move_is_cancelled_overruled_and_resumed_by_another_reconciler)
+add_test (NAME e2e_plans COMMAND ${plans} --except ${slow_move})
+add_test (NAME e2e_plans_slow_move COMMAND ${plans} ${slow_move})
+set_tests_properties (e2e_plans e2e_plans_slow_move PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
+dt_schedule ("^e2e_plans_slow_move$" LABEL extended)
+
 # One short run of each benchmark script. A script that has no function in test_benchmarks.py fails.
 file (GLOB scripts CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR}/scripts ${PROJECT_SOURCE_DIR}/scripts/bench*)
 list (FILTER scripts EXCLUDE REGEX "[.~]")
