@@ -200,9 +200,10 @@ int reconciler_calls_give (reconciler_calls_t *self, uint32_t node_id)
 int reconciler_calls_delete (reconciler_calls_t *self, uint32_t node_id)
 {
     dt_buffer_t body = {0};
-    msgpack_write_array (&body, 2);
+    msgpack_write_array (&body, 3);
     msgpack_write_uint (&body, PROTOCOL_GROUP_DISCARD);
     msgpack_write_uint (&body, self->config.index);
+    msgpack_write_uint (&body, self->config.term);
     reconciler_call_t call = {.node_id = node_id, .operation = PROTOCOL_GROUP_REMOVE};
     int rc = s_send (self, call, "delete its replica of", &body, NULL);
     return rc == DT_ERR_UNKNOWN_GROUP ? 0 : rc;

@@ -563,6 +563,12 @@ void raft_core_status (const raft_core_t *self, raft_status_t *status)
     };
 }
 
+raft_term_t raft_core_last_term (const raft_core_t *self)
+{
+    raft_term_t term = raft_log_last_term (self->log);
+    return term != 0 ? term : self->hard_state.term;
+}
+
 const raft_config_at_t *raft_core_config (const raft_core_t *self)
 {
     return self->configs ? raft_config_stack_latest (self->configs) : NULL;

@@ -228,6 +228,9 @@ int raft_core_judge_level (const raft_core_t *self, uint32_t level, raft_node_id
 // an upgrade. While any member is older, raft_core_judge_level refuses it and names that member.
 uint32_t raft_core_newest_level (const raft_core_t *self);
 
+// The term of the last entry of the log, or the current term if that one is not known.
+raft_term_t raft_core_last_term (const raft_core_t *self);
+
 // What the group was restored from, for the next snapshot; 0: not known (raft_origin.c).
 uint64_t raft_core_origin (const raft_core_t *self);
 

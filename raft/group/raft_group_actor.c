@@ -563,9 +563,10 @@ bool raft_group_ready (const raft_group_t *self)
     return atomic_load (&self->ready);
 }
 
-raft_index_t raft_group_member_index (const raft_group_t *self)
+raft_index_t raft_group_member_index (const raft_group_t *self, raft_term_t *term)
 {
     raft_index_t index = atomic_load (&self->member_index);
+    *term = atomic_load (&self->member_term);
     return index == UINT64_MAX && raft_group_failure (self) != 0 ? 0 : index;
 }
 

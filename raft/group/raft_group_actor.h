@@ -132,7 +132,8 @@ bool raft_group_retired (const raft_group_t *self);
 
 // The index of the latest configuration, if this node is a member of that; otherwise 0. UINT64_MAX
 // while the group recovers. Any thread.
-raft_index_t raft_group_member_index (const raft_group_t *self);
+// *term is that of the log's last entry when that configuration came into force.
+raft_index_t raft_group_member_index (const raft_group_t *self, raft_term_t *term);
 
 // Why the group has failed; 0: it has not. Any thread.
 int raft_group_failure (const raft_group_t *self);

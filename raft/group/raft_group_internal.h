@@ -75,6 +75,7 @@ struct raft_group {
     atomic_bool waits;                              // for other voters, who may not run yet
     atomic_bool retired;                            // this node has no part in the group any more
     atomic_uint_least64_t member_index;             // See raft_group_member_index.
+    atomic_uint_least64_t member_term;              // The same. It is stored before the index.
     bool has_returned;                              // See raft_recovered_t.
     atomic_bool replayed;                           // it has applied what it found committed
     atomic_bool has_entries;                        // and that was something

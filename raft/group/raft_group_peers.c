@@ -221,6 +221,7 @@ void raft_group_new_config (raft_group_t *self, const raft_effect_t *effect)
     self->nodes.items = dt_memdup (config->nodes, config->nodes_count * sizeof config->nodes[0]);
     self->nodes.index = effect->config.index;
     bool is_member = raft_config_is_member (config, self->options.node_id);
+    atomic_store (&self->member_term, raft_core_last_term (self->core));
     atomic_store (&self->member_index, is_member ? effect->config.index : 0);
     raft_group_tell_nodes (self);
     raft_group_tell_members (self);

@@ -271,6 +271,7 @@ static void s_start (raft_group_t *self, const log_writer_opened_t *opened)
         atomic_store (&self->waits,
                       !known || !raft_config_is_sole_voter (&known->config, self->options.node_id));
         bool is_member = known && raft_config_is_member (&known->config, self->options.node_id);
+        atomic_store (&self->member_term, raft_core_last_term (self->core));
         atomic_store (&self->member_index, is_member ? known->index : 0);
         self->has_returned = options.recovered.has_returned;
         s_compare_with_given (self);

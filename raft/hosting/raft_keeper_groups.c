@@ -388,15 +388,20 @@ static int s_take_out (raft_keeper_t *self, uint32_t group_id, const char **text
 
 // A request that was delayed must not delete a replica that has joined the group again since. So the
 // sender names a configuration that does not have this node. 0, or what *text says.
-static int s_may_discard (raft_keeper_t *self, uint32_t group_id, raft_index_t config_index,
+static int s_may_discard (raft_keeper_t *self, const raft_keeper_request_t *request,
                           const char **text)
 {
-    raft_index_t member_index = raft_node_member_index (self->node, group_id);
+    raft_term_t member_term;
+    raft_index_t member_index =
+        raft_node_member_index (self->node, request->asked->group_id, &member_term);
     if (member_index == UINT64_MAX) {
         *text = "the group is recovering; try again soon";
         return DT_ERR_NOT_READY;
     }
-    if (member_index > config_index) {
+    // A deposed leader may have sent this node a configuration that was never committed. No later
+    // leader talks to the node, so only the term shows that this configuration is void.
+    if (member_index > raft_keeper_number (request, 1) &&
+        member_term >= raft_keeper_number (request, 2)) {
         *text = "this node is a member of the group in a newer configuration than the one that the "
                 "request names, so its replica is not discarded";
         return DT_ERR_BAD_CHANGE;
@@ -417,7 +422,7 @@ static void s_remove (raft_keeper_t *self, const raft_keeper_request_t *request)
     int rc = group_catalog_failure (s_catalog (self, group_id));
     bool discards = raft_keeper_number (request, 0) & PROTOCOL_GROUP_DISCARD;
     if (rc == 0 && discards && state != GROUP_REMOVING) {
-        rc = s_may_discard (self, group_id, raft_keeper_number (request, 1), &text);
+        rc = s_may_discard (self, request, &text);
     }
     if (rc == 0 && state != GROUP_REMOVED) {
         rc = s_take_out (self, group_id, &text);

@@ -176,7 +176,7 @@ typedef enum {
 raft_node_group_state_t raft_node_group_state (raft_node_t *self, uint32_t group_id, int *failure);
 
 // See raft_group_member_index; 0 if the group is not open. By the keeper.
-raft_index_t raft_node_member_index (raft_node_t *self, uint32_t group_id);
+raft_index_t raft_node_member_index (raft_node_t *self, uint32_t group_id, raft_term_t *term);
 
 // Tell its groups that there are newer rules, on behalf of an actor that runs.
 void raft_node_pass_on_rules (raft_node_t *self, actor_t *from);

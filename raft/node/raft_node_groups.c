@@ -530,10 +530,11 @@ raft_node_group_state_t raft_node_group_state (raft_node_t *self, uint32_t group
     return raft_group_settled (hosted->group) ? RAFT_NODE_GROUP_FOLLOWS : RAFT_NODE_GROUP_STARTS;
 }
 
-raft_index_t raft_node_member_index (raft_node_t *self, uint32_t group_id)
+raft_index_t raft_node_member_index (raft_node_t *self, uint32_t group_id, raft_term_t *term)
 {
     const raft_hosted_t *hosted = s_find (self, group_id);
-    return hosted ? raft_group_member_index (hosted->group) : 0;
+    *term = 0;
+    return hosted ? raft_group_member_index (hosted->group, term) : 0;
 }
 
 static int s_compare_ids (const void *one, const void *other)

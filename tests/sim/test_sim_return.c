@@ -7,6 +7,7 @@
 #include "base/dt_error.h"
 #include "tests/run_suite.h"
 #include "tests/sim/few_nodes.h"
+#include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_admin.h"
 #include "transport/protocol/protocol_operation.h"
 
@@ -210,6 +211,28 @@ START_TEST (a_discard_keeps_only_the_hard_state_and_spares_a_member)
 }
 END_TEST
 
+static uint32_t s_discard_in_term (uint64_t config_index, uint64_t term)
+{
+    dt_buffer_t body = {0};
+    msgpack_write_array (&body, 3);
+    msgpack_write_uint (&body, PROTOCOL_GROUP_DISCARD);
+    msgpack_write_uint (&body, config_index);
+    msgpack_write_uint (&body, term);
+    return s_ask (3, PROTOCOL_GROUP_REMOVE, body);
+}
+
+START_TEST (a_discard_disregards_a_newer_configuration_of_an_earlier_term)
+{
+    (void) s_move_away (true);
+    uint64_t without = s_status (1).config_index;
+    ck_assert_uint_eq (s_return (3, "12", 0), 0);
+    few_nodes_change (&s_world, GUEST, "12", "3");
+    uint64_t term = s_status (1).hard_state.term;
+    ck_assert_uint_eq (s_discard_in_term (without, term), -DT_ERR_BAD_CHANGE);
+    ck_assert_uint_eq (s_discard_in_term (without, term + 1), 0);
+}
+END_TEST
+
 static void s_restart_after_power_cut (void)
 {
     vfs_sim_crash_at (s_world.nodes[3].disk, 0);
@@ -264,6 +287,7 @@ int main (void)
     tcase_add_test (tcase, a_return_founds_nothing_and_a_check_changes_nothing);
     tcase_add_test (tcase, a_founder_returns_to_a_group_of_its_settings);
     tcase_add_test (tcase, a_discard_keeps_only_the_hard_state_and_spares_a_member);
+    tcase_add_test (tcase, a_discard_disregards_a_newer_configuration_of_an_earlier_term);
     suite_add_tcase (suite, tcase);
     tcase = tcase_create ("power cuts");
     tcase_set_timeout (tcase, 120);

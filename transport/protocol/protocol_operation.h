@@ -103,7 +103,7 @@ typedef enum {
     X (GROUP_ADD,          52, group_add,         NODE,   OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
        "[ [ voter ... ], [ observer ... ], [ [ node, peer, service ] ... ], add-flags ?, settings ?, term ? ]") \
     X (GROUP_REMOVE,       53, group_remove,      NODE,   OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
-       "[ remove-flags ?, config-index ? ]") \
+       "[ remove-flags ?, config-index ?, term ? ]") \
     X (GROUP_LIST,         55, group_list,        NODE,   NONE,    NO,         FIRST,    NONE,    NO,          NO,     NONE,    \
        "[ list-flags ? ]") \
     X (GROUP_RESTART,      58, group_restart,     NODE,   OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
