@@ -155,6 +155,12 @@ static reconciler_decision_t s_check (const cluster_step_t *step, const reconcil
 {
     s_role_t source = s_role (config, step->from);
     s_role_t target = s_role (config, step->to);
+    // `member add` or `member replace` is waiting for a node that is down and is to leave. That
+    // change would never end by itself, so it is called off, and the plan then looks again.
+    const reconciler_member_t *leaver = reconciler_config_member (config, step->from);
+    if (source == ROLE_OBSERVER && leaver->succeeds != 0 && !leaver->is_active) {
+        return s_change_without (config, step->from);
+    }
     if ((step->from != 0 && source == ROLE_NONE) || target == ROLE_VOTER ||
         s_meets_succession (step, config)) {
         return s_overtaken (step);

@@ -162,6 +162,17 @@ START_TEST (undoing_removes_only_the_steps_own_observer)
 }
 END_TEST
 
+START_TEST (a_successor_that_is_down_and_is_to_leave_is_dropped)
+{
+    s_group ("123", "5");
+    s_member (5)->succeeds = 5;
+    ck_assert (s_decide (CLUSTER_STEP_MOVE, 5, 4, 0) == RECONCILER_ACTION_GIVE_UP);
+    s_member (5)->is_active = false;
+    ck_assert (s_decide (CLUSTER_STEP_MOVE, 5, 4, 0) == RECONCILER_ACTION_CHANGE);
+    ck_assert (s_gives ("123", ""));
+}
+END_TEST
+
 START_TEST (an_operators_change_is_never_undone)
 {
     s_group ("1234", ""); // The target was promoted.
@@ -240,6 +251,7 @@ int main (void)
     tcase_add_test (tests, an_only_voter_keeps_its_replica_until_it_has_handed_over);
     tcase_add_test (tests, nothing_follows_from_a_configuration_that_may_not_last);
     tcase_add_test (tests, undoing_removes_only_the_steps_own_observer);
+    tcase_add_test (tests, a_successor_that_is_down_and_is_to_leave_is_dropped);
     tcase_add_test (tests, an_operators_change_is_never_undone);
     tcase_add_test (tests, a_voter_is_added_once_it_has_caught_up);
     tcase_add_test (tests, a_voter_that_is_needed_is_not_removed);
