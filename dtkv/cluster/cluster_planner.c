@@ -24,10 +24,12 @@ static void s_report_unsettled (cluster_model_t *model, bool evens_out)
         if (!is_wanted || !group->is_tree || cluster_model_is_settled (group)) {
             continue;
         }
-        // A node is often added because another has died. Plans run one at a time, so waiting for
-        // the dead node would hold up the plan that removes it.
+        // A node is often added because another has died, so the plan does not wait for that one.
+        // But it must not be done while a group lacks a voter that the operator has asked for.
         const bool is_lasting = group->sick != CLUSTER_NOBODY && model->nodes[group->sick].is_down;
-        const bool waits = model->goal.kind == CLUSTER_PLAN_BALANCE || !is_lasting;
+        const bool must_grow = group->voters_count < model->goal.replicas &&
+                               cluster_model_place (group, model->newcomer) < 0;
+        const bool waits = model->goal.kind == CLUSTER_PLAN_BALANCE || !is_lasting || must_grow;
         cluster_model_report_group (model, waits ? CLUSTER_VERDICT_WAIT : CLUSTER_VERDICT_OK,
                                     group);
     }

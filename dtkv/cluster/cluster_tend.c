@@ -112,11 +112,14 @@ static bool s_tend (cluster_model_t *model)
     if (group->is_changing) {
         return false;
     }
-    for (int place = 0; place < group->voters_count; place++) {
-        const uint16_t node = group->members[place];
-        if (node != unlisted && model->nodes[node].obstacle == CLUSTER_OBSTACLE_UNFIT &&
-            s_evict (model, place)) {
-            return true;
+    // Voters that are not healthy go first, because the group may need the others until then.
+    for (uint32_t is_healthy = 0; is_healthy <= 1; is_healthy++) {
+        for (int place = 0; place < group->voters_count; place++) {
+            const uint16_t node = group->members[place];
+            if ((group->healthy >> place & 1) == is_healthy && node != unlisted &&
+                model->nodes[node].obstacle == CLUSTER_OBSTACLE_UNFIT && s_evict (model, place)) {
+                return true;
+            }
         }
     }
     return s_improve (model);

@@ -199,6 +199,7 @@ START_TEST (dead_node_holds_up_balance_but_not_adding_a_node)
     made_down (&s_catalog, 3);
     EXPECT (BALANCE, WAIT, "", "group 1 is degraded because node 3 is down");
     EXPECT (GOAL (ADD, .node = 4), OK, "", "group 1 is degraded because node 3 is down");
+    EXPECT (GOAL (ADD, .node = 4, .replicas = 4), WAIT, "", "because node 3 is down");
     s_node (3)->is_up = true;
     EXPECT (GOAL (ADD, .node = 4), WAIT, "", "its replica on node 3 has not caught up");
 }

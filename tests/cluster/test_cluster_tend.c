@@ -92,6 +92,15 @@ START_TEST (voter_that_the_quorum_needs_stays)
 }
 END_TEST
 
+START_TEST (dead_voter_leaves_before_a_healthy_one)
+{
+    s_make ("-----", "12345");
+    s_stop (5);
+    s_catalog.nodes[1].state = s_catalog.nodes[4].state = CLUSTER_NODE_DRAINING;
+    ck_assert_str_eq (s_tend (), "9:5>0 9:2>0");
+}
+END_TEST
+
 START_TEST (observer_is_removed_once_its_step_cannot_end)
 {
     s_make ("----", "123");
@@ -136,6 +145,7 @@ int main (void)
     tcase_add_test (tcase, voter_leaves_a_node_that_is_not_active);
     tcase_add_test (tcase, node_that_is_down_keeps_its_voter_until_it_is_drained);
     tcase_add_test (tcase, voter_that_the_quorum_needs_stays);
+    tcase_add_test (tcase, dead_voter_leaves_before_a_healthy_one);
     tcase_add_test (tcase, observer_is_removed_once_its_step_cannot_end);
     tcase_add_test (tcase, tending_ends_in_random_clusters);
     suite_add_tcase (suite, tcase);
