@@ -151,6 +151,12 @@
     X (DONE_WITH_GROUP_LEFT, "done-with-group-left", "a plan is done while one step is left")      \
     X (TOKEN_IGNORED, "token-ignored", "a request that is repeated starts a second plan")          \
     X (STEP_NOT_UNDONE, "step-not-undone", "a step that is given up leaves its observer behind")   \
+    X (OLD_COPY_TAKEN, "old-copy-taken", "a node takes a copy of the catalog that is older")       \
+    X (COPY_NOT_SAVED, "copy-not-saved", "a node saves only its first copy of the catalog")        \
+    X (COPY_SAVED_AT_REST, "copy-saved-at-rest", "a node saves its copy after each poll")          \
+    X (MOUNTS_KEPT, "mounts-kept", "the catalog keeps mount points that were removed")             \
+    X (UNTRUSTED_OBEYED, "untrusted-obeyed", "a node carries out the calls of any other node")     \
+    X (CATALOG_IS_VITAL, "catalog-is-vital", "a node exits when its replica of the catalog fails") \
     X (LEFTOVER_FORGOTTEN, "leftover-forgotten",                                                   \
        "the replica of a node that was down when it was moved is never deleted")                   \
     X (FULL_IS_STALLED, "full-is-stalled",                                                         \

@@ -129,6 +129,7 @@ cluster_actor_t *cluster_actor_new (const cluster_actor_options_t *options,
     self->options = *node;
     self->vfs = node->lanes[0].vfs;
     self->first_group = options->first_group;
+    self->unwrap = options->unwrap;
     cluster_node_t *facts = &self->facts;
     facts->id = node->node_id;
     facts->directory_id = node->directory_id;

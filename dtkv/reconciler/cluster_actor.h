@@ -23,8 +23,10 @@ typedef struct {
     const char *peer; // Where other nodes reach this one. If empty, its groups' configurations say.
     const char *zone;
     bool is_embedded;
-    uint32_t
-        first_group; // The group that holds the root of the tree; 0 if this node does not know.
+    uint32_t first_group; // The group that holds the root of the tree; 0 if it is not known here.
+    // For the simulator, which puts a checker around each state machine: returns the machine that
+    // is inside. May be NULL.
+    dt_machine_t *(*unwrap) (dt_machine_t *machine);
 } cluster_actor_options_t;
 
 // Create the actor, and enter it in `node->cluster`. The other fields of `node` must be complete, with

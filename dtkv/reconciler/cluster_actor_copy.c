@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
+#include "base/dt_planted.h"
 #include "dtkv/reconciler/reconciler.h"
 #include "storage/node/catalog_file.h"
 
@@ -226,6 +227,7 @@ void cluster_actor_run_saver (void *argument)
         int before = rc;
         rc = s_save (self);
         next_ns = fiber_now_ns () + (rc ? SAVE_RETRY_NS : SAVE_PAUSE_NS);
+        next_ns = dt_planted (DT_PLANTED_COPY_NOT_SAVED) ? FIBER_FOREVER : next_ns;
         if (rc != 0 && before == 0) {
             dt_log_warn (self->env, CLUSTER_LOG_PART,
                          "cannot save the file " CATALOG_FILE_NAME " (%s); the node keeps trying",

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
+#include "base/dt_planted.h"
 #include "dtkv/reconciler/reconciler.h"
 #include "transport/protocol/protocol_admin.h"
 #include "transport/protocol/protocol_catalog.h"
@@ -297,6 +298,9 @@ static bool s_follow (cluster_actor_t *self, uint32_t reconciler, const cluster_
         cluster_actor_offer (self, poll->news);
     } else if (poll->news.bytes > 0 && is_same && poll->base == own.version) {
         cluster_actor_update (self, poll->news);
+    }
+    if (dt_planted (DT_PLANTED_COPY_SAVED_AT_REST) && is_same) {
+        cluster_actor_update (self, (msgpack_slice_t){0});
     }
     if (is_news) {
         cluster_actor_relink (self);

@@ -29,6 +29,7 @@ struct cluster_actor {
     raft_node_options_t options; // The node's. Its arrays are not used.
     vfs_t *vfs;
     uint32_t first_group;
+    dt_machine_t *(*unwrap) (dt_machine_t *machine);
     cluster_node_t facts; // What the settings say about this node.
     raft_calls_t *calls;
     raft_node_t *node;

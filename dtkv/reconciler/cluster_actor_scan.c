@@ -228,9 +228,10 @@ static void s_visit_machine (void *argument, const raft_inspected_t *seen)
         return;
     }
     replica->needs_machine = false;
-    S_SET (replica, is_tree, dtkv_machine_is (seen->machine));
+    dt_machine_t *machine = scan->actor->unwrap ? scan->actor->unwrap (seen->machine) : seen->machine;
+    S_SET (replica, is_tree, dtkv_machine_is (machine));
     if (replica->is_tree && !replica->is_hidden) {
-        const dtkv_store_t *store = dtkv_machine_store (seen->machine);
+        const dtkv_store_t *store = dtkv_machine_store (machine);
         s_set_roughly (replica, &replica->bytes, dtkv_store_bytes (store));
         s_read_mounts (replica, &dtkv_store_tree (store)->mounts);
     }

@@ -7,6 +7,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
+#include "base/dt_planted.h"
 #include "dtkv/cluster/cluster_wire_parts.h"
 
 // One node's word on a group.
@@ -277,7 +278,8 @@ static void s_fold_mounts (cluster_catalog_t *catalog, const cluster_replica_t *
     size_t kept = 0;
     for (size_t i = 0; i < catalog->mounts_count; i++) {
         const cluster_group_t *parent = cluster_catalog_group (catalog, catalog->mounts[i].parent);
-        if (parent && !mounters[parent - catalog->groups]) {
+        if (parent &&
+            (!mounters[parent - catalog->groups] || dt_planted (DT_PLANTED_MOUNTS_KEPT))) {
             catalog->mounts[kept++] = catalog->mounts[i];
         } else {
             free (catalog->mounts[i].path);

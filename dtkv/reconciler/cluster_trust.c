@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
+#include "base/dt_planted.h"
 
 cluster_stamp_t cluster_stamp_of (const cluster_catalog_t *catalog)
 {
@@ -18,6 +19,9 @@ bool cluster_stamp_is_same_catalog (const cluster_stamp_t *self, const cluster_s
 
 bool cluster_stamp_supersedes (const cluster_stamp_t *offered, const cluster_stamp_t *own)
 {
+    if (dt_planted (DT_PLANTED_OLD_COPY_TAKEN) && cluster_stamp_is_same_catalog (offered, own)) {
+        return offered->version != own->version;
+    }
     return offered->generation > own->generation ||
            (cluster_stamp_is_same_catalog (offered, own) && offered->version > own->version);
 }

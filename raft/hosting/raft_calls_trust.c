@@ -6,6 +6,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "base/dt_planted.h"
 #include "raft/hosting/raft_calls_internal.h"
 
 void raft_calls_set_nodes (raft_calls_t *self, const raft_call_node_t *nodes, size_t count)
@@ -90,7 +91,7 @@ static bool s_is_lower (raft_call_epoch_t one, raft_call_epoch_t other)
 bool raft_calls_admit (raft_calls_t *self, const raft_call_sender_t *sender, bool is_message,
                        raft_call_epoch_t epoch, raft_call_reply_t *reply)
 {
-    if (!is_message && !sender->is_trusted) {
+    if (!is_message && !sender->is_trusted && !dt_planted (DT_PLANTED_UNTRUSTED_OBEYED)) {
         raft_calls_refuse (reply, DT_ERR_DENIED,
                            "the receiving node does not trust the calling node: it does not know "
                            "that node's id, data directory and node key as those of a member");

@@ -10,6 +10,7 @@
 #include "base/dt_env_muted.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "base/dt_planted.h"
 #include "raft/node/raft_node_internal.h"
 
 #define STOP_NAP_US 200
@@ -210,7 +211,8 @@ int raft_node_failure (raft_node_t *self)
     int rc = 0;
     pthread_mutex_lock (&self->lock);
     for (size_t i = 0; rc == 0 && i < self->groups_count; i++) {
-        rc = self->groups[i]->is_hidden ? 0 : raft_group_failure (self->groups[i]->group);
+        bool is_spared = self->groups[i]->is_hidden && !dt_planted (DT_PLANTED_CATALOG_IS_VITAL);
+        rc = is_spared ? 0 : raft_group_failure (self->groups[i]->group);
     }
     pthread_mutex_unlock (&self->lock);
     return rc;
@@ -526,4 +528,9 @@ const raft_core_t *raft_node_core (const raft_node_t *self, uint32_t group_id)
         }
     }
     return NULL;
+}
+
+raft_calls_t *raft_node_calls (const raft_node_t *self)
+{
+    return self->calls;
 }

@@ -246,4 +246,7 @@ void raft_node_destroy (raft_node_t **self_p);
 // not recovered yet.
 const raft_core_t *raft_node_core (const raft_node_t *self, uint32_t group_id);
 
+// The node's calls, for the simulator. NULL if it has no cluster actor.
+raft_calls_t *raft_node_calls (const raft_node_t *self);
+
 #endif // RAFT_NODE_H

@@ -33,6 +33,26 @@ dt_library (dt_sim_cluster
 dt_program (dtsim_cluster SOURCES dtsim_cluster.c LINK dt_sim_cluster)
 add_test (NAME dtsim_cluster_sample COMMAND dtsim_cluster --seeds 30)
 
+# The same with the cluster actor, and an operator who uses plans.
+dt_library (dt_sim_plans
+    SOURCES sim_plans.c sim_plans_ask.c sim_plans_catalog.c sim_plans_faults.c sim_plans_groups.c sim_plans_hand.c
+            sim_plans_operator.c sim_plans_order.c
+    LINK dt_sim_cluster)
+dt_program (dtsim_plans SOURCES dtsim_plans.c LINK dt_sim_plans)
+set (planted cluster_actor_copy.c cluster_actor_greet.c cluster_fold.c cluster_trust.c reconciler_plans.c
+             reconciler_plans_life.c reconciler_plans_requests.c reconciler_plans_turn.c reconciler_step.c
+             reconciler_step_rules.c)
+list (TRANSFORM planted PREPEND ${PROJECT_SOURCE_DIR}/dtkv/reconciler/)
+dt_program (dtsim_plans_planted
+    SOURCES dtsim_plans.c sim_main.c sim_planted.c ${planted}
+            ${PROJECT_SOURCE_DIR}/raft/hosting/raft_calls_trust.c
+            ${PROJECT_SOURCE_DIR}/raft/node/raft_node.c
+    LINK dt_sim_plans)
+target_compile_definitions (dtsim_plans_planted PRIVATE DT_PLANTED_BUGS)
+
+# The size and the speed of a large cluster.
+dt_program (dtsim_scale SOURCES dtsim_scale.c LINK dt_sim)
+
 # A cluster with access rules.
 dt_library (dt_sim_access SOURCES sim_access.c sim_access_judge.c sim_restore.c LINK dt_sim_world)
 dt_program (dtsim_access SOURCES dtsim_access.c LINK dt_sim_access)
@@ -80,6 +100,9 @@ foreach (program dtsim dtsim_cluster)
               COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/two_processes.sh $<TARGET_FILE:${program}> 20)
 endforeach ()
 
+add_test (NAME dtsim_plans_sample COMMAND dtsim_plans --seeds 4)
+add_test (NAME dtsim_plans_many COMMAND dtsim_plans --once --from 5 --seeds 60)
+add_test (NAME dtsim_scale_small COMMAND dtsim_scale 9 30)
 add_test (NAME dtsim_access_sample COMMAND dtsim_access --once --seeds 40)
 # Seed 18: a node without an address at its hubs was not answered for three seconds after a restart.
 add_test (NAME dtsim_access_regression_18 COMMAND dtsim_access --seed 18)
@@ -112,6 +135,11 @@ endfunction ()
 foreach (bug unknown-rules-are-none rules-forgotten rules-asked-once seeds-not-asked)
     sim_planted (dtsim_access ${bug})
 endforeach ()
+foreach (bug source-removed-early steps-forgotten plan-forgotten done-with-group-left token-ignored step-not-undone
+             leftover-forgotten old-copy-taken copy-not-saved copy-saved-at-rest mounts-kept untrusted-obeyed
+             catalog-is-vital)
+    sim_planted (dtsim_plans ${bug})
+endforeach ()
 foreach (bug ack-before-sync skip-directory-sync no-crc-chain retry-sync snapshot-without-sessions
              no-noop truncate-on-stale-append commit-uncapped vote-before-durable no-stickiness
              config-not-rolled-back settings-dropped stranger-not-told lease-while-asleep promise-shared
@@ -133,5 +161,5 @@ foreach (bug ack-before-sync skip-directory-sync no-crc-chain rot-cut-off retry-
 endforeach ()
 
 dt_schedule ("^dtsim_" LABEL simulation)
-dt_schedule ("planted|shrinks" LABEL extended)
+dt_schedule ("planted|shrinks|_many$" LABEL extended)
 dt_schedule ("_sample$|_in_two_processes$" COST 10)

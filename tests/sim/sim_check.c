@@ -568,6 +568,11 @@ dt_machine_t *sim_check_wrap (void *argument, dt_machine_t *inner)
     return &self->machine;
 }
 
+dt_machine_t *sim_check_unwrap (dt_machine_t *machine)
+{
+    return machine->ops == &s_ops ? ((s_tap_t *) machine)->inner : machine;
+}
+
 // --- replies -------------------------------------------------------------------------------------
 
 static void s_check_read (sim_check_t *self, const protocol_request_t *request,

@@ -37,6 +37,9 @@ void sim_check_destroy (sim_check_t **self_p);
 // For sim_node_options_t; argument is the checker.
 dt_machine_t *sim_check_wrap (void *argument, dt_machine_t *inner);
 
+// The machine inside one that was made so. Any other machine is returned as it is.
+dt_machine_t *sim_check_unwrap (dt_machine_t *machine);
+
 // Tell a machine made so who asks next. For sim_node_options_t.
 void sim_check_tell_who (dt_machine_t *machine, uint64_t who);
 

@@ -13,11 +13,15 @@
 #include "dtkv/node/node_groups.h"
 #include "dtkv/node/node_machine.h"
 #include "dtkv/node/node_rules.h"
+#include "raft/hosting/raft_calls_actor.h"
 #include "raft/node/raft_node.h"
 #include "storage/node/data_dir.h"
 #include "storage/node/hidden_groups.h"
 #include "storage/vfs/vfs_bounded.h"
 #include "transport/net/net_crowd.h"
+#include "transport/protocol/protocol_catalog.h"
+
+#define CALL_NS INT64_C (1000000000)
 
 enum {
     TURNS_MAX = 200000,
@@ -43,6 +47,7 @@ struct sim_node {
     peer_port_t *peer_port;                   // owned by the node; NULL: there are no others
     raft_node_t *node;                        // NULL: the data directory could not be opened
     dt_machine_t *inner[SIM_NODE_GROUPS_MAX]; // the stores' machines; owned by the node
+    cluster_actor_t *cluster;                 // NULL: it has none
     int failure;                              // why, or the error an actor died of
     bool stopping;                            // see sim_node_stop_begin
 };
@@ -62,7 +67,7 @@ static int s_open_data_dir (sim_node_t *self)
     rc = rc ? rc
             : node_groups_load (&self->groups, vfs_sim_vfs (self->mount), self->options.env,
                                 &self->config, self->options.cluster_id);
-    if (rc == 0 && self->options.has_hidden_groups) {
+    if (rc == 0 && (self->options.has_hidden_groups || self->options.has_cluster_actor)) {
         self->groups.hidden = hidden_groups_load (vfs_sim_vfs (self->mount), self->options.env,
                                                   data_dir_identity (self->data_dir));
     }
@@ -87,11 +92,12 @@ static void s_set_config (sim_node_t *self)
     }
 }
 
+// groups_count if the options do not name the group.
 static size_t s_place (const sim_node_t *self, uint32_t group_id)
 {
     size_t place = 0;
-    while (self->options.groups[place].group_id != group_id) {
-        dt_assert (++place < self->options.groups_count);
+    while (place < self->options.groups_count && self->options.groups[place].group_id != group_id) {
+        place++;
     }
     return place;
 }
@@ -102,17 +108,21 @@ static dt_machine_t *s_new_machine (void *argument, uint32_t group_id,
     (void) settings; // all groups keep trees
     sim_node_t *self = argument;
     size_t place = s_place (self, group_id);
-    const sim_node_group_t *wanted = &self->options.groups[place];
     dtkv_store_options_t store = self->options.store;
     store.group_id = group_id;
     dt_machine_t *machine = dtkv_machine_new (&store);
-    self->inner[place] = machine;
     dtkv_machine_count_memory (machine, &self->memory);
     dtkv_machine_heed (machine, self->rules);
     if (self->options.store.history_bytes_max) {
         dtkv_machine_let_watch (machine, &(dtkv_watches_options_t){.watches_max = WATCHES_MAX,
                                                                    .streams_max = STREAMS_MAX});
     }
+    if (place == self->options.groups_count) {
+        dt_assert (self->options.has_cluster_actor);
+        return machine;
+    }
+    const sim_node_group_t *wanted = &self->options.groups[place];
+    self->inner[place] = machine;
     return wanted->wrap ? wanted->wrap (wanted->wrap_argument, machine) : machine;
 }
 
@@ -175,6 +185,17 @@ static sim_port_t *s_new_port (const sim_node_t *self)
     return port;
 }
 
+static void s_add_cluster_actor (sim_node_t *self, raft_node_options_t *options)
+{
+    options->default_group = 1;
+    options->founds_no_group = self->config.groups_count == 0;
+    const cluster_actor_options_t actor = {.peer = self->options.endpoint,
+                                           .zone = self->options.zone,
+                                           .unwrap = self->options.unwrap,
+                                           .first_group = self->config.join ? 0 : 1};
+    self->cluster = cluster_actor_new (&actor, options);
+}
+
 static void s_start_node (sim_node_t *self)
 {
     self->rules = node_rules_new_board (&self->config, &self->groups);
@@ -198,7 +219,7 @@ static void s_start_node (sim_node_t *self)
         self->peer_port =
             sim_net_open (self->options.net, self->options.node_id, self->options.endpoint);
     }
-    raft_node_group_t groups[SIM_NODE_GROUPS_MAX];
+    raft_node_group_t *groups = dt_zalloc (self->groups.count + 1, sizeof *groups);
     s_make_groups (self, groups);
     uint32_t key = self->peer_port && self->peer_port->closed ? self->options.node_id : 0;
     raft_node_options_t options = {
@@ -232,6 +253,7 @@ static void s_start_node (sim_node_t *self)
         .hidden = self->groups.hidden,
         .new_hidden_machine = node_machine_new_hidden,
         .contacts = self->options.contacts,
+        .service = self->options.service,
         .data_name = "sim",
         .level = dtkv_request_level,
         .new_machine = s_new_machine,
@@ -244,7 +266,11 @@ static void s_start_node (sim_node_t *self)
     dtkv_machine_limits (&self->options.store.limits, &options.limits);
     options.limits.frame_bytes_max = PROTOCOL_FRAME_BYTES_MAX;
     options.limits.in_flight_max = self->options.in_flight_max;
+    if (self->options.has_cluster_actor) {
+        s_add_cluster_actor (self, &options);
+    }
     self->node = raft_node_new (&options);
+    free (groups);
     for (size_t i = 0; self->reserve && i < LANES_MAX; i++) {
         vfs_bounded_on_full (self->few[i], raft_node_make_room, self->node);
     }
@@ -325,12 +351,70 @@ sim_port_t *sim_node_port (sim_node_t *self)
 
 const dtkv_store_t *sim_node_store (sim_node_t *self, uint32_t group_id)
 {
-    return dtkv_machine_store (self->inner[s_place (self, group_id)]);
+    size_t place = s_place (self, group_id);
+    dt_assert (place < self->options.groups_count);
+    return dtkv_machine_store (self->inner[place]);
 }
 
 const raft_core_t *sim_node_core (sim_node_t *self, uint32_t group_id)
 {
     return raft_node_core (self->node, group_id);
+}
+
+bool sim_node_hosts (const sim_node_t *self, uint32_t group_id)
+{
+    const group_catalog_t *list =
+        protocol_is_catalog_group (group_id) ? self->groups.hidden : self->groups.catalog;
+    const group_entry_t *entry = list ? group_catalog_find (list, group_id) : NULL;
+    return entry && entry->state != GROUP_REMOVING && entry->state != GROUP_REMOVED;
+}
+
+bool sim_node_list_has_failed (const sim_node_t *self)
+{
+    return group_catalog_failure (self->groups.catalog) != 0 ||
+           (self->groups.hidden && group_catalog_failure (self->groups.hidden) != 0);
+}
+
+cluster_actor_t *sim_node_cluster_actor (sim_node_t *self)
+{
+    dt_assert (self->cluster);
+    return self->cluster;
+}
+
+typedef struct {
+    raft_calls_t *calls;
+    raft_call_t call;
+    sim_node_call_fn *fn;
+    void *argument;
+} s_call_t;
+
+static void s_call (void *argument)
+{
+    s_call_t *job = argument;
+    raft_call_reply_t reply = {0};
+    job->call.deadline_ns = fiber_now_ns () + CALL_NS;
+    if (raft_calls_request (job->calls, &job->call, &reply) == 0) {
+        job->fn (job->argument, &job->call, &reply);
+    }
+    dt_buffer_deinit (&reply.body);
+    free (job);
+}
+
+static void s_start_call (void *argument)
+{
+    s_call_t *job = argument;
+    if (!fiber_start (actor_group (raft_calls_actor (job->calls)), "call", s_call, job, NULL)) {
+        free (job);
+    }
+}
+
+void sim_node_call (sim_node_t *self, const raft_call_t *call, sim_node_call_fn *fn, void *argument)
+{
+    s_call_t *job = dt_malloc (sizeof *job);
+    *job = (s_call_t){raft_node_calls (self->node), *call, fn, argument};
+    if (fiber_group_post (actor_group (raft_calls_actor (job->calls)), s_start_call, job) != 0) {
+        free (job);
+    }
 }
 
 void sim_node_stop_begin (sim_node_t *self)
@@ -380,6 +464,7 @@ static void s_wind_down (sim_node_t **self_p)
             dt_assert (turns++ < TURNS_MAX);
         }
         actor_system_join (self->system);
+        cluster_actor_destroy (&self->cluster);
         raft_node_destroy (&self->node);
         actor_system_destroy (&self->system);
     }

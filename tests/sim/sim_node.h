@@ -11,6 +11,7 @@
 #include "actors/fiber/fiber_dispatcher.h"
 #include "base/dt_env.h"
 #include "dtkv/core/dtkv_store.h"
+#include "dtkv/reconciler/cluster_actor.h"
 #include "raft/core/raft_core.h"
 #include "raft/hosting/raft_calls.h"
 #include "raft/machine/dt_machine.h"
@@ -73,6 +74,12 @@ typedef struct {
     uint64_t (*who) (uint32_t client);                      // what connections prove; NULL: nothing
     void (*tell_who) (dt_machine_t *machine, uint64_t who); // before each request; may be NULL
     bool has_hidden_groups; // It may host the cluster's catalog.
+    // It runs the cluster actor and may host the catalog, as dtd does. It also hosts groups that
+    // are not among `groups`. Its default group is 1.
+    bool has_cluster_actor;
+    dt_machine_t *(*unwrap) (dt_machine_t *machine); // See cluster_actor_options_t.
+    const char *zone;    // Borrowed; NULL if it has none.
+    const char *service; // Borrowed: where clients are told that they reach it. May be NULL.
     raft_calls_service_t cluster; // The service that makes node calls; all zero if there is none.
 } sim_node_options_t;
 
@@ -101,6 +108,23 @@ sim_port_t *sim_node_port (sim_node_t *self);
 // between turns. Only of a node that has not failed; the store only of a group that is there.
 const dtkv_store_t *sim_node_store (sim_node_t *self, uint32_t group_id);
 const raft_core_t *sim_node_core (sim_node_t *self, uint32_t group_id);
+
+// Whether the node's list of groups has the group, which may be a hidden one, and not as removed.
+bool sim_node_hosts (const sim_node_t *self, uint32_t group_id);
+
+// Whether a write to one of its lists of groups has failed. Groups then cannot come or go until the
+// node is restarted.
+bool sim_node_list_has_failed (const sim_node_t *self);
+
+// The cluster actor of a node that has one and has not failed.
+cluster_actor_t *sim_node_cluster_actor (sim_node_t *self);
+
+// Have the cluster actor send a request without a body. `fn` gets the reply, if one comes within a
+// second.
+typedef void (sim_node_call_fn) (void *argument, const raft_call_t *call,
+                                 const raft_call_reply_t *reply);
+void sim_node_call (sim_node_t *self, const raft_call_t *call, sim_node_call_fn *fn,
+                    void *argument);
 
 // Stop in order, turning the dispatcher until everything has ended, then free the node.
 void sim_node_stop (sim_node_t **self_p);

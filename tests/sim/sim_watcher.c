@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
+#include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/ops/dtkv_operation.h"
 #include "dtkv/core/tree/dtkv_result.h"
@@ -426,7 +427,8 @@ static void s_on_reply (sim_watchers_t *self, s_watcher_t *watcher, const protoc
         s_on_answer (self, watcher, reply);
     } else if (reply->id == watcher->open_id) {
         s_on_push (self, watcher, reply);
-    } else if (reply->id == watcher->ack_id && reply->code == DTKV_WATCH_UNKNOWN) {
+    } else if (reply->id == watcher->ack_id &&
+               (reply->code == DTKV_WATCH_UNKNOWN || reply->code == -DT_ERR_UNKNOWN_GROUP)) {
         s_disconnect (watcher);
     } else if (reply->id == watcher->ack_id && reply->code != DTKV_SUCCESS) {
         watcher->acked = 0; // once more

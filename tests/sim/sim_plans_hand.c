@@ -1,0 +1,185 @@
+// The released commands that change one group: `group add`, `group rm`, `member add`,
+// `member remove` and the transfer of leadership. The operator uses them while plans run, and the
+// catalog has to follow.
+
+#include <stdlib.h>
+
+#include "base/dt_memory.h"
+#include "raft/group/raft_change.h"
+#include "tests/sim/sim_plans_internal.h"
+#include "transport/protocol/protocol_operation.h"
+
+static void s_list (const sim_plans_t *self, sim_nodes_t nodes, raft_node_list_t *list,
+                    raft_config_t *config)
+{
+    for (uint32_t id = 1; id <= SIM_CLUSTER_NODES_MAX; id++) {
+        if (nodes & sim_nodes_of (id)) {
+            raft_node_list_add (list, id);
+            raft_config_describe (config, raft_config_node (&self->cluster->contacts, id));
+        }
+    }
+}
+
+// Append the body of group_add or config_prepare.
+static void s_write_members (const sim_plans_t *self, const sim_members_t *members, uint32_t flags,
+                             dt_buffer_t *body)
+{
+    raft_config_t *config = dt_zalloc (1, sizeof *config);
+    s_list (self, members->voters, &config->voters, config);
+    s_list (self, members->observers, &config->observers, config);
+    raft_change_write (body, config, flags, members->index);
+    free (config);
+}
+
+// --- groups --------------------------------------------------------------------------------------
+
+// If the request was held up until a plan had moved the replica away, it leaves a replica behind.
+static void s_on_created (sim_plans_t *self, const sim_plans_ask_t *ask,
+                          const protocol_reply_t *reply)
+{
+    (void) reply;
+    sim_plans_group_t *group = &self->groups[ask->group_id - 1];
+    if (group->committed.voters != 0) {
+        group->by_hand |= sim_nodes_of (ask->node_id) & ~sim_members_all (&group->committed);
+    }
+}
+
+void sim_plans_create_group (sim_plans_t *self, sim_nodes_t nodes)
+{
+    sim_plans_group_t *group = self->groups;
+    while (group < self->groups + self->cluster->groups_count && group->founders != 0) {
+        group++;
+    }
+    uint32_t count = !self->loses_machines && sim_plans_chance (self, 6) ? 1 : 3;
+    if (group == self->groups + self->cluster->groups_count || sim_nodes_count (nodes) < count) {
+        return;
+    }
+    while (sim_nodes_count (group->founders) < count) {
+        group->founders |= sim_nodes_of (sim_plans_any (self, nodes));
+    }
+    sim_plans_say (self, "group add %u on nodes %#x", group->id, group->founders);
+    self->cluster->groups[group->id - 1].is_gone = false;
+    for (uint32_t id = 1; id <= SIM_CLUSTER_NODES_MAX; id++) {
+        if (group->founders & sim_nodes_of (id)) {
+            sim_plans_ask_t ask = {.operation = PROTOCOL_GROUP_ADD,
+                                   .group_id = group->id,
+                                   .node_id = id,
+                                   .insists = true,
+                                   .done = s_on_created};
+            s_write_members (self, &(sim_members_t){.voters = group->founders}, 0, &ask.body);
+            sim_plans_ask (self, &ask);
+        }
+    }
+}
+
+// `group rm` asks the members. A replica that a plan has just created is not its concern.
+static void s_remove_group (sim_plans_t *self, const sim_plans_group_t *group)
+{
+    sim_nodes_t members = sim_members_all (&group->committed) | sim_members_all (&group->latest);
+    sim_nodes_t left = (members | group->by_hand) & group->hosts & ~sim_plans_lost (self);
+    self->cluster->groups[group->id - 1].is_gone = true;
+    for (uint32_t id = 1; id <= SIM_CLUSTER_NODES_MAX; id++) {
+        if (left & sim_nodes_of (id)) {
+            sim_plans_say (self, "group rm %u on node %u", group->id, id);
+            sim_plans_ask (self, &(sim_plans_ask_t){.operation = PROTOCOL_GROUP_REMOVE,
+                                                    .group_id = group->id,
+                                                    .node_id = id});
+        }
+    }
+}
+
+void sim_plans_finish_removals (sim_plans_t *self)
+{
+    for (uint32_t i = 0; i < self->cluster->groups_count; i++) {
+        const sim_plans_group_t *group = &self->groups[i];
+        if (group->founders != 0 && !sim_plans_group_lives (self, group) &&
+            sim_plans_asks_open (self) == 0) {
+            s_remove_group (self, group);
+        }
+    }
+}
+
+// --- members -------------------------------------------------------------------------------------
+
+static void s_change_members (sim_plans_t *self, const sim_plans_group_t *group,
+                              const sim_members_t *wanted)
+{
+    sim_plans_ask_t ask = {.operation = PROTOCOL_CONFIG_PREPARE, .group_id = group->id};
+    s_write_members (self, wanted, PROTOCOL_CHANGE_AUTO_COMMIT | PROTOCOL_CHANGE_PATIENT,
+                     &ask.body);
+    sim_plans_ask (self, &ask);
+    sim_plans_say (self, "request %u: group %u is to have the voters %#x", (unsigned) self->serials,
+                   group->id, wanted->voters);
+}
+
+static void s_on_prepared (sim_plans_t *self, const sim_plans_ask_t *ask,
+                           const protocol_reply_t *reply)
+{
+    const sim_plans_group_t *group = &self->groups[ask->group_id - 1];
+    sim_members_t wanted = group->committed;
+    if (reply && reply->code == 0 && wanted.next_voters == 0) {
+        wanted.voters |= sim_nodes_of (ask->node_id);
+        wanted.observers &= ~wanted.voters;
+        s_change_members (self, group, &wanted);
+    }
+}
+
+static void s_add_member (sim_plans_t *self, sim_plans_group_t *group, sim_nodes_t nodes)
+{
+    uint32_t id = sim_plans_any (self, nodes & ~sim_members_all (&group->latest));
+    if (id == 0) {
+        return;
+    }
+    group->by_hand |= sim_nodes_of (id);
+    sim_plans_ask_t ask = {.operation = PROTOCOL_GROUP_ADD,
+                           .group_id = group->id,
+                           .node_id = id,
+                           .done = s_on_prepared};
+    s_write_members (self, &(sim_members_t){.voters = group->committed.voters}, 0, &ask.body);
+    sim_plans_ask (self, &ask);
+    sim_plans_say (self, "request %u: member add %u to group %u", (unsigned) self->serials, id,
+                   group->id);
+}
+
+// As with the released command, the replica stays on the node.
+static void s_remove_member (sim_plans_t *self, sim_plans_group_t *group)
+{
+    sim_members_t wanted = group->committed;
+    sim_nodes_t leaves = sim_nodes_of (sim_plans_any (self, wanted.voters));
+    if (sim_nodes_count (wanted.voters) > (self->loses_machines ? 3 : 2) && !wanted.next_voters) {
+        group->by_hand |= leaves;
+        group->may_drop |= leaves;
+        wanted.voters &= ~leaves;
+        s_change_members (self, group, &wanted);
+    }
+}
+
+static void s_transfer (sim_plans_t *self, const sim_plans_group_t *group)
+{
+    sim_plans_ask_t ask = {.operation = PROTOCOL_TRANSFER_LEADER, .group_id = group->id};
+    protocol_number_write (&ask.body, sim_plans_any (self, group->committed.voters));
+    sim_plans_ask (self, &ask);
+}
+
+void sim_plans_work_by_hand (sim_plans_t *self)
+{
+    sim_nodes_t nodes = sim_plans_up (self) & (sim_plans_in_state (self, CLUSTER_NODE_ACTIVE) |
+                                               sim_plans_in_state (self, CLUSTER_NODE_NEW));
+    nodes &= ~sim_nodes_of (self->stranger);
+    sim_plans_group_t *group =
+        &self->groups[dt_random_below (&self->random, self->cluster->groups_count)];
+    uint64_t idea = dt_random_below (&self->random, 10);
+    if (group->founders == 0) {
+        sim_plans_create_group (self, nodes);
+    } else if (!sim_plans_group_lives (self, group) || group->committed.index == 0) {
+        return; // Index 0 cannot protect a change from undoing another.
+    } else if (idea < 4) {
+        s_add_member (self, group, nodes);
+    } else if (idea < 7) {
+        s_remove_member (self, group);
+    } else if (idea < 9 || group->id == 1) {
+        s_transfer (self, group);
+    } else {
+        s_remove_group (self, group);
+    }
+}
