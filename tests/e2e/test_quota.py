@@ -117,10 +117,32 @@ def test_a_quota_of_a_subtree_in_another_group_is_kept_there(workspace: Workspac
     node.ctl("quota", "set", "eu", "--keys", "1")
     node.ctl("put", "eu.a", "1")
     check("the quota of eu" in node.ctl("put", "eu.b", "1", code=8).err, "it is found there")
-    check_equal(node.ctl("quota", "show").out, b"", "the first group has none")
+    check_equal(node.ctl("status", "-o", "json").record()["quotas"], 0, "the first group has none")
+    check_equal(node.ctl("quota", "show").text.split()[:2], ["eu", "full"], "shown from the root")
     check_equal(used(node, "eu")["state"], "full", "show follows the mount point")
     node.ctl("quota", "rm", "eu")
     node.ctl("put", "eu.b", "1")
+
+
+def test_show_follows_nested_mount_points_and_names_a_missing_group(workspace: Workspace) -> None:
+    node = workspace.node(groups="1,2,3")
+    node.ctl("mount", "b", "2")
+    node.ctl("mount", "-p", "b.m.n", "3")
+    groups = {"a": 1, "b": 2, "b.m.n.o": 3, "b.z": 2, "b-c": 1}
+    for path in groups:
+        node.ctl("quota", "set", path, "--keys", "100")
+
+    def shown(*path: str, code: int = 0) -> list[tuple[str, int]]:
+        ran = node.ctl("-t", "1s", "quota", "show", *path, "-o", "json", code=code)
+        check_equal("cannot ask group 3 about b.m.n" in ran.err, code != 0, ran.err)
+        return [(quota["path"]["text"], quota["group"]) for quota in ran.records()]
+
+    check_equal(shown(), list(groups.items()), "all, in path order")
+    check_equal(shown("b.m"), [("b.m.n.o", 3)], "below a path")
+    check_equal(shown("a"), [("a", 1)], "a path that does not exist")
+    node.ctl("--group", "3", "group", "rm", "3")  # Seen from group 3, nothing mounts it.
+    del groups["b.m.n.o"]
+    check_equal(shown(code=2), list(groups.items()), "the other groups")
 
 
 def test_limits_are_settings_of_a_group(workspace: Workspace) -> None:

@@ -1,5 +1,7 @@
 // dtctl_mount - subtrees that live in other groups: mount, unmount, mounts.
 
+#include "dtkv/cli/cluster/dtctl_mount.h"
+
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -109,25 +111,15 @@ int dtctl_unmount (dtctl_t *self)
     return DTCTL_EXIT_OK;
 }
 
-// A subtree whose mount points are still to be listed: where, and in which group.
-typedef struct {
-    dt_buffer_t path;
-    uint32_t group;
-} s_place_t;
-
-typedef struct {
-    s_place_t *places;
-    size_t count;
-} s_places_t;
-
-static void s_add_place (s_places_t *self, const void *top, size_t top_bytes, dt_bytes_t name,
-                         uint32_t group)
+void dtctl_places_add (dtctl_places_t *self, dt_bytes_t top, dt_bytes_t name, uint32_t group)
 {
     self->places = dt_realloc (self->places, (self->count + 1) * sizeof self->places[0]);
-    s_place_t *place = &self->places[self->count++];
-    *place = (s_place_t){.group = group};
-    if (top_bytes) {
-        dt_buffer_append (&place->path, top, top_bytes);
+    dtctl_place_t *place = &self->places[self->count++];
+    *place = (dtctl_place_t){.group = group};
+    if (top.bytes) {
+        dt_buffer_append (&place->path, top.data, top.bytes);
+    }
+    if (top.bytes && name.bytes) {
         dt_buffer_append (&place->path, ".", 1);
     }
     if (name.bytes) {
@@ -135,7 +127,7 @@ static void s_add_place (s_places_t *self, const void *top, size_t top_bytes, dt
     }
 }
 
-static void s_print_place (const dtctl_t *self, const s_place_t *place)
+static void s_print_place (const dtctl_t *self, const dtctl_place_t *place)
 {
     dtctl_output_simple_bytes (self->out, place->path.data, place->path.bytes);
     dtctl_output_simple (self->out, "\t%" PRIu32 "\n", place->group);
@@ -145,7 +137,7 @@ static void s_print_place (const dtctl_t *self, const s_place_t *place)
     dtctl_output_end (self->out);
 }
 
-static void s_free_places (s_places_t *self)
+void dtctl_places_deinit (dtctl_places_t *self)
 {
     for (size_t i = 0; i < self->count; i++) {
         dt_buffer_deinit (&self->places[i].path);
@@ -153,37 +145,62 @@ static void s_free_places (s_places_t *self)
     free (self->places);
 }
 
-// List one group's mount points below a place, and remember those as places to look at. `show`:
-// them, and what goes wrong.
-static int s_list (dtctl_t *self, s_places_t *places, size_t number, bool show)
+// A listing of names does not show where a mount point leads, but a request for its path does.
+static int s_ask_group (dtctl_t *ctl, uint32_t holder, dtctl_place_t *place, const char *action)
 {
-    const uint32_t flags = DT_RECURSIVE | DT_MOUNTS_ONLY;
-    dt_call_options_t options = dtctl_call_options (self, flags);
-    options.group = places->places[number].group;
-    options.read_mode = show ? options.read_mode : DT_READ_STALE; // perhaps nobody leads
-    const dt_bytes_t top = {places->places[number].path.data, places->places[number].path.bytes};
-    dt_list_t *list = dt_list_open (self->client, top, 0, &options);
+    dt_call_options_t options = dtctl_call_options (ctl, DT_MOUNTS_ONLY | DT_KEYS_ONLY);
+    options.group = holder;
+    const dt_bytes_t path = {place->path.data, place->path.bytes};
+    dt_list_t *list = dt_list_open (ctl->client, path, 0, &options);
     dt_list_item_t item;
-    uint32_t group;
+    dt_bytes_t mount;
+    const int code = dt_list_next (list, &item);
+    const dt_result_t *result = dt_list_result (list);
+    int rc = 0;
+    if (code != DT_MOVED || !result || !dt_result_moved (result, &mount, &place->group)) {
+        // If the listing works, the path was unmounted a moment ago.
+        rc = code == DT_SUCCESS || dt_list_done (list) ? 0 : dtctl_fail (action, path, code, result);
+    }
+    dt_list_close (&list);
+    return rc;
+}
+
+int dtctl_places_explore (dtctl_t *ctl, dtctl_places_t *self, size_t number, dtctl_explore_t mode,
+                          const char *action)
+{
+    const bool by_name = mode == DTCTL_EXPLORE_NAMES;
+    const uint32_t flags = DT_RECURSIVE | DT_MOUNTS_ONLY | (by_name ? DT_KEYS_ONLY : 0u);
+    dt_call_options_t options = dtctl_call_options (ctl, flags);
+    options.group = self->places[number].group;
+    if (mode == DTCTL_EXPLORE_QUIET) {
+        options.read_mode = DT_READ_STALE; // perhaps nobody leads
+    }
+    const dt_bytes_t top = {self->places[number].path.data, self->places[number].path.bytes};
+    dt_list_t *list = dt_list_open (ctl->client, top, 0, &options);
+    dt_list_item_t item;
     int code;
-    while ((code = dt_list_next (list, &item)) == DT_SUCCESS) {
-        if (!dt_node_group (&item.node, &group)) {
+    int rc = 0;
+    while ((code = dt_list_next (list, &item)) == DT_SUCCESS && rc == 0) {
+        uint32_t group = 0;
+        if (!by_name && !dt_node_group (&item.node, &group)) {
             continue;
         }
-        s_add_place (places, top.data, top.bytes, item.name, group);
-        if (show) {
-            s_print_place (self, &places->places[places->count - 1]);
+        dtctl_places_add (self, top, item.name, group);
+        if (by_name) {
+            rc = s_ask_group (ctl, options.group, &self->places[self->count - 1], action);
+        } else if (mode == DTCTL_EXPLORE_PRINT) {
+            s_print_place (ctl, &self->places[self->count - 1]);
         }
     }
-    int rc = 0;
-    if (!show) {
+    const bool is_no_directory = top.bytes && (code == DT_NOT_FOUND || code == DT_PARENT_NOT_DIR);
+    if (mode == DTCTL_EXPLORE_QUIET) {
         rc = dt_list_done (list) ? 0 : DTCTL_EXIT_ERROR;
     } else if (number && code == DT_MOVED) {
         dtctl_complain ("%.*s: group %" PRIu32 " does not have this subtree, because a mount or "
                         "unmount was interrupted; run that command again",
                         (int) top.bytes, (const char *) top.data, options.group);
-    } else if (!dt_list_done (list) && !(number && code == DT_NOT_FOUND)) {
-        rc = dtctl_fail ("mounts", top, code, dt_list_result (list));
+    } else if (rc == 0 && !dt_list_done (list) && !is_no_directory) {
+        rc = dtctl_fail (action, top, code, dt_list_result (list));
     }
     dt_list_close (&list);
     return rc;
@@ -191,32 +208,32 @@ static int s_list (dtctl_t *self, s_places_t *places, size_t number, bool show)
 
 int dtctl_mounts (dtctl_t *self)
 {
-    s_places_t places = {0};
+    dtctl_places_t places = {0};
     int rc = dtctl_connect (self);
-    s_add_place (&places, NULL, 0, dt_bytes (NULL, 0), 0);
+    dtctl_places_add (&places, dt_bytes (NULL, 0), dt_bytes (NULL, 0), 0);
     // What is mounted below a mount point is known to the group behind it. Paths grow, so it ends.
     for (size_t i = 0; rc == 0 && i < places.count; i++) {
         if (i == 0 || places.places[i].group) {
-            rc = s_list (self, &places, i, true);
+            rc = dtctl_places_explore (self, &places, i, DTCTL_EXPLORE_PRINT, "mounts");
         }
     }
-    s_free_places (&places);
+    dtctl_places_deinit (&places);
     return rc;
 }
 
 bool dtctl_mount_leads_to (dtctl_t *self, uint32_t group, dt_buffer_t *path)
 {
-    s_places_t places = {0};
+    dtctl_places_t places = {0};
     bool found = false;
-    s_add_place (&places, NULL, 0, dt_bytes (NULL, 0), 0);
+    dtctl_places_add (&places, dt_bytes (NULL, 0), dt_bytes (NULL, 0), 0);
     for (size_t i = 0; !found && i < places.count; i++) {
         found = i > 0 && places.places[i].group == group;
         if (found) {
             dt_buffer_append (path, places.places[i].path.data, places.places[i].path.bytes);
         } else if (i == 0 || places.places[i].group) {
-            (void) s_list (self, &places, i, false); // who does not answer says nothing of it
+            (void) dtctl_places_explore (self, &places, i, DTCTL_EXPLORE_QUIET, "mounts");
         }
     }
-    s_free_places (&places);
+    dtctl_places_deinit (&places);
     return found;
 }

@@ -3,13 +3,20 @@
 // Quotas are values below `@quota` (transport/protocol/protocol_quota.h), in the group where their
 // subtree lives; what is used is asked of that group.
 
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "base/dt_memory.h"
 #include "base/dt_quantity.h"
 #include "dtkv/admin/admin_page.h"
+#include "dtkv/cli/cluster/dtctl_group.h"
+#include "dtkv/cli/cluster/dtctl_mount.h"
 #include "dtkv/cli/dtctl.h"
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/cli/text/dtctl_text.h"
+#include "dtkv/core/tree/dtkv_path.h"
 #include "transport/protocol/protocol_quota.h"
 
 enum { S_PAGE = 1000 };
@@ -31,8 +38,20 @@ static void s_record_max (dtctl_t *self, const char *name, uint64_t most)
     }
 }
 
-static void s_show (dtctl_t *self, const admin_quota_t *quota)
+typedef struct {
+    admin_quota_t quota; // Its path is owned.
+    uint32_t group;      // The group that holds the quota.
+} s_row_t;
+
+// The quotas that are to be shown.
+typedef struct {
+    s_row_t *rows; // Owned.
+    size_t count;
+} s_rows_t;
+
+static void s_show (dtctl_t *self, const s_row_t *row)
 {
+    const admin_quota_t *quota = &row->quota;
     const dt_bytes_t path = quota->path.bytes ? quota->path : dt_bytes (".", 1);
     dtctl_output_simple_bytes (self->out, path.data, path.bytes);
     dtctl_output_simple (self->out, "\t%s", admin_quota_state (quota));
@@ -47,7 +66,44 @@ static void s_show (dtctl_t *self, const admin_quota_t *quota)
     dtctl_output_number (self->out, "bytes", quota->bytes);
     s_record_max (self, "bytes_max", quota->limits.bytes_max);
     dtctl_output_number (self->out, "warn", quota->limits.warn_percent);
+    dtctl_output_number (self->out, "group", row->group);
     dtctl_output_end (self->out);
+}
+
+static void s_keep (s_rows_t *self, const admin_quota_t *quota, uint32_t group)
+{
+    if ((self->count & (self->count - 1)) == 0) {
+        self->rows = dt_realloc (self->rows, (2 * self->count + 1) * sizeof self->rows[0]);
+    }
+    s_row_t *row = &self->rows[self->count++];
+    *row = (s_row_t){*quota, group};
+    row->quota.path.data = dt_memdup (quota->path.data, quota->path.bytes);
+}
+
+static int s_compare (const void *a, const void *b)
+{
+    const s_row_t *one = a;
+    const s_row_t *other = b;
+    int order = dtkv_path_compare (one->quota.path.data, one->quota.path.bytes,
+                                   other->quota.path.data, other->quota.path.bytes);
+    return order ? order : (one->group > other->group) - (one->group < other->group);
+}
+
+// Show the rows in the order of their paths, and free them.
+static void s_show_all (dtctl_t *self, s_rows_t *rows)
+{
+    const bool near_only = dtctl_args_has (&self->args, "near");
+    if (rows->count > 1) {
+        qsort (rows->rows, rows->count, sizeof rows->rows[0], s_compare);
+    }
+    for (size_t i = 0; i < rows->count; i++) {
+        const s_row_t *row = &rows->rows[i];
+        if (!near_only || strcmp (admin_quota_state (&row->quota), "ok") != 0) {
+            s_show (self, row);
+        }
+        free ((void *) row->quota.path.data);
+    }
+    free (rows->rows);
 }
 
 // The group in which a path lives; 0: whatever the client asks anyway.
@@ -63,6 +119,7 @@ static uint32_t s_home (dtctl_t *self, dt_bytes_t path)
 
 // What to ask for next.
 typedef struct {
+    const char *action; // Complaints begin with this.
     dt_bytes_t path;
     uint32_t group;
     uint64_t items_max;
@@ -70,9 +127,9 @@ typedef struct {
     bool more;         // there are some behind it
 } s_page_t;
 
-// Fetch a page of quotas, and show those that are asked for. Returns 0, or an exit code after
-// complaining.
-static int s_fetch (dtctl_t *self, s_page_t *page, bool show, bool near_only)
+// Fetch a page of quotas, and add them to `rows` unless that is NULL. Returns 0, or an exit code
+// after complaining.
+static int s_fetch (dtctl_t *self, s_page_t *page, s_rows_t *rows)
 {
     dt_buffer_t body = {0};
     dt_result_t *result;
@@ -85,19 +142,21 @@ static int s_fetch (dtctl_t *self, s_page_t *page, bool show, bool near_only)
     dt_buffer_deinit (&body);
     if (code == DT_UNKNOWN_OPERATION) {
         dt_result_free (&result);
-        dtctl_complain ("quota: quotas are not available: the node runs an older version, or the "
-                        "group is not a key-value store");
+        dtctl_complain ("%s: quotas are not available: the node runs an older version, or the "
+                        "group is not a key-value store",
+                        page->action);
         return DTCTL_EXIT_ERROR;
     }
     if (code != DT_SUCCESS) {
-        return dtctl_fail_free ("quota", page->path, code, &result);
+        return dtctl_fail_free (page->action, page->path, code, &result);
     }
+    page->group = result->group ? result->group : dtctl_group_id (self);
     admin_page_t quotas;
     admin_quota_t quota;
     admin_page_open (&quotas, result);
     while (admin_page_next_quota (&quotas, &quota)) {
-        if (show && (!near_only || strcmp (admin_quota_state (&quota), "ok") != 0)) {
-            s_show (self, &quota);
+        if (rows) {
+            s_keep (rows, &quota, page->group);
         }
     }
     bool good = admin_page_close (&quotas);
@@ -108,15 +167,42 @@ static int s_fetch (dtctl_t *self, s_page_t *page, bool show, bool near_only)
     return good ? 0 : dtctl_fail_answer ("quota");
 }
 
-static int s_list (dtctl_t *self, dt_bytes_t path)
+// Collect the quotas of one place, and find the places below it.
+static int s_visit (dtctl_t *self, dtctl_places_t *places, size_t number, s_rows_t *rows)
 {
-    s_page_t page = {.path = path, .group = s_home (self, path), .items_max = S_PAGE};
-    const bool near_only = dtctl_args_has (&self->args, "near");
+    const dtctl_place_t *place = &places->places[number];
+    char action[64] = "quota";
+    if (number > 0) {
+        snprintf (action, sizeof action, "quota: cannot ask group %" PRIu32 " about", place->group);
+    }
+    s_page_t page = {.action = action,
+                     .path = dt_bytes (place->path.data, place->path.bytes),
+                     .group = place->group,
+                     .items_max = S_PAGE};
     int rc;
     do {
-        rc = s_fetch (self, &page, true, near_only);
-    } while (rc == 0 && page.more && !dtctl_output_is_unread (self->out));
+        rc = s_fetch (self, &page, rows);
+    } while (rc == 0 && page.more);
     dt_buffer_deinit (&page.after);
+    // The walk needs the group's number: without one, the client would follow the mount points.
+    places->places[number].group = page.group;
+    return rc ? rc : dtctl_places_explore (self, places, number, DTCTL_EXPLORE_NAMES, action);
+}
+
+// A group that fails does not keep the quotas of the others from being shown.
+static int s_list (dtctl_t *self, dt_bytes_t path)
+{
+    dtctl_places_t places = {0};
+    s_rows_t rows = {0};
+    int rc = 0;
+    dtctl_places_add (&places, path, dt_bytes (NULL, 0), s_home (self, path));
+    for (size_t i = 0; i < places.count; i++) {
+        const int failure =
+            i == 0 || places.places[i].group ? s_visit (self, &places, i, &rows) : 0;
+        rc = rc ? rc : failure;
+    }
+    s_show_all (self, &rows);
+    dtctl_places_deinit (&places);
     return rc;
 }
 
@@ -149,8 +235,8 @@ static void s_write_node (dt_bytes_t path, dt_buffer_t *node)
 
 static int s_set (dtctl_t *self, dt_bytes_t path, const protocol_quota_t *limits)
 {
-    s_page_t page = {.path = path, .group = s_home (self, path), .items_max = 1};
-    int rc = s_fetch (self, &page, false, false); // does the node know quotas?
+    s_page_t page = {.action = "quota", .path = path, .group = s_home (self, path), .items_max = 1};
+    int rc = s_fetch (self, &page, NULL); // does the node know quotas?
     if (rc != 0) {
         dt_buffer_deinit (&page.after);
         return rc;
@@ -167,7 +253,9 @@ static int s_set (dtctl_t *self, dt_bytes_t path, const protocol_quota_t *limits
     if (dt_code_is_success (code)) {
         dt_result_free (&result);
         page.more = false;
-        rc = s_fetch (self, &page, true, false);
+        s_rows_t rows = {0};
+        rc = s_fetch (self, &page, &rows);
+        s_show_all (self, &rows);
     } else {
         rc = dtctl_fail_free ("quota set", path, code, &result);
     }

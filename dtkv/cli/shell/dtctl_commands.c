@@ -668,7 +668,8 @@ const dtctl_command_t dtctl_commands[] = {
     {"quota", s_security, "set|show|rm [PATH]", "limit the number of keys or bytes in a subtree",
      "set     set or replace the quota on PATH. If you omit --keys or --bytes, that amount is not\n"
      "        limited. Use . as PATH for the whole group\n"
-     "show    print each quota at or below PATH: the path, the state (ok, near or full) and the usage\n"
+     "show    print each quota at or below PATH: the path, the state (ok, near or full) and the usage.\n"
+     "        It follows mount points, and fails if it cannot ask one of the mounted groups\n"
      "rm      remove the quota on PATH. No keys are removed\n"
      "\n"
      "Quotas can be nested, and all of them apply. A write that would exceed a quota fails with exit\n"
