@@ -105,8 +105,9 @@ static bool s_find_step (const reconciler_plans_t *self, cluster_step_t *step)
 {
     const cluster_catalog_t *view = reconciler_plans_view (self);
     *step = view->tending;
-    return step->kind != 0 || s_find_handover (view, step) ||
-           cluster_planner_tend_catalog (view, step) || s_find_failed (self, step);
+    // A failed voter goes first, because a step that takes out a healthy one waits for it.
+    return step->kind != 0 || s_find_handover (view, step) || s_find_failed (self, step) ||
+           cluster_planner_tend_catalog (view, step);
 }
 
 // Carry out the step that the group needs according to a fresh view. DT_ERR_AGAIN: it was undone.

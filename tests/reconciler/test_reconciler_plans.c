@@ -391,6 +391,16 @@ SCRIPT (a_founder_that_was_down_gets_the_catalog, 1)
     fake_assert_tidy ();
 }
 
+SCRIPT (a_failed_replica_of_the_catalog_does_not_hold_up_a_drain, 1)
+{
+    s_admit (4);
+    s_admit (5);
+    FAKE_AWAIT (fake.groups[FAKE_CATALOG].voters.count == 5 && fake.catalog.tending.kind == 0);
+    fake.groups[FAKE_CATALOG].caught_up_ns[3] = INT64_MAX;
+    ck_assert_uint_eq (fake_finish (fake_start (s_goal (CLUSTER_PLAN_DRAIN, 2))),
+                       CLUSTER_PLAN_DONE);
+}
+
 SCRIPT (a_failed_replica_of_the_catalog_is_made_again, 1)
 {
     fake_group_t *group = &fake.groups[FAKE_CATALOG];
@@ -462,6 +472,7 @@ int main (void)
     tcase_add_test (tests, a_group_that_an_operator_removes_leaves_no_orphan);
     tcase_add_test (tests, the_catalog_leaves_a_node_that_released_commands_took_out);
     tcase_add_test (tests, a_founder_that_was_down_gets_the_catalog);
+    tcase_add_test (tests, a_failed_replica_of_the_catalog_does_not_hold_up_a_drain);
     tcase_add_test (tests, a_failed_replica_of_the_catalog_is_made_again);
     tcase_add_test (tests, continuous_balancing_comes_to_rest);
     tcase_add_test (tests, continuous_balancing_makes_way_for_an_operator);
