@@ -218,6 +218,11 @@ static void s_judge_rebuild (const cluster_actor_t *self, const cluster_catalog_
         cluster_actor_refuse (reply, DT_ERR_BAD_CHANGE,
                               "node %u is not a member of the cluster; ask a node that is",
                               self->facts.id);
+    } else if (founding->informed != 0) {
+        cluster_actor_refuse (reply, DT_ERR_BAD_CHANGE,
+                              "node %u has a newer copy of the catalog and does not take requests "
+                              "from this node, which may have been removed; ask that node",
+                              founding->informed);
     } else if (founding->voters.count == 0) {
         cluster_actor_refuse (reply, DT_ERR_BAD_CHANGE,
                               founding->generation ? "no node is ready to host the catalog"

@@ -54,10 +54,29 @@ cluster_founding_t cluster_founding_first (const cluster_survey_t *survey,
     return founding;
 }
 
+// A node that was removed while it was away still finds itself in its own copy. It must not found a
+// second cluster, and can tell only by the nodes that know more and no longer trust it.
+static uint32_t s_find_informed (const cluster_survey_t *survey)
+{
+    const cluster_sighting_t *newest = NULL;
+    for (int pass = 0; pass < 2; pass++) {
+        for (size_t i = 0; i < survey->count; i++) {
+            const cluster_sighting_t *sighting = &survey->sightings[i];
+            if (sighting->has_answered && s_may_vote (sighting) == (pass == 0) &&
+                (!newest ||
+                 cluster_stamp_supersedes (&sighting->welcome.stamp, &newest->welcome.stamp))) {
+                newest = sighting;
+            }
+        }
+    }
+    return newest && !s_may_vote (newest) ? newest->node_id : 0;
+}
+
 cluster_founding_t cluster_founding_again (const cluster_survey_t *survey,
                                            const cluster_catalog_t *known)
 {
     cluster_founding_t founding = s_begin (survey);
+    founding.informed = s_find_informed (survey);
     for (int pass = 0; pass < 2 && founding.generation != 0 && founding.voters.count == 0; pass++) {
         for (size_t i = 0; i < survey->count && founding.voters.count < CLUSTER_FOUNDERS_MAX; i++) {
             const cluster_node_t *node = cluster_catalog_node (known, survey->sightings[i].node_id);

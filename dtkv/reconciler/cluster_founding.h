@@ -23,6 +23,7 @@ typedef struct {
     uint32_t generation;  // The lowest one of which no node has a copy or a replica.
     cluster_ids_t voters; // Empty if no catalog may be made now.
     uint32_t reconciler;  // A reconciler that some node still hears from; 0 if there is none.
+    uint32_t informed;    // A node with a newer copy that it does not give to this node; or 0.
     bool is_hasty; // Another voter may still answer, or an earlier attempt may still succeed.
 } cluster_founding_t;
 

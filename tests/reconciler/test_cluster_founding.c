@@ -82,6 +82,20 @@ START_TEST (a_rebuild_uses_the_active_nodes_that_answer)
 }
 END_TEST
 
+START_TEST (a_node_that_missed_its_removal_learns_that_another_knows_more)
+{
+    const cluster_catalog_t known = {0};
+    cluster_survey_t survey = s_survey (2);
+    s_sightings[0].welcome.stamp = (cluster_stamp_t){.generation = 1, .version = 5};
+    s_sightings[1].welcome.stamp = (cluster_stamp_t){.generation = 1, .version = 9};
+    ck_assert_uint_eq (cluster_founding_again (&survey, &known).informed, 0);
+    s_sightings[1].welcome.takes_requests = false;
+    ck_assert_uint_eq (cluster_founding_again (&survey, &known).informed, 2);
+    s_sightings[1].welcome.stamp.version = 5;
+    ck_assert_uint_eq (cluster_founding_again (&survey, &known).informed, 0);
+}
+END_TEST
+
 START_TEST (a_new_generation_keeps_what_no_report_could_restore)
 {
     cluster_catalog_t catalog = {.generation = 1,
@@ -192,6 +206,7 @@ int main (void)
     tcase_add_test (tests, a_copy_on_any_known_node_prevents_a_founding);
     tcase_add_test (tests, the_generation_of_an_earlier_attempt_is_not_used_again);
     tcase_add_test (tests, a_rebuild_uses_the_active_nodes_that_answer);
+    tcase_add_test (tests, a_node_that_missed_its_removal_learns_that_another_knows_more);
     tcase_add_test (tests, a_new_generation_keeps_what_no_report_could_restore);
     tcase_add_test (tests, of_two_rivals_exactly_one_wins_and_neither_supersedes);
     tcase_add_test (tests, emptied_founders_are_not_believed);
