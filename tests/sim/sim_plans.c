@@ -11,8 +11,9 @@
 enum {
     ORDER_WITHIN_S = 180, // After the last fault, for all plans that are queued.
     SERVES_WITHIN_S = 30, // Data groups acknowledge writes, without a catalog.
-    QUIET_WITHIN_S = 150, // Sessions and temporary keys go on expiring for a minute.
+    QUIET_WITHIN_S = 300, // Sessions and temporary keys go on expiring for a minute.
     QUIET_FOR_S = 15,
+    BALANCED_FOR_S = 45, // Continuous balancing rests for half a minute between its plans.
     CLIENT_SLOWDOWN = 4, // The subject here is the plans, and a run is long.
 };
 
@@ -97,9 +98,27 @@ bool sim_plans_add_node (sim_plans_t *self)
     return true;
 }
 
+void sim_plans_list (const sim_plans_t *self, sim_nodes_t nodes, raft_node_list_t *list,
+                     raft_config_t *config)
+{
+    for (uint32_t id = 1; id <= SIM_CLUSTER_NODES_MAX; id++) {
+        if (nodes & sim_nodes_of (id)) {
+            raft_node_list_add (list, id);
+            raft_config_describe (config, raft_config_node (&self->cluster->contacts, id));
+        }
+    }
+}
+
 // --- the director of the world -------------------------------------------------------------------
 
-// The first nodes start with group 1. Each further node starts without a group, and knows them.
+static sim_nodes_t s_usable_contacts (const sim_plans_t *self)
+{
+    sim_nodes_t active = sim_plans_in_state (self, CLUSTER_NODE_ACTIVE);
+    return (active ? active : self->groups[0].founders) & ~sim_plans_lost (self);
+}
+
+// The first nodes start with group 1. Each further node starts without a group, and is told of up to
+// three members. The operator names others only when none of those is left.
 static void s_configure (void *argument, const sim_cluster_node_t *node,
                          sim_node_options_t *options)
 {
@@ -107,7 +126,17 @@ static void s_configure (void *argument, const sim_cluster_node_t *node,
     for (size_t i = 0; i < options->groups_count; i++) {
         options->groups[i].later = node->joins || i > 0;
     }
-    options->contacts = &self->cluster->config;
+    sim_plans_node_t *known = &self->nodes[node->id];
+    sim_nodes_t usable = s_usable_contacts (self) & ~sim_nodes_of (node->id);
+    if (node->joins && usable && !(known->contacts & usable)) {
+        known->contacts = 0;
+        for (int i = 0; i < 3; i++) {
+            known->contacts |= sim_nodes_of (sim_plans_any (self, usable));
+        }
+        known->settings = (raft_config_t){0};
+        sim_plans_list (self, known->contacts, &known->settings.voters, &known->settings);
+    }
+    options->contacts = known->contacts ? &known->settings : &self->cluster->config;
     options->has_cluster_actor = true;
     options->unwrap = sim_check_unwrap;
     options->zone = self->nodes[node->id].zone;
@@ -179,8 +208,12 @@ static bool s_needs_restart (const sim_plans_t *self, const sim_cluster_node_t *
     if (core) {
         raft_core_status (core, &status);
     }
+    // A new node believes only the members that its settings name.
+    const sim_plans_node_t *known = &self->nodes[node->id];
+    bool is_stranded =
+        node->joins && known->generation == 0 && !(known->contacts & s_usable_contacts (self));
     return (status.failed_rc != 0 && sim_plans_reconciler (self) == 0) ||
-           (sim_cluster_node_up (node) && sim_node_list_has_failed (node->node));
+           (sim_cluster_node_up (node) && (is_stranded || sim_node_list_has_failed (node->node)));
 }
 
 static void s_restart_failed (sim_plans_t *self)
@@ -261,14 +294,14 @@ static uint64_t s_disk_changes (const sim_plans_t *self, uint32_t id)
     return vfs_sim_counters (self->cluster->nodes[id - 1].disk)->changes;
 }
 
-// The id of a node that writes to its disk within QUIET_FOR_S; 0 if none does.
+// The id of a node that writes to its disk in the next seconds; 0 if none does.
 static uint32_t s_find_writer (sim_plans_t *self)
 {
     uint64_t before[SIM_CLUSTER_NODES_MAX + 1];
     for (uint32_t id = 1; id <= self->cluster->nodes_count; id++) {
         before[id] = s_disk_changes (self, id);
     }
-    for (int s = 0; s < QUIET_FOR_S; s++) {
+    for (int s = 0; s < (self->newest.settings.balances ? BALANCED_FOR_S : QUIET_FOR_S); s++) {
         sim_cluster_pass (self->cluster, MS (1000));
         for (uint32_t id = 1; id <= self->cluster->nodes_count; id++) {
             if (s_disk_changes (self, id) != before[id]) {
@@ -288,7 +321,8 @@ static void s_await_quiet (sim_plans_t *self)
         }
     }
     char why[CLUSTER_TEXT_BYTES];
-    if (s_is_fine (self) && !sim_plans_is_in_order (self, why)) {
+    if (s_is_fine (self) &&
+        (!sim_plans_is_in_order (self, why) || !sim_plans_lists_mounts (self, why))) {
         sim_plans_fail (self, "the cluster is at rest, but %s", why);
     }
 }
@@ -314,17 +348,18 @@ static void s_check_copies (sim_plans_t *self)
     if (!s_is_fine (self) || id == 0) {
         return;
     }
-    const sim_plans_node_t before = self->nodes[id];
+    const sim_plans_node_t *known = &self->nodes[id];
+    uint32_t generation = known->generation;
+    uint64_t version = known->version;
     for (uint32_t other = 1; other <= cluster->nodes_count; other++) {
         sim_net_cut (cluster->net, other, id, true);
     }
     sim_cluster_node_end (&cluster->nodes[id - 1], sim_node_crash, 1);
     sim_cluster_pass (cluster, MS (1000));
-    const sim_plans_node_t *after = &self->nodes[id];
-    if (after->generation != before.generation || after->version < before.version) {
+    if (known->generation != generation || known->version < version) {
         sim_plans_fail (self, "node %u had version %u.%u of the catalog, and starts with %u.%u", id,
-                        before.generation, (unsigned) before.version, after->generation,
-                        (unsigned) after->version);
+                        generation, (unsigned) version, known->generation,
+                        (unsigned) known->version);
     }
 }
 

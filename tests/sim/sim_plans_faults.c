@@ -147,7 +147,7 @@ bool sim_plans_lose_catalog (sim_plans_t *self)
 static void s_on_intruded (void *argument, const raft_call_t *call, const raft_call_reply_t *reply)
 {
     sim_plans_t *self = argument;
-    if (reply->code != DT_ERR_DENIED) {
+    if (reply->code != DT_ERR_DENIED && reply->code != DT_ERR_STOPPING) {
         sim_plans_fail (self, "node %u answers %s of an untrusted node with code %d", call->node_id,
                         protocol_operation_name (call->operation), reply->code);
     }

@@ -9,24 +9,13 @@
 #include "tests/sim/sim_plans_internal.h"
 #include "transport/protocol/protocol_operation.h"
 
-static void s_list (const sim_plans_t *self, sim_nodes_t nodes, raft_node_list_t *list,
-                    raft_config_t *config)
-{
-    for (uint32_t id = 1; id <= SIM_CLUSTER_NODES_MAX; id++) {
-        if (nodes & sim_nodes_of (id)) {
-            raft_node_list_add (list, id);
-            raft_config_describe (config, raft_config_node (&self->cluster->contacts, id));
-        }
-    }
-}
-
 // Append the body of group_add or config_prepare.
 static void s_write_members (const sim_plans_t *self, const sim_members_t *members, uint32_t flags,
                              dt_buffer_t *body)
 {
     raft_config_t *config = dt_zalloc (1, sizeof *config);
-    s_list (self, members->voters, &config->voters, config);
-    s_list (self, members->observers, &config->observers, config);
+    sim_plans_list (self, members->voters, &config->voters, config);
+    sim_plans_list (self, members->observers, &config->observers, config);
     raft_change_write (body, config, flags, members->index);
     free (config);
 }

@@ -55,10 +55,12 @@ typedef struct {
 
 // What is known of a node.
 typedef struct {
-    const char *zone;    // Static; NULL if it has none.
-    uint32_t generation; // Of the newest catalog that it has shown in this life.
-    uint64_t version;    // Of the same catalog.
-    bool is_reconciler;  // At the last look.
+    const char *zone;       // Static; NULL if it has none.
+    uint32_t generation;    // Of the newest catalog that it has shown in this life.
+    uint64_t version;       // Of the same catalog.
+    bool is_reconciler;     // At the last look.
+    sim_nodes_t contacts;   // For a node that joins: the members that its settings name.
+    raft_config_t settings; // The same nodes, with their addresses.
 } sim_plans_node_t;
 
 // A plan that the operator has submitted. Its token is its place in the list, counted from 1.
@@ -152,6 +154,10 @@ uint32_t sim_plans_reconciler (const sim_plans_t *self);
 // Start one more node, which has no group. False if there is no further id.
 bool sim_plans_add_node (sim_plans_t *self);
 
+// Add nodes to one of a configuration's lists, with their addresses.
+void sim_plans_list (const sim_plans_t *self, sim_nodes_t nodes, raft_node_list_t *list,
+                     raft_config_t *config);
+
 // sim_plans_ask.c
 // Open a request. Takes over its body.
 void sim_plans_ask (sim_plans_t *self, const sim_plans_ask_t *ask);
@@ -206,5 +212,7 @@ void sim_plans_catalog_look (sim_plans_t *self, const sim_cluster_node_t *node);
 // sim_plans_order.c
 // Whether all is as it must be some time after the last fault. If not, `why` says what is wrong.
 bool sim_plans_is_in_order (const sim_plans_t *self, char why[CLUSTER_TEXT_BYTES]);
+// The same for the mount points, once the clients have stopped changing them.
+bool sim_plans_lists_mounts (const sim_plans_t *self, char why[CLUSTER_TEXT_BYTES]);
 
 #endif // SIM_PLANS_INTERNAL_H

@@ -124,8 +124,7 @@ static bool s_data_groups_are_tidy (const sim_plans_t *self, char *why)
         const sim_plans_group_t *group = &self->groups[i];
         const cluster_group_t *record = cluster_catalog_group (&self->newest, group->id);
         if (sim_plans_group_lives (self, group)) {
-            if (!s_group_is_tidy (self, group, record, why) ||
-                !s_mounts_are_listed (self, group, why)) {
+            if (!s_group_is_tidy (self, group, record, why)) {
                 return false;
             }
         } else if (record) {
@@ -207,4 +206,15 @@ bool sim_plans_is_in_order (const sim_plans_t *self, char why[CLUSTER_TEXT_BYTES
            s_catalog_groups_are_tidy (self, why) && s_nodes_are_current (self, why) &&
            (sim_plans_asks_open (self) == 0 ||
             s_not (why, "a request of the operator is not answered"));
+}
+
+bool sim_plans_lists_mounts (const sim_plans_t *self, char why[CLUSTER_TEXT_BYTES])
+{
+    for (uint32_t i = 0; i < self->cluster->groups_count; i++) {
+        const sim_plans_group_t *group = &self->groups[i];
+        if (sim_plans_group_lives (self, group) && !s_mounts_are_listed (self, group, why)) {
+            return false;
+        }
+    }
+    return true;
 }
