@@ -329,7 +329,7 @@ def test_a_client_that_reaches_only_a_follower_is_told_why_it_cannot_write(works
         check(
             f"node {leader} leads the group, but its address {named[leader]} cannot be reached from here"
             in said
-            and "add an endpoint" in said,
+            and "give the client an endpoint" in said,
             said,
         )
     follower.ctl("--endpoint", cluster.service[leader], "put", "a", "1")  # the advice works
