@@ -74,10 +74,9 @@ static cluster_ids_t s_find_lacking (const cluster_catalog_t *view)
 {
     cluster_ids_t lacking = {0};
     for (uint32_t i = 0; i < view->group.voters.count; i++) {
-        const cluster_node_t *node = cluster_catalog_node (view, view->group.voters.ids[i]);
-        if (node && node->is_up && node->version[0] &&
-            !cluster_ids_has (&view->group.healthy, node->id)) {
-            cluster_ids_add (&lacking, node->id);
+        uint32_t id = view->group.voters.ids[i];
+        if (reconciler_can_call (view, id) && !cluster_ids_has (&view->group.healthy, id)) {
+            cluster_ids_add (&lacking, id);
         }
     }
     return lacking;

@@ -195,7 +195,7 @@ static int s_clean_up (reconciler_step_t *self, bool is_done, uint32_t leftover)
                            "group %u has not reported its new members", self->step.group);
         return s_wait (self, self->calls.why, PATIENCE_NS, false);
     }
-    if (!reconciler_is_up (s_view (self), leftover)) {
+    if (!reconciler_can_call (s_view (self), leftover)) {
         return s_end (self, is_done, leftover);
     }
     rc = reconciler_calls_delete (&self->calls, leftover);
@@ -214,7 +214,7 @@ static int s_abandon (reconciler_step_t *self)
     const cluster_step_t *step = &self->step;
     int rc = 0;
     if (step->marks & RECONCILER_MARK_CHECKED && !(step->marks & RECONCILER_MARK_KEEPS_TARGET) &&
-        reconciler_is_up (s_view (self), step->to)) {
+        reconciler_can_call (s_view (self), step->to)) {
         rc = reconciler_calls_retire (&self->calls, step->to);
     }
     if (rc != 0 && !reconciler_is_over (rc) && fiber_now_ns () - self->progress_ns < PATIENCE_NS) {
@@ -381,7 +381,7 @@ int reconciler_step_sweep (const reconciler_port_t *port, uint32_t group_id)
     const cluster_ids_t leftovers = group ? group->leftovers : (cluster_ids_t){0};
     int failure = 0;
     for (uint32_t i = 0; i < leftovers.count && !reconciler_is_over (failure); i++) {
-        if (reconciler_is_up (port->view (port->self), leftovers.ids[i])) {
+        if (reconciler_can_call (port->view (port->self), leftovers.ids[i])) {
             reconciler_calls_t *calls = dt_zalloc (1, sizeof *calls);
             calls->port = port;
             calls->group_id = group_id;

@@ -19,10 +19,10 @@ cluster_group_t *reconciler_find_group (const cluster_catalog_t *catalog, uint32
                                          : cluster_catalog_group (catalog, group_id);
 }
 
-bool reconciler_is_up (const cluster_catalog_t *view, uint32_t node_id)
+bool reconciler_can_call (const cluster_catalog_t *view, uint32_t node_id)
 {
     const cluster_node_t *node = cluster_catalog_node (view, node_id);
-    return node && node->is_up;
+    return node && node->is_up && node->version[0];
 }
 
 bool reconciler_is_over (int rc)
@@ -118,7 +118,7 @@ static uint32_t s_next_to_ask (const reconciler_calls_t *self, const cluster_ids
     for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) {
         for (uint32_t j = 0; j < lists[i]->count; j++) {
             uint32_t id = lists[i]->ids[j];
-            if (reconciler_is_up (view, id) && !cluster_ids_has (asked, id)) {
+            if (reconciler_can_call (view, id) && !cluster_ids_has (asked, id)) {
                 return id;
             }
         }
@@ -136,10 +136,18 @@ int reconciler_calls_read (reconciler_calls_t *self)
             return rc;
         }
     }
-    bool exists = reconciler_find_group (s_view (self), self->group_id) != NULL;
-    reconciler_format (self->why, sizeof self->why, "group %u %s", self->group_id,
-                       exists ? "has no leader that answers" : "has been removed");
-    return exists ? DT_ERR_NO_QUORUM : DT_ERR_NOT_FOUND;
+    const cluster_group_t *group = reconciler_find_group (s_view (self), self->group_id);
+    const cluster_node_t *leader = cluster_catalog_node (s_view (self), group ? group->leader : 0);
+    if (leader && !leader->version[0]) {
+        reconciler_format (self->why, sizeof self->why,
+                           "group %u is led by node %u, which runs an older version; upgrade that "
+                           "node, or use dtctl transfer-leader",
+                           self->group_id, leader->id);
+    } else {
+        reconciler_format (self->why, sizeof self->why, "group %u %s", self->group_id,
+                           group ? "has no leader that answers" : "has been removed");
+    }
+    return group ? DT_ERR_NO_QUORUM : DT_ERR_NOT_FOUND;
 }
 
 int reconciler_calls_change (reconciler_calls_t *self, const reconciler_lists_t *lists)

@@ -43,8 +43,8 @@ int reconciler_calls_retire (reconciler_calls_t *self, uint32_t node_id);
 // Find a data group or the catalog's own group; NULL if there is none.
 cluster_group_t *reconciler_find_group (const cluster_catalog_t *catalog, uint32_t group_id);
 
-// Whether the node has answered recently.
-bool reconciler_is_up (const cluster_catalog_t *view, uint32_t node_id);
+// Whether the node is up, and runs a version that answers node calls.
+bool reconciler_can_call (const cluster_catalog_t *view, uint32_t node_id);
 
 // Whether an error from the port means that the term is over.
 bool reconciler_is_over (int rc);

@@ -161,8 +161,13 @@ static reconciler_decision_t s_check (const cluster_step_t *step, const reconcil
     if (source == ROLE_OBSERVER && leaver->succeeds != 0 && !leaver->is_active) {
         return s_change_without (config, step->from);
     }
-    if ((step->from != 0 && source == ROLE_NONE) || target == ROLE_VOTER ||
-        s_meets_succession (step, config)) {
+    if (s_meets_succession (step, config)) {
+        return s_because (RECONCILER_ACTION_GIVE_UP,
+                          "group %u is waiting to promote an observer; let that finish, or cancel "
+                          "it with dtctl config abort",
+                          step->group);
+    }
+    if ((step->from != 0 && source == ROLE_NONE) || target == ROLE_VOTER) {
         return s_overtaken (step);
     }
     return s_mark (RECONCILER_MARK_CHECKED |

@@ -5,6 +5,8 @@
 
 #include "dtkv/reconciler/reconciler_step_rules.h"
 #include "tests/run_suite.h"
+#include "transport/protocol/msgpack_writer.h"
+#include "transport/protocol/protocol_admin.h"
 
 enum {
     INDEX = 100,
@@ -240,6 +242,42 @@ START_TEST (a_step_of_a_later_version_fails_its_plan)
 }
 END_TEST
 
+START_TEST (a_new_replica_gets_the_groups_machine_and_is_not_in_its_lists)
+{
+    dt_buffer_t reply = {0};
+    const group_settings_t given = group_settings_one (GROUP_SETTING_MACHINE, 'q');
+    const group_settings_t settings = group_settings_in_force (&given, &(group_settings_t){0});
+    msgpack_write_map (&reply, 4);
+    msgpack_write_text (&reply, "term");
+    msgpack_write_uint (&reply, 9);
+    msgpack_write_text (&reply, "voters");
+    protocol_ids_write (&reply, (const uint32_t[]){1, 4}, 2);
+    msgpack_write_text (&reply, "members");
+    msgpack_write_array (&reply, 2);
+    for (uint32_t id = 1; id <= 4; id += 3) {
+        msgpack_write_map (&reply, 1);
+        msgpack_write_text (&reply, "id");
+        msgpack_write_uint (&reply, id);
+    }
+    msgpack_write_text (&reply, "settings");
+    protocol_settings_write_list (&reply, &settings);
+    ck_assert_int_eq (reconciler_config_read (&s_config, reply.data, reply.bytes - 1),
+                      DT_ERR_MALFORMED);
+    ck_assert_int_eq (reconciler_config_read (&s_config, reply.data, reply.bytes), 0);
+
+    // Node 1 was started alone, so only the catalog has its addresses.
+    cluster_node_t node = {.id = 1, .peer = "P", .service = "S"};
+    dt_buffer_t body = {0};
+    reconciler_config_write_replica (&s_config, 4,
+                                     &(cluster_catalog_t){.nodes = &node, .nodes_count = 1}, &body);
+    const char expected[] = "\x96\x91\x01\x90\x91\x93\x01\xa1P\xa1S\x02\x91\x92\xa7machineq\x09";
+    ck_assert_uint_eq (body.bytes, sizeof expected - 1);
+    ck_assert_mem_eq (body.data, expected, body.bytes);
+    dt_buffer_deinit (&body);
+    dt_buffer_deinit (&reply);
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("reconciler_step_rules");
@@ -257,6 +295,7 @@ int main (void)
     tcase_add_test (tests, a_voter_that_is_needed_is_not_removed);
     tcase_add_test (tests, only_a_voter_that_has_caught_up_is_made_the_leader);
     tcase_add_test (tests, a_step_of_a_later_version_fails_its_plan);
+    tcase_add_test (tests, a_new_replica_gets_the_groups_machine_and_is_not_in_its_lists);
     suite_add_tcase (suite, tests);
     return run_suite (suite);
 }
