@@ -29,7 +29,7 @@ int cluster_health_tolerates (const cluster_group_t *group)
     return next < tolerates ? next : tolerates;
 }
 
-static bool s_is_degraded (const cluster_group_t *group)
+bool cluster_health_is_degraded (const cluster_group_t *group)
 {
     return s_count_healthy (group, &group->voters) < group->voters.count ||
            s_count_healthy (group, &group->observers) < group->observers.count ||
@@ -96,7 +96,7 @@ cluster_health_t cluster_health (const cluster_catalog_t *catalog)
         }
         if (tolerates < 0 || group->leader == 0) {
             health.groups_unavailable++;
-        } else if (s_is_degraded (group)) {
+        } else if (cluster_health_is_degraded (group)) {
             health.groups_degraded++;
         }
         health.groups_at_zone_risk += s_is_at_zone_risk (&survey, group);
@@ -105,6 +105,7 @@ cluster_health_t cluster_health (const cluster_catalog_t *catalog)
         s_mark_hosts (&survey, &group->next_voters);
     }
     for (size_t i = 0; i < catalog->nodes_count; i++) {
+        health.groups_unlisted += catalog->nodes[i].groups_unlisted;
         health.nodes_down += survey.has_replicas[i] && !catalog->nodes[i].is_up;
     }
     free (survey.topology);

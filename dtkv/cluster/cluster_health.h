@@ -14,6 +14,7 @@ typedef struct {
     uint32_t groups_degraded;     // They serve clients, but a member is not healthy.
     uint32_t groups_at_zone_risk; // A zone has most voters, and the active nodes could avoid that.
     uint32_t nodes_down;          // Only nodes that have replicas are counted.
+    uint64_t groups_unlisted;     // Nodes that were never added host them. They are not judged.
     int tolerates; // This many more nodes may fail, whichever they are. Negative: a quorum is lost.
     uint32_t weakest_group; // The first group that tolerates no more than that; 0 without groups.
 } cluster_health_t;
@@ -22,6 +23,9 @@ cluster_health_t cluster_health (const cluster_catalog_t *catalog);
 
 // How many more of the group's voters may fail. Negative if it has no quorum.
 int cluster_health_tolerates (const cluster_group_t *group);
+
+// Whether any member of the group is not healthy.
+bool cluster_health_is_degraded (const cluster_group_t *group);
 
 // What a node carries, of data groups.
 typedef struct {

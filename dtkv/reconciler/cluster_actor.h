@@ -47,8 +47,10 @@ typedef struct {
     cluster_backup_t backup;
     uint32_t nodes; // Those that are neither new nor removed.
     uint32_t groups;
-    uint32_t plans_running; // Plans that have not ended.
-    bool has_failed_plan;   // The plan that ended last has failed.
+    uint32_t plans_running;   // Plans that have not ended.
+    bool has_failed_plan;     // The plan that ended last has failed.
+    uint64_t plan_ended_ms;   // When that plan ended.
+    uint64_t plan_steps_done; // By all plans that the catalog lists.
 
     uint32_t reconciler; // The reconciler that this node has heard from lately; 0 if there is none.
 
@@ -60,6 +62,10 @@ typedef struct {
 
 // Any thread. It waits for no other node and no disk. With a NULL actor, the summary is all zero.
 cluster_summary_t cluster_actor_summary (cluster_actor_t *self);
+
+// While `holds`, keep links to all trusted nodes, so that calls can reach them. The links are made
+// within a second. Any thread. Accepts a NULL actor.
+void cluster_actor_hold_links (cluster_actor_t *self, bool holds);
 
 // Replace the contents of `catalog` by this node's copy, which has no observed fields. Any thread.
 void cluster_actor_copy (cluster_actor_t *self, cluster_catalog_t *catalog);

@@ -27,7 +27,8 @@ static bool s_needs_link (const cluster_actor_t *self, const cluster_node_t *nod
     // At rest, only the reconciler has links to all nodes.
     bool searches = !cluster_actor_poller (self, CLUSTER_LONELY_NS) &&
                     fiber_now_ns () - self->adopted_ns > CLUSTER_LONELY_NS;
-    return (searches || self->surveys > 0) && cluster_trust_has (&self->copy, node);
+    return (searches || self->surveys > 0 || self->holds_links) &&
+           cluster_trust_has (&self->copy, node);
 }
 
 static void s_list (const cluster_actor_t *self, const cluster_node_t *node,
@@ -63,6 +64,13 @@ void cluster_actor_relink (cluster_actor_t *self)
     self->listed_count = count;
 }
 
+void cluster_actor_hold_links (cluster_actor_t *self, bool holds)
+{
+    if (self) {
+        self->holds_links = holds;
+    }
+}
+
 // The lock is held.
 static void s_summarize (cluster_actor_t *self)
 {
@@ -80,13 +88,16 @@ static void s_summarize (cluster_actor_t *self)
         summary->nodes += state != CLUSTER_NODE_NEW && state != CLUSTER_NODE_REMOVED;
     }
     summary->plans_running = 0;
+    summary->plan_steps_done = 0;
     const cluster_plan_t *last = NULL;
     for (size_t i = 0; i < copy->plans_count; i++) {
         const cluster_plan_t *plan = &copy->plans[i];
+        summary->plan_steps_done += plan->steps_done;
         summary->plans_running += !cluster_plan_has_ended (plan);
         last = cluster_plan_has_ended (plan) && (!last || plan->ended_ms >= last->ended_ms) ? plan
                                                                                             : last;
     }
+    summary->plan_ended_ms = last ? last->ended_ms : 0;
     summary->has_failed_plan = last && last->state == CLUSTER_PLAN_FAILED;
 }
 

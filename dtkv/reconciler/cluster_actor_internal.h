@@ -8,6 +8,7 @@
 #define CLUSTER_ACTOR_INTERNAL_H
 
 #include <pthread.h>
+#include <stdatomic.h>
 
 #include "dtkv/reconciler/cluster_actor.h"
 #include "dtkv/reconciler/cluster_founding.h"
@@ -61,6 +62,7 @@ struct cluster_actor {
     bool is_unproven;         // The reconciler has not accepted the token.
     raft_call_node_t *listed; // Owned: what raft_calls_set_nodes was given last.
     size_t listed_count;
+    atomic_bool holds_links;  // Set by cluster_actor_hold_links.
     uint32_t surveys;         // While there are any of all nodes, links to all nodes are kept.
     size_t next_greeted;      // The place among the known nodes at which the next greetings begin.
     bool has_met_stranger;    // So the cluster has more than one node.

@@ -240,6 +240,7 @@ static int s_call (raft_calls_t *self, const raft_call_t *call, bool is_message,
     if (call->bytes > RAFT_CALL_BYTES_MAX) {
         return DT_ERR_TOO_BIG;
     }
+    dt_assert (self->peers || call->node_id == self->options->node_id);
     size_t bytes = call->bytes;
     if (self->waiting.count >= RAFT_CALLS_PENDING_MAX ||
         self->waiting.bytes + bytes > WAITING_BYTES_MAX) {
