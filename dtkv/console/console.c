@@ -21,6 +21,7 @@ struct console {
     console_clients_t *clients;
     atomic_uint watches; // that are open
     console_seen_t seen;
+    console_seen_t overview;
     http_server_t *server;
 };
 
@@ -35,12 +36,19 @@ typedef struct {
 } s_route_t;
 
 static const s_route_t s_routes[] = {
-    {"GET", "/v1/keys/", console_keys_get},       {"PUT", "/v1/keys/", console_keys_put},
-    {"DELETE", "/v1/keys/", console_keys_delete}, {"GET", "/v1/history/", console_history},
-    {"GET", "/v1/watch/", console_watch},         {"GET", "/v1/cluster", console_cluster},
-    {"POST", "/v1/cluster/leader", console_lead}, {"POST", "/v1/cluster/members", console_members},
-    {"GET", "/v1/locks/", console_locks},         {"GET", "/v1/sessions/", console_sessions},
-    {"GET", "/v1/quotas/", console_quotas},       {"GET", "/v1/slow", console_slow},
+    {"GET", "/v1/keys/", console_keys_get},
+    {"PUT", "/v1/keys/", console_keys_put},
+    {"DELETE", "/v1/keys/", console_keys_delete},
+    {"GET", "/v1/history/", console_history},
+    {"GET", "/v1/watch/", console_watch},
+    {"GET", "/v1/cluster", console_cluster},
+    {"POST", "/v1/cluster/leader", console_lead},
+    {"POST", "/v1/cluster/members", console_members},
+    {"GET", "/v1/locks/", console_locks},
+    {"GET", "/v1/sessions/", console_sessions},
+    {"GET", "/v1/quotas/", console_quotas},
+    {"GET", "/v1/slow", console_slow},
+    {"GET", "/v1/cluster/overview", console_overview},
 };
 
 // Whether a route is at an address; then *rest is what follows. What nothing follows may end with a
@@ -165,6 +173,7 @@ static void s_answer (void *argument, const http_request_t *request, http_answer
                            .clients = self->clients,
                            .watches = &self->watches,
                            .seen = &self->seen,
+                           .overview = &self->overview,
                            .request = request,
                            .answer = answer};
     dt_buffer_t match = {0}, none_match = {0};
@@ -200,6 +209,8 @@ static void s_free (console_t *self)
     console_clients_destroy (&self->clients);
     pthread_mutex_destroy (&self->seen.lock);
     dt_buffer_deinit (&self->seen.text);
+    pthread_mutex_destroy (&self->overview.lock);
+    dt_buffer_deinit (&self->overview.text);
     free (self);
 }
 
@@ -209,6 +220,7 @@ int console_start (console_t **self_p, const console_options_t *options, const d
     self->env = env;
     self->clients = console_clients_new (options->node, options->needs_key, env);
     pthread_mutex_init (&self->seen.lock, NULL);
+    pthread_mutex_init (&self->overview.lock, NULL);
     int rc = http_server_start (&self->server,
                                 &(http_options_t){.what = "console",
                                                   .endpoint = options->endpoint,

@@ -18,7 +18,7 @@
 typedef struct {
     pthread_mutex_t lock; // one thread queries, the others wait for its result
     uint64_t who;         // number of the client; 0: nothing was seen
-    uint64_t group;
+    uint64_t question;    // What the parameters of the request asked for.
     int64_t at_ns;
     dt_buffer_t text;
 } console_seen_t;
@@ -26,8 +26,9 @@ typedef struct {
 typedef struct {
     const dt_env_t *env;
     console_clients_t *clients;
-    atomic_uint *watches; // that are open
-    console_seen_t *seen;
+    atomic_uint *watches;     // that are open
+    console_seen_t *seen;     // For /v1/cluster.
+    console_seen_t *overview; // For /v1/cluster/overview.
     const http_request_t *request;
     http_answer_t *answer;
     dt_client_t *client;           // of who asks
@@ -81,6 +82,11 @@ void console_answer_empty (console_call_t *self, int status);
 void console_answer_page (console_call_t *self, json_t *items, json_t *next);
 // The index of a key's last change, as its entity tag.
 void console_answer_tag (console_call_t *self, uint64_t index);
+
+// Answer as `look` does, or with its last answer if that was given within a second, to the same client
+// key and for the same question. So several open pages cost no more than one.
+void console_answer_seen (console_call_t *self, console_seen_t *seen, uint64_t question,
+                          void (*look) (console_call_t *self, uint64_t question));
 
 // Ask a group for a page (admin_page.h); takes the body. Returns a code, after answering if it is no
 // success.

@@ -191,6 +191,27 @@ int console_clients_take (console_clients_t *self, const char *authorization, co
     return code;
 }
 
+int console_clients_open (const console_clients_t *self, const char *authorization,
+                          const dt_client_options_t *options, dt_client_t **client)
+{
+    if (!self->needs_key) {
+        return dt_client_open (client, options, NULL, 0);
+    }
+    dt_buffer_t key = {0};
+    char error[CONSOLE_ERROR_BYTES];
+    int code = s_read_key (authorization, &key)
+                   ? dt_client_open_with_key (client, options, dt_bytes (key.data, key.bytes),
+                                              error, sizeof error)
+                   : DT_DENIED;
+    s_wipe (&key);
+    return code;
+}
+
+const char *console_clients_endpoint (const console_clients_t *self)
+{
+    return self->endpoint;
+}
+
 uint64_t console_clients_number (console_clients_t *self, const dt_client_t *client)
 {
     uint64_t number = 0;

@@ -25,6 +25,14 @@ void console_clients_destroy (console_clients_t **self_p);
 int console_clients_take (console_clients_t *self, const char *authorization, const char *endpoint,
                           dt_client_t **client, char error[CONSOLE_ERROR_BYTES]);
 
+// Open a client that is not shared, with the key in this header Authorization. The caller closes it.
+// Any thread. Returns a code.
+int console_clients_open (const console_clients_t *self, const char *authorization,
+                          const dt_client_options_t *options, dt_client_t **client);
+
+// The endpoint of the console's own node.
+const char *console_clients_endpoint (const console_clients_t *self);
+
 // A number that no other client has or will have.
 uint64_t console_clients_number (console_clients_t *self, const dt_client_t *client);
 // Borrow it once more, for something that outlives the request. Returns the client.

@@ -14,8 +14,6 @@
 
 enum { NAME_MS = 1000 };
 
-#define FRESH_NS INT64_C (1000000000)
-
 static json_t *s_number (uint64_t number)
 {
     return json_integer ((json_int_t) number);
@@ -126,7 +124,15 @@ static json_t *s_show_view (const console_call_t *call, const console_view_t *vi
 static uint32_t s_choose_groups (console_call_t *call, uint64_t wanted,
                                  uint32_t groups[CONSOLE_GROUPS_MAX], uint32_t *there)
 {
-    *there = (uint32_t) dt_client_groups (call->client, groups, CONSOLE_GROUPS_MAX);
+    // The caller's client lists the groups of whichever node a referral has led it to last.
+    char error[CONSOLE_ERROR_BYTES];
+    dt_client_t *own = NULL;
+    (void) console_clients_take (call->clients, console_call_asker (call).authorization,
+                                 console_clients_endpoint (call->clients), &own, error);
+    *there = (uint32_t) dt_client_groups (own ? own : call->client, groups, CONSOLE_GROUPS_MAX);
+    if (own) {
+        console_clients_give_back (call->clients, own);
+    }
     if (wanted > 0) {
         groups[0] = (uint32_t) wanted;
         return 1;
@@ -160,22 +166,5 @@ void console_cluster (console_call_t *call)
         !console_call_number (call, "group", UINT32_MAX, &group)) {
         return;
     }
-    console_seen_t *seen = call->seen;
-    uint64_t who = console_clients_number (call->clients, call->client);
-    pthread_mutex_lock (&seen->lock);
-    bool fresh = seen->who == who && seen->group == group &&
-                 call->env->now_ns (call->env) - seen->at_ns < FRESH_NS;
-    if (fresh) {
-        call->answer->status = 200;
-        call->answer->type = "application/json";
-        dt_buffer_append (&call->answer->body, seen->text.data, seen->text.bytes);
-    } else {
-        s_look (call, group);
-        seen->who = call->answer->status == 200 ? who : 0;
-        seen->group = group;
-        seen->at_ns = call->env->now_ns (call->env);
-        dt_buffer_clear (&seen->text);
-        dt_buffer_append (&seen->text, call->answer->body.data, call->answer->body.bytes);
-    }
-    pthread_mutex_unlock (&seen->lock);
+    console_answer_seen (call, call->seen, group, s_look);
 }

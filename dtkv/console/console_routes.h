@@ -23,6 +23,9 @@ void console_list (console_call_t *self);
 // /v1/cluster
 void console_cluster (console_call_t *self);
 
+// /v1/cluster/overview
+void console_overview (console_call_t *self);
+
 // /v1/cluster/leader, /v1/cluster/members
 void console_lead (console_call_t *self);
 void console_members (console_call_t *self);

@@ -9,6 +9,7 @@ import subprocess
 import lib
 from lib import check, check_equal
 from test_access import Guarded
+from test_overview import add_group_apart, overview
 
 SCRIPT = os.path.join(lib.ROOT, "tests/console/browser.js")
 KEYS = 100000
@@ -66,6 +67,32 @@ def test_the_page_shows_a_cluster_and_edits_its_keys(workspace: lib.Workspace) -
             cluster.nodes[1].kill()
             user.stdin.write("killed\n")
             user.stdin.flush()
+        said = user.stderr.read()
+    check(user.returncode == 0, said)
+
+
+def test_the_page_judges_the_whole_cluster(workspace: lib.Workspace) -> None:
+    chromium = find_chromium()
+    cluster = lib.Cluster(workspace, spare=1, console="tcp://127.0.0.1:*", zone="rack-a").start()
+    apart = add_group_apart(cluster, cluster.ctl)
+    first = cluster.nodes[1]
+    lib.until(lambda: overview(first)["catalog"]["state"] == "ok", "a catalog", period_s=0.1)
+    cluster.ctl("balance", "--leaders-only")
+    script = os.path.join(lib.ROOT, "tests/console/overview.js")
+    address = first.wait_log(r"console at (http://\S+/)").group(1)
+    with subprocess.Popen(
+        ["node", script, chromium, address, os.environ.get("DT_SCREENSHOT", "")],
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        text=True,
+    ) as user:
+        assert user.stdin and user.stdout and user.stderr
+        for node in (apart, first):
+            if user.stdout.readline() == "kill\n":
+                node.kill()
+                user.stdin.write("killed\n")
+                user.stdin.flush()
         said = user.stderr.read()
     check(user.returncode == 0, said)
 

@@ -3,8 +3,10 @@
 import { get, post } from './api.js';
 import { ask as dialog, h, row, table, tell } from './dom.js';
 import { count } from './format.js';
+import { groupTable, nodeTable, planTable, unknownVerdict, verdict } from './overview.js';
 
 const EVERY_MS = 2000;
+const ANSWER_MS = 20000;
 
 /** @param {any} lists @param {string[]} names */
 const summary = (lists, names) =>
@@ -177,10 +179,6 @@ function differs(group) {
   });
 }
 
-/** @param {any} node */
-const lamp = (node) =>
-  h(`span.lamp${node.answers ? '.good' : '.bad'}`, {}, node.answers ? 'up' : 'unreachable');
-
 /** What may still fail, with the members as they are. @param {any} group */
 function outlook({ spare }) {
   if (spare < 0) return h('strong.bad', {}, 'Too few voters are healthy for a quorum.');
@@ -197,24 +195,10 @@ function part(group, member) {
     : `observer, replacing node ${other.id}`;
 }
 
-/** @param {any} cluster */
-function draw(cluster) {
-  const nodes = ['Node', 'State', 'Version', 'Client endpoint', 'Peer endpoint'];
+/** The members of some groups, with the buttons that change them. @param {any} cluster */
+function details(cluster) {
   const members = ['Node', 'Role', 'Health', '#Lag', '#Applied index', '#Term', 'Disk', ''];
   return [
-    h('h1', {}, `Cluster ${cluster.cluster_id}`),
-    table(
-      nodes,
-      cluster.nodes.map((/** @type {any} */ node) =>
-        row(nodes, [
-          h('strong', {}, String(node.id)),
-          lamp(node),
-          node.version ?? '',
-          node.service,
-          node.peer + (node.insecure ? ' (not encrypted)' : ''),
-        ]),
-      ),
-    ),
     cluster.nodes.some((/** @type {any} */ node) => node.insecure) &&
       h(
         'p.notice',
@@ -260,40 +244,66 @@ function draw(cluster) {
         ),
       ),
     ),
-    cluster.groups_there > cluster.groups.length &&
-      h(
-        'p.dim',
-        {},
-        `${count(cluster.groups_there - cluster.groups.length)} more groups are not shown. Run "dtctl group ls" to list all groups.`,
-      ),
   ];
 }
 
-/** @param {string} _path @param {AbortSignal} signal */
-export async function showCluster(_path, signal) {
+/** Each argument is an answer, or the Error that came instead. @param {any} overview @param {any} cluster */
+function draw(overview, cluster) {
+  /** @type {any[]} */
+  const nodes = cluster.nodes ?? [];
+  const insecure = new Set(nodes.filter((node) => node.insecure).map((node) => node.id));
+  return [
+    h('h1', {}, `Cluster ${overview.cluster_id ?? cluster.cluster_id ?? ''}`),
+    overview instanceof Error
+      ? unknownVerdict(overview.message)
+      : [
+          verdict(overview),
+          nodeTable(overview, insecure),
+          planTable(overview),
+          groupTable(overview),
+        ],
+    cluster instanceof Error
+      ? h(
+          'p.notice',
+          { role: 'alert' },
+          `The members of groups cannot be shown: ${cluster.message}`,
+        )
+      : details(cluster),
+  ].flat(2);
+}
+
+/** @param {string} path the id of the group whose members are shown, or empty @param {AbortSignal} signal */
+export async function showCluster(path, signal) {
   const view = h('div.cluster');
+  const routes = ['cluster/overview', /^\d+$/.test(path) ? `cluster?group=${path}` : 'cluster'];
   let last = '';
+  let asking = false;
   const refresh = async () => {
-    try {
-      const cluster = await get('cluster', signal);
-      const text = JSON.stringify(cluster);
-      // Redraw only after a change, so that buttons do not move under the pointer.
-      if (text !== last) {
-        const at = [...view.querySelectorAll('button')].indexOf(document.activeElement);
-        view.replaceChildren(...draw(cluster).filter(Boolean));
-        if (at >= 0) view.querySelectorAll('button')[at]?.focus();
-      }
-      last = text;
-    } catch (error) {
-      if (signal.aborted) return;
-      if (!last) throw error;
-      last = '-';
-      view.querySelector('.away')?.remove();
-      view.prepend(h('p.notice.away', { role: 'alert' }, /** @type {Error} */ (error).message));
+    asking = true;
+    // A node that hangs must not leave an old verdict on the page.
+    const limit = AbortSignal.any([signal, AbortSignal.timeout(ANSWER_MS)]);
+    const silence = new Error('This node is not responding. Open the console of another node.');
+    const answers = await Promise.all(
+      routes.map((route) => get(route, limit).catch((error) => (limit.aborted ? silence : error))),
+    );
+    asking = false;
+    if (signal.aborted) return;
+    if (!last && answers.every((answer) => answer instanceof Error)) throw answers[0];
+    const text = JSON.stringify(answers.map((answer) => answer.message ?? answer));
+    // Redraw only after a change, so that buttons do not move under the pointer.
+    if (text !== last) {
+      const controls = () => [...view.querySelectorAll('a, button')];
+      const at = controls().indexOf(document.activeElement);
+      view.replaceChildren(...draw(answers[0], answers[1]).filter(Boolean));
+      controls()[at]?.focus({ preventScroll: true });
     }
+    last = text;
   };
   await refresh();
-  const timer = setInterval(() => document.hidden || refresh(), EVERY_MS);
+  if (signal.aborted) return view;
+  // The view is in the page only after this function has returned.
+  setTimeout(() => view.querySelector(path ? 'section' : 'h1')?.scrollIntoView({ block: 'center' }));
+  const timer = setInterval(() => document.hidden || asking || refresh(), EVERY_MS);
   signal.addEventListener('abort', () => clearInterval(timer));
   return view;
 }

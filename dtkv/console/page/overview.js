@@ -1,0 +1,202 @@
+// The whole cluster: its verdict, and the tables of its nodes, plans and groups.
+
+import { h, row, stored, table } from './dom.js';
+import { count, moment, size } from './format.js';
+
+const PLANS_ENDED_MAX = 5;
+
+/** @type {Record<string, string>} */
+const CATALOG_NOTES = {
+  'no reconciler':
+    'The catalog has no reconciler, so plans do not advance and node states may be outdated. Clients are not affected. See docs/CLUSTER.md.',
+  denied: 'Zones, plans and backups are not shown, because you lack the operate permission.',
+  unknown: 'Zones, plans and backups are not shown, because the catalog could not be read.',
+};
+
+/** @param {number} number @param {string} noun */
+const some = (number, noun) => `${count(number)} ${noun}${number === 1 ? '' : 's'}`;
+
+/** @param {string | null} text */
+const told = (text) => (text === null ? '' : stored(text));
+
+/** @param {any} health */
+function outlook({ failures_tolerated: tolerated, weakest_group: weakest, groups }) {
+  if (tolerated === null) {
+    return groups === 0
+      ? 'No group was found.'
+      : 'It is not known how many nodes may still fail, because nodes that do not answer may have other groups.';
+  }
+  if (tolerated < 0) return `Group ${weakest} has lost its quorum.`;
+  if (tolerated === 0) return `No more nodes may fail: group ${weakest} could lose its quorum.`;
+  return `${some(tolerated, 'more node')} may fail without any group losing its quorum.`;
+}
+
+/** The verdict when there is no current answer. @param {string} reason */
+export const unknownVerdict = (reason) =>
+  h(
+    'div.verdict.unknown',
+    { role: 'alert' },
+    h('strong', {}, 'The health of the cluster is not known.'),
+    h('p', {}, reason),
+  );
+
+/** @param {any} overview */
+export function verdict({ health, catalog }) {
+  const facts = [
+    some(health.groups, 'group'),
+    health.groups_unavailable && `${count(health.groups_unavailable)} unavailable`,
+    health.groups_degraded && `${count(health.groups_degraded)} degraded`,
+    health.groups_unknown && `${count(health.groups_unknown)} not found on any node`,
+    health.nodes_down && `${some(health.nodes_down, 'node')} down`,
+  ];
+  /** @type {Record<string, string>} */
+  const headlines = {
+    healthy: 'Every group is healthy.',
+    degraded: 'Every group is available, but some replicas are not healthy.',
+    unavailable: 'Part of the data is unavailable.',
+    unknown: 'The health of the cluster is not known.',
+  };
+  return [
+    h(
+      `div.verdict.${health.verdict}`,
+      { role: 'status' },
+      h('strong', {}, headlines[health.verdict]),
+      h('p', {}, outlook(health)),
+      h('p.dim', {}, `${facts.filter(Boolean).join(', ')}.`),
+      ['ok', 'no reconciler'].includes(catalog.state) &&
+        h(
+          'p.dim',
+          {},
+          catalog.backup_ms
+            ? `The last complete backup was taken at ${moment(catalog.backup_ms)}.`
+            : 'No complete backup has been recorded.',
+        ),
+    ),
+    health.groups_at_zone_risk > 0 &&
+      h(
+        'p.notice',
+        {},
+        `The loss of one zone would stop ${some(health.groups_at_zone_risk, 'group')}. Run "dtctl balance" to spread the voters.`,
+      ),
+    CATALOG_NOTES[catalog.state] && h('p.notice', {}, CATALOG_NOTES[catalog.state]),
+  ];
+}
+
+/** @param {any} node */
+const lamp = (node) =>
+  h(`span.lamp${node.up ? '.good' : '.bad'}`, {}, node.up ? 'up' : 'unreachable');
+
+/** @param {any} overview @param {Set<number>} insecure the nodes that do not encrypt */
+export function nodeTable({ nodes }, insecure) {
+  const heads = [
+    'Node',
+    'Status',
+    'State',
+    'Zone',
+    '#Replicas',
+    '#Leaders',
+    '#Data',
+    'Version',
+    'Client endpoint',
+    'Peer endpoint',
+  ];
+  return [
+    h('h2', {}, 'Nodes'),
+    table(
+      heads,
+      nodes
+        .filter((/** @type {any} */ node) => node.state !== 'removed')
+        .map((/** @type {any} */ node) =>
+          row(heads, [
+            h('strong', {}, String(node.id)),
+            [lamp(node), node.disk_full && h('span.bad', {}, ', disk full')],
+            node.state,
+            told(node.zone),
+            count(node.replicas),
+            count(node.leaders),
+            size(node.bytes),
+            told(node.version),
+            told(node.service),
+            [told(node.peer), insecure.has(node.id) && ' (not encrypted)'],
+          ]),
+        ),
+    ),
+  ];
+}
+
+/** @param {any} plan */
+const goal = ({ kind, node, successor }) =>
+  kind + (node ? ` node ${node}` : '') + (successor ? ` with node ${successor}` : '');
+
+/** @param {any} plan */
+const progress = ({ id, state, steps_done: done, steps_total: total }) => [
+  h('progress', {
+    max: total || 1,
+    value: state === 'done' ? total || 1 : done,
+    'aria-label': `Progress of plan ${id}`,
+  }),
+  ` ${count(done)} of ${some(total, 'step')}`,
+];
+
+/** @param {any} overview */
+export function planTable({ plans }) {
+  if (!plans?.length) return [];
+  const heads = ['Plan', 'Goal', 'State', 'Progress', 'Submitted', 'By', 'Message'];
+  const active = plans.filter((/** @type {any} */ plan) => plan.ended_ms === null);
+  const ended = plans.filter((/** @type {any} */ plan) => plan.ended_ms !== null);
+  return [
+    h('h2', {}, 'Plans'),
+    table(
+      heads,
+      [...active, ...ended.slice(0, PLANS_ENDED_MAX)].map((plan) =>
+        row(heads, [
+          h('strong', {}, String(plan.id)),
+          goal(plan),
+          plan.state === 'failed' ? h('span.bad', {}, plan.state) : plan.state,
+          progress(plan),
+          moment(plan.created_ms),
+          told(plan.asked_by),
+          h('div.wrapped', {}, told(plan.message)),
+        ]),
+      ),
+    ),
+  ];
+}
+
+/** @param {any} group @param {number[]} ids */
+const members = (group, ids) =>
+  ids.map((id, place) => [
+    place > 0 && ', ',
+    group.healthy.includes(id) ? String(id) : h('span.bad', {}, `${id} (not healthy)`),
+  ]);
+
+/** @param {any} overview */
+export function groupTable({ groups, health }) {
+  const heads = ['Group', 'Health', '#May still fail', 'Leader', 'Voters', 'Observers', '#Data'];
+  return [
+    h('h2', {}, 'Groups'),
+    table(
+      heads,
+      groups.map((/** @type {any} */ group) =>
+        row(heads, [
+          h('a', { href: `#/cluster/${group.group}` }, String(group.group)),
+          [
+            group.health === 'healthy' ? group.health : h('span.bad', {}, group.health),
+            group.changing && ', changing members',
+          ],
+          group.failures_tolerated === null ? '?' : String(Math.max(group.failures_tolerated, 0)),
+          String(group.leader ?? 'none'),
+          members(group, group.voters),
+          members(group, group.observers),
+          size(group.bytes),
+        ]),
+      ),
+    ),
+    health.groups > groups.length &&
+      h(
+        'p.dim',
+        {},
+        `The least healthy groups come first, and ${count(health.groups - groups.length)} more are not shown. Run "dtctl group ls" to list all groups.`,
+      ),
+  ];
+}
