@@ -27,6 +27,82 @@ groups:
           summary: "Group {{ $labels.group }} has no leader, so writes and linearizable reads fail"
           description: "Check that a majority of the voters are running and can reach each other. See docs/TROUBLESHOOTING.md."
 
+      # Only one node reports the health of the whole cluster. If none does, DongtingNoReconciler or
+      # DongtingHealthUnknown fires.
+      - alert: DongtingGroupsUnavailable
+        expr: max(dongting_cluster_groups_unavailable) > 0
+        for: 30s
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $value }} groups have no quorum or no leader"
+          description: "Run dtctl cluster to find them, and start their nodes. See docs/TROUBLESHOOTING.md."
+
+      - alert: DongtingNoFailureTolerated
+        expr: max(dongting_cluster_groups_degraded) > 0 and min(dongting_cluster_failures_tolerated) == 0
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "Replicas are not healthy, and one more failed node can make a group unavailable"
+          description: "Run dtctl cluster, then start or replace the nodes that it names. See docs/CLUSTER.md."
+
+      - alert: DongtingGroupsDegraded
+        expr: max(dongting_cluster_groups_degraded) > 0 unless min(dongting_cluster_failures_tolerated) == 0
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $value }} groups have a replica that is not healthy"
+          description: "Run dtctl cluster, then start or replace the nodes that it names. See docs/CLUSTER.md."
+
+      - alert: DongtingClusterNodesDown
+        expr: max(dongting_cluster_nodes_down) > 0
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $value }} nodes that have replicas do not answer the reconciler"
+          description: "Run dtctl node ls, then start or replace the nodes that are down. See docs/CLUSTER.md."
+
+      - alert: DongtingZoneRisk
+        expr: max(dongting_cluster_groups_at_zone_risk) > 0
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The loss of one zone would stop {{ $value }} groups"
+          description: "Run dtctl balance to spread their voters over the zones. See docs/CLUSTER.md."
+
+      - alert: DongtingNoReconciler
+        expr: max(dongting_cluster_has_reconciler) == 0
+        for: 2m
+        labels: {severity: page}
+        annotations:
+          summary: "The catalog has no reconciler, so plans do not advance and the cluster's health is not known"
+          description: "Start the nodes that are down, or run dtctl catalog rebuild if they are lost. See docs/CLUSTER.md."
+
+      - alert: DongtingHealthUnknown
+        expr: max(dongting_cluster_health_known) == 0 unless max(dongting_cluster_has_reconciler) == 0
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "No node that Prometheus scrapes reports the health of the whole cluster"
+          description: "Scrape every node, finish any upgrade, and add new nodes that host groups. See docs/MONITORING.md."
+
+      - alert: DongtingPlanFailed
+        expr: time() - (max(dongting_cluster_plan_failed_timestamp_seconds) > 0) < 86400
+        labels: {severity: ticket}
+        annotations:
+          summary: "A plan failed {{ $value | humanizeDuration }} ago"
+          description: "Run dtctl plan ls to see why, and submit it again. See docs/CLUSTER.md."
+
+      # The ranges bridge a change of the reconciler.
+      - alert: DongtingPlanStuck
+        expr: |
+          max(max_over_time(dongting_cluster_plans_running[2m])) > 0
+          unless max(max_over_time(dongting_cluster_plan_steps_done[5m])) > min(min_over_time(dongting_cluster_plan_steps_done[5m]))
+        for: 25m
+        labels: {severity: ticket}
+        annotations:
+          summary: "A plan has not completed a step for half an hour"
+          description: "Run dtctl plan ls to see what it waits for. See docs/CLUSTER.md."
+
       - alert: DongtingLeaderChanges
         expr: max by (group) (increase(dongting_group_leader_changes_total[15m])) > 3
         labels: {severity: ticket}
@@ -105,13 +181,31 @@ groups:
           summary: "A watcher on {{ $labels.instance }} is {{ $value }} entries behind"
           description: "Run dtctl watch --list to find the slow client. See docs/TROUBLESHOOTING.md."
 
+      # A group's last backup is the later of its own snapshot and a complete backup that any node knows of. If there
+      # was no complete backup, the time counts from the creation of the cluster. A time in the future is ignored.
       - alert: DongtingBackupOld
-        expr: time() - max by (group) (max_over_time(dongting_group_backup_timestamp_seconds[30d])) > 7 * 86400
+        expr: |
+          time() - max by (group) (
+            max_over_time(dongting_group_backup_timestamp_seconds[30d])
+            or 0 * max by (group) (dongting_group_up) + on () group_left () (
+              max(max_over_time(dongting_cluster_backup_timestamp_seconds[1d]) > 0 < time() + 3600)
+              or min(dongting_cluster_created_timestamp_seconds)
+            )
+          ) > 7 * 86400
+          and on (group) dongting_group_up
         for: 1h
         labels: {severity: ticket}
         annotations:
           summary: "Group {{ $labels.group }} has not been backed up for {{ $value | humanizeDuration }}"
-          description: "Take a backup. See docs/BACKUP.md."
+          description: "Take a backup, or set backup-dir. See docs/BACKUP.md."
+
+      - alert: DongtingBackupFails
+        expr: dongting_scheduled_backup_failing == 1 or dongting_scheduled_backup_overdue_seconds > 6 * 3600
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The scheduled backups of {{ $labels.instance }} are failing or do not finish"
+          description: "The node's log gives the cause. See docs/BACKUP.md."
 
       - alert: DongtingRepaired
         expr: increase(dongting_group_repairs_total[1h]) > 0

@@ -15,6 +15,7 @@
 #include "base/dt_heap_posix.h"
 #include "base/dt_streams_posix.h"
 #include "dtkv/console/console.h"
+#include "dtkv/dtd/dtd_backup.h"
 #include "dtkv/dtd/dtd_config.h"
 #include "dtkv/dtd/dtd_gate.h"
 #include "dtkv/dtd/dtd_log.h"
@@ -50,6 +51,7 @@ typedef struct {
     node_t *node;
     dtd_metrics_t *metrics; // NULL: none
     console_t *console;     // NULL: none
+    dtd_backup_t *backup;   // NULL if the node takes no scheduled backups.
     dtd_gate_t *gate;
     dtd_report_t *report;
 } dtd_t;
@@ -174,11 +176,16 @@ static void s_stop (dtd_t *self)
     console_stop (&self->console);
     dtd_metrics_stop (&self->metrics);
     dtd_report_destroy (&self->report);
+    const bool is_backup_stuck = dtd_backup_stop (&self->backup) != 0;
     if (node_stop (&self->node, self->config.node.stop_timeout_ms) != 0) {
         node_report (self->node);
         dt_log_error (&self->env, "dtd",
                       "shutdown did not finish within stop-timeout; exiting anyway");
         s_leave (self, EXIT_FAILURE);
+    }
+    if (is_backup_stuck) {
+        dt_log_info (&self->env, "dtd", "stopped");
+        s_leave (self, EXIT_SUCCESS);
     }
 }
 
@@ -256,7 +263,9 @@ static int s_run (dtd_t *self)
     }
     dtd_config_remark (&self->config, &self->env);
     node_complaint_t complaint;
-    rc = node_seed_resolve (&self->config.node, &self->env, &complaint);
+    dtd_backup_recipients_t recipients;
+    rc = dtd_backup_config_check (&self->config.node, &recipients, &complaint);
+    rc = rc ? rc : node_seed_resolve (&self->config.node, &self->env, &complaint);
     if (rc != 0) {
         dt_log_error (&self->env, "dtd", "cannot start: %s", complaint.text);
         return rc;
@@ -271,8 +280,12 @@ static int s_run (dtd_t *self)
     self->gate = dtd_gate_new (&self->env, node_endpoint (self->node), self->config.node.replicate);
     self->report =
         dtd_report_new (&self->config, self->settings, self->node, self->log, &self->env);
-    if (*self->config.node.metrics) {
-        rc = dtd_metrics_start (&self->metrics, &self->config.node, self->node, self->log,
+    if (*self->config.node.backup_dir) {
+        rc = dtd_backup_start (&self->backup, &self->config.node, &recipients, self->node,
+                               &self->env);
+    }
+    if (rc == 0 && *self->config.node.metrics) {
+        rc = dtd_metrics_start (&self->metrics, &self->config.node, self->node, self->log, self->backup,
                                 &self->env);
     }
     if (rc == 0 && *self->config.node.console) {
@@ -312,12 +325,14 @@ static int s_restore (dtd_t *self)
 }
 
 // What a start would refuse although every setting can be read.
-static bool s_has_keys (const node_config_t *config)
+static bool s_can_start (const node_config_t *config)
 {
     curve_keyring_t keys;
     node_complaint_t why;
     int rc = node_keys_load (config, &keys, &why);
     curve_wipe (&keys, sizeof keys);
+    dtd_backup_recipients_t recipients;
+    rc = rc ? rc : dtd_backup_config_check (config, &recipients, &why);
     if (rc != 0) {
         fprintf (stderr, "dtd: %s\n", why.text);
     }
@@ -346,7 +361,7 @@ int main (int argc, char **argv)
         dtd_config_print (&self.config);
     } else if (self.config.check_config) {
         dtd_config_remark (&self.config, &self.env);
-        if (!s_has_keys (&self.config.node)) {
+        if (!s_can_start (&self.config.node)) {
             s_free (&self);
             return EXIT_USAGE;
         }

@@ -7,6 +7,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/client/dt_client.h"
 #include "dtkv/dtd/dtd_http.h"
+#include "dtkv/dtd/dtd_metrics_cluster.h"
 #include "dtkv/dtd/dtd_metrics_groups.h"
 #include "dtkv/dtd/dtd_metrics_names.h"
 #include "dtkv/dtd/dtd_metrics_process.h"
@@ -20,6 +21,7 @@ enum {
 
 struct dtd_metrics {
     metrics_process_t process;
+    dtd_backup_t *backup; // NULL if the node takes no scheduled backups.
     const dt_env_t *env;
     char service[DTD_REACH_BYTES]; // of the node
     dt_client_t *client;           // NULL: it has not answered yet
@@ -54,12 +56,14 @@ static void s_gather (dtd_metrics_t *self)
     metrics_add_process (&self->text, &self->process);
     bool up = s_connect (self);
     s_add (self, "up", up);
+    metrics_cluster_t cluster = {self->process.config, self->process.node, self->backup, {0}};
     if (up) {
-        metrics_add_groups (&self->text, &(metrics_groups_t){self->client, self->env, deadline_ns,
+        cluster.hosted = metrics_add_groups (&self->text, &(metrics_groups_t){self->client, self->env, deadline_ns,
                                                              &self->complaints});
     } else {
         dt_buffer_printf (&self->complaints, "node: the node does not answer its clients\n");
     }
+    metrics_add_cluster (&self->text, &cluster);
     s_add (self, "ready", self->complaints.bytes == 0);
 }
 
@@ -103,10 +107,11 @@ static int s_page (void *argument, const char *path, dt_buffer_t *body)
 }
 
 int dtd_metrics_start (dtd_metrics_t **self_p, const node_config_t *config, const node_t *node,
-                       const dtd_log_t *log, const dt_env_t *env)
+                       const dtd_log_t *log, dtd_backup_t *backup, const dt_env_t *env)
 {
     dtd_metrics_t *self = dt_zalloc (1, sizeof *self);
     self->process = (metrics_process_t){config, node, log, env->wall_ms (env)};
+    self->backup = backup;
     self->env = env;
     self->text.prefix = "dongting_";
     self->text.help = metrics_help;

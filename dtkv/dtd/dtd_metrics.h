@@ -9,15 +9,16 @@
 #define DTD_METRICS_H
 
 #include "base/dt_env.h"
+#include "dtkv/dtd/dtd_backup.h"
 #include "dtkv/dtd/dtd_log.h"
 #include "dtkv/node/node.h"
 
 typedef struct dtd_metrics dtd_metrics_t;
 
 // Serve the pages at config->metrics for a node. Errors of dtd_http_start. config, node, log
-// and env are borrowed.
+// and env are borrowed, and so is backup, which may be NULL.
 int dtd_metrics_start (dtd_metrics_t **self_p, const node_config_t *config, const node_t *node,
-                       const dtd_log_t *log, const dt_env_t *env);
+                       const dtd_log_t *log, dtd_backup_t *backup, const dt_env_t *env);
 
 // Accepts NULL.
 void dtd_metrics_stop (dtd_metrics_t **self_p);

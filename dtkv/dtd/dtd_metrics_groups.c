@@ -119,22 +119,27 @@ static void s_add_members (metrics_text_t *text, uint32_t group_id, uint64_t com
     }
 }
 
-static void s_ask_members (metrics_text_t *text, const metrics_groups_t *groups,
+// Returns whether this node is the only member.
+static bool s_ask_members (metrics_text_t *text, const metrics_groups_t *groups,
                            const dt_call_options_t *options, uint64_t commit)
 {
     dt_result_t *result = NULL;
     dt_group_t *group = dt_malloc (sizeof *group);
     int code = dt_client_group_get (groups->client, options, &result);
+    bool is_alone = false;
     if (dt_code_is_success (code) && dt_result_group (result, group)) {
         s_add_members (text, options->group, commit, group);
+        is_alone = group->members_count <= 1;
     }
     free (group);
     dt_result_free (&result);
+    return is_alone;
 }
 
 // --- groups --------------------------------------------------------------------------------------
 
-static void s_add_group (metrics_text_t *text, const metrics_groups_t *groups, uint32_t group)
+static void s_add_group (metrics_text_t *text, const metrics_groups_t *groups, uint32_t group,
+                         metrics_hosted_t *sum)
 {
     char labels[32];
     snprintf (labels, sizeof labels, "group=\"%" PRIu32 "\"", group);
@@ -150,25 +155,28 @@ static void s_add_group (metrics_text_t *text, const metrics_groups_t *groups, u
     }
     uint64_t commit = good ? s_add_status (text, group, labels, result, groups->complaints) : 0;
     if (commit > 0) {
-        s_ask_members (text, groups, &options, commit);
+        sum->led++;
+        sum->led_alone += s_ask_members (text, groups, &options, commit);
     }
     dt_result_free (&result);
 }
 
-void metrics_add_groups (metrics_text_t *text, const metrics_groups_t *groups)
+metrics_hosted_t metrics_add_groups (metrics_text_t *text, const metrics_groups_t *groups)
 {
     dt_result_t *result = NULL;
     dt_iterator_t items;
     dt_hosted_t hosted;
-    uint32_t count = 0;
+    metrics_hosted_t sum = {0};
     int code = dt_client_group_list (groups->client, NULL, &result);
     if (dt_code_is_success (code) && dt_result_hosted (result, &items)) {
-        for (; dt_hosted_next (&items, &hosted); count++) {
-            s_add_group (text, groups, hosted.group);
+        sum.is_listed = true;
+        for (; dt_hosted_next (&items, &hosted); sum.count++) {
+            s_add_group (text, groups, hosted.group, &sum);
         }
     } else {
         dt_buffer_printf (groups->complaints, "node: %s\n", dt_code_text (code));
     }
-    s_add (text, "groups", "", count);
+    s_add (text, "groups", "", sum.count);
     dt_result_free (&result);
+    return sum;
 }

@@ -16,6 +16,14 @@ typedef struct {
     dt_buffer_t *complaints;
 } metrics_groups_t;
 
-void metrics_add_groups (metrics_text_t *text, const metrics_groups_t *groups);
+// What the node's groups have said, in sum.
+typedef struct {
+    bool is_listed;     // The node has listed its groups. Otherwise the counts mean nothing.
+    uint32_t count;     // The groups that it hosts.
+    uint32_t led;       // Those that it leads.
+    uint32_t led_alone; // Those of them that have no other member.
+} metrics_hosted_t;
+
+metrics_hosted_t metrics_add_groups (metrics_text_t *text, const metrics_groups_t *groups);
 
 #endif // DTD_METRICS_GROUPS_H

@@ -67,7 +67,12 @@ static int s_read_settings (dt_server_t *self, const dt_server_options_t *option
             return rc;
         }
     }
-    return node_config_load (&self->config, &self->texts, why);
+    int rc = node_config_load (&self->config, &self->texts, why);
+    if (rc == 0 && *self->config.backup_dir) {
+        rc = node_complain (why, "backup-dir: an embedded node takes no scheduled backups; run "
+                                 "`dtctl backup save` regularly instead");
+    }
+    return rc;
 }
 
 bool dt_server_setting (size_t at, dt_server_setting_t *setting, const char **help)

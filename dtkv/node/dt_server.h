@@ -45,7 +45,7 @@ typedef struct dt_server dt_server_t;
 
 // One setting: {"election-time", "500ms"}. dt_server_setting lists them; they are those of the
 // program dtd. log-file, log-format, pid-file, metrics, console and stop-timeout have no effect in
-// an embedded node.
+// an embedded node, and backup-dir is refused.
 typedef struct {
     const char *name;
     const char *value;

@@ -262,6 +262,13 @@ static void s_new_cluster_actor (node_t *self, raft_node_options_t *options)
         options);
 }
 
+// A single node needs the actor of node calls only to ask itself for its backups.
+static void s_serve_nothing (void *argument, raft_calls_t *calls)
+{
+    (void) argument;
+    (void) calls;
+}
+
 static void s_new_node (node_t *self)
 {
     raft_node_group_t *groups = dt_zalloc (self->groups.count + 1, sizeof *groups);
@@ -327,6 +334,8 @@ static void s_new_node (node_t *self)
     node_options_take (&options, self->config);
     if (options.peer_port) {
         s_new_cluster_actor (self, &options);
+    } else if (*self->config->backup_dir) {
+        options.cluster.run = s_serve_nothing;
     }
     self->ports.peers = NULL;
     self->node = raft_node_new (&options);
@@ -475,6 +484,21 @@ void node_memory (const node_t *self, uint64_t *bytes, uint64_t *bytes_max)
 cluster_summary_t node_cluster_summary (const node_t *self)
 {
     return cluster_actor_summary (self->cluster);
+}
+
+const data_dir_identity_t *node_identity (const node_t *self)
+{
+    return data_dir_identity (self->data_dir);
+}
+
+int node_ask (node_t *self, const raft_calls_question_t *question, raft_call_reply_t *reply)
+{
+    return raft_calls_ask (raft_node_calls (self->node), question, reply);
+}
+
+void node_hold_links (node_t *self, bool holds)
+{
+    cluster_actor_hold_links (self->cluster, holds);
 }
 
 void node_counters (const node_t *self, net_counters_t *counters)

@@ -11,6 +11,8 @@
 #include "dtkv/node/node_config.h"
 #include "dtkv/reconciler/cluster_actor.h"
 #include "raft/group/raft_measures.h"
+#include "raft/hosting/raft_calls_thread.h"
+#include "storage/node/data_dir.h"
 #include "transport/net/net_actor.h"
 #include "transport/security/zap_server_zmq.h"
 
@@ -101,5 +103,15 @@ int node_stop (node_t **self_p, uint64_t timeout_ms);
 
 // What the node knows about the cluster as a whole. All zero if it has no peer endpoint. Any thread.
 cluster_summary_t node_cluster_summary (const node_t *self);
+
+// Which data directory the node has. Any thread; it lives as long as the node.
+const data_dir_identity_t *node_identity (const node_t *self);
+
+// Send a request to this or another node as raft_calls_ask does. The node must have a peer endpoint
+// or the setting backup-dir. Any thread but the node's, not during node_stop.
+int node_ask (node_t *self, const raft_calls_question_t *question, raft_call_reply_t *reply);
+
+// While `holds`, node_ask also reaches the nodes that share no group with this one. Any thread.
+void node_hold_links (node_t *self, bool holds);
 
 #endif // NODE_H

@@ -70,6 +70,10 @@ enum {
     SET_SLOW_REQUEST,
     SET_ZONE,
     SET_SEED,
+    SET_BACKUP_DIR,
+    SET_BACKUP_EVERY,
+    SET_BACKUP_KEEP,
+    SET_BACKUP_ENCRYPT_TO,
     SETTINGS
 };
 
@@ -221,6 +225,17 @@ static const node_setting_t s_settings[SETTINGS] = {
                   "Failure domain of this node, such as a rack or an availability zone: up to 63 "
                   "letters, digits, '-', '_' and '.'. Plans spread the replicas of each group over "
                   "the zones. Empty: the node is in no zone."},
+    [SET_BACKUP_DIR] = {"backup-dir", KIND_PATH, "", 0, 0, NULL,
+                        "Directory to which this node writes backups of the whole cluster on a "
+                        "schedule. It must be outside data-dir. Empty: no scheduled backups."},
+    [SET_BACKUP_EVERY] = {"backup-every", KIND_DURATION, "1d", 1000, UINT64_C (366) * 86400000, NULL,
+                          "Interval between scheduled backups."},
+    [SET_BACKUP_KEEP] = {"backup-keep", KIND_NUMBER, "7", 1, 1000, NULL,
+                         "Number of scheduled backups to keep. An older backup is removed only "
+                         "after a newer one is complete."},
+    [SET_BACKUP_ENCRYPT_TO] = {"backup-encrypt-to", KIND_TEXT, "", 0, 0, NULL,
+                               "Public keys to encrypt scheduled backups to, separated by commas. "
+                               "Empty: the backups are not encrypted."},
 };
 
 int node_complain (node_complaint_t *why, const char *format, ...)
@@ -486,6 +501,23 @@ static int s_convert_cluster (node_config_t *self, const node_texts_t *texts,
     return 0;
 }
 
+static int s_convert_backup (node_config_t *self, const node_texts_t *texts, const uint64_t *numbers,
+                             node_complaint_t *why)
+{
+    self->backup_dir = dt_strdup (texts->values[SET_BACKUP_DIR]);
+    self->backup_encrypt_to = dt_strdup (texts->values[SET_BACKUP_ENCRYPT_TO]);
+    self->backup_every_ms = numbers[SET_BACKUP_EVERY];
+    self->backup_keep = (uint32_t) numbers[SET_BACKUP_KEEP];
+    // Values are compared, and not sources, because the output of --print-config gives every setting.
+    for (int i = SET_BACKUP_EVERY; !*self->backup_dir && i <= SET_BACKUP_ENCRYPT_TO; i++) {
+        if (strcmp (texts->values[i], s_settings[i].preset) != 0) {
+            return node_complain (why, "%s: no backups are taken unless backup-dir is set too",
+                                  s_settings[i].name);
+        }
+    }
+    return 0;
+}
+
 // What node_setting_is_live names.
 static void s_convert_live (node_config_t *self, const uint64_t *numbers)
 {
@@ -517,6 +549,9 @@ static int s_convert (node_config_t *self, node_texts_t *texts, node_complaint_t
     int rc = s_parse_groups (self, texts->values[SET_GROUPS], why);
     if (rc == 0) {
         rc = s_convert_cluster (self, texts, numbers, why);
+    }
+    if (rc == 0) {
+        rc = s_convert_backup (self, texts, numbers, why);
     }
     if (rc != 0) {
         return rc;
@@ -608,6 +643,8 @@ void node_config_deinit (node_config_t *self)
     free (self->cluster_key);
     free (self->members);
     free (self->seed);
+    free (self->backup_dir);
+    free (self->backup_encrypt_to);
     free (self->audit_file);
     free (self->log_file);
     free (self->pid_file);

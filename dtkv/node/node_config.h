@@ -87,6 +87,10 @@ typedef struct {
     char *seed;         // Owned. The peer endpoint to join through (node_seed.h); may be empty.
     bool names_members; // The setting `members` lists nodes.
     bool names_groups;  // The setting `groups` was given, and is not just its default.
+    char *backup_dir;   // Owned. Where scheduled backups go; empty if there are none.
+    char *backup_encrypt_to;  // Owned. Public keys with commas between them; may be empty.
+    uint64_t backup_every_ms; // From the beginning of one backup to that of the next.
+    uint32_t backup_keep;     // At least 1.
 } node_config_t;
 
 enum { NODE_SETTINGS_MAX = 64 };

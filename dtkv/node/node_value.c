@@ -208,6 +208,7 @@ int node_value_read (const node_setting_t *setting, char **text, uint64_t *numbe
     case KIND_PATH:
     case KIND_MEMBERS:
     case KIND_GROUPS:
+    case KIND_TEXT:
         return 0;
     case KIND_NAME:
         return s_check_name (setting, *text, why);

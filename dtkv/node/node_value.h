@@ -14,7 +14,8 @@ typedef enum {
     KIND_DURATION,
     KIND_CHOICE,
     KIND_GROUPS,
-    KIND_NAME // Letters, digits and a few signs; `high` is the most bytes.
+    KIND_TEXT, // Whoever uses the setting checks it.
+    KIND_NAME  // Letters, digits and a few signs; `high` is the most bytes.
 } node_value_kind_t;
 
 // What a choice is that was given as a number, less that number.

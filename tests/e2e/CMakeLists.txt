@@ -4,6 +4,7 @@ find_package (Python3 REQUIRED COMPONENTS Interpreter)
 foreach (name access alarms audit backup cluster completion console debian debug dtctl dtctl_output dtctl_watch group_moves groups import_export keys kv lanes lib lin names one_endpoint package page proxy quota restore room service settings shell sleep slow stalled_disk start_stop
               handshakes key_changes
               founders backup_cluster backup_replace
+              backup_schedule overview
               dtctl_careful dtctl_typed dtctl_nodes)
     add_test (NAME e2e_${name}
               COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py
@@ -34,6 +35,10 @@ target_link_libraries (fake_names PRIVATE ${CMAKE_DL_LIBS})
 add_library (fake_plain MODULE ${PROJECT_SOURCE_DIR}/tests/fake_plain.c)
 target_link_libraries (fake_plain PRIVATE ${CMAKE_DL_LIBS})
 add_dependencies (e2e_programs fake_names fake_plain)
+
+# A clock that jumps and a file system that hangs, for test_backup_schedule.py.
+add_library (fake_host MODULE ${PROJECT_SOURCE_DIR}/tests/fake_host.c)
+add_dependencies (e2e_programs fake_host)
 
 # Disks that fail, lose or share what is on them.
 foreach (name damaged_disk power_cut salvage)

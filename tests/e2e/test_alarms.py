@@ -14,6 +14,7 @@ from typing import Any, NamedTuple
 
 import lib
 from lib import Cluster, Workspace, check, check_equal, until
+from test_overview import metrics
 
 RULES = os.path.join(lib.ROOT, "monitoring/alerts.yml")
 DASHBOARD = os.path.join(lib.ROOT, "monitoring/dashboard.json")
@@ -150,8 +151,11 @@ def test_alarms_ring_on_a_real_cluster(workspace: Workspace) -> None:
         cluster.nodes[3].kill()
         monitor.await_alarm("DongtingNodeDown")
         monitor.await_alarm("DongtingMemberBehind")  # who is down is no less behind
+        monitor.await_alarm("DongtingNoFailureTolerated")
+        monitor.await_alarm("DongtingClusterNodesDown")
         cluster.nodes[2].kill()
         monitor.await_alarm("DongtingNotReady")
+        monitor.await_alarm("DongtingNoReconciler")
     finally:
         for node in cluster.nodes.values():
             if node.process:
@@ -176,12 +180,42 @@ def samples_of(cluster: Cluster) -> list[Sample]:
     return found
 
 
+def start_healthy(cluster: Cluster) -> None:
+    """Start a cluster, and wait until it has a reconciler and node 1 has taken a backup."""
+    cluster.nodes[1].settings["backup_dir"] = cluster.workspace.directory("scheduled")
+    cluster.start()
+    cluster.nodes[1].wait_log(r"the backup \S+ is complete")
+    until(
+        lambda: any(
+            metrics(node).get("cluster_failures_tolerated") == 1 for node in cluster.nodes.values()
+        ),
+        "the cluster is healthy",
+        period_s=0.1,
+    )
+
+
 # What changes for an alarm to ring: metrics, a part of their labels, and what they become. Of counters
 # how much they grow in a minute.
 CHANGES: dict[str, list[tuple[str, str, str]]] = {
     "DongtingNodeDown": [("up", 'instance="db2"', "0")],
     "DongtingNotReady": [("dongting_ready", 'instance="db2"', "0")],
     "DongtingNobodyLeads": [("dongting_group_leader", "", "0")],
+    "DongtingGroupsUnavailable": [("dongting_cluster_groups_unavailable", "", "1")],
+    "DongtingNoFailureTolerated": [
+        ("dongting_cluster_groups_degraded", "", "1"),
+        ("dongting_cluster_failures_tolerated", "", "0"),
+    ],
+    "DongtingGroupsDegraded": [("dongting_cluster_groups_degraded", "", "1")],
+    "DongtingClusterNodesDown": [("dongting_cluster_nodes_down", "", "1")],
+    "DongtingZoneRisk": [("dongting_cluster_groups_at_zone_risk", "", "1")],
+    "DongtingNoReconciler": [
+        ("dongting_cluster_has_reconciler", "", "0"),
+        ("dongting_cluster_health_known", "", "0"),
+    ],
+    "DongtingHealthUnknown": [("dongting_cluster_health_known", "", "0")],
+    "DongtingPlanFailed": [("dongting_cluster_plan_failed_timestamp_seconds", "", "1")],
+    "DongtingPlanStuck": [("dongting_cluster_plans_running", "", "1")],
+    "DongtingBackupFails": [("dongting_scheduled_backup_failing", "", "1")],
     "DongtingLeaderChanges": [("dongting_group_leader_changes_total", "", "+1")],
     "DongtingRequestsSlow": [
         ("dongting_request_duration_seconds_bucket", f'operation="put",le="{le}"', "+60")
@@ -201,7 +235,10 @@ CHANGES: dict[str, list[tuple[str, str, str]]] = {
     ],
     "DongtingQuotaNear": [("dongting_group_quotas_near", "", "1")],
     "DongtingWatchersBehind": [("dongting_group_watch_lag", 'instance="db2"', "20000")],
-    "DongtingBackupOld": [("dongting_group_backup_timestamp_seconds", "", "1")],
+    "DongtingBackupOld": [
+        ("dongting_group_backup_timestamp_seconds", "", "1"),
+        ("dongting_cluster_backup_timestamp_seconds", "", "1"),
+    ],
     "DongtingRepaired": [("dongting_group_repairs_total", 'instance="db2"', "+1")],
     "DongtingClocksDiffer": [("dongting_group_clocks_ok", "", "0")],
     "DongtingRefusedConnections": [("dongting_connections_refused_total", 'at="clients"', "+120")],
@@ -238,7 +275,7 @@ def test_each_alarm_rings_for_its_own_reason_alone(workspace: Workspace) -> None
     cluster = Cluster(workspace, metrics="tcp://127.0.0.1:*")
     for node in cluster.nodes.values():
         node.settings["audit_file"] = os.path.join(workspace.path, node.name + ".audit")
-    cluster.start()
+    start_healthy(cluster)
     cluster.ctl("put", "k", "v")
     cluster.ctl("snapshot", "save", os.path.join(workspace.path, "backup"))
     samples = [
@@ -276,6 +313,76 @@ def test_each_alarm_rings_for_its_own_reason_alone(workspace: Workspace) -> None
     judge({"DongtingBackupOld": CHANGES["DongtingBackupOld"]}, "1h", 200)  # time begins at 0 there
 
 
+def test_alarms_that_depend_on_history(workspace: Workspace) -> None:
+    """Each case has a value for each step from time 0, and "_" where a node does not report."""
+    if not shutil.which("promtool"):
+        raise lib.Skipped("there is no promtool to ask")
+
+    def judge(
+        alarm: str, step: str, end: str, cases: dict[str, tuple[bool, dict[str, str]]]
+    ) -> None:
+        tests = [
+            {
+                "name": name,
+                "interval": step,
+                "input_series": [
+                    {"series": f"dongting_{k}", "values": v} for k, v in given.items()
+                ],
+                "promql_expr_test": [
+                    {
+                        "expr": f'count(ALERTS{{alertstate="firing",alertname="{alarm}"}})',
+                        "eval_time": end,
+                        "exp_samples": [{"labels": "{}", "value": 1}] if fires else [],
+                    }
+                ],
+            }
+            for name, (fires, given) in cases.items()
+        ]
+        unit = {"rule_files": [RULES], "evaluation_interval": step, "tests": tests}
+        file = workspace.file(alarm + ".yml", json.dumps(unit))
+        ran = lib.run(["promtool", "test", "rules", file], code=None)
+        check(ran.code == 0, (ran.text + ran.err)[:5000])
+
+    day = 86400
+    group = 'group_up{group="1",instance="a"}'
+    own = 'group_backup_timestamp_seconds{group="1",instance="a"}'
+    created = 'cluster_created_timestamp_seconds{instance="%s"}'
+    complete = 'cluster_backup_timestamp_seconds{instance="%s"}'
+    never = {group: "1x240", created % "a": "1x240", complete % "a": "0x240"}
+    recent = f"_x120 {5 * day}x120"
+    judge(
+        "DongtingBackupOld",
+        "1h",
+        "240h",
+        {
+            "never backed up": (True, never),
+            "a new node joins": (True, {**never, created % "b": recent}),
+            "a young cluster": (False, {**never, created % "a": recent}),
+            "another node took it": (False, {**never, complete % "b": recent}),
+            "that node is down": (False, {**never, complete % "b": f"_x120 {5 * day}x115"}),
+            "a restart after a snapshot": (False, {**never, own: f"_x120 {5 * day}x2"}),
+            "an old snapshot": (False, {**never, own: "1x240", complete % "b": recent}),
+            "a clock in the future": (True, {**never, complete % "b": f"{400 * day}x240"}),
+            "a node of 0.2.0": (True, {group: "1x240", own: "1x240"}),
+            "a removed group": (False, {group: "1x20", own: "1x20"}),
+        },
+    )
+    running, done = 'cluster_plans_running{instance="%s"}', 'cluster_plan_steps_done{instance="%s"}'
+    moved = {running % "a": "1x20", done % "a": "3x20"}
+    judge(
+        "DongtingPlanStuck",
+        "1m",
+        "40m",
+        {
+            "slow progress": (False, {running % "a": "1x40", done % "a": "3x20 4x20"}),
+            "a new reconciler": (
+                True,
+                {**moved, running % "b": "_x22 1x20", done % "b": "_x22 3x20"},
+            ),
+        },
+    )
+
+
 def test_the_manual_tells_of_each_alarm(workspace: Workspace) -> None:
     del workspace
     with open(RULES, encoding="utf-8") as file:
@@ -287,7 +394,8 @@ def test_the_manual_tells_of_each_alarm(workspace: Workspace) -> None:
 
 
 def test_the_dashboard_finds_what_it_asks_for(workspace: Workspace) -> None:
-    cluster = Cluster(workspace, metrics="tcp://127.0.0.1:*").start()
+    cluster = Cluster(workspace, metrics="tcp://127.0.0.1:*")
+    start_healthy(cluster)
     cluster.ctl("snapshot", "save", os.path.join(workspace.path, "backup"))
     found = {sample.name for sample in samples_of(cluster)}
     with open(DASHBOARD, encoding="utf-8") as file:

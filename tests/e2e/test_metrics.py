@@ -159,6 +159,8 @@ def bytes_of(address, request):
 
 def test_the_manual_names_metrics_that_there_are(workspace):
     nodes = telling_cluster(workspace).nodes.values()
+    lib.until(lambda: any(samples(where(node)).get("dongting_cluster_health_known") for node in nodes),
+              "the cluster has a reconciler", period_s=0.1)
     found = {name.split("{")[0] for node in nodes for name in samples(where(node))}
     found |= {name.removesuffix("_bucket") for name in found}
     named = set(re.findall(r"\bdongting_\w+[a-z]\b", lib.operations_manual()))

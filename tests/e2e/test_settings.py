@@ -21,6 +21,10 @@ VALUES = {
     "join": ("yes", "no", "yes"),
     "seed": ("tcp://10.0.0.1:7001", "tcp://10.0.0.1:7002", "tcp://10.0.0.1:7003"),
     "zone": ("a", "b", "c"),
+    "backup-dir": ("/srv/a", "/srv/b", "/srv/c"),
+    "backup-every": ("1h", "2h", "3d"),
+    "backup-keep": ("1", "2", "3"),
+    "backup-encrypt-to": tuple(digit * 64 for digit in "123"),
     "election-time": ("2s", "3s", "4s"),
     "heartbeat": ("50ms", "60ms", "70ms"),
     "sleep-after": ("0s", "1s", "2s"),
@@ -55,6 +59,7 @@ VALUES = {
 }
 # What some settings need beside them.
 BESIDE = {
+    **{f"backup-{name}": {"backup-dir": "/srv/a"} for name in ("every", "keep", "encrypt-to")},
     "seed": {"replicate": "tcp://a:1"},
     "members": {"cluster-id": "7", "replicate": "tcp://a:1"},
     "observers": {"cluster-id": "7", "replicate": "tcp://a:1", "members": VALUES["members"][0]},

@@ -1,0 +1,46 @@
+// dtd_backup_source - gives dtkv/backup its data through node calls.
+//
+// A source serves one backup, on one thread. It needs no client key, and reaches every node that
+// trusts this one.
+
+#ifndef DTD_BACKUP_SOURCE_H
+#define DTD_BACKUP_SOURCE_H
+
+#include "base/dt_env.h"
+#include "dtkv/backup/backup_queue.h"
+#include "dtkv/backup/backup_source.h"
+#include "raft/hosting/raft_calls_thread.h"
+
+// What a source needs from its owner.
+typedef struct {
+    void *context;        // The first argument of the functions.
+    const dt_env_t *env;  // Borrowed.
+    uint32_t node_id;     // Of this node.
+    uint64_t cluster_id;  // Of this node.
+    uint32_t first_group; // The root group of a node that has no peer endpoint; may be 0.
+    // As node_ask. DT_ERR_INTERRUPTED: the node is stopping.
+    int (*ask) (void *context, raft_calls_question_t *question, raft_call_reply_t *reply);
+    // As in backup_source_t.
+    bool (*pause) (void *context, uint32_t duration_ms);
+} dtd_backup_port_t;
+
+typedef struct {
+    backup_source_t source;
+    dtd_backup_port_t port;
+    raft_call_reply_t reply; // To the last request.
+    backup_queue_t reached;  // The ids of the nodes that have answered.
+    backup_queue_t silent;   // Those of the nodes that have not. They are not waited for again.
+    bool has_catalog;        // The last survey found a catalog.
+    backup_replica_t waiting_for; // The replica that is busy with a snapshot; else all zero.
+    uint64_t wanted_index;        // Any snapshot of it that reaches this index will do; or 0.
+    int64_t give_up_ns;           // When the wait for it ends.
+} dtd_backup_source_t;
+
+// The source must not be moved afterwards.
+void dtd_backup_source_init (dtd_backup_source_t *self, const dtd_backup_port_t *port);
+void dtd_backup_source_deinit (dtd_backup_source_t *self);
+
+// Record in the catalog that this node has taken a complete backup. Without a catalog, do nothing.
+int dtd_backup_source_note (dtd_backup_source_t *self, backup_why_t *why);
+
+#endif // DTD_BACKUP_SOURCE_H

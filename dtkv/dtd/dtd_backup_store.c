@@ -1,0 +1,358 @@
+#include "dtkv/dtd/dtd_backup_store.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/dt_assert.h"
+#include "base/dt_calendar.h"
+#include "base/dt_error.h"
+#include "base/dt_quantity.h"
+#include "dtkv/backup/backup_dir.h"
+
+#define KEPT     ".kept"
+#define REMOVING ".removing"
+
+enum { TIME_BYTES = 20 }; // Of 20260131T235959.999Z.
+
+// A complete backup of this owner.
+typedef struct {
+    char name[DTD_BACKUP_NAME_BYTES]; // Without a suffix.
+    uint64_t sequence;
+    uint64_t started_ms;
+    bool is_kept; // Its name ends in KEPT.
+} s_entry_t;
+
+typedef struct {
+    char text[DTD_BACKUP_PATH_BYTES];
+} s_path_t;
+
+// --- names ---------------------------------------------------------------------------------------
+
+static s_path_t s_path (const dtd_backup_store_t *self, const char *name, const char *suffix)
+{
+    s_path_t path;
+    (void) snprintf (path.text, sizeof path.text, "%s/%s%s", self->path, name, suffix);
+    return path;
+}
+
+// Some file systems do not allow colons.
+static void s_write_name (const dtd_backup_store_t *self, uint64_t started_ms, uint64_t sequence,
+                          char name[DTD_BACKUP_NAME_BYTES])
+{
+    char time[DT_CALENDAR_BYTES];
+    dt_calendar_write (started_ms, time);
+    (void) snprintf (name, DTD_BACKUP_NAME_BYTES, "%.4s%.2s%.5s%.2s%.7s-%s-%" PRIu64, time,
+                     time + 5, time + 8, time + 14, time + 17, self->owner, sequence);
+}
+
+// Returns the suffix, which may be empty, or NULL if the name is not one of this owner.
+static const char *s_read_name (const dtd_backup_store_t *self, const char *file, s_entry_t *entry)
+{
+    const size_t bytes = strlen (file), owner_bytes = strlen (self->owner);
+    if (bytes >= sizeof entry->name || bytes < TIME_BYTES + owner_bytes + 3) {
+        return NULL;
+    }
+    const char *owner = file + TIME_BYTES + 1, *rest = owner + owner_bytes + 1;
+    if (owner[-1] != '-' || memcmp (owner, self->owner, owner_bytes) != 0 || rest[-1] != '-' ||
+        dt_quantity_digits (&rest, INT64_MAX, &entry->sequence) != 0) {
+        return NULL;
+    }
+    (void) snprintf (entry->name, sizeof entry->name, "%.*s", (int) (rest - file), file);
+    return rest;
+}
+
+// --- files ---------------------------------------------------------------------------------------
+
+static int s_report (const dtd_backup_store_t *self, const char *action, const char *path)
+{
+    const int error = errno;
+    dt_log_error (self->env, BACKUP_LOG_PART, "cannot %s %s: %s", action, path, strerror (error));
+    return backup_file_error (error);
+}
+
+// A symbolic link leads to something that the schedule did not make.
+static bool s_is_directory (const char *path)
+{
+    struct stat status;
+    return lstat (path, &status) == 0 && S_ISDIR (status.st_mode);
+}
+
+static int s_rename (const dtd_backup_store_t *self, const char *from, const char *to)
+{
+    if (rename (from, to) != 0) {
+        return s_report (self, "rename", from);
+    }
+    int fd = open (self->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int rc = fd >= 0 && fsync (fd) == 0 ? 0 : s_report (self, "sync", self->path);
+    if (fd >= 0) {
+        (void) close (fd); // It is a directory, so nothing can be lost.
+    }
+    return rc;
+}
+
+static int s_unlink (void *context, const char *file, const backup_name_t *name)
+{
+    const backup_dir_t *dir = context;
+    if (name->kind != BACKUP_NAME_OTHER && unlinkat (dir->fd, file, 0) != 0) {
+        const int error = errno;
+        dt_log_error (dir->env, BACKUP_LOG_PART, "cannot remove %s/%s: %s", dir->path, file,
+                      strerror (error));
+        return backup_file_error (error);
+    }
+    return 0;
+}
+
+// Remove the files of a backup in any stage, and then its directory unless that has other files.
+static int s_purge (const dtd_backup_store_t *self, const char *path)
+{
+    if (!s_is_directory (path)) {
+        return 0;
+    }
+    backup_dir_t dir;
+    int rc = backup_dir_open_draft (&dir, path, self->env);
+    rc = rc ? rc : backup_dir_list (&dir, s_unlink, &dir);
+    backup_dir_close (&dir);
+    if (rc == 0 && rmdir (path) != 0 && errno != ENOTEMPTY && errno != EEXIST) {
+        rc = s_report (self, "remove", path);
+    }
+    return rc;
+}
+
+// Files that somebody else has put into the directory stay under the name that it had.
+static int s_finish_removal (const dtd_backup_store_t *self, const s_entry_t *entry)
+{
+    const s_path_t path = s_path (self, entry->name, REMOVING);
+    int rc = s_purge (self, path.text);
+    return rc == 0 && s_is_directory (path.text)
+               ? s_rename (self, path.text, s_path (self, entry->name, "").text)
+               : rc;
+}
+
+// --- finding the backups -------------------------------------------------------------------------
+
+typedef struct {
+    const backup_dir_t *dir;
+    const backup_manifest_t *manifest;
+    size_t found; // The files that match the manifest.
+} s_inventory_t;
+
+static int s_check_file (void *context, const char *file, const backup_name_t *name)
+{
+    s_inventory_t *self = context;
+    if (name->kind != BACKUP_NAME_GROUP && name->kind != BACKUP_NAME_CATALOG) {
+        return 0;
+    }
+    const backup_group_t *group = backup_manifest_group (self->manifest, name->group);
+    const backup_stored_t *stored = name->kind == BACKUP_NAME_CATALOG ? &self->manifest->catalog
+                                    : group                           ? &group->stored
+                                                                      : NULL;
+    struct stat status;
+    self->found++;
+    return stored && fstatat (self->dir->fd, file, &status, 0) == 0 &&
+                   (uint64_t) status.st_size == stored->bytes
+               ? 0
+               : DT_ERR_CORRUPT;
+}
+
+// Fill an empty manifest, which the caller deinits in any case. Returns whether the backup counts.
+static bool s_inspect (const dtd_backup_store_t *self, const s_entry_t *entry,
+                       backup_manifest_t *manifest)
+{
+    const s_path_t path = s_path (self, entry->name, entry->is_kept ? KEPT : "");
+    if (!s_is_directory (path.text)) {
+        return false;
+    }
+    backup_dir_t dir;
+    backup_why_t why;
+    s_inventory_t inventory = {&dir, manifest, 0};
+    int rc = backup_dir_open (&dir, path.text, self->env);
+    rc = rc ? rc : backup_dir_read_manifest (&dir, manifest, &why);
+    rc = rc ? rc : backup_dir_list (&dir, s_check_file, &inventory);
+    backup_dir_close (&dir);
+    char name[DTD_BACKUP_NAME_BYTES];
+    s_write_name (self, manifest->started_ms, entry->sequence, name);
+    return rc == 0 && inventory.found == manifest->groups_count + 1 &&
+           strcmp (name, entry->name) == 0;
+}
+
+static void s_take_file (dtd_backup_store_t *self, const char *file, dt_buffer_t *entries)
+{
+    s_entry_t entry = {0};
+    const char *suffix = s_read_name (self, file, &entry);
+    if (!suffix) {
+        return;
+    }
+    self->sequence = entry.sequence > self->sequence ? entry.sequence : self->sequence;
+    entry.is_kept = strcmp (suffix, KEPT) == 0;
+    backup_manifest_t manifest = {0};
+    if (strcmp (suffix, REMOVING) == 0) {
+        (void) s_finish_removal (self, &entry); // This must not prevent a new backup.
+    } else if ((!*suffix || entry.is_kept) && s_inspect (self, &entry, &manifest)) {
+        entry.started_ms = manifest.started_ms;
+        dt_buffer_append (entries, &entry, sizeof entry);
+    }
+    backup_manifest_deinit (&manifest);
+}
+
+static int s_compare_entries (const void *one, const void *other)
+{
+    const s_entry_t *a = one, *b = other;
+    return (a->sequence > b->sequence) - (a->sequence < b->sequence);
+}
+
+// Fill an empty buffer with an s_entry_t for each backup, oldest first, and count them.
+static int s_scan (dtd_backup_store_t *self, dt_buffer_t *entries)
+{
+    struct dirent **files = NULL;
+    const int files_count = scandir (self->path, &files, NULL, NULL);
+    if (files_count < 0) {
+        return s_report (self, "list", self->path);
+    }
+    for (int i = 0; i < files_count; i++) {
+        s_take_file (self, files[i]->d_name, entries);
+        free (files[i]);
+    }
+    free (files);
+    s_entry_t *list = (s_entry_t *) entries->data;
+    const size_t count = entries->bytes / sizeof *list;
+    if (count > 0) {
+        qsort (list, count, sizeof *list, s_compare_entries);
+    }
+    self->newest_ms = count > 0 ? list[count - 1].started_ms : 0;
+    self->count_kept = 0;
+    for (size_t i = 0; i < count; i++) {
+        self->count_kept += list[i].is_kept;
+    }
+    self->count = (uint32_t) count - self->count_kept;
+    return 0;
+}
+
+// --- retention -----------------------------------------------------------------------------------
+
+// Whether each group of the old backup goes on in the next one. If not, *why names one that does not.
+static bool s_continues (const backup_manifest_t *old, const backup_manifest_t *next,
+                         backup_why_t *why)
+{
+    for (size_t i = 0; i < old->groups_count; i++) {
+        const backup_group_t *before = &old->groups[i];
+        const backup_group_t *after = backup_manifest_group (next, before->id);
+        backup_why_t cause = {"the cluster no longer has that group"};
+        if (!after || backup_group_compare (before, after, &cause) != BACKUP_REPLACE) {
+            (void) backup_why (why, 0, "group %" PRIu32 " (%s)", before->id, cause.text);
+            return false;
+        }
+    }
+    return true;
+}
+
+// The verdict is recorded in the name, because it cannot be repeated later: a group that has begun
+// again passes its old index sooner or later.
+static int s_protect (dtd_backup_store_t *self, s_entry_t *entry, const s_entry_t *next)
+{
+    backup_manifest_t old = {0}, fresh = {0};
+    backup_why_t why;
+    int rc = 0;
+    if (!s_inspect (self, entry, &old) || !s_inspect (self, next, &fresh)) {
+        dt_log_error (self->env, BACKUP_LOG_PART, "cannot compare the backups %s and %s in %s",
+                      entry->name, next->name, self->path);
+        rc = DT_ERR_IO;
+    } else if (!s_continues (&old, &fresh, &why)) {
+        const s_path_t kept = s_path (self, entry->name, KEPT);
+        rc = s_rename (self, s_path (self, entry->name, "").text, kept.text);
+        entry->is_kept = rc == 0;
+        self->count -= entry->is_kept;
+        self->count_kept += entry->is_kept;
+        dt_log_warn (self->env, BACKUP_LOG_PART,
+                     "the backup %s is never removed, because newer backups may lack data of its "
+                     "%s; remove it yourself if you do not need it",
+                     kept.text, why.text);
+    }
+    backup_manifest_deinit (&old);
+    backup_manifest_deinit (&fresh);
+    return rc;
+}
+
+// The backup is renamed first, so that a half removed one never passes for a backup.
+static int s_remove (dtd_backup_store_t *self, const s_entry_t *entry)
+{
+    const s_path_t path = s_path (self, entry->name, "");
+    int fd = open (path.text, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0) {
+        return s_report (self, "open", path.text);
+    }
+    // A backup that is being verified or restored is left for the next time.
+    const bool is_in_use = flock (fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK;
+    int rc = is_in_use ? 0 : s_rename (self, path.text, s_path (self, entry->name, REMOVING).text);
+    (void) close (fd); // It is a directory, so nothing can be lost.
+    if (rc != 0 || is_in_use) {
+        return rc;
+    }
+    self->count--;
+    dt_log_info (self->env, BACKUP_LOG_PART, "removing the old backup %s", path.text);
+    return s_finish_removal (self, entry);
+}
+
+int dtd_backup_store_prune (dtd_backup_store_t *self, uint32_t keep)
+{
+    dt_assert (keep >= 1);
+    dt_buffer_t entries = {0};
+    int rc = s_scan (self, &entries);
+    s_entry_t *list = (s_entry_t *) entries.data;
+    const size_t count = entries.bytes / sizeof *list;
+    for (size_t i = 0; rc == 0 && i + 1 < count; i++) {
+        rc = list[i].is_kept ? 0 : s_protect (self, &list[i], &list[i + 1]);
+    }
+    uint32_t excess = rc == 0 && self->count > keep ? self->count - keep : 0;
+    for (size_t i = 0; excess > 0; i++) {
+        dt_assert (i + 1 < count); // The newest backup stays.
+        if (!list[i].is_kept) {
+            const int result = s_remove (self, &list[i]);
+            rc = rc ? rc : result;
+            excess--;
+        }
+    }
+    dt_buffer_deinit (&entries);
+    return rc;
+}
+
+// --- the whole -----------------------------------------------------------------------------------
+
+void dtd_backup_store_init (dtd_backup_store_t *self, const char *path, uint32_t node_id,
+                            uint64_t directory_id, const dt_env_t *env)
+{
+    *self = (dtd_backup_store_t){.path = path, .env = env};
+    (void) snprintf (self->owner, sizeof self->owner, "node%" PRIu32 "-%08" PRIx32, node_id,
+                     (uint32_t) (directory_id ^ directory_id >> 32));
+    (void) snprintf (self->unfinished, sizeof self->unfinished, "%s/.unfinished-%s", path,
+                     self->owner);
+}
+
+int dtd_backup_store_open (dtd_backup_store_t *self)
+{
+    if (mkdir (self->path, 0700) != 0 && errno != EEXIST) {
+        return s_report (self, "create", self->path);
+    }
+    dt_buffer_t entries = {0};
+    int rc = s_scan (self, &entries);
+    dt_buffer_deinit (&entries);
+    return rc ? rc : s_purge (self, self->unfinished);
+}
+
+int dtd_backup_store_add (dtd_backup_store_t *self, const backup_manifest_t *manifest,
+                          char name[DTD_BACKUP_NAME_BYTES])
+{
+    s_write_name (self, manifest->started_ms, ++self->sequence, name);
+    int rc = s_rename (self, self->unfinished, s_path (self, name, "").text);
+    if (rc == 0) {
+        self->newest_ms = manifest->started_ms;
+        self->count++;
+    }
+    return rc;
+}

@@ -1,0 +1,56 @@
+// dtd_backup_store - the backups that a node's schedule has made in backup-dir, and their retention.
+//
+// Each backup is a subdirectory with a name like 20260131T235959.999Z-node1-9f3a2b1c-17: the time at
+// which it began, the owner, and a sequence number. The owner is the node's id and a part of the id
+// of its data directory, so a node that has lost its disk never touches its earlier backups. The
+// number orders the backups, because the clock may jump.
+//
+// A subdirectory counts only if its name has this form, its manifest gives the same time, and it has
+// exactly the files that the manifest lists, in their full sizes. Nothing else is ever removed.
+//
+//     .unfinished-OWNER  --complete-->  NAME  --too old-->  NAME.removing
+//                                        |
+//                                        +--the next backup lacks some of its data-->  NAME.kept
+//
+// The calls block, and log their failures. One thread uses a store.
+
+#ifndef DTD_BACKUP_STORE_H
+#define DTD_BACKUP_STORE_H
+
+#include <limits.h>
+
+#include "base/dt_env.h"
+#include "dtkv/backup/backup_manifest.h"
+
+enum {
+    DTD_BACKUP_NAME_BYTES = 96,
+    DTD_BACKUP_PATH_BYTES = PATH_MAX + DTD_BACKUP_NAME_BYTES + 16,
+};
+
+typedef struct {
+    const char *path;                       // Of backup-dir. Borrowed.
+    const dt_env_t *env;                    // Borrowed.
+    char owner[32];                         // The middle part of the names.
+    char unfinished[DTD_BACKUP_PATH_BYTES]; // Where a new backup is to be written.
+    uint64_t sequence;                      // The highest number that any name of this owner has.
+
+    // As of the last call that succeeded.
+    uint64_t newest_ms;  // When the newest backup began; 0 if there is none.
+    uint32_t count;      // The backups that retention will remove in time.
+    uint32_t count_kept; // Those that it will not.
+} dtd_backup_store_t;
+
+void dtd_backup_store_init (dtd_backup_store_t *self, const char *path, uint32_t node_id,
+                            uint64_t directory_id, const dt_env_t *env);
+
+// Make the directory if it is missing, remove what a crash has left, and count the backups.
+int dtd_backup_store_open (dtd_backup_store_t *self);
+
+// Give the complete backup in `unfinished` its name, durably.
+int dtd_backup_store_add (dtd_backup_store_t *self, const backup_manifest_t *manifest,
+                          char name[DTD_BACKUP_NAME_BYTES]);
+
+// Remove the oldest backups until `keep` are left, which must be at least 1.
+int dtd_backup_store_prune (dtd_backup_store_t *self, uint32_t keep);
+
+#endif // DTD_BACKUP_STORE_H

@@ -1,0 +1,218 @@
+"""Scheduled backups: what nodes write to backup-dir, what they remove there, and when."""
+
+import fcntl
+import json
+import os
+import re
+import shutil
+import time
+from pathlib import Path
+from unittest import mock
+
+import lib
+from lib import Node, Workspace, check, check_equal, until
+from test_access import Guarded
+from test_overview import ANY_PORT, add_group_apart, metrics
+
+
+def _backups(folder: Path) -> list[Path]:
+    """Those with a name of the schedule, oldest first."""
+    found = [p for p in folder.glob("*") if re.fullmatch(r"\S+Z-node\d+-\w{8}-\d+", p.name)]
+    return sorted(found, key=lambda path: int(path.name.rsplit("-", 1)[1]))
+
+
+def _await(node: Node, name: str, least: float = 1) -> None:
+    until(lambda: metrics(node).get(name, 0) >= least, f"{name} reaches {least}", period_s=0.05)
+
+
+def _await_more(node: Node, count: int) -> None:
+    _await(node, "scheduled_backups_total", metrics(node)["scheduled_backups_total"] + count)
+
+
+def _verify(workspace: Workspace, backup: Path, *flags: str) -> None:
+    lib.run([workspace.program("dtctl"), "backup", "verify", str(backup), *flags])
+
+
+def _start_with_faults(node: Node, **variables: str) -> None:
+    """The variables are those of tests/fake_host.c."""
+    variables["LD_PRELOAD"] = node.workspace.program("tests/e2e/libfake_host.so")
+    variables["ASAN_OPTIONS"] = os.environ.get("ASAN_OPTIONS", "") + ":verify_asan_link_order=0"
+    with mock.patch.dict(os.environ, variables):
+        node.start()
+
+
+def test_settings_are_checked_at_the_start(workspace: Workspace) -> None:
+    data, folder = Path(workspace.path, "data"), Path(workspace.path, "backups")
+    good = ["--backup-dir", str(folder)]
+    for flags, said, code in (
+        (["--backup-every", "1h"], "unless backup-dir is set", 2),
+        ([*good, "--backup-keep", "0"], "backup-keep: 0 is outside", 2),
+        ([*good, "--backup-every", "0s"], "backup-every: 0s is outside", 2),
+        ([*good, "--backup-encrypt-to", "backup.key"], "key 1 is not a valid public key", 2),
+        ([*good, "--backup-encrypt-to", "0" * 64], "key 1 is not a valid public key", 2),
+        (["--backup-dir", str(data)], "is inside data-dir", 2),
+        (["--backup-dir", workspace.file("file")], "Not a directory", 1),
+        (["--backup-dir", str(folder / "a/b")], "No such file", 1),
+    ):
+        dtd = [workspace.program("dtd"), "--data-dir", str(data), "--service", ANY_PORT, *flags]
+        check(said in lib.run(dtd, code=code).err, said)
+        check(said in lib.run([*dtd, "--check-config"], code=2).err, said)
+    lib.run([workspace.program("dtd"), "--check-config", *good])
+    check(not data.exists() and not folder.exists(), "nothing is created")
+
+
+def test_retention_removes_only_complete_backups_of_its_own(workspace: Workspace) -> None:
+    folder = Path(workspace.path, "backups")
+    settings = {"backup_dir": folder, "backup_keep": 2, "metrics": ANY_PORT, "groups": "1,2"}
+    node = workspace.node(backup_every="1h", **settings)
+    _await(node, "scheduled_backups_total")
+    (first,) = _backups(folder)
+    _verify(workspace, first)
+    taken = metrics(node)["cluster_backup_timestamp_seconds"]
+    check(abs(time.time() - taken) < 300, f"the time of the backup, {taken}")
+
+    stem = first.name[:-1]
+    owner = stem.split("Z-")[1][:-1]
+    damaged, by_hand, link, locked = (folder / f"{stem}{number}" for number in (2, 3, 4, 5))
+    for copy in (damaged, locked, folder / "monday", folder / f"{stem}6.removing"):
+        shutil.copytree(first, copy)
+    os.truncate(damaged / "group-2.snapshot", 10)
+    node.ctl("backup", "save", str(by_hand))
+    link.symlink_to("monday")
+    (first / "notes.txt").write_text("mine")
+    shutil.copytree(locked, folder / f".unfinished-{owner}/.draft")
+    node.restart()
+    due = node.wait_log(r"(?s)stopping.*next backup to \S+ is due in (\d+) s").group(1)
+    check(int(due) > 3000, f"a restart takes no backup, but the next is due in {due} s")
+    check_equal(metrics(node)["cluster_backup_timestamp_seconds"], taken, "after a restart")
+    check_equal([*folder.glob(".unfinished*"), *folder.glob("*.removing")], [], "leftovers")
+
+    reader = os.open(locked, os.O_RDONLY)
+    fcntl.flock(reader, fcntl.LOCK_SH)
+    node.restart(backup_every="1s")
+    _await(node, "scheduled_backups_total", 2)
+    _verify(workspace, locked)
+    os.close(reader)
+    until(lambda: not locked.exists(), "the backup goes once nobody reads it")
+    node.stop()
+    check_equal(_backups(folder)[:-2], [first, damaged, by_hand, link], "what is not removed")
+    check_equal(os.listdir(first), ["notes.txt"])
+    for backup in (by_hand, folder / "monday", *_backups(folder)[-2:]):
+        _verify(workspace, backup)
+
+
+def test_lost_data_does_not_rotate_the_last_good_backup_away(workspace: Workspace) -> None:
+    folder = Path(workspace.path, "backups")
+    node = workspace.node(
+        backup_dir=folder, backup_every="1s", backup_keep=1, metrics=ANY_PORT, cluster_id=5
+    )
+    node.ctl("group", "add", "2", "--voters", "1")
+    node.ctl("--group", "2", "put", "key", "IN-GROUP-2")
+    node.ctl("put", "key", "IN-GROUP-1")
+    _await_more(node, 2)
+    node.ctl("group", "rm", "2")
+    _await(node, "scheduled_backups_kept")
+    node.stop()
+    (kept,) = folder.glob("*.kept")
+    (last,) = _backups(folder)
+
+    shutil.rmtree(node.data_dir)
+    node.start()
+    _await(node, "scheduled_backups_total", 2)
+    node.stop()
+    check(b"IN-GROUP-2" in (kept / "group-2.snapshot").read_bytes(), "the removed group")
+    check(b"IN-GROUP-1" in (last / "group-1.snapshot").read_bytes(), "the lost disk")
+    check_equal(len(_backups(folder)), 2, "backups of the old and of the new data directory")
+
+
+def test_a_failure_is_reported_and_retried(workspace: Workspace) -> None:
+    disk = Path(workspace.directory("disk"))
+    node = workspace.node(backup_dir=disk / "backups", backup_every="1s", metrics=ANY_PORT)
+    _await(node, "scheduled_backups_total")
+    away = disk.rename(disk.with_name("away"))
+    _await(node, "scheduled_backup_failing")
+    node.wait_log(r"(?s)cannot .*No such file or directory.*next attempt is in 1 s")
+    check(metrics(node)["scheduled_backup_failures_total"] >= 1, "the failure is counted")
+    away.rename(disk)
+    _await_more(node, 1)
+    check_equal(metrics(node)["scheduled_backup_failing"], 0)
+
+
+def test_the_schedule_survives_jumps_of_the_clock(workspace: Workspace) -> None:
+    folder, clock = Path(workspace.path, "backups"), Path(workspace.path, "clock")
+    node = workspace.node(
+        start=False, backup_dir=folder, backup_every="1s", backup_keep=1, metrics=ANY_PORT
+    )
+    clock.symlink_to(str(400 * 86400))
+    _start_with_faults(node, FAKE_CLOCK=str(clock))
+    _await(node, "scheduled_backup_timestamp_seconds", time.time() + 399 * 86400)
+    clock.unlink()
+    _await_more(node, 2)
+    check(metrics(node)["scheduled_backup_timestamp_seconds"] <= time.time(), "the present")
+    clock.symlink_to(str(400 * 86400))
+    _await(node, "scheduled_backup_timestamp_seconds", time.time() + 399 * 86400)
+
+    node.restart(backup_every="1d")
+    _await(node, "scheduled_backups_total")
+    (left,) = _backups(folder)
+    today = time.strftime("%Y%m%d", time.gmtime())
+    check(
+        left.name[:8] <= today, f"the backup from the future is replaced, but {left.name} is left"
+    )
+
+
+def test_a_file_system_that_hangs_holds_up_neither_clients_nor_the_stop(
+    workspace: Workspace,
+) -> None:
+    folder = workspace.directory("backups")
+    node = workspace.node(start=False, backup_dir=folder, metrics=ANY_PORT)
+    _start_with_faults(node, FAKE_HANG=folder)
+    _await(node, "scheduled_backup_overdue_seconds", 0.1)
+    node.ctl("put", "key", "value")
+    node.stop(wait_s=15)
+    check("not waiting for the file system" in node.log(), node.log())
+
+
+def test_a_node_saves_groups_of_other_nodes_without_a_client_key(workspace: Workspace) -> None:
+    guarded = Guarded(workspace, 3, spare=1, metrics=ANY_PORT)
+    cluster = guarded.cluster
+    apart = add_group_apart(cluster, guarded.admin)
+    guarded.admin("mount", "orders", "104")
+    guarded.admin("put", "orders.o1", "PAID")
+    guarded.add("alice", "read orders")
+    key = os.path.join(workspace.path, "backup.key")
+    guarded.run("key", "new", key)
+    public = guarded.run("key", "show", key, "-o", "json").record()["public_key"]
+
+    # Node 4 shares no group with the others, and only the reconciler has a link to it at rest.
+    folder = Path(workspace.path, "backups")
+    voters = [cluster.nodes[number] for number in (1, 2, 3)]
+    until(lambda: any(metrics(n).get("cluster_groups") == 2 for n in voters), "two groups")
+    taker, other = [node for node in voters if not metrics(node)["cluster_health_known"]]
+    taker.restart(backup_dir=folder, backup_every="1s", backup_keep=99, backup_encrypt_to=public)
+    apart.restart(backup_dir=folder)
+    for node in (taker, apart):
+        _await(node, "scheduled_backups_total")
+        (backup,) = folder.glob(f"*-node{node.settings['node_id']}-*-1")
+        manifest = json.loads((backup / "manifest.json").read_text())
+        check_equal(len(manifest["groups"]), 2, f"groups in {backup.name}")
+        data = b"".join(path.read_bytes() for path in backup.iterdir())
+        check_equal((b"PAID" in data, b"alice" in data), (node is apart,) * 2, "plain text")
+        _verify(workspace, backup, *(["--decrypt-with", key] if node is taker else []))
+        check("may be outdated" not in node.log(), node.log())
+    _await(other, "cluster_backup_timestamp_seconds")
+
+    apart.kill()
+    taker.wait_log(r"group 104 cannot be saved: node 4", wait_s=90)
+    _await(taker, "scheduled_backup_failing")
+    complete = _backups(folder)
+    until(lambda: any(folder.glob(".unfinished-*/.draft")), "the next attempt")
+    began = time.monotonic()
+    taker.stop()
+    check(time.monotonic() - began < 4, "the stop does not wait for the dead node")
+    check_equal(_backups(folder), complete, "after failures")
+    check_equal(list(folder.glob(".unfinished-*")), [], "unfinished backups")
+
+
+if __name__ == "__main__":
+    lib.main(globals())

@@ -1,0 +1,141 @@
+"""The health of the whole cluster, in the metrics and in the console's JSON."""
+
+import base64
+import json
+import re
+import urllib.error
+import urllib.request
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any
+
+import lib
+from lib import Cluster, Node, Workspace, check, check_equal, until
+from test_access import Guarded
+
+ANY_PORT = "tcp://127.0.0.1:*"
+
+
+def _address(node: Node, what: str) -> str:
+    """Where the node's latest process serves the metrics or the console."""
+    start = len(node.log().encode().rpartition(b"clients at")[0])
+    return str(node.wait_log(what + r" at (http://\S+)", start).group(1))
+
+
+def metrics(node: Node) -> dict[str, float]:
+    """The metrics that have no labels, without their prefix."""
+    with urllib.request.urlopen(_address(node, "metrics"), timeout=20) as answer:
+        found = re.findall(r"^dongting_(\w+) (\S+)$", answer.read().decode(), re.M)
+    return {name: float(value) for name, value in found}
+
+
+def overview(node: Node, query: str = "", key: str = "") -> Any:
+    """The answer, or the status of a refusal."""
+    request = urllib.request.Request(_address(node, "console") + "v1/cluster/overview" + query)
+    if key:
+        token = base64.b64encode(Path(key).read_bytes()).decode()
+        request.add_header("Authorization", "Bearer " + token)
+    try:
+        with urllib.request.urlopen(request, timeout=60) as answer:
+            return json.load(answer)
+    except urllib.error.HTTPError as error:
+        return error.code
+
+
+def add_group_apart(cluster: Cluster, ctl: Callable[..., lib.Ran]) -> Node:
+    """Start node 4, and make group 104 on that node alone."""
+    members = " ".join(f"{i}={cluster.peer[i]},{cluster.service[i]}" for i in (1, 2, 3))
+    apart = cluster._node(4, join="yes", members=members, groups="none").start()
+    where = f"4={cluster.peer[4]},{cluster.service[4]}"
+    ctl("group", "add", "104", "--voters", "4", "--node", where)
+    return apart
+
+
+def _has(found: Any, **expected: Any) -> bool:
+    return isinstance(found, dict) and all(found.get(k) == v for k, v in expected.items())
+
+
+def _await_health(cluster: Cluster, **expected: int) -> None:
+    """Wait until exactly one node reports the health, and the console of node 1 says the same."""
+
+    def look() -> bool:
+        pages = [metrics(node) for node in cluster.nodes.values() if node.alive()]
+        judges = [page for page in pages if "cluster_failures_tolerated" in page]
+        wanted = {"cluster_" + name: value for name, value in expected.items()}
+        return len(judges) == 1 and _has(judges[0], cluster_health_known=1, **wanted)
+
+    until(look, f"the metrics say {expected}", period_s=0.1)
+    until(
+        lambda: _has(overview(cluster.nodes[1])["health"], **expected),
+        f"the console says {expected}",
+        period_s=0.1,
+    )
+
+
+def test_a_single_node_judges_its_own_groups(workspace: Workspace) -> None:
+    node = workspace.node(groups="1-3", metrics=ANY_PORT, console=ANY_PORT)
+    page = metrics(node)
+    expected = {"cluster_health_known": 1, "cluster_groups": 3, "cluster_failures_tolerated": 0}
+    check(_has(page, cluster_backup_timestamp_seconds=0, **expected), page)
+    check("cluster_has_reconciler" not in page, "a single node needs no reconciler")
+    created = page["cluster_created_timestamp_seconds"]
+    check_equal(metrics(node.restart())["cluster_created_timestamp_seconds"], created)
+
+    found = overview(node, "?limit=1&offset=1")
+    check(_has(found["health"], verdict="healthy", failures_tolerated=0, groups=3), found)
+    check_equal([group["group"] for group in found["groups"]], [2])
+    check_equal((found["catalog"]["state"], found["plans"]), ("none", None))
+    for query in ("?limit=x", "?offset=x", "?group=1"):
+        check_equal(overview(node, query), 400, query)
+
+
+def test_every_group_is_judged(workspace: Workspace) -> None:
+    cluster = Cluster(workspace, spare=1, metrics=ANY_PORT, console=ANY_PORT)
+    for number, node in cluster.nodes.items():
+        node.settings["zone"] = "east" if number < 3 else "west"
+    cluster.start()
+    _await_health(cluster, failures_tolerated=1, groups=1, groups_at_zone_risk=0, nodes_down=0)
+    cluster.settings["zone"] = "north"
+    apart = add_group_apart(cluster, cluster.ctl)
+    _await_health(cluster, failures_tolerated=0, groups=2, groups_at_zone_risk=1)
+    nodes = [(n["id"], n["zone"], n["state"], n["up"]) for n in overview(apart)["nodes"]]
+    check_equal(nodes[2:], [(3, "west", "active", True), (4, "north", "active", True)])
+
+    apart.kill()
+    _await_health(cluster, failures_tolerated=-1, groups_unavailable=1, nodes_down=1)
+    found = overview(cluster.nodes[1])
+    check(_has(found["health"], verdict="unavailable", weakest_group=104), found)
+    check_equal(
+        [(group["group"], group["health"]) for group in found["groups"]],
+        [(104, "unavailable"), (1, "healthy")],
+    )
+
+    cluster.nodes[2].kill()
+    cluster.nodes[3].kill()
+    left = cluster.nodes[1]
+    until(
+        lambda: _has(metrics(left), cluster_has_reconciler=0, cluster_health_known=0),
+        "the catalog has no reconciler",
+        period_s=0.1,
+    )
+    check("cluster_groups_unavailable" not in metrics(left), "a node that cannot judge is silent")
+    found = overview(left)
+    check(_has(found["health"], verdict="unavailable", complete=False), found)
+    check_equal(found["health"]["failures_tolerated"], None)
+    check_equal(found["catalog"]["state"], "no reconciler")
+
+
+def test_the_overview_has_the_permissions_of_the_caller(workspace: Workspace) -> None:
+    guarded = Guarded(workspace, 2, console=ANY_PORT)
+    node = guarded.cluster.nodes[1]
+    operator, reader = guarded.add("olga", "operate"), guarded.add("rita", "read app")
+    check_equal(overview(node), 401)
+    until(lambda: overview(node, key=operator)["catalog"]["state"] == "ok", "a catalog")
+    check_equal(overview(node, key=operator)["plans"], [])
+    found = overview(node, key=reader)
+    check_equal((found["catalog"]["state"], found["plans"]), ("denied", None))
+    check(_has(found["health"], verdict="healthy", groups_at_zone_risk=None), found)
+
+
+if __name__ == "__main__":
+    lib.main(globals())
