@@ -298,6 +298,26 @@ def program_file(workspace: lib.Workspace, text: str) -> str:
     )
 
 
+def test_paths_start_in_the_first_group_on_a_node_without_it(workspace: lib.Workspace) -> None:
+    npm("--version", cwd=PACKAGE)
+    cluster = lib.Cluster(workspace, 1, spare=1).start()
+    cluster.ctl("put", "color", "blue")
+    node = workspace.node("node2", node_id=2, replicate=cluster.peer[2], seed=cluster.peer[1])
+    cluster.ctl("node", "add", "2", "--empty", timeout="30s")
+    program = f"""
+        import {{ connect }} from '{PACKAGE}/src/index.js';
+        const store = await connect(process.argv[1], {{ encoding: 'utf8' }});
+        console.log(await store.get('color'));
+        await store.increment('visits');
+        await store.close();
+    """
+    visit = ["node", "--input-type=module", "-e", program, node.endpoint]
+    check_equal(lib.run(visit).text, "blue\n", "through a node without groups")
+    cluster.ctl("group", "add", "5", "--voters", "2")
+    check_equal(lib.run(visit).text, "blue\n", "through a node with another group")
+    check_equal(cluster.ctl("get", "visits").text.strip(), "2")
+
+
 def test_an_aborted_wait_takes_nothing_and_leaves_nothing(workspace: lib.Workspace) -> None:
     npm("--version", cwd=PACKAGE)
     lib.run(

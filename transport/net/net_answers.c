@@ -82,6 +82,17 @@ static protocol_limits_t s_limits (const net_t *self)
     return limits;
 }
 
+// The JavaScript library starts its paths in the first group that hello lists. A plan may have moved
+// the default group away from this node, and the library would then read and write another group's
+// tree without any error. Its released versions cannot be changed, so it is told only the default
+// group. Other clients take the list to mean the groups that this node hosts.
+static bool s_wants_default_group (const net_t *self, msgpack_slice_t client_name)
+{
+    static const char name[] = "javascript";
+    return self->options.default_group != 0 && client_name.bytes == strlen (name) &&
+           memcmp (client_name.data, name, strlen (name)) == 0;
+}
+
 void net_hello (net_t *self, const net_client_t *client, const protocol_request_t *request)
 {
     protocol_hello_request_t hello;
@@ -108,6 +119,10 @@ void net_hello (net_t *self, const net_client_t *client, const protocol_request_
         .group_count = (uint32_t) self->groups_count,
         .server_version = {(const uint8_t *) version, strlen (version)},
     };
+    if (s_wants_default_group (self, hello.client_name)) {
+        reply.groups = &self->options.default_group;
+        reply.group_count = 1;
+    }
     dt_buffer_t body = {0};
     protocol_hello_reply_write (&body, &reply);
     net_reply (self, client,
