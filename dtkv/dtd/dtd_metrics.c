@@ -58,8 +58,9 @@ static void s_gather (dtd_metrics_t *self)
     s_add (self, "up", up);
     metrics_cluster_t cluster = {self->process.config, self->process.node, self->backup, {0}};
     if (up) {
-        cluster.hosted = metrics_add_groups (&self->text, &(metrics_groups_t){self->client, self->env, deadline_ns,
-                                                             &self->complaints});
+        const metrics_groups_t groups = {self->client, self->env, deadline_ns, &self->complaints,
+                                         self->process.config->groups_count > 0};
+        cluster.hosted = metrics_add_groups (&self->text, &groups);
     } else {
         dt_buffer_printf (&self->complaints, "node: the node does not answer its clients\n");
     }

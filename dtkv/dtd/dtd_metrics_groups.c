@@ -78,6 +78,20 @@ static const char *s_complaint (const dt_status_item_t *item)
     return NULL;
 }
 
+// Whether the replica is on its way into or out of the group.
+static bool s_is_in_transit (const dt_result_t *result)
+{
+    dt_iterator_t items;
+    dt_status_item_t item;
+    dt_result_status (result, &items);
+    while (dt_status_item_next (&items, &item)) {
+        if ((s_is (item.name, "joining") || s_is (item.name, "retired")) && item.number != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 // The last committed entry if this node leads the group, else 0.
 static uint64_t s_add_status (metrics_text_t *text, uint32_t group, const char *labels,
                               const dt_result_t *result, dt_buffer_t *complaints)
@@ -138,8 +152,9 @@ static bool s_ask_members (metrics_text_t *text, const metrics_groups_t *groups,
 
 // --- groups --------------------------------------------------------------------------------------
 
-static void s_add_group (metrics_text_t *text, const metrics_groups_t *groups, uint32_t group,
-                         metrics_hosted_t *sum)
+// Returns whether the replica is in transit. Its complaints then go to `excused`.
+static bool s_add_group (metrics_text_t *text, const metrics_groups_t *groups, uint32_t group,
+                         metrics_hosted_t *sum, dt_buffer_t *excused)
 {
     char labels[32];
     snprintf (labels, sizeof labels, "group=\"%" PRIu32 "\"", group);
@@ -153,12 +168,15 @@ static void s_add_group (metrics_text_t *text, const metrics_groups_t *groups, u
         dt_buffer_printf (groups->complaints, "group %" PRIu32 ": %s\n", group,
                           dt_code_text (code));
     }
-    uint64_t commit = good ? s_add_status (text, group, labels, result, groups->complaints) : 0;
+    bool is_in_transit = good && s_is_in_transit (result);
+    dt_buffer_t *complaints = is_in_transit ? excused : groups->complaints;
+    uint64_t commit = good ? s_add_status (text, group, labels, result, complaints) : 0;
     if (commit > 0) {
         sum->led++;
         sum->led_alone += s_ask_members (text, groups, &options, commit);
     }
     dt_result_free (&result);
+    return is_in_transit;
 }
 
 metrics_hosted_t metrics_add_groups (metrics_text_t *text, const metrics_groups_t *groups)
@@ -167,15 +185,23 @@ metrics_hosted_t metrics_add_groups (metrics_text_t *text, const metrics_groups_
     dt_iterator_t items;
     dt_hosted_t hosted;
     metrics_hosted_t sum = {0};
+    uint32_t in_transit = 0;
+    dt_buffer_t excused = {0};
     int code = dt_client_group_list (groups->client, NULL, &result);
     if (dt_code_is_success (code) && dt_result_hosted (result, &items)) {
         sum.is_listed = true;
         for (; dt_hosted_next (&items, &hosted); sum.count++) {
-            s_add_group (text, groups, hosted.group, &sum);
+            in_transit += s_add_group (text, groups, hosted.group, &sum, &excused);
         }
     } else {
         dt_buffer_printf (groups->complaints, "node: %s\n", dt_code_text (code));
     }
+    // A move must not take a serving node out of a load balancer. But a node that was started for
+    // certain groups, and is a member of none, has nothing to offer.
+    if (groups->needs_group && in_transit == sum.count && excused.bytes > 0) {
+        dt_buffer_append (groups->complaints, excused.data, excused.bytes);
+    }
+    dt_buffer_deinit (&excused);
     s_add (text, "groups", "", sum.count);
     dt_result_free (&result);
     return sum;

@@ -14,6 +14,7 @@ typedef struct {
     const dt_env_t *env;
     int64_t deadline_ns; // env's clock
     dt_buffer_t *complaints;
+    bool needs_group; // The node's setting `groups` names at least one group.
 } metrics_groups_t;
 
 // What the node's groups have said, in sum.

@@ -94,6 +94,7 @@ static const struct {
     {"group_transfer_to", "Node id that leadership is being transferred to, or 0."},
     {"group_asleep", "1 if the group is idle and has stopped sending heartbeats."},
     {"group_retired", "1 if this node is no longer a member of the group."},
+    {"group_joining", "1 if this replica does not know yet that it is a member of the group."},
     {"group_rules_stale", "Same as dongting_rules_stale."},
     {"group_insecure", "Same as dongting_insecure."},
     {"group_writes_refused_total", "Writes that the group refused, or whose outcome is unknown."},

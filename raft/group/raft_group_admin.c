@@ -50,6 +50,14 @@ static bool s_serves (const raft_status_t *status)
                : status->leader != 0 && status->repair_until == 0 && status->astray == 0;
 }
 
+// A replica that is being added learns that it is a member only near the end of catching up.
+static bool s_is_joining (const raft_group_t *self, const raft_status_t *status)
+{
+    const raft_config_at_t *at = raft_core_config (self->core);
+    return !status->retired && status->role != RAFT_LEADER &&
+           !(at && raft_config_is_member (&at->config, self->options.node_id));
+}
+
 static void s_on_status (raft_group_t *self, net_requests_t *requests)
 {
     raft_status_t status;
@@ -103,6 +111,7 @@ static void s_on_status (raft_group_t *self, net_requests_t *requests)
     protocol_status_add_bool (pairs, "astray", status.astray > 0);
     protocol_status_add_bool (pairs, "asleep", status.asleep);
     protocol_status_add_bool (pairs, "retired", status.retired);
+    protocol_status_add_bool (pairs, "joining", s_is_joining (self, &status));
     protocol_status_add_bool (pairs, "insecure", self->options.insecure);
     protocol_status_add_bool (pairs, "rules_stale",
                               self->options.measures &&
@@ -115,7 +124,7 @@ static void s_on_status (raft_group_t *self, net_requests_t *requests)
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) {
         protocol_status_add_uint (pairs, numbers[i].name, numbers[i].value);
     }
-    message->count = 10 + sizeof numbers / sizeof *numbers;
+    message->count = 11 + sizeof numbers / sizeof *numbers;
     if (status.role == RAFT_LEADER) {
         dt_buffer_t clocks = {0};
         s_describe_clocks (self, &status, &clocks);

@@ -208,6 +208,35 @@ def test_a_node_without_a_majority_is_alive_and_not_ready(workspace):
     check_equal(samples(addresses[3])['dongting_group_ready{group="1"}'], 0)
 
 
+def test_a_replica_that_comes_or_goes_leaves_its_node_ready(workspace):
+    cluster = lib.Cluster(workspace, 1, spare=2, metrics="tcp://127.0.0.1:*").start()
+    cluster.ctl("group", "add", "5")
+
+    def wait_for(address, name, group, value):
+        metric = f'dongting_group_{name}{{group="{group}"}}'
+        until(lambda: samples(address).get(metric) == value, f"{metric} is {value}", period_s=0.05)
+
+    def add(number, group):
+        places = ("--peer", cluster.peer[number], "--service", cluster.service[number])
+        cluster.ctl("--group", group, "member", "add", str(number), *places, timeout="30s")
+
+    waiting = cluster._node(2, seed=cluster.peer[1], groups="1,5").start(wait=False)
+    address = where(waiting)
+    for group in (1, 5):
+        wait_for(address, "joining", group, 1)
+    check_equal(page(address, "/readyz")[0], 503, "of a node that is a member of no group yet")
+    add(2, "1")
+    wait_for(address, "joining", 1, 0)
+    until(lambda: page(address, "/readyz")[0] == 200, "it is ready, although group 5 still waits")
+    wait_for(address, "joining", 5, 1)
+
+    address = where(cluster._node(3, seed=cluster.peer[1]).start())
+    add(3, "5")
+    cluster.ctl("--group", "5", "member", "remove", "3", timeout="30s")
+    wait_for(address, "retired", 5, 1)
+    check_equal(page(address, "/readyz"), (200, "ok\n"), "with only a leftover replica")
+
+
 def test_silent_and_rude_connections_hold_up_nobody(workspace):
     node = workspace.node(metrics="tcp://127.0.0.1:*")
     address = where(node)
