@@ -85,5 +85,15 @@ def test_bench_redis(workspace):
     check(" 0.00 times" not in text, text)
 
 
+def test_bench_scaling(workspace):
+    short = ("--groups", "6", "--keys", "300", "--seconds", "1", "--warmup", "0")
+    text = output_of(workspace, "bench-scaling", *short)
+    check_lines(text, rf"^dtctl balance: {NUMBER} s, [1-9]\d* steps$")
+    check_lines(text, rf"^\| [1-6] \| [1-9] \| \d \| {NUMBER} s \| [-+]\d+% \| \d+ MiB \|", 6)
+    check_lines(text, r"^(processor time|memory): within \d+% of a sixth", 2)
+    check_lines(text, rf"\| [1-9][\d,]* writes/s \| {NUMBER} ms \|$", 3)
+    check_lines(text, r"writes: none failed, was lost or was applied twice$")
+
+
 if __name__ == "__main__":
     lib.main(globals())
