@@ -69,6 +69,14 @@ int backup_replace_prepare (const backup_dir_t *dir, const backup_manifest_t *fr
                                         : "has a " BACKUP_MANIFEST_NAME " of something else");
         rc = DT_ERR_EXISTS;
     }
+    // A forgotten flag must not leave secrets readable where everyone expects them to be encrypted.
+    if (rc == 0 && old.manifest.recipients_count > 0 && fresh->recipients_count == 0) {
+        dt_log_error (dir->env, BACKUP_LOG_PART,
+                      "the backup in %s is encrypted, and is not replaced by an unencrypted one; "
+                      "give --encrypt-to, or choose another directory",
+                      dir->path);
+        rc = DT_ERR_EXISTS;
+    }
     rc = rc ? rc : s_compare (dir, &old.manifest, fresh, &reason);
     if (old.unlisted > 0) {
         (void) backup_why (&reason, 0, "it has files that no valid manifest lists");

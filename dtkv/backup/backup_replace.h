@@ -8,8 +8,8 @@
 #include "dtkv/backup/backup_dir.h"
 
 // Call this before backup_dir_commit. If the old backup may have data that the new one lacks, it is
-// preserved in a subdirectory. DT_ERR_EXISTS: the cluster has lost writes, or the directory is not
-// meant for backups. Failures are logged.
+// preserved in a subdirectory. DT_ERR_EXISTS: the cluster has lost writes, the old backup is
+// encrypted and the new one is not, or the directory is not meant for backups. Failures are logged.
 int backup_replace_prepare (const backup_dir_t *dir, const backup_manifest_t *fresh);
 
 #endif // BACKUP_REPLACE_H
