@@ -449,8 +449,10 @@ int admin_cluster_view (admin_cluster_t *self, const admin_cluster_source_t *giv
         has_ended = s_survey (self, &source);
     }
     if (!s_count_gaps (self) && self->is_surveyed) {
+        // A principal without any permission may not even list a node's groups.
+        const bool is_denied = self->code == DT_DENIED;
         admin_cluster_deinit (self);
-        return DT_TIMEOUT;
+        return is_denied ? DT_DENIED : DT_TIMEOUT;
     }
     self->is_complete =
         has_ended && self->groups_unknown == 0 && (lists_all || self->nodes_silent == 0);

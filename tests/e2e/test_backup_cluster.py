@@ -205,7 +205,12 @@ def test_an_encrypted_backup_shows_no_path_and_no_value(workspace: Workspace) ->
     save = ("backup", "save", str(folder), "--encrypt-to", keys[0], "--encrypt-to", public[1])
     guarded.ask(reader, *save, node=1, code=DENIED)
     check(not folder.exists(), "a denied backup leaves nothing")
+    powerless = guarded.add("powerless")
+    for command in (save, ("node", "ls"), ("group", "ls")):
+        guarded.ask(powerless, *command, node=1, code=DENIED)
     guarded.ask(nightly, *save, node=1)
+    said = guarded.ask(nightly, *save[:3], node=1, code=4).err
+    check("is encrypted" in said, f"a backup without --encrypt-to does not replace it: {said}")
     for name, content in _contents(folder).items():
         for secret in (b"hiddenpath", b"aGlkZGVucGF0", b"HIDDENVALUE", b"nightly", b"DTSNAPSH"):
             check(secret not in content, f"{name} shows {secret!r}")

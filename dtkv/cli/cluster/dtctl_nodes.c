@@ -26,8 +26,7 @@ dt_group_node_t *dtctl_nodes_find (dtctl_nodes_t *work, uint32_t id)
 
 static void s_know (dtctl_nodes_t *work, const dt_group_node_t *node)
 {
-    if (!dtctl_nodes_find (work, node->id) && work->count < CLUSTER_NODES_MAX &&
-        node->service[0]) {
+    if (!dtctl_nodes_find (work, node->id) && work->count < CLUSTER_NODES_MAX && node->service[0]) {
         work->nodes[work->count++] = *node;
     }
 }
@@ -291,7 +290,8 @@ int dtctl_nodes_begin_alone (dtctl_nodes_t *work, dtctl_t *self)
     int code = rc == 0 ? dt_client_group_get (self->client, &options, &result) : DT_TIMEOUT;
     if (dt_code_is_success (code) && dt_result_group (result, config)) {
         dtctl_nodes_know (work, config);
-    } else if (code == DT_UNKNOWN_GROUP && self->group != 0) { // one that has failed is known
+    } else if (code == DT_DENIED || // No node would tell this principal anything.
+               (code == DT_UNKNOWN_GROUP && self->group != 0)) { // one that has failed is known
         rc = dtctl_fail (self->command->name, dt_bytes (NULL, 0), code, result);
     } else if (rc == 0) {
         dtctl_nodes_know_endpoints (work);

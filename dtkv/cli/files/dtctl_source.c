@@ -38,7 +38,11 @@ static int s_refresh_view (dtctl_source_t *self, backup_why_t *why)
         dtctl_view_source (self->ctl, ADMIN_CLUSTER_SURVEY | ADMIN_CLUSTER_MOUNTS);
     cluster.group = USUAL_FIRST_GROUP;
     const admin_cluster_t *view = &self->view;
-    if (admin_cluster_view (&self->view, &cluster) != DT_SUCCESS) {
+    const int code = admin_cluster_view (&self->view, &cluster);
+    if (code == DT_DENIED) {
+        return backup_why (why, DT_ERR_DENIED, "a backup needs the permission `admin` on `.`");
+    }
+    if (code != DT_SUCCESS) {
         return backup_why (why, DT_ERR_TIMEOUT, "no node answered");
     }
     if (!view->is_complete && view->nodes_silent == 0 && view->groups_unknown == 0) {
