@@ -18,7 +18,7 @@
     X (NOT_LEADER, 68, "the node is not the leader of the group")                                  \
     X (NOT_READY, 69, "group not ready yet")                                                       \
     X (BUSY, 70, "too many requests in progress")                                                  \
-    X (TIMEOUT, 71, "the request timed out and was not carried out")                               \
+    X (TIMEOUT, 71, "the request timed out")                                                       \
     X (NO_SPACE, 72, "no space left on the node's disk")                                           \
     X (STOPPING, 73, "the node is stopping")                                                       \
     X (DISK_FAILED, 74, "the node's disk failed")                                                  \

@@ -58,7 +58,7 @@ export const table = [
   [68, "NOT_LEADER", "the node is not the leader of the group"],
   [69, "NOT_READY", "group not ready yet"],
   [70, "BUSY", "too many requests in progress"],
-  [71, "TIMEOUT", "the request timed out and was not carried out"],
+  [71, "TIMEOUT", "the request timed out"],
   [72, "NO_SPACE", "no space left on the node's disk"],
   [73, "STOPPING", "the node is stopping"],
   [74, "DISK_FAILED", "the node's disk failed"],
