@@ -76,6 +76,17 @@ static s_take_t s_take_header (dtkv_restore_t *self, const uint8_t *data, size_t
     if (self->header.forgotten > self->header.applied_index) {
         return DT_ERR_CORRUPT;
     }
+    const uint64_t remotes_bytes = self->header.remotes_bytes;
+    if (remotes_bytes > (self->header.agreed.quotas ? DTKV_REMOTE_BYTES_MAX : 0)) {
+        return DT_ERR_CORRUPT;
+    }
+    if (bytes - (size_t) taken < remotes_bytes) {
+        return 0;
+    }
+    if (!dtkv_remotes_read (&self->store->tree.remotes, data + taken, remotes_bytes)) {
+        return DT_ERR_CORRUPT;
+    }
+    taken += (int) remotes_bytes;
     self->store->applied_index = self->header.applied_index;
     self->store->history.floor = self->header.applied_index;
     self->store->tree.forgotten = self->header.forgotten;
@@ -351,6 +362,7 @@ static s_take_t s_take_end (dtkv_restore_t *self, const uint8_t *data, size_t by
     if (self->header.attached != dtkv_store_attaches (self->store)) {
         return DT_ERR_CORRUPT;
     }
+    self->store->tree.quota_changes += self->header.remotes_bytes > 0;
     dtkv_store_renew_quotas (self->store);
     self->complete = true;
     return DTKV_END_BYTES;

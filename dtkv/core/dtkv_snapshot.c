@@ -34,6 +34,7 @@ struct dtkv_snapshot {
     s_stage_t stage;
     dtkv_header_t header;   // of the state shown
     uint64_t digest;        // of the state shown
+    dt_buffer_t remotes;    // its remote records, encoded
     dt_buffer_t passed;     // path of the last node the stream has passed
     dt_buffer_t passed_key; // its sort key
     dtkv_order_t overlay;   // owned nodes under their sort keys
@@ -99,11 +100,13 @@ dtkv_snapshot_t *dtkv_snapshot_new (dtkv_store_t *store)
         .agreed = store->agreed,
         .attached = dtkv_store_attaches (store),
         .forgotten = store->tree.forgotten,
+        .remotes_bytes = store->tree.remotes.encoded.bytes,
         .applied_index = store->applied_index,
         .cluster_time_ms = store->cluster_time_ms,
         .nodes = store->tree.table.nodes,
         .sessions = dt_planted (DT_PLANTED_SNAPSHOT_WITHOUT_SESSIONS) ? 0 : store->sessions.count,
     };
+    dt_buffer_append (&self->remotes, store->tree.remotes.encoded.data, self->header.remotes_bytes);
     self->digest = dtkv_store_digest (store);
     store->snapshot = self;
     store->tree.capture = s_capture;
@@ -228,6 +231,7 @@ void dtkv_snapshot_next (dtkv_snapshot_t *self, size_t bytes_max, dt_buffer_t *o
     size_t end = out->bytes + (bytes_max ? bytes_max : 1);
     if (self->stage == STAGE_HEADER) {
         dtkv_record_write_header (&self->header, out);
+        dt_buffer_append (out, self->remotes.data, self->remotes.bytes);
         self->stage = STAGE_ROOT;
     }
     if (self->stage == STAGE_ROOT && out->bytes < end) {
@@ -273,5 +277,6 @@ void dtkv_snapshot_destroy (dtkv_snapshot_t **self_p)
     dt_buffer_deinit (&self->passed);
     dt_buffer_deinit (&self->passed_key);
     dt_buffer_deinit (&self->key);
+    dt_buffer_deinit (&self->remotes);
     free (self);
 }

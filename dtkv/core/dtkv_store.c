@@ -63,6 +63,8 @@ dtkv_store_t *dtkv_store_new (const dtkv_store_options_t *options)
     self->tree.audit = options->audit;
     self->on_act = options->on_act;
     self->act_argument = options->act_argument;
+    self->on_spans = options->on_spans;
+    self->spans_argument = options->spans_argument;
     self->why = dt_zalloc (1, sizeof *self->why);
     self->pasts = dt_zalloc (1, sizeof *self->pasts);
     dtkv_access_build (&self->access, &self->tree, &self->usual);
@@ -77,6 +79,9 @@ void dtkv_store_destroy (dtkv_store_t **self_p)
     }
     *self_p = NULL;
     dt_assert (!self->snapshot);
+    if (self->on_spans && self->tree.quotas.spans) {
+        self->on_spans (self->spans_argument, false);
+    }
     dtkv_sessions_deinit (&self->sessions);
     dtkv_history_deinit (&self->history);
     dtkv_access_deinit (&self->access);
@@ -211,6 +216,23 @@ static int s_take_rules (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_
     return code;
 }
 
+// The leader proposes this on its own, too.
+static int s_take_remotes (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *body)
+{
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, entry->payload, entry->payload_bytes);
+    const uint32_t elements = msgpack_cursor_array (&cursor);
+    const msgpack_slice_t records = msgpack_cursor_bytes (&cursor);
+    msgpack_write_nil (body);
+    if (self->command || !self->agreed.quotas || elements != 1 ||
+        !msgpack_cursor_finished (&cursor) ||
+        !dtkv_remotes_read (&self->tree.remotes, records.data, records.bytes)) {
+        return DTKV_CLIENT_REQ_ERROR;
+    }
+    self->tree.quota_changes++;
+    return DTKV_SUCCESS;
+}
+
 int dtkv_store_write (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *body)
 {
     if (self->command) {
@@ -252,13 +274,23 @@ int dtkv_store_write (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
     return dtkv_run_write (&context, operation, &request);
 }
 
+static __attribute__ ((noinline)) void s_build_quotas (dtkv_store_t *self)
+{
+    dtkv_quotas_t *quotas = &self->tree.quotas;
+    const bool spanned = quotas->spans;
+    dtkv_quotas_build (quotas, &self->tree);
+    if (self->on_spans && quotas->spans != spanned) {
+        self->on_spans (self->spans_argument, quotas->spans);
+    }
+}
+
 // A quota holds from the entry on that follows the one which sets it.
 void dtkv_store_renew_quotas (dtkv_store_t *self)
 {
     dtkv_tree_t *tree = &self->tree;
     if (__builtin_expect (tree->quotas.built_from != tree->quota_changes, 0) &&
         self->agreed.quotas) {
-        dtkv_quotas_build (&tree->quotas, tree);
+        s_build_quotas (self);
     }
 }
 
@@ -382,8 +414,9 @@ int dtkv_store_apply (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
     *outcome = (dtkv_outcome_t){.code = DTKV_SUCCESS, .index = entry->index};
     if (entry->type != DT_ENTRY_COMMAND) {
         msgpack_write_nil (body);
-    } else if (entry->operation == DTKV_RULES_COPY) {
-        outcome->code = s_take_rules (self, entry, body);
+    } else if (entry->operation == DTKV_RULES_COPY || entry->operation == DTKV_REMOTE_SET) {
+        outcome->code = entry->operation == DTKV_RULES_COPY ? s_take_rules (self, entry, body)
+                                                            : s_take_remotes (self, entry, body);
     } else if (protocol_is_of_sessions (entry->operation)) {
         outcome->code = dtkv_store_apply_session (self, entry, body);
     } else if (entry->session_id) {
@@ -546,12 +579,19 @@ static uint64_t s_forgotten (const dtkv_store_t *self)
     return dt_hash_mix (self->tree.forgotten);
 }
 
+// A state without remote records has the digest that older programs compute.
+static uint64_t s_remotes (const dtkv_store_t *self)
+{
+    const dt_buffer_t *encoded = &self->tree.remotes.encoded;
+    return encoded->bytes > 0 ? dt_hash64 (encoded->data, encoded->bytes, 0) : 0;
+}
+
 // What nodes and sessions owe is no part of the state, so asking does not change it.
 static uint64_t s_digest (const dtkv_store_t *self, uint64_t applied_index,
                           uint64_t cluster_time_ms)
 {
     return dtkv_digest_state (
-        dtkv_tree_digest ((dtkv_tree_t *) &self->tree) + s_agreed (self) + s_forgotten (self),
+        dtkv_tree_digest ((dtkv_tree_t *) &self->tree) + s_agreed (self) + s_forgotten (self) + s_remotes (self),
         dtkv_sessions_digest ((dtkv_sessions_t *) &self->sessions), applied_index, cluster_time_ms);
 }
 
@@ -563,7 +603,7 @@ uint64_t dtkv_store_digest (const dtkv_store_t *self)
 uint64_t dtkv_store_digest_recompute (const dtkv_store_t *self)
 {
     return dtkv_digest_state (dtkv_tree_digest_recompute (&self->tree) + s_agreed (self) +
-                                  s_forgotten (self),
+                                  s_forgotten (self) + s_remotes (self),
                               dtkv_sessions_digest_recompute (&self->sessions), self->applied_index,
                               self->cluster_time_ms);
 }

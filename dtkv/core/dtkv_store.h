@@ -30,6 +30,10 @@ typedef struct dtkv_store dtkv_store_t;
 // Carry out a write in the store's place: append the reply's body, return its code.
 typedef int (dtkv_command_fn) (void *argument, const dt_entry_t *entry, dt_buffer_t *body);
 
+// Told when a store begins to have quotas that span groups, and when it no longer has any or is
+// destroyed. The calls of one store alternate, and the first one says true.
+typedef void (dtkv_spans_fn) (void *argument, bool spans);
+
 typedef struct {
     dtkv_limits_t limits;       // the same on every replica; asserted to be inside the ceilings
     uint64_t hash_seed;         // secret, from env's entropy; any number
@@ -43,6 +47,8 @@ typedef struct {
     struct dtkv_audit *audit; // borrowed: hears what entries did (dtkv_audit.h); NULL: nobody does
     dtkv_act_fn *on_act;      // takes administrative entries if there is no audit; may be NULL
     void *act_argument;
+    dtkv_spans_fn *on_spans; // may be NULL
+    void *spans_argument;
 } dtkv_store_options_t;
 
 // How an entry ended.

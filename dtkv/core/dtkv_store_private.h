@@ -40,6 +40,8 @@ struct dtkv_store {
     dtkv_snapshot_t *snapshot; // borrowed: the one under way, or NULL
     dtkv_act_fn *on_act;       // as the options say
     void *act_argument;
+    dtkv_spans_fn *on_spans; // as the options say
+    void *spans_argument;
     dtkv_closing_t closing; // by the last session_close
 };
 

@@ -152,7 +152,7 @@ static uint32_t s_status (const dt_machine_t *self, dt_buffer_t *map)
     protocol_status_add_uint (map, "sessions", dtkv_store_sessions (store));
     protocol_status_add_uint (map, "digest", dtkv_store_digest (store));
     protocol_status_add_uint (map, "memory_bytes", dtkv_store_memory (store));
-    protocol_status_add_uint (map, "quotas", dtkv_store_tree (store)->quotas.count);
+    protocol_status_add_uint (map, "quotas", dtkv_store_tree (store)->quotas.own_count);
     protocol_status_add_uint (map, "quotas_near", dtkv_store_quotas_near (store));
     const dtkv_tree_t *tree = dtkv_store_tree (store);
     protocol_status_add_uint (map, "quota_use_percent",

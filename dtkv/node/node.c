@@ -65,6 +65,7 @@ struct node {
     uint64_t reserve_bytes;       // of the disk
     disk_reserve_t *reserve;      // NULL: the disk is too small for one
     raft_node_t *node;            // NULL: it was not started
+    quota_sync_t *quotas; // counts quotas across groups
     cluster_actor_t *cluster;     // NULL if the node has no peer endpoint.
     int64_t trim_ns;              // when to give back what the start took; 0: not known yet
     raft_memory_t memory;         // of the groups' states
@@ -189,7 +190,7 @@ static dt_machine_t *s_new_machine (void *argument, uint32_t group_id,
     dtkv_audit_t *audit = self->audit ? node_audit_of_group (self->audit, group_id) : NULL;
     return node_machine_new (self->config, group_id, settings, self->env,
                              &(node_machine_shares_t){&self->history, &self->memory, audit,
-                                                      self->rules.board, self->acts});
+                                                      self->rules.board, self->acts, self->quotas});
 }
 
 // Any thread.
@@ -262,13 +263,6 @@ static void s_new_cluster_actor (node_t *self, raft_node_options_t *options)
         options);
 }
 
-// A single node needs the actor of node calls only to ask itself for its backups.
-static void s_serve_nothing (void *argument, raft_calls_t *calls)
-{
-    (void) argument;
-    (void) calls;
-}
-
 static void s_new_node (node_t *self)
 {
     raft_node_group_t *groups = dt_zalloc (self->groups.count + 1, sizeof *groups);
@@ -334,9 +328,8 @@ static void s_new_node (node_t *self)
     node_options_take (&options, self->config);
     if (options.peer_port) {
         s_new_cluster_actor (self, &options);
-    } else if (*self->config->backup_dir) {
-        options.cluster.run = s_serve_nothing;
     }
+    quota_sync_serve (self->quotas, self->cluster, &options);
     self->ports.peers = NULL;
     self->node = raft_node_new (&options);
     if (self->reserve) {
@@ -395,6 +388,7 @@ static int s_start (node_t *self, const char **why)
     node_rules_init (&self->rules, node_rules_new_board (self->config, &self->groups),
                      self->ports.judge, &self->node);
     self->acts = node_acts_new (self->env, self->audit, self->rules.board);
+    self->quotas = quota_sync_new (self->env);
     s_new_node (self);
     actor_system_start (self->hosts.system);
     return 0;
@@ -409,6 +403,7 @@ static void s_free (node_t **self_p)
     *self_p = NULL;
     raft_node_destroy (&self->node);
     cluster_actor_destroy (&self->cluster);
+    quota_sync_destroy (&self->quotas);
     node_acts_destroy (&self->acts);
     node_audit_close (&self->audit);
     node_hosts_close (&self->hosts);

@@ -130,6 +130,8 @@ dt_machine_t *node_machine_new (const node_config_t *config, uint32_t group_id,
     store.audit = shares ? shares->audit : NULL;
     store.on_act = shares && shares->acts ? node_acts_take_entry : NULL;
     store.act_argument = shares ? shares->acts : NULL;
+    store.on_spans = shares && shares->quotas ? quota_sync_on_spans : NULL;
+    store.spans_argument = shares ? shares->quotas : NULL;
     const dt_server_machine_t *custom = s_choose (config, group_id, wanted, env);
     if (custom) {
         dt_machine_t *inner = custom->create (custom->argument);

@@ -8,6 +8,7 @@
 #include "dtkv/machine/rules_board.h"
 #include "dtkv/node/node_acts.h"
 #include "dtkv/node/node_config.h"
+#include "dtkv/reconciler/quota_sync.h"
 #include "raft/group/raft_memory.h"
 #include "raft/machine/raft_machine_actor.h"
 #include "transport/protocol/protocol_hello.h"
@@ -19,6 +20,7 @@ typedef struct {
     dtkv_audit_t *audit;   // the group's: hears what is done; NULL: nobody does
     rules_board_t *rules;  // of who may do what
     node_acts_t *acts;     // records administrative entries if there is no audit; may be NULL
+    quota_sync_t *quotas;  // hears of quotas that span groups; may be NULL
 } node_machine_shares_t;
 
 // Are the application's machines sound? DT_ERR_USAGE: *why says what is wrong.

@@ -4,12 +4,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/dt_assert.h"
 #include "base/dt_buffer.h"
 #include "base/dt_error.h"
 #include "base/dt_hash.h"
 #include "base/dt_level.h"
 #include "base/dt_memory.h"
+#include "dtkv/core/ops/dtkv_exchange.h"
 #include "dtkv/core/ops/dtkv_rules.h"
+#include "dtkv/machine/dtkv_machine.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 #include "dtkv/machine/dtkv_machine.h"
 #include "dtkv/node/node_backup.h"
@@ -71,6 +74,32 @@ static void s_renew_rules (restore_t *self, dt_entry_t *entry)
                                                : "; that file records that the rules were removed");
 }
 
+// The groups that these records describe may not be restored. Those that are will report again.
+static void s_forget_other_groups (const node_backup_t *backup, uint64_t index)
+{
+    dt_machine_t *machine = backup->machine;
+    if (!dtkv_machine_is (machine) ||
+        dtkv_store_tree (dtkv_machine_store (machine))->remotes.count == 0) {
+        return;
+    }
+    dt_buffer_t payload = {0};
+    dt_buffer_t reply = {0};
+    (void) dtkv_exchange_finish (&(dtkv_exchange_t){0}, &payload);
+    const dt_entry_t entry = {
+        .type = DT_ENTRY_COMMAND,
+        .operation = DTKV_REMOTE_SET,
+        .index = index,
+        .term = backup->term,
+        .cluster_time_ms = backup->cluster_time_ms,
+        .payload = payload.data,
+        .payload_bytes = (uint32_t) payload.bytes,
+    };
+    const int code = machine->ops->apply (machine, &entry, &reply);
+    dt_assert (code == DTKV_SUCCESS);
+    dt_buffer_deinit (&reply);
+    dt_buffer_deinit (&payload);
+}
+
 // Indexes go on far above those that were ever given out.
 static int s_raise_index (restore_t *self)
 {
@@ -79,6 +108,7 @@ static int s_raise_index (restore_t *self)
         return DT_ERR_TOO_BIG;
     }
     backup->index += NODE_RESTORE_STEP;
+    s_forget_other_groups (backup, backup->index - 1);
     dt_entry_t entry = {
         .type = DT_ENTRY_NOOP,
         .index = backup->index,

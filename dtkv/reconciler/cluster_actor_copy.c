@@ -16,8 +16,30 @@ uint32_t cluster_actor_poller (const cluster_actor_t *self, int64_t age_ns)
     return self->poller && fiber_now_ns () - self->polled_ns < age_ns ? self->poller : 0;
 }
 
+void cluster_actor_want_link (cluster_actor_t *self, uint32_t node)
+{
+    // Take the node's place, or else the one that expires first.
+    cluster_wanted_t *place = &self->wanted[0];
+    for (size_t i = 1; i < RAFT_CALLS_LINKS_MAX && place->node != node; i++) {
+        if (self->wanted[i].node == node || self->wanted[i].until_ns < place->until_ns) {
+            place = &self->wanted[i];
+        }
+    }
+    const bool is_new = place->node != node || place->until_ns <= fiber_now_ns ();
+    *place = (cluster_wanted_t){node, fiber_now_ns () + CLUSTER_MS (30000)};
+    if (is_new && self->is_loaded && !self->is_stopping) {
+        cluster_actor_relink (self);
+    }
+}
+
 static bool s_needs_link (const cluster_actor_t *self, const cluster_node_t *node)
 {
+    for (size_t i = 0; i < RAFT_CALLS_LINKS_MAX && self->wanted[i].node != 0; i++) {
+        if (self->wanted[i].node == node->id && self->wanted[i].until_ns > fiber_now_ns () &&
+            cluster_trust_has (&self->copy, node)) {
+            return true;
+        }
+    }
     if (self->reconciler && reconciler_calls (self->reconciler, node->id)) {
         return true;
     }

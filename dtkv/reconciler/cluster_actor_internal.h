@@ -24,6 +24,12 @@
 
 typedef struct reconciler reconciler_t;
 
+// A link that quota_sync has asked for.
+typedef struct {
+    uint32_t node;    // 0 if this place has never been used.
+    int64_t until_ns; // The link is closed after this time.
+} cluster_wanted_t;
+
 struct cluster_actor {
     // These are constant once the main fiber has started.
     const dt_env_t *env;
@@ -63,6 +69,7 @@ struct cluster_actor {
     raft_call_node_t *listed; // Owned: what raft_calls_set_nodes was given last.
     size_t listed_count;
     atomic_bool holds_links;  // Set by cluster_actor_hold_links.
+    cluster_wanted_t wanted[RAFT_CALLS_LINKS_MAX];
     uint32_t surveys;         // While there are any of all nodes, links to all nodes are kept.
     size_t next_greeted;      // The place among the known nodes at which the next greetings begin.
     bool has_met_stranger;    // So the cluster has more than one node.
@@ -100,6 +107,8 @@ void cluster_actor_offer (cluster_actor_t *self, msgpack_slice_t encoded);
 void cluster_actor_update (cluster_actor_t *self, msgpack_slice_t news);
 // Bring the lists of trusted nodes and of links up to date.
 void cluster_actor_relink (cluster_actor_t *self);
+// Keep a link to a node for the next few seconds.
+void cluster_actor_want_link (cluster_actor_t *self, uint32_t node);
 // Note that a reconciler is alive.
 void cluster_actor_hear_of (cluster_actor_t *self, uint32_t reconciler);
 // The reconciler that has polled this node within `age_ns`; 0 if none has.

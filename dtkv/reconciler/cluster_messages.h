@@ -30,6 +30,8 @@ typedef enum {
     // To the reconciler. Only the sender of a call proves its node key, and the sender of a reply
     // does not. So a node sends a secret token in a call, and repeats it in its replies to polls.
     CLUSTER_PROVE = 5,
+
+    CLUSTER_QUOTAS = 6, // Between the leaders of groups: see quota_sync_internal.h.
 } cluster_message_t;
 
 typedef struct {

@@ -525,6 +525,7 @@ void raft_core_status (const raft_core_t *self, raft_status_t *status)
     *status = (raft_status_t){
         .role = self->role,
         .ready = self->ready,
+        .caught_up = self->ready && self->applied >= self->lead.own_first,
         .stopping = self->stopping,
         .disk_full = raft_room_on_disk (self) != RAFT_ROOM_ANY,
         .disk_stalls = raft_lease_disk_stalls (self),

@@ -122,6 +122,7 @@ void raft_core_step (raft_core_t *self, const raft_event_t *event, raft_effects_
 typedef struct {
     raft_role_t role;
     bool ready;                // leader whose own-term entry is committed
+    bool caught_up;            // and applied
     bool stopping;             // STOP was seen
     bool disk_full;            // of proposals only those that need little room are taken, or none
     bool disk_stalls;          // a write takes longer than an election timeout

@@ -117,6 +117,7 @@ int raft_calls_carry_out (raft_calls_t *self, uint32_t by_node, const raft_call_
 {
     raft_calls_waiter_t waiter = s_waiter (self, self->options->node_id, reply);
     net_call_t *message = net_call_new (self->actor, by_node);
+    message->is_own = by_node == self->options->node_id;
     protocol_request_write (&message->frame, &(protocol_request_t){
                                                  .id = waiter.id,
                                                  .operation = call->operation,

@@ -111,7 +111,8 @@ typedef struct {
 } raft_calls_service_t;
 
 // Send a request or a message, and suspend until its reply has come. Returns 0 if *reply is set,
-// whatever its code is. Watch operations cannot be sent.
+// whatever its code is. Watch operations cannot be sent. A request to this node itself may have an
+// operation from PROTOCOL_ROWS on, which is proposed to the group's log without being checked.
 // DT_ERR_TIMEOUT, DT_ERR_CANCELLED, DT_ERR_INTERRUPTED: the call may still be carried out. A call
 // to a node to which there is no link times out too.
 // DT_ERR_BUSY: too many calls or bytes are waiting. DT_ERR_TOO_BIG. Nothing was sent in these cases.

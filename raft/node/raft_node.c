@@ -101,9 +101,9 @@ static void s_new_calls (raft_node_t *self)
     if (self->options.cluster.run) {
         self->calls = raft_calls_new (self, &self->options, net_actor (self->nets[0]),
                                       self->peers ? peers_actor (self->peers) : NULL);
-        if (self->peers) {
-            peers_set_calls (self->peers, raft_calls_actor (self->calls));
-        }
+    }
+    if (self->calls && self->peers) {
+        peers_set_calls (self->peers, raft_calls_actor (self->calls));
         raft_keeper_connect_calls (self->keeper, raft_calls_actor (self->calls));
     }
 }

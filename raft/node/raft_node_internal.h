@@ -40,7 +40,7 @@ struct raft_node {
     peers_t *peers;                               // NULL: no other nodes
     disk_keeper_t *disk_keeper;                   // NULL: there is no reserve
     raft_keeper_t *keeper;                        // NULL: groups neither come nor go
-    raft_calls_t *calls;                          // NULL: there is no cluster actor
+    raft_calls_t *calls;                          // NULL: there is no service that makes calls
     raft_pace_t pace;                             // of all groups' snapshots
     atomic_size_t alive;                          // groups that have not failed
     raft_measures_t measures;                     // that the groups add to

@@ -61,7 +61,7 @@ START_TEST (attached_node_goes_with_its_session_and_is_everybodys_until_then)
     assert_reply ("[20 \"1\" [2 2 1 0 5000 5000 7 " ONE " 0]]");
     assert_apply (REMOVE, "['c']", SUCCESS);                // by nobody in particular
     assert_apply (PUT, "['b' '2' 256]", SUCCESS_OVERWRITE); // KEEP_TTL: the value only
-    s_restore (DTKV_SNAPSHOT_VERSION);
+    s_restore (DTKV_SNAPSHOT_ATTACHED);
     assert_apply (SESSION_CLOSE, "[" ONE "]", SUCCESS);
     assert_read (BATCH_GET, "[['a' 'b']]", SUCCESS);
     assert_reply ("[[2 nil] [2 nil]]");
@@ -141,7 +141,7 @@ START_TEST (session_with_a_client_chosen_id_is_open_once_and_numbers_no_writes)
     s_kv.context.cluster_time_ms = 6000; // its time has come, and no clock entry yet
     assert_apply (SESSION_OPEN_AS, "[" ONE " 3153600000000]", SUCCESS);
     assert_read (GET, "['a']", NOT_FOUND);
-    s_restore (DTKV_SNAPSHOT_VERSION);
+    s_restore (DTKV_SNAPSHOT_ATTACHED);
     assert_read (SESSION_LIST, "[]", SUCCESS);
     assert_reply ("[[[" ONE " 3153600000000 3153600000000 0]] nil]");
 }
@@ -153,7 +153,7 @@ START_TEST (sessions_are_listed_as_they_were_opened_whatever_their_ids)
     assert_apply (SESSION_OPEN_AS, "[" TWO " 5000]", SUCCESS);
     assert_apply (SESSION_OPEN_AS, "[" ONE " 5000]", SUCCESS);
     assert_apply (SESSION_OPEN, "[5000]", SUCCESS);
-    s_restore (DTKV_SNAPSHOT_VERSION);
+    s_restore (DTKV_SNAPSHOT_ATTACHED);
     assert_read (SESSION_LIST, "[0 2]", SUCCESS);
     assert_reply ("[[[1 5000 5000 0] [" TWO " 5000 5000 0]] 2]");
     assert_read (SESSION_LIST, "[2 2]", SUCCESS);
@@ -187,7 +187,7 @@ START_TEST (what_is_forgotten_is_compacted_for_good)
     assert_read (GET_AT, "['a' 2]", SUCCESS);
     assert_reply ("[0 \"2\"]");
     assert_apply (FORGET, "[2]", COMPACTED);
-    s_restore (DTKV_SNAPSHOT_VERSION);
+    s_restore (DTKV_SNAPSHOT_ATTACHED);
     assert_apply (FORGET, "[2]", COMPACTED); // a new node says the same
     assert_apply (FORGET, "[3]", SUCCESS);
 }

@@ -1,7 +1,7 @@
 # End-to-end tests: real processes, each with its own temporary directory and ports.
 find_package (Python3 REQUIRED COMPONENTS Interpreter)
 
-foreach (name access alarms audit backup cluster completion console debian debug dtctl dtctl_output dtctl_watch group_moves groups import_export keys kv lanes lib lin names one_endpoint package page proxy quota restore room service settings shell sleep slow stalled_disk start_stop
+foreach (name access alarms audit backup cluster completion console debian debug dtctl dtctl_output dtctl_watch group_moves groups import_export keys kv lanes lib lin names one_endpoint package page proxy quota quota_mounts restore room service settings shell sleep slow stalled_disk start_stop
               handshakes key_changes
               founders backup_cluster backup_replace
               backup_schedule overview
@@ -84,5 +84,5 @@ dt_schedule ("^script_bench" LABEL extended ALONE)
 dt_schedule ("^e2e_(alarms|debian|hidden_group_damage|metrics_promtool|package|page)$" LABEL extended)
 dt_schedule ("^e2e_(cluster|faults|groups|lock)$" COST 100)
 dt_schedule ("^e2e_(access|audit|backup|bad_input|debian|import_export|key_changes|page|power_cut)$" COST 30)
-dt_schedule ("^e2e_(quota|rights|rules_unknown|salvage|security|start_stop)$" COST 30)
+dt_schedule ("^e2e_(quota|quota_mounts|rights|rules_unknown|salvage|security|start_stop)$" COST 30)
 dt_schedule ("^e2e_(applications|lin|replicas)$" COST 100 BUSY) # these must reach a certain load

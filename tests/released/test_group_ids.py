@@ -74,7 +74,14 @@ def test_a_replica_leaves_under_the_release_and_catches_up_under_it(workspace: W
 
 
 def test_the_release_ignores_a_replica_of_the_catalog(workspace: Workspace) -> None:
-    cluster = Cluster(workspace).start()
+    cluster = Cluster(workspace)
+    for node in cluster.nodes.values():
+        node.build = release.BUILD  # The release cannot open a group that today's version founds.
+    cluster.start().ctl("put", "a", "founded")
+    until(lambda: cluster.ctl("cluster", code=None).code == 0, "all founders have joined")
+    for node in cluster.nodes.values():
+        node.build = workspace.build
+        node.restart()
     third = cluster.nodes[3]
     hidden = os.path.join(third.data_dir, "cluster/groups", RESERVED + ".known")
     until(lambda: os.path.exists(hidden), "the node has a replica of the catalog", 60, 0.05)
@@ -86,6 +93,24 @@ def test_the_release_ignores_a_replica_of_the_catalog(workspace: Workspace) -> N
         third.ctl("put", "a", build)
         check(RESERVED not in third.ctl("group", "ls").text + third.log(start), "it is seen")
         check("has failed" not in third.log(start), "the replica has failed")
+
+
+def test_a_quota_above_a_mount_point_waits_for_level_raise(workspace: Workspace) -> None:
+    node = release.node(workspace, groups="1,5")
+    node.ctl("mount", "-p", "app.x", "5")
+    node.ctl("quota", "set", "app", "--keys", "2")
+    node.ctl("put", "app.x.a", "")
+    for build in (workspace.build, release.BUILD, workspace.build):
+        node.build = build
+        start = os.path.getsize(node.log_path)
+        node.restart()
+        if build == workspace.build:
+            until(lambda at=start: "quotas stop at" in node.log(at), "the log has a warning")
+        node.ctl("put", "app.x.b", "")
+        node.ctl("rm", "app.x.b")
+    node.ctl("level", "raise")
+    until(lambda: "full keys=2/2" in node.ctl("quota", "show").text, "group 5 is counted")
+    until(lambda: node.ctl("put", "--sequential", "app.x.n", "", code=None).code == 8, "a refusal")
 
 
 if __name__ == "__main__":

@@ -44,8 +44,27 @@ static void s_hand_on (net_t *self, net_served_t *group, uint16_t kind,
     net_batch_deinit (&batch);
 }
 
+// An entry that the node proposes for itself. It has no row, so neither clients nor other nodes can
+// send it.
+static void s_on_own_entry (net_t *self, const protocol_request_t *request)
+{
+    net_served_t *group = net_find_any_group (self, request->group);
+    if (!group) {
+        net_refuse (self, &s_caller, request->id, DT_ERR_UNKNOWN_GROUP, NULL);
+    } else if (group->closing || atomic_load (&self->draining)) {
+        net_refuse (self, &s_caller, request->id, DT_ERR_STOPPING, NULL);
+    } else {
+        s_hand_on (self, group, NET_WRITE, request);
+    }
+}
+
 static void s_on_request (net_t *self, const protocol_request_t *request)
 {
+    if (self->call->is_own && request->operation >= PROTOCOL_ROWS &&
+        request->operation <= UINT16_MAX) {
+        s_on_own_entry (self, request);
+        return;
+    }
     const protocol_row_t *row = protocol_row (request->operation);
     // A call has exactly one reply, so it cannot carry a stream.
     if (!row || row->kind == PROTOCOL_KIND_STREAM) {

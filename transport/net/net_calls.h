@@ -16,6 +16,7 @@ typedef struct {
     actor_message_t message; // NET_CALL
     actor_t *from;           // Gets the reply. It is the same actor for all calls.
     uint32_t node_id;        // The node that calls.
+    bool is_own;             // That is this node.
     dt_buffer_t frame; // Owned: a frame of the client protocol. Only its first request counts.
 } net_call_t;
 

@@ -299,7 +299,7 @@ int dtctl_quota (dtctl_t *self)
     }
     if (!show && !text) {
         return dtctl_usage (
-            self, "quota %s: specify which path the quota applies to; use . for the whole group",
+            self, "quota %s: specify which path the quota applies to; use . for the whole tree",
             verb);
     }
     if ((!set && (dtctl_args_has (&self->args, "keys") || dtctl_args_has (&self->args, "bytes") ||

@@ -667,7 +667,7 @@ const dtctl_command_t dtctl_commands[] = {
      dtctl_audit_flags, 1, DTCTL_ARGUMENTS_MAX, dtctl_audit},
     {"quota", s_security, "set|show|rm [PATH]", "limit the number of keys or bytes in a subtree",
      "set     set or replace the quota on PATH. If you omit --keys or --bytes, that amount is not\n"
-     "        limited. Use . as PATH for the whole group\n"
+     "        limited. Use . as PATH for the whole tree\n"
      "show    print each quota at or below PATH: the path, the state (ok, near or full) and the usage.\n"
      "        It follows mount points, and fails if it cannot ask one of the mounted groups\n"
      "rm      remove the quota on PATH. No keys are removed\n"

@@ -6,6 +6,7 @@
 #include "dtkv/core/ops/dtkv_transaction.h"
 #include "dtkv/core/ops/dtkv_visit.h"
 #include "dtkv/core/tree/dtkv_access.h"
+#include "dtkv/core/tree/dtkv_remote.h"
 #include "transport/protocol/msgpack_cursor.h"
 #include "transport/protocol/protocol.h"
 #include "transport/protocol/protocol_operation.h"
@@ -124,6 +125,9 @@ uint32_t dtkv_request_level (uint64_t who, uint16_t operation, const uint8_t *bo
     }
     if (operation == DTKV_RULES_COPY) {
         return DT_LEVEL_ACCESS;
+    }
+    if (operation == DTKV_REMOTE_SET) {
+        return DT_LEVEL_REMOTE_USAGE;
     }
     uint32_t level = dtkv_operation_level (operation, body, bytes);
     const dtkv_limits_t limits = DTKV_LIMITS_WIDEST;

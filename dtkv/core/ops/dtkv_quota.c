@@ -72,11 +72,16 @@ static int s_refuse (const dtkv_context_t *self, const dtkv_quota_t *quota, cons
     if (why) {
         dt_buffer_clear (why);
         dt_buffer_printf (why, "the quota of ");
-        if (quota->path_bytes > 0) {
-            dt_escape (why, quota->path,
-                       quota->path_bytes < SHOWN_MAX ? quota->path_bytes : SHOWN_MAX, "");
+        const dtkv_remote_t *bound = quota->bound;
+        const msgpack_slice_t path =
+            bound ? bound->quota_path : (msgpack_slice_t){quota->path, quota->path_bytes};
+        if (path.bytes > 0) {
+            dt_escape (why, path.data, path.bytes < SHOWN_MAX ? path.bytes : SHOWN_MAX, "");
         } else {
-            dt_buffer_printf (why, "the group");
+            dt_buffer_printf (why, "%s", bound ? "the root" : "the group");
+        }
+        if (bound) {
+            dt_buffer_printf (why, " in group %" PRIu32, bound->home);
         }
         s_say_used (why, ": ", used->keys, quota->limits.keys_max, "keys");
         s_say_used (why, quota->limits.keys_max == PROTOCOL_QUOTA_NONE ? ": " : ", ", used->bytes,
@@ -136,10 +141,11 @@ int dtkv_quota_judge_new (const dtkv_context_t *self, const dtkv_directory_t *di
     const size_t there = directory_bytes;
     const dtkv_quota_t *quota = dtkv_quotas_above (quotas, path->data, path->parent_bytes);
     for (; quota; quota = quota->above) {
-        dtkv_used_t used = {0};
+        dtkv_used_t used = quota->elsewhere;
         if (quota->path_bytes <= there) {
             directory = s_climb (directory, &directory_bytes, quota->path_bytes);
-            used = (dtkv_used_t){directory->descendants, directory->below_bytes};
+            used.keys += directory->descendants;
+            used.bytes += directory->below_bytes;
         }
         const s_growth_t growth = s_grow (quota, there, path, load);
         if (!s_fits (growth.nodes, used.keys, quota->limits.keys_max) ||
@@ -167,7 +173,8 @@ int dtkv_quota_judge_value (const dtkv_context_t *self, const dtkv_node_t *node,
     const dtkv_quota_t *quota = dtkv_quotas_above (quotas, path->data, directory_bytes);
     for (; quota; quota = quota->above) {
         directory = s_climb (directory, &directory_bytes, quota->path_bytes);
-        const dtkv_used_t used = {directory->descendants, directory->below_bytes};
+        const dtkv_used_t used = {directory->descendants + quota->elsewhere.keys,
+                                  directory->below_bytes + quota->elsewhere.bytes};
         if (!s_fits (growth, used.bytes, quota->limits.bytes_max)) {
             return s_refuse (self, quota, &used);
         }

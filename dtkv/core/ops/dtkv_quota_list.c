@@ -25,7 +25,7 @@ static void s_write_max (uint64_t most, dt_buffer_t *reply)
 // [ path, keys, keys-max, bytes, bytes-max, warn ]
 static void s_write (const dtkv_view_t *view, const dtkv_quota_t *quota, dt_buffer_t *reply)
 {
-    const dtkv_used_t used = dtkv_tree_used (view->tree, quota->path, quota->path_bytes);
+    const dtkv_used_t used = dtkv_quota_used (quota, view->tree);
     msgpack_write_array (reply, 6);
     msgpack_write_bin (reply, quota->path, quota->path_bytes);
     msgpack_write_uint (reply, used.keys);
@@ -33,6 +33,19 @@ static void s_write (const dtkv_view_t *view, const dtkv_quota_t *quota, dt_buff
     msgpack_write_uint (reply, used.bytes);
     s_write_max (quota->limits.bytes_max, reply);
     msgpack_write_uint (reply, quota->limits.warn_percent);
+}
+
+// The first quota from a position on that is set in this group, if it is at or below the path.
+static const dtkv_quota_t *s_own_from (const dtkv_quotas_t *quotas, size_t at,
+                                       const dtkv_path_t *path)
+{
+    while (at < quotas->count && quotas->items[at].bound) {
+        at++;
+    }
+    const dtkv_quota_t *quota = at < quotas->count ? &quotas->items[at] : NULL;
+    return quota && dtkv_path_is_below (quota->path, quota->path_bytes, path->data, path->bytes)
+               ? quota
+               : NULL;
 }
 
 int dtkv_quota_list (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
@@ -45,23 +58,23 @@ int dtkv_quota_list (const dtkv_view_t *view, const dtkv_request_t *request, dt_
         const uint32_t behind = dtkv_quotas_from (quotas, after.data, after.bytes, true);
         first = behind > first ? behind : first;
     }
-    uint32_t end = first;
+    dt_buffer_t items = {0};
+    uint32_t count = 0;
     size_t bytes = 0;
-    while (end < quotas->count && end - first < request->items_max &&
-           bytes < view->limits->list_bytes_max &&
-           dtkv_path_is_below (quotas->items[end].path, quotas->items[end].path_bytes, path->data,
-                               path->bytes)) {
-        bytes += quotas->items[end++].path_bytes;
+    const dtkv_quota_t *last = NULL;
+    const dtkv_quota_t *next = s_own_from (quotas, first, path);
+    for (; next && count < request->items_max && bytes < view->limits->list_bytes_max; count++) {
+        s_write (view, next, &items);
+        bytes += next->path_bytes;
+        last = next;
+        next = s_own_from (quotas, (size_t) (last - quotas->items) + 1, path);
     }
     msgpack_write_array (reply, 2);
-    msgpack_write_array (reply, end - first);
-    for (uint32_t i = first; i < end; i++) {
-        s_write (view, &quotas->items[i], reply);
-    }
-    const dtkv_quota_t *next = end < quotas->count ? &quotas->items[end] : NULL;
-    if (end > first && next &&
-        dtkv_path_is_below (next->path, next->path_bytes, path->data, path->bytes)) {
-        msgpack_write_bin (reply, next[-1].path, next[-1].path_bytes);
+    msgpack_write_array (reply, count);
+    dt_buffer_append (reply, items.data, items.bytes);
+    dt_buffer_deinit (&items);
+    if (last && next) {
+        msgpack_write_bin (reply, last->path, last->path_bytes);
     } else {
         msgpack_write_nil (reply);
     }

@@ -2,6 +2,7 @@
 
 #include "dtkv/core/ops/dtkv_request.h"
 #include "dtkv/core/ops/dtkv_transaction.h"
+#include "dtkv/core/tree/dtkv_remote.h"
 #include "transport/protocol/protocol_operation.h"
 
 static void s_add_condition (void *context, msgpack_slice_t path)
@@ -40,6 +41,9 @@ static raft_room_t s_by_content (uint16_t operation, const uint8_t *body, size_t
 raft_room_t dtkv_room_needed (uint16_t operation, const uint8_t *body, size_t bytes)
 {
     const protocol_row_t *row = protocol_row (operation);
+    if (!row && operation == DTKV_REMOTE_SET) {
+        return RAFT_ROOM_REMOVALS; // It is small, and a full group must still be able to lift a quota.
+    }
     switch (row ? row->space : PROTOCOL_SPACE_ANY) {
     case PROTOCOL_SPACE_NONE:
         return RAFT_ROOM_REMOVALS;

@@ -5,7 +5,9 @@
 // derived from it, as dtkv_mounts is: rebuilt when something there changed, no part of digests or
 // snapshots. What cannot be read there limits nothing.
 //
-// How much is used needs no index: each directory counts what is below it.
+// How much is used needs no index: each directory counts what is below it. What other groups use
+// comes from the tree's remote records (dtkv_remote.h). Each bound among them appears here as a quota
+// on the path at which this group is mounted.
 
 #ifndef DTKV_QUOTAS_H
 #define DTKV_QUOTAS_H
@@ -14,6 +16,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "dtkv/core/tree/dtkv_remote.h"
 #include "transport/protocol/protocol_quota.h"
 
 struct dtkv_tree;
@@ -25,20 +28,19 @@ struct dtkv_quota {
     uint32_t path_bytes;
     const dtkv_quota_t *above; // the next one that holds for this path, too; NULL: none
     protocol_quota_t limits;
+    dtkv_used_t elsewhere;      // What other groups use of it.
+    const dtkv_remote_t *bound; // The record that it comes from; NULL if it is set in this group.
+    bool spans;                 // It is a bound, or there is a mount point below its path.
 };
 
 typedef struct {
     dtkv_quota_t *items; // owned, in the order of paths
     uint32_t count;
+    uint32_t own_count;  // Those that are set in this group.
+    bool spans;          // One of them spans groups, or the tree has remote records.
     uint64_t built_from; // changes of the tree's quotas that it knows
     bool in_force;       // the members agreed on quotas: before that there are none
 } dtkv_quotas_t;
-
-// What stands below a quota's path.
-typedef struct {
-    uint64_t keys;
-    uint64_t bytes; // of names and values
-} dtkv_used_t;
 
 void dtkv_quotas_deinit (dtkv_quotas_t *self);
 
@@ -55,6 +57,12 @@ const dtkv_quota_t *dtkv_quotas_above (const dtkv_quotas_t *self, const uint8_t 
 
 // What stands below a path, there or not.
 dtkv_used_t dtkv_tree_used (const struct dtkv_tree *tree, const uint8_t *path, size_t bytes);
+
+// What other groups hold below the mount points that are below a path, as far as it is recorded.
+dtkv_used_t dtkv_tree_mounted (const struct dtkv_tree *tree, const uint8_t *path, size_t bytes);
+
+// What is used of a quota, in this group and in others.
+dtkv_used_t dtkv_quota_used (const dtkv_quota_t *self, const struct dtkv_tree *tree);
 
 // How many are near: what the soft marks are for.
 uint32_t dtkv_quotas_near (const dtkv_quotas_t *self, const struct dtkv_tree *tree);

@@ -1,10 +1,12 @@
-// The snapshot stream, version 5. Numbers are little-endian, records stand back to back:
+// The snapshot stream, version 6. Numbers are little-endian, records stand back to back:
 //
-//     header   "DTKVSNAP", u32 version, u32 bytes of the header (80), u64 applied index,
+//     header   "DTKVSNAP", u32 version, u32 bytes of the header (88), u64 applied index,
 //              u64 cluster time ms, u64 nodes without the root, u64 sessions; then what was agreed
 //              on (dtkv_agreed.h): u32 flags (1: guarded, 2: quotas, 4: attached nodes, or
 //              sessions with a client-chosen id), u32 x 5: longest key, longest value, depth, items of
-//              a batch, 0; then u64 index up to which the history was forgotten
+//              a batch, 0; then u64 index up to which the history was forgotten; then u64 bytes
+//              of the remote records
+//     remotes  as dtkv_remote.h encodes them
 //     node     u8 1, u8 flags, u16 depth, u16 name bytes, u16 0, u32 value bytes,
 //              u64 x 10: create index, modify index, version, child version, create ms, modify ms,
 //              writer, owner session, ttl ms, deadline (cluster time); then name and value
@@ -18,7 +20,8 @@
 // what is in it, and a node's parent is the last directory seen one level above it; then the
 // sessions in the order in which they were opened; then the end.
 //
-// A state in which nothing is attached, client-chosen or forgotten is written as version 4, with a
+// A state without remote records is written as version 5, with a header of 80 bytes.
+// If nothing is attached, client-chosen or forgotten either, it is written as version 4, with a
 // header of 72 bytes; if nothing was agreed on either, as version 3, with one of 48 bytes, and if
 // there are no rules of who may do what (dtkv_access.h) either, as version 2, in which no session is
 // owned. Older programs read these, and must not read what they would not heed.
@@ -85,8 +88,11 @@ static uint64_t s_get_64 (const uint8_t *place)
 // The oldest version that can say it all.
 static uint32_t s_version (const dtkv_header_t *header)
 {
-    if (header->attached || header->forgotten) {
+    if (header->remotes_bytes > 0) {
         return DTKV_SNAPSHOT_VERSION;
+    }
+    if (header->attached || header->forgotten) {
+        return DTKV_SNAPSHOT_ATTACHED;
     }
     if (!dtkv_agreed_is_empty (&header->agreed)) {
         return DTKV_SNAPSHOT_AGREED;
@@ -97,7 +103,8 @@ static uint32_t s_version (const dtkv_header_t *header)
 static uint32_t s_header_bytes (uint32_t version)
 {
     return DTKV_HEADER_BYTES + (version >= DTKV_SNAPSHOT_AGREED ? DTKV_AGREED_BYTES : 0) +
-           (version >= DTKV_SNAPSHOT_VERSION ? DTKV_FORGOTTEN_BYTES : 0);
+           (version >= DTKV_SNAPSHOT_ATTACHED ? DTKV_FORGOTTEN_BYTES : 0) +
+           (version >= DTKV_SNAPSHOT_VERSION ? DTKV_REMOTES_BYTES : 0);
 }
 
 void dtkv_record_write_header (const dtkv_header_t *header, dt_buffer_t *out)
@@ -122,8 +129,11 @@ void dtkv_record_write_header (const dtkv_header_t *header, dt_buffer_t *out)
         place = s_put_32 (place, agreed->batch_items_max);
         place = s_put_32 (place, 0);
     }
+    if (version >= DTKV_SNAPSHOT_ATTACHED) {
+        place = s_put_64 (place, header->forgotten);
+    }
     if (version >= DTKV_SNAPSHOT_VERSION) {
-        s_put_64 (place, header->forgotten);
+        s_put_64 (place, header->remotes_bytes);
     }
     out->bytes += bytes;
 }
@@ -241,6 +251,9 @@ int dtkv_record_read_header (const uint8_t *data, size_t bytes, dtkv_header_t *h
         return DT_ERR_CORRUPT;
     }
     if (version >= DTKV_SNAPSHOT_VERSION) {
+        header->remotes_bytes = s_get_64 (data + header_bytes - DTKV_REMOTES_BYTES);
+    }
+    if (version >= DTKV_SNAPSHOT_ATTACHED) {
         header->forgotten = s_get_64 (data + DTKV_HEADER_BYTES + DTKV_AGREED_BYTES);
     }
     if (s_version (header) != version) {

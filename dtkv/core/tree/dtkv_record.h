@@ -17,13 +17,15 @@ enum {
     DTKV_RECORD_SESSION = 2,
     DTKV_RECORD_END = 3,
 
-    DTKV_SNAPSHOT_VERSION = 5,
-    DTKV_SNAPSHOT_AGREED = 4,  // of a state with nothing attached, client-chosen or forgotten,
+    DTKV_SNAPSHOT_VERSION = 6,
+    DTKV_SNAPSHOT_ATTACHED = 5, // of a state without remote records,
+    DTKV_SNAPSHOT_AGREED = 4,  // with nothing attached, client-chosen or forgotten either,
     DTKV_SNAPSHOT_GUARDED = 3, // in which nothing was agreed on either,
     DTKV_SNAPSHOT_OPEN = 2,    // and that nobody guards
     DTKV_HEADER_BYTES = 48,
     DTKV_AGREED_BYTES = 24,  // of the header from DTKV_SNAPSHOT_AGREED on
-    DTKV_FORGOTTEN_BYTES = 8, // behind that from DTKV_SNAPSHOT_VERSION on
+    DTKV_FORGOTTEN_BYTES = 8, // behind that from DTKV_SNAPSHOT_ATTACHED on
+    DTKV_REMOTES_BYTES = 8,  // behind that from DTKV_SNAPSHOT_VERSION on
     DTKV_NODE_BYTES = 92,    // before name and value
     DTKV_SESSION_BYTES = 40, // before the replies
     DTKV_OWNER_BYTES = 8,    // of a session that has one, behind that
@@ -43,6 +45,7 @@ typedef struct {
     dtkv_agreed_t agreed;
     bool attached;      // nodes are attached to sessions, or sessions have a client-chosen id
     uint64_t forgotten; // up to which entry the history was dropped for good
+    uint64_t remotes_bytes; // of the remote records, which follow the header
 } dtkv_header_t;
 
 // The fixed part of a node's record.

@@ -57,6 +57,7 @@ void dtkv_tree_deinit (dtkv_tree_t *self)
     dtkv_temporaries_deinit (&self->temporaries);
     dtkv_mounts_deinit (&self->mounts);
     dtkv_quotas_deinit (&self->quotas);
+    dtkv_remotes_deinit (&self->remotes);
     if (self->root) {
         dtkv_node_t *root = &self->root->node;
         dtkv_tree_free_detached (&root);
@@ -162,6 +163,7 @@ static void s_enter (dtkv_tree_t *self, dtkv_node_t *node, const uint8_t *path, 
         bool sound = dtkv_mount_read (dtkv_node_value (node), node->value_bytes, &group);
         dt_assert (sound);
         dtkv_mounts_add (&self->mounts, path, path_bytes, group);
+        self->quota_changes += self->quotas.count > 0;
     }
 }
 
@@ -172,6 +174,7 @@ static void s_leave (dtkv_tree_t *self, dtkv_node_t *node, const uint8_t *path, 
     s_unindex (self, node);
     if (dtkv_node_is_mount (node)) {
         dtkv_mounts_remove (&self->mounts, path, path_bytes);
+        self->quota_changes += self->quotas.count > 0;
     }
     dtkv_table_remove (&self->table, s_hash (self, path, path_bytes), node);
     dtkv_tree_digest_drop (self, node);

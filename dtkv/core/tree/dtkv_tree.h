@@ -28,8 +28,9 @@ typedef struct dtkv_tree {
     dtkv_temporaries_t temporaries; // which nodes are temporary
     dtkv_mounts_t mounts;           // which nodes are mount points
     dtkv_quotas_t quotas;           // how much may stand where; as it was before this entry
+    dtkv_remotes_t remotes;         // what other groups use of quotas
     uint64_t access_changes;        // of nodes at and below @access (dtkv_access.h)
-    uint64_t quota_changes;         // the same of @quota
+    uint64_t quota_changes;         // the same of @quota, and of what else quotas depend on
     uint64_t forgotten;             // up to which entry the history was dropped for good
     uint64_t seed;                  // of the hash, secret
     uint64_t digest;                // sum of what the nodes add, but for those that owe it

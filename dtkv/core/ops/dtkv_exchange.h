@@ -1,0 +1,58 @@
+// dtkv_exchange - how groups tell each other about quotas that span mount points. Pure.
+//
+// A group talks only to its neighbours. In each round, its leader asks the groups that it mounts for
+// their usage, and the groups that mount it for their bounds (dtkv/core/tree/dtkv_remote.h). Answers
+// come from replicated state alone and include what the answering group has recorded, so figures
+// travel through nested mount points in both directions. A leader writes only to its own group, and
+// every record is asked about again, so a record that is no longer true always goes away.
+//
+// A mounted group does not know who mounts it. It finds out when it is asked for its usage, and passes
+// that link as a hint to its next round.
+
+#ifndef DTKV_EXCHANGE_H
+#define DTKV_EXCHANGE_H
+
+#include "dtkv/core/tree/dtkv_tree.h"
+
+// Usage is recorded at once when it has changed by this part of the space that is left.
+enum { DTKV_EXCHANGE_PART = 16 };
+
+typedef struct {
+    dtkv_link_t link;      // Its path is owned.
+    bool is_answered;      // Otherwise, the link keeps the records that it has.
+    dtkv_remotes_t answer; // All records of the link.
+} dtkv_question_t;
+
+// One round of one group. It does not point into the tree.
+typedef struct {
+    dtkv_question_t *questions; // Owned, in the order of their links.
+    uint32_t count;
+    dtkv_remotes_t known; // The group's records when the round began.
+    dtkv_used_t headroom; // The least space that is left in any quota that spans groups.
+} dtkv_exchange_t;
+
+typedef enum {
+    DTKV_EXCHANGE_SAME,   // There is nothing to write.
+    DTKV_EXCHANGE_DRIFT,  // Figures have changed a little. Writing them can wait.
+    DTKV_EXCHANGE_URGENT, // Write them now.
+} dtkv_exchange_change_t;
+
+// Begin a round. `hints` are links of the kind BOUND, and may repeat. Unless `asks_mounts`, the mounted
+// groups are left alone.
+void dtkv_exchange_init (dtkv_exchange_t *self, const dtkv_tree_t *tree, bool asks_mounts,
+                         const dtkv_link_t *hints, size_t hints_count);
+void dtkv_exchange_deinit (dtkv_exchange_t *self);
+
+// Append the encoded records that the group `asker` should keep for its link `asked`. `tree` is the
+// state of the group `asked->group`. Returns true if that group should be given the hint
+// { DTKV_LINK_BOUND, asker, asked->path }.
+bool dtkv_exchange_answer (const dtkv_tree_t *tree, uint32_t asker, const dtkv_link_t *asked,
+                           dt_buffer_t *records);
+
+// Take the answer to a question. One that is malformed or about another link is ignored.
+void dtkv_question_take (dtkv_question_t *self, msgpack_slice_t records);
+
+// Append the payload of the entry DTKV_REMOTE_SET that records the answers.
+dtkv_exchange_change_t dtkv_exchange_finish (const dtkv_exchange_t *self, dt_buffer_t *payload);
+
+#endif // DTKV_EXCHANGE_H

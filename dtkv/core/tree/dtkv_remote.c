@@ -1,0 +1,131 @@
+#include "dtkv/core/tree/dtkv_remote.h"
+
+#include <stdlib.h>
+
+#include "base/dt_assert.h"
+#include "base/dt_memory.h"
+#include "dtkv/core/tree/dtkv_path.h"
+#include "transport/protocol/msgpack_writer.h"
+
+enum { USAGE_ELEMENTS = 4, BOUND_ELEMENTS = 8 };
+
+static uint64_t s_add (uint64_t one, uint64_t other)
+{
+    dt_assert (one <= DTKV_USED_MAX);
+    dt_assert (other <= DTKV_USED_MAX);
+    return one + other < DTKV_USED_MAX ? one + other : DTKV_USED_MAX;
+}
+
+dtkv_used_t dtkv_used_add (dtkv_used_t one, dtkv_used_t other)
+{
+    return (dtkv_used_t){s_add (one.keys, other.keys), s_add (one.bytes, other.bytes)};
+}
+
+int dtkv_link_compare (const dtkv_link_t *one, const dtkv_link_t *other)
+{
+    if (one->kind != other->kind) {
+        return one->kind < other->kind ? -1 : 1;
+    }
+    const int order =
+        dtkv_path_compare (one->path.data, one->path.bytes, other->path.data, other->path.bytes);
+    return order ? order : (one->group > other->group) - (one->group < other->group);
+}
+
+void dtkv_remote_write (const dtkv_remote_t *self, dt_buffer_t *out)
+{
+    const bool is_bound = self->link.kind == DTKV_LINK_BOUND;
+    msgpack_write_array (out, is_bound ? BOUND_ELEMENTS : USAGE_ELEMENTS);
+    msgpack_write_uint (out, self->link.group);
+    msgpack_write_bin (out, self->link.path.data, (uint32_t) self->link.path.bytes);
+    msgpack_write_uint (out, self->used.keys);
+    msgpack_write_uint (out, self->used.bytes);
+    if (is_bound) {
+        msgpack_write_uint (out, self->home);
+        msgpack_write_bin (out, self->quota_path.data, (uint32_t) self->quota_path.bytes);
+        msgpack_write_uint (out, self->keys_max);
+        msgpack_write_uint (out, self->bytes_max);
+    }
+}
+
+static bool s_read (msgpack_cursor_t *cursor, dtkv_remote_t *record)
+{
+    const uint32_t elements = msgpack_cursor_array (cursor);
+    *record = (dtkv_remote_t){0};
+    dtkv_link_t *link = &record->link;
+    link->group = (uint32_t) msgpack_cursor_uint_max (cursor, UINT32_MAX);
+    link->path = msgpack_cursor_bytes (cursor);
+    record->used.keys = msgpack_cursor_uint_max (cursor, DTKV_USED_MAX);
+    record->used.bytes = msgpack_cursor_uint_max (cursor, DTKV_USED_MAX);
+    if (elements == BOUND_ELEMENTS) {
+        link->kind = DTKV_LINK_BOUND;
+        record->home = (uint32_t) msgpack_cursor_uint_max (cursor, UINT32_MAX);
+        record->quota_path = msgpack_cursor_bytes (cursor);
+        record->keys_max = msgpack_cursor_uint (cursor);
+        record->bytes_max = msgpack_cursor_uint (cursor);
+    }
+    return cursor->rc == 0 && (elements == USAGE_ELEMENTS || elements == BOUND_ELEMENTS) &&
+           link->group != 0 && link->path.bytes > record->quota_path.bytes &&
+           dtkv_path_is_below (link->path.data, link->path.bytes, record->quota_path.data,
+                               record->quota_path.bytes);
+}
+
+// A mount point has one usage, but a bound for each quota above it.
+static bool s_follows (const dtkv_remote_t *before, const dtkv_remote_t *record)
+{
+    const int order = dtkv_link_compare (&before->link, &record->link);
+    return order < 0 || (order == 0 && record->link.kind == DTKV_LINK_BOUND);
+}
+
+bool dtkv_remotes_read (dtkv_remotes_t *self, const void *data, size_t bytes)
+{
+    if (bytes > DTKV_REMOTE_BYTES_MAX) {
+        return false;
+    }
+    dtkv_remotes_t read = {0};
+    dt_buffer_append (&read.encoded, data, bytes);
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, read.encoded.data, bytes);
+    while (msgpack_cursor_left (&cursor) > 0) {
+        if ((read.count & (read.count - 1)) == 0) {
+            read.items =
+                dt_realloc (read.items, (2 * (size_t) read.count + 1) * sizeof *read.items);
+        }
+        dtkv_remote_t *record = &read.items[read.count++];
+        if (!s_read (&cursor, record) || (read.count > 1 && !s_follows (record - 1, record))) {
+            dtkv_remotes_deinit (&read);
+            return false;
+        }
+    }
+    dtkv_remotes_deinit (self);
+    *self = read;
+    return true;
+}
+
+void dtkv_remotes_deinit (dtkv_remotes_t *self)
+{
+    dt_buffer_deinit (&self->encoded);
+    free (self->items);
+    *self = (dtkv_remotes_t){0};
+}
+
+uint32_t dtkv_remotes_from (const dtkv_remotes_t *self, const dtkv_link_t *link)
+{
+    uint32_t low = 0;
+    uint32_t high = self->count;
+    while (low < high) {
+        const uint32_t middle = low + (high - low) / 2;
+        if (dtkv_link_compare (&self->items[middle].link, link) < 0) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
+const dtkv_remote_t *dtkv_remotes_find (const dtkv_remotes_t *self, const dtkv_link_t *link)
+{
+    const uint32_t i = dtkv_remotes_from (self, link);
+    const bool is_found = i < self->count && dtkv_link_compare (&self->items[i].link, link) == 0;
+    return is_found ? &self->items[i] : NULL;
+}

@@ -1,0 +1,30 @@
+// quota_sync - runs the exchange of dtkv/core/ops/dtkv_exchange.h for the groups that a node leads.
+//
+// Its fibers live in the actor of raft/hosting/raft_calls.h, next to those of the cluster actor if the
+// node has one. They wait without a timer until a replica on this node has a quota that spans groups.
+// Questions and answers are messages between nodes, so sleeping groups stay asleep. The node's copy of
+// the catalog says where other groups are, and the catalog's quorum is not needed.
+//
+// The order of calls is: quota_sync_new, create the machines, quota_sync_serve, raft_node_new, ...,
+// raft_node_destroy, quota_sync_destroy.
+
+#ifndef QUOTA_SYNC_H
+#define QUOTA_SYNC_H
+
+#include "dtkv/reconciler/cluster_actor.h"
+
+typedef struct quota_sync quota_sync_t;
+
+quota_sync_t *quota_sync_new (const dt_env_t *env);
+
+// Accepts NULL.
+void quota_sync_destroy (quota_sync_t **self_p);
+
+// Enter the service in `node->cluster`, in front of the one that is there. `cluster` is the node's
+// cluster actor, or NULL if it has no peer endpoint.
+void quota_sync_serve (quota_sync_t *self, cluster_actor_t *cluster, raft_node_options_t *node);
+
+// The dtkv_spans_fn for all stores of the node. Any thread.
+void quota_sync_on_spans (void *self, bool spans);
+
+#endif // QUOTA_SYNC_H

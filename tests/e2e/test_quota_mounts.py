@@ -1,0 +1,166 @@
+"""A quota above a mount point counts and limits what the mounted groups hold."""
+
+from __future__ import annotations
+
+import os
+import time
+from typing import Any, Callable
+
+import lib
+from lib import Workspace, check, check_equal, until
+from test_dtctl_nodes import World
+
+OVER_QUOTA = 8
+Ctl = Callable[..., lib.Ran]
+
+
+def _usage(ctl: Ctl, path: str) -> tuple[int, int]:
+    record = ctl("quota", "show", path, "-o", "json", code=None).records()[0]
+    return record["keys"], record["bytes"]
+
+
+def _grow(ctl: Ctl, key: str) -> lib.Ran:
+    """Try to add a key, and take it away again."""
+    ran = ctl("put", key, "", code=None)
+    check(ran.code in (0, OVER_QUOTA), ran.err)
+    if ran.code == 0:
+        ctl("rm", key)
+    return ran
+
+
+def _wait(ctl: Ctl, code: int, *keys: str) -> None:
+    for key in keys:
+        until(lambda k=key: _grow(ctl, k).code == code, f"put {key} gives {code}", period_s=0.05)
+
+
+def _nest(workspace: Workspace, **settings: str) -> lib.Node:
+    """A node without a peer endpoint. The two mount points take two keys of the quota."""
+    node = workspace.node(groups="1,2,3", **settings)
+    node.ctl("mount", "-p", "app.x", "2")
+    node.ctl("mount", "app.x.n", "3")
+    node.ctl("quota", "set", "app", "--keys", "4")
+    return node
+
+
+def _status(node: lib.Node, group: int) -> dict[str, Any]:
+    return dict(node.ctl("--group", str(group), "status", "-o", "json").record())
+
+
+def test_a_single_node_counts_refuses_and_lifts(workspace: Workspace) -> None:
+    node = _nest(workspace)
+    everywhere = ("app.new", "app.x.new", "app.x.n.new")
+    node.ctl("put", "app.x.a", "1")
+    node.ctl("put", "app.x.n.b", "22")
+    until(lambda: _usage(node.ctl, "app") == (4, 9), "all is counted", period_s=0.05)
+    _wait(node.ctl, OVER_QUOTA, *everywhere)
+    why = node.ctl("put", "app.x.n.c", "", code=OVER_QUOTA).err
+    check("the quota of app in group 1: 4 of 4 keys are used" in why, why)
+    check_equal(
+        [
+            (status["quotas"], status["quotas_near"], status["quota_use_percent"])
+            for status in (_status(node, group) for group in (1, 2, 3))
+        ],
+        [(1, 1, 100), (0, 0, 0), (0, 0, 0)],
+    )
+    check_equal(_status(node, 3)["nodes"], 4, "the records are not keys")
+
+    node.ctl("--group", "3", "snapshot", "take")
+    node.restart()
+    for key in everywhere:
+        node.ctl("put", key, "", code=OVER_QUOTA)
+    node.ctl("rm", "app.x.a")
+    _wait(node.ctl, 0, *everywhere)
+    node.ctl("quota", "set", "app", "--keys", "1")
+    _wait(node.ctl, OVER_QUOTA, *everywhere)
+    node.ctl("unmount", "--force", "app.x.n")
+    _wait(lambda *words, **options: node.ctl("--group", "3", *words, **options), 0, "app.x.n.new")
+    until(lambda: _usage(node.ctl, "app")[0] == 2, "group 3 is not counted", period_s=0.05)
+    node.ctl("quota", "rm", "app")
+    _wait(node.ctl, 0, *everywhere)
+
+
+def test_a_group_that_is_restored_alone_is_free(workspace: Workspace) -> None:
+    node = _nest(workspace)
+    node.ctl("quota", "set", "app", "--keys", "1")
+    _wait(node.ctl, OVER_QUOTA, "app.x.n.new")
+    backup = os.path.join(workspace.path, "backup")
+    node.ctl("--group", "3", "snapshot", "save", backup)
+    new = workspace.node("new", start=False, groups="3")
+    dtd = workspace.program("dtd")
+    lib.run([dtd, "--restore", backup, "--data-dir", new.data_dir, "--groups", "3"])
+    new.start().ctl("put", "app.x.n.new", "")
+
+
+def test_the_news_of_a_full_quota_crosses_two_mount_points_in_a_second(
+    workspace: Workspace,
+) -> None:
+    node = _nest(workspace)
+    node.ctl("put", "app.x.n.a", "")
+    node.ctl("put", "app.x.n.b", "")
+    _wait(node.ctl, OVER_QUOTA, "app.new")
+
+    def attempts() -> Any:
+        for _ in range(10):
+            node.ctl("rm", "app.x.n.b")
+            _wait(node.ctl, 0, "app.new")
+            until(lambda: node.ctl("put", "app.x.n.b", "", code=None).code == 0, "there is space")
+            yield lambda: _wait(node.ctl, OVER_QUOTA, "app.new")
+
+    lib.in_time(1.0, attempts(), "the refusal in group 1")
+
+
+def test_nested_groups_on_different_nodes(workspace: Workspace) -> None:
+    world = World(workspace)
+    for node, group in ((4, "6"), (5, "7")):
+        world.join(node)
+        world.do("node", "add", str(node), "--empty")
+        world.do("group", "add", group, "--voters", str(node))
+    world.do("group", "set", "5", "sleep-after=1s")
+    for path, group in (("app.x", "6"), ("app.x.n", "7"), ("app.y", "5")):
+        world.do("mount", "-p", path, group)
+    world.do("quota", "set", "app", "--keys", "5")
+    everywhere = ("app.new", "app.x.new", "app.x.n.new", "app.y.new")
+    world.do("put", "app.x.n.a", "1")
+    world.do("put", "app.y.b", "2")
+    until(lambda: _usage(world.do, "app") == (5, 10), "all is counted", period_s=0.05)
+    _wait(world.do, OVER_QUOTA, *everywhere)
+    viewer = world.add("viewer", "list app")
+    check("full keys=5/5" in world.ask(viewer, "quota", "show", "app", node=1).text, "list will do")
+
+    def rests() -> bool:
+        def look() -> Any:
+            status = world.do("--group", "5", "status", "-o", "json").record()
+            return status["asleep"], status["commit_index"]
+
+        before = look()
+        time.sleep(1)  # Four rounds pass.
+        return bool(before[0] and look() == before)
+
+    until(rests, "a mounted group sleeps and writes nothing")
+
+    world.cluster.nodes[5].kill()
+    ran = world.do("quota", "show", code=None, timeout="2s")
+    check(ran.code != 0 and "group 7" in ran.err and "keys=5/5" in ran.text, ran.text + ran.err)
+    world.do("put", "app.y.new", "", code=OVER_QUOTA)
+    world.do("rm", "app.y.b")
+    _wait(world.do, 0, "app.new", "app.x.new")
+
+    # Without nodes 1 to 3, the catalog has no quorum. Groups 6 and 7 still hear of each other.
+    world.cluster.nodes[5].start()
+    world.do("quota", "set", "app", "--keys", "100")
+    world.do("quota", "set", "app.x", "--keys", "3")
+
+    def on(node: int, group: str) -> Ctl:
+        return lambda *words, **options: world.do("--group", group, *words, node=node, **options)
+
+    _wait(on(5, "7"), 0, "app.x.n.new")
+    for node in (1, 2, 3):
+        world.cluster.nodes[node].kill()
+    until(lambda: on(4, "6")("put", "app.x.c", "", code=None).code == 0, "there is space")
+    _wait(on(5, "7"), OVER_QUOTA, "app.x.n.new")
+    on(4, "6")("quota", "rm", "app.x")
+    _wait(on(5, "7"), 0, "app.x.n.new")
+
+
+if __name__ == "__main__":
+    lib.main(globals())
