@@ -224,8 +224,8 @@ static int s_take_remotes (dtkv_store_t *self, const dt_entry_t *entry, dt_buffe
     const uint32_t elements = msgpack_cursor_array (&cursor);
     const msgpack_slice_t records = msgpack_cursor_bytes (&cursor);
     msgpack_write_nil (body);
-    if (self->command || !self->agreed.quotas || elements != 1 ||
-        !msgpack_cursor_finished (&cursor) ||
+    if (entry->operation != DTKV_REMOTE_SET || self->command || !self->agreed.quotas ||
+        elements != 1 || !msgpack_cursor_finished (&cursor) ||
         !dtkv_remotes_read (&self->tree.remotes, records.data, records.bytes)) {
         return DTKV_CLIENT_REQ_ERROR;
     }
@@ -414,7 +414,7 @@ int dtkv_store_apply (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
     *outcome = (dtkv_outcome_t){.code = DTKV_SUCCESS, .index = entry->index};
     if (entry->type != DT_ENTRY_COMMAND) {
         msgpack_write_nil (body);
-    } else if (entry->operation == DTKV_RULES_COPY || entry->operation == DTKV_REMOTE_SET) {
+    } else if (entry->operation >= PROTOCOL_ROWS) {
         outcome->code = entry->operation == DTKV_RULES_COPY ? s_take_rules (self, entry, body)
                                                             : s_take_remotes (self, entry, body);
     } else if (protocol_is_of_sessions (entry->operation)) {
@@ -591,7 +591,8 @@ static uint64_t s_digest (const dtkv_store_t *self, uint64_t applied_index,
                           uint64_t cluster_time_ms)
 {
     return dtkv_digest_state (
-        dtkv_tree_digest ((dtkv_tree_t *) &self->tree) + s_agreed (self) + s_forgotten (self) + s_remotes (self),
+        dtkv_tree_digest ((dtkv_tree_t *) &self->tree) + s_agreed (self) + s_forgotten (self) +
+            s_remotes (self),
         dtkv_sessions_digest ((dtkv_sessions_t *) &self->sessions), applied_index, cluster_time_ms);
 }
 

@@ -42,7 +42,7 @@ raft_room_t dtkv_room_needed (uint16_t operation, const uint8_t *body, size_t by
 {
     const protocol_row_t *row = protocol_row (operation);
     if (!row && operation == DTKV_REMOTE_SET) {
-        return RAFT_ROOM_REMOVALS; // It is small, and a full group must still be able to lift a quota.
+        return RAFT_ROOM_REMOVALS; // A full group must still be able to lift a quota.
     }
     switch (row ? row->space : PROTOCOL_SPACE_ANY) {
     case PROTOCOL_SPACE_NONE:
