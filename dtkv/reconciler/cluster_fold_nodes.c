@@ -231,6 +231,13 @@ void cluster_fold_nodes (const cluster_fold_t *self, cluster_catalog_t *catalog,
             s_take_report (node, facts);
         }
         node->is_up = s_is_heard (node, facts->source) || facts->is_healthy;
+        // A node that has left its groups before any of them met it can never prove who it is. As a
+        // NEW node it may introduce itself, and an operator can add it.
+        if (node->directory_id == 0 && !facts->is_member &&
+            (node->state == CLUSTER_NODE_ACTIVE || node->state == CLUSTER_NODE_DRAINED)) {
+            node->state = CLUSTER_NODE_NEW;
+            node->was_added = false;
+        }
         node->state = s_state (node, facts->is_member, own);
         node->groups_unlisted = has_reported ? s_count_unlisted (catalog, facts->source) : 0;
         if (self->forgets && !facts->source && !facts->is_member && s_is_unbound (catalog, node) &&

@@ -357,11 +357,26 @@ START_TEST (a_mirror_takes_only_the_changes_that_follow_what_it_has)
 }
 END_TEST
 
+START_TEST (a_node_that_was_drained_before_anyone_met_it_can_introduce_itself)
+{
+    s_host (1, 7, 5, "12")->config->members[1].directory_id = 0;
+    s_fold ();
+    cluster_catalog_node (&s_catalog, 2)->state = CLUSTER_NODE_DRAINED;
+    s_host (1, 7, 6, "1");
+    s_source (2)->is_stranger = true;
+    s_fold ();
+    s_fold ();
+    ck_assert_uint_eq (cluster_catalog_node (&s_catalog, 2)->state, CLUSTER_NODE_NEW);
+    ck_assert_uint_eq (cluster_catalog_node (&s_catalog, 2)->directory_id, DIRECTORY + 2);
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("cluster_fold");
     TCase *tests = tcase_create ("cluster_fold");
     tcase_add_checked_fixture (tests, s_setup, s_teardown);
+    tcase_add_test (tests, a_node_that_was_drained_before_anyone_met_it_can_introduce_itself);
     tcase_add_test (tests, members_that_do_not_report_appear_through_their_groups);
     tcase_add_test (tests, followers_speak_for_a_leader_that_does_not_report);
     tcase_add_test (tests, an_older_configuration_never_replaces_a_newer_one);
