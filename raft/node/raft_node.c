@@ -213,8 +213,10 @@ int raft_node_failure (raft_node_t *self)
     int rc = 0;
     pthread_mutex_lock (&self->lock);
     for (size_t i = 0; rc == 0 && i < self->groups_count; i++) {
-        bool is_spared = self->groups[i]->is_hidden && !dt_planted (DT_PLANTED_CATALOG_IS_VITAL);
-        rc = is_spared ? 0 : raft_group_failure (self->groups[i]->group);
+        rc = raft_group_failure (self->groups[i]->group);
+        if (rc != 0 && self->groups[i]->is_hidden) {
+            rc = dt_planted (DT_PLANTED_CATALOG_IS_VITAL) ? DT_ERR_DISK_FAILED : 0;
+        }
     }
     pthread_mutex_unlock (&self->lock);
     return rc;

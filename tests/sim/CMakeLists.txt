@@ -100,8 +100,8 @@ foreach (program dtsim dtsim_cluster)
               COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/two_processes.sh $<TARGET_FILE:${program}> 20)
 endforeach ()
 
-add_test (NAME dtsim_plans_sample COMMAND dtsim_plans --seeds 4)
-add_test (NAME dtsim_plans_many COMMAND dtsim_plans --once --from 5 --seeds 60)
+add_test (NAME dtsim_plans_sample COMMAND dtsim_plans --seeds 3)
+add_test (NAME dtsim_plans_many COMMAND dtsim_plans --once --from 4 --seeds 60)
 add_test (NAME dtsim_scale_small COMMAND dtsim_scale 9 30)
 add_test (NAME dtsim_access_sample COMMAND dtsim_access --once --seeds 40)
 # Seed 18: a node without an address at its hubs was not answered for three seconds after a restart.
@@ -118,6 +118,11 @@ file (STRINGS cluster_regressions.txt lines REGEX "^[0-9]+")
 foreach (line IN LISTS lines)
     string (REGEX MATCH "^[0-9]+" seed "${line}")
     add_test (NAME dtsim_cluster_regression_${seed} COMMAND dtsim_cluster --seed ${seed})
+endforeach ()
+file (STRINGS plans_regressions.txt lines REGEX "^[0-9]+")
+foreach (line IN LISTS lines)
+    string (REGEX MATCH "^[0-9]+" seed "${line}")
+    add_test (NAME dtsim_plans_regression_${seed} COMMAND dtsim_plans --once --seed ${seed})
 endforeach ()
 # A failing seed tells which of its faults it takes.
 add_test (NAME dtsim_cluster_shrinks
@@ -161,5 +166,5 @@ foreach (bug ack-before-sync skip-directory-sync no-crc-chain rot-cut-off retry-
 endforeach ()
 
 dt_schedule ("^dtsim_" LABEL simulation)
-dt_schedule ("planted|shrinks|_many$" LABEL extended)
+dt_schedule ("planted|shrinks|^dtsim_plans_(many|regression)" LABEL extended)
 dt_schedule ("_sample$|_in_two_processes$" COST 10)

@@ -198,7 +198,7 @@ static void s_try_to_connect (sim_net_port_t *port, const sim_net_link_t *link,
     }
     sim_net_connection_t *connection = dt_zalloc (1, sizeof *connection);
     connection->references = 1;
-    connection->id = ++self->connections;
+    connection->id = ++self->connections << 32 | port->node_id;
     connection->from = port->node_id;
     connection->to = target->node_id;
     connection->from_life = port->life;

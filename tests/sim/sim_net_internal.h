@@ -20,7 +20,7 @@ typedef enum { FATE_ARRIVE, FATE_DROP, FATE_LATE } sim_net_fate_t;
 // One connection of one channel of a link. Kept while its channel or a frame refers to it.
 typedef struct {
     unsigned references;
-    uint64_t id;
+    uint64_t id;         // Its lower half is `from`.
     uint32_t from, to;   // node ids
     uint64_t who;        // whose own key it proved; 0: nobody's
     uint64_t from_life;  // of the ports

@@ -136,7 +136,7 @@ static int s_receive_refusal (peer_port_t *base, uint32_t *node_id, transport_me
 static sim_net_connection_t *s_find_connection (const sim_net_port_t *self, uint64_t id)
 {
     for (sim_net_port_t *port = self->net->ports; port; port = port->next) {
-        for (size_t i = 0; i < port->links_count; i++) {
+        for (size_t i = 0; port->node_id == (uint32_t) id && i < port->links_count; i++) {
             for (int c = 0; c < PEER_CHANNELS; c++) {
                 sim_net_connection_t *connection = port->links[i].channels[c].connection;
                 if (connection && connection->id == id && connection->to_life == self->life) {

@@ -375,6 +375,12 @@ bool sim_node_list_has_failed (const sim_node_t *self)
            (self->groups.hidden && group_catalog_failure (self->groups.hidden) != 0);
 }
 
+bool sim_node_group_has_failed (sim_node_t *self, uint32_t group_id)
+{
+    int failure;
+    return raft_node_group_state (self->node, group_id, &failure) == RAFT_NODE_GROUP_FAILED;
+}
+
 cluster_actor_t *sim_node_cluster_actor (sim_node_t *self)
 {
     dt_assert (self->cluster);

@@ -116,6 +116,9 @@ bool sim_node_hosts (const sim_node_t *self, uint32_t group_id);
 // node is restarted.
 bool sim_node_list_has_failed (const sim_node_t *self);
 
+// Whether its replica of a group has failed, also during recovery.
+bool sim_node_group_has_failed (sim_node_t *self, uint32_t group_id);
+
 // The cluster actor of a node that has one and has not failed.
 cluster_actor_t *sim_node_cluster_actor (sim_node_t *self);
 

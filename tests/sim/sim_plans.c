@@ -202,18 +202,17 @@ static void s_storm (sim_plans_t *self, int64_t ns)
 // replica of the catalog that has failed, but only while the catalog has a quorum.
 static bool s_needs_restart (const sim_plans_t *self, const sim_cluster_node_t *node)
 {
-    const sim_plans_group_t *catalog = sim_plans_catalog_group (self);
-    const raft_core_t *core = catalog ? sim_cluster_node_core (node, catalog->id) : NULL;
-    raft_status_t status = {0};
-    if (core) {
-        raft_core_status (core, &status);
+    if (!sim_cluster_node_up (node)) {
+        return false;
     }
+    const sim_plans_group_t *catalog = sim_plans_catalog_group (self);
+    bool is_missed = catalog && sim_plans_reconciler (self) == 0 &&
+                     sim_node_group_has_failed (node->node, catalog->id);
     // A new node believes only the members that its settings name.
     const sim_plans_node_t *known = &self->nodes[node->id];
     bool is_stranded =
         node->joins && known->generation == 0 && !(known->contacts & s_usable_contacts (self));
-    return (status.failed_rc != 0 && sim_plans_reconciler (self) == 0) ||
-           (sim_cluster_node_up (node) && (is_stranded || sim_node_list_has_failed (node->node)));
+    return is_missed || is_stranded || sim_node_list_has_failed (node->node);
 }
 
 static void s_restart_failed (sim_plans_t *self)
@@ -434,6 +433,12 @@ static void s_init (sim_plans_t *self, dt_random_t *swarm)
 
 static void s_deinit (sim_plans_t *self, sim_result_t *result)
 {
+    for (size_t i = 0; i < self->newest.nodes_count; i++) {
+        const cluster_node_t *node = &self->newest.nodes[i];
+        sim_plans_say (self, "at the end, node %u is %s, with directory %llx and version '%s'",
+                       node->id, cluster_node_state_name (node->state),
+                       (unsigned long long) node->directory_id, node->version);
+    }
     sim_cluster_event (self->cluster, self->newest.version);
     self->cluster->director = NULL;
     sim_cluster_destroy (&self->cluster, result);
