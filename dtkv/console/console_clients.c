@@ -147,7 +147,8 @@ static int s_open (console_clients_t *self, const dt_buffer_t *key, dt_client_t 
     dt_client_options_init (&options);
     // Whatever the key's file says: nobody sends us elsewhere.
     options.endpoints = *endpoint ? endpoint : self->endpoint;
-    options.name = "console";
+    // Clients with the same name and endpoints would share a connection, which follows referrals.
+    options.name = *endpoint ? "console-node" : "console";
     options.timeout_ms = ANSWER_MS;
     options.connect_timeout_ms = *endpoint ? CONNECT_TO_NODE_MS : CONNECT_MS;
     dt_bytes_t text = dt_bytes (key->data + skipped, key->bytes - skipped);

@@ -100,11 +100,11 @@ static json_t *s_show_principal (dt_client_t *client)
     return name;
 }
 
-static json_t *s_show_view (const console_call_t *call, const console_view_t *view,
-                            uint32_t groups_there)
+static json_t *s_show_view (const console_call_t *call, dt_client_t *own,
+                            const console_view_t *view, uint32_t groups_there)
 {
     dt_limits_t limits = {0};
-    (void) dt_client_limits (call->client, &limits);
+    (void) dt_client_limits (own, &limits);
     json_t *nodes = json_array ();
     json_t *groups = json_array ();
     for (uint32_t i = 0; i < view->nodes_count; i++) {
@@ -121,18 +121,10 @@ static json_t *s_show_view (const console_call_t *call, const console_view_t *vi
 }
 
 // Which groups: the one that is asked for, or the node's first ones.
-static uint32_t s_choose_groups (console_call_t *call, uint64_t wanted,
+static uint32_t s_choose_groups (dt_client_t *own, uint64_t wanted,
                                  uint32_t groups[CONSOLE_GROUPS_MAX], uint32_t *there)
 {
-    // The caller's client lists the groups of whichever node a referral has led it to last.
-    char error[CONSOLE_ERROR_BYTES];
-    dt_client_t *own = NULL;
-    (void) console_clients_take (call->clients, console_call_asker (call).authorization,
-                                 console_clients_endpoint (call->clients), &own, error);
-    *there = (uint32_t) dt_client_groups (own ? own : call->client, groups, CONSOLE_GROUPS_MAX);
-    if (own) {
-        console_clients_give_back (call->clients, own);
-    }
+    *there = (uint32_t) dt_client_groups (own, groups, CONSOLE_GROUPS_MAX);
     if (wanted > 0) {
         groups[0] = (uint32_t) wanted;
         return 1;
@@ -144,17 +136,26 @@ static void s_look (console_call_t *call, uint64_t wanted)
 {
     uint32_t groups[CONSOLE_GROUPS_MAX];
     uint32_t there;
-    uint32_t count = s_choose_groups (call, wanted, groups, &there);
     const console_asker_t asker = console_call_asker (call);
+    // The caller's client describes whichever node a referral has led it to last.
+    char error[CONSOLE_ERROR_BYTES];
+    dt_client_t *own = NULL;
+    if (console_clients_take (call->clients, asker.authorization,
+                              console_clients_endpoint (call->clients), &own,
+                              error) != DT_SUCCESS) {
+        own = console_clients_share (call->clients, call->client);
+    }
+    uint32_t count = s_choose_groups (own, wanted, groups, &there);
     console_view_t *view = dt_zalloc (1, sizeof *view);
     dt_result_t *result = NULL;
     int code = console_view_ask (view, &asker, groups, count, &result);
     if (dt_code_is_success (code)) {
-        console_answer_json (call, 200, s_show_view (call, view, there));
+        console_answer_json (call, 200, s_show_view (call, own, view, there));
     } else {
         console_fail (call, code, result);
     }
     dt_result_free (&result);
+    console_clients_give_back (call->clients, own);
     free (view);
 }
 

@@ -1,10 +1,10 @@
 // raft_calls - lets a service of a higher layer send requests to any node, and answer other nodes.
 //
 // A node that has a service runs one more actor, named "cluster". Without a peer port, the node can
-// call only itself, and must not list other nodes. The actor is on the disk
-// host of the first lane, so its fibers may use that lane's vfs. This module owns the actor's mailbox
-// and main fiber. The service owns all other fibers, and may start more in
-// fiber_group_of (fiber_self ()). Every function here must be called from one of these fibers.
+// call only itself, and must not list other nodes. The actor is on the disk host of the first lane,
+// so its fibers may use that lane's vfs. This module owns the actor's mailbox and main fiber. The
+// service owns all other fibers, and may start more in fiber_group_of (fiber_self ()). Every
+// function here must be called from one of these fibers.
 //
 // There are two kinds of call:
 //

@@ -55,8 +55,8 @@ def _has(found: Any, **expected: Any) -> bool:
     return isinstance(found, dict) and all(found.get(k) == v for k, v in expected.items())
 
 
-def _await_health(cluster: Cluster, **expected: int) -> None:
-    """Wait until exactly one node reports the health, and the console of node 1 says the same."""
+def _await_metrics(cluster: Cluster, **expected: int) -> None:
+    """Wait until exactly one node reports the health of the cluster, with these values."""
 
     def look() -> bool:
         pages = [metrics(node) for node in cluster.nodes.values() if node.alive()]
@@ -65,6 +65,10 @@ def _await_health(cluster: Cluster, **expected: int) -> None:
         return len(judges) == 1 and _has(judges[0], cluster_health_known=1, **wanted)
 
     until(look, f"the metrics say {expected}", period_s=0.1)
+
+
+def _await_health(cluster: Cluster, **expected: int) -> None:
+    _await_metrics(cluster, **expected)
     until(
         lambda: _has(overview(cluster.nodes[1])["health"], **expected),
         f"the console says {expected}",
@@ -95,11 +99,19 @@ def test_every_group_is_judged(workspace: Workspace) -> None:
         node.settings["zone"] = "east" if number < 3 else "west"
     cluster.start()
     _await_health(cluster, failures_tolerated=1, groups=1, groups_at_zone_risk=0, nodes_down=0)
+    _await_metrics(cluster, catalog_failures_tolerated=1)
     cluster.settings["zone"] = "north"
     apart = add_group_apart(cluster, cluster.ctl)
     _await_health(cluster, failures_tolerated=0, groups=2, groups_at_zone_risk=1)
     nodes = [(n["id"], n["zone"], n["state"], n["up"]) for n in overview(apart)["nodes"]]
     check_equal(nodes[2:], [(3, "west", "active", True), (4, "north", "active", True)])
+
+    # A question about another node's group does not change what the released route describes.
+    for query, groups in (("?group=104", [104]), ("", [1])):
+        address = _address(cluster.nodes[1], "console") + "v1/cluster" + query
+        with urllib.request.urlopen(address, timeout=60) as answer:
+            status = json.load(answer)
+        check_equal((status["node"], [group["group"] for group in status["groups"]]), (1, groups))
 
     apart.kill()
     _await_health(cluster, failures_tolerated=-1, groups_unavailable=1, nodes_down=1)
@@ -109,6 +121,13 @@ def test_every_group_is_judged(workspace: Workspace) -> None:
         [(group["group"], group["health"]) for group in found["groups"]],
         [(104, "unavailable"), (1, "healthy")],
     )
+
+    cluster.ctl("balance", "--leaders-only", "--no-wait")
+    until(lambda: overview(cluster.nodes[1])["plans"], "the plan is shown", period_s=0.1)
+    check(
+        _has(overview(cluster.nodes[1])["plans"][0], id=1, ended_ms=None), "it waits for group 104"
+    )
+    _await_metrics(cluster, plan_failed_timestamp_seconds=0, plans_running=1)
 
     cluster.nodes[2].kill()
     cluster.nodes[3].kill()

@@ -302,7 +302,9 @@ export async function showCluster(path, signal) {
   await refresh();
   if (signal.aborted) return view;
   // The view is in the page only after this function has returned.
-  setTimeout(() => view.querySelector(path ? 'section' : 'h1')?.scrollIntoView({ block: 'center' }));
+  setTimeout(() =>
+    view.querySelector(path ? 'section' : 'h1')?.scrollIntoView({ block: 'center' }),
+  );
   const timer = setInterval(() => document.hidden || asking || refresh(), EVERY_MS);
   signal.addEventListener('abort', () => clearInterval(timer));
   return view;
