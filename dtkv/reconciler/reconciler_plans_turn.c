@@ -192,8 +192,13 @@ static bool s_edit_start (void *context, cluster_catalog_t *draft)
         return false;
     }
     plan->steps[plan->steps_count++] = start->step;
-    plan->steps_total = plan->steps_done + plan->steps_count +
-                        (uint32_t) (start->run->agenda_left + start->run->agenda.more);
+    const uint32_t total = plan->steps_done + plan->steps_count +
+                           (uint32_t) (start->run->agenda_left + start->run->agenda.more);
+    // An agenda that has to wait lacks the blocked steps. A plan with most of its work ahead would
+    // look finished if they were dropped from the estimate.
+    if (start->run->agenda.verdict != CLUSTER_VERDICT_WAIT || total > plan->steps_total) {
+        plan->steps_total = total;
+    }
     return true;
 }
 

@@ -299,6 +299,27 @@ SCRIPT (a_waiting_plan_says_why_and_lets_its_repair_go_first, 6)
     fake_assert_tidy ();
 }
 
+SCRIPT (a_waiting_plan_still_counts_its_blocked_steps, 9)
+{
+    s_admit (4);
+    s_admit (5);
+    fake_place (8, (cluster_ids_t){3, {1, 2, 4}});
+    fake_place (9, (cluster_ids_t){3, {1, 2, 4}});
+    fake.catalog.settings.moves_max = 1;
+    fake.catch_up_ns = FAKE_SECONDS (3);
+    uint64_t id = fake_start (s_balance);
+    FAKE_AWAIT (fake_plan (id)->steps_count > 0);
+    const uint32_t expected = fake_plan (id)->steps_total;
+    fake.is_down[3] = true;
+    fake_sleep (60);
+    ASSERT_SAYS (fake_plan (id)->message, "node 3");
+    ck_assert_uint_ge (fake_plan (id)->steps_done, 2);
+    ck_assert_uint_ge (fake_plan (id)->steps_total, expected);
+    ck_assert_uint_lt (fake_plan (id)->steps_done, fake_plan (id)->steps_total);
+    fake.is_down[3] = false;
+    ck_assert_uint_eq (fake_finish (id), CLUSTER_PLAN_DONE);
+}
+
 SCRIPT (a_plan_that_gets_on_again_stops_saying_that_it_waits, 9)
 {
     fake.catalog.settings.moves_max = 1;
@@ -463,6 +484,7 @@ int main (void)
     tcase_add_test (tests, a_target_that_dies_is_replaced_and_cleaned_up_when_it_returns);
     tcase_add_test (tests, only_what_a_plan_has_left_is_deleted);
     tcase_add_test (tests, a_waiting_plan_says_why_and_lets_its_repair_go_first);
+    tcase_add_test (tests, a_waiting_plan_still_counts_its_blocked_steps);
     tcase_add_test (tests, a_plan_that_gets_on_again_stops_saying_that_it_waits);
     tcase_add_test (tests, a_group_without_a_leader_does_not_hold_up_the_others);
     tcase_add_test (tests, a_plan_fails_if_its_steps_never_work);
