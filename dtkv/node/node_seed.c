@@ -107,6 +107,7 @@ static int s_save (const s_work_t *self)
             .cluster_id = self->cluster_id,
             .node_id = config->node_id,
             .is_new = true,
+            .has_joined = true,
         };
         rc = data_dir_open (&options, &data_dir);
     }
@@ -308,10 +309,34 @@ static int s_resolve (s_work_t *self)
     return rc;
 }
 
+// Without its file, a node that has joined would take its default settings for those of a founder, and
+// start a second group 1. An identity that cannot be read is reported when the node opens it.
+static int s_check_file_lost (const node_config_t *config, const dt_env_t *env,
+                              node_complaint_t *why)
+{
+    if (config->join || !s_has_file (config, DATA_DIR_IDENTITY_NAME)) {
+        return 0;
+    }
+    vfs_posix_t *vfs = NULL;
+    data_dir_identity_t identity;
+    const char *reason;
+    int rc = vfs_posix_new (config->data_dir, env, &vfs);
+    rc = rc ? rc : data_dir_read_identity (vfs_posix_vfs (vfs), &identity, &reason);
+    vfs_posix_destroy (&vfs);
+    if (rc != 0 || !identity.has_joined) {
+        return 0;
+    }
+    return node_complain (why,
+                          "this node joined cluster %" PRIu64 " through a seed, but the file "
+                          "%s/" SEED_FILE_NAME ", which lists that cluster's members, is missing. "
+                          "Start the node once with the setting `seed` to write it again",
+                          identity.cluster_id, config->data_dir);
+}
+
 int node_seed_resolve (node_config_t *config, const dt_env_t *env, node_complaint_t *why)
 {
     if (!*config->seed && !s_has_file (config, SEED_FILE_NAME)) {
-        return 0;
+        return s_check_file_lost (config, env, why);
     }
     s_work_t *self = dt_zalloc (1, sizeof *self);
     self->config = config;

@@ -230,6 +230,7 @@ int data_dir_open (const data_dir_options_t *options, data_dir_t **self_p)
         .node_id = options->node_id,
         .version = DATA_DIR_VERSION,
         .created_ms = (uint64_t) options->env->wall_ms (options->env),
+        .has_joined = options->has_joined,
     };
     int rc = s_refuse_foreign (self, options->restored);
     if (rc) {

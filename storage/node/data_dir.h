@@ -43,6 +43,7 @@ typedef struct {
     uint32_t node_id;
     bool is_new;   // the node has never run: an empty directory is initialised
     bool restored; // with is_new: it holds groups that were made of a backup, all complete
+    bool has_joined; // with is_new: the node joins through a seed
 } data_dir_options_t;
 
 // What the identity file says.
@@ -53,6 +54,7 @@ typedef struct {
     uint64_t created_ms; // wall clock
     uint64_t id;         // of the directory, not 0: one that is lost never comes back under it.
                          // Random; of a version 1 file derived from the rest of it
+    bool has_joined;     // The node joined through a seed, so it must never found a group by itself.
 } data_dir_identity_t;
 
 // Lock the directory and open it, or initialise it if it is empty and the node new (a directory

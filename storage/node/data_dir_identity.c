@@ -5,7 +5,7 @@
 //    12  u32 crc         crc32c of the 64 bytes with these four zero
 //    16  u64 cluster_id
 //    24  u32 node_id
-//    28  u32 zero
+//    28  u32 flags       1: the node joined through a seed. Versions before 0.3.0 ignore this field
 //    32  u64 created_ms  wall clock
 //    40  u64 id          random, not 0; version 1: zero
 //    48      zeros up to 64
@@ -36,6 +36,7 @@ void data_dir_identity_encode (const data_dir_identity_t *identity,
     bytes_put_u32 (data + 8, identity->version);
     bytes_put_u64 (data + 16, identity->cluster_id);
     bytes_put_u32 (data + 24, identity->node_id);
+    bytes_put_u32 (data + 28, identity->has_joined);
     bytes_put_u64 (data + 32, identity->created_ms);
     bytes_put_u64 (data + 40, identity->version > 1 ? identity->id : 0);
     bytes_put_u32 (data + 12, s_identity_crc (data));
@@ -74,6 +75,7 @@ int data_dir_identity_decode (const uint8_t *data, size_t bytes, data_dir_identi
         .version = bytes_get_u32 (data + 8),
         .created_ms = bytes_get_u64 (data + 32),
         .id = bytes_get_u64 (data + 40),
+        .has_joined = bytes_get_u32 (data + 28) & 1,
     };
     if (found.version < 2) {
         found.id = s_derived_id (&found);

@@ -144,6 +144,13 @@ def test_mistakes_in_a_plain_cluster_are_explained(workspace):
     node.start(seed=cluster.peer[1])
     node.restart()
 
+    node.stop()
+    os.remove(os.path.join(node.data_dir, "joined"))
+    says(refusal(cluster, node_id=3, folder="node3"), "members, is missing")
+    check(not os.path.exists(os.path.join(node.data_dir, "groups", "1")), "it founds no group")
+    node.start(seed=cluster.peer[1])
+    node.restart()
+
 
 def test_a_node_that_is_told_to_host_a_group_becomes_its_member(workspace):
     cluster = lib.Cluster(workspace, 1, spare=1).start()
