@@ -234,7 +234,7 @@ groups:
         labels: {severity: ticket}
         annotations:
           summary: "Any client that can reach {{ $labels.instance }} has full access"
-          description: "Set up a cluster key. See docs/SECURITY.md."
+          description: "Set up a cluster key, and set allow-plain to none. See docs/SECURITY.md."
 
       - alert: DongtingRulesStale
         expr: dongting_rules_stale == 1

@@ -24,6 +24,7 @@ enum { OPEN, JUDGED, DOORS };
 typedef struct {
     const char *domain;                         // NULL: nobody asks
     int fd;                                     // as port_zmq_listener_t
+    bool is_inner;                              // as port_zmq_listener_t
     bool keyed;                                 // it shows a pair
     char endpoint[ZMQ_EDGE_ENDPOINT_BYTES_MAX]; // bound to; empty: it is not
 } s_listener_t;
@@ -150,6 +151,7 @@ static int s_prepare (const s_port_t *self, void *socket, const curve_pair_t *pa
     const char *domain = listener->domain;
     size_t more = pair ? CURVE_FRAME_BYTES_MORE : 0;
     int zmq_errno = zmq_edge_limit (socket, self->options.frame_bytes_max + more);
+    zmq_errno = zmq_errno ? zmq_errno : zmq_edge_choose_callers (socket, listener->is_inner);
     zmq_errno = zmq_errno ? zmq_errno : curve_zmq_listen (socket, pair);
     return zmq_errno || !domain ? zmq_errno : curve_zmq_ask (socket, domain);
 }
@@ -271,6 +273,7 @@ static int s_listen (s_port_t *self, const port_zmq_listener_t *wanted, s_listen
     listener->domain = wanted->domain;
     listener->keyed = wanted->pair != NULL;
     listener->fd = wanted->fd;
+    listener->is_inner = wanted->is_inner;
     self->shown = wanted->pair ? wanted->pair->public_key : self->shown;
     rc = zmq_edge_bind (socket, self->env, wanted->endpoint,
                         s_prepare (self, socket, wanted->pair, listener), listener->endpoint);

@@ -36,6 +36,7 @@ typedef struct {
     const curve_pair_t *pair; // that it shows: encrypted connections only; NULL: plain ones only
     const char *domain;       // by which a zap_server judges who connects; NULL: nobody asks
     bool spare;               // if it cannot be bound, the port does without it
+    bool is_inner;            // It is behind a zmtp_relay, so only this process may connect.
     int fd; // listens there already, for several ports: whichever comes first takes a connection;
             // borrowed while the port lives. 0: none does
 } port_zmq_listener_t;

@@ -272,6 +272,16 @@ int zmq_edge_choose_threads (void *socket, uint64_t threads)
     return zmq_setsockopt (socket, ZMQ_AFFINITY, &threads, sizeof threads) ? errno : 0;
 }
 
+int zmq_edge_choose_callers (void *socket, bool only_this_process)
+{
+    const pid_t pid = getpid ();
+    // A libzmq that cannot filter has no filter to clear either.
+    (void) zmq_setsockopt (socket, ZMQ_IPC_FILTER_PID, NULL, 0);
+    return only_this_process && zmq_setsockopt (socket, ZMQ_IPC_FILTER_PID, &pid, sizeof pid) != 0
+               ? errno
+               : 0;
+}
+
 int zmq_edge_bind_failed (const dt_env_t *env, const char *endpoint, int zmq_errno)
 {
     switch (zmq_errno) {

@@ -68,6 +68,10 @@ int zmq_edge_configure (void *socket, const zmq_edge_option_t *options, size_t c
 // a bit for each, 0: all of them. 0 or an errno.
 int zmq_edge_choose_threads (void *socket, uint64_t threads);
 
+// Choose who may connect to the unix sockets that are bound from here on: only this process, or any.
+// 0 or an errno.
+int zmq_edge_choose_callers (void *socket, bool only_this_process);
+
 // Whether an endpoint to connect to is an IPv6 address, which libzmq takes only if told so.
 bool zmq_edge_is_ipv6 (const char *endpoint);
 

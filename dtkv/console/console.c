@@ -218,7 +218,7 @@ int console_start (console_t **self_p, const console_options_t *options, const d
 {
     console_t *self = dt_zalloc (1, sizeof *self);
     self->env = env;
-    self->clients = console_clients_new (options->node, options->needs_key, env);
+    self->clients = console_clients_new (options->node, options->needs_key, options->plain, env);
     pthread_mutex_init (&self->seen.lock, NULL);
     pthread_mutex_init (&self->overview.lock, NULL);
     int rc = http_server_start (&self->server,

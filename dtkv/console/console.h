@@ -7,6 +7,7 @@
 #define CONSOLE_H
 
 #include "base/dt_env.h"
+#include "transport/security/plain_access.h"
 
 typedef struct console console_t;
 
@@ -14,6 +15,8 @@ typedef struct {
     const char *endpoint; // where to listen; only this machine may reach it
     const char *node;     // endpoint of the node for its clients, as reached from here
     bool needs_key;       // that takes no client without a key
+    const plain_access_t
+        *plain; // Borrowed; may be NULL. While it allows clients, a key is optional.
 } console_options_t;
 
 // Errors of tcp_listen, logged. env is borrowed.

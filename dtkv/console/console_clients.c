@@ -29,17 +29,20 @@ struct console_clients {
     const dt_env_t *env;
     char *endpoint;
     bool needs_key;
+    const plain_access_t *plain; // Borrowed; may be NULL.
     pthread_mutex_t lock;
     uint64_t opened; // clients so far
     s_place_t places[CLIENTS_MAX];
 };
 
-console_clients_t *console_clients_new (const char *endpoint, bool needs_key, const dt_env_t *env)
+console_clients_t *console_clients_new (const char *endpoint, bool needs_key,
+                                        const plain_access_t *plain, const dt_env_t *env)
 {
     console_clients_t *self = dt_zalloc (1, sizeof *self);
     self->env = env;
     self->endpoint = dt_strdup (endpoint);
     self->needs_key = needs_key;
+    self->plain = plain;
     pthread_mutex_init (&self->lock, NULL);
     return self;
 }
@@ -162,7 +165,8 @@ int console_clients_take (console_clients_t *self, const char *authorization, co
     dt_buffer_t key = {0};
     endpoint = endpoint ? endpoint : "";
     dt_buffer_append (&key, endpoint, strlen (endpoint) + 1);
-    if (self->needs_key && !s_read_key (authorization, &key)) {
+    bool is_plain = !authorization && self->plain && atomic_load (&self->plain->clients.is_allowed);
+    if (self->needs_key && !is_plain && !s_read_key (authorization, &key)) {
         snprintf (error, CONSOLE_ERROR_BYTES,
                   "a key is needed: send the client key file, base64-encoded, in the header "
                   "Authorization: Bearer");

@@ -8,13 +8,16 @@
 
 #include "base/dt_env.h"
 #include "dtkv/client/dt_client.h"
+#include "transport/security/plain_access.h"
 
 enum { CONSOLE_ERROR_BYTES = 512 };
 
 typedef struct console_clients console_clients_t;
 
-// endpoint: of the node, as it is reached from here. needs_key: it takes no client without one.
-console_clients_t *console_clients_new (const char *endpoint, bool needs_key, const dt_env_t *env);
+// endpoint: of the node, as it is reached from here. needs_key: it takes no client without one,
+// unless `plain` (borrowed; may be NULL) allows that.
+console_clients_t *console_clients_new (const char *endpoint, bool needs_key,
+                                        const plain_access_t *plain, const dt_env_t *env);
 
 // Nobody may have a client any more. Accepts NULL.
 void console_clients_destroy (console_clients_t **self_p);

@@ -245,7 +245,7 @@ static int s_start_console (dtd_t *self)
     int rc = console_start (&self->console,
                             &(console_options_t){.endpoint = self->config.node.console,
                                                  .node = node,
-                                                 .needs_key = *self->config.node.cluster_key != 0},
+                                                 .needs_key = *self->config.node.cluster_key != 0, .plain = node_measures (self->node)->plain},
                             &self->env);
     return rc == DT_ERR_IN_USE ? 0 : rc;
 }

@@ -76,9 +76,24 @@ static void s_add_open (metrics_text_t *text, const metrics_process_t *self)
     metrics_text_add (text, "connections", 11, "at=\"nodes\"", counts[1]);
 }
 
+static void s_add_plain (metrics_text_t *text, const plain_access_t *plain)
+{
+    static const char open[] = "plain_connections", total[] = "plain_connections_total";
+    static const char clients[] = "at=\"clients\"", nodes[] = "at=\"nodes\"";
+    metrics_text_add (text, open, strlen (open), clients, atomic_load (&plain->clients.open));
+    metrics_text_add (text, open, strlen (open), nodes, atomic_load (&plain->peers.open));
+    metrics_text_add (text, total, strlen (total), clients,
+                      (double) atomic_load (&plain->clients.total));
+    metrics_text_add (text, total, strlen (total), nodes,
+                      (double) atomic_load (&plain->peers.total));
+}
+
 static void s_add_connections (metrics_text_t *text, const metrics_process_t *self)
 {
     s_add_open (text, self);
+    static plain_access_t none; // Never written: the counts of a node without allow-plain.
+    const plain_access_t *plain = node_measures (self->node)->plain;
+    s_add_plain (text, plain ? plain : &none);
     static const char refused[] = "connections_refused_total";
     zap_counters_t counters;
     node_connections (self->node, &counters);

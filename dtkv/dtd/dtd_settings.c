@@ -59,6 +59,12 @@ static void s_settle (dtd_settings_t *self)
             continue;
         }
         const node_texts_t *whose = s_whose (self, i);
+        node_complaint_t why;
+        if (self->env &&
+            node_setting_check_change (i, running->values[i], whose->values[i], &why) != 0) {
+            dt_log_warn (self->env, "dtd", "%s", why.text);
+            continue;
+        }
         if (self->env && strcmp (running->values[i], whose->values[i]) != 0) {
             dt_log_info (self->env, "dtd", "%s is %s, it was %s (%s)", node_setting_name (i),
                          whose->values[i], running->values[i],
@@ -141,8 +147,8 @@ static void s_tell (const dtd_settings_t *self, dt_buffer_t *reply)
 }
 
 // One [ name, text or nil ], put into what is wanted.
-static int s_read_change (msgpack_cursor_t *cursor, node_texts_t wanted[2], bool keep,
-                          node_complaint_t *why)
+static int s_read_change (const dtd_settings_t *self, msgpack_cursor_t *cursor,
+                          node_texts_t wanted[2], bool keep, node_complaint_t *why)
 {
     uint32_t elements = msgpack_cursor_array (cursor);
     const msgpack_slice_t name = msgpack_cursor_bytes (cursor);
@@ -181,6 +187,7 @@ static int s_read_change (msgpack_cursor_t *cursor, node_texts_t wanted[2], bool
         strlen (value) == text.bytes
             ? node_setting_read (at, &value, why)
             : node_complain (why, "%s: the value contains a zero byte", node_setting_name (at));
+    rc = rc ? rc : node_setting_check_change (at, self->config->texts.values[at], value, why);
     if (rc == 0) {
         s_replace (&wanted[FOR_NOW], at, keep ? NULL : value, NODE_SOURCE_SET);
     }
@@ -219,7 +226,7 @@ static int s_set (dtd_settings_t *self, msgpack_slice_t body, node_complaint_t *
     bool keep = elements > 1 && !msgpack_cursor_take_nil (&behind) && msgpack_cursor_uint (&behind);
     int rc = 0;
     for (uint32_t left = msgpack_cursor_array (&cursor); left > 0 && rc == 0; left--) {
-        rc = s_read_change (&cursor, wanted, keep, why);
+        rc = s_read_change (self, &cursor, wanted, keep, why);
     }
     if (rc == 0 && s_differ (&wanted[FOR_GOOD], &self->set[FOR_GOOD]) &&
         s_write_kept (self, &wanted[FOR_GOOD]) != 0) {

@@ -248,6 +248,11 @@ static uint32_t s_segment_bytes (const node_t *self)
                            : fits);
 }
 
+static bool s_lacks_cluster_key (const node_t *self)
+{
+    return self->config->insecure != NODE_INSECURE_YES && node_keys_exposed (self->config);
+}
+
 static void s_new_cluster_actor (node_t *self, raft_node_options_t *options)
 {
     const node_config_t *config = self->config;
@@ -311,7 +316,8 @@ static void s_new_node (node_t *self)
         .hidden = self->groups.hidden,
         .new_hidden_machine = node_machine_new_hidden,
         .service = s_known_endpoint (self),
-        .insecure = node_is_insecure (self),
+        .insecure = s_lacks_cluster_key (self),
+        .plain = self->ports.client_relay ? &self->ports.plain : NULL,
         // A node that joins founds nothing, and its group refuses a wrong directory.
         .on_wrong_directory = self->config->join ? NULL : s_on_wrong_directory,
         .wrong_directory_argument = self,
@@ -356,7 +362,8 @@ static int s_start (node_t *self, const char **why)
         *why = rc ? "the audit file cannot be used" : NULL;
     }
     node_threads_t threads = node_threads (self->config, s_processors (), self->groups.count);
-    if (!node_ports_share (self->config->service)) {
+    // A relay passes its connections to a single port.
+    if (!node_ports_share (self->config->service) || self->config->allow_plain != NODE_PLAIN_NONE) {
         threads.fronts = 1;
     }
     if (rc == 0) {
@@ -462,7 +469,7 @@ const char *node_admin_socket (const node_t *self)
 
 bool node_is_insecure (const node_t *self)
 {
-    return self->config->insecure != NODE_INSECURE_YES && node_keys_exposed (self->config);
+    return s_lacks_cluster_key (self) || atomic_load (&self->ports.plain.clients.is_allowed);
 }
 
 void node_connections (const node_t *self, zap_counters_t *counters)
@@ -627,4 +634,5 @@ void node_adjust (node_t *self)
     raft_node_options_t options = {0};
     node_options_take (&options, self->config);
     raft_node_adjust (self->node, &options);
+    node_ports_restrict (&self->ports, self->config->allow_plain, self->env);
 }

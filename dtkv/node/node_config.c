@@ -24,6 +24,7 @@ static const char *const s_placements[] = {"auto", "compact", "spread", NULL};
 static const char *const s_disks[] = {"auto", "io_uring", "thread", NULL};
 static const char *const s_no_yes[] = {"no", "yes", NULL};
 static const char *const s_insecure[] = {"warn", "no", "yes", NULL};
+static const char *const s_plain[] = {"none", "clients", "all", NULL};
 static const char *const s_formats[] = {"text", "json", NULL};
 static const char *const s_levels[] = {"debug", "info", "warn", "error", NULL};
 
@@ -33,6 +34,7 @@ enum {
     SET_REPLICATE,
     SET_CLUSTER_KEY,
     SET_INSECURE,
+    SET_ALLOW_PLAIN,
     SET_ADMIN_SOCKET,
     SET_MEMBERS,
     SET_OBSERVERS,
@@ -102,6 +104,11 @@ static const node_setting_t s_settings[SETTINGS] = {
         {"insecure", KIND_CHOICE, "warn", 0, 0, s_insecure,
          "What to do if other machines can reach the node and there is no cluster key. warn: log a "
          "warning; no: refuse to start; yes: start without a warning."},
+    [SET_ALLOW_PLAIN] =
+        {"allow-plain", KIND_CHOICE, "none", 0, 0, s_plain,
+         "Who may connect without encryption although there is a cluster key, while encryption is "
+         "being turned on. all: other nodes and clients; clients: only clients; none: nobody. A "
+         "running node can only be changed to allow less."},
     [SET_ADMIN_SOCKET] = {"admin-socket", KIND_PATH, "", 0, 0, NULL,
                           "Unix socket through which root and the node's user can administer the "
                           "node without a client key. Empty: admin.sock in data-dir."},
@@ -284,7 +291,30 @@ const char *node_setting_near (const char *name, size_t bytes)
 bool node_setting_is_live (int at)
 {
     return at == SET_LOG_LEVEL || at == SET_SLOW_REQUEST || at == SET_IN_FLIGHT_MAX ||
-           at == SET_CLIENT_IN_FLIGHT_MAX || at == SET_CLIENT_WRITES_MAX || at == SET_CATCH_UP_RATE;
+           at == SET_CLIENT_IN_FLIGHT_MAX || at == SET_CLIENT_WRITES_MAX || at == SET_CATCH_UP_RATE ||
+           at == SET_ALLOW_PLAIN;
+}
+
+static int s_rank_plain (const char *value)
+{
+    int rank = 0;
+    while (s_plain[rank] && strcmp (s_plain[rank], value) != 0) {
+        rank++;
+    }
+    return rank;
+}
+
+// No request over the network may reopen a node to unencrypted connections.
+int node_setting_check_change (int at, const char *running, const char *wanted,
+                               node_complaint_t *why)
+{
+    if (at != SET_ALLOW_PLAIN || s_rank_plain (wanted) <= s_rank_plain (running)) {
+        return 0;
+    }
+    return node_complain (why,
+                          "allow-plain cannot be changed from %s to %s at run time, because that "
+                          "would allow more: change the configuration, then restart the node",
+                          running, wanted);
 }
 
 // Two lists of members as one; NULL: they name the same nodes, or are none.
@@ -522,6 +552,7 @@ static int s_convert_backup (node_config_t *self, const node_texts_t *texts, con
 static void s_convert_live (node_config_t *self, const uint64_t *numbers)
 {
     self->log_level = (dt_log_level_t) numbers[SET_LOG_LEVEL];
+    self->allow_plain = (node_plain_t) numbers[SET_ALLOW_PLAIN];
     self->slow_ms = numbers[SET_SLOW_REQUEST];
     self->in_flight_max = numbers[SET_IN_FLIGHT_MAX];
     self->client_shares.in_flight_max = numbers[SET_CLIENT_IN_FLIGHT_MAX];

@@ -37,6 +37,9 @@ typedef enum {
     NODE_INSECURE_YES,  // it is meant
 } node_insecure_t;
 
+// Who may connect without encryption although there is a cluster key. Each allows more than the last.
+typedef enum { NODE_PLAIN_NONE, NODE_PLAIN_CLIENTS, NODE_PLAIN_ALL } node_plain_t;
+
 typedef struct {
     char *data_dir;     // owned; directory of everything the node keeps
     char *service;      // owned; endpoint for clients
@@ -45,6 +48,7 @@ typedef struct {
                         // DATA_DIR/admin.sock
     char *cluster_key;  // owned; file with the secret key of all nodes; "": connections are plain
     node_insecure_t insecure;
+    node_plain_t allow_plain;
     raft_config_t *members; // owned; what a new group begins with; no voters: join
     bool join;              // begin nothing, wait to be added
     uint32_t election_timeout_ms;
@@ -131,6 +135,11 @@ const char *node_setting_near (const char *name, size_t bytes);
 
 // Whether a node that runs can take another value (node_adjust; log-level is its process's matter).
 bool node_setting_is_live (int at);
+
+// Check that a running node can take `wanted` for a live setting. Both values have been read.
+// DT_ERR_USAGE: it cannot, and *why says so.
+int node_setting_check_change (int at, const char *running, const char *wanted,
+                               node_complaint_t *why);
 
 // Read a value as a start would; *text, on the heap, becomes what it is understood as. DT_ERR_USAGE:
 // *why says what is wrong.

@@ -43,16 +43,40 @@ static int s_read (const char *path, const curve_keyring_t *before, curve_keyrin
     return 0;
 }
 
-const char *node_keys_exposed (const node_config_t *config)
+// The first endpoint that other machines can reach, or NULL.
+static const char *s_reachable (const node_config_t *config, bool counts_peers)
 {
-    if (*config->cluster_key) {
-        return NULL;
-    }
     if (!node_listen_is_near (config->service)) {
         return config->service;
     }
-    return *config->replicate && !node_listen_is_near (config->replicate) ? config->replicate
-                                                                          : NULL;
+    return counts_peers && *config->replicate && !node_listen_is_near (config->replicate)
+               ? config->replicate
+               : NULL;
+}
+
+const char *node_keys_exposed (const node_config_t *config)
+{
+    return *config->cluster_key ? NULL : s_reachable (config, true);
+}
+
+static int s_check_plain (const node_config_t *config, node_complaint_t *why)
+{
+    if (config->allow_plain == NODE_PLAIN_NONE) {
+        return 0;
+    }
+    if (!*config->cluster_key) {
+        return node_complain (why, "allow-plain needs the setting cluster-key, because without a "
+                                   "cluster key no connection is encrypted. Set cluster-key, or "
+                                   "remove allow-plain");
+    }
+    const char *reachable = s_reachable (config, config->allow_plain == NODE_PLAIN_ALL);
+    if (reachable && config->insecure == NODE_INSECURE_NO) {
+        return node_complain (why,
+                              "insecure is no, but allow-plain lets other machines connect to %s "
+                              "without a key. Set insecure to warn until allow-plain is none",
+                              reachable);
+    }
+    return 0;
 }
 
 // *state is set while the key is being changed: static text that follows the key in a log line.
@@ -61,6 +85,10 @@ static int s_load (const node_config_t *config, const curve_keyring_t *before,
 {
     *keys = (curve_keyring_t){0};
     *state = "";
+    int rc = before ? 0 : s_check_plain (config, why); // A running node has passed this check.
+    if (rc != 0) {
+        return rc;
+    }
     const char *exposed = node_keys_exposed (config);
     if (exposed && config->insecure == NODE_INSECURE_NO) {
         return node_complain (

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/un.h>
 #include <unistd.h>
 #include <zmq.h>
@@ -20,7 +21,11 @@ enum {
     FRONT_SOCKETS = 3, // for each further client port: its ROUTER and the two ends of its monitor
 };
 
-enum { SERVICE, ADMIN_SOCKET, LISTENERS };
+// A relayed connection takes three descriptors. libzmq aborts if it finds none for a connection at a
+// unix socket, so the relays together use less than three quarters of the open file limit.
+enum { FILES_PER_CLIENT = 5, FILES_PER_PEER = 24 };
+
+enum { SERVICE, ADMIN_SOCKET, LISTENERS = 3 }; // The plain listener, if any, comes last.
 
 // Build the endpoint of the admin socket. The path of a unix socket has at most 107 bytes.
 static void s_name_admin_socket (const node_config_t *config, const dt_env_t *env,
@@ -94,6 +99,58 @@ static int s_share (node_ports_t *self, const dt_env_t *env, port_zmq_listener_t
     return rc;
 }
 
+static int s_start_relay (zmtp_relay_t **relay, const dt_env_t *env, zmtp_relay_options_t options,
+                          rlim_t files_each)
+{
+    if (!zmtp_listener_knows (options.endpoint)) {
+        dt_log_error (env, s_part,
+                      "allow-plain: cannot listen on %s; use an IP address or * instead of a name",
+                      options.endpoint);
+        return DT_ERR_INVALID;
+    }
+    struct rlimit files = {.rlim_cur = 1024};
+    (void) getrlimit (RLIMIT_NOFILE, &files);
+    options.connections_max = (size_t) (files.rlim_cur / files_each) + 1;
+    atomic_store (&options.plain->is_allowed, true);
+    return zmtp_relay_start (relay, env, &options);
+}
+
+static int s_start_relays (node_ports_t *self, const node_config_t *config, const dt_env_t *env)
+{
+    bool allows_peers = config->allow_plain == NODE_PLAIN_ALL && *config->replicate;
+    dt_log_warn (env, s_part,
+                 "allow-plain: %s MAY STILL CONNECT WITHOUT ENCRYPTION. Set allow-plain to none "
+                 "when `dtctl status` shows no plain_clients and no plain_peers on any node",
+                 allows_peers ? "CLIENTS AND NODES" : "CLIENTS");
+    const zmtp_relay_options_t clients = {
+        .endpoint = config->service, .name = "client", .plain = &self->plain.clients};
+    const zmtp_relay_options_t peers = {
+        .endpoint = config->replicate, .name = "peer", .plain = &self->plain.peers};
+    int rc = s_start_relay (&self->client_relay, env, clients, FILES_PER_CLIENT);
+    return rc == 0 && allows_peers ? s_start_relay (&self->peer_relay, env, peers, FILES_PER_PEER)
+                                   : rc;
+}
+
+static void s_forbid (plain_endpoint_t *plain, const char *name, const dt_env_t *env)
+{
+    unsigned open = atomic_load (&plain->open);
+    if (atomic_exchange (&plain->is_allowed, false)) {
+        dt_log_info (env, s_part,
+                     "allow-plain: unencrypted %s connections are refused from now on; closing %u",
+                     name, open);
+    }
+}
+
+void node_ports_restrict (node_ports_t *self, node_plain_t allowed, const dt_env_t *env)
+{
+    if (allowed < NODE_PLAIN_ALL) {
+        s_forbid (&self->plain.peers, "peer", env);
+    }
+    if (allowed < NODE_PLAIN_CLIENTS) {
+        s_forbid (&self->plain.clients, "client", env);
+    }
+}
+
 static int s_open_clients (node_ports_t *self, const node_config_t *config,
                            const curve_keyring_t *keys, const node_threads_t *threads,
                            const dt_env_t *env, size_t replies_bytes_max)
@@ -110,9 +167,17 @@ static int s_open_clients (node_ports_t *self, const node_config_t *config,
         listeners[SERVICE].pair = &keys->pairs[0];
         listeners[SERVICE].domain = zap_domain_name (ZAP_CLIENTS);
     }
+    size_t count = *admin_socket ? ADMIN_SOCKET + 1 : 1;
+    const zmtp_relay_t *relay = self->client_relay;
+    if (relay) {
+        listeners[SERVICE].endpoint = zmtp_relay_inner (relay, false);
+        listeners[SERVICE].is_inner = true;
+        listeners[count++] =
+            (port_zmq_listener_t){.endpoint = zmtp_relay_inner (relay, true), .is_inner = true};
+    }
     port_zmq_options_t options = {
         .listeners = listeners,
-        .listeners_count = *admin_socket ? LISTENERS : 1,
+        .listeners_count = count,
         .backlog = transport_backlog (),
         .total_bytes_max = replies_bytes_max / threads->fronts,
         .judge = self->judge,
@@ -127,9 +192,10 @@ static int s_open_clients (node_ports_t *self, const node_config_t *config,
     if (rc == 0) {
         const char *(*name) (const transport_port_t *port, size_t listener) =
             own ? port_zmtp_endpoint : port_zmq_endpoint;
-        snprintf (self->service, sizeof self->service, "%s", name (self->clients[0], SERVICE));
+        snprintf (self->service, sizeof self->service, "%s",
+                  relay ? zmtp_relay_endpoint (relay) : name (self->clients[0], SERVICE));
         snprintf (self->admin_socket, sizeof self->admin_socket, "%s",
-                  name (self->clients[0], ADMIN_SOCKET));
+                  *admin_socket ? name (self->clients[0], ADMIN_SOCKET) : "");
         if (*admin_socket && !*self->admin_socket) {
             dt_log_warn (env, s_part,
                          "cannot create the admin socket; set admin-socket to a path where a unix "
@@ -151,21 +217,32 @@ int node_ports_open (node_ports_t *self, const node_config_t *config, const node
         return DT_ERR_USAGE;
     }
     int sockets = (int) config->max_clients + SOCKETS + FRONT_SOCKETS * ((int) threads->fronts - 1);
-    self->context = transport_zmq_context_beside (env, threads->clients + threads->nodes, sockets,
-                                                  node_threads_descriptors (threads));
+    bool is_relayed = config->allow_plain != NODE_PLAIN_NONE;
+    // The context asks for two descriptors for each client by itself.
+    uint64_t files = node_threads_descriptors (threads) +
+                     (is_relayed ? (FILES_PER_CLIENT - 2) * config->max_clients : 0);
+    self->context =
+        transport_zmq_context_beside (env, threads->clients + threads->nodes, sockets, files);
     int rc = self->context ? s_judge (self, keys, env) : DT_ERR_IO;
+    if (rc == 0 && is_relayed) {
+        rc = s_start_relays (self, config, env);
+    }
     if (rc == 0) {
         rc = s_open_clients (self, config, keys, threads, env, replies_bytes_max);
     }
     if (rc == 0 && *config->replicate) {
-        rc = peer_port_zmq_new (&self->peers, self->context, env,
-                                &(peer_port_zmq_options_t){
-                                    .endpoint = config->replicate,
-                                    .keys = keys,
-                                    .own = keys->count > 0 ? &pairs->own : NULL,
-                                    .judge = self->judge,
-                                    .io_threads = node_threads_of_nodes (threads),
-                                });
+        const zmtp_relay_t *relay = self->peer_relay;
+        rc = peer_port_zmq_new (
+            &self->peers, self->context, env,
+            &(peer_port_zmq_options_t){
+                .endpoint = relay ? zmtp_relay_inner (relay, false) : config->replicate,
+                .plain_endpoint = relay ? zmtp_relay_inner (relay, true) : NULL,
+                .plain = relay ? &self->plain.peers : NULL,
+                .keys = keys,
+                .own = keys->count > 0 ? &pairs->own : NULL,
+                .judge = self->judge,
+                .io_threads = node_threads_of_nodes (threads),
+            });
     }
     return rc;
 }
@@ -186,6 +263,8 @@ void node_ports_close (node_ports_t *self)
         zmq_ctx_term (self->context);
         self->context = NULL;
     }
+    zmtp_relay_stop (&self->client_relay); // Only now, since it carries the last replies.
+    zmtp_relay_stop (&self->peer_relay);
     if (*self->admin_socket) {
         (void) unlink (self->admin_socket + strlen ("ipc://")); // libzmq leaves it there
         *self->admin_socket = 0;

@@ -15,6 +15,7 @@
 #include "transport/security/zap_server_zmq.h"
 #include "transport/transport_port.h"
 #include "transport/zmtp/zmtp_listener.h"
+#include "transport/zmtp/zmtp_relay.h"
 
 enum { NODE_ENDPOINT_BYTES = 256 }; // with its zero
 
@@ -27,6 +28,9 @@ typedef struct {
     char service[NODE_ENDPOINT_BYTES];      // where clients reach it, wildcards resolved
     char admin_socket[NODE_ENDPOINT_BYTES]; // empty: it has none
     curve_keyring_t known;                  // keys of the cluster, without the secrets
+    plain_access_t plain;                   // What allow-plain allows now, and who uses that.
+    zmtp_relay_t *client_relay;             // NULL if the node started with allow-plain = none.
+    zmtp_relay_t *peer_relay;               // NULL unless it started with allow-plain = all.
 } node_ports_t;
 
 // The keys that ports show; none: they are plain.
@@ -47,6 +51,10 @@ int node_ports_open (node_ports_t *self, const node_config_t *config, const node
 // were taken, the one to be shown first; the caller wipes them. DT_ERR_USAGE: see node_keys_load.
 int node_ports_read_keys (node_ports_t *self, const node_config_t *config, const dt_env_t *env,
                           curve_keyring_t *keys, node_complaint_t *why);
+
+// Close and refuse the plain connections that `allowed` does not include. Never allows more than
+// before. Any thread.
+void node_ports_restrict (node_ports_t *self, node_plain_t allowed, const dt_env_t *env);
 
 // Close what was not taken. Ports that were are closed before this.
 void node_ports_close (node_ports_t *self);

@@ -112,7 +112,10 @@ static void s_on_status (raft_group_t *self, net_requests_t *requests)
     protocol_status_add_bool (pairs, "asleep", status.asleep);
     protocol_status_add_bool (pairs, "retired", status.retired);
     protocol_status_add_bool (pairs, "joining", s_is_joining (self, &status));
-    protocol_status_add_bool (pairs, "insecure", self->options.insecure);
+    const plain_access_t *plain = self->options.measures ? self->options.measures->plain : NULL;
+    protocol_status_add_bool (pairs, "insecure",
+                              self->options.insecure ||
+                                  (plain && atomic_load (&plain->clients.is_allowed)));
     protocol_status_add_bool (pairs, "rules_stale",
                               self->options.measures &&
                                   atomic_load (&self->options.measures->rules_stale));
@@ -125,6 +128,11 @@ static void s_on_status (raft_group_t *self, net_requests_t *requests)
         protocol_status_add_uint (pairs, numbers[i].name, numbers[i].value);
     }
     message->count = 11 + sizeof numbers / sizeof *numbers;
+    if (plain) {
+        protocol_status_add_uint (pairs, "plain_clients", atomic_load (&plain->clients.open));
+        protocol_status_add_uint (pairs, "plain_peers", atomic_load (&plain->peers.open));
+        message->count += 2;
+    }
     if (status.role == RAFT_LEADER) {
         dt_buffer_t clocks = {0};
         s_describe_clocks (self, &status, &clocks);

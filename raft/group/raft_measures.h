@@ -7,6 +7,7 @@
 #include <stdatomic.h>
 
 #include "base/dt_histogram.h"
+#include "transport/security/plain_access.h"
 
 enum { RAFT_MEASURES_PEERS = 32 }; // other nodes that are told apart; those that come later are not
 
@@ -22,7 +23,8 @@ typedef struct {
                                                          // a node's answer to a heartbeat
     // The keeper sets this while no node answers its questions about the access rules.
     atomic_bool rules_stale;
-} raft_measures_t; // all zero: empty
+    const plain_access_t *plain; // Borrowed; NULL unless the node started with allow-plain.
+} raft_measures_t;               // all zero: empty
 
 void raft_measures_deinit (raft_measures_t *self);
 

@@ -118,6 +118,7 @@ raft_node_t *raft_node_new (const raft_node_options_t *options)
     self->options = *options;
     self->options.groups = NULL;
     self->options.fronts = NULL;
+    self->measures.plain = options->plain;
     s_take_lanes (self, options);
     self->pace.bytes_per_second = options->catch_up_rate;
     pthread_mutex_init (&self->lock, NULL);

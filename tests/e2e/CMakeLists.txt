@@ -86,3 +86,11 @@ dt_schedule ("^e2e_(cluster|faults|groups|lock)$" COST 100)
 dt_schedule ("^e2e_(access|audit|backup|bad_input|debian|import_export|key_changes|page|power_cut)$" COST 30)
 dt_schedule ("^e2e_(quota|quota_mounts|rights|rules_unknown|salvage|security|start_stop)$" COST 30)
 dt_schedule ("^e2e_(applications|lin|replicas)$" COST 100 BUSY) # these must reach a certain load
+
+# Each variant of turning on encryption restarts every node, so only the main one is in the default suite.
+set (encrypt /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_encrypt.py ${CMAKE_BINARY_DIR})
+set (variants test_the_operator_can_go_back_after_node_keys_were_recorded test_a_node_without_replicas_stays_trusted)
+add_test (NAME e2e_encrypt COMMAND ${encrypt} --except ${variants})
+add_test (NAME e2e_encrypt_variants COMMAND ${encrypt} ${variants})
+set_tests_properties (e2e_encrypt PROPERTIES LABELS e2e TIMEOUT 300)
+set_tests_properties (e2e_encrypt_variants PROPERTIES LABELS "e2e;extended" TIMEOUT 300)

@@ -15,6 +15,7 @@ VALUES = {
     "replicate": ("tcp://10.0.0.1:7001", "tcp://10.0.0.1:7002", "tcp://10.0.0.1:7003"),
     "cluster-key": ("/srv/a", "/srv/b", "/srv/c"),
     "insecure": ("no", "yes", "warn"),
+    "allow-plain": ("all", "clients", "none"),
     "admin-socket": ("/srv/a", "/srv/b", "/srv/c"),
     "members": tuple(f"1=tcp://a{i}:1,tcp://a{i}:2 2=tcp://b:1,tcp://b:2" for i in range(3)),
     "observers": tuple(f"4=tcp://c{i}:1,tcp://c{i}:2" for i in range(3)),
@@ -60,6 +61,7 @@ VALUES = {
 # What some settings need beside them.
 BESIDE = {
     **{f"backup-{name}": {"backup-dir": "/srv/a"} for name in ("every", "keep", "encrypt-to")},
+    "allow-plain": {"cluster-key": "/srv/a"},
     "seed": {"replicate": "tcp://a:1"},
     "members": {"cluster-id": "7", "replicate": "tcp://a:1"},
     "observers": {"cluster-id": "7", "replicate": "tcp://a:1", "members": VALUES["members"][0]},

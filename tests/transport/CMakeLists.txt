@@ -37,6 +37,9 @@ dt_test (test_security SOURCES test_security.c LINK dt_security)
 dt_test (test_pending_handshakes SOURCES test_pending_handshakes.c LINK dt_security)
 dt_test (test_port_curve SOURCES test_port_curve.c LINK dt_transport_zmq dt_base_posix Threads::Threads)
 dt_test (test_peer_curve SOURCES test_peer_curve.c LINK dt_transport_zmq dt_base_posix Threads::Threads)
+dt_test (test_zmtp_relay SOURCES test_zmtp_relay.c LINK dt_transport_zmtp dt_base_posix Threads::Threads)
+dt_test (test_peer_plain SOURCES test_peer_plain.c LINK dt_transport_actor dt_transport_zmtp dt_base_posix Threads::Threads)
+dt_fuzz (fuzz_zmtp_opening SOURCES fuzz_zmtp_opening.c LINK dt_transport_zmtp)
 dt_fuzz (fuzz_zap_request SOURCES fuzz_zap_request.c LINK dt_security)
 
 # Links between nodes.

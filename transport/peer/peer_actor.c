@@ -11,6 +11,7 @@
 #include "base/dt_memory.h"
 #include "transport/peer/peer_refusal.h"
 #include "transport/peer/peer_table.h"
+#include "transport/security/zap_rules.h"
 
 #define MS(n) (INT64_C (1000000) * (n))
 
@@ -24,6 +25,7 @@ enum {
     TICKS_PER_SILENCE = 10,
     TICK_MIN_MS = 5,
     TICK_MAX_MS = 100,
+    OFFER_EVERY_MS = 500,
 };
 
 struct peers {
@@ -110,7 +112,10 @@ static bool s_may_say (const peer_part_t *part, bool believed)
 static void s_deliver (peers_t *self, peer_link_t *peer, const peer_part_t *part, dt_blob_t *frame,
                        bool is_answer, uint64_t directory_id, int64_t now_ns)
 {
-    bool believed = peer_table_believes (&self->table, peer, now_ns);
+    // Nodes without a cluster key do not vouch for new members, so all senders count while such
+    // nodes are allowed, as they do in a cluster without encryption.
+    bool believed =
+        peer_port_allows_plain (self->port) || peer_table_believes (&self->table, peer, now_ns);
     if (!is_answer && !s_may_say (part, believed)) {
         peer->refused++;
         // A node that waits to be added offers its access rules as soon as it has a link.
@@ -180,7 +185,9 @@ static void s_on_call (peers_t *self, peer_link_t *peer, const transport_route_t
     transport_route_copy (&call->route, route);
     call->is_early = life == PEER_LIFE_WAITS;
     call->has_link = s_taken (life) && peer->open && peer->identity.proven;
-    call->needs_key = self->port->closed;
+    // Node keys are not recorded while a group's leader has no cluster key, so calls cannot depend on
+    // them yet.
+    call->needs_key = self->port->closed && !peer_port_allows_plain (self->port);
     call->member_directory_id = peer->directory_id;
     // Its node key has only just been recorded here. Groups still hear it by the cluster key, but
     // its call would be denied, so it is asked to change over and to call again.
@@ -296,6 +303,18 @@ static void s_take_apart (peers_t *self, peer_link_t *peer, const transport_rout
     }
 }
 
+// The sender may have a cluster key, and have fallen back to a plain link while this node was down or
+// had no key. A sender without a cluster key ignores the offer.
+static void s_offer_encryption (peers_t *self, peer_link_t *peer, const transport_route_t *route,
+                                int64_t now_ns)
+{
+    if (now_ns >= peer->offer_ns) {
+        peer->offer_ns = now_ns + MS (OFFER_EVERY_MS);
+        s_answer (self, route,
+                  &(peer_message_t){.node_id = peer->node_id, .kind = PEER_LINK_ENCRYPT});
+    }
+}
+
 static void s_on_life (peers_t *self, const transport_message_t *message, peer_frame_t *frame,
                        dt_blob_t *blob, int64_t now_ns)
 {
@@ -305,10 +324,13 @@ static void s_on_life (peers_t *self, const transport_message_t *message, peer_f
     // A former member can connect only with the cluster key, because its node key is not accepted
     // any more. It may then ask what any stranger may ask, above all for the access rules.
     bool is_stranger = message->who == 0 && !peer_table_believes (&self->table, peer, now_ns);
-    if (!peer_link_is_proven (peer, message->who, now_ns) && !is_stranger) {
+    if (!peer_link_is_proven (peer, message->who, header->boot_id, now_ns) && !is_stranger) {
         peer->refused++;
         peer_refuse_key (peer, route, now_ns);
         return;
+    }
+    if (message->who == ZAP_PLAIN_NODE) {
+        s_offer_encryption (self, peer, route, now_ns);
     }
     if (peer->known_by == PEER_KNOWN_BY_OLD) {
         peer_advise_key (peer, route, now_ns);
@@ -369,6 +391,11 @@ static bool s_on_seed (peers_t *self, const transport_route_t *route, const peer
 
 static void s_on_frame (peers_t *self, transport_message_t *message, int64_t now_ns)
 {
+    // The relay has closed such a connection, but its last frames may still have been queued.
+    if (message->who == ZAP_PLAIN_NODE && !peer_port_allows_plain (self->port)) {
+        transport_message_release (message);
+        return;
+    }
     dt_blob_t *blob = transport_message_keep (message); // entries stay in the log's memory
     peer_frame_t frame;
     int rc = peer_frame_read (&frame, dt_blob_data (blob), dt_blob_bytes (blob));
@@ -429,6 +456,8 @@ static bool s_take_answer (peers_t *self, peer_link_t *peer, dt_blob_t *blob, in
             directory_id = peer_directories_read (&part).sender;
         } else if (part.group == 0 && part.kind == PEER_LINK_CALL_REPLY) {
             s_deliver_call (self, s_new_call (peer, &part, blob));
+        } else if (part.group == 0 && part.kind == PEER_LINK_ENCRYPT && self->port->encrypt) {
+            self->port->encrypt (self->port, peer->node_id);
         } else if (part.group == PEER_GROUP_OF_NODE) {
             s_deliver (self, peer, &part, blob, true, directory_id, now_ns);
         }

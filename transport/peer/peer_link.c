@@ -7,6 +7,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "transport/security/zap_rules.h"
 
 #define MS(n) (INT64_C (1000000) * (n))
 
@@ -45,12 +46,18 @@ bool peer_link_connected (const peer_link_t *self, int64_t now_ns)
     return self->heard_ns != 0 && now_ns - self->heard_ns <= self->links->dead_after_ns;
 }
 
-bool peer_link_is_proven (peer_link_t *self, uint64_t who, int64_t now_ns)
+bool peer_link_is_proven (peer_link_t *self, uint64_t who, uint64_t boot_id, int64_t now_ns)
 {
     self->known_by = PEER_KNOWN_BY_NONE;
     self->who = who;
     if (!self->links->port->closed) {
         return true;
+    }
+    // A recorded node key does not rule out a plain connection, because the operator may go back and
+    // restart that node without the cluster key. But that is a new incarnation, which must answer at
+    // the node's address before it is heard.
+    if (who == ZAP_PLAIN_NODE) {
+        return peer_port_allows_plain (self->links->port) && boot_id != self->keyed_boot_id;
     }
     if (who == 0) {
         return !peer_known_any (&self->known) || now_ns < self->keyless_until_ns;
@@ -58,6 +65,9 @@ bool peer_link_is_proven (peer_link_t *self, uint64_t who, int64_t now_ns)
     if ((uint32_t) who == self->node_id) {
         int64_t late_ns = 2 * self->links->dead_after_ns;
         self->known_by = peer_known_hear (&self->known, who, late_ns, now_ns);
+    }
+    if (self->known_by != PEER_KNOWN_BY_NONE) {
+        self->keyed_boot_id = boot_id;
     }
     return self->known_by != PEER_KNOWN_BY_NONE;
 }

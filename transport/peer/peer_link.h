@@ -90,6 +90,9 @@ typedef struct {
 
     peer_listing_t listing; // Its entry in the last PEER_LISTED; all zero if it had none.
     uint8_t listed_key;     // Where `known` holds the listed key; PEER_KNOWN_KEYS if it does not.
+
+    uint64_t keyed_boot_id; // The incarnation that last proved its node key; 0 if none has.
+    int64_t offer_ns;       // Encryption is not offered to it again before this time.
 } peer_link_t;
 
 peer_link_t *peer_link_new (peer_links_t *links, uint32_t node_id);
@@ -119,7 +122,9 @@ void peer_link_hurry (peer_link_t *self, int64_t now_ns);
 
 // Whether a frame comes from the node that it names: `who` is what its connection proved, 0 the
 // cluster's key. A node that is known by a key of its own must have proved that one.
-bool peer_link_is_proven (peer_link_t *self, uint64_t who, int64_t now_ns);
+// ZAP_PLAIN_NODE passes while the port allows plain connections, but not for an incarnation
+// (boot_id) that has proved its node key.
+bool peer_link_is_proven (peer_link_t *self, uint64_t who, uint64_t boot_id, int64_t now_ns);
 
 // Not heard for silent_after, since its link was made if it was never heard.
 bool peer_link_silent (const peer_link_t *self, int64_t now_ns);

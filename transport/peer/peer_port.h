@@ -13,6 +13,7 @@
 
 #include "base/dt_buffer.h"
 #include "transport/peer/peer_message.h"
+#include "transport/security/plain_access.h"
 #include "transport/transport_port.h"
 
 enum { PEER_PINS_MAX = 4 * 64 }; // as many as there are links, each with several keys
@@ -27,6 +28,10 @@ typedef struct peer_port peer_port_t;
 
 struct peer_port {
     bool closed; // only nodes of this cluster get through. Then it is worth asking who still is one
+
+    // Borrowed. Says whether a closed port still talks to nodes without a cluster key; NULL if it
+    // never does. Their frames have ZAP_PLAIN_NODE in .who.
+    const plain_endpoint_t *plain;
 
     // Take the next frame of whatever node; transport_message_t.route is where a refusal can be
     // sent (send_refusal), .who whose key it came with (security/zap_rules.h). DT_ERR_AGAIN, DT_ERR_MALFORMED (one was dropped; call again),
@@ -74,6 +79,9 @@ struct peer_port {
     // connect with that from now on. NULL: as above.
     void (*prove) (peer_port_t *self, uint32_t node_id);
 
+    // A node has answered on a plain link that it can encrypt. NULL: no link is ever plain by choice.
+    void (*encrypt) (peer_port_t *self, uint32_t node_id);
+
     // This node's own pairs are these from now on, the newest first. NULL: it never has any.
     void (*take_own) (peer_port_t *self, const curve_keyring_t *own);
 
@@ -91,5 +99,10 @@ struct peer_port {
     const transport_counters_t *(*counters) (peer_port_t *self);
     void (*close) (peer_port_t **self_p);
 };
+
+static inline bool peer_port_allows_plain (const peer_port_t *self)
+{
+    return self->plain && atomic_load (&self->plain->is_allowed);
+}
 
 #endif // PEER_PORT_H

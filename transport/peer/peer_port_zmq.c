@@ -36,6 +36,10 @@ enum {
 // How long working links outlive the old cluster key when a rotation skipped its switch step.
 #define RETIRED_KEY_NS (INT64_C (600000000000))
 
+// A node that offers encryption may have another cluster key. Each attempt interrupts the plain link
+// for a few seconds, so a failed one is not repeated for this long.
+#define ENCRYPT_AGAIN_NS (INT64_C (30000000000))
+
 typedef struct {
     uint32_t node_id;
     uint32_t serial; // tells accounts of this link from those of its predecessors
@@ -49,6 +53,8 @@ typedef struct {
     int64_t refused_ns;        // it takes nothing since then; 0: it does
     bool took;                 // something, by these channels
     bool is_outsider;          // presents only the cluster key; see connect_outsider
+    bool is_plain;             // It is not encrypted although this node has keys; `way` is unused.
+    int64_t encrypt_ns;        // Offers to encrypt are ignored before this time.
 } s_link_t;
 
 typedef struct {
@@ -88,6 +94,12 @@ static s_link_t *s_find (s_port_t *self, uint32_t node_id)
         }
     }
     return NULL;
+}
+
+// A plain link carries nothing from the moment that plain connections are no longer allowed.
+static bool s_is_forbidden (const s_port_t *self, const s_link_t *link)
+{
+    return link->is_plain && !peer_port_allows_plain (&self->base);
 }
 
 // --- links ---------------------------------------------------------------------------------------
@@ -134,7 +146,8 @@ static int s_configure_dealer (const s_port_t *self, s_link_t *link, void *socke
     };
     int zmq_errno = zmq_edge_choose_threads (socket, self->options.io_threads);
     size_t ways = s_ways (self, link);
-    if (zmq_errno == 0 && ways > 0) {
+    link->shown = link->theirs = (curve_key_t){{0}};
+    if (zmq_errno == 0 && ways > 0 && !link->is_plain) {
         size_t way = peer_keys_ways (&self->keys) - ways + link->way % ways;
         const curve_pair_t *pair = peer_keys_way (&self->keys, way, &link->theirs);
         link->shown = pair->public_key;
@@ -201,8 +214,24 @@ static int s_open_channels (s_port_t *self, s_link_t *link)
 static bool s_has_old_keys (const s_port_t *self, const s_link_t *link)
 {
     return peer_keys_ways (&self->keys) > 0 && link->channels[PEER_CONTROL].socket &&
+           !link->is_plain &&
            !(peer_keys_has (&self->keys, &link->shown) &&
              curve_keyring_has (&self->keys.cluster, &link->theirs));
+}
+
+// Choose how a link connects next. A plain connection is the last resort, after every pair of keys.
+static void s_choose_way (const s_port_t *self, s_link_t *link)
+{
+    bool has_failed = link->refused_ns != 0 && link->renew_ns == 0;
+    bool allows_plain = peer_port_allows_plain (&self->base);
+    if (link->is_plain) {
+        link->is_plain = allows_plain && !has_failed && link->renew_ns == 0;
+        link->way = 0;
+    } else if (has_failed && !s_has_old_keys (self, link)) {
+        // The node may want another key. After a change of keys, the first way is still untried.
+        link->way++;
+        link->is_plain = allows_plain && link->way % s_ways (self, link) == 0;
+    }
 }
 
 static int s_make_link (s_port_t *self, uint32_t node_id, const char *endpoint, bool is_outsider)
@@ -216,8 +245,7 @@ static int s_make_link (s_port_t *self, uint32_t node_id, const char *endpoint, 
         link = NULL;
     }
     if (link) {
-        // The node may want another key. After a change of keys, the first way is still untried.
-        link->way += link->refused_ns != 0 && link->renew_ns == 0 && !s_has_old_keys (self, link);
+        s_choose_way (self, link);
         link->tries += link->refused_ns != 0 && link->tries < KEY_TRIES;
         if (link->renew_ns != 0 && self->keys.cluster.count == 1 &&
             link->tries < KEY_TRIES_RENEWING) {
@@ -267,8 +295,10 @@ static void s_complain (const s_port_t *self, s_link_t *link)
 // The node that a link leads to took nothing since it was tried in one way: it may want another key.
 static bool s_tries_next_way (const s_port_t *self, const s_link_t *link, int64_t now_ns)
 {
-    return s_ways (self, link) > 1 && link->refused_ns != 0 &&
-           now_ns - link->refused_ns >= KEY_TRIED_NS << link->tries;
+    bool allows_plain = peer_port_allows_plain (&self->base);
+    int tries = allows_plain && link->tries > KEY_TRIES_RENEWING ? KEY_TRIES_RENEWING : link->tries;
+    return s_ways (self, link) + allows_plain > 1 && link->refused_ns != 0 &&
+           now_ns - link->refused_ns >= KEY_TRIED_NS << tries;
 }
 
 // Whether a link to a node that still presents the retired key may stay for now.
@@ -290,7 +320,7 @@ static bool s_follow (peer_port_t *base, uint32_t node_id, bool works)
     }
     bool renew = link->renew_ns != 0 && now_ns >= link->renew_ns;
     bool is_outdated = s_has_old_keys (self, link) && !s_may_stay (self, link, now_ns);
-    bool rekey = renew || is_outdated || s_tries_next_way (self, link, now_ns);
+    bool rekey = renew || is_outdated || s_is_forbidden (self, link) || s_tries_next_way (self, link, now_ns);
     if (works) {
         resolver_name_works (link->name);
         return rekey;
@@ -321,7 +351,7 @@ static void s_account_key (const s_link_t *link, peer_channel_t channel, transpo
 static int s_send_body (s_port_t *self, s_link_t *link, peer_channel_t channel, dt_buffer_t *frame)
 {
     void *socket = link->channels[channel].socket;
-    if (!socket) {
+    if (!socket || s_is_forbidden (self, link)) {
         return DT_ERR_AGAIN;
     }
     if (frame->bytes < ZMQ_EDGE_COUNTED_BYTES_MIN) {
@@ -354,6 +384,7 @@ static int s_send (peer_port_t *base, uint32_t node_id, peer_channel_t channel, 
         link->refused_ns = 0;
         link->tries = 0;
         link->took = true;
+        link->encrypt_ns = link->is_plain ? link->encrypt_ns : 0;
     } else if (rc == DT_ERR_AGAIN) {
         self->counters.busy++;
         link->refused_ns = link->refused_ns ? link->refused_ns : self->env->now_ns (self->env);
@@ -375,6 +406,9 @@ static int s_receive_refusal (peer_port_t *base, uint32_t *node_id, transport_me
 {
     s_port_t *self = s_self (base);
     for (int i = 0; i < self->links_count; i++) {
+        if (s_is_forbidden (self, &self->links[i])) {
+            continue;
+        }
         for (int channel = 0; channel < PEER_CHANNELS; channel++) {
             int rc = zmq_edge_receive_plain (&self->links[i].channels[channel], message,
                                              &self->counters);
@@ -430,7 +464,8 @@ static void s_pin (peer_port_t *base, const peer_pin_t *pins, size_t count)
         if (link->is_outsider && s_is_pinned (self, link->node_id)) { // it shares a group now
             link->is_outsider = false;
             link->way = 0;
-            link->renew_ns = self->keys.proves ? self->env->now_ns (self->env) + PROVE_AFTER_NS : 0;
+            bool renews = self->keys.proves && !link->is_plain;
+            link->renew_ns = renews ? self->env->now_ns (self->env) + PROVE_AFTER_NS : 0;
         }
     }
 }
@@ -451,7 +486,8 @@ static void s_prove (peer_port_t *base, uint32_t node_id)
     self->keys.proves = self->keys.own.count > 0;
     for (int i = 0; i < self->links_count && self->keys.proves; i++) {
         s_link_t *link = &self->links[i];
-        if (link->is_outsider && link->node_id != node_id) {
+        // A node without a cluster key has no use for the node key, so its link is not disturbed.
+        if ((link->is_outsider || link->is_plain) && link->node_id != node_id) {
             continue;
         }
         link->is_outsider = false;
@@ -463,6 +499,17 @@ static void s_prove (peer_port_t *base, uint32_t node_id)
             link->renew_ns = now_ns; // it knows the other one only
             link->way = self->keys.cluster.count;
         }
+    }
+}
+
+static void s_encrypt (peer_port_t *base, uint32_t node_id)
+{
+    s_port_t *self = s_self (base);
+    s_link_t *link = s_find (self, node_id);
+    int64_t now_ns = self->env->now_ns (self->env);
+    if (link && link->is_plain && now_ns >= link->encrypt_ns) {
+        link->renew_ns = now_ns;
+        link->encrypt_ns = now_ns + ENCRYPT_AGAIN_NS;
     }
 }
 
@@ -484,7 +531,7 @@ static void s_renew (peer_port_t *base, bool all_know)
     int64_t renew_ns = self->env->now_ns (self->env) + PROVE_AFTER_NS;
     for (int i = 0; i < self->links_count && self->keys.proves; i++) {
         s_link_t *link = &self->links[i];
-        if (link->is_outsider) {
+        if (link->is_outsider || link->is_plain) {
             continue;
         }
         link->way = 0;
@@ -605,6 +652,19 @@ static int s_configure_router (const s_port_t *self)
                                            self->options.frame_bytes_max);
 }
 
+// Each listener keeps the options that the socket had when it was bound, so one ROUTER serves both
+// mechanisms. The judge marks the plain connections, and a sender cannot override that mark.
+static int s_listen_plain (s_port_t *self)
+{
+    dt_assert (self->keys.cluster.count > 0);
+    dt_assert (self->options.judge);
+    void *socket = self->router.socket;
+    char bound[ZMQ_EDGE_ENDPOINT_BYTES_MAX];
+    zap_server_admit_plain_nodes (self->options.judge);
+    return zmq_edge_bind (socket, self->env, self->options.plain_endpoint,
+                          curve_zmq_listen (socket, NULL), bound);
+}
+
 static int s_open (s_port_t *self)
 {
     self->router.socket = zmq_socket (self->context, ZMQ_ROUTER);
@@ -619,12 +679,16 @@ static int s_open (s_port_t *self)
         self->base.closed = true;
         zmq_errno = s_guard_router (self);
     }
+    if (zmq_errno == 0) {
+        zmq_errno = zmq_edge_choose_callers (self->router.socket, self->options.plain != NULL);
+    }
     if (self->options.judge) {
         zap_server_watch (self->options.judge, self->router.socket, self->base.closed,
                           self->options.frame_bytes_max);
     }
-    return zmq_edge_bind (self->router.socket, self->env, self->options.endpoint, zmq_errno,
-                          self->endpoint);
+    int rc = zmq_edge_bind (self->router.socket, self->env, self->options.endpoint, zmq_errno,
+                            self->endpoint);
+    return rc == 0 && self->options.plain ? s_listen_plain (self) : rc;
 }
 
 static void s_fill_in (peer_port_zmq_options_t *options)
@@ -645,6 +709,7 @@ int peer_port_zmq_new (peer_port_t **self_p, void *zmq_context, const dt_env_t *
     dt_assert (options->endpoint);
     s_port_t *self = dt_zalloc (1, sizeof *self);
     self->base = (peer_port_t){
+        .plain = options->plain,
         .receive = s_receive,
         .connect = s_connect,
         .connect_outsider = s_connect_outsider,
@@ -656,6 +721,7 @@ int peer_port_zmq_new (peer_port_t **self_p, void *zmq_context, const dt_env_t *
         .take_keys = s_take_keys,
         .pin = s_pin,
         .prove = s_prove,
+        .encrypt = s_encrypt,
         .take_own = s_take_own,
         .renew = s_renew,
         .renewed = s_renewed,

@@ -18,6 +18,8 @@
 // zap_server lets in as a node. While the cluster's key is changed other nodes may still show
 // another one of the pairs: a link that does not come about is tried with each in turn.
 //
+// While `plain` allows it, such a link is also tried without encryption, after all the pairs.
+//
 // Hosts are looked up by resolver.h: a name server that does not answer delays no link whose
 // address was found before.
 
@@ -40,6 +42,10 @@ typedef struct {
     const curve_keyring_t *own;  // of this node, the newest first, copied; NULL: it has none
     zap_server_t *judge;         // told of connections that end early; NULL: nobody is
     uint64_t io_threads;         // of the context that serve it, a bit for each; all
+
+    // For a port behind a zmtp_relay, which needs keys and a judge; otherwise both are NULL.
+    const char *plain_endpoint;    // The inner endpoint for plain connections.
+    const plain_endpoint_t *plain; // Borrowed; see peer_port_t.
 } peer_port_zmq_options_t;
 
 // Bind a port. zmq_context and env outlive it; the context has room for the sockets. Failures are

@@ -35,7 +35,8 @@ enum {
     X (CALL, 7, "call")                                                                            \
     X (CALL_REPLY, 8, "call-reply")                                                                \
     X (SEED, 9, "seed")                                                                            \
-    X (SEED_ANSWER, 10, "seed-answer")
+    X (SEED_ANSWER, 10, "seed-answer") \
+    X (ENCRYPT, 11, "encrypt")
 
 typedef enum {
 #define PEER_LINK_ENUM(NAME, number, name) PEER_LINK_##NAME = number,

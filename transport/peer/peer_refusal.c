@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "base/dt_error.h"
+#include "transport/security/zap_rules.h"
 
 #define MS(n) (INT64_C (1000000) * (n))
 
@@ -174,8 +175,11 @@ void peer_refuse_key (peer_link_t *peer, const transport_route_t *route, int64_t
         s_permits (&peer->refuse_log_ns, LOG_EVERY_NS, now_ns)) {
         dt_log_error (peer->links->env, "peers",
                       "refused a peer that claims to be node %" PRIu32
-                      ": it has the cluster key, but not that node's own key",
-                      peer->node_id);
+                      ": %s",
+                      peer->node_id,
+                      peer->who == ZAP_PLAIN_NODE
+                          ? "its connection is not encrypted, but that node uses its own key"
+                          : "it has the cluster key, but not that node's own key");
     }
 }
 

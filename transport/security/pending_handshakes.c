@@ -5,8 +5,6 @@
 #include "base/dt_memory.h"
 
 enum {
-    // The greeting has 64 bytes and WELCOME 170. ERROR brings that to 246, and READY to 301.
-    ENCRYPTED_WRITTEN_MAX = 270,
     // The greeting has 64 bytes and a ROUTER's READY 43. Anything more is a reply.
     PLAIN_WRITTEN_MAX = 110,
 };
@@ -66,7 +64,8 @@ static size_t s_enforce_encrypted (pending_handshakes_t *self, const pending_han
     size_t closed = 0;
     for (size_t i = self->count; i-- > 0;) {
         pending_handshake_t *item = &self->items[i];
-        bool is_pending = ops->measure (item) && item->written <= ENCRYPTED_WRITTEN_MAX;
+        bool is_pending =
+            ops->measure (item) && item->written <= PENDING_HANDSHAKE_ENCRYPTED_WRITTEN_MAX;
         bool is_over = is_pending && item->received > PENDING_HANDSHAKE_BYTES_MAX;
         if (is_over) {
             ops->close (item);

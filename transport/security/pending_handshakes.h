@@ -22,6 +22,8 @@
 enum {
     PENDING_HANDSHAKE_BYTES_MAX = 16 * 1024, // a usual handshake has less than 600 bytes
     PENDING_HANDSHAKES_PLAIN_BYTES_MAX = 32 * 1024 * 1024,
+    // The greeting has 64 bytes and WELCOME 170. ERROR brings that to 246, and READY to 301.
+    PENDING_HANDSHAKE_ENCRYPTED_WRITTEN_MAX = 270,
 };
 
 typedef struct {

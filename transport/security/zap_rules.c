@@ -48,6 +48,10 @@ key_verdict_t zap_rules_judge (const zap_rules_t *self, const zap_request_t *req
     if (domain == ZAP_LOCAL) {
         return s_judge_user (self, request, number);
     }
+    if (domain == ZAP_NODES && !request->curve && self->plain_nodes) {
+        *number = ZAP_PLAIN_NODE;
+        return KEY_LET_IN;
+    }
     return domain < ZAP_DOMAINS && request->curve
                ? key_table_judge (&self->tables[domain], &request->key, number)
                : KEY_REFUSED;

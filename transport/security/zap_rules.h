@@ -4,6 +4,7 @@
 // |---------|----------------------------------|------------------------------------------------|
 // | clients | for clients, encrypted           | as the table of clients' keys says             |
 // | nodes   | for nodes, encrypted             | as the table of nodes' keys says               |
+// | nodes   | for nodes, plain (allow-plain)   | anybody as ZAP_PLAIN_NODE, if `plain_nodes`    |
 // | local   | the admin socket (a unix socket) | root and the node's own user are the           |
 // |         |                                  | administrator, others nobody: the kernel says  |
 //
@@ -24,9 +25,14 @@ typedef enum {
 
 enum { ZAP_ADMINISTRATOR = 1 }; // the number of the local administrator; 0: nobody in particular
 
+// The number of a plain connection at the endpoint for nodes. It is not the number of any node key,
+// because those have a node id in their lower half.
+#define ZAP_PLAIN_NODE (UINT64_C (1) << 32)
+
 typedef struct {
     key_table_t tables[ZAP_DOMAINS]; // owned; that of ZAP_LOCAL is not used
     uint32_t uid;                    // the node's own user
+    bool plain_nodes;                // The node has a plain listener for other nodes.
 } zap_rules_t;
 
 void zap_rules_deinit (zap_rules_t *self);

@@ -350,6 +350,13 @@ void zap_server_set (zap_server_t *self, zap_domain_t domain, key_table_t *table
     key_table_deinit (&before);
 }
 
+void zap_server_admit_plain_nodes (zap_server_t *self)
+{
+    pthread_mutex_lock (&self->lock);
+    self->rules.plain_nodes = true;
+    pthread_mutex_unlock (&self->lock);
+}
+
 void zap_server_watch (zap_server_t *self, void *socket, bool encrypted, size_t frame_bytes_max)
 {
     char endpoint[64];

@@ -33,6 +33,9 @@ int zap_server_start (zap_server_t **self_p, void *context, const dt_env_t *env)
 // with the number he has. Any thread.
 void zap_server_set (zap_server_t *self, zap_domain_t domain, key_table_t *table);
 
+// Admit the connections of a plain listener for nodes, as ZAP_PLAIN_NODE. Any thread.
+void zap_server_admit_plain_nodes (zap_server_t *self);
+
 // Tell in the log if connections to a socket, encrypted or plain, end before they begin: there is
 // nobody to judge then, and whoever tried learns nothing. From the thread that the socket belongs to, and so is
 // unwatch, before the socket is closed and the server stops: libzmq's threads wait until they are
