@@ -228,7 +228,7 @@ static void s_pass_on (cluster_actor_t *self, const raft_call_sender_t *sender,
     uint32_t reconciler = cluster_actor_poller (self, CLUSTER_LONELY_NS);
     cluster_report_t report = {0};
     if (reconciler != 0 && introduction.bytes <= INTRODUCTION_BYTES_MAX &&
-        cluster_report_read (&report, introduction.data, introduction.bytes) == 0 &&
+        cluster_report_read_introduction (&report, introduction.data, introduction.bytes) == 0 &&
         report.node.id == sender->node_id && report.node.directory_id == sender->directory_id) {
         dt_buffer_t body = {0};
         raft_call_reply_t reply = {0};

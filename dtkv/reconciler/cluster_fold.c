@@ -9,6 +9,7 @@
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
 #include "dtkv/cluster/cluster_wire_parts.h"
+#include "dtkv/reconciler/cluster_trust.h"
 
 // One node's word on a group.
 typedef struct {
@@ -77,6 +78,15 @@ static bool s_is_mounted (const cluster_catalog_t *catalog, uint32_t group)
     return false;
 }
 
+// A node is still polled for a moment after the catalog has stopped trusting it. If its word on the
+// members of a group counted then, a removed node could make itself a member again.
+static bool s_is_stranger (const cluster_catalog_t *catalog, const cluster_source_t *source)
+{
+    const cluster_node_t *node = cluster_catalog_node (catalog, source->node_id);
+    return source->is_stranger ||
+           (node && node->id != catalog->reconciler && !cluster_trust_has (catalog, node));
+}
+
 // Whether a replica's configuration may be entered. `stored` is the group's record, or NULL.
 static bool s_counts (const cluster_fold_t *fold, const cluster_catalog_t *catalog,
                       const cluster_group_t *stored, s_word_t word)
@@ -87,7 +97,7 @@ static bool s_counts (const cluster_fold_t *fold, const cluster_catalog_t *catal
         replica->is_hidden != (replica->group == catalog->group.id)) {
         return false;
     }
-    if (word.source->is_stranger) {
+    if (s_is_stranger (catalog, word.source)) {
         // Without a leader, it may be the last replica of a group that was removed long ago.
         const cluster_node_t *node = cluster_catalog_node (catalog, node_id);
         return !stored && replica->leader != 0 && node && node->state == CLUSTER_NODE_NEW &&
@@ -262,11 +272,13 @@ static bool s_fold_members (const cluster_fold_t *fold, cluster_catalog_t *catal
 }
 
 // The configuration that the group's record was made from, as a trusted node has reported it.
-static const cluster_config_t *s_config_of (const cluster_group_t *group, s_words_t said)
+static const cluster_config_t *s_config_of (const cluster_catalog_t *catalog,
+                                            const cluster_group_t *group, s_words_t said)
 {
     for (size_t i = 0; i < said.count; i++) {
         const cluster_config_t *config = said.words[i].replica->config;
-        if (config && config->index == group->config_index && !said.words[i].source->is_stranger) {
+        if (config && config->index == group->config_index &&
+            !s_is_stranger (catalog, said.words[i].source)) {
             return config;
         }
     }
@@ -322,10 +334,10 @@ bool cluster_fold (const cluster_fold_t *self, cluster_catalog_t *catalog)
         cluster_group_t *group = cluster_catalog_group (catalog, merge.group);
         if (merge.group == catalog->group.id) {
             (void) s_observe (&catalog->group, merge.said);
-            found.own = s_config_of (&catalog->group, merge.said);
+            found.own = s_config_of (catalog, &catalog->group, merge.said);
         } else if (group) {
             found.mounters[group - catalog->groups] = s_observe (group, merge.said);
-            found.configs[group - catalog->groups] = s_config_of (group, merge.said);
+            found.configs[group - catalog->groups] = s_config_of (catalog, group, merge.said);
         }
     }
     s_fold_mounts (catalog, found.mounters);

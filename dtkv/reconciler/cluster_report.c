@@ -261,7 +261,7 @@ static void s_read_replica (cluster_report_t *report, msgpack_cursor_t *cursor)
     cluster_wire_leave (cursor, unknown);
 }
 
-int cluster_report_read (cluster_report_t *self, const void *data, size_t bytes)
+static int s_read (cluster_report_t *self, const void *data, size_t bytes, bool is_introduction)
 {
     msgpack_cursor_t cursor;
     msgpack_cursor_init (&cursor, data, bytes);
@@ -270,7 +270,13 @@ int cluster_report_read (cluster_report_t *self, const void *data, size_t bytes)
     uint64_t since = msgpack_cursor_uint (&cursor);
     news.sequence = msgpack_cursor_uint (&cursor);
     cluster_wire_read_node (&news.node, &cursor);
-    for (uint32_t left = msgpack_cursor_array (&cursor); left > 0 && cursor.rc == 0; left--) {
+    uint32_t count = msgpack_cursor_array (&cursor);
+    // With the boot id of a trusted node, a stranger's replicas would become the base for that
+    // node's next changes, and would then count as its own.
+    if (is_introduction && (count > INTRODUCED_REPLICAS_MAX || news.boot_id != 0)) {
+        return DT_ERR_MALFORMED;
+    }
+    for (uint32_t left = count; left > 0 && cursor.rc == 0; left--) {
         s_read_replica (&news, &cursor);
     }
     cluster_wire_leave (&cursor, unknown);
@@ -293,4 +299,14 @@ int cluster_report_read (cluster_report_t *self, const void *data, size_t bytes)
     }
     free (news.replicas);
     return 0;
+}
+
+int cluster_report_read (cluster_report_t *self, const void *data, size_t bytes)
+{
+    return s_read (self, data, bytes, false);
+}
+
+int cluster_report_read_introduction (cluster_report_t *self, const void *data, size_t bytes)
+{
+    return s_read (self, data, bytes, true);
 }

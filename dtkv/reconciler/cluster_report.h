@@ -102,4 +102,8 @@ void cluster_report_write_introduction (const cluster_report_t *self, dt_buffer_
 // has. The mirror is then unchanged.
 int cluster_report_read (cluster_report_t *self, const void *data, size_t bytes);
 
+// Read an introduction into an empty report, which stays empty on failure. Any node can send one, so
+// it is DT_ERR_MALFORMED if it is larger than an introduction can be, or if changes could follow it.
+int cluster_report_read_introduction (cluster_report_t *self, const void *data, size_t bytes);
+
 #endif // CLUSTER_REPORT_H

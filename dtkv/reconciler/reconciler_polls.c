@@ -14,6 +14,7 @@
 enum {
     FAILURES_DOWN = 2, // The first call over a new link may be lost, so one failure says nothing.
     LONG_CALL_EVERY = 4,
+    LAST_POLLS_MAX = 3, // Of a node that is no longer trusted.
 };
 
 static reconciler_node_t *s_at (const reconciler_t *self, size_t place)
@@ -218,9 +219,15 @@ static void s_run_poller (void *argument)
     reconciler_node_t *node = argument;
     reconciler_t *self = node->reconciler;
     cluster_source_t *source = &node->source;
-    // A node that loses the catalog's trust is still sent the version that says so.
-    while (!self->is_over &&
-           (s_is_trusted (self, source->node_id) || (node->failures == 0 && s_is_behind (node)))) {
+    uint32_t last_polls = 0;
+    while (!self->is_over) {
+        // A node that loses the catalog's trust is still sent the version that says so. It must not
+        // go on receiving the catalog by claiming that it still lags.
+        last_polls = s_is_trusted (self, source->node_id) ? 0 : last_polls + 1;
+        if (last_polls > LAST_POLLS_MAX ||
+            (last_polls > 0 && (node->failures > 0 || !s_is_behind (node)))) {
+            break;
+        }
         const bool was_behind = s_is_behind (node);
         const cluster_stamp_t before = node->stamp;
         int rc = s_poll (node);
@@ -313,8 +320,8 @@ static bool s_is_repeated (const cluster_report_t *before, const cluster_report_
 void reconciler_meet (reconciler_t *self, const cluster_introduce_t *introduce)
 {
     cluster_report_t report = {0};
-    if (cluster_report_read (&report, introduce->introduction.data,
-                             introduce->introduction.bytes) != 0) {
+    if (cluster_report_read_introduction (&report, introduce->introduction.data,
+                                          introduce->introduction.bytes) != 0) {
         return;
     }
     reconciler_node_t *node = reconciler_node (self, report.node.id);

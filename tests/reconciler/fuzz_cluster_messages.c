@@ -55,6 +55,8 @@ int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes)
     cluster_catalog_deinit (&catalog);
 
     cluster_source_t source = {.is_up = true};
+    (void) cluster_report_read_introduction (&source.report, data, bytes);
+    cluster_report_deinit (&source.report);
     if (cluster_report_read (&source.report, data, bytes) == 0) {
         s_check_report (&source);
     }

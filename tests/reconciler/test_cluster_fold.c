@@ -371,6 +371,68 @@ START_TEST (a_node_that_was_drained_before_anyone_met_it_can_introduce_itself)
 }
 END_TEST
 
+START_TEST (a_removed_node_cannot_report_itself_back_in)
+{
+    s_host (1, 7, 3, "12");
+    s_host (2, 7, 3, "12");
+    s_fold ();
+    s_host (1, 7, 4, "1");
+    s_node (2)->state = CLUSTER_NODE_REMOVED;
+    s_fold ();
+    s_host (2, 7, 5, "21");
+    s_host (2, 8, 1, "2");
+    s_fold ();
+    ck_assert_uint_eq (s_node (2)->state, CLUSTER_NODE_REMOVED);
+    ck_assert_str_eq (s_digits (&s_group (7)->voters), "1");
+    ck_assert_ptr_null (s_group (8));
+}
+END_TEST
+
+START_TEST (a_node_that_has_lost_its_last_replica_cannot_describe_the_members)
+{
+    s_host (1, 7, 3, "12");
+    s_host (2, 7, 3, "12");
+    s_fold ();
+    s_host (2, 7, 4, "2");
+    s_fold ();
+    ck_assert_uint_eq (s_node (1)->state, CLUSTER_NODE_NEW);
+    s_host (1, 7, 4, "2")->config->members[0].directory_id = 1;
+    s_fold ();
+    ck_assert_uint_eq (s_node (2)->directory_id, DIRECTORY + 2);
+}
+END_TEST
+
+static int s_read_as_introduction (const cluster_report_t *report, bool is_whole)
+{
+    dt_buffer_t written = {0};
+    cluster_report_t read = {0};
+    if (is_whole) {
+        cluster_report_write (report, 0, &written);
+    } else {
+        cluster_report_write_introduction (report, &written);
+    }
+    int rc = cluster_report_read_introduction (&read, written.data, written.bytes);
+    cluster_report_deinit (&read);
+    dt_buffer_deinit (&written);
+    return rc;
+}
+
+START_TEST (an_introduction_is_short_and_has_no_boot_id)
+{
+    cluster_report_t *report = &s_source (1)->report;
+    s_host (1, 1, 3, "1");
+    report->boot_id = 9;
+    ck_assert_int_eq (s_read_as_introduction (report, false), 0);
+    ck_assert_int_eq (s_read_as_introduction (report, true), DT_ERR_MALFORMED);
+    report->boot_id = 0;
+    for (uint32_t group = 2; group <= 65; group++) {
+        s_host (1, group, 3, "1");
+    }
+    ck_assert_int_eq (s_read_as_introduction (report, false), 0);
+    ck_assert_int_eq (s_read_as_introduction (report, true), DT_ERR_MALFORMED);
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("cluster_fold");
@@ -392,6 +454,9 @@ int main (void)
     tcase_add_test (tests, strangers_are_limited_in_number);
     tcase_add_test (tests, a_node_with_a_new_directory_is_new_until_it_has_left_the_catalogs_group);
     tcase_add_test (tests, a_mirror_takes_only_the_changes_that_follow_what_it_has);
+    tcase_add_test (tests, a_removed_node_cannot_report_itself_back_in);
+    tcase_add_test (tests, a_node_that_has_lost_its_last_replica_cannot_describe_the_members);
+    tcase_add_test (tests, an_introduction_is_short_and_has_no_boot_id);
     suite_add_tcase (suite, tests);
     return run_suite (suite);
 }
