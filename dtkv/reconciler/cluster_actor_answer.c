@@ -51,6 +51,13 @@ static void s_on_prove (cluster_actor_t *self, const raft_call_asked_t *asked,
              : DT_ERR_NOT_LEADER;
 }
 
+static void s_on_offer (cluster_actor_t *self, const raft_call_asked_t *asked,
+                        raft_call_reply_t *reply)
+{
+    (void) reply;
+    cluster_actor_offer (self, (msgpack_slice_t){asked->body, asked->bytes});
+}
+
 static void s_on_forward (cluster_actor_t *self, const raft_call_asked_t *asked,
                           raft_call_reply_t *reply)
 {
@@ -76,6 +83,7 @@ void cluster_actor_on_message (void *argument, const raft_call_asked_t *asked,
         [CLUSTER_INTRODUCE] = s_on_introduce,
         [CLUSTER_FORWARD] = s_on_forward,
         [CLUSTER_PROVE] = s_on_prove,
+        [CLUSTER_OFFER] = s_on_offer,
     };
     cluster_actor_t *self = argument;
     if (asked->operation >= sizeof handlers / sizeof *handlers || !handlers[asked->operation]) {

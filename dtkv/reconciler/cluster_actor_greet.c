@@ -10,12 +10,14 @@
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
 #include "dtkv/reconciler/reconciler.h"
+#include "storage/node/catalog_file.h"
 #include "transport/protocol/protocol_admin.h"
 #include "transport/protocol/protocol_catalog.h"
 
 #define INTRODUCE_NS CLUSTER_MS (300)
 #define PROVE_NS     CLUSTER_MS (500)
 #define FETCH_NS     CLUSTER_MS (5000)
+#define WARN_NS      CLUSTER_MS (60000)
 
 enum {
     GREETED_MAX = 5, // In one round of a node that looks for the reconciler.
@@ -30,11 +32,15 @@ static void s_know_members (cluster_catalog_t *known, const cluster_config_t *co
         if (node && (node->state == 0 || node->state == CLUSTER_NODE_NEW)) {
             node->state = CLUSTER_NODE_ACTIVE;
             node->directory_id = 0;
+            memset (node->key, 0, sizeof node->key);
             memcpy (node->peer, member->peer, sizeof node->peer);
             memcpy (node->service, member->service, sizeof node->service);
         }
         if (node && node->directory_id == 0) {
             node->directory_id = member->directory_id;
+        }
+        if (node && !cluster_trust_is_key (node->key)) {
+            memcpy (node->key, member->key, sizeof node->key);
         }
     }
 }
@@ -102,12 +108,37 @@ static bool s_greet (cluster_actor_t *self, const cluster_node_t *node, cluster_
         &own, &(cluster_answerer_t){node->directory_id, welcome->directory_id, welcome->stamp});
 }
 
+static void s_warn_if_unproven (cluster_actor_t *self, uint32_t node_id,
+                                const cluster_welcome_t *welcome)
+{
+    const cluster_stamp_t own = cluster_stamp_of (&self->copy);
+    if (welcome->takes_requests && cluster_stamp_supersedes (&welcome->stamp, &own) &&
+        !cluster_actor_poller (self, CLUSTER_SILENT_NS) &&
+        fiber_now_ns () >= self->next_warning_ns) {
+        self->next_warning_ns = fiber_now_ns () + WARN_NS;
+        dt_log_warn (self->env, CLUSTER_LOG_PART,
+                     "node %u has a newer copy of the catalog, but has not proven its node key, so "
+                     "the copy is ignored. If all node keys were changed while this node was down, "
+                     "stop this node, delete its file " CATALOG_FILE_NAME ", and start it again",
+                     node_id);
+    }
+}
+
+// Anyone who has the cluster key can reply at the address of a node that is down. A catalog says
+// whom to trust, so it is taken from a reply only if there is no node key that could be proven.
 void cluster_actor_fetch (cluster_actor_t *self, const cluster_node_t *node)
 {
+    const cluster_greeting_t greeting = {
+        .wants_copy = true,
+        .wants_offer =
+            curve_key_is_set (&self->options.node_key) && cluster_trust_is_key (node->key),
+    };
     raft_call_reply_t reply = {0};
     cluster_welcome_t welcome;
-    if (s_greet (self, node, (cluster_greeting_t){.wants_copy = true}, &welcome, &reply) &&
-        welcome.copy.bytes > 0) {
+    bool has_answered = s_greet (self, node, greeting, &welcome, &reply);
+    if (has_answered && greeting.wants_offer) {
+        s_warn_if_unproven (self, node->id, &welcome);
+    } else if (has_answered && welcome.copy.bytes > 0) {
         cluster_actor_offer (self, welcome.copy);
     }
     dt_buffer_deinit (&reply.body);
@@ -245,6 +276,25 @@ static void s_pass_on (cluster_actor_t *self, const raft_call_sender_t *sender,
     cluster_report_deinit (&report);
 }
 
+// The first call over a new link may be lost, so there are two attempts. If both fail, the node
+// greets again.
+static void s_send_offer (cluster_actor_t *self, const raft_call_asked_t *asked,
+                          const dt_buffer_t *copy)
+{
+    raft_call_t call = {.node_id = asked->sender.node_id,
+                        .operation = CLUSTER_OFFER,
+                        .deadline_ns = fiber_now_ns () + CLUSTER_CALL_NS};
+    raft_call_reply_t reply = {0};
+    self->surveys++;
+    cluster_actor_relink (self);
+    if (cluster_actor_send (self, &call, copy, &reply) == DT_ERR_TIMEOUT) {
+        call.deadline_ns = asked->deadline_ns - CLUSTER_CALL_NS;
+        (void) cluster_actor_send (self, &call, copy, &reply);
+    }
+    self->surveys--;
+    dt_buffer_deinit (&reply.body);
+}
+
 void cluster_actor_on_greet (cluster_actor_t *self, const raft_call_asked_t *asked,
                              raft_call_reply_t *reply)
 {
@@ -271,7 +321,11 @@ void cluster_actor_on_greet (cluster_actor_t *self, const raft_call_asked_t *ask
     if (greeting.wants_copy && asked->sender.is_trusted &&
         cluster_stamp_supersedes (&welcome.stamp, &greeting.stamp)) {
         cluster_wire_write (&self->copy, CLUSTER_WIRE_STORED, &copy);
-        welcome.copy = (msgpack_slice_t){copy.data, copy.bytes};
+        if (greeting.wants_offer) {
+            s_send_offer (self, asked, &copy);
+        } else {
+            welcome.copy = (msgpack_slice_t){copy.data, copy.bytes};
+        }
     }
     cluster_welcome_write (&welcome, &reply->body);
     dt_buffer_deinit (&copy);

@@ -71,6 +71,7 @@ struct cluster_actor {
     atomic_bool holds_links;  // Set by cluster_actor_hold_links.
     cluster_wanted_t wanted[RAFT_CALLS_LINKS_MAX];
     uint32_t surveys;         // While there are any of all nodes, links to all nodes are kept.
+    int64_t next_warning_ns;  // No copy without proof is logged before this time.
     size_t next_greeted;      // The place among the known nodes at which the next greetings begin.
     bool has_met_stranger;    // So the cluster has more than one node.
     int64_t hasty_since_ns;   // Since when a founding has been possible but hasty; 0 if it is not.

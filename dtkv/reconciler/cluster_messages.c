@@ -45,20 +45,22 @@ static int s_finish (msgpack_cursor_t *cursor, uint32_t unknown)
 
 void cluster_greeting_write (const cluster_greeting_t *self, dt_buffer_t *out)
 {
-    msgpack_write_array (out, 3);
+    msgpack_write_array (out, 4);
     s_write_stamp (&self->stamp, out);
     msgpack_write_bool (out, self->wants_copy);
     s_write_bin (self->introduction, out);
+    msgpack_write_bool (out, self->wants_offer);
 }
 
 int cluster_greeting_read (cluster_greeting_t *self, const void *data, size_t bytes)
 {
     msgpack_cursor_t cursor;
     msgpack_cursor_init (&cursor, data, bytes);
-    uint32_t unknown = cluster_wire_enter (&cursor, 3);
+    uint32_t unknown = cluster_wire_enter (&cursor, 4);
     s_read_stamp (&self->stamp, &cursor);
     self->wants_copy = msgpack_cursor_bool (&cursor);
     self->introduction = msgpack_cursor_bytes (&cursor);
+    self->wants_offer = msgpack_cursor_bool (&cursor);
     return s_finish (&cursor, unknown);
 }
 

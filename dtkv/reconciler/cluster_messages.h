@@ -1,12 +1,14 @@
 // cluster_messages - what the cluster actors of different nodes say to each other. Pure.
 //
 //     message      body                                      reply
-//     GREET        [ stamp, wants-copy, introduction ]       welcome
+//     GREET        [ stamp, wants-copy, introduction,        welcome
+//                    wants-offer ]
 //     POLL         [ stamp, term, boot-id, since, is-fresh,  [ stamp, report, token ]
 //                    base, news, wants-proof ]
 //     INTRODUCE    [ is-trusted, introduction ]              none
 //     FORWARD      [ asked-by, operation, body ]             that of the operation
 //     PROVE        [ token ]                                 none
+//     OFFER        the sender's copy (cluster_wire.h)        none
 //
 //     stamp        [ generation, founding-id, created-ms, version ]
 //     welcome      [ directory-id, takes-requests, stamp, reconciler, hosted-generation, copy ]
@@ -32,12 +34,17 @@ typedef enum {
     CLUSTER_PROVE = 5,
 
     CLUSTER_QUOTAS = 6, // Between the leaders of groups: see quota_sync_internal.h.
+
+    // To a node whose greeting has asked for it. For the same reason, a node that knows the node key
+    // of another one takes that node's copy only from a call.
+    CLUSTER_OFFER = 7,
 } cluster_message_t;
 
 typedef struct {
     cluster_stamp_t stamp; // Of the sender's copy.
     bool wants_copy;       // If the receiver's copy supersedes it.
     msgpack_slice_t introduction;
+    bool wants_offer; // The copy must come in an OFFER, before the welcome.
 } cluster_greeting_t;
 
 typedef struct {

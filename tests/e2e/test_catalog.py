@@ -127,6 +127,37 @@ def test_a_node_that_has_lost_its_key_cannot_report_another_one(workspace):
     check_equal((seen.keys, seen.zones[3]), (before.keys, ""), "what the catalog has about node 3")
 
 
+def test_a_copy_is_taken_only_from_a_node_that_proves_its_key(workspace):
+    guarded = Guarded(workspace, 1, spare=5)
+    cluster = guarded.cluster
+    first = cluster.nodes[1]
+    for number in range(2, 7):
+        join(cluster, number)
+    for number in range(2, 7):
+        guarded.admin("node", "add", str(number), "--empty")
+    seen = await_catalog(first, lambda c: len(c.voters) == 5, "five nodes host the catalog")
+    (outsider,) = set(cluster.nodes) - set(seen.voters)
+    sleeper, source = cluster.nodes[outsider], cluster.nodes[seen.voters[-1]]
+    await_catalog(sleeper, lambda c: c.voters == seen.voters, "the sleeper has the copy", LOCAL)
+    sleeper.stop()
+    until(lambda: ask(first, SET, [["moves-max", "9"]])[0] == 0, "a setting", period_s=0.1)
+    await_catalog(source, lambda c: c.moves_max == 9, "the source has the change", LOCAL)
+    for number in seen.voters:
+        cluster.nodes[number].stop()
+
+    # The two share no group, and there is no reconciler, so only a greeting can bring the copy.
+    key = os.path.join(source.data_dir, "node.key")
+    os.rename(key, key + ".kept")
+    source.start(wait=False)
+    sleeper.start(wait=False)
+    sleeper.wait_log("has a newer copy of the catalog, but has not proven its node key")
+    check(catalog(sleeper, LOCAL).moves_max != 9, "the copy is ignored")
+    source.stop()
+    os.replace(key + ".kept", key)
+    source.start(wait=False)
+    await_catalog(sleeper, lambda c: c.moves_max == 9, "the copy is taken", LOCAL)
+
+
 def test_data_is_served_without_the_catalogs_quorum_and_a_rebuild_keeps_the_settings(workspace):
     cluster = lib.Cluster(workspace, 3).start()
     survivor = cluster.nodes[1]
