@@ -147,7 +147,8 @@ cluster_actor_t *cluster_actor_new (const cluster_actor_options_t *options,
     node->cluster = (raft_calls_service_t){.argument = self,
                                            .run = s_run,
                                            .on_message = cluster_actor_on_message,
-                                           .on_client = cluster_actor_on_client};
+                                           .on_client = cluster_actor_on_client,
+                                           .greeting_operation = CLUSTER_GREET};
     return self;
 }
 

@@ -108,6 +108,10 @@ typedef struct {
     // Takes the place of on_client on a node without the actor. It runs in the keeper's fiber and
     // must not suspend. If it is NULL, such a node answers DT_ERR_UNKNOWN_OPERATION.
     raft_call_handler_fn *on_client_alone;
+
+    // A node that has moved cannot prove its incarnation, because the probes go to its old address.
+    // A message with this operation is heard from a trusted node all the same. 0: none is.
+    uint32_t greeting_operation;
 } raft_calls_service_t;
 
 // Send a request or a message, and suspend until its reply has come. Returns 0 if *reply is set,

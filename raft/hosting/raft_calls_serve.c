@@ -196,12 +196,15 @@ void raft_calls_on_call (raft_calls_t *self, peer_call_t *message)
     job.sender = raft_calls_judge (self, message, job.call.directory_id);
     job.pool = job.sender.is_trusted ? RAFT_CALLS_OF_TRUSTED : RAFT_CALLS_OF_STRANGERS;
     job.bytes = job.call.call.bytes;
+    uint32_t greeting = self->options->cluster.greeting_operation;
+    bool is_greeting = greeting != 0 && job.call.is_message && job.call.call.operation == greeting;
+    bool is_early = message->is_early && !(is_greeting && job.sender.is_trusted);
     raft_call_reply_t refusal = {0};
     if (s_is_duplicate (self, &job)) {
         actor_message_free (&job.message);
-    } else if (message->is_early || !s_start (self, &job, &refusal)) {
-        s_reply (self, message, job.call.id,
-                 message->is_early ? RAFT_CALL_EARLY : RAFT_CALL_ANSWERED, &refusal);
+    } else if (is_early || !s_start (self, &job, &refusal)) {
+        s_reply (self, message, job.call.id, is_early ? RAFT_CALL_EARLY : RAFT_CALL_ANSWERED,
+                 &refusal);
         actor_message_free (&job.message);
     }
 }

@@ -244,5 +244,23 @@ def test_the_catalog_follows_a_member_to_its_new_address_and_zone(workspace):
     )
 
 
+def test_an_added_node_without_replicas_announces_its_new_address(workspace):
+    guarded = Guarded(workspace, 3, spare=2)
+    first = guarded.cluster.nodes[1]
+
+    def add_and_move(number, voters):
+        mover = join(guarded.cluster, number)
+        guarded.admin("node", "add", str(number), "--empty")
+        await_catalog(mover, lambda c: c.healthy == c.voters == voters, "the node is added")
+        mover.stop()
+        address = f"tcp://127.0.0.1:{lib.free_ports(1)[0]}"
+        mover.start(wait=False, replicate=address)
+        await_catalog(mover, lambda c: c.peers[number] == address, "the node is polled again")
+        await_catalog(first, lambda c: c.healthy == voters, "all replicas of the catalog work")
+
+    add_and_move(4, [1, 2, 3])
+    add_and_move(5, [1, 2, 3, 4, 5])  # The catalog's group has the old address too.
+
+
 if __name__ == "__main__":
     lib.main(globals())

@@ -178,12 +178,13 @@ static void s_deliver_call (peers_t *self, peer_call_t *call)
 static void s_on_call (peers_t *self, peer_link_t *peer, const transport_route_t *route,
                        const peer_part_t *part, peer_life_t life, dt_blob_t *frame, int64_t now_ns)
 {
-    if (!s_taken (life) && life != PEER_LIFE_WAITS && peer->open) {
+    bool is_unverified = life == PEER_LIFE_WAITS || life == PEER_LIFE_UNPROVEN;
+    if (!s_taken (life) && !is_unverified && peer->open) {
         return;
     }
     peer_call_t *call = s_new_call (peer, part, frame);
     transport_route_copy (&call->route, route);
-    call->is_early = life == PEER_LIFE_WAITS;
+    call->is_early = is_unverified;
     call->has_link = s_taken (life) && peer->open && peer->identity.proven;
     // Node keys are not recorded while a group's leader has no cluster key, so calls cannot depend on
     // them yet.
