@@ -66,7 +66,8 @@ static void s_on_forward (cluster_actor_t *self, const raft_call_asked_t *asked,
     if (reply->code != 0) {
         return;
     }
-    if (self->reconciler) {
+    // A founder that has lost its disk may lead another cluster at the same address moments later.
+    if (self->reconciler && forward.created_ms == self->copy.created_ms) {
         reconciler_answer (self->reconciler, &forward, asked, reply);
     } else {
         reply->code = DT_ERR_NOT_LEADER;
@@ -128,7 +129,8 @@ static uint32_t s_seek (cluster_actor_t *self, int64_t deadline_ns)
     for (int rc = 0; rc != DT_ERR_CANCELLED && fiber_now_ns () < end_ns;) {
         uint32_t reconciler = cluster_actor_poller (self, CLUSTER_SILENT_NS);
         raft_call_reply_t reply = {0};
-        const cluster_forward_t ping = {.operation = PROTOCOL_PING};
+        const cluster_forward_t ping = {.operation = PROTOCOL_PING,
+                                        .created_ms = self->copy.created_ms};
         bool is_alive = reconciler &&
                         s_send_forward (self, reconciler, &ping, end_ns, &reply) == 0 &&
                         reply.code == 0;
@@ -153,7 +155,8 @@ static int s_forward (cluster_actor_t *self, const raft_call_asked_t *asked,
         return DT_ERR_NOT_LEADER;
     }
     cluster_forward_t forward = {.operation = asked->operation,
-                                 .body = {asked->body, asked->bytes}};
+                                 .body = {asked->body, asked->bytes},
+                                 .created_ms = self->copy.created_ms};
     snprintf (forward.asked_by, sizeof forward.asked_by, "%s", asked->asked_by);
     if (s_send_forward (self, reconciler, &forward, deadline_ns, reply) != 0) {
         return DT_ERR_OUTCOME_UNKNOWN;

@@ -156,20 +156,22 @@ int cluster_introduce_read (cluster_introduce_t *self, const void *data, size_t 
 
 void cluster_forward_write (const cluster_forward_t *self, dt_buffer_t *out)
 {
-    msgpack_write_array (out, 3);
+    msgpack_write_array (out, 4);
     msgpack_write_text (out, self->asked_by);
     msgpack_write_uint (out, self->operation);
     s_write_bin (self->body, out);
+    msgpack_write_uint (out, self->created_ms);
 }
 
 int cluster_forward_read (cluster_forward_t *self, const void *data, size_t bytes)
 {
     msgpack_cursor_t cursor;
     msgpack_cursor_init (&cursor, data, bytes);
-    uint32_t unknown = cluster_wire_enter (&cursor, 3);
+    uint32_t unknown = cluster_wire_enter (&cursor, 4);
     protocol_text_read (&cursor, self->asked_by, sizeof self->asked_by);
     self->operation = s_read_u32 (&cursor);
     self->body = msgpack_cursor_bytes (&cursor);
+    self->created_ms = msgpack_cursor_uint (&cursor);
     return s_finish (&cursor, unknown);
 }
 

@@ -6,7 +6,7 @@
 //     POLL         [ stamp, term, boot-id, since, is-fresh,  [ stamp, report, token ]
 //                    base, news, wants-proof ]
 //     INTRODUCE    [ is-trusted, introduction ]              none
-//     FORWARD      [ asked-by, operation, body ]             that of the operation
+//     FORWARD      [ asked-by, operation, body, created-ms ] that of the operation
 //     PROVE        [ token ]                                 none
 //     OFFER        the sender's copy (cluster_wire.h)        none
 //
@@ -82,6 +82,7 @@ typedef struct {
     char asked_by[CLUSTER_NAME_BYTES];
     uint32_t operation;
     msgpack_slice_t body;
+    uint64_t created_ms; // Of the sender's copy. All generations of one catalog have the same.
 } cluster_forward_t;
 
 void cluster_greeting_write (const cluster_greeting_t *self, dt_buffer_t *out);
