@@ -17,7 +17,6 @@ set_tests_properties (e2e_debian PROPERTIES TIMEOUT 600)
 # These speak the protocol themselves, with Debian's pyzmq and msgpack.
 foreach (name applications bad_input dtctl_exit_codes dtctl_life dtctl_requests faults limits lock mounts node_set python_demo replicas rights security strangers temporary watch
               rules_unknown
-              catalog
               seed
               wire
               backup_protocol audit_acts revocation)
@@ -69,6 +68,17 @@ add_test (NAME e2e_plans COMMAND ${plans} --except ${slow_move})
 add_test (NAME e2e_plans_slow_move COMMAND ${plans} ${slow_move})
 set_tests_properties (e2e_plans e2e_plans_slow_move PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
 dt_schedule ("^e2e_plans_slow_move$" LABEL extended)
+
+# The functions that wait for nodes to be missed run only in the extended suite.
+set (catalog /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_catalog.py ${CMAKE_BINARY_DIR})
+set (absences test_a_node_that_has_lost_its_key_cannot_report_another_one
+              test_a_copy_is_taken_only_from_a_node_that_proves_its_key
+              test_a_node_that_was_down_finds_the_catalog_after_its_founder_has_gone
+              test_an_added_node_without_replicas_announces_its_new_address)
+add_test (NAME e2e_catalog COMMAND ${catalog} --except ${absences})
+add_test (NAME e2e_catalog_absences COMMAND ${catalog} ${absences})
+set_tests_properties (e2e_catalog e2e_catalog_absences PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
+dt_schedule ("^e2e_catalog_absences$" LABEL extended)
 
 # One short run of each benchmark script. A script that has no function in test_benchmarks.py fails.
 file (GLOB scripts CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR}/scripts ${PROJECT_SOURCE_DIR}/scripts/bench*)
