@@ -221,8 +221,8 @@ static void s_refuse_without_reconciler (const cluster_actor_t *self, raft_call_
     const char *why =
         self->copy.generation == 0
             ? "this node has no catalog of the cluster yet. The catalog is made once there are two "
-              "nodes and most voters of the first group run this version; a new node gets it after "
-              "it has been added"
+              "nodes, and the leader and most voters of the first group run this version; a new "
+              "node gets it after it has been added"
         : !own || !cluster_trust_has (&self->copy, own)
             ? "this node is not a member of the cluster; ask a node that is"
             : "the cluster's catalog has no quorum, or this node cannot reach its leader; start "

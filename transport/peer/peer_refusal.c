@@ -250,8 +250,9 @@ void peer_refused_us (peer_link_t *peer, const uint8_t *data, size_t bytes, int6
         dt_log_error (links->env, "peers",
                       "node %" PRIu32 " refuses this node: the group knows node %" PRIu32
                       " by another key than that in node.key in this node's data directory. "
-                      "Restore the original node.key file, or replace the node with one that has a "
-                      "new id (dtctl member replace)",
+                      "If this node was removed from the cluster, stop it. If its node.key file "
+                      "was lost, restore the file, or replace the node with one that has a new id "
+                      "(dtctl member replace)",
                       peer->node_id, links->node_id);
         break;
     case PEER_REFUSAL_VERSION:

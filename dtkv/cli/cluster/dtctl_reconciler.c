@@ -158,7 +158,8 @@ int dtctl_reconciler_fail (const dtctl_reconciler_t *self, int code)
     }
     if (code == DT_NO_QUORUM && self->catalog.generation == 0) {
         dtctl_complain ("%s: the cluster has no catalog yet. It gets one when it has two or more "
-                        "nodes, and most voters of the first group run version 0.3.0 or later",
+                        "nodes, and the leader and most voters of the first group run version "
+                        "0.3.0 or later",
                         action);
         return DTCTL_EXIT_UNAVAILABLE;
     }
