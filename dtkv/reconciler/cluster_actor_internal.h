@@ -68,7 +68,7 @@ struct cluster_actor {
     bool is_unproven;         // The reconciler has not accepted the token.
     raft_call_node_t *listed; // Owned: what raft_calls_set_nodes was given last.
     size_t listed_count;
-    atomic_bool holds_links;  // Set by cluster_actor_hold_links.
+    atomic_bool holds_links; // Set by cluster_actor_hold_links.
     cluster_wanted_t wanted[RAFT_CALLS_LINKS_MAX];
     uint32_t surveys;         // While there are any of all nodes, links to all nodes are kept.
     int64_t next_warning_ns;  // No copy without proof is logged before this time.
