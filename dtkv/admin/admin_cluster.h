@@ -45,6 +45,7 @@ typedef struct {
     cluster_catalog_t
         catalog;             // `reconciler` is 0 if none answered; `generation` 0 if there is none.
     int code;                // The result of cluster_get, such as DT_DENIED.
+    uint32_t removed_node;   // The client's node, if it was removed from the cluster; otherwise 0.
     bool is_surveyed;        // The groups and the observed fields come from the nodes directly.
     uint32_t nodes_silent;   // Nodes that may have replicas and did not answer.
     uint32_t groups_unknown; // Groups whose members are not known.

@@ -233,7 +233,7 @@ static void s_find_mounts (admin_probe_t *self, dt_client_t *client)
     }
 }
 
-static int s_open (const admin_probe_t *self, dt_client_t **client_p)
+int admin_probe_open (const admin_probe_t *self, dt_client_t **client_p)
 {
     dt_client_options_t options;
     dt_client_options_init (&options);
@@ -250,8 +250,8 @@ void admin_probe_run (admin_probe_t *self)
 {
     dt_client_t *client = NULL;
     dt_limits_t limits;
-    if (s_open (self, &client) == DT_SUCCESS && dt_client_limits (client, &limits) == DT_SUCCESS &&
-        limits.cluster_id == self->cluster_id) {
+    if (admin_probe_open (self, &client) == DT_SUCCESS &&
+        dt_client_limits (client, &limits) == DT_SUCCESS && limits.cluster_id == self->cluster_id) {
         self->node.id = limits.node_id;
         snprintf (self->node.version, sizeof self->node.version, "%s", limits.server_version);
         self->has_answered = s_list_replicas (self, client);

@@ -34,6 +34,9 @@ typedef struct {
     cluster_catalog_t named; // The nodes that its configurations name, and its mount points.
 } admin_probe_t;
 
+// Open a client of the endpoint with the source's credentials. Returns a code.
+int admin_probe_open (const admin_probe_t *self, dt_client_t **client_p);
+
 // Connect to the endpoint and ask. Probes may run in different threads at the same time.
 void admin_probe_run (admin_probe_t *self);
 

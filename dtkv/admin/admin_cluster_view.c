@@ -83,6 +83,11 @@ static void s_take_groups (s_survey_t *self, const admin_probe_t *probe)
         const cluster_node_t *node = cluster_catalog_node (catalog, replica.node_id);
         replica.is_stranger = node && node->state == CLUSTER_NODE_NEW;
         cluster_catalog_put_group (&self->seen, replica.group.id);
+        const cluster_group_t *group = cluster_catalog_group (catalog, replica.group.id);
+        if ((group && cluster_ids_has (&group->rivals, replica.node_id)) ||
+            cluster_catalog_is_abandoned (catalog, replica.group.id)) {
+            continue;
+        }
         if (replica.group.id != 0 && (replica.node_id != 0 || replica.group.voters.count > 0)) {
             dt_buffer_append (&self->replicas, &replica, sizeof replica);
         }
@@ -229,6 +234,8 @@ static void s_fold_group (cluster_group_t *group, const admin_replica_t *replica
         *group = best->group;
         group->is_tree |= before.is_tree;
         group->load = before.load;
+        group->founders = before.founders;
+        group->rivals = before.rivals;
     }
     admin_state_t states[2 * CLUSTER_MEMBERS_MAX];
     const admin_replica_t *members[2 * CLUSTER_MEMBERS_MAX];
@@ -430,6 +437,29 @@ static bool s_count_gaps (admin_cluster_t *self)
     return any;
 }
 
+// The copy of a removed node is never updated again, so one of the members that it lists is asked.
+static void s_ask_member (admin_cluster_t *self, const admin_cluster_source_t *source)
+{
+    const int64_t deadline_ms = admin_probe_now_ms () + source->timeout_ms;
+    cluster_catalog_t found = {0};
+    for (size_t i = 0; i < self->catalog.nodes_count && found.reconciler == 0 &&
+                       admin_probe_now_ms () < deadline_ms;
+         i++) {
+        const cluster_node_t *node = &self->catalog.nodes[i];
+        admin_probe_t probe = {.source = source};
+        memcpy (probe.endpoint, node->service, sizeof probe.endpoint);
+        admin_cluster_call_t call = {.timeout_ms = source->timeout_ms};
+        if (node->state == CLUSTER_NODE_ACTIVE && admin_probe_open (&probe, &call.client) == 0) {
+            (void) admin_cluster_get (&call, source->flags & ADMIN_CLUSTER_FRESH, &found);
+        }
+        dt_client_close (&call.client);
+    }
+    if (found.reconciler != 0 && found.created_ms == self->catalog.created_ms) {
+        cluster_catalog_copy (&self->catalog, &found);
+    }
+    cluster_catalog_deinit (&found);
+}
+
 int admin_cluster_view (admin_cluster_t *self, const admin_cluster_source_t *given)
 {
     dt_assert (given->client);
@@ -438,11 +468,16 @@ int admin_cluster_view (admin_cluster_t *self, const admin_cluster_source_t *giv
     admin_cluster_deinit (self);
     admin_cluster_call_t call = {.client = source.client, .timeout_ms = source.timeout_ms};
     self->code = admin_cluster_get (&call, source.flags & ADMIN_CLUSTER_FRESH, &self->catalog);
+    dt_limits_t limits = {0};
+    int code = dt_client_limits (source.client, &limits);
+    const cluster_node_t *asked = cluster_catalog_node (&self->catalog, limits.node_id);
+    if (asked && asked->state == CLUSTER_NODE_REMOVED && self->catalog.reconciler == 0) {
+        self->removed_node = asked->id;
+        s_ask_member (self, &source);
+    }
     const bool lists_all = s_lists_all_groups (&self->catalog);
     self->is_surveyed = !lists_all || source.flags & ADMIN_CLUSTER_SURVEY;
     self->knows_mounts = true;
-    dt_limits_t limits;
-    int code = dt_client_limits (source.client, &limits);
     bool has_ended = true;
     if (code == DT_SUCCESS && self->is_surveyed) {
         self->catalog.cluster_id = limits.cluster_id;

@@ -269,6 +269,16 @@ bool cluster_group_has (const cluster_group_t *self, uint32_t node_id)
            cluster_ids_has (&self->next_voters, node_id);
 }
 
+bool cluster_catalog_is_abandoned (const cluster_catalog_t *self, uint32_t group_id)
+{
+    for (uint32_t i = 0; i < self->abandoned.count; i++) {
+        if (self->abandoned.groups[i] == group_id) {
+            return true;
+        }
+    }
+    return false;
+}
+
 bool cluster_plan_has_ended (const cluster_plan_t *self)
 {
     return self->state >= CLUSTER_PLAN_DONE;

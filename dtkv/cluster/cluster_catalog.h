@@ -21,6 +21,7 @@ enum {
     CLUSTER_MOUNTS_MAX = 65536,  // Most mount points in a catalog.
     CLUSTER_PLANS_MAX = 64,      // Most plans in a catalog. The oldest ended plan makes way.
     CLUSTER_STEPS_MAX = 16,      // Most steps of one plan that are in progress together.
+    CLUSTER_ABANDONED_MAX = 256, // Most groups that a cluster can give up.
     CLUSTER_ENDPOINT_BYTES = 96, // These sizes include the terminating NUL.
     CLUSTER_NAME_BYTES = 64,
     CLUSTER_TEXT_BYTES = 256,
@@ -74,6 +75,8 @@ typedef struct {
     cluster_ids_t observers; // Includes those that wait to become voters.
     bool is_tree;            // False if it runs the state machine of an application.
     cluster_ids_t leftovers; // Former members whose replicas a plan has yet to delete.
+    uint64_t founders;       // Identifies the voters that it was created with; 0 if not known.
+    cluster_ids_t rivals;    // Nodes that host a different group with the same id. No members.
 
     // Observed.
     uint32_t leader;           // 0 if it has none.
@@ -172,6 +175,12 @@ typedef struct {
     uint32_t node;     // The node that took it on its schedule; 0 if a client took it.
 } cluster_backup_t;
 
+// The groups that an operator has given up as lost, oldest first. Their ids are not used again.
+typedef struct {
+    uint32_t count;
+    uint32_t groups[CLUSTER_ABANDONED_MAX];
+} cluster_abandoned_t;
+
 // All zero is an empty catalog. Each array is owned, and ordered by id; mounts are ordered by path
 // and then by parent.
 typedef struct {
@@ -186,6 +195,7 @@ typedef struct {
     cluster_step_t tending; // The step in progress on that group. Its kind is 0 if there is none.
     cluster_settings_t settings;
     cluster_backup_t backup;
+    cluster_abandoned_t abandoned;
 
     cluster_node_t *nodes;
     size_t nodes_count;
@@ -235,6 +245,9 @@ void cluster_ids_remove (cluster_ids_t *self, uint32_t id);
 
 // Whether a node is a voter, a future voter or an observer of the group.
 bool cluster_group_has (const cluster_group_t *self, uint32_t node_id);
+
+// Whether an operator has given up the group.
+bool cluster_catalog_is_abandoned (const cluster_catalog_t *self, uint32_t group_id);
 
 bool cluster_plan_has_ended (const cluster_plan_t *self);
 

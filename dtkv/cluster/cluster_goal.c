@@ -6,6 +6,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "dtkv/cluster/cluster_lineage.h"
+
 static const struct {
     uint32_t flags; // Those that it accepts.
     bool has_node;
@@ -142,10 +144,22 @@ static bool s_check_replicas (const cluster_catalog_t *catalog, uint32_t replica
                      replicas, active);
 }
 
+// Moving replicas could mix two groups of one id. But a dead node must remain replaceable, and its
+// removal is the only way to end a rivalry that it is part of.
+static bool s_may_ignore_rivals (const cluster_catalog_t *catalog, const cluster_goal_t *goal)
+{
+    const cluster_node_t *node = cluster_catalog_node (catalog, goal->node);
+    const bool removes = goal->kind == CLUSTER_PLAN_REMOVE || goal->kind == CLUSTER_PLAN_REPLACE;
+    return (goal->flags & CLUSTER_PLAN_EMPTY) || (removes && node && !node->is_up);
+}
+
 bool cluster_goal_check (const cluster_catalog_t *catalog, const cluster_goal_t *goal,
                          char why[CLUSTER_TEXT_BYTES])
 {
     if (!s_check_fields (goal, why)) {
+        return false;
+    }
+    if (!s_may_ignore_rivals (catalog, goal) && cluster_lineage_has_rivals (catalog, why)) {
         return false;
     }
     if (goal->kind == CLUSTER_PLAN_BALANCE) {

@@ -76,7 +76,8 @@ void cluster_model_report_group (cluster_model_t *self, cluster_verdict_t verdic
     if (!group->is_available) {
         cluster_model_report (self, verdict,
                               "group %" PRIu32 " has no quorum or no leader; start the voters that "
-                              "`dtctl --group %" PRIu32 " cluster` shows as down",
+                              "`dtctl --group %" PRIu32 " cluster` shows as down. If they are lost "
+                              "for good, see `dtctl group rm --force`",
                               id, id);
     } else if (group->is_changing) {
         cluster_model_report (self, verdict,

@@ -85,10 +85,33 @@ static bool s_ids_equal (const cluster_ids_t *one, const cluster_ids_t *other)
            memcmp (one->ids, other->ids, one->count * sizeof *one->ids) == 0;
 }
 
+// Whether the optional array after the known elements of a part comes next. If so, `*unknown` no
+// longer counts it.
+static bool s_has_extra (msgpack_cursor_t *cursor, uint32_t *unknown)
+{
+    if (*unknown == 0 || msgpack_cursor_kind (cursor) != MSGPACK_KIND_ARRAY) {
+        return false;
+    }
+    --*unknown;
+    return true;
+}
+
+static void s_read_abandoned (cluster_abandoned_t *self, msgpack_cursor_t *cursor)
+{
+    uint32_t count = msgpack_cursor_array (cursor);
+    if (count > CLUSTER_ABANDONED_MAX) {
+        msgpack_cursor_fail (cursor);
+        return;
+    }
+    for (; self->count < count; self->count++) {
+        self->groups[self->count] = s_read_u32 (cursor);
+    }
+}
+
 void cluster_wire_write_head (const cluster_catalog_t *self, cluster_wire_form_t form,
                               dt_buffer_t *out)
 {
-    msgpack_write_array (out, 11);
+    msgpack_write_array (out, self->abandoned.count > 0 ? 12 : 11);
     msgpack_write_uint (out, self->cluster_id);
     msgpack_write_uint (out, self->generation);
     msgpack_write_uint (out, self->version);
@@ -105,6 +128,12 @@ void cluster_wire_write_head (const cluster_catalog_t *self, cluster_wire_form_t
     msgpack_write_uint (out, self->backup.node);
     cluster_wire_write_step (&self->tending, out);
     msgpack_write_uint (out, self->founding_id);
+    if (self->abandoned.count > 0) {
+        msgpack_write_array (out, self->abandoned.count);
+    }
+    for (uint32_t i = 0; i < self->abandoned.count; i++) {
+        msgpack_write_uint (out, self->abandoned.groups[i]);
+    }
 }
 
 void cluster_wire_read_head (cluster_catalog_t *self, msgpack_cursor_t *cursor)
@@ -130,6 +159,10 @@ void cluster_wire_read_head (cluster_catalog_t *self, msgpack_cursor_t *cursor)
     cluster_wire_leave (cursor, unknown_backup);
     cluster_wire_read_step (&self->tending, cursor);
     self->founding_id = msgpack_cursor_uint (cursor);
+    self->abandoned = (cluster_abandoned_t){0};
+    if (s_has_extra (cursor, &unknown)) {
+        s_read_abandoned (&self->abandoned, cursor);
+    }
     cluster_wire_leave (cursor, unknown);
 }
 
@@ -190,20 +223,8 @@ void cluster_wire_read_node (cluster_node_t *self, msgpack_cursor_t *cursor)
     cluster_wire_leave (cursor, unknown);
 }
 
-void cluster_wire_write_group (const cluster_group_t *self, cluster_wire_form_t form,
-                               dt_buffer_t *out)
+static void s_write_observed_group (const cluster_group_t *self, dt_buffer_t *out)
 {
-    msgpack_write_array (out, 7);
-    msgpack_write_uint (out, self->id);
-    msgpack_write_uint (out, self->config_index);
-    s_write_ids (&self->voters, out);
-    s_write_ids (&self->observers, out);
-    msgpack_write_bool (out, self->is_tree);
-    s_write_ids (&self->leftovers, out);
-    if (form == CLUSTER_WIRE_STORED) {
-        msgpack_write_nil (out);
-        return;
-    }
     msgpack_write_array (out, 6);
     msgpack_write_uint (out, self->leader);
     msgpack_write_bool (out, self->is_changing);
@@ -215,6 +236,29 @@ void cluster_wire_write_group (const cluster_group_t *self, cluster_wire_form_t 
     }
     msgpack_write_uint (out, self->bytes);
     msgpack_write_uint (out, self->load);
+}
+
+void cluster_wire_write_group (const cluster_group_t *self, cluster_wire_form_t form,
+                               dt_buffer_t *out)
+{
+    const bool has_lineage = self->founders != 0 || self->rivals.count > 0;
+    msgpack_write_array (out, has_lineage ? 8 : 7);
+    msgpack_write_uint (out, self->id);
+    msgpack_write_uint (out, self->config_index);
+    s_write_ids (&self->voters, out);
+    s_write_ids (&self->observers, out);
+    msgpack_write_bool (out, self->is_tree);
+    s_write_ids (&self->leftovers, out);
+    if (form == CLUSTER_WIRE_STORED) {
+        msgpack_write_nil (out);
+    } else {
+        s_write_observed_group (self, out);
+    }
+    if (has_lineage) {
+        msgpack_write_array (out, 2);
+        msgpack_write_uint (out, self->founders);
+        s_write_ids (&self->rivals, out);
+    }
 }
 
 void cluster_wire_read_group (cluster_group_t *self, msgpack_cursor_t *cursor)
@@ -239,6 +283,14 @@ void cluster_wire_read_group (cluster_group_t *self, msgpack_cursor_t *cursor)
         self->bytes = msgpack_cursor_uint (cursor);
         self->load = msgpack_cursor_uint (cursor);
         cluster_wire_leave (cursor, unknown_observed);
+    }
+    self->founders = 0;
+    self->rivals = (cluster_ids_t){0};
+    if (s_has_extra (cursor, &unknown)) {
+        uint32_t unknown_lineage = cluster_wire_enter (cursor, 2);
+        self->founders = msgpack_cursor_uint (cursor);
+        s_read_ids (&self->rivals, cursor);
+        cluster_wire_leave (cursor, unknown_lineage);
     }
     cluster_wire_leave (cursor, unknown);
 }

@@ -2,12 +2,13 @@
 //
 //     head      [ cluster-id, generation, version, created-ms, first-group, rules-group, group,
 //                 [ balances, moves-max, leader-zone ], [ backup-ms, backup-node ], tending-step,
-//                 founding-id ]
+//                 founding-id, [ abandoned-group ... ] ? ]
 //     node      [ id, state, peer, service, zone, version, directory-id, key, is-embedded,
 //                 was-added,
 //                 nil or [ is-up, memory-bytes, memory-bytes-max, is-disk-full, groups-unlisted ] ]
 //     group     [ id, config-index, voters, observers, is-tree, leftovers,
-//                 nil or [ leader, is-changing, next-voters, healthy, bytes, load ] ]
+//                 nil or [ leader, is-changing, next-voters, healthy, bytes, load ],
+//                 [ founders, rivals ] ? ]
 //     mount     [ path, parent, group ]
 //     plan      [ id, token, goal, state, steps-done, steps-total, [ step ... ], created-ms,
 //                 ended-ms, asked-by, message, has-failed ]

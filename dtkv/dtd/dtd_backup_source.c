@@ -6,6 +6,7 @@
 #include "base/dt_error.h"
 #include "dtkv/backup/backup_dir.h"
 #include "dtkv/client/dt_client.h"
+#include "dtkv/cluster/cluster_lineage.h"
 #include "dtkv/cluster/cluster_wire.h"
 #include "dtkv/core/tree/dtkv_access.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -215,6 +216,10 @@ static int s_survey (void *context, cluster_catalog_t *catalog, backup_why_t *wh
     dtd_backup_source_t *self = context;
     int rc = s_get_catalog (self, catalog, why);
     rc = rc ? rc : s_refuse_unlisted (catalog, why);
+    char rivalry[CLUSTER_TEXT_BYTES];
+    if (rc == 0 && cluster_lineage_has_rivals (catalog, rivalry)) {
+        rc = backup_why (why, DT_ERR_NOT_READY, "%s", rivalry);
+    }
     catalog->cluster_id = self->port.cluster_id;
     self->has_catalog = catalog->generation != 0;
     if (rc == 0 && catalog->reconciler == 0) {

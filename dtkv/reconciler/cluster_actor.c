@@ -78,6 +78,7 @@ static void s_round (cluster_actor_t *self)
 {
     cluster_actor_relink (self);
     cluster_actor_remove_outdated (self);
+    cluster_actor_leave (self);
     if (self->must_outgrow_rival) {
         cluster_actor_outgrow_rival (self);
         self->must_outgrow_rival = false;

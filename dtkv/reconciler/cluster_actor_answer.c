@@ -84,6 +84,7 @@ void cluster_actor_on_message (void *argument, const raft_call_asked_t *asked,
         [CLUSTER_INTRODUCE] = s_on_introduce,
         [CLUSTER_FORWARD] = s_on_forward,
         [CLUSTER_PROVE] = s_on_prove,
+        [CLUSTER_DISMISS] = cluster_actor_on_dismiss,
         [CLUSTER_OFFER] = s_on_offer,
     };
     cluster_actor_t *self = argument;
@@ -223,6 +224,8 @@ static void s_refuse_without_reconciler (const cluster_actor_t *self, raft_call_
             ? "this node has no catalog of the cluster yet. The catalog is made once there are two "
               "nodes, and the leader and most voters of the first group run this version; a new "
               "node gets it after it has been added"
+        : cluster_actor_is_removed (self)
+            ? "this node was removed from the cluster; ask a node that is a member"
         : !own || !cluster_trust_has (&self->copy, own)
             ? "this node is not a member of the cluster; ask a node that is"
             : "the cluster's catalog has no quorum, or this node cannot reach its leader; start "

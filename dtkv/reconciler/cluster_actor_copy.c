@@ -46,6 +46,9 @@ static bool s_needs_link (const cluster_actor_t *self, const cluster_node_t *nod
     if (node->id == cluster_actor_poller (self, CLUSTER_SILENT_NS)) {
         return true;
     }
+    if (node->id == self->dismissed && fiber_now_ns () - self->dismissed_ns < CLUSTER_SILENT_NS) {
+        return true;
+    }
     // At rest, only the reconciler has links to all nodes.
     bool searches = !cluster_actor_poller (self, CLUSTER_LONELY_NS) &&
                     fiber_now_ns () - self->adopted_ns > CLUSTER_LONELY_NS;

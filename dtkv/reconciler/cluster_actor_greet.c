@@ -231,7 +231,7 @@ int cluster_actor_survey (cluster_actor_t *self, const cluster_catalog_t *known,
     round->nodes = dt_zalloc (known->nodes_count + 1, sizeof *round->nodes);
     round->survey.sightings = dt_zalloc (known->nodes_count + 1, sizeof (cluster_sighting_t));
     s_choose (round, known, is_complete);
-    if (!is_complete && round->survey.count > 0) {
+    if (!is_complete && round->survey.count > 0 && !cluster_actor_is_removed (self)) {
         cluster_report_write_introduction (&self->report, &round->introduction);
     }
     self->surveys += is_complete;
@@ -306,6 +306,7 @@ void cluster_actor_on_greet (cluster_actor_t *self, const raft_call_asked_t *ask
     if (greeting.introduction.bytes > 0) {
         self->has_met_stranger = true;
         s_pass_on (self, &asked->sender, greeting.introduction);
+        cluster_actor_dismiss (self, asked->sender.node_id);
     }
     uint32_t count;
     uint32_t *hidden = raft_node_hidden_groups (self->node, &count);

@@ -80,6 +80,11 @@ struct cluster_actor {
     bool is_founding;         // A fiber is making a generation.
     int64_t next_founding_ns; // The node makes none by itself before this time.
     int64_t next_removal_ns;  // It removes no outdated replica before this time.
+    int64_t next_leave_ns;    // It stops no replica that was given up before this time.
+    bool is_told_removed;     // A member with a newer copy has said that this node was removed.
+    bool has_logged_removal;  // The log says so already.
+    uint32_t dismissed;       // The removed node that this one has last told so; 0 if none.
+    int64_t dismissed_ns;     // When that was. The link to that node is kept for a while.
 
     reconciler_t *reconciler; // NULL unless this node leads the catalog group.
     uint32_t failed_terms;    // Reconcilers in a row that could not write to their group.
@@ -144,6 +149,16 @@ void cluster_actor_outgrow_rival (cluster_actor_t *self);
 // Remove this node's replicas of generations that are not in use.
 void cluster_actor_remove_outdated (cluster_actor_t *self);
 void cluster_actor_on_rebuild (cluster_actor_t *self, const raft_call_asked_t *asked,
+                               raft_call_reply_t *reply);
+
+// cluster_actor_leave.c
+// Whether the copy says that this node was removed from the cluster.
+bool cluster_actor_is_removed (const cluster_actor_t *self);
+// Stop the replicas of abandoned groups, or all replicas once the node is told of its removal.
+void cluster_actor_leave (cluster_actor_t *self);
+// Tell a node that it was removed, if that is so.
+void cluster_actor_dismiss (cluster_actor_t *self, uint32_t node_id);
+void cluster_actor_on_dismiss (cluster_actor_t *self, const raft_call_asked_t *asked,
                                raft_call_reply_t *reply);
 
 // cluster_actor_answer.c

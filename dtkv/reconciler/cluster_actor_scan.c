@@ -4,10 +4,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/dt_hash.h"
+#include "base/dt_memory.h"
 #include "dtkv/machine/dtkv_machine.h"
 #include "dtkv/reconciler/reconciler.h"
 #include "raft/node/raft_node_inspect.h"
 #include "transport/protocol/msgpack_writer.h"
+#include "transport/protocol/protocol_admin.h"
 #include "transport/protocol/protocol_catalog.h"
 
 #define LEAD_CHECK_NS CLUSTER_MS (200)
@@ -228,13 +231,32 @@ static void s_visit_machine (void *argument, const raft_inspected_t *seen)
         return;
     }
     replica->needs_machine = false;
-    dt_machine_t *machine = scan->actor->unwrap ? scan->actor->unwrap (seen->machine) : seen->machine;
+    dt_machine_t *machine =
+        scan->actor->unwrap ? scan->actor->unwrap (seen->machine) : seen->machine;
     S_SET (replica, is_tree, dtkv_machine_is (machine));
     if (replica->is_tree && !replica->is_hidden) {
         const dtkv_store_t *store = dtkv_machine_store (machine);
         s_set_roughly (replica, &replica->bytes, dtkv_store_bytes (store));
         s_read_mounts (replica, &dtkv_store_tree (store)->mounts);
     }
+}
+
+// A node that has joined the group later was given the members of that time, and is no voter there.
+static uint64_t s_founders (const group_entry_t *entry, uint32_t node_id)
+{
+    raft_config_t *config = dt_zalloc (1, sizeof *config);
+    uint64_t founders = 0;
+    if (entry->bytes > 0 && raft_config_decode (entry->definition, entry->bytes, config) == 0 &&
+        raft_config_is_voter (config, node_id)) {
+        cluster_ids_t voters = {0};
+        s_add_ids (&voters, &config->voters, NULL);
+        dt_buffer_t written = {0};
+        protocol_ids_write (&written, voters.ids, voters.count);
+        founders = dt_hash64 (written.data, written.bytes, 0) | 1;
+        dt_buffer_deinit (&written);
+    }
+    free (config);
+    return founders;
 }
 
 // The keeper runs on this thread, so its list of groups can be read here.
@@ -247,6 +269,9 @@ static void s_enter_replicas (cluster_actor_t *self)
         if (entries[i].state == GROUP_REMOVING || entries[i].state == GROUP_REMOVED) {
             replica->is_seen = true;
             s_set_idle (replica, CLUSTER_REPLICA_REMOVED);
+        } else if (!replica->config) {
+            const uint64_t founders = s_founders (&entries[i], self->facts.id);
+            S_SET (replica, founders, founders);
         }
     }
     uint32_t hidden_count;

@@ -87,6 +87,75 @@ static bool s_is_stranger (const cluster_catalog_t *catalog, const cluster_sourc
            (node && node->id != catalog->reconciler && !cluster_trust_has (catalog, node));
 }
 
+static bool s_shares (const cluster_ids_t *ids, const cluster_config_t *config)
+{
+    for (uint32_t i = 0; i < ids->count; i++) {
+        if (cluster_config_member (config, ids->ids[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+// Whether a replica on a node that is no member shows itself to be part of a different group.
+static bool s_looks_foreign (const cluster_group_t *group, s_word_t word)
+{
+    const cluster_replica_t *replica = word.replica;
+    const cluster_config_t *config = replica->config;
+    if (replica->state == CLUSTER_REPLICA_RETIRED || !config || config->index == 0 ||
+        !cluster_config_member (config, word.source->node_id)) {
+        return false;
+    }
+    if (replica->founders != 0 && group->founders != 0) {
+        return replica->founders != group->founders;
+    }
+    if (s_shares (&group->voters, config) || s_shares (&group->observers, config)) {
+        return false;
+    }
+    // A founder that was removed while it was down also has other members in mind, but none of those
+    // leads it. A node that has joined later is judged by the company that it keeps.
+    return replica->founders != 0
+               ? word.source->is_up && cluster_config_member (config, replica->leader)
+               : s_shares (&group->rivals, config);
+}
+
+// A rival stays one until its replica is gone, also while it is down or has no leader.
+static void s_fold_rivals (const cluster_catalog_t *catalog, cluster_group_t *group, s_words_t said)
+{
+    // The second pass finds the nodes that have joined the founders found in the first.
+    for (size_t i = 0; i < 2 * said.count; i++) {
+        const s_word_t word = said.words[i % said.count];
+        if (s_is_stranger (catalog, word.source)) {
+            continue;
+        }
+        if (word.replica->state == CLUSTER_REPLICA_REMOVED) {
+            cluster_ids_remove (&group->rivals, word.source->node_id);
+        } else if (!cluster_group_has (group, word.source->node_id) &&
+                   s_looks_foreign (group, word)) {
+            (void) cluster_ids_add (&group->rivals, word.source->node_id);
+        }
+    }
+    for (uint32_t i = group->rivals.count; i-- > 0;) {
+        const uint32_t id = group->rivals.ids[i];
+        const cluster_node_t *node = cluster_catalog_node (catalog, id);
+        if (!node || node->state == CLUSTER_NODE_REMOVED || cluster_group_has (group, id)) {
+            cluster_ids_remove (&group->rivals, id);
+        }
+    }
+}
+
+static void s_take_founders (cluster_group_t *group, s_words_t said)
+{
+    for (size_t i = 0; i < said.count && group->founders == 0; i++) {
+        const s_word_t word = said.words[i];
+        if (!word.source->is_stranger && word.replica->state == CLUSTER_REPLICA_RUNNING &&
+            word.replica->config && word.replica->config->index == group->config_index &&
+            cluster_group_has (group, word.source->node_id)) {
+            group->founders = word.replica->founders;
+        }
+    }
+}
+
 // Whether a replica's configuration may be entered. `stored` is the group's record, or NULL.
 static bool s_counts (const cluster_fold_t *fold, const cluster_catalog_t *catalog,
                       const cluster_group_t *stored, s_word_t word)
@@ -94,7 +163,8 @@ static bool s_counts (const cluster_fold_t *fold, const cluster_catalog_t *catal
     const cluster_replica_t *replica = word.replica;
     uint32_t node_id = word.source->node_id;
     if (!replica->config || replica->state == CLUSTER_REPLICA_REMOVED ||
-        replica->is_hidden != (replica->group == catalog->group.id)) {
+        replica->is_hidden != (replica->group == catalog->group.id) ||
+        (stored && cluster_ids_has (&stored->rivals, node_id))) {
         return false;
     }
     if (s_is_stranger (catalog, word.source)) {
@@ -247,8 +317,11 @@ static bool s_fold_members (const cluster_fold_t *fold, cluster_catalog_t *catal
         bool is_own = merge.group == catalog->group.id;
         cluster_group_t *group =
             is_own ? &catalog->group : cluster_catalog_group (catalog, merge.group);
+        if (group && !is_own) {
+            s_fold_rivals (catalog, group, merge.said);
+        }
         const cluster_replica_t *newest = s_newest (fold, catalog, group, merge.said);
-        if (!newest && !group) {
+        if (!group && (!newest || cluster_catalog_is_abandoned (catalog, merge.group))) {
             continue;
         }
         if (!is_own &&
@@ -267,6 +340,9 @@ static bool s_fold_members (const cluster_fold_t *fold, cluster_catalog_t *catal
         if (group && newest) {
             s_take_config (group, newest);
         }
+        if (group && !is_own) {
+            s_take_founders (group, merge.said);
+        }
     }
     return needs_fresh;
 }
@@ -278,7 +354,8 @@ static const cluster_config_t *s_config_of (const cluster_catalog_t *catalog,
     for (size_t i = 0; i < said.count; i++) {
         const cluster_config_t *config = said.words[i].replica->config;
         if (config && config->index == group->config_index &&
-            !s_is_stranger (catalog, said.words[i].source)) {
+            !s_is_stranger (catalog, said.words[i].source) &&
+            !cluster_ids_has (&group->rivals, said.words[i].source->node_id)) {
             return config;
         }
     }

@@ -6,6 +6,8 @@
 //     older configuration never replaces a newer one.
 //   - A group is dropped when a majority of its voters say that they have removed it. Silence drops
 //     no group and no mount point.
+//   - A replica of a different group with the same id changes nothing, and its node is listed as a
+//     rival. An abandoned group is never entered again. See cluster_lineage.h.
 //   - A member of a data group is ACTIVE. A node in no data group is NEW, unless an operator has
 //     added it. DRAINING is left to the plans.
 //   - A stranger is listed as NEW, and changes nothing that the catalog already has. Its groups are

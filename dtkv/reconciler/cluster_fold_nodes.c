@@ -197,7 +197,8 @@ static uint32_t s_count_unlisted (const cluster_catalog_t *catalog, const cluste
     for (size_t i = 0; source && source->is_stranger && i < source->report.count; i++) {
         const cluster_replica_t *replica = &source->report.replicas[i];
         count += replica->state == CLUSTER_REPLICA_RUNNING && replica->config &&
-                 !replica->is_hidden && !cluster_catalog_group (catalog, replica->group);
+                 !replica->is_hidden && !cluster_catalog_group (catalog, replica->group) &&
+                 !cluster_catalog_is_abandoned (catalog, replica->group);
     }
     return count;
 }

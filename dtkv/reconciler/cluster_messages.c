@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/dt_quantity.h"
+#include "dtkv/cluster/cluster_lineage.h"
 #include "dtkv/cluster/cluster_wire_parts.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_admin.h"
@@ -266,4 +268,22 @@ int cluster_settings_apply (cluster_settings_t *self, msgpack_slice_t body,
     }
     *self = draft;
     return 0;
+}
+
+uint32_t cluster_abandon_read (msgpack_slice_t body)
+{
+    char name[CLUSTER_NAME_BYTES] = "", value[CLUSTER_NAME_BYTES] = "";
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, body.data, body.bytes);
+    if (msgpack_cursor_array (&cursor) != 1 || msgpack_cursor_array (&cursor) != 2) {
+        return 0;
+    }
+    protocol_text_read (&cursor, name, sizeof name);
+    protocol_text_read (&cursor, value, sizeof value);
+    const char *text = value;
+    uint64_t id = 0;
+    bool is_valid = msgpack_cursor_finished (&cursor) &&
+                    strcmp (name, CLUSTER_ABANDON_GROUP) == 0 &&
+                    dt_quantity_digits (&text, UINT32_MAX, &id) == 0 && *text == 0;
+    return is_valid ? (uint32_t) id : 0;
 }

@@ -9,6 +9,7 @@
 //     FORWARD      [ asked-by, operation, body, created-ms ] that of the operation
 //     PROVE        [ token ]                                 none
 //     OFFER        the sender's copy (cluster_wire.h)        none
+//     DISMISS      that of GREET, with only the stamp        none
 //
 //     stamp        [ generation, founding-id, created-ms, version ]
 //     welcome      [ directory-id, takes-requests, stamp, reconciler, hosted-generation, copy ]
@@ -38,6 +39,9 @@ typedef enum {
     // To a node whose greeting has asked for it. For the same reason, a node that knows the node key
     // of another one takes that node's copy only from a call.
     CLUSTER_OFFER = 7,
+
+    // To a removed node that has introduced itself. A reply would not prove the sender's node key.
+    CLUSTER_DISMISS = 8,
 } cluster_message_t;
 
 typedef struct {
@@ -118,5 +122,8 @@ int cluster_news_apply (cluster_catalog_t *catalog, msgpack_slice_t news);
 // `why`. On failure, the settings are unchanged.
 int cluster_settings_apply (cluster_settings_t *self, msgpack_slice_t body,
                             char why[CLUSTER_TEXT_BYTES]);
+
+// The group that the body of a cluster_set asks to abandon; 0 if it is not such a request.
+uint32_t cluster_abandon_read (msgpack_slice_t body);
 
 #endif // CLUSTER_MESSAGES_H

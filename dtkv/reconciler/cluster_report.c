@@ -105,7 +105,7 @@ static void s_write_config (const cluster_config_t *config, dt_buffer_t *out)
 
 static void s_write_replica (const cluster_replica_t *replica, bool with_mounts, dt_buffer_t *out)
 {
-    msgpack_write_array (out, 13);
+    msgpack_write_array (out, 14);
     msgpack_write_uint (out, replica->group);
     msgpack_write_uint (out, replica->state);
     msgpack_write_uint (out, replica->term);
@@ -127,6 +127,7 @@ static void s_write_replica (const cluster_replica_t *replica, bool with_mounts,
         msgpack_write_nil (out);
     }
     msgpack_write_bool (out, replica->is_hidden);
+    msgpack_write_uint (out, replica->founders);
 }
 
 static void s_write (const cluster_report_t *self, uint64_t since, bool is_introduction,
@@ -237,7 +238,7 @@ static void s_read_mounts (dt_buffer_t *mounts, msgpack_cursor_t *cursor)
 
 static void s_read_replica (cluster_report_t *report, msgpack_cursor_t *cursor)
 {
-    uint32_t unknown = cluster_wire_enter (cursor, 13);
+    uint32_t unknown = cluster_wire_enter (cursor, 14);
     uint32_t group = s_read_id (cursor);
     if (report->count > 0 && group <= report->replicas[report->count - 1].group) {
         msgpack_cursor_fail (cursor);
@@ -258,6 +259,7 @@ static void s_read_replica (cluster_report_t *report, msgpack_cursor_t *cursor)
         s_read_mounts (&replica->mounts, cursor);
     }
     replica->is_hidden = msgpack_cursor_bool (cursor);
+    replica->founders = msgpack_cursor_uint (cursor);
     cluster_wire_leave (cursor, unknown);
 }
 

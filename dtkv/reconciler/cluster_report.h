@@ -5,7 +5,7 @@
 //
 //     report   [ boot-id, since, sequence, node, [ replica ... ] ]
 //     replica  [ group, state, term, leader, is-changing, is-current, is-tree, healthy, bytes, load,
-//                config or nil, [ [ path, group ] ... ] or nil, is-hidden ]
+//                config or nil, [ [ path, group ] ... ] or nil, is-hidden, founders ]
 //     config   [ index, voters, observers, next-voters,
 //                [ [ id, directory-id, key, peer, service ] ... ] ]
 //
@@ -56,6 +56,7 @@ typedef struct {
     cluster_ids_t healthy;    // Only a leader fills this in.
     uint64_t bytes;           // The size of its state.
     uint64_t load;            // Its reads per second. A leader adds the log entries.
+    uint64_t founders;        // A hash of the initial voters, if the node is one of them; or 0.
     cluster_config_t *config; // Owned. NULL if it knows no committed configuration.
     dt_buffer_t mounts;       // Owned: the array of mount points in msgpack; empty if it has none.
 

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "dtkv/cluster/cluster_lineage.h"
 #include "dtkv/reconciler/reconciler.h"
 #include "transport/protocol/protocol_admin.h"
 #include "transport/protocol/protocol_operation.h"
@@ -35,6 +36,33 @@ static bool s_edit_settings (void *argument, cluster_catalog_t *draft)
     setting->reply->code =
         cluster_settings_apply (&draft->settings, setting->body, setting->reply->text);
     return setting->reply->code == 0;
+}
+
+static bool s_edit_abandon (void *argument, cluster_catalog_t *draft)
+{
+    s_setting_t *setting = argument;
+    const uint32_t group = cluster_abandon_read (setting->body);
+    bool is_done = cluster_lineage_abandon (draft, group, setting->reply->text);
+    setting->reply->code = is_done ? 0 : DT_ERR_BAD_CHANGE;
+    return is_done;
+}
+
+static int s_set (reconciler_t *self, const cluster_forward_t *request, int64_t deadline_ns,
+                  raft_call_reply_t *reply)
+{
+    s_setting_t setting = {request->body, reply};
+    const uint32_t group = cluster_abandon_read (request->body);
+    if (group == 0) {
+        return reconciler_edit (self, s_edit_settings, &setting);
+    }
+    int rc = reconciler_refresh (self, deadline_ns);
+    rc = rc ? rc : reconciler_edit (self, s_edit_abandon, &setting);
+    if (rc == 0 && reply->code == 0) {
+        self->is_dirty = true; // The group's mount points go with it.
+        dt_log_warn (self->actor->env, CLUSTER_LOG_PART, "group %u was given up by %s", group,
+                     request->asked_by);
+    }
+    return rc;
 }
 
 static bool s_edit_backup (void *self, cluster_catalog_t *draft)
@@ -71,7 +99,7 @@ static int s_carry_out (reconciler_t *self, const cluster_forward_t *request, in
     case PROTOCOL_PLAN_CANCEL:
         return s_ask_plans (self, request, reply);
     case PROTOCOL_CLUSTER_SET:
-        return reconciler_edit (self, s_edit_settings, &(s_setting_t){request->body, reply});
+        return s_set (self, request, deadline_ns, reply);
     case PROTOCOL_BACKUP_NOTE:
         return reconciler_edit (self, s_edit_backup, self);
     default:

@@ -7,6 +7,7 @@
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
+#include "dtkv/cluster/cluster_lineage.h"
 #include "dtkv/cluster/cluster_planner.h"
 #include "dtkv/reconciler/reconciler_step_rules.h"
 
@@ -250,6 +251,11 @@ static int s_act (reconciler_step_t *self, const reconciler_decision_t *decision
     case RECONCILER_ACTION_MARK:
         return s_mark (self, decision->marks);
     case RECONCILER_ACTION_JOIN: {
+        const cluster_group_t *group = reconciler_find_group (s_view (self), self->step.group);
+        if (group && cluster_ids_has (&group->rivals, self->step.to)) {
+            cluster_lineage_describe (group, calls->why);
+            return s_give_up (self, calls->why, true);
+        }
         int rc = reconciler_calls_give (calls, self->step.to);
         return s_after_call (self,
                              rc != 0 ? rc : reconciler_calls_change (calls, &decision->lists));

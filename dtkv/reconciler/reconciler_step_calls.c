@@ -68,6 +68,13 @@ static int s_call (reconciler_calls_t *self, reconciler_call_t call, const char 
         const char *text = code < 0 ? "it does not answer" : dt_error_text (-code);
         reason = (msgpack_slice_t){(const uint8_t *) text, strlen (text)};
     }
+    // A node that has just been admitted trusts nobody until the catalog has reached it.
+    if (-code == DT_ERR_DENIED && memmem (reason.data, reason.bytes, "does not trust", 14)) {
+        reconciler_format (self->why, sizeof self->why,
+                           "node %u has yet to learn that it was admitted to the cluster",
+                           call.node_id);
+        return DT_ERR_DENIED;
+    }
     reconciler_format (self->why, sizeof self->why, "node %u cannot %s group %u: %.*s",
                        call.node_id, what, self->group_id, (int) reason.bytes, reason.data);
     // That a node does not lead its group must not be taken for the end of the reconciler's term.
@@ -204,9 +211,18 @@ int reconciler_calls_give (reconciler_calls_t *self, uint32_t node_id)
     return rc == DT_ERR_TOO_BIG ? DT_ERR_BAD_CHANGE : rc;
 }
 
+static bool s_is_rival (const reconciler_calls_t *self, uint32_t node_id)
+{
+    const cluster_group_t *group = reconciler_find_group (s_view (self), self->group_id);
+    return group && cluster_ids_has (&group->rivals, node_id);
+}
+
 // The index makes the node refuse a request that arrives after it has joined the group again.
 int reconciler_calls_delete (reconciler_calls_t *self, uint32_t node_id)
 {
+    if (s_is_rival (self, node_id)) {
+        return 0; // The replica there belongs to another group, so this one has none to delete.
+    }
     dt_buffer_t body = {0};
     msgpack_write_array (&body, 3);
     msgpack_write_uint (&body, PROTOCOL_GROUP_DISCARD);

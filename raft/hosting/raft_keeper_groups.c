@@ -130,6 +130,17 @@ static bool s_is_open (const raft_keeper_t *self, uint32_t group_id)
     return raft_node_group_state (self->node, group_id, &failure) != RAFT_NODE_GROUP_CLOSED;
 }
 
+// A node that is to join a group or has left it does not lead it. If it does, its replica belongs to
+// a different group with the same id, or has not yet heard that it was deposed.
+static bool s_leads (const raft_keeper_t *self, uint32_t group_id)
+{
+    int failure;
+    return raft_node_group_state (self->node, group_id, &failure) == RAFT_NODE_GROUP_LEADS;
+}
+
+static const char s_leads_text[] = "this node leads a group with this id, which may be a different "
+                                   "group; check with dtctl group ls";
+
 // Whether a group may come. 0, or what *text says.
 static int s_judge (const raft_keeper_t *self, uint32_t group_id, const dt_buffer_t *definition,
                     const char **text)
@@ -305,6 +316,10 @@ static int s_add_returning (raft_keeper_t *self, const raft_keeper_request_t *re
                 "then add it as an observer";
         return DT_ERR_BAD_CHANGE;
     }
+    if (s_leads (self, group_id) && !raft_config_is_member (&plan->config, self->options->node_id)) {
+        *text = s_leads_text;
+        return DT_ERR_CHANGE_BUSY;
+    }
     if (state == GROUP_REMOVING) {
         *text = "the removal of this group from this node is not finished; repeat it first";
         return DT_ERR_CHANGE_BUSY;
@@ -405,6 +420,10 @@ static int s_may_discard (raft_keeper_t *self, const raft_keeper_request_t *requ
         *text = "this node is a member of the group in a newer configuration than the one that the "
                 "request names, so its replica is not discarded";
         return DT_ERR_BAD_CHANGE;
+    }
+    if (member_index != 0 && s_leads (self, request->asked->group_id)) {
+        *text = s_leads_text;
+        return DT_ERR_CHANGE_BUSY;
     }
     return 0;
 }

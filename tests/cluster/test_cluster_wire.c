@@ -66,6 +66,21 @@ START_TEST (stored_form_keeps_only_replicated_fields)
 }
 END_TEST
 
+START_TEST (founders_rivals_and_abandoned_groups_are_stored)
+{
+    s_sample.groups[0].founders = 77;
+    s_sample.groups[1].rivals = (cluster_ids_t){2, {5, 6}};
+    s_sample.abandoned = (cluster_abandoned_t){2, {12, 11}};
+    s_catch_up ();
+    ck_assert_uint_eq (s_read.groups[0].founders, 77);
+    ck_assert (cluster_ids_has (&s_read.groups[1].rivals, 6));
+    ck_assert (cluster_catalog_is_abandoned (&s_read, 11));
+    s_sample.groups[1].rivals = (cluster_ids_t){0};
+    ck_assert_str_eq (s_catch_up (), "group.900 ");
+    ck_assert_uint_eq (s_read.groups[1].rivals.count, 0);
+}
+END_TEST
+
 START_TEST (empty_catalog_can_be_sent)
 {
     cluster_catalog_deinit (&s_sample);
@@ -157,7 +172,9 @@ START_TEST (appended_elements_and_new_kinds_of_records_are_skipped)
 {
     // Both the record and the group in it have one element more than format 1.
     ck_assert_int_eq (
-        APPLY ("group.5", "\x93\x01\x98\x05\x09\x92\x01\x02\x90\xc3\x90\xc0\x91\xa1x\x07"), 0);
+        APPLY ("group.5",
+               "\x93\x01\x99\x05\x09\x92\x01\x02\x90\xc3\x90\xc0\x92\x00\x90\x91\xa1x\x07"),
+        0);
     ck_assert_uint_eq (cluster_catalog_group (&s_read, 5)->config_index, 9);
     ck_assert_int_eq (APPLY ("headline", "?"), 0);
 
@@ -248,6 +265,7 @@ int main (void)
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_test (tcase, observed_form_keeps_every_field);
     tcase_add_test (tcase, stored_form_keeps_only_replicated_fields);
+    tcase_add_test (tcase, founders_rivals_and_abandoned_groups_are_stored);
     tcase_add_test (tcase, empty_catalog_can_be_sent);
     tcase_add_test (tcase, kept_catalog_of_format_1_is_readable);
     tcase_add_test (tcase, kept_records_of_format_1_are_readable);

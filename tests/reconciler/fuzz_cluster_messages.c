@@ -49,6 +49,7 @@ int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes)
 
     char why[CLUSTER_TEXT_BYTES];
     cluster_catalog_t catalog = {0};
+    (void) cluster_abandon_read ((msgpack_slice_t){data, bytes});
     (void) cluster_settings_apply (&catalog.settings, (msgpack_slice_t){data, bytes}, why);
     dt_assert (catalog.settings.moves_max <= CLUSTER_STEPS_MAX);
     (void) cluster_news_apply (&catalog, (msgpack_slice_t){data, bytes});

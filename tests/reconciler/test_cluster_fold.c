@@ -255,6 +255,50 @@ START_TEST (states_that_operators_and_plans_have_set_stay)
 }
 END_TEST
 
+// The original group is on node 5. Node 3 has founded another, which node 2 has joined.
+START_TEST (a_second_group_of_one_id_never_displaces_the_first)
+{
+    const bool knows_founders = _i;
+    s_host (1, 1, 3, "1235");
+    s_host (5, 7, 3, "5")->founders = knows_founders ? 55 : 0;
+    s_fold ();
+    s_source (5)->is_up = false;
+    s_host (3, 7, 9, "32")->founders = 33;
+    s_host (2, 7, 9, "32");
+    s_fold ();
+    ck_assert_str_eq (s_digits (&s_group (7)->voters), "5");
+    ck_assert_str_eq (s_digits (&s_group (7)->rivals), "23");
+    s_source (3)->is_up = false;
+    s_remove (2, 7);
+    s_fold ();
+    ck_assert_str_eq (s_digits (&s_group (7)->rivals), "3");
+    s_remove (3, 7);
+    s_fold ();
+    ck_assert_str_eq (s_digits (&s_group (7)->voters), "5");
+    ck_assert_str_eq (s_digits (&s_group (7)->rivals), "");
+}
+END_TEST
+
+START_TEST (a_founder_that_was_left_behind_is_no_rival)
+{
+    s_host (1, 7, 3, "123")->founders = 11;
+    s_fold ();
+    s_host (4, 7, 20, "456");
+    s_fold ();
+    ck_assert_str_eq (s_digits (&s_group (7)->voters), "456");
+    ck_assert_str_eq (s_digits (&s_group (7)->rivals), "");
+}
+END_TEST
+
+START_TEST (an_abandoned_group_is_not_entered_again)
+{
+    s_catalog.abandoned = (cluster_abandoned_t){1, {7}};
+    s_host (1, 7, 3, "1");
+    s_fold ();
+    ck_assert_ptr_null (s_group (7));
+}
+END_TEST
+
 START_TEST (a_stranger_gains_no_trust_by_claiming_groups)
 {
     cluster_replica_t *root = s_host (1, 7, 3, "1");
@@ -448,6 +492,9 @@ int main (void)
     tcase_add_test (tests, a_group_goes_when_most_voters_have_removed_it);
     tcase_add_test (tests, a_group_that_has_moved_is_not_taken_for_removed);
     tcase_add_test (tests, states_that_operators_and_plans_have_set_stay);
+    tcase_add_loop_test (tests, a_second_group_of_one_id_never_displaces_the_first, 0, 2);
+    tcase_add_test (tests, a_founder_that_was_left_behind_is_no_rival);
+    tcase_add_test (tests, an_abandoned_group_is_not_entered_again);
     tcase_add_test (tests, a_stranger_gains_no_trust_by_claiming_groups);
     tcase_add_test (tests, without_access_rules_the_groups_of_strangers_are_entered);
     tcase_add_test (tests, a_stranger_cannot_change_the_record_of_a_trusted_node);

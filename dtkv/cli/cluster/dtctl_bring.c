@@ -7,6 +7,7 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
+#include "dtkv/cli/cluster/dtctl_lineage.h"
 #include "dtkv/cli/cluster/dtctl_nodes.h"
 #include "transport/protocol/protocol_admin.h"
 
@@ -129,6 +130,12 @@ static int s_check_identity (const dtctl_t *self, const dt_group_node_t *node,
 int dtctl_group_bring (dtctl_t *self, const dt_group_t *config, admin_change_t *change,
                        dt_group_node_t *place)
 {
+    const uint32_t group = dtctl_group_id (self);
+    const bool is_new = !admin_change_belongs (config, change->id);
+    int rc = is_new ? dtctl_lineage_check_member (self, group, change->id) : 0;
+    if (rc != 0) {
+        return rc;
+    }
     dtctl_nodes_t *work = dt_zalloc (1, sizeof *work);
     work->ctl = self;
     work->group = self->group;
@@ -136,13 +143,18 @@ int dtctl_group_bring (dtctl_t *self, const dt_group_t *config, admin_change_t *
     s_locate (work, change, place);
     change->peer = place->peer[0] ? place->peer : NULL;
     change->service = place->service[0] ? place->service : NULL;
-    work->group = dtctl_group_id (self);
+    work->group = group;
     dt_limits_t limits;
     dtctl_hosted_t found;
     bool answers = change->service && dtctl_nodes_identify (work, place, &limits);
-    int rc = answers ? s_check_identity (self, place, &limits) : 0;
-    if (rc == 0 && answers && work->group != 0 && !dtctl_args_has (&self->args, "dry-run") &&
-        dtctl_nodes_list (work, place, false, &found) && !found.state[0]) {
+    rc = answers ? s_check_identity (self, place, &limits) : 0;
+    answers = rc == 0 && answers && group != 0 && dtctl_nodes_list (work, place, false, &found);
+    if (answers && is_new && strcmp (found.state, "leads") == 0) {
+        dtctl_complain ("node %" PRIu32 " leads a different group with the id %" PRIu32
+                        ": nothing was changed",
+                        place->id, group);
+        rc = DTCTL_EXIT_PRECONDITION;
+    } else if (answers && !found.state[0] && !dtctl_args_has (&self->args, "dry-run")) {
         rc = s_give (work, config, place);
     }
     free (work);

@@ -11,6 +11,7 @@
 
 #include "dtkv/admin/admin_change.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
+#include "dtkv/cli/cluster/dtctl_lineage.h"
 #include "dtkv/cli/cluster/dtctl_nodes.h"
 
 enum { POLL_MS = 100 };
@@ -145,6 +146,9 @@ static int s_take_places (dtctl_nodes_t *work, dt_node_ids_t *places)
     if (rc != 0) {
         return rc;
     }
+    if (!dtctl_args_has (&work->ctl->args, "snapshot") && dtctl_lineage_are_rivals (work, places)) {
+        return dtctl_nodes_check_ids (work, places);
+    }
     dtctl_nodes_learn (work, places); // those may not know how it went on
     for (uint32_t i = 0; i < places->count; i++) {
         uint32_t id = places->ids[i];
@@ -185,6 +189,9 @@ static int s_check_mounts (const dtctl_nodes_t *work)
 int dtctl_group_remove (dtctl_nodes_t *work, const dt_group_t *config)
 {
     (void) config;
+    if (dtctl_args_has (&work->ctl->args, "force")) {
+        return dtctl_lineage_abandon (work);
+    }
     dt_node_ids_t places = {0};
     int rc = s_take_places (work, &places);
     rc = rc || places.count > 0 ? rc : s_check_mounts (work);
@@ -213,5 +220,9 @@ int dtctl_group_remove (dtctl_nodes_t *work, const dt_group_t *config)
             }
         }
     }
-    return dtctl_nodes_tell_left (&left);
+    rc = dtctl_nodes_tell_left (&left);
+    if (rc == DTCTL_EXIT_UNAVAILABLE && places.count == 0) {
+        dtctl_complain ("if most of the group's voters are lost for good, give it up with --force");
+    }
+    return rc;
 }

@@ -10,6 +10,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/admin/admin_change.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
+#include "dtkv/cli/cluster/dtctl_lineage.h"
 #include "dtkv/cli/cluster/dtctl_nodes.h"
 #include "dtkv/cli/text/dtctl_parse.h"
 
@@ -154,6 +155,7 @@ static int s_add (dtctl_nodes_t *work, const dt_group_t *config)
 {
     dt_group_plan_t *plan = dt_zalloc (1, sizeof *plan);
     int rc = s_take_plan (work, config, plan);
+    rc = rc ? rc : dtctl_lineage_check_new (work);
     rc = rc ? rc : s_add_as_planned (work, plan);
     free (plan);
     return rc;
@@ -231,14 +233,14 @@ typedef struct {
     bool about_one;                                             // takes an id
     bool takes_settings;                                        // behind it
     int (*run) (dtctl_nodes_t *work, const dt_group_t *config); // NULL: it asks the group itself
-    const char *flags[6];                                       // of the command's; up to a NULL
+    const char *flags[7];                                       // of the command's; up to a NULL
 } s_verb_t;
 
 static const s_verb_t s_verbs[] = {
     {"ls", false, false, s_list, {"node"}},
     {"status", true, false, s_list, {"node"}},
     {"add", true, true, s_add, {"node", "voters", "observers", "waiting", "dry-run"}},
-    {"rm", true, false, dtctl_group_remove, {"node", "on", "snapshot", "dry-run"}},
+    {"rm", true, false, dtctl_group_remove, {"node", "on", "snapshot", "dry-run", "force", "yes"}},
     {"restart", true, false, s_restart, {"node", "on"}},
     {"set", true, true, NULL, {NULL}},
     {"show", true, false, NULL, {NULL}},

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "dtkv/cli/cluster/dtctl_group.h"
+#include "dtkv/cluster/cluster_lineage.h"
 
 enum { S_LINES_MAX = 5 }; // If more groups have the same trouble, one line lists them.
 
@@ -129,7 +130,7 @@ static uint32_t s_tell_nodes (const cluster_catalog_t *catalog)
 static void s_tell_notes (const dtctl_others_t *self)
 {
     const cluster_catalog_t *catalog = &self->view.catalog;
-    if (catalog->generation != 0 && catalog->reconciler == 0) {
+    if (catalog->generation != 0 && catalog->reconciler == 0 && self->view.removed_node == 0) {
         dtctl_view_remark ("note: the cluster's catalog has no quorum, so plans cannot run; see "
                            "dtctl catalog show");
     }
@@ -163,6 +164,21 @@ static void s_tell_notes (const dtctl_others_t *self)
     }
 }
 
+// Returns whether any group has rivals.
+static bool s_tell_rivals (const cluster_catalog_t *catalog)
+{
+    bool any = false;
+    for (size_t i = 0; i < catalog->groups_count; i++) {
+        if (catalog->groups[i].rivals.count > 0) {
+            char why[CLUSTER_TEXT_BYTES];
+            cluster_lineage_describe (&catalog->groups[i], why);
+            dtctl_complain ("%s", why);
+            any = true;
+        }
+    }
+    return any;
+}
+
 int dtctl_others_tell (const dtctl_others_t *self)
 {
     if (!self->is_wanted) {
@@ -178,6 +194,7 @@ int dtctl_others_tell (const dtctl_others_t *self)
         s_tell_groups (catalog, true);
         s_tell_groups (catalog, false);
     }
+    const bool has_rivals = s_tell_rivals (catalog);
     const uint32_t nodes = s_tell_nodes (catalog);
     dtctl_view_tell_gaps (&self->view);
     s_tell_notes (self);
@@ -194,7 +211,8 @@ int dtctl_others_tell (const dtctl_others_t *self)
     }
     // A silent node without replicas is only a note. Running out of time is a failure.
     const bool is_cut_short = !self->view.is_complete && self->view.nodes_silent == 0;
-    return health->groups_degraded > 0 || health->groups_unavailable > 0 || is_cut_short
+    return health->groups_degraded > 0 || health->groups_unavailable > 0 || is_cut_short ||
+                   has_rivals
                ? DTCTL_EXIT_UNAVAILABLE
                : 0;
 }

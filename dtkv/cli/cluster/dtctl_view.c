@@ -46,6 +46,13 @@ void dtctl_view_tell_gaps (const admin_cluster_t *view)
 {
     const cluster_catalog_t *catalog = &view->catalog;
     dtctl_ids_t silent = {0}, unknown = {0};
+    if (view->removed_node != 0) {
+        dtctl_view_remark ("note: node %" PRIu32 " was removed from the cluster, so %s. Use the "
+                           "endpoint of a member",
+                           view->removed_node,
+                           catalog->reconciler ? "a member was asked instead"
+                                               : "its list of nodes and groups may be outdated");
+    }
     if (view->is_complete) {
         return;
     }

@@ -13,7 +13,8 @@ admin_cluster_source_t dtctl_view_source (dtctl_t *self, uint32_t flags);
 // Connect if necessary, and get the view. Returns 0, or an exit code after complaining.
 int dtctl_view_get (dtctl_t *self, uint32_t flags, admin_cluster_t *view);
 
-// Say which nodes did not answer and which groups are not known, if the view is not complete.
+// Say which nodes did not answer and which groups are not known, if the view is not complete. Also
+// say if the command was sent to a removed node.
 void dtctl_view_tell_gaps (const admin_cluster_t *view);
 
 // A list of ids for a sentence, such as "3, 5 and 8". All zero is empty.

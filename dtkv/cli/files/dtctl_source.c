@@ -6,6 +6,7 @@
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/cluster/dtctl_view.h"
 #include "dtkv/cli/files/dtctl_snapshot_take.h"
+#include "dtkv/cluster/cluster_lineage.h"
 
 enum { USUAL_FIRST_GROUP = 1 };
 
@@ -56,6 +57,11 @@ static int s_refresh_view (dtctl_source_t *self, backup_why_t *why)
 bool dtctl_source_lacks_groups (const dtctl_source_t *self, backup_why_t *why)
 {
     const cluster_catalog_t *catalog = &self->view.catalog;
+    char rivalry[CLUSTER_TEXT_BYTES];
+    if (cluster_lineage_has_rivals (catalog, rivalry)) {
+        (void) backup_why (why, 0, "%s", rivalry);
+        return true;
+    }
     for (size_t i = 0; i < catalog->nodes_count; i++) {
         const cluster_node_t *node = &catalog->nodes[i];
         if (!node->is_up && node->groups_unlisted > 0) {
@@ -95,6 +101,11 @@ int dtctl_source_survey (dtctl_source_t *self)
 void dtctl_source_note_gaps (const dtctl_source_t *self)
 {
     const cluster_catalog_t *catalog = &self->view.catalog;
+    if (self->view.removed_node != 0) {
+        dtctl_complain ("note: node %" PRIu32 " was removed from the cluster, so it cannot record "
+                        "backups. Use the endpoint of a member",
+                        self->view.removed_node);
+    }
     for (size_t i = 0; catalog->reconciler == 0 && i < catalog->nodes_count; i++) {
         const cluster_node_t *node = &catalog->nodes[i];
         if (!node->is_up &&

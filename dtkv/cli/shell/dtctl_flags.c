@@ -117,8 +117,10 @@ const dtctl_flag_t dtctl_member_flags[] = {
     {0},
 };
 const dtctl_flag_t dtctl_backup_flags[] = {
-    {"encrypt-to", 0, "KEY", "save: encrypt to this public key, or to the one in this key file", true},
-    {"decrypt-with", 0, "FILE", "verify, restore: the key file that opens an encrypted backup", false},
+    {"encrypt-to", 0, "KEY", "save: encrypt to this public key, or to the one in this key file",
+     true},
+    {"decrypt-with", 0, "FILE", "verify, restore: the key file that opens an encrypted backup",
+     false},
     {"to", 0, "PATH", "restore: write the subtree to PATH instead of its original path", false},
     {"dry-run", 'n', NULL, "restore: only show what would change", false},
     {"keep-new", 0, NULL, "restore: keep keys that are not in the backup", false},
@@ -127,7 +129,8 @@ const dtctl_flag_t dtctl_backup_flags[] = {
 };
 const dtctl_flag_t dtctl_snapshot_flags[] = {
     {"all", 0, NULL, "save: back up every group of the cluster", false},
-    {"decrypt-with", 0, "FILE", "status, restore: the key file that opens an encrypted backup", false},
+    {"decrypt-with", 0, "FILE", "status, restore: the key file that opens an encrypted backup",
+     false},
     {"to", 0, "PATH", "restore: write the subtree to PATH instead of its original path", false},
     {"dry-run", 'n', NULL, "restore: only show what would change", false},
     {"keep-new", 0, NULL, "restore: keep keys that are not in the backup", false},
@@ -147,6 +150,8 @@ const dtctl_flag_t dtctl_group_flags[] = {
      false},
     {"on", 0, "IDS",
      "restart, rm: act only on these nodes (restart default: where the group failed)", false},
+    {"force", 0, NULL, "rm: give up a group whose voters are lost for good", false},
+    {"yes", 'y', NULL, "rm --force: do not ask for confirmation", false},
     {"dry-run", 'n', NULL, "only show what would be done on each node", false},
     {0},
 };

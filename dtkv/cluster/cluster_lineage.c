@@ -1,0 +1,73 @@
+#include "dtkv/cluster/cluster_lineage.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "base/dt_assert.h"
+#include "dtkv/cluster/cluster_health.h"
+
+void cluster_lineage_describe (const cluster_group_t *group, char why[CLUSTER_TEXT_BYTES])
+{
+    dt_assert (group->rivals.count > 0);
+    const uint32_t node = group->rivals.ids[0];
+    snprintf (why, CLUSTER_TEXT_BYTES,
+              "group %" PRIu32 " exists twice: node %" PRIu32 " hosts a different group with the "
+              "same id. Export what you need from it, then run `dtctl group rm %" PRIu32
+              " --on %" PRIu32 "`",
+              group->id, node, group->id, node);
+}
+
+bool cluster_lineage_has_rivals (const cluster_catalog_t *catalog, char why[CLUSTER_TEXT_BYTES])
+{
+    for (size_t i = 0; i < catalog->groups_count; i++) {
+        if (catalog->groups[i].rivals.count > 0) {
+            cluster_lineage_describe (&catalog->groups[i], why);
+            return true;
+        }
+    }
+    return false;
+}
+
+// Why the group must not be abandoned; NULL if it may be.
+static const char *s_objection (const cluster_catalog_t *catalog, uint32_t group_id)
+{
+    const cluster_group_t *group = cluster_catalog_group (catalog, group_id);
+    if (!group) {
+        return "the cluster's catalog does not list it";
+    }
+    if (group_id == catalog->first_group || group_id == catalog->rules_group) {
+        return "it holds the root of the tree or the access rules; restore a new cluster instead";
+    }
+    if (group->leader != 0 && cluster_health_tolerates (group) >= 0) {
+        return "it has a leader, so it is not lost; remove it without --force";
+    }
+    // Every node would drop its replica of the other group, too.
+    if (group->rivals.count > 0) {
+        return "another group has the same id; see `dtctl cluster`, and remove that one first";
+    }
+    for (size_t i = 0; i < catalog->mounts_count; i++) {
+        if (catalog->mounts[i].group == group_id) {
+            return "it is mounted; run `dtctl unmount --force` first";
+        }
+    }
+    return catalog->abandoned.count == CLUSTER_ABANDONED_MAX
+               ? "the catalog cannot remember any more abandoned groups"
+               : NULL;
+}
+
+bool cluster_lineage_abandon (cluster_catalog_t *catalog, uint32_t group_id,
+                              char why[CLUSTER_TEXT_BYTES])
+{
+    if (cluster_catalog_is_abandoned (catalog, group_id)) {
+        return true;
+    }
+    const char *objection = s_objection (catalog, group_id);
+    if (objection) {
+        snprintf (why, CLUSTER_TEXT_BYTES, "group %" PRIu32 " was not given up: %s", group_id,
+                  objection);
+        return false;
+    }
+    catalog->abandoned.groups[catalog->abandoned.count++] = group_id;
+    cluster_catalog_drop_group (catalog, group_id);
+    return true;
+}
