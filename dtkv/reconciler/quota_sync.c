@@ -116,6 +116,7 @@ void quota_sync_serve (quota_sync_t *self, cluster_actor_t *cluster, raft_node_o
         .on_message = s_on_message,
         .on_client = self->inner.on_client ? s_on_client : NULL,
         .on_client_alone = self->inner.on_client_alone ? s_on_client_alone : NULL,
+        .greeting_operation = self->inner.greeting_operation,
     };
 }
 

@@ -150,7 +150,9 @@ def test_a_copy_is_taken_only_from_a_node_that_proves_its_key(workspace):
     os.rename(key, key + ".kept")
     source.start(wait=False)
     sleeper.start(wait=False)
-    sleeper.wait_log("has a newer copy of the catalog, but has not proven its node key")
+    sleeper.wait_log(
+        f"node {seen.voters[-1]}( has a newer copy.* not proven|: it has the cluster key, but not)"
+    )
     check(catalog(sleeper, LOCAL).moves_max != 9, "the copy is ignored")
     source.stop()
     os.replace(key + ".kept", key)
