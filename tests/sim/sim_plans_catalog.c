@@ -4,6 +4,8 @@
 //   repeated starts no second plan.
 // - A plan that is done has reached its goal in the groups' real configurations.
 
+#include <string.h>
+
 #include "tests/sim/sim_plans_internal.h"
 
 static bool s_is_older (uint32_t generation, uint64_t version, uint32_t than_generation,
@@ -170,6 +172,30 @@ static bool s_is_news (const sim_plans_t *self, uint32_t generation, uint64_t ve
     return s_is_older (self->newest.generation, self->newest.version, generation, version);
 }
 
+static bool s_has_step (const cluster_catalog_t *catalog, uint64_t plan_id,
+                        const cluster_step_t *step)
+{
+    const cluster_plan_t *plan = cluster_catalog_plan (catalog, plan_id);
+    for (uint32_t i = 0; plan && i < plan->steps_count; i++) {
+        if (memcmp (&plan->steps[i], step, sizeof *step) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+// Nobody can undo a step whose record was lost together with the catalog's quorum.
+static void s_note_lost_steps (sim_plans_t *self, const cluster_catalog_t *rebuilt)
+{
+    for (size_t i = 0; i < self->newest.plans_count; i++) {
+        const cluster_plan_t *plan = &self->newest.plans[i];
+        for (const cluster_step_t *step = plan->steps; step < plan->steps + plan->steps_count;
+             step++) {
+            self->groups[step->group - 1].has_lost_step |= !s_has_step (rebuilt, plan->id, step);
+        }
+    }
+}
+
 static void s_see_catalog (sim_plans_t *self, const cluster_catalog_t *catalog)
 {
     const cluster_catalog_t *before = &self->newest;
@@ -177,6 +203,7 @@ static void s_see_catalog (sim_plans_t *self, const cluster_catalog_t *catalog)
     if (!continues) {
         sim_plans_say (self, "generation %u of the catalog, in group %u", catalog->generation,
                        catalog->group.id);
+        s_note_lost_steps (self, catalog);
         self->totals->rebuilds += before->generation != 0;
     }
     s_see_nodes (self, catalog);

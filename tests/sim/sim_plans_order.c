@@ -68,7 +68,7 @@ static bool s_has_no_orphan (const sim_plans_t *self, const sim_plans_group_t *g
     for (uint32_t id = 1; id <= SIM_CLUSTER_NODES_MAX; id++) {
         orphans &= self->nodes[id].generation == 0 ? ~sim_nodes_of (id) : orphans;
     }
-    return !orphans ||
+    return !orphans || group->has_lost_step ||
            s_not (why, "node %u has an orphan replica of group %u", s_first (orphans), group->id);
 }
 
@@ -83,7 +83,7 @@ static bool s_group_is_tidy (const sim_plans_t *self, const sim_plans_group_t *g
     if (real->index != status.config_index || real->next_voters != 0) {
         return s_not (why, "group %u is in the middle of a change", group->id);
     }
-    if (real->observers != 0) {
+    if (real->observers != 0 && !group->has_lost_step) {
         return s_not (why, "node %u is left as an observer of group %u", s_first (real->observers),
                       group->id);
     }
@@ -93,7 +93,8 @@ static bool s_group_is_tidy (const sim_plans_t *self, const sim_plans_group_t *g
         return s_not (why, "node %u is a voter of group %u, but is lost, behind or not active",
                       s_first (unfit), group->id);
     }
-    if (!record || s_nodes (&record->voters) != real->voters || record->observers.count != 0) {
+    if (!record || s_nodes (&record->voters) != real->voters ||
+        s_nodes (&record->observers) != real->observers) {
         return s_not (why, "the catalog does not have the real members of group %u", group->id);
     }
     return s_has_no_orphan (self, group, real->voters, why);

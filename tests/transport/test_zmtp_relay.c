@@ -10,9 +10,9 @@
 
 #include "base/dt_env_posix.h"
 #include "tests/run_suite.h"
-#include "transport/zmtp/zmtp_opening.h"
 #include "transport/security/pending_handshakes.h"
 #include "transport/zmtp/zmtp_address.h"
+#include "transport/zmtp/zmtp_opening.h"
 #include "transport/zmtp/zmtp_relay.h"
 
 enum { WAIT_MS = 20000, GREETING_BYTES = 64, CONNECTIONS_MAX = 3 };

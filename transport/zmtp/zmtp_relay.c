@@ -20,9 +20,9 @@
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
-#include "transport/zmtp/zmtp_opening.h"
 #include "transport/transport_context.h"
 #include "transport/zmtp/zmtp_listener.h"
+#include "transport/zmtp/zmtp_opening.h"
 
 #define GREETING_NS  INT64_C (3000000000)  // A client must name its mechanism within this time.
 #define LOG_EVERY_NS INT64_C (60000000000) // The time between two log lines of one kind.
