@@ -189,6 +189,14 @@ def test_a_plan_outlives_dtctl_and_dtctl_outlives_the_reconciler(workspace):
     check("plan 3 " in follower.stderr.readline(), "it follows the plan")
     world.cluster.nodes[reconciler].kill()
     world.cluster.nodes[4].start(wait=False)
+
+    def has_successor():
+        ran = world.do("catalog", "show", "-o", "json", node=reconciler % 3 + 1, code=None)
+        return ran.code == 0 and ran.record()["reconciler"] not in (0, None, reconciler)
+
+    # The groups grow only once all their voters are back.
+    until(has_successor, "another node is the reconciler", period_s=0.1)
+    world.cluster.nodes[reconciler].start(wait=False)
     out, err = follower.communicate(timeout=2 * lib.WAIT_S)
     check(follower.returncode == 0 and "done" in out, out + err)
 
