@@ -159,6 +159,17 @@ static raft_index_t s_take (raft_core_t *self, raft_append_t *append, raft_effec
                     self->disk_full ? "the disk is full" : "unapplied_bytes_max");
         return first - 1;
     }
+    // Committed entries are not compared with the leader's. If it leads a different group with the
+    // same id, its next entry can have a lower term than they do.
+    raft_term_t before = 0;
+    if (raft_log_term (self->log, first - 1, &before) == RAFT_TERM_KNOWN &&
+        log_batch_entry (append->batch, first)->term < before) {
+        raft_core_fail (self, DT_ERR_FOREIGN,
+                        "the leader's log does not continue this node's committed entries; it may "
+                        "lead a different group with the same id",
+                        effects);
+        return 0;
+    }
     if (first <= raft_log_last (self->log) && !s_truncate (self, first, effects)) {
         return 0;
     }

@@ -269,6 +269,33 @@ START_TEST (report_of_a_write_from_before_a_cut_says_nothing)
 }
 END_TEST
 
+START_TEST (leader_of_another_group_fails_the_replica_and_not_the_process)
+{
+    s_open ((raft_hard_state_t){1, 0}, 0);
+    now_ms = LATER_MS;
+    s_follow (2, 2, true);
+    s_persisted (s_status ().hard_state);
+    s_appended (LAST + 1, 2);
+    raft_message_t *message = s_new_message (2, RAFT_MESSAGE_APPEND, 2);
+    message->append = (raft_append_t){.prev_index = LAST + 1, .prev_term = 2, .commit = LAST + 1};
+    s_hear (message);
+    ck_assert_uint_eq (s_status ().commit, LAST + 1);
+
+    log_batch_t *batch = raft_print_batch (1, 10);
+    batch->entries[0].index = LAST + 2;
+    batch->entries[0].term = 1;
+    message = s_new_message (3, RAFT_MESSAGE_APPEND, 3);
+    message->append = (raft_append_t){.prev_index = LAST + 1,
+                                      .prev_term = 1,
+                                      .batch = batch,
+                                      .first = LAST + 2,
+                                      .last = LAST + 2};
+    s_hear (message);
+    ck_assert_int_eq (s_status ().role, RAFT_FAILED);
+    one_core_end ();
+}
+END_TEST
+
 static void s_receive_snapshot (raft_index_t index)
 {
     raft_config_t config = {0};
@@ -698,6 +725,7 @@ int main (void)
     tcase_add_test (tests, followers_read_waits_for_an_answer_to_a_later_question_and_its_index);
     tcase_add_test (tests, reads_of_another_term_are_not_answered);
     tcase_add_test (tests, report_of_a_write_from_before_a_cut_says_nothing);
+    tcase_add_test (tests, leader_of_another_group_fails_the_replica_and_not_the_process);
     tcase_add_test (tests, snapshot_replaces_only_what_lacks_something_and_brings_its_members);
     tcase_add_test (tests, nobody_knows_how_old_a_state_is_after_a_suspension);
     tcase_add_test (tests, voters_are_taken_only_where_they_live_and_have_the_log);
