@@ -10,18 +10,23 @@ from lib import check, check_equal, until
 from test_plans import World
 
 USAGE, REFUSED, UNAVAILABLE = 2, 4, 6
-GROUP_ADD = 52
+GROUP_ADD, GROUP_REMOVE = 52, 53
+DISCARD, RETURN = 1, 2
+CHANGE_BUSY = 81
 
 
-def found_alone(world, number, group):
-    """Create a group on one node without asking the cluster, as dtctl 0.2.0 does."""
-    place = [number, world.cluster.peer[number], world.cluster.service[number]]
+def ask(world, number, operation, group, body):
+    """The code of a request that goes straight to a node, as those of dtctl 0.2.0 do."""
     with zmq.Context.instance().socket(zmq.DEALER) as socket:
         socket.linger = 0
         socket.connect(f"ipc://{world.nodes[number].data_dir}/admin.sock")
-        socket.send(msgpack.packb([1, GROUP_ADD, group, 20000, [[number], [], [place]]]))
+        socket.send(msgpack.packb([1, operation, group, 20000, body]))
         check(socket.poll(30000), "the node answers")
-        check_equal(msgpack.unpackb(socket.recv_multipart()[-1])[1], 0, "the code of group_add")
+        return msgpack.unpackb(socket.recv_multipart()[-1], strict_map_key=False)[1]
+
+
+def sole_voter(world, number):
+    return [[number], [], [[number, world.cluster.peer[number], world.cluster.service[number]]]]
 
 
 def refused(world, words, *arguments, code=REFUSED):
@@ -36,7 +41,7 @@ def test_a_second_group_of_one_id_is_refused_or_kept_apart(workspace):
     world.do("group", "add", 7, "--voters", "1")
     refused(world, "already exists on node 1", "group", "add", 7, "--voters", "2")
 
-    found_alone(world, 2, 7)
+    check_equal(ask(world, 2, GROUP_ADD, 7, sole_voter(world, 2)), 0)
     twice = "group 7 exists twice: node 2"
     until(lambda: twice in world.do("cluster", code=None).err, "it is noticed", period_s=0.1)
     refused(world, twice, "cluster", code=UNAVAILABLE)
@@ -44,6 +49,9 @@ def test_a_second_group_of_one_id_is_refused_or_kept_apart(workspace):
     refused(world, twice, "backup", "save", backup, code=UNAVAILABLE)
     refused(world, twice, "balance", "--replicas", 3)
     refused(world, twice, "--group", 7, "member", "add", 2)
+    # The node also protects its group from a plan that has not noticed it yet.
+    check_equal(ask(world, 2, GROUP_ADD, 7, [*sole_voter(world, 1), RETURN]), CHANGE_BUSY)
+    check_equal(ask(world, 2, GROUP_REMOVE, 7, [DISCARD, 1000, 1000]), CHANGE_BUSY)
 
     world.do("group", "rm", 7, "--on", 2)
     world.do("balance", "--replicas", 3)

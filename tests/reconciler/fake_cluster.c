@@ -87,6 +87,7 @@ static void s_fold (void)
                                   .observers = group->observers,
                                   .is_tree = true,
                                   .leftovers = seen->leftovers,
+                                  .rivals = seen->rivals,
                                   .leader = group->leader};
         for (uint32_t id = 1; id < FAKE_NODES; id++) {
             if (s_is_healthy (group, id)) {
@@ -246,6 +247,10 @@ static int s_serve (const reconciler_call_t *call, dt_buffer_t *reply)
         !is_catalog) {
         msgpack_write_text (reply, "no such state machine");
         return DT_ERR_BAD_CHANGE;
+    }
+    if (call->node_id == fake.wary_node) {
+        msgpack_write_text (reply, "the receiving node does not trust the calling node");
+        return DT_ERR_DENIED;
     }
     if (call->operation == PROTOCOL_GROUP_ADD) {
         msgpack_cursor_array (&body);

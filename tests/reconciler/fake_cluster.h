@@ -27,6 +27,7 @@ typedef struct {
     fake_group_t groups[FAKE_GROUPS]; // By id, and the catalog's own group first.
     bool is_down[FAKE_NODES];
     uint32_t lacks_machine; // This node refuses group_add.
+    uint32_t wary_node;     // This node does not trust the reconciler yet.
     uint32_t mute_node;     // This node reports, but its replicas never hear from a leader.
     int64_t catch_up_ns;    // How long a new replica takes.
     cluster_catalog_t catalog;

@@ -363,6 +363,30 @@ SCRIPT (a_plan_fails_with_the_reason_of_a_node_that_refuses, 2)
     fake_assert_tidy ();
 }
 
+SCRIPT (a_plan_waits_for_a_new_node_to_learn_of_its_admission, 1)
+{
+    fake.wary_node = 4;
+    uint64_t id = fake_start (s_replace (3, 4));
+    FAKE_AWAIT (strstr (fake_plan (id)->message, "node 4 has yet to learn that it was admitted"));
+    fake.wary_node = 0;
+    ck_assert_uint_eq (fake_finish (id), CLUSTER_PLAN_DONE);
+}
+
+SCRIPT (a_plan_neither_adds_nor_deletes_the_replica_of_a_rival, 2)
+{
+    s_admit (4);
+    cluster_ids_add (&fake.groups[2].replicas, 4);
+    cluster_ids_add (&cluster_catalog_group (&fake.catalog, 2)->rivals, 4);
+    cluster_plan_t plan;
+    ck_assert_int_eq (fake_submit (s_balance, 0, false, &plan), BAD_CHANGE);
+    fake.is_down[3] = true;
+    uint64_t id = fake_start (s_replace (3, 4));
+    ck_assert_uint_eq (fake_finish (id), CLUSTER_PLAN_FAILED);
+    ASSERT_SAYS (fake_plan (id)->message, "group 2 exists twice");
+    ck_assert (cluster_ids_has (&fake.groups[2].replicas, 4));
+    ck_assert (!cluster_ids_has (&fake.groups[2].observers, 4));
+}
+
 SCRIPT (a_plan_that_goes_round_in_circles_fails, 6)
 {
     uint64_t id = fake_start (s_balance);
@@ -489,6 +513,8 @@ int main (void)
     tcase_add_test (tests, a_group_without_a_leader_does_not_hold_up_the_others);
     tcase_add_test (tests, a_plan_fails_if_its_steps_never_work);
     tcase_add_test (tests, a_plan_fails_with_the_reason_of_a_node_that_refuses);
+    tcase_add_test (tests, a_plan_waits_for_a_new_node_to_learn_of_its_admission);
+    tcase_add_test (tests, a_plan_neither_adds_nor_deletes_the_replica_of_a_rival);
     tcase_add_test (tests, a_plan_that_goes_round_in_circles_fails);
     tcase_add_test (tests, a_member_that_an_operator_removes_is_not_added_again);
     tcase_add_test (tests, a_group_that_an_operator_removes_leaves_no_orphan);
