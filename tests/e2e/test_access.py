@@ -130,7 +130,7 @@ def test_mistakes_in_a_grant_are_explained(workspace: lib.Workspace) -> None:
         (["readwrite", "app"], "readwrite is not a permission"),
         (["read"], "must be followed by a path"),
         (["operate", "app"], "takes no path"),
-        (["role"], "must be followed by a role"),
+        (["role"], "must be followed by the name of a role"),
     ):
         said = guarded.admin(*grant, *words, code=2).err
         check(reason in said, said)

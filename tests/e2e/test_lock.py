@@ -99,7 +99,7 @@ def test_a_pipeline_is_detached_as_the_message_advises(workspace):
     [server] = started(pids, 1)
     said = process.stderr.readline().decode()
     os.kill(server, signal.SIGKILL)
-    check("but cat (process" in said and "setsid sh -c 'server | logger' &" in said, said)
+    check("it started, cat (process" in said and "setsid sh -c 'server | logger' &" in said, said)
     check_equal(process.wait(20), 0, "exit code")
     pids = os.path.join(workspace.path, "whole")
     node.ctl("lock", "jobs.lock", "--", "bash", "-c", f"setsid sh -c 'echo $$ > {pids}; sleep 60 | cat' &> /dev/null &", wait_s=30)

@@ -138,7 +138,7 @@ def test_a_large_one_goes_in_steps_and_says_so_when_it_ends_half_way(
     node.ctl("group", "set", "1", "batch-items-max=500")
     node.ctl("quota", "set", ".", "--keys", "1000")
     ran = node.ctl("snapshot", "restore", backup, "app", code=8)
-    check("of 3001 changes were made; run the same command again" in ran.err, ran.err)
+    check("of 3001 changes were made; the same command does the rest" in ran.err, ran.err)
     check(0 < len(listed(node, "app")) < 1000, "a part")
     node.ctl("quota", "rm", ".")
     node.ctl("snapshot", "restore", backup, "app")

@@ -218,7 +218,7 @@ static bool s_too_large (s_import_t *self, const char *path, uint64_t bytes, boo
 {
     char why[128];
     snprintf (why, sizeof why,
-              "the file has %s%" PRIu64 " bytes, a value may have %" PRIu64 " at most",
+              "it has %s%" PRIu64 " bytes, a value may have %" PRIu64 " at most",
               exact ? "" : "at least ", bytes, self->file_bytes_max);
     s_skip (self, path, why);
     return false;

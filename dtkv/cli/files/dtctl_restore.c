@@ -278,7 +278,7 @@ static int s_carry_out (dtctl_restore_t *self)
     if (rc != 0) {
         dtctl_complain (
             "%s: %" PRIu64 " of %" PRIu64
-            " changes were made%s; run the same command again to make the remaining changes",
+            " changes were made%s; the same command does the rest if you run it again",
             self->action, self->done, self->created + self->set + self->removed,
             rc == DTCTL_EXIT_UNKNOWN ? ", perhaps more" : "");
     }
