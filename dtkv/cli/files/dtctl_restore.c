@@ -276,11 +276,10 @@ static int s_carry_out (dtctl_restore_t *self)
     dtctl_progress_clear (&self->progress);
     dt_txn_destroy (&self->txn);
     if (rc != 0) {
-        dtctl_complain (
-            "%s: %" PRIu64 " of %" PRIu64
-            " changes were made%s; the same command does the rest if you run it again",
-            self->action, self->done, self->created + self->set + self->removed,
-            rc == DTCTL_EXIT_UNKNOWN ? ", perhaps more" : "");
+        dtctl_complain ("%s: %" PRIu64 " of %" PRIu64
+                        " changes were made%s; the same command does the rest if you run it again",
+                        self->action, self->done, self->created + self->set + self->removed,
+                        rc == DTCTL_EXIT_UNKNOWN ? ", perhaps more" : "");
     }
     return rc;
 }
