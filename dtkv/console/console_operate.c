@@ -177,7 +177,7 @@ static int s_confirm_succession (console_call_t *call, const s_request_t *reques
         code = DT_BAD_CHANGE;
         console_refuse (
             call, 409, code,
-            "node %u is now an observer, but it will not replace node %u automatically, because a "
+            "node %u is now an observer, but node %u stays a member, because a "
             "member runs an older version. Remove the old node once the new one has caught up",
             change->id, change->replaced);
     }

@@ -147,6 +147,8 @@ def test_nested_groups_on_different_nodes(workspace: Workspace) -> None:
 
     # Without nodes 1 to 3, the catalog has no quorum. Groups 6 and 7 still hear of each other.
     world.cluster.nodes[5].start()
+    until(lambda: world.do("put", "app.y.b", "2", code=None).code == 0, "the quota is filled again")
+    _wait(world.do, OVER_QUOTA, "app.x.n.new")  # So a write succeeds only under the next limit.
     world.do("quota", "set", "app", "--keys", "100")
     world.do("quota", "set", "app.x", "--keys", "3")
 

@@ -12,6 +12,8 @@ CORRECTED: set[str] = {
     },
     "0.2.0": {
         "json status: compared_digest int",  # 64 random bits, which readers of JSON round
+        # The note claimed that the voters had no quorum, although all nodes were running.
+        'http POST /v1/cluster/members {"group":1,"do":"demote","node":3,"dry_run":true}: note str',
     },
 }.get(release.VERSION, set())
 
