@@ -6,6 +6,7 @@ import os
 import re
 import shutil
 import signal
+import time
 
 import lib
 from lib import check, check_equal, until
@@ -104,6 +105,36 @@ def test_a_node_is_admitted_renews_its_key_and_takes_over_replicas(workspace):
     key = ("--cluster-key", guarded.cluster_key)
     cluster.nodes[3].stop()
     says(refusal(cluster, *key, "--seed", cluster.peer[4], node_id=3), "a node with id 3")
+
+
+def test_restarts_of_an_added_node_raise_no_alarm_but_a_lost_key_does(workspace):
+    guarded = Guarded(workspace, 1, spare=1)
+    cluster = guarded.cluster
+    founder = cluster.nodes[1]
+    node = seeded(cluster, 2).start(seed=cluster.peer[1])
+    until(
+        lambda: guarded.admin("node", "add", "2", "--empty", code=None).code == 0,
+        "the node is admitted",
+        period_s=0.2,
+    )
+    guarded.admin("group", "add", "7", "--voters", "2")
+
+    # Each start is refused once. Refusals are logged when they have gone on for 6 seconds.
+    end = time.monotonic() + 8
+    while time.monotonic() < end:
+        time.sleep(1)
+        node.stop()
+        start = len(founder.log())
+        node.start()
+        founder.wait_log("node 2 is reachable", start)
+    check("claims to be node 2" not in founder.log(), founder.log())
+    check("by another key" not in node.log(), node.log())
+
+    node.stop()
+    os.remove(os.path.join(node.data_dir, "node.key"))
+    node.start(wait=False)
+    founder.wait_log("error .*claims to be node 2: it has the cluster key")
+    node.wait_log("error .*by another key than that in node.key")
 
 
 def test_mistakes_in_an_encrypted_cluster_are_explained(workspace):

@@ -66,8 +66,12 @@ bool peer_link_is_proven (peer_link_t *self, uint64_t who, uint64_t boot_id, int
         int64_t late_ns = 2 * self->links->dead_after_ns;
         self->known_by = peer_known_hear (&self->known, who, late_ns, now_ns);
     }
-    if (self->known_by != PEER_KNOWN_BY_NONE) {
+    // An incarnation may begin with the cluster key. Once it has proved its node key, those refusals
+    // must not count against the next one. Only its first proof clears them, so that a running node
+    // does not hide an impostor.
+    if (self->known_by != PEER_KNOWN_BY_NONE && boot_id != self->keyed_boot_id) {
         self->keyed_boot_id = boot_id;
+        self->strange_ns = 0;
     }
     return self->known_by != PEER_KNOWN_BY_NONE;
 }
