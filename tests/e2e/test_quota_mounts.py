@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import os
+import re
 import time
+from pathlib import Path
 from typing import Any, Callable
 
 import lib
@@ -89,6 +91,38 @@ def test_a_group_that_is_restored_alone_is_free(workspace: Workspace) -> None:
     dtd = workspace.program("dtd")
     lib.run([dtd, "--restore", backup, "--data-dir", new.data_dir, "--groups", "3"])
     new.start().ctl("put", "app.x.n.new", "")
+
+
+def test_a_backup_reads_the_newest_tree_format(workspace: Workspace) -> None:
+    """The backup has a parser of its own, so each new tree format must pass through it here."""
+    header = Path(__file__).resolve().parents[2] / "dtkv/core/tree/dtkv_record.h"
+    (newest,) = re.findall(r"DTKV_SNAPSHOT_VERSION = (\d+)", header.read_text())
+    node = _nest(workspace)
+    node.ctl("put", "app.x.a", "1")
+    node.ctl("put", "app.x.n.b", "22")
+    _wait(node.ctl, OVER_QUOTA, "app.new", "app.x.new", "app.x.n.new")
+    folder = os.path.join(workspace.path, "backup")
+    node.ctl("backup", "save", folder)
+    dtctl = workspace.program("dtctl")
+    lib.run([dtctl, "backup", "verify", folder])
+    for group in (1, 2, 3):
+        file = Path(folder, f"group-{group}.snapshot")
+        version = int.from_bytes(file.read_bytes().partition(b"DTKVSNAP")[2][:4], "little")
+        check_equal(version, int(newest), "extend this test's state to need the newest format")
+        lib.run([dtctl, "snapshot", "status", str(file)])
+
+    node.ctl("rm", "app.x.n.b")
+    node.ctl(
+        "snapshot", "restore", os.path.join(folder, "group-3.snapshot"), "app.x.n", "--dry-run"
+    )
+    node.ctl("backup", "restore", folder, "--yes")
+    new = workspace.node("new", start=False, groups="1,2,3")
+    dtd = workspace.program("dtd")
+    lib.run([dtd, "--restore", folder, "--data-dir", new.data_dir, "--groups", "1,2,3"])
+    for restored in (node, new.start()):
+        check_equal(restored.ctl("get", "app.x.n.b").text, "22")
+        until(lambda n=restored: _usage(n.ctl, "app") == (4, 9), "all is counted", period_s=0.05)
+        _wait(restored.ctl, OVER_QUOTA, "app.x.n.new")
 
 
 def test_the_news_of_a_full_quota_crosses_two_mount_points_in_a_second(
