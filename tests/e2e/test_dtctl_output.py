@@ -71,7 +71,10 @@ def test_a_status_has_the_names_that_the_protocol_promises(workspace: Workspace)
     rows = [line.split("|")[1] for line in table.splitlines() if line.startswith("| ")][1:]
     promised = {name.strip() for row in rows for name in row.split(",")}
     check(len(promised) > 10, f"the table is read: {promised}")
-    told = workspace.node().ctl("status", "-o", "json").record()
+    key = os.path.join(workspace.path, "cluster.key")
+    lib.run([workspace.program("dtctl"), "key", "new-cluster", key])
+    node = workspace.node(cluster_key=key, allow_plain="all")  # It also counts plain connections.
+    told = node.ctl("status", "-o", "json").record()
     check_equal(promised - told.keys(), set(), "names that no node tells")
 
 

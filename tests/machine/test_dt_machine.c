@@ -462,7 +462,7 @@ START_TEST (wrong_machines_are_named)
     ck_assert_int_eq (s_start_with (machines, 2, error, sizeof error), DT_SERVER_USAGE);
     ck_assert_str_eq (error, "machines: one and two are both assigned to group 7");
     ck_assert_int_eq (s_start_with (machines + 1, 2, error, sizeof error), DT_SERVER_USAGE);
-    ck_assert_ptr_nonnull (strstr (error, "entry 2 needs a name"));
+    ck_assert_ptr_nonnull (strstr (error, "entry 2 in the list of state machines needs a name"));
     const dt_server_machine_t ranges[] = {{5, "one", tally_new, NULL, 8},
                                           {8, "two", tally_new, NULL, 9},
                                           {9, "three", tally_new, NULL, 8}};

@@ -332,7 +332,7 @@ static int s_bundle (dtctl_t *self, const char *name)
         rc = s_write (bundle, name);
         if (rc == 0 && strcmp (name, "-") != 0) {
             dtctl_output_simple (
-                self->out, "%s: %zu bytes of diagnostics from %" PRIu32 " of %" PRIu32 " nodes\n",
+                self->out, "%s: %zu bytes of diagnostics about %" PRIu32 " of %" PRIu32 " nodes\n",
                 name, bundle->text.bytes, answer, bundle->work->count);
             dtctl_output_begin (self->out);
             dtctl_output_text (self->out, "file", name);
