@@ -262,6 +262,20 @@ void cluster_ids_remove (cluster_ids_t *self, uint32_t id)
     }
 }
 
+bool cluster_node_equals (const cluster_node_t *self, const cluster_node_t *other)
+{
+    return self->id == other->id && self->state == other->state &&
+           strcmp (self->peer, other->peer) == 0 && strcmp (self->service, other->service) == 0 &&
+           strcmp (self->zone, other->zone) == 0 && strcmp (self->version, other->version) == 0 &&
+           self->directory_id == other->directory_id &&
+           memcmp (self->key, other->key, sizeof self->key) == 0 &&
+           self->is_embedded == other->is_embedded && self->was_added == other->was_added &&
+           self->is_up == other->is_up && self->memory_bytes == other->memory_bytes &&
+           self->memory_bytes_max == other->memory_bytes_max &&
+           self->is_disk_full == other->is_disk_full &&
+           self->groups_unlisted == other->groups_unlisted;
+}
+
 bool cluster_group_has (const cluster_group_t *self, uint32_t node_id)
 {
     return cluster_ids_has (&self->voters, node_id) ||

@@ -243,6 +243,9 @@ bool cluster_ids_has (const cluster_ids_t *self, uint32_t id);
 bool cluster_ids_add (cluster_ids_t *self, uint32_t id);
 void cluster_ids_remove (cluster_ids_t *self, uint32_t id);
 
+// Whether all fields are equal, the observed ones included.
+bool cluster_node_equals (const cluster_node_t *self, const cluster_node_t *other);
+
 // Whether a node is a voter, a future voter or an observer of the group.
 bool cluster_group_has (const cluster_group_t *self, uint32_t node_id);
 

@@ -155,7 +155,7 @@ static int s_take_report (reconciler_node_t *node, msgpack_slice_t encoded)
     }
     self->is_dirty |=
         !source->is_up || source->is_stranger || before.boot_id != source->report.boot_id ||
-        before.sequence != source->report.sequence || memcmp (&before.node, own, sizeof *own) != 0;
+        before.sequence != source->report.sequence || !cluster_node_equals (&before.node, own);
     source->is_up = true;
     source->is_stranger = false;
     node->heard_ns = fiber_now_ns ();
@@ -314,7 +314,7 @@ static bool s_has_room_for_stranger (const reconciler_t *self)
 static bool s_is_repeated (const cluster_report_t *before, const cluster_report_t *report)
 {
     return before->sequence == report->sequence &&
-           memcmp (&before->node, &report->node, sizeof report->node) == 0;
+           cluster_node_equals (&before->node, &report->node);
 }
 
 void reconciler_meet (reconciler_t *self, const cluster_introduce_t *introduce)
@@ -330,8 +330,8 @@ void reconciler_meet (reconciler_t *self, const cluster_introduce_t *introduce)
     bool is_polled = node && node->poller;
     if (is_polled && introduce->is_trusted && !source->is_up) {
         // The polls do not reach it, perhaps because the catalog has no address for it.
-        self->is_dirty |= source->is_stranger ||
-                          memcmp (&source->report.node, &report.node, sizeof report.node) != 0;
+        self->is_dirty |=
+            source->is_stranger || !cluster_node_equals (&source->report.node, &report.node);
         if (source->is_stranger) {
             cluster_report_deinit (&source->report);
         }

@@ -11,13 +11,13 @@ static cluster_steps_t s_steps;
 
 #define GOAL(name, ...) ((cluster_goal_t){.kind = CLUSTER_PLAN_##name, __VA_ARGS__})
 #define BALANCE         GOAL (BALANCE, .flags = 0)
-#define SHRINK(id)      GOAL (DRAIN, .node = id, .flags = CLUSTER_PLAN_SHRINK)
+#define SHRINK(id)      GOAL (DRAIN, .node = (id), .flags = CLUSTER_PLAN_SHRINK)
 
 // The reason must contain `words`, and be empty if they are.
 #define EXPECT(goal, result, text, words)                                                          \
     do {                                                                                           \
-        cluster_planner_plan (&s_catalog, &goal, &s_steps);                                        \
-        ck_assert_msg (*words ? strstr (s_steps.why, words) != NULL : !s_steps.why[0],             \
+        cluster_planner_plan (&s_catalog, &(goal), &s_steps);                                      \
+        ck_assert_msg (*(words) ? strstr (s_steps.why, words) != NULL : !s_steps.why[0],           \
                        "the reason is \"%s\"", s_steps.why);                                       \
         ck_assert_int_eq (s_steps.verdict, CLUSTER_VERDICT_##result);                              \
         ck_assert_str_eq (made_steps_text (s_steps.steps, s_steps.count), text);                   \

@@ -48,7 +48,7 @@ static const char *s_catch_up (void)
     return (const char *) s_names.data;
 }
 
-#define APPLY(name, text) cluster_wire_apply (&s_read, name, text, sizeof text - 1)
+#define APPLY(name, text) cluster_wire_apply (&s_read, name, text, sizeof (text) - 1)
 
 START_TEST (observed_form_keeps_every_field)
 {
