@@ -18,6 +18,7 @@ static void s_take_item (admin_node_t *self, const dt_status_item_t *item)
         {"digest", &self->digest},
         {"leader", &self->leader},
         {"level", &self->level},
+        {"plain_peers", &self->plain_peers},
         {"compared_index", &self->compared.index},
         {"compared_digest", &self->compared.digest},
     };
@@ -39,6 +40,7 @@ static void s_take_item (admin_node_t *self, const dt_status_item_t *item)
     };
     char name[32];
     snprintf (name, sizeof name, "%.*s", (int) item->name.bytes, (const char *) item->name.data);
+    self->started_plain |= strcmp (name, "plain_peers") == 0;
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) {
         if (item->kind == DT_STATUS_UNSIGNED && strcmp (name, numbers[i].name) == 0) {
             *numbers[i].place = item->number;

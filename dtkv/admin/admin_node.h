@@ -24,6 +24,8 @@ typedef struct {
     bool disk_full;
     bool repairing;
     bool insecure;          // whoever reaches it may do everything
+    bool started_plain;     // It was started with allow-plain, so `insecure` is about that setting.
+    uint64_t plain_peers;   // Open unencrypted connections from other nodes.
     bool diverged;          // it knows that its state is wrong, and waits for another
     bool rules_stale;       // No other node confirms its access rules.
     admin_state_t compared; // what its state was lately

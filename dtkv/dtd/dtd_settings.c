@@ -63,6 +63,7 @@ static void s_settle (dtd_settings_t *self)
         if (self->env &&
             node_setting_check_change (i, running->values[i], whose->values[i], &why) != 0) {
             dt_log_warn (self->env, "dtd", "%s", why.text);
+            running->sources[i] = NODE_SOURCE_SET; // The running value now ends with the process.
             continue;
         }
         if (self->env && strcmp (running->values[i], whose->values[i]) != 0) {

@@ -154,6 +154,11 @@ def test_encryption_is_turned_on_under_load(workspace):
         check("MAY STILL CONNECT WITHOUT ENCRYPTION" in site.nodes[number].log(), "the warning")
         if number < 3:
             until(lambda n=number: site.status(n)["plain_peers"] > 0, "a plain peer is shown")
+            for scope in ((), ("--all",)):
+                ran = site.nodes[number].ctl(
+                    "node", "set", *scope, "allow-plain", "clients", code=4
+                )
+                check("would cut those nodes off" in ran.err and not ran.lines, ran.err)
     site.wait_for_node_keys()
     for number in site.nodes:
         site.reload(number, "clients", "unencrypted peer connections are refused")
@@ -229,11 +234,33 @@ def test_a_node_without_replicas_stays_trusted(workspace):
         site.restart(number, "all")
     site.wait_for_node_keys()
     until(lambda: '_plain_connections{at="nodes"} 0\n' in page(spare), "it has no plain peer")
-    for number in site.nodes:
-        site.reload(number, "none", "unencrypted client connections are refused")
     key = ("--key", site.client_key)
+    warning = cluster.ctl(*key, "cluster").err
+    check("allow-plain is not none: 1, 2, 3, 4\n" in warning, warning)
+    cluster.ctl(*key, "--group", "1", "node", "set", "--all", "allow-plain", "none")
+    warning = cluster.ctl(*key, "cluster").err
+    check("allow-plain is not none: 4\n" in warning, warning)
+    cluster.ctl(*key, "node", "set", "--all", "allow-plain", "none")
+    check("allow-plain" not in cluster.ctl(*key, "cluster").err, "no node is open")
     site.catalog_works(*key)
     cluster.ctl(*key, "node", "replace", "3", "4", "--wait", "100s")
+
+
+def test_cluster_warns_of_an_open_node_that_hosts_only_another_group(workspace):
+    key = os.path.join(workspace.path, "cluster.key")
+    lib.run([workspace.program("dtctl"), "key", "new-cluster", key])
+    cluster = lib.Cluster(workspace, 3, spare=1)
+    settings = {"cluster_key": key, "allow_plain": "all"}
+    for node in cluster.nodes.values():
+        node.settings.update(settings)
+    cluster.start()
+    spare = workspace.node("node4", start=False, node_id=4, replicate=cluster.peer[4], **settings)
+    spare.endpoint = cluster.service[4]
+    spare.start(seed=cluster.peer[1])
+    until(lambda: cluster.ctl("node", "add", "4", "--empty", code=None).code == 0, "it is added")
+    cluster.ctl("group", "add", "104", "--voters", "4")
+    warning = cluster.ctl("cluster", code=None).err
+    check("allow-plain is not none: 1, 2, 3, 4\n" in warning, warning)
 
 
 def test_plain_clients_keep_their_permissions_and_cannot_reopen_the_node(workspace):
@@ -271,11 +298,13 @@ def test_plain_clients_keep_their_permissions_and_cannot_reopen_the_node(workspa
     for client in (admin, "none"):
         node.ctl("--key", client, "put", "public.b", "after the cluster key was rotated")
 
-    node.ctl("--key", admin, "node", "set", "allow-plain", "none")
+    node.ctl("--key", admin, "node", "set", "--keep", "allow-plain", "none")
     check(http_status() in (401, 403), "the HTTP API needs a key now")
     refused = node.ctl("--key", admin, "node", "set", "allow-plain", "clients", code=None)
     check(refused.code != 0 and "restart the node" in refused.err, refused.err)
-    node.ctl("--key", admin, "node", "set", "allow-plain", "default")
+    ran = node.ctl("--key", admin, "node", "set", "allow-plain", "default")
+    check_equal(ran.text.split(), ["allow-plain", "none", "set,", "live"])
+    check("only until it restarts" in ran.err, ran.err)
     check(not node.ctl("--key", admin, "status", "-o", "json").record()["insecure"], "still closed")
 
 

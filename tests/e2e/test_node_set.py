@@ -113,5 +113,33 @@ def test_all_nodes_of_a_cluster_do_so(workspace: lib.Workspace) -> None:
     check("node 3 does not answer" in ran.err and len(ran.lines) == 2, ran.err + ran.text)
 
 
+def test_all_covers_the_nodes_outside_the_first_group(workspace: lib.Workspace) -> None:
+    cluster = lib.Cluster(workspace, 3, spare=1).start()
+    spare = workspace.node("node4", start=False, node_id=4, replicate=cluster.peer[4])
+    spare.endpoint = cluster.service[4]
+    spare.start(seed=cluster.peer[1])
+    lib.until(lambda: cluster.ctl("node", "add", "4", "--empty", code=None).code == 0, "added")
+
+    def covered(*flags: str) -> list[int]:
+        ran = cluster.ctl(*flags, "node", "settings", "--all", "log-level", "-o", "json")
+        return sorted(record["node"] for record in ran.records())
+
+    check_equal((covered(), covered("--group", "1")), ([1, 2, 3, 4], [1, 2, 3]))
+    cluster.ctl("node", "set", "--all", "slow-request", "70ms")
+    check_equal(setting(spare, "slow-request"), ("70ms", "set"))
+    spare.stop()
+    ran = cluster.ctl("node", "set", "--all", "slow-request", "80ms")
+    check("note: node 4 was left out" in ran.err, ran.err)
+
+    spare.start()
+    lib.until(
+        lambda: cluster.ctl("group", "add", "104", "--voters", "4", code=None).code == 0, "a group"
+    )
+    lib.until(lambda: "104" in cluster.ctl("level", "show", code=None).text, "level finds it")
+    spare.stop()
+    ran = cluster.ctl("node", "set", "--all", "slow-request", "90ms", code=6)
+    check("node 4 does not answer" in ran.err, ran.err)
+
+
 if __name__ == "__main__":
     lib.main(globals())

@@ -5,12 +5,15 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/dt_memory.h"
 #include "dtkv/admin/admin_group.h"
 #include "dtkv/admin/admin_level.h"
 #include "dtkv/admin/admin_node.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/cluster/dtctl_level.h"
+#include "dtkv/cli/cluster/dtctl_nodes.h"
 #include "dtkv/cli/cluster/dtctl_others.h"
+#include "dtkv/cli/cluster/dtctl_plain.h"
 
 enum { ASK_MS_MAX = 2000 }; // a dead node must not hold up the others
 
@@ -140,22 +143,68 @@ static void s_complain (const dt_group_t *config, const dt_node_ids_t *well, boo
                     config->members_count - well->count, config->members_count, outlook);
 }
 
-// It works, so it is no failure: scripts go on.
-static void s_warn_of_insecure (const dt_group_t *config, const admin_node_t *states)
+// The nodes that accept connections without a key, as lists of ids.
+typedef struct {
+    dt_buffer_t keyless; // They have no cluster key.
+    dt_buffer_t plain;   // They have one, and allow-plain is not none.
+} s_insecure_t;
+
+static void s_add_insecure (s_insecure_t *self, uint32_t id, const admin_node_t *state)
 {
-    char list[DT_GROUP_NODES_MAX * 12] = "";
-    for (uint32_t i = 0; i < config->members_count; i++) {
-        if (states[i].insecure) {
-            size_t used = strlen (list);
-            snprintf (list + used, sizeof list - used, "%s%" PRIu32, used ? ", " : "",
-                      config->members[i].id);
+    dt_buffer_t *list = state->started_plain ? &self->plain : &self->keyless;
+    if (state->insecure) {
+        dt_buffer_printf (list, "%s%" PRIu32, list->bytes ? ", " : "", id);
+    }
+}
+
+// Ask the nodes of the cluster that are up and are not members of the group.
+static void s_add_insecure_others (s_insecure_t *self, dtctl_t *ctl, const dt_group_t *config,
+                                   const cluster_catalog_t *catalog)
+{
+    dtctl_nodes_t *work = dt_zalloc (1, sizeof *work);
+    work->ctl = ctl;
+    for (size_t i = 0; i < catalog->nodes_count; i++) {
+        const cluster_node_t *node = &catalog->nodes[i];
+        bool is_member = false;
+        for (uint32_t j = 0; j < config->members_count; j++) {
+            is_member |= config->members[j].id == node->id;
+        }
+        dt_group_node_t place = {.id = node->id};
+        snprintf (place.service, sizeof place.service, "%s", node->service);
+        dt_client_t *client;
+        if (!is_member && node->is_up && *place.service &&
+            dtctl_nodes_is_admitted (catalog, node) &&
+            dtctl_nodes_open (work, &place, ASK_MS_MAX, &client)) {
+            const admin_node_t state = dtctl_plain_ask (ctl, client, node->id);
+            s_add_insecure (self, node->id, &state);
+            dt_client_close (&client);
         }
     }
-    if (*list) {
-        dtctl_complain ("anyone who can connect to the following nodes may read and change "
-                        "everything: %s (see the settings cluster-key and insecure in dtd --help)",
-                        list);
+    free (work);
+}
+
+// It works, so it is no failure: scripts go on.
+static void s_warn_of_insecure (dtctl_t *self, const dt_group_t *config, const admin_node_t *states,
+                                const cluster_catalog_t *catalog)
+{
+    s_insecure_t lists = {0};
+    for (uint32_t i = 0; i < config->members_count; i++) {
+        s_add_insecure (&lists, config->members[i].id, &states[i]);
     }
+    s_add_insecure_others (&lists, self, config, catalog);
+    if (lists.keyless.bytes > 0) {
+        dtctl_complain (
+            "anyone who can connect to the following nodes may read and change "
+            "everything: %.*s (see the settings cluster-key and insecure in dtd --help)",
+            (int) lists.keyless.bytes, (const char *) lists.keyless.data);
+    }
+    if (lists.plain.bytes > 0) {
+        dtctl_complain ("the following nodes still accept unencrypted connections without a key, "
+                        "because their setting allow-plain is not none: %.*s",
+                        (int) lists.plain.bytes, (const char *) lists.plain.data);
+    }
+    dt_buffer_deinit (&lists.keyless);
+    dt_buffer_deinit (&lists.plain);
 }
 
 // Returns whether any node has stale rules.
@@ -209,7 +258,7 @@ int dtctl_cluster (dtctl_t *self)
         }
     }
     dtctl_output_flush (self->out);
-    s_warn_of_insecure (config, states);
+    s_warn_of_insecure (self, config, states, &others.view.catalog);
     if (s_complain_of_stale_rules (config, states)) {
         rc = DTCTL_EXIT_UNAVAILABLE;
     }

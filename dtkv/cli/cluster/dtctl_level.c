@@ -344,6 +344,11 @@ int dtctl_level (dtctl_t *self)
     }
     s_survey_t *survey = dt_zalloc (1, sizeof *survey);
     int rc = dtctl_nodes_begin_alone (&survey->nodes, self);
+    if (rc == 0 && self->group == 0) { // A group may share no node with the others.
+        admin_cluster_t view = {0};
+        dtctl_nodes_know_admitted (&survey->nodes, false, &view);
+        admin_cluster_deinit (&view);
+    }
     if (rc == 0) {
         s_survey (survey);
         rc = s_visit_all (survey, raises);

@@ -5,10 +5,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/dt_memory.h"
 #include "dtkv/cli/cluster/dtctl_nodes.h"
+#include "dtkv/cli/cluster/dtctl_plain.h"
 #include "dtkv/cli/cluster/dtctl_plan.h"
+#include "dtkv/cli/cluster/dtctl_view.h"
+#include "dtkv/cluster/cluster_health.h"
 #include "transport/protocol/msgpack_cursor.h"
 #include "transport/protocol/msgpack_writer.h"
 
@@ -54,6 +58,17 @@ static bool s_is_wanted (const s_work_t *self, msgpack_slice_t name, bool *found
     return wanted;
 }
 
+// Whether the command sets allow-plain to this value.
+static bool s_sets_plain (const s_work_t *self, const char *value)
+{
+    const msgpack_slice_t name = {(const uint8_t *) "allow-plain", strlen ("allow-plain")};
+    bool sets = false;
+    for (size_t i = 0; self->operation == DT_ADMIN_NODE_SET && i < self->count; i += 2) {
+        sets |= s_is_named (name, self->names[i]) && strcasecmp (self->names[i + 1], value) == 0;
+    }
+    return sets;
+}
+
 static void s_show (const s_work_t *self, uint32_t node, const s_setting_t *setting)
 {
     dtctl_output_t *out = self->ctl->out;
@@ -74,6 +89,12 @@ static void s_show (const s_work_t *self, uint32_t node, const s_setting_t *sett
     dtctl_output_bytes (out, "source", setting->source.data, setting->source.bytes);
     dtctl_output_bool (out, "live", setting->live);
     dtctl_output_end (out);
+    if (s_sets_plain (self, s_back) && s_is_named (setting->name, "allow-plain") &&
+        s_is_named (setting->source, "set")) {
+        dtctl_view_remark ("note: node %" PRIu32 " keeps this value of allow-plain only until it "
+                           "restarts. Then its configuration applies, which allows more",
+                           node);
+    }
 }
 
 static int s_show_all (const s_work_t *self, uint32_t node, const dt_result_t *result)
@@ -120,23 +141,125 @@ static int s_ask (const s_work_t *self, dt_client_t *client, uint32_t node)
     return rc;
 }
 
-// Every node of the group; the exit code of the first that fails.
-static int s_ask_each (const s_work_t *self)
+// --- plain peers ---------------------------------------------------------------------------------
+
+static bool s_forbids_plain_peers (const s_work_t *self)
 {
-    dtctl_nodes_t *nodes = dt_zalloc (1, sizeof *nodes);
-    int rc = dtctl_nodes_begin_alone (nodes, self->ctl);
+    return s_sets_plain (self, "clients") || s_sets_plain (self, "none");
+}
+
+// Only a restart could let the plain peers of a node in again. Returns 0, or an exit code.
+static int s_refuse_plain_peers (const s_work_t *self, dt_client_t *client, uint32_t node)
+{
+    if (dtctl_plain_ask (self->ctl, client, node).plain_peers == 0) {
+        return 0;
+    }
+    dtctl_complain ("nothing was changed: node %" PRIu32 " still has unencrypted connections from "
+                    "other nodes, and this value of allow-plain would cut those nodes off. Give "
+                    "every node the cluster key, and wait until dtctl status shows plain_peers 0. "
+                    "To cut them off anyway, set allow-plain in the configuration file and reload "
+                    "the node",
+                    node);
+    return DTCTL_EXIT_PRECONDITION;
+}
+
+static int s_refuse_any_plain_peers (const s_work_t *self, const dtctl_nodes_t *nodes)
+{
+    int rc = 0;
+    for (uint32_t i = 0; i < nodes->count && rc == 0; i++) {
+        dt_client_t *client;
+        if (dtctl_nodes_open (nodes, &nodes->nodes[i], DTCTL_NODES_ASK_MS, &client)) {
+            rc = s_refuse_plain_peers (self, client, nodes->nodes[i].id);
+            dt_client_close (&client);
+        }
+    }
+    return rc;
+}
+
+// --- all nodes -----------------------------------------------------------------------------------
+
+// Returns the exit code, which is 0 for a node that is down and has no replicas.
+static int s_tell_silent (const s_work_t *self, const admin_cluster_t *view,
+                          const dt_group_node_t *node)
+{
+    const char *why = self->ctl->unknown; // Not empty if the node is up and refuses the key.
+    if (!*why && view->groups_unknown == 0 && cluster_catalog_node (&view->catalog, node->id) &&
+        cluster_health_share (&view->catalog, node->id).replicas == 0) {
+        dtctl_view_remark ("note: node %" PRIu32 " was left out: it is down, and has no replicas",
+                           node->id);
+        return 0;
+    }
+    dtctl_complain ("node %" PRIu32 " does not answer at %s%s%s", node->id, node->service,
+                    *why ? ": " : "", why);
+    return DTCTL_EXIT_UNAVAILABLE;
+}
+
+// Name the nodes of the cluster that were not asked. Returns the exit code.
+static int s_tell_left_out (dtctl_nodes_t *nodes, const admin_cluster_t *view)
+{
+    int rc = 0;
+    for (size_t i = 0; i < view->catalog.nodes_count; i++) {
+        const cluster_node_t *node = &view->catalog.nodes[i];
+        if (dtctl_nodes_find (nodes, node->id)) {
+            continue;
+        }
+        if (dtctl_nodes_is_admitted (&view->catalog, node)) {
+            dtctl_complain ("node %" PRIu32 " was left out, because its address is not known: give "
+                            "it with --node",
+                            node->id);
+            rc = DTCTL_EXIT_UNAVAILABLE;
+        } else if (node->state == CLUSTER_NODE_NEW && node->is_up) {
+            dtctl_view_remark ("note: node %" PRIu32 " was left out: it waits for dtctl node add",
+                               node->id);
+        }
+    }
+    // A node that did not answer has been named already.
+    if (!view->is_complete && (view->nodes_silent == 0 || view->groups_unknown > 0)) {
+        dtctl_complain ("nodes may have been left out, because not all groups of the cluster could "
+                        "be found; check with dtctl node ls");
+        rc = DTCTL_EXIT_UNAVAILABLE;
+    }
+    return rc;
+}
+
+// Returns the exit code of the first node that fails.
+static int s_ask_known (const s_work_t *self, const dtctl_nodes_t *nodes,
+                        const admin_cluster_t *view)
+{
+    int rc = 0;
     for (uint32_t i = 0; i < nodes->count; i++) {
         dt_client_t *client;
-        int code = DTCTL_EXIT_UNAVAILABLE;
+        int code;
         if (dtctl_nodes_open (nodes, &nodes->nodes[i], DTCTL_NODES_ASK_MS, &client)) {
             code = s_ask (self, client, nodes->nodes[i].id);
             dt_client_close (&client);
         } else {
-            dtctl_complain ("node %" PRIu32 " does not answer at %s", nodes->nodes[i].id,
-                            nodes->nodes[i].service);
+            code = s_tell_silent (self, view, &nodes->nodes[i]);
         }
         rc = rc ? rc : code;
     }
+    return rc;
+}
+
+// Ask every node of the cluster, or of the group that --group names.
+static int s_ask_each (const s_work_t *self)
+{
+    dtctl_nodes_t *nodes = dt_zalloc (1, sizeof *nodes);
+    admin_cluster_t view = {0};
+    const bool is_cluster = self->ctl->group == 0;
+    int rc = dtctl_nodes_begin_alone (nodes, self->ctl);
+    if (rc == 0 && is_cluster) {
+        dtctl_nodes_know_admitted (nodes, true, &view);
+    }
+    if (rc == 0 && s_forbids_plain_peers (self)) {
+        rc = s_refuse_any_plain_peers (self, nodes);
+    }
+    if (rc == 0) {
+        rc = s_ask_known (self, nodes, &view);
+        const int code = is_cluster ? s_tell_left_out (nodes, &view) : 0;
+        rc = rc ? rc : code;
+    }
+    admin_cluster_deinit (&view);
     free (nodes);
     return rc;
 }
@@ -180,7 +303,9 @@ int dtctl_node_settings (dtctl_t *self)
     if (rc == 0 && dtctl_args_has (&self->args, "all")) {
         rc = s_ask_each (&work);
     } else if (rc == 0) {
-        rc = s_ask (&work, self->client, self->limits.node_id);
+        const uint32_t node = self->limits.node_id;
+        rc = s_forbids_plain_peers (&work) ? s_refuse_plain_peers (&work, self->client, node) : 0;
+        rc = rc ? rc : s_ask (&work, self->client, node);
     }
     dt_buffer_deinit (&work.body);
     return rc;

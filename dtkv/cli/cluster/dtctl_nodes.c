@@ -255,6 +255,25 @@ void dtctl_nodes_know_cluster (dtctl_nodes_t *work)
     admin_cluster_deinit (&view);
 }
 
+bool dtctl_nodes_is_admitted (const cluster_catalog_t *catalog, const cluster_node_t *node)
+{
+    return cluster_health_share (catalog, node->id).replicas > 0 ||
+           (node->state != CLUSTER_NODE_NEW && node->state != CLUSTER_NODE_REMOVED);
+}
+
+void dtctl_nodes_know_admitted (dtctl_nodes_t *work, bool with_idle, admin_cluster_t *view)
+{
+    s_get_view (work, view);
+    for (size_t i = 0; i < view->catalog.nodes_count; i++) {
+        const cluster_node_t *node = &view->catalog.nodes[i];
+        if (with_idle ? dtctl_nodes_is_admitted (&view->catalog, node)
+                      : cluster_health_share (&view->catalog, node->id).replicas > 0) {
+            const dt_group_node_t place = s_addresses_of (node);
+            s_know (work, &place);
+        }
+    }
+}
+
 // Nodes that have no group yet are known by the flag alone.
 static bool s_has_no_group (dtctl_t *self, int *rc)
 {
