@@ -199,23 +199,37 @@ static void s_choose (s_round_t *round, const cluster_catalog_t *known, bool is_
     self->next_greeted += is_complete ? 0 : i;
 }
 
-static void s_learn (s_round_t *round)
+// If this node has moved, every fetch times out, because the copy is sent to its old address. Only
+// another greeting can end that, so a search leaves the remaining nodes to its next round.
+static void s_fetch_newer (s_round_t *round, bool is_complete)
 {
     cluster_actor_t *self = round->actor;
+    int64_t deadline_ns = is_complete ? FIBER_FOREVER : fiber_now_ns () + CLUSTER_LONELY_NS;
+    size_t first = is_complete ? 0 : self->next_fetched;
     for (size_t i = 0; i < round->survey.count; i++) {
-        const cluster_sighting_t *sighting = &round->survey.sightings[i];
+        size_t at = (first + i) % round->survey.count;
+        const cluster_sighting_t *sighting = &round->survey.sightings[at];
         const cluster_stamp_t own = cluster_stamp_of (&self->copy);
-        if (!sighting->has_answered) {
-            continue;
-        }
-        if (sighting->welcome.reconciler != 0) {
-            cluster_actor_hear_of (self, sighting->welcome.reconciler);
-        }
-        if (sighting->welcome.takes_requests &&
+        if (sighting->has_answered && sighting->welcome.takes_requests &&
             cluster_stamp_supersedes (&sighting->welcome.stamp, &own)) {
-            cluster_actor_fetch (self, &round->nodes[i]);
+            cluster_actor_fetch (self, &round->nodes[at]);
+            if (fiber_now_ns () >= deadline_ns) {
+                self->next_fetched = at + 1;
+                return;
+            }
         }
     }
+}
+
+static void s_learn (s_round_t *round, bool is_complete)
+{
+    for (size_t i = 0; i < round->survey.count; i++) {
+        const cluster_sighting_t *sighting = &round->survey.sightings[i];
+        if (sighting->has_answered && sighting->welcome.reconciler != 0) {
+            cluster_actor_hear_of (round->actor, sighting->welcome.reconciler);
+        }
+    }
+    s_fetch_newer (round, is_complete);
 }
 
 int cluster_actor_survey (cluster_actor_t *self, const cluster_catalog_t *known, bool is_complete,
@@ -243,7 +257,7 @@ int cluster_actor_survey (cluster_actor_t *self, const cluster_catalog_t *known,
         rc = fiber_condition_wait (self->changed, FIBER_FOREVER);
     }
     if (rc != DT_ERR_CANCELLED) {
-        s_learn (round);
+        s_learn (round, is_complete);
         *survey = round->survey;
         round->survey.sightings = NULL;
     }

@@ -73,6 +73,7 @@ struct cluster_actor {
     uint32_t surveys;         // While there are any of all nodes, links to all nodes are kept.
     int64_t next_warning_ns;  // No copy without proof is logged before this time.
     size_t next_greeted;      // The place among the known nodes at which the next greetings begin.
+    size_t next_fetched;      // The place in a round of greetings at which the next fetches begin.
     bool has_met_stranger;    // So the cluster has more than one node.
     int64_t hasty_since_ns;   // Since when a founding has been possible but hasty; 0 if it is not.
     int64_t orphan_since_ns;  // Since when a replica of an unborn generation has been here; or 0.

@@ -255,6 +255,9 @@ def test_an_added_node_without_replicas_announces_its_new_address(workspace):
         guarded.admin("node", "add", str(number), "--empty")
         await_catalog(mover, lambda c: c.healthy == c.voters == voters, "the node is added")
         mover.stop()
+        # With an outdated copy, the node also asks for a new one, which goes to its old address.
+        change = [["moves-max", str(10 + number)]]
+        until(lambda: ask(first, SET, change)[0] == 0, "a setting", period_s=0.1)
         address = f"tcp://127.0.0.1:{lib.free_ports(1)[0]}"
         mover.start(wait=False, replicate=address)
         await_catalog(mover, lambda c: c.peers[number] == address, "the node is polled again")
