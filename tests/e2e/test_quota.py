@@ -142,7 +142,7 @@ def test_show_follows_nested_mount_points_and_names_a_missing_group(workspace: W
     check_equal(shown("a"), [("a", 1)], "a path that does not exist")
     node.ctl("--group", "3", "group", "rm", "3")  # Seen from group 3, nothing mounts it.
     del groups["b.m.n.o"]
-    check_equal(shown(code=2), list(groups.items()), "the other groups")
+    check_equal(shown(code=6), list(groups.items()), "the other groups")
 
 
 def test_limits_are_settings_of_a_group(workspace: Workspace) -> None:

@@ -10,7 +10,7 @@ from typing import Any, Callable
 
 import lib
 from lib import Workspace, check, check_equal, until
-from test_dtctl_nodes import World
+from test_dtctl_nodes import UNAVAILABLE, World
 
 OVER_QUOTA = 8
 Ctl = Callable[..., lib.Ran]
@@ -196,6 +196,34 @@ def test_nested_groups_on_different_nodes(workspace: Workspace) -> None:
     _wait(on(5, "7"), OVER_QUOTA, "app.x.n.new")
     on(4, "6")("quota", "rm", "app.x")
     _wait(on(5, "7"), 0, "app.x.n.new")
+
+
+def test_show_is_the_same_through_a_node_without_the_first_group(workspace: Workspace) -> None:
+    world = World(workspace)
+    world.join(4)
+    world.do("node", "add", "4", "--empty")
+    world.do("group", "add", "103", "--voters", "2,3,4")
+    world.do("group", "add", "104", "--voters", "4")
+    world.do("mount", "-p", "app.s", "103")
+    world.do("mount", "-p", "app.s.deep", "104")
+    world.do("quota", "set", "app", "--keys", "12")
+    world.do("quota", "set", "app.s.deep", "--keys", "100")
+    both = [("app", 1), ("app.s.deep", 104)]
+    for node in (1, 4):
+        for path, expected in ((".", both), ("app", both), ("app.s", both[1:])):
+            records = world.do("quota", "show", path, "-o", "json", node=node).records()
+            check_equal(
+                [(r["path"]["text"], r["group"]) for r in records], expected, f"{path} at {node}"
+            )
+    viewer = world.add("viewer", "list app")
+    until(
+        lambda: "app.s.deep" in world.ask(viewer, "quota", "show", "app", node=4, code=None).text,
+        "list will do",
+    )
+
+    world.cluster.nodes[4].kill()
+    for path in (".", "app.s.deep"):
+        world.do("quota", "show", path, code=UNAVAILABLE, timeout="2s")
 
 
 if __name__ == "__main__":

@@ -92,25 +92,62 @@ static int s_give (dtctl_nodes_t *work, const dt_group_t *config, const dt_group
     return dt_code_is_success (code) || code == DT_TIMEOUT ? 0 : DTCTL_EXIT_PRECONDITION;
 }
 
-uint32_t dtctl_group_id (dtctl_t *self)
+// The group that a reply to `status` is about, or 0. Frees the result.
+static uint32_t s_group_of_status (int code, dt_result_t **result_p)
 {
-    if (self->group != 0) {
-        return self->group;
-    }
-    const dt_call_options_t options = dtctl_call_options (self, 0);
     uint32_t group = 0;
-    dt_result_t *result = NULL;
     dt_iterator_t items;
-    if (dt_code_is_success (dt_client_status (self->client, &options, &result)) &&
-        dt_result_status (result, &items)) {
+    if (dt_code_is_success (code) && dt_result_status (*result_p, &items)) {
         for (dt_status_item_t item; dt_status_item_next (&items, &item);) {
             if (item.name.bytes == 5 && memcmp (item.name.data, "group", 5) == 0) {
                 group = (uint32_t) item.number;
             }
         }
     }
-    dt_result_free (&result);
+    dt_result_free (result_p);
     return group;
+}
+
+// A node that does not host the first group has no status of it, and the client would keep asking
+// it until the timeout. So ask the group's members. Returns 0 if the node is one, or none answers.
+static uint32_t s_ask_other_nodes_for_id (dtctl_t *self)
+{
+    const dt_call_options_t options = dtctl_call_options (self, 0);
+    const dtctl_question_t question = {.call = dt_client_status, .wait_ms = DTCTL_NODES_ASK_MS};
+    dt_group_t *config = dt_zalloc (1, sizeof *config);
+    dtctl_nodes_t *work = dt_zalloc (1, sizeof *work);
+    dt_result_t *result = NULL;
+    work->ctl = self;
+    if (dt_code_is_success (dt_client_group_get (self->client, &options, &result)) &&
+        dt_result_group (result, config) && !admin_change_belongs (config, self->limits.node_id)) {
+        dtctl_nodes_know (work, config);
+    }
+    dt_result_free (&result);
+    uint32_t group = 0;
+    for (uint32_t i = 0; group == 0 && i < work->count; i++) {
+        const int code = dtctl_nodes_ask (work, &work->nodes[i], &question, &result);
+        group = s_group_of_status (code, &result);
+    }
+    free (work);
+    free (config);
+    return group;
+}
+
+uint32_t dtctl_group_id (dtctl_t *self)
+{
+    if (self->group != 0) {
+        return self->group;
+    }
+    const dt_call_options_t options = dtctl_call_options (self, 0);
+    dt_result_t *result = NULL;
+    const int code = dt_client_status (self->client, &options, &result);
+    return s_group_of_status (code, &result);
+}
+
+uint32_t dtctl_group_id_at_any_node (dtctl_t *self)
+{
+    const uint32_t group = self->group ? self->group : s_ask_other_nodes_for_id (self);
+    return group ? group : dtctl_group_id (self);
 }
 
 // Whether somebody else answers where the node is said to be.

@@ -148,9 +148,12 @@ static int s_fetch (dtctl_t *self, s_page_t *page, s_rows_t *rows)
         return DTCTL_EXIT_ERROR;
     }
     if (code != DT_SUCCESS) {
-        return dtctl_fail_free (page->action, page->path, code, &result);
+        // A group that a mount point names is out of reach. That is no mistake of the user.
+        const bool is_down = code == DT_UNKNOWN_GROUP && page->group != self->group;
+        const int rc = dtctl_fail_free (page->action, page->path, code, &result);
+        return is_down ? DTCTL_EXIT_UNAVAILABLE : rc;
     }
-    page->group = result->group ? result->group : dtctl_group_id (self);
+    page->group = result->group ? result->group : dtctl_group_id_at_any_node (self);
     admin_page_t quotas;
     admin_quota_t quota;
     admin_page_open (&quotas, result);
@@ -185,6 +188,11 @@ static int s_visit (dtctl_t *self, dtctl_places_t *places, size_t number, s_rows
     } while (rc == 0 && page.more);
     dt_buffer_deinit (&page.after);
     // The walk needs the group's number: without one, the client would follow the mount points.
+    if (rc == 0 && page.group == 0) {
+        dtctl_complain ("quota: mounted groups are left out, because no node told the number of "
+                        "the first group; name it with --group");
+        return DTCTL_EXIT_UNAVAILABLE;
+    }
     places->places[number].group = page.group;
     return rc ? rc : dtctl_places_explore (self, places, number, DTCTL_EXPLORE_NAMES, action);
 }
