@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import base64
 import os
 import re
 import time
@@ -10,6 +11,8 @@ from typing import Any, Callable
 
 import lib
 from lib import Workspace, check, check_equal, until
+from test_audit import content
+from test_console import Http
 from test_dtctl_nodes import UNAVAILABLE, World
 
 OVER_QUOTA = 8
@@ -200,7 +203,7 @@ def test_nested_groups_on_different_nodes(workspace: Workspace) -> None:
 
 def test_show_is_the_same_through_a_node_without_the_first_group(workspace: Workspace) -> None:
     world = World(workspace)
-    world.join(4)
+    world.join(4, console="tcp://127.0.0.1:*")
     world.do("node", "add", "4", "--empty")
     world.do("group", "add", "103", "--voters", "2,3,4")
     world.do("group", "add", "104", "--voters", "4")
@@ -220,6 +223,15 @@ def test_show_is_the_same_through_a_node_without_the_first_group(workspace: Work
         lambda: "app.s.deep" in world.ask(viewer, "quota", "show", "app", node=4, code=None).text,
         "list will do",
     )
+    reader = world.add("reader", "read app")
+    until(lambda: world.ask(reader, "ls", "app.s.deep", node=4, code=None).code == 0, "the grant")
+    console = Http(world.cluster.nodes[4])
+    headers = {"Authorization": "Bearer " + base64.b64encode(content(reader).encode()).decode()}
+    for path in ("app/", "app/s/deep/"):
+        answer = console.ask("GET", "/v1/quotas/" + path, None, headers)
+        check_equal(answer.status, 200, f"{path}: {answer.body}")
+        items = answer.json()["items"]
+        check_equal([item["path"] for item in items], [path], "HTTP lists the path's group")
 
     world.cluster.nodes[4].kill()
     for path in (".", "app.s.deep"):
