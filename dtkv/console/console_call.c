@@ -213,18 +213,12 @@ void console_refuse (console_call_t *self, int status, int code, const char *for
     s_fail (self, status, code, DT_OUTCOME_NOT_DONE, dt_text (text));
 }
 
-uint32_t console_mounted_group_of (dt_client_t *client, dt_bytes_t path)
+uint32_t console_group_of (dt_client_t *client, dt_bytes_t path)
 {
     dt_result_t *result = NULL;
     (void) dt_client_get (client, path, NULL, &result);
     uint32_t group = result ? result->group : 0;
     dt_result_free (&result);
-    return group;
-}
-
-uint32_t console_group_of (dt_client_t *client, dt_bytes_t path)
-{
-    uint32_t group = console_mounted_group_of (client, path);
     if (group == 0) { // the first that the nodes have
         (void) dt_client_groups (client, &group, 1);
     }

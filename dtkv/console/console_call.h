@@ -74,8 +74,6 @@ bool console_call_limit (console_call_t *self, uint64_t *limit);
 
 // The group where a path lives; 0: nobody knows.
 uint32_t console_group_of (dt_client_t *client, dt_bytes_t path);
-// The same, but 0 for the default group, which this node need not host.
-uint32_t console_mounted_group_of (dt_client_t *client, dt_bytes_t path);
 
 // Answers. JSON belongs to the answer from then on.
 void console_answer_json (console_call_t *self, int status, json_t *json);

@@ -37,7 +37,7 @@ void console_quotas (console_call_t *call)
     admin_page_ask_quotas (&body, console_call_path (call), limit,
                            console_call_has (call, "after") ? &last : NULL);
     dt_buffer_deinit (&after);
-    uint32_t group = console_mounted_group_of (call->client, console_call_path (call));
+    uint32_t group = console_group_of (call->client, console_call_path (call));
     if (!dt_code_is_success (console_ask_page (call, DT_ADMIN_QUOTA_LIST, &body, group, &result))) {
         return;
     }
