@@ -58,6 +58,9 @@ def test_groups_on_other_nodes_are_saved_or_named(workspace: Workspace) -> None:
         said = node.ctl("backup", "save", str(folder)).text
         check("complete: 2 groups" in said and "not at the same instant" in said, said)
         check_equal(sorted(_contents(folder)), FILES)
+    cluster.ctl("rm", "top")
+    apart.ctl("snapshot", "restore", str(folder / "group-1.snapshot"), "top", "--yes")
+    check_equal(cluster.ctl("get", "top").text, "1", "restored through a node without group 1")
     apart.ctl("snapshot", "save", "--all", workspace.directory("all"))
     check_equal(sorted(os.listdir(workspace.directory("all"))), FILES[1:3])
 

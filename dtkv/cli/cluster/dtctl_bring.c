@@ -67,7 +67,8 @@ static void s_allow_return (const dtctl_nodes_t *work, const dt_group_t *config,
     }
     // The leader's term stands in for the node's lost vote only once its removal is committed.
     bool is_out = dtctl_group_is_from_leader (config) && !config->joint &&
-                  !admin_change_may_vanish (config) && !admin_change_has (&config->voters, node->id);
+                  !admin_change_may_vanish (config) &&
+                  !admin_change_has (&config->voters, node->id);
     plan->flags = PROTOCOL_GROUP_RETURN;
     plan->index = is_out ? config->term : 0;
     if (s_check (work, node, plan) != DT_SUCCESS) {
@@ -135,19 +136,14 @@ static uint32_t s_ask_other_nodes_for_id (dtctl_t *self)
 
 uint32_t dtctl_group_id (dtctl_t *self)
 {
-    if (self->group != 0) {
-        return self->group;
+    const uint32_t group = self->group ? self->group : s_ask_other_nodes_for_id (self);
+    if (group != 0) {
+        return group;
     }
     const dt_call_options_t options = dtctl_call_options (self, 0);
     dt_result_t *result = NULL;
     const int code = dt_client_status (self->client, &options, &result);
     return s_group_of_status (code, &result);
-}
-
-uint32_t dtctl_group_id_at_any_node (dtctl_t *self)
-{
-    const uint32_t group = self->group ? self->group : s_ask_other_nodes_for_id (self);
-    return group ? group : dtctl_group_id (self);
 }
 
 // Whether somebody else answers where the node is said to be.

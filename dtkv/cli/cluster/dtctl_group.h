@@ -35,9 +35,6 @@ int dtctl_group_bring (dtctl_t *self, const dt_group_t *config, admin_change_t *
 // The id of the command's group, also if --group was not given. 0: it is not known.
 uint32_t dtctl_group_id (dtctl_t *self);
 
-// The same, also through a node that does not host the group. This takes one more request.
-uint32_t dtctl_group_id_at_any_node (dtctl_t *self);
-
 // Does a subtree of the tree live in a group? Then *path is one. False also if that is not known:
 // the tree does not answer, or is none.
 bool dtctl_mount_leads_to (dtctl_t *self, uint32_t group, dt_buffer_t *path);

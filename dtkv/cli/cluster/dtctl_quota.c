@@ -153,7 +153,7 @@ static int s_fetch (dtctl_t *self, s_page_t *page, s_rows_t *rows)
         const int rc = dtctl_fail_free (page->action, page->path, code, &result);
         return is_down ? DTCTL_EXIT_UNAVAILABLE : rc;
     }
-    page->group = result->group ? result->group : dtctl_group_id_at_any_node (self);
+    page->group = result->group ? result->group : dtctl_group_id (self);
     admin_page_t quotas;
     admin_quota_t quota;
     admin_page_open (&quotas, result);

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/client/dt_client_mount.h"
 #include "dtkv/core/tree/dtkv_path.h"
 
@@ -46,23 +47,11 @@ int dtctl_restore_scope_check_backup (const dtctl_restore_scope_t *self)
 // The number of the group that requests go to if they name none.
 static int s_find_default_group (dtctl_t *ctl, uint32_t *group)
 {
-    const dt_call_options_t options = dtctl_call_options (ctl, 0);
-    dt_result_t *result = NULL;
-    dt_iterator_t items;
-    dt_status_item_t item;
-    int code = dt_client_status (ctl->client, &options, &result);
-    if (!dt_code_is_success (code)) {
-        return dtctl_fail_free (s_restore, dt_bytes (NULL, 0), code, &result);
+    *group = dtctl_group_id (ctl);
+    if (*group == 0) {
+        dtctl_complain ("%s: no member of the first group answers", s_restore);
     }
-    bool readable = dt_result_status (result, &items);
-    while (readable && dt_status_item_next (&items, &item)) {
-        if (item.name.bytes == strlen ("group") &&
-            memcmp (item.name.data, "group", item.name.bytes) == 0) {
-            *group = (uint32_t) item.number;
-        }
-    }
-    dt_result_free (&result);
-    return *group ? 0 : dtctl_fail_answer (s_restore);
+    return *group ? 0 : DTCTL_EXIT_UNAVAILABLE;
 }
 
 // The group in which a path lives now, whether or not a key is there.
