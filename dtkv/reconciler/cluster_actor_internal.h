@@ -30,6 +30,8 @@ typedef struct {
     int64_t until_ns; // The link is closed after this time.
 } cluster_wanted_t;
 
+// A node has only one of these, so the fields are grouped by topic and not by size.
+// NOLINTNEXTLINE(clang-analyzer-optin.performance.Padding)
 struct cluster_actor {
     // These are constant once the main fiber has started.
     const dt_env_t *env;

@@ -24,10 +24,10 @@ enum { CLUSTER_STRANGERS_MAX = 64 }; // No stranger is entered while this many n
 
 // What the reconciler has heard from one node.
 typedef struct {
-    uint32_t node_id;
     cluster_report_t report; // Its latest. `report.node.id` is 0 if it has not reported.
-    bool is_up;              // The report is recent.
-    bool is_stranger;        // The report came from a node that was not trusted.
+    uint32_t node_id;
+    bool is_up;       // The report is recent.
+    bool is_stranger; // The report came from a node that was not trusted.
 } cluster_source_t;
 
 typedef struct {

@@ -273,12 +273,14 @@ void reconciler_plans_run (reconciler_plans_t *self)
     // A new reconciler has heard from nobody yet, and would take every node for down.
     int rc = port->refresh (port->self);
     uint64_t inherited_id = reconciler_is_over (rc) ? 0 : s_take_over (self);
+    uint64_t forgotten_id =
+        inherited_id && dt_planted (DT_PLANTED_PLAN_FORGOTTEN) ? inherited_id : 0;
     while (!reconciler_is_over (rc)) {
         s_start_helper (self, &tender, "tend", s_tend);
         s_start_helper (self, &sweeper, "sweep", s_sweep);
         const uint64_t version = reconciler_plans_view (self)->version;
         int64_t poll_ns;
-        rc = s_round (self, dt_planted (DT_PLANTED_PLAN_FORGOTTEN) ? inherited_id : 0, &poll_ns);
+        rc = s_round (self, forgotten_id, &poll_ns);
         if (rc != 0 && !reconciler_is_over (rc)) {
             rc = fiber_sleep_until (fiber_now_ns () + WAIT_POLL_NS);
         } else if (rc == 0 && version == reconciler_plans_view (self)->version) {

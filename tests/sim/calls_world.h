@@ -50,10 +50,10 @@ struct calls_world {
 
 // A call, and what became of it.
 typedef struct {
-    raft_call_t call; // Its deadline is set when it begins.
-    bool is_message;
+    raft_call_t call;   // Its deadline is set when it begins.
     int64_t timeout_ms; // 0 means 3000.
     raft_calls_t *calls;
+    bool is_message;
     bool is_done;
     int rc;
     raft_call_reply_t reply;

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "base/dt_random.h"
 #include "dtkv/cluster/cluster_wire.h"
@@ -372,6 +373,7 @@ static void s_place_groups (s_world_t *self)
     for (uint32_t i = 0; i < self->groups_count; i++) {
         for (uint32_t zone = 0; zone < ZONES; zone++) {
             uint32_t count = (self->nodes_count - zone + ZONES - 1) / ZONES;
+            dt_assert (count > 0);
             uint64_t place =
                 zone == 0 || i == 0 ? i % count : dt_random_below (&self->random, count);
             self->voters[i][zone] = (uint32_t) place * ZONES + zone + 1;

@@ -250,7 +250,7 @@ static void s_await_order (sim_plans_t *self)
 static void s_check_service (sim_plans_t *self)
 {
     sim_cluster_t *cluster = self->cluster;
-    uint64_t applied[SIM_CLUSTER_GROUPS_MAX];
+    uint64_t applied[SIM_CLUSTER_GROUPS_MAX] = {0};
     for (uint32_t i = 0; i < cluster->groups_count; i++) {
         applied[i] = sim_check_applied (cluster->groups[i].check);
     }
@@ -296,7 +296,7 @@ static uint64_t s_disk_changes (const sim_plans_t *self, uint32_t id)
 // The id of a node that writes to its disk in the next seconds; 0 if none does.
 static uint32_t s_find_writer (sim_plans_t *self)
 {
-    uint64_t before[SIM_CLUSTER_NODES_MAX + 1];
+    uint64_t before[SIM_CLUSTER_NODES_MAX + 1] = {0};
     for (uint32_t id = 1; id <= self->cluster->nodes_count; id++) {
         before[id] = s_disk_changes (self, id);
     }
