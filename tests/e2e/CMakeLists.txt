@@ -4,7 +4,7 @@ find_package (Python3 REQUIRED COMPONENTS Interpreter)
 foreach (name access alarms audit backup cluster completion console debian debug dtctl dtctl_output dtctl_watch group_moves groups import_export keys kv lanes lib lin names one_endpoint package page proxy quota quota_mounts restore room service settings shell sleep slow stalled_disk start_stop
               handshakes key_changes
               founders backup_cluster backup_replace
-              backup_schedule lineage overview
+              backup_schedule overview
               dtctl_careful dtctl_typed dtctl_nodes)
     add_test (NAME e2e_${name}
               COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py
@@ -16,7 +16,7 @@ set_tests_properties (e2e_debian PROPERTIES TIMEOUT 600)
 
 # These speak the protocol themselves, with Debian's pyzmq and msgpack.
 foreach (name applications bad_input dtctl_exit_codes dtctl_life dtctl_requests faults limits lock mounts node_set python_demo replicas rights security strangers temporary watch
-              rules_unknown
+              lineage rules_unknown
               seed
               wire
               backup_protocol audit_acts revocation)

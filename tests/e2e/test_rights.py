@@ -46,11 +46,18 @@ def served(clients: list[Any]) -> list[bool]:
     return found
 
 
+def connect_to_all(guarded: Guarded, key: str) -> list[Any]:
+    """This client does not connect again once it is refused, so each node must know the key first."""
+    for node in NODES:
+        guarded.ask_locally(node, "get", "app")  # A linearizable read waits for the latest rules.
+    return [connect(guarded, key, node) for node in NODES]
+
+
 def test_new_rules_hold_on_connections_that_are_open(workspace: lib.Workspace) -> None:
     guarded = Guarded(workspace, 3)
     key = guarded.add("alice", "all app")
     guarded.admin("put", "app", "0")
-    clients = [connect(guarded, key, node) for node in NODES]
+    clients = connect_to_all(guarded, key)
     check_equal(served(clients), [True] * 3, "with the right to")
     guarded.admin("access", "revoke", "alice", "all", "app")
     check_equal(served(clients), [False] * 3, "without the right")
@@ -60,7 +67,7 @@ def test_new_rules_hold_on_connections_that_are_open(workspace: lib.Workspace) -
     new_key = os.path.join(workspace.path, "new.key")
     guarded.run("key", "new", new_key, "--cluster", guarded.cluster_key)
     guarded.admin("access", "add", "alice", new_key)
-    changed = [connect(guarded, new_key, node) for node in NODES]
+    changed = connect_to_all(guarded, new_key)
     check_equal(served(clients + changed), [True] * 6, "with either key")
     guarded.admin("access", "revoke", "alice", "key", key)
     check_equal(served(clients + changed), [False] * 3 + [True] * 3, "the old key is revoked")
