@@ -1,0 +1,88 @@
+// protocol_subtree - the replies of subtree_status and subtree_check, which describe the move of a
+// subtree from one group to another (docs/PROTOCOL.md, "Moving a subtree").
+//
+// Readers return false for a malformed reply. Their slices point into the input.
+
+#ifndef PROTOCOL_SUBTREE_H
+#define PROTOCOL_SUBTREE_H
+
+#include "base/dt_buffer.h"
+#include "transport/protocol/msgpack_cursor.h"
+
+enum {
+    PROTOCOL_SUBTREE_NOTE_BYTES_MAX = 200,
+    PROTOCOL_SUBTREE_SESSIONS_MAX = 4096, // That one subtree_status may ask about.
+};
+
+//     COPYING <--> FROZEN --> SWITCHED --> DONE
+//        |           |           |
+//        +-----------+-----------+-------> FAILED
+//        +-----------+-------------------> CANCELLED
+//
+// The numbers are stored and sent.
+typedef enum {
+    PROTOCOL_SUBTREE_NONE = 0,     // The group has never been asked to move a subtree away.
+    PROTOCOL_SUBTREE_COPYING = 1,  // The source serves the subtree.
+    PROTOCOL_SUBTREE_FROZEN = 2,   // The source serves reads, and answers writes with BUSY.
+    PROTOCOL_SUBTREE_SWITCHED = 3, // The source has given the subtree up. There is no way back.
+    PROTOCOL_SUBTREE_DONE = 4,
+    PROTOCOL_SUBTREE_FAILED = 5,
+    PROTOCOL_SUBTREE_CANCELLED = 6,
+} protocol_subtree_phase_t;
+
+// The latest move of a subtree out of the group.
+typedef struct {
+    uint64_t token;       // The client chose it. 0 in the phase NONE.
+    uint64_t attempt;     // Identifies the copy that is being made; 0 before the first one.
+    uint64_t keys;        // Below the path. 0 once the move has ended.
+    uint64_t bytes;       // Of their names and values.
+    msgpack_slice_t path; // Empty if the move was cancelled before it began.
+    msgpack_slice_t note; // What the move waits for, or why it has failed. May be empty.
+    uint32_t phase;       // A protocol_subtree_phase_t.
+    uint32_t target;
+    uint32_t holder; // The group that mounts the source at the path; 0 if there is none.
+} protocol_departure_t;
+
+// The subtree that is being copied into the group.
+typedef struct {
+    uint64_t keys;  // That have arrived so far.
+    uint64_t bytes; // Of their names and values.
+    msgpack_slice_t path;
+    uint32_t source; // 0 if nothing is arriving.
+} protocol_arrival_t;
+
+typedef struct {
+    protocol_departure_t departure;
+    protocol_arrival_t arrival;
+    uint64_t leftover_keys; // Of a copy that nobody needs. They are being deleted.
+    uint64_t switch_index;  // Of the last entry by which a move changed who serves a path; or 0.
+    uint64_t index_offset;  // What the group adds to the position of an entry in its log.
+    msgpack_slice_t ended;  // A byte for each session in the request: 1 if it has ended, else 0.
+} protocol_subtree_status_t;
+
+// What subtree_check reports about a group.
+typedef struct {
+    uint64_t keys;  // Below the path; 0 in the target.
+    uint64_t bytes; // Of their names and values.
+    uint32_t key_bytes_max;
+    uint32_t value_bytes_max;
+    uint32_t depth_max;
+} protocol_subtree_check_t;
+
+static inline bool protocol_subtree_is_running (uint32_t phase)
+{
+    return phase >= PROTOCOL_SUBTREE_COPYING && phase <= PROTOCOL_SUBTREE_SWITCHED;
+}
+
+void protocol_subtree_status_write (const protocol_subtree_status_t *self, dt_buffer_t *out);
+bool protocol_subtree_status_read (protocol_subtree_status_t *self, msgpack_slice_t body);
+
+void protocol_subtree_check_write (const protocol_subtree_check_t *self, dt_buffer_t *out);
+bool protocol_subtree_check_read (protocol_subtree_check_t *self, msgpack_slice_t body);
+
+// The name of a group setting that is lower in the target than in the source; NULL if there is none.
+// Such a target is refused, because some keys could not be read or written there.
+const char *protocol_subtree_lower_limit (const protocol_subtree_check_t *source,
+                                          const protocol_subtree_check_t *target);
+
+#endif // PROTOCOL_SUBTREE_H
