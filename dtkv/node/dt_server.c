@@ -156,10 +156,17 @@ int dt_server_start (dt_server_t **node_p, const dt_server_options_t *options, c
 int dt_server_restore (const dt_server_options_t *options, const char *backup, char *error,
                        size_t error_bytes)
 {
+    return dt_server_restore_with_key (options, backup, NULL, error, error_bytes);
+}
+
+int dt_server_restore_with_key (const dt_server_options_t *options, const char *backup,
+                                const char *key_file, char *error, size_t error_bytes)
+{
     dt_server_t *self;
     node_complaint_t why = {""};
     int rc = s_new (&self, options, &why);
     if (rc == 0) {
+        self->config.restore_key_file = key_file;
         rc = node_restore (&self->config, backup, false, &self->env);
     }
     s_tell (self, rc, &why, error, error_bytes);

@@ -131,6 +131,13 @@ DT_PUBLIC int dt_server_start (dt_server_t **node_p, const dt_server_options_t *
 DT_PUBLIC int dt_server_restore (const dt_server_options_t *options, const char *backup,
                                  char *error, size_t error_bytes);
 
+// Like dt_server_restore, but also for a directory from `dtctl backup save --encrypt-to`. key_file
+// is the path of a key file with the secret key of one of the backup's recipients, or NULL if the
+// backup is not encrypted. If the key does not open the backup, the call writes nothing
+// and returns DT_SERVER_PERMISSION.
+DT_PUBLIC int dt_server_restore_with_key (const dt_server_options_t *options, const char *backup,
+                                          const char *key_file, char *error, size_t error_bytes);
+
 // Every group that has not failed has a leader, here or on another node. Any thread.
 DT_PUBLIC bool dt_server_is_ready (const dt_server_t *node);
 

@@ -8,7 +8,7 @@ dt_test (test_node_threads SOURCES test_node_threads.c LINK dt_node)
 dt_test (test_node_options SOURCES test_node_options.c LINK dt_node)
 dt_test (test_node_groups SOURCES test_node_groups.c LINK dt_node dt_storage_quiet dt_storage_sim)
 dt_test (test_node_restore SOURCES test_node_restore.c LINK dt_node dt_storage_quiet dt_storage_sim)
-dt_test (test_dt_server SOURCES test_dt_server.c LINK dt_node dt_client)
+dt_test (test_dt_server SOURCES test_dt_server.c ../backup/fake_cluster.c LINK dt_node dt_client)
 
 # docs/SETTINGS.md is generated from the tables that this program prints.
 dt_program (settings_table SOURCES settings_table.c LINK dt_node)

@@ -8,9 +8,12 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/dt_env_posix.h"
 #include "base/dt_error.h"
+#include "dtkv/backup/backup_save.h"
 #include "dtkv/client/dt_client.h"
 #include "dtkv/node/dt_server.h"
+#include "tests/backup/fake_cluster.h"
 #include "tests/run_suite.h"
 #include "transport/security/curve_zmq.h"
 #include "transport/security/key_file.h"
@@ -421,8 +424,8 @@ START_TEST (wrong_settings_are_named)
 }
 END_TEST
 
-// A file with a cluster's key that ZeroMQ made.
-static void s_write_key (const char *path)
+// A file with a cluster's key that ZeroMQ made. Returns the public key.
+static curve_key_t s_write_key (const char *path)
 {
     key_file_t file = {.kind = KEY_FILE_CLUSTER, .own.count = 1};
     dt_buffer_t text = {0};
@@ -433,7 +436,44 @@ static void s_write_key (const char *path)
     ck_assert_uint_eq (fwrite (text.data, 1, text.bytes, out), text.bytes);
     ck_assert_int_eq (fclose (out), 0);
     dt_buffer_deinit (&text);
+    return file.own.pairs[0].public_key;
 }
+
+START_TEST (an_encrypted_backup_is_restored_only_with_its_key)
+{
+    char backup[128], directory[128], key[128], other[128], error[512] = "";
+    snprintf (backup, sizeof backup, "%s/backup", s_place);
+    snprintf (directory, sizeof directory, "%s/a", s_place);
+    snprintf (key, sizeof key, "%s/key", s_place);
+    snprintf (other, sizeof other, "%s/other", s_place);
+    const curve_key_t recipient = s_write_key (key);
+    (void) s_write_key (other);
+    dt_env_t env;
+    fake_cluster_t cluster;
+    backup_manifest_t manifest;
+    dt_env_posix_init (&env, -1, DT_LOG_ERROR);
+    fake_cluster_init (&cluster, 1);
+    fake_cluster_put (&cluster, 1, "saved", 0);
+    const backup_save_options_t save = {backup, &cluster.source, &env, &recipient, 1};
+    ck_assert_int_eq (backup_save (&save, &manifest), 0);
+    backup_manifest_deinit (&manifest);
+    fake_cluster_deinit (&cluster);
+
+    const dt_server_setting_t settings[] = {{"data-dir", directory}};
+    const dt_server_options_t options = {.settings = settings, .settings_count = 1};
+    ck_assert_int_eq (dt_server_restore (&options, backup, NULL, 0), DT_SERVER_PERMISSION);
+    ck_assert_int_eq (dt_server_restore_with_key (&options, backup, other, error, sizeof error),
+                      DT_SERVER_PERMISSION);
+    ck_assert_msg (strstr (error, "does not open it"), "%s", error);
+    ck_assert_int_ne (access (directory, F_OK), 0);
+    ck_assert_int_eq (dt_server_restore_with_key (&options, backup, key, NULL, 0), 0);
+    dt_server_t *node;
+    ck_assert_int_eq (s_start (&node, "a", NULL, 0), 0);
+    ck_assert_int_eq (dt_server_wait_ready (node, WAIT_MS), 0);
+    s_expect (dt_server_endpoint (node), "saved", "");
+    ck_assert_int_eq (dt_server_stop (&node, WAIT_MS), 0);
+}
+END_TEST
 
 START_TEST (key_of_the_cluster_is_read_again)
 {
@@ -521,6 +561,7 @@ int main (void)
     tcase_add_test (tcase, signals_stay_the_applications);
     tcase_add_test (tcase, random_numbers_stay_the_applications);
     tcase_add_test (tcase, node_is_made_of_what_another_left);
+    tcase_add_test (tcase, an_encrypted_backup_is_restored_only_with_its_key);
     tcase_add_test (tcase, two_nodes_of_one_process_do_not_share_data);
     tcase_add_test (tcase, three_nodes_of_one_process_are_a_cluster);
     tcase_add_test (tcase, groups_come_and_go_by_the_application);
