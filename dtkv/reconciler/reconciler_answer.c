@@ -65,11 +65,21 @@ static int s_set (reconciler_t *self, const cluster_forward_t *request, int64_t 
     return rc;
 }
 
-static bool s_edit_backup (void *self, cluster_catalog_t *draft)
+static bool s_edit_backup (void *backup, cluster_catalog_t *draft)
 {
-    const dt_env_t *env = ((reconciler_t *) self)->actor->env;
-    draft->backup = (cluster_backup_t){.taken_ms = (uint64_t) env->wall_ms (env)};
+    draft->backup = *(const cluster_backup_t *) backup;
     return true;
+}
+
+static int s_note_backup (reconciler_t *self, const cluster_forward_t *request)
+{
+    const dt_env_t *env = self->actor->env;
+    uint64_t node;
+    if (protocol_number_read (request->body, &node) != 0 || node > UINT32_MAX) {
+        return DT_ERR_MALFORMED;
+    }
+    cluster_backup_t backup = {.taken_ms = (uint64_t) env->wall_ms (env), .node = (uint32_t) node};
+    return reconciler_edit (self, s_edit_backup, &backup);
 }
 
 static int s_ask_plans (reconciler_t *self, const cluster_forward_t *request,
@@ -101,7 +111,7 @@ static int s_carry_out (reconciler_t *self, const cluster_forward_t *request, in
     case PROTOCOL_CLUSTER_SET:
         return s_set (self, request, deadline_ns, reply);
     case PROTOCOL_BACKUP_NOTE:
-        return reconciler_edit (self, s_edit_backup, self);
+        return s_note_backup (self, request);
     default:
         reply->code = DT_ERR_UNKNOWN_OPERATION;
         return 0;

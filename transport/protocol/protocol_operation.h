@@ -126,7 +126,7 @@ typedef enum {
     X (CATALOG_REBUILD,   125, catalog_rebuild,   NODE,   ADMIN,   NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
        "[ dry-run ? ]") \
     X (BACKUP_NOTE,       126, backup_note,       NODE,   ADMIN,   NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
-       "nil")
+       "[ node ? ]")
 
 // A group, whatever its state machine.
 #define PROTOCOL_GROUP_TABLE(X) \

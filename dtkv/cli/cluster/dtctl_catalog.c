@@ -48,6 +48,9 @@ static void s_print (dtctl_t *self, const cluster_catalog_t *catalog)
 {
     dt_buffer_t backup = {0};
     dtctl_text_time (&backup, catalog->backup.taken_ms);
+    if (catalog->backup.node != 0) {
+        dt_buffer_printf (&backup, " (scheduled on node %u)", catalog->backup.node);
+    }
     dtctl_output_begin (self->out);
     s_settings (self, &catalog->settings);
     s_number (self, "generation", catalog->generation);
@@ -62,6 +65,7 @@ static void s_print (dtctl_t *self, const cluster_catalog_t *catalog)
     dtctl_view_print (self, "%-12s %.*s", "last-backup", (int) backup.bytes,
                       (const char *) backup.data);
     dtctl_output_time (self->out, "last_backup", catalog->backup.taken_ms);
+    dtctl_output_number (self->out, "last_backup_node", catalog->backup.node);
     dtctl_output_end (self->out);
     dt_buffer_deinit (&backup);
 }
