@@ -246,6 +246,7 @@ static void *s_run (void *argument)
 
 static void s_free (dtd_backup_t *self)
 {
+    dtd_backup_store_deinit (&self->store);
     pthread_cond_destroy (&self->changed);
     pthread_mutex_destroy (&self->lock);
     pthread_mutex_destroy (&self->node_lock);

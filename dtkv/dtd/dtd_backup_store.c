@@ -21,12 +21,13 @@
 
 enum { TIME_BYTES = 20 }; // Of 20260131T235959.999Z.
 
-// A complete backup of this owner.
+// A backup of this owner.
 typedef struct {
     char name[DTD_BACKUP_NAME_BYTES]; // Without a suffix.
     uint64_t sequence;
     uint64_t started_ms;
-    bool is_kept; // Its name ends in KEPT.
+    bool is_kept;    // Its name ends in KEPT.
+    bool is_removed; // Retention has removed it since the last scan.
 } s_entry_t;
 
 typedef struct {
@@ -140,8 +141,36 @@ static int s_finish_removal (const dtd_backup_store_t *self, const s_entry_t *en
 typedef struct {
     const backup_dir_t *dir;
     const backup_manifest_t *manifest;
-    size_t found; // The files that match the manifest.
+    struct timespec finished; // When the manifest was written, which is after all other files.
+    size_t found;             // The files that match the manifest.
+    backup_why_t *why;        // Names the first file that does not.
 } s_inventory_t;
+
+static bool s_is_later (struct timespec one, struct timespec other)
+{
+    return one.tv_sec != other.tv_sec ? one.tv_sec > other.tv_sec : one.tv_nsec > other.tv_nsec;
+}
+
+// Reading every backup at every scan would be too slow, so a file's checksum is compared only if the
+// file has been written to since the backup was finished.
+static int s_compare_file (const s_inventory_t *self, const char *name,
+                           const backup_stored_t *stored, backup_why_t *why)
+{
+    struct stat status;
+    const int fd = backup_dir_open_file (self->dir, name);
+    if (fd < 0) {
+        return backup_why (why, DT_ERR_IO, "%s", strerror (errno));
+    }
+    backup_file_t *file = backup_file_new (fd, name, NULL, why);
+    int rc = 0;
+    if (fstat (fd, &status) != 0 || (uint64_t) status.st_size != stored->bytes) {
+        rc = backup_why (why, DT_ERR_CORRUPT, "its size is not the one in the manifest");
+    } else if (s_is_later (status.st_mtim, self->finished)) {
+        rc = backup_file_read (file, stored, NULL, NULL);
+    }
+    backup_file_destroy (&file);
+    return rc;
+}
 
 static int s_check_file (void *context, const char *file, const backup_name_t *name)
 {
@@ -153,36 +182,84 @@ static int s_check_file (void *context, const char *file, const backup_name_t *n
     const backup_stored_t *stored = name->kind == BACKUP_NAME_CATALOG ? &self->manifest->catalog
                                     : group                           ? &group->stored
                                                                       : NULL;
-    struct stat status;
+    backup_why_t cause = {"the manifest does not list it"};
+    const int rc = stored ? s_compare_file (self, file, stored, &cause) : DT_ERR_CORRUPT;
     self->found++;
-    return stored && fstatat (self->dir->fd, file, &status, 0) == 0 &&
-                   (uint64_t) status.st_size == stored->bytes
-               ? 0
-               : DT_ERR_CORRUPT;
+    return rc ? backup_why (self->why, rc, "%s: %s", file, cause.text) : 0;
 }
 
-// Fill an empty manifest, which the caller deinits in any case. Returns whether the backup counts.
-static bool s_inspect (const dtd_backup_store_t *self, const s_entry_t *entry,
-                       backup_manifest_t *manifest)
+static int s_check_files (const backup_dir_t *dir, const backup_manifest_t *manifest,
+                          backup_why_t *why)
+{
+    struct stat status = {0};
+    (void) fstatat (dir->fd, BACKUP_MANIFEST_NAME, &status, 0); // Else every checksum is compared.
+    s_inventory_t inventory = {dir, manifest, status.st_mtim, 0, why};
+    int rc = backup_dir_list (dir, s_check_file, &inventory);
+    return rc == 0 && inventory.found != manifest->groups_count + 1
+               ? backup_why (why, DT_ERR_CORRUPT, "a file that the manifest lists is missing")
+               : rc;
+}
+
+// Fill an empty manifest, which the caller deinits in any case. Returns 0 if the backup counts, and
+// DT_ERR_FOREIGN if the schedule did not make what has this name. *why explains any other error.
+static int s_inspect (const dtd_backup_store_t *self, const s_entry_t *entry,
+                      backup_manifest_t *manifest, backup_why_t *why)
 {
     const s_path_t path = s_path (self, entry->name, entry->is_kept ? KEPT : "");
-    if (!s_is_directory (path.text)) {
-        return false;
+    if (!s_is_directory (path.text) || !backup_dir_is_managed (path.text)) {
+        return DT_ERR_FOREIGN;
     }
     backup_dir_t dir;
-    backup_why_t why;
-    s_inventory_t inventory = {&dir, manifest, 0};
-    int rc = backup_dir_open (&dir, path.text, self->env);
-    rc = rc ? rc : backup_dir_read_manifest (&dir, manifest, &why);
-    rc = rc ? rc : backup_dir_list (&dir, s_check_file, &inventory);
-    backup_dir_close (&dir);
+    backup_why_t cause = {"the file is missing"};
     char name[DTD_BACKUP_NAME_BYTES];
+    *why = (backup_why_t){"its directory cannot be read"};
+    int rc = backup_dir_open (&dir, path.text, self->env);
+    if (rc == 0 && backup_dir_read_manifest (&dir, manifest, &cause) != 0) {
+        rc = backup_why (why, DT_ERR_CORRUPT, BACKUP_MANIFEST_NAME ": %s", cause.text);
+    }
     s_write_name (self, manifest->started_ms, entry->sequence, name);
-    return rc == 0 && inventory.found == manifest->groups_count + 1 &&
-           strcmp (name, entry->name) == 0;
+    if (rc == 0) {
+        rc = strcmp (name, entry->name) == 0 ? s_check_files (&dir, manifest, why) : DT_ERR_FOREIGN;
+    }
+    backup_dir_close (&dir);
+    return rc == 0 || s_is_directory (path.text) ? rc : DT_ERR_FOREIGN; // It may have just gone.
 }
 
-static void s_take_file (dtd_backup_store_t *self, const char *file, dt_buffer_t *entries)
+// NULL if a list of entries has none with this name.
+static s_entry_t *s_find (const dt_buffer_t *entries, const char *name)
+{
+    s_entry_t *list = (s_entry_t *) entries->data;
+    for (size_t i = 0; i < entries->bytes / sizeof *list; i++) {
+        if (strcmp (list[i].name, name) == 0) {
+            return &list[i];
+        }
+    }
+    return NULL;
+}
+
+static void s_take_backup (const dtd_backup_store_t *self, s_entry_t entry, dt_buffer_t *entries,
+                           dt_buffer_t *damaged)
+{
+    backup_manifest_t manifest = {0};
+    backup_why_t why;
+    const int rc = s_inspect (self, &entry, &manifest, &why);
+    entry.started_ms = manifest.started_ms;
+    backup_manifest_deinit (&manifest);
+    if (rc == DT_ERR_FOREIGN) {
+        return;
+    }
+    dt_buffer_append (rc ? damaged : entries, &entry, sizeof entry);
+    if (rc != 0 && !s_find (&self->damaged, entry.name)) {
+        dt_log_warn (
+            self->env, BACKUP_LOG_PART,
+            "the backup %s is damaged (%s). It no longer counts towards backup-keep and is "
+            "never removed; check it with dtctl backup verify",
+            s_path (self, entry.name, entry.is_kept ? KEPT : "").text, why.text);
+    }
+}
+
+static void s_take_file (dtd_backup_store_t *self, const char *file, dt_buffer_t *entries,
+                         dt_buffer_t *damaged)
 {
     s_entry_t entry = {0};
     const char *suffix = s_read_name (self, file, &entry);
@@ -191,14 +268,30 @@ static void s_take_file (dtd_backup_store_t *self, const char *file, dt_buffer_t
     }
     self->sequence = entry.sequence > self->sequence ? entry.sequence : self->sequence;
     entry.is_kept = strcmp (suffix, KEPT) == 0;
-    backup_manifest_t manifest = {0};
     if (strcmp (suffix, REMOVING) == 0) {
         (void) s_finish_removal (self, &entry); // This must not prevent a new backup.
-    } else if ((!*suffix || entry.is_kept) && s_inspect (self, &entry, &manifest)) {
-        entry.started_ms = manifest.started_ms;
-        dt_buffer_append (entries, &entry, sizeof entry);
+    } else if (!*suffix || entry.is_kept) {
+        s_take_backup (self, entry, entries, damaged);
     }
-    backup_manifest_deinit (&manifest);
+}
+
+// Take over the lists of a new scan, and report the backups that have gone since the last one. The
+// operator was asked to remove the kept ones.
+static void s_replace_lists (dtd_backup_store_t *self, dt_buffer_t entries, dt_buffer_t damaged)
+{
+    const s_entry_t *list = (const s_entry_t *) self->entries.data;
+    for (size_t i = 0; i < self->entries.bytes / sizeof *list; i++) {
+        if (!list[i].is_kept && !list[i].is_removed && !s_find (&entries, list[i].name) &&
+            !s_find (&damaged, list[i].name)) {
+            dt_log_warn (self->env, BACKUP_LOG_PART,
+                         "the backup %s has vanished: it was removed, renamed or replaced, but not "
+                         "by this node",
+                         s_path (self, list[i].name, "").text);
+        }
+    }
+    dtd_backup_store_deinit (self);
+    self->entries = entries;
+    self->damaged = damaged;
 }
 
 static int s_compare_entries (const void *one, const void *other)
@@ -207,21 +300,23 @@ static int s_compare_entries (const void *one, const void *other)
     return (a->sequence > b->sequence) - (a->sequence < b->sequence);
 }
 
-// Fill an empty buffer with an s_entry_t for each backup, oldest first, and count them.
-static int s_scan (dtd_backup_store_t *self, dt_buffer_t *entries)
+// List and count the backups.
+static int s_scan (dtd_backup_store_t *self)
 {
+    dt_buffer_t entries = {0}, damaged = {0};
     struct dirent **files = NULL;
     const int files_count = scandir (self->path, &files, NULL, NULL);
     if (files_count < 0) {
         return s_report (self, "list", self->path);
     }
     for (int i = 0; i < files_count; i++) {
-        s_take_file (self, files[i]->d_name, entries);
+        s_take_file (self, files[i]->d_name, &entries, &damaged);
         free (files[i]);
     }
     free (files);
-    s_entry_t *list = (s_entry_t *) entries->data;
-    const size_t count = entries->bytes / sizeof *list;
+    s_replace_lists (self, entries, damaged);
+    s_entry_t *list = (s_entry_t *) self->entries.data;
+    const size_t count = self->entries.bytes / sizeof *list;
     if (count > 0) {
         qsort (list, count, sizeof *list, s_compare_entries);
     }
@@ -259,7 +354,7 @@ static int s_protect (dtd_backup_store_t *self, s_entry_t *entry, const s_entry_
     backup_manifest_t old = {0}, fresh = {0};
     backup_why_t why;
     int rc = 0;
-    if (!s_inspect (self, entry, &old) || !s_inspect (self, next, &fresh)) {
+    if (s_inspect (self, entry, &old, &why) != 0 || s_inspect (self, next, &fresh, &why) != 0) {
         dt_log_error (self->env, BACKUP_LOG_PART, "cannot compare the backups %s and %s in %s",
                       entry->name, next->name, self->path);
         rc = DT_ERR_IO;
@@ -280,7 +375,7 @@ static int s_protect (dtd_backup_store_t *self, s_entry_t *entry, const s_entry_
 }
 
 // The backup is renamed first, so that a half removed one never passes for a backup.
-static int s_remove (dtd_backup_store_t *self, const s_entry_t *entry)
+static int s_remove (dtd_backup_store_t *self, s_entry_t *entry)
 {
     const s_path_t path = s_path (self, entry->name, "");
     int fd = open (path.text, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -295,6 +390,7 @@ static int s_remove (dtd_backup_store_t *self, const s_entry_t *entry)
         return rc;
     }
     self->count--;
+    entry->is_removed = true;
     dt_log_info (self->env, BACKUP_LOG_PART, "removing the old backup %s", path.text);
     return s_finish_removal (self, entry);
 }
@@ -302,10 +398,9 @@ static int s_remove (dtd_backup_store_t *self, const s_entry_t *entry)
 int dtd_backup_store_prune (dtd_backup_store_t *self, uint32_t keep)
 {
     dt_assert (keep >= 1);
-    dt_buffer_t entries = {0};
-    int rc = s_scan (self, &entries);
-    s_entry_t *list = (s_entry_t *) entries.data;
-    const size_t count = entries.bytes / sizeof *list;
+    int rc = s_scan (self);
+    s_entry_t *list = (s_entry_t *) self->entries.data;
+    const size_t count = self->entries.bytes / sizeof *list;
     for (size_t i = 0; rc == 0 && i + 1 < count; i++) {
         rc = list[i].is_kept ? 0 : s_protect (self, &list[i], &list[i + 1]);
     }
@@ -318,7 +413,6 @@ int dtd_backup_store_prune (dtd_backup_store_t *self, uint32_t keep)
             excess--;
         }
     }
-    dt_buffer_deinit (&entries);
     return rc;
 }
 
@@ -334,14 +428,18 @@ void dtd_backup_store_init (dtd_backup_store_t *self, const char *path, uint32_t
                      self->owner);
 }
 
+void dtd_backup_store_deinit (dtd_backup_store_t *self)
+{
+    dt_buffer_deinit (&self->entries);
+    dt_buffer_deinit (&self->damaged);
+}
+
 int dtd_backup_store_open (dtd_backup_store_t *self)
 {
     if (mkdir (self->path, 0700) != 0 && errno != EEXIST) {
         return s_report (self, "create", self->path);
     }
-    dt_buffer_t entries = {0};
-    int rc = s_scan (self, &entries);
-    dt_buffer_deinit (&entries);
+    int rc = s_scan (self);
     return rc ? rc : s_purge (self, self->unfinished);
 }
 
@@ -351,6 +449,9 @@ int dtd_backup_store_add (dtd_backup_store_t *self, const backup_manifest_t *man
     s_write_name (self, manifest->started_ms, ++self->sequence, name);
     int rc = s_rename (self, self->unfinished, s_path (self, name, "").text);
     if (rc == 0) {
+        s_entry_t entry = {.sequence = self->sequence, .started_ms = manifest->started_ms};
+        memcpy (entry.name, name, strlen (name));
+        dt_buffer_append (&self->entries, &entry, sizeof entry);
         self->newest_ms = manifest->started_ms;
         self->count++;
     }

@@ -7,6 +7,7 @@
 //
 // A subdirectory counts only if its name has this form, its manifest gives the same time, and it has
 // exactly the files that the manifest lists, in their full sizes. Nothing else is ever removed.
+// A backup that is damaged or has vanished is logged once, by the next call that lists the directory.
 //
 //     .unfinished-OWNER  --complete-->  NAME  --too old-->  NAME.removing
 //                                        |
@@ -35,6 +36,8 @@ typedef struct {
     uint64_t sequence;                      // The highest number that any name of this owner has.
 
     // As of the last call that succeeded.
+    dt_buffer_t entries; // The complete backups, oldest first.
+    dt_buffer_t damaged; // The backups that have been logged as damaged.
     uint64_t newest_ms;  // When the newest backup began; 0 if there is none.
     uint32_t count;      // The backups that retention will remove in time.
     uint32_t count_kept; // Those that it will not.
@@ -42,6 +45,7 @@ typedef struct {
 
 void dtd_backup_store_init (dtd_backup_store_t *self, const char *path, uint32_t node_id,
                             uint64_t directory_id, const dt_env_t *env);
+void dtd_backup_store_deinit (dtd_backup_store_t *self);
 
 // Make the directory if it is missing, remove what a crash has left, and count the backups.
 int dtd_backup_store_open (dtd_backup_store_t *self);

@@ -97,6 +97,8 @@ def test_retention_removes_only_complete_backups_of_its_own(workspace: Workspace
     node.stop()
     check_equal(_backups(folder)[:-2], [first, damaged, by_hand, link], "what is not removed")
     check_equal(os.listdir(first), ["notes.txt"])
+    reported = re.findall(r"the backup (\S+) (?:is damaged|has vanished)", node.log())
+    check_equal(set(reported), {str(damaged)}, "backups that are reported as lost")
     for backup in (by_hand, folder / "monday", *_backups(folder)[-2:]):
         _verify(workspace, backup)
 
@@ -123,6 +125,23 @@ def test_lost_data_does_not_rotate_the_last_good_backup_away(workspace: Workspac
     check(b"IN-GROUP-2" in (kept / "group-2.snapshot").read_bytes(), "the removed group")
     check(b"IN-GROUP-1" in (last / "group-1.snapshot").read_bytes(), "the lost disk")
     check_equal(len(_backups(folder)), 2, "backups of the old and of the new data directory")
+
+
+def test_a_backup_that_is_damaged_or_has_vanished_is_logged_once(workspace: Workspace) -> None:
+    folder = Path(workspace.path, "backups")
+    node = workspace.node(backup_dir=folder, backup_every="1s", backup_keep=999, metrics=ANY_PORT)
+    _await(node, "scheduled_backups_total", 3)
+    changed, incomplete, gone = _backups(folder)[:3]
+    with open(changed / "group-1.snapshot", "r+b") as file:
+        file.write(b"same size")
+    (incomplete / "cluster.catalog").unlink()
+    gone.rename(folder / "elsewhere")
+    node.wait_log(rf"{changed.name} is damaged \(group-1.snapshot: ")
+    node.wait_log(rf"{incomplete.name} is damaged \((a file .* is missing|cluster.catalog: )")
+    node.wait_log(rf"{gone.name} has vanished")
+    _await_more(node, 1)
+    node.stop()
+    check_equal([node.log().count(what) for what in ("is damaged", "has vanished")], [2, 1])
 
 
 def test_a_failure_is_reported_and_retried(workspace: Workspace) -> None:
@@ -201,6 +220,12 @@ def test_a_node_saves_groups_of_other_nodes_without_a_client_key(workspace: Work
         _verify(workspace, backup, *(["--decrypt-with", key] if node is taker else []))
         check("may be outdated" not in node.log(), node.log())
     _await(other, "cluster_backup_timestamp_seconds")
+
+    def recorded_node() -> object:
+        ran = guarded.admin("catalog", "show", "-o", "json", code=None)
+        return ran.record()["last_backup_node"] if ran.code == 0 else None
+
+    until(lambda: recorded_node() == taker.settings["node_id"], "the catalog names the node")
 
     apart.kill()
     taker.wait_log(r"group 104 cannot be saved: node 4", wait_s=90)
