@@ -4,6 +4,8 @@
 from __future__ import annotations
 
 import os
+import re
+from pathlib import Path
 from typing import Any
 
 import lib
@@ -61,13 +63,34 @@ class Guarded:
         return self.run("--endpoint", self.cluster.endpoints, *arguments, code=code)
 
     def add(self, name: str, *grants: str) -> str:
-        """A principal with a key of his own; its file."""
+        """Add a principal, wait until every running node knows it, and return its key file."""
         path = os.path.join(self.workspace.path, name + ".key")
         self.run("key", "new", path, "--name", name, "--cluster", self.cluster_key)
         self.admin("access", "add", name, path)
         for grant in grants:
             self.admin("access", "grant", name, *grant.split())
+        self.await_rule(name)
         return path
+
+    def await_rule(self, name: str) -> None:
+        """Wait until every running node has a principal's latest keys and grants.
+
+        A change reaches other groups and the nodes' handshakes only within a second. A node saves
+        the rules in its file access_rules once it applies them."""
+        running = [node for node in self.cluster.nodes.values() if node.alive()]
+        if len(running) < 2:
+            return
+        path = f"@access.who.{name}"
+        rule = re.escape(self.admin("get", path).out)
+        saved = re.compile(
+            re.escape(path.encode()) + b".{1,5}" + rule, re.S
+        )  # MessagePack's length
+        for node in running:
+            file = Path(node.data_dir, "access_rules")
+            lib.until(
+                lambda file=file: file.exists() and saved.search(file.read_bytes()),
+                f"{node.name} knows the rule of {name}",
+            )
 
     def ask(self, key: str, *arguments: str, node: int = 0, code: int | None = 0) -> lib.Ran:
         endpoint = self.cluster.service[node] if node else self.cluster.endpoints

@@ -219,12 +219,8 @@ def test_show_is_the_same_through_a_node_without_the_first_group(workspace: Work
                 [(r["path"]["text"], r["group"]) for r in records], expected, f"{path} at {node}"
             )
     viewer = world.add("viewer", "list app")
-    until(
-        lambda: "app.s.deep" in world.ask(viewer, "quota", "show", "app", node=4, code=None).text,
-        "list will do",
-    )
+    check("app.s.deep" in world.ask(viewer, "quota", "show", "app", node=4).text, "list will do")
     reader = world.add("reader", "read app")
-    until(lambda: world.ask(reader, "ls", "app.s.deep", node=4, code=None).code == 0, "the grant")
     console = Http(world.cluster.nodes[4])
     headers = {"Authorization": "Bearer " + base64.b64encode(content(reader).encode()).decode()}
     for path in ("app/", "app/s/deep/"):
