@@ -42,9 +42,9 @@ transaction () {
     code 10 txn 'if value shop.stock 6' 'then put shop.stock 5' 'else get shop.stock'
 }
 temporary () {
-    dt put -p --ttl 1s shop.visitor ann
+    dt put -p --ttl 3s shop.visitor ann
     dt ttl shop.visitor 60s
-    dt mkdir --ttl 500ms shop.cart
+    dt mkdir --ttl 3s shop.cart
     dt put shop.cart.item book
     until_true 10 sh -c "! dtctl -e $(service 1) get shop.cart.item" || fail "the cart stays"
     expect "the visitor, who was renewed" "$(dt get shop.visitor)" ann

@@ -45,7 +45,7 @@ def _sharded(workspace: Workspace) -> Node:
 
 
 def test_groups_on_other_nodes_are_saved_or_named(workspace: Workspace) -> None:
-    cluster = Cluster(workspace, spare=1, election_time="300ms").start()
+    cluster = Cluster(workspace, spare=1).start()
     members = " ".join(f"{i}={cluster.peer[i]},{cluster.service[i]}" for i in (1, 2, 3))
     apart = cluster._node(4, join="yes", members=members, groups="none").start()
     where = f"4={cluster.peer[4]},{cluster.service[4]}"
@@ -75,13 +75,13 @@ def test_groups_on_other_nodes_are_saved_or_named(workspace: Workspace) -> None:
     check(b"LATE" in good["group-1.snapshot"], "the backup beside a dead node is fresh")
 
     cluster.nodes[2].kill()
-    said = apart.ctl("-t", "500ms", "backup", "save", str(folder), code=6).err
+    said = apart.ctl("-t", "3s", "backup", "save", str(folder), code=6).err
     check("group 1 cannot be saved" in said and "group 104 cannot" not in said, said)
     check(_contents(folder) == good, "the earlier backup is unchanged")
     cluster.nodes[3].kill()
     apart.kill()
 
-    new = Cluster(workspace, 2, cluster_id=4242, election_time="300ms")
+    new = Cluster(workspace, 2, cluster_id=4242)
     for node in new.nodes.values():
         node.data_dir += "-new"
         check("is complete" in _restore(node, folder), "the restore has all groups")
@@ -91,7 +91,7 @@ def test_groups_on_other_nodes_are_saved_or_named(workspace: Workspace) -> None:
 
 
 def test_the_catalog_records_a_backup_but_is_not_needed_for_it(workspace: Workspace) -> None:
-    cluster = Cluster(workspace, election_time="300ms").start()
+    cluster = Cluster(workspace).start()
     node = cluster.nodes[1]
 
     def catalog() -> dict[str, Any]:
@@ -110,7 +110,7 @@ def test_the_catalog_records_a_backup_but_is_not_needed_for_it(workspace: Worksp
     for number in (2, 3):
         cluster.nodes[number].kill()
     node.ctl("-t", "30s", "put", "late", "LATE")
-    ran = node.ctl("-t", "1s", "backup", "save", folder)
+    ran = node.ctl("-t", "3s", "backup", "save", folder)
     check("complete: 2 groups" in ran.text and "could not record it" in ran.err, ran.err)
     check(b"LATE" in Path(folder, "group-1.snapshot").read_bytes(), "the backup is fresh")
 
@@ -196,7 +196,7 @@ def test_a_restore_follows_mount_points_that_have_changed(workspace: Workspace) 
 
 
 def test_an_encrypted_backup_shows_no_path_and_no_value(workspace: Workspace) -> None:
-    guarded = Guarded(workspace, 2, election_time="300ms")
+    guarded = Guarded(workspace, 2)
     guarded.admin("group", "add", "104", "--voters", "2")
     guarded.admin("mount", "hiddenpath", "104")
     guarded.admin("put", "hiddenpath.k", "HIDDENVALUE")

@@ -32,7 +32,7 @@ def _wait_for_directories(cluster: Cluster) -> None:
 
 
 def test_an_emptied_majority_does_not_replace_the_backup(workspace: Workspace) -> None:
-    cluster = Cluster(workspace, election_time="300ms").start()
+    cluster = Cluster(workspace).start()
     _fill(cluster)
     _wait_for_directories(cluster)
     folder = Path(workspace.directory("all"))
@@ -59,7 +59,7 @@ def test_an_emptied_majority_does_not_replace_the_backup(workspace: Workspace) -
 
 
 def test_a_cluster_that_is_made_again_keeps_the_old_backup(workspace: Workspace) -> None:
-    cluster = Cluster(workspace, election_time="300ms").start()
+    cluster = Cluster(workspace).start()
     folder = Path(workspace.directory("backups"))
     file = folder / "backup"
     _fill(cluster)

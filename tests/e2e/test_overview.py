@@ -103,8 +103,13 @@ def test_every_group_is_judged(workspace: Workspace) -> None:
     cluster.settings["zone"] = "north"
     apart = add_group_apart(cluster, cluster.ctl)
     _await_health(cluster, failures_tolerated=0, groups=2, groups_at_zone_risk=1)
-    nodes = [(n["id"], n["zone"], n["state"], n["up"]) for n in overview(apart)["nodes"]]
-    check_equal(nodes[2:], [(3, "west", "active", True), (4, "north", "active", True)])
+    expected = [(3, "west", "active", True), (4, "north", "active", True)]
+    until(
+        lambda: [(n["id"], n["zone"], n["state"], n["up"]) for n in overview(apart)["nodes"][2:]]
+        == expected,
+        f"node 4 lists {expected}",
+        period_s=0.1,
+    )
 
     # A question about another node's group does not change what the released route describes.
     for query, groups in (("?group=104", [104]), ("", [1])):

@@ -58,7 +58,13 @@ def exit_code(guarded: Guarded, key: str, node: int, *arguments: str) -> int:
 
 
 def reads(guarded: Guarded, key: str) -> bool:
-    return exit_code(guarded, key, 2, "--group", "103", "get", "far.password") == 0
+    """Whether node 2 lets a key read. A node that has not answered yet has neither allowed nor denied it."""
+
+    def decision() -> str | None:
+        code = exit_code(guarded, key, 2, "--group", "103", "get", "far.password")
+        return {0: "allowed", DENIED: "denied"}.get(code)
+
+    return bool(until(decision, "node 2 allows or denies the read") == "allowed")
 
 
 def test_a_node_that_starts_serves_no_stranger(workspace: lib.Workspace) -> None:
