@@ -52,7 +52,7 @@ puts_until_caught_up () {
         date +%s%N > "$work/caught-up"
     } &
     local watcher=$!
-    while [ ! -s "$work/caught-up" ]; do
+    while [ $rounds = 0 ] || [ ! -s "$work/caught-up" ]; do
         sum=$((sum + $(put_rate "$seconds")))
         rounds=$((rounds + 1))
     done

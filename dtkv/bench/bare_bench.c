@@ -42,7 +42,7 @@ typedef struct {
     uint32_t count;
     uint8_t value[BARE_VALUE_BYTES];
     uint32_t awaited;  // answers and changes
-    uint64_t until_ns; // who is answered asks the same again, and it counts
+    uint64_t until_ns; // A connection repeats its request until then. 0: answers are not timed.
     dt_histogram_t times;
 } s_bench_t;
 
@@ -76,8 +76,12 @@ static void s_on_heard (s_bench_t *self, s_link_t *link, bare_heard_t heard)
     s_need (heard != BARE_WRONG, "wrong reply");
     self->awaited -= heard != BARE_NOTHING;
     uint64_t now_ns = dtbench_now_ns ();
-    if (heard == BARE_ANSWER && now_ns < self->until_ns) {
-        dt_histogram_add (&self->times, now_ns - link->asked_ns);
+    if (heard != BARE_ANSWER || self->until_ns == 0) {
+        return;
+    }
+    // A late answer counts too, because the rate is taken over the time until the last answer.
+    dt_histogram_add (&self->times, now_ns - link->asked_ns);
+    if (now_ns < self->until_ns) {
         s_ask (self, link, link->talk.asked);
     }
 }
@@ -141,7 +145,8 @@ static void s_watch (s_bench_t *self, uint64_t until_ns)
 {
     s_link_t *writer = &self->links[self->count - 1];
     s_all (self, self->count - 1, BARE_WATCH);
-    for (int round = 0; round < WATCH_ROUNDS_MAX && dtbench_now_ns () < until_ns; round++) {
+    for (int round = 0; round == 0 || (round < WATCH_ROUNDS_MAX && dtbench_now_ns () < until_ns);
+         round++) {
         self->awaited += self->count - 1;
         s_ask (self, writer, BARE_PUT);
         s_await (self);
@@ -185,7 +190,7 @@ int main (int argc, char **argv)
         self.until_ns = until_ns;
         s_all (&self, self.count, gets ? BARE_GET : BARE_PUT);
     }
-    printf ("{\"per_second\": %.0f, \"p50_ms\": %.3f, \"p99_ms\": %.3f}\n",
+    printf ("{\"per_second\": %.1f, \"p50_ms\": %.3f, \"p99_ms\": %.3f}\n",
             (double) dt_histogram_count (&self.times) * 1e9 /
                 (double) (dtbench_now_ns () - start_ns),
             (double) dt_histogram_quantile (&self.times, 0.5) / 1e6,

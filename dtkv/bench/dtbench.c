@@ -39,6 +39,15 @@ static double s_watch (const dtbench_work_t *work, double seconds, const char *p
     return slowest < 0 ? 0 : slowest;
 }
 
+// One slow sync can outlast a short measurement. The measurement then continues until the first
+// reply, because a slow node has a low rate and has not failed.
+static void s_await_reply (const dtbench_work_t *work, uint64_t done_before, uint64_t until_ns)
+{
+    while (dtbench_work_done (work) == done_before && dtbench_now_ns () < until_ns) {
+        s_sleep_until (dtbench_now_ns () + 1000000);
+    }
+}
+
 static void s_measure (dtbench_report_t *report, dtbench_work_t *work)
 {
     const dtbench_options_t *options = report->options;
@@ -50,6 +59,7 @@ static void s_measure (dtbench_report_t *report, dtbench_work_t *work)
     uint64_t start_ns = dtbench_now_ns (), before = dtbench_work_done (work);
     dtbench_work_measure (work);
     report->rate_min = s_watch (work, options->duration_s, "measure");
+    s_await_reply (work, before, start_ns + (uint64_t) options->timeout_ms * 1000000);
     report->done = dtbench_work_done (work) - before;
     report->seconds = (double) (dtbench_now_ns () - start_ns) / 1e9;
     dtbench_process_usage (0, &bench_after);

@@ -100,9 +100,10 @@ func (w *worker) fill() {
 	}
 }
 
-// repeat asks until the end, and returns how long each request took that began after the start.
+// repeat asks until the end, and returns how long each request took that began after the start. It
+// always makes one such request, even if a stalled disk has held up the previous one until after the end.
 func (w *worker) repeat(ask func(*worker, context.Context) error, start, end time.Time) (times []time.Duration) {
-	for begun := time.Now(); begun.Before(end); begun = time.Now() {
+	for begun := time.Now(); begun.Before(end) || len(times) == 0; begun = time.Now() {
 		if err := ask(w, context.Background()); err != nil {
 			log.Fatal(err)
 		}
@@ -155,20 +156,20 @@ func measure(all []*worker, ask func(*worker, context.Context) error) map[string
 	time.AfterFunc(*warmup, func() { before <- processorTime() })
 	each := make([][]time.Duration, len(all))
 	together(all, func(w *worker) { each[w.number] = w.repeat(ask, start, start.Add(*duration)) })
-	taken := processorTime() - <-before
+	seconds := time.Since(start).Seconds()
+	atStart := <-before
+	taken := processorTime() - atStart
 	var times []time.Duration
 	for _, some := range each {
 		times = append(times, some...)
 	}
-	if len(times) == 0 {
-		log.Fatal("nothing was answered")
-	}
 	sort.Slice(times, func(a, b int) bool { return times[a] < times[b] })
 	return map[string]float64{
-		"per_second":   float64(len(times)) / duration.Seconds(),
+		"seconds":      seconds,
+		"per_second":   float64(len(times)) / seconds,
 		"p50_ms":       times[len(times)/2].Seconds() * 1000,
 		"p99_ms":       times[len(times)*99/100].Seconds() * 1000,
-		"client_cores": taken.Seconds() / duration.Seconds(),
+		"client_cores": taken.Seconds() / seconds,
 	}
 }
 
