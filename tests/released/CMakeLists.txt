@@ -39,3 +39,4 @@ set_tests_properties (released_formats PROPERTIES LABELS e2e TIMEOUT 120)
 
 dt_schedule ("^released_" LABEL extended)
 dt_schedule ("^released_(clients|mixture|programs)_" COST 100)
+dt_schedule ("^released_programs_" BUSY) # these run four test files at a time

@@ -39,6 +39,8 @@ CORRECTED: dict[str, dict[str, tuple[tuple[str, str, str], ...]]] = {
                 "for line in text.splitlines():",  # Prometheus also has explanations and histograms
                 r'for line in re.findall(r"^(?!# HELP |\w+_(?:bucket|sum|count)\b).+", text, re.M):',
             ),
+            # The released dtbench fails if one slow sync outlasts its measurement.
+            ("dtctl", '"--duration", "0.3"', '"--duration", "2"'),
         ),
     },
     "0.2.0": {
@@ -49,7 +51,15 @@ CORRECTED: dict[str, dict[str, tuple[tuple[str, str, str], ...]]] = {
                 "(2**53, str(2**53 + 2**62)))",
             ),  # a string again, as in 0.1.0
         ),
-        "dtd": (),
+        "dtd": (
+            (
+                "access",  # Other groups get new rules only within a second.
+                'alice = guarded.add("alice", "read sensors")',
+                'alice = guarded.add("alice", "read sensors"); lib.until(lambda: all('
+                'guarded.ask(alice, "get", "sensors.a", node=node, code=None).code == 0 '
+                'for node in (1, 2, 3)), "every node knows alice")',
+            ),
+        ),
     },
 }
 
@@ -193,9 +203,9 @@ def _run_tests(workspace: Workspace, today: str, mixture: str) -> None:
         ]
         ran = run([sys.executable, "-B", path, mixture, *tests], code=None, wait_s=250)
         if ran.code != 0:
-            failures = re.findall(r"^FAILED: .*?^---", ran.text, re.M | re.S) or [
-                ran.text[-3000:] + ran.err
-            ]
+            failures = re.findall(
+                r"^(?:FAILED: |Traceback ).*?(?=^---|^test_)", ran.text, re.M | re.S
+            ) or [ran.text[-3000:] + ran.err]
             raise Failure(
                 f"test_{name}.py of the released version; where that one was wrong, correct it in CORRECTED:\n"
                 + "\n".join(failures)
@@ -232,13 +242,27 @@ def _run_demos(mixture: str, programs: str, libraries: str, *names: str) -> None
             os.path.join(source, "demos/election/election.sh"),
         ]
     )
-    _side_by_side(
-        lambda name: run([os.path.join(source, f"demos/{name}/{name}.sh")], env=env), names
+    # One slow sync could outlast the lives of these keys before the script had used them.
+    run(
+        [
+            "sed",
+            "-i",
+            "-E",
+            "s/--ttl (1s|500ms) /--ttl 3s /",
+            os.path.join(source, "demos/kv/kv.sh"),
+        ]
     )
+
+    def work(name: str) -> None:
+        ran = run([os.path.join(source, f"demos/{name}/{name}.sh")], env=env, code=None)
+        check(ran.code == 0, f"demo {name}: exit code {ran.code}\n{ran.text[-1000:]}{ran.err}")
+
+    _side_by_side(work, names)
 
 
 def test_released_scripts_work_with_todays_dtctl_and_a_released_node(workspace: Workspace) -> None:
-    _run_tests(workspace, "dtctl", _mixture(workspace, release.BUILD, dtctl=workspace.build))
+    mixture = _mixture(workspace, release.BUILD, dtctl=workspace.build, dtbench=workspace.build)
+    _run_tests(workspace, "dtctl", mixture)
 
 
 def test_released_dtctl_and_clients_in_python_work_with_todays_node(workspace: Workspace) -> None:
