@@ -10,6 +10,7 @@
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
+#include "dtkv/core/dtkv_migrate.h"
 #include "dtkv/core/dtkv_snapshot.h"
 #include "dtkv/core/dtkv_store_private.h"
 #include "dtkv/core/ops/dtkv_audit.h"
@@ -77,16 +78,21 @@ static s_take_t s_take_header (dtkv_restore_t *self, const uint8_t *data, size_t
         return DT_ERR_CORRUPT;
     }
     const uint64_t remotes_bytes = self->header.remotes_bytes;
-    if (remotes_bytes > (self->header.agreed.quotas ? DTKV_REMOTE_BYTES_MAX : 0)) {
+    const uint64_t migration_bytes = self->header.migration_bytes;
+    if (remotes_bytes > (self->header.agreed.quotas ? DTKV_REMOTE_BYTES_MAX : 0) ||
+        migration_bytes > DTKV_MIGRATION_BYTES_MAX) {
         return DT_ERR_CORRUPT;
     }
-    if (bytes - (size_t) taken < remotes_bytes) {
+    if (bytes - (size_t) taken < remotes_bytes + migration_bytes) {
         return 0;
     }
-    if (!dtkv_remotes_read (&self->store->tree.remotes, data + taken, remotes_bytes)) {
+    dtkv_tree_t *tree = &self->store->tree;
+    if (!dtkv_remotes_read (&tree->remotes, data + taken, remotes_bytes) ||
+        !dtkv_migration_read (tree, (msgpack_slice_t){data + taken + remotes_bytes, migration_bytes}) ||
+        tree->migration.index_offset > self->header.applied_index) {
         return DT_ERR_CORRUPT;
     }
-    taken += (int) remotes_bytes;
+    taken += (int) (remotes_bytes + migration_bytes);
     self->store->applied_index = self->header.applied_index;
     self->store->history.floor = self->header.applied_index;
     self->store->tree.forgotten = self->header.forgotten;
@@ -96,48 +102,14 @@ static s_take_t s_take_header (dtkv_restore_t *self, const uint8_t *data, size_t
     return taken;
 }
 
-static bool s_sound_lifetime (const dtkv_node_record_t *record)
-{
-    const dtkv_lifetime_t *lifetime = &record->lifetime;
-    bool temporary = record->flags & DTKV_NODE_TEMPORARY;
-    if (dtkv_lifetime_ends (lifetime) != temporary || lifetime->ttl_ms > DTKV_TTL_MS_MAX) {
-        return false;
-    }
-    if (!temporary) {
-        return lifetime->deadline_ms == 0 && !lifetime->attached;
-    }
-    if (lifetime->attached && !lifetime->owner) {
-        return false;
-    }
-    return record->depth > 0 && (lifetime->ttl_ms || lifetime->deadline_ms == UINT64_MAX);
-}
-
-// Of locks only the contenders end.
-static bool s_sound_flags (const dtkv_node_record_t *record)
-{
-    const uint32_t all = DTKV_NODE_DIRECTORY | DTKV_NODE_LOCK | DTKV_NODE_TEMPORARY;
-    if (record->flags == DTKV_NODE_MOUNT ||
-        record->flags == (DTKV_NODE_TEMPORARY | DTKV_NODE_ATTACHED)) {
-        return true;
-    }
-    bool temporary = record->flags & DTKV_NODE_TEMPORARY;
-    bool directory = record->flags & DTKV_NODE_DIRECTORY;
-    bool lock = record->flags & DTKV_NODE_LOCK;
-    return (record->flags & ~all) == 0 && (!lock || (temporary != directory && record->depth > 0));
-}
-
 static bool s_sound_node (const dtkv_restore_t *self, const dtkv_node_record_t *record)
 {
     bool directory = record->flags & DTKV_NODE_DIRECTORY;
     bool root = self->depth == 0;
-    return record->sound && s_sound_flags (record) && root == (record->depth == 0) &&
-           (root ? directory : record->depth <= self->depth) &&
+    return dtkv_record_node_is_sound (record, self->header.applied_index) &&
+           root == (record->depth == 0) && (root ? directory : record->depth <= self->depth) &&
            record->depth <= DTKV_DEPTH_CEILING && root == (record->name_bytes == 0) &&
-           record->name_bytes <= DTKV_KEY_BYTES_CEILING &&
-           record->value_bytes <= DTKV_VALUE_BYTES_CEILING &&
-           (!directory || record->value_bytes == 0) && (directory || record->child_version == 0) &&
-           root == (record->version == 0) && record->create_index <= record->modify_index &&
-           record->modify_index <= self->header.applied_index && s_sound_lifetime (record) &&
+           record->name_bytes <= DTKV_KEY_BYTES_CEILING && root == (record->version == 0) &&
            self->session == NULL;
 }
 
@@ -150,78 +122,68 @@ static bool s_in_order (const dtkv_directory_t *parent, const uint8_t *name, siz
            dtkv_order_at (children, position) == NULL;
 }
 
-static void s_set_metadata (dtkv_node_t *node, const dtkv_node_record_t *record)
-{
-    node->create_index = record->create_index;
-    node->modify_index = record->modify_index;
-    node->version = record->version;
-    node->create_ms = record->create_ms;
-    node->modify_ms = record->modify_ms;
-    node->writer = record->writer;
-    if (record->flags & DTKV_NODE_DIRECTORY) {
-        dtkv_node_directory (node)->child_version = record->child_version;
-        dtkv_node_directory (node)->changed_index = record->modify_index;
-    }
-}
-
 static void s_add_root (dtkv_restore_t *self, const dtkv_node_record_t *record)
 {
     dtkv_tree_t *tree = &self->store->tree;
-    s_set_metadata (&tree->root->node, record);
+    dtkv_record_set_metadata (record, &tree->root->node);
     dtkv_tree_set_child_version (tree, tree->root, NULL, 0, record->child_version,
                                  record->modify_index);
     self->parents[0] = tree->root;
     self->depth = 1;
 }
 
-// A mount point says a group, and does not end with a directory above it.
-static bool s_sound_mount (dtkv_directory_t *parent, const dtkv_node_record_t *record,
-                           const uint8_t *value)
+// Whether a node may be the next child of a directory. A mount point says a group, and nothing ends
+// with a directory above it. A hidden subtree may be in the middle of an update, and keeps fewer rules.
+static bool s_fits (dtkv_directory_t *parent, const dtkv_node_t *node, bool is_hidden)
 {
     uint32_t group;
-    return !(record->flags & DTKV_NODE_MOUNT) ||
-           (dtkv_mount_read (value, record->value_bytes, &group) &&
-            !dtkv_tree_temporary_above (parent));
+    const bool is_mount = dtkv_node_is_mount (node);
+    if (is_mount && !dtkv_mount_read (dtkv_node_value (node), node->value_bytes, &group)) {
+        return false;
+    }
+    if (is_hidden) {
+        return dtkv_lock_fits (parent, node);
+    }
+    return !((is_mount || dtkv_node_is_temporary (node)) && dtkv_tree_temporary_above (parent)) &&
+           dtkv_lock_is_sound (parent, node);
 }
 
 static int s_add_node (dtkv_restore_t *self, const dtkv_node_record_t *record, const uint8_t *name)
 {
+    dtkv_tree_t *tree = &self->store->tree;
     dtkv_directory_t *parent = self->parents[record->depth - 1];
-    self->path.bytes = self->parent_bytes[record->depth - 1];
-    if (self->path.bytes) {
-        dt_buffer_append (&self->path, ".", 1);
+    dt_buffer_t *path = &self->path;
+    path->bytes = self->parent_bytes[record->depth - 1];
+    if (path->bytes) {
+        dt_buffer_append (path, ".", 1);
     }
-    dt_buffer_append (&self->path, name, record->name_bytes);
-    if (self->path.bytes > DTKV_KEY_BYTES_CEILING || memchr (name, '.', record->name_bytes) ||
+    dt_buffer_append (path, name, record->name_bytes);
+    if (path->bytes > DTKV_KEY_BYTES_CEILING || memchr (name, '.', record->name_bytes) ||
         !s_in_order (parent, name, record->name_bytes) ||
-        (dtkv_lifetime_ends (&record->lifetime) && dtkv_tree_temporary_above (parent))) {
+        (self->lock_empty && !dtkv_node_is_lock (&parent->node))) {
         return DT_ERR_CORRUPT;
     }
-    if (!s_sound_mount (parent, record, name + record->name_bytes)) {
-        return DT_ERR_CORRUPT;
-    }
-    if (self->lock_empty && !dtkv_node_is_lock (&parent->node)) {
-        return DT_ERR_CORRUPT;
-    }
-    dtkv_node_t *node;
-    self->depth = record->depth;
-    if (record->flags & DTKV_NODE_DIRECTORY) {
-        node = dtkv_node_new_directory_for (name, record->name_bytes, &record->lifetime);
-        self->parents[record->depth] = dtkv_node_directory (node);
-        self->parent_bytes[record->depth] = (uint32_t) self->path.bytes;
-        self->depth++;
-    } else {
-        node = dtkv_node_new_value_for (name, record->name_bytes, name + record->name_bytes,
-                                        record->value_bytes, &record->lifetime);
-    }
-    node->flags |= record->flags & (DTKV_NODE_LOCK | DTKV_NODE_MOUNT);
-    s_set_metadata (node, record);
-    if (!dtkv_lock_is_sound (parent, node)) {
+    const bool is_hidden = dtkv_hidden_covers (&tree->hidden, path->data, path->bytes);
+    dtkv_node_t *node =
+        dtkv_record_new_node (record, name, record->name_bytes, name + record->name_bytes);
+    if (!s_fits (parent, node, is_hidden)) {
         dtkv_node_destroy (&node);
         return DT_ERR_CORRUPT;
     }
-    self->lock_empty = (record->flags & DTKV_NODE_LOCK) && (record->flags & DTKV_NODE_DIRECTORY);
-    dtkv_tree_attach (&self->store->tree, parent, self->path.data, self->path.bytes, node);
+    dtkv_tree_attach (tree, parent, path->data, path->bytes, node);
+    dtkv_directory_t *below = dtkv_node_is_directory (node) ? dtkv_node_directory (node) : NULL;
+    self->lock_empty = below && dtkv_node_is_lock (node) && !is_hidden;
+    if (dtkv_node_is_mount (node) &&
+        dtkv_bytes_compare (path->data, path->bytes, tree->hidden.path.data,
+                            tree->hidden.path.bytes) == 0) {
+        dtkv_hidden_open (tree, node);
+        below = tree->hidden.top;
+    }
+    self->depth = record->depth;
+    if (below) {
+        self->parents[self->depth] = below;
+        self->parent_bytes[self->depth++] = (uint32_t) path->bytes;
+    }
     return 0;
 }
 
@@ -270,8 +232,14 @@ static s_take_t s_take_session (dtkv_restore_t *self, const uint8_t *data, size_
     size_t whole = DTKV_SESSION_BYTES + (record.owned ? DTKV_OWNER_BYTES : 0) +
                    (record.client_chosen ? DTKV_OPENED_BYTES : 0);
     uint64_t principal = 0;
-    if (bytes < whole) {
+    const size_t identity_bytes = record.identified ? DTKV_IDENTITY_BYTES : 0;
+    dtkv_identity_t identity;
+    if (bytes < whole + identity_bytes) {
         return 0;
+    }
+    if (record.identified && (self->header.migration_bytes == 0 ||
+                              !dtkv_record_read_identity (data + whole, &identity))) {
+        return DT_ERR_CORRUPT;
     }
     if (record.owned) {
         principal = dtkv_record_read_word (data + DTKV_SESSION_BYTES);
@@ -289,10 +257,13 @@ static s_take_t s_take_session (dtkv_restore_t *self, const uint8_t *data, size_
     self->session = dtkv_sessions_add (&self->store->sessions, record.id, opened, record.ttl_ms,
                                        record.deadline_ms, record.ack);
     dtkv_sessions_give (&self->store->sessions, self->session, principal);
+    if (record.identified) {
+        dtkv_sessions_identify (&self->store->sessions, self->session, &identity);
+    }
     self->replies_left = record.replies;
     self->seq = record.ack - 1;
     self->sessions++;
-    return (s_take_t) whole;
+    return (s_take_t) (whole + identity_bytes);
 }
 
 static s_take_t s_take_reply (dtkv_restore_t *self, const uint8_t *data, size_t bytes)
@@ -350,7 +321,7 @@ static s_take_t s_take_end (dtkv_restore_t *self, const uint8_t *data, size_t by
     }
     if (!self->depth || self->sessions != self->header.sessions ||
         self->store->tree.table.nodes != self->header.nodes || !s_sound_owners (self) ||
-        digest != dtkv_store_digest (self->store)) {
+        !dtkv_migration_is_sound (&self->store->tree) || digest != dtkv_store_digest (self->store)) {
         return DT_ERR_CORRUPT;
     }
     if (!dt_planted (DT_PLANTED_SNAPSHOT_WITHOUT_RULES)) {
@@ -459,8 +430,9 @@ int dtkv_restore_finish (dtkv_restore_t *self, dtkv_store_t **store_p)
     dt_assert (self->store);
     if (self->store->tree.audit) {
         dtkv_audit_t *audit = self->store->tree.audit;
-        audit->skip (audit, self->store->applied_index);
+        audit->skip (audit, dtkv_store_log_index (self->store));
     }
+    dtkv_migrate_settle (self->store, NULL);
     *store_p = self->store;
     self->store = NULL;
     return 0;

@@ -5,7 +5,7 @@
 // s_find, so who may use one is decided there.
 
 #include "base/dt_planted.h"
-#include "dtkv/core/dtkv_store_private.h"
+#include "dtkv/core/dtkv_migrate.h"
 #include "dtkv/core/ops/dtkv_decoder.h"
 #include "dtkv/core/ops/dtkv_expire.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -17,6 +17,14 @@ enum { SHARE = 10 }; // of all sessions a principal may have a tenth
 static dtkv_session_t *s_find (const dtkv_store_t *self, uint64_t id)
 {
     return dtkv_session_for (&self->sessions, id, self->cluster_time_ms, self->who);
+}
+
+// Only the node that a client has asked knows its id. If that is the leader, it needs the id in a move.
+static void s_note_sender (const dtkv_store_t *self, dtkv_session_t *session)
+{
+    if (self->sender != 0) {
+        session->sender = self->sender;
+    }
 }
 
 static int s_open (dtkv_store_t *self, uint64_t id, uint64_t index, uint64_t ttl_ms)
@@ -33,6 +41,9 @@ static int s_open (dtkv_store_t *self, uint64_t id, uint64_t index, uint64_t ttl
         }
     }
     int code = dtkv_sessions_open (&self->sessions, id, index, ttl_ms, self->cluster_time_ms);
+    if (!code) {
+        s_note_sender (self, self->sessions.last);
+    }
     if (!code && principal) {
         dtkv_sessions_give (&self->sessions, self->sessions.last, principal);
     }
@@ -108,6 +119,9 @@ static int s_open_as (dtkv_store_t *self, const dt_entry_t *entry, const dtkv_re
     if (there && there->deadline_ms > self->cluster_time_ms) {
         return DTKV_SESSION_EXISTS;
     }
+    if (there && dtkv_migrate_is_frozen (self)) {
+        return DTKV_BUSY;
+    }
     if (there) { // its time has come, but not its turn
         const dtkv_change_t change = {entry->index, entry->wall_ms, entry->principal};
         dtkv_end_session (&self->tree, &self->sessions, there, &change, self->cluster_time_ms);
@@ -122,6 +136,23 @@ static void s_note_closing (dtkv_store_t *self, const dt_entry_t *entry, uint64_
     if (session) {
         self->closing = (dtkv_closing_t){entry->index, id, session->principal};
     }
+}
+
+static int s_close (dtkv_store_t *self, const dt_entry_t *entry, dtkv_session_t *session)
+{
+    if (dtkv_guest_is_needed (self, session)) {
+        return dtkv_migration_refuse (self->why, DTKV_BUSY,
+                                      "the session owns keys that are being moved; try again");
+    }
+    if (dtkv_migrate_is_frozen (self) &&
+        dtkv_temporaries_owned (&self->tree.temporaries, session->id) > 0) {
+        // A client that is leaving does not try again. Its keys go when the freeze is over.
+        dtkv_sessions_set_deadline (&self->sessions, session, self->cluster_time_ms);
+        return DTKV_SUCCESS;
+    }
+    const dtkv_change_t change = {entry->index, entry->wall_ms, entry->principal};
+    dtkv_end_session (&self->tree, &self->sessions, session, &change, self->cluster_time_ms);
+    return DTKV_SUCCESS;
 }
 
 // They are carried out under no session, whatever the entry says.
@@ -145,13 +176,15 @@ int dtkv_store_apply_session (dtkv_store_t *self, const dt_entry_t *entry, dt_bu
     if (!session) {
         return s_answer_nil (body, code ? code : DTKV_SESSION_UNKNOWN);
     }
-    if (entry->operation == PROTOCOL_SESSION_KEEPALIVE) {
-        dtkv_sessions_touch (&self->sessions, session, entry->index, self->cluster_time_ms);
-        return s_answer (body, session->id, session->ttl_ms);
+    if (entry->operation == PROTOCOL_SESSION_CLOSE) {
+        return s_answer_nil (body, s_close (self, entry, session));
     }
-    const dtkv_change_t change = {entry->index, entry->wall_ms, entry->principal};
-    dtkv_end_session (&self->tree, &self->sessions, session, &change, self->cluster_time_ms);
-    return s_answer_nil (body, DTKV_SUCCESS);
+    if (dtkv_session_is_guest (session)) {
+        return s_answer_nil (body, DTKV_SESSION_UNKNOWN); // It is renewed in its home group.
+    }
+    s_note_sender (self, session);
+    dtkv_sessions_touch (&self->sessions, session, entry->index, self->cluster_time_ms);
+    return s_answer (body, session->id, session->ttl_ms);
 }
 
 static int s_repeat (const dtkv_kept_reply_t *kept, dt_buffer_t *body)
@@ -167,6 +200,7 @@ static int s_repeat (const dtkv_kept_reply_t *kept, dt_buffer_t *body)
 static int s_admit (dtkv_store_t *self, const dt_entry_t *entry, dtkv_session_t *session,
                     const dtkv_kept_reply_t **kept)
 {
+    s_note_sender (self, session);
     dtkv_sessions_touch (&self->sessions, session, entry->index, self->cluster_time_ms);
     dtkv_sessions_ack (&self->sessions, session, entry->index, entry->session_ack);
     return entry->session_seq
@@ -179,8 +213,9 @@ void dtkv_store_write_once (dtkv_store_t *self, const dt_entry_t *entry, dt_buff
 {
     const dtkv_kept_reply_t *kept = NULL;
     dtkv_session_t *session = s_find (self, entry->session_id);
-    if (session && entry->session_seq && dtkv_session_is_client_chosen (session)) {
-        session = NULL; // another one may have had the id, and done this already
+    if (session && dtkv_session_is_client_chosen (session) &&
+        (entry->session_seq || dtkv_session_is_guest (session))) {
+        session = NULL; // another one may have had the id, and done this already; a guest has no client
     }
     int code = session ? s_admit (self, entry, session, &kept) : DTKV_SESSION_UNKNOWN;
     if (code) {
@@ -193,7 +228,9 @@ void dtkv_store_write_once (dtkv_store_t *self, const dt_entry_t *entry, dt_buff
     }
     size_t start = body->bytes;
     outcome->code = dtkv_store_write (self, entry, body);
-    if (entry->session_seq && !kept) {
+    // A refusal because of a move has changed nothing, and the client repeats the write.
+    const bool is_final = outcome->code < DTKV_BUSY || outcome->code == DTKV_DENIED || self->command;
+    if (entry->session_seq && !kept && is_final) {
         dtkv_sessions_keep (&self->sessions, session, entry->session_seq, entry->index,
                             outcome->code, body->data + start, body->bytes - start);
     }

@@ -8,6 +8,9 @@
 // were moved: their copies are in the overlay under the paths they had. A node may be in
 // both, when a batch was taken back: then the copy is written, it is the same. Sessions do the same
 // for themselves.
+//
+// A node that arrives from another group keeps its indexes, which do not show that it is new. So the
+// overlay gets a copy with version 0 for it, which means that there was no node at that path.
 
 #include "dtkv/core/dtkv_snapshot.h"
 
@@ -34,7 +37,7 @@ struct dtkv_snapshot {
     s_stage_t stage;
     dtkv_header_t header;   // of the state shown
     uint64_t digest;        // of the state shown
-    dt_buffer_t remotes;    // its remote records, encoded
+    dt_buffer_t remotes;    // its remote records and its migration, encoded
     dt_buffer_t passed;     // path of the last node the stream has passed
     dt_buffer_t passed_key; // its sort key
     dtkv_order_t overlay;   // owned nodes under their sort keys
@@ -75,7 +78,7 @@ static void s_capture (void *context, const dtkv_node_t *node, const uint8_t *pa
                        size_t path_bytes)
 {
     dtkv_snapshot_t *self = context;
-    if (!s_unchanged (self, node)) {
+    if (node && !s_unchanged (self, node)) {
         return;
     }
     dt_buffer_clear (&self->key);
@@ -85,7 +88,9 @@ static void s_capture (void *context, const dtkv_node_t *node, const uint8_t *pa
         dtkv_order_find (&self->overlay, self->key.data, self->key.bytes, &position)) {
         return;
     }
-    dtkv_order_insert (&self->overlay, dtkv_node_copy (node, self->key.data, self->key.bytes));
+    const dt_buffer_t *key = &self->key;
+    dtkv_order_insert (&self->overlay, node ? dtkv_node_copy (node, key->data, key->bytes)
+                                            : dtkv_node_new_value (key->data, key->bytes, NULL, 0));
 }
 
 dtkv_snapshot_t *dtkv_snapshot_new (dtkv_store_t *store)
@@ -107,6 +112,8 @@ dtkv_snapshot_t *dtkv_snapshot_new (dtkv_store_t *store)
         .sessions = dt_planted (DT_PLANTED_SNAPSHOT_WITHOUT_SESSIONS) ? 0 : store->sessions.count,
     };
     dt_buffer_append (&self->remotes, store->tree.remotes.encoded.data, self->header.remotes_bytes);
+    dtkv_migration_write (&store->tree, &self->remotes);
+    self->header.migration_bytes = self->remotes.bytes - self->header.remotes_bytes;
     self->digest = dtkv_store_digest (store);
     store->snapshot = self;
     store->tree.capture = s_capture;
@@ -134,7 +141,9 @@ static void s_write_copy (dtkv_snapshot_t *self, dt_buffer_t *out)
     for (uint32_t i = 0; i < name_bytes; i++) {
         place[i] = dtkv_path_unsort_byte (key[name + i]);
     }
-    dtkv_record_write_node (copy, depth, place, name_bytes, out);
+    if (copy->version > 0 || depth == 0) {
+        dtkv_record_write_node (copy, depth, place, name_bytes, out);
+    }
     dtkv_order_remove (&self->overlay, key, copy->name_bytes);
     dtkv_node_destroy (&copy);
 }
@@ -192,6 +201,7 @@ static bool s_next_nodes (dtkv_snapshot_t *self, size_t end, dt_buffer_t *out)
     bool passed_all = false;
     size_t looks = (end - out->bytes) / BYTES_PER_NODE + 1;
     dtkv_walk_init (&walk, self->store->tree.root, NULL, 0);
+    walk.hidden = self->store->tree.hidden.top;
     if (self->passed.bytes) {
         dtkv_walk_seek (&walk, self->passed.data, self->passed.bytes);
     }

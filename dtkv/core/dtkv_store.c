@@ -7,7 +7,8 @@
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
-#include "dtkv/core/dtkv_store_private.h"
+#include "dtkv/core/dtkv_export.h"
+#include "dtkv/core/dtkv_migrate.h"
 #include "dtkv/core/ops/dtkv_audit.h"
 #include "dtkv/core/ops/dtkv_expire.h"
 #include "dtkv/core/ops/dtkv_ops.h"
@@ -23,6 +24,7 @@
 enum {
     FORESEEN_MAX = 32, // requests at once
     PACE_MS = 1000,    // the history is to reach back so far
+    AWAKE_MS = 5000,   // the history does not rest for so long after a subtree has moved
     EVENT_BYTES = 300, // what a change takes beside its values
 };
 
@@ -32,7 +34,7 @@ enum {
     NODE_MEMORY = 128,      // the node, its place in the table and among its siblings
     DIRECTORY_MEMORY = 176, // more than that, with few children
     TEMPORARY_MEMORY = 128, // the same
-    SESSION_MEMORY = 192,
+    SESSION_MEMORY = 208,
 };
 
 static void s_check_limits (const dtkv_limits_t *limits)
@@ -58,13 +60,15 @@ dtkv_store_t *dtkv_store_new (const dtkv_store_options_t *options)
     dtkv_history_init (&self->history, options->history_bytes_max, options->history_share);
     self->command = options->command;
     self->command_argument = options->command_argument;
-    self->group_id = options->group_id;
+    self->group_id = self->tree.migration.group_id = options->group_id;
     self->tree.history = options->history_bytes_max ? &self->history : NULL;
     self->tree.audit = options->audit;
     self->on_act = options->on_act;
     self->act_argument = options->act_argument;
     self->on_spans = options->on_spans;
     self->spans_argument = options->spans_argument;
+    self->on_migration = options->on_migration;
+    self->migration_argument = options->migration_argument;
     self->why = dt_zalloc (1, sizeof *self->why);
     self->pasts = dt_zalloc (1, sizeof *self->pasts);
     dtkv_access_build (&self->access, &self->tree, &self->usual);
@@ -82,6 +86,12 @@ void dtkv_store_destroy (dtkv_store_t **self_p)
     if (self->on_spans && self->tree.quotas.spans) {
         self->on_spans (self->spans_argument, false);
     }
+    if (self->needs_leader) {
+        dtkv_store_tell_migrator (self, -1);
+    }
+    dtkv_export_drop (self);
+    dtkv_switches_deinit (&self->switches);
+    dt_buffer_deinit (&self->unidentified);
     dtkv_sessions_deinit (&self->sessions);
     dtkv_history_deinit (&self->history);
     dtkv_access_deinit (&self->access);
@@ -252,6 +262,9 @@ int dtkv_store_write (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
             return elsewhere;
         }
     }
+    if (__builtin_expect (self->tree.migration.is_used, 0) && !code) {
+        code = dtkv_migrate_admit (self, entry, &request);
+    }
     if (code) {
         msgpack_write_nil (body);
         return code;
@@ -338,9 +351,18 @@ static void s_pace_history (dtkv_store_t *self, const dt_entry_t *entry)
     self->pace_bytes += 2 * (uint64_t) entry->payload_bytes + EVENT_BYTES;
     if (passed_ms >= PACE_MS) {
         bool fast = self->pace_bytes / passed_ms > dtkv_history_bound (&self->history) / PACE_MS;
-        s_set_history_rests (self, fast && self->history_may_rest);
+        s_set_history_rests (self, fast && self->history_may_rest &&
+                                       self->cluster_time_ms >= self->history_awake_ms);
         self->pace_from_ms = self->cluster_time_ms;
         self->pace_bytes = 0;
+    }
+}
+
+void dtkv_store_wake_history (dtkv_store_t *self)
+{
+    self->history_awake_ms = self->cluster_time_ms + AWAKE_MS;
+    if (self->history.bytes_max) {
+        s_set_history_rests (self, false);
     }
 }
 
@@ -365,10 +387,15 @@ static void s_tell_audit (const dtkv_store_t *self, const dt_entry_t *entry,
 {
     // What nobody asked for is not what `anyone` did.
     const bool asked = entry->type == DT_ENTRY_COMMAND && entry->operation != DTKV_RULES_COPY;
+    // The audit file follows the log, so it has positions in the log.
+    const uint64_t offset = self->tree.migration.index_offset;
+    dt_entry_t logged = *entry;
+    logged.index = dtkv_store_log_index (self);
     const dtkv_applied_t applied = {
-        .entry = entry,
+        .entry = &logged,
         .code = outcome->code,
-        .first_index = outcome->repeated ? outcome->index : 0,
+        .first_index =
+            outcome->repeated ? outcome->index - (outcome->index > offset ? offset : 0) : 0,
         .reply = reply,
         .name = self->who && asked ? (msgpack_slice_t){self->who->name, self->who->name_bytes}
                                    : (msgpack_slice_t){0},
@@ -386,20 +413,33 @@ static bool s_may_be_act (const dtkv_store_t *self, uint16_t operation, int code
            self->tree.quotas.built_from != self->tree.quota_changes;
 }
 
+// An operation that no client can send.
+static void s_apply_internal (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *body,
+                              dtkv_outcome_t *outcome)
+{
+    outcome->code = entry->operation == DTKV_RULES_COPY ? s_take_rules (self, entry, body)
+                    : entry->operation == DTKV_STEP     ? dtkv_migrate_step (self, entry, body)
+                                                        : s_take_remotes (self, entry, body);
+    outcome->index = self->applied_index;
+}
+
 int dtkv_store_apply (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *body,
                       dtkv_outcome_t *outcome)
 {
     const size_t start = body->bytes;
     const dt_entry_t *const sent = entry;
     dt_entry_t resolved;
-    dt_assert (entry->index > self->applied_index);
     dt_buffer_clear (self->why);
     bool local = entry->proven && entry->principal == DTKV_ACCESS_LOCAL;
-    if (__builtin_expect (self->access.in_force || local, 0)) {
+    if (__builtin_expect (self->access.in_force || local || self->tree.migration.is_used, 0)) {
         resolved = *entry;
-        s_resolve (self, &resolved);
+        resolved.index += self->tree.migration.index_offset;
+        if (self->access.in_force || local) {
+            s_resolve (self, &resolved);
+        }
         entry = &resolved;
     }
+    dt_assert (entry->index > self->applied_index);
     self->applied_index = entry->index;
     if (entry->cluster_time_ms > self->cluster_time_ms) {
         self->cluster_time_ms = entry->cluster_time_ms;
@@ -407,7 +447,8 @@ int dtkv_store_apply (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
     if (self->history.bytes_max) {
         s_pace_history (self, entry);
     }
-    if (entry->type == DT_ENTRY_CLOCK) {
+    // Nothing expires during a freeze, because that could change the subtree after its last page.
+    if (entry->type == DT_ENTRY_CLOCK && !dtkv_migrate_is_frozen (self)) {
         const dtkv_change_t change = {entry->index, entry->wall_ms, entry->principal};
         dtkv_expire (&self->tree, &self->sessions, &change, self->cluster_time_ms);
     }
@@ -415,14 +456,16 @@ int dtkv_store_apply (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
     if (entry->type != DT_ENTRY_COMMAND) {
         msgpack_write_nil (body);
     } else if (entry->operation >= PROTOCOL_ROWS) {
-        outcome->code = entry->operation == DTKV_RULES_COPY ? s_take_rules (self, entry, body)
-                                                            : s_take_remotes (self, entry, body);
+        s_apply_internal (self, entry, body, outcome);
     } else if (protocol_is_of_sessions (entry->operation)) {
         outcome->code = dtkv_store_apply_session (self, entry, body);
     } else if (entry->session_id) {
         dtkv_store_write_once (self, entry, body, outcome);
     } else {
         outcome->code = dtkv_store_write (self, entry, body);
+    }
+    if (__builtin_expect (self->tree.migration.is_used, 0)) {
+        dtkv_migrate_settle (self, entry);
     }
     if (__builtin_expect (s_may_be_act (self, entry->operation, outcome->code), 0)) {
         dtkv_store_tell_act (self, entry, sent->proven ? sent->principal : DTKV_ACCESS_NOBODY,
@@ -439,7 +482,7 @@ int dtkv_store_apply (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
         dtkv_history_trim (&self->history);
         if (!self->tree.history &&
             (entry->type == DT_ENTRY_COMMAND || entry->type == DT_ENTRY_CLOCK)) {
-            self->history.floor = entry->index;
+            self->history.floor = self->applied_index;
         }
         dtkv_pasts_forget (self->pasts, dtkv_history_oldest (&self->history));
     }
@@ -491,6 +534,21 @@ static bool s_is_to_come (const dtkv_store_t *self, uint16_t operation,
            (operation == PROTOCOL_DIFF && request->to_index > self->applied_index);
 }
 
+// Translate the indexes of a read of the past across the moves of subtrees. False if the data that it
+// asks about was in another group then.
+static bool s_look_back (const dtkv_store_t *self, uint16_t operation, dtkv_request_t *request)
+{
+    const dtkv_switches_t *switches = &self->switches;
+    const dtkv_path_t *path = &request->path;
+    if (operation == PROTOCOL_DIFF) {
+        return dtkv_switches_look_back (switches, path->data, path->bytes, true, &request->number);
+    }
+    const bool is_past = operation == PROTOCOL_GET_AT ||
+                         (operation == PROTOCOL_RANGE_LIST && request->number != 0);
+    return !is_past ||
+           dtkv_switches_look_back (switches, path->data, path->bytes, false, &request->number);
+}
+
 int dtkv_store_read (const dtkv_store_t *self, uint16_t operation, const void *body, size_t bytes,
                      dt_buffer_t *reply)
 {
@@ -532,6 +590,10 @@ int dtkv_store_read_for (const dtkv_store_t *self, uint64_t who, uint16_t operat
     if (operation == PROTOCOL_TRANSACTION) {
         return s_read_transaction (self, &request, reply);
     }
+    if (__builtin_expect (self->switches.count > 0, 0) && !s_look_back (self, operation, &request)) {
+        msgpack_write_nil (reply);
+        return DTKV_COMPACTED;
+    }
     const dtkv_view_t view = {
         .tree = &self->tree,
         .limits = &self->limits,
@@ -543,6 +605,7 @@ int dtkv_store_read_for (const dtkv_store_t *self, uint64_t who, uint16_t operat
         .now_ms = now_ms > self->cluster_time_ms ? now_ms : self->cluster_time_ms,
         .shows_left = now_ms > 0,
         .permit = access->in_force ? &permit : NULL,
+        .why = self->why,
     };
     return dtkv_run_read (&view, operation, &request, reply);
 }
@@ -552,6 +615,23 @@ uint64_t dtkv_store_applied_index (const dtkv_store_t *self)
     return self->applied_index;
 }
 
+uint64_t dtkv_store_log_index (const dtkv_store_t *self)
+{
+    return self->applied_index - self->tree.migration.index_offset;
+}
+
+void dtkv_store_tell_sender (dtkv_store_t *self, uint64_t client_id)
+{
+    self->sender = client_id;
+}
+
+void dtkv_store_take_unidentified (dtkv_store_t *self, dt_buffer_t *out)
+{
+    dt_buffer_append (out, self->unidentified.data, self->unidentified.bytes);
+    dt_buffer_deinit (&self->unidentified);
+    self->unidentified_count = 0;
+}
+
 uint64_t dtkv_store_cluster_time_ms (const dtkv_store_t *self)
 {
     return self->cluster_time_ms;
@@ -559,7 +639,12 @@ uint64_t dtkv_store_cluster_time_ms (const dtkv_store_t *self)
 
 uint64_t dtkv_store_due_ms (const dtkv_store_t *self)
 {
-    return dtkv_expire_due_ms (&self->tree, &self->sessions);
+    const dtkv_migration_t *migration = &self->tree.migration;
+    if (dtkv_migrate_is_frozen (self)) {
+        return migration->departure.thaw_ms;
+    }
+    const uint64_t due_ms = dtkv_expire_due_ms (&self->tree, &self->sessions);
+    return migration->purge_ms != 0 && migration->purge_ms < due_ms ? migration->purge_ms : due_ms;
 }
 
 // Nothing for nothing: older programs know of no agreement.
@@ -579,11 +664,16 @@ static uint64_t s_forgotten (const dtkv_store_t *self)
     return dt_hash_mix (self->tree.forgotten);
 }
 
-// A state without remote records has the digest that older programs compute.
+// A state without remote records or a migration has the digest that older programs compute.
 static uint64_t s_remotes (const dtkv_store_t *self)
 {
     const dt_buffer_t *encoded = &self->tree.remotes.encoded;
-    return encoded->bytes > 0 ? dt_hash64 (encoded->data, encoded->bytes, 0) : 0;
+    dt_buffer_t migration = {0};
+    dtkv_migration_write (&self->tree, &migration);
+    const uint64_t digest = (encoded->bytes > 0 ? dt_hash64 (encoded->data, encoded->bytes, 0) : 0) +
+                            (migration.bytes > 0 ? dt_hash64 (migration.data, migration.bytes, 1) : 0);
+    dt_buffer_deinit (&migration);
+    return digest;
 }
 
 // What nodes and sessions owe is no part of the state, so asking does not change it.
@@ -616,7 +706,7 @@ uint64_t dtkv_store_content_digest (const dtkv_store_t *self)
 
 uint64_t dtkv_store_nodes (const dtkv_store_t *self)
 {
-    return self->tree.table.nodes;
+    return self->tree.root->descendants;
 }
 
 const dtkv_history_t *dtkv_store_history (const dtkv_store_t *self)
@@ -627,6 +717,16 @@ const dtkv_history_t *dtkv_store_history (const dtkv_store_t *self)
 const dtkv_tree_t *dtkv_store_tree (const dtkv_store_t *self)
 {
     return &self->tree;
+}
+
+const dtkv_switches_t *dtkv_store_switches (const dtkv_store_t *self)
+{
+    return &self->switches;
+}
+
+const dtkv_sessions_t *dtkv_store_session_table (const dtkv_store_t *self)
+{
+    return &self->sessions;
 }
 
 uint64_t dtkv_store_bytes (const dtkv_store_t *self)
@@ -642,7 +742,8 @@ uint32_t dtkv_store_sessions (const dtkv_store_t *self)
 uint64_t dtkv_store_memory (const dtkv_store_t *self)
 {
     const dtkv_tree_t *tree = &self->tree;
-    return tree->root->below_bytes + tree->table.nodes * NODE_MEMORY +
+    return tree->root->below_bytes + (tree->hidden.top ? tree->hidden.top->below_bytes : 0) +
+           tree->table.nodes * NODE_MEMORY +
            tree->directories * DIRECTORY_MEMORY +
            (uint64_t) tree->temporaries.count * TEMPORARY_MEMORY + self->sessions.bytes +
            (uint64_t) self->sessions.count * SESSION_MEMORY;

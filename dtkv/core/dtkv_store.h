@@ -22,6 +22,8 @@
 #include "dtkv/core/tree/dtkv_history.h"
 #include "dtkv/core/tree/dtkv_limits.h"
 #include "dtkv/core/tree/dtkv_result.h"
+#include "dtkv/core/tree/dtkv_session.h"
+#include "dtkv/core/tree/dtkv_switches.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 #include "raft/machine/dt_machine.h"
 
@@ -34,6 +36,10 @@ typedef int (dtkv_command_fn) (void *argument, const dt_entry_t *entry, dt_buffe
 // destroyed. The calls of one store alternate, and the first one says true.
 typedef void (dtkv_spans_fn) (void *argument, bool spans);
 
+// Told when a store begins (`change` 1) and ceases (-1) to have work for its leader because subtrees
+// move. 0 means that a client is waiting for that work. The changes of one store add up to 0.
+typedef void (dtkv_migrator_fn) (void *argument, int change);
+
 typedef struct {
     dtkv_limits_t limits;       // the same on every replica; asserted to be inside the ceilings
     uint64_t hash_seed;         // secret, from env's entropy; any number
@@ -43,12 +49,14 @@ typedef struct {
     dtkv_command_fn *command; // NULL: it is a tree. Else only the sessions are used, and writes
                               // that they admit are the command's (dtkv/machine/session_machine.h)
     void *command_argument;
-    uint32_t group_id;        // of a command: by which rules name it (`write group:103`)
+    uint32_t group_id;        // by which rules name a command (`write group:103`), and moves a tree
     struct dtkv_audit *audit; // borrowed: hears what entries did (dtkv_audit.h); NULL: nobody does
     dtkv_act_fn *on_act;      // takes administrative entries if there is no audit; may be NULL
     void *act_argument;
     dtkv_spans_fn *on_spans; // may be NULL
     void *spans_argument;
+    dtkv_migrator_fn *on_migration; // may be NULL
+    void *migration_argument;
 } dtkv_store_options_t;
 
 // How an entry ended.
@@ -125,8 +133,19 @@ void dtkv_store_guard_by (dtkv_store_t *self, const dtkv_access_t *newer);
 // Those by which reads and watches are judged.
 const dtkv_access_t *dtkv_store_access (const dtkv_store_t *self);
 
-// Index of the last applied entry, 0 before the first.
+// Index of the last applied entry, 0 before the first. Like all indexes that the store gives out, it
+// is the entry's position in the log plus the offset of dtkv_migration.h.
 uint64_t dtkv_store_applied_index (const dtkv_store_t *self);
+
+// That entry's position in the log.
+uint64_t dtkv_store_log_index (const dtkv_store_t *self);
+
+// The client id with which the next entries were sent, as dtkv_identity_t has it; 0 if this node did
+// not receive them from a client. It changes no result.
+void dtkv_store_tell_sender (dtkv_store_t *self, uint64_t client_id);
+
+// Move to `out` the sessions whose writes wait for a DTKV_STEP_IDENTIFY, as that step lists them.
+void dtkv_store_take_unidentified (dtkv_store_t *self, dt_buffer_t *out);
 
 // The highest cluster time of the applied entries, in ms.
 uint64_t dtkv_store_cluster_time_ms (const dtkv_store_t *self);
@@ -163,6 +182,8 @@ void dtkv_store_let_history_rest (dtkv_store_t *self, bool may);
 // The last changes, and the tree: for dtkv_watch.h.
 const dtkv_history_t *dtkv_store_history (const dtkv_store_t *self);
 const dtkv_tree_t *dtkv_store_tree (const dtkv_store_t *self);
+const dtkv_switches_t *dtkv_store_switches (const dtkv_store_t *self);
+const dtkv_sessions_t *dtkv_store_session_table (const dtkv_store_t *self);
 
 const dtkv_limits_t *dtkv_store_limits (const dtkv_store_t *self);
 

@@ -159,7 +159,7 @@ static void s_tell (const s_finding_t *self, const dt_entry_t *entry, uint64_t k
         .wall_ms = entry->wall_ms,
         .operation = protocol_operation_name (entry->operation),
         .group_id = store->group_id,
-        .index = entry->index,
+        .index = dtkv_store_log_index (store),
         .principal = entry->principal,
         .name = {who->name, who->name_bytes},
         .key = key,
@@ -178,7 +178,7 @@ void dtkv_store_tell_act (const dtkv_store_t *self, const dt_entry_t *entry, uin
                           const dtkv_outcome_t *outcome)
 {
     dt_assert (entry->index > 0); // in an act, 0 means that no entry carried it
-    dt_assert (entry->index == self->applied_index);
+    dt_assert (entry->index == self->applied_index || entry->operation >= PROTOCOL_ROWS);
     if ((!self->tree.audit && !self->on_act) || entry->type != DT_ENTRY_COMMAND ||
         !protocol_is (entry->operation, PROTOCOL_KIND_WRITE) || outcome->repeated ||
         outcome->code < 0) {

@@ -17,6 +17,8 @@ typedef struct {
     uint64_t principal;  // whose session it was
 } dtkv_closing_t;
 
+typedef struct dtkv_export dtkv_export_t; // dtkv_export.c
+
 struct dtkv_store {
     dtkv_limits_t limits; // in force
     dtkv_limits_t usual;  // where nothing was agreed on
@@ -43,7 +45,28 @@ struct dtkv_store {
     dtkv_spans_fn *on_spans; // as the options say
     void *spans_argument;
     dtkv_closing_t closing; // by the last session_close
+
+    // For moves of subtrees. None of this is replicated.
+    dtkv_switches_t switches;
+    dtkv_export_t *export;          // Owned; NULL unless this node is sending a subtree.
+    uint64_t history_awake_ms;      // The history does not rest before this cluster time.
+    uint64_t sender;                // See dtkv_store_tell_sender.
+    dt_buffer_t unidentified;       // See dtkv_store_take_unidentified.
+    uint32_t unidentified_count;    // The sessions in that.
+    bool needs_leader;              // What on_migration was last told.
+    dtkv_migrator_fn *on_migration; // As the options say.
+    void *migration_argument;
 };
+
+// Record changes from this entry on and for a while, because watches are about to continue here.
+void dtkv_store_wake_history (dtkv_store_t *self);
+
+static inline void dtkv_store_tell_migrator (const dtkv_store_t *self, int change)
+{
+    if (self->on_migration) {
+        self->on_migration (self->migration_argument, change);
+    }
+}
 
 // Read the rules again if anything of them has changed.
 void dtkv_store_renew_access (dtkv_store_t *self);

@@ -33,6 +33,7 @@ typedef struct {
     uint64_t reply_index;          // of the entry applied last
     uint64_t cluster_ms;           // the group's time, told before reads; 0: never
     uint64_t who;                  // asks what is read next
+    uint64_t sender;               // see dtkv_store_tell_sender
     rules_reader_t rules;          // of the node
     raft_memory_t *memory;         // borrowed: of the node; NULL: nobody counts
     uint64_t memory_told;          // bytes that are counted there for this state
@@ -131,7 +132,7 @@ static void s_foresee (const dt_machine_t *self, const dt_coming_t *coming, size
 
 static uint64_t s_applied (const dt_machine_t *self)
 {
-    return dtkv_store_applied_index (s_of_const (self)->store);
+    return dtkv_store_log_index (s_of_const (self)->store);
 }
 
 static uint64_t s_digest (const dt_machine_t *self)
@@ -158,9 +159,13 @@ static uint32_t s_status (const dt_machine_t *self, dt_buffer_t *map)
     protocol_status_add_uint (map, "quota_use_percent",
                               dtkv_quotas_use_percent (&tree->quotas, tree));
     protocol_status_add_uint (map, "lock_contenders", tree->temporaries.contenders);
+    const bool has_offset = tree->migration.index_offset > 0;
+    if (has_offset) {
+        protocol_status_add_uint (map, "index_offset", tree->migration.index_offset);
+    }
     const dtkv_watches_t *watches = s_of_const (self)->watches;
     if (!watches) {
-        return 9;
+        return 9 + has_offset;
     }
     protocol_status_add_uint (map, "watches", dtkv_watches_count (watches));
     protocol_status_add_uint (map, "watch_streams", dtkv_watches_streams (watches));
@@ -169,7 +174,7 @@ static uint32_t s_status (const dt_machine_t *self, dt_buffer_t *map)
                               dtkv_history_bytes (dtkv_store_history (store)));
     protocol_status_add_uint (map, "history_from",
                               dtkv_history_oldest (dtkv_store_history (store)));
-    return 14;
+    return 14 + has_offset;
 }
 
 static dt_machine_snapshot_t *s_snapshot_begin (dt_machine_t *self)
@@ -215,6 +220,7 @@ static int s_restore_finish (dt_machine_t *self)
         }
         dtkv_store_destroy (&machine->store);
         machine->store = store;
+        dtkv_store_tell_sender (store, machine->sender);
         s_follow_limits (machine);
         rules_reader_note (&machine->rules, store, NULL);
         s_count_memory (machine, dtkv_store_memory (store), 1);
@@ -375,6 +381,20 @@ bool dtkv_machine_tell_who (dt_machine_t *self, uint64_t who)
     s_of (self)->who = who;
     rules_reader_renew (&s_of (self)->rules, s_of (self)->store);
     return true;
+}
+
+void dtkv_machine_tell_sender (dt_machine_t *self, uint64_t client_id)
+{
+    if (self->ops == &s_ops) {
+        s_of (self)->sender = client_id;
+        dtkv_store_tell_sender (s_of (self)->store, client_id);
+    }
+}
+
+uint64_t dtkv_machine_index_offset (const dt_machine_t *self)
+{
+    return self->ops == &s_ops ? dtkv_store_tree (s_of_const (self)->store)->migration.index_offset
+                               : 0;
 }
 
 uint32_t dtkv_machine_orphans (dt_machine_t *self, uint64_t *session_ids, uint32_t count_max)

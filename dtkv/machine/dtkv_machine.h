@@ -48,4 +48,8 @@ void dtkv_machine_tell_limits (const dt_machine_t *self, protocol_limits_t *told
 // The limits of a store as told in hello; the node adds its own.
 void dtkv_machine_limits (const dtkv_limits_t *limits, protocol_limits_t *told);
 
+// For raft_machine_talk_t. They accept machines of every kind.
+void dtkv_machine_tell_sender (dt_machine_t *self, uint64_t client_id);
+uint64_t dtkv_machine_index_offset (const dt_machine_t *self);
+
 #endif // DTKV_MACHINE_H

@@ -58,7 +58,7 @@ rules_version_t rules_version_of_store (uint32_t group_id, const dtkv_store_t *s
     if (access->in_force && access->source != 0) {
         return (rules_version_t){access->source, access->source_index, true, true};
     }
-    return (rules_version_t){group_id, dtkv_store_applied_index (store), access->in_force, false};
+    return (rules_version_t){group_id, dtkv_store_log_index (store), access->in_force, false};
 }
 
 rules_edition_t *rules_edition_read (const void *rules, size_t bytes)

@@ -66,6 +66,7 @@ struct node {
     disk_reserve_t *reserve;      // NULL: the disk is too small for one
     raft_node_t *node;            // NULL: it was not started
     quota_sync_t *quotas; // counts quotas across groups
+    migrator_t *migrator; // moves subtrees between groups
     cluster_actor_t *cluster;     // NULL if the node has no peer endpoint.
     int64_t trim_ns;              // when to give back what the start took; 0: not known yet
     raft_memory_t memory;         // of the groups' states
@@ -190,7 +191,8 @@ static dt_machine_t *s_new_machine (void *argument, uint32_t group_id,
     dtkv_audit_t *audit = self->audit ? node_audit_of_group (self->audit, group_id) : NULL;
     return node_machine_new (self->config, group_id, settings, self->env,
                              &(node_machine_shares_t){&self->history, &self->memory, audit,
-                                                      self->rules.board, self->acts, self->quotas});
+                                                      self->rules.board, self->acts, self->quotas,
+                                                      self->migrator});
 }
 
 // Any thread.
@@ -336,6 +338,7 @@ static void s_new_node (node_t *self)
         s_new_cluster_actor (self, &options);
     }
     quota_sync_serve (self->quotas, self->cluster, &options);
+    migrator_serve (self->migrator, self->cluster, &options);
     self->ports.peers = NULL;
     self->node = raft_node_new (&options);
     if (self->reserve) {
@@ -396,6 +399,7 @@ static int s_start (node_t *self, const char **why)
                      self->ports.judge, &self->node);
     self->acts = node_acts_new (self->env, self->audit, self->rules.board);
     self->quotas = quota_sync_new (self->env);
+    self->migrator = migrator_new (self->env);
     s_new_node (self);
     actor_system_start (self->hosts.system);
     return 0;
@@ -411,6 +415,7 @@ static void s_free (node_t **self_p)
     raft_node_destroy (&self->node);
     cluster_actor_destroy (&self->cluster);
     quota_sync_destroy (&self->quotas);
+    migrator_destroy (&self->migrator);
     node_acts_destroy (&self->acts);
     node_audit_close (&self->audit);
     node_hosts_close (&self->hosts);

@@ -132,6 +132,8 @@ dt_machine_t *node_machine_new (const node_config_t *config, uint32_t group_id,
     store.act_argument = shares ? shares->acts : NULL;
     store.on_spans = shares && shares->quotas ? quota_sync_on_spans : NULL;
     store.spans_argument = shares ? shares->quotas : NULL;
+    store.on_migration = shares && shares->migrator ? migrator_on_migration : NULL;
+    store.migration_argument = shares ? shares->migrator : NULL;
     const dt_server_machine_t *custom = s_choose (config, group_id, wanted, env);
     if (custom) {
         dt_machine_t *inner = custom->create (custom->argument);
@@ -204,8 +206,16 @@ static uint32_t s_orphans (dt_machine_t *machine, uint64_t *session_ids, uint32_
     return count > 0 ? count : session_machine_orphans (machine, session_ids, count_max);
 }
 
-const raft_machine_talk_t node_machine_talk = {s_tell_time, s_tell_settings, s_tell_who,
-                                               s_why,       s_limits,        s_orphans};
+const raft_machine_talk_t node_machine_talk = {
+    .tell_time = s_tell_time,
+    .tell_settings = s_tell_settings,
+    .tell_who = s_tell_who,
+    .why = s_why,
+    .limits = s_limits,
+    .orphans = s_orphans,
+    .tell_sender = dtkv_machine_tell_sender,
+    .index_offset = dtkv_machine_index_offset,
+};
 
 void node_machine_limits (const node_config_t *config, protocol_limits_t *told)
 {

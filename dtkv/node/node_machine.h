@@ -8,6 +8,7 @@
 #include "dtkv/machine/rules_board.h"
 #include "dtkv/node/node_acts.h"
 #include "dtkv/node/node_config.h"
+#include "dtkv/reconciler/migrator.h"
 #include "dtkv/reconciler/quota_sync.h"
 #include "raft/group/raft_memory.h"
 #include "raft/machine/raft_machine_actor.h"
@@ -21,6 +22,7 @@ typedef struct {
     rules_board_t *rules;  // of who may do what
     node_acts_t *acts;     // records administrative entries if there is no audit; may be NULL
     quota_sync_t *quotas;  // hears of quotas that span groups; may be NULL
+    migrator_t *migrator;  // hears of subtrees that move; may be NULL
 } node_machine_shares_t;
 
 // Are the application's machines sound? DT_ERR_USAGE: *why says what is wrong.

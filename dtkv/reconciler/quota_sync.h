@@ -1,9 +1,7 @@
 // quota_sync - runs the exchange of dtkv/core/ops/dtkv_exchange.h for the groups that a node leads.
 //
-// Its fibers live in the actor of raft/hosting/raft_calls.h, next to those of the cluster actor if the
-// node has one. They wait without a timer until a replica on this node has a quota that spans groups.
-// Questions and answers are messages between nodes, so sleeping groups stay asleep. The node's copy of
-// the catalog says where other groups are, and the catalog's quorum is not needed.
+// It is a group service (group_service.h). Questions and answers are messages between nodes, so
+// sleeping groups stay asleep.
 //
 // The order of calls is: quota_sync_new, create the machines, quota_sync_serve, raft_node_new, ...,
 // raft_node_destroy, quota_sync_destroy.

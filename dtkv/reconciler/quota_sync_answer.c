@@ -117,7 +117,7 @@ static void s_hint (quota_sync_t *self, const s_item_t *item, uint32_t node)
         .link = {DTKV_LINK_BOUND, item->asker, {dt_memdup (path.data, path.bytes), path.bytes}},
         .node = node,
     };
-    fiber_condition_signal_later (self->wanted);
+    fiber_condition_signal_later (self->service.wanted);
 }
 
 void quota_hints_free (quota_hint_t *hints, size_t count)
@@ -128,10 +128,10 @@ void quota_hints_free (quota_hint_t *hints, size_t count)
     free (hints);
 }
 
-void quota_sync_answer (quota_sync_t *self, const raft_call_asked_t *asked,
-                        raft_call_reply_t *reply)
+void quota_sync_answer (void *argument, const raft_call_asked_t *asked, raft_call_reply_t *reply)
 {
-    s_job_t job = {.node = raft_calls_node (self->calls)};
+    quota_sync_t *self = argument;
+    s_job_t job = {.node = raft_calls_node (self->service.calls)};
     if (!s_read (&job, asked)) {
         reply->code = DT_ERR_MALFORMED;
         free (job.items);

@@ -9,10 +9,8 @@
 #ifndef QUOTA_SYNC_INTERNAL_H
 #define QUOTA_SYNC_INTERNAL_H
 
-#include <stdatomic.h>
-
 #include "dtkv/core/ops/dtkv_exchange.h"
-#include "dtkv/reconciler/cluster_actor_internal.h"
+#include "dtkv/reconciler/group_service.h"
 #include "dtkv/reconciler/quota_sync.h"
 
 // A group here was asked for its usage by a group that it does not know about.
@@ -24,10 +22,7 @@ typedef struct {
 
 // What the node knows about a group that it hosts or has to ask.
 typedef struct {
-    uint32_t id;
-    uint32_t node;     // The node to ask next; 0 if the leader has to be searched for.
-    uint32_t searches; // Selects the next node to try.
-    int64_t silent_ns; // Since when its leader has not answered; 0 if it has.
+    group_route_t route;
     int64_t drift_ns;  // Since when its records have been slightly out of date; or 0.
     int64_t retry_ns;  // After a failed write, there is none before this time.
     bool is_warned;    // The log says that its feature level is too low.
@@ -40,19 +35,7 @@ typedef struct {
 } quota_group_t;
 
 struct quota_sync {
-    const dt_env_t *env;
-    cluster_actor_t *cluster;       // NULL on a node without a peer endpoint.
-    raft_calls_service_t inner;     // The service behind this one; may be all zero.
-    const group_catalog_t *catalog; // The groups of this node.
-    uint32_t node_id;
-    raft_calls_t *calls;
-
-    atomic_size_t spanning; // The stores on this node whose quotas span groups.
-    pthread_mutex_t lock;   // Guards `fibers`.
-    fiber_group_t *fibers;  // Where other threads post a wake-up; NULL unless the service runs.
-
-    fiber_condition_t *wanted; // Signalled when there is work, and when the node stops.
-    bool is_stopping;
+    group_service_t service; // It counts the stores whose quotas span groups.
     quota_hint_t *hints; // Owned. They wait for the next round.
     size_t hints_count;
     quota_group_t *groups; // Owned, ordered by id. Only rounds use them.
@@ -65,8 +48,7 @@ struct quota_sync {
 void quota_sync_round (quota_sync_t *self);
 
 // quota_sync_answer.c
-void quota_sync_answer (quota_sync_t *self, const raft_call_asked_t *asked,
-                        raft_call_reply_t *reply);
+raft_call_handler_fn quota_sync_answer;
 void quota_hints_free (quota_hint_t *hints, size_t count);
 
 #endif // QUOTA_SYNC_INTERNAL_H

@@ -16,7 +16,6 @@
 #define CALL_NS  CLUSTER_MS (500)   // A node that is down delays a round by this much.
 #define DRIFT_NS CLUSTER_MS (2000)  // A small change is written after this time.
 #define RETRY_NS CLUSTER_MS (1000)  // After a refused write.
-#define GONE_NS  CLUSTER_MS (10000) // The catalog learns about a new group well within this time.
 
 enum { FIBERS_MAX = 32 }; // Calls of a round that are in progress together.
 
@@ -52,17 +51,17 @@ static quota_group_t *s_group (quota_sync_t *self, uint32_t id)
     size_t high = self->groups_count;
     while (low < high) {
         const size_t middle = low + (high - low) / 2;
-        if (self->groups[middle].id < id) {
+        if (self->groups[middle].route.id < id) {
             low = middle + 1;
         } else {
             high = middle;
         }
     }
-    if (low == self->groups_count || self->groups[low].id != id) {
+    if (low == self->groups_count || self->groups[low].route.id != id) {
         self->groups = dt_realloc (self->groups, (self->groups_count + 1) * sizeof *self->groups);
         memmove (self->groups + low + 1, self->groups + low,
                  (self->groups_count++ - low) * sizeof *self->groups);
-        self->groups[low] = (quota_group_t){.id = id};
+        self->groups[low] = (quota_group_t){.route.id = id};
     }
     return &self->groups[low];
 }
@@ -81,7 +80,7 @@ static void s_visit_core (void *argument, const raft_inspected_t *seen)
     group->is_led = status.caught_up;
     group->has_level = at->config.level >= DT_LEVEL_REMOTE_USAGE;
     if (status.leader != 0 && !status.retired) {
-        group->node = status.leader;
+        group->route.node = status.leader;
     }
 }
 
@@ -98,7 +97,7 @@ static void s_visit_machine (void *argument, const raft_inspected_t *seen)
     dtkv_link_t *hints = dt_zalloc (round->hints_count + 1, sizeof *hints);
     size_t count = 0;
     for (size_t i = 0; i < round->hints_count; i++) {
-        if (round->hints[i].group == group->id) {
+        if (round->hints[i].group == group->route.id) {
             hints[count++] = round->hints[i].link;
         }
     }
@@ -107,37 +106,6 @@ static void s_visit_machine (void *argument, const raft_inspected_t *seen)
     }
     group->is_held_back = tree->quotas.spans && !group->has_level;
     free (hints);
-}
-
-// The node to ask about a group; 0 if there is none to try.
-static uint32_t s_route (const quota_sync_t *self, quota_group_t *group)
-{
-    const cluster_catalog_t *copy = self->cluster ? &self->cluster->copy : NULL;
-    if (group->node == 0 && copy) {
-        const cluster_group_t *listed = cluster_catalog_group (copy, group->id);
-        if (listed && listed->voters.count > 0) {
-            group->node = listed->voters.ids[group->searches++ % listed->voters.count];
-        } else if (copy->nodes_count > 0) {
-            // The group may have been created while the catalog had no quorum.
-            group->node = copy->nodes[group->searches++ % copy->nodes_count].id;
-        }
-    }
-    return copy || group->node == self->node_id ? group->node : 0;
-}
-
-// A group that no longer exists cannot say that its bounds are void. Only a catalog that has a
-// reconciler is believed, because an outdated copy may lack a group that is merely down.
-static bool s_is_gone (const quota_sync_t *self, const quota_group_t *group)
-{
-    const group_entry_t *hosted = group_catalog_find (self->catalog, group->id);
-    if (group->silent_ns == 0 || fiber_now_ns () - group->silent_ns < GONE_NS ||
-        (hosted && hosted->state != GROUP_REMOVED)) {
-        return false;
-    }
-    const cluster_actor_t *cluster = self->cluster;
-    return !cluster ||
-           ((cluster->reconciler || cluster_actor_poller (cluster, CLUSTER_SILENT_NS)) &&
-            !cluster_catalog_group (&cluster->copy, group->id));
 }
 
 static int s_compare_nodes (const void *a, const void *b)
@@ -160,16 +128,17 @@ static void s_address (s_round_t *round)
         const quota_group_t *group = &self->groups[i];
         for (uint32_t at = 0; at < group->exchange.count; at++) {
             round->sent[round->sent_count++] =
-                (s_sent_t){.question = &group->exchange.questions[at], .asker = group->id};
+                (s_sent_t){.question = &group->exchange.questions[at], .asker = group->route.id};
         }
     }
     for (size_t i = 0; i < count; i++) {
         s_sent_t *sent = &round->sent[i];
         quota_group_t *asked = s_group (self, sent->question->link.group);
-        sent->node = s_route (self, asked);
+        sent->node = group_service_route (&self->service, &asked->route);
+        // A group that no longer exists cannot say that its bounds are void.
         sent->question->is_answered =
-            sent->question->link.kind == DTKV_LINK_BOUND && s_is_gone (self, asked);
-        asked->silent_ns = asked->silent_ns ? asked->silent_ns : fiber_now_ns ();
+            sent->question->link.kind == DTKV_LINK_BOUND && group_service_is_gone (&self->service, &asked->route);
+        asked->route.silent_ns = asked->route.silent_ns ? asked->route.silent_ns : fiber_now_ns ();
     }
     qsort (round->sent, count, sizeof *round->sent, s_compare_nodes);
 }
@@ -183,13 +152,13 @@ static void s_take_answers (quota_sync_t *self, const s_sent_t *sent, size_t cou
         quota_group_t *asked = s_group (self, sent[i].question->link.group);
         if (!msgpack_cursor_has_bytes (&cursor)) {
             // Without a reply, the cursor fails and gives 0, which starts a search.
-            asked->node = (uint32_t) msgpack_cursor_uint_max (&cursor, UINT32_MAX);
+            asked->route.node = (uint32_t) msgpack_cursor_uint_max (&cursor, UINT32_MAX);
             continue;
         }
         const msgpack_slice_t records = msgpack_cursor_bytes (&cursor);
         if (cursor.rc == 0) {
             dtkv_question_take (sent[i].question, records);
-            asked->silent_ns = 0;
+            asked->route.silent_ns = 0;
         }
     }
 }
@@ -217,10 +186,10 @@ static bool s_ask_next (s_round_t *round)
                               .bytes = body.bytes,
                               .deadline_ns = fiber_now_ns () + CALL_NS};
     raft_call_reply_t reply = {0};
-    if (call.node_id != 0 && call.node_id != self->node_id) {
-        cluster_actor_want_link (self->cluster, call.node_id);
+    if (call.node_id != 0 && call.node_id != self->service.node_id) {
+        cluster_actor_want_link (self->service.cluster, call.node_id);
     }
-    if (call.node_id == 0 || raft_calls_message (self->calls, &call, &reply) != 0 || reply.code) {
+    if (call.node_id == 0 || raft_calls_message (self->service.calls, &call, &reply) != 0 || reply.code) {
         dt_buffer_clear (&reply.body);
     }
     s_take_answers (self, first, count, &reply.body);
@@ -254,14 +223,14 @@ static bool s_record_next (s_round_t *round)
     quota_group_t *group = &self->groups[round->next++];
     dt_buffer_t payload = {0};
     if (s_is_due (group, dtkv_exchange_finish (&group->exchange, &payload))) {
-        const raft_call_t call = {.node_id = self->node_id,
-                                  .group_id = group->id,
+        const raft_call_t call = {.node_id = self->service.node_id,
+                                  .group_id = group->route.id,
                                   .operation = DTKV_REMOTE_SET,
                                   .body = payload.data,
                                   .bytes = payload.bytes,
                                   .deadline_ns = fiber_now_ns () + CALL_NS};
         raft_call_reply_t reply = {0};
-        const int rc = raft_calls_request (self->calls, &call, &reply);
+        const int rc = raft_calls_request (self->service.calls, &call, &reply);
         if (rc == 0 && reply.code == 0) {
             group->drift_ns = 0;
         } else if (rc == 0) {
@@ -303,11 +272,11 @@ static void s_run_steps (s_round_t *round, s_step_fn *step, size_t count)
 static void s_end_round (const quota_sync_t *self, quota_group_t *group)
 {
     if (group->is_held_back && !group->is_warned) {
-        dt_log_warn (self->env, CLUSTER_LOG_PART,
+        dt_log_warn (self->service.env, CLUSTER_LOG_PART,
                      "quotas stop at the mount points of group %" PRIu32
                      " because its feature level is too low; upgrade all nodes, then run dtctl "
                      "level raise",
-                     group->id);
+                     group->route.id);
         group->is_warned = true;
     }
     dtkv_exchange_deinit (&group->exchange);
@@ -321,10 +290,10 @@ void quota_sync_round (quota_sync_t *self)
     self->hints_count = 0;
     for (size_t i = 0; i < round.hints_count; i++) {
         quota_group_t *asker = s_group (self, round.hints[i].link.group);
-        asker->node = round.hints[i].node;
-        asker->silent_ns = 0;
+        asker->route.node = round.hints[i].node;
+        asker->route.silent_ns = 0;
     }
-    raft_node_t *node = raft_calls_node (self->calls);
+    raft_node_t *node = raft_calls_node (self->service.calls);
     raft_node_inspect (node, &(raft_inspection_t){RAFT_INSPECT_CORES, 0, s_visit_core, &round});
     raft_node_inspect (node,
                        &(raft_inspection_t){RAFT_INSPECT_MACHINES, 0, s_visit_machine, &round});

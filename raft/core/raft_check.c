@@ -77,7 +77,7 @@ static void s_check_reads (const raft_core_t *self)
         const raft_pending_read_t *read = &reads->items[i];
         bool confirmed = read->stage == RAFT_STAGE_APPLY;
         unconfirmed += !confirmed;
-        dt_assert (!confirmed || read->index >= reads->lowest_index);
+        dt_assert (!confirmed || raft_read_needed (self, read) >= reads->lowest_index);
         dt_assert (read->deadline_ns >= reads->nearest_deadline_ns);
         dt_assert (!confirmed || read->node != 0 || read->index > served || self->install.begun);
         dt_assert (read->deadline_ns > self->now_ns);

@@ -164,6 +164,7 @@ typedef struct {
             uint64_t due_ms;    // cluster time at which the machine wants a CLOCK entry; 0: it has
                                 // no wish
             raft_state_mark_t mark; // what the state was lately; index 0: not said
+            uint64_t index_offset;  // clients see indexes that are this much higher
         } applied;
         struct {
             void *request;          // the host's; comes back in the READ effect

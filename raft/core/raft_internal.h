@@ -22,6 +22,7 @@ typedef enum {
 typedef struct {
     void *request;       // the host's; NULL: a peer's question
     raft_index_t index;  // may be answered once this is handed to the machine
+    uint64_t min_index;  // the client has seen this index, which includes the machine's offset
     int64_t deadline_ns; // answered with TIMEOUT from then on
     uint64_t number;     // ROUND: of the round; LEADER: of the question
     uint64_t sequence;   // a peer's question: its number
@@ -45,6 +46,7 @@ typedef struct {
     int64_t asked_ns;         // when it was sent
     raft_index_t fresh_index; // once this is applied, the state is as fresh as
     int64_t fresh_ns;         // this moment; INT64_MIN: not known
+    uint64_t index_offset;    // what the machine has last said that it adds to indexes
 } raft_reads_t;
 
 // A message to a peer that was not acknowledged yet.
@@ -620,6 +622,8 @@ void raft_read_fail_unconfirmed (raft_core_t *self, int rc, raft_effects_t *effe
 int64_t raft_read_deadline_ns (const raft_core_t *self);
 // A leader ends: remember how fresh its state is.
 void raft_read_note_led (raft_core_t *self);
+raft_index_t raft_read_needed (const raft_core_t *self, const raft_pending_read_t *read);
+void raft_read_note_offset (raft_core_t *self, uint64_t index_offset);
 
 // raft_replica.c: followers and observers that answer reads by themselves.
 // A life begins.

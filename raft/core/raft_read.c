@@ -41,6 +41,24 @@ static void s_answer_peer (raft_core_t *self, const raft_pending_read_t *read, i
     }
 }
 
+// The entry that a read waits for. The offset only grows, so an old one makes a read wait too long but
+// never too little.
+raft_index_t raft_read_needed (const raft_core_t *self, const raft_pending_read_t *read)
+{
+    const uint64_t offset = self->reads.index_offset;
+    return read->min_index > offset && read->min_index - offset > read->index
+               ? read->min_index - offset
+               : read->index;
+}
+
+void raft_read_note_offset (raft_core_t *self, uint64_t index_offset)
+{
+    if (index_offset != self->reads.index_offset) {
+        self->reads.index_offset = index_offset;
+        self->reads.lowest_index = 0; // Every read that waits is looked at again.
+    }
+}
+
 static void s_answer (raft_core_t *self, const raft_pending_read_t *read, int rc,
                       raft_effects_t *effects)
 {
@@ -50,7 +68,7 @@ static void s_answer (raft_core_t *self, const raft_pending_read_t *read, int rc
     if (read->node != 0) {
         s_answer_peer (self, read, rc, effects);
     } else {
-        s_answer_host (read->request, rc, read->index, effects);
+        s_answer_host (read->request, rc, raft_read_needed (self, read), effects);
     }
 }
 
@@ -66,8 +84,8 @@ static void s_wait (raft_core_t *self, const raft_pending_read_t *read)
     reads->items[reads->count++] = kept;
     if (kept.stage != RAFT_STAGE_APPLY) {
         reads->unconfirmed++;
-    } else if (kept.index < reads->lowest_index) {
-        reads->lowest_index = kept.index;
+    } else if (raft_read_needed (self, &kept) < reads->lowest_index) {
+        reads->lowest_index = raft_read_needed (self, &kept);
     }
     if (kept.deadline_ns < reads->nearest_deadline_ns) {
         reads->nearest_deadline_ns = kept.deadline_ns;
@@ -198,7 +216,7 @@ void raft_read (raft_core_t *self, const raft_event_t *event, raft_effects_t *ef
 {
     raft_pending_read_t read = {
         .request = event->read.request,
-        .index = event->read.min_index,
+        .min_index = event->read.min_index,
         .deadline_ns = event->read.deadline_ns,
         .lease_will_do = event->read.mode != RAFT_READ_INDEX,
     };
@@ -207,8 +225,9 @@ void raft_read (raft_core_t *self, const raft_event_t *event, raft_effects_t *ef
     if (rc == 0 && event->read.deadline_ns <= self->now_ns) {
         rc = DT_ERR_TIMEOUT;
         why = "its timeout had expired when it arrived";
-    } else if (rc == 0 && read.stage == RAFT_STAGE_APPLY && s_is_served (self, read.index)) {
-        s_answer_host (read.request, 0, read.index, effects);
+    } else if (rc == 0 && read.stage == RAFT_STAGE_APPLY &&
+               s_is_served (self, raft_read_needed (self, &read))) {
+        s_answer_host (read.request, 0, raft_read_needed (self, &read), effects);
         return;
     } else if (rc == 0 && self->reads.count >= self->options.reads_max) {
         rc = DT_ERR_BUSY;
@@ -385,7 +404,8 @@ static void s_confirm (raft_core_t *self)
 static int s_judge (const raft_core_t *self, const raft_pending_read_t *read)
 {
     bool confirmed = read->stage == RAFT_STAGE_APPLY;
-    bool served = read->node != 0 ? read->index <= self->commit : s_is_served (self, read->index);
+    bool served = read->node != 0 ? read->index <= self->commit
+                                  : s_is_served (self, raft_read_needed (self, read));
     if (confirmed && served) {
         return 1;
     }
@@ -417,7 +437,7 @@ void raft_read_settle (raft_core_t *self, raft_effects_t *effects)
             raft_trace (self, DT_LOG_DEBUG, "refuse read rc=%s: %s %lu", dt_error_name (verdict),
                         read->stage == RAFT_STAGE_APPLY ? "not applied in time: entry"
                                                         : "not confirmed in time: round",
-                        read->stage == RAFT_STAGE_APPLY ? read->index : read->number);
+                        read->stage == RAFT_STAGE_APPLY ? raft_read_needed (self, read) : read->number);
         }
         s_answer (self, read, verdict < 0 ? verdict : 0, effects);
     }
@@ -432,13 +452,13 @@ static void s_fail (raft_core_t *self, raft_index_t first, bool unconfirmed_only
     for (uint32_t i = 0; i < count; i++) {
         const raft_pending_read_t *read = &reads->items[i];
         bool confirmed = read->stage == RAFT_STAGE_APPLY;
-        if (confirmed && (unconfirmed_only ? read->node == 0 : read->index < first)) {
+        if (confirmed && (unconfirmed_only ? read->node == 0 : raft_read_needed (self, read) < first)) {
             s_wait (self, read);
             continue;
         }
         raft_trace (self, DT_LOG_DEBUG, "refuse read rc=%s: it waited for %s %lu",
                     dt_error_name (rc), confirmed ? "entry" : "round",
-                    confirmed ? read->index : read->number);
+                    confirmed ? raft_read_needed (self, read) : read->number);
         s_answer (self, read, rc, effects);
     }
 }

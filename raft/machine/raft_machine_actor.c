@@ -18,6 +18,17 @@ enum {
     MARK_MS = 1000,             // of cluster time: the state's digest is told so often
 };
 
+static uint64_t s_index_offset (const raft_machine_host_t *self)
+{
+    return self->talk.index_offset ? self->talk.index_offset (self->machine) : 0;
+}
+
+// The index that the reply to a read has.
+static uint64_t s_read_index (const raft_machine_host_t *self)
+{
+    return self->machine->ops->applied (self->machine) + s_index_offset (self);
+}
+
 // --- replies -------------------------------------------------------------------------------------
 
 static void s_reply (raft_machine_host_t *self, const net_requests_t *requests, uint32_t at,
@@ -115,6 +126,7 @@ static void s_tell_applied (raft_machine_host_t *self, bool stopped)
     machine_applied_t *applied = raft_machine_message_new (MACHINE_APPLIED);
     applied->index = self->applied;
     applied->due_ms = self->machine->ops->due_ms (self->machine);
+    applied->index_offset = s_index_offset (self);
     applied->stopped = stopped;
     applied->mark_index = self->mark_index;
     applied->mark_digest = self->mark_digest;
@@ -165,8 +177,7 @@ static bool s_ask_again (raft_machine_host_t *self, const net_requests_t *reques
     if (code == DT_MACHINE_LATER && !last_time) {
         return false;
     }
-    s_reply (self, requests, 0, code == DT_MACHINE_LATER ? 0 : code,
-             self->machine->ops->applied (self->machine));
+    s_reply (self, requests, 0, code == DT_MACHINE_LATER ? 0 : code, s_read_index (self));
     return true;
 }
 
@@ -287,6 +298,11 @@ static void s_apply (raft_machine_host_t *self, const machine_apply_t *apply)
         s_pass_time (self, logged);
         const dt_entry_t entry = s_shown (logged);
         dt_buffer_clear (&self->body);
+        const uint64_t sender =
+            requests ? requests->items[logged - apply->batch->entries].client_id : 0;
+        if (sender != self->sender && self->talk.tell_sender) {
+            self->talk.tell_sender (self->machine, self->sender = sender);
+        }
         int code = ops->apply (self->machine, &entry, &self->body);
         if (__builtin_expect (code == DT_MACHINE_STOP, 0)) {
             s_stop (self, apply, i);
@@ -324,7 +340,7 @@ static void s_foresee_queries (raft_machine_host_t *self, const net_requests_t *
 static void s_read (raft_machine_host_t *self, const net_requests_t *requests)
 {
     const dt_machine_ops_t *ops = self->machine->ops;
-    uint64_t index = ops->applied (self->machine);
+    uint64_t index = s_read_index (self);
     s_heaviest_t heaviest = {0};
     uint32_t waiting = 0;
     self->passed = &requests->passed;

@@ -26,6 +26,7 @@ struct raft_machine_host {
     net_replies_t *replies;           // not sent yet; NULL: none
     const net_passed_t *passed;       // of the requests being answered; NULL: nobody knows
     uint64_t applied;                 // last entry applied
+    uint64_t sender;                  // what talk.tell_sender was told last
     uint64_t applied_told;            // the group knows
     bool stopped;                     // the machine cannot go on behind `applied`
     uint64_t mark_span;               // of cluster time, in which the last entry was; 0: not known

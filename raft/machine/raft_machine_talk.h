@@ -24,6 +24,11 @@ typedef struct {
     net_limits_fn *limits;
     // Find open sessions whose principal was removed. Writes at most count_max ids, returns how many.
     uint32_t (*orphans) (dt_machine_t *machine, uint64_t *session_ids, uint32_t count_max);
+    // The client id with which the next entries were sent: net_request_t.client_id, or 0 if this node
+    // did not receive them from a client. It must not change any result.
+    void (*tell_sender) (dt_machine_t *machine, uint64_t client_id);
+    // What the machine adds to positions in the log when it gives indexes to clients. It only grows.
+    uint64_t (*index_offset) (const dt_machine_t *machine);
 } raft_machine_talk_t;
 
 #endif // RAFT_MACHINE_TALK_H

@@ -107,6 +107,7 @@ void net_batch_add (net_batch_t *self, const net_batch_place_t *place, const net
     item->proven = client->who != 0;
     // 1 is the local administrator, whom a client cannot just say to be.
     item->principal = item->proven ? client->who : request->client_id != 1 ? request->client_id : 0;
+    item->client_id = request->client_id ? request->client_id : 1;
     item->session_id = request->session_id;
     item->session_seq = request->session_seq;
     item->session_ack = request->session_ack;

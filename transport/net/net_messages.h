@@ -46,6 +46,7 @@ typedef struct {
 typedef struct {
     uint64_t id;          // chosen by the client
     uint64_t principal;   // who asks, 0: not said
+    uint64_t client_id;   // what the client says, even if `principal` is proven; 1: nothing
     uint64_t session_id;  // 0: none
     uint64_t session_seq; //
     uint64_t session_ack; //

@@ -55,7 +55,8 @@ enum {
     X (AFTER_INDEX, 3, "after-index")                                                              \
     X (INITIAL, 4, "initial")                                                                      \
     X (FILTERS, 5, "filters")                                                                      \
-    X (OVERFLOW, 6, "overflow")
+    X (OVERFLOW, 6, "overflow")                                                                    \
+    X (RESUMES, 7, "resumes")
 
 #define PROTOCOL_EXTRA_TABLE(X)                                                                    \
     X (DIGEST, 1, "digest")                                                                        \

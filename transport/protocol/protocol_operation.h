@@ -232,7 +232,15 @@ typedef enum {
     X (PUT_ATTACHED,      113, put_attached,      WRITE,  WRITE,   SEQUENTIAL, ATTACHED, ONE,     BOTH,        YES,    ANY,     \
        "[ path, value, session-id, flags ? ]") \
     X (FORGET,            116, forget,            WRITE,  OPERATE, NO,         ATTACHED, NONE,    GUARDED,     YES,    NONE,    \
-       "[ index ]")
+       "[ index ]") \
+    X (SUBTREE_MOVE,      127, subtree_move,      WRITE,  OPERATE, NO,         SUBTREES, ONE,     NO,          YES,    NONE,    \
+       "[ path, target, holder, token ]; the token must not be 0") \
+    X (SUBTREE_CANCEL,    128, subtree_cancel,    WRITE,  OPERATE, NO,         SUBTREES, NONE,    NO,          YES,    NONE,    \
+       "[ token ]; the token must not be 0") \
+    X (SUBTREE_STATUS,    129, subtree_status,    READ,   OPERATE, NO,         FIRST,    NONE,    NO,          DENIED, NONE,    \
+       "[ [ [ session-id, opened ] ... ] ? ]; at most 4096 sessions") \
+    X (SUBTREE_CHECK,     130, subtree_check,     READ,   OPERATE, NO,         FIRST,    NONE,    NO,          DENIED, NONE,    \
+       "[ path, source, target, holder ]")
 
 // Watches of the tree.
 #define PROTOCOL_WATCH_TABLE(X) \

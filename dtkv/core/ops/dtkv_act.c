@@ -32,6 +32,8 @@ static const char *const s_labels[PROTOCOL_ROWS][LABELS_MAX] = {
     [PROTOCOL_SNAPSHOT_READ] = {"index", "offset"},
     [PROTOCOL_MOUNT] = {"path", "group", "flags"},
     [PROTOCOL_UNMOUNT] = {"path", "group"},
+    [PROTOCOL_SUBTREE_MOVE] = {"path", "to group", "mounted by group", "token"},
+    [PROTOCOL_SUBTREE_CANCEL] = {"token"},
     [PROTOCOL_FORGET] = {"up to index"},
 };
 

@@ -6,6 +6,7 @@
 #include "dtkv/core/ops/dtkv_request.h"
 #include "dtkv/core/ops/dtkv_rules.h"
 #include "dtkv/core/ops/dtkv_transaction.h"
+#include "dtkv/core/ops/dtkv_step.h"
 #include "dtkv/core/ops/dtkv_visit.h"
 #include "dtkv/core/tree/dtkv_remote.h"
 #include "dtkv/core/tree/dtkv_result.h"
@@ -419,7 +420,8 @@ void dtkv_audit_tell (dtkv_audit_t *self, const dtkv_applied_t *applied,
         s_tell_gone (self);
         s_end (self, applied, false, false);
     } else if (entry->type == DT_ENTRY_COMMAND && !s_is_sign_of_life (applied) &&
-               !s_is_empty_write (applied) && entry->operation != DTKV_REMOTE_SET) {
+               !s_is_empty_write (applied) && entry->operation != DTKV_REMOTE_SET &&
+               entry->operation != DTKV_STEP) {
         s_tell_write (self, applied, limits);
     }
     dt_buffer_clear (&self->gone);

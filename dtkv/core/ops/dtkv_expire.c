@@ -9,7 +9,7 @@
 
 // Nodes and sessions removed by one entry, about: part of the state machine. Whole owners and
 // subtrees make it more.
-enum { EXPIRE_MAX = 512 };
+enum { EXPIRE_MAX = 512, HIDDEN_DELAY_MS = 1000 };
 
 static void s_tell_audit (dtkv_audit_t *audit, const dtkv_node_t *node)
 {
@@ -23,6 +23,11 @@ static void s_tell_audit (dtkv_audit_t *audit, const dtkv_node_t *node)
 static uint64_t s_remove (dtkv_tree_t *tree, const dtkv_sessions_t *sessions, dtkv_node_t *node,
                           const dtkv_change_t *change, uint64_t now_ms)
 {
+    if (dtkv_hidden_has (&tree->hidden, node)) {
+        uint64_t budget = UINT64_MAX; // It is a copy that this group has given away.
+        dtkv_hidden_remove (tree, node, &budget);
+        return UINT64_MAX - budget;
+    }
     if (tree->audit) {
         s_tell_audit (tree->audit, node);
     }
@@ -60,6 +65,19 @@ uint64_t dtkv_end_session (dtkv_tree_t *tree, dtkv_sessions_t *sessions, dtkv_se
     return removed;
 }
 
+// Only the source of a move knows whether a hidden node has expired or was renewed.
+static void s_postpone (dtkv_tree_t *tree, dtkv_node_t *node, const dtkv_change_t *change,
+                        uint64_t now_ms)
+{
+    dt_buffer_t bytes = {0};
+    dtkv_node_path (node, &bytes);
+    const dtkv_path_t path = {.data = bytes.data, .bytes = (uint32_t) bytes.bytes};
+    dtkv_lifetime_t lifetime = dtkv_node_lifetime (node);
+    lifetime.deadline_ms = now_ms + HIDDEN_DELAY_MS;
+    dtkv_tree_renew (tree, change, node, &path, &lifetime);
+    dt_buffer_deinit (&bytes);
+}
+
 // Does the node end before the session?
 static bool s_node_first (const dtkv_node_t *node, const dtkv_session_t *session)
 {
@@ -76,10 +94,13 @@ void dtkv_expire (dtkv_tree_t *tree, dtkv_sessions_t *sessions, const dtkv_chang
     while (work < EXPIRE_MAX && dtkv_expire_due_ms (tree, sessions) <= until_ms) {
         dtkv_node_t *node = dtkv_temporaries_first (&tree->temporaries);
         dtkv_session_t *session = dtkv_sessions_first (sessions);
-        if (node && (!session || s_node_first (node, session))) {
-            work += s_remove (tree, sessions, node, change, now_ms);
-        } else {
+        if (!node || (session && !s_node_first (node, session))) {
             work += 1 + dtkv_end_session (tree, sessions, session, change, now_ms);
+        } else if (dtkv_hidden_has (&tree->hidden, node)) {
+            s_postpone (tree, node, change, now_ms);
+            work++;
+        } else {
+            work += s_remove (tree, sessions, node, change, now_ms);
         }
     }
 }

@@ -11,8 +11,8 @@ static uint64_t s_left_ms (const dtkv_view_t *view, const dtkv_node_t *node)
     const dtkv_lifetime_t lifetime = dtkv_node_lifetime (node);
     const dtkv_session_t *owner =
         lifetime.owner ? dtkv_sessions_find (view->sessions, lifetime.owner, 0) : NULL;
-    uint64_t end_ms = owner && owner->deadline_ms < lifetime.deadline_ms ? owner->deadline_ms
-                                                                         : lifetime.deadline_ms;
+    const uint64_t owner_ms = owner ? dtkv_session_end_ms (owner, view->now_ms) : UINT64_MAX;
+    const uint64_t end_ms = owner_ms < lifetime.deadline_ms ? owner_ms : lifetime.deadline_ms;
     return end_ms > view->now_ms ? end_ms - view->now_ms : 0;
 }
 

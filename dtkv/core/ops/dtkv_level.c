@@ -3,6 +3,7 @@
 #include "base/dt_level.h"
 #include "dtkv/core/ops/dtkv_operation.h"
 #include "dtkv/core/ops/dtkv_rules.h"
+#include "dtkv/core/ops/dtkv_step.h"
 #include "dtkv/core/ops/dtkv_transaction.h"
 #include "dtkv/core/ops/dtkv_visit.h"
 #include "dtkv/core/tree/dtkv_access.h"
@@ -128,6 +129,9 @@ uint32_t dtkv_request_level (uint64_t who, uint16_t operation, const uint8_t *bo
     }
     if (operation == DTKV_REMOTE_SET) {
         return DT_LEVEL_REMOTE_USAGE;
+    }
+    if (operation == DTKV_STEP) {
+        return DT_LEVEL_SUBTREES;
     }
     uint32_t level = dtkv_operation_level (operation, body, bytes);
     const dtkv_limits_t limits = DTKV_LIMITS_WIDEST;

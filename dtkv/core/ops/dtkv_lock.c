@@ -260,7 +260,12 @@ static bool s_agrees (const s_contender_t *one, const s_contender_t *other)
            (!semaphore || one->permits == other->permits);
 }
 
-bool dtkv_lock_is_sound (const dtkv_directory_t *parent, const dtkv_node_t *node)
+bool dtkv_lock_is_holder (const dtkv_node_t *contender)
+{
+    return s_read (contender).holds;
+}
+
+bool dtkv_lock_fits (const dtkv_directory_t *parent, const dtkv_node_t *node)
 {
     bool contends = dtkv_node_is_lock (node) && !dtkv_node_is_directory (node);
     if (contends != dtkv_node_is_lock (&parent->node)) {
@@ -270,12 +275,21 @@ bool dtkv_lock_is_sound (const dtkv_directory_t *parent, const dtkv_node_t *node
         return true;
     }
     s_contender_t state;
-    if (!s_try_read (node, &state) || node->name_bytes != NAME_BYTES ||
-        dtkv_node_lifetime (node).owner == 0 ||
-        state.token != (state.holds ? node->modify_index : 0) ||
-        (state.mode == DTKV_LOCK_SEMAPHORE) != (state.permits > 0)) {
+    return s_try_read (node, &state) && node->name_bytes == NAME_BYTES &&
+           dtkv_node_lifetime (node).owner != 0 &&
+           state.token == (state.holds ? node->modify_index : 0) &&
+           (state.mode == DTKV_LOCK_SEMAPHORE) == (state.permits > 0);
+}
+
+bool dtkv_lock_is_sound (const dtkv_directory_t *parent, const dtkv_node_t *node)
+{
+    if (!dtkv_lock_fits (parent, node)) {
         return false;
     }
+    if (!dtkv_node_is_lock (&parent->node)) {
+        return true;
+    }
+    const s_contender_t state = s_read (node);
     if (parent->descendants == 0) {
         return state.holds;
     }

@@ -43,6 +43,12 @@ uint64_t dtkv_lock_leave (dtkv_tree_t *tree, const dtkv_sessions_t *sessions,
 // Contenders are in locks only and locks hold nothing else; what their values say fits together.
 bool dtkv_lock_is_sound (const dtkv_directory_t *parent, const dtkv_node_t *node);
 
+// The part of that which does not depend on the other contenders.
+bool dtkv_lock_fits (const dtkv_directory_t *parent, const dtkv_node_t *node);
+
+// Whether a contender holds its lock.
+bool dtkv_lock_is_holder (const dtkv_node_t *contender);
+
 // Is there a lock below a directory?
 bool dtkv_lock_below (const dtkv_tree_t *tree, const dtkv_directory_t *directory);
 

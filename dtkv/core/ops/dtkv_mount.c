@@ -13,13 +13,9 @@
 static void s_create (dtkv_context_t *self, dtkv_directory_t *parent, const dtkv_path_t *path,
                       uint32_t group)
 {
-    dt_buffer_t value = {0};
-    dtkv_mount_write (group, &value);
-    dtkv_node_t *node = dtkv_node_new_value (dtkv_path_name (path), dtkv_path_name_bytes (path),
-                                             value.data, value.bytes);
-    node->flags |= DTKV_NODE_MOUNT;
+    dtkv_node_t *node =
+        dtkv_node_new_mount (dtkv_path_name (path), dtkv_path_name_bytes (path), group);
     dtkv_tree_create (self->tree, &self->change, parent, path, node);
-    dt_buffer_deinit (&value);
 }
 
 // May a mount point take the place of a node that is none? 0, or why not.

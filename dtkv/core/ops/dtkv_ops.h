@@ -48,6 +48,7 @@ typedef struct {
     uint64_t now_ms;             // cluster time
     bool shows_left;             // META says how long temporary nodes still live
     const dtkv_permit_t *permit; // by which who asks is judged; NULL: he is not
+    dt_buffer_t *why;            // as in dtkv_context_t
 } dtkv_view_t;
 
 typedef int (dtkv_write_fn) (dtkv_context_t *self, const dtkv_request_t *request);

@@ -40,6 +40,8 @@ typedef struct {
     msgpack_slice_t body;     // guarded: its body, checked
     msgpack_cursor_t items;   // of a batch, or guards: at the first, ends behind the last;
                               // transaction: its conditions and branches
+    uint32_t target;          // subtree_move, subtree_check: a group
+    uint32_t holder;          // subtree_move, subtree_check: a group, or 0
     uint32_t item_count;      // of a batch, guards
     bool with_values;         // of a batch: each item is [ path, value ]
     bool writes;              // transaction

@@ -1,6 +1,7 @@
 #include "dtkv/core/ops/dtkv_room.h"
 
 #include "dtkv/core/ops/dtkv_request.h"
+#include "dtkv/core/ops/dtkv_step.h"
 #include "dtkv/core/ops/dtkv_transaction.h"
 #include "dtkv/core/tree/dtkv_remote.h"
 #include "transport/protocol/protocol_operation.h"
@@ -43,6 +44,12 @@ raft_room_t dtkv_room_needed (uint16_t operation, const uint8_t *body, size_t by
     const protocol_row_t *row = protocol_row (operation);
     if (!row && operation == DTKV_REMOTE_SET) {
         return RAFT_ROOM_REMOVALS; // A full group must still be able to lift a quota.
+    }
+    dtkv_step_t step;
+    if (operation == DTKV_STEP && dtkv_step_read (&step, (msgpack_slice_t){body, bytes})) {
+        // A full group must be able to give a subtree away, and to serve one that it already stores.
+        const bool adds = step.kind == DTKV_STEP_OPEN || step.kind == DTKV_STEP_PAGE;
+        return adds ? RAFT_ROOM_ANY : RAFT_ROOM_REMOVALS;
     }
     switch (row ? row->space : PROTOCOL_SPACE_ANY) {
     case PROTOCOL_SPACE_NONE:

@@ -11,7 +11,7 @@
 static void s_write_session (const dtkv_view_t *view, const dtkv_session_t *session,
                              dt_buffer_t *reply)
 {
-    uint64_t end_ms = session->deadline_ms;
+    uint64_t end_ms = dtkv_session_end_ms (session, view->now_ms);
     msgpack_write_array (reply, 4);
     msgpack_write_uint (reply, session->id);
     msgpack_write_uint (reply, session->ttl_ms);

@@ -8,6 +8,7 @@
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
 #include "dtkv/core/tree/dtkv_limits.h"
+#include "dtkv/core/tree/dtkv_mounts.h"
 #include "dtkv/core/tree/dtkv_temporary.h"
 
 static_assert (sizeof (dtkv_node_t) == 72, "a node's overhead is part of the memory budget");
@@ -71,6 +72,16 @@ dtkv_node_t *dtkv_node_new_value (const void *name, size_t name_bytes, const voi
 {
     const dtkv_lifetime_t for_ever = {0};
     return dtkv_node_new_value_for (name, name_bytes, value, value_bytes, &for_ever);
+}
+
+dtkv_node_t *dtkv_node_new_mount (const void *name, size_t name_bytes, uint32_t group)
+{
+    dt_buffer_t value = {0};
+    dtkv_mount_write (group, &value);
+    dtkv_node_t *self = dtkv_node_new_value (name, name_bytes, value.data, value.bytes);
+    self->flags |= DTKV_NODE_MOUNT;
+    dt_buffer_deinit (&value);
+    return self;
 }
 
 dtkv_node_t *dtkv_node_new_directory_for (const void *name, size_t name_bytes,

@@ -21,6 +21,7 @@ enum {
     DTKV_NODE_TEMPORARY = 4,
     DTKV_NODE_MOUNT = 8, // a value that says where the subtree lives (dtkv_mounts.h)
     DTKV_NODE_ATTACHED = 16, // a temporary value that others than its owner may change, too
+    DTKV_NODE_HIDDEN = 32, // The top directory of a hidden subtree (dtkv_hidden.h). It is never stored.
 };
 
 typedef struct dtkv_directory dtkv_directory_t;
@@ -98,6 +99,13 @@ static inline bool dtkv_node_is_mount (const dtkv_node_t *self)
     return self->flags & DTKV_NODE_MOUNT;
 }
 
+// Whether both are directories, and either both or neither is a lock.
+static inline bool dtkv_node_is_same_directory (const dtkv_node_t *self, const dtkv_node_t *other)
+{
+    return dtkv_node_is_directory (self) &&
+           ((self->flags ^ other->flags) & (DTKV_NODE_DIRECTORY | DTKV_NODE_LOCK)) == 0;
+}
+
 // A temporary node's record; the node must be one.
 dtkv_temporary_t *dtkv_node_temporary (const dtkv_node_t *self);
 
@@ -130,6 +138,9 @@ static inline uint64_t dtkv_node_subtree_bytes (const dtkv_node_t *self)
 dtkv_node_t *dtkv_node_new_value (const void *name, size_t name_bytes, const void *value,
                                   size_t value_bytes);
 dtkv_node_t *dtkv_node_new_directory (const void *name, size_t name_bytes);
+
+// The same for a mount point.
+dtkv_node_t *dtkv_node_new_mount (const void *name, size_t name_bytes, uint32_t group);
 
 // The same with a lifetime, for ever or not.
 dtkv_node_t *dtkv_node_new_value_for (const void *name, size_t name_bytes, const void *value,

@@ -1,26 +1,29 @@
 // The snapshot stream, version 6. Numbers are little-endian, records stand back to back:
 //
-//     header   "DTKVSNAP", u32 version, u32 bytes of the header (88), u64 applied index,
+//     header   "DTKVSNAP", u32 version, u32 bytes of the header (96), u64 applied index,
 //              u64 cluster time ms, u64 nodes without the root, u64 sessions; then what was agreed
 //              on (dtkv_agreed.h): u32 flags (1: guarded, 2: quotas, 4: attached nodes, or
 //              sessions with a client-chosen id), u32 x 5: longest key, longest value, depth, items of
 //              a batch, 0; then u64 index up to which the history was forgotten; then u64 bytes
-//              of the remote records
+//              of the remote records; then u64 bytes of the migration
 //     remotes  as dtkv_remote.h encodes them
+//     migration  as dtkv_migration.h encodes it. The applied index includes its offset
 //     node     u8 1, u8 flags, u16 depth, u16 name bytes, u16 0, u32 value bytes,
 //              u64 x 10: create index, modify index, version, child version, create ms, modify ms,
 //              writer, owner session, ttl ms, deadline (cluster time); then name and value
-//     session  u8 2, u8 flags (1: owned, 2: client-chosen id), 2 bytes 0, u32 replies,
+//     session  u8 2, u8 flags (1: owned, 2: client-chosen id, 4: identity), 2 bytes 0, u32 replies,
 //              u64 x 4: id, ttl ms, deadline ms, ack; if owned: u64 principal; if chosen: u64
-//              index at which it was opened; then for each reply, seqs rising: u64 seq, u64 index,
+//              index at which it was opened; if it has an identity: u64 x 4: client id, home id,
+//              home opened, home group; then for each reply, seqs rising: u64 seq, u64 index,
 //              u32 code, u32 bytes, body
 //     end      u8 3, 7 bytes 0, u64 digest of the state (dtkv_digest_state)
 //
 // First the root (depth 0, no name), then the nodes in path order, so each directory comes before
 // what is in it, and a node's parent is the last directory seen one level above it; then the
-// sessions in the order in which they were opened; then the end.
+// sessions in the order in which they were opened; then the end. The nodes of a hidden subtree
+// (dtkv_hidden.h) follow its mount point as if that were a directory, and the header counts them.
 //
-// A state without remote records is written as version 5, with a header of 80 bytes.
+// A state without remote records or a migration is written as version 5, with a header of 80 bytes.
 // If nothing is attached, client-chosen or forgotten either, it is written as version 4, with a
 // header of 72 bytes; if nothing was agreed on either, as version 3, with one of 48 bytes, and if
 // there are no rules of who may do what (dtkv_access.h) either, as version 2, in which no session is
@@ -36,6 +39,7 @@
 enum {
     OWNED = 1 << 8, // in the first word of a session
     CLIENT_CHOSEN = 2 << 8,
+    IDENTIFIED = 4 << 8,
     GUARDED = 1, // in that of what was agreed on
     QUOTAS = 2,
     ATTACHED = 4,
@@ -88,7 +92,7 @@ static uint64_t s_get_64 (const uint8_t *place)
 // The oldest version that can say it all.
 static uint32_t s_version (const dtkv_header_t *header)
 {
-    if (header->remotes_bytes > 0) {
+    if (header->remotes_bytes > 0 || header->migration_bytes > 0) {
         return DTKV_SNAPSHOT_VERSION;
     }
     if (header->attached || header->forgotten) {
@@ -104,7 +108,7 @@ static uint32_t s_header_bytes (uint32_t version)
 {
     return DTKV_HEADER_BYTES + (version >= DTKV_SNAPSHOT_AGREED ? DTKV_AGREED_BYTES : 0) +
            (version >= DTKV_SNAPSHOT_ATTACHED ? DTKV_FORGOTTEN_BYTES : 0) +
-           (version >= DTKV_SNAPSHOT_VERSION ? DTKV_REMOTES_BYTES : 0);
+           (version >= DTKV_SNAPSHOT_VERSION ? DTKV_REMOTES_BYTES + DTKV_MIGRATION_BYTES : 0);
 }
 
 void dtkv_record_write_header (const dtkv_header_t *header, dt_buffer_t *out)
@@ -133,7 +137,7 @@ void dtkv_record_write_header (const dtkv_header_t *header, dt_buffer_t *out)
         place = s_put_64 (place, header->forgotten);
     }
     if (version >= DTKV_SNAPSHOT_VERSION) {
-        s_put_64 (place, header->remotes_bytes);
+        s_put_64 (s_put_64 (place, header->remotes_bytes), header->migration_bytes);
     }
     out->bytes += bytes;
 }
@@ -179,6 +183,7 @@ void dtkv_record_write_session (const dtkv_session_t *session, dt_buffer_t *out)
 {
     uint8_t *place = dt_buffer_reserve (out, DTKV_SESSION_BYTES);
     place = s_put_32 (place, DTKV_RECORD_SESSION | (session->principal ? OWNED : 0) |
+                                 (session->identity ? IDENTIFIED : 0) |
                                  (dtkv_session_is_client_chosen (session) ? CLIENT_CHOSEN : 0));
     place = s_put_32 (place, session->replies);
     place = s_put_64 (place, session->id);
@@ -193,6 +198,13 @@ void dtkv_record_write_session (const dtkv_session_t *session, dt_buffer_t *out)
     if (dtkv_session_is_client_chosen (session)) {
         s_put_64 (dt_buffer_reserve (out, DTKV_OPENED_BYTES), session->opened);
         out->bytes += DTKV_OPENED_BYTES;
+    }
+    if (session->identity) {
+        place = s_put_64 (dt_buffer_reserve (out, DTKV_IDENTITY_BYTES), session->identity->client_id);
+        place = s_put_64 (place, session->identity->home_id);
+        place = s_put_64 (place, session->identity->home_opened);
+        s_put_64 (place, session->identity->home_group);
+        out->bytes += DTKV_IDENTITY_BYTES;
     }
     for (uint32_t i = 0; i < session->ring_capacity; i++) {
         const dtkv_kept_reply_t *reply =
@@ -251,7 +263,9 @@ int dtkv_record_read_header (const uint8_t *data, size_t bytes, dtkv_header_t *h
         return DT_ERR_CORRUPT;
     }
     if (version >= DTKV_SNAPSHOT_VERSION) {
-        header->remotes_bytes = s_get_64 (data + header_bytes - DTKV_REMOTES_BYTES);
+        const uint8_t *last = data + header_bytes - DTKV_MIGRATION_BYTES;
+        header->remotes_bytes = s_get_64 (last - DTKV_REMOTES_BYTES);
+        header->migration_bytes = s_get_64 (last);
     }
     if (version >= DTKV_SNAPSHOT_ATTACHED) {
         header->forgotten = s_get_64 (data + DTKV_HEADER_BYTES + DTKV_AGREED_BYTES);
@@ -294,7 +308,9 @@ void dtkv_record_read_node (const uint8_t *data, dtkv_node_record_t *record)
 void dtkv_record_read_session (const uint8_t *data, dtkv_session_record_t *record)
 {
     *record = (dtkv_session_record_t){
-        .sound = (s_get_32 (data) & ~(uint32_t) (OWNED | CLIENT_CHOSEN)) == DTKV_RECORD_SESSION,
+        .sound = (s_get_32 (data) & ~(uint32_t) (OWNED | CLIENT_CHOSEN | IDENTIFIED)) ==
+                 DTKV_RECORD_SESSION,
+        .identified = s_get_32 (data) & IDENTIFIED,
         .owned = s_get_32 (data) & OWNED,
         .client_chosen = s_get_32 (data) & CLIENT_CHOSEN,
         .replies = s_get_32 (data + 4),
@@ -308,6 +324,13 @@ void dtkv_record_read_session (const uint8_t *data, dtkv_session_record_t *recor
 uint64_t dtkv_record_read_word (const uint8_t *data)
 {
     return s_get_64 (data);
+}
+
+bool dtkv_record_read_identity (const uint8_t *data, dtkv_identity_t *identity)
+{
+    *identity = (dtkv_identity_t){s_get_64 (data), s_get_64 (data + 8), s_get_64 (data + 16),
+                                  s_get_32 (data + 24)};
+    return s_get_32 (data + 28) == 0;
 }
 
 void dtkv_record_read_reply (const uint8_t *data, dtkv_kept_reply_t *reply)
@@ -327,4 +350,70 @@ int dtkv_record_read_end (const uint8_t *data, uint64_t *digest)
     }
     *digest = s_get_64 (data + 8);
     return 0;
+}
+
+static bool s_sound_lifetime (const dtkv_node_record_t *record)
+{
+    const dtkv_lifetime_t *lifetime = &record->lifetime;
+    bool temporary = record->flags & DTKV_NODE_TEMPORARY;
+    if (dtkv_lifetime_ends (lifetime) != temporary || lifetime->ttl_ms > DTKV_TTL_MS_MAX) {
+        return false;
+    }
+    if (!temporary) {
+        return lifetime->deadline_ms == 0 && !lifetime->attached;
+    }
+    if (lifetime->attached && !lifetime->owner) {
+        return false;
+    }
+    return record->depth > 0 && (lifetime->ttl_ms || lifetime->deadline_ms == UINT64_MAX);
+}
+
+// Of locks only the contenders end.
+static bool s_sound_flags (const dtkv_node_record_t *record)
+{
+    const uint32_t all = DTKV_NODE_DIRECTORY | DTKV_NODE_LOCK | DTKV_NODE_TEMPORARY;
+    if (record->flags == DTKV_NODE_MOUNT ||
+        record->flags == (DTKV_NODE_TEMPORARY | DTKV_NODE_ATTACHED)) {
+        return true;
+    }
+    bool temporary = record->flags & DTKV_NODE_TEMPORARY;
+    bool directory = record->flags & DTKV_NODE_DIRECTORY;
+    bool lock = record->flags & DTKV_NODE_LOCK;
+    return (record->flags & ~all) == 0 && (!lock || (temporary != directory && record->depth > 0));
+}
+
+bool dtkv_record_node_is_sound (const dtkv_node_record_t *record, uint64_t index_max)
+{
+    const bool directory = record->flags & DTKV_NODE_DIRECTORY;
+    return record->sound && s_sound_flags (record) && s_sound_lifetime (record) &&
+           record->value_bytes <= DTKV_VALUE_BYTES_CEILING &&
+           (directory ? record->value_bytes == 0 : record->child_version == 0) &&
+           record->create_index <= record->modify_index && record->modify_index <= index_max;
+}
+
+void dtkv_record_set_metadata (const dtkv_node_record_t *record, dtkv_node_t *node)
+{
+    node->create_index = record->create_index;
+    node->modify_index = record->modify_index;
+    node->version = record->version;
+    node->create_ms = record->create_ms;
+    node->modify_ms = record->modify_ms;
+    node->writer = record->writer;
+    if (record->flags & DTKV_NODE_DIRECTORY) {
+        dtkv_node_directory (node)->child_version = record->child_version;
+        dtkv_node_directory (node)->changed_index = record->modify_index;
+    }
+}
+
+dtkv_node_t *dtkv_record_new_node (const dtkv_node_record_t *record, const uint8_t *name,
+                                   size_t name_bytes, const uint8_t *value)
+{
+    const dtkv_lifetime_t *lifetime = &record->lifetime;
+    dtkv_node_t *node =
+        record->flags & DTKV_NODE_DIRECTORY
+            ? dtkv_node_new_directory_for (name, name_bytes, lifetime)
+            : dtkv_node_new_value_for (name, name_bytes, value, record->value_bytes, lifetime);
+    node->flags |= record->flags & (DTKV_NODE_LOCK | DTKV_NODE_MOUNT);
+    dtkv_record_set_metadata (record, node);
+    return node;
 }

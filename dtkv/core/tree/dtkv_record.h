@@ -18,7 +18,7 @@ enum {
     DTKV_RECORD_END = 3,
 
     DTKV_SNAPSHOT_VERSION = 6,
-    DTKV_SNAPSHOT_ATTACHED = 5, // of a state without remote records,
+    DTKV_SNAPSHOT_ATTACHED = 5, // of a state without remote records or a migration,
     DTKV_SNAPSHOT_AGREED = 4,  // with nothing attached, client-chosen or forgotten either,
     DTKV_SNAPSHOT_GUARDED = 3, // in which nothing was agreed on either,
     DTKV_SNAPSHOT_OPEN = 2,    // and that nobody guards
@@ -26,10 +26,12 @@ enum {
     DTKV_AGREED_BYTES = 24,  // of the header from DTKV_SNAPSHOT_AGREED on
     DTKV_FORGOTTEN_BYTES = 8, // behind that from DTKV_SNAPSHOT_ATTACHED on
     DTKV_REMOTES_BYTES = 8,  // behind that from DTKV_SNAPSHOT_VERSION on
+    DTKV_MIGRATION_BYTES = 8, // behind that, in the same version
     DTKV_NODE_BYTES = 92,    // before name and value
     DTKV_SESSION_BYTES = 40, // before the replies
     DTKV_OWNER_BYTES = 8,    // of a session that has one, behind that
     DTKV_OPENED_BYTES = 8,   // of one with a client-chosen id, behind that
+    DTKV_IDENTITY_BYTES = 32, // of one with an identity, behind that
     DTKV_REPLY_BYTES = 24,   // before the body
     DTKV_END_BYTES = 16,
     DTKV_REPLY_BODY_CEILING = 256 * 1024 * 1024,
@@ -46,6 +48,7 @@ typedef struct {
     bool attached;      // nodes are attached to sessions, or sessions have a client-chosen id
     uint64_t forgotten; // up to which entry the history was dropped for good
     uint64_t remotes_bytes; // of the remote records, which follow the header
+    uint64_t migration_bytes; // of the migration (dtkv_migration.h), which follows those
 } dtkv_header_t;
 
 // The fixed part of a node's record.
@@ -70,6 +73,7 @@ typedef struct {
     bool sound;       // the bytes that hold nothing are 0
     bool owned;       // whose it is follows it
     bool client_chosen;      // then when it was opened, which the id does not say
+    bool identified;  // then its identity
     uint32_t replies; // that follow it
     uint64_t id;
     uint64_t ttl_ms;
@@ -91,8 +95,20 @@ int dtkv_record_read_header (const uint8_t *data, size_t bytes, dtkv_header_t *h
 void dtkv_record_read_node (const uint8_t *data, dtkv_node_record_t *record);
 void dtkv_record_read_session (const uint8_t *data, dtkv_session_record_t *record);
 uint64_t dtkv_record_read_word (const uint8_t *data); // an owner, or when it was opened
+bool dtkv_record_read_identity (const uint8_t *data, dtkv_identity_t *identity); // false: invalid
 void dtkv_record_read_reply (const uint8_t *data, dtkv_kept_reply_t *reply);
 // DT_ERR_CORRUPT: the bytes that hold nothing are not 0.
 int dtkv_record_read_end (const uint8_t *data, uint64_t *digest);
+
+// Whether the fields of a node's record agree with each other, and none of its indexes is above
+// `index_max`. Its depth, name and version are not judged.
+bool dtkv_record_node_is_sound (const dtkv_node_record_t *record, uint64_t index_max);
+
+// Make the node that a sound record describes, in no tree.
+dtkv_node_t *dtkv_record_new_node (const dtkv_node_record_t *record, const uint8_t *name,
+                                   size_t name_bytes, const uint8_t *value);
+
+// Give a node a record's indexes, versions, times and writer.
+void dtkv_record_set_metadata (const dtkv_node_record_t *record, dtkv_node_t *node);
 
 #endif // DTKV_RECORD_H

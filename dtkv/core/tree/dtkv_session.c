@@ -137,6 +137,17 @@ static uint64_t s_reply_digest (const dtkv_session_t *session, const dtkv_kept_r
     return dtkv_digest_words (words, sizeof words / sizeof words[0], reply->body, reply->bytes);
 }
 
+static uint64_t s_identity_digest (const dtkv_session_t *session)
+{
+    const dtkv_identity_t *identity = session->identity;
+    if (!identity) {
+        return 0;
+    }
+    uint64_t words[] = {session->id,           identity->client_id,  identity->home_id,
+                        identity->home_opened, identity->home_group, 0};
+    return dtkv_digest_words (words, sizeof words / sizeof words[0], NULL, 0);
+}
+
 static uint64_t s_session_digest (const dtkv_session_t *session)
 {
     uint64_t words[] = {session->id, session->ttl_ms, session->deadline_ms, session->ack, 0};
@@ -145,7 +156,7 @@ static uint64_t s_session_digest (const dtkv_session_t *session)
         session->principal ? dt_hash_mix (session->id ^ dt_hash_mix (session->principal)) : 0;
     uint64_t opened = dtkv_session_is_client_chosen (session) ? dt_hash_mix (session->opened) : 0;
     return dtkv_digest_words (words, sizeof words / sizeof words[0], NULL, 0) + owner + opened +
-           session->replies_digest;
+           s_identity_digest (session) + session->replies_digest;
 }
 
 static void s_digest_add (dtkv_sessions_t *self, dtkv_session_t *session)
@@ -229,6 +240,7 @@ static void s_free (dtkv_session_t *session)
     }
     free (session->ring);
     s_free_image (session);
+    free (session->identity);
     free (session);
 }
 
@@ -365,6 +377,27 @@ void dtkv_sessions_give (dtkv_sessions_t *self, dtkv_session_t *session, uint64_
     s_digest_again (self, session);
 }
 
+void dtkv_sessions_identify (dtkv_sessions_t *self, dtkv_session_t *session,
+                             const dtkv_identity_t *identity)
+{
+    s_capture (self, session);
+    self->guests -= dtkv_session_is_guest (session);
+    free (session->identity);
+    session->identity = dt_memdup (identity, sizeof *identity);
+    self->guests += dtkv_session_is_guest (session);
+    s_digest_again (self, session);
+}
+
+void dtkv_sessions_set_deadline (dtkv_sessions_t *self, dtkv_session_t *session,
+                                 uint64_t deadline_ms)
+{
+    s_capture (self, session);
+    session->deadline_ms = deadline_ms > 0 ? deadline_ms : 1; // It must be found at the time 0.
+    s_heap_down (self, session, self->count);
+    s_heap_up (self, session);
+    s_digest_again (self, session);
+}
+
 const dtkv_session_t *dtkv_sessions_behind (const dtkv_sessions_t *self, uint64_t opened)
 {
     const dtkv_session_t *session = opened ? self->slots[s_slot (self, opened)] : NULL;
@@ -401,6 +434,7 @@ void dtkv_sessions_close (dtkv_sessions_t *self, dtkv_session_t *session)
     s_heap_remove (self, session);
     self->count--;
     self->client_chosen -= dtkv_session_is_client_chosen (session);
+    self->guests -= dtkv_session_is_guest (session);
     dtkv_session_owners_remove (&self->owners, session->principal);
     s_digest_drop (self, session);
     self->bytes -= session->bytes;
@@ -586,6 +620,7 @@ void dtkv_sessions_check (const dtkv_sessions_t *self)
 {
     uint32_t count = 0;
     uint32_t client_chosen = 0;
+    uint32_t guests = 0;
     uint64_t bytes = 0;
     const dtkv_session_t *before = NULL;
     for (const dtkv_session_t *session = self->first; session; session = session->behind) {
@@ -597,12 +632,14 @@ void dtkv_sessions_check (const dtkv_sessions_t *self)
             s_check_session (self, session);
             bytes += session->bytes;
             client_chosen += dtkv_session_is_client_chosen (session);
+            guests += dtkv_session_is_guest (session);
             count++;
         }
     }
     dt_assert (before == self->last);
     dt_assert (count == self->count);
     dt_assert (client_chosen == self->client_chosen);
+    dt_assert (guests == self->guests);
     dt_assert (bytes == self->bytes);
     uint64_t digest = self->digest;
     for (uint32_t i = 0; i < self->owing_count; i++) {

@@ -29,6 +29,17 @@ typedef struct {
     uint64_t digest;
 } dtkv_kept_reply_t;
 
+// Smaller client ids were probably chosen by a person, and are not taken to be unique.
+#define DTKV_CLIENT_ID_MIN (UINT64_C (1) << 32)
+
+// Whose a session is, beyond its principal. It is recorded only in groups that subtrees have moved to.
+typedef struct {
+    uint64_t client_id;   // 0 if it is not known yet; 1 if the client sends none.
+    uint64_t home_id;     // In a guest, the id of the session that it represents,
+    uint64_t home_opened; // the index at which that session was opened,
+    uint32_t home_group;  // and its group. All three are 0 in other sessions.
+} dtkv_identity_t;
+
 typedef struct dtkv_session dtkv_session_t;
 
 struct dtkv_session {
@@ -51,6 +62,8 @@ struct dtkv_session {
     dtkv_session_t *before;  // in the order in which they were opened
     dtkv_session_t *behind;
     dt_buffer_t *image; // owned: its record for the snapshot, from before it changed; or NULL
+    dtkv_identity_t *identity; // Owned; or NULL.
+    uint64_t sender; // The client id that this node last saw it used with, or 0. Not replicated.
 };
 
 typedef struct {
@@ -61,6 +74,7 @@ typedef struct {
     dtkv_session_t **heap;       // owned: binary heap by (deadline, id)
     uint32_t heap_capacity;
     uint32_t client_chosen;       // of count: with a client-chosen id
+    uint32_t guests; // Of `count`, those that represent sessions of other groups.
     dtkv_session_t *first; // opened first, the dead included
     dtkv_session_t *last;
     dtkv_session_owners_t owners;
@@ -93,6 +107,17 @@ static inline bool dtkv_session_is_client_chosen (const dtkv_session_t *self)
     return self->id != self->opened;
 }
 
+static inline bool dtkv_session_is_guest (const dtkv_session_t *self)
+{
+    return self->identity && self->identity->home_group != 0;
+}
+
+// The cluster time until which a session is known to live. A guest has no deadline of its own.
+static inline uint64_t dtkv_session_end_ms (const dtkv_session_t *self, uint64_t now_ms)
+{
+    return self->deadline_ms == UINT64_MAX ? now_ms + self->ttl_ms : self->deadline_ms;
+}
+
 // The live or just expired session opened first behind an entry; NULL at the end. May take a walk.
 const dtkv_session_t *dtkv_sessions_behind (const dtkv_sessions_t *self, uint64_t opened);
 
@@ -105,6 +130,14 @@ int dtkv_sessions_open (dtkv_sessions_t *self, uint64_t id, uint64_t index, uint
 
 // Give a session that is new to a principal.
 void dtkv_sessions_give (dtkv_sessions_t *self, dtkv_session_t *session, uint64_t principal);
+
+// Set or replace a session's identity.
+void dtkv_sessions_identify (dtkv_sessions_t *self, dtkv_session_t *session,
+                             const dtkv_identity_t *identity);
+
+// Set a session's deadline to any time, also an earlier one.
+void dtkv_sessions_set_deadline (dtkv_sessions_t *self, dtkv_session_t *session,
+                                 uint64_t deadline_ms);
 
 // Close a session.
 void dtkv_sessions_close (dtkv_sessions_t *self, dtkv_session_t *session);

@@ -58,6 +58,8 @@ void dtkv_tree_deinit (dtkv_tree_t *self)
     dtkv_mounts_deinit (&self->mounts);
     dtkv_quotas_deinit (&self->quotas);
     dtkv_remotes_deinit (&self->remotes);
+    dtkv_migration_deinit (&self->migration);
+    dtkv_hidden_deinit (&self->hidden);
     if (self->root) {
         dtkv_node_t *root = &self->root->node;
         dtkv_tree_free_detached (&root);
@@ -112,6 +114,9 @@ static void s_count (dtkv_directory_t *directory, uint64_t nodes, uint64_t bytes
     for (; directory; directory = directory->node.parent) {
         directory->descendants += nodes;
         directory->below_bytes += bytes;
+        if (directory->node.flags & DTKV_NODE_HIDDEN) {
+            break;
+        }
     }
 }
 
@@ -138,9 +143,23 @@ static void s_unindex (dtkv_tree_t *self, dtkv_node_t *node)
     }
 }
 
-// Something of a node changes, or it comes or goes: do other rules hold?
-static void s_note_rules (dtkv_tree_t *self, const uint8_t *path, size_t path_bytes)
+static void s_observe (dtkv_tree_t *self, const uint8_t *path, size_t path_bytes)
 {
+    if (__builtin_expect (self->observe != NULL, 0)) {
+        self->observe (self->observe_context, path, path_bytes);
+    }
+}
+
+// The index that a mount point belongs in.
+static dtkv_mounts_t *s_mounts_of (dtkv_tree_t *self, const uint8_t *path, size_t path_bytes)
+{
+    return dtkv_hidden_covers (&self->hidden, path, path_bytes) ? &self->hidden.mounts : &self->mounts;
+}
+
+// Something of a node changes, or it comes or goes: do other rules hold?
+static void s_note_change (dtkv_tree_t *self, const uint8_t *path, size_t path_bytes)
+{
+    s_observe (self, path, path_bytes);
     if (__builtin_expect (path_bytes == 0 || *path != '@', 1)) {
         return;
     }
@@ -155,14 +174,14 @@ static void s_enter (dtkv_tree_t *self, dtkv_node_t *node, const uint8_t *path, 
 {
     dtkv_table_insert (&self->table, s_hash (self, path, path_bytes), node);
     dtkv_tree_digest_add (self, node, path, path_bytes);
-    s_note_rules (self, path, path_bytes);
+    s_note_change (self, path, path_bytes);
     self->directories += dtkv_node_is_directory (node);
     s_index (self, node);
     if (dtkv_node_is_mount (node)) {
         uint32_t group = 0;
         bool sound = dtkv_mount_read (dtkv_node_value (node), node->value_bytes, &group);
         dt_assert (sound);
-        dtkv_mounts_add (&self->mounts, path, path_bytes, group);
+        dtkv_mounts_add (s_mounts_of (self, path, path_bytes), path, path_bytes, group);
         self->quota_changes += self->quotas.count > 0;
     }
 }
@@ -170,10 +189,10 @@ static void s_enter (dtkv_tree_t *self, dtkv_node_t *node, const uint8_t *path, 
 static void s_leave (dtkv_tree_t *self, dtkv_node_t *node, const uint8_t *path, size_t path_bytes)
 {
     s_capture (self, node, path, path_bytes);
-    s_note_rules (self, path, path_bytes);
+    s_note_change (self, path, path_bytes);
     s_unindex (self, node);
     if (dtkv_node_is_mount (node)) {
-        dtkv_mounts_remove (&self->mounts, path, path_bytes);
+        dtkv_mounts_remove (s_mounts_of (self, path, path_bytes), path, path_bytes);
         self->quota_changes += self->quotas.count > 0;
     }
     dtkv_table_remove (&self->table, s_hash (self, path, path_bytes), node);
@@ -181,14 +200,28 @@ static void s_leave (dtkv_tree_t *self, dtkv_node_t *node, const uint8_t *path, 
     self->directories -= dtkv_node_is_directory (node);
 }
 
-void dtkv_tree_attach (dtkv_tree_t *self, dtkv_directory_t *parent, const uint8_t *path,
-                       size_t path_bytes, dtkv_node_t *node)
+void dtkv_tree_link (dtkv_tree_t *self, dtkv_directory_t *parent, const uint8_t *path,
+                     size_t path_bytes, dtkv_node_t *node)
 {
     dt_assert (!node->parent);
     node->parent = parent;
     dtkv_order_insert (&parent->children, node);
     s_enter (self, node, path, path_bytes);
     s_count (parent, dtkv_node_subtree_nodes (node), dtkv_node_subtree_bytes (node));
+}
+
+void dtkv_tree_unlink (dtkv_tree_t *self, dtkv_node_t *node, const uint8_t *path, size_t path_bytes)
+{
+    s_leave (self, node, path, path_bytes);
+    s_count (node->parent, 0 - dtkv_node_subtree_nodes (node), 0 - dtkv_node_subtree_bytes (node));
+    dtkv_order_remove (&node->parent->children, dtkv_node_name (node), node->name_bytes);
+    node->parent = NULL;
+}
+
+void dtkv_tree_attach (dtkv_tree_t *self, dtkv_directory_t *parent, const uint8_t *path,
+                       size_t path_bytes, dtkv_node_t *node)
+{
+    dtkv_tree_link (self, parent, path, path_bytes, node);
     if (!dtkv_node_is_directory (node) || !dtkv_node_directory (node)->children.count) {
         return;
     }
@@ -211,10 +244,7 @@ void dtkv_tree_detach (dtkv_tree_t *self, dtkv_node_t *node, const uint8_t *path
         }
         dtkv_walk_deinit (&walk);
     }
-    s_leave (self, node, path, path_bytes);
-    s_count (node->parent, 0 - dtkv_node_subtree_nodes (node), 0 - dtkv_node_subtree_bytes (node));
-    dtkv_order_remove (&node->parent->children, dtkv_node_name (node), node->name_bytes);
-    node->parent = NULL;
+    dtkv_tree_unlink (self, node, path, path_bytes);
 }
 
 void dtkv_tree_free_detached (dtkv_node_t **node_p)
@@ -244,7 +274,7 @@ void dtkv_tree_substitute (dtkv_tree_t *self, dtkv_node_t *old, const uint8_t *p
                            size_t path_bytes, dtkv_node_t *node)
 {
     dt_assert (!dtkv_node_is_directory (old));
-    s_note_rules (self, path, path_bytes);
+    s_note_change (self, path, path_bytes);
     s_unindex (self, old);
     dtkv_table_replace (&self->table, s_hash (self, path, path_bytes), old, node);
     dtkv_order_replace (&old->parent->children, old, node);
@@ -259,7 +289,7 @@ void dtkv_tree_substitute (dtkv_tree_t *self, dtkv_node_t *old, const uint8_t *p
 void dtkv_tree_set_metadata (dtkv_tree_t *self, dtkv_node_t *node, const uint8_t *path,
                              size_t path_bytes, const dtkv_node_t *copy)
 {
-    s_note_rules (self, path, path_bytes);
+    s_note_change (self, path, path_bytes);
     s_unindex (self, node);
     const dtkv_lifetime_t lifetime = dtkv_node_lifetime (copy);
     uint64_t index = dtkv_node_is_temporary (copy) ? dtkv_node_temporary (copy)->changed_index : 0;
@@ -287,6 +317,7 @@ void dtkv_tree_set_child_version (dtkv_tree_t *self, dtkv_directory_t *directory
                                   const uint8_t *path, size_t path_bytes, uint64_t child_version,
                                   uint64_t changed_index)
 {
+    s_observe (self, path, path_bytes);
     directory->child_version = child_version;
     directory->changed_index = changed_index;
     s_digest_again (self, &directory->node, path, path_bytes);
@@ -421,7 +452,7 @@ static void s_keep_before (dtkv_tree_t *self, dtkv_undo_kind_t kind, const dtkv_
                            const dtkv_path_t *path)
 {
     s_capture (self, node, path->data, path->bytes);
-    s_note_rules (self, path->data, path->bytes);
+    s_note_change (self, path->data, path->bytes);
     if (self->undo) {
         dtkv_undo_record_t *record = dtkv_undo_add (self->undo, kind, path->data, path->bytes);
         record->node = dtkv_node_copy (node, dtkv_node_name (node), node->name_bytes);
@@ -570,8 +601,13 @@ void dtkv_tree_check (const dtkv_tree_t *self)
     dt_assert (!self->root->node.parent);
     dtkv_table_check (&self->table);
     s_check_directory (self->root);
+    const dtkv_directory_t *hidden = self->hidden.top;
+    if (hidden) {
+        s_check_directory (hidden);
+    }
     dtkv_walk_t walk;
     dtkv_walk_init (&walk, self->root, NULL, 0);
+    walk.hidden = hidden;
     for (const dtkv_node_t *node; (node = dtkv_walk_next (&walk));) {
         if (dtkv_node_is_directory (node)) {
             s_check_directory (dtkv_node_directory (node));
@@ -583,13 +619,15 @@ void dtkv_tree_check (const dtkv_tree_t *self)
         dt_assert (node->version > 0);
         dt_assert (node->create_index <= node->modify_index);
         temporaries += dtkv_node_is_temporary (node);
-        dt_assert (!dtkv_node_is_temporary (node) || !dtkv_tree_temporary_above (node->parent));
+        const bool is_hidden = dtkv_hidden_has (&self->hidden, node);
+        dt_assert (is_hidden || !dtkv_node_is_temporary (node) ||
+                   !dtkv_tree_temporary_above (node->parent));
         if (dtkv_node_is_mount (node)) {
-            const dtkv_mount_t *mount =
-                dtkv_mounts_above (&self->mounts, walk.path.data, walk.path.bytes);
+            const dtkv_mount_t *mount = dtkv_mounts_above (
+                is_hidden ? &self->hidden.mounts : &self->mounts, walk.path.data, walk.path.bytes);
             dt_assert (mount);
             dt_assert (mount->path_bytes == walk.path.bytes);
-            dt_assert (!dtkv_tree_temporary_above (node->parent));
+            dt_assert (is_hidden || !dtkv_tree_temporary_above (node->parent));
             mounts++;
         }
         nodes++;
@@ -598,9 +636,10 @@ void dtkv_tree_check (const dtkv_tree_t *self)
     dtkv_walk_deinit (&walk);
     dtkv_temporaries_check (&self->temporaries);
     dt_assert (temporaries == self->temporaries.count);
-    dt_assert (mounts == self->mounts.count);
+    dt_assert (mounts == self->mounts.count + self->hidden.mounts.count);
     dt_assert (nodes == self->table.nodes);
-    dt_assert (nodes == self->root->descendants);
-    dt_assert (bytes == self->root->below_bytes);
+    dt_assert (nodes == self->root->descendants + (hidden ? hidden->descendants : 0));
+    dt_assert (bytes == self->root->below_bytes + (hidden ? hidden->below_bytes : 0));
+    dt_assert (dtkv_migration_is_sound (self));
     dtkv_tree_digest_check (self);
 }

@@ -9,7 +9,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "dtkv/core/tree/dtkv_hidden.h"
 #include "dtkv/core/tree/dtkv_history.h"
+#include "dtkv/core/tree/dtkv_migration.h"
 #include "dtkv/core/tree/dtkv_mounts.h"
 #include "dtkv/core/tree/dtkv_node.h"
 #include "dtkv/core/tree/dtkv_path.h"
@@ -18,9 +20,13 @@
 #include "dtkv/core/tree/dtkv_temporary.h"
 #include "dtkv/core/tree/dtkv_undo.h"
 
-// Told of a node before anything of it changes or it is removed.
+// Told of a node before anything of it changes or it is removed. `node` is NULL before a node
+// of another group is stored at a free path (dtkv_hidden.h).
 typedef void (dtkv_capture_fn) (void *context, const dtkv_node_t *node, const uint8_t *path,
                                 size_t path_bytes);
+
+// Told of each path at which a node is created, changed or removed, perhaps several times.
+typedef void (dtkv_observe_fn) (void *context, const uint8_t *path, size_t path_bytes);
 
 typedef struct dtkv_tree {
     dtkv_table_t table;             // every node but the root, by the hash of its path
@@ -42,6 +48,10 @@ typedef struct dtkv_tree {
     struct dtkv_audit *audit;       // borrowed: hears what goes unnamed; NULL: nobody does
     dtkv_capture_fn *capture;       // NULL: nobody wants to know
     void *capture_context;
+    dtkv_observe_fn *observe; // NULL unless a subtree is being exported.
+    void *observe_context;
+    dtkv_hidden_t hidden;
+    dtkv_migration_t migration;
 } dtkv_tree_t;
 
 // Which entry changes the tree.
@@ -121,6 +131,11 @@ void dtkv_tree_attach (dtkv_tree_t *self, dtkv_directory_t *parent, const uint8_
 // Take a node and what is below it out of the tree, linked among themselves still.
 void dtkv_tree_detach (dtkv_tree_t *self, dtkv_node_t *node, const uint8_t *path,
                        size_t path_bytes);
+
+// The same two for a directory whose descendants stay in the table, the digest and the indexes.
+void dtkv_tree_link (dtkv_tree_t *self, dtkv_directory_t *parent, const uint8_t *path,
+                     size_t path_bytes, dtkv_node_t *node);
+void dtkv_tree_unlink (dtkv_tree_t *self, dtkv_node_t *node, const uint8_t *path, size_t path_bytes);
 
 // Free a detached node and what is below it. Nulls the pointer.
 void dtkv_tree_free_detached (dtkv_node_t **node_p);

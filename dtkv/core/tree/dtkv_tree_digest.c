@@ -66,6 +66,7 @@ uint64_t dtkv_tree_digest_recompute (const dtkv_tree_t *self)
     uint64_t digest = dtkv_digest_node (NULL, 0, &self->root->node);
     dtkv_walk_t walk;
     dtkv_walk_init (&walk, self->root, NULL, 0);
+    walk.hidden = self->hidden.top;
     for (const dtkv_node_t *node; (node = dtkv_walk_next (&walk));) {
         digest += dtkv_digest_node (walk.path.data, walk.path.bytes, node);
     }

@@ -27,6 +27,18 @@ static void s_set_name (dtkv_walk_t *self, size_t path_bytes, const uint8_t *nam
     dt_buffer_append (&self->path, name, bytes);
 }
 
+// The directory that holds what is below a node; NULL if nothing can be.
+static const dtkv_directory_t *s_below (const dtkv_walk_t *self, const dtkv_node_t *node)
+{
+    if (dtkv_node_is_directory (node)) {
+        return dtkv_node_directory (node);
+    }
+    const dtkv_node_t *top = self->hidden && dtkv_node_is_mount (node) ? &self->hidden->node : NULL;
+    const bool hides = top && top->parent == node->parent && top->name_bytes == node->name_bytes &&
+                       memcmp (dtkv_node_name (top), dtkv_node_name (node), top->name_bytes) == 0;
+    return hides ? self->hidden : NULL;
+}
+
 void dtkv_walk_init (dtkv_walk_t *self, const dtkv_directory_t *directory, const void *prefix,
                      size_t prefix_bytes)
 {
@@ -57,15 +69,16 @@ void dtkv_walk_seek (dtkv_walk_t *self, const uint8_t *after, size_t bytes)
         }
         const dtkv_node_t *node = dtkv_order_at (children, level->position);
         level->position = dtkv_order_next (children, level->position);
-        if (!dtkv_node_is_directory (node)) {
+        const dtkv_directory_t *below = s_below (self, node);
+        if (!below) {
             return;
         }
         s_set_name (self, level->path_bytes, after, name_bytes);
         if (!dot) {
-            self->entered = dtkv_node_directory (node);
+            self->entered = below;
             return;
         }
-        s_push (self, dtkv_node_directory (node));
+        s_push (self, below);
         after = dot + 1;
     }
 }
@@ -93,9 +106,7 @@ dtkv_node_t *dtkv_walk_next (dtkv_walk_t *self)
         }
         level->position = dtkv_order_next (children, level->position);
         s_set_name (self, level->path_bytes, dtkv_node_name (node), node->name_bytes);
-        if (dtkv_node_is_directory (node)) {
-            self->entered = dtkv_node_directory (node);
-        }
+        self->entered = s_below (self, node);
         return node;
     }
     return NULL;

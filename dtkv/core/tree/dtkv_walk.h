@@ -22,6 +22,7 @@ typedef struct {
     uint32_t capacity;               // room for levels
     const dtkv_directory_t *entered; // directory just visited, whose children come next; or NULL
     dt_buffer_t path;                // of the node visited last, behind the prefix given to init
+    const dtkv_directory_t *hidden;  // Set it after init to enter this hidden subtree too.
 } dtkv_walk_t;
 
 // Start before the first node below a directory, of which the paths are to start with `prefix`: the

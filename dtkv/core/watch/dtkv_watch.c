@@ -26,6 +26,7 @@ dtkv_watches_t *dtkv_watches_new (const dtkv_watches_options_t *options, const d
     self->store = store;
     self->heard = dtkv_store_history (store)->next;
     self->mounts = dtkv_store_tree (store)->mounts.changes;
+    self->switch_index = dtkv_store_applied_index (store);
     self->rules = dtkv_store_access (store)->built_from;
     watch_registry_init (&self->registry, dtkv_store_tree (store)->seed);
     return self;
@@ -60,6 +61,7 @@ typedef struct {
     bool initial;
     uint32_t filters;
     uint32_t overflow;
+    bool resumes;       // `after` is an index of this group
     bool ranged;        // of the path's children only those in
     dtkv_range_t range; // this range, without the path itself
     bool unknown;       // it has elements or keys that this version does not know
@@ -95,6 +97,16 @@ static void s_read_range (msgpack_cursor_t *cursor, uint32_t *left, s_wanted_t *
     }
 }
 
+// Older versions ignored this key, whatever its value was.
+static void s_read_resumes (msgpack_cursor_t *cursor, s_wanted_t *wanted)
+{
+    if (msgpack_cursor_kind (cursor) == MSGPACK_KIND_BOOL) {
+        wanted->resumes = msgpack_cursor_bool (cursor);
+    } else {
+        msgpack_cursor_skip (cursor, BODY_DEPTH);
+    }
+}
+
 static void s_read_options (msgpack_cursor_t *cursor, s_wanted_t *wanted)
 {
     uint64_t seen = 0;
@@ -118,6 +130,9 @@ static void s_read_options (msgpack_cursor_t *cursor, s_wanted_t *wanted)
             break;
         case PROTOCOL_WATCH_OPTION_OVERFLOW:
             wanted->overflow = (uint32_t) msgpack_cursor_uint_max (cursor, 1);
+            break;
+        case PROTOCOL_WATCH_OPTION_RESUMES:
+            s_read_resumes (cursor, wanted);
             break;
         case MSGPACK_KEY_NO_NUMBER:
             wanted->unknown = true;
@@ -280,9 +295,39 @@ static const dtkv_mount_t *s_mount (const dtkv_watches_t *self, const s_wanted_t
                               wanted->path.bytes);
 }
 
-// Why a watch cannot be added; 0: it can.
+// Where a watch begins, given the moves of subtrees since its after-index.
+typedef struct {
+    uint64_t after;             // Its after-index, in this group's history.
+    uint64_t oldest;            // The lowest after-index that is accepted for it.
+    const dtkv_switch_t *until; // It gets the changes before the subtree left; or NULL.
+} s_start_t;
+
+static s_start_t s_find_start (const dtkv_watches_t *self, const s_wanted_t *wanted)
+{
+    const dtkv_switches_t *switches = dtkv_store_switches (self->store);
+    const msgpack_slice_t path = wanted->path;
+    s_start_t start = {wanted->after, dtkv_history_oldest_watch (dtkv_store_history (self->store)), NULL};
+    for (uint32_t i = 0; i < switches->count && !start.until; i++) {
+        const dtkv_switch_t *moved = &switches->items[i];
+        const bool covers = dtkv_switch_covers (moved, path.data, path.bytes);
+        if (moved->index <= start.after) {
+            continue;
+        }
+        if (covers && moved->is_arrival && start.after >= moved->frozen_index) {
+            start.after = moved->index;
+        } else if (covers && !moved->is_arrival && wanted->resumes && start.after >= start.oldest) {
+            start.until = moved;
+        } else if (covers || watch_spans_switch (moved, path, wanted->depth,
+                                                 wanted->ranged ? &wanted->range : NULL)) {
+            start.oldest = moved->index > start.oldest ? moved->index : start.oldest;
+        }
+    }
+    return start;
+}
+
+// Why a watch cannot be added; 0: it can. `start` is zero unless the watch has an after-index.
 static int s_refusal (const dtkv_watches_t *self, const watch_stream_t *stream,
-                      const s_wanted_t *wanted)
+                      const s_wanted_t *wanted, const s_start_t *start)
 {
     dtkv_path_t path;
     int code = dtkv_path_parse (&path, wanted->path.data, wanted->path.bytes,
@@ -300,22 +345,20 @@ static int s_refusal (const dtkv_watches_t *self, const watch_stream_t *stream,
     if (!watch_may (self, stream->who, wanted->filters, wanted->path.data, wanted->path.bytes)) {
         return DTKV_DENIED;
     }
-    if (s_mount (self, wanted)) {
+    if (!start->until && s_mount (self, wanted)) {
         return DTKV_MOVED;
     }
     if (self->registry.watches.count >= self->options.watches_max ||
         s_same (self, stream, wanted) >= DTKV_WATCH_SAME_MAX) {
         return DTKV_TOO_MANY_WATCHES;
     }
-    bool past = wanted->has_after && !wanted->initial;
-    return past && wanted->after < dtkv_history_oldest_watch (dtkv_store_history (self->store))
-               ? DTKV_COMPACTED
-               : 0;
+    return start->after < start->oldest ? DTKV_COMPACTED : 0;
 }
 
-static int s_add_one (dtkv_watches_t *self, watch_stream_t *stream, const s_wanted_t *wanted)
+static int s_add_one (dtkv_watches_t *self, watch_stream_t *stream, const s_wanted_t *wanted,
+                      const s_start_t *start)
 {
-    int code = s_refusal (self, stream, wanted);
+    int code = s_refusal (self, stream, wanted, start);
     if (code) {
         return code;
     }
@@ -323,7 +366,7 @@ static int s_add_one (dtkv_watches_t *self, watch_stream_t *stream, const s_want
     watch_t like = {
         .id = wanted->id,
         .after = wanted->initial     ? 0
-                 : wanted->has_after ? wanted->after
+                 : wanted->has_after ? start->after
                                      : applied,
         .depth = (uint8_t) wanted->depth,
         .filters = (uint8_t) wanted->filters,
@@ -335,6 +378,9 @@ static int s_add_one (dtkv_watches_t *self, watch_stream_t *stream, const s_want
     }
     watch_t *watch = watch_new (&self->registry, stream, wanted->path.data, wanted->path.bytes,
                                 wanted->ranged ? &wanted->range : NULL, &like);
+    if (start->until) {
+        watch_stop_at_switch (self, watch, start->until);
+    }
     if (wanted->initial) {
         watch_set_paging (watch, true);
         watch_stream_set_ready (&self->registry, stream, true);
@@ -358,14 +404,15 @@ static int s_add (dtkv_watches_t *self, watch_stream_t *stream, s_body_t *body, 
     for (uint32_t i = 0; i < body->count; i++) {
         s_wanted_t wanted;
         s_read_wanted (&body->watches, &wanted);
-        int code = s_add_one (self, stream, &wanted);
+        const s_start_t start =
+            wanted.has_after && !wanted.initial ? s_find_start (self, &wanted) : (s_start_t){0};
+        int code = s_add_one (self, stream, &wanted, &start);
         const dtkv_mount_t *mount = code == DTKV_MOVED ? s_mount (self, &wanted) : NULL;
         msgpack_write_array (reply, mount ? 5 : code == DTKV_COMPACTED ? 3 : 2);
         msgpack_write_uint (reply, wanted.id);
         msgpack_write_uint (reply, (uint64_t) code);
         if (code == DTKV_COMPACTED) {
-            msgpack_write_uint (reply,
-                                dtkv_history_oldest_watch (dtkv_store_history (self->store)));
+            msgpack_write_uint (reply, start.oldest);
         }
         if (mount) { // the same places as in the push that says so later
             msgpack_write_uint (reply, 0);
@@ -540,6 +587,7 @@ void dtkv_watches_rebase (dtkv_watches_t *self, const dtkv_store_t *store)
     self->store = store;
     self->heard = dtkv_store_history (store)->next;
     self->mounts = UINT64_MAX; // of another tree: look
+    self->switch_index = dtkv_store_applied_index (store);
     self->rules = UINT64_MAX;
     watch_stream_t *stream = self->registry.tick_first;
     for (; stream; stream = stream->tick_next) {

@@ -165,6 +165,7 @@ void watch_hear (dtkv_watches_t *self)
     const dtkv_history_t *history = s_history (self);
     s_hear_rules (self);
     s_hear_mounts (self);
+    watch_hear_switches (self);
     if (self->registry.watches.count == 0) {
         self->heard = history->next;
         return;
@@ -227,8 +228,12 @@ static uint64_t s_complete_index (const watch_stream_t *stream)
     if (stream->ended_count || stream->resyncs_count) {
         return stream->lag_index;
     }
-    return stream->replaying && stream->scan_index < stream->seen ? stream->scan_index
-                                                                  : stream->seen;
+    const uint64_t index =
+        stream->replaying && stream->scan_index < stream->seen ? stream->scan_index : stream->seen;
+    // After a switch, this group's indexes mean something else for the subtree. With other watches in
+    // the stream, a lower index would make those repeat changes after a lost connection.
+    const uint64_t until = stream->count == 1 ? stream->first->until : 0;
+    return until != 0 && until < index ? until : index;
 }
 
 static void s_push (dtkv_watches_t *self, watch_stream_t *stream, dtkv_push_t kind,
@@ -304,7 +309,7 @@ static bool s_wants (const dtkv_watches_t *self, const watch_t *watch, const dtk
     if (watch->filters & unwanted) {
         return false;
     }
-    if (event->index <= watch->after ||
+    if (event->index <= watch->after || (watch->until != 0 && event->index > watch->until) ||
         (!watch->replaying && event->index <= watch->stream->seen)) {
         return false;
     }
@@ -315,7 +320,7 @@ static bool s_wants (const dtkv_watches_t *self, const watch_t *watch, const dtk
                                       paging->cursor.bytes) > 0)) {
         return false;
     }
-    return !watch->latest || s_is_latest (self, event);
+    return !watch->latest || watch->until != 0 || s_is_latest (self, event);
 }
 
 static void s_add_event (dtkv_watches_t *self, watch_t *watch, const dtkv_event_t *event)
@@ -564,19 +569,39 @@ static void s_note_resync (watch_stream_t *stream, const watch_t *watch, uint64_
     stream->resyncs_count++;
 }
 
-// `mount`: where it goes on; with DTKV_MOVED only.
+// `mount`: where it goes on; with DTKV_MOVED only. `continues`: it has missed nothing.
 static void s_note_ended (watch_stream_t *stream, const watch_t *watch, uint64_t index, int code,
-                          const dtkv_mount_t *mount)
+                          const dtkv_mount_t *mount, bool continues)
 {
-    msgpack_write_array (&stream->ended, mount ? 5 : 3);
+    msgpack_write_array (&stream->ended, continues ? 6 : mount ? 5 : 3);
     msgpack_write_uint (&stream->ended, watch->id);
     msgpack_write_uint (&stream->ended, (uint64_t) code);
-    msgpack_write_uint (&stream->ended, index);
+    msgpack_write_uint (&stream->ended, watch->until && watch->until < index ? watch->until : index);
     if (mount) {
         msgpack_write_bin (&stream->ended, mount->path, mount->path_bytes);
         msgpack_write_uint (&stream->ended, mount->group);
     }
+    if (continues) {
+        msgpack_write_uint (&stream->ended, 1);
+    }
     stream->ended_count++;
+}
+
+// A watch has missed changes: end it, or let it start anew.
+static void s_miss (dtkv_watches_t *self, watch_stream_t *stream, watch_t *watch)
+{
+    if (!watch->falls_back && !watch->paging) {
+        s_note_ended (stream, watch, stream->lag_index, DTKV_LAGGED, NULL, false);
+        watch_destroy (&self->registry, &watch);
+        return;
+    }
+    if (!watch->paging || watch->paging->begun) {
+        s_note_resync (stream, watch, stream->lag_index);
+    }
+    // The state may be older than what a client that came from another node had seen.
+    watch->after = 0;
+    watch->until = 0;
+    watch_set_paging (watch, true);
 }
 
 // End the watches on what lives in other groups. All events were sent.
@@ -587,11 +612,17 @@ static void s_end_moved (dtkv_watches_t *self, watch_stream_t *stream)
     stream->lag_index = s_complete_index (stream);
     for (watch_t *watch = stream->first, *next; watch; watch = next) {
         next = watch->stream_next;
+        watch_place_t *place = watch->place;
+        const dtkv_mount_t left = {place->path, watch->until_bytes, watch->until_group};
+        const bool has_left = watch->until != 0 && watch->until_bytes > 0;
         const dtkv_mount_t *mount =
-            dtkv_mounts_above (mounts, watch->place->path, watch->place->path_bytes);
+            has_left ? &left : dtkv_mounts_above (mounts, place->path, place->path_bytes);
         if (mount) {
-            s_note_ended (stream, watch, stream->lag_index, DTKV_MOVED, mount);
+            s_note_ended (stream, watch, stream->lag_index, DTKV_MOVED, mount,
+                          has_left && !watch->paging);
             watch_destroy (&self->registry, &watch);
+        } else if (watch->until != 0) {
+            s_miss (self, stream, watch);
         }
     }
 }
@@ -607,7 +638,7 @@ static void s_end_denied (dtkv_watches_t *self, watch_stream_t *stream)
         if (!dt_planted (DT_PLANTED_ACCESS_OF_THE_PAST) &&
             !watch_may (self, stream->who, watch->filters, watch->place->path,
                         watch->place->path_bytes)) {
-            s_note_ended (stream, watch, stream->lag_index, DTKV_DENIED, NULL);
+            s_note_ended (stream, watch, stream->lag_index, DTKV_DENIED, NULL, false);
             watch_destroy (&self->registry, &watch);
         }
     }
@@ -618,17 +649,7 @@ void watch_lag (dtkv_watches_t *self, watch_stream_t *stream)
     stream->lag_index = s_complete_index (stream);
     for (watch_t *watch = stream->first, *next; watch; watch = next) {
         next = watch->stream_next;
-        if (watch->falls_back || watch->paging) {
-            if (!watch->paging || watch->paging->begun) {
-                s_note_resync (stream, watch, stream->lag_index);
-            }
-            // The state may be older than what a client that came from another node had seen.
-            watch->after = 0;
-            watch_set_paging (watch, true);
-            continue;
-        }
-        s_note_ended (stream, watch, stream->lag_index, DTKV_LAGGED, NULL);
-        watch_destroy (&self->registry, &watch);
+        s_miss (self, stream, watch);
     }
     stream->pending_count = 0;
     s_all_events_sent (self, stream);

@@ -12,6 +12,7 @@ struct dtkv_watches {
     watch_registry_t registry;
     uint64_t heard;           // position: events before it are known to the streams they concern
     uint64_t mounts;          // changes of the tree's mount points that were looked at
+    uint64_t switch_index;    // of the last move of a subtree that was looked at
     uint64_t rules;           // changes of who may do what that were looked at
     uint64_t last_stream;     // id given last
     bool cut_off;             // the node hears no leader
@@ -37,6 +38,17 @@ void watch_lag (dtkv_watches_t *self, watch_stream_t *stream);
 // Send what is there for a stream, as far as its window and the budget go. True: nothing is left to
 // be sent, or nothing may be until it acknowledges.
 bool watch_serve (dtkv_watches_t *self, watch_stream_t *stream);
+
+// Whether a watch on a path covers a part of a subtree that was moved below that path. `range` may be
+// NULL.
+bool watch_spans_switch (const dtkv_switch_t *moved, msgpack_slice_t path, uint32_t depth,
+                         const dtkv_range_t *range);
+
+// Have a watch end when it has got the changes before a subtree's move.
+void watch_stop_at_switch (dtkv_watches_t *self, watch_t *watch, const dtkv_switch_t *moved);
+
+// Do that for each watch that the moves since the last call concern.
+void watch_hear_switches (dtkv_watches_t *self);
 
 // May a client watch a path, with these filters? Who wants no values needs the right to list only.
 bool watch_may (const dtkv_watches_t *self, uint64_t who, uint32_t filters, const uint8_t *path,

@@ -60,6 +60,9 @@ struct watch {
     watch_t *special_next;  //
     watch_paging_t *paging; // owned; NULL: initial state is complete
     uint64_t after;         // entries up to here are not for it
+    uint64_t until;         // Not 0: a subtree has moved, and later entries are not for it either.
+    uint32_t until_group;   // If the watched path has left, where it continues,
+    uint32_t until_bytes;   // and the length of the mount point's path. 0: the subtree is below it.
     uint32_t id;            // chosen by the client
     uint8_t depth;          // 0 the node, 1 its children too, 2 the subtree
     uint8_t filters;        // WATCH_FILTER_*

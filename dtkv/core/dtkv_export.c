@@ -1,0 +1,333 @@
+#include "dtkv/core/dtkv_export.h"
+
+#include <stdlib.h>
+
+#include "base/dt_assert.h"
+#include "base/dt_memory.h"
+#include "dtkv/core/dtkv_migrate.h"
+#include "dtkv/core/tree/dtkv_record.h"
+#include "dtkv/core/tree/dtkv_walk.h"
+#include "transport/protocol/msgpack_writer.h"
+
+enum {
+    CHANGED_SPARE = 1 << 20, // The changed paths may outnumber the subtree's nodes by this much.
+    DEPTH = 1,               // In the records, which only has to differ from the root's.
+};
+
+struct dtkv_export {
+    uint64_t attempt;
+    uint64_t pages;       // How many have been made.
+    dt_buffer_t top;      // The subtree's path.
+    dt_buffer_t passed;   // The last path of the first pass.
+    dtkv_order_t changed; // A set of sort keys (dtkv_path.h).
+    dtkv_order_t unknown; // A set of the ids of sessions that were sent without a client id.
+    dt_buffer_t key;      // Scratch.
+    uint64_t cluster_ms;  // The store's time when it was last seen to change,
+    uint64_t seen_ms;     // and the caller's clock at that moment.
+    bool is_scanning;
+};
+
+// A page that is being made.
+typedef struct {
+    const dtkv_store_t *store;
+    dtkv_export_t *export;
+    size_t bytes_max;
+    dt_buffer_t records;
+    dt_buffer_t guests;
+    dtkv_order_t owners; // A set of the ids of the sessions in `guests`.
+} s_page_t;
+
+// --- sets of byte strings, kept as the names of empty nodes ----------------------------------------
+
+static bool s_set_add (dtkv_order_t *set, const void *key, size_t bytes)
+{
+    dtkv_position_t position;
+    if (dtkv_order_find (set, key, bytes, &position)) {
+        return false;
+    }
+    dtkv_order_insert (set, dtkv_node_new_value (key, bytes, NULL, 0));
+    return true;
+}
+
+static bool s_set_remove (dtkv_order_t *set, const void *key, size_t bytes)
+{
+    dtkv_position_t position;
+    if (!dtkv_order_find (set, key, bytes, &position)) {
+        return false;
+    }
+    dtkv_node_t *node = dtkv_order_at (set, position);
+    dtkv_order_remove (set, key, bytes);
+    dtkv_node_destroy (&node);
+    return true;
+}
+
+static void s_set_deinit (dtkv_order_t *set)
+{
+    dtkv_position_t position = {0};
+    for (dtkv_node_t *node; (node = dtkv_order_at (set, position));) {
+        position = dtkv_order_next (set, position);
+        dtkv_node_destroy (&node);
+    }
+    dtkv_order_deinit (set);
+}
+
+// --- life ------------------------------------------------------------------------------------------
+
+static const dt_buffer_t *s_sort_key (dtkv_export_t *self, const uint8_t *path, size_t bytes)
+{
+    dt_buffer_clear (&self->key);
+    dtkv_path_sort_key (path, bytes, &self->key);
+    return &self->key;
+}
+
+static void s_observe (void *context, const uint8_t *path, size_t bytes)
+{
+    dtkv_export_t *self = context;
+    if (dtkv_path_is_below (path, bytes, self->top.data, self->top.bytes) &&
+        (!self->is_scanning ||
+         dtkv_path_compare (path, bytes, self->passed.data, self->passed.bytes) <= 0)) {
+        const dt_buffer_t *key = s_sort_key (self, path, bytes);
+        s_set_add (&self->changed, key->data, key->bytes);
+    }
+}
+
+void dtkv_export_begin (dtkv_store_t *store, uint64_t attempt)
+{
+    const dtkv_departure_t *departure = &store->tree.migration.departure;
+    if (!dtkv_departure_is_copying (departure) || departure->attempt != attempt) {
+        return;
+    }
+    dtkv_export_drop (store);
+    dtkv_export_t *self = dt_zalloc (1, sizeof *self);
+    self->attempt = attempt;
+    self->cluster_ms = UINT64_MAX;
+    self->is_scanning = true;
+    dt_buffer_append (&self->top, departure->path.data, departure->path.bytes);
+    dt_buffer_append (&self->passed, departure->path.data, departure->path.bytes);
+    s_observe (self, self->top.data, self->top.bytes);
+    store->export = self;
+    store->tree.observe = s_observe;
+    store->tree.observe_context = self;
+}
+
+void dtkv_export_drop (dtkv_store_t *store)
+{
+    dtkv_export_t *self = store->export;
+    if (!self) {
+        return;
+    }
+    store->export = NULL;
+    store->tree.observe = NULL;
+    s_set_deinit (&self->changed);
+    s_set_deinit (&self->unknown);
+    dt_buffer_deinit (&self->top);
+    dt_buffer_deinit (&self->passed);
+    dt_buffer_deinit (&self->key);
+    free (self);
+}
+
+void dtkv_export_drop_if_stale (dtkv_store_t *store)
+{
+    const dtkv_departure_t *departure = &store->tree.migration.departure;
+    if (!dtkv_departure_is_copying (departure) || departure->attempt != store->export->attempt ||
+        store->export->changed.nodes > store->tree.table.nodes + CHANGED_SPARE) {
+        dtkv_export_drop (store);
+    }
+}
+
+// --- pages -----------------------------------------------------------------------------------------
+
+// Returns false if the session's client id is not known yet.
+static bool s_add_owner (s_page_t *page, const dtkv_session_t *session)
+{
+    dtkv_guest_t guest = {.id = session->id, .principal = session->principal, .ttl_ms = session->ttl_ms};
+    if (dtkv_session_is_guest (session)) {
+        guest.identity = *session->identity;
+    } else {
+        guest.identity = (dtkv_identity_t){
+            .client_id = session->identity ? session->identity->client_id : session->sender,
+            .home_id = session->id,
+            .home_opened = session->opened,
+            .home_group = page->store->group_id,
+        };
+    }
+    if (s_set_add (&page->owners, &session->id, sizeof session->id)) {
+        dtkv_guest_write (&guest, &page->guests);
+    }
+    return guest.identity.client_id != 0 || dtkv_session_is_guest (session);
+}
+
+// `node` NULL: there is none at the path.
+static void s_add_node (s_page_t *page, const dtkv_node_t *node, const uint8_t *path, size_t bytes)
+{
+    static const dtkv_node_t absent[2]; // A node's name and value are behind it.
+    dtkv_record_write_node (node ? node : absent, DEPTH, path, bytes, &page->records);
+    const uint64_t owner = node ? dtkv_node_lifetime (node).owner : 0;
+    if (owner == 0) {
+        return;
+    }
+    const dtkv_session_t *session = dtkv_sessions_find (&page->store->sessions, owner, 0);
+    dt_assert (session);
+    if (!s_add_owner (page, session) && !dtkv_node_is_attached (node)) {
+        s_set_add (&page->export->unknown, &owner, sizeof owner);
+    }
+}
+
+static void s_add_path (s_page_t *page, const uint8_t *path, size_t bytes)
+{
+    s_add_node (page, dtkv_tree_find (&page->store->tree, path, bytes), path, bytes);
+}
+
+static bool s_is_full (const s_page_t *page)
+{
+    return page->records.bytes + page->guests.bytes >= page->bytes_max;
+}
+
+// The next nodes of the first pass may be in directories that were made anew since it passed them.
+static void s_add_ancestors (s_page_t *page)
+{
+    dtkv_export_t *self = page->export;
+    for (size_t bytes = self->top.bytes; bytes <= self->passed.bytes; bytes++) {
+        if (bytes == self->passed.bytes || self->passed.data[bytes] == '.') {
+            const dt_buffer_t *key = s_sort_key (self, self->passed.data, bytes);
+            if (s_set_remove (&self->changed, key->data, key->bytes)) {
+                s_add_path (page, self->passed.data, bytes);
+            }
+        }
+    }
+}
+
+static void s_scan (s_page_t *page)
+{
+    dtkv_export_t *self = page->export;
+    s_add_ancestors (page);
+    const dtkv_node_t *top = dtkv_tree_find (&page->store->tree, self->top.data, self->top.bytes);
+    dtkv_walk_t walk;
+    dtkv_walk_init (&walk, dtkv_node_directory (top), self->top.data, self->top.bytes);
+    if (self->passed.bytes > self->top.bytes) {
+        const size_t skip = self->top.bytes + 1;
+        dtkv_walk_seek (&walk, self->passed.data + skip, self->passed.bytes - skip);
+    }
+    do {
+        const dtkv_node_t *node = dtkv_walk_next (&walk);
+        self->is_scanning = node != NULL;
+        if (node) {
+            s_add_node (page, node, walk.path.data, walk.path.bytes);
+        }
+    } while (self->is_scanning && !s_is_full (page));
+    dt_buffer_clear (&self->passed);
+    dt_buffer_append (&self->passed, walk.path.data, walk.path.bytes);
+    dtkv_walk_deinit (&walk);
+}
+
+static void s_add_changed (s_page_t *page)
+{
+    dtkv_export_t *self = page->export;
+    while (self->changed.nodes > 0 && !s_is_full (page)) {
+        dtkv_node_t *lowest = dtkv_order_at (&self->changed, (dtkv_position_t){0});
+        uint8_t *path = dtkv_node_name (lowest);
+        dtkv_order_remove (&self->changed, path, lowest->name_bytes);
+        for (uint32_t i = 0; i < lowest->name_bytes; i++) {
+            path[i] = dtkv_path_unsort_byte (path[i]);
+        }
+        s_add_path (page, path, lowest->name_bytes);
+        dtkv_node_destroy (&lowest);
+    }
+}
+
+// Each client writes or renews its session soon, and shows its id to the leader when it does.
+static void s_add_known_owners (s_page_t *page)
+{
+    dtkv_order_t *unknown = &page->export->unknown;
+    dt_buffer_t known = {0};
+    dtkv_position_t position = {0};
+    for (const dtkv_node_t *node; !s_is_full (page) && (node = dtkv_order_at (unknown, position));) {
+        uint64_t id;
+        memcpy (&id, dtkv_node_name (node), sizeof id);
+        const dtkv_session_t *session = dtkv_sessions_find (&page->store->sessions, id, 0);
+        if (!session || ((session->sender != 0 || session->identity) && s_add_owner (page, session))) {
+            dt_buffer_append (&known, &id, sizeof id);
+        }
+        position = dtkv_order_next (unknown, position);
+    }
+    for (size_t at = 0; at < known.bytes; at += sizeof (uint64_t)) {
+        s_set_remove (unknown, known.data + at, sizeof (uint64_t));
+    }
+    dt_buffer_deinit (&known);
+}
+
+// The store's time stands still between entries, so the time since the last one is added.
+static uint64_t s_source_ms (dtkv_export_t *self, const dtkv_store_t *store, uint64_t now_ms)
+{
+    if (self->cluster_ms != store->cluster_time_ms) {
+        self->cluster_ms = store->cluster_time_ms;
+        self->seen_ms = now_ms;
+    }
+    return self->cluster_ms + (now_ms - self->seen_ms);
+}
+
+bool dtkv_export_next (dtkv_store_t *store, uint64_t attempt, uint64_t now_ms, size_t bytes_max,
+                       dt_buffer_t *payload, dtkv_export_progress_t *progress)
+{
+    dtkv_export_t *self = store->export;
+    dt_assert (bytes_max > 0);
+    if (!self || self->attempt != attempt) {
+        return false;
+    }
+    s_page_t page = {.store = store, .export = self, .bytes_max = bytes_max};
+    if (self->is_scanning) {
+        s_scan (&page);
+    }
+    if (!self->is_scanning) {
+        s_add_changed (&page);
+        s_add_known_owners (&page);
+    }
+    const bool is_last = dtkv_migrate_is_frozen (store) && !self->is_scanning &&
+                         self->changed.nodes == 0 && self->unknown.nodes == 0;
+    *progress = (dtkv_export_progress_t){
+        .changed = self->changed.nodes,
+        .unknown = self->unknown.nodes,
+        .frozen_index = is_last ? store->tree.migration.departure.frozen_index : 0,
+        .is_scanning = self->is_scanning,
+        .is_empty = !is_last && page.records.bytes == 0 && page.guests.bytes == 0,
+    };
+    const dtkv_step_t step = {
+        .kind = DTKV_STEP_PAGE,
+        .attempt = attempt,
+        .page = self->pages + 1,
+        .source_index = store->applied_index,
+        .source_ms = s_source_ms (self, store, now_ms),
+        .size = dtkv_tree_used (&store->tree, self->top.data, self->top.bytes),
+        .guests = {page.guests.data, page.guests.bytes},
+        .data = {page.records.data, page.records.bytes},
+        .is_last = is_last,
+    };
+    if (!progress->is_empty) {
+        dtkv_step_write (&step, payload);
+        self->pages++;
+    }
+    s_set_deinit (&page.owners);
+    dt_buffer_deinit (&page.records);
+    dt_buffer_deinit (&page.guests);
+    return true;
+}
+
+void dtkv_export_quotas (const dtkv_store_t *store, dt_buffer_t *out)
+{
+    const dt_buffer_t *top = &store->tree.migration.departure.path;
+    const dtkv_quotas_t *quotas = &store->tree.quotas;
+    dt_buffer_t text = {0};
+    for (uint32_t i = 0; i < quotas->count; i++) {
+        const dtkv_quota_t *quota = &quotas->items[i];
+        if (!quota->bound &&
+            dtkv_path_is_below (quota->path, quota->path_bytes, top->data, top->bytes)) {
+            dt_buffer_clear (&text);
+            protocol_quota_name_write (quota->path, quota->path_bytes, &text);
+            msgpack_write_bin (out, text.data, (uint32_t) text.bytes);
+            dt_buffer_clear (&text);
+            protocol_quota_write (&quota->limits, &text);
+            msgpack_write_bin (out, text.data, (uint32_t) text.bytes);
+        }
+    }
+    dt_buffer_deinit (&text);
+}

@@ -1,0 +1,207 @@
+#include "dtkv/core/dtkv_migrate.h"
+
+#include <inttypes.h>
+
+#include "base/dt_assert.h"
+#include "dtkv/core/dtkv_export.h"
+#include "dtkv/core/ops/dtkv_visit.h"
+#include "transport/protocol/msgpack_writer.h"
+
+// These decide results, so they are a part of the state machine.
+enum {
+    PURGE_NODES = 1024, // That one CLOCK entry deletes.
+    PURGE_PAUSE_MS = 10,
+};
+
+void dtkv_stepping_exceed (dtkv_stepping_t *self, uint64_t index)
+{
+    dtkv_store_t *store = self->store;
+    if (store->applied_index <= index) {
+        store->tree.migration.index_offset += index + 1 - store->applied_index;
+        store->applied_index = self->context.change.index = index + 1;
+    }
+}
+
+bool dtkv_stepping_path (dtkv_path_t *path, msgpack_slice_t bytes)
+{
+    const dtkv_limits_t limits = DTKV_LIMITS_WIDEST;
+    return bytes.bytes > 0 && dtkv_path_parse (path, bytes.data, bytes.bytes, &limits) == 0;
+}
+
+void dtkv_stepping_note_switch (dtkv_stepping_t *self, dtkv_switch_t made)
+{
+    dtkv_store_t *store = self->store;
+    made.index = store->tree.migration.switch_index = store->applied_index;
+    store->tree.quota_changes++;
+    dtkv_store_wake_history (store);
+    // Without a history, only the switch itself can be asked about.
+    dtkv_switches_add (&store->switches, &made,
+                       store->history.bytes_max ? store->history.floor : made.index);
+}
+
+void dtkv_stepping_purge (dtkv_stepping_t *self)
+{
+    dt_assert (self->store->tree.hidden.top);
+    self->store->tree.migration.purge_ms = self->store->cluster_time_ms + 1;
+}
+
+static int s_dispatch (dtkv_stepping_t *self)
+{
+    const uint32_t kind = self->step.kind;
+    if (kind >= DTKV_STEP_RESTART && kind <= DTKV_STEP_NOTE) {
+        return dtkv_step_in_source (self);
+    }
+    if (kind >= DTKV_STEP_OPEN && kind <= DTKV_STEP_DISCARD) {
+        return dtkv_step_in_target (self);
+    }
+    if (kind >= DTKV_STEP_IDENTIFY && kind <= DTKV_STEP_STRAND) {
+        return dtkv_step_for_guests (self);
+    }
+    return kind == DTKV_STEP_REPOINT ? dtkv_step_repoint (self) : DTKV_CLIENT_REQ_ERROR;
+}
+
+int dtkv_migrate_step (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *body)
+{
+    dt_buffer_t replies = {0};
+    dtkv_stepping_t stepping = {
+        .store = self,
+        .context =
+            {
+                .tree = &self->tree,
+                .limits = &self->limits,
+                .change = {entry->index, entry->wall_ms, DTKV_ACCESS_LOCAL},
+                .body = &replies,
+                .why = self->why,
+                .body_bytes_max = SIZE_MAX,
+                .parents_left = DTKV_DEPTH_CEILING,
+                .removals_left = UINT64_MAX,
+                .now_ms = self->cluster_time_ms,
+                .sessions = &self->sessions,
+            },
+    };
+    const bool is_sound =
+        !self->command &&
+        dtkv_step_read (&stepping.step, (msgpack_slice_t){entry->payload, entry->payload_bytes});
+    const int code = is_sound ? s_dispatch (&stepping) : DTKV_CLIENT_REQ_ERROR;
+    if (code == DTKV_MOVED) {
+        dt_buffer_append (body, replies.data, replies.bytes);
+    } else {
+        msgpack_write_nil (body);
+    }
+    dt_buffer_deinit (&replies);
+    return code;
+}
+
+// --- the writes of clients -------------------------------------------------------------------------
+
+typedef struct {
+    const dtkv_store_t *store;
+    bool uproots; // The write would remove, rename or replace a directory that a move needs.
+    bool waits;   // The write concerns what is frozen.
+} s_verdict_t;
+
+static bool s_uproots (uint16_t operation)
+{
+    switch (operation) {
+    case PROTOCOL_REMOVE:
+    case PROTOCOL_BATCH_REMOVE:
+    case PROTOCOL_COMPARE_AND_SET:
+    case PROTOCOL_MOVE:
+    case PROTOCOL_MKDIR_TEMP:
+    case PROTOCOL_MOUNT:
+    case PROTOCOL_UNMOUNT:
+        return true;
+    default:
+        return false;
+    }
+}
+
+static bool s_is_at_or_above (const dtkv_path_t *path, const dt_buffer_t *other)
+{
+    return other->bytes > 0 &&
+           dtkv_path_is_below (other->data, other->bytes, path->data, path->bytes);
+}
+
+static void s_judge (void *context, const dtkv_place_t *place)
+{
+    s_verdict_t *verdict = context;
+    const dtkv_tree_t *tree = &verdict->store->tree;
+    const dtkv_departure_t *departure = &tree->migration.departure;
+    const dtkv_path_t *path = &place->path;
+    const bool is_beside = (place->flags & PROTOCOL_FLAG_SEQUENTIAL) &&
+                           place->operation == PROTOCOL_MKDIR_TEMP;
+    if (s_uproots (place->operation) && !is_beside) {
+        verdict->uproots |=
+            s_is_at_or_above (path, &tree->hidden.path) ||
+            (dtkv_departure_is_copying (departure) && s_is_at_or_above (path, &departure->path));
+    }
+    if (departure->phase == PROTOCOL_SUBTREE_FROZEN) {
+        verdict->waits |= dtkv_path_is_below (path->data, path->bytes, departure->path.data,
+                                              departure->path.bytes);
+    }
+}
+
+int dtkv_migrate_admit (dtkv_store_t *self, const dt_entry_t *entry, const dtkv_request_t *request)
+{
+    s_verdict_t verdict = {.store = self};
+    if (self->tree.hidden.top || dtkv_departure_is_copying (&self->tree.migration.departure)) {
+        dtkv_visit (entry->operation, request, &self->limits, s_judge, &verdict);
+    }
+    if (verdict.uproots) {
+        return dtkv_migration_refuse (self->why, DTKV_MOUNT_POINT,
+                                      "a subtree at or below this path is being moved to another "
+                                      "group; try again when the move has ended");
+    }
+    if (verdict.waits) {
+        return dtkv_migration_refuse (self->why, DTKV_BUSY,
+                                      "the subtree is switching to group %" PRIu32 "; try again",
+                                      self->tree.migration.departure.target);
+    }
+    return self->sessions.guests > 0 && entry->session_id != 0
+               ? dtkv_guests_hand_over (self, entry, request)
+               : 0;
+}
+
+// --- after each entry ------------------------------------------------------------------------------
+
+static void s_purge (dtkv_store_t *self, const dt_entry_t *entry)
+{
+    dtkv_tree_t *tree = &self->tree;
+    dtkv_migration_t *migration = &tree->migration;
+    dt_buffer_t bytes = {0};
+    dt_buffer_append (&bytes, tree->hidden.path.data, tree->hidden.path.bytes);
+    uint64_t budget = PURGE_NODES;
+    const bool is_gone = dtkv_hidden_remove (tree, &tree->hidden.top->node, &budget);
+    migration->purge_ms = is_gone ? 0 : self->cluster_time_ms + PURGE_PAUSE_MS;
+    dtkv_path_t path;
+    if (is_gone && migration->made_mount &&
+        dtkv_stepping_path (&path, (msgpack_slice_t){bytes.data, bytes.bytes})) {
+        const dtkv_change_t change = {entry->index, entry->wall_ms, DTKV_ACCESS_LOCAL};
+        dtkv_tree_remove (tree, &change, dtkv_tree_find (tree, path.data, path.bytes), &path);
+        migration->made_mount = false;
+    }
+    dt_buffer_deinit (&bytes);
+}
+
+void dtkv_migrate_settle (dtkv_store_t *self, const dt_entry_t *entry)
+{
+    dtkv_migration_t *migration = &self->tree.migration;
+    dtkv_departure_t *departure = &migration->departure;
+    const uint64_t now_ms = self->cluster_time_ms;
+    if (entry && departure->phase == PROTOCOL_SUBTREE_FROZEN && now_ms >= departure->thaw_ms) {
+        departure->phase = PROTOCOL_SUBTREE_COPYING;
+    }
+    if (entry && entry->type == DT_ENTRY_CLOCK && migration->purge_ms != 0 &&
+        now_ms >= migration->purge_ms) {
+        s_purge (self, entry);
+    }
+    if (self->export) {
+        dtkv_export_drop_if_stale (self);
+    }
+    const bool needs_leader = protocol_subtree_is_running (departure->phase) ||
+                              migration->arrival.attempt != 0 || self->sessions.guests > 0;
+    if (needs_leader != self->needs_leader) {
+        self->needs_leader = needs_leader;
+        dtkv_store_tell_migrator (self, needs_leader ? 1 : -1);
+    }
+}

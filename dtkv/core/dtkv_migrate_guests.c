@@ -1,0 +1,257 @@
+// Guest sessions own the keys and lock contenders that have moved here with their subtree.
+//
+// The original session stays in its home group, where its client keeps renewing it. A guest has no
+// deadline: this group's leader asks the home group, and ends the guest when the original has ended.
+//
+// The client opens a session of its own here, and its first write to one of its keys takes that key
+// over. The two sessions belong to one client if their principals and client ids are equal. Log entries
+// do not carry the client id on authenticated connections, so the leader records it with a step, and
+// the write is answered with BUSY until then.
+
+#include <stdlib.h>
+
+#include "base/dt_assert.h"
+#include "base/dt_hash.h"
+#include "base/dt_memory.h"
+#include "dtkv/core/dtkv_migrate.h"
+#include "dtkv/core/ops/dtkv_visit.h"
+
+enum {
+    UNIDENTIFIED_MAX = 4096, // Sessions that wait for the leader. Others ask again.
+    // A client learns within this time that it has been granted a lock. This decides results.
+    GRANT_KNOWN_MS = 10000,
+};
+
+uint64_t dtkv_guest_id (uint32_t source, uint64_t session_id)
+{
+    return DTKV_SESSION_CLIENT_CHOSEN | dt_hash_mix (session_id ^ dt_hash_mix (source));
+}
+
+bool dtkv_guest_is_needed (const dtkv_store_t *self, const dtkv_session_t *session)
+{
+    const dtkv_tree_t *tree = &self->tree;
+    if (!tree->hidden.top || !dtkv_session_is_guest (session)) {
+        return false;
+    }
+    const dtkv_temporary_t *owned = dtkv_temporaries_of (&tree->temporaries, session->id);
+    while (owned && !dtkv_hidden_has (&tree->hidden, owned->node)) {
+        owned = owned->behind;
+    }
+    return owned != NULL;
+}
+
+static int s_receive (dtkv_stepping_t *self, const dtkv_guest_t *guest)
+{
+    dtkv_store_t *store = self->store;
+    dtkv_sessions_t *sessions = &store->sessions;
+    const uint64_t id = dtkv_guest_id (store->tree.migration.arrival.source, guest->id);
+    dtkv_session_t *session = dtkv_sessions_find (sessions, id, 0);
+    if (guest->identity.home_group == 0 || guest->ttl_ms < DTKV_SESSION_TTL_MS_MIN ||
+        (session && !dtkv_session_is_guest (session))) {
+        return DTKV_CLIENT_REQ_ERROR;
+    }
+    if (!session) {
+        // Sessions are ordered by the indexes that opened them, so each guest takes one of its own.
+        dtkv_stepping_exceed (self, store->applied_index);
+        if (dtkv_sessions_open (sessions, id, store->applied_index, guest->ttl_ms, 0) != 0) {
+            return dtkv_migration_refuse (self->context.why, DTKV_BAD_CHANGE,
+                                          "the target has too many sessions to take the owners of "
+                                          "the subtree's keys; raise sessions-max");
+        }
+        session = sessions->last;
+        dtkv_sessions_give (sessions, session, guest->principal);
+    }
+    dtkv_sessions_identify (sessions, session, &guest->identity);
+    dtkv_sessions_set_deadline (sessions, session, UINT64_MAX);
+    return 0;
+}
+
+int dtkv_guests_receive (dtkv_stepping_t *self)
+{
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, self->step.guests.data, self->step.guests.bytes);
+    int code = 0;
+    for (dtkv_guest_t guest; code == 0 && dtkv_guest_next (&guest, &cursor);) {
+        code = s_receive (self, &guest);
+    }
+    return cursor.rc == 0 ? code : DTKV_CLIENT_REQ_ERROR;
+}
+
+// --- taking over -----------------------------------------------------------------------------------
+
+static void s_give (dtkv_store_t *self, const dtkv_change_t *change, dtkv_node_t *node,
+                    const dtkv_session_t *session)
+{
+    dt_buffer_t bytes = {0};
+    dtkv_node_path (node, &bytes);
+    const dtkv_path_t path = {.data = bytes.data, .bytes = (uint32_t) bytes.bytes};
+    dtkv_lifetime_t lifetime = dtkv_node_lifetime (node);
+    lifetime.owner = session->id;
+    dtkv_tree_renew (&self->tree, change, node, &path, &lifetime);
+    dt_buffer_deinit (&bytes);
+}
+
+typedef struct {
+    dtkv_store_t *store;
+    const dt_entry_t *entry;
+    const dtkv_session_t *session; // Of the write.
+    bool needs_client_id;          // Without it, the write cannot be judged.
+} s_claim_t;
+
+// The guest that owns a node, if that guest belongs to the client of the write; otherwise NULL.
+static dtkv_session_t *s_own_guest (s_claim_t *claim, const dtkv_node_t *node)
+{
+    const dtkv_session_t *session = claim->session;
+    const uint64_t owner = dtkv_node_is_attached (node) ? 0 : dtkv_node_lifetime (node).owner;
+    dtkv_session_t *guest = owner ? dtkv_sessions_find (&claim->store->sessions, owner, 0) : NULL;
+    if (!guest || !dtkv_session_is_guest (guest) || guest->principal != session->principal) {
+        return NULL;
+    }
+    const dtkv_identity_t *identity = guest->identity;
+    if (identity->home_group == claim->store->group_id && identity->home_id == session->id &&
+        identity->home_opened == session->opened) {
+        return guest; // The subtree has come back to the session's own group.
+    }
+    if (identity->client_id < DTKV_CLIENT_ID_MIN) {
+        return NULL;
+    }
+    claim->needs_client_id |= !session->identity;
+    return session->identity && session->identity->client_id == identity->client_id ? guest : NULL;
+}
+
+// The client's contender in a lock; NULL if there is none, or if it is not certain.
+//
+// Nothing stops two programs from using one client id, and they must not both believe that they hold
+// a lock. So a holder that has long known its token must show it, and cannot just ask for the lock.
+static dtkv_node_t *s_own_contender (s_claim_t *claim, const dtkv_directory_t *lock,
+                                     uint16_t operation)
+{
+    dtkv_node_t *found = NULL;
+    uint32_t count = 0;
+    dtkv_position_t position = {0};
+    for (dtkv_node_t *node; (node = dtkv_order_at (&lock->children, position));) {
+        if (dtkv_node_lifetime (node).owner == claim->session->id) {
+            return NULL;
+        }
+        if (s_own_guest (claim, node)) {
+            found = node;
+            count++;
+        }
+        position = dtkv_order_next (&lock->children, position);
+    }
+    if (count != 1) {
+        return NULL;
+    }
+    const dtkv_session_t *guest = s_own_guest (claim, found);
+    const bool knows_token = dtkv_lock_is_holder (found) && found->modify_index < guest->opened &&
+                             claim->entry->wall_ms > found->modify_ms + GRANT_KNOWN_MS;
+    const bool is_home = guest->identity->home_group == claim->store->group_id &&
+                         guest->identity->home_id == claim->session->id;
+    return operation == PROTOCOL_LOCK && knows_token && !is_home ? NULL : found;
+}
+
+static void s_claim (void *context, const dtkv_place_t *place)
+{
+    s_claim_t *claim = context;
+    dtkv_store_t *store = claim->store;
+    const uint16_t operation = place->operation;
+    dtkv_node_t *node = dtkv_tree_find (&store->tree, place->path.data, place->path.bytes);
+    if (node && dtkv_node_is_lock (node)) {
+        const bool contends = operation == PROTOCOL_LOCK || operation == PROTOCOL_UNLOCK ||
+                              operation == PROTOCOL_LOCK_RENEW;
+        node = contends && dtkv_node_is_directory (node)
+                   ? s_own_contender (claim, dtkv_node_directory (node), operation)
+                   : NULL;
+    }
+    const bool changes = place->rights & (PROTOCOL_RIGHT_WRITE | PROTOCOL_RIGHT_LOCK);
+    dtkv_session_t *guest = node && changes && !dtkv_hidden_has (&store->tree.hidden, node)
+                                ? s_own_guest (claim, node)
+                                : NULL;
+    if (!guest) {
+        return;
+    }
+    const dt_entry_t *entry = claim->entry;
+    s_give (store, &(dtkv_change_t){entry->index, entry->wall_ms, entry->principal}, node,
+            claim->session);
+    if (dtkv_temporaries_owned (&store->tree.temporaries, guest->id) == 0) {
+        dtkv_sessions_close (&store->sessions, guest);
+    }
+}
+
+int dtkv_guests_hand_over (dtkv_store_t *self, const dt_entry_t *entry,
+                           const dtkv_request_t *request)
+{
+    s_claim_t claim = {self, entry, dtkv_sessions_find (&self->sessions, entry->session_id, 0), false};
+    dt_assert (claim.session);
+    dt_assert (!dtkv_session_is_guest (claim.session));
+    dtkv_visit (entry->operation, request, &self->limits, s_claim, &claim);
+    if (!claim.needs_client_id) {
+        return 0;
+    }
+    if (self->sender != 0 && self->unidentified_count < UNIDENTIFIED_MAX) {
+        dtkv_guest_write (&(dtkv_guest_t){.id = entry->session_id, .identity.client_id = self->sender},
+                          &self->unidentified);
+        if (self->unidentified_count++ == 0) {
+            dtkv_store_tell_migrator (self, 0);
+        }
+    }
+    return dtkv_migration_refuse (self->why, DTKV_BUSY,
+                                  "the key has moved to this group with its owner; try again");
+}
+
+// --- the leader's steps ----------------------------------------------------------------------------
+
+// The client's own session takes the keys. Lock contenders stay, because holders take theirs when they
+// renew, and a waiter queues again when its contender goes.
+static void s_strand (dtkv_stepping_t *self, dtkv_session_t *guest, uint64_t heir_id)
+{
+    dtkv_store_t *store = self->store;
+    const uint64_t now_ms = store->cluster_time_ms;
+    const dtkv_session_t *heir = heir_id ? dtkv_sessions_find (&store->sessions, heir_id, now_ms) : NULL;
+    if (heir && !dtkv_session_is_guest (heir) && heir->principal == guest->principal) {
+        const uint32_t count = dtkv_temporaries_owned (&store->tree.temporaries, guest->id);
+        dtkv_node_t **nodes = dt_zalloc (count + 1, sizeof nodes[0]);
+        dtkv_temporaries_list (&store->tree.temporaries, guest->id, nodes);
+        for (uint32_t i = 0; i < count; i++) {
+            if (!dtkv_node_is_lock (nodes[i]) && !dtkv_node_is_attached (nodes[i])) {
+                s_give (store, &self->context.change, nodes[i], heir);
+            }
+        }
+        free (nodes);
+    }
+    // A holder may have renewed its lease in the home group just before that group went away.
+    dtkv_sessions_set_deadline (&store->sessions, guest, now_ms + guest->ttl_ms);
+}
+
+int dtkv_step_for_guests (dtkv_stepping_t *self)
+{
+    dtkv_store_t *store = self->store;
+    const uint32_t kind = self->step.kind;
+    if (!store->tree.migration.is_used) {
+        return DTKV_NOT_FOUND;
+    }
+    if (kind != DTKV_STEP_IDENTIFY && dtkv_migrate_is_frozen (store)) {
+        return DTKV_BUSY; // Their keys may be in the subtree that is leaving.
+    }
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, self->step.guests.data, self->step.guests.bytes);
+    for (dtkv_guest_t named; dtkv_guest_next (&named, &cursor);) {
+        dtkv_session_t *session = dtkv_sessions_find (&store->sessions, named.id, 0);
+        if (kind == DTKV_STEP_IDENTIFY) {
+            if (session && !session->identity && named.identity.client_id != 0) {
+                dtkv_sessions_identify (&store->sessions, session,
+                                        &(dtkv_identity_t){.client_id = named.identity.client_id});
+            }
+        } else if (session && dtkv_session_is_guest (session) && session->deadline_ms == UINT64_MAX &&
+                   session->identity->home_opened == named.identity.home_opened &&
+                   !dtkv_guest_is_needed (store, session)) {
+            if (kind == DTKV_STEP_STRAND) {
+                s_strand (self, session, named.heir);
+            } else {
+                // CLOCK entries remove what it owns, a bounded amount at a time.
+                dtkv_sessions_set_deadline (&store->sessions, session, store->cluster_time_ms);
+            }
+        }
+    }
+    return cursor.rc == 0 ? DTKV_SUCCESS : DTKV_CLIENT_REQ_ERROR;
+}

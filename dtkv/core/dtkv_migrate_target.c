@@ -1,0 +1,248 @@
+// The steps of a move in the target.
+
+#include <inttypes.h>
+
+#include "base/dt_assert.h"
+#include "dtkv/core/dtkv_migrate.h"
+#include "dtkv/core/tree/dtkv_record.h"
+#include "transport/protocol/protocol_code.h"
+
+// It decides results, so it is a part of the state machine.
+enum { PAGE_REMOVALS_MAX = 16384 };
+
+static int s_open (dtkv_stepping_t *self)
+{
+    dtkv_tree_t *tree = &self->store->tree;
+    dtkv_migration_t *migration = &tree->migration;
+    const dtkv_step_t *step = &self->step;
+    dtkv_request_t request = {.flags = PROTOCOL_FLAG_PARENTS};
+    const dtkv_path_t *path = &request.path;
+    if (!dtkv_stepping_path (&request.path, step->path) || step->groups.source == 0) {
+        return DTKV_CLIENT_REQ_ERROR;
+    }
+    int code = dtkv_subtree_may_arrive (tree, path, &step->groups, self->context.why);
+    if (code != 0) {
+        return code;
+    }
+    dtkv_node_t *node = dtkv_tree_find (tree, path->data, path->bytes);
+    const bool makes_mount = !node || !dtkv_node_is_mount (node);
+    // Clients may still come for the mount points that are replaced here, so theirs must stay.
+    const bool replaces_mounts = dtkv_mounts_below (&tree->mounts, path->data, path->bytes);
+    if (makes_mount && node) {
+        dtkv_directory_t *parent = node->parent;
+        dtkv_tree_remove (tree, &self->context.change, node, path);
+        dtkv_tree_create (tree, &self->context.change, parent, path,
+                          dtkv_node_new_mount (dtkv_path_name (path), dtkv_path_name_bytes (path), 0));
+    } else if (makes_mount && (code = dtkv_mount (&self->context, &request)) != 0) {
+        return dtkv_migration_refuse (self->context.why, DTKV_BAD_CHANGE,
+                                      "the target, group %" PRIu32 ", cannot create the path: %s",
+                                      step->groups.target, protocol_code_text ((uint32_t) code));
+    }
+    dtkv_hidden_open (tree, dtkv_tree_find (tree, path->data, path->bytes));
+    migration->is_used = true;
+    migration->made_mount = !replaces_mounts;
+    migration->arrival.attempt = step->attempt;
+    migration->arrival.source = step->groups.source;
+    return DTKV_SUCCESS;
+}
+
+static void s_end_arrival (dtkv_arrival_t *arrival)
+{
+    dt_buffer_deinit (&arrival->top);
+    *arrival = (dtkv_arrival_t){0};
+}
+
+// --- pages -----------------------------------------------------------------------------------------
+
+// Express a lifetime in this group's time and sessions. The source's clock was read before the page
+// travelled, so the node can only expire later than it would have there. False if its owner is unknown.
+static bool s_convert (const dtkv_stepping_t *self, dtkv_lifetime_t *lifetime)
+{
+    const dtkv_store_t *store = self->store;
+    if (lifetime->ttl_ms != 0) {
+        const uint64_t then_ms = self->step.source_ms;
+        const uint64_t left_ms = lifetime->deadline_ms > then_ms ? lifetime->deadline_ms - then_ms : 0;
+        lifetime->deadline_ms =
+            store->cluster_time_ms + (left_ms < DTKV_TTL_MS_MAX ? left_ms : DTKV_TTL_MS_MAX);
+    }
+    if (lifetime->owner == 0) {
+        return true;
+    }
+    lifetime->owner = dtkv_guest_id (store->tree.migration.arrival.source, lifetime->owner);
+    const dtkv_session_t *guest = dtkv_sessions_find (&store->sessions, lifetime->owner, 0);
+    return guest && dtkv_session_is_guest (guest);
+}
+
+static int s_put (dtkv_stepping_t *self, const dtkv_path_t *path, dtkv_node_record_t *record,
+                  uint64_t *budget)
+{
+    dtkv_tree_t *tree = &self->store->tree;
+    dtkv_node_t *parent = path->parent_bytes == tree->hidden.path.bytes
+                              ? &tree->hidden.top->node
+                              : dtkv_tree_find (tree, path->data, path->parent_bytes);
+    if (!parent || !dtkv_node_is_directory (parent) || !s_convert (self, &record->lifetime)) {
+        return DTKV_CLIENT_REQ_ERROR;
+    }
+    dtkv_node_t *node = dtkv_record_new_node (record, dtkv_path_name (path),
+                                              dtkv_path_name_bytes (path), path->data + path->bytes);
+    dtkv_node_t *old = dtkv_tree_find (tree, path->data, path->bytes);
+    uint32_t group;
+    int code = 0;
+    if (!dtkv_lock_fits (dtkv_node_directory (parent), node) ||
+        (dtkv_node_is_mount (node) &&
+         !dtkv_mount_read (dtkv_node_value (node), node->value_bytes, &group))) {
+        code = DTKV_CLIENT_REQ_ERROR;
+    } else if (old && dtkv_node_subtree_nodes (old) > 1 && !dtkv_node_is_same_directory (old, node)) {
+        code = dtkv_hidden_remove (tree, old, budget) ? 0 : DTKV_BUSY;
+    }
+    if (code == 0) {
+        dtkv_hidden_put (tree, dtkv_node_directory (parent), path, node);
+    } else {
+        dtkv_node_destroy (&node);
+    }
+    return code;
+}
+
+// Store the first record of `rest`, and move past it.
+static int s_take_record (dtkv_stepping_t *self, msgpack_slice_t *rest, uint64_t *budget)
+{
+    dtkv_tree_t *tree = &self->store->tree;
+    const uint8_t *start = rest->data;
+    dtkv_node_record_t record;
+    dtkv_path_t path;
+    if (rest->bytes < DTKV_NODE_BYTES) {
+        return DTKV_CLIENT_REQ_ERROR;
+    }
+    dtkv_record_read_node (start, &record);
+    const size_t bytes = DTKV_NODE_BYTES + (size_t) record.name_bytes + record.value_bytes;
+    if (rest->bytes < bytes || !dtkv_record_node_is_sound (&record, self->step.source_index) ||
+        !dtkv_stepping_path (&path, (msgpack_slice_t){start + DTKV_NODE_BYTES, record.name_bytes}) ||
+        !dtkv_path_is_below (path.data, path.bytes, tree->hidden.path.data,
+                             tree->hidden.path.bytes)) {
+        return DTKV_CLIENT_REQ_ERROR;
+    }
+    *rest = (msgpack_slice_t){start + bytes, rest->bytes - bytes};
+    if (path.bytes == tree->hidden.path.bytes) {
+        dt_buffer_t *top = &tree->migration.arrival.top;
+        dt_buffer_clear (top);
+        dt_buffer_append (top, start, DTKV_NODE_BYTES);
+        return 0;
+    }
+    if (record.version != 0) {
+        return s_put (self, &path, &record, budget);
+    }
+    dtkv_node_t *old = dtkv_tree_find (tree, path.data, path.bytes);
+    return !old || dtkv_hidden_remove (tree, old, budget) ? 0 : DTKV_BUSY;
+}
+
+static int s_page (dtkv_stepping_t *self, dtkv_arrival_t *arrival)
+{
+    const dtkv_step_t *step = &self->step;
+    const dtkv_directory_t *top = self->store->tree.hidden.top;
+    if (step->page != arrival->pages + 1) {
+        return step->page <= arrival->pages ? DTKV_SUCCESS : DTKV_NOT_FOUND;
+    }
+    dtkv_stepping_exceed (self, step->source_index);
+    int code = dtkv_guests_receive (self);
+    uint64_t budget = PAGE_REMOVALS_MAX;
+    for (msgpack_slice_t rest = step->data; code == 0 && rest.bytes > 0;) {
+        code = s_take_record (self, &rest, &budget);
+    }
+    if (code == 0 && step->is_last &&
+        (top->descendants != step->size.keys || top->below_bytes != step->size.bytes)) {
+        code = dtkv_migration_refuse (self->context.why, DTKV_BAD_CHANGE,
+                                      "the copy has %" PRIu64 " keys of %" PRIu64
+                                      " bytes, but the source has %" PRIu64 " of %" PRIu64,
+                                      top->descendants, top->below_bytes, step->size.keys,
+                                      step->size.bytes);
+    }
+    arrival->pages += code == 0;
+    arrival->is_complete = code == 0 && step->is_last;
+    return code;
+}
+
+// --- the switch ------------------------------------------------------------------------------------
+
+static void s_put_quotas (dtkv_stepping_t *self)
+{
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, self->step.data.data, self->step.data.bytes);
+    dt_buffer_t key = {0};
+    while (cursor.rc == 0 && msgpack_cursor_left (&cursor) > 0) {
+        const msgpack_slice_t name = msgpack_cursor_bytes (&cursor);
+        const msgpack_slice_t value = msgpack_cursor_bytes (&cursor);
+        dtkv_path_t path;
+        dt_buffer_clear (&key);
+        dt_buffer_printf (&key, PROTOCOL_QUOTA_PATH ".");
+        dt_buffer_append (&key, name.data, name.bytes);
+        if (value.bytes <= DTKV_VALUE_BYTES_CEILING &&
+            dtkv_stepping_path (&path, (msgpack_slice_t){key.data, key.bytes})) {
+            (void) dtkv_put_value (&self->context, &path, value, PROTOCOL_FLAG_PARENTS);
+        }
+    }
+    dt_buffer_deinit (&key);
+}
+
+static int s_attach (dtkv_stepping_t *self, dtkv_arrival_t *arrival)
+{
+    dtkv_tree_t *tree = &self->store->tree;
+    const dt_buffer_t *path = &tree->hidden.path;
+    dtkv_directory_t *top = tree->hidden.top;
+    dtkv_node_record_t record = {0};
+    if (arrival->top.bytes == DTKV_NODE_BYTES) {
+        dtkv_record_read_node (arrival->top.data, &record);
+    }
+    if (record.version == 0) {
+        return DTKV_CLIENT_REQ_ERROR;
+    }
+    dtkv_stepping_exceed (self, self->step.source_index);
+    dtkv_stepping_note_switch (self, (dtkv_switch_t){.frozen_index = self->step.frozen_index,
+                                                     .path = path->data,
+                                                     .path_bytes = (uint32_t) path->bytes,
+                                                     .is_arrival = true});
+    dtkv_record_set_metadata (&record, &top->node);
+    top->changed_index = self->store->applied_index; // A running snapshot must leave it out.
+    dtkv_tree_record_begin (tree, path->data, path->bytes,
+                            dtkv_tree_find (tree, path->data, path->bytes));
+    dtkv_hidden_reveal (tree);
+    dtkv_tree_record_end (tree, &self->context.change, &top->node);
+    s_put_quotas (self);
+    s_end_arrival (arrival);
+    tree->migration.made_mount = false;
+    return DTKV_SUCCESS;
+}
+
+int dtkv_step_in_target (dtkv_stepping_t *self)
+{
+    dtkv_migration_t *migration = &self->store->tree.migration;
+    dtkv_arrival_t *arrival = &migration->arrival;
+    const dtkv_step_t *step = &self->step;
+    if (step->attempt == 0) {
+        return DTKV_CLIENT_REQ_ERROR;
+    }
+    if (arrival->attempt != step->attempt) {
+        // A target keeps its copy until the source gives the attempt up, which it never does after a
+        // switch. So a later switch here means that the subtree has been attached.
+        const bool was_attached =
+            step->kind == DTKV_STEP_ATTACH && migration->switch_index > step->source_index;
+        return step->kind == DTKV_STEP_OPEN ? s_open (self)
+               : was_attached               ? DTKV_SUCCESS
+                                            : DTKV_NOT_FOUND;
+    }
+    dt_assert (self->store->tree.hidden.top);
+    switch (step->kind) {
+    case DTKV_STEP_PAGE:
+        return s_page (self, arrival);
+    case DTKV_STEP_ATTACH:
+        return s_attach (self, arrival);
+    case DTKV_STEP_DISCARD:
+        if (step->page != arrival->pages) {
+            return DTKV_NOT_FOUND; // The source has been heard from since the leader decided this.
+        }
+        s_end_arrival (arrival);
+        dtkv_stepping_purge (self);
+        return DTKV_SUCCESS;
+    default:
+        return DTKV_SUCCESS;
+    }
+}

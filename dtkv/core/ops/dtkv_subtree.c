@@ -1,0 +1,328 @@
+// subtree_move, subtree_cancel, subtree_status and subtree_check. These only record and report a move.
+// The source's leader carries it out (dtkv/core/dtkv_step.h).
+
+#include "dtkv/core/ops/dtkv_subtree.h"
+
+#include <inttypes.h>
+
+#include "dtkv/core/ops/dtkv_decoder.h"
+#include "dtkv/core/ops/dtkv_ops.h"
+#include "dtkv/core/ops/dtkv_route.h"
+#include "dtkv/core/tree/dtkv_walk.h"
+#include "transport/protocol/msgpack_writer.h"
+
+enum { REMAINS_MAX = 10000 }; // Nodes that earlier moves may have left at the target's path.
+
+static int s_is_busy (const dtkv_tree_t *tree, dt_buffer_t *why)
+{
+    return dtkv_migration_refuse (why, DTKV_CHANGE_BUSY,
+                                  "group %" PRIu32 " is still busy with an earlier move",
+                                  tree->migration.group_id);
+}
+
+static int s_may_leave (const dtkv_tree_t *tree, const dtkv_path_t *path,
+                        const dtkv_subtree_groups_t *groups, dt_buffer_t *why)
+{
+    const dtkv_node_t *node = dtkv_tree_find (tree, path->data, path->bytes);
+    const char *fault = NULL;
+    if (path->bytes == 0 || *path->data == '@') {
+        fault = "the root directory, and paths that begin with @, cannot be moved";
+    } else if (!node) {
+        fault = "the path does not exist";
+    } else if (node->flags != DTKV_NODE_DIRECTORY || dtkv_tree_temporary_above (node->parent)) {
+        fault = "only a permanent directory can be moved, and not one in a temporary directory";
+    } else if (groups->target == groups->source) {
+        fault = "the subtree is already in that group";
+    } else if (groups->target == 0 || groups->holder == groups->source) {
+        fault = "the target must not be 0, and the holder must not be the source";
+    }
+    if (fault) {
+        return dtkv_migration_refuse (why, DTKV_BAD_CHANGE, "%s", fault);
+    }
+    const dtkv_migration_t *migration = &tree->migration;
+    const bool is_busy =
+        protocol_subtree_is_running (migration->departure.phase) || migration->arrival.attempt != 0;
+    return is_busy ? s_is_busy (tree, why) : 0;
+}
+
+// Whether a node is what unmounts and moves leave behind: mount points that lead to group 0, and the
+// directories above them. An empty directory further down may be a subtree that is mounted from here.
+static bool s_is_remains (const dtkv_node_t *top)
+{
+    if (top->flags != DTKV_NODE_DIRECTORY || dtkv_node_subtree_nodes (top) > REMAINS_MAX) {
+        return false;
+    }
+    bool is_remains = true;
+    dtkv_walk_t walk;
+    dtkv_walk_init (&walk, dtkv_node_directory (top), NULL, 0);
+    for (const dtkv_node_t *node; is_remains && (node = dtkv_walk_next (&walk));) {
+        is_remains = dtkv_node_is_mount (node)
+                         ? *dtkv_node_value (node) == '0'
+                         : node->flags == DTKV_NODE_DIRECTORY && dtkv_node_subtree_nodes (node) > 1;
+    }
+    dtkv_walk_deinit (&walk);
+    return is_remains;
+}
+
+// The node at a path, or else the lowest one above it.
+static const dtkv_node_t *s_lowest (const dtkv_tree_t *tree, dtkv_path_t path)
+{
+    const dtkv_node_t *node;
+    while (!(node = dtkv_tree_find (tree, path.data, path.bytes))) {
+        path = dtkv_path_parent (&path);
+    }
+    return node;
+}
+
+// What is in the way at the target's path; NULL if nothing is.
+static const char *s_obstacle (const dtkv_tree_t *tree, const dtkv_path_t *path,
+                               const dtkv_subtree_groups_t *groups)
+{
+    const dtkv_mount_t *mount = dtkv_mounts_above (&tree->mounts, path->data, path->bytes);
+    if (mount && mount->path_bytes < path->bytes) {
+        return "has a mount point above the path";
+    }
+    if (groups->holder == groups->target) {
+        return mount && mount->group == groups->source ? NULL
+                                                       : "does not mount the source at the path";
+    }
+    if (mount) {
+        return mount->group == 0 ? NULL : "already has a mount point at the path";
+    }
+    const dtkv_node_t *node = dtkv_tree_find (tree, path->data, path->bytes);
+    if (node && !s_is_remains (node)) {
+        return "already holds data at the path";
+    }
+    node = s_lowest (tree, *path);
+    return node->flags != DTKV_NODE_DIRECTORY || dtkv_tree_temporary_above (node->parent)
+               ? "has a key, a lock or a temporary directory above the path"
+               : NULL;
+}
+
+int dtkv_subtree_may_arrive (const dtkv_tree_t *tree, const dtkv_path_t *path,
+                             const dtkv_subtree_groups_t *groups, dt_buffer_t *why)
+{
+    const dtkv_departure_t *departure = &tree->migration.departure;
+    if (departure->phase == PROTOCOL_SUBTREE_SWITCHED) {
+        return s_is_busy (tree, why); // Its mount point is not final yet.
+    }
+    // Waiting for a departure could last for ever, because that move may be waiting for this one.
+    const char *obstacle = path->bytes == 0 || *path->data == '@' ? "cannot take that path"
+                           : dtkv_departure_is_copying (departure)
+                               ? "is moving a subtree to another group"
+                               : s_obstacle (tree, path, groups);
+    if (obstacle) {
+        return dtkv_migration_refuse (why, DTKV_BAD_CHANGE, "the target, group %" PRIu32 ", %s",
+                                      groups->target, obstacle);
+    }
+    return tree->hidden.top ? s_is_busy (tree, why) : 0;
+}
+
+static uint32_t s_read_group (dtkv_decoder_t *decoder)
+{
+    return (uint32_t) msgpack_cursor_uint_max (&decoder->cursor, UINT32_MAX);
+}
+
+static uint64_t s_read_token (dtkv_decoder_t *decoder)
+{
+    const uint64_t token = msgpack_cursor_uint (&decoder->cursor);
+    if (token == 0) {
+        msgpack_cursor_fail (&decoder->cursor);
+    }
+    return token;
+}
+
+int dtkv_decode_subtree_move (dtkv_request_t *request, dtkv_decoder_t *decoder)
+{
+    dtkv_decoder_open (decoder, 4);
+    dtkv_decoder_path (decoder, &request->path);
+    request->target = s_read_group (decoder);
+    request->holder = s_read_group (decoder);
+    request->number = s_read_token (decoder);
+    return dtkv_decoder_close (decoder);
+}
+
+// Replace the record of a departure that has ended.
+static dtkv_departure_t *s_begin (dtkv_migration_t *migration, uint64_t token, uint32_t phase)
+{
+    dtkv_departure_t *departure = &migration->departure;
+    dt_buffer_deinit (&departure->path);
+    dt_buffer_deinit (&departure->note);
+    *departure = (dtkv_departure_t){.token = token, .phase = phase};
+    migration->is_used = true;
+    return departure;
+}
+
+int dtkv_subtree_move (dtkv_context_t *self, const dtkv_request_t *request)
+{
+    dtkv_migration_t *migration = &self->tree->migration;
+    if (migration->departure.token == request->number) {
+        return dtkv_reply_nil (self, DTKV_SUCCESS);
+    }
+    const dtkv_subtree_groups_t groups = {migration->group_id, request->target, request->holder};
+    const int code = s_may_leave (self->tree, &request->path, &groups, self->why);
+    if (code == 0) {
+        dtkv_departure_t *departure = s_begin (migration, request->number, PROTOCOL_SUBTREE_COPYING);
+        departure->target = request->target;
+        departure->holder = request->holder;
+        dt_buffer_append (&departure->path, request->path.data, request->path.bytes);
+    }
+    return dtkv_reply_nil (self, code);
+}
+
+int dtkv_decode_subtree_cancel (dtkv_request_t *request, dtkv_decoder_t *decoder)
+{
+    dtkv_decoder_open (decoder, 1);
+    request->number = s_read_token (decoder);
+    return dtkv_decoder_close (decoder);
+}
+
+int dtkv_subtree_cancel (dtkv_context_t *self, const dtkv_request_t *request)
+{
+    dtkv_migration_t *migration = &self->tree->migration;
+    dtkv_departure_t *departure = &migration->departure;
+    int code = DTKV_SUCCESS;
+    if (departure->token != request->number && protocol_subtree_is_running (departure->phase)) {
+        code = dtkv_migration_refuse (self->why, DTKV_CHANGE_BUSY,
+                                      "the group is running a different move");
+    } else if (departure->token != request->number) {
+        // The request that begins this move may still be on its way.
+        s_begin (migration, request->number, PROTOCOL_SUBTREE_CANCELLED);
+    } else if (dtkv_departure_is_copying (departure)) {
+        dtkv_departure_end (departure, PROTOCOL_SUBTREE_CANCELLED, (msgpack_slice_t){0});
+    } else if (departure->switch_index != 0) {
+        code = dtkv_migration_refuse (self->why, DTKV_BAD_CHANGE,
+                                      "the subtree has already switched to group %" PRIu32,
+                                      departure->target);
+    }
+    return dtkv_reply_nil (self, code);
+}
+
+int dtkv_decode_subtree_status (dtkv_request_t *request, dtkv_decoder_t *decoder)
+{
+    msgpack_cursor_t *cursor = &decoder->cursor;
+    dtkv_decoder_open (decoder, 0);
+    request->item_count = dtkv_decoder_more (decoder) ? msgpack_cursor_array (cursor) : 0;
+    request->items = *cursor;
+    if (request->item_count > PROTOCOL_SUBTREE_SESSIONS_MAX) {
+        msgpack_cursor_fail (cursor);
+    }
+    for (uint32_t i = 0; i < request->item_count && cursor->rc == 0; i++) {
+        if (msgpack_cursor_array (cursor) != 2) {
+            msgpack_cursor_fail (cursor);
+        }
+        msgpack_cursor_uint (cursor);
+        msgpack_cursor_uint (cursor);
+    }
+    return dtkv_decoder_close (decoder);
+}
+
+// A session counts as ended only once the group has removed it. Its deadline alone does not decide
+// that, because a read-only group suspends expiry, and a new leader may be behind this one's clock.
+static void s_find_ended (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *ended)
+{
+    msgpack_cursor_t cursor = request->items;
+    for (uint32_t i = 0; i < request->item_count; i++) {
+        msgpack_cursor_array (&cursor);
+        const dtkv_session_t *session =
+            dtkv_sessions_find (view->sessions, msgpack_cursor_uint (&cursor), 0);
+        const uint64_t opened = msgpack_cursor_uint (&cursor);
+        const uint8_t has_ended = !session || session->opened != opened;
+        dt_buffer_append (ended, &has_ended, 1);
+    }
+}
+
+static dtkv_used_t s_hidden_size (const dtkv_tree_t *tree)
+{
+    const dtkv_directory_t *top = tree->hidden.top;
+    return top ? (dtkv_used_t){top->descendants, top->below_bytes} : (dtkv_used_t){0};
+}
+
+static protocol_departure_t s_describe_departure (const dtkv_tree_t *tree)
+{
+    const dtkv_departure_t *departure = &tree->migration.departure;
+    dtkv_used_t size = {0};
+    if (dtkv_departure_is_copying (departure)) {
+        size = dtkv_tree_used (tree, departure->path.data, departure->path.bytes);
+    } else if (departure->phase == PROTOCOL_SUBTREE_SWITCHED) {
+        size = s_hidden_size (tree);
+    }
+    return (protocol_departure_t){
+        .token = departure->token,
+        .attempt = departure->attempt,
+        .keys = size.keys,
+        .bytes = size.bytes,
+        .path = {departure->path.data, departure->path.bytes},
+        .note = {departure->note.data, departure->note.bytes},
+        .phase = departure->phase,
+        .target = departure->target,
+        .holder = departure->holder,
+    };
+}
+
+int dtkv_subtree_status (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
+{
+    const dtkv_tree_t *tree = view->tree;
+    const dtkv_migration_t *migration = &tree->migration;
+    const dtkv_used_t hidden = s_hidden_size (tree);
+    dt_buffer_t ended = {0};
+    s_find_ended (view, request, &ended);
+    protocol_subtree_status_t status = {
+        .departure = s_describe_departure (tree),
+        .leftover_keys = migration->purge_ms != 0 ? hidden.keys + 1 : 0,
+        .switch_index = migration->switch_index,
+        .index_offset = migration->index_offset,
+        .ended = {ended.data, ended.bytes},
+    };
+    if (migration->arrival.attempt != 0) {
+        status.arrival = (protocol_arrival_t){
+            .keys = hidden.keys,
+            .bytes = hidden.bytes,
+            .path = {tree->hidden.path.data, tree->hidden.path.bytes},
+            .source = migration->arrival.source,
+        };
+    }
+    protocol_subtree_status_write (&status, reply);
+    dt_buffer_deinit (&ended);
+    return DTKV_SUCCESS;
+}
+
+// The path goes into `to`, because the request must not be redirected by the target's mount point.
+int dtkv_decode_subtree_check (dtkv_request_t *request, dtkv_decoder_t *decoder)
+{
+    msgpack_slice_t path;
+    dtkv_decoder_open (decoder, 4);
+    if (dtkv_decoder_bytes (decoder, DTKV_INVALID_KEY, &path)) {
+        dtkv_decoder_refuse (decoder,
+                             dtkv_path_parse (&request->to, path.data, path.bytes, decoder->limits));
+    }
+    request->number = s_read_group (decoder);
+    request->target = s_read_group (decoder);
+    request->holder = s_read_group (decoder);
+    return dtkv_decoder_close (decoder);
+}
+
+int dtkv_subtree_check (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
+{
+    const dtkv_tree_t *tree = view->tree;
+    const dtkv_path_t *path = &request->to;
+    const dtkv_subtree_groups_t groups = {(uint32_t) request->number, request->target,
+                                          request->holder};
+    const bool is_source = tree->migration.group_id == groups.source;
+    const dtkv_mount_t *mount = dtkv_mounts_above (&tree->mounts, path->data, path->bytes);
+    if (is_source && mount) {
+        return dtkv_reply_moved (reply, mount);
+    }
+    const int code = is_source ? s_may_leave (tree, path, &groups, view->why)
+                               : dtkv_subtree_may_arrive (tree, path, &groups, view->why);
+    if (code != 0) {
+        msgpack_write_nil (reply);
+        return code;
+    }
+    const dtkv_used_t size =
+        is_source ? dtkv_tree_used (tree, path->data, path->bytes) : (dtkv_used_t){0};
+    const protocol_subtree_check_t check = {size.keys, size.bytes, view->limits->key_bytes_max,
+                                            view->limits->value_bytes_max, view->limits->depth_max};
+    protocol_subtree_check_write (&check, reply);
+    return DTKV_SUCCESS;
+}

@@ -1,0 +1,152 @@
+#include "dtkv/core/tree/dtkv_hidden.h"
+
+#include "base/dt_assert.h"
+#include "dtkv/core/tree/dtkv_tree.h"
+
+// Forget the subtree, whose top the caller has taken.
+static void s_close (dtkv_hidden_t *self)
+{
+    dt_buffer_deinit (&self->path);
+    dtkv_mounts_deinit (&self->mounts);
+    self->top = NULL;
+}
+
+void dtkv_hidden_deinit (dtkv_hidden_t *self)
+{
+    if (self->top) {
+        dtkv_node_t *top = &self->top->node;
+        dtkv_tree_free_detached (&top);
+    }
+    s_close (self);
+}
+
+bool dtkv_hidden_has (const dtkv_hidden_t *self, const dtkv_node_t *node)
+{
+    const dtkv_directory_t *above = self->top ? node->parent : NULL;
+    while (above && above != self->top) {
+        above = above->node.parent;
+    }
+    return above != NULL;
+}
+
+static void s_begin (dtkv_hidden_t *self, dtkv_directory_t *top, dtkv_directory_t *parent)
+{
+    dt_assert (!self->top);
+    dt_assert (parent);
+    top->node.parent = parent;
+    top->node.flags |= DTKV_NODE_HIDDEN;
+    self->top = top;
+    dt_buffer_clear (&self->path);
+    dtkv_node_path (&top->node, &self->path);
+}
+
+void dtkv_hidden_open (dtkv_tree_t *tree, const dtkv_node_t *mount)
+{
+    dt_assert (dtkv_node_is_mount (mount));
+    dtkv_node_t *top = dtkv_node_new_directory (dtkv_node_name (mount), mount->name_bytes);
+    s_begin (&tree->hidden, dtkv_node_directory (top), mount->parent);
+}
+
+// Move the entries at and below a path from one index to another.
+static void s_move_mounts (dtkv_mounts_t *from, dtkv_mounts_t *to, const dt_buffer_t *path)
+{
+    const uint32_t first = dtkv_mounts_before (from, path->data, path->bytes);
+    while (dtkv_mounts_below (from, path->data, path->bytes)) {
+        const dtkv_mount_t *mount = &from->items[first];
+        dtkv_mounts_add (to, mount->path, mount->path_bytes, mount->group);
+        dtkv_mounts_remove (from, mount->path, mount->path_bytes);
+    }
+}
+
+void dtkv_hidden_hide (dtkv_tree_t *tree, dtkv_directory_t *directory, dtkv_node_t *mount)
+{
+    dtkv_hidden_t *self = &tree->hidden;
+    dtkv_directory_t *parent = directory->node.parent;
+    dt_assert (directory->node.flags == DTKV_NODE_DIRECTORY);
+    dt_buffer_t path = {0};
+    dtkv_node_path (&directory->node, &path);
+    dtkv_tree_unlink (tree, &directory->node, path.data, path.bytes);
+    s_begin (self, directory, parent);
+    s_move_mounts (&tree->mounts, &self->mounts, &path);
+    dtkv_tree_attach (tree, parent, path.data, path.bytes, mount);
+    dt_buffer_deinit (&path);
+}
+
+void dtkv_hidden_reveal (dtkv_tree_t *tree)
+{
+    dtkv_hidden_t *self = &tree->hidden;
+    dtkv_node_t *top = &self->top->node;
+    dtkv_directory_t *parent = top->parent;
+    dtkv_node_t *mount = dtkv_tree_find (tree, self->path.data, self->path.bytes);
+    dt_assert (mount);
+    dt_assert (dtkv_node_is_mount (mount));
+    dtkv_tree_detach (tree, mount, self->path.data, self->path.bytes);
+    dtkv_node_destroy (&mount);
+    s_move_mounts (&self->mounts, &tree->mounts, &self->path);
+    top->flags = DTKV_NODE_DIRECTORY;
+    top->parent = NULL;
+    dtkv_tree_link (tree, parent, self->path.data, self->path.bytes, top);
+    s_close (self);
+}
+
+static void s_capture (dtkv_tree_t *tree, const dtkv_node_t *node, const dtkv_path_t *path)
+{
+    if (tree->capture) {
+        tree->capture (tree->capture_context, node, path->data, path->bytes);
+    }
+}
+
+static void s_update_directory (dtkv_tree_t *tree, dtkv_node_t *old, const dtkv_path_t *path,
+                                const dtkv_node_t *node)
+{
+    s_capture (tree, old, path);
+    old->create_index = node->create_index;
+    old->create_ms = node->create_ms;
+    dtkv_node_directory (old)->child_version = dtkv_node_child_version (node);
+    dtkv_tree_set_metadata (tree, old, path->data, path->bytes, node);
+}
+
+void dtkv_hidden_put (dtkv_tree_t *tree, dtkv_directory_t *parent, const dtkv_path_t *path,
+                      dtkv_node_t *node)
+{
+    dt_assert (dtkv_hidden_covers (&tree->hidden, path->data, path->bytes));
+    dtkv_node_t *old = dtkv_tree_find (tree, path->data, path->bytes);
+    if (old && dtkv_node_is_same_directory (old, node)) {
+        s_update_directory (tree, old, path, node);
+        dtkv_node_destroy (&node);
+        return;
+    }
+    if (old) {
+        dt_assert (dtkv_node_subtree_nodes (old) == 1);
+        dtkv_tree_detach (tree, old, path->data, path->bytes);
+        dtkv_node_destroy (&old);
+    }
+    // The node keeps its indexes, so a snapshot could not tell from them that it is new here.
+    s_capture (tree, NULL, path);
+    dtkv_tree_attach (tree, parent, path->data, path->bytes, node);
+}
+
+bool dtkv_hidden_remove (dtkv_tree_t *tree, dtkv_node_t *node, uint64_t *budget)
+{
+    dtkv_hidden_t *self = &tree->hidden;
+    dt_assert (node == &self->top->node || dtkv_hidden_has (self, node));
+    dt_buffer_t path = {0};
+    bool is_gone = false;
+    for (; !is_gone && *budget > 0; --*budget) {
+        dtkv_node_t *leaf = node;
+        while (dtkv_node_subtree_nodes (leaf) > 1) {
+            leaf = dtkv_order_last (&dtkv_node_directory (leaf)->children);
+        }
+        is_gone = leaf == node;
+        if (leaf == &self->top->node) {
+            s_close (self);
+        } else {
+            dt_buffer_clear (&path);
+            dtkv_node_path (leaf, &path);
+            dtkv_tree_detach (tree, leaf, path.data, path.bytes);
+        }
+        dtkv_node_destroy (&leaf);
+    }
+    dt_buffer_deinit (&path);
+    return is_gone;
+}

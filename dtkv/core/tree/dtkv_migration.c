@@ -1,0 +1,151 @@
+#include "dtkv/core/tree/dtkv_migration.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "base/dt_assert.h"
+#include "dtkv/core/tree/dtkv_record.h"
+#include "dtkv/core/tree/dtkv_tree.h"
+#include "transport/protocol/msgpack_writer.h"
+
+enum { ELEMENTS = 20 };
+
+void dtkv_migration_deinit (dtkv_migration_t *self)
+{
+    dt_buffer_deinit (&self->departure.path);
+    dt_buffer_deinit (&self->departure.note);
+    dt_buffer_deinit (&self->arrival.top);
+    *self = (dtkv_migration_t){0};
+}
+
+void dtkv_departure_end (dtkv_departure_t *self, uint32_t phase, msgpack_slice_t note)
+{
+    dt_assert (!protocol_subtree_is_running (phase));
+    self->phase = phase;
+    dt_buffer_clear (&self->note);
+    dt_buffer_append (&self->note, note.data, note.bytes);
+}
+
+static void s_write_bytes (dt_buffer_t *out, const dt_buffer_t *bytes)
+{
+    msgpack_write_bin (out, bytes->data, (uint32_t) bytes->bytes);
+}
+
+void dtkv_migration_write (const dtkv_tree_t *tree, dt_buffer_t *out)
+{
+    const dtkv_migration_t *self = &tree->migration;
+    const dtkv_departure_t *departure = &self->departure;
+    if (!self->is_used) {
+        return;
+    }
+    msgpack_write_array (out, ELEMENTS);
+    msgpack_write_uint (out, self->index_offset);
+    msgpack_write_uint (out, self->switch_index);
+    msgpack_write_uint (out, self->purge_ms);
+    msgpack_write_bool (out, self->made_mount);
+    msgpack_write_uint (out, departure->token);
+    msgpack_write_uint (out, departure->attempt);
+    msgpack_write_uint (out, departure->frozen_index);
+    msgpack_write_uint (out, departure->switch_index);
+    msgpack_write_uint (out, departure->thaw_ms);
+    msgpack_write_uint (out, departure->phase);
+    msgpack_write_uint (out, departure->target);
+    msgpack_write_uint (out, departure->holder);
+    msgpack_write_uint (out, self->arrival.attempt);
+    msgpack_write_uint (out, self->arrival.pages);
+    msgpack_write_uint (out, self->arrival.source);
+    msgpack_write_bool (out, self->arrival.is_complete);
+    s_write_bytes (out, &departure->path);
+    s_write_bytes (out, &departure->note);
+    s_write_bytes (out, &self->arrival.top);
+    s_write_bytes (out, &tree->hidden.path);
+}
+
+static uint32_t s_read_32 (msgpack_cursor_t *cursor, uint32_t max)
+{
+    return (uint32_t) msgpack_cursor_uint_max (cursor, max);
+}
+
+static void s_read_bytes (msgpack_cursor_t *cursor, size_t bytes_max, dt_buffer_t *into)
+{
+    const msgpack_slice_t bytes = msgpack_cursor_bytes (cursor);
+    if (bytes.bytes > bytes_max) {
+        msgpack_cursor_fail (cursor);
+    } else {
+        dt_buffer_append (into, bytes.data, bytes.bytes);
+    }
+}
+
+bool dtkv_migration_read (dtkv_tree_t *tree, msgpack_slice_t encoded)
+{
+    dtkv_migration_t *self = &tree->migration;
+    dtkv_departure_t *departure = &self->departure;
+    dt_assert (!self->is_used);
+    if (encoded.bytes == 0) {
+        return true;
+    }
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, encoded.data, encoded.bytes);
+    const uint32_t elements = msgpack_cursor_array (&cursor);
+    self->is_used = true;
+    self->index_offset = msgpack_cursor_uint (&cursor);
+    self->switch_index = msgpack_cursor_uint (&cursor);
+    self->purge_ms = msgpack_cursor_uint (&cursor);
+    self->made_mount = msgpack_cursor_bool (&cursor);
+    departure->token = msgpack_cursor_uint (&cursor);
+    departure->attempt = msgpack_cursor_uint (&cursor);
+    departure->frozen_index = msgpack_cursor_uint (&cursor);
+    departure->switch_index = msgpack_cursor_uint (&cursor);
+    departure->thaw_ms = msgpack_cursor_uint (&cursor);
+    departure->phase = s_read_32 (&cursor, PROTOCOL_SUBTREE_CANCELLED);
+    departure->target = s_read_32 (&cursor, UINT32_MAX);
+    departure->holder = s_read_32 (&cursor, UINT32_MAX);
+    self->arrival.attempt = msgpack_cursor_uint (&cursor);
+    self->arrival.pages = msgpack_cursor_uint (&cursor);
+    self->arrival.source = s_read_32 (&cursor, UINT32_MAX);
+    self->arrival.is_complete = msgpack_cursor_bool (&cursor);
+    s_read_bytes (&cursor, DTKV_KEY_BYTES_CEILING, &departure->path);
+    s_read_bytes (&cursor, PROTOCOL_SUBTREE_NOTE_BYTES_MAX, &departure->note);
+    s_read_bytes (&cursor, DTKV_NODE_BYTES, &self->arrival.top);
+    s_read_bytes (&cursor, DTKV_KEY_BYTES_CEILING, &tree->hidden.path);
+    return elements == ELEMENTS && msgpack_cursor_finished (&cursor);
+}
+
+static bool s_departure_is_sound (const dtkv_tree_t *tree)
+{
+    const dtkv_departure_t *departure = &tree->migration.departure;
+    const dt_buffer_t *path = &departure->path;
+    if (departure->phase == PROTOCOL_SUBTREE_SWITCHED) {
+        const dt_buffer_t *hidden = &tree->hidden.path;
+        return dtkv_bytes_compare (path->data, path->bytes, hidden->data, hidden->bytes) == 0;
+    }
+    if (!dtkv_departure_is_copying (departure)) {
+        return true;
+    }
+    const dtkv_node_t *node = dtkv_tree_find (tree, path->data, path->bytes);
+    return node && node->parent && node->flags == DTKV_NODE_DIRECTORY &&
+           !dtkv_hidden_has (&tree->hidden, node) && !dtkv_tree_temporary_above (node->parent);
+}
+
+bool dtkv_migration_is_sound (const dtkv_tree_t *tree)
+{
+    const dtkv_migration_t *self = &tree->migration;
+    const bool is_hiding = tree->hidden.top != NULL;
+    const int reasons = (self->departure.phase == PROTOCOL_SUBTREE_SWITCHED) +
+                        (self->arrival.attempt != 0) + (self->purge_ms != 0);
+    const size_t top_bytes = self->arrival.top.bytes;
+    return reasons == is_hiding && is_hiding == (tree->hidden.path.bytes > 0) &&
+           (top_bytes == 0 || top_bytes == DTKV_NODE_BYTES) && s_departure_is_sound (tree);
+}
+
+int dtkv_migration_refuse (dt_buffer_t *why, int code, const char *format, ...)
+{
+    char text[PROTOCOL_SUBTREE_NOTE_BYTES_MAX];
+    va_list arguments;
+    va_start (arguments, format);
+    vsnprintf (text, sizeof text, format, arguments);
+    va_end (arguments);
+    dt_buffer_clear (why);
+    dt_buffer_append (why, text, strlen (text) + 1);
+    return code;
+}

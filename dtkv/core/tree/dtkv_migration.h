@@ -1,0 +1,86 @@
+// dtkv_migration - what a group's replicated state says about moves of subtrees (ADR 0038).
+//
+// A group is the source or the target of one move at a time. Its hidden subtree (dtkv_hidden.h) is
+// then exactly one of three things: the departure after its switch, the arrival, or a leftover that
+// CLOCK entries delete.
+//
+// The state is in the digest and in snapshots once `is_used` is set, as one msgpack array of its
+// numbers followed by its byte strings, in the order of dtkv_migration_write.
+
+#ifndef DTKV_MIGRATION_H
+#define DTKV_MIGRATION_H
+
+#include "base/dt_buffer.h"
+#include "base/dt_error.h"
+#include "transport/protocol/protocol_subtree.h"
+
+struct dtkv_tree;
+
+// Refusals of the store that change nothing and are not kept as a session's reply.
+enum {
+    DTKV_BUSY = -DT_ERR_BUSY,
+    DTKV_CHANGE_BUSY = -DT_ERR_CHANGE_BUSY,
+    DTKV_BAD_CHANGE = -DT_ERR_BAD_CHANGE,
+};
+
+enum { DTKV_MIGRATION_BYTES_MAX = 128 * 1024 }; // Of the encoding.
+
+// The latest move out of the group. It stays after it has ended, so that clients can see how.
+typedef struct {
+    uint64_t token;        // The client chose it.
+    uint64_t attempt;      // The leader that makes the copy chose it; 0 before the first copy.
+    uint64_t frozen_index; // The entry that began the latest freeze.
+    uint64_t switch_index; // The entry that hid the subtree; 0 before that.
+    uint64_t thaw_ms;      // The cluster time at which that freeze ends by itself.
+    dt_buffer_t path;
+    dt_buffer_t note; // What the move waits for, or why it has failed.
+    uint32_t phase;   // A protocol_subtree_phase_t.
+    uint32_t target;
+    uint32_t holder; // The group that mounts this one at the path; 0 if there is none.
+} dtkv_departure_t;
+
+// The copy that the group receives. Its path is that of the hidden subtree.
+typedef struct {
+    uint64_t attempt; // Of the source's departure; 0 if nothing is arriving.
+    uint64_t pages;   // How many have been stored.
+    dt_buffer_t top;  // The record of the top directory (dtkv_record.h); empty until it has come.
+    uint32_t source;
+    bool is_complete; // The latest page was a last one, so the source may have switched.
+} dtkv_arrival_t;
+
+typedef struct {
+    uint64_t index_offset; // An entry's index in the store is its position in the log plus this.
+    uint64_t switch_index; // The last entry by which a move changed who serves a path.
+    uint64_t purge_ms;     // When the next slice of a leftover is deleted; 0 if there is none.
+    dtkv_departure_t departure;
+    dtkv_arrival_t arrival;
+    uint32_t group_id; // This group. It is not a part of the state.
+    bool is_used;      // The group has taken part in a move. This is never cleared.
+    bool made_mount;   // The arrival has made its mount point, which goes with its leftover.
+} dtkv_migration_t;
+
+void dtkv_migration_deinit (dtkv_migration_t *self);
+
+// Whether the source still serves a subtree that is being moved.
+static inline bool dtkv_departure_is_copying (const dtkv_departure_t *self)
+{
+    return self->phase == PROTOCOL_SUBTREE_COPYING || self->phase == PROTOCOL_SUBTREE_FROZEN;
+}
+
+// End the departure in the given phase. `note` may be empty.
+void dtkv_departure_end (dtkv_departure_t *self, uint32_t phase, msgpack_slice_t note);
+
+// Append the encoding of a tree's migration, which is empty unless it is used.
+void dtkv_migration_write (const struct dtkv_tree *tree, dt_buffer_t *out);
+
+// Take the encoding into a new tree, and set the path of its hidden subtree. False if it is malformed.
+bool dtkv_migration_read (struct dtkv_tree *tree, msgpack_slice_t encoded);
+
+// Whether the migration agrees with the nodes of the tree.
+bool dtkv_migration_is_sound (const struct dtkv_tree *tree);
+
+// Replace `why` by a text with its terminating zero, and return `code`.
+int dtkv_migration_refuse (dt_buffer_t *why, int code, const char *format, ...)
+    __attribute__ ((format (printf, 3, 4)));
+
+#endif // DTKV_MIGRATION_H

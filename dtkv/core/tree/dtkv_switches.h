@@ -1,0 +1,43 @@
+// dtkv_switches - the points in a store's history at which a subtree left or arrived.
+//
+// A move produces no event for each key, so the history alone would give wrong answers about the time
+// before a switch. Like the history, this list belongs to one node and is not in snapshots.
+
+#ifndef DTKV_SWITCHES_H
+#define DTKV_SWITCHES_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+typedef struct {
+    uint64_t index;        // The entry that made the switch.
+    uint64_t frozen_index; // The subtree did not change between this index and `index`.
+    uint8_t *path;         // Owned.
+    uint32_t path_bytes;
+    uint32_t group; // Where a subtree that has left continues; 0 if clients must resolve the path.
+    bool is_arrival;
+} dtkv_switch_t;
+
+typedef struct {
+    dtkv_switch_t *items; // Owned, oldest first.
+    uint32_t count;
+} dtkv_switches_t;
+
+void dtkv_switches_deinit (dtkv_switches_t *self);
+
+// Append a copy of `added`, and drop the switches before `floor`, which the history no longer has.
+void dtkv_switches_add (dtkv_switches_t *self, const dtkv_switch_t *added, uint64_t floor);
+
+// Whether a path is in the subtree that was switched.
+bool dtkv_switch_covers (const dtkv_switch_t *self, const uint8_t *path, size_t bytes);
+
+// Whether the subtree that was switched is strictly below a path.
+bool dtkv_switch_is_below (const dtkv_switch_t *self, const uint8_t *path, size_t bytes);
+
+// Translate an index for a read of the past at a path, or with `is_recursive` of all that is below it.
+// Returns false if the store did not have that data at the index.
+bool dtkv_switches_look_back (const dtkv_switches_t *self, const uint8_t *path, size_t bytes,
+                              bool is_recursive, uint64_t *index);
+
+#endif // DTKV_SWITCHES_H

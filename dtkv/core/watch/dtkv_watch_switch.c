@@ -1,0 +1,62 @@
+// What the move of a subtree to or from another group means for watches.
+//
+// A watch in a subtree that has left gets the changes before the switch, and is then sent on to the
+// target. A watch above a subtree that has left or arrived cannot be told what it has gained or lost, so
+// it is treated like a watch that has lagged.
+
+#include <string.h>
+
+#include "base/dt_assert.h"
+#include "dtkv/core/watch/dtkv_watch_private.h"
+
+bool watch_spans_switch (const dtkv_switch_t *moved, msgpack_slice_t path, uint32_t depth,
+                         const dtkv_range_t *range)
+{
+    if (depth < 2 || !dtkv_switch_is_below (moved, path.data, path.bytes)) {
+        return false;
+    }
+    const size_t skip = path.bytes ? path.bytes + 1 : 0;
+    const uint8_t *name = moved->path + skip;
+    const uint8_t *dot = memchr (name, '.', moved->path_bytes - skip);
+    return !range ||
+           dtkv_range_has (range, name, dot ? (size_t) (dot - name) : moved->path_bytes - skip);
+}
+
+void watch_stop_at_switch (dtkv_watches_t *self, watch_t *watch, const dtkv_switch_t *moved)
+{
+    dt_assert (watch->until == 0);
+    dt_assert (moved->index > 1);
+    const bool is_inside = dtkv_switch_covers (moved, watch->place->path, watch->place->path_bytes);
+    watch->until = moved->index - 1;
+    watch->until_group = moved->group;
+    watch->until_bytes = is_inside ? moved->path_bytes : 0;
+    watch->stream->moved = true;
+    watch_stream_set_ready (&self->registry, watch->stream, true);
+}
+
+static void s_hear (dtkv_watches_t *self, const dtkv_switch_t *moved)
+{
+    for (watch_stream_t *stream = self->registry.tick_first; stream; stream = stream->tick_next) {
+        for (watch_t *watch = stream->first; watch; watch = watch->stream_next) {
+            const watch_place_t *place = watch->place;
+            const msgpack_slice_t path = {place->path, place->path_bytes};
+            const bool has_left = !moved->is_arrival && dtkv_switch_covers (moved, path.data, path.bytes);
+            if (watch->until == 0 &&
+                (has_left || watch_spans_switch (moved, path, watch->depth,
+                                                 place->range ? &place->range->names : NULL))) {
+                watch_stop_at_switch (self, watch, moved);
+            }
+        }
+    }
+}
+
+void watch_hear_switches (dtkv_watches_t *self)
+{
+    const dtkv_switches_t *switches = dtkv_store_switches (self->store);
+    for (uint32_t i = 0; i < switches->count; i++) {
+        if (switches->items[i].index > self->switch_index) {
+            self->switch_index = switches->items[i].index;
+            s_hear (self, &switches->items[i]);
+        }
+    }
+}

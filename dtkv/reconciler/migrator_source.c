@@ -1,0 +1,498 @@
+// What the source's leader does: copy the subtree, freeze it, switch, and tell the other groups.
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "dtkv/core/dtkv_export.h"
+#include "dtkv/reconciler/migrator_internal.h"
+#include "transport/protocol/msgpack_writer.h"
+#include "transport/protocol/protocol_operation.h"
+
+#define PAUSE_MIN_NS  CLUSTER_MS (2)   // Before a request is repeated. It doubles each time,
+#define PAUSE_MAX_NS  CLUSTER_MS (250) // up to this.
+#define NOTE_AFTER_NS CLUSTER_MS (1000) // A shorter wait is not worth an entry in the log.
+#define STALL_NS      CLUSTER_MS (1000) // For this long, the changes may come faster than they are sent.
+#define FREEZE_MIN_NS CLUSTER_MS (100)  // A freeze is given up after this. It doubles when one has
+#define FREEZE_MAX_NS CLUSTER_MS (1600) // brought no progress, up to this.
+
+enum {
+    PAGE_BYTES_MIN = 256 * 1024, // Applying such a page takes about a millisecond.
+    PAGE_BYTES_MAX = 1024 * 1024,
+    NOTE_BYTES = PROTOCOL_SUBTREE_NOTE_BYTES_MAX,
+    REPOINT_HOPS_MAX = 16,
+};
+
+static const char s_part[] = "moves";
+
+typedef struct {
+    migrator_job_t *job;
+    uint64_t token;        // Of the move that this job runs; 0 before it has looked.
+    uint64_t attempt;      // That this job has begun.
+    dtkv_departure_t seen; // As it was at the last look.
+    dt_buffer_t quotas;    // Those of the subtree, once it has switched.
+    bool has_hidden;       // At the last look, the store had a hidden subtree.
+    bool has_frozen;       // This job has asked for a freeze, and not for its end.
+    group_route_t target;
+
+    dt_buffer_t page; // The latest one,
+    size_t page_bytes;
+    dtkv_export_progress_t progress; // and what is left after it.
+    bool has_export;
+
+    int64_t waiting_ns; // Since when the move has made no progress; 0 if it has.
+    int64_t pause_ns;
+} s_move_t;
+
+// --- looking and waiting ---------------------------------------------------------------------------
+
+static void s_copy_bytes (dt_buffer_t *to, const dt_buffer_t *from)
+{
+    dt_buffer_clear (to);
+    dt_buffer_append (to, from->data, from->bytes);
+}
+
+static void s_visit_look (void *argument, dtkv_store_t *store)
+{
+    s_move_t *self = argument;
+    const dtkv_tree_t *tree = dtkv_store_tree (store);
+    const dtkv_departure_t *departure = &tree->migration.departure;
+    dtkv_departure_t seen = *departure;
+    seen.path = self->seen.path;
+    seen.note = self->seen.note;
+    s_copy_bytes (&seen.path, &departure->path);
+    s_copy_bytes (&seen.note, &departure->note);
+    self->seen = seen;
+    self->has_hidden = tree->hidden.top != NULL;
+    dt_buffer_clear (&self->quotas);
+    if (departure->phase == PROTOCOL_SUBTREE_SWITCHED) {
+        dtkv_export_quotas (store, &self->quotas);
+    }
+}
+
+// Whether this job's move is still running, and still this node's to run.
+static bool s_look (s_move_t *self)
+{
+    if (!migrator_leads (self->job) || !migrator_visit (self->job, s_visit_look, self)) {
+        return false;
+    }
+    self->token = self->token ? self->token : self->seen.token;
+    return self->seen.token == self->token && protocol_subtree_is_running (self->seen.phase);
+}
+
+static bool s_is_copying (s_move_t *self)
+{
+    return s_look (self) && dtkv_departure_is_copying (&self->seen) &&
+           self->seen.attempt == self->attempt;
+}
+
+// Apply a step in the source.
+static int s_own_step (s_move_t *self, dtkv_step_t step)
+{
+    step.token = self->token;
+    step.attempt = self->attempt;
+    return migrator_step (self->job, NULL, &step);
+}
+
+static msgpack_slice_t s_slice (const char *text)
+{
+    return (msgpack_slice_t){(const uint8_t *) text, strlen (text)};
+}
+
+static void s_note (s_move_t *self, const char *text)
+{
+    dt_buffer_t *note = &self->seen.note;
+    const msgpack_slice_t data = s_slice (text);
+    if (dtkv_bytes_compare (note->data, note->bytes, data.data, data.bytes) == 0 ||
+        s_own_step (self, (dtkv_step_t){.kind = DTKV_STEP_NOTE, .data = data}) != 0) {
+        return;
+    }
+    dt_buffer_clear (note);
+    dt_buffer_append (note, data.data, data.bytes);
+    if (data.bytes > 0) {
+        dt_log_warn (self->job->migrator->service.env, s_part,
+                     "group %" PRIu32 ": the move of a subtree is waiting: %s", self->job->group_id,
+                     text);
+    }
+}
+
+static void s_note_progress (s_move_t *self)
+{
+    self->waiting_ns = 0;
+    self->pause_ns = PAUSE_MIN_NS;
+    if (!self->has_frozen) {
+        s_note (self, "");
+    }
+}
+
+static void s_thaw (s_move_t *self)
+{
+    if (self->has_frozen) {
+        self->has_frozen = false;
+        (void) s_own_step (self, (dtkv_step_t){.kind = DTKV_STEP_THAW}); // It also ends by itself.
+    }
+}
+
+// Pause before another try. Clients are not kept waiting meanwhile.
+static void s_wait (s_move_t *self, const char *format, ...) __attribute__ ((format (printf, 2, 3)));
+
+static void s_wait (s_move_t *self, const char *format, ...)
+{
+    char text[NOTE_BYTES];
+    va_list arguments;
+    va_start (arguments, format);
+    vsnprintf (text, sizeof text, format, arguments);
+    va_end (arguments);
+    s_thaw (self);
+    self->waiting_ns = self->waiting_ns ? self->waiting_ns : fiber_now_ns ();
+    if (fiber_now_ns () - self->waiting_ns >= NOTE_AFTER_NS) {
+        s_note (self, text);
+    }
+    migrator_pause (self->job, self->pause_ns);
+    self->pause_ns = 2 * self->pause_ns < PAUSE_MAX_NS ? 2 * self->pause_ns : PAUSE_MAX_NS;
+}
+
+static const char *s_reason (const s_move_t *self, int code)
+{
+    const char *text = protocol_code_text ((uint32_t) code);
+    return self->job->reply.text[0] ? self->job->reply.text : text ? text : "unknown error";
+}
+
+// The nodes of a group that is down give different reasons, and the note must not change with each.
+static void s_wait_for_group (s_move_t *self, const group_route_t *route, int code)
+{
+    if (route->silent_ns != 0) {
+        s_wait (self, "group %" PRIu32 " has no leader that this node can reach", route->id);
+    } else {
+        s_wait (self, "group %" PRIu32 " answers: %.160s", route->id, s_reason (self, code));
+    }
+}
+
+static void s_fail (s_move_t *self, const char *format, ...) __attribute__ ((format (printf, 2, 3)));
+
+static void s_fail (s_move_t *self, const char *format, ...)
+{
+    char text[NOTE_BYTES];
+    va_list arguments;
+    va_start (arguments, format);
+    vsnprintf (text, sizeof text, format, arguments);
+    va_end (arguments);
+    const dtkv_step_t step = {
+        .kind = DTKV_STEP_FAIL, .source_index = self->seen.switch_index, .data = s_slice (text)};
+    if (s_own_step (self, step) == 0) {
+        dt_log_warn (self->job->migrator->service.env, s_part,
+                     "group %" PRIu32 ": the move of a subtree to group %" PRIu32 " has failed: %s",
+                     self->job->group_id, self->seen.target, text);
+    }
+}
+
+// Deal with another group's refusal before the switch. Returns whether to try again.
+static bool s_may_retry (s_move_t *self, const group_route_t *route, int code)
+{
+    if (code == DTKV_BAD_CHANGE || code == DTKV_CLIENT_REQ_ERROR || code == DTKV_KEY_TOO_LONG) {
+        s_fail (self, "%.190s", s_reason (self, code));
+    } else if (code == -DT_ERR_UNKNOWN_OPERATION) {
+        s_fail (self, "group %" PRIu32 " stores no tree, or has a member with an older version",
+                route->id);
+    } else if (group_service_is_gone (&self->job->migrator->service, route)) {
+        s_fail (self, "group %" PRIu32 " does not exist", route->id);
+    } else if (code != DTKV_NOT_FOUND) { // With that code, the target has dropped this attempt.
+        s_wait_for_group (self, route, code);
+        return s_is_copying (self);
+    }
+    return false;
+}
+
+// --- before the copy -------------------------------------------------------------------------------
+
+static dtkv_step_t s_step_for_others (const s_move_t *self, uint32_t kind)
+{
+    return (dtkv_step_t){
+        .kind = kind,
+        .attempt = self->seen.attempt,
+        .groups = {self->job->group_id, self->seen.target, self->seen.holder},
+        .path = {self->seen.path.data, self->seen.path.bytes},
+    };
+}
+
+// A step is proposed unchecked, so each group must first show with a read that it stores a tree.
+static bool s_ask (s_move_t *self, group_route_t *route, uint32_t operation, const dt_buffer_t *body)
+{
+    int code;
+    while ((code = migrator_read (self->job, route, operation, body)) != 0) {
+        if (!s_may_retry (self, route, code)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static void s_visit_limits (void *argument, dtkv_store_t *store)
+{
+    const dtkv_limits_t *limits = dtkv_store_limits (store);
+    *(protocol_subtree_check_t *) argument = (protocol_subtree_check_t){
+        0, 0, limits->key_bytes_max, limits->value_bytes_max, limits->depth_max};
+}
+
+static bool s_check_groups (s_move_t *self)
+{
+    const dt_buffer_t *answer = &self->job->reply.body;
+    group_route_t holder = {.id = self->seen.holder};
+    protocol_subtree_check_t own;
+    protocol_subtree_check_t target;
+    dt_buffer_t body = {0};
+    msgpack_write_array (&body, 0);
+    bool is_fit = holder.id == 0 || s_ask (self, &holder, PROTOCOL_SUBTREE_STATUS, &body);
+    dt_buffer_clear (&body);
+    msgpack_write_array (&body, 4);
+    msgpack_write_bin (&body, self->seen.path.data, (uint32_t) self->seen.path.bytes);
+    msgpack_write_uint (&body, self->job->group_id);
+    msgpack_write_uint (&body, self->seen.target);
+    msgpack_write_uint (&body, self->seen.holder);
+    is_fit = is_fit && s_ask (self, &self->target, PROTOCOL_SUBTREE_CHECK, &body) &&
+             protocol_subtree_check_read (&target, (msgpack_slice_t){answer->data, answer->bytes}) &&
+             migrator_visit (self->job, s_visit_limits, &own);
+    dt_buffer_deinit (&body);
+    const char *lower = is_fit ? protocol_subtree_lower_limit (&own, &target) : NULL;
+    if (lower) {
+        s_fail (self, "the setting %s is lower in group %" PRIu32 " than in group %" PRIu32, lower,
+                self->seen.target, self->job->group_id);
+    }
+    return is_fit && !lower;
+}
+
+static void s_visit_begin (void *argument, dtkv_store_t *store)
+{
+    dtkv_export_begin (store, ((s_move_t *) argument)->attempt);
+}
+
+static bool s_begin_attempt (s_move_t *self)
+{
+    const dt_env_t *env = self->job->migrator->service.env;
+    self->attempt = env->entropy (env) | 1;
+    self->has_frozen = false;
+    const int code = s_own_step (self, (dtkv_step_t){.kind = DTKV_STEP_RESTART});
+    if (code != 0 || !s_is_copying (self)) {
+        return false;
+    }
+    while (self->has_hidden) {
+        s_wait (self, "group %" PRIu32 " is deleting what an earlier move has left",
+                self->job->group_id);
+        if (!s_is_copying (self)) {
+            return false;
+        }
+    }
+    if (!s_check_groups (self)) {
+        return false;
+    }
+    for (;;) {
+        const dtkv_step_t open = s_step_for_others (self, DTKV_STEP_OPEN);
+        const int refusal = migrator_step (self->job, &self->target, &open);
+        if (refusal == 0) {
+            break;
+        }
+        if (!s_may_retry (self, &self->target, refusal)) {
+            return false;
+        }
+    }
+    dt_log_info (env, s_part, "group %" PRIu32 ": copying a subtree to group %" PRIu32,
+                 self->job->group_id, self->seen.target);
+    // The export counts time from the latest entry, so that entry must be recent.
+    return s_own_step (self, (dtkv_step_t){.kind = DTKV_STEP_THAW}) == 0 &&
+           migrator_visit (self->job, s_visit_begin, self);
+}
+
+// --- the copy --------------------------------------------------------------------------------------
+
+static void s_visit_page (void *argument, dtkv_store_t *store)
+{
+    s_move_t *self = argument;
+    const dt_env_t *env = self->job->migrator->service.env;
+    dt_buffer_clear (&self->page);
+    self->has_export = dtkv_export_next (store, self->attempt, (uint64_t) env->now_ns (env) / 1000000,
+                                         self->page_bytes, &self->page, &self->progress);
+}
+
+// Make the next page, and have the target store it. False if the attempt is over.
+static bool s_send_page (s_move_t *self)
+{
+    if (!migrator_visit (self->job, s_visit_page, self) || !self->has_export) {
+        return false;
+    }
+    if (self->progress.is_empty) {
+        return true;
+    }
+    int code;
+    while ((code = migrator_send (self->job, &self->target, &self->page)) != 0) {
+        if (!s_may_retry (self, &self->target, code)) {
+            return false;
+        }
+    }
+    s_note_progress (self);
+    return true;
+}
+
+// Freeze the subtree, send what is left, and switch if that takes less than `limit_ns`. Returns false
+// if the attempt is over, which it also is after the switch.
+static bool s_try_switch (s_move_t *self, int64_t limit_ns)
+{
+    const int64_t start_ns = fiber_now_ns ();
+    self->has_frozen = true;
+    self->page_bytes = PAGE_BYTES_MAX;
+    bool goes_on = s_own_step (self, (dtkv_step_t){.kind = DTKV_STEP_FREEZE}) == 0;
+    while (goes_on && s_send_page (self)) {
+        const uint64_t frozen_index = self->progress.frozen_index;
+        if (frozen_index != 0) {
+            const int code = s_own_step (
+                self, (dtkv_step_t){.kind = DTKV_STEP_SWITCH, .frozen_index = frozen_index});
+            if (code == 0) {
+                self->has_frozen = false;
+                return false;
+            }
+            if (code == DTKV_BAD_CHANGE) {
+                s_fail (self, "%.190s", s_reason (self, code));
+            }
+        }
+        goes_on = frozen_index == 0 && self->has_frozen && !self->progress.is_empty &&
+                  fiber_now_ns () - start_ns < limit_ns;
+    }
+    s_thaw (self);
+    return s_is_copying (self);
+}
+
+static void s_copy (s_move_t *self)
+{
+    // The first pass leaves the groups to their clients for at least half of the time.
+    self->page_bytes = PAGE_BYTES_MIN;
+    do {
+        const int64_t start_ns = fiber_now_ns ();
+        if (!s_send_page (self)) {
+            return;
+        }
+        if (self->progress.is_scanning) {
+            migrator_pause (self->job, fiber_now_ns () - start_ns);
+        }
+    } while (self->progress.is_scanning);
+
+    uint64_t fewest = UINT64_MAX; // Changed paths that were left after a page.
+    int64_t stall_ns = fiber_now_ns () + STALL_NS;
+    int64_t freeze_ns = FREEZE_MIN_NS;
+    for (;;) {
+        const dtkv_export_progress_t *left = &self->progress;
+        if (left->changed == 0 && left->unknown > 0) {
+            s_wait (self, "sessions that own keys in the subtree have not been renewed since this "
+                          "node became the leader");
+            if (!s_is_copying (self)) {
+                return;
+            }
+        } else if (left->changed == 0 || (left->unknown == 0 && fiber_now_ns () >= stall_ns)) {
+            // If the changes come too fast, short freezes hold the writers back.
+            const uint64_t before = left->changed;
+            if (!s_try_switch (self, freeze_ns)) {
+                return;
+            }
+            freeze_ns *= left->changed >= before && freeze_ns < FREEZE_MAX_NS ? 2 : 1;
+            stall_ns = fiber_now_ns () + freeze_ns;
+            migrator_pause (self->job, before == 0 ? freeze_ns : 0);
+        } else if (left->changed < fewest - fewest / 16) {
+            fewest = left->changed;
+            stall_ns = fiber_now_ns () + STALL_NS;
+        }
+        self->page_bytes = PAGE_BYTES_MAX;
+        if (!s_send_page (self)) {
+            return;
+        }
+    }
+}
+
+// --- after the switch ------------------------------------------------------------------------------
+
+// The source has the only other copy, so it waits for the target until an operator gives that up.
+static bool s_attach (s_move_t *self)
+{
+    dtkv_step_t step = s_step_for_others (self, DTKV_STEP_ATTACH);
+    step.source_index = self->seen.switch_index;
+    step.frozen_index = self->seen.frozen_index;
+    step.data = (msgpack_slice_t){self->quotas.data, self->quotas.bytes};
+    const int code = migrator_step (self->job, &self->target, &step);
+    if (code == 0) {
+        return true;
+    }
+    if (migrator_is_abandoned (self->job, self->target.id)) {
+        s_fail (self, "group %" PRIu32 " was given up after the switch", self->target.id);
+    } else if (code == DTKV_NOT_FOUND) {
+        s_wait (self, "group %" PRIu32 " has lost its copy of the subtree; restore a backup",
+                self->target.id);
+    } else {
+        s_wait_for_group (self, &self->target, code);
+    }
+    return false;
+}
+
+// Have the holder mount the target. Returns 0, DTKV_NOT_FOUND if the source has to keep forwarding
+// clients, or another code if this must be tried again.
+static int s_repoint (s_move_t *self, group_route_t *holder)
+{
+    const dtkv_step_t step = s_step_for_others (self, DTKV_STEP_REPOINT);
+    for (int hops = 0; hops < REPOINT_HOPS_MAX; hops++) {
+        const int code = migrator_step (self->job, holder, &step);
+        if (code != DTKV_MOVED) {
+            return code != 0 && migrator_is_abandoned (self->job, holder->id) ? DTKV_NOT_FOUND : code;
+        }
+        // The directory with the mount point has moved on meanwhile.
+        msgpack_cursor_t cursor;
+        msgpack_cursor_init (&cursor, self->job->reply.body.data, self->job->reply.body.bytes);
+        msgpack_cursor_array (&cursor);
+        msgpack_cursor_bytes (&cursor);
+        *holder = (group_route_t){.id = (uint32_t) msgpack_cursor_uint_max (&cursor, UINT32_MAX)};
+        if (holder->id == 0) {
+            break;
+        }
+    }
+    return DTKV_NOT_FOUND;
+}
+
+static void s_complete (s_move_t *self)
+{
+    if (!s_attach (self)) {
+        return;
+    }
+    group_route_t holder = {.id = self->seen.holder == self->seen.target ? 0 : self->seen.holder};
+    int code = DTKV_NOT_FOUND;
+    while (holder.id != 0 && (code = s_repoint (self, &holder)) != 0 && code != DTKV_NOT_FOUND) {
+        s_wait_for_group (self, &holder, code);
+        if (!s_look (self)) {
+            return;
+        }
+    }
+    const dtkv_step_t finish = {.kind = DTKV_STEP_FINISH, .groups.holder = code == 0 ? holder.id : 0};
+    if (s_own_step (self, finish) == 0) {
+        dt_log_info (self->job->migrator->service.env, s_part,
+                     "group %" PRIu32 ": the subtree has moved to group %" PRIu32,
+                     self->job->group_id, self->seen.target);
+    }
+}
+
+void migrator_send_subtree (migrator_job_t *job)
+{
+    s_move_t self = {.job = job, .pause_ns = PAUSE_MIN_NS};
+    for (bool goes_on = s_look (&self); goes_on;) {
+        const uint32_t phase = self.seen.phase;
+        self.target.id = self.seen.target;
+        if (phase == PROTOCOL_SUBTREE_SWITCHED) {
+            s_complete (&self);
+        } else if (s_begin_attempt (&self)) {
+            s_copy (&self);
+        }
+        goes_on = s_look (&self);
+        if (goes_on && self.seen.phase != PROTOCOL_SUBTREE_SWITCHED) {
+            s_wait (&self, "the copy has to start again");
+        } else if (goes_on && phase == PROTOCOL_SUBTREE_SWITCHED) {
+            migrator_pause (job, self.pause_ns); // The source may be refusing its own step.
+        }
+    }
+    dt_buffer_deinit (&self.seen.path);
+    dt_buffer_deinit (&self.seen.note);
+    dt_buffer_deinit (&self.quotas);
+    dt_buffer_deinit (&self.page);
+}
