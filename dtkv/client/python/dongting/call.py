@@ -32,6 +32,7 @@ from .errors import error_of, is_known
 from .kernel import Promise, backoff
 from .links import Link
 from .operations import Reply, Request, to_text, to_value
+from .places import move_pause
 from .session import Session
 
 if TYPE_CHECKING:
@@ -71,6 +72,7 @@ class Call:
         self.failures = 0
         self.strangers = 0  # nodes that do not know the group
         self.hops = 0
+        self.freezes = 0  # how often the store of the present group has answered BUSY
         self.led = False  # here by a mount point
 
     async def run(self) -> Reply:
@@ -97,6 +99,10 @@ class Call:
                     if self.engine.closed:
                         return self._outcome(None)
         finally:
+            if self.request.owns and self.session:
+                self.session.owns_in.update(
+                    path.rpartition(b".")[0] for path in self.request.places
+                )
             self._settle()
 
     def _settle(self) -> None:
@@ -154,6 +160,7 @@ class Call:
             left,
             options,
             min(left, ATTEMPT_S) if self.request.numbered else left,
+            self.lane,
         )
         if reply is None:
             engine.links.leave(self.group, link)
@@ -192,6 +199,10 @@ class Call:
             return self._redirected(reply)
         if code in (MOVED, SPANS_GROUPS, UNKNOWN_GROUP):
             return self._sent_on(reply)
+        if code == BUSY and reply.at and not self.request.reads:
+            # The store has frozen a subtree for the end of a move. That is not overload.
+            self.failures, self.freezes = 0, self.freezes + 1
+            return move_pause(self.freezes - 1)
         if code == SESSION_UNKNOWN and self.number and self.session:
             self.session.end()
             self.number = None
@@ -246,9 +257,10 @@ class Call:
             self.group = self.home
         self._settle()
         self.perhaps = False
-        self.strangers = 0
+        self.session = None
+        self.strangers = self.failures = self.freezes = 0
         self.hops += 1
-        return 0.0 if self.hops <= HOPS_AT_ONCE else self._pause()
+        return 0.0 if self.hops <= HOPS_AT_ONCE else move_pause(self.hops - HOPS_AT_ONCE - 1)
 
     def _outcome(self, reply: Optional[Reply]) -> Reply:
         if reply is None:

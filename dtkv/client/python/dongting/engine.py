@@ -78,7 +78,7 @@ class Engine:
         """The session of a group. Lanes but 0 are for locks that this store holds several times."""
         session = self._sessions.get((group, lane))
         if session is None or session.ended.known:
-            session = self._sessions[group, lane] = Session(self, group, self.session_ttl)
+            session = self._sessions[group, lane] = Session(self, group, lane, self.session_ttl)
         return session
 
     def has_session(self, lane: int) -> bool:
@@ -107,11 +107,10 @@ class Engine:
         """An open session has ended. Only lane 0 owns keys: the other lanes hold locks, which report their own loss."""
         if self._sessions.get((session.group, 0)) is not session:
             return
-        scopes = (
-            [session.group, ANY_GROUP]
-            if session.owns_keys or session.group == self.group
-            else [session.group]
-        )
+        scopes = {session.group}
+        scopes.update(self.places.route([path]) or self.group for path in session.owns_in)
+        if session.owns_keys or session.group == self.group:
+            scopes.add(ANY_GROUP)
         self._unreported.update(scopes)
         self._losses.update(scopes)
         self._next_loss.resolve(None)
@@ -139,16 +138,14 @@ class Engine:
         if lost:
             self._unreported.add(self._scope(path))
 
-    async def ask(
-        self, request: Request[Any], options: Options = Options(), lane: int = 0
-    ) -> Reply:
+    async def ask(self, request: Request[Any], options: Options = Options()) -> Reply:
         """The outcome of a request, whatever its code."""
-        return await Call(self, request, options, self.group, lane).run()
+        return await Call(self, request, options, self.group, 0).run()
 
-    async def ask_again(self, operation: int, body: Sequence[Any], group: int) -> Reply:
+    async def ask_again(self, operation: int, body: Sequence[Any], group: int, lane: int) -> Reply:
         """The same for what is asked of one group, and does no harm if it happens twice."""
         return await Call(
-            self, Request(operation, body, lambda _: None, reads=True), Options(), group, 0
+            self, Request(operation, body, lambda _: None, reads=True), Options(), group, lane
         ).run()
 
     async def nap(self, seconds: float) -> None:

@@ -8,7 +8,10 @@ A connection that ends takes all that was under way on it with it: those request
 for themselves whether they may be sent again.
 """
 
+import itertools
+import operator
 import random
+import secrets
 from typing import Any, Callable, Dict, List, NamedTuple, Optional, Protocol, Sequence, Tuple
 
 import msgpack
@@ -84,7 +87,7 @@ class Link:
         self.refusals = 0  # in a row: the node turned us away
         self.waiting: Dict[int, Promise[Optional[Reply]]] = {}
         self.streams: Dict[int, Callable[[Optional[Reply]], None]] = {}
-        self.outbox: List[bytes] = []
+        self.outbox: List[Tuple[int, bytes]] = []  # requests, each with its lane
 
     def is_hopeless(self) -> bool:
         """It will not let us in. Once is not enough: a node that ends hangs up as well."""
@@ -118,7 +121,9 @@ class Links:
         self._pack: Callable[[Any], bytes] = msgpack.Packer(
             use_bin_type=True
         ).pack  # a Packer is for one thread only
-        self._header = self._pack({CLIENT_ID: random.getrandbits(63) | 1, STRICT: True})
+        # After a subtree has moved, its new group recognizes an owner by this id. So it must not come from `random`,
+        # which programs seed. Lanes contend for the same locks, so each has an id of its own: this one plus its number.
+        self._client_id = (1 << 32) + secrets.randbits(62)
         self._dirty: Dict[str, Link] = {}
 
     # --- whom to ask ---
@@ -351,9 +356,10 @@ class Links:
         limit_s: float,
         options: Optional[Dict[int, Any]] = None,
         wait_s: float = 0.0,
+        lane: int = 0,
     ) -> Optional[Reply]:
         """Send a request and wait for its answer. None: none came in time (wait_s), or the connection ended."""
-        number = self.post(link, operation, body, group, limit_s, options)
+        number = self.post(link, operation, body, group, limit_s, options, lane)
         if not number:
             return Reply(TOO_BIG, 0, None, {})
         promise = link.waiting[number] = Promise(self.kernel)
@@ -372,6 +378,7 @@ class Links:
         group: int,
         limit_s: float,
         options: Optional[Dict[int, Any]] = None,
+        lane: int = 0,
     ) -> int:
         """Queue a request and return its id; 0: it is too big."""
         number = self._next_id
@@ -380,7 +387,7 @@ class Links:
         packed = self._pack(request if options is None else [*request, options])
         if len(packed) > FRAME_BYTES_MAX - 64:
             return 0
-        link.outbox.append(packed)
+        link.outbox.append((lane, packed))
         self._dirty[link.address] = link
         return number
 
@@ -407,12 +414,16 @@ class Links:
         """Send what has piled up, as one frame each as far as it fits."""
         dirty, self._dirty = self._dirty, {}
         for link in dirty.values():
-            requests, link.outbox = link.outbox, []
-            start = size = 0
-            for place, request in enumerate(requests):
-                if size + len(request) > FRAME_BYTES_MAX - 64:
-                    self.network.send(link.address, self._header + b"".join(requests[start:place]))
-                    start, size = place, 0
-                size += len(request)
-            if start < len(requests):
-                self.network.send(link.address, self._header + b"".join(requests[start:]))
+            outbox, link.outbox = link.outbox, []
+            for lane, run in itertools.groupby(outbox, operator.itemgetter(0)):
+                self._send(link, lane, [request for _, request in run])
+
+    def _send(self, link: Link, lane: int, requests: List[bytes]) -> None:
+        header = self._pack({CLIENT_ID: self._client_id + lane, STRICT: True})
+        start = size = 0
+        for place, request in enumerate(requests):
+            if size + len(request) > FRAME_BYTES_MAX - 64:
+                self.network.send(link.address, header + b"".join(requests[start:place]))
+                start, size = place, 0
+            size += len(request)
+        self.network.send(link.address, header + b"".join(requests[start:]))

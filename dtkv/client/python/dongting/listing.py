@@ -1,7 +1,12 @@
-"""A directory page by page, across mount points. Pure."""
+"""A directory page by page, across mount points. Pure.
+
+A subtree may change groups between two pages. If it leaves, the next page skips its remaining keys, so the mount points
+are read again, and the listing continues behind the new one. If it comes back, the next page repeats its keys, which
+are dropped.
+"""
 
 from collections import deque
-from typing import TYPE_CHECKING, Deque, List, Optional, Set, Tuple
+from typing import TYPE_CHECKING, Deque, List, NamedTuple, Optional, Set, Tuple
 
 from .arguments import to_number
 from .operations import (
@@ -9,17 +14,35 @@ from .operations import (
     RECURSIVE,
     LIST,
     Node,
+    Page,
     Range,
     Request,
     Text,
     page,
     to_path,
-    to_text,
     to_value,
 )
 
 if TYPE_CHECKING:
     from .engine import Engine, Options
+
+
+class Position(NamedTuple):
+    """Where the listing of one directory continues."""
+
+    path: bytes
+    after: Optional[bytes] = None
+    entered: bytes = b""  # the path of the last mount point whose subtree has been listed
+
+    def join(self, name: bytes) -> bytes:
+        return self.path + b"." + name if self.path else name
+
+    def has_listed(self, path: bytes) -> bool:
+        return bool(self.entered) and (path + b".").startswith(self.entered + b".")
+
+    def behind(self, mount: bytes) -> "Position":
+        """The position after a mount point and its subtree."""
+        return Position(self.path, mount[len(self.join(b"")) :], mount)
 
 
 class Listing:
@@ -64,10 +87,12 @@ class Listing:
         self._recursive, self._values, self._meta = recursive, values, meta
         self._within, self._reverse, self._at = within, reverse, at
         self._wanted = None if limit is None else to_number("limit", limit)  # still
-        self._mounts: Set[str] = set()
-        self._left: List[Tuple[bytes, Optional[bytes]]] = [
-            (to_path(path), None)
-        ]  # where to go on; the last comes first
+        self._mounts: Set[bytes] = set()  # one that has gone does no harm
+        self._mounts_as_of: Tuple[bytes, int] = (
+            b"",
+            0,
+        )  # none below this path is missing at this index
+        self._left = [Position(to_path(path))]  # where to go on; the last comes first
 
     async def fill(self) -> bool:
         """Fetch pages until `nodes` is not empty. False: the listing has ended.
@@ -76,7 +101,7 @@ class Listing:
         """
         while self._left and not self.nodes and self._wanted != 0:
             position = self._left[-1]
-            path, after = position
+            path, after, _ = position
             if self._recursive and not self._values and after is None:
                 await self._find_mounts(path)
             got = await self._engine.do(
@@ -93,12 +118,16 @@ class Listing:
                 ),
                 self._options,
             )
+            if after is None and self._values:
+                self._mounts_as_of = (path, got.at)  # the nodes of a first page say it themselves
+            if self._recursive and self._mounts_as_of != (path, got.at):
+                await self._find_mounts(path)
             if self._wanted == 0 or not self._left or self._left[-1] is not position:
                 continue  # another caller fetched this page meanwhile, or the listing was closed
             self._left.pop()
-            if got.after is not None:
-                self._left.append((path, to_value(got.after)))
-            nodes = self._up_to_a_mount(path, got.nodes)
+            if self._recursive and self._enter_departed(position):
+                continue
+            nodes = self._up_to_a_mount(position, got)
             if self._wanted:
                 self._wanted -= len(nodes)
             self.nodes.extend(nodes)
@@ -109,27 +138,41 @@ class Listing:
         self.nodes.clear()
 
     async def _find_mounts(self, path: bytes) -> None:
-        """Without values nodes do not say what they are."""
-        prefix = path + b"." if path else b""
-        names = await self._engine.do(
+        """Add the present mount points below a path to those that are known."""
+        reply = await self._engine.do(
             Request(
                 LIST,
                 [path, MOUNTS_ONLY | RECURSIVE],
-                lambda reply: [to_text(prefix + to_value(item[0])) for item in reply.body[0]],
+                lambda reply: reply,
                 places=[path],
                 reads=True,
             ),
             self._options,
         )
-        self._mounts.update(names)
+        self._mounts.update(Position(path).join(to_value(item[0])) for item in reply.body[0])
+        self._mounts_as_of = (path, reply.at)
 
-    def _up_to_a_mount(self, path: bytes, nodes: List[Node]) -> List[Node]:
-        """What is behind a mount point comes next, from another group; then the rest."""
+    def _enter_departed(self, position: Position) -> bool:
+        """If the subtree in which the last page ended has left, list the rest of it first."""
+        names = position.after.split(b".") if position.after else []
+        for depth in range(1, len(names) + 1):
+            mount = position.join(b".".join(names[:depth]))
+            if mount in self._mounts and not position.has_listed(mount):
+                rest = b".".join(names[depth:]) or None
+                self._left += [position.behind(mount), Position(mount, rest, position.entered)]
+                return True
+        return False
+
+    def _up_to_a_mount(self, position: Position, got: Page) -> List[Node]:
+        """The nodes of a page that come next. What is behind a mount point follows, from another group; then the rest."""
+        nodes = got.nodes
+        if position.entered:
+            nodes = [node for node in nodes if not position.has_listed(to_path(node.path))]
         for number, node in enumerate(nodes if self._recursive else ()):
-            if node.is_mount or node.path in self._mounts:
+            if node.is_mount or (self._mounts and to_path(node.path) in self._mounts):
                 mount = to_path(node.path)
-                if self._left and self._left[-1][0] == path:
-                    self._left.pop()
-                self._left += [(path, mount[len(path) + 1 if path else 0 :]), (mount, None)]
+                self._left += [position.behind(mount), Position(mount)]
                 return nodes[: number + 1]
+        if got.after is not None:
+            self._left.append(position._replace(after=to_value(got.after)))
         return nodes

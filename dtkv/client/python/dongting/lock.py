@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, Any, Optional, Tuple
 import msgpack
 
 from .arguments import to_flag, to_ms, to_number, to_seconds
-from .call import PASSING
+from .call import PASSING, Call
 from .codes import (
     DENIED,
     FENCED,
@@ -35,6 +35,7 @@ from .operations import (
     to_text,
     to_value,
 )
+from .session import Session
 from .watch import Watch
 
 if TYPE_CHECKING:
@@ -76,6 +77,8 @@ class Lock:
         self._renewing: Optional[Task[None]] = None
         self._engine = engine
         self._lane = -1  # the session it is in; -1: neither held nor wanted
+        # The session in which a request last succeeded. It owns the grant, also after the lock has moved to another group.
+        self._owner: Optional[Session] = None
         self._lease = lease
         self._arguments = [to_ms(lease, "lease"), to_value(value), max(1, permits)]
         self._mode = 2 if permits else int(shared)
@@ -94,11 +97,12 @@ class Lock:
 
     async def _ask(self, operation: int, body: Any, lane: int, limit_s: float) -> Reply:
         options = self._engine.options(timeout=max(0.001, limit_s))
-        return await self._engine.ask(
-            Request(operation, [self.path, *body], lambda _: None, places=[self.path]),
-            options,
-            lane,
-        )
+        request = Request(operation, [self.path, *body], lambda _: None, places=[self.path])
+        call = Call(self._engine, request, options, self._engine.group, lane)
+        reply = await call.run()
+        if reply.code in (SUCCESS, LOCK_BY_SELF) and lane == self._lane:
+            self._owner = call.session
+        return reply
 
     async def acquire(self, timeout: float = FOREVER) -> bool:
         """Wait for the lock, so many seconds at most; 0: only if it is free. False: it was not had in time."""
@@ -196,10 +200,8 @@ class Lock:
     async def _renew(self, lane: int, sent: float) -> str:
         """Keep the lease from running out. Returns why the lock was lost."""
         kernel = self._engine.kernel
-        session = self._engine.session(
-            self._engine.places.route([self.path]) or self._engine.group, lane
-        )
-        while not await kernel.wait(session.ended, min(sent + self._lease / 3, self.until)):
+        assert self._owner
+        while not await kernel.wait(self._owner.ended, min(sent + self._lease / 3, self.until)):
             if not self.remaining(kernel.now):
                 return RAN_OUT
             sent = kernel.now

@@ -3,6 +3,15 @@
 from typing import Dict, Sequence
 
 
+def move_pause(pauses: int) -> float:
+    """Seconds to wait for a subtree that is changing groups, after so many earlier waits.
+
+    The switch usually takes tens of milliseconds. The pause grows slowly, so that a client oversleeps the switch by only
+    a fraction of the time that it has already waited.
+    """
+    return min(0.25, (4 + pauses * pauses / 8) / 1000)
+
+
 class Places:
     def __init__(self) -> None:
         self._groups: Dict[bytes, int] = {}  # by mount point

@@ -19,13 +19,17 @@ WINDOW = 1024  # numbers at once, unless the node says otherwise
 
 
 class Session:
-    def __init__(self, engine: "Engine", group: int, ttl: float) -> None:
+    def __init__(self, engine: "Engine", group: int, lane: int, ttl: float) -> None:
         self.id = 0  # until it is open
         self.group = group
+        self.lane = lane
         self.ttl = ttl
         self.ended: Promise[None] = Promise(engine.kernel)  # lost or closed, with all it owned
         self.refusal: Optional[Reply] = None  # why it was not opened
         self.owns_keys = False  # a write with owned=True was sent in it
+        self.owns_in: Set[
+            bytes
+        ] = set()  # the directories of those keys, which may move to other groups
         self.ack = 1
         self._next = 1
         self._settled: Set[int] = set()
@@ -72,7 +76,7 @@ class Session:
     async def _live(self) -> None:
         """Open it, then keep it alive. Writes do that, too."""
         ask = self._engine.ask_again
-        reply = await ask(SESSION_OPEN, [round(self.ttl * 1000)], self.group)
+        reply = await ask(SESSION_OPEN, [round(self.ttl * 1000)], self.group, self.lane)
         if reply.code != 0:
             self.refusal = reply._replace(
                 extras={
@@ -92,7 +96,7 @@ class Session:
         while not self.ended.known:
             await self._engine.kernel.sleep(self.ttl / 3)
             if self._next == renewed and not self.ended.known:
-                reply = await ask(SESSION_KEEPALIVE, [self.id], self.group)
+                reply = await ask(SESSION_KEEPALIVE, [self.id], self.group, self.lane)
                 if reply.code == SESSION_UNKNOWN:
                     self.end()
             renewed = self._next

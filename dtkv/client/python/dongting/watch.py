@@ -2,6 +2,9 @@
 
 It goes on behind the last index of which everything came, at another node if need be. Where no node has the changes
 since then in its history any more, it says so, and the present state follows.
+
+When a subtree moves, its old group ends the watch with an index at which the new group continues. The watch is then
+arriving: it follows every MOVED, keeping its index, until a group accepts it.
 """
 
 from collections import deque
@@ -17,6 +20,7 @@ from .codes import (
     LAGGED,
     MOVED,
     TIMEOUT,
+    UNKNOWN_GROUP,
     UNKNOWN_OPERATION,
 )
 from .errors import DongtingError, error_of
@@ -36,6 +40,7 @@ from .operations import (
     to_path,
     to_text,
 )
+from .places import move_pause
 
 if TYPE_CHECKING:
     from .engine import Engine
@@ -46,6 +51,8 @@ ANSWER_S = 2.5  # and has to answer
 STALE_MS = 3000  # a node whose state is older is left
 PAUSE_S = (0.02, 1.0)
 WARN_AFTER = 20  # failures in a row, after which a warning is logged
+HOPS_AT_ONCE = 3  # from group to group; then the new group is not ready yet
+WARN_AFTER_HOPS = 100  # about a quarter of a minute
 WINDOW = 1 << 20  # bytes sent ahead of what was taken
 
 FINAL = (
@@ -130,6 +137,13 @@ class Watch:
         self._missed = False  # the state that is to come stands for changes that were lost
         self._reached = after  # everything up to this index has come
         self._group = engine.places.route([self._path]) or engine.group
+        self._arriving = (
+            False  # the old group has sent all its changes, and no group has accepted it since
+        )
+        self._origin: Optional[
+            int
+        ] = None  # the group that has promised to continue after `_reached`
+        self._hops = 0  # from group to group since it was last served
         self._refusals = 0  # nodes in a row whose history does not reach back
         self._over = False
         self._error: Optional[DongtingError] = None  # why
@@ -210,6 +224,7 @@ class Watch:
         engine, failures = self._engine, 0
         while not engine.closed and self._error is None:
             link = await engine.links.choose(self._group, engine.kernel.now + OPEN_S)
+            hopped = False
             if link:
                 reached = self._reached
                 try:
@@ -220,7 +235,9 @@ class Watch:
                         link, f"the reply is not valid in the Dongting protocol: {error}"
                     )
                 self._stream = None
-                failures = 0 if self._reached != reached else failures + 1
+                hopped = reply is not None and self._is_hop(reply)
+                failures = 0 if hopped or self._reached != reached else failures + 1
+                self._hops += hopped
                 if reply:
                     self._refused(reply, link)
                 else:
@@ -230,7 +247,7 @@ class Watch:
                 if refused:
                     self._end(error_of(DENIED, text))
                 failures += 1
-            if failures == WARN_AFTER:
+            if failures == WARN_AFTER or (hopped and self._hops == WARN_AFTER_HOPS):
                 log.warning(
                     "no node is serving the watch on %r; the client is still trying: %s",
                     to_text(self._path),
@@ -238,7 +255,14 @@ class Watch:
                 )
             if failures:
                 await engine.kernel.sleep(backoff(PAUSE_S, failures))
+            elif hopped and self._hops > HOPS_AT_ONCE:
+                await engine.kernel.sleep(move_pause(self._hops - HOPS_AT_ONCE - 1))
         self._end(self._error)
+
+    def _is_hop(self, reply: Reply) -> bool:
+        """Does a refusal only show the way to the group that now has the subtree?"""
+        referred = reply.code == UNKNOWN_GROUP and 4 in reply.extras
+        return reply.code == MOVED or (referred and self._arriving)
 
     def _cause(self) -> str:
         """Why no node serves the watch."""
@@ -255,11 +279,13 @@ class Watch:
         if code in FINAL:
             self._end(error_of(code, to_text(reply.extras.get(3) or ""), to_text(self._path)))
         elif code == MOVED:
-            mount, group = reply.body
+            mount, group, *complete = reply.body
             self._engine.places.learn(to_path(mount), group)
             self._group = group or self._engine.group
-            if self._reached is not None:  # indexes of the old group mean nothing there
-                self._begin_anew()
+            if complete[:1] == [1] and self._reached is not None:
+                self._arriving, self._origin = True, group or None
+            elif self._reached is not None and not self._arriving:
+                self._begin_anew()  # indexes of the old group mean nothing there
         elif code in (COMPACTED, LAGGED):
             self._refusals += 1
             links.leave(self._group, link)
@@ -273,6 +299,7 @@ class Watch:
     def _begin_anew(self) -> None:
         self._missed = self._missed or self._reached is not None
         self._wants_state, self._reached, self._refusals = True, None, 0
+        self._arriving, self._origin = False, None
 
     async def _follow(self, link: Link) -> Optional[Reply]:
         """Take what one node tells. Returns its refusal; None: it is gone or silent."""
@@ -298,7 +325,7 @@ class Watch:
                 return added
             code, *more = added.body[0][1:]
             if code:
-                return Reply(code, 0, more[1:], added.extras)
+                return Reply(code, 0, more[1:3], added.extras)
             self._refusals, self._trouble = 0, ""
             if not self._wants_state and added.at < (self._reached or 0):
                 # The store has not come so far: it was restored, or that is another one's index.
@@ -306,6 +333,7 @@ class Watch:
                 return None
             if self._reached is None and not self._wants_state:
                 self._reached = added.at
+            self._arriving, self._origin, self._hops = False, self._group, 0
             self._ready.resolve(None)
             self._stream = [link, stream, 0, 0]
             beat = self._engine.kernel.background(self._beat(link, stream, inbox))
@@ -335,6 +363,8 @@ class Watch:
 
     def _options(self) -> Dict[int, Any]:
         options: Dict[int, Any] = {1: self._depth, 5: 8 * self._previous}
+        # Also when false: it shows that this client can follow a move.
+        options[7] = self._reached is not None and self._group == self._origin
         if self._wants_state:
             options[4] = True
         elif self._reached is not None:
