@@ -10,15 +10,17 @@
 import { Alarms } from './alarms.js';
 import { DongtingError, OutcomeUnknownError, codes } from './errors.js';
 import { Nodes } from './nodes.js';
-import { Places } from './places.js';
-import { Session } from './session.js';
+import { Places, movePause } from './places.js';
+import { Session, newClientId } from './session.js';
 import { Writer, toText } from './wire.js';
 
 /** @import { Alarm } from './alarms.js' */
+/** @import { LockSessions } from './lock_sessions.js' */
 /** @import { Link, Net } from './nodes.js' */
 /** @import { Reply } from './wire.js' */
 
 const FRAME_BYTES = 1 << 20; // what piled up travels in frames of about this size
+const HOPS_AT_ONCE = 4; // from group to group; then a mount point is being changed
 const TIMEOUT_MAX_MS = 600000;
 const REVOKED = [codes.DENIED, codes.SESSION_UNKNOWN]; // a revoked key does not see its principal's sessions either
 
@@ -32,6 +34,8 @@ const REVOKED = [codes.DENIED, codes.SESSION_UNKNOWN]; // a revoked key does not
  * @property {boolean} [write] it happens once, however often it is sent
  * @property {boolean} [plain] a write without a number, as those about sessions: not sent again once it may have happened
  * @property {Session} [session] of a write that needs a certain one
+ * @property {LockSessions} [sessions] of a write that needs one of these, in whichever group it goes to
+ * @property {bigint} [client] the client id to send, if it is not that of the write's session or of the core
  * @property {number} [timeout] in ms
  * @property {Map<number, unknown>} [options] of the protocol
  * @property {(reply: Reply) => void} [push] many replies come, until one has a code
@@ -51,6 +55,9 @@ export class Call {
     this.sentAt = 0; // of the earliest attempt that an answer may be about
     this.due = Infinity;
     this.attempts = 0;
+    this.hops = 0; // from group to group
+    this.freezes = 0; // how often the store of the present group has answered BUSY
+    this.led = 0; // the group that the last MOVED named
     /** @type {Reply | undefined} */ this.refused = undefined; // how, the last time
     this.over = false;
     /** @type {Link | undefined} */ this.link = undefined; // whose outbox or flight it is in
@@ -78,8 +85,8 @@ export class Core {
   #id = 0;
   #closing = false;
   closed = false;
+  client = newClientId();
   // What nodes say in their greeting.
-  client = 0n;
   frameMax = 8 << 20;
   window = 1000; // writes of a session on their way
 
@@ -143,14 +150,14 @@ export class Core {
 
   /** Send a call to where its paths live. @param {Call} call */
   route(call) {
-    const { group, paths, session, write, plain } = call.request;
-    call.group = session?.group ?? group ?? this.locate(paths ?? []);
+    const { group, paths, session, sessions, write, plain } = call.request;
+    call.group = session?.group ?? group ?? (call.led || this.locate(paths ?? []));
     if (!write || plain) this.send(call);
     else if (session) session.take(call);
     else if (this.#closing) {
       this.cancel(call, new DongtingError(codes.CLOSED));
     } // nobody would close a new session
-    else this.session(call.group).take(call);
+    else (sessions?.in(call.group) ?? this.session(call.group)).take(call);
   }
 
   /** @param {Call} call */
@@ -234,10 +241,13 @@ export class Core {
   frame(link) {
     if (!link.outbox.size) return undefined;
     const writer = new Writer();
-    writer.map(this.client ? 2 : 1);
-    if (this.client) writer.pair(1, this.client);
+    const [first] = link.outbox;
+    const client = this.#clientOf(first);
+    writer.map(2);
+    writer.pair(1, client);
     writer.pair(4, true); // strict checking: the node refuses what it does not understand
     for (const call of link.outbox) {
+      if (this.#clientOf(call) !== client) break;
       if (writer.length > 100 && writer.length + call.request.body.length > FRAME_BYTES) break;
       link.outbox.delete(call);
       call.id = ++this.#id;
@@ -247,6 +257,11 @@ export class Core {
       this.#write(writer, call);
     }
     return writer.finish();
+  }
+
+  /** @param {Call} call */
+  #clientOf({ request, session }) {
+    return request.client ?? session?.client ?? this.client;
   }
 
   /** @param {Writer} writer @param {Call} call */
@@ -314,11 +329,21 @@ export class Core {
         this.#again(call);
         return;
       case codes.BUSY:
+        if (!reply.index || !call.request.write) this.#again(call);
+        else {
+          // The store has frozen a subtree for the end of a move. That is not overload.
+          call.attempts = 0;
+          this.#again(call, movePause(call.freezes++));
+        }
+        return;
       case codes.SESSION_WINDOW_FULL:
         this.#again(call);
         return;
       case codes.MOVED:
         if (this.#moved(call, reply)) return;
+        break;
+      case codes.SPANS_GROUPS:
+        if (!call.led && this.#misled(call)) return;
         break;
       case codes.SESSION_UNKNOWN:
         if (!session) break;
@@ -336,6 +361,7 @@ export class Core {
         return;
     }
     if (reply.code === codes.SUCCESS && !call.maybe) session?.renewed(call.sentAt);
+    if (session) call.request.sessions?.answered(session, reply);
     this.#finish(call, reply);
   }
 
@@ -354,7 +380,8 @@ export class Core {
       reply.code === codes.UNKNOWN_GROUP &&
       ++call.attempts > 2 * this.nodes.links.size
     ) {
-      this.#finish(call, reply); // no node knows it
+      // No node knows the group, so it cannot say what an earlier attempt did.
+      if ((call.maybe && call.request.write) || !this.#misled(call)) this.#finish(call, reply);
     } else if (leader?.up && leader !== link) {
       this.nodes.prefer(call.group, leader);
       // Two nodes that name each other are not asked in a tight loop.
@@ -371,15 +398,29 @@ export class Core {
     const { session, group } = call.request;
     this.places.learn(toText(reply.body[0]), reply.body[1]);
     if (session || group) return false;
-    if (call.session && call.maybe) {
-      this.cancel(call, refusal(reply)); // it may have happened where it lived before
-      return true;
-    }
+    this.#hop(call, reply.body[1]);
+    return true;
+  }
+
+  /** The remembered mount points that led to the call's group may be out of date. False: none did. @param {Call} call */
+  #misled(call) {
+    const { session, group } = call.request;
+    if (session || group || call.group === this.home || call.hops > HOPS_AT_ONCE) return false;
+    this.places.forget(call.group);
+    this.#hop(call, 0);
+    return true;
+  }
+
+  /** Start again in another group. @param {Call} call @param {number} group 0: where its paths are known to live */
+  #hop(call, group) {
     call.session?.release(call);
     call.session = undefined;
-    if (++call.attempts < 4) this.route(call);
-    else this.#again(call);
-    return true;
+    // Had a lost attempt been carried out, its session would have answered with the stored reply.
+    call.maybe = false;
+    call.led = group;
+    call.attempts = call.freezes = 0;
+    if (++call.hops <= HOPS_AT_ONCE) this.route(call);
+    else this.#again(call, movePause(call.hops - HOPS_AT_ONCE - 1));
   }
 
   /** End everything; `done` is called once the cluster knows, or cannot be told. @param {() => void} done */

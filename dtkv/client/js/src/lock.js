@@ -5,14 +5,13 @@ import { decode } from '@msgpack/msgpack';
 import { DongtingError, codes } from './errors.js';
 import { firstOf, onAbort, pause } from './abort.js';
 import { refusal } from './core.js';
-import { Session } from './session.js';
+import { LockSessions } from './lock_sessions.js';
 import { Watch } from './watch.js';
 import { encode, exact, toText } from './wire.js';
 
 /** @import { Client } from './client.js' */
 
 const LOCK = 83;
-const LOCK_RENEW = 86;
 const PARENTS = 1;
 const FOR_EVER = Number.MAX_SAFE_INTEGER;
 const ASK_AGAIN_MS = 1000; // for who may not read the queue
@@ -25,7 +24,7 @@ export function contender(value) {
 
 export class Lock {
   #client;
-  #session;
+  #sessions;
   #lost = new AbortController();
 
   /** @param {Client} client @param {string} path @param {number} ttl */
@@ -33,12 +32,9 @@ export class Lock {
     this.#client = client;
     this.path = path;
     this.token = 0;
-    this.#session = client.enter((core) => {
-      return new Session(core, core.locate([path]), ttl, () => {
-        this.#lost.abort(new DongtingError(codes.FENCED, `the lock ${path} was lost`));
-        this.#session.close(() => {}); // so that nobody waits for it
-      });
-    });
+    const lost = () =>
+      this.#lost.abort(new DongtingError(codes.FENCED, `the lock ${path} was lost`));
+    this.#sessions = client.enter((core) => new LockSessions(core, path, ttl, lost));
   }
 
   /** Aborted when the lock is lost, and not when it is released. */
@@ -48,14 +44,14 @@ export class Lock {
 
   get held() {
     this.#client.notice();
-    return this.token > 0 && !this.signal.aborted && this.#client.enter(() => this.#session.alive);
+    return this.token > 0 && !this.signal.aborted && this.#client.enter(() => this.#sessions.alive);
   }
 
   /** Ask once. @param {unknown[]} how @param {AbortSignal} signal */
   async ask(how, signal) {
     const body = encode([this.path, ...how]);
     return this.#client.request(
-      { operation: LOCK, body, write: true, session: this.#session },
+      { operation: LOCK, body, write: true, paths: [this.path], sessions: this.#sessions },
       signal,
     );
   }
@@ -63,15 +59,14 @@ export class Lock {
   /** @param {number} token */
   grant(token) {
     this.token = token;
-    // Renewing the lock keeps the session alive, and notices when somebody forced the lock open.
-    this.#session.renewal = { operation: LOCK_RENEW, body: encode([this.path, token]) };
+    this.#sessions.grant(token);
     return this;
   }
 
   /** @returns {Promise<void>} */
   release() {
     this.token = 0;
-    return new Promise((resolve) => this.#client.enter(() => this.#session.close(resolve)));
+    return new Promise((resolve) => this.#client.enter(() => this.#sessions.release(resolve)));
   }
 
   /** @returns {Promise<void>} */
@@ -130,7 +125,6 @@ export async function acquire(client, path, { ttl, wait, mode, permits, value, s
     try {
       for (let told = true; !token;) {
         const reply = await lock.ask(how, either);
-        if (reply.code === codes.MOVED) break;
         if (reply.code === codes.SUCCESS || reply.code === codes.LOCK_BY_SELF) {
           token = exact(reply.body[0]);
         } else if (reply.code !== codes.LOCK_BY_OTHER) throw refusal(reply, path);

@@ -154,9 +154,8 @@ export class Nodes {
         this.disconnected(link, refusal(reply).message);
         return;
       }
-      const [, , , node, client, limits, groups] = reply.body;
+      const [, , , node, , limits, groups] = reply.body;
       const core = this.#core;
-      core.client ||= BigInt(client);
       core.frameMax = exact(limits.frame_bytes_max || core.frameMax);
       core.window = Math.min(core.window, exact(limits.session_replies_max || core.window));
       core.home ||= groups[0] ?? 0;

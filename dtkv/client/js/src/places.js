@@ -1,5 +1,12 @@
 // Which subtree lives in which group, as far as nodes said. Only a help: who is asked for what lives elsewhere says so.
 
+/**
+ * How many ms to wait for a subtree that is changing groups. The switch usually takes tens of ms. The pause grows
+ * slowly, so that a client oversleeps the switch by only a fraction of the time that it has already waited.
+ * @param {number} pauses earlier ones
+ */
+export const movePause = (pauses) => Math.min(4 + (pauses * pauses) / 8, 250);
+
 export class Places {
   /** @type {Map<string, number>} */ #mounts = new Map();
 
@@ -31,5 +38,10 @@ export class Places {
       if (path === mount || path.startsWith(mount + '.')) this.#mounts.delete(path);
     }
     if (group) this.#mounts.set(mount, group);
+  }
+
+  /** Forget all that leads to a group. @param {number} group */
+  forget(group) {
+    for (const [path, other] of this.#mounts) if (other === group) this.#mounts.delete(path);
   }
 }

@@ -3,6 +3,7 @@
 // Opened with its first write. A number is settled when its reply has come, or when its call was given up:
 // the cluster forgets replies below the lowest that is not settled, and refuses what still arrives under them.
 
+import { randomBytes } from 'node:crypto';
 import { DongtingError, codes } from './errors.js';
 import { encode, exact } from './wire.js';
 
@@ -13,7 +14,13 @@ const SESSION_OPEN = 90;
 const SESSION_CLOSE = 91;
 const SESSION_KEEPALIVE = 92;
 
-const CLOSE_MS = 2000; // for the cluster to take note
+export const CLOSE_MS = 2000; // for the cluster to take note
+
+/**
+ * After a subtree has moved, its new group recognizes the owner of a key or lock by the client id, which must be unique
+ * and at least 2^32. The id that hello offers will not do: all clients of one principal get the same.
+ */
+export const newClientId = () => (randomBytes(8).readBigUInt64BE() >> 2n) + (1n << 32n);
 
 export class Session {
   id = 0; // 0: not open yet
@@ -27,7 +34,7 @@ export class Session {
   /** @type {Alarm | undefined} */ #beat = undefined;
   /** @type {Alarm | undefined} */ #end = undefined;
   /** @type {Alarm | undefined} */ #patience = undefined; // of the closers
-  /** Another write that keeps it alive, and has to succeed. @type {Pick<Request, 'operation' | 'body'> | undefined} */
+  /** Another write that keeps it alive, and has to succeed. @type {Pick<Request, 'operation' | 'body' | 'paths' | 'sessions'> | undefined} */
   renewal = undefined;
 
   /**
@@ -35,8 +42,10 @@ export class Session {
    * @param {number} group
    * @param {number} ttl in ms
    * @param {(certain: boolean) => void} lost what it owned is gone, or may be: nothing was heard for its time to live
+   * @param {bigint} [client] the client id of its requests
    */
-  constructor(core, group, ttl, lost) {
+  constructor(core, group, ttl, lost, client = core.client) {
+    this.client = client;
     this.core = core;
     this.group = group;
     this.ttl = ttl;
@@ -90,6 +99,7 @@ export class Session {
     const done = (error, reply, sentAt) => {
       this.#opening = undefined;
       if (!reply || reply.code) {
+        if (reply?.code === codes.UNKNOWN_GROUP) this.core.places.forget(this.group);
         for (const call of this.#queue) this.core.settle(call, error, reply);
         if (this.over) this.#closed();
         return;
@@ -106,6 +116,7 @@ export class Session {
     const call = this.core.submit({
       operation: SESSION_OPEN,
       body: encode([this.ttl]),
+      client: this.client,
       group: this.group,
       done,
     });
@@ -135,11 +146,13 @@ export class Session {
       };
       const { renewal, group } = this;
       const timeout = this.ttl;
-      if (renewal) this.core.submit({ ...renewal, write: true, session: this, timeout, done });
+      const session = renewal?.sessions ? undefined : this;
+      if (renewal) this.core.submit({ ...renewal, write: true, session, timeout, done });
       else {
         this.core.submit({
           operation: SESSION_KEEPALIVE,
           body: encode([this.id]),
+          client: this.client,
           group,
           timeout,
           done,
@@ -207,6 +220,7 @@ export class Session {
     this.core.submit({
       operation: SESSION_CLOSE,
       body: encode([this.id]),
+      client: this.client,
       group: this.group,
       timeout: this.ttl,
       done,

@@ -1,5 +1,6 @@
 // What users call. Most of it is an operation, sent and read.
 
+import { Buffer } from 'node:buffer';
 import { EventEmitter } from 'node:events';
 import { Changes } from './changes.js';
 import { Client } from './client.js';
@@ -35,6 +36,9 @@ function* unlessAborted(items, signal) {
     yield item;
   }
 }
+
+/** Whether a name is `top` or below it. @param {string} name @param {string} top */
+const within = (name, top) => name === top || name.startsWith(`${top}.`);
 
 /** @implements {Interface<any>} */
 export class Store extends EventEmitter {
@@ -145,23 +149,86 @@ export class Store extends EventEmitter {
     }
   }
 
-  /** The same, and behind each mount point what lives in its group. @param {Path} path @param {ListOptions} options @returns {AsyncGenerator<any>} */
-  async *#subtree(path, options) {
-    const mounts = new Set(); // names alone do not tell them
-    for await (const { name } of this.#items(path, {
-      ...options,
-      limit: undefined,
-      mounts: true,
-    })) {
-      mounts.add(name);
+  /** One page of a listing, with its index. @param {Path} path @param {ListOptions & { mounts?: boolean }} options @param {Uint8Array} [after] */
+  #page(path, options, after) {
+    return this.#run(
+      (own) => {
+        const operation = op.list(path, own, after);
+        /** @type {Operation<{ items: any[], next: Uint8Array | null, index: number }>['read']} */
+        const read = (body, code, index, encoding) => ({
+          ...operation.read(body, code, index, encoding),
+          index,
+        });
+        return { ...operation, read };
+      },
+      [options],
+      0,
+    );
+  }
+
+  /**
+   * Add the names of the mount points below a path to a set; returns the index at which they were read.
+   * @param {Path} path @param {ListOptions} options @param {Set<string>} mounts
+   */
+  async #mounts(path, options, mounts) {
+    for (let after; ;) {
+      const page = await this.#page(path, { ...options, limit: undefined, mounts: true }, after);
+      for (const { name } of page.items) mounts.add(name);
+      if (page.next === null) return page.index;
+      after = page.next;
     }
-    for await (const item of this.#items(path, options)) {
-      yield item;
-      if (!mounts.has(item.name)) continue;
-      // An index of this group means nothing in that one.
-      for await (const below of this.#subtree(item.path, { ...options, minIndex: undefined })) {
-        yield { ...below, name: `${item.name}.${below.name}` };
+  }
+
+  /**
+   * The items of a subtree, and behind each mount point what lives in its group.
+   *
+   * A subtree may change groups between two pages. If it leaves, the next page skips its remaining keys, so the mount
+   * points are read again. If it comes back, the next page repeats its keys, which are dropped.
+   * @param {Path} path @param {ListOptions} options @param {string} [start] the name after which it begins
+   * @param {string} entered the name of the last mount point whose subtree has been listed
+   * @returns {AsyncGenerator<any>}
+   */
+  async *#subtree(path, options, start = '', entered = '') {
+    /** @type {Set<string>} */ const mounts = new Set(); // one that has gone does no harm
+    const listed = (/** @type {string} */ name) => entered && within(name, entered);
+    let index = await this.#mounts(path, options, mounts);
+    /** @type {Uint8Array | null | undefined} */ let after = start ? Buffer.from(start) : undefined;
+    while (after !== null) {
+      const page = await this.#page(path, options, after);
+      if (page.index !== index) index = await this.#mounts(path, options, mounts);
+      const last = toText(after ?? '');
+      const [departed] = [...mounts].filter((name) => within(last, name) && !listed(name)).sort();
+      if (departed) {
+        const rest = (/** @type {string} */ name) =>
+          within(name, departed) ? name.slice(departed.length + 1) : '';
+        yield* this.#mounted(path, departed, options, rest(last), rest(entered));
+        entered = departed;
       }
+      for (const item of unlessAborted(page.items, options.signal)) {
+        if (listed(item.name)) continue;
+        yield item;
+        if (!mounts.has(item.name)) continue;
+        yield* this.#mounted(path, item.name, options);
+        entered = item.name;
+      }
+      after = page.next;
+    }
+  }
+
+  /**
+   * The items behind a mount point, named from `path`.
+   * @param {Path} path @param {string} name @param {ListOptions} options @param {string} [start] @param {string} [entered]
+   */
+  async *#mounted(path, name, options, start, entered) {
+    const mount = [op.text(path), name].filter(Boolean).join('.');
+    // An index of this group means nothing in that one.
+    for await (const item of this.#subtree(
+      mount,
+      { ...options, minIndex: undefined },
+      start,
+      entered,
+    )) {
+      yield { ...item, name: `${name}.${item.name}` };
     }
   }
 

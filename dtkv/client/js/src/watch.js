@@ -3,9 +3,13 @@
 // Each stream begins behind `index`, up to which all has come, whole entries only: so nothing is lost
 // and nothing comes twice. State is held back until it is complete, else a second one after a lost connection
 // would not say what had gone meanwhile. What cannot be had any more is told as `missed`; the state follows.
+//
+// When a subtree moves, its old group ends the watch with an index at which the new group continues. The watch is then
+// arriving: it follows every MOVED, keeping its index, until a group accepts it.
 
 import { DongtingError, codes } from './errors.js';
 import { refusal } from './core.js';
+import { movePause } from './places.js';
 import { encode, exact, toText } from './wire.js';
 
 /** @import { Call, Core, Request } from './core.js' */
@@ -29,6 +33,7 @@ const ANEW = 8;
 const BEAT_MS = 2000; // the node wants to hear of its stream
 const OPEN_MS = 3000;
 const PAUSE_MS = 50; // before the next node is asked
+const HOPS_AT_ONCE = 3; // from group to group; then the new group is not ready yet
 const WAITING_MAX = 1000; // events; the node is told to go on below that
 const FINAL = [codes.CLIENT_REQ_ERROR, codes.MALFORMED, codes.DENIED]; // of watch_add: asking again changes nothing
 const STALE = new Map([[5, 2]]);
@@ -58,7 +63,11 @@ export class Watch {
   #refused = 0; // nodes in a row that could not go on with it
   #turn;
   /** @type {Link | undefined} */ #host = undefined; // the last node asked has referred to this one
-  #group = 0;
+  #group = 0; // that is asked; 0: where the path is known to live
+  #origin = 0; // the group that has promised to continue behind #after; 0: none
+  #arriving = false; // the old group has sent all its changes, and no group has accepted it since
+  #hops = 0; // from group to group since it was last served
+  #hopping = false; // the last node asked has only shown the way
 
   /**
    * @param {Core} core
@@ -142,7 +151,8 @@ export class Watch {
       this.#later();
       return;
     }
-    this.#group = this.core.locate([this.path]);
+    // Not looked up each time: other calls may have learned of a move before this group has sent all its changes.
+    this.#group ||= this.core.locate([this.path]);
     this.#id = this.#seq = this.#acked = this.#cut = 0;
     this.#held = [];
     /** @type {Call} */
@@ -154,7 +164,7 @@ export class Watch {
       push: (reply) => this.#pushed(stream, link, reply),
       done: (error, reply) => {
         if (this.over || (this.#stream && this.#stream !== stream)) return;
-        if (reply?.code === codes.UNKNOWN_GROUP) this.#host = this.core.nodes.named(reply);
+        if (reply?.code === codes.UNKNOWN_GROUP) this.#referred(reply);
         if (reply?.code === codes.DENIED) this.#fail(refusal(reply));
         else this.#later();
       },
@@ -165,9 +175,26 @@ export class Watch {
     });
   }
 
+  /** The node does not have the group. @param {Reply} reply */
+  #referred(reply) {
+    this.#host = this.core.nodes.named(reply);
+    this.#hopping = this.#arriving;
+    if (this.#host || this.#group === this.core.home) return;
+    if (++this.#refused <= 2 * this.core.nodes.links.size) return;
+    // The group has been removed, perhaps after its subtree has moved.
+    this.core.places.forget(this.#group);
+    this.#group = this.#refused = 0;
+    if (this.#origin || this.#arriving) this.#miss();
+  }
+
   #later() {
+    let pause = PAUSE_MS;
+    if (this.#hopping) {
+      pause = ++this.#hops <= HOPS_AT_ONCE ? 0 : movePause(this.#hops - HOPS_AT_ONCE - 1);
+    }
+    this.#hopping = false;
     this.#stream = undefined;
-    this.core.alarms.after(PAUSE_MS, () => this.#open());
+    this.core.alarms.after(pause, () => this.#open());
   }
 
   /** Go on elsewhere. @param {Call} stream */
@@ -185,6 +212,7 @@ export class Watch {
       [1, this.depth],
       [5, this.filters],
       [6, 1],
+      [7, !this.#state && this.#group === this.#origin], // also when false: this client can follow a move
     ];
     if (this.#state) options.push([4, true]);
     else if (this.#after !== undefined) options.push([3, this.#after]);
@@ -198,13 +226,16 @@ export class Watch {
         else if (!reply || reply.code) this.#leave(stream);
         else {
           const [, code, , mount, group] = reply.body[0];
-          if (code) this.#refuse(stream, code, mount, group);
+          if (code) this.#refuse(stream, code, { mount, group });
           else if (!this.#state && reply.index < (this.#after ?? 0)) {
             // The store has not come so far: it was restored, or that is another one's index.
             this.#miss();
             this.#leave(stream);
           } else {
             if (!this.#state) this.#index ??= this.#after ??= reply.index;
+            this.#origin = this.#group;
+            this.#arriving = false;
+            this.#hops = 0;
             this.served = true;
             this.wake();
           }
@@ -215,16 +246,25 @@ export class Watch {
 
   /**
    * The node does not go on with the watch.
-   * @param {Call} stream @param {number} code @param {Uint8Array} [mount] @param {number} [group]
+   * @param {Call} stream @param {number} code
+   * @param {{ mount?: Uint8Array, group?: number, resume?: number }} moved resume: nothing up to this index was missed
    */
-  #refuse(stream, code, mount, group) {
+  #refuse(stream, code, { mount, group = 0, resume }) {
     // With a new client key the stream has ended with its connection, and the next one is on its way.
     if (code === codes.DENIED && stream.link && this.core.nodes.followKey(stream.link)) return;
     if (code === codes.MOVED && mount) {
-      // Indexes of one group mean nothing in another.
-      if (this.served) this.#miss();
-      this.core.places.learn(toText(mount), group ?? 0);
-    } else if (code === codes.COMPACTED || code === codes.LAGGED) {
+      if (resume !== undefined && !this.#state) {
+        this.#after = resume;
+        this.#origin = group;
+        this.#arriving = true;
+      } else if (this.#origin && !this.#arriving) this.#miss(); // its index means nothing in that group
+      this.core.places.learn(toText(mount), group);
+      this.#hopping = true;
+      this.#leave(stream);
+      this.#group = group || this.core.home;
+      return;
+    }
+    if (code === codes.COMPACTED || code === codes.LAGGED) {
       // Another node's history may reach further back.
       if (++this.#refused >= this.core.nodes.ups().length) this.#miss();
     } else {
@@ -235,7 +275,8 @@ export class Watch {
   }
 
   #miss() {
-    this.#refused = 0;
+    this.#refused = this.#origin = 0;
+    this.#arriving = false;
     this.#state = true;
     this.#held = [];
     this.#tell([{ type: 'missed', path: this.path, index: this.#after ?? 0, initial: false }]);
@@ -286,8 +327,12 @@ export class Watch {
       return;
     }
     if (kind === ENDED) {
-      const [, code, , mount, group] = items[0];
-      this.#refuse(stream, code, mount, group);
+      const [, code, index, mount, group, complete] = items[0];
+      this.#refuse(stream, code, {
+        mount,
+        group,
+        resume: complete === 1 ? exact(index) : undefined,
+      });
       return;
     }
     this.#read(kind, items, reply.index);
@@ -309,6 +354,7 @@ export class Watch {
     }
     if (this.#state || kind === CHANGES_MORE) return;
     this.#refused = 0;
+    this.#origin = this.#group;
     this.#after = index;
     const last = this.#held.at(-1);
     if (!last) return;

@@ -123,7 +123,7 @@ test('a busy node is asked again, later and later', () => {
   const world = begun([A]);
   const { outcome } = world.submit();
   for (const pause of [5, 10, 20]) {
-    world.answer(world.asked(A)[0], codes.BUSY);
+    world.answer(world.asked(A)[0], codes.BUSY, { index: 0 });
     world.pass(pause - 1);
     assert.deepEqual(world.asked(A), []);
     world.pass(1);

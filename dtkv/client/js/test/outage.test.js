@@ -151,9 +151,9 @@ test('every frame asks for strict checking', () => {
   const world = new World([A]);
   const header = () =>
     [...decodeMulti(world.core.frame(world.link(A)) ?? [], { mapKeyConverter: String })][0];
-  world.core.nodes.connected(world.link(A));
-  assert.deepEqual(header(), { 4: true });
   world.core.client = 9n;
+  world.core.nodes.connected(world.link(A));
+  assert.deepEqual(header(), { 1: 9, 4: true });
   world.submit();
   assert.deepEqual(header(), { 1: 9, 4: true });
 });

@@ -73,7 +73,7 @@ const put = (/** @type {string} */ path, /** @type {number} */ index) => [
 
 test('changes are told in their order, entries whole', () => {
   const served = new Served();
-  assert.deepEqual(served.serve(), { 1: 2, 5: 0, 6: 1 });
+  assert.deepEqual(served.serve(), { 1: 2, 5: 0, 6: 1, 7: false });
   served.push(2, [put('app.a', 11)], 10);
   assert.deepEqual(served.taken(), []);
   served.push(1, [put('app.b', 11), [1, 12, 2, 'app.a']], 12);
@@ -205,6 +205,50 @@ test('a subtree that moves to another group is followed there', () => {
   served.world.pass(50);
   const options = served.serve();
   assert.deepEqual([served.stream.group, options[4]], [102, true]);
+  assert.deepEqual(served.taken(), ['missed app 10']);
+});
+
+/** The old group ends the watch after all changes up to index 20. @param {Served} served @param {number} group */
+function handOver(served, group) {
+  served.push(6, [[1, codes.MOVED, 20, Buffer.from('app'), group, 1]], 150);
+  served.asked();
+  served.world.pass(1);
+}
+
+test('after a move a watch continues at once at the index that the source names', () => {
+  const served = new Served();
+  served.serve();
+  served.push(1, [put('app.a', 15)], 150);
+  handOver(served, 102);
+  const options = served.serve(200);
+  assert.deepEqual([served.stream.group, options[3], options[7]], [102, 20, true]);
+  served.push(1, [put('app.a', 22)], 22);
+  assert.deepEqual(served.taken(), ['put app.a 15', 'put app.a 22']);
+});
+
+test('a watch keeps its index while the target is not ready', () => {
+  const served = new Served();
+  served.serve();
+  handOver(served, 102);
+  for (const group of [0, 102, 0, 102, 0, 102]) {
+    const { add, options } = served.open();
+    assert.deepEqual([add.group, options[3], options[7]], group ? [1, 20, false] : [102, 20, true]);
+    served.world.answer(add, 0, { body: [[1, codes.MOVED, 0, Buffer.from('app'), group]] });
+    served.asked();
+    served.world.pass(6);
+  }
+  assert.deepEqual([served.serve(200)[3], served.taken()], [20, []]);
+});
+
+test('a watch that was cut off resumes in the source, although other calls have learned of the move', () => {
+  const served = new Served();
+  served.serve();
+  served.world.core.places.learn('app', 102);
+  served.world.core.nodes.disconnected(served.stream.link, 'gone');
+  served.world.pass(50);
+  const { add, options } = served.open();
+  assert.deepEqual([add.group, options[3], options[7]], [1, 10, true]);
+  served.world.answer(add, 0, { body: [[1, codes.MOVED, 0, Buffer.from('app'), 102]] });
   assert.deepEqual(served.taken(), ['missed app 10']);
 });
 
