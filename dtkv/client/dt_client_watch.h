@@ -13,6 +13,9 @@
 // in between. When that cannot be kept, because no node has the changes in its history any more,
 // the watch says so (DT_WATCH_GAP) and can start again with the present state.
 //
+// A watch follows its subtree when `dtctl move-subtree` moves it to another group. A second
+// DT_WATCH_READY then separates the changes of the two groups, and indexes keep rising.
+//
 // What the application has not taken yet waits at the node: a watch takes about two windows of
 // memory here, or one entry if that is larger.
 
@@ -53,11 +56,11 @@ typedef enum {
     DT_WATCH_AWAY,        // the node is gone, silent or cut off from its leader; `code` says why.
                           // Another one is looked for; nothing is lost
     DT_WATCH_GAP,         // cannot go on: changes after `index` are wanted, but what the nodes keep
-                          // begins after `oldest_index`, or it lives in another group now (`code`
-                          // is DT_MOVED), where indexes differ. Or the store has only reached
-                          // `oldest_index` (`code` is DT_CLIENT_REQ_ERROR), because it was restored
-                          // or `index` comes from another store. Call dt_watch_restart, or stop
-                          // watching
+                          // begins after `oldest_index`, or it lives in another group now, which
+                          // cannot continue it (`code` is DT_MOVED). Or the store has only
+                          // reached `oldest_index` (`code` is DT_CLIENT_REQ_ERROR), because it was
+                          // restored or `index` comes from another store. Call dt_watch_restart, or
+                          // stop watching
     DT_WATCH_ENDED,       // for good; `code`: wrong path, refused by every node, DT_CLOSED
 } dt_watch_event_kind_t;
 

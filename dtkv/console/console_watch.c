@@ -95,13 +95,18 @@ static json_t *s_show_error (const s_stream_t *self, int code)
     return console_json_error (code, DT_OUTCOME_NOT_DONE, dt_text (code == DT_DENIED ? needs : ""));
 }
 
+static void s_find_group (s_stream_t *self)
+{
+    self->group = console_group_of (self->client, dt_bytes (self->path.data, self->path.bytes));
+}
+
 // What came in between is lost: say so, and go on with the state as it is.
 static void s_miss (s_stream_t *self, uint64_t after, int code, dt_buffer_t *out)
 {
     self->index = 0;
     s_say (self, "missed", s_show_index ("after", after), out);
     if (code == DT_MOVED) {
-        self->group = console_group_of (self->client, dt_bytes (self->path.data, self->path.bytes));
+        s_find_group (self);
     }
 }
 
@@ -110,6 +115,9 @@ static bool s_tell (s_stream_t *self, const dt_watch_event_t *event, dt_buffer_t
 {
     switch (event->kind) {
     case DT_WATCH_READY:
+        if (self->index > 0) { // It was live before, and may have followed its subtree.
+            s_find_group (self);
+        }
         self->index = event->index;
         s_say (self, "ready", s_show_index ("index", event->index), out);
         break;
@@ -247,7 +255,7 @@ void console_watch (console_call_t *call)
     self->path = call->path;
     call->path = (dt_buffer_t){0};
     self->names = names;
-    self->group = console_group_of (self->client, dt_bytes (self->path.data, self->path.bytes));
+    s_find_group (self);
     bool missed = group > 0 && self->group > 0 && group != self->group; // it moved meanwhile
     options.resume = group > 0 && !missed;
     options.initial = missed || (initial && !options.resume);

@@ -275,6 +275,7 @@ static void s_request (fake_server_t *self, zmq_msg_t *identity, const protocol_
         s_write_hello (self, &body);
     } else if (rule && rule->action == FAKE_CODE) {
         reply.code = rule->code;
+        reply.index = rule->index;
         reply.leader_node_id = rule->leader_node_id;
         reply.message = (msgpack_slice_t){(const uint8_t *) "told to", 7};
         dt_buffer_append (&body, rule->body, rule->body_bytes);

@@ -32,6 +32,7 @@ typedef struct {
     uint32_t operation;         // 0: any but hello
     uint32_t times;             // how often it applies
     uint32_t code;              // FAKE_CODE
+    uint64_t index;             // FAKE_CODE: of the reply
     uint32_t leader_node_id;    // FAKE_CODE: hint, 0: none
     const char *leader_address; // FAKE_CODE: hint, NULL: none; must outlive the server
     const void *body;           // FAKE_CODE: msgpack, NULL: none; must outlive the server

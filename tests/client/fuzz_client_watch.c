@@ -38,12 +38,11 @@ static void s_reply (client_watch_state_t *state, int64_t now_ms, client_watch_s
     uint8_t *copy = malloc (bytes + !bytes);
     memcpy (copy, data, bytes);
     dt_result_t reply = {.code = code, .index = state->seq, .body = dt_bytes (copy, bytes)};
-    dt_bytes_t mount;
-    uint32_t group;
+    client_watch_moved_t moved;
     if (code == 0 &&
-        client_watch_read_moved (reply.body, sent == CLIENT_WATCH_SEND_OPEN, &mount, &group)) {
-        dt_assert (mount.bytes < bytes);
-        client_watch_state_moved (state, now_ms);
+        client_watch_read_moved (reply.body, sent == CLIENT_WATCH_SEND_OPEN, &moved)) {
+        dt_assert (moved.mount.bytes < bytes);
+        client_watch_state_moved (state, now_ms, &moved);
     } else {
         client_watch_state_reply (state, now_ms, 2, sent, &reply);
     }

@@ -360,6 +360,36 @@ START_TEST (who_may_not_look_leaves_the_queue_when_he_gives_up)
 }
 END_TEST
 
+START_TEST (a_lock_that_moved_is_unlocked_when_its_former_session_ends)
+{
+    client_lock_send_t send;
+    s_hold (0);
+    ck_assert_int_eq (client_lock_state_former_session_lost (&state, 600 * S_MS),
+                      CLIENT_LOCK_TELL_LOST);
+    client_lock_state_next (&state, 600 * S_MS, &send);
+    ck_assert_int_eq (send, CLIENT_LOCK_SEND_UNLOCK);
+    ck_assert_uint_eq (state.token, 7);
+}
+END_TEST
+
+START_TEST (a_waiter_outlasts_a_slow_move_but_not_a_broken_mount)
+{
+    const client_lock_answer_t moved = {.code = DT_MOVED};
+    client_lock_tell_t tell = CLIENT_LOCK_TELL_NONE;
+    client_lock_state_init (&state, true);
+    client_lock_state_acquire (&state, 3000 * S_MS, false, INT64_MAX);
+    int64_t at_ns = 0;
+    while (tell == CLIENT_LOCK_TELL_NONE && at_ns < 60000 * S_MS) {
+        client_lock_send_t send;
+        at_ns = client_lock_state_due (&state);
+        client_lock_state_next (&state, at_ns, &send);
+        tell = client_lock_state_answer (&state, at_ns, state.serial, &moved);
+    }
+    ck_assert_int_eq (tell, CLIENT_LOCK_TELL_REFUSED);
+    ck_assert_int_gt (at_ns, 5000 * S_MS);
+}
+END_TEST
+
 int main (void)
 {
     const TTest *const tests[] = {
@@ -370,6 +400,8 @@ int main (void)
         it_is_held_to_the_end_of_its_lease_while_renewals_fail_and_not_longer,
         who_may_not_look_asks_for_the_lock_each_second_until_he_has_it,
         who_may_not_look_leaves_the_queue_when_he_gives_up,
+        a_lock_that_moved_is_unlocked_when_its_former_session_ends,
+        a_waiter_outlasts_a_slow_move_but_not_a_broken_mount,
     };
     return fixture_run ("client_lock_state", tests, sizeof tests / sizeof tests[0]);
 }

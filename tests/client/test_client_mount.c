@@ -374,6 +374,52 @@ START_TEST (a_subtree_is_listed_through_its_mount_points)
 }
 END_TEST
 
+// Write the keys of the subtree p to a group.
+static void s_fill (uint32_t group)
+{
+    const char *const paths[] = {"p.a", "p.b.x", "p.b.y", "p.c"};
+    const dt_call_options_t options = {.flags = DT_PARENTS, .group = group};
+    for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
+        ck_assert_int_eq (dt_client_put (other, dt_text (paths[i]), dt_text ("1"), &options, NULL),
+                          DT_SUCCESS);
+    }
+}
+
+// Leave p as a move out of the first group, or back into it, would.
+static void s_switch (bool out)
+{
+    const dt_call_options_t replace = {.flags = DT_RECURSIVE};
+    ck_assert_int_eq (out ? dt_client_mount (other, dt_text ("p"), 6, &replace, NULL)
+                          : dt_client_unmount (other, dt_text ("p"), &replace, NULL),
+                      DT_SUCCESS);
+    s_fill (0);
+}
+
+START_TEST (a_listing_has_each_key_once_if_a_subtree_changes_groups_between_its_pages)
+{
+    const char *const names[] = {"m", "p", "p.a", "p.b", "p.b.x", "p.b.y", "p.c", "z"};
+    const size_t count = sizeof names / sizeof names[0];
+    const dt_call_options_t options = {.flags = DT_RECURSIVE | (_i % 2 ? DT_KEYS_ONLY : 0)};
+    s_fill (0);
+    ck_assert_int_eq (s_put ("z", "1"), DT_SUCCESS);
+    for (size_t round = 0; round < 2 * count; round++) {
+        dt_list_t *list = dt_list_open (client, dt_text (""), 1 + (uint32_t) _i / 2, &options);
+        dt_list_item_t item;
+        for (size_t i = 0; i < count; i++) {
+            ck_assert_int_eq (dt_list_next (list, &item), DT_SUCCESS);
+            ck_assert_uint_eq (item.name.bytes, strlen (names[i]));
+            ck_assert_mem_eq (item.name.data, names[i], item.name.bytes);
+            if (i == round / 2) {
+                s_switch (round % 2 == 0);
+            }
+        }
+        ck_assert_int_eq (dt_list_next (list, &item), DT_NOT_FOUND);
+        ck_assert (dt_list_done (list));
+        dt_list_close (&list);
+    }
+}
+END_TEST
+
 // The values of a batch get, with a blank between them and "-" for what is not there.
 static const char *s_values (const dt_result_t *result)
 {
@@ -518,6 +564,8 @@ int main (void)
     tcase_add_test (tcase, mount_points_below_each_other_are_followed);
     tcase_add_test (tcase, a_request_that_spans_mount_points_below_each_other_is_refused_at_once);
     tcase_add_test (tcase, a_subtree_is_listed_through_its_mount_points);
+    tcase_add_loop_test (
+        tcase, a_listing_has_each_key_once_if_a_subtree_changes_groups_between_its_pages, 0, 4);
     tcase_add_test (tcase, nodes_of_several_groups_are_read_together_in_their_order);
     tcase_add_test (tcase, a_group_behind_several_mount_points_is_read_at_one_index);
     tcase_add_test (tcase, a_group_that_is_named_is_read_alone_and_once);

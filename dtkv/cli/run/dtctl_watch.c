@@ -216,6 +216,13 @@ static int s_tell_changes (s_run_t *self, const dt_watch_event_t *event)
 
 static int s_fail_gap (const dt_watch_event_t *event)
 {
+    if (event->code == DT_MOVED) {
+        dtctl_complain ("cannot resume from index %" PRIu64
+                        ": the path is now in another group, which does not have the changes since "
+                        "then; give --restart to watch from the current state instead",
+                        event->index);
+        return DTCTL_EXIT_GAP;
+    }
     if (event->code == DT_CLIENT_REQ_ERROR) {
         dtctl_complain (
             "cannot resume from index %" PRIu64 ": the group is only at index %" PRIu64

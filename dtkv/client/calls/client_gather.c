@@ -116,7 +116,11 @@ static bool s_learn (s_gather_t *self, const dt_result_t *spans)
         if (cursor.rc == 0 && elsewhere) {
             dt_bytes_t apart = dt_bytes (path.data, path.bytes);
             if (client_route_of (self->client, apart) == spans->group && s_has_time (self)) {
-                dt_client_get (self->client, apart, &self->options, NULL);
+                // While a subtree moves, a late answer to another call can erase what this teaches.
+                dt_result_t *found = NULL;
+                dt_client_get (self->client, apart, &self->options, &found);
+                learned = learned || (found && found->group != spans->group);
+                dt_result_free (&found);
             }
             learned = learned || client_route_of (self->client, apart) != spans->group;
         }

@@ -1,5 +1,9 @@
 // A cursor over a directory, page by page; over a subtree also through its mount points, each by a
 // cursor of its own in the group behind it. Paths grow with each, so they end.
+//
+// A subtree may change groups between two pages. If it leaves, the next page skips its remaining
+// keys, so the mount points are read again, and the listing continues behind the new one. If it comes
+// back, the next page repeats its keys, so those below the mount point entered last are dropped.
 
 #include <stdlib.h>
 #include <string.h>
@@ -27,6 +31,8 @@ struct dt_list {
     bool started;           // a page was read
     bool done;
     client_places_t mounts; // of the subtree, if items do not say it themselves
+    uint64_t mounts_index;  // as of which no mount point is missing from them
+    dt_buffer_t start;      // the name after which the first page begins; empty: at the beginning
     dt_buffer_t name;       // of the mount point entered, and behind it of the item below it
     size_t mount_bytes;     // of that, the mount point's
     dt_list_t *below;       // what is behind it; NULL: none is entered
@@ -84,7 +90,7 @@ static bool s_enters_mounts (const dt_list_t *self)
            (self->options.group == 0 || self->options.group == self->client->options.group);
 }
 
-// Names alone do not tell mount points: ask for them first.
+// Add the present mount points to those that are known. One that has gone does no harm.
 static int s_fetch_mounts (dt_list_t *self)
 {
     dt_call_options_t options = self->options;
@@ -93,11 +99,13 @@ static int s_fetch_mounts (dt_list_t *self)
         dt_list_open (self->client, dt_bytes (self->path.data, self->path.bytes), 0, &options);
     dt_list_item_t item;
     int code;
-    client_places_deinit (&self->mounts);
     while ((code = dt_list_next (mounts, &item)) == DT_SUCCESS) {
         client_places_learn (&self->mounts, item.name, 1);
     }
     code = dt_list_done (mounts) ? DT_SUCCESS : code;
+    if (code == DT_SUCCESS) {
+        self->mounts_index = mounts->page->index;
+    }
     dt_list_close (&mounts);
     return code;
 }
@@ -112,10 +120,87 @@ static void s_note_group (dt_list_t *self, const void *group)
     dt_buffer_append (&self->groups, group, sizeof (uint32_t));
 }
 
+// Whether a name is below the mount point that was entered last.
+static bool s_is_listed (const dt_list_t *self, dt_bytes_t name)
+{
+    return self->mount_bytes > 0 && name.bytes >= self->mount_bytes &&
+           memcmp (name.data, self->name.data, self->mount_bytes) == 0;
+}
+
+static void s_enter (dt_list_t *self, dt_bytes_t mount)
+{
+    dt_buffer_t path = {0};
+    dt_call_options_t options = self->options;
+    options.min_index = 0; // of this group
+    if (self->path.bytes) {
+        dt_buffer_append (&path, self->path.data, self->path.bytes);
+        dt_buffer_append (&path, ".", 1);
+    }
+    dt_buffer_append (&path, mount.data, mount.bytes);
+    dt_buffer_clear (&self->name);
+    dt_buffer_append (&self->name, mount.data, mount.bytes);
+    dt_buffer_append (&self->name, ".", 1);
+    self->mount_bytes = self->name.bytes;
+    self->below =
+        dt_list_open (self->client, dt_bytes (path.data, path.bytes), self->items_max, &options);
+    dt_buffer_deinit (&path);
+}
+
+// The length of the highest known mount point at or above a name; 0: there is none.
+static size_t s_mount_bytes (const dt_list_t *self, dt_bytes_t name)
+{
+    const uint8_t *data = name.data;
+    for (size_t bytes = 1; bytes <= name.bytes; bytes++) {
+        if ((bytes == name.bytes || data[bytes] == '.') &&
+            client_places_find (&self->mounts, dt_bytes (data, bytes))) {
+            return bytes;
+        }
+    }
+    return 0;
+}
+
+// If the subtree in which the last page ended has left, list the rest of it before the next page.
+static void s_enter_departed (dt_list_t *self, dt_bytes_t after)
+{
+    size_t bytes = s_mount_bytes (self, after);
+    bool within_last = s_is_listed (self, after) || (self->mount_bytes == after.bytes + 1 &&
+                                                     !memcmp (self->name.data, after.data, after.bytes));
+    size_t last_bytes = within_last ? self->mount_bytes : 0;
+    if (bytes == 0 || (within_last && last_bytes <= bytes + 1)) {
+        return;
+    }
+    s_enter (self, dt_bytes (after.data, bytes));
+    if (bytes == after.bytes) {
+        return;
+    }
+    dt_list_t *below = self->below;
+    const uint8_t *rest = (const uint8_t *) after.data + bytes + 1;
+    dt_buffer_append (&below->start, rest, after.bytes - bytes - 1);
+    if (within_last) { // That mount point has moved along, and is not to be listed again.
+        dt_buffer_append (&below->name, rest, last_bytes - bytes - 2);
+        dt_buffer_append (&below->name, ".", 1);
+        below->mount_bytes = below->name.bytes;
+    }
+}
+
+// Catch up with the mount points as of a page that began after `after`.
+static int s_follow_mounts (dt_list_t *self, uint64_t index, dt_bytes_t after)
+{
+    if (after.bytes == 0 && !(self->options.flags & DT_KEYS_ONLY)) {
+        self->mounts_index = index; // The items of a first page say it themselves.
+    }
+    int code = index == self->mounts_index ? DT_SUCCESS : s_fetch_mounts (self);
+    if (code == DT_SUCCESS && after.bytes > 0) {
+        s_enter_departed (self, after);
+    }
+    return code;
+}
+
 // Fetch the page after the present one, which stays if that fails.
 static int s_fetch (dt_list_t *self)
 {
-    dt_page_t page = {self->items_max, 0, self->after};
+    dt_page_t page = {self->items_max, 0,
+                      self->started ? self->after : dt_bytes (self->start.data, self->start.bytes)};
     dt_result_t *result;
     int code = DT_SUCCESS;
     if (!self->started && s_enters_mounts (self) && (self->options.flags & DT_KEYS_ONLY)) {
@@ -133,6 +218,13 @@ static int s_fetch (dt_list_t *self)
     if (code == DT_SUCCESS && !dt_result_list (result, &iterator, &after, NULL)) {
         code = DT_MALFORMED;
     }
+    if (code == DT_SUCCESS && s_enters_mounts (self)) {
+        code = s_follow_mounts (self, result->index, page.after);
+        if (code != DT_SUCCESS) {
+            dt_result_free (&result);
+            return code;
+        }
+    }
     if (code != DT_SUCCESS && self->started) {
         dt_result_free (&result);
         return code;
@@ -148,47 +240,6 @@ static int s_fetch (dt_list_t *self)
     self->started = true;
     s_note_group (self, &result->group);
     return DT_SUCCESS;
-}
-
-// The next item of the group that has the path.
-static int s_next (dt_list_t *self, dt_list_item_t *item)
-{
-    while (!self->done) {
-        if (self->started && client_list_item_next (&self->iterator, item, &self->left_ms)) {
-            return DT_SUCCESS;
-        }
-        if (self->started && self->iterator.malformed) {
-            return DT_MALFORMED;
-        }
-        if (self->started && self->after.bytes == 0) {
-            self->done = true;
-            break;
-        }
-        int code = s_fetch (self);
-        if (code) {
-            return code;
-        }
-    }
-    return DT_NOT_FOUND;
-}
-
-static void s_enter (dt_list_t *self, const dt_list_item_t *item)
-{
-    dt_buffer_t path = {0};
-    dt_call_options_t options = self->options;
-    options.min_index = 0; // of this group
-    if (self->path.bytes) {
-        dt_buffer_append (&path, self->path.data, self->path.bytes);
-        dt_buffer_append (&path, ".", 1);
-    }
-    dt_buffer_append (&path, item->name.data, item->name.bytes);
-    dt_buffer_clear (&self->name);
-    dt_buffer_append (&self->name, item->name.data, item->name.bytes);
-    dt_buffer_append (&self->name, ".", 1);
-    self->mount_bytes = self->name.bytes;
-    self->below =
-        dt_list_open (self->client, dt_bytes (path.data, path.bytes), self->items_max, &options);
-    dt_buffer_deinit (&path);
 }
 
 // The next item behind the mount point entered. DT_NOT_FOUND: there is none.
@@ -208,24 +259,48 @@ static int s_next_below (dt_list_t *self, dt_list_item_t *item)
     return code;
 }
 
+static bool s_is_mount (const dt_list_t *self, const dt_list_item_t *item)
+{
+    uint32_t group;
+    return item->has_node ? dt_node_group (&item->node, &group)
+                          : client_places_find (&self->mounts, item->name) != 0;
+}
+
+// The next item of the present page. False: the page has no more.
+static bool s_next_of_page (dt_list_t *self, dt_list_item_t *item)
+{
+    while (self->started && client_list_item_next (&self->iterator, item, &self->left_ms)) {
+        if (s_is_listed (self, item->name)) {
+            continue;
+        }
+        if (s_enters_mounts (self) && s_is_mount (self, item)) {
+            s_enter (self, item->name);
+        }
+        return true;
+    }
+    return false;
+}
+
 int dt_list_next (dt_list_t *self, dt_list_item_t *item)
 {
-    if (self->below) {
-        int code = s_next_below (self, item);
+    while (!self->done) {
+        int code = self->below ? s_next_below (self, item) : DT_NOT_FOUND;
         if (code != DT_NOT_FOUND) {
             return code;
         }
-    }
-    int code = s_next (self, item);
-    if (code == DT_SUCCESS && s_enters_mounts (self)) {
-        uint32_t group;
-        bool mount = item->has_node ? dt_node_group (&item->node, &group)
-                                    : client_places_find (&self->mounts, item->name) != 0;
-        if (mount) {
-            s_enter (self, item);
+        if (s_next_of_page (self, item)) {
+            return DT_SUCCESS;
+        }
+        if (self->started && self->iterator.malformed) {
+            return DT_MALFORMED;
+        }
+        self->done = self->started && self->after.bytes == 0;
+        code = self->done ? DT_SUCCESS : s_fetch (self);
+        if (code) {
+            return code;
         }
     }
-    return code;
+    return DT_NOT_FOUND;
 }
 
 uint64_t dt_list_left_ms (const dt_list_t *self)
@@ -256,6 +331,7 @@ void dt_list_close (dt_list_t **self_p)
         client_places_deinit (&self->mounts);
         dt_result_free (&self->page);
         dt_buffer_deinit (&self->path);
+        dt_buffer_deinit (&self->start);
         dt_buffer_deinit (&self->name);
         dt_buffer_deinit (&self->groups);
         dt_buffer_deinit (&self->bounds);

@@ -52,6 +52,9 @@ struct dt_lock {
     uint64_t queued_index; // as of which it waits
     dt_watch_t *watch;     // of that node; NULL: it is not queued
     uint32_t flights;      // requests not answered
+    // The session that owns the grant or the place in the queue; NULL: none is known to. After a move
+    // it stays that of the old group until a request in the new group succeeds.
+    const client_session_t *owner;
 
     struct dt_lock *next; // in the client's list
 };
@@ -176,6 +179,11 @@ static void s_note_contender (dt_lock_t *self, dt_bytes_t name)
     dt_buffer_append (&self->contender, name.data, name.bytes);
 }
 
+static void s_note_owner (dt_lock_t *self, const dt_result_t *result)
+{
+    self->owner = client_session_of (self->client, result->group);
+}
+
 static client_lock_answer_t s_read_answer (dt_lock_t *self, const dt_result_t *result)
 {
     client_lock_answer_t answer = {.code = result->code,
@@ -189,8 +197,14 @@ static client_lock_answer_t s_read_answer (dt_lock_t *self, const dt_result_t *r
             answer.token = lock.token;
             self->queued_index = result->index;
             s_note_contender (self, lock.contender);
+            s_note_owner (self, result);
         } else if (dt_code_is_success (result->code) || result->code == DT_LOCK_BY_SELF) {
             answer = (client_lock_answer_t){.code = DT_OUTCOME_UNKNOWN, .uncertain = true};
+        }
+        break;
+    case DT_OPERATION_LOCK_RENEW:
+        if (result->code == DT_SUCCESS) {
+            s_note_owner (self, result);
         }
         break;
     case DT_OPERATION_GET:
@@ -342,6 +356,9 @@ static int64_t s_run (dt_lock_t *self)
         if (tell == CLIENT_LOCK_TELL_NONE) {
             tell = client_lock_state_next (&self->state, now_ns, &send);
         }
+        if (self->state.phase == CLIENT_LOCK_IDLE) {
+            self->owner = NULL;
+        }
         s_order_t order = s_order (self, send, now_ns);
         int64_t due_ns = client_lock_state_due (&self->state);
         bool queued = self->state.phase == CLIENT_LOCK_QUEUED;
@@ -401,11 +418,14 @@ void client_locks_session_lost (dt_client_t *self, const client_session_t *sessi
     dt_lock_t *lock = self->locks;
     pthread_mutex_unlock (&self->lock);
     for (; lock; lock = lock->next) {
-        if (s_session (lock) != session) {
+        const client_session_t *present = s_session (lock);
+        if ((lock->owner ? lock->owner : present) != session) {
             continue;
         }
         pthread_mutex_lock (&lock->mutex);
-        client_lock_tell_t tell = client_lock_state_session_lost (&lock->state, s_now_ns ());
+        client_lock_tell_t tell =
+            present == session ? client_lock_state_session_lost (&lock->state, s_now_ns ())
+                               : client_lock_state_former_session_lost (&lock->state, s_now_ns ());
         pthread_mutex_unlock (&lock->mutex);
         s_tell (lock, tell);
     }

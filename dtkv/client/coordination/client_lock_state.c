@@ -12,6 +12,7 @@ enum {
     LOOK_MS_MAX = 1000,
     RETRY_MS_MIN = 20,
     RETRY_MS_MAX = 1000,
+    MOVED_FAILURES_MAX = 10, // requests that found no group for the path; then it is not a move
 };
 
 void client_lock_state_init (client_lock_state_t *self, bool renews)
@@ -131,6 +132,16 @@ client_lock_tell_t client_lock_state_session_lost (client_lock_state_t *self, in
     }
 }
 
+client_lock_tell_t client_lock_state_former_session_lost (client_lock_state_t *self, int64_t now_ns)
+{
+    if (self->phase == CLIENT_LOCK_HELD) {
+        s_leave (self, now_ns);
+        return s_tell (self, CLIENT_LOCK_TELL_LOST, DT_SESSION_UNKNOWN);
+    }
+    client_lock_state_changed (self, now_ns);
+    return CLIENT_LOCK_TELL_NONE;
+}
+
 void client_lock_state_follow (client_lock_state_t *self, int64_t now_ns, bool followed)
 {
     self->followed = followed;
@@ -148,7 +159,7 @@ void client_lock_state_changed (client_lock_state_t *self, int64_t now_ns)
 }
 
 // Repeating the request, now or later, has no prospect.
-static bool s_is_final (const client_lock_answer_t *answer)
+static bool s_is_final (const client_lock_state_t *self, const client_lock_answer_t *answer)
 {
     if (answer->uncertain) {
         return false;
@@ -167,6 +178,8 @@ static bool s_is_final (const client_lock_answer_t *answer)
     case DT_DISK_FAILED:
     case DT_OUTCOME_UNKNOWN:
         return false;
+    case DT_MOVED:
+        return self->failures >= MOVED_FAILURES_MAX;
     default:
         return true;
     }
@@ -202,7 +215,7 @@ static client_lock_tell_t s_answer_claim (client_lock_state_t *self, int64_t now
         self->due_ns = now_ns;
     } else if (answer->code == DT_LOCK_BY_OTHER && !self->claims) {
         self->due_ns = now_ns; // it is in the queue now
-    } else if (answer->code == DT_LOCK_BY_OTHER || s_is_final (answer)) {
+    } else if (answer->code == DT_LOCK_BY_OTHER || s_is_final (self, answer)) {
         return s_gone (self, now_ns);
     } else {
         s_retry (self, now_ns);
@@ -226,7 +239,7 @@ static client_lock_tell_t s_answer_lock (client_lock_state_t *self, int64_t now_
         s_enter (self, CLIENT_LOCK_QUEUED, now_ns);
         self->followed = false;
         self->due_ns = now_ns + LOOK_MS_MIN * S_MS;
-    } else if (s_is_final (answer)) {
+    } else if (s_is_final (self, answer)) {
         s_give_up (self, now_ns);
         return s_tell (self, CLIENT_LOCK_TELL_REFUSED, answer->code);
     } else {
@@ -280,7 +293,7 @@ static client_lock_tell_t s_answer_unlock (client_lock_state_t *self, int64_t no
     if (answer->code == DT_FENCED && self->token == 0) {
         self->claims = true; // it was granted in the meantime, or is not there
         self->due_ns = now_ns;
-    } else if (s_is_final (answer) || answer->code == DT_SESSION_UNKNOWN) {
+    } else if (s_is_final (self, answer) || answer->code == DT_SESSION_UNKNOWN) {
         return s_gone (self, now_ns);
     } else {
         s_retry (self, now_ns);

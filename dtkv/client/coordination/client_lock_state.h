@@ -86,6 +86,10 @@ client_lock_tell_t client_lock_state_release (client_lock_state_t *self, int64_t
 // The session is gone, and all it had at the cluster.
 client_lock_tell_t client_lock_state_session_lost (client_lock_state_t *self, int64_t now_ns);
 
+// The same after the lock has moved to another group. A request that is under way there may have
+// taken the lock over under another session, so it is given up or asked for again, not forgotten.
+client_lock_tell_t client_lock_state_former_session_lost (client_lock_state_t *self, int64_t now_ns);
+
 // Whether client_lock_state_changed is called, from now on and for what was missed, when the
 // contender's node changes. As long as it is not, the lock looks by itself.
 void client_lock_state_follow (client_lock_state_t *self, int64_t now_ns, bool followed);

@@ -34,7 +34,8 @@ void client_watch_write_close (dt_buffer_t *out, uint64_t stream)
 }
 
 void client_watch_write_add (dt_buffer_t *out, uint64_t stream, const dt_watch_options_t *options,
-                             const dt_range_t *range, bool initial, const uint64_t *after)
+                             const dt_range_t *range, bool initial, const uint64_t *after,
+                             bool resumes)
 {
     static const uint8_t depths[] = {
         [DT_WATCH_SUBTREE] = 2, [DT_WATCH_NODE] = 0, [DT_WATCH_CHILDREN] = 1};
@@ -44,7 +45,7 @@ void client_watch_write_add (dt_buffer_t *out, uint64_t stream, const dt_watch_o
     msgpack_write_array (out, range ? 5 : 3);
     msgpack_write_uint (out, WATCH);
     msgpack_write_bin (out, options->path.data, (uint32_t) options->path.bytes);
-    msgpack_write_map (out, 4 + (after != NULL));
+    msgpack_write_map (out, 5 + (after != NULL));
     msgpack_write_uint (out, 1);
     msgpack_write_uint (out, depths[options->depth]);
     msgpack_write_uint (out, 2);
@@ -57,6 +58,8 @@ void client_watch_write_add (dt_buffer_t *out, uint64_t stream, const dt_watch_o
     msgpack_write_bool (out, initial);
     msgpack_write_uint (out, 5);
     msgpack_write_uint (out, options->filters);
+    msgpack_write_uint (out, 7); // Also when false: it shows that this client can follow a move.
+    msgpack_write_bool (out, resumes);
     if (range) {
         msgpack_write_bin (out, range->from.data, (uint32_t) range->from.bytes);
         if (range->to_end) {
@@ -210,9 +213,10 @@ bool client_watch_read_push (dt_bytes_t body, client_push_t *push)
     return msgpack_cursor_finished (&cursor);
 }
 
-// [ [ watch, 43, index, mount-point, group ] ], in a push between kind, seq and applied-index
-bool client_watch_read_moved (dt_bytes_t body, bool pushed, dt_bytes_t *mount, uint32_t *group)
+// [ [ watch, 43, index, mount-point, group, complete ? ] ], in a push between kind, seq and applied-index
+bool client_watch_read_moved (dt_bytes_t body, bool pushed, client_watch_moved_t *moved)
 {
+    client_watch_moved_t read = {.pushed = pushed};
     msgpack_cursor_t cursor;
     msgpack_cursor_init (&cursor, body.data, body.bytes);
     if (pushed) {
@@ -220,21 +224,22 @@ bool client_watch_read_moved (dt_bytes_t body, bool pushed, dt_bytes_t *mount, u
         if (msgpack_cursor_uint (&cursor) != CLIENT_PUSH_ENDED) {
             return false;
         }
-        msgpack_cursor_uint (&cursor);
+        read.seq = msgpack_cursor_uint (&cursor);
     }
     s_array (&cursor, 1);
-    s_array (&cursor, 5);
+    uint32_t more = s_array (&cursor, 5);
     uint64_t watch = msgpack_cursor_uint (&cursor);
     if (watch != WATCH || msgpack_cursor_uint (&cursor) != DT_MOVED) {
         return false;
     }
-    msgpack_cursor_uint (&cursor);
+    read.index = msgpack_cursor_uint (&cursor);
     msgpack_slice_t path = msgpack_cursor_bytes (&cursor);
-    uint32_t number = (uint32_t) msgpack_cursor_uint_max (&cursor, UINT32_MAX);
+    read.mount = dt_bytes (path.data, path.bytes);
+    read.group = (uint32_t) msgpack_cursor_uint_max (&cursor, UINT32_MAX);
+    read.complete = pushed && more > 0 && msgpack_cursor_uint (&cursor) == 1;
     if (cursor.rc) {
         return false;
     }
-    *mount = dt_bytes (path.data, path.bytes);
-    *group = number;
+    *moved = read;
     return true;
 }

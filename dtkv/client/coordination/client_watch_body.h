@@ -17,9 +17,11 @@ void client_watch_write_ack (dt_buffer_t *out, uint64_t stream, uint64_t seq);
 // How far is the node? A push says so.
 void client_watch_write_ask (dt_buffer_t *out, uint64_t stream);
 void client_watch_write_close (dt_buffer_t *out, uint64_t stream);
-// range NULL: of the path's children all; after NULL: from now on.
+// range NULL: of the path's children all; after NULL: from now on. resumes: the group that is asked
+// gave the index `after`, or a push named that group.
 void client_watch_write_add (dt_buffer_t *out, uint64_t stream, const dt_watch_options_t *options,
-                             const dt_range_t *range, bool initial, const uint64_t *after);
+                             const dt_range_t *range, bool initial, const uint64_t *after,
+                             bool resumes);
 
 // The answer to watch_add: the watch's code, and with DT_COMPACTED what the history begins after.
 bool client_watch_read_added (dt_bytes_t body, int *code, uint64_t *oldest);
@@ -49,9 +51,19 @@ typedef struct {
 // Read and check one. False: it is not what the protocol says, or of a kind nobody knows.
 bool client_watch_read_push (dt_bytes_t body, client_push_t *push);
 
+// A node's word that the watched path is in another group.
+typedef struct {
+    dt_bytes_t mount; // points into the reply
+    uint32_t group;   // 0: resolve the path again from the client's own group
+    bool pushed;      // it ends a live watch; otherwise it refuses to add one
+    uint64_t seq;     // of the push
+    bool complete;    // every change up to `index` was sent, and the next group continues from there
+    uint64_t index;
+} client_watch_moved_t;
+
 // Does the answer to a watch that was added (`pushed` false), or a push, say that what is watched
-// lives in another group? Then behind which mount point; 0: begin anew.
-bool client_watch_read_moved (dt_bytes_t body, bool pushed, dt_bytes_t *mount, uint32_t *group);
+// lives in another group?
+bool client_watch_read_moved (dt_bytes_t body, bool pushed, client_watch_moved_t *moved);
 
 // Read a change and the index of its entry; an error is the cursor's.
 void client_watch_read_change (msgpack_cursor_t *cursor, uint64_t *index,

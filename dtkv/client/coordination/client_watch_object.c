@@ -330,20 +330,23 @@ void client_watches_check (dt_client_t *self)
     }
 }
 
-// Turn to the group where the watched path lives, if the node says that it is another one.
+// Turn to the group where the watched path lives, if the node says that it is another one. False:
+// the reply says no such thing.
 static bool s_turn (dt_watch_t *self, client_watch_send_t sent, const dt_result_t *reply)
 {
     dt_client_t *client = self->client;
-    dt_bytes_t mount;
-    uint32_t group;
+    client_watch_moved_t moved;
     bool pushed = sent == CLIENT_WATCH_SEND_OPEN;
     if (!self->follow || reply->code || (!pushed && sent != CLIENT_WATCH_SEND_ADD) ||
-        !client_watch_read_moved (reply->body, pushed, &mount, &group)) {
+        !client_watch_read_moved (reply->body, pushed, &moved)) {
         return false;
     }
-    client_route_learn (client, mount, group);
-    s_leave (self);
-    self->group = group ? group : client->options.group;
+    if (client_watch_state_moved (&self->state, client->loop->now_ms, &moved)) {
+        client_route_learn (client, moved.mount, moved.group);
+        s_leave (self);
+        self->lane.link = self->link; // This node is connected, and hosts the group or knows who does.
+        self->group = moved.group ? moved.group : client->options.group;
+    }
     return true;
 }
 
@@ -372,9 +375,7 @@ bool client_watches_reply (dt_client_t *self, uint32_t link, uint64_t id, const 
         client_watch_state_lost (&watch->state, self->loop->now_ms, reply->code);
         s_leave (watch);
         watch->lane.link = (uint32_t) host;
-    } else if (s_turn (watch, sent, reply)) {
-        client_watch_state_moved (&watch->state, self->loop->now_ms);
-    } else {
+    } else if (!s_turn (watch, sent, reply)) {
         client_watch_state_reply (&watch->state, self->loop->now_ms, self->loop->link_count, sent,
                                   reply);
     }

@@ -101,7 +101,7 @@ static bool s_give_status (client_watch_state_t *self, dt_watch_event_t *event)
         self->shown = false;
         return news;
     }
-    if (self->shown && self->phase != CLIENT_WATCH_LIVE) {
+    if (self->shown && self->phase != CLIENT_WATCH_LIVE && !client_watch_state_is_hopping (self)) {
         event->kind = DT_WATCH_AWAY;
         event->code = self->code;
         self->shown = false;
@@ -117,8 +117,10 @@ bool client_watch_state_take (client_watch_state_t *self, dt_watch_event_t *even
     *event = (dt_watch_event_t){.index = self->taken};
     if (!self->shown && (self->phase == CLIENT_WATCH_LIVE || self->first)) {
         self->shown = true;
-        event->kind = DT_WATCH_READY;
-        return true;
+        if (!self->first || self->first->kind != DT_WATCH_READY) {
+            event->kind = DT_WATCH_READY;
+            return true;
+        }
     }
     if (self->first) {
         s_give_piece (self, event);

@@ -6,6 +6,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "dtkv/client/coordination/client_watch_piece.h"
+#include "dtkv/client/request/client_places.h"
 
 enum {
     RETRY_MS_MIN = 20,
@@ -14,6 +15,8 @@ enum {
     AHEAD_PUSHES = 256, // the node sends no more than that ahead, and no more than a window
     ACK_PUSHES = AHEAD_PUSHES / 4,
     BEAT_GRID_MS = 256,
+    HOPS_AT_ONCE = 3, // then the new group is not ready yet: pause between them
+    HOPS_QUIET = 30,  // about a second; then the user is told that the watch is away
 };
 
 static dt_bytes_t s_copy (dt_bytes_t bytes)
@@ -93,6 +96,9 @@ void client_watch_state_lost (client_watch_state_t *self, int64_t now_ms, int co
     pause_ms = pause_ms < RETRY_MS_MAX ? pause_ms : RETRY_MS_MAX;
     self->due_ms =
         now_ms + pause_ms / 2 + (int64_t) dt_random_below (&self->random, (uint64_t) pause_ms);
+    if (self->arriving && self->failures == 0 && code == DT_UNKNOWN_GROUP) {
+        self->due_ms = now_ms; // The new group is on other nodes.
+    }
     self->failures++;
 }
 
@@ -106,6 +112,7 @@ static void s_want_state (client_watch_state_t *self)
 {
     self->wants_state = true;
     self->has_index = false;
+    self->arriving = false;
 }
 
 // What it should go on with cannot be had.
@@ -137,19 +144,60 @@ static void s_refused (client_watch_state_t *self, int64_t now_ms, unsigned node
     self->compacted = false;
 }
 
-void client_watch_state_moved (client_watch_state_t *self, int64_t now_ms)
+static void s_lower (uint64_t *index, uint64_t limit)
 {
-    client_watch_state_lost (self, now_ms, DT_MOVED);
-    if (!self->settled || self->phase != CLIENT_WATCH_APART) {
-        return;
+    *index = *index < limit ? *index : limit;
+}
+
+// Continue in another group after `index`. The old group's later indexes, which a push may have
+// carried, would skip the first changes in the new one.
+static void s_hand_over (client_watch_state_t *self, uint64_t index, uint32_t target)
+{
+    bool awaited = self->options.awaits && self->options.resume && self->options.after_index > index;
+    self->index = awaited ? self->options.after_index : index;
+    s_lower (&self->taken, self->index);
+    for (client_watch_piece_t *piece = self->first; piece; piece = piece->next) {
+        s_lower (&piece->index, self->index);
     }
+    self->arriving = true;
+    self->target = target;
+}
+
+bool client_watch_state_moved (client_watch_state_t *self, int64_t now_ms,
+                               const client_watch_moved_t *moved)
+{
+    if (!client_watch_state_is_served (self)) {
+        return false;
+    }
+    if (moved->pushed && moved->seq != self->seq + 1) {
+        client_watch_state_lost (self, now_ms, DT_LAGGED);
+        return false;
+    }
+    bool complete = moved->complete && self->phase == CLIENT_WATCH_LIVE && !self->held;
+    bool was_here = self->settled;
+    s_enter (self, CLIENT_WATCH_APART, DT_MOVED);
+    self->due_ms = now_ms;
+    if (self->hops >= HOPS_AT_ONCE) {
+        self->due_ms += client_places_pause_ms (self->hops - HOPS_AT_ONCE);
+    }
+    self->hops++;
+    self->failures = self->refusals = 0;
+    self->compacted = false;
     self->settled = false;
-    if (self->options.restart || self->wants_state) {
+    if (self->wants_state) {
         s_want_state (self);
-    } else {
-        s_enter (self, CLIENT_WATCH_GAP, DT_MOVED);
-        self->shown_end = false;
+    } else if (complete) {
+        s_hand_over (self, moved->index, moved->group);
+    } else if (was_here) {
+        s_miss (self, DT_MOVED);
     }
+    self->at_target = moved->group != 0 && moved->group == self->target;
+    return true;
+}
+
+bool client_watch_state_is_hopping (const client_watch_state_t *self)
+{
+    return self->arriving && self->connected && self->failures <= 1 && self->hops < HOPS_QUIET;
 }
 
 void client_watch_state_ask (client_watch_state_t *self)
@@ -261,6 +309,8 @@ static int s_take_push (client_watch_state_t *self, const client_push_t *push, s
         if (!self->wants_state) {
             s_note_index (self, push->index);
         }
+        // A watch that keeps to one group must be refused next time, not ended again and again.
+        self->settled = self->settled && push->code != DT_MOVED;
         return push->code ? push->code : DT_MALFORMED;
     default:
         return DT_MALFORMED;
@@ -337,7 +387,7 @@ static void s_added (client_watch_state_t *self, int64_t now_ms, unsigned nodes,
     self->phase = CLIENT_WATCH_LIVE;
     self->code = 0;
     self->settled = true;
-    self->failures = self->refusals = 0;
+    self->failures = self->refusals = self->hops = 0;
     self->compacted = false;
     self->oldest = 0;
     self->due_ms = (now_ms + CLIENT_WATCH_BEAT_MS) | (BEAT_GRID_MS - 1); // many share one beat
@@ -346,7 +396,10 @@ static void s_added (client_watch_state_t *self, int64_t now_ms, unsigned nodes,
     } else if (!self->has_index) {
         s_note_index (self, reply->index);
         self->taken = self->index;
+    } else if (self->arriving) {
+        s_queue (self, s_new_piece (self, DT_WATCH_READY, 0), self->index);
     }
+    self->arriving = false;
 }
 
 // Asking the same node again has no prospect.
@@ -452,6 +505,12 @@ client_watch_send_t client_watch_state_next (client_watch_state_t *self, int64_t
     }
 }
 
+// Whether the index is one from which the group that is asked has promised to continue.
+static bool s_resumes (const client_watch_state_t *self)
+{
+    return self->has_index && (self->settled || (self->arriving && self->at_target));
+}
+
 void client_watch_state_write (const client_watch_state_t *self, client_watch_send_t send,
                                dt_buffer_t *body)
 {
@@ -466,7 +525,7 @@ void client_watch_state_write (const client_watch_state_t *self, client_watch_se
         }
         client_watch_write_add (body, self->stream, &self->options,
                                 self->ranged ? &self->range : NULL, self->wants_state,
-                                self->has_index ? &self->index : NULL);
+                                self->has_index ? &self->index : NULL, s_resumes (self));
         break;
     default:
         client_watch_write_ack (body, self->stream, self->acked_seq);
@@ -508,5 +567,6 @@ void client_watch_state_check (const client_watch_state_t *self)
     dt_assert (bytes == self->waiting_bytes);
     dt_assert (!self->held || self->phase == CLIENT_WATCH_LIVE);
     dt_assert (self->acked_seq <= self->seq);
+    dt_assert (!self->arriving || (self->has_index && !self->settled));
     dt_assert (!self->has_index || anew || self->taken <= self->index);
 }

@@ -11,6 +11,10 @@
 // user takes it. The node is told how far that is and sends no more than a window ahead; a new
 // stream is opened once less than a window waits, so there are two windows at most.
 //
+// When a subtree moves, its old group ends the watch with an index at which the new group continues.
+// The watch is then *arriving*: it follows every MOVED, keeping its index, until a group accepts it.
+// After any other MOVED the index means nothing in the next group, and changes were missed.
+//
 // A node is asked every BEAT for its word that it hears its leader: with the acknowledgement, which
 // it refuses when its state may be too old. That also notices a node that is silent.
 
@@ -72,6 +76,12 @@ typedef struct {
     uint64_t applied; // how far the node is
     bool asks;        // the user wants to know how far it is
 
+    // Following a subtree to another group.
+    bool arriving;   // the old group has sent all its changes, and no group has accepted it since
+    uint32_t target; // while arriving: the group that the old one named; 0: none
+    bool at_target;  // while arriving: that group is the one that is asked
+    unsigned hops;   // MOVED answers since it was last live
+
     // What has come.
     bool has_index;             //
     uint64_t index;             // everything up to it
@@ -112,9 +122,13 @@ void client_watch_state_reply (client_watch_state_t *self, int64_t now_ms, unsig
 // The connection is gone, or the node is to be left.
 void client_watch_state_lost (client_watch_state_t *self, int64_t now_ms, int code);
 
-// What is watched lives in another group, which is to be asked now. Indexes given by the old one
-// mean nothing there.
-void client_watch_state_moved (client_watch_state_t *self, int64_t now_ms);
+// What is watched lives in another group. True: that group is to be asked now. False: an earlier
+// push was lost, so the same group is asked again.
+bool client_watch_state_moved (client_watch_state_t *self, int64_t now_ms,
+                               const client_watch_moved_t *moved);
+
+// It is between two groups, and nothing has gone wrong that its user should hear of.
+bool client_watch_state_is_hopping (const client_watch_state_t *self);
 
 // When to call client_watch_state_next; INT64_MAX: not before something happens.
 int64_t client_watch_state_due (const client_watch_state_t *self);

@@ -100,7 +100,8 @@ static dt_client_t *s_new (const dt_client_options_t *options)
     self->object_hooks = &client_object_hooks;
     self->task.group = options->group;
     self->task.client_id = options->client_id;
-    while (self->task.client_id == 0) {
+    // Lower ids are the numbers of principals, and do not identify an owner after a move.
+    while (options->client_id == 0 && self->task.client_id <= UINT32_MAX) {
         self->task.client_id = env.entropy (&env);
     }
     dt_random_init (&self->random, env.entropy (&env));

@@ -285,6 +285,19 @@ static bool s_is_final (const dt_client_t *self, const client_slot_t *slot,
            !(slot->flags & SLOT_SAFE);
 }
 
+// The pause after BUSY. With an index it comes from the store, which has frozen a subtree for the end
+// of a move. That is not overload, and must not lengthen the pauses that follow in the next group.
+static int64_t s_busy_ms (dt_client_t *self, client_slot_t *slot, const dt_result_t *result)
+{
+    if (result->index == 0 || !(slot->flags & SLOT_WRITE)) {
+        return client_backoff_ms (self, slot);
+    }
+    int64_t pause_ms = client_places_pause_ms (slot->freezes);
+    slot->freezes += slot->freezes < UINT16_MAX;
+    slot->attempts = 0;
+    return pause_ms;
+}
+
 void client_answered (dt_client_t *self, uint32_t number, dt_result_t *result, uint32_t link)
 {
     client_slot_t *slot = &self->slots[number];
@@ -346,7 +359,7 @@ void client_answered (dt_client_t *self, uint32_t number, dt_result_t *result, u
         delay_ms = client_backoff_ms (self, slot);
         break;
     case DT_BUSY:
-        delay_ms = client_backoff_ms (self, slot);
+        delay_ms = s_busy_ms (self, slot, result);
         break;
     case DT_SESSION_WINDOW_FULL:
         delay_ms = slot->sequence ? client_backoff_ms (self, slot) : 0;

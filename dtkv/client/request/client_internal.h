@@ -56,7 +56,13 @@ typedef struct {
     uint32_t offset;   // of the request in the frame's data
     uint32_t bytes;
     uint32_t generation; // never 0
-    uint32_t next_free;  // in a list of free slots
+    union {
+        uint32_t next_free; // in a list of free slots
+        struct {            // in flight; both stop at UINT16_MAX
+            uint16_t hops;    // how often it was sent on to another group
+            uint16_t freezes; // how often the present group's store has answered BUSY
+        };
+    };
     uint32_t group;      // that the next attempt goes to
     uint8_t operation;
     uint8_t flags;          // SLOT_...

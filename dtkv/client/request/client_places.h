@@ -47,4 +47,12 @@ typedef struct {
     bool mixed;     // they differ
 } client_route_t;
 
+// How long to wait for a subtree that is changing groups, after `pauses` earlier waits. The switch
+// usually takes tens of milliseconds, so the pause grows slowly: a client oversleeps the switch by a
+// fraction of the time that it has already waited, where doubling would double that time.
+static inline int64_t client_places_pause_ms (uint32_t pauses)
+{
+    return pauses < 44 ? 4 + pauses * pauses / 8 : 250;
+}
+
 #endif // CLIENT_PLACES_H

@@ -211,10 +211,10 @@ bool client_route_answered (dt_client_t *self, uint32_t number, dt_result_t *res
         return false;
     }
     // What has not left yet, for want of a session, must be taken out of its frame now.
-    bool at_once = slot->attempts < HOPS_AT_ONCE || client_frame_state (frame) != FRAME_SENT;
-    int64_t delay_ms = at_once ? 0 : client_backoff_ms (self, slot);
+    bool at_once = slot->hops < HOPS_AT_ONCE || client_frame_state (frame) != FRAME_SENT;
+    int64_t delay_ms = at_once ? 0 : client_places_pause_ms (slot->hops - HOPS_AT_ONCE);
     // One more try needs time for its answer: a write that is under way at the end may have happened.
-    if (self->loop->now_ms + 2 * delay_ms >= slot->deadline_ms) {
+    if (self->loop->now_ms + 5 * delay_ms >= slot->deadline_ms) {
         result->message =
             dt_text ("a mount or unmount is in progress or was interrupted; if it was "
                      "interrupted, run it again");
@@ -227,6 +227,9 @@ bool client_route_answered (dt_client_t *self, uint32_t number, dt_result_t *res
     slot->flags &= (uint8_t) ~SLOT_MAYBE;
     slot->group = group;
     slot->strangers = 0;
+    slot->attempts = 0; // The next group's leader is searched for without the pauses of this one.
+    slot->freezes = 0;
+    slot->hops += slot->hops < UINT16_MAX;
     return client_retry (self, number, delay_ms);
 }
 
