@@ -10,6 +10,10 @@
 #define NOTE_REST_NS   (50 * INT64_C (1000000))
 #define NOTE_LATEST_NS (1000 * INT64_C (1000000))
 
+// The memory for entries that no replica is known to need. A follower that becomes the leader sends
+// these without reading its disk. A node may have thousands of groups, so this must be small.
+enum { SPARE_BYTES = 128 * 1024 };
+
 void raft_commit_appended (raft_core_t *self, const raft_event_t *event, raft_effects_t *effects)
 {
     (void) effects;
@@ -34,12 +38,27 @@ void raft_commit_appended (raft_core_t *self, const raft_event_t *event, raft_ef
                        (raft_moment_t){index, self->now_ns, self->options.node_id});
 }
 
+// A leader keeps applied entries in memory while a peer that answers lacks them. Any other peer is
+// served from the disk when it returns.
+static raft_index_t s_unneeded (const raft_core_t *self)
+{
+    raft_index_t upto = self->applied;
+    for (uint32_t i = 0; self->role == RAFT_LEADER && i < self->lead.peers_count; i++) {
+        const raft_peer_t *peer = &self->lead.peers[i];
+        if (peer->match < upto && raft_peer_is_active (self, peer)) {
+            upto = peer->match;
+        }
+    }
+    return upto;
+}
+
 void raft_commit_note_applied (raft_core_t *self, raft_index_t index)
 {
     dt_assert (index <= self->handed);
     if (index > self->applied) {
         self->applied = index;
         raft_log_release (self->log, index); // applied, hence durable
+        raft_log_evict (self->log, s_unneeded (self), SPARE_BYTES);
     }
 }
 

@@ -94,7 +94,7 @@ typedef struct {
     uint32_t log_hold_times;   // a leader's log keeps what a node that answers lacks, but no more
                                // than so many times what calls for a snapshot; 0: it is cut off all
                                // the same
-    uint64_t log_retain_bytes; // durable and applied entries kept in memory, for slow followers
+    uint64_t log_retain_bytes; // most applied entries that stay in memory for a slow follower
     uint64_t seed;             // of the PRNG
     raft_trace_fn *trace;      // may be NULL
     void *trace_argument;      // given to trace

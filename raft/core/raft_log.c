@@ -355,6 +355,15 @@ void raft_log_release (raft_log_t *self, raft_index_t upto)
     }
 }
 
+void raft_log_evict (raft_log_t *self, raft_index_t upto, uint64_t bytes_max)
+{
+    while (self->head < self->tail && s_slot (self, self->head)->piece.last <= upto &&
+           raft_log_memory_bytes (self) + (self->tail - self->head) * RAFT_LOG_PIECE_BYTES >
+               bytes_max) {
+        s_pop_head (self);
+    }
+}
+
 // Cut the newest piece so that it ends below `from`.
 static void s_cut_tail (raft_log_t *self, raft_index_t from)
 {

@@ -49,7 +49,10 @@ typedef enum {
     RAFT_TERM_BEYOND,    // past the end
 } raft_term_lookup_t;
 
-enum { RAFT_LOG_RETAIN_PIECES = 4096 };
+enum {
+    RAFT_LOG_RETAIN_PIECES = 4096,
+    RAFT_LOG_PIECE_BYTES = 4096, // About the memory that a piece holds besides its entries.
+};
 
 // Create a log from what is on disk. retain_bytes: see raft_log_release.
 raft_log_t *raft_log_new (const raft_log_start_t *start, uint64_t retain_bytes);
@@ -108,6 +111,11 @@ raft_index_t raft_log_memory_first (const raft_log_t *self);
 // RAFT_LOG_RETAIN_PIECES: a piece holds on to what it came in (a frame, the record of whom to
 // answer), several KiB however short its entries are.
 void raft_log_release (raft_log_t *self, raft_index_t upto);
+
+// Entries up to `upto` are durable and applied, and no replica is known to need them. Drop whole
+// pieces of them, oldest first, until all that is in memory takes at most `bytes_max`. For this, a
+// piece counts as its weight plus RAFT_LOG_PIECE_BYTES.
+void raft_log_evict (raft_log_t *self, raft_index_t upto, uint64_t bytes_max);
 
 // A snapshot up to `index` (in the log) is durable.
 void raft_log_set_snapshot (raft_log_t *self, raft_index_t index, raft_term_t term);

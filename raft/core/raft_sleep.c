@@ -74,6 +74,13 @@ bool raft_sleep_vouches (const raft_core_t *self, const raft_peer_t *peer)
     return peer->slept_round > 0 && raft_sleep_is_rested (self) && !s_is_lost (self, peer->id);
 }
 
+// Every member that answers has the whole log by now, so none of it has to stay in memory.
+static void s_fall_asleep (raft_core_t *self, raft_effects_t *effects)
+{
+    raft_log_evict (self->log, self->applied, 0);
+    raft_effects_add (effects, RAFT_EFFECT_ASLEEP);
+}
+
 // --- waking up -----------------------------------------------------------------------------------
 
 void raft_sleep_end (raft_core_t *self)
@@ -220,7 +227,7 @@ void raft_sleep_on_append (raft_core_t *self, const raft_message_t *message,
         sleep->look_ns = self->now_ns + (int64_t) timeouts * raft_core_promise_ns (self);
         raft_trace (self, DT_LOG_DEBUG, "sleep leader=%u term=%lu last=%lu", self->leader,
                     self->hard_state.term, append->prev_index);
-        raft_effects_add (effects, RAFT_EFFECT_ASLEEP);
+        s_fall_asleep (self, effects);
     }
     sleep->asleep = may;
     sleep->round = append->round;
@@ -339,7 +346,7 @@ static void s_settle_leader (raft_core_t *self, raft_effects_t *effects)
         sleep->asleep = true;
         raft_trace (self, DT_LOG_DEBUG, "sleep term=%lu last=%lu", self->hard_state.term,
                     raft_log_last (self->log));
-        raft_effects_add (effects, RAFT_EFFECT_ASLEEP);
+        s_fall_asleep (self, effects);
     } else if (sleep->asking && self->now_ns - sleep->asking_ns >= raft_core_promise_ns (self)) {
         raft_sleep_wake (self, "not all members went to sleep");
     }

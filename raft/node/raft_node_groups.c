@@ -499,7 +499,13 @@ int raft_node_close_group (raft_node_t *self, uint32_t group_id)
         atomic_fetch_sub (&self->alive, 1);
     }
     s_destroy (self, hosted);
+    atomic_fetch_add (&self->closed, 1);
     return 0;
+}
+
+uint32_t raft_node_groups_closed (const raft_node_t *self)
+{
+    return atomic_load (&self->closed);
 }
 
 int raft_node_open_group (raft_node_t *self, const raft_node_group_t *group)

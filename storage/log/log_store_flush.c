@@ -8,6 +8,9 @@
 #include "base/dt_planted.h"
 #include "storage/log/log_store_internal.h"
 
+// A large write buffer is freed after it has carried this many small writes in a row.
+enum { SMALL_WRITE_BYTES = 32 * 1024, SMALL_WRITES_MAX = 16 };
+
 // --- segments ------------------------------------------------------------------------------------
 
 static int s_write_header (log_store_t *self, log_segment_t *segment, vfs_file_t *file)
@@ -161,6 +164,19 @@ static void s_land_extent (log_store_t *self, const log_extent_t *extent)
     self->durable_index = extent->last_index;
 }
 
+// A group that has had one burst of large writes must not keep five huge pages for as long as small
+// writes follow. The buffer has just been written.
+static void s_shrink_buffer (log_write_buffer_t *buffer)
+{
+    bool is_oversized =
+        buffer->bytes.capacity >= DT_ENV_LARGE_BYTES && buffer->bytes.bytes <= SMALL_WRITE_BYTES;
+    buffer->small_writes = is_oversized ? buffer->small_writes + 1 : 0;
+    if (buffer->small_writes == SMALL_WRITES_MAX) {
+        dt_buffer_deinit (&buffer->bytes);
+        buffer->small_writes = 0;
+    }
+}
+
 // Land what is written and has nothing unwritten before it; free the buffers that are done.
 static void s_land (log_store_t *self)
 {
@@ -173,6 +189,7 @@ static void s_land (log_store_t *self)
             return;
         }
         self->proven = buffer->proof > self->proven ? buffer->proof : self->proven;
+        s_shrink_buffer (buffer);
         log_store_clear_buffer (buffer);
         self->oldest = (self->oldest + 1) % LOG_BUFFERS;
         self->closed--;

@@ -42,6 +42,7 @@ typedef struct {
     size_t landed;  // of them, those that count
     uint64_t proof; // highest synced_index among the records
     bool rolls;     // closed: it began or begins a segment, nothing else may be on its way
+    uint32_t small_writes; // How many small writes in a row a large buffer has carried.
 } log_write_buffer_t;
 
 enum { LOG_BUFFERS = LOG_FLIGHTS_MAX + 1 };

@@ -5,6 +5,7 @@
 
 #include "base/dt_error.h"
 #include "tests/raft/one_core.h"
+#include "tests/raft/one_leader.h"
 #include "tests/raft/raft_print.h"
 #include "tests/run_suite.h"
 
@@ -224,6 +225,27 @@ START_TEST (node_that_is_to_lead_next_does_not_wait)
 }
 END_TEST
 
+// Commit a thousand entries one by one, which these peers acknowledge.
+static uint64_t s_memory_after_writes (leader_nodes_t peers)
+{
+    for (int i = 0; i < 1000; i++) {
+        ck_assert_int_eq (leader_propose (0), 0);
+        leader_ack (peers);
+    }
+    return leader_status ().memory_bytes;
+}
+
+START_TEST (applied_entries_stay_in_memory_only_for_a_peer_that_answers_and_lacks_them)
+{
+    leader_open ((leader_setup_t){.voters = 123, .options.log_retain_bytes = 32 << 20});
+    ck_assert_uint_lt (s_memory_after_writes (23), 100 * OVERHEAD);
+    ck_assert_uint_ge (s_memory_after_writes (2), 1000 * OVERHEAD);
+    leader_pass (2 * LEADER_TIMEOUT_MS, 2);
+    ck_assert_uint_lt (s_memory_after_writes (2), 100 * OVERHEAD);
+    one_core_end ();
+}
+END_TEST
+
 int main (void)
 {
     TCase *tcase = tcase_create ("catch up");
@@ -235,6 +257,7 @@ int main (void)
     tcase_add_test (tcase, who_did_not_wait_owes_no_time_later);
     tcase_add_test (tcase, nobody_waits_while_nobody_writes);
     tcase_add_test (tcase, node_that_is_to_lead_next_does_not_wait);
+    tcase_add_test (tcase, applied_entries_stay_in_memory_only_for_a_peer_that_answers_and_lacks_them);
     Suite *suite = suite_create ("raft_catch_up");
     suite_add_tcase (suite, tcase);
     return run_suite (suite);

@@ -205,6 +205,25 @@ START_TEST (released_pieces_are_not_many_however_short)
 }
 END_TEST
 
+START_TEST (eviction_counts_the_pieces_and_stops_at_what_is_needed)
+{
+    raft_log_start_t start = {0};
+    raft_log_t *log = raft_log_new (&start, UINT64_C (1) << 40);
+    for (int i = 0; i < 10; i++) {
+        s_append (log, 1, 1, 0);
+    }
+    const uint64_t piece_bytes = RAFT_LOG_PIECE_BYTES + RAFT_ENTRY_OVERHEAD_BYTES;
+    raft_log_evict (log, 4, 0);
+    ck_assert_uint_eq (raft_log_memory_first (log), 5);
+    raft_log_evict (log, 10, 3 * piece_bytes);
+    ck_assert_uint_eq (raft_log_memory_first (log), 8);
+    raft_log_evict (log, 10, 0);
+    ck_assert_uint_eq (raft_log_memory_bytes (log), 0);
+    raft_log_check (log);
+    raft_log_destroy (&log);
+}
+END_TEST
+
 enum {
     TWIN_ENTRIES = 600,
 };
@@ -310,6 +329,7 @@ int main (void)
     tcase_add_test (tcase, who_was_answered_first_for_the_end_and_then_for_the_rest_stays_answered);
     tcase_add_test (tcase, released_pieces_stay_while_they_fit_the_retention);
     tcase_add_test (tcase, released_pieces_are_not_many_however_short);
+    tcase_add_test (tcase, eviction_counts_the_pieces_and_stops_at_what_is_needed);
     tcase_add_test (tcase, log_agrees_with_plain_arrays);
     Suite *suite = suite_create ("raft_log");
     suite_add_tcase (suite, tcase);

@@ -217,6 +217,32 @@ START_TEST (small_write_buffer_is_left_alone)
 }
 END_TEST
 
+// Enough flushes to use each write buffer `rounds` times.
+static void s_flush_rounds (int rounds, uint32_t payload_bytes)
+{
+    for (int i = 0; i < rounds * (LOG_FLIGHTS_MAX + 1); i++) {
+        log_harness_append (&h, 100, 1, payload_bytes);
+        log_harness_flush (&h);
+    }
+}
+
+START_TEST (large_write_buffers_are_given_up_after_many_small_writes)
+{
+    s_advised = 0;
+    h.env.advise_large = s_advise_large;
+    log_harness_open (&h);
+    s_flush_rounds (1, 3000);
+    ck_assert_uint_eq (s_advised, LOG_FLIGHTS_MAX + 1);
+    s_flush_rounds (2, 10);
+    s_flush_rounds (1, 3000);
+    ck_assert_msg (s_advised == LOG_FLIGHTS_MAX + 1, "a short lull frees no buffer");
+    s_flush_rounds (20, 10);
+    s_flush_rounds (1, 3000);
+    ck_assert_uint_eq (s_advised, 2 * (LOG_FLIGHTS_MAX + 1));
+    log_harness_verify (&h);
+}
+END_TEST
+
 START_TEST (append_and_getters_do_no_io)
 {
     log_harness_open (&h);
@@ -476,6 +502,7 @@ int main (void)
     tcase_add_test (tcase, segment_that_is_dropped_while_it_is_sealed_goes_afterwards);
     tcase_add_test (tcase, large_write_buffer_is_told_to_the_environment);
     tcase_add_test (tcase, small_write_buffer_is_left_alone);
+    tcase_add_test (tcase, large_write_buffers_are_given_up_after_many_small_writes);
     tcase_add_test (tcase, append_and_getters_do_no_io);
     tcase_add_test (tcase, entries_roll_over_many_segments);
     tcase_add_test (tcase, one_flush_may_cross_several_segments);
