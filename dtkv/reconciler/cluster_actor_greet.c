@@ -108,14 +108,24 @@ static bool s_greet (cluster_actor_t *self, const cluster_node_t *node, cluster_
         &own, &(cluster_answerer_t){node->directory_id, welcome->directory_id, welcome->stamp});
 }
 
-static void s_warn_if_unproven (cluster_actor_t *self, uint32_t node_id,
-                                const cluster_welcome_t *welcome)
+// Say why an offer has not brought the newer copy. The welcome is not authenticated, so it only
+// chooses the words.
+static void s_warn_if_behind (cluster_actor_t *self, uint32_t node_id,
+                              const cluster_welcome_t *welcome)
 {
     const cluster_stamp_t own = cluster_stamp_of (&self->copy);
-    if (welcome->takes_requests && cluster_stamp_supersedes (&welcome->stamp, &own) &&
-        !cluster_actor_poller (self, CLUSTER_SILENT_NS) &&
-        fiber_now_ns () >= self->next_warning_ns) {
-        self->next_warning_ns = fiber_now_ns () + WARN_NS;
+    if (!welcome->takes_requests || !cluster_stamp_supersedes (&welcome->stamp, &own) ||
+        cluster_actor_poller (self, CLUSTER_SILENT_NS) || fiber_now_ns () < self->next_warning_ns) {
+        return;
+    }
+    self->next_warning_ns = fiber_now_ns () + WARN_NS;
+    if (welcome->is_offer_lost) {
+        dt_log_warn (self->env, CLUSTER_LOG_PART,
+                     "node %u has a newer copy of the catalog, but cannot reach this node. If this "
+                     "node has replicas and its address has changed, give the new address to dtctl "
+                     "member add %u",
+                     node_id, self->facts.id);
+    } else {
         dt_log_warn (self->env, CLUSTER_LOG_PART,
                      "node %u has a newer copy of the catalog, but has not proven its node key, so "
                      "the copy is ignored. If all node keys were changed while this node was down, "
@@ -137,7 +147,7 @@ void cluster_actor_fetch (cluster_actor_t *self, const cluster_node_t *node)
     cluster_welcome_t welcome;
     bool has_answered = s_greet (self, node, greeting, &welcome, &reply);
     if (has_answered && greeting.wants_offer) {
-        s_warn_if_unproven (self, node->id, &welcome);
+        s_warn_if_behind (self, node->id, &welcome);
     } else if (has_answered && welcome.copy.bytes > 0) {
         cluster_actor_offer (self, welcome.copy);
     }
@@ -291,8 +301,8 @@ static void s_pass_on (cluster_actor_t *self, const raft_call_sender_t *sender,
 }
 
 // The first call over a new link may be lost, so there are two attempts. If both fail, the node
-// greets again.
-static void s_send_offer (cluster_actor_t *self, const raft_call_asked_t *asked,
+// greets again. Returns whether the node has answered, even if it has refused the copy.
+static bool s_send_offer (cluster_actor_t *self, const raft_call_asked_t *asked,
                           const dt_buffer_t *copy)
 {
     raft_call_t call = {.node_id = asked->sender.node_id,
@@ -301,12 +311,14 @@ static void s_send_offer (cluster_actor_t *self, const raft_call_asked_t *asked,
     raft_call_reply_t reply = {0};
     self->surveys++;
     cluster_actor_relink (self);
-    if (cluster_actor_send (self, &call, copy, &reply) == DT_ERR_TIMEOUT) {
+    int rc = cluster_actor_send (self, &call, copy, &reply);
+    if (rc == DT_ERR_TIMEOUT) {
         call.deadline_ns = asked->deadline_ns - CLUSTER_CALL_NS;
-        (void) cluster_actor_send (self, &call, copy, &reply);
+        rc = cluster_actor_send (self, &call, copy, &reply);
     }
     self->surveys--;
     dt_buffer_deinit (&reply.body);
+    return rc == 0 || rc == DT_ERR_DENIED;
 }
 
 void cluster_actor_on_greet (cluster_actor_t *self, const raft_call_asked_t *asked,
@@ -337,7 +349,7 @@ void cluster_actor_on_greet (cluster_actor_t *self, const raft_call_asked_t *ask
         cluster_stamp_supersedes (&welcome.stamp, &greeting.stamp)) {
         cluster_wire_write (&self->copy, CLUSTER_WIRE_STORED, &copy);
         if (greeting.wants_offer) {
-            s_send_offer (self, asked, &copy);
+            welcome.is_offer_lost = !s_send_offer (self, asked, &copy);
         } else {
             welcome.copy = (msgpack_slice_t){copy.data, copy.bytes};
         }

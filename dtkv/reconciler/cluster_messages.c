@@ -68,26 +68,28 @@ int cluster_greeting_read (cluster_greeting_t *self, const void *data, size_t by
 
 void cluster_welcome_write (const cluster_welcome_t *self, dt_buffer_t *out)
 {
-    msgpack_write_array (out, 6);
+    msgpack_write_array (out, 7);
     msgpack_write_uint (out, self->directory_id);
     msgpack_write_bool (out, self->takes_requests);
     s_write_stamp (&self->stamp, out);
     msgpack_write_uint (out, self->reconciler);
     msgpack_write_uint (out, self->hosted_generation);
     s_write_bin (self->copy, out);
+    msgpack_write_bool (out, self->is_offer_lost);
 }
 
 int cluster_welcome_read (cluster_welcome_t *self, const void *data, size_t bytes)
 {
     msgpack_cursor_t cursor;
     msgpack_cursor_init (&cursor, data, bytes);
-    uint32_t unknown = cluster_wire_enter (&cursor, 6);
+    uint32_t unknown = cluster_wire_enter (&cursor, 7);
     self->directory_id = msgpack_cursor_uint (&cursor);
     self->takes_requests = msgpack_cursor_bool (&cursor);
     s_read_stamp (&self->stamp, &cursor);
     self->reconciler = s_read_u32 (&cursor);
     self->hosted_generation = s_read_u32 (&cursor);
     self->copy = msgpack_cursor_bytes (&cursor);
+    self->is_offer_lost = msgpack_cursor_bool (&cursor);
     return s_finish (&cursor, unknown);
 }
 

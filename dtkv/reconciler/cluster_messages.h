@@ -12,7 +12,8 @@
 //     DISMISS      that of GREET, with only the stamp        none
 //
 //     stamp        [ generation, founding-id, created-ms, version ]
-//     welcome      [ directory-id, takes-requests, stamp, reconciler, hosted-generation, copy ]
+//     welcome      [ directory-id, takes-requests, stamp, reconciler, hosted-generation, copy,
+//                    is-offer-lost ]
 //
 // `introduction` and `report` (cluster_report.h), `copy` (cluster_wire.h), `news` and `body` are
 // bins, which may be empty. Later versions may append elements to any array. Readers return 0 or
@@ -60,6 +61,7 @@ typedef struct {
     uint32_t reconciler;        // The one that it hears from; 0 if there is none.
     uint32_t hosted_generation; // The highest of which it has a replica; 0 if there is none.
     msgpack_slice_t copy;       // Only a trusted greeter gets it.
+    bool is_offer_lost;         // It has sent the OFFER that was wanted, and got no answer.
 } cluster_welcome_t;
 
 typedef struct {

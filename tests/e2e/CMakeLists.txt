@@ -74,7 +74,8 @@ set (catalog /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_catalog.py ${C
 set (absences test_a_node_that_has_lost_its_key_cannot_report_another_one
               test_a_copy_is_taken_only_from_a_node_that_proves_its_key
               test_a_node_that_was_down_finds_the_catalog_after_its_founder_has_gone
-              test_an_added_node_without_replicas_announces_its_new_address)
+              test_an_added_node_without_replicas_announces_its_new_address
+              test_a_member_at_a_new_address_is_told_what_to_do)
 add_test (NAME e2e_catalog COMMAND ${catalog} --except ${absences})
 add_test (NAME e2e_catalog_absences COMMAND ${catalog} ${absences})
 set_tests_properties (e2e_catalog e2e_catalog_absences PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)

@@ -267,5 +267,19 @@ def test_an_added_node_without_replicas_announces_its_new_address(workspace):
     add_and_move(5, [1, 2, 3, 4, 5])  # The catalog's group has the old address too.
 
 
+def test_a_member_at_a_new_address_is_told_what_to_do(workspace):
+    cluster = Guarded(workspace, 3).cluster
+    first, mover = cluster.nodes[1], cluster.nodes[3]
+    await_catalog(
+        mover, lambda c: c.voters == [1, 2, 3] and all(c.keys.values()), "the keys are known", LOCAL
+    )
+    mover.stop()
+    until(lambda: ask(first, SET, [["moves-max", "9"]])[0] == 0, "a setting", period_s=0.1)
+    start = os.path.getsize(mover.log_path)
+    mover.start(wait=False, replicate=f"tcp://127.0.0.1:{lib.free_ports(1)[0]}")
+    line = mover.wait_log(r"has a newer copy.*\n", start, wait_s=120).group()
+    check("dtctl member add 3" in line and "delete" not in line, line)
+
+
 if __name__ == "__main__":
     lib.main(globals())
