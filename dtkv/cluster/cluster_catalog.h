@@ -22,6 +22,7 @@ enum {
     CLUSTER_PLANS_MAX = 64,      // Most plans in a catalog. The oldest ended plan makes way.
     CLUSTER_STEPS_MAX = 16,      // Most steps of one plan that are in progress together.
     CLUSTER_ABANDONED_MAX = 256, // Most groups that a cluster can give up.
+    CLUSTER_ORPHANS_MAX = 128,   // Most replicas of removed groups that a catalog remembers.
     CLUSTER_ENDPOINT_BYTES = 96, // These sizes include the terminating NUL.
     CLUSTER_NAME_BYTES = 64,
     CLUSTER_TEXT_BYTES = 256,
@@ -181,6 +182,18 @@ typedef struct {
     uint32_t groups[CLUSTER_ABANDONED_MAX];
 } cluster_abandoned_t;
 
+// A replica that a plan may have left on a node, and whose group has since been removed.
+typedef struct {
+    uint32_t group;
+    uint32_t node;
+} cluster_orphan_t;
+
+// The orphans that the reconciler has yet to remove, oldest first.
+typedef struct {
+    uint32_t count;
+    cluster_orphan_t items[CLUSTER_ORPHANS_MAX];
+} cluster_orphans_t;
+
 // All zero is an empty catalog. Each array is owned, and ordered by id; mounts are ordered by path
 // and then by parent.
 typedef struct {
@@ -196,6 +209,7 @@ typedef struct {
     cluster_settings_t settings;
     cluster_backup_t backup;
     cluster_abandoned_t abandoned;
+    cluster_orphans_t orphans;
 
     cluster_node_t *nodes;
     size_t nodes_count;

@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "base/dt_assert.h"
 #include "dtkv/cluster/cluster_health.h"
@@ -70,4 +71,38 @@ bool cluster_lineage_abandon (cluster_catalog_t *catalog, uint32_t group_id,
     catalog->abandoned.groups[catalog->abandoned.count++] = group_id;
     cluster_catalog_drop_group (catalog, group_id);
     return true;
+}
+
+void cluster_lineage_drop_removed (cluster_catalog_t *catalog, uint32_t group_id)
+{
+    const cluster_group_t *group = cluster_catalog_group (catalog, group_id);
+    for (uint32_t i = 0; group && i < group->leftovers.count; i++) {
+        const uint32_t node_id = group->leftovers.ids[i];
+        if (!cluster_ids_has (&group->rivals, node_id)) {
+            cluster_lineage_add_orphan (catalog, (cluster_orphan_t){group_id, node_id});
+        }
+    }
+    cluster_catalog_drop_group (catalog, group_id);
+}
+
+void cluster_lineage_add_orphan (cluster_catalog_t *catalog, cluster_orphan_t orphan)
+{
+    cluster_orphans_t *orphans = &catalog->orphans;
+    (void) cluster_lineage_forget_orphan (catalog, orphan);
+    if (orphans->count < CLUSTER_ORPHANS_MAX) {
+        orphans->items[orphans->count++] = orphan;
+    }
+}
+
+bool cluster_lineage_forget_orphan (cluster_catalog_t *catalog, cluster_orphan_t orphan)
+{
+    cluster_orphans_t *orphans = &catalog->orphans;
+    for (uint32_t i = 0; i < orphans->count; i++) {
+        cluster_orphan_t *item = &orphans->items[i];
+        if (item->group == orphan.group && item->node == orphan.node) {
+            memmove (item, item + 1, (--orphans->count - i) * sizeof *item);
+            return true;
+        }
+    }
+    return false;
 }

@@ -6,6 +6,9 @@
 //
 // A group that is lost for good can be abandoned. The catalog remembers its id, so that a node that
 // returns with the group neither serves it nor brings it back into the catalog.
+//
+// When a group is removed, a plan may have replicas of it on nodes that are not members. The catalog
+// remembers these orphans until the reconciler has removed them, because the id may be used again.
 
 #ifndef CLUSTER_LINEAGE_H
 #define CLUSTER_LINEAGE_H
@@ -25,5 +28,14 @@ bool cluster_lineage_has_rivals (const cluster_catalog_t *catalog, char why[CLUS
 // false, the catalog is unchanged and `why` has the reason.
 bool cluster_lineage_abandon (cluster_catalog_t *catalog, uint32_t group_id,
                               char why[CLUSTER_TEXT_BYTES]);
+
+// Drop the record of a group that its members have removed. Its leftovers become orphans.
+void cluster_lineage_drop_removed (cluster_catalog_t *catalog, uint32_t group_id);
+
+// Remember an orphan. If the list is full, the replica is left to the operator.
+void cluster_lineage_add_orphan (cluster_catalog_t *catalog, cluster_orphan_t orphan);
+
+// Forget an orphan. Returns false if it was not listed.
+bool cluster_lineage_forget_orphan (cluster_catalog_t *catalog, cluster_orphan_t orphan);
 
 #endif // CLUSTER_LINEAGE_H

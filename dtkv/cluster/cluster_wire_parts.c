@@ -108,10 +108,37 @@ static void s_read_abandoned (cluster_abandoned_t *self, msgpack_cursor_t *curso
     }
 }
 
+static void s_write_orphans (const cluster_orphans_t *self, dt_buffer_t *out)
+{
+    msgpack_write_array (out, self->count);
+    for (uint32_t i = 0; i < self->count; i++) {
+        msgpack_write_array (out, 2);
+        msgpack_write_uint (out, self->items[i].group);
+        msgpack_write_uint (out, self->items[i].node);
+    }
+}
+
+static void s_read_orphans (cluster_orphans_t *self, msgpack_cursor_t *cursor)
+{
+    uint32_t count = msgpack_cursor_array (cursor);
+    if (count > CLUSTER_ORPHANS_MAX) {
+        msgpack_cursor_fail (cursor);
+        return;
+    }
+    for (; self->count < count; self->count++) {
+        uint32_t unknown = cluster_wire_enter (cursor, 2);
+        self->items[self->count].group = s_read_u32 (cursor);
+        self->items[self->count].node = s_read_u32 (cursor);
+        cluster_wire_leave (cursor, unknown);
+    }
+}
+
 void cluster_wire_write_head (const cluster_catalog_t *self, cluster_wire_form_t form,
                               dt_buffer_t *out)
 {
-    msgpack_write_array (out, self->abandoned.count > 0 ? 12 : 11);
+    const bool has_orphans = self->orphans.count > 0;
+    const bool has_abandoned = self->abandoned.count > 0 || has_orphans;
+    msgpack_write_array (out, 11u + has_abandoned + has_orphans);
     msgpack_write_uint (out, self->cluster_id);
     msgpack_write_uint (out, self->generation);
     msgpack_write_uint (out, self->version);
@@ -128,11 +155,14 @@ void cluster_wire_write_head (const cluster_catalog_t *self, cluster_wire_form_t
     msgpack_write_uint (out, self->backup.node);
     cluster_wire_write_step (&self->tending, out);
     msgpack_write_uint (out, self->founding_id);
-    if (self->abandoned.count > 0) {
+    if (has_abandoned) {
         msgpack_write_array (out, self->abandoned.count);
     }
     for (uint32_t i = 0; i < self->abandoned.count; i++) {
         msgpack_write_uint (out, self->abandoned.groups[i]);
+    }
+    if (has_orphans) {
+        s_write_orphans (&self->orphans, out);
     }
 }
 
@@ -162,6 +192,10 @@ void cluster_wire_read_head (cluster_catalog_t *self, msgpack_cursor_t *cursor)
     self->abandoned = (cluster_abandoned_t){0};
     if (s_has_extra (cursor, &unknown)) {
         s_read_abandoned (&self->abandoned, cursor);
+    }
+    self->orphans = (cluster_orphans_t){0};
+    if (s_has_extra (cursor, &unknown)) {
+        s_read_orphans (&self->orphans, cursor);
     }
     cluster_wire_leave (cursor, unknown);
 }

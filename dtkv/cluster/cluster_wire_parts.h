@@ -2,7 +2,7 @@
 //
 //     head      [ cluster-id, generation, version, created-ms, first-group, rules-group, group,
 //                 [ balances, moves-max, leader-zone ], [ backup-ms, backup-node ], tending-step,
-//                 founding-id, [ abandoned-group ... ] ? ]
+//                 founding-id, [ abandoned-group ... ] ?, [ [ orphan-group, orphan-node ] ... ] ? ]
 //     node      [ id, state, peer, service, zone, version, directory-id, key, is-embedded,
 //                 was-added,
 //                 nil or [ is-up, memory-bytes, memory-bytes-max, is-disk-full, groups-unlisted ] ]

@@ -8,6 +8,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
+#include "dtkv/cluster/cluster_lineage.h"
 #include "dtkv/cluster/cluster_wire_parts.h"
 #include "dtkv/reconciler/cluster_trust.h"
 
@@ -328,7 +329,7 @@ static bool s_fold_members (const cluster_fold_t *fold, cluster_catalog_t *catal
             s_is_removed (newest ? &newest->config->voters : &group->voters, merge.said)) {
             needs_fresh = needs_fresh || (group && !fold->is_fresh);
             if (fold->is_fresh) {
-                cluster_catalog_drop_group (catalog, merge.group);
+                cluster_lineage_drop_removed (catalog, merge.group);
             }
             continue;
         }

@@ -196,10 +196,31 @@ void reconciler_plans_tend (reconciler_plans_t *self)
     }
 }
 
-// Sweep each data group that has leftovers. Returns 0 if nothing has to be tried again.
-static int s_sweep_groups (reconciler_plans_t *self)
+static int s_sweep_orphans (reconciler_plans_t *self)
 {
     int failure = 0;
+    // Only this fiber takes orphans off the list, and it goes backwards so that it skips none.
+    for (uint32_t i = reconciler_plans_view (self)->orphans.count;
+         i-- > 0 && !reconciler_is_over (failure);) {
+        const cluster_catalog_t *view = reconciler_plans_view (self);
+        const cluster_orphan_t orphan = view->orphans.items[i];
+        if (reconciler_plans_holder (view, orphan.group) == 0) {
+            self->swept_group = orphan.group;
+            int rc = reconciler_step_sweep_orphan (self->port, orphan);
+            self->swept_group = 0;
+            failure = rc != 0 ? rc : failure;
+        }
+    }
+    return failure;
+}
+
+// Sweep the orphans, and each data group that has leftovers. Returns 0 if nothing has to be tried again.
+static int s_sweep_groups (reconciler_plans_t *self)
+{
+    int failure = s_sweep_orphans (self);
+    if (reconciler_is_over (failure)) {
+        return failure;
+    }
     // Groups may come and go while the fiber is suspended. One that is skipped is found next time.
     for (size_t i = 0; i < reconciler_plans_view (self)->groups_count; i++) {
         const cluster_catalog_t *view = reconciler_plans_view (self);

@@ -85,6 +85,21 @@ static bool s_edit_marks (void *context, cluster_catalog_t *draft)
     return true;
 }
 
+// The group was removed during the step. Whoever removed it asked its members, and neither node of
+// the step need have been one at that moment.
+static void s_note_orphans (cluster_catalog_t *draft, const cluster_step_t *step)
+{
+    if (!(step->marks & RECONCILER_MARK_CHECKED)) {
+        return;
+    }
+    if (step->to != 0 && !(step->marks & RECONCILER_MARK_KEEPS_TARGET)) {
+        cluster_lineage_add_orphan (draft, (cluster_orphan_t){step->group, step->to});
+    }
+    if (step->from != 0 && step->marks & RECONCILER_MARK_JOINED) {
+        cluster_lineage_add_orphan (draft, (cluster_orphan_t){step->group, step->from});
+    }
+}
+
 static bool s_edit_end (void *context, cluster_catalog_t *draft)
 {
     const s_edit_t *edit = context;
@@ -107,6 +122,9 @@ static bool s_edit_end (void *context, cluster_catalog_t *draft)
         !dt_planted (DT_PLANTED_LEFTOVER_FORGOTTEN)) {
         // If the set is full, the replica is left to the operator: `dtctl group ls` shows it.
         (void) cluster_ids_add (&group->leftovers, node->id);
+    }
+    if (!group) {
+        s_note_orphans (draft, &self->step);
     }
     return true;
 }
@@ -397,4 +415,49 @@ int reconciler_step_sweep (const reconciler_port_t *port, uint32_t group_id)
         }
     }
     return failure;
+}
+
+static bool s_edit_orphan_gone (void *context, cluster_catalog_t *draft)
+{
+    return cluster_lineage_forget_orphan (draft, *(const cluster_orphan_t *) context);
+}
+
+// A removed node cannot be told anything, and a member of a new group with the id needs its replica.
+static bool s_is_void (const cluster_catalog_t *view, cluster_orphan_t orphan)
+{
+    const cluster_node_t *node = cluster_catalog_node (view, orphan.node);
+    const cluster_group_t *group = cluster_catalog_group (view, orphan.group);
+    return !node || node->state == CLUSTER_NODE_REMOVED ||
+           (group && cluster_group_has (group, orphan.node));
+}
+
+static int s_retire_orphan (const reconciler_port_t *port, cluster_orphan_t orphan)
+{
+    reconciler_calls_t *calls = dt_zalloc (1, sizeof *calls);
+    calls->port = port;
+    calls->group_id = orphan.group;
+    int rc = reconciler_calls_retire (calls, orphan.node);
+    if (rc == 0) {
+        dt_log_info (port->env, "plans", "node %u no longer has a replica of the removed group %u",
+                     orphan.node, orphan.group);
+    } else if (!reconciler_is_over (rc)) {
+        dt_log_warn (port->env, "plans", "%s", calls->why);
+    }
+    free (calls);
+    return rc;
+}
+
+int reconciler_step_sweep_orphan (const reconciler_port_t *port, cluster_orphan_t orphan)
+{
+    int rc = 0;
+    if (!s_is_void (port->view (port->self), orphan)) {
+        if (!reconciler_can_call (port->view (port->self), orphan.node)) {
+            return 0;
+        }
+        rc = port->refresh (port->self); // The id may have been used again a moment ago.
+    }
+    if (rc == 0 && !s_is_void (port->view (port->self), orphan)) {
+        rc = s_retire_orphan (port, orphan);
+    }
+    return rc == 0 ? port->edit (port->self, s_edit_orphan_gone, &orphan) : rc;
 }

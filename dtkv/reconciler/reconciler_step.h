@@ -37,4 +37,7 @@ cluster_step_t *reconciler_step_find (const cluster_catalog_t *catalog, uint64_t
 // that could be done now.
 int reconciler_step_sweep (const reconciler_port_t *port, uint32_t group_id);
 
+// The same for one of the catalog's `orphans`. The replica's files are kept, as on the group's members.
+int reconciler_step_sweep_orphan (const reconciler_port_t *port, cluster_orphan_t orphan);
+
 #endif // RECONCILER_STEP_H

@@ -81,6 +81,17 @@ START_TEST (founders_rivals_and_abandoned_groups_are_stored)
 }
 END_TEST
 
+START_TEST (orphans_are_stored)
+{
+    s_sample.orphans = (cluster_orphans_t){2, {{7, 4}, {8, 5}}};
+    s_catch_up ();
+    ck_assert_mem_eq (&s_read.orphans, &s_sample.orphans, sizeof s_read.orphans);
+    s_sample.orphans.count = 0;
+    ck_assert_str_eq (s_catch_up (), "head ");
+    ck_assert_uint_eq (s_read.orphans.count, 0);
+}
+END_TEST
+
 START_TEST (empty_catalog_can_be_sent)
 {
     cluster_catalog_deinit (&s_sample);
@@ -266,6 +277,7 @@ int main (void)
     tcase_add_test (tcase, observed_form_keeps_every_field);
     tcase_add_test (tcase, stored_form_keeps_only_replicated_fields);
     tcase_add_test (tcase, founders_rivals_and_abandoned_groups_are_stored);
+    tcase_add_test (tcase, orphans_are_stored);
     tcase_add_test (tcase, empty_catalog_can_be_sent);
     tcase_add_test (tcase, kept_catalog_of_format_1_is_readable);
     tcase_add_test (tcase, kept_records_of_format_1_are_readable);

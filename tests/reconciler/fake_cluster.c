@@ -6,6 +6,7 @@
 
 #include "actors/fiber/fiber_backend_sim.h"
 #include "actors/fiber/fiber_dispatcher.h"
+#include "dtkv/cluster/cluster_lineage.h"
 #include "dtkv/cluster/cluster_wire.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_admin.h"
@@ -75,7 +76,7 @@ static void s_fold (void)
     for (uint32_t i = 0; i < FAKE_GROUPS; i++) {
         fake_group_t *group = &fake.groups[i];
         if (group->id == 0) {
-            cluster_catalog_drop_group (&fake.catalog, i);
+            cluster_lineage_drop_removed (&fake.catalog, i);
             continue;
         }
         s_elect (group);

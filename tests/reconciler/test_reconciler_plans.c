@@ -416,6 +416,51 @@ SCRIPT (a_group_that_an_operator_removes_leaves_no_orphan, 2)
     fake_assert_tidy ();
 }
 
+// Group 1 is removed while it moves from node 3 to node 4, which is down.
+static void s_orphan_node_4 (void)
+{
+    uint64_t id = s_drain_slowly ();
+    fake.is_down[4] = true;
+    fake.groups[1] = (fake_group_t){.replicas = {1, {4}}};
+    (void) fake_cancel (id, false);
+    fake_finish (id);
+    fake_sleep (100);
+    ck_assert (cluster_ids_has (&fake.groups[1].replicas, 4));
+}
+
+SCRIPT (an_orphan_on_a_node_that_was_down_is_removed_when_it_returns, 1)
+{
+    s_orphan_node_4 ();
+    fake.is_down[4] = false;
+    fake_sleep (60);
+    ck_assert_uint_eq (fake.catalog.orphans.count, 0);
+    fake_assert_tidy ();
+}
+
+SCRIPT (an_orphan_is_spared_once_its_node_is_in_a_new_group_with_the_id, 1)
+{
+    s_orphan_node_4 ();
+    fake.is_down[4] = false;
+    fake_place (1, (cluster_ids_t){3, {1, 2, 4}});
+    fake_sleep (60);
+    ck_assert_uint_eq (fake.catalog.orphans.count, 0);
+    fake_assert_tidy ();
+}
+
+SCRIPT (a_leftover_is_not_forgotten_when_its_group_is_removed, 1)
+{
+    fake.is_down[3] = true;
+    fake_finish (fake_start (
+        (cluster_goal_t){.kind = CLUSTER_PLAN_ADD, .flags = CLUSTER_PLAN_EMPTY, .node = 4}));
+    fake_finish (fake_start ((cluster_goal_t){.kind = CLUSTER_PLAN_DRAIN, .node = 3}));
+    ck_assert (cluster_ids_has (&fake.catalog.groups[0].leftovers, 3));
+    fake.groups[1] = (fake_group_t){.replicas = {1, {3}}};
+    FAKE_AWAIT (fake.catalog.groups_count == 0);
+    fake.is_down[3] = false;
+    fake_sleep (60);
+    fake_assert_tidy ();
+}
+
 SCRIPT (the_catalog_leaves_a_node_that_released_commands_took_out, 1)
 {
     fake_place (1, (cluster_ids_t){3, {2, 3, 4}});
@@ -518,6 +563,9 @@ int main (void)
     tcase_add_test (tests, a_plan_that_goes_round_in_circles_fails);
     tcase_add_test (tests, a_member_that_an_operator_removes_is_not_added_again);
     tcase_add_test (tests, a_group_that_an_operator_removes_leaves_no_orphan);
+    tcase_add_test (tests, an_orphan_on_a_node_that_was_down_is_removed_when_it_returns);
+    tcase_add_test (tests, an_orphan_is_spared_once_its_node_is_in_a_new_group_with_the_id);
+    tcase_add_test (tests, a_leftover_is_not_forgotten_when_its_group_is_removed);
     tcase_add_test (tests, the_catalog_leaves_a_node_that_released_commands_took_out);
     tcase_add_test (tests, a_founder_that_was_down_gets_the_catalog);
     tcase_add_test (tests, a_failed_replica_of_the_catalog_does_not_hold_up_a_drain);
