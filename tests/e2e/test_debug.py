@@ -7,7 +7,7 @@ import re
 import stat
 
 import lib
-from lib import Cluster, Workspace, check, check_equal
+from lib import Cluster, Workspace, check, check_equal, until
 from test_access import Guarded
 
 
@@ -48,6 +48,31 @@ def test_every_node_is_told_of_and_no_key(workspace: Workspace) -> None:
         )
         check("dtd: ready" in told[f"{node}: log"], f"log of {node}")
     check("put" in told[f"node {cluster.leader()}: slow requests"], "the write is among them")
+
+
+def test_a_node_outside_the_first_group_is_asked_too(workspace: Workspace) -> None:
+    cluster = Cluster(workspace, count=1, spare=1).start()
+    first = cluster.nodes[1]
+    cluster.nodes[2] = cluster._node(2, seed=cluster.peer[1]).start(wait=False)
+    cluster.ctl("node", "add", "2", "--empty", timeout="60s")
+    cluster.ctl("group", "add", "5", "--voters", "2", timeout="60s")
+    cluster.ctl("--group", "5", "put", "k", "v", timeout="60s")
+
+    def slow_groups(*flags: str) -> set[tuple[int, int]]:
+        records = first.ctl(*flags, "slow", "-c", "1000", "-o", "json").records()
+        return {(record["node"], record["group"]) for record in records}
+
+    def bundle(*flags: str) -> dict[str, str]:
+        return sections(first.ctl(*flags, "debug", "bundle", "-").text)
+
+    until(lambda: "node 2: group 5" in bundle(), "the bundle has node 2")
+    check("node 2: identity" not in bundle("--group", "1"), "only the group's nodes are asked")
+    # A node keeps only its slowest requests, so the first write need not be among them.
+    until(
+        lambda: cluster.ctl("--group", "5", "put", "k", "v") and (2, 5) in slow_groups(),
+        "slow has the requests of node 2",
+    )
+    check_equal({node for node, _ in slow_groups("--group", "1")} - {1}, set())
 
 
 def test_logs_and_settings_are_for_operators(workspace: Workspace) -> None:

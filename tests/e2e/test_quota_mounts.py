@@ -5,6 +5,7 @@ from __future__ import annotations
 import base64
 import os
 import re
+import shutil
 import time
 from pathlib import Path
 from typing import Any, Callable
@@ -82,6 +83,51 @@ def test_a_single_node_counts_refuses_and_lifts(workspace: Workspace) -> None:
     until(lambda: _usage(node.ctl, "app")[0] == 2, "group 3 is not counted", period_s=0.05)
     node.ctl("quota", "rm", "app")
     _wait(node.ctl, 0, *everywhere)
+
+
+def test_show_notes_a_full_quota_above_the_path(workspace: Workspace) -> None:
+    node = _nest(workspace)
+    node.ctl("quota", "set", "app.x.n", "--keys", "100")
+    check_equal(node.ctl("quota", "show", "app.x.n").err, "")
+    node.ctl("quota", "set", "app", "--keys", "1")
+    ran = node.ctl("quota", "show", "app.x.n", "-o", "json")
+    check_equal([record["state"] for record in ran.records()], ["ok"])
+    check("the quota on app, which is above this path, is full" in ran.err, ran.err)
+
+
+def test_set_counts_the_mounted_groups(workspace: Workspace) -> None:
+    node = workspace.node(groups="1,2")
+    node.ctl("mount", "-p", "app.x", "2")
+    node.ctl("put", "app.x.a", "1")
+
+    def is_counted() -> bool:
+        """On a busy machine the figures can come later than the command waits."""
+        ran = node.ctl("quota", "set", "app", "--keys", "9", "-o", "json")
+        check("mounted below this path" in ran.err, ran.err)
+        node.ctl("quota", "rm", "app")
+        return bool(ran.record()["keys"] == 2)
+
+    until(is_counted, "the mount point and the key below it are counted")
+    check_equal(node.ctl("quota", "set", "app.x", "--keys", "9").err, "")
+
+
+def test_http_pages_through_all_groups_and_names_one_that_is_missing(workspace: Workspace) -> None:
+    node = _nest(workspace, console="tcp://127.0.0.1:*")
+    for path in ("app.a", "app.x", "app.x.n.q", "app.x.z", "app.y"):
+        node.ctl("quota", "set", path, "--keys", "100")
+    console = Http(node)
+    paths = ["app/", "app/a/", "app/x/", "app/x/n/q/", "app/x/z/", "app/y/"]
+    for limit in (1, 2, 100):
+        items = console.items(f"/v1/quotas/?limit={limit}")
+        check_equal([item["path"] for item in items], paths, f"pages of {limit}")
+    check_equal(console.get("/v1/quotas/").json()["left_out"], [])
+
+    node.stop()
+    shutil.rmtree(os.path.join(node.data_dir, "groups", "3", "log"))
+    os.remove(node.log_path)  # It has the console's former port.
+    page = Http(node.start()).get("/v1/quotas/").json()
+    check_equal([item["path"] for item in page["items"]], paths[:3] + paths[4:])
+    check_equal([(gap["path"], gap["group"]) for gap in page["left_out"]], [("app/x/n/", 3)])
 
 
 def test_a_group_that_is_restored_alone_is_free(workspace: Workspace) -> None:
@@ -219,15 +265,16 @@ def test_show_is_the_same_through_a_node_without_the_first_group(workspace: Work
                 [(r["path"]["text"], r["group"]) for r in records], expected, f"{path} at {node}"
             )
     viewer = world.add("viewer", "list app")
-    check("app.s.deep" in world.ask(viewer, "quota", "show", "app", node=4).text, "list will do")
-    reader = world.add("reader", "read app")
+    for path in ("app", "app.s", "app.s.deep"):
+        ran = world.ask(viewer, "quota", "show", path, node=4)
+        check("app.s.deep" in ran.text, f"list will do for {path}")
     console = Http(world.cluster.nodes[4])
-    headers = {"Authorization": "Bearer " + base64.b64encode(content(reader).encode()).decode()}
-    for path in ("app/", "app/s/deep/"):
+    headers = {"Authorization": "Bearer " + base64.b64encode(content(viewer).encode()).decode()}
+    listed = [("app/", 1), ("app/s/deep/", 104)]
+    for path, expected in (("app/", listed), ("app/s/", listed[1:]), ("app/s/deep/", listed[1:])):
         answer = console.ask("GET", "/v1/quotas/" + path, None, headers)
         check_equal(answer.status, 200, f"{path}: {answer.body}")
-        items = answer.json()["items"]
-        check_equal([item["path"] for item in items], [path], "HTTP lists the path's group")
+        check_equal([(item["path"], item["group"]) for item in answer.json()["items"]], expected)
 
     world.cluster.nodes[4].kill()
     for path in (".", "app.s.deep"):

@@ -320,7 +320,7 @@ static int s_bundle (dtctl_t *self, const char *name)
 {
     s_bundle_t *bundle = dt_zalloc (1, sizeof *bundle);
     bundle->work = dt_zalloc (1, sizeof *bundle->work);
-    int rc = dtctl_nodes_begin_alone (bundle->work, self);
+    int rc = dtctl_nodes_begin_all (bundle->work, self);
     if (rc == 0) {
         dt_buffer_printf (&bundle->text,
                           "Diagnostics collected by dtctl " DT_VERSION " from %" PRIu32 " nodes, ",

@@ -145,32 +145,10 @@ void dtctl_places_deinit (dtctl_places_t *self)
     free (self->places);
 }
 
-// A listing of names does not show where a mount point leads, but a request for its path does.
-static int s_ask_group (dtctl_t *ctl, uint32_t holder, dtctl_place_t *place, const char *action)
-{
-    dt_call_options_t options = dtctl_call_options (ctl, DT_MOUNTS_ONLY | DT_KEYS_ONLY);
-    options.group = holder;
-    const dt_bytes_t path = {place->path.data, place->path.bytes};
-    dt_list_t *list = dt_list_open (ctl->client, path, 0, &options);
-    dt_list_item_t item;
-    dt_bytes_t mount;
-    const int code = dt_list_next (list, &item);
-    const dt_result_t *result = dt_list_result (list);
-    int rc = 0;
-    if (code != DT_MOVED || !result || !dt_result_moved (result, &mount, &place->group)) {
-        // If the listing works, the path was unmounted a moment ago.
-        rc = code == DT_SUCCESS || dt_list_done (list) ? 0 : dtctl_fail (action, path, code, result);
-    }
-    dt_list_close (&list);
-    return rc;
-}
-
 int dtctl_places_explore (dtctl_t *ctl, dtctl_places_t *self, size_t number, dtctl_explore_t mode,
                           const char *action)
 {
-    const bool by_name = mode == DTCTL_EXPLORE_NAMES;
-    const uint32_t flags = DT_RECURSIVE | DT_MOUNTS_ONLY | (by_name ? DT_KEYS_ONLY : 0u);
-    dt_call_options_t options = dtctl_call_options (ctl, flags);
+    dt_call_options_t options = dtctl_call_options (ctl, DT_RECURSIVE | DT_MOUNTS_ONLY);
     options.group = self->places[number].group;
     if (mode == DTCTL_EXPLORE_QUIET) {
         options.read_mode = DT_READ_STALE; // perhaps nobody leads
@@ -180,15 +158,13 @@ int dtctl_places_explore (dtctl_t *ctl, dtctl_places_t *self, size_t number, dtc
     dt_list_item_t item;
     int code;
     int rc = 0;
-    while ((code = dt_list_next (list, &item)) == DT_SUCCESS && rc == 0) {
+    while ((code = dt_list_next (list, &item)) == DT_SUCCESS) {
         uint32_t group = 0;
-        if (!by_name && !dt_node_group (&item.node, &group)) {
+        if (!dt_node_group (&item.node, &group)) {
             continue;
         }
         dtctl_places_add (self, top, item.name, group);
-        if (by_name) {
-            rc = s_ask_group (ctl, options.group, &self->places[self->count - 1], action);
-        } else if (mode == DTCTL_EXPLORE_PRINT) {
+        if (mode == DTCTL_EXPLORE_PRINT) {
             s_print_place (ctl, &self->places[self->count - 1]);
         }
     }
@@ -199,7 +175,7 @@ int dtctl_places_explore (dtctl_t *ctl, dtctl_places_t *self, size_t number, dtc
         dtctl_complain ("%.*s: group %" PRIu32 " does not have this subtree, because a mount or "
                         "unmount was interrupted; run that command again",
                         (int) top.bytes, (const char *) top.data, options.group);
-    } else if (rc == 0 && !dt_list_done (list) && !is_no_directory) {
+    } else if (!dt_list_done (list) && !is_no_directory) {
         rc = dtctl_fail (action, top, code, dt_list_result (list));
     }
     dt_list_close (&list);

@@ -22,7 +22,6 @@ typedef struct {
 
 typedef enum {
     DTCTL_EXPLORE_PRINT, // Print each mount point, and complain about failures.
-    DTCTL_EXPLORE_NAMES, // Only complain. The permission `list` is enough.
     DTCTL_EXPLORE_QUIET, // Say nothing, and accept a stale answer.
 } dtctl_explore_t;
 

@@ -194,34 +194,6 @@ static int s_tell_silent (const s_work_t *self, const admin_cluster_t *view,
     return DTCTL_EXIT_UNAVAILABLE;
 }
 
-// Name the nodes of the cluster that were not asked. Returns the exit code.
-static int s_tell_left_out (dtctl_nodes_t *nodes, const admin_cluster_t *view)
-{
-    int rc = 0;
-    for (size_t i = 0; i < view->catalog.nodes_count; i++) {
-        const cluster_node_t *node = &view->catalog.nodes[i];
-        if (dtctl_nodes_find (nodes, node->id)) {
-            continue;
-        }
-        if (dtctl_nodes_is_admitted (&view->catalog, node)) {
-            dtctl_complain ("node %" PRIu32 " was left out, because its address is not known: give "
-                            "it with --node",
-                            node->id);
-            rc = DTCTL_EXIT_UNAVAILABLE;
-        } else if (node->state == CLUSTER_NODE_NEW && node->is_up) {
-            dtctl_view_remark ("note: node %" PRIu32 " was left out: it waits for dtctl node add",
-                               node->id);
-        }
-    }
-    // A node that did not answer has been named already.
-    if (!view->is_complete && (view->nodes_silent == 0 || view->groups_unknown > 0)) {
-        dtctl_complain ("nodes may have been left out, because not all groups of the cluster could "
-                        "be found; check with dtctl node ls");
-        rc = DTCTL_EXIT_UNAVAILABLE;
-    }
-    return rc;
-}
-
 // Returns the exit code of the first node that fails.
 static int s_ask_known (const s_work_t *self, const dtctl_nodes_t *nodes,
                         const admin_cluster_t *view)
@@ -256,7 +228,7 @@ static int s_ask_each (const s_work_t *self)
     }
     if (rc == 0) {
         rc = s_ask_known (self, nodes, &view);
-        const int code = is_cluster ? s_tell_left_out (nodes, &view) : 0;
+        const int code = is_cluster ? dtctl_nodes_tell_left_out (nodes, &view) : 0;
         rc = rc ? rc : code;
     }
     admin_cluster_deinit (&view);

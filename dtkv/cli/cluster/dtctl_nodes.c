@@ -274,6 +274,33 @@ void dtctl_nodes_know_admitted (dtctl_nodes_t *work, bool with_idle, admin_clust
     }
 }
 
+int dtctl_nodes_tell_left_out (dtctl_nodes_t *nodes, const admin_cluster_t *view)
+{
+    int rc = 0;
+    for (size_t i = 0; i < view->catalog.nodes_count; i++) {
+        const cluster_node_t *node = &view->catalog.nodes[i];
+        if (dtctl_nodes_find (nodes, node->id)) {
+            continue;
+        }
+        if (dtctl_nodes_is_admitted (&view->catalog, node)) {
+            dtctl_complain ("node %" PRIu32 " was left out, because its address is not known: give "
+                            "it with --node",
+                            node->id);
+            rc = DTCTL_EXIT_UNAVAILABLE;
+        } else if (node->state == CLUSTER_NODE_NEW && node->is_up) {
+            dtctl_view_remark ("note: node %" PRIu32 " was left out: it waits for dtctl node add",
+                               node->id);
+        }
+    }
+    // A node that did not answer has been named already.
+    if (!view->is_complete && (view->nodes_silent == 0 || view->groups_unknown > 0)) {
+        dtctl_complain ("nodes may have been left out, because not all groups of the cluster could "
+                        "be found; check with dtctl node ls");
+        rc = DTCTL_EXIT_UNAVAILABLE;
+    }
+    return rc;
+}
+
 // Nodes that have no group yet are known by the flag alone.
 static bool s_has_no_group (dtctl_t *self, int *rc)
 {
@@ -318,6 +345,18 @@ int dtctl_nodes_begin_alone (dtctl_nodes_t *work, dtctl_t *self)
     dt_result_free (&result);
     free (config);
     return rc ? rc : s_know_named (work);
+}
+
+int dtctl_nodes_begin_all (dtctl_nodes_t *work, dtctl_t *self)
+{
+    const int rc = dtctl_nodes_begin_alone (work, self);
+    if (rc == 0 && self->group == 0) {
+        admin_cluster_t view = {0};
+        dtctl_nodes_know_admitted (work, true, &view);
+        (void) dtctl_nodes_tell_left_out (work, &view);
+        admin_cluster_deinit (&view);
+    }
+    return rc;
 }
 
 int dtctl_nodes_begin (dtctl_nodes_t *work, dtctl_t *self, dt_group_t **config)

@@ -95,6 +95,9 @@ void dtctl_nodes_know_cluster (dtctl_nodes_t *work);
 // The caller frees `view`, which stays empty if no node answers.
 void dtctl_nodes_know_admitted (dtctl_nodes_t *work, bool with_idle, admin_cluster_t *view);
 
+// Name the nodes of a view that are not known, and so are not asked. Returns the exit code.
+int dtctl_nodes_tell_left_out (dtctl_nodes_t *nodes, const admin_cluster_t *view);
+
 // Whether a node of a view has replicas, or was admitted and has not been removed.
 bool dtctl_nodes_is_admitted (const cluster_catalog_t *catalog, const cluster_node_t *node);
 
@@ -107,6 +110,10 @@ int dtctl_nodes_begin (dtctl_nodes_t *work, dtctl_t *self, dt_group_t **config);
 // The same for what needs no more than somebody to ask: where that group is not to be had, since it has
 // failed or none was named, the nodes of the endpoints.
 int dtctl_nodes_begin_alone (dtctl_nodes_t *work, dtctl_t *self);
+
+// The same, and without --group every other node of the cluster. A node that is left out is named, but
+// does not change the exit code.
+int dtctl_nodes_begin_all (dtctl_nodes_t *work, dtctl_t *self);
 
 // Show a line about a group on a node.
 void dtctl_nodes_show (const dtctl_nodes_t *work, uint32_t group, uint32_t node, const char *state,

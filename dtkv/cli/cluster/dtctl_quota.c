@@ -5,21 +5,20 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "base/dt_memory.h"
 #include "base/dt_quantity.h"
-#include "dtkv/admin/admin_page.h"
+#include "dtkv/admin/admin_quotas.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/cluster/dtctl_mount.h"
+#include "dtkv/cli/cluster/dtctl_view.h"
 #include "dtkv/cli/dtctl.h"
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/cli/text/dtctl_text.h"
-#include "dtkv/core/tree/dtkv_path.h"
 #include "transport/protocol/protocol_quota.h"
 
-enum { S_PAGE = 1000 };
+// How long `quota set` waits for the usage of mounted groups, which is exchanged four times a second.
+enum { MOUNTED_WAIT_MS = 600, MOUNTED_POLL_MS = 50 };
 
 static void s_simple_use (dtctl_t *self, const char *name, uint64_t used, uint64_t most)
 {
@@ -38,18 +37,7 @@ static void s_record_max (dtctl_t *self, const char *name, uint64_t most)
     }
 }
 
-typedef struct {
-    admin_quota_t quota; // Its path is owned.
-    uint32_t group;      // The group that holds the quota.
-} s_row_t;
-
-// The quotas that are to be shown.
-typedef struct {
-    s_row_t *rows; // Owned.
-    size_t count;
-} s_rows_t;
-
-static void s_show (dtctl_t *self, const s_row_t *row)
+static void s_show (dtctl_t *self, const admin_quota_row_t *row)
 {
     const admin_quota_t *quota = &row->quota;
     const dt_bytes_t path = quota->path.bytes ? quota->path : dt_bytes (".", 1);
@@ -70,43 +58,12 @@ static void s_show (dtctl_t *self, const s_row_t *row)
     dtctl_output_end (self->out);
 }
 
-static void s_keep (s_rows_t *self, const admin_quota_t *quota, uint32_t group)
+static bool s_is_ok (const admin_quota_row_t *row)
 {
-    if ((self->count & (self->count - 1)) == 0) {
-        self->rows = dt_realloc (self->rows, (2 * self->count + 1) * sizeof self->rows[0]);
-    }
-    s_row_t *row = &self->rows[self->count++];
-    *row = (s_row_t){*quota, group};
-    row->quota.path.data = dt_memdup (quota->path.data, quota->path.bytes);
+    return strcmp (admin_quota_state (&row->quota), "ok") == 0;
 }
 
-static int s_compare (const void *a, const void *b)
-{
-    const s_row_t *one = a;
-    const s_row_t *other = b;
-    int order = dtkv_path_compare (one->quota.path.data, one->quota.path.bytes,
-                                   other->quota.path.data, other->quota.path.bytes);
-    return order ? order : (one->group > other->group) - (one->group < other->group);
-}
-
-// Show the rows in the order of their paths, and free them.
-static void s_show_all (dtctl_t *self, s_rows_t *rows)
-{
-    const bool near_only = dtctl_args_has (&self->args, "near");
-    if (rows->count > 1) {
-        qsort (rows->rows, rows->count, sizeof rows->rows[0], s_compare);
-    }
-    for (size_t i = 0; i < rows->count; i++) {
-        const s_row_t *row = &rows->rows[i];
-        if (!near_only || strcmp (admin_quota_state (&row->quota), "ok") != 0) {
-            s_show (self, row);
-        }
-        free ((void *) row->quota.path.data);
-    }
-    free (rows->rows);
-}
-
-// The group in which a path lives; 0: whatever the client asks anyway.
+// The group in which a path lives, or one above it if the principal may not read the path. 0: not known.
 static uint32_t s_home (dtctl_t *self, dt_bytes_t path)
 {
     const dt_call_options_t options = dtctl_call_options (self, 0);
@@ -117,100 +74,113 @@ static uint32_t s_home (dtctl_t *self, dt_bytes_t path)
     return group;
 }
 
-// What to ask for next.
-typedef struct {
-    const char *action; // Complaints begin with this.
-    dt_bytes_t path;
-    uint32_t group;
-    uint64_t items_max;
-    dt_buffer_t after; // owned: path given last
-    bool more;         // there are some behind it
-} s_page_t;
-
-// Fetch a page of quotas, and add them to `rows` unless that is NULL. Returns 0, or an exit code
-// after complaining.
-static int s_fetch (dtctl_t *self, s_page_t *page, s_rows_t *rows)
+// Complain about a failure, and return its exit code.
+static int s_complain (const dtctl_t *self, const admin_quotas_failure_t *failure)
 {
-    dt_buffer_t body = {0};
-    dt_result_t *result;
-    dt_call_options_t options = dtctl_call_options (self, 0);
-    options.group = page->group ? page->group : options.group;
-    const dt_bytes_t after = dt_bytes (page->after.data, page->after.bytes);
-    admin_page_ask_quotas (&body, page->path, page->items_max, page->more ? &after : NULL);
-    int code = dt_client_admin (self->client, DT_ADMIN_QUOTA_LIST, dt_bytes (body.data, body.bytes),
-                                &options, &result);
-    dt_buffer_deinit (&body);
-    if (code == DT_UNKNOWN_OPERATION) {
-        dt_result_free (&result);
+    char action[64] = "quota";
+    if (failure->is_mounted) {
+        snprintf (action, sizeof action, "quota: cannot ask group %" PRIu32 " about",
+                  failure->group);
+    }
+    if (failure->code == DT_UNKNOWN_OPERATION) {
         dtctl_complain ("%s: quotas are not available: the node runs an older version, or the "
                         "group is not a key-value store",
-                        page->action);
+                        action);
         return DTCTL_EXIT_ERROR;
     }
-    if (code != DT_SUCCESS) {
-        // A group that a mount point names is out of reach. That is no mistake of the user.
-        const bool is_down = code == DT_UNKNOWN_GROUP && page->group != self->group;
-        const int rc = dtctl_fail_free (page->action, page->path, code, &result);
-        return is_down ? DTCTL_EXIT_UNAVAILABLE : rc;
-    }
-    page->group = result->group ? result->group : dtctl_group_id (self);
-    admin_page_t quotas;
-    admin_quota_t quota;
-    admin_page_open (&quotas, result);
-    while (admin_page_next_quota (&quotas, &quota)) {
-        if (rows) {
-            s_keep (rows, &quota, page->group);
-        }
-    }
-    bool good = admin_page_close (&quotas);
-    page->more = quotas.more;
-    dt_buffer_clear (&page->after);
-    dt_buffer_append (&page->after, quotas.after_path.data, quotas.after_path.bytes);
-    dt_result_free (&result);
-    return good ? 0 : dtctl_fail_answer ("quota");
-}
-
-// Collect the quotas of one place, and find the places below it.
-static int s_visit (dtctl_t *self, dtctl_places_t *places, size_t number, s_rows_t *rows)
-{
-    const dtctl_place_t *place = &places->places[number];
-    char action[64] = "quota";
-    if (number > 0) {
-        snprintf (action, sizeof action, "quota: cannot ask group %" PRIu32 " about", place->group);
-    }
-    s_page_t page = {.action = action,
-                     .path = dt_bytes (place->path.data, place->path.bytes),
-                     .group = place->group,
-                     .items_max = S_PAGE};
-    int rc;
-    do {
-        rc = s_fetch (self, &page, rows);
-    } while (rc == 0 && page.more);
-    dt_buffer_deinit (&page.after);
-    // The walk needs the group's number: without one, the client would follow the mount points.
-    if (rc == 0 && page.group == 0) {
+    if (failure->code == DT_UNKNOWN_GROUP && failure->group == 0 && !failure->result) {
         dtctl_complain ("quota: mounted groups are left out, because no node told the number of "
                         "the first group; name it with --group");
         return DTCTL_EXIT_UNAVAILABLE;
     }
-    places->places[number].group = page.group;
-    return rc ? rc : dtctl_places_explore (self, places, number, DTCTL_EXPLORE_NAMES, action);
+    if (failure->code == DT_MALFORMED) {
+        return dtctl_fail_answer ("quota");
+    }
+    // A group that a mount point names is out of reach. That is no mistake of the user.
+    const bool is_down = failure->code == DT_UNKNOWN_GROUP && failure->group != self->group;
+    const int rc = dtctl_fail (action, failure->path, failure->code, failure->result);
+    return is_down ? DTCTL_EXIT_UNAVAILABLE : rc;
 }
 
-// A group that fails does not keep the quotas of the others from being shown.
+typedef struct {
+    const dtctl_t *ctl;
+    int rc; // The exit code of the first failure.
+} s_outcome_t;
+
+static void s_on_failure (void *context, const admin_quotas_failure_t *failure)
+{
+    s_outcome_t *outcome = context;
+    const int rc = s_complain (outcome->ctl, failure);
+    outcome->rc = outcome->rc ? outcome->rc : rc;
+}
+
+// A query for the first quota that the group of a path has at or below it.
+static admin_quotas_query_t s_query_first (dtctl_t *self, dt_bytes_t path)
+{
+    const uint32_t group = s_home (self, path);
+    return (admin_quotas_query_t){.client = self->client,
+                                  .options = dtctl_call_options (self, 0),
+                                  .path = path,
+                                  .group = group,
+                                  .rows_max = 1,
+                                  .skips_mounted = true};
+}
+
+// Returns 0, or an exit code after complaining.
+static int s_collect (const dtctl_t *self, admin_quotas_query_t query, admin_quotas_t *found)
+{
+    s_outcome_t outcome = {.ctl = self};
+    query.on_failure = s_on_failure;
+    query.context = &outcome;
+    admin_quotas_collect (found, &query);
+    return outcome.rc;
+}
+
+// The quota on the path itself, or NULL.
+static const admin_quota_row_t *s_own_row (const admin_quotas_t *found, dt_bytes_t path)
+{
+    return found->count > 0 && found->rows[0].quota.path.bytes == path.bytes ? found->rows : NULL;
+}
+
+// A quota above the path limits the path too. One that the principal may not list is passed over.
+static void s_note_quotas_above (dtctl_t *self, dt_bytes_t path)
+{
+    admin_quotas_t found = {0};
+    for (size_t bytes = 0; bytes < path.bytes; bytes++) {
+        if (bytes > 0 && ((const char *) path.data)[bytes] != '.') {
+            continue;
+        }
+        const admin_quotas_query_t query = s_query_first (self, dt_bytes (path.data, bytes));
+        admin_quotas_collect (&found, &query);
+        const admin_quota_row_t *row = s_own_row (&found, query.path);
+        if (row && !s_is_ok (row)) {
+            dtctl_view_remark (
+                "note: the quota on %.*s, which is above this path, is %s; "
+                "dtctl quota show prints its usage",
+                bytes ? (int) bytes : 1, bytes ? (const char *) path.data : ".",
+                strcmp (admin_quota_state (&row->quota), "full") == 0 ? "full" : "almost full");
+        }
+    }
+    admin_quotas_deinit (&found);
+}
+
 static int s_list (dtctl_t *self, dt_bytes_t path)
 {
-    dtctl_places_t places = {0};
-    s_rows_t rows = {0};
-    int rc = 0;
-    dtctl_places_add (&places, path, dt_bytes (NULL, 0), s_home (self, path));
-    for (size_t i = 0; i < places.count; i++) {
-        const int failure =
-            i == 0 || places.places[i].group ? s_visit (self, &places, i, &rows) : 0;
-        rc = rc ? rc : failure;
+    admin_quotas_query_t query = s_query_first (self, path);
+    query.group = query.group ? query.group : dtctl_group_id (self);
+    query.rows_max = 0;
+    query.skips_mounted = false;
+    admin_quotas_t found = {0};
+    const int rc = s_collect (self, query, &found);
+    for (size_t i = 0; i < found.count; i++) {
+        if (!dtctl_args_has (&self->args, "near") || !s_is_ok (&found.rows[i])) {
+            s_show (self, &found.rows[i]);
+        }
     }
-    s_show_all (self, &rows);
-    dtctl_places_deinit (&places);
+    if (rc == 0) {
+        s_note_quotas_above (self, path);
+    }
+    admin_quotas_deinit (&found);
     return rc;
 }
 
@@ -241,35 +211,70 @@ static void s_write_node (dt_bytes_t path, dt_buffer_t *node)
     protocol_quota_name_write (path.data, path.bytes, node);
 }
 
-static int s_set (dtctl_t *self, dt_bytes_t path, const protocol_quota_t *limits)
+static bool s_has_mount_below (dtctl_t *self, const admin_quotas_query_t *query)
 {
-    s_page_t page = {.action = "quota", .path = path, .group = s_home (self, path), .items_max = 1};
-    int rc = s_fetch (self, &page, NULL); // does the node know quotas?
-    if (rc != 0) {
-        dt_buffer_deinit (&page.after);
-        return rc;
+    dtctl_places_t places = {0};
+    dtctl_places_add (&places, query->path, dt_bytes (NULL, 0), query->group);
+    (void) dtctl_places_explore (self, &places, 0, DTCTL_EXPLORE_QUIET, "quota");
+    const bool has_mount = places.count > 1;
+    dtctl_places_deinit (&places);
+    return has_mount;
+}
+
+// A group learns the usage of its mounted groups only once it has a quota above them. It does not say
+// when the figures have arrived, so a change of the usage is taken for that.
+static int s_await_mounted (dtctl_t *self, const admin_quotas_query_t *query, admin_quotas_t *found)
+{
+    const uint64_t keys = found->rows[0].quota.keys;
+    const uint64_t deadline_ms = dtctl_now_ms () + MOUNTED_WAIT_MS;
+    int rc = 0;
+    while (rc == 0 && s_own_row (found, query->path) && found->rows[0].quota.keys == keys &&
+           dtctl_now_ms () < deadline_ms) {
+        dtctl_nap (MOUNTED_POLL_MS);
+        rc = s_collect (self, *query, found);
     }
+    dtctl_view_remark ("note: other groups are mounted below this path, and it can take a few "
+                       "seconds until all of their usage is counted; see dtctl quota show");
+    return rc;
+}
+
+static int s_store (dtctl_t *self, const admin_quotas_query_t *query,
+                    const protocol_quota_t *limits)
+{
     dt_buffer_t node = {0};
     dt_buffer_t value = {0};
     dt_result_t *result;
     dt_call_options_t options = dtctl_write_options (self, DT_PARENTS);
-    options.group = page.group ? page.group : options.group;
-    s_write_node (path, &node);
+    options.group = query->group ? query->group : options.group;
+    s_write_node (query->path, &node);
     protocol_quota_write (limits, &value);
     int code = dt_client_put (self->client, dt_bytes (node.data, node.bytes),
                               dt_bytes (value.data, value.bytes), &options, &result);
-    if (dt_code_is_success (code)) {
-        dt_result_free (&result);
-        page.more = false;
-        s_rows_t rows = {0};
-        rc = s_fetch (self, &page, &rows);
-        s_show_all (self, &rows);
-    } else {
-        rc = dtctl_fail_free ("quota set", path, code, &result);
-    }
     dt_buffer_deinit (&node);
     dt_buffer_deinit (&value);
-    dt_buffer_deinit (&page.after);
+    if (!dt_code_is_success (code)) {
+        return dtctl_fail_free ("quota set", query->path, code, &result);
+    }
+    dt_result_free (&result);
+    return 0;
+}
+
+static int s_set (dtctl_t *self, dt_bytes_t path, const protocol_quota_t *limits)
+{
+    admin_quotas_query_t query = s_query_first (self, path);
+    admin_quotas_t found = {0};
+    int rc = s_collect (self, query, &found); // This also shows whether the node knows quotas.
+    const bool is_new = !s_own_row (&found, path);
+    query.group = found.group || rc != 0 ? found.group : dtctl_group_id (self);
+    rc = rc ? rc : s_store (self, &query, limits);
+    rc = rc ? rc : s_collect (self, query, &found);
+    if (rc == 0 && is_new && s_own_row (&found, path) && s_has_mount_below (self, &query)) {
+        rc = s_await_mounted (self, &query, &found);
+    }
+    if (rc == 0 && found.count > 0) {
+        s_show (self, found.rows);
+    }
+    admin_quotas_deinit (&found);
     return rc;
 }
 

@@ -163,7 +163,7 @@ int dtctl_slow (dtctl_t *self)
     int rc = dtctl_take_number (self, "count", UINT32_MAX, &count);
     dtctl_nodes_t *work = dt_zalloc (1, sizeof *work);
     s_items_t items = {0};
-    rc = rc == 0 ? dtctl_nodes_begin_alone (work, self) : rc;
+    rc = rc == 0 ? dtctl_nodes_begin_all (work, self) : rc;
     rc = rc == 0 ? s_gather (work, &items) : rc;
     if (items.count > 0) {
         qsort (items.items, items.count, sizeof *items.items, s_compare);

@@ -399,10 +399,10 @@ const dtctl_command_t dtctl_commands[] = {
      "  dtctl -e db1:9332 ping -c 5\n",
      dtctl_ping_flags, 0, 0, dtctl_ping},
     {"slow", s_monitoring, "", "show the slowest recent requests, with the latency of each stage",
-     "Asks each node of the group for its slowest requests in each minute of the last hour. Prints\n"
+     "Asks each node of the cluster for its slowest requests in each minute of the last hour. Prints\n"
      "one line per request, slowest first: the time, the latency, the node, the operation, and the\n"
      "milliseconds spent in each stage. Requests that were processed together share one line.\n"
-     "The disk and quorum stages run in parallel. All groups are included unless you give --group.\n"
+     "The disk and quorum stages run in parallel. With --group, only that group and its nodes count.\n"
      "\n"
      "  dtctl slow\n"
      "  dtctl slow -o json | jq 'select(.took_us > 100000)'\n",
@@ -410,8 +410,9 @@ const dtctl_command_t dtctl_commands[] = {
     {"debug", s_monitoring, "bundle [FILE]",
      "collect diagnostics from every node into a text file for a bug report",
      "Collects the status, members, settings, metrics, slow requests and recent log lines of each\n"
-     "node in the group, and lists the nodes that do not answer. The file contains no keys, values or\n"
-     "secrets. It does contain host names, addresses and file paths, so read it before you share it.\n"
+     "node of the cluster, and lists the nodes that do not answer. With --group, it asks only that\n"
+     "group's nodes. The file contains no keys, values or secrets. It does contain host names,\n"
+     "addresses and file paths, so read it before you share it.\n"
      "The default FILE is dongting-DATE-TIME.txt; - is standard output.\n"
      "\n"
      "  dtctl debug bundle\n"
@@ -670,7 +671,8 @@ const dtctl_command_t dtctl_commands[] = {
      "set     set or replace the quota on PATH. If you omit --keys or --bytes, that amount is not\n"
      "        limited. Use . as PATH for the whole tree\n"
      "show    print each quota at or below PATH: the path, the state (ok, near or full) and the usage.\n"
-     "        It follows mount points, and fails if it cannot ask one of the mounted groups\n"
+     "        It follows mount points, and fails if it cannot ask one of the mounted groups. A\n"
+     "        quota above PATH that is near or full is noted on standard error\n"
      "rm      remove the quota on PATH. No keys are removed\n"
      "\n"
      "Quotas can be nested, and all of them apply. A write that would exceed a quota fails with exit\n"

@@ -7,6 +7,15 @@ import { count, moment, shown, size, span } from './format.js';
 /** @param {string} path */
 const link = (path) => h('a', { href: `#/keys/${path}` }, stored(shown(path)));
 
+/** A mounted subtree that a list lacks. @param {any} gap */
+const leftOut = (gap) =>
+  h(
+    'p.bad',
+    {},
+    link(gap.path),
+    ` is left out: the request to group ${gap.group} failed (${gap.error}).`,
+  );
+
 /** Stages of a slow request, in the order in which they come. */
 const STAGES = [
   ['waited', 'in the queue'],
@@ -26,6 +35,7 @@ const STAGES = [
 async function paged(route, heads, cells, none, signal) {
   const place = h('div');
   const body = h('tbody');
+  const gaps = h('div');
   let after = '';
   const more = h('button', { type: 'button', onclick: () => load() }, 'More');
   const load = async () => {
@@ -33,12 +43,13 @@ async function paged(route, heads, cells, none, signal) {
     body.append(...page.items.map((/** @type {any} */ item) => row(heads, cells(item))));
     after = page.next ?? '';
     more.hidden = !after;
-    return page.items.length;
+    gaps.replaceChildren(...(page.left_out ?? []).map(leftOut));
+    return page.items.length + gaps.childElementCount;
   };
   if ((await load()) === 0 && !after) return h('p.empty', {}, none);
   const whole = table(heads, []);
   whole.querySelector('tbody').replaceWith(body);
-  place.append(whole, more);
+  place.append(gaps, whole, more);
   return place;
 }
 
