@@ -1,6 +1,9 @@
 """Memory and disks that are full: what still goes, who says so, and the way back."""
 
+import os
+
 import lib
+from cluster import sanitized
 from lib import check, check_equal, until
 
 LIMIT = 8  # exit code of dtctl: over a limit
@@ -35,6 +38,27 @@ def test_the_memory_of_one_voter_bounds_all(workspace: lib.Workspace) -> None:
         check_equal(
             "memory is full" in node.log(), number == 3, f"node {number} says that its own is"
         )
+
+
+def test_the_memory_of_a_removed_group_returns_to_the_system(workspace: lib.Workspace) -> None:
+    if sanitized(workspace.build):
+        raise lib.Skipped("a sanitizer keeps freed memory")
+    node = workspace.node(groups="1,2,3")
+
+    def resident_mib() -> float:
+        with open(f"/proc/{node.process.pid}/statm", encoding="ascii") as file:
+            return int(file.read().split()[1]) * os.sysconf("SC_PAGE_SIZE") / 2**20
+
+    def fill_and_remove(group: str) -> None:
+        for number in range(32):
+            node.ctl("--group", group, "put", f"k{number}", "-", stdin=b"v" * 1_000_000)
+        full = resident_mib()
+        node.ctl("--timeout", "60s", "group", "rm", group)
+        until(lambda: resident_mib() < full - 24, "the node shrinks", period_s=0.05)
+
+    # A node also trims its heap once after it starts, which may account for the first round.
+    fill_and_remove("2")
+    fill_and_remove("3")
 
 
 if __name__ == "__main__":
