@@ -4,7 +4,7 @@ dt_library (dt_kv_model
         kv_model.c kv_model_batch.c kv_model_body.c kv_model_decode.c kv_model_expire.c kv_model_guard.c access_model.c
         kv_model_lock.c kv_model_mount.c kv_model_move.c kv_model_quota.c kv_model_range.c kv_model_read.c kv_model_reply.c kv_model_request.c
         kv_model_session.c kv_model_temporary.c kv_model_tree.c kv_model_txn.c kv_model_write.c
-        kv_program.c kv_program_range.c kv_program_txn.c kv_request.c
+        kv_move.c kv_program.c kv_program_range.c kv_program_txn.c kv_request.c
     LINK dt_dtkv_core)
 
 dt_test (test_dtkv_model SOURCES test_dtkv_model.c LINK dt_kv_model)
@@ -18,6 +18,11 @@ dt_test (test_dtkv_mount SOURCES test_dtkv_mount.c LINK dt_kv_model)
 dt_test (test_dtkv_quota SOURCES test_dtkv_quota.c LINK dt_kv_model)
 dt_test (test_dtkv_exchange SOURCES test_dtkv_exchange.c LINK dt_kv_model)
 dt_fuzz (fuzz_dtkv_remote SOURCES fuzz_dtkv_remote.c LINK dt_kv_model)
+dt_test (test_dtkv_migrate SOURCES test_dtkv_migrate.c LINK dt_kv_model)
+dt_test (test_dtkv_migrate_model SOURCES test_dtkv_migrate_model.c LINK dt_kv_model)
+dt_test (test_dtkv_guests SOURCES test_dtkv_guests.c LINK dt_kv_model)
+dt_test (test_dtkv_watch_switch SOURCES test_dtkv_watch_switch.c LINK dt_kv_model)
+dt_fuzz (fuzz_dtkv_step SOURCES fuzz_dtkv_step.c LINK dt_kv_model)
 dt_test (test_dtkv_order SOURCES test_dtkv_order.c LINK dt_dtkv_core)
 dt_test (test_dtkv_history SOURCES test_dtkv_history.c LINK dt_kv_model)
 dt_test (test_dtkv_session SOURCES test_dtkv_session.c LINK dt_kv_model)

@@ -1,0 +1,228 @@
+// Keys and locks that move with their owners, fact by fact.
+
+#include <check.h>
+#include <stdio.h>
+
+#include "tests/dtkv/kv_move.h"
+#include "tests/run_suite.h"
+#include "transport/protocol/protocol_operation.h"
+
+static kv_move_t s_move;
+static kv_fixture_t *const s_source = &s_move.source;
+static kv_fixture_t *const s_target = &s_move.target;
+
+static void s_setup (void)
+{
+    kv_move_init (&s_move, &DTKV_LIMITS_DEFAULT);
+    s_source->context.index = 1000;
+    kv_put (s_source, "a.k", "v", PROTOCOL_FLAG_PARENTS);
+}
+
+static void s_teardown (void)
+{
+    kv_move_deinit (&s_move);
+}
+
+#define ALICE (DTKV_CLIENT_ID_MIN + 1)
+#define BOB   (DTKV_CLIENT_ID_MIN + 2)
+
+// Open a session for a client, and send the next writes under it.
+static uint64_t s_become (kv_fixture_t *group, uint64_t client_id)
+{
+    dtkv_store_tell_sender (group->store, client_id);
+    kv_session (group, PROTOCOL_SESSION_OPEN, 60000);
+    return group->context.session_id = group->outcome.index;
+}
+
+// Write to the target as a client does, with the leader's help if that is asked for.
+static int s_write (uint16_t operation, const char *body)
+{
+    const int code = kv_apply_text (s_target, operation, body);
+    dt_buffer_t sessions = {0};
+    dtkv_store_take_unidentified (s_target->store, &sessions);
+    ck_assert_int_eq (code == DTKV_BUSY, sessions.bytes > 0);
+    if (code != DTKV_BUSY) {
+        return code;
+    }
+    const dtkv_step_t step = {.kind = DTKV_STEP_IDENTIFY, .guests = {sessions.data, sessions.bytes}};
+    ck_assert_int_eq (kv_move_step (s_target, step), DTKV_SUCCESS);
+    dt_buffer_deinit (&sessions);
+    return kv_apply_text (s_target, operation, body);
+}
+
+static const dtkv_session_t *s_owner (const char *path)
+{
+    const dtkv_node_t *node =
+        dtkv_tree_find (dtkv_store_tree (s_target->store), (const uint8_t *) path, strlen (path));
+    return dtkv_sessions_find (dtkv_store_session_table (s_target->store),
+                               dtkv_node_lifetime (node).owner, 0);
+}
+
+static void s_release (uint32_t kind, const dtkv_session_t *guest, uint64_t heir)
+{
+    dt_buffer_t named = {0};
+    dtkv_guest_write (&(dtkv_guest_t){.id = guest->id, .heir = heir, .identity = *guest->identity},
+                      &named);
+    const dtkv_step_t step = {.kind = kind, .guests = {named.data, named.bytes}};
+    ck_assert_int_eq (kv_move_step (s_target, step), DTKV_SUCCESS);
+    dt_buffer_deinit (&named);
+}
+
+static void s_own (uint64_t client_id)
+{
+    s_become (s_source, client_id);
+    kv_put_temp (s_source, "a.own", "v", 0, PROTOCOL_FLAG_OWNED);
+}
+
+// Returns the body that renews or releases the lock.
+static const char *s_hold (uint64_t client_id)
+{
+    static char body[64];
+    s_become (s_source, client_id);
+    ck_assert_int_eq (kv_apply_text (s_source, PROTOCOL_LOCK, "['a.lock' 0 0]"), DTKV_SUCCESS);
+    snprintf (body, sizeof body, "['a.lock' %d]", (int) s_source->outcome.index);
+    return body;
+}
+
+START_TEST (only_its_own_client_takes_a_key_over)
+{
+    s_own (ALICE);
+    kv_move_all (&s_move);
+    s_become (s_target, BOB);
+    ck_assert_int_eq (s_write (PROTOCOL_REMOVE, "['a.own']"), DTKV_NOT_OWNER);
+    const uint64_t alice = s_become (s_target, ALICE);
+    ck_assert_int_eq (s_write (PROTOCOL_PUT_TEMP, "['a.own' 'w' 0 128]"), DTKV_SUCCESS_OVERWRITE);
+    ck_assert_uint_eq (s_owner ("a.own")->id, alice);
+    ck_assert_uint_eq (dtkv_store_session_table (s_target->store)->guests, 0);
+}
+END_TEST
+
+START_TEST (a_small_client_id_is_not_recognized)
+{
+    s_own (7);
+    kv_move_all (&s_move);
+    s_become (s_target, 7);
+    ck_assert_int_eq (s_write (PROTOCOL_REMOVE, "['a.own']"), DTKV_NOT_OWNER);
+}
+END_TEST
+
+START_TEST (a_guest_lives_until_its_leader_ends_it)
+{
+    s_own (ALICE);
+    kv_move_all (&s_move);
+    kv_clock (s_target, 10000000);
+    const dtkv_session_t *guest = s_owner ("a.own");
+    ck_assert_int_eq (kv_session (s_target, PROTOCOL_SESSION_KEEPALIVE, guest->id), DTKV_SESSION_UNKNOWN);
+    s_release (DTKV_STEP_END, guest, 0);
+    kv_clock (s_target, dtkv_store_due_ms (s_target->store));
+    ck_assert_int_eq (kv_get (s_target, "a.own", 0), DTKV_NOT_FOUND);
+}
+END_TEST
+
+START_TEST (a_guest_does_not_end_during_the_copy)
+{
+    s_own (ALICE);
+    kv_move_begin (&s_move);
+    kv_move_freeze (&s_move);
+    const dtkv_session_t *guest = s_owner ("a.own");
+    ck_assert_int_eq (kv_session (s_target, PROTOCOL_SESSION_CLOSE, guest->id), DTKV_BUSY);
+    s_release (DTKV_STEP_END, guest, 0);
+    ck_assert_uint_eq (dtkv_store_due_ms (s_target->store), UINT64_MAX);
+}
+END_TEST
+
+START_TEST (a_session_that_closes_during_the_freeze_ends_after_it)
+{
+    s_own (ALICE);
+    kv_move_begin (&s_move);
+    kv_move_freeze (&s_move);
+    ck_assert_int_eq (kv_session (s_source, PROTOCOL_SESSION_CLOSE, s_source->context.session_id), 0);
+    kv_clock (s_source, 1500);
+    ck_assert_int_eq (kv_get (s_source, "a.own", 0), DTKV_SUCCESS);
+    kv_move_switch (&s_move);
+    kv_clock (s_source, 1500);
+    ck_assert_uint_eq (dtkv_store_sessions (s_source->store), 0);
+}
+END_TEST
+
+START_TEST (the_last_page_waits_until_the_leader_has_seen_each_owner)
+{
+    s_own (0);
+    kv_move_begin (&s_move);
+    kv_move_step (s_source, (dtkv_step_t){.kind = DTKV_STEP_FREEZE});
+    kv_move_page (&s_move, 4096);
+    ck_assert_uint_eq (s_move.progress.unknown, 1);
+    ck_assert_uint_eq (s_move.progress.frozen_index, 0);
+    dtkv_store_tell_sender (s_source->store, ALICE);
+    kv_session (s_source, PROTOCOL_SESSION_KEEPALIVE, s_source->context.session_id);
+    kv_move_page (&s_move, 4096);
+    ck_assert_uint_ne (s_move.progress.frozen_index, 0);
+    ck_assert_uint_eq (s_owner ("a.own")->identity->client_id, ALICE);
+}
+END_TEST
+
+START_TEST (a_lock_keeps_its_holder_and_its_queue)
+{
+    const char *held = s_hold (ALICE);
+    s_become (s_source, BOB);
+    ck_assert_int_eq (kv_apply_text (s_source, PROTOCOL_LOCK, "['a.lock' 0 90000]"), DTKV_LOCK_BY_OTHER);
+    kv_move_all (&s_move);
+    s_become (s_target, BOB + 1);
+    ck_assert_int_eq (s_write (PROTOCOL_LOCK, "['a.lock' 0 90000]"), DTKV_LOCK_BY_OTHER);
+    ck_assert_int_eq (s_write (PROTOCOL_UNLOCK, held), DTKV_FENCED);
+    s_become (s_target, ALICE);
+    ck_assert_int_eq (s_write (PROTOCOL_LOCK_RENEW, held), DTKV_SUCCESS);
+    ck_assert_int_eq (s_write (PROTOCOL_UNLOCK, held), DTKV_SUCCESS);
+    s_become (s_target, BOB);
+    ck_assert_int_eq (s_write (PROTOCOL_LOCK, "['a.lock' 0 90000]"), DTKV_LOCK_BY_SELF);
+}
+END_TEST
+
+START_TEST (a_program_with_the_holders_client_id_needs_its_token)
+{
+    const char *held = s_hold (ALICE);
+    kv_move_all (&s_move);
+    s_target->context.wall_ms += 20000;
+    s_become (s_target, ALICE);
+    ck_assert_int_eq (s_write (PROTOCOL_LOCK, "['a.lock' 0 0]"), DTKV_LOCK_BY_OTHER);
+    ck_assert_int_eq (s_write (PROTOCOL_LOCK_RENEW, held), DTKV_SUCCESS);
+}
+END_TEST
+
+START_TEST (keys_outlive_their_home_group_if_their_client_is_here)
+{
+    s_own (ALICE);
+    s_become (s_source, BOB);
+    kv_put_temp (s_source, "a.other", "v", 0, PROTOCOL_FLAG_OWNED);
+    kv_move_all (&s_move);
+    s_target->context.cluster_time_ms = 30000;
+    const uint64_t alice = s_become (s_target, ALICE);
+    s_release (DTKV_STEP_STRAND, s_owner ("a.own"), alice);
+    s_release (DTKV_STEP_STRAND, s_owner ("a.other"), 0);
+    kv_clock (s_target, 89999);
+    kv_session (s_target, PROTOCOL_SESSION_KEEPALIVE, alice);
+    ck_assert_int_eq (kv_get (s_target, "a.other", 0), DTKV_SUCCESS);
+    kv_clock (s_target, 90000);
+    ck_assert_int_eq (kv_get (s_target, "a.other", 0), DTKV_NOT_FOUND);
+    ck_assert_uint_eq (s_owner ("a.own")->id, alice);
+}
+END_TEST
+
+int main (void)
+{
+    Suite *suite = suite_create ("dtkv_guests");
+    TCase *tcase = tcase_create ("facts");
+    tcase_add_checked_fixture (tcase, s_setup, s_teardown);
+    tcase_set_timeout (tcase, 120);
+    tcase_add_test (tcase, only_its_own_client_takes_a_key_over);
+    tcase_add_test (tcase, a_small_client_id_is_not_recognized);
+    tcase_add_test (tcase, a_guest_lives_until_its_leader_ends_it);
+    tcase_add_test (tcase, a_guest_does_not_end_during_the_copy);
+    tcase_add_test (tcase, a_session_that_closes_during_the_freeze_ends_after_it);
+    tcase_add_test (tcase, the_last_page_waits_until_the_leader_has_seen_each_owner);
+    tcase_add_test (tcase, a_lock_keeps_its_holder_and_its_queue);
+    tcase_add_test (tcase, a_program_with_the_holders_client_id_needs_its_token);
+    tcase_add_test (tcase, keys_outlive_their_home_group_if_their_client_is_here);
+    suite_add_tcase (suite, tcase);
+    return run_suite (suite);
+}

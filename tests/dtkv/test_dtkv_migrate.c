@@ -1,0 +1,269 @@
+// The move of a subtree, fact by fact.
+
+#include <check.h>
+#include <stdio.h>
+
+#include "tests/dtkv/kv_move.h"
+#include "tests/run_suite.h"
+#include "transport/protocol/protocol_operation.h"
+
+static kv_move_t s_move;
+static kv_fixture_t *const s_source = &s_move.source;
+static kv_fixture_t *const s_target = &s_move.target;
+
+static void s_setup (void)
+{
+    kv_move_init (&s_move, &DTKV_LIMITS_DEFAULT);
+    s_source->context.index = 1000;
+    kv_put (s_source, "a.k", "v", PROTOCOL_FLAG_PARENTS);
+}
+
+static void s_teardown (void)
+{
+    kv_move_deinit (&s_move);
+}
+
+static int s_step (kv_fixture_t *group, uint32_t kind)
+{
+    return kv_move_step (group, (dtkv_step_t){.kind = kind});
+}
+
+static void s_assert_refused (kv_fixture_t *group, const char *body, const char *words)
+{
+    ck_assert_int_eq (kv_read_text (group, PROTOCOL_SUBTREE_CHECK, body), DTKV_BAD_CHANGE);
+    ck_assert_msg (strstr (dtkv_store_why (group->store), words), "%s", dtkv_store_why (group->store));
+}
+
+START_TEST (one_group_at_most_serves_the_subtree)
+{
+    kv_move_begin (&s_move);
+    kv_move_page (&s_move, 4096);
+    ck_assert_int_eq (kv_put (s_source, "a.k", "w", 0), DTKV_SUCCESS_OVERWRITE);
+    ck_assert_int_eq (kv_get (s_target, "a.k", 0), DTKV_MOVED);
+    kv_move_freeze (&s_move);
+    ck_assert_int_eq (kv_put (s_source, "a.k", "x", 0), DTKV_BUSY);
+    ck_assert_int_eq (kv_put (s_source, "ab", "x", 0), DTKV_SUCCESS);
+    ck_assert_int_eq (kv_get (s_source, "a.k", 0), DTKV_SUCCESS);
+    kv_move_switch (&s_move);
+    ck_assert_int_eq (kv_put (s_source, "a.k", "x", 0), DTKV_MOVED);
+    ck_assert_str_eq (kv_reply (s_source), "[\"a\" 2]");
+    ck_assert_int_eq (kv_put (s_target, "a.k", "x", 0), DTKV_MOVED);
+    ck_assert_uint_eq (dtkv_store_nodes (s_source->store), 2);
+    kv_move_attach (&s_move);
+    kv_move_attach (&s_move);
+    ck_assert_int_eq (kv_get (s_target, "a.k", 0), DTKV_SUCCESS);
+    ck_assert_str_eq (kv_reply (s_target), "[0 \"w\"]");
+}
+END_TEST
+
+START_TEST (indexes_in_the_target_are_above_the_switch)
+{
+    kv_move_all (&s_move);
+    kv_put (s_target, "a.k", "w", 0);
+    ck_assert_uint_gt (s_target->outcome.index,
+                       dtkv_store_tree (s_source->store)->migration.departure.switch_index);
+    ck_assert_uint_eq (dtkv_store_log_index (s_target->store), s_target->context.index);
+}
+END_TEST
+
+START_TEST (a_freeze_ends_by_itself_and_then_cannot_switch)
+{
+    kv_move_begin (&s_move);
+    kv_move_freeze (&s_move);
+    ck_assert_uint_eq (dtkv_store_due_ms (s_source->store), 3000);
+    kv_clock (s_source, 3000);
+    ck_assert_int_eq (kv_put (s_source, "a.new", "x", 0), DTKV_SUCCESS);
+    ck_assert_int_eq (s_step (s_source, DTKV_STEP_FREEZE), DTKV_SUCCESS);
+    const dtkv_step_t late = {.kind = DTKV_STEP_SWITCH, .frozen_index = s_move.progress.frozen_index};
+    ck_assert_int_eq (kv_move_step (s_source, late), DTKV_NOT_FOUND);
+}
+END_TEST
+
+START_TEST (a_repeated_write_gets_its_reply_and_a_refused_one_is_not_kept)
+{
+    kv_session (s_source, PROTOCOL_SESSION_OPEN, 60000);
+    s_source->context.session_id = s_source->outcome.index;
+    s_source->context.session_seq = 1;
+    ck_assert_int_eq (kv_apply_text (s_source, PROTOCOL_INCREMENT, "['a.n' 5]"), DTKV_SUCCESS);
+    s_source->context.session_seq = 0;
+    kv_move_begin (&s_move);
+    kv_move_freeze (&s_move);
+    s_source->context.session_seq = 2;
+    ck_assert_int_eq (kv_apply_text (s_source, PROTOCOL_INCREMENT, "['a.n' 5]"), DTKV_BUSY);
+    kv_move_switch (&s_move);
+    ck_assert_int_eq (kv_apply_text (s_source, PROTOCOL_INCREMENT, "['a.n' 5]"), DTKV_MOVED);
+    s_source->context.session_seq = 1;
+    ck_assert_int_eq (kv_apply_text (s_source, PROTOCOL_INCREMENT, "['a.n' 5]"), DTKV_SUCCESS);
+    ck_assert_str_eq (kv_reply (s_source), "[5]");
+}
+END_TEST
+
+START_TEST (a_key_keeps_its_time_to_live_by_the_targets_clock)
+{
+    s_target->context.cluster_time_ms = 500000;
+    kv_put_temp (s_source, "a.t", "v", 8000, 0);
+    kv_clock (s_source, 4000);
+    kv_move_all (&s_move);
+    ck_assert_uint_eq (dtkv_store_due_ms (s_target->store), 505000);
+    kv_clock (s_target, 505000);
+    ck_assert_int_eq (kv_get (s_target, "a.t", 0), DTKV_NOT_FOUND);
+}
+END_TEST
+
+START_TEST (only_the_source_lets_a_copied_key_expire)
+{
+    kv_mkdir_temp (s_source, "a.t", 8000, 0);
+    kv_put (s_source, "a.t.k", "v", 0);
+    kv_move_begin (&s_move);
+    kv_move_page (&s_move, 4096);
+    kv_clock (s_target, 20000);
+    kv_update_ttl (s_source, "a.t", 60000);
+    kv_move_freeze (&s_move);
+    kv_move_switch (&s_move);
+    kv_move_attach (&s_move);
+    ck_assert_int_eq (kv_get (s_target, "a.t.k", 0), DTKV_SUCCESS);
+}
+END_TEST
+
+START_TEST (quotas_and_mount_points_in_the_subtree_move_with_it)
+{
+    kv_apply_text (s_source, PROTOCOL_MOUNT, "['a.m' 9]");
+    kv_put (s_source, "@quota.a", "keys 2\n", PROTOCOL_FLAG_PARENTS);
+    kv_put (s_source, "@quota.ab", "keys 2\n", 0);
+    kv_move_all (&s_move);
+    ck_assert_int_eq (kv_put (s_target, "a.new", "v", 0), DTKV_OVER_QUOTA);
+    ck_assert_int_eq (kv_get (s_target, "a.m.k", 0), DTKV_MOVED);
+    ck_assert_str_eq (kv_reply (s_target), "[\"a.m\" 9]");
+    ck_assert_int_eq (kv_get (s_target, "@quota.ab", 0), DTKV_NOT_FOUND);
+    ck_assert_int_eq (kv_get (s_source, "@quota.a", 0), DTKV_NOT_FOUND);
+    ck_assert_int_eq (kv_get (s_source, "@quota.ab", 0), DTKV_SUCCESS);
+}
+END_TEST
+
+START_TEST (the_directory_stays_in_place_until_its_old_copy_is_deleted)
+{
+    kv_move_begin (&s_move);
+    ck_assert_int_eq (kv_remove (s_source, "a", PROTOCOL_FLAG_RECURSIVE), DTKV_MOUNT_POINT);
+    ck_assert_int_eq (kv_apply_text (s_source, PROTOCOL_MOVE, "['a' 'b']"), DTKV_MOUNT_POINT);
+    ck_assert_int_eq (kv_apply_text (s_source, PROTOCOL_MOUNT, "['a' 9 4]"), DTKV_MOUNT_POINT);
+    ck_assert_int_eq (kv_mkdir_temp (s_source, "a", 5, PROTOCOL_FLAG_CONVERT), DTKV_MOUNT_POINT);
+    ck_assert_int_eq (kv_apply_text (s_target, PROTOCOL_UNMOUNT, "['a']"), DTKV_MOUNT_POINT);
+    kv_move_freeze (&s_move);
+    kv_move_switch (&s_move);
+    ck_assert_int_eq (s_step (s_source, DTKV_STEP_FINISH), DTKV_SUCCESS);
+    ck_assert_int_eq (kv_apply_text (s_source, PROTOCOL_UNMOUNT, "['a']"), DTKV_MOUNT_POINT);
+    kv_clock (s_source, dtkv_store_due_ms (s_source->store));
+    ck_assert_int_eq (kv_apply_text (s_source, PROTOCOL_UNMOUNT, "['a']"), DTKV_SUCCESS);
+}
+END_TEST
+
+START_TEST (large_removals_take_many_entries)
+{
+    for (int i = 0; i < 20000; i++) {
+        char path[32];
+        snprintf (path, sizeof path, "a.big.d%d.k%d", i % 4, i);
+        kv_put (s_source, path, "v", PROTOCOL_FLAG_PARENTS);
+    }
+    kv_move_begin (&s_move);
+    kv_move_page (&s_move, 1 << 22);
+    for (int i = 0; i < 4; i++) {
+        char path[32];
+        snprintf (path, sizeof path, "a.big.d%d", i);
+        kv_remove (s_source, path, PROTOCOL_FLAG_RECURSIVE);
+    }
+    kv_remove (s_source, "a.big", 0);
+    const uint64_t before = s_target->context.index;
+    kv_move_page (&s_move, 4096);
+    ck_assert_uint_eq (s_target->context.index, before + 2);
+    ck_assert_uint_eq (dtkv_store_tree (s_target->store)->hidden.top->descendants, 1);
+}
+END_TEST
+
+START_TEST (a_cancelled_move_leaves_nothing_in_the_target)
+{
+    kv_move_begin (&s_move);
+    kv_move_freeze (&s_move);
+    ck_assert_int_eq (kv_apply_text (s_source, PROTOCOL_SUBTREE_CANCEL, "[78]"), DTKV_CHANGE_BUSY);
+    ck_assert_int_eq (kv_apply_text (s_source, PROTOCOL_SUBTREE_CANCEL, "[77]"), DTKV_SUCCESS);
+    ck_assert_int_eq (kv_put (s_source, "a.k", "w", 0), DTKV_SUCCESS_OVERWRITE);
+    ck_assert_int_eq (s_step (s_source, DTKV_STEP_FREEZE), DTKV_NOT_FOUND);
+    ck_assert_int_eq (s_step (s_target, DTKV_STEP_DISCARD), DTKV_NOT_FOUND);
+    ck_assert_int_eq (kv_move_step (s_target, (dtkv_step_t){.kind = DTKV_STEP_DISCARD, .page = 1}), 0);
+    kv_clock (s_target, dtkv_store_due_ms (s_target->store));
+    ck_assert_uint_eq (dtkv_store_tree (s_target->store)->table.nodes, 0);
+    ck_assert_int_eq (s_step (s_target, DTKV_STEP_ATTACH), DTKV_NOT_FOUND);
+}
+END_TEST
+
+START_TEST (a_cancel_may_come_first_but_not_after_the_switch)
+{
+    ck_assert_int_eq (kv_apply_text (s_source, PROTOCOL_SUBTREE_CANCEL, "[5]"), DTKV_SUCCESS);
+    ck_assert_int_eq (kv_apply_text (s_source, PROTOCOL_SUBTREE_MOVE, "['a' 2 0 5]"), DTKV_SUCCESS);
+    kv_move_begin (&s_move);
+    kv_move_freeze (&s_move);
+    kv_move_switch (&s_move);
+    ck_assert_int_eq (kv_apply_text (s_source, PROTOCOL_SUBTREE_CANCEL, "[77]"), DTKV_BAD_CHANGE);
+    ck_assert_int_eq (s_step (s_source, DTKV_STEP_FAIL), DTKV_NOT_FOUND);
+}
+END_TEST
+
+START_TEST (refusals_name_their_cause)
+{
+    kv_mkdir_temp (s_source, "t", 5000, 0);
+    s_assert_refused (s_source, "['' 1 2 0]", "root");
+    s_assert_refused (s_source, "['@quota' 1 2 0]", "begin with @");
+    s_assert_refused (s_source, "['none' 1 2 0]", "does not exist");
+    s_assert_refused (s_source, "['a.k' 1 2 0]", "permanent directory");
+    s_assert_refused (s_source, "['t' 1 2 0]", "permanent directory");
+    s_assert_refused (s_source, "['a' 1 1 0]", "already in that group");
+    kv_mkdir (s_target, "a.empty", PROTOCOL_FLAG_PARENTS);
+    kv_put (s_target, "v", "v", 0);
+    kv_apply_text (s_target, PROTOCOL_MOUNT, "['m' 9]");
+    s_assert_refused (s_target, "['a' 1 2 0]", "already holds data");
+    s_assert_refused (s_target, "['v.x' 1 2 0]", "above the path");
+    s_assert_refused (s_target, "['m.x' 1 2 0]", "mount point above");
+    s_assert_refused (s_target, "['m' 1 2 0]", "mount point at");
+    s_assert_refused (s_target, "['m' 1 2 2]", "does not mount the source");
+    ck_assert_int_eq (kv_read_text (s_target, PROTOCOL_SUBTREE_CHECK, "['m' 9 2 2]"), DTKV_SUCCESS);
+    kv_apply_text (s_target, PROTOCOL_MOUNT, "['a.empty' 0]");
+    ck_assert_int_eq (kv_read_text (s_target, PROTOCOL_SUBTREE_CHECK, "['a' 1 2 0]"), DTKV_SUCCESS);
+    kv_move_all (&s_move);
+}
+END_TEST
+
+START_TEST (the_target_knows_the_past_only_from_the_freeze_on)
+{
+    char body[64];
+    kv_put (s_source, "a.k", "w", 0);
+    kv_move_all (&s_move);
+    kv_put (s_target, "a.k", "x", 0);
+    ck_assert_int_eq (kv_read_text (s_target, PROTOCOL_GET_AT, "['a.k' 1001]"), DTKV_COMPACTED);
+    ck_assert_int_eq (kv_read_text (s_target, PROTOCOL_DIFF, "['' 1001]"), DTKV_COMPACTED);
+    snprintf (body, sizeof body, "['a.k' %d]", (int) s_move.progress.frozen_index);
+    ck_assert_int_eq (kv_read_text (s_target, PROTOCOL_GET_AT, body), DTKV_SUCCESS);
+    ck_assert_str_eq (kv_reply (s_target), "[0 \"w\"]");
+}
+END_TEST
+
+int main (void)
+{
+    Suite *suite = suite_create ("dtkv_migrate");
+    TCase *tcase = tcase_create ("facts");
+    tcase_add_checked_fixture (tcase, s_setup, s_teardown);
+    tcase_set_timeout (tcase, 120);
+    tcase_add_test (tcase, one_group_at_most_serves_the_subtree);
+    tcase_add_test (tcase, indexes_in_the_target_are_above_the_switch);
+    tcase_add_test (tcase, a_freeze_ends_by_itself_and_then_cannot_switch);
+    tcase_add_test (tcase, a_repeated_write_gets_its_reply_and_a_refused_one_is_not_kept);
+    tcase_add_test (tcase, a_key_keeps_its_time_to_live_by_the_targets_clock);
+    tcase_add_test (tcase, only_the_source_lets_a_copied_key_expire);
+    tcase_add_test (tcase, quotas_and_mount_points_in_the_subtree_move_with_it);
+    tcase_add_test (tcase, the_directory_stays_in_place_until_its_old_copy_is_deleted);
+    tcase_add_test (tcase, large_removals_take_many_entries);
+    tcase_add_test (tcase, a_cancelled_move_leaves_nothing_in_the_target);
+    tcase_add_test (tcase, a_cancel_may_come_first_but_not_after_the_switch);
+    tcase_add_test (tcase, refusals_name_their_cause);
+    tcase_add_test (tcase, the_target_knows_the_past_only_from_the_freeze_on);
+    suite_add_tcase (suite, tcase);
+    return run_suite (suite);
+}

@@ -1,0 +1,171 @@
+// Watches across the move of a subtree, fact by fact.
+
+#include <check.h>
+#include <stdio.h>
+
+#include "dtkv/core/watch/dtkv_watch.h"
+#include "tests/dtkv/kv_move.h"
+#include "tests/run_suite.h"
+#include "transport/protocol/msgpack_writer.h"
+#include "transport/protocol/protocol_operation.h"
+
+static kv_move_t s_move;
+static kv_fixture_t *const s_source = &s_move.source;
+static kv_fixture_t *const s_target = &s_move.target;
+static dtkv_watches_t *s_watches[2]; // Of the source and of the target.
+static char s_log[1024];
+
+static void s_setup (void)
+{
+    kv_move_init (&s_move, &DTKV_LIMITS_DEFAULT);
+    s_source->context.index = 1000;
+    kv_put (s_source, "a.k", "v", PROTOCOL_FLAG_PARENTS);
+    for (int i = 0; i < 2; i++) {
+        const dtkv_watches_options_t options = {.watches_max = 9, .streams_max = 9};
+        s_watches[i] = dtkv_watches_new (&options, (i == 0 ? s_source : s_target)->store);
+    }
+}
+
+static void s_teardown (void)
+{
+    for (int i = 0; i < 2; i++) {
+        dtkv_watches_check (s_watches[i]);
+        dtkv_watches_destroy (&s_watches[i]);
+    }
+    kv_move_deinit (&s_move);
+}
+
+static void s_ask (kv_fixture_t *group, uint32_t operation)
+{
+    const dtkv_watch_client_t client = {(const uint8_t *) "c", 1, 0};
+    dt_buffer_clear (&group->reply);
+    ck_assert_int_eq (dtkv_watches_request (s_watches[group == s_target], &client, 1, operation,
+                                            group->body.data, group->body.bytes, 0, &group->reply),
+                      DTKV_SUCCESS);
+}
+
+typedef struct {
+    const char *path;
+    uint64_t after;
+    uint32_t depth;
+    bool resumes;
+} s_wanted_t;
+
+// Add a watch in a stream of its own, and return the result.
+static const char *s_watch (kv_fixture_t *group, s_wanted_t wanted)
+{
+    dt_buffer_t *body = &group->body;
+    dt_buffer_clear (body);
+    msgpack_write_nil (body);
+    s_ask (group, PROTOCOL_WATCH_OPEN);
+    dt_buffer_clear (body);
+    msgpack_write_array (body, 2);
+    msgpack_write_uint (body, dtkv_watches_streams (s_watches[group == s_target]));
+    msgpack_write_array (body, 1);
+    msgpack_write_array (body, 3);
+    msgpack_write_uint (body, 1);
+    msgpack_write_text (body, wanted.path);
+    msgpack_write_map (body, 3);
+    msgpack_write_uint (body, PROTOCOL_WATCH_OPTION_DEPTH);
+    msgpack_write_uint (body, wanted.depth);
+    msgpack_write_uint (body, PROTOCOL_WATCH_OPTION_AFTER_INDEX);
+    msgpack_write_uint (body, wanted.after);
+    msgpack_write_uint (body, PROTOCOL_WATCH_OPTION_RESUMES);
+    msgpack_write_bool (body, wanted.resumes);
+    s_ask (group, PROTOCOL_WATCH_ADD);
+    return kv_reply (group);
+}
+
+// A push of changes is logged as "changes COUNT to INDEX;", and one of ends as its items.
+static void s_note (void *context, const dtkv_watch_client_t *client, uint64_t request_id, int code,
+                    uint64_t index, const uint8_t *body, size_t bytes)
+{
+    kv_fixture_t *group = context;
+    (void) client;
+    (void) request_id;
+    ck_assert_int_eq (code, 0);
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, body, bytes);
+    msgpack_cursor_array (&cursor);
+    const uint64_t kind = msgpack_cursor_uint (&cursor);
+    msgpack_cursor_uint (&cursor);
+    const size_t used = strlen (s_log);
+    if (kind == DTKV_PUSH_ENDED) {
+        const msgpack_slice_t items = msgpack_cursor_object (&cursor, 4);
+        dt_buffer_clear (&group->reply);
+        dt_buffer_append (&group->reply, items.data, items.bytes);
+        snprintf (s_log + used, sizeof s_log - used, "%s", kv_reply (group));
+    } else {
+        snprintf (s_log + used, sizeof s_log - used, "changes %u to %d;", msgpack_cursor_array (&cursor),
+                  (int) index);
+    }
+}
+
+static const char *s_pushes (kv_fixture_t *group)
+{
+    uint64_t deadline_ms;
+    s_log[0] = 0;
+    while (dtkv_watches_push (s_watches[group == s_target], 0, s_note, group, &deadline_ms)) {
+    }
+    return s_log;
+}
+
+// The change has the index 1002, the freeze 1005 and the switch 1006. The target attaches at 1007.
+static void s_change_and_move (void)
+{
+    kv_put (s_source, "a.k", "w", 0);
+    kv_move_all (&s_move);
+    kv_put (s_source, "other", "v", 0);
+    kv_put (s_target, "a.k", "x", 0);
+}
+
+START_TEST (a_watch_gets_all_changes_and_continues_in_the_target)
+{
+    s_watch (s_source, (s_wanted_t){"a", 1001, 2, false});
+    s_change_and_move ();
+    ck_assert_str_eq (s_pushes (s_source), "changes 1 to 1005;[[1 43 1005 \"a\" 2 1]]");
+    ck_assert_str_eq (s_watch (s_target, (s_wanted_t){"a", 1005, 2, true}), "[[1 0]]");
+    ck_assert_str_eq (s_pushes (s_target), "changes 1 to 1008;");
+}
+END_TEST
+
+START_TEST (a_watch_that_was_away_gets_what_it_missed_from_the_source)
+{
+    s_change_and_move ();
+    ck_assert_str_eq (s_watch (s_source, (s_wanted_t){"a.k", 1001, 0, false}), "[[1 43 0 \"a\" 2]]");
+    ck_assert_str_eq (s_watch (s_target, (s_wanted_t){"a.k", 1001, 0, true}), "[[1 39 1007]]");
+    ck_assert_str_eq (s_watch (s_source, (s_wanted_t){"a.k", 1001, 0, true}), "[[1 0]]");
+    ck_assert_str_eq (s_pushes (s_source), "changes 1 to 1005;[[1 43 1005 \"a\" 2 1]]");
+}
+END_TEST
+
+START_TEST (a_watch_above_the_subtree_is_told_that_it_has_missed_changes)
+{
+    s_watch (s_source, (s_wanted_t){"", 1001, 2, false});
+    s_change_and_move ();
+    ck_assert_str_eq (s_pushes (s_source), "changes 1 to 1005;[[1 42 1005]]");
+    ck_assert_str_eq (s_watch (s_source, (s_wanted_t){"", 1005, 2, true}), "[[1 39 1006]]");
+}
+END_TEST
+
+START_TEST (a_watch_on_the_children_of_the_parent_sees_the_mount_point)
+{
+    s_watch (s_source, (s_wanted_t){"", 1001, 1, false});
+    s_change_and_move ();
+    ck_assert_str_eq (s_pushes (s_source), "changes 2 to 1008;");
+}
+END_TEST
+
+int main (void)
+{
+    Suite *suite = suite_create ("dtkv_watch_switch");
+    TCase *tcase = tcase_create ("facts");
+    tcase_add_checked_fixture (tcase, s_setup, s_teardown);
+    tcase_set_timeout (tcase, 120);
+    tcase_add_test (tcase, a_watch_gets_all_changes_and_continues_in_the_target);
+    tcase_add_test (tcase, a_watch_that_was_away_gets_what_it_missed_from_the_source);
+    tcase_add_test (tcase, a_watch_above_the_subtree_is_told_that_it_has_missed_changes);
+    tcase_add_test (tcase, a_watch_on_the_children_of_the_parent_sees_the_mount_point);
+    suite_add_tcase (suite, tcase);
+    return run_suite (suite);
+}
