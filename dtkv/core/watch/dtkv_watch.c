@@ -62,6 +62,7 @@ typedef struct {
     uint32_t filters;
     uint32_t overflow;
     bool resumes;       // `after` is an index of this group
+    bool follows;       // it has the option `resumes`, with either value
     bool ranged;        // of the path's children only those in
     dtkv_range_t range; // this range, without the path itself
     bool unknown;       // it has elements or keys that this version does not know
@@ -102,6 +103,7 @@ static void s_read_resumes (msgpack_cursor_t *cursor, s_wanted_t *wanted)
 {
     if (msgpack_cursor_kind (cursor) == MSGPACK_KIND_BOOL) {
         wanted->resumes = msgpack_cursor_bool (cursor);
+        wanted->follows = true;
     } else {
         msgpack_cursor_skip (cursor, BODY_DEPTH);
     }
@@ -372,6 +374,7 @@ static int s_add_one (dtkv_watches_t *self, watch_stream_t *stream, const s_want
         .filters = (uint8_t) wanted->filters,
         .latest = wanted->mode == 1,
         .falls_back = wanted->overflow == 1,
+        .follows = wanted->follows,
     };
     if (dt_planted (DT_PLANTED_WATCH_RESUME_REPEATS) && wanted->has_after && like.after) {
         like.after--;

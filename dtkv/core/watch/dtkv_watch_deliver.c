@@ -618,8 +618,9 @@ static void s_end_moved (dtkv_watches_t *self, watch_stream_t *stream)
         const dtkv_mount_t *mount =
             has_left ? &left : dtkv_mounts_above (mounts, place->path, place->path_bytes);
         if (mount) {
+            // The watch of the Python package 0.2.0 hangs if the item has a sixth element.
             s_note_ended (stream, watch, stream->lag_index, DTKV_MOVED, mount,
-                          has_left && !watch->paging);
+                          has_left && !watch->paging && watch->follows);
             watch_destroy (&self->registry, &watch);
         } else if (watch->until != 0) {
             s_miss (self, stream, watch);

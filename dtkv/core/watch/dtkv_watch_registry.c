@@ -276,6 +276,7 @@ watch_t *watch_new (watch_registry_t *self, watch_stream_t *stream, const uint8_
         .filters = like->filters,
         .latest = like->latest,
         .falls_back = like->falls_back,
+        .follows = like->follows,
     };
     watch->place_next = watch->place->first;
     if (watch->place_next) {

@@ -67,6 +67,7 @@ struct watch {
     uint8_t depth;          // 0 the node, 1 its children too, 2 the subtree
     uint8_t filters;        // WATCH_FILTER_*
     bool latest;            // only the latest change of each node
+    bool follows;           // Its client can continue it in another group.
     bool falls_back;        // state anew when events are lost
     bool replaying;         // in stream.replaying: wants entries the stream is done with
 };
