@@ -79,7 +79,8 @@ static void s_check_reads (const raft_core_t *self)
         unconfirmed += !confirmed;
         dt_assert (!confirmed || raft_read_needed (self, read) >= reads->lowest_index);
         dt_assert (read->deadline_ns >= reads->nearest_deadline_ns);
-        dt_assert (!confirmed || read->node != 0 || read->index > served || self->install.begun);
+        dt_assert (!confirmed || read->node != 0 || raft_read_needed (self, read) > served ||
+                   self->install.begun);
         dt_assert (read->deadline_ns > self->now_ns);
         dt_assert (read->stage != RAFT_STAGE_ROUND || self->role == RAFT_LEADER);
         dt_assert (read->stage != RAFT_STAGE_LEADER || self->role == RAFT_FOLLOWER);
