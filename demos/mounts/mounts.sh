@@ -32,10 +32,8 @@ tree get orders.4712 > /dev/null 2>&1 && fail "half of it was carried out"
 printf 'put orders.4712 paid\nput sensors.last 4712\n' | tree batch - || fail "what need not be atomic goes in two"
 
 say "sensors comes back to the first group, with its data"
-tree export sensors "$place/sensors"
 tree unmount sensors 2> /dev/null && fail "it was not empty"
-tree unmount --remove sensors
-tree import "$place/sensors" --to sensors
+tree move-subtree sensors --to parent
 expect "read from group 1" "$(tree --group 1 get sensors.hall.t1)" 21.5
 expect "subtrees in other groups" "$(tree mounts)" "orders	103"
 done_well

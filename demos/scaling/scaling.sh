@@ -1,9 +1,11 @@
 #!/bin/bash
-# scaling - grow a cluster from three nodes to six and shrink it again, while a client writes to all of its groups.
+# scaling - grow a cluster from three nodes to six, split a group, and shrink again, while a client keeps writing.
 # shellcheck source=demos/lib.sh
 . "$(dirname "$(realpath "$0")")/../lib.sh"
 
-subtrees=(carts invoices orders reviews stock)
+mounted=(carts invoices orders reviews stock)
+subtrees=("${mounted[@]}" logs.live)
+archived=200000
 nodes=1,2,3,4,5,6
 
 # start ID: start one of the three initial members, or a node that joins them.
@@ -46,6 +48,7 @@ contents () {
     local subtree
     ask $nodes mounts
     ask $nodes get shop
+    ask $nodes ls --count-only logs.archive
     for subtree in "${subtrees[@]}"; do ask $nodes ls --long --values "$subtree"; done
 }
 still_writing () {
@@ -54,15 +57,16 @@ still_writing () {
 }
 has_begun () { [ "$(field steps_done plan show "$1")" -gt 0 ]; }
 
-say "Start three nodes, and give each of five subtrees a Raft group of its own"
+say "Start three nodes, and give each of five subtrees a Raft group of its own. The subtree logs stays in group 1"
 for id in 1 2 3; do start $id; done
 until_true 30 ask $nodes put shop open || fail "the cluster does not serve"
 group=100
-for subtree in "${subtrees[@]}"; do
+for subtree in "${mounted[@]}"; do
     group=$((group + 1))
     ask $nodes group add $group > /dev/null
     ask $nodes mount "$subtree" $group > /dev/null
 done
+ask $nodes mkdir -p logs.live > /dev/null
 show mounts
 touch "$place/acked" "$place/failed"
 write_numbers &
@@ -98,6 +102,24 @@ show node ls -o table
 expect "nodes that have replicas" "$(field replicas node ls | grep -cvx 0)" 6
 still_writing
 
+say "The subtree logs outgrows group 1. Split it off, and kill the node that copies it"
+seq -f 'put logs.archive.%.0f "an old line of the log"' $archived | ask $nodes batch -p - > /dev/null
+show move-subtree logs --to new --voters 4,5,6 --dry-run
+mover=$(leader $nodes) || fail "group 1 has no leader"
+echo "   \$ dtctl move-subtree logs --to new --voters 4,5,6 --no-wait"
+plan=$(field id move-subtree logs --to new --voters 4,5,6 --no-wait 2> /dev/null)
+until_true 60 has_begun "$plan" || fail "plan $plan does not begin"
+crash "$mover"
+echo "   Node $mover led group 1, and has been killed. The next leader starts the copy again."
+show plan show "$plan"
+show plan follow "$plan" --wait 2m
+show mounts
+target=$(field target plan show "$plan")
+expect "archived keys in group $target" "$(ask $nodes --group "$target" ls --count-only logs.archive)" $archived
+start "$mover"
+healthy
+still_writing
+
 say "Drain node 1. It stays in the cluster, but no group needs it any more"
 show node drain 1 --wait 1m
 show node ls -o table
@@ -113,7 +135,7 @@ nodes=4,5,6
 healthy
 show node ls -o table
 expect "nodes" "$(field id node ls | xargs)" "4 5 6"
-expect "their replicas" "$(field replicas node ls | xargs)" "6 6 6"
+expect "their replicas" "$(field replicas node ls | xargs)" "7 7 7"
 still_writing
 
 say "Stop the client, and read back what it wrote"

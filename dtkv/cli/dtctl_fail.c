@@ -148,7 +148,8 @@ static const char *s_remedy (int code, dt_outcome_t outcome)
     case DT_NOT_OWNER:
         return "use --session to name the session that owns the key";
     case DT_MOUNT_POINT:
-        return "dtctl mounts lists the mount points; run dtctl unmount first";
+        return "dtctl mounts lists the mount points; run dtctl unmount first. If it shows that "
+               "a subtree at or below this path is being moved, wait for that move or cancel it";
     case DT_MOVED:
     case DT_SPANS_GROUPS:
         return "dtctl mounts shows which group stores each subtree";

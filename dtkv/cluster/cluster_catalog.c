@@ -312,7 +312,8 @@ const char *cluster_node_state_name (uint32_t state)
 
 const char *cluster_plan_kind_name (uint32_t kind)
 {
-    static const char *const names[] = {"add", "drain", "remove", "replace", "balance"};
+    static const char *const names[] = {"add",     "drain",   "remove",
+                                        "replace", "balance", "move-subtree"};
     return s_name (names, sizeof names / sizeof *names, kind);
 }
 
@@ -321,4 +322,25 @@ const char *cluster_plan_state_name (uint32_t state)
     static const char *const names[] = {"queued", "running", "cancelling",
                                         "done",   "failed",  "cancelled"};
     return s_name (names, sizeof names / sizeof *names, state);
+}
+
+bool cluster_subtree_is_at (const cluster_subtree_t *self, const void *path, size_t path_bytes)
+{
+    return path_bytes > 0 && self->path_bytes == path_bytes &&
+           memcmp (self->path, path, path_bytes) == 0;
+}
+
+bool cluster_subtree_overlaps (const cluster_subtree_t *self, const cluster_subtree_t *other)
+{
+    const cluster_subtree_t *upper = self->path_bytes < other->path_bytes ? self : other;
+    const cluster_subtree_t *lower = upper == self ? other : self;
+    return cluster_subtree_is_at (upper, lower->path, upper->path_bytes) &&
+           (lower->path_bytes == upper->path_bytes || lower->path[upper->path_bytes] == '.');
+}
+
+uint32_t cluster_subtree_percent (uint64_t keys_arrived, uint64_t keys)
+{
+    return keys_arrived == 0      ? 0
+           : keys_arrived >= keys ? 99
+                                  : (uint32_t) (keys_arrived * 100 / keys);
 }

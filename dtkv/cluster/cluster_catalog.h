@@ -15,15 +15,16 @@
 #include <stdint.h>
 
 enum {
-    CLUSTER_MEMBERS_MAX = 32,    // Most voters, and most observers, of one group.
-    CLUSTER_NODES_MAX = 1024,    // Most nodes in a catalog, removed ones included.
-    CLUSTER_GROUPS_MAX = 65536,  // Most groups in a catalog.
-    CLUSTER_MOUNTS_MAX = 65536,  // Most mount points in a catalog.
-    CLUSTER_PLANS_MAX = 64,      // Most plans in a catalog. The oldest ended plan makes way.
-    CLUSTER_STEPS_MAX = 16,      // Most steps of one plan that are in progress together.
-    CLUSTER_ABANDONED_MAX = 256, // Most groups that a cluster can give up.
-    CLUSTER_ORPHANS_MAX = 128,   // Most replicas of removed groups that a catalog remembers.
-    CLUSTER_ENDPOINT_BYTES = 96, // These sizes include the terminating NUL.
+    CLUSTER_MEMBERS_MAX = 32,      // Most voters, and most observers, of one group.
+    CLUSTER_NODES_MAX = 1024,      // Most nodes in a catalog, removed ones included.
+    CLUSTER_GROUPS_MAX = 65536,    // Most groups in a catalog.
+    CLUSTER_MOUNTS_MAX = 65536,    // Most mount points in a catalog.
+    CLUSTER_PLANS_MAX = 64,        // Most plans in a catalog. The oldest ended plan makes way.
+    CLUSTER_STEPS_MAX = 16,        // Most steps of one plan that are in progress together.
+    CLUSTER_ABANDONED_MAX = 256,   // Most groups that a cluster can give up.
+    CLUSTER_ORPHANS_MAX = 128,     // Most replicas of removed groups that a catalog remembers.
+    CLUSTER_PATH_BYTES_MAX = 1024, // Longest path that a plan can move.
+    CLUSTER_ENDPOINT_BYTES = 96,   // These sizes include the terminating NUL.
     CLUSTER_NAME_BYTES = 64,
     CLUSTER_TEXT_BYTES = 256,
     CLUSTER_KEY_BYTES = 32,
@@ -116,6 +117,7 @@ typedef enum {
     CLUSTER_PLAN_REMOVE = 3,  // The same, and then remove `node` from the cluster.
     CLUSTER_PLAN_REPLACE = 4, // Move all replicas of `node` to `successor`, and remove `node`.
     CLUSTER_PLAN_BALANCE = 5, // Spread replicas and leaders over the nodes and zones.
+    CLUSTER_PLAN_SUBTREE = 6, // Move `subtree` to another group. Its steps are percent.
 } cluster_plan_kind_t;
 
 enum {
@@ -124,13 +126,23 @@ enum {
     CLUSTER_PLAN_LEADERS_ONLY = 4, // BALANCE: move no replicas.
 };
 
+// The move of a subtree, with the arguments of subtree_move (docs/PROTOCOL.md).
+typedef struct {
+    uint32_t source;
+    uint32_t target;
+    uint32_t holder; // The group that mounts the source at the path; 0 if there is none.
+    uint32_t path_bytes;
+    char path[CLUSTER_PATH_BYTES_MAX]; // It may contain any byte. The unused bytes are 0.
+} cluster_subtree_t;
+
 // What a plan is to achieve. Its steps are derived from this and from the cluster as it is.
 typedef struct {
     uint32_t kind;      // A cluster_plan_kind_t.
     uint32_t flags;     // Bits of the enum above.
-    uint32_t node;      // 0 for BALANCE.
+    uint32_t node;      // 0 for BALANCE and SUBTREE.
     uint32_t successor; // Only for REPLACE.
     uint32_t replicas; // ADD, BALANCE: give groups with fewer voters this many. 0: keep the number.
+    cluster_subtree_t subtree; // All zero unless the kind is SUBTREE.
 } cluster_goal_t;
 
 //     QUEUED --> RUNNING --> DONE
@@ -267,6 +279,15 @@ bool cluster_group_has (const cluster_group_t *self, uint32_t node_id);
 bool cluster_catalog_is_abandoned (const cluster_catalog_t *self, uint32_t group_id);
 
 bool cluster_plan_has_ended (const cluster_plan_t *self);
+
+// Whether the subtree is at exactly this path.
+bool cluster_subtree_is_at (const cluster_subtree_t *self, const void *path, size_t path_bytes);
+
+// Whether two subtrees have the same path, or one is below the other.
+bool cluster_subtree_overlaps (const cluster_subtree_t *self, const cluster_subtree_t *other);
+
+// How much of a copy has arrived, in percent. It is below 100, which stands for a finished move.
+uint32_t cluster_subtree_percent (uint64_t keys_arrived, uint64_t keys);
 
 // The words that users see, such as "draining". Static; "unknown" for other numbers.
 const char *cluster_node_state_name (uint32_t state);

@@ -19,6 +19,7 @@ static const struct {
     [CLUSTER_PLAN_REMOVE] = {CLUSTER_PLAN_SHRINK, true, false, false},
     [CLUSTER_PLAN_REPLACE] = {0, true, true, false},
     [CLUSTER_PLAN_BALANCE] = {CLUSTER_PLAN_LEADERS_ONLY, false, false, true},
+    [CLUSTER_PLAN_SUBTREE] = {0, false, false, false},
 };
 
 __attribute__ ((format (printf, 2, 3))) static bool s_refuse (char *why, const char *format, ...)
@@ -144,6 +145,26 @@ static bool s_check_replicas (const cluster_catalog_t *catalog, uint32_t replica
                      replicas, active);
 }
 
+// Only the groups can judge the path, so a plan with a wrong one is accepted, and then fails.
+static bool s_check_subtree (const cluster_catalog_t *catalog, const cluster_subtree_t *subtree,
+                             char *why)
+{
+    if (subtree->path_bytes == 0 || subtree->source == 0 || subtree->target == 0 ||
+        subtree->source == subtree->target) {
+        return s_refuse (why, "move-subtree needs a path and two different groups");
+    }
+    const uint32_t ids[] = {subtree->source, subtree->target, subtree->holder};
+    for (size_t i = 0; i < sizeof ids / sizeof *ids && ids[i] != 0; i++) {
+        if (!cluster_catalog_group (catalog, ids[i])) {
+            return s_refuse (why,
+                             "group %" PRIu32
+                             " is not known to the cluster; `dtctl group ls` lists the groups",
+                             ids[i]);
+        }
+    }
+    return true;
+}
+
 // Moving replicas could mix two groups of one id. But a dead node must remain replaceable, and its
 // removal is the only way to end a rivalry that it is part of.
 static bool s_may_ignore_rivals (const cluster_catalog_t *catalog, const cluster_goal_t *goal)
@@ -161,6 +182,9 @@ bool cluster_goal_check (const cluster_catalog_t *catalog, const cluster_goal_t 
     }
     if (!s_may_ignore_rivals (catalog, goal) && cluster_lineage_has_rivals (catalog, why)) {
         return false;
+    }
+    if (goal->kind == CLUSTER_PLAN_SUBTREE) {
+        return s_check_subtree (catalog, &goal->subtree, why);
     }
     if (goal->kind == CLUSTER_PLAN_BALANCE) {
         return s_check_replicas (catalog, goal->replicas, why);

@@ -101,6 +101,9 @@ void cluster_planner_plan_within (const cluster_catalog_t *catalog, const cluste
         steps->verdict = CLUSTER_VERDICT_REFUSED;
         return;
     }
+    if (goal->kind == CLUSTER_PLAN_SUBTREE) {
+        return; // It moves no replicas.
+    }
     cluster_model_t model;
     cluster_model_init (&model, catalog, goal, bounds, steps);
     s_plan (&model);

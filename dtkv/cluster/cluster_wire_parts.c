@@ -350,12 +350,37 @@ void cluster_wire_read_mount (cluster_mount_t *self, msgpack_cursor_t *cursor)
 
 void cluster_wire_write_goal (const cluster_goal_t *self, dt_buffer_t *out)
 {
-    msgpack_write_array (out, 5);
+    const cluster_subtree_t *subtree = &self->subtree;
+    dt_assert (subtree->path_bytes <= sizeof subtree->path);
+    msgpack_write_array (out, subtree->path_bytes > 0 ? 6 : 5);
     msgpack_write_uint (out, self->kind);
     msgpack_write_uint (out, self->flags);
     msgpack_write_uint (out, self->node);
     msgpack_write_uint (out, self->successor);
     msgpack_write_uint (out, self->replicas);
+    if (subtree->path_bytes > 0) {
+        msgpack_write_array (out, 4);
+        msgpack_write_bin (out, subtree->path, subtree->path_bytes);
+        msgpack_write_uint (out, subtree->source);
+        msgpack_write_uint (out, subtree->target);
+        msgpack_write_uint (out, subtree->holder);
+    }
+}
+
+static void s_read_subtree (cluster_subtree_t *self, msgpack_cursor_t *cursor)
+{
+    uint32_t unknown = cluster_wire_enter (cursor, 4);
+    msgpack_slice_t path = msgpack_cursor_bytes (cursor);
+    if (path.bytes == 0 || path.bytes > sizeof self->path) {
+        msgpack_cursor_fail (cursor);
+        return;
+    }
+    memcpy (self->path, path.data, path.bytes);
+    self->path_bytes = (uint32_t) path.bytes;
+    self->source = s_read_u32 (cursor);
+    self->target = s_read_u32 (cursor);
+    self->holder = s_read_u32 (cursor);
+    cluster_wire_leave (cursor, unknown);
 }
 
 void cluster_wire_read_goal (cluster_goal_t *self, msgpack_cursor_t *cursor)
@@ -366,6 +391,10 @@ void cluster_wire_read_goal (cluster_goal_t *self, msgpack_cursor_t *cursor)
     self->node = s_read_u32 (cursor);
     self->successor = s_read_u32 (cursor);
     self->replicas = s_read_u32 (cursor);
+    self->subtree = (cluster_subtree_t){0};
+    if (self->kind == CLUSTER_PLAN_SUBTREE && s_has_extra (cursor, &unknown)) {
+        s_read_subtree (&self->subtree, cursor);
+    }
     cluster_wire_leave (cursor, unknown);
 }
 

@@ -12,7 +12,7 @@
 //     mount     [ path, parent, group ]
 //     plan      [ id, token, goal, state, steps-done, steps-total, [ step ... ], created-ms,
 //                 ended-ms, asked-by, message, has-failed ]
-//     goal      [ kind, flags, node, successor, replicas ]
+//     goal      [ kind, flags, node, successor, replicas, [ path, source, target, holder ] ? ]
 //     step      [ kind, group, from, to, marks ]
 //
 // The observed fields are nil in the stored form. A set of nodes is an array of ascending ids, and

@@ -127,6 +127,19 @@ static json_t *s_show_nodes (const cluster_catalog_t *catalog)
     return list;
 }
 
+static json_t *s_show_subtree (const cluster_subtree_t *subtree)
+{
+    if (subtree->path_bytes == 0) {
+        return json_null ();
+    }
+    json_t *self = json_object ();
+    json_object_set_new (self, "path",
+                         console_json_text (dt_bytes (subtree->path, subtree->path_bytes)));
+    json_object_set_new (self, "source", s_number (subtree->source));
+    json_object_set_new (self, "target", s_number (subtree->target));
+    return self;
+}
+
 // Newest first.
 static json_t *s_show_plans (const cluster_catalog_t *catalog)
 {
@@ -138,6 +151,7 @@ static json_t *s_show_plans (const cluster_catalog_t *catalog)
         json_object_set_new (self, "kind", json_string (cluster_plan_kind_name (plan->goal.kind)));
         json_object_set_new (self, "node", s_number_or_null (plan->goal.node));
         json_object_set_new (self, "successor", s_number_or_null (plan->goal.successor));
+        json_object_set_new (self, "subtree", s_show_subtree (&plan->goal.subtree));
         json_object_set_new (self, "state", json_string (cluster_plan_state_name (plan->state)));
         json_object_set_new (self, "steps_done", s_number (plan->steps_done));
         json_object_set_new (self, "steps_total", s_number (plan->steps_total));

@@ -167,7 +167,9 @@ static int s_attend (reconciler_plans_t *self, uint64_t id, uint64_t *turn_id)
     }
     reconciler_run_t *run = s_run (self, id);
     int rc = 0;
-    if (plan->state == CLUSTER_PLAN_CANCELLING) {
+    if (plan->goal.kind == CLUSTER_PLAN_SUBTREE && plan->state != CLUSTER_PLAN_QUEUED) {
+        rc = reconciler_plans_follow_subtree (self, run); // The move continues in any case.
+    } else if (plan->state == CLUSTER_PLAN_CANCELLING) {
         rc = plan->steps_count == 0 ? reconciler_plans_end (self, id) : 0;
     } else if (*turn_id == 0) {
         rc = reconciler_plans_turn (self, run);
@@ -254,6 +256,7 @@ static uint64_t s_take_over (reconciler_plans_t *self)
         const cluster_plan_t *plan = &view->plans[i];
         if (!cluster_plan_has_ended (plan) && plan->state != CLUSTER_PLAN_QUEUED) {
             id = plan->id;
+            self->current_id = plan->goal.kind == CLUSTER_PLAN_SUBTREE ? id : self->current_id;
             dt_log_info (self->port->env, "plans",
                          "plan %" PRIu64 ", asked by %s: this node continues it (steps done: %u)",
                          id, plan->asked_by, plan->steps_done);

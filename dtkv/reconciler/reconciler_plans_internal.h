@@ -4,6 +4,7 @@
 //     reconciler_plans_requests.c   submitting and cancelling, and continuous balancing
 //     reconciler_plans_life.c       the states of a plan and of its nodes, and its message
 //     reconciler_plans_turn.c       one turn of a running plan: planning, and starting steps
+//     reconciler_plans_subtree.c    a plan that moves a subtree
 //     reconciler_plans_upkeep.c     the catalog's own group, and leftover replicas
 
 #ifndef RECONCILER_PLANS_INTERNAL_H
@@ -44,6 +45,8 @@ typedef struct {
     int64_t reason_ns;                  // Since when that has been the reason.
     int64_t reported_ns;                // When its message last gave the reason of the moment.
     int64_t warned_ns;                  // When that was last logged.
+    uint64_t keys_arrived;              // Of a subtree, when the target was last asked.
+    int64_t percent_ns;                 // A subtree's progress is not recorded again before then.
 } reconciler_run_t;
 
 struct reconciler_plans {
@@ -97,6 +100,13 @@ int reconciler_plans_stop (reconciler_plans_t *self, uint64_t plan_id, bool has_
 
 // End a plan that has no steps in progress: as DONE if it is RUNNING.
 int reconciler_plans_end (reconciler_plans_t *self, uint64_t plan_id);
+
+// End a plan that moves a subtree. With a NULL `cause`, the message keeps the cause that it has.
+int reconciler_plans_end_as (reconciler_plans_t *self, uint64_t plan_id, cluster_plan_state_t state,
+                             const char *cause);
+
+// Start, follow or cancel the move of a subtree, whose plan is RUNNING or CANCELLING.
+int reconciler_plans_follow_subtree (reconciler_plans_t *self, reconciler_run_t *run);
 
 // Keep the plan's message in line with what it waits for, which is empty if it does not wait.
 int reconciler_plans_report (reconciler_plans_t *self, reconciler_run_t *run, const char *reason);

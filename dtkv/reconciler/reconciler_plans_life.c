@@ -23,6 +23,7 @@ typedef struct {
     uint64_t now_ms;  // Wall-clock time.
     bool has_failed;  // For stopping a plan.
     const char *text; // A cause, or a reason for waiting.
+    uint32_t state;   // For reconciler_plans_end_as.
     bool is_made;     // The edit has changed the plan's state.
 } s_edit_t;
 
@@ -212,6 +213,32 @@ static bool s_edit_end (void *context, cluster_catalog_t *draft)
 int reconciler_plans_end (reconciler_plans_t *self, uint64_t plan_id)
 {
     return s_change_state (self, s_edit_end, (s_edit_t){.plan_id = plan_id});
+}
+
+static bool s_edit_end_as (void *context, cluster_catalog_t *draft)
+{
+    s_edit_t *edit = context;
+    cluster_plan_t *plan = cluster_catalog_plan (draft, edit->plan_id);
+    edit->is_made = plan && !cluster_plan_has_ended (plan);
+    if (!edit->is_made) {
+        return false;
+    }
+    plan->state = edit->state;
+    plan->has_failed = edit->state == CLUSTER_PLAN_FAILED;
+    plan->steps_done = edit->state == CLUSTER_PLAN_DONE ? plan->steps_total : plan->steps_done;
+    plan->ended_ms = edit->now_ms;
+    plan->message[s_cause_bytes (plan->message)] = '\0';
+    if (edit->text) {
+        reconciler_format (plan->message, sizeof plan->message, "%s", edit->text);
+    }
+    return true;
+}
+
+int reconciler_plans_end_as (reconciler_plans_t *self, uint64_t plan_id, cluster_plan_state_t state,
+                             const char *cause)
+{
+    return s_change_state (self, s_edit_end_as,
+                           (s_edit_t){.plan_id = plan_id, .state = state, .text = cause});
 }
 
 // Write the message for a plan that waits for `reason`. `since` has at least SECONDS_BYTES.

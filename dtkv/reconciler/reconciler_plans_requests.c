@@ -40,7 +40,8 @@ bool reconciler_plan_is_automatic (const cluster_plan_t *plan)
 static bool s_is_same_goal (const cluster_goal_t *goal, const cluster_goal_t *other)
 {
     return goal->kind == other->kind && goal->flags == other->flags && goal->node == other->node &&
-           goal->successor == other->successor && goal->replicas == other->replicas;
+           goal->successor == other->successor && goal->replicas == other->replicas &&
+           memcmp (&goal->subtree, &other->subtree, sizeof goal->subtree) == 0;
 }
 
 static bool s_is_wanted (const cluster_plan_t *plan)
@@ -82,6 +83,16 @@ static bool s_fits_queue (const cluster_catalog_t *catalog, s_submission_t *subm
                                "plan %" PRIu64 " moves the replicas off node %u; cancel that plan "
                                "or wait until it has ended",
                                plan->id, admitted_id);
+            return false;
+        }
+        // The earlier move would change the groups that the later one names.
+        if (!cluster_plan_has_ended (plan) &&
+            cluster_subtree_overlaps (&plan->goal.subtree, &submission->plan.goal.subtree)) {
+            reconciler_format (submission->why, sizeof submission->why,
+                               "plan %" PRIu64
+                               " moves this subtree, or one above or below it; cancel that plan "
+                               "or wait until it has ended",
+                               plan->id);
             return false;
         }
     }
@@ -149,6 +160,10 @@ static void s_preview (const cluster_catalog_t *view, const cluster_goal_t *goal
 static void s_log_submitted (const reconciler_plans_t *self, const cluster_plan_t *plan)
 {
     char nodes[64] = "";
+    if (plan->goal.kind == CLUSTER_PLAN_SUBTREE) {
+        reconciler_format (nodes, sizeof nodes, " from group %u to group %u",
+                           plan->goal.subtree.source, plan->goal.subtree.target);
+    }
     if (plan->goal.node != 0) {
         reconciler_format (nodes, sizeof nodes,
                            plan->goal.successor ? " node %u with node %u" : " node %u",
@@ -192,7 +207,9 @@ static int s_submit (reconciler_plans_t *self, s_submission_t *submission, bool 
                            steps->why[0] ? steps->why : "the goal is not valid");
         return 0;
     }
-    submission->plan.steps_total = (uint32_t) (steps->count + steps->more);
+    submission->plan.steps_total = submission->plan.goal.kind == CLUSTER_PLAN_SUBTREE
+                                       ? 100
+                                       : (uint32_t) (steps->count + steps->more);
     return is_dry_run ? 0 : s_insert (self, submission);
 }
 

@@ -53,7 +53,7 @@ static const cluster_catalog_t *s_view (const reconciler_calls_t *self)
 static int s_call (reconciler_calls_t *self, reconciler_call_t call, const char *what,
                    dt_buffer_t *reply)
 {
-    bool reads = call.operation == PROTOCOL_CONFIG_GET;
+    bool reads = call.operation == PROTOCOL_CONFIG_GET || call.operation == PROTOCOL_SUBTREE_STATUS;
     call.group_id = self->group_id;
     call.deadline_ns = fiber_now_ns () + (reads ? READ_NS : CHANGE_NS);
     dt_buffer_clear (reply);
@@ -155,6 +155,14 @@ int reconciler_calls_read (reconciler_calls_t *self)
                            group ? "has no leader that answers" : "has been removed");
     }
     return group ? DT_ERR_NO_QUORUM : DT_ERR_NOT_FOUND;
+}
+
+int reconciler_calls_ask (reconciler_calls_t *self, uint32_t operation, const dt_buffer_t *body,
+                          const char *what, dt_buffer_t *reply)
+{
+    int rc = reconciler_calls_read (self);
+    reconciler_call_t call = {.node_id = self->leader, .operation = operation, .body = body};
+    return rc == 0 ? s_call (self, call, what, reply) : rc;
 }
 
 int reconciler_calls_change (reconciler_calls_t *self, const reconciler_lists_t *lists)

@@ -40,6 +40,11 @@ int reconciler_calls_delete (reconciler_calls_t *self, uint32_t node_id);
 // Remove a node's replica of a group that has been removed. Its files are kept, as on the other nodes.
 int reconciler_calls_retire (reconciler_calls_t *self, uint32_t node_id);
 
+// Find the group's leader, and send it a request of the tree. `what` completes the sentence "node 4
+// cannot ... group 7". A refusal is returned as its negated result code.
+int reconciler_calls_ask (reconciler_calls_t *self, uint32_t operation, const dt_buffer_t *body,
+                          const char *what, dt_buffer_t *reply);
+
 // Find a data group or the catalog's own group; NULL if there is none.
 cluster_group_t *reconciler_find_group (const cluster_catalog_t *catalog, uint32_t group_id);
 

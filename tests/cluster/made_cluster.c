@@ -104,7 +104,7 @@ void made_cluster (cluster_catalog_t *catalog, made_shape_t shape)
 static void s_sample_plan (cluster_plan_t *plan)
 {
     plan->token = UINT64_C (0xfedcba9876543210);
-    plan->goal = (cluster_goal_t){CLUSTER_PLAN_REPLACE, CLUSTER_PLAN_SHRINK, 2, 70000, 5};
+    plan->goal = (cluster_goal_t){CLUSTER_PLAN_REPLACE, CLUSTER_PLAN_SHRINK, 2, 70000, 5, {0}};
     plan->state = CLUSTER_PLAN_CANCELLING;
     plan->steps_done = 11;
     plan->steps_total = 300;

@@ -62,7 +62,9 @@ START_TEST (goal_with_a_wrong_field_is_refused)
 {
     s_make ("----", "123", 1);
     EXPECT (((cluster_goal_t){.kind = 0}), REFUSED, "", "kind 0");
-    EXPECT (((cluster_goal_t){.kind = 6}), REFUSED, "", "kind 6");
+    EXPECT (((cluster_goal_t){.kind = 7}), REFUSED, "", "kind 7");
+    EXPECT (GOAL (SUBTREE, .subtree = {1, 1, 0, 1, "a"}), REFUSED, "", "two different groups");
+    EXPECT (GOAL (SUBTREE, .subtree = {1, 9, 0, 1, "a"}), REFUSED, "", "group 9 is not known");
     EXPECT (GOAL (BALANCE, .flags = CLUSTER_PLAN_SHRINK), REFUSED, "", "flags 0x1");
     EXPECT (GOAL (BALANCE, .node = 1), REFUSED, "", "does not take the id of a node");
     EXPECT (GOAL (DRAIN, .node = 0), REFUSED, "", "needs the id of a node");

@@ -57,6 +57,23 @@ START_TEST (observed_form_keeps_every_field)
 }
 END_TEST
 
+START_TEST (goal_keeps_a_subtree_with_any_path_up_to_the_limit)
+{
+    cluster_goal_t *goal = &s_sample.plans[0].goal;
+    *goal = (cluster_goal_t){.kind = CLUSTER_PLAN_SUBTREE,
+                             .subtree = {1, 70000, 3, CLUSTER_PATH_BYTES_MAX, "a\0\xff"}};
+    ck_assert_int_eq (s_write_and_read (CLUSTER_WIRE_OBSERVED), 0);
+    ck_assert (made_equal (&s_read, &s_sample));
+
+    // [ 6, 0, 0, 0, 0, [ a path of 1025 bytes, 0, 0, 0 ] ]
+    const uint8_t too_long[CLUSTER_PATH_BYTES_MAX + 14] = {0x96, 6, 0, 0, 0, 0, 0x94, 0xc5, 4, 1};
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, too_long, sizeof too_long);
+    cluster_wire_read_goal (goal, &cursor);
+    ck_assert_int_ne (cursor.rc, 0);
+}
+END_TEST
+
 START_TEST (stored_form_keeps_only_replicated_fields)
 {
     made_sample (&s_read);
@@ -275,6 +292,7 @@ int main (void)
     tcase_set_timeout (tcase, 60);
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_test (tcase, observed_form_keeps_every_field);
+    tcase_add_test (tcase, goal_keeps_a_subtree_with_any_path_up_to_the_limit);
     tcase_add_test (tcase, stored_form_keeps_only_replicated_fields);
     tcase_add_test (tcase, founders_rivals_and_abandoned_groups_are_stored);
     tcase_add_test (tcase, orphans_are_stored);

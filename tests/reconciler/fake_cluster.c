@@ -237,6 +237,57 @@ static int s_transfer (fake_group_t *group, msgpack_cursor_t *body)
     return 0;
 }
 
+static int s_subtree_status (const fake_group_t *group, dt_buffer_t *reply)
+{
+    protocol_subtree_status_t status = {0};
+    if (group->id == 1) {
+        status.departure = fake.departure;
+    } else if (fake.keys_arrived > 0) {
+        status.arrival = (protocol_arrival_t){.source = 1, .keys = fake.keys_arrived};
+    }
+    protocol_subtree_status_write (&status, reply);
+    return 0;
+}
+
+static int s_subtree_move (msgpack_cursor_t *body, dt_buffer_t *reply)
+{
+    ck_assert_uint_eq (msgpack_cursor_array (body), 4);
+    msgpack_cursor_bytes (body);
+    const uint32_t target = (uint32_t) msgpack_cursor_uint (body);
+    msgpack_cursor_uint (body);
+    const uint64_t token = msgpack_cursor_uint (body);
+    if (fake.move_refusal) {
+        msgpack_write_text (reply, fake.move_refusal);
+        return DT_ERR_BAD_CHANGE;
+    }
+    if (token == fake.departure.token) {
+        return 0;
+    }
+    if (protocol_subtree_is_running (fake.departure.phase)) {
+        return DT_ERR_CHANGE_BUSY;
+    }
+    fake.departure = (protocol_departure_t){
+        .token = token, .keys = 1000, .phase = PROTOCOL_SUBTREE_COPYING, .target = target};
+    fake.moves_begun++;
+    return 0;
+}
+
+static int s_subtree_cancel (msgpack_cursor_t *body)
+{
+    ck_assert_uint_eq (msgpack_cursor_array (body), 1);
+    const uint64_t token = msgpack_cursor_uint (body);
+    const uint32_t phase = fake.departure.phase;
+    if (token != fake.departure.token && protocol_subtree_is_running (phase)) {
+        return DT_ERR_CHANGE_BUSY;
+    }
+    if (token == fake.departure.token &&
+        (phase == PROTOCOL_SUBTREE_SWITCHED || phase == PROTOCOL_SUBTREE_DONE)) {
+        return DT_ERR_BAD_CHANGE;
+    }
+    fake.departure = (protocol_departure_t){.token = token, .phase = PROTOCOL_SUBTREE_CANCELLED};
+    return 0;
+}
+
 static int s_serve (const reconciler_call_t *call, dt_buffer_t *reply)
 {
     bool is_catalog = protocol_is_catalog_group (call->group_id);
@@ -278,6 +329,12 @@ static int s_serve (const reconciler_call_t *call, dt_buffer_t *reply)
         return s_config_get (group, reply);
     case PROTOCOL_CONFIG_PREPARE:
         return s_config_prepare (group, &body, reply);
+    case PROTOCOL_SUBTREE_STATUS:
+        return s_subtree_status (group, reply);
+    case PROTOCOL_SUBTREE_MOVE:
+        return s_subtree_move (&body, reply);
+    case PROTOCOL_SUBTREE_CANCEL:
+        return s_subtree_cancel (&body);
     case PROTOCOL_CONFIG_COMMIT:
         protocol_number_write (reply, group->index);
         return 0;

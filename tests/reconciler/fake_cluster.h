@@ -8,6 +8,7 @@
 
 #include "actors/fiber/fiber.h"
 #include "dtkv/reconciler/reconciler_plans.h"
+#include "transport/protocol/protocol_subtree.h"
 
 #define FAKE_SECONDS(seconds) ((int64_t) ((seconds) *1e9))
 
@@ -31,6 +32,12 @@ typedef struct {
     uint32_t mute_node;     // This node reports, but its replicas never hear from a leader.
     int64_t catch_up_ns;    // How long a new replica takes.
     cluster_catalog_t catalog;
+
+    // The latest move of a subtree out of group 1. The script moves it on by setting the phase.
+    protocol_departure_t departure;
+    uint64_t keys_arrived;    // What any other group reports of that move.
+    uint32_t moves_begun;     // Requests that began a move.
+    const char *move_refusal; // If not NULL, subtree_move is refused with this message.
 
     // The term ends at this suspension in the port, which alternately is before and after the effect
     // of a call or an edit. 0: never.

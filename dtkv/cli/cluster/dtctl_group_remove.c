@@ -13,6 +13,7 @@
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/cluster/dtctl_lineage.h"
 #include "dtkv/cli/cluster/dtctl_nodes.h"
+#include "dtkv/cli/cluster/dtctl_subtree.h"
 
 enum { POLL_MS = 100 };
 
@@ -194,7 +195,10 @@ int dtctl_group_remove (dtctl_nodes_t *work, const dt_group_t *config)
     }
     dt_node_ids_t places = {0};
     int rc = s_take_places (work, &places);
-    rc = rc || places.count > 0 ? rc : s_check_mounts (work);
+    if (rc == 0 && places.count == 0) {
+        rc = s_check_mounts (work);
+        rc = rc ? rc : dtctl_subtree_check_removal (work->ctl, work->group);
+    }
     bool dry_run = dtctl_args_has (&work->ctl->args, "dry-run");
     if (rc == 0 && dtctl_args_has (&work->ctl->args, "snapshot") && !dry_run) {
         rc = s_keep_last_state (work);

@@ -117,20 +117,24 @@ static int s_take_plan (dtctl_nodes_t *work, const dt_group_t *config, dt_group_
     if (rc == 0 && work->voters.count == 0) {
         rc = dtctl_usage (work->ctl, "the new group needs voters: name them with --voters 1,2,3");
     }
+    return rc;
+}
+
+static int s_name_members (const dtctl_nodes_t *work, dt_group_plan_t *plan)
+{
     plan->voters = work->voters;
     plan->observers = work->observers;
     for (uint32_t i = 0; i < work->count; i++) {
         bool waits = admin_change_has (&work->waiting, work->nodes[i].id);
         if (s_is_wanted (work, &work->nodes[i]) && !waits && work->nodes[i].peer[0]) {
             if (plan->members_count == DT_GROUP_NODES_MAX) {
-                return rc ? rc
-                          : dtctl_usage (work->ctl, "a group can have at most %d members",
+                return dtctl_usage (work->ctl, "a group can have at most %d members",
                                          DT_GROUP_NODES_MAX);
             }
             plan->members[plan->members_count++] = work->nodes[i];
         }
     }
-    return rc;
+    return 0;
 }
 
 static int s_add_as_planned (dtctl_nodes_t *work, dt_group_plan_t *plan)
@@ -151,12 +155,37 @@ static int s_add_as_planned (dtctl_nodes_t *work, dt_group_plan_t *plan)
     return rc ? rc : s_await_leader (work);
 }
 
+int dtctl_group_create (dtctl_nodes_t *work, dt_group_plan_t *plan)
+{
+    int rc = s_name_members (work, plan);
+    rc = rc ? rc : dtctl_lineage_check_new (work);
+    return rc ? rc : s_add_as_planned (work, plan);
+}
+
+bool dtctl_group_was_removed (const dtctl_nodes_t *work, const dt_group_plan_t *plan)
+{
+    dt_group_plan_t *check = dt_memdup (plan, sizeof *plan);
+    check->flags = DT_GROUP_CHECK;
+    const dtctl_question_t question = {.plan = check, .wait_ms = work->ctl->timeout_ms};
+    const bool is_sound = s_name_members (work, check) == 0;
+    bool was_removed = false;
+    for (uint32_t i = 0; is_sound && i < work->count && !was_removed; i++) {
+        dt_result_t *result = NULL;
+        if (s_is_wanted (work, &work->nodes[i])) {
+            const int code = dtctl_nodes_ask (work, &work->nodes[i], &question, &result);
+            was_removed = dtctl_nodes_had_group (code, result);
+        }
+        dt_result_free (&result);
+    }
+    free (check);
+    return was_removed;
+}
+
 static int s_add (dtctl_nodes_t *work, const dt_group_t *config)
 {
     dt_group_plan_t *plan = dt_zalloc (1, sizeof *plan);
     int rc = s_take_plan (work, config, plan);
-    rc = rc ? rc : dtctl_lineage_check_new (work);
-    rc = rc ? rc : s_add_as_planned (work, plan);
+    rc = rc ? rc : dtctl_group_create (work, plan);
     free (plan);
     return rc;
 }

@@ -8,9 +8,12 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
+#include "dtkv/cli/cluster/dtctl_subtree.h"
 #include "dtkv/cli/dtctl.h"
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/client/dt_client_mount.h"
+
+enum { S_SWITCH_POLL_MS = 50, S_WALKS_MAX = 3 };
 
 static int s_take (dtctl_t *self, dt_bytes_t *path)
 {
@@ -59,8 +62,8 @@ int dtctl_mount (dtctl_t *self)
         rc = DTCTL_EXIT_PRECONDITION;
     } else if (code == DT_HAS_CHILDREN) {
         dtctl_complain ("mount %s: the directory is not empty; export it, mount with --replace "
-                        "(which removes its contents), then import it again",
-                        self->args.arguments[0]);
+                        "(which removes its contents), then import it again. To move it with its keys while it is in use, run dtctl move-subtree %s --to %s",
+                        self->args.arguments[0], self->args.arguments[0], number);
         rc = DTCTL_EXIT_PRECONDITION;
     } else if (!dt_code_is_success (code)) {
         return dtctl_fail_free ("mount", path, code, &result);
@@ -93,8 +96,8 @@ int dtctl_unmount (dtctl_t *self)
     }
     if (code == DT_HAS_CHILDREN) {
         dtctl_complain ("unmount %s: the subtree is not empty; export it, unmount with --remove "
-                        "(which removes its contents), then import it again",
-                        self->args.arguments[0]);
+                        "(which removes its contents), then import it again. To keep its keys while it is in use, run dtctl move-subtree %s --to parent",
+                        self->args.arguments[0], self->args.arguments[0]);
         dt_result_free (&result);
         return DTCTL_EXIT_PRECONDITION;
     }
@@ -145,8 +148,20 @@ void dtctl_places_deinit (dtctl_places_t *self)
     free (self->places);
 }
 
-int dtctl_places_explore (dtctl_t *ctl, dtctl_places_t *self, size_t number, dtctl_explore_t mode,
-                          const char *action)
+// The group to ask next, after the group of a place has answered MOVED; 0 if there is none.
+static uint32_t s_next_group (dtctl_t *ctl, const dtctl_place_t *place, const dt_result_t *result)
+{
+    dt_bytes_t mount;
+    uint32_t group;
+    if (!result || !dt_result_moved (result, &mount, &group) || mount.bytes != place->path.bytes) {
+        return 0;
+    }
+    return group ? group : dtctl_subtree_next_group (ctl, place->group, mount);
+}
+
+// If `next` is not NULL and the subtree is moving, set it to the group to ask instead of complaining.
+static int s_explore (dtctl_t *ctl, dtctl_places_t *self, size_t number, dtctl_explore_t mode,
+                          const char *action, uint32_t *next)
 {
     dt_call_options_t options = dtctl_call_options (ctl, DT_RECURSIVE | DT_MOUNTS_ONLY);
     options.group = self->places[number].group;
@@ -164,17 +179,16 @@ int dtctl_places_explore (dtctl_t *ctl, dtctl_places_t *self, size_t number, dtc
             continue;
         }
         dtctl_places_add (self, top, item.name, group);
-        if (mode == DTCTL_EXPLORE_PRINT) {
-            s_print_place (ctl, &self->places[self->count - 1]);
-        }
     }
     const bool is_no_directory = top.bytes && (code == DT_NOT_FOUND || code == DT_PARENT_NOT_DIR);
     if (mode == DTCTL_EXPLORE_QUIET) {
         rc = dt_list_done (list) ? 0 : DTCTL_EXIT_ERROR;
     } else if (number && code == DT_MOVED) {
+        if (!next || (*next = s_next_group (ctl, &self->places[number], dt_list_result (list))) == 0) {
         dtctl_complain ("%.*s: group %" PRIu32 " does not have this subtree, because a mount or "
-                        "unmount was interrupted; run that command again",
+                        "unmount was interrupted; run that command again. If the subtree is being moved, try again later",
                         (int) top.bytes, (const char *) top.data, options.group);
+        }
     } else if (!dt_list_done (list) && !is_no_directory) {
         rc = dtctl_fail (action, top, code, dt_list_result (list));
     }
@@ -182,16 +196,65 @@ int dtctl_places_explore (dtctl_t *ctl, dtctl_places_t *self, size_t number, dtc
     return rc;
 }
 
+// While a move switches over, its source forwards to the target, which may not serve the subtree yet.
+int dtctl_places_explore (dtctl_t *ctl, dtctl_places_t *self, size_t number, dtctl_explore_t mode,
+                          const char *action)
+{
+    const uint64_t deadline_ms = dtctl_now_ms () + ctl->timeout_ms;
+    for (;;) {
+        uint32_t next = 0;
+        int rc = s_explore (ctl, self, number, mode, action, dtctl_now_ms () < deadline_ms ? &next : NULL);
+        if (next == 0) {
+            return rc;
+        }
+        self->places[number].group = next;
+        self->has_followed = true;
+        dtctl_nap (S_SWITCH_POLL_MS);
+    }
+}
+
+// Replace the places by those of the whole tree.
+static int s_walk (dtctl_t *self, dtctl_places_t *places)
+{
+    dtctl_places_deinit (places);
+    *places = (dtctl_places_t){0};
+    dtctl_places_add (places, dt_bytes (NULL, 0), dt_bytes (NULL, 0), 0);
+    int rc = 0;
+    // What is mounted below a mount point is known to the group behind it. Paths grow, so it ends.
+    for (size_t i = 0; rc == 0 && i < places->count; i++) {
+        if (i == 0 || places->places[i].group) {
+            rc = dtctl_places_explore (self, places, i, DTCTL_EXPLORE_TELL, "mounts");
+        }
+    }
+    return rc;
+}
+
+static void s_tell_moves (dtctl_t *self, const dtctl_places_t *places)
+{
+    bool may_ask = dtctl_subtree_tell_move (self, self->group);
+    for (size_t i = 1; may_ask && i < places->count; i++) {
+        const uint32_t group = places->places[i].group;
+        size_t first = 0;
+        while (places->places[first].group != group) {
+            first++;
+        }
+        may_ask = first < i || group == self->group || dtctl_subtree_tell_move (self, group);
+    }
+}
+
 int dtctl_mounts (dtctl_t *self)
 {
     dtctl_places_t places = {0};
     int rc = dtctl_connect (self);
-    dtctl_places_add (&places, dt_bytes (NULL, 0), dt_bytes (NULL, 0), 0);
-    // What is mounted below a mount point is known to the group behind it. Paths grow, so it ends.
-    for (size_t i = 0; rc == 0 && i < places.count; i++) {
-        if (i == 0 || places.places[i].group) {
-            rc = dtctl_places_explore (self, &places, i, DTCTL_EXPLORE_PRINT, "mounts");
-        }
+    // A subtree that has returned to its parent's group during the walk has no mount point any more.
+    for (int i = 0; rc == 0 && i < S_WALKS_MAX && (i == 0 || places.has_followed); i++) {
+        rc = s_walk (self, &places);
+    }
+    for (size_t i = 1; i < places.count; i++) {
+        s_print_place (self, &places.places[i]);
+    }
+    if (rc == 0) {
+        s_tell_moves (self, &places);
     }
     dtctl_places_deinit (&places);
     return rc;

@@ -18,10 +18,11 @@ typedef struct {
 typedef struct {
     dtctl_place_t *places; // Owned. Adding a place moves them.
     size_t count;
+    bool has_followed; // A subtree has moved during the walk, and its place has the new group.
 } dtctl_places_t;
 
 typedef enum {
-    DTCTL_EXPLORE_PRINT, // Print each mount point, and complain about failures.
+    DTCTL_EXPLORE_TELL,  // Complain about failures.
     DTCTL_EXPLORE_QUIET, // Say nothing, and accept a stale answer.
 } dtctl_explore_t;
 

@@ -439,12 +439,22 @@ static void s_take_text (dt_bytes_t text, char *place, size_t room)
     snprintf (place, room, "%.*s", (int) text.bytes, (const char *) text.data);
 }
 
+// Nodes have one code for missing permissions, whose text says how to grant them, and for a group that
+// they once had.
+bool dtctl_nodes_had_group (int code, const dt_result_t *result)
+{
+    static const char remedy[] = "dtctl access";
+    return code == DT_DENIED && !(result && result->message.bytes > 0 &&
+           memmem (result->message.data, result->message.bytes, remedy, sizeof remedy - 1));
+}
+
 int dtctl_nodes_do (const dtctl_nodes_t *work, const dt_group_node_t *node,
                     const dtctl_question_t *question, const char *past, bool show)
 {
     dt_result_t *result = NULL;
     int code = dtctl_nodes_ask (work, node, question, &result);
     bool done = dt_code_is_success (code);
+    bool had_it = dtctl_nodes_had_group (code, result);
     bool removes = question->call == dt_client_group_remove;
     char detail[512] = "";
     dt_bytes_t place;
@@ -468,9 +478,6 @@ int dtctl_nodes_do (const dtctl_nodes_t *work, const dt_group_node_t *node,
                                                     : dt_code_text (code);
         dtctl_nodes_show (work, work->group, node->id, state, detail);
     }
-    // Nodes have one code for rights that are missing, whose text says who gives them, and for a
-    // group that they had once.
-    bool had_it = code == DT_DENIED && !strstr (detail, "dtctl access");
     return done ? 0 : had_it ? DT_BAD_CHANGE : code;
 }
 

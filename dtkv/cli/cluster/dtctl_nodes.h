@@ -127,6 +127,16 @@ void dtctl_nodes_show_silent (const dtctl_nodes_t *work, const dt_group_node_t *
 bool dtctl_nodes_list (const dtctl_nodes_t *work, const dt_group_node_t *node, bool show,
                        dtctl_hosted_t *found);
 
+// Whether a node refuses group_add because the group was removed from it. `result` may be NULL.
+bool dtctl_nodes_had_group (int code, const dt_result_t *result);
+
+// group add: create work->group on work->voters and work->observers, with the settings of `plan`, and
+// wait for its leader. With --dry-run, only ask the nodes. Returns 0, or an exit code after complaining.
+int dtctl_group_create (dtctl_nodes_t *work, dt_group_plan_t *plan);
+
+// Whether one of those nodes would refuse the group, because it once hosted a group with that id.
+bool dtctl_group_was_removed (const dtctl_nodes_t *work, const dt_group_plan_t *plan);
+
 // group rm ID: have the nodes let the group go.
 int dtctl_group_remove (dtctl_nodes_t *work, const dt_group_t *config);
 

@@ -6,9 +6,12 @@
 #include <stdio.h>
 
 #include "base/dt_quantity.h"
+#include "dtkv/cli/cluster/dtctl_subtree.h"
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/cluster/cluster_planner.h"
+
+enum { S_PATH_SHOWN_BYTES = 160 };
 
 const dtctl_flag_t dtctl_plan_flags[] = {
     {"wait", 'w', "DURATION",
@@ -30,8 +33,47 @@ int dtctl_plan_take_wait (dtctl_t *self, uint64_t *wait_ms)
     return rc ? rc : dtctl_verb_refuse_both (self, "dry-run", "no-wait");
 }
 
+// A long path is cut between two characters, so that the groups still fit.
+static void s_describe_subtree (const cluster_subtree_t *subtree, char text[CLUSTER_TEXT_BYTES])
+{
+    dt_buffer_t path = {0};
+    dtctl_text_escape (&path, subtree->path, subtree->path_bytes);
+    size_t bytes = path.bytes < S_PATH_SHOWN_BYTES ? path.bytes : S_PATH_SHOWN_BYTES;
+    while (bytes > 0 && bytes < path.bytes && (path.data[bytes] & 0xc0) == 0x80) {
+        bytes--;
+    }
+    snprintf (text, CLUSTER_TEXT_BYTES,
+              "move-subtree %.*s%s from group %" PRIu32 " to group %" PRIu32, (int) bytes,
+              (const char *) path.data, bytes < path.bytes ? "..." : "", subtree->source,
+              subtree->target);
+    dt_buffer_deinit (&path);
+}
+
+void dtctl_plan_name (const cluster_plan_t *plan, char text[DTCTL_PLAN_WORDS_BYTES])
+{
+    if (plan->id == 0) {
+        snprintf (text, DTCTL_PLAN_WORDS_BYTES, "the move");
+    } else {
+        snprintf (text, DTCTL_PLAN_WORDS_BYTES, "plan %" PRIu64, plan->id);
+    }
+}
+
+void dtctl_plan_progress (const cluster_plan_t *plan, char text[DTCTL_PLAN_WORDS_BYTES])
+{
+    if (plan->goal.kind == CLUSTER_PLAN_SUBTREE) {
+        snprintf (text, DTCTL_PLAN_WORDS_BYTES, "%" PRIu32 "%%", plan->steps_done);
+    } else {
+        snprintf (text, DTCTL_PLAN_WORDS_BYTES, "%" PRIu32 "/%" PRIu32 " steps", plan->steps_done,
+                  plan->steps_total);
+    }
+}
+
 void dtctl_plan_describe (const cluster_goal_t *goal, char text[CLUSTER_TEXT_BYTES])
 {
+    if (goal->subtree.path_bytes > 0) {
+        s_describe_subtree (&goal->subtree, text);
+        return;
+    }
     char node[24] = "", successor[32] = "", replicas[32] = "";
     if (goal->node != 0) {
         snprintf (node, sizeof node, " node %" PRIu32, goal->node);
@@ -101,16 +143,24 @@ void dtctl_plan_output (dtctl_output_t *out, const cluster_plan_t *plan)
         dtctl_output_bool (out, "empty", goal->flags & CLUSTER_PLAN_EMPTY);
         dtctl_output_bool (out, "leaders_only", goal->flags & CLUSTER_PLAN_LEADERS_ONLY);
         dtctl_plan_output_steps (out, "in_progress", plan->steps, plan->steps_count);
+        if (goal->kind == CLUSTER_PLAN_SUBTREE) {
+            dtctl_subtree_output (out, &goal->subtree);
+        }
     }
 }
 
 void dtctl_plan_print_state (dtctl_t *self, const cluster_plan_t *plan)
 {
-    char goal[CLUSTER_TEXT_BYTES];
+    char goal[CLUSTER_TEXT_BYTES], progress[DTCTL_PLAN_WORDS_BYTES],
+        before[DTCTL_PLAN_WORDS_BYTES] = "";
     dtctl_plan_describe (&plan->goal, goal);
-    dtctl_view_print (self, "plan %" PRIu64 " (%s): %s, %" PRIu32 "/%" PRIu32 " steps%s%s",
-                      plan->id, goal, cluster_plan_state_name (plan->state), plan->steps_done,
-                      plan->steps_total, plan->message[0] ? ": " : "", plan->message);
+    dtctl_plan_progress (plan, progress);
+    if (plan->id != 0) {
+        snprintf (before, sizeof before, "plan %" PRIu64 " (", plan->id);
+    }
+    dtctl_view_print (self, "%s%s%s: %s, %s%s%s", before, goal, plan->id ? ")" : "",
+                      cluster_plan_state_name (plan->state), progress, plan->message[0] ? ": " : "",
+                      plan->message);
 }
 
 static void s_record (dtctl_t *self, const cluster_plan_t *plan)
@@ -259,10 +309,7 @@ static int s_do_cancel (s_work_t *self)
         dtctl_view_remark ("dry run: the steps in progress would be finished or undone, and no "
                            "further step would begin");
     } else {
-        if (cluster_plan_has_ended (&self->plan) || !dtctl_args_has (&ctl->args, "no-wait")) {
-            rc = dtctl_plan_follow (reconciler, &self->plan, CLUSTER_PLAN_CANCELLED, self->wait_ms);
-        }
-        dtctl_plan_print_state (ctl, &self->plan);
+        rc = dtctl_plan_await (reconciler, &self->plan, CLUSTER_PLAN_CANCELLED, self->wait_ms);
     }
     s_record (ctl, &self->plan);
     return rc;

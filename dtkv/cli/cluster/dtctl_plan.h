@@ -5,6 +5,8 @@
 
 #include "dtkv/cli/cluster/dtctl_reconciler.h"
 
+enum { DTCTL_PLAN_WORDS_BYTES = 32 };
+
 // The commands.
 dtctl_run_fn dtctl_balance, dtctl_plan, dtctl_catalog;
 extern const dtctl_flag_t dtctl_balance_flags[], dtctl_plan_flags[], dtctl_catalog_flags[];
@@ -20,6 +22,12 @@ int dtctl_plan_take_wait (dtctl_t *self, uint64_t *wait_ms);
 // A goal in words, such as "drain node 3 --shrink".
 void dtctl_plan_describe (const cluster_goal_t *goal, char text[CLUSTER_TEXT_BYTES]);
 
+// "plan 7", or "the move" for the move of a subtree that has no plan, whose id is 0.
+void dtctl_plan_name (const cluster_plan_t *plan, char text[DTCTL_PLAN_WORDS_BYTES]);
+
+// "3/8 steps", or "40%" for the move of a subtree.
+void dtctl_plan_progress (const cluster_plan_t *plan, char text[DTCTL_PLAN_WORDS_BYTES]);
+
 // Add the fields of a plan to a record.
 void dtctl_plan_output (dtctl_output_t *out, const cluster_plan_t *plan);
 
@@ -30,9 +38,18 @@ void dtctl_plan_output_steps (dtctl_output_t *out, const char *name, const clust
 
 // Show the progress of a plan until it has ended, `wait_ms` has passed, a signal has come, or no
 // reconciler has answered for a minute. *plan is kept up to date. Returns 0 if the plan has ended in
-// the state `wanted`, and otherwise an exit code after complaining.
+// the state `wanted`, and otherwise an exit code after complaining. A plan with the id 0 stands for a
+// move of a subtree that only its source knows, by the plan's token.
 int dtctl_plan_follow (dtctl_reconciler_t *reconciler, cluster_plan_t *plan,
                        cluster_plan_state_t wanted, uint64_t wait_ms);
+
+// Follow a plan that has just been started or cancelled, unless --no-wait is given, and print the line
+// that says where it stands. Returns as dtctl_plan_follow does.
+int dtctl_plan_await (dtctl_reconciler_t *reconciler, cluster_plan_t *plan,
+                      cluster_plan_state_t wanted, uint64_t wait_ms);
+
+// A token for a new plan or move. It is never 0.
+uint64_t dtctl_plan_new_token (void);
 
 // Print the line that says where a plan stands, in the simple format.
 void dtctl_plan_print_state (dtctl_t *self, const cluster_plan_t *plan);

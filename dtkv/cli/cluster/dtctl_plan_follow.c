@@ -8,6 +8,7 @@
 
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/cluster/dtctl_plan.h"
+#include "dtkv/cli/cluster/dtctl_subtree.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/cluster/cluster_planner.h"
 
@@ -66,13 +67,15 @@ static void s_show (s_progress_t *self, const cluster_plan_t *plan, bool is_cut_
     if (plan->steps_count > 0) {
         cluster_step_describe (&plan->steps[0], step);
     }
-    const char *detail = is_cut_off         ? "waiting for the cluster's catalog to answer"
-                         : plan->message[0] ? plan->message
-                                            : step;
-    char text[sizeof self->last];
-    snprintf (text, sizeof text, "plan %" PRIu64 " %s, %" PRIu32 "/%" PRIu32 " steps%s%s", plan->id,
-              cluster_plan_state_name (plan->state), plan->steps_done, plan->steps_total,
-              *detail ? ": " : "", detail);
+    const char *detail = is_cut_off && plan->id == 0 ? "waiting for the source group to answer"
+                         : is_cut_off                ? "waiting for the cluster's catalog to answer"
+                         : plan->message[0]          ? plan->message
+                                                     : step;
+    char text[sizeof self->last], name[DTCTL_PLAN_WORDS_BYTES], progress[DTCTL_PLAN_WORDS_BYTES];
+    dtctl_plan_name (plan, name);
+    dtctl_plan_progress (plan, progress);
+    snprintf (text, sizeof text, "%s %s, %s%s%s", plan->id ? name : "move",
+              cluster_plan_state_name (plan->state), progress, *detail ? ": " : "", detail);
     const uint64_t age_ms = dtctl_now_ms () - self->last_ms;
     if (self->is_terminal) {
         s_draw_bar (self, plan, text);
@@ -92,6 +95,12 @@ typedef enum {
 
 static s_news_t s_poll (dtctl_reconciler_t *reconciler, cluster_plan_t *plan)
 {
+    if (plan->id == 0) {
+        int code = dtctl_subtree_poll (reconciler->ctl, plan);
+        return code == DT_SUCCESS     ? S_NEWS_FRESH
+               : code == DT_NOT_FOUND ? S_NEWS_GONE
+                                      : S_NEWS_SILENT;
+    }
     cluster_catalog_t catalog = {0};
     admin_cluster_call_t call = {.client = reconciler->call.client, .timeout_ms = S_ASK_MS};
     s_news_t news = S_NEWS_SILENT;
@@ -114,6 +123,12 @@ static s_news_t s_poll (dtctl_reconciler_t *reconciler, cluster_plan_t *plan)
 
 static int s_leave (const cluster_plan_t *plan, const char *why, int exit_code)
 {
+    if (plan->id == 0) {
+        dtctl_complain ("%s. The move continues: follow it by running the same command again, or "
+                        "cancel it with dtctl move-subtree PATH --cancel",
+                        why);
+        return exit_code;
+    }
     dtctl_complain ("%s. Plan %" PRIu64 " continues in the cluster: follow it with dtctl plan "
                     "follow %" PRIu64 ", or cancel it with dtctl plan cancel %" PRIu64,
                     why, plan->id, plan->id, plan->id);
@@ -125,14 +140,19 @@ static int s_judge (const cluster_plan_t *plan, cluster_plan_state_t wanted)
     if (plan->state == wanted) {
         return 0;
     }
+    char name[DTCTL_PLAN_WORDS_BYTES], after[DTCTL_PLAN_WORDS_BYTES] = "";
+    dtctl_plan_name (plan, name);
     if (plan->state == CLUSTER_PLAN_DONE) {
-        dtctl_complain ("plan %" PRIu64 " was done before it could be cancelled", plan->id);
+        dtctl_complain ("%s was done before it could be cancelled", name);
         return DTCTL_EXIT_PRECONDITION;
     }
     const bool is_cancelled = plan->state == CLUSTER_PLAN_CANCELLED;
-    dtctl_complain ("plan %" PRIu64 " %s after %" PRIu32 " step%s%s%s", plan->id,
-                    is_cancelled ? "was cancelled" : "has failed", plan->steps_done,
-                    dtctl_plural (plan->steps_done), plan->message[0] ? ": " : "", plan->message);
+    if (plan->goal.kind != CLUSTER_PLAN_SUBTREE) {
+        snprintf (after, sizeof after, " after %" PRIu32 " step%s", plan->steps_done,
+                  dtctl_plural (plan->steps_done));
+    }
+    dtctl_complain ("%s %s%s%s%s", name, is_cancelled ? "was cancelled" : "has failed", after,
+                    plan->message[0] ? ": " : "", plan->message);
     return is_cancelled ? DTCTL_EXIT_PRECONDITION : DTCTL_EXIT_ERROR;
 }
 
@@ -146,7 +166,7 @@ int dtctl_plan_follow (dtctl_reconciler_t *reconciler, cluster_plan_t *plan,
     while (!cluster_plan_has_ended (plan) && news != S_NEWS_GONE && !dtctl_interrupted () &&
            dtctl_now_ms () - start_ms < wait_ms && dtctl_now_ms () - heard_ms < S_GIVE_UP_MS) {
         s_show (&progress, plan, dtctl_now_ms () - heard_ms >= S_SILENCE_MS);
-        if (news == S_NEWS_FRESH) {
+        if (news == S_NEWS_FRESH || plan->id == 0) {
             dtctl_nap (S_POLL_MS);
         } else {
             dtctl_reconciler_turn (reconciler);
@@ -157,6 +177,11 @@ int dtctl_plan_follow (dtctl_reconciler_t *reconciler, cluster_plan_t *plan,
     s_clear (&progress);
     if (cluster_plan_has_ended (plan)) {
         return s_judge (plan, wanted);
+    }
+    if (news == S_NEWS_GONE && plan->id == 0) {
+        dtctl_complain ("the move has ended, and another one has begun since. Check the result "
+                        "with dtctl mounts");
+        return DTCTL_EXIT_UNKNOWN;
     }
     if (news == S_NEWS_GONE) {
         dtctl_complain ("plan %" PRIu64
@@ -169,8 +194,23 @@ int dtctl_plan_follow (dtctl_reconciler_t *reconciler, cluster_plan_t *plan,
         return s_leave (plan, "interrupted", DTCTL_EXIT_SIGNAL);
     }
     return s_leave (plan,
-                    dtctl_now_ms () - start_ms >= wait_ms
-                        ? "the time given by --wait has passed"
-                        : "the cluster's catalog has not answered for a minute",
+                    dtctl_now_ms () - start_ms >= wait_ms ? "the time given by --wait has passed"
+                    : plan->id == 0 ? "the source group has not answered for a minute"
+                                    : "the cluster's catalog has not answered for a minute",
                     DTCTL_EXIT_UNKNOWN);
+}
+
+int dtctl_plan_await (dtctl_reconciler_t *reconciler, cluster_plan_t *plan,
+                      cluster_plan_state_t wanted, uint64_t wait_ms)
+{
+    int rc = 0;
+    if (cluster_plan_has_ended (plan) || !dtctl_args_has (&reconciler->ctl->args, "no-wait")) {
+        rc = dtctl_plan_follow (reconciler, plan, wanted, wait_ms);
+    } else if (wanted == CLUSTER_PLAN_DONE && plan->id != 0) {
+        dtctl_view_remark ("follow the plan with dtctl plan follow %" PRIu64, plan->id);
+    } else if (wanted == CLUSTER_PLAN_DONE) {
+        dtctl_view_remark ("follow the move by running the same command without --no-wait");
+    }
+    dtctl_plan_print_state (reconciler->ctl, plan);
+    return rc;
 }

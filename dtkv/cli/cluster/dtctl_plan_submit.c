@@ -144,13 +144,7 @@ static int s_carry_out (s_work_t *self)
 {
     dtctl_t *ctl = self->ctl;
     cluster_plan_t *plan = &self->proposal.plan;
-    int rc = 0;
-    if (cluster_plan_has_ended (plan) || !dtctl_args_has (&ctl->args, "no-wait")) {
-        rc = dtctl_plan_follow (&self->reconciler, plan, CLUSTER_PLAN_DONE, self->wait_ms);
-    } else {
-        dtctl_view_remark ("follow the plan with dtctl plan follow %" PRIu64, plan->id);
-    }
-    dtctl_plan_print_state (ctl, plan);
+    int rc = dtctl_plan_await (&self->reconciler, plan, CLUSTER_PLAN_DONE, self->wait_ms);
     dtctl_output_begin (ctl->out);
     dtctl_plan_output (ctl->out, plan);
     s_output_admitted (self);
@@ -164,12 +158,17 @@ static int s_send (admin_cluster_call_t *call, void *context)
     return admin_cluster_submit (call, &self->goal, self->token, &self->proposal);
 }
 
+uint64_t dtctl_plan_new_token (void)
+{
+    dt_env_t env;
+    dt_env_posix_init (&env, STDERR_FILENO, DT_LOG_ERROR);
+    return env.entropy (&env) | 1;
+}
+
 static int s_submit (s_work_t *self)
 {
     dtctl_reconciler_t *reconciler = &self->reconciler;
-    dt_env_t env;
-    dt_env_posix_init (&env, STDERR_FILENO, DT_LOG_ERROR);
-    self->token = env.entropy (&env) | 1;
+    self->token = dtctl_plan_new_token ();
     if (self->admitted.id != 0) {
         s_introduce (&self->admitted);
     }

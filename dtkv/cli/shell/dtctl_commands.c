@@ -5,6 +5,7 @@
 #include "dtkv/cli/cluster/dtctl_level.h"
 #include "dtkv/cli/cluster/dtctl_nodes.h"
 #include "dtkv/cli/cluster/dtctl_plan.h"
+#include "dtkv/cli/cluster/dtctl_subtree.h"
 #include "dtkv/cli/dtctl.h"
 #include "dtkv/cli/shell/dtctl_flags.h"
 #include "transport/protocol/protocol_settings.h"
@@ -455,7 +456,7 @@ const dtctl_command_t dtctl_commands[] = {
      "  dtctl balance --replicas 3         also give three voters to each group that has fewer\n",
      dtctl_balance_flags, 0, 0, dtctl_balance},
     {"plan", s_cluster, "ls|show|follow|cancel [ID]",
-     "list, follow or cancel the plans that move replicas between nodes",
+     "list, follow or cancel the plans that move replicas and subtrees",
      "ls            list the recent plans: id, state, steps done, time of creation and goal\n"
      "show [ID]     show a plan, who asked for it, and the steps in progress\n"
      "follow [ID]   show the progress of a plan until it ends\n"
@@ -585,25 +586,39 @@ const dtctl_command_t dtctl_commands[] = {
      "The keys keep their paths, and clients find the right group automatically. PATH must not exist\n"
      "or must be an empty directory, unless you give --replace. Keys that GROUP already has under PATH\n"
      "become visible. If mount fails partway, run the same command again to finish it.\n"
-     "One request cannot change keys in two groups.\n"
+     "One request cannot change keys in two groups. For a directory that has keys, use move-subtree.\n"
      "\n"
      "  dtctl mount sensors 102\n"
      "  dtctl mount -p eu.orders 103\n",
      dtctl_mount_flags, 2, 2, dtctl_mount},
     {"unmount", s_groups, "PATH", "return a mounted subtree to the group of its parent directory",
      "The subtree must be empty, unless you give --remove. Afterwards, PATH is an empty directory.\n"
-     "To keep the keys, export them first and import them again:\n"
+     "To keep the keys, use `dtctl move-subtree PATH --to parent` instead.\n"
      "\n"
-     "  dtctl export sensors /tmp/sensors && dtctl unmount --remove sensors\n"
-     "  dtctl import /tmp/sensors --to sensors\n",
+     "  dtctl unmount sensors\n",
      dtctl_unmount_flags, 1, 1, dtctl_unmount},
     {"mounts", s_groups, "", "list the mount points and their groups",
      "Prints one line per mount point: the path, a tab, and the group. If a line shows group 0,\n"
      "that subtree is no longer stored in the group that dtctl queried (see --group).\n"
+     "If you have the permission `operate`, moves that are running are listed on standard error.\n"
      "\n"
      "  dtctl mounts\n"
      "  dtctl mounts -o table\n",
      NULL, 0, 0, dtctl_mounts},
+    {"move-subtree", s_groups, "PATH", "move a subtree to another raft group while it is in use",
+     "Copies the directory PATH in the background, pauses writes to it briefly, and mounts the target\n"
+     "group there. Values, versions, times to live, owned keys, locks and quotas arrive. Afterwards, one\n"
+     "request cannot use keys on both sides of PATH, and a watch above PATH does not cover it.\n"
+     "\n"
+     "Ctrl-C stops only dtctl, not the move. Run the same command again to follow it. Nothing is done if\n"
+     "the subtree is already in that group, or, with `--to new`, already has a group to itself.\n"
+     "In a cluster, the move is a plan. The exit codes are those in dtctl plan --help.\n"
+     "\n"
+     "  dtctl move-subtree sensors --to 103 --dry-run\n"
+     "  dtctl move-subtree sensors --to new --voters 4,5,6\n"
+     "  dtctl move-subtree sensors --to parent\n"
+     "  dtctl move-subtree sensors --cancel\n",
+     dtctl_move_subtree_flags, 1, 1, dtctl_move_subtree},
     {"key", s_security, "new-cluster|new|show|trust|rotate [FILE...]",
      "create and rotate the client keys and cluster keys that encrypt connections",
      "Works on local files and does not contact a node. It prints only public keys. Secret keys stay\n"

@@ -74,6 +74,10 @@ static dtctl_complete_t s_flag_value (const dtctl_flag_t *flag, const char *begu
             s_offer_choices (out, begun, before, s_choices[i][1], strlen (s_choices[i][1]));
         }
     }
+    const char *words = strchr (flag->value, '|'); // As in GROUP|new|parent.
+    if (words && isupper ((unsigned char) *flag->value) && islower ((unsigned char) words[1])) {
+        s_offer_choices (out, begun, before, words + 1, strlen (words + 1));
+    }
     return s_kind (dt_text (flag->value));
 }
 

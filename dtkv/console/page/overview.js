@@ -125,17 +125,19 @@ export function nodeTable({ nodes }, insecure) {
 }
 
 /** @param {any} plan */
-const goal = ({ kind, node, successor }) =>
-  kind + (node ? ` node ${node}` : '') + (successor ? ` with node ${successor}` : '');
+const goal = ({ kind, node, successor, subtree }) =>
+  subtree
+    ? [`${kind} `, told(subtree.path), ` from group ${subtree.source} to group ${subtree.target}`]
+    : kind + (node ? ` node ${node}` : '') + (successor ? ` with node ${successor}` : '');
 
 /** @param {any} plan */
-const progress = ({ id, state, steps_done: done, steps_total: total }) => [
+const progress = ({ id, state, subtree, steps_done: done, steps_total: total }) => [
   h('progress', {
     max: total || 1,
     value: state === 'done' ? total || 1 : done,
     'aria-label': `Progress of plan ${id}`,
   }),
-  ` ${count(done)} of ${some(total, 'step')}`,
+  subtree ? ` ${done}%` : ` ${count(done)} of ${some(total, 'step')}`,
 ];
 
 /** @param {any} overview */

@@ -1,0 +1,242 @@
+// A plan that moves a subtree. The source's leader carries out the move (docs/adr/0038). The plan only
+// starts, follows and cancels it, and keeps no state of its own: the source knows the move by a token
+// that every reconciler derives from the plan.
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "base/dt_memory.h"
+#include "dtkv/reconciler/reconciler_plans_internal.h"
+#include "transport/protocol/msgpack_writer.h"
+#include "transport/protocol/protocol_operation.h"
+#include "transport/protocol/protocol_subtree.h"
+
+#define POLL_NS RECONCILER_MS (100)
+// Progress is recorded no more often than this, and only in steps of PERCENT_STEP.
+#define PERCENT_NS RECONCILER_MS (500)
+// Other plans move leaders, and a new leader starts the copy again. So they have to wait, unless the
+// move has been stuck for this long. One of them may be the repair that it needs.
+#define TURN_NS RECONCILER_MS (15000)
+
+enum { PERCENT_STEP = 5, CODE_MOVED = 43 };
+
+typedef struct {
+    reconciler_plans_t *plans;
+    reconciler_run_t *run;
+    cluster_plan_t plan; // A copy, because the view changes while the fiber is suspended.
+    uint64_t token;
+    reconciler_calls_t calls;
+    dt_buffer_t body;
+    dt_buffer_t reply;                // Of the last request.
+    protocol_subtree_status_t status; // Of the group that was asked last. It points into `reply`.
+    uint32_t percent;                 // The progress to record.
+} s_poll_t;
+
+// Send `body` to the leader of a group.
+static int s_ask (s_poll_t *self, uint32_t group_id, uint32_t operation, const char *what)
+{
+    self->calls = (reconciler_calls_t){.port = self->plans->port, .group_id = group_id};
+    int rc = reconciler_calls_ask (&self->calls, operation, &self->body, what, &self->reply);
+    dt_buffer_clear (&self->body);
+    return rc;
+}
+
+static int s_read_status (s_poll_t *self, uint32_t group_id)
+{
+    msgpack_write_array (&self->body, 0);
+    int rc = s_ask (self, group_id, PROTOCOL_SUBTREE_STATUS, "report the moves of");
+    const msgpack_slice_t reply = {self->reply.data, self->reply.bytes};
+    if (rc == 0 && !protocol_subtree_status_read (&self->status, reply)) {
+        reconciler_format (self->calls.why, sizeof self->calls.why,
+                           "the reply of group %u cannot be read", group_id);
+        return DT_ERR_AGAIN;
+    }
+    return rc;
+}
+
+// Note why the last request has failed. It is repeated at the next poll.
+static int s_wait (s_poll_t *self, int rc)
+{
+    reconciler_format (self->run->waits_for, sizeof self->run->waits_for, "%s", self->calls.why);
+    return reconciler_is_over (rc) ? rc : 0;
+}
+
+// Whether repeating the request would get the same refusal. The codes up to MALFORMED are about the path.
+static bool s_is_final (int rc)
+{
+    return (rc < 0 && rc >= DT_ERR_MALFORMED) || rc == DT_ERR_BAD_CHANGE ||
+           rc == DT_ERR_UNKNOWN_OPERATION || rc == DT_ERR_READ_ONLY || rc == DT_ERR_NOT_FOUND;
+}
+
+// End a plan whose move does not run and never will. `cause` is used unless the plan has one.
+static int s_end_unmoved (s_poll_t *self, cluster_plan_state_t state, const char *cause)
+{
+    if (self->plan.state == CLUSTER_PLAN_CANCELLING) {
+        state = self->plan.has_failed ? CLUSTER_PLAN_FAILED : CLUSTER_PLAN_CANCELLED;
+        cause = NULL;
+    }
+    return reconciler_plans_end_as (self->plans, self->plan.id, state, cause);
+}
+
+// A source remembers only its latest move, so an earlier plan must have read its outcome first.
+static bool s_waits_for_plan (s_poll_t *self)
+{
+    const cluster_catalog_t *view = reconciler_plans_view (self->plans);
+    for (size_t i = 0; i < view->plans_count && view->plans[i].id < self->plan.id; i++) {
+        const cluster_plan_t *other = &view->plans[i];
+        if (!cluster_plan_has_ended (other) &&
+            other->goal.subtree.source == self->plan.goal.subtree.source) {
+            reconciler_format (self->run->waits_for, sizeof self->run->waits_for,
+                               "plan %" PRIu64 " moves another subtree out of group %u", other->id,
+                               other->goal.subtree.source);
+            return true;
+        }
+    }
+    return false;
+}
+
+static int s_start (s_poll_t *self)
+{
+    const cluster_subtree_t *subtree = &self->plan.goal.subtree;
+    msgpack_write_array (&self->body, 4);
+    msgpack_write_bin (&self->body, subtree->path, subtree->path_bytes);
+    msgpack_write_uint (&self->body, subtree->target);
+    msgpack_write_uint (&self->body, subtree->holder);
+    msgpack_write_uint (&self->body, self->token);
+    int rc = s_ask (self, subtree->source, PROTOCOL_SUBTREE_MOVE, "move the subtree out of");
+    if (rc == 0) {
+        self->run->turn_ns = fiber_now_ns () + TURN_NS;
+        return 0;
+    }
+    if (rc == -CODE_MOVED) {
+        reconciler_format (self->calls.why, sizeof self->calls.why,
+                           "the path is no longer in group %u", subtree->source);
+    }
+    // An earlier request may still be on its way, so a plan that fails cancels its move too.
+    return s_is_final (rc)
+               ? reconciler_plans_stop (self->plans, self->plan.id, true, self->calls.why)
+               : s_wait (self, rc);
+}
+
+// `has_begun`: the source has reported the plan's move as running.
+static int s_cancel (s_poll_t *self, bool has_begun)
+{
+    msgpack_write_array (&self->body, 1);
+    msgpack_write_uint (&self->body, self->token);
+    int rc = s_ask (self, self->plan.goal.subtree.source, PROTOCOL_SUBTREE_CANCEL,
+                    "cancel the move out of");
+    // BAD_CHANGE means that the move has switched over. The next poll shows that.
+    if (rc == 0 || (!has_begun && s_is_final (rc) && rc != DT_ERR_BAD_CHANGE)) {
+        return s_end_unmoved (self, CLUSTER_PLAN_CANCELLED, NULL);
+    }
+    return s_wait (self, rc);
+}
+
+static bool s_edit_percent (void *context, cluster_catalog_t *draft)
+{
+    const s_poll_t *self = context;
+    cluster_plan_t *plan = cluster_catalog_plan (draft, self->plan.id);
+    if (!plan || cluster_plan_has_ended (plan)) {
+        return false;
+    }
+    plan->steps_done = self->percent;
+    return true;
+}
+
+// Show the note and the progress of a move that is running.
+static int s_mirror (s_poll_t *self)
+{
+    reconciler_run_t *run = self->run;
+    const cluster_subtree_t *subtree = &self->plan.goal.subtree;
+    const protocol_departure_t departure = self->status.departure;
+    reconciler_format (run->waits_for, sizeof run->waits_for, "%.*s", (int) departure.note.bytes,
+                       departure.note.bytes ? (const char *) departure.note.data : "");
+    int rc = s_read_status (self, subtree->target);
+    if (rc != 0) {
+        return s_wait (self, rc);
+    }
+    const protocol_arrival_t *arrival = &self->status.arrival;
+    const uint64_t keys = arrival->source == subtree->source ? arrival->keys : 0;
+    if (departure.note.bytes == 0 || keys > run->keys_arrived) {
+        run->turn_ns = fiber_now_ns () + TURN_NS;
+    }
+    run->keys_arrived = keys;
+    self->percent = cluster_subtree_percent (keys, departure.keys) / PERCENT_STEP * PERCENT_STEP;
+    // A plan's progress never decreases, so the message explains why it stands still.
+    if (self->percent + PERCENT_STEP < self->plan.steps_done && departure.note.bytes == 0 &&
+        departure.phase == PROTOCOL_SUBTREE_COPYING) {
+        reconciler_format (run->waits_for, sizeof run->waits_for,
+                           "the copy has started again, or the subtree has grown");
+    }
+    if (self->percent <= self->plan.steps_done || fiber_now_ns () < run->percent_ns) {
+        return 0;
+    }
+    run->percent_ns = fiber_now_ns () + PERCENT_NS;
+    return self->plans->port->edit (self->plans->port->self, s_edit_percent, self);
+}
+
+static int s_conclude (s_poll_t *self)
+{
+    const protocol_departure_t *departure = &self->status.departure;
+    if (departure->phase == PROTOCOL_SUBTREE_DONE) {
+        return reconciler_plans_end_as (self->plans, self->plan.id, CLUSTER_PLAN_DONE, "");
+    }
+    if (departure->phase == PROTOCOL_SUBTREE_CANCELLED) {
+        return s_end_unmoved (self, CLUSTER_PLAN_CANCELLED,
+                              "the move was cancelled in its source group");
+    }
+    char note[CLUSTER_TEXT_BYTES];
+    reconciler_format (note, sizeof note, "%.*s", (int) departure->note.bytes,
+                       departure->note.bytes ? (const char *) departure->note.data : "");
+    return reconciler_plans_end_as (self->plans, self->plan.id, CLUSTER_PLAN_FAILED, note);
+}
+
+static int s_poll (s_poll_t *self)
+{
+    int rc = s_read_status (self, self->plan.goal.subtree.source);
+    // A leader of an older version may be passing, so only a group that is gone ends the plan here.
+    if (rc != 0) {
+        const cluster_group_t *source =
+            cluster_catalog_group (reconciler_plans_view (self->plans), self->calls.group_id);
+        return !reconciler_is_over (rc) && (!source || !source->is_tree)
+                   ? s_end_unmoved (self, CLUSTER_PLAN_FAILED, self->calls.why)
+                   : s_wait (self, rc);
+    }
+    self->run->waits_for[0] = '\0';
+    const protocol_departure_t *departure = &self->status.departure;
+    const bool is_cancelling = self->plan.state == CLUSTER_PLAN_CANCELLING;
+    if (departure->token != self->token) {
+        return s_waits_for_plan (self) ? 0
+               : is_cancelling         ? s_cancel (self, false)
+                                       : s_start (self);
+    }
+    if (!protocol_subtree_is_running (departure->phase)) {
+        return s_conclude (self);
+    }
+    return is_cancelling && departure->phase != PROTOCOL_SUBTREE_SWITCHED ? s_cancel (self, true)
+                                                                          : s_mirror (self);
+}
+
+int reconciler_plans_follow_subtree (reconciler_plans_t *plans, reconciler_run_t *run)
+{
+    if (fiber_now_ns () < run->replan_ns) {
+        return 0;
+    }
+    if (run->replan_ns ==
+        0) { // The source may be electing a leader when this reconciler first asks.
+        run->turn_ns = fiber_now_ns () + TURN_NS;
+    }
+    s_poll_t *self = dt_zalloc (1, sizeof *self);
+    self->plans = plans;
+    self->run = run;
+    self->plan = *cluster_catalog_plan (reconciler_plans_view (plans), run->id);
+    // A rebuilt catalog may use an id again, and a client may send any token. The parts are mixed as
+    // numbers, so that the result does not depend on the byte order.
+    self->token = (self->plan.token ^ self->plan.created_ms << 20 ^ self->plan.id << 1) | 1;
+    int rc = s_poll (self);
+    run->replan_ns = fiber_now_ns () + POLL_NS;
+    dt_buffer_deinit (&self->body);
+    dt_buffer_deinit (&self->reply);
+    free (self);
+    return rc;
+}

@@ -1,0 +1,241 @@
+#!/usr/bin/env python3
+"""dtctl move-subtree on real processes: with and without a catalog, interrupted, and refused."""
+
+import signal
+
+import lib
+from cluster import Load
+from lib import check, check_equal, until
+from test_plans import World
+
+USAGE, NOT_FOUND, REFUSED, DENIED, UNAVAILABLE, UNKNOWN, LIMIT = 2, 3, 4, 5, 6, 7, 8
+WAIT_S = 120
+
+
+class Single:
+    """One node that has no catalog, with the interface of World."""
+
+    def __init__(self, workspace, *groups):
+        self.node = workspace.node()
+        for group in groups:
+            self.do("group", "add", group)
+
+    def do(self, *arguments, code=0, stdin=b""):
+        return self.node.ctl("--timeout", "30s", *map(str, arguments), code=code, stdin=stdin)
+
+
+def _mounts(world):
+    ran = world.do("mounts", "-o", "json")
+    check("interrupted" not in ran.err, ran.err)
+    return {record["key"]["text"]: record["group"] for record in ran.records()}
+
+
+def _groups(world):
+    return {record["group"] for record in world.do("group", "ls", "-o", "json").records()}
+
+
+def _move(world, path, *arguments, code=0):
+    return world.do("move-subtree", path, *arguments, "-o", "json", code=code).record()
+
+
+def _says(ran, *parts):
+    for part in parts:
+        check(part in ran.err, f"no '{part}' in: {ran.err}")
+
+
+def _key(world, path):
+    record = world.do("get", path, "-o", "json").record()
+    return {name: record[name] for name in ("value", "version", "create_index", "modify_index")}
+
+
+def _hold(world, group, is_held=True):
+    """A move waits for as long as its target is read-only."""
+    world.do("group", "set", group, "read-only=" + ("yes" if is_held else "default"))
+
+
+def _await_move(world, path):
+    until(lambda: f"{path} is being moved" in world.do("mounts").err, "it moves", WAIT_S, 0.05)
+
+
+def test_a_subtree_goes_out_on_and_back_with_all_that_it_has(workspace):
+    world = Single(workspace, 2, 3)
+    for value in ("one", "two"):
+        world.do("put", "-p", "app.db.url", value)
+    world.do("put", "app.lease", "x", "--ttl", "1h")
+    session = world.do("session", "open", "--ttl", "1h").text.strip()
+    world.do("put", "app.owned", "x", "--session", session, "--owned")
+    world.do("quota", "set", "app.db", "--keys", 1)
+    world.do("mount", "app.nested", 3)
+    world.do("put", "app.nested.key", "deep")
+    for group in (1, 2):
+        world.do("group", "set", group, "value-bytes-max=512KiB")
+    before = _key(world, "app.db.url")
+
+    def check_arrived(mounts):
+        check_equal(_mounts(world), {"app.nested": 3, **mounts})
+        check_equal(_key(world, "app.db.url"), before)
+        check_equal(world.do("get", "app.nested.key").text.strip(), "deep")
+        check(0 < world.do("get", "app.lease", "-o", "json").record()["left_ms"] <= 3600000, "ttl")
+        world.do("get", "app.owned")
+        world.do("put", "app.db.more", "x", code=LIMIT)
+
+    dry = world.do("move-subtree", "app", "--to", "new", "--dry-run", "-o", "json")
+    check_equal([dry.record()[name] for name in ("source", "target", "keys")], [1, 4, 5])
+    _says(dry, "Transactions", "watches above it")
+    check_equal((_groups(world), _mounts(world)), ({1, 2, 3}, {"app.nested": 3}))
+
+    world.do("group", "add", 4)
+    world.do("group", "rm", 4)  # Its id cannot be used again.
+    for _ in range(2):
+        moved = _move(world, "app", "--to", "new")
+        check_equal((moved["state"], moved["target"], moved["id"]), ("done", 5, 0))
+    check_arrived({"app": 5})
+    check("512" in world.do("group", "show", 5).text, "the new group has the source's limits")
+    check(world.do("--group", 5, "status", "-o", "json").record()["index_offset"] > 0, "offset")
+
+    # Commands that take the index of a key must not confuse it with a position in the log.
+    first = world.do("put", "app.mark", "1", "-o", "json").record()["index"]
+    check(first > before["modify_index"], "indexes keep rising")
+    world.do("put", "app.mark", "2")
+    check_equal(world.do("get", "app.mark", "--at", first).text.strip(), "1")
+    check("app.mark" in world.do("diff", "app", first).text, "diff finds the change")
+    check("2" in world.do("watch", "app.mark", "--from", first, "--count", 1).text, "watch")
+    world.do("--group", 5, "forget", first)
+
+    world.do("--group", 5, "session", "open", "--ttl", "1h")
+    check_equal(_move(world, "app", "--to", 2)["holder"], 1)
+    check_arrived({"app": 2})
+    _says(world.do("group", "rm", 5, "--dry-run"), "still has open sessions")
+    for _ in range(2):
+        check_equal(_move(world, "app", "--to", "parent")["target"], 1)
+    check_arrived({})
+    world.do("group", "rm", 2, "--snapshot")
+    world.do("session", "close", session)
+    until(
+        lambda: world.do("get", "app.owned", code=None).code == NOT_FOUND, "it goes", WAIT_S, 0.05
+    )
+
+    world.do("move-subtree", "app.db", "--to", 3)
+    check_equal(_move(world, "app.db", "--to", "new")["target"], 6, "it shared its group")
+
+
+def test_each_refusal_says_why_and_changes_nothing(workspace):
+    world = Single(workspace, 2)
+    world.do("group", "add", 3, "depth-max=8")
+    world.do("put", "-p", "app.key", "x")
+    world.do("mkdir", "temporary", "--ttl", "1h")
+    world.do("put", "-p", "taken.key", "x")
+    world.do("--group", 2, "put", "-p", "taken.other", "x")
+    for code, words, *arguments in (
+        (USAGE, "needs --to", "app"),
+        (USAGE, "give the id of a group", "app", "--to", 0),
+        (USAGE, "give the id of a group", "app", "--to", "nwe"),
+        (USAGE, "only to --to new", "app", "--to", 2, "--voters", 1),
+        (USAGE, "give node ids", "app", "--to", "new", "--voters", "x"),
+        (USAGE, "node 9 is not known", "app", "--to", "new", "--voters", 9),
+        (USAGE, "cannot be combined", "app", "--to", 2, "--cancel"),
+        (USAGE, "cannot be combined", "app", "--to", 2, "--dry-run", "--no-wait"),
+        (USAGE, "root", ".", "--to", 2),
+        (NOT_FOUND, "no group 9", "app", "--to", 9),
+        (NOT_FOUND, "not being moved", "app", "--cancel"),
+        (REFUSED, "does not exist", "absent", "--to", "new"),
+        (REFUSED, "permanent directory", "app.key", "--to", 2),
+        (REFUSED, "permanent directory", "temporary", "--to", 2),
+        (REFUSED, "already holds data", "taken", "--to", 2),
+        (REFUSED, "already holds data", "taken", "--to", 2, "--dry-run"),
+        (REFUSED, "depth-max is lower in group 3", "app", "--to", 3),
+    ):
+        _says(world.do("move-subtree", *arguments, code=code), words)
+    check_equal((_groups(world), _mounts(world)), ({1, 2, 3}, {}))
+    _says(world.do("mount", "app", 2, code=REFUSED), "dtctl move-subtree app --to 2")
+    world.do("move-subtree", "app", "--to", 2)
+    _says(world.do("unmount", "app", code=REFUSED), "dtctl move-subtree app --to parent")
+    offered = world.do("complete", "--", "move-subtree", "app", "--to", "").text.split()
+    check_equal(offered, ["new", "parent"])
+
+
+def test_a_move_without_a_plan_is_cancelled_and_outlives_dtctl_and_the_node(workspace):
+    world = Single(workspace, 2, 3)
+    world.do("put", "-p", "top.app.key", "x")
+    _hold(world, 2)
+    _says(
+        world.do("move-subtree", "top.app", "--to", 2, "--wait", "1ms", code=UNKNOWN), "continues"
+    )
+    _says(world.do("move-subtree", "top.app", "--to", 3, code=REFUSED), "being moved to group 2")
+    _says(world.do("rm", "-r", "--yes", "top", code=REFUSED), "being moved")
+    _says(world.do("group", "rm", 1, code=REFUSED), "being moved out of it")
+    check_equal(_move(world, "top.app", "--cancel", "--dry-run")["state"], "running")
+    check_equal(_move(world, "top.app", "--cancel")["state"], "cancelled")
+    check_equal(world.do("mounts").err, "")
+
+    for number, code in ((signal.SIGINT, 130), (signal.SIGKILL, -signal.SIGKILL)):
+        process = world.node.ctl_start("--timeout", "30s", "move-subtree", "top.app", "--to", "2")
+        check(any(b"move running" in line for line in process.stderr), "dtctl follows the move")
+        process.send_signal(number)
+        check_equal(process.wait(WAIT_S), code)
+    world.node.kill()
+    world.node.start()
+    check_equal(_move(world, "top.app", "--to", "new", "--no-wait")["target"], 2)
+    _hold(world, 2, False)
+    world.do("move-subtree", "top.app", "--to", 2)
+    check_equal((_groups(world), _mounts(world)), ({1, 2, 3}, {"top.app": 2}))
+    check_equal(world.do("--group", 2, "get", "top.app.key").text.strip(), "x")
+
+
+def _world(workspace):
+    """An encrypted cluster with access rules, whose node 4 has no groups."""
+    world = World(workspace)
+    world.admit(4)
+    world.do("put", "-p", "app.key", "x")
+    return world
+
+
+def test_a_plan_moves_a_busy_subtree_to_other_nodes_and_back(workspace):
+    world = _world(workspace)
+    user, operator = world.add("user", "all app"), world.add("operator", "operate")
+    for node in world.nodes.values():
+        for key, command in ((user, ("get", "app.key")), (operator, ("plan", "ls"))):
+            ask = ("--key", key, "--endpoint", node.endpoint, *command)
+            until(
+                lambda ask=ask: world.run(*ask, code=None).code == 0, "rules spread", WAIT_S, 0.05
+            )
+    world.do("--key", user, "move-subtree", "app", "--to", "new", code=DENIED)
+    load = Load(workspace, world.cluster.endpoints, 600, key_file=user, clients=3, directory="app.load")
+    until(lambda: world.do("ls", "app.load", code=None).lines, "the load writes", WAIT_S, 0.05)
+
+    moved = _move(world, "app", "--key", operator, "--to", "new", "--voters", 4)
+    check_equal((moved["state"], moved["target"], moved["asked_by"]), ("done", 2, "operator"))
+    check_equal((world.roles(2), _mounts(world)), ({4: "voter"}, {"app": 2}))
+    check("move-subtree app from group 1 to group 2" in world.do("plan", "ls").text, "plan ls")
+    check_equal(_move(world, "app", "--key", operator, "--to", "new")["id"], 0, "nothing to do")
+    world.do("move-subtree", "app", "--key", operator, "--to", "parent")
+    check_equal((_mounts(world), world.do("get", "app.key").text.strip()), ({}, "x"))
+    load.finish(writes_min=1)
+
+
+def test_a_plan_is_cancelled_and_survives_a_restart_of_all_nodes(workspace):
+    world = _world(workspace)
+    world.do("group", "add", 2, "--voters", 4)
+    _hold(world, 2)
+    for cancel in (("plan", "cancel"), ("move-subtree", "app", "--cancel")):
+        plan = world.start_plan("move-subtree", "app", "--to", 2)
+        _await_move(world, "app")
+        _says(world.do("group", "rm", 2, code=REFUSED), "being moved into it")
+        world.do(*cancel, *([plan] if cancel[0] == "plan" else []))
+        world.do("plan", "follow", plan, code=REFUSED)
+        check_equal(world.do("mounts").err, "")
+
+    plan = world.start_plan("move-subtree", "app", "--to", 2)
+    until(lambda: "read-only" in world.plan(plan)["message"], "the plan says why", WAIT_S, 0.1)
+    for node in world.nodes.values():
+        node.kill()
+    for node in world.nodes.values():
+        node.start(wait=False)
+    check_equal(world.start_plan("move-subtree", "app", "--to", "new"), plan)
+    _hold(world, 2, False)
+    world.do("plan", "follow", plan)
+    check_equal((_mounts(world), world.do("get", "app.key").text.strip()), ({"app": 2}, "x"))
+
+
+if __name__ == "__main__":
+    lib.main(globals())
