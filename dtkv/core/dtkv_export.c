@@ -157,17 +157,33 @@ static bool s_add_owner (s_page_t *page, const dtkv_session_t *session)
     return guest.identity.client_id != 0 || dtkv_session_is_guest (session);
 }
 
+// A waiter learns its token by asking for the lock again, which renews its contender. A snapshot does
+// not record when that happened, so an older grant is assumed to be known.
+static bool s_is_told_grant (const dtkv_store_t *store, const dtkv_node_t *node)
+{
+    return dtkv_node_is_lock (node) && node->version == DTKV_GRANT_UNTOLD_VERSION &&
+           (dtkv_node_changed_index (node) > node->modify_index ||
+            node->modify_index <= store->restored_index);
+}
+
 // `node` NULL: there is none at the path.
 static void s_add_node (s_page_t *page, const dtkv_node_t *node, const uint8_t *path, size_t bytes)
 {
     static const dtkv_node_t absent[2]; // A node's name and value are behind it.
-    dtkv_record_write_node (node ? node : absent, DEPTH, path, bytes, &page->records);
     const uint64_t owner = node ? dtkv_node_lifetime (node).owner : 0;
     if (owner == 0) {
+        dtkv_record_write_node (node ? node : absent, DEPTH, path, bytes, &page->records);
         return;
     }
     const dtkv_session_t *session = dtkv_sessions_find (&page->store->sessions, owner, 0);
     dt_assert (session);
+    dtkv_node_t *told = NULL;
+    if (!dtkv_session_is_guest (session) && s_is_told_grant (page->store, node)) {
+        told = dtkv_node_copy (node, dtkv_node_name (node), node->name_bytes);
+        told->version++;
+    }
+    dtkv_record_write_node (told ? told : node, DEPTH, path, bytes, &page->records);
+    dtkv_node_destroy (&told);
     if (!s_add_owner (page, session) && !dtkv_node_is_attached (node)) {
         s_set_add (&page->export->unknown, &owner, sizeof owner);
     }

@@ -51,6 +51,11 @@ int dtkv_step_repoint (dtkv_stepping_t *self);
 int dtkv_step_in_target (dtkv_stepping_t *self);
 int dtkv_step_for_guests (dtkv_stepping_t *self);
 
+// A contender has version 1 when it is created, and 2 once it has been granted the lock after waiting.
+// The source sends it as version 3 if its client has since been told of the grant. So in the target,
+// this version means that the client has yet to ask for its token.
+enum { DTKV_GRANT_UNTOLD_VERSION = 2 };
+
 // The id under which the target keeps a session of the source.
 uint64_t dtkv_guest_id (uint32_t source, uint64_t session_id);
 

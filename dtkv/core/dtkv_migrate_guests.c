@@ -16,11 +16,7 @@
 #include "dtkv/core/dtkv_migrate.h"
 #include "dtkv/core/ops/dtkv_visit.h"
 
-enum {
-    UNIDENTIFIED_MAX = 4096, // Sessions that wait for the leader. Others ask again.
-    // A client learns within this time that it has been granted a lock. This decides results.
-    GRANT_KNOWN_MS = 10000,
-};
+enum { UNIDENTIFIED_MAX = 4096 }; // Sessions that wait for the leader. Others ask again.
 
 uint64_t dtkv_guest_id (uint32_t source, uint64_t session_id)
 {
@@ -94,9 +90,18 @@ static void s_give (dtkv_store_t *self, const dtkv_change_t *change, dtkv_node_t
 typedef struct {
     dtkv_store_t *store;
     const dt_entry_t *entry;
+    const dtkv_request_t *request;
     const dtkv_session_t *session; // Of the write.
     bool needs_client_id;          // Without it, the write cannot be judged.
 } s_claim_t;
+
+// Whether the subtree has come back to the group of the session that a guest represents.
+static bool s_is_original (const s_claim_t *claim, const dtkv_session_t *guest)
+{
+    const dtkv_identity_t *identity = guest->identity;
+    return identity->home_group == claim->store->group_id && identity->home_id == claim->session->id &&
+           identity->home_opened == claim->session->opened;
+}
 
 // The guest that owns a node, if that guest belongs to the client of the write; otherwise NULL.
 static dtkv_session_t *s_own_guest (s_claim_t *claim, const dtkv_node_t *node)
@@ -108,9 +113,8 @@ static dtkv_session_t *s_own_guest (s_claim_t *claim, const dtkv_node_t *node)
         return NULL;
     }
     const dtkv_identity_t *identity = guest->identity;
-    if (identity->home_group == claim->store->group_id && identity->home_id == session->id &&
-        identity->home_opened == session->opened) {
-        return guest; // The subtree has come back to the session's own group.
+    if (s_is_original (claim, guest)) {
+        return guest;
     }
     if (identity->client_id < DTKV_CLIENT_ID_MIN) {
         return NULL;
@@ -119,35 +123,35 @@ static dtkv_session_t *s_own_guest (s_claim_t *claim, const dtkv_node_t *node)
     return session->identity && session->identity->client_id == identity->client_id ? guest : NULL;
 }
 
-// The client's contender in a lock; NULL if there is none, or if it is not certain.
-//
-// Nothing stops two programs from using one client id, and they must not both believe that they hold
-// a lock. So a holder that has long known its token must show it, and cannot just ask for the lock.
-static dtkv_node_t *s_own_contender (s_claim_t *claim, const dtkv_directory_t *lock,
-                                     uint16_t operation)
+// One client id may contend with several sessions, for example one for each thread. They may swap their
+// places in the queue, but two of them must never believe that they hold the same grant. So a grant
+// that some session has been told of is handed over only to one that shows its token.
+static bool s_may_take (const s_claim_t *claim, const dtkv_node_t *contender)
+{
+    const dtkv_lock_place_t place = dtkv_lock_place (contender);
+    if (claim->entry->operation != PROTOCOL_LOCK) {
+        return place.token == claim->request->number;
+    }
+    return place.mode == claim->request->mode &&
+           (place.token == 0 || contender->version == DTKV_GRANT_UNTOLD_VERSION);
+}
+
+// The contender that the write's session takes over in a lock; NULL if there is none.
+static dtkv_node_t *s_own_contender (s_claim_t *claim, const dtkv_directory_t *lock)
 {
     dtkv_node_t *found = NULL;
-    uint32_t count = 0;
     dtkv_position_t position = {0};
     for (dtkv_node_t *node; (node = dtkv_order_at (&lock->children, position));) {
+        const dtkv_session_t *guest = s_own_guest (claim, node);
         if (dtkv_node_lifetime (node).owner == claim->session->id) {
             return NULL;
         }
-        if (s_own_guest (claim, node)) {
+        if (guest && (s_is_original (claim, guest) || (!found && s_may_take (claim, node)))) {
             found = node;
-            count++;
         }
         position = dtkv_order_next (&lock->children, position);
     }
-    if (count != 1) {
-        return NULL;
-    }
-    const dtkv_session_t *guest = s_own_guest (claim, found);
-    const bool knows_token = dtkv_lock_is_holder (found) && found->modify_index < guest->opened &&
-                             claim->entry->wall_ms > found->modify_ms + GRANT_KNOWN_MS;
-    const bool is_home = guest->identity->home_group == claim->store->group_id &&
-                         guest->identity->home_id == claim->session->id;
-    return operation == PROTOCOL_LOCK && knows_token && !is_home ? NULL : found;
+    return found;
 }
 
 static void s_claim (void *context, const dtkv_place_t *place)
@@ -160,7 +164,7 @@ static void s_claim (void *context, const dtkv_place_t *place)
         const bool contends = operation == PROTOCOL_LOCK || operation == PROTOCOL_UNLOCK ||
                               operation == PROTOCOL_LOCK_RENEW;
         node = contends && dtkv_node_is_directory (node)
-                   ? s_own_contender (claim, dtkv_node_directory (node), operation)
+                   ? s_own_contender (claim, dtkv_node_directory (node))
                    : NULL;
     }
     const bool changes = place->rights & (PROTOCOL_RIGHT_WRITE | PROTOCOL_RIGHT_LOCK);
@@ -181,7 +185,7 @@ static void s_claim (void *context, const dtkv_place_t *place)
 int dtkv_guests_hand_over (dtkv_store_t *self, const dt_entry_t *entry,
                            const dtkv_request_t *request)
 {
-    s_claim_t claim = {self, entry, dtkv_sessions_find (&self->sessions, entry->session_id, 0), false};
+    s_claim_t claim = {self, entry, request, dtkv_sessions_find (&self->sessions, entry->session_id, 0), false};
     dt_assert (claim.session);
     dt_assert (!dtkv_session_is_guest (claim.session));
     dtkv_visit (entry->operation, request, &self->limits, s_claim, &claim);

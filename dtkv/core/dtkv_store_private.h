@@ -49,6 +49,7 @@ struct dtkv_store {
     // For moves of subtrees. None of this is replicated.
     dtkv_switches_t switches;
     dtkv_export_t *export;          // Owned; NULL unless this node is sending a subtree.
+    uint64_t restored_index;        // Of the snapshot that the store was built from; or 0.
     uint64_t history_awake_ms;      // The history does not rest before this cluster time.
     uint64_t sender;                // See dtkv_store_tell_sender.
     dt_buffer_t unidentified;       // See dtkv_store_take_unidentified.

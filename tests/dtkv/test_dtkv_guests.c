@@ -178,14 +178,37 @@ START_TEST (a_lock_keeps_its_holder_and_its_queue)
 }
 END_TEST
 
-START_TEST (a_program_with_the_holders_client_id_needs_its_token)
+START_TEST (another_session_of_the_holders_client_needs_its_token)
 {
     const char *held = s_hold (ALICE);
     kv_move_all (&s_move);
-    s_target->context.wall_ms += 20000;
     s_become (s_target, ALICE);
     ck_assert_int_eq (s_write (PROTOCOL_LOCK, "['a.lock' 0 0]"), DTKV_LOCK_BY_OTHER);
     ck_assert_int_eq (s_write (PROTOCOL_LOCK_RENEW, held), DTKV_SUCCESS);
+}
+END_TEST
+
+// With `_i` 1, the waiter has learned of its grant before the move.
+START_TEST (a_grant_goes_to_a_session_that_asks_only_if_nobody_was_told)
+{
+    const char *held = s_hold (ALICE);
+    const uint64_t alice = s_source->context.session_id;
+    const uint64_t bob = s_become (s_source, BOB);
+    kv_apply_text (s_source, PROTOCOL_LOCK, "['a.lock' 0 90000]");
+    dtkv_store_tell_sender (s_source->store, 0);
+    s_source->context.session_id = alice;
+    ck_assert_int_eq (kv_apply_text (s_source, PROTOCOL_UNLOCK, held), DTKV_SUCCESS);
+    s_source->context.session_id = bob;
+    if (_i == 1) {
+        ck_assert_int_eq (kv_apply_text (s_source, PROTOCOL_LOCK, "['a.lock' 0 0]"), DTKV_LOCK_BY_SELF);
+    }
+    kv_move_all (&s_move);
+    s_become (s_target, BOB);
+    ck_assert_int_eq (s_write (PROTOCOL_LOCK, "['a.lock' 1 0]"), DTKV_LOCK_BY_OTHER);
+    ck_assert_int_eq (s_write (PROTOCOL_LOCK, "['a.lock' 0 0]"),
+                      _i == 1 ? DTKV_LOCK_BY_OTHER : DTKV_LOCK_BY_SELF);
+    s_become (s_target, BOB);
+    ck_assert_int_eq (s_write (PROTOCOL_LOCK, "['a.lock' 0 0]"), DTKV_LOCK_BY_OTHER);
 }
 END_TEST
 
@@ -221,7 +244,8 @@ int main (void)
     tcase_add_test (tcase, a_session_that_closes_during_the_freeze_ends_after_it);
     tcase_add_test (tcase, the_last_page_waits_until_the_leader_has_seen_each_owner);
     tcase_add_test (tcase, a_lock_keeps_its_holder_and_its_queue);
-    tcase_add_test (tcase, a_program_with_the_holders_client_id_needs_its_token);
+    tcase_add_test (tcase, another_session_of_the_holders_client_needs_its_token);
+    tcase_add_loop_test (tcase, a_grant_goes_to_a_session_that_asks_only_if_nobody_was_told, 0, 2);
     tcase_add_test (tcase, keys_outlive_their_home_group_if_their_client_is_here);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);

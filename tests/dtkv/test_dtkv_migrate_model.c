@@ -74,7 +74,7 @@ static void s_change (s_run_t *run, uint64_t count, bool passes_time)
     s_write_snapshots (run);
 }
 
-// All that a client can see of a subtree, but for the ids of owners.
+// All that a client can see of a subtree, but for the ids of owners and the versions of contenders.
 static void s_dump (const dtkv_directory_t *top, dt_buffer_t *out)
 {
     dtkv_walk_t walk;
@@ -82,7 +82,7 @@ static void s_dump (const dtkv_directory_t *top, dt_buffer_t *out)
     for (const dtkv_node_t *node = &top->node; node; node = dtkv_walk_next (&walk)) {
         const dtkv_lifetime_t lifetime = dtkv_node_lifetime (node);
         const uint64_t words[] = {node->create_index, node->modify_index,
-                                  node->version,      dtkv_node_child_version (node),
+                                  node->flags & DTKV_NODE_LOCK ? 0 : node->version, dtkv_node_child_version (node),
                                   node->create_ms,    node->modify_ms,
                                   node->writer,       node->flags & ~(uint32_t) DTKV_NODE_HIDDEN,
                                   lifetime.ttl_ms,    lifetime.owner != 0};

@@ -85,6 +85,12 @@ def test_bench_redis(workspace):
     check(" 0.00 times" not in text, text)
 
 
+def test_bench_move(workspace):
+    text = output_of(workspace, "bench-move", "--keys", "5000", "--seconds", "1")
+    check_lines(text, rf"^\| (no move|moving \w+) \| \d+ s \| {NUMBER} writes/s \| {NUMBER} ms \|", 5)
+    check_lines(text, r"^no write failed, and no increment was lost or applied twice$")
+
+
 def test_bench_scaling(workspace):
     short = ("--groups", "6", "--keys", "300", "--seconds", "1", "--warmup", "0")
     text = output_of(workspace, "bench-scaling", *short)

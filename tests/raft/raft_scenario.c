@@ -12,7 +12,8 @@
 //         [snapshot_after_bytes=] [snapshot_after_entries=] [log_keep_entries=] [log_keep_bytes=]
 //         [log_retain_bytes=]
 //     start | tick | stop | hard_state_durable term= vote= | propose count= [bytes=] [type=]
-//     appended index= term= | applied index= | read request= [mode=] [min_index=] [deadline=ms]
+//     appended index= term= | applied index= [index_offset=]
+//     read request= [mode=] [min_index=] [deadline=ms]
 //     snapshot_take request= | snapshot_saved index= term= [bytes=] | snapshot_failed | disk_failed
 //     disk_full on=0|1 | disk_stalled on=0|1
 //
@@ -177,6 +178,7 @@ static void s_fill (raft_event_t *event, const char *line)
         break;
     case RAFT_EVENT_APPLIED:
         event->applied.index = s_number (line, "index", 0);
+        event->applied.index_offset = s_number (line, "index_offset", 0);
         break;
     case RAFT_EVENT_READ:
         event->read.request = request;

@@ -260,9 +260,10 @@ static bool s_agrees (const s_contender_t *one, const s_contender_t *other)
            (!semaphore || one->permits == other->permits);
 }
 
-bool dtkv_lock_is_holder (const dtkv_node_t *contender)
+dtkv_lock_place_t dtkv_lock_place (const dtkv_node_t *contender)
 {
-    return s_read (contender).holds;
+    const s_contender_t state = s_read (contender);
+    return (dtkv_lock_place_t){state.token, state.mode};
 }
 
 bool dtkv_lock_fits (const dtkv_directory_t *parent, const dtkv_node_t *node)

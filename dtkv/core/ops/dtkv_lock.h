@@ -46,8 +46,13 @@ bool dtkv_lock_is_sound (const dtkv_directory_t *parent, const dtkv_node_t *node
 // The part of that which does not depend on the other contenders.
 bool dtkv_lock_fits (const dtkv_directory_t *parent, const dtkv_node_t *node);
 
-// Whether a contender holds its lock.
-bool dtkv_lock_is_holder (const dtkv_node_t *contender);
+// A contender's place in its lock.
+typedef struct {
+    uint64_t token; // 0 while it waits.
+    uint64_t mode;  // A dtkv_lock_mode_t.
+} dtkv_lock_place_t;
+
+dtkv_lock_place_t dtkv_lock_place (const dtkv_node_t *contender);
 
 // Is there a lock below a directory?
 bool dtkv_lock_below (const dtkv_tree_t *tree, const dtkv_directory_t *directory);
