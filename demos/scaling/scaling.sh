@@ -23,7 +23,8 @@ field () { ask $nodes "${@:2}" -o json | sed -n "s/.*\"$1\":\"\{0,1\}\([^\",}]*\
 healthy () { until_true 60 ask $nodes cluster || fail "the cluster is not healthy: $(ask $nodes cluster 2>&1)"; }
 
 # Append the numbers 1, 2, 3 and so on to the subtrees in turn. The cluster chooses a new key each time that it applies
-# a write, so a write that is applied twice leaves its number under two keys.
+# a write, so a write that is applied twice leaves its number under two keys. dtctl has no session, so it cannot repeat
+# a write whose node is killed before the reply, and exits with code 7.
 write_numbers () {
     local number=0 subtree
     until [ -e "$place/write-end" ]; do
@@ -31,6 +32,8 @@ write_numbers () {
         subtree=${subtrees[number % ${#subtrees[@]}]}
         if ask $nodes put --sequential "$subtree.entry-" $number > /dev/null 2>> "$place/writer.log"; then
             echo "$subtree $number" >> "$place/acked"
+        elif [ $? = 7 ]; then
+            echo "$subtree $number" >> "$place/unknown"
         else
             echo "$subtree $number" >> "$place/failed"
         fi
@@ -68,7 +71,7 @@ for subtree in "${mounted[@]}"; do
 done
 ask $nodes mkdir -p logs.live > /dev/null
 show mounts
-touch "$place/acked" "$place/failed"
+touch "$place/acked" "$place/unknown" "$place/failed"
 write_numbers &
 writer=$!
 still_writing
@@ -143,9 +146,10 @@ touch "$place/write-end"
 wait "$writer"
 writer=
 read_numbers | sort > "$place/stored"
-echo "   $(acked) writes were acknowledged."
+echo "   $(acked) writes were acknowledged, and $(wc -l < "$place/unknown") had an unknown outcome."
 expect "writes that failed" "$(wc -l < "$place/failed")" 0
 expect "writes that were lost" "$(sort "$place/acked" | comm -23 - "$place/stored" | wc -l)" 0
+expect "entries that nobody wrote" "$(sort "$place/acked" "$place/unknown" | comm -13 - "$place/stored" | wc -l)" 0
 expect "writes that were applied twice" "$(uniq -d "$place/stored" | wc -l)" 0
 
 say "Back up the whole cluster, and then lose all of its nodes"
@@ -166,6 +170,7 @@ healthy
 show node ls -o table
 contents > "$place/after"
 diff "$place/before" "$place/after" || fail "the new cluster differs from the old one"
-expect "entries in the new cluster, all with their old keys and values" "$(read_numbers | wc -l)" "$(acked)"
+expect "entries in the new cluster, all with their old keys and values" "$(read_numbers | wc -l)" \
+    "$(wc -l < "$place/stored")"
 show put shop reopened
 done_well
