@@ -182,6 +182,21 @@ def test_a_move_without_a_plan_is_cancelled_and_outlives_dtctl_and_the_node(work
     check_equal(world.do("--group", 2, "get", "top.app.key").text.strip(), "x")
 
 
+def test_mounts_is_right_at_every_moment_of_a_move(workspace):
+    world = Single(workspace, 2, 3, 4)
+    world.do("mount", "-p", "app.nested", 4)
+    for source, target in ((None, 2), (2, 3), (3, None)) * 2:
+        process = world.node.ctl_start(
+            "--timeout", "30s", "move-subtree", "app", "--to", str(target or "parent")
+        )
+        while process.poll() is None:
+            found = _mounts(world)
+            check(found.pop("app", None) in (source, target), "app is in one of its two groups")
+            check_equal(found, {"app.nested": 4})
+        check_equal(process.returncode, 0, process.stderr.read())
+        check_equal(_mounts(world).get("app"), target)
+
+
 def _world(workspace):
     """An encrypted cluster with access rules, whose node 4 has no groups."""
     world = World(workspace)

@@ -129,7 +129,7 @@ static int s_name_members (const dtctl_nodes_t *work, dt_group_plan_t *plan)
         if (s_is_wanted (work, &work->nodes[i]) && !waits && work->nodes[i].peer[0]) {
             if (plan->members_count == DT_GROUP_NODES_MAX) {
                 return dtctl_usage (work->ctl, "a group can have at most %d members",
-                                         DT_GROUP_NODES_MAX);
+                                    DT_GROUP_NODES_MAX);
             }
             plan->members[plan->members_count++] = work->nodes[i];
         }

@@ -62,7 +62,8 @@ int dtctl_mount (dtctl_t *self)
         rc = DTCTL_EXIT_PRECONDITION;
     } else if (code == DT_HAS_CHILDREN) {
         dtctl_complain ("mount %s: the directory is not empty; export it, mount with --replace "
-                        "(which removes its contents), then import it again. To move it with its keys while it is in use, run dtctl move-subtree %s --to %s",
+                        "(which removes its contents), then import it again. To move it with its "
+                        "keys while it is in use, run dtctl move-subtree %s --to %s",
                         self->args.arguments[0], self->args.arguments[0], number);
         rc = DTCTL_EXIT_PRECONDITION;
     } else if (!dt_code_is_success (code)) {
@@ -96,7 +97,8 @@ int dtctl_unmount (dtctl_t *self)
     }
     if (code == DT_HAS_CHILDREN) {
         dtctl_complain ("unmount %s: the subtree is not empty; export it, unmount with --remove "
-                        "(which removes its contents), then import it again. To keep its keys while it is in use, run dtctl move-subtree %s --to parent",
+                        "(which removes its contents), then import it again. To keep its keys "
+                        "while it is in use, run dtctl move-subtree %s --to parent",
                         self->args.arguments[0], self->args.arguments[0]);
         dt_result_free (&result);
         return DTCTL_EXIT_PRECONDITION;
@@ -156,12 +158,12 @@ static uint32_t s_next_group (dtctl_t *ctl, const dtctl_place_t *place, const dt
     if (!result || !dt_result_moved (result, &mount, &group) || mount.bytes != place->path.bytes) {
         return 0;
     }
-    return group ? group : dtctl_subtree_next_group (ctl, place->group, mount);
+    return group ? group : dtctl_subtree_next_group (ctl, place->group, mount, result->index);
 }
 
-// If `next` is not NULL and the subtree is moving, set it to the group to ask instead of complaining.
+// With `may_follow`, a subtree that is moving causes no complaint, and *next is the group to ask.
 static int s_explore (dtctl_t *ctl, dtctl_places_t *self, size_t number, dtctl_explore_t mode,
-                          const char *action, uint32_t *next)
+                      const char *action, bool may_follow, uint32_t *next)
 {
     dt_call_options_t options = dtctl_call_options (ctl, DT_RECURSIVE | DT_MOUNTS_ONLY);
     options.group = self->places[number].group;
@@ -175,19 +177,21 @@ static int s_explore (dtctl_t *ctl, dtctl_places_t *self, size_t number, dtctl_e
     int rc = 0;
     while ((code = dt_list_next (list, &item)) == DT_SUCCESS) {
         uint32_t group = 0;
-        if (!dt_node_group (&item.node, &group)) {
-            continue;
+        if (dt_node_group (&item.node, &group)) {
+            dtctl_places_add (self, top, item.name, group);
         }
-        dtctl_places_add (self, top, item.name, group);
     }
     const bool is_no_directory = top.bytes && (code == DT_NOT_FOUND || code == DT_PARENT_NOT_DIR);
     if (mode == DTCTL_EXPLORE_QUIET) {
         rc = dt_list_done (list) ? 0 : DTCTL_EXIT_ERROR;
     } else if (number && code == DT_MOVED) {
-        if (!next || (*next = s_next_group (ctl, &self->places[number], dt_list_result (list))) == 0) {
-        dtctl_complain ("%.*s: group %" PRIu32 " does not have this subtree, because a mount or "
-                        "unmount was interrupted; run that command again. If the subtree is being moved, try again later",
-                        (int) top.bytes, (const char *) top.data, options.group);
+        *next = may_follow ? s_next_group (ctl, &self->places[number], dt_list_result (list)) : 0;
+        if (*next == 0) {
+            dtctl_complain ("%.*s: group %" PRIu32
+                            " does not have this subtree, because a mount or "
+                            "unmount was interrupted; run that command again. If the subtree is "
+                            "being moved, try again later",
+                            (int) top.bytes, (const char *) top.data, options.group);
         }
     } else if (!dt_list_done (list) && !is_no_directory) {
         rc = dtctl_fail (action, top, code, dt_list_result (list));
@@ -203,7 +207,7 @@ int dtctl_places_explore (dtctl_t *ctl, dtctl_places_t *self, size_t number, dtc
     const uint64_t deadline_ms = dtctl_now_ms () + ctl->timeout_ms;
     for (;;) {
         uint32_t next = 0;
-        int rc = s_explore (ctl, self, number, mode, action, dtctl_now_ms () < deadline_ms ? &next : NULL);
+        int rc = s_explore (ctl, self, number, mode, action, dtctl_now_ms () < deadline_ms, &next);
         if (next == 0) {
             return rc;
         }

@@ -444,8 +444,9 @@ static void s_take_text (dt_bytes_t text, char *place, size_t room)
 bool dtctl_nodes_had_group (int code, const dt_result_t *result)
 {
     static const char remedy[] = "dtctl access";
-    return code == DT_DENIED && !(result && result->message.bytes > 0 &&
-           memmem (result->message.data, result->message.bytes, remedy, sizeof remedy - 1));
+    return code == DT_DENIED &&
+           !(result && result->message.bytes > 0 &&
+             memmem (result->message.data, result->message.bytes, remedy, sizeof remedy - 1));
 }
 
 int dtctl_nodes_do (const dtctl_nodes_t *work, const dt_group_node_t *node,

@@ -213,7 +213,7 @@ int dtctl_subtree_poll (dtctl_t *self, cluster_plan_t *move)
     return code;
 }
 
-uint32_t dtctl_subtree_next_group (dtctl_t *self, uint32_t group, dt_bytes_t path)
+uint32_t dtctl_subtree_next_group (dtctl_t *self, uint32_t group, dt_bytes_t path, uint64_t index)
 {
     protocol_subtree_status_t status;
     const protocol_departure_t *departure = &status.departure;
@@ -222,9 +222,10 @@ uint32_t dtctl_subtree_next_group (dtctl_t *self, uint32_t group, dt_bytes_t pat
     if (s_status (self, s_brief_options (self, group), &status, &result) == DT_SUCCESS) {
         const bool has_left = departure->phase == PROTOCOL_SUBTREE_SWITCHED ||
                               departure->phase == PROTOCOL_SUBTREE_DONE;
-        next = s_is_path (status.arrival.path, path)           ? group
-               : has_left && s_is_path (departure->path, path) ? departure->target
-                                                               : 0;
+        const bool has_switched_since = status.switch_index > index;
+        next = has_switched_since || s_is_path (status.arrival.path, path) ? group
+               : has_left && s_is_path (departure->path, path)             ? departure->target
+                                                                           : 0;
     }
     dt_result_free (&result);
     return next;

@@ -34,9 +34,9 @@ int dtctl_subtree_locate (dtctl_t *self, cluster_plan_t *move);
 // DT_NOT_FOUND if the source has begun another move.
 int dtctl_subtree_poll (dtctl_t *self, cluster_plan_t *move);
 
-// A group has answered MOVED with group 0 for this path. Returns the group to ask next if that is
+// A group has answered MOVED with group 0 for this path, at this index. Returns the group to ask next if that is
 // because of a move, which is the same group if the subtree is about to arrive. Otherwise returns 0.
-uint32_t dtctl_subtree_next_group (dtctl_t *self, uint32_t group, dt_bytes_t path);
+uint32_t dtctl_subtree_next_group (dtctl_t *self, uint32_t group, dt_bytes_t path, uint64_t index);
 
 // Say on standard error which subtree a group is moving away, if any. False if the principal lacks
 // the permission to ask.
