@@ -42,8 +42,9 @@ typedef struct {
     const backup_manifest_t *manifest;
     const backup_group_t *loaded; // The group that `store` holds, or NULL.
     dtkv_store_t *store;
-    dtkv_store_t *empty;    // Its root stands for a directory that the backup does not have.
-    backup_queue_t covered; // The groups of the cluster that pieces go into.
+    dtkv_store_t *empty;     // Its root stands for a directory that the backup does not have.
+    backup_queue_t covered;  // The groups of the cluster that pieces go into, or that are mounted.
+    backup_queue_t separate; // The groups whose own tree is restored.
     dtctl_restore_t restore;
 } s_job_t;
 
@@ -156,14 +157,12 @@ static int s_list_mounts (const s_job_t *self, const s_piece_t *piece, backup_gr
 }
 
 // Add the pieces directly below one. A cut that lies below another cut is found from there later.
-static int s_cut (const s_job_t *self, s_tree_t *tree, size_t number)
+static void s_cut (s_tree_t *tree, size_t number, const dtkv_mounts_t *live)
 {
     const s_piece_t piece = tree->pieces[number]; // The array moves, but the paths do not.
     const dt_bytes_t from = s_bytes (&piece.from);
     const size_t skipped = from.bytes ? from.bytes + 1 : 0;
-    backup_group_t live = {0};
     backup_group_t saved = {0};
-    int rc = s_list_mounts (self, &piece, &live);
     for (uint32_t i = 0; i < piece.saved->mounts.count; i++) {
         const dtkv_mount_t *mount = &piece.saved->mounts.items[i];
         if (mount->group == 0 ||
@@ -171,21 +170,36 @@ static int s_cut (const s_job_t *self, s_tree_t *tree, size_t number)
             continue;
         }
         const dt_bytes_t name = dt_bytes (mount->path + skipped, mount->path_bytes - skipped);
-        if (!dtkv_mounts_above (&live.mounts, name.data, name.bytes)) {
+        if (!dtkv_mounts_above (live, name.data, name.bytes)) {
             (void) backup_group_add_mount (&saved, name.data, name.bytes, mount->group);
             s_add_piece (tree, from, s_bytes (&piece.to), name, false);
         }
     }
-    for (uint32_t i = 0; i < live.mounts.count; i++) {
-        const dtkv_mount_t *mount = &live.mounts.items[i];
+    for (uint32_t i = 0; i < live->count; i++) {
+        const dtkv_mount_t *mount = &live->items[i];
         if (!dtkv_mounts_above (&saved.mounts, mount->path, mount->path_bytes)) {
             s_add_piece (tree, from, s_bytes (&piece.to), dt_bytes (mount->path, mount->path_bytes),
                          true);
         }
     }
     backup_group_deinit (&saved);
-    backup_group_deinit (&live);
-    return rc;
+}
+
+// A subtree that moves while its parent is compared with the backup would be left out or planned
+// twice. `before` has the mount points at which the piece was cut.
+static int s_check_cuts (const s_job_t *self, const s_piece_t *piece, const backup_group_t *before)
+{
+    backup_group_t now = {0};
+    int rc = s_list_mounts (self, piece, &now);
+    bool is_same = now.mounts.count == before->mounts.count;
+    for (uint32_t i = 0; is_same && i < now.mounts.count; i++) {
+        is_same = backup_group_has_mount (before, &now.mounts.items[i]);
+    }
+    backup_group_deinit (&now);
+    return rc || is_same ? rc
+                         : s_refuse (self, DTCTL_EXIT_PRECONDITION, s_bytes (&piece->to),
+                                     "has a subtree that was just moved, mounted or unmounted; run "
+                                     "the command again");
 }
 
 // --- planning ------------------------------------------------------------------------------------
@@ -213,6 +227,11 @@ static int s_plan_piece (s_job_t *self, const s_tree_t *tree, const s_piece_t *p
     if (top && piece->is_mounted && !dtkv_node_is_directory (top)) {
         return s_refuse (self, DTCTL_EXIT_PRECONDITION, s_bytes (&piece->to),
                          "is a key in the backup, but a mount point now; unmount it first");
+    }
+    // The plan for that group's own tree would remove the keys of this piece.
+    if (piece->group != tree->root && backup_queue_has (&self->separate, piece->group)) {
+        return s_refuse (self, DTCTL_EXIT_PRECONDITION, s_bytes (&piece->to),
+                         "has just been moved or mounted; run the command again");
     }
     const uint64_t removed = self->restore.removed;
     const dtctl_restore_subtree_t subtree = {
@@ -242,11 +261,17 @@ static int s_plan_tree (s_job_t *self, s_tree_t tree)
     int rc = 0;
     s_add_piece (&tree, tree.from, tree.to, dt_bytes (NULL, 0), false);
     for (size_t i = 0; rc == 0 && i < tree.count; i++) {
+        backup_group_t live = {0};
         rc = s_find_saved_group (self, &tree, &tree.pieces[i]);
         rc = rc ? rc : s_find_group (self, &tree, &tree.pieces[i]);
-        rc = rc ? rc : s_cut (self, &tree, i);
+        rc = rc ? rc : s_list_mounts (self, &tree.pieces[i], &live);
+        if (rc == 0) {
+            s_cut (&tree, i, &live.mounts);
+        }
         rc = rc ? rc : s_load (self, tree.pieces[i].saved);
         rc = rc ? rc : s_plan_piece (self, &tree, &tree.pieces[i]);
+        rc = rc ? rc : s_check_cuts (self, &tree.pieces[i], &live);
+        backup_group_deinit (&live);
     }
     for (size_t i = 0; i < tree.count; i++) {
         dt_buffer_deinit (&tree.pieces[i].from);
@@ -283,6 +308,7 @@ static int s_plan_group (s_job_t *self, const cluster_catalog_t *catalog,
                                ? "it was not mounted when the backup was taken, but it is now"
                                : NULL;
     if (!obstacle) {
+        backup_queue_push (&self->separate, group->id);
         return s_plan_tree (
             self, (s_tree_t){.saved_root = group->id, .root = group->id, .is_separate = true});
     }
@@ -304,6 +330,10 @@ static int s_plan_other_groups (s_job_t *self, const cluster_catalog_t *catalog,
         for (uint32_t j = 0; j < manifest->groups[i].mounts.count; j++) {
             backup_queue_push (&reached, manifest->groups[i].mounts.items[j].group);
         }
+    }
+    // A group may hold a subtree of a tree that is planned later, or not at all.
+    for (size_t i = 0; i < catalog->mounts_count; i++) {
+        backup_queue_push (&self->covered, catalog->mounts[i].group);
     }
     int rc = 0;
     for (size_t i = 0; rc == 0 && i < manifest->groups_count; i++) {
@@ -363,6 +393,7 @@ int dtctl_backup_restore (dtctl_t *ctl, const char *action, const char *director
     dtctl_restore_deinit (&self.restore);
     dtkv_store_destroy (&self.empty);
     backup_queue_deinit (&self.covered);
+    backup_queue_deinit (&self.separate);
     backup_reader_close (&self.reader);
     return rc;
 }
