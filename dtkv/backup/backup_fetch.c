@@ -130,12 +130,11 @@ static int s_try_replica (s_attempts_t *self)
     return rc;
 }
 
-// List the nodes to ask, in order. Returns their number, which is at least 1.
-static size_t s_order (const backup_fetch_t *self, uint32_t nodes[BACKUP_MEMBERS_MAX])
+size_t backup_fetch_order (const backup_source_t *source, const cluster_catalog_t *catalog,
+                           uint32_t id, uint32_t nodes[BACKUP_MEMBERS_MAX])
 {
-    const cluster_group_t *group =
-        self->catalog ? cluster_catalog_group (self->catalog, self->group) : NULL;
-    const uint32_t nearest = self->source->nearest;
+    const cluster_group_t *group = catalog ? cluster_catalog_group (catalog, id) : NULL;
+    const uint32_t nearest = source->nearest;
     const bool is_near = !group || cluster_group_has (group, nearest);
     size_t count = 0;
     if (is_near) {
@@ -172,7 +171,7 @@ int backup_fetch (backup_fetch_t *self)
 {
     s_attempts_t attempts = {.fetch = self, .replica.group = self->group};
     uint32_t nodes[BACKUP_MEMBERS_MAX];
-    const size_t count = s_order (self, nodes);
+    const size_t count = backup_fetch_order (self->source, self->catalog, self->group, nodes);
     int rc = DT_ERR_NO_QUORUM;
     self->why = (backup_why_t){""};
     for (size_t i = 0; i < count && rc != 0 && s_may_start_over (&attempts, rc); i++) {

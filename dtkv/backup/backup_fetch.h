@@ -32,4 +32,8 @@ typedef struct {
 // said. Any other error is the sink's.
 int backup_fetch (backup_fetch_t *self);
 
+// List the nodes to ask about a group, in that order. Returns their number, which is at least 1.
+size_t backup_fetch_order (const backup_source_t *source, const cluster_catalog_t *catalog,
+                           uint32_t id, uint32_t nodes[BACKUP_MEMBERS_MAX]);
+
 #endif // BACKUP_FETCH_H

@@ -35,6 +35,7 @@ typedef struct {
     uint32_t id;
     uint64_t cluster_id;
     uint64_t index;           // The last log entry that the snapshot contains.
+    uint64_t index_offset;    // What the group adds to log positions to get the indexes of keys.
     uint64_t origin;          // Identifies the backup that the group was restored from, or is 0.
     uint64_t created_ms;      // When the snapshot was taken, by the node's wall clock.
     uint64_t bytes;           // The size of the snapshot before encryption.
@@ -42,6 +43,10 @@ typedef struct {
     size_t members_count;
     bool is_tree;           // False if the group runs the state machine of an application.
     backup_stored_t stored; // All zero unless the group is listed in a manifest.
+
+    // Only a scan of the snapshot finds these two. A manifest does not store them.
+    uint64_t switch_index; // Of the last entry by which a move changed who serves a path; or 0.
+    bool is_switching;     // The group has given up a subtree that the target may not serve yet.
 
     // An encrypted backup keeps these two secret.
     uint64_t digest;      // Of the group's state.

@@ -106,6 +106,9 @@ static void s_write_group (json_t *object, const backup_group_t *group)
 {
     s_set_number (object, "id", group->id);
     s_set_number (object, "index", group->index);
+    if (group->index_offset != 0) {
+        s_set_number (object, "index_offset", group->index_offset);
+    }
     s_set_time (object, "created", group->created_ms);
     s_set_id (object, "origin", group->origin);
     s_set (object, "tree", json_boolean (group->is_tree));
@@ -283,6 +286,9 @@ static void s_read_group (s_reader_t *self, const json_t *object, backup_group_t
 {
     group->id = (uint32_t) s_number (self, object, "id", UINT32_MAX);
     group->index = s_number (self, object, "index", INT64_MAX);
+    if (json_object_get (object, "index_offset")) {
+        group->index_offset = s_number (self, object, "index_offset", INT64_MAX);
+    }
     group->created_ms = s_time (self, object, "created");
     group->origin = s_id (self, object, "origin");
     group->is_tree = s_boolean (self, object, "tree");

@@ -324,8 +324,9 @@ int backup_reader_check_file (backup_reader_t *self, const backup_group_t *group
 static bool s_is_as_listed (const backup_group_t *found, const backup_group_t *listed)
 {
     bool is_same = found->id == listed->id && found->cluster_id == listed->cluster_id &&
-                   found->index == listed->index && found->digest == listed->digest &&
-                   found->is_tree == listed->is_tree && found->mounts.count == listed->mounts.count;
+                   found->index == listed->index && found->index_offset == listed->index_offset &&
+                   found->digest == listed->digest && found->is_tree == listed->is_tree &&
+                   found->mounts.count == listed->mounts.count;
     for (uint32_t i = 0; is_same && i < found->mounts.count; i++) {
         is_same = backup_group_has_mount (listed, &found->mounts.items[i]);
     }

@@ -1,4 +1,4 @@
-// How a subtree that is mounted or unmounted meanwhile ends up in the backup exactly once:
+// How a subtree that is mounted, unmounted or moved meanwhile ends up in the backup exactly once:
 //
 // - When a group's snapshot shows a mount point that its previous snapshot did not, or the reverse,
 //   the target group becomes due. So the target's snapshot is always younger than the mount point.
@@ -6,6 +6,8 @@
 // - If the target was unmounted in between, its snapshot says so, and both groups become due.
 // - After each round the cluster is surveyed again. New groups become due, and so do the groups on
 //   both sides of a mount point that has appeared or disappeared.
+// - Each group is then asked whether a subtree has moved in or out since its snapshot, which the
+//   mount points need not show (backup_moves.h). If so, the group becomes due.
 //
 // The backup is finished when a round leaves no group due.
 
@@ -19,6 +21,7 @@
 #include "base/dt_error.h"
 #include "dtkv/backup/backup_dir.h"
 #include "dtkv/backup/backup_fetch.h"
+#include "dtkv/backup/backup_moves.h"
 #include "dtkv/backup/backup_queue.h"
 #include "dtkv/backup/backup_replace.h"
 #include "dtkv/cluster/cluster_wire.h"
@@ -32,6 +35,7 @@ typedef struct {
     backup_key_t key;           // Only used if the manifest has recipients.
     backup_manifest_t manifest; // Lists the groups that are in the draft.
     cluster_catalog_t catalog;  // From the last survey.
+    backup_moves_t moves;       // Has the outcome of the last check for moves.
     backup_queue_t due;         // The groups that have to be saved, or saved again.
     backup_queue_t failed;      // The groups that could not be saved in this round.
     dt_buffer_t reasons;        // A backup_why_t for each of those.
@@ -249,6 +253,15 @@ static void s_check_mounts (s_save_t *self, bool is_last)
     }
 }
 
+static int s_check_moves (s_save_t *self)
+{
+    const int rc = backup_moves_check (&self->moves, &self->manifest, &self->due);
+    if (rc != 0 && rc != DT_ERR_INTERRUPTED) {
+        dt_log_error (self->env, BACKUP_LOG_PART, "%s", self->moves.why.text);
+    }
+    return rc;
+}
+
 static int s_run_round (s_save_t *self, bool is_last)
 {
     cluster_catalog_t before = {0};
@@ -256,8 +269,10 @@ static int s_run_round (s_save_t *self, bool is_last)
     int rc = s_save_due (self);
     rc = rc ? rc : s_survey (self);
     rc = rc ? rc : s_judge_failures (self, &before);
+    rc = rc ? rc : s_check_moves (self);
     if (rc == 0) {
-        s_check_mounts (self, is_last);
+        // A move explains a mount point that does not resolve, and needs no repair.
+        s_check_mounts (self, is_last && !*self->moves.why.text);
     }
     cluster_catalog_deinit (&before);
     return rc;
@@ -273,7 +288,8 @@ static int s_save_groups (s_save_t *self)
     }
     if (rc == 0 && self->due.count > 0) {
         dt_log_error (self->env, BACKUP_LOG_PART,
-                      "the groups and their mount points did not agree in %d attempts", ROUNDS_MAX);
+                      "the groups and their mount points did not agree in %d attempts%s%s",
+                      ROUNDS_MAX, *self->moves.why.text ? ": " : "", self->moves.why.text);
         return DT_ERR_CHANGE_BUSY;
     }
     if (rc == 0 && !backup_manifest_group (&self->manifest, self->catalog.first_group)) {
@@ -324,6 +340,7 @@ int backup_save (const backup_save_options_t *options, backup_manifest_t *manife
 {
     dt_assert (options->recipients_count <= BACKUP_RECIPIENTS_MAX);
     s_save_t self = {.source = options->source, .env = options->env};
+    self.moves = (backup_moves_t){.source = self.source, .catalog = &self.catalog};
     self.manifest.started_ms = (uint64_t) self.env->wall_ms (self.env);
     int rc = backup_dir_open_draft (&self.dir, options->directory, self.env);
     rc = rc ? rc : s_seal_key (&self, options);

@@ -2,8 +2,9 @@
 //
 // The backup is fresh and whole, or the call fails and leaves the directory as it was. Fresh: it has
 // every write that was acknowledged before the call. Whole: it has every group that the source
-// knows, and each mount point in it leads to a saved group that holds the subtree. The groups are
-// saved one after another, so they are not from the same instant.
+// knows, and each mount point in it leads to a saved group that holds the subtree. A subtree
+// that is moving is in one group. The groups are saved one after another, so they are not from the
+// same instant.
 //
 // The call blocks, and holds about one chunk of a snapshot in memory, however large the groups are.
 
@@ -24,7 +25,7 @@ typedef struct {
 // On success, *manifest is filled, and the caller deinits it. Each failure is logged with its cause:
 //
 //     DT_ERR_NO_QUORUM     The cluster could not be surveyed, or a group could not be saved.
-//     DT_ERR_CHANGE_BUSY   Groups or mount points kept changing, or a mount is half done.
+//     DT_ERR_CHANGE_BUSY   Groups or mount points kept changing, or a mount or move is half done.
 //     DT_ERR_EXISTS        The directory holds something that this backup must not replace.
 //     DT_ERR_IN_USE        Another process uses the directory.
 //     DT_ERR_INVALID       A recipient's key cannot be used.

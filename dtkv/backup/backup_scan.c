@@ -1,6 +1,7 @@
 // Two parsers run one inside the other: one for the file (storage/snapshot/snapshot_file.h), and one
 // for the records of a tree (dtkv/core/tree/dtkv_record.c). Each gathers the bytes of its next part
-// and then handles that part. The inner parser skips values, and stops after the last key.
+// and then handles that part. The inner parser skips values and hidden subtrees, and stops after the
+// last key.
 
 #include "dtkv/backup/backup_scan.h"
 
@@ -8,6 +9,7 @@
 
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "dtkv/core/tree/dtkv_migration.h"
 #include "dtkv/core/tree/dtkv_record.h"
 
 typedef struct s_parser s_parser_t;
@@ -40,6 +42,7 @@ struct backup_scan {
     dtkv_node_record_t record; // The one whose name is being read.
     dt_buffer_t path;          // Of the last record.
     uint32_t depth;            // Of the last record.
+    uint32_t mount_depth;      // Of the mount point at or above that record; 0 if there is none.
     uint32_t ends[DTKV_DEPTH_CEILING + 1]; // The length of that path up to each depth.
 };
 
@@ -95,8 +98,9 @@ static int s_on_name (backup_scan_t *self, s_parser_t *parser)
     dt_buffer_append (&self->path, parser->part.data, record->name_bytes);
     self->depth = record->depth;
     self->ends[self->depth] = (uint32_t) self->path.bytes;
+    self->mount_depth = record->flags & DTKV_NODE_MOUNT ? record->depth : 0;
     uint32_t group = 0;
-    if (!(record->flags & DTKV_NODE_MOUNT)) {
+    if (self->mount_depth == 0) {
         parser->skipped = record->value_bytes;
     } else if (!dtkv_mount_read (parser->part.data + record->name_bytes, record->value_bytes,
                                  &group) ||
@@ -117,9 +121,30 @@ static int s_on_record (backup_scan_t *self, s_parser_t *parser)
         value_bytes > MOUNT_VALUE_BYTES_MAX) {
         return s_corrupt (self, s_bad_tree);
     }
+    if (self->mount_depth > 0 && record->depth > self->mount_depth) {
+        // This is the hidden copy of a subtree that is moving. Its mount points are not the group's.
+        self->depth = record->depth;
+        parser->skipped = (size_t) record->name_bytes + record->value_bytes;
+        return s_next_record (self, parser);
+    }
     // The root comes first, and the header does not count it.
     return record->depth == 0 ? s_next_record (self, parser)
                               : s_expect (parser, s_on_name, record->name_bytes + value_bytes);
+}
+
+static int s_on_migration (backup_scan_t *self, s_parser_t *parser)
+{
+    dtkv_migration_t migration = {0};
+    dt_buffer_t hidden_path = {0};
+    const bool is_valid = dtkv_migration_read (
+        &migration, &hidden_path, (msgpack_slice_t){parser->part.data, parser->part.bytes});
+    self->group.index_offset = migration.index_offset;
+    self->group.switch_index = migration.switch_index;
+    self->group.is_switching = migration.departure.phase == PROTOCOL_SUBTREE_SWITCHED;
+    dtkv_migration_deinit (&migration);
+    dt_buffer_deinit (&hidden_path);
+    return is_valid ? s_expect (parser, s_on_record, DTKV_NODE_BYTES)
+                    : s_corrupt (self, s_bad_tree);
 }
 
 static int s_on_tree_header (backup_scan_t *self, s_parser_t *parser)
@@ -137,10 +162,14 @@ static int s_on_tree_header (backup_scan_t *self, s_parser_t *parser)
         parser->wanted++;
         return 0;
     }
+    if (header.migration_bytes > DTKV_MIGRATION_BYTES_MAX) {
+        return s_corrupt (self, s_bad_tree);
+    }
     self->group.is_tree = true;
     self->nodes_left = header.nodes;
     parser->skipped = header.remotes_bytes; // These records name no mount point of this tree.
-    return s_expect (parser, s_on_record, DTKV_NODE_BYTES);
+    return header.migration_bytes > 0 ? s_expect (parser, s_on_migration, header.migration_bytes)
+                                      : s_expect (parser, s_on_record, DTKV_NODE_BYTES);
 }
 
 // --- the file ------------------------------------------------------------------------------------

@@ -1,4 +1,4 @@
-// backup_scan - checks a snapshot file while it passes by, and finds its mount points.
+// backup_scan - checks a snapshot file while it passes by, and finds its mount points and moves.
 //
 // The file is seen once, from its first byte to its last, so it may come from the network or out of
 // a decryption. The scan holds one chunk of the file at a time. It does no I/O.

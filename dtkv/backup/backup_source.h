@@ -52,6 +52,11 @@ typedef struct {
     int (*read) (void *context, backup_replica_t replica, const backup_taken_t *taken,
                  uint64_t offset, dt_buffer_t *piece, backup_why_t *why);
 
+    // Send subtree_status as a linearizable read, and append the body of the reply to `body`.
+    // DT_ERR_UNKNOWN_OPERATION: the node is too old to know that request.
+    int (*ask_moves) (void *context, backup_replica_t replica, dt_buffer_t *body,
+                      backup_why_t *why);
+
     // Pause for so long, which may be 0. Returns false if the backup is to be given up.
     bool (*pause) (void *context, uint32_t duration_ms);
 } backup_source_t;

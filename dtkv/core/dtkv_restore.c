@@ -88,7 +88,8 @@ static s_take_t s_take_header (dtkv_restore_t *self, const uint8_t *data, size_t
     }
     dtkv_tree_t *tree = &self->store->tree;
     if (!dtkv_remotes_read (&tree->remotes, data + taken, remotes_bytes) ||
-        !dtkv_migration_read (tree, (msgpack_slice_t){data + taken + remotes_bytes, migration_bytes}) ||
+        !dtkv_migration_read (&tree->migration, &tree->hidden.path,
+                              (msgpack_slice_t){data + taken + remotes_bytes, migration_bytes}) ||
         tree->migration.index_offset > self->header.applied_index) {
         return DT_ERR_CORRUPT;
     }

@@ -5,6 +5,7 @@
 
 #include "base/dt_error.h"
 #include "dtkv/backup/backup_dir.h"
+#include "dtkv/backup/backup_moves.h"
 #include "dtkv/client/dt_client.h"
 #include "dtkv/cluster/cluster_lineage.h"
 #include "dtkv/cluster/cluster_wire.h"
@@ -275,6 +276,24 @@ static int s_confirm (dtd_backup_source_t *self, backup_replica_t replica, uint6
     return code >= 0 || is_unknown ? 0 : s_explain (self, why);
 }
 
+static int s_ask_subtree_status (dtd_backup_source_t *self, backup_replica_t replica)
+{
+    dt_buffer_t body = {0};
+    msgpack_write_array (&body, 0);
+    return s_ask (self, replica, PROTOCOL_SUBTREE_STATUS, &body);
+}
+
+// The log position that a snapshot needs in order to contain the index of a reply. If the offset
+// cannot be read, it counts as 0, which never accepts a snapshot that is too old.
+static uint64_t s_position (dtd_backup_source_t *self, backup_replica_t replica, uint64_t index)
+{
+    if (index == 0 || s_ask_subtree_status (self, replica) != 0) {
+        return index;
+    }
+    const msgpack_slice_t status = {self->reply.body.data, self->reply.body.bytes};
+    return backup_moves_position (index, status, self->reply.index);
+}
+
 // Under heavy writes a node begins each snapshot as soon as the last one ends, so a request would
 // never get its turn. Returns whether the node has a snapshot of its own that is recent enough.
 static bool s_adopt (dtd_backup_source_t *self, backup_replica_t replica, backup_taken_t *taken)
@@ -333,7 +352,8 @@ static int s_take (void *context, backup_replica_t replica, backup_taken_t *take
     rc = rc ? rc : s_confirm (self, replica, &index, why);
     if (rc == 0 && !is_repeated) {
         s_renew_rules (self, replica);
-        self->wanted_index = index > 0 && self->reply.index > index ? self->reply.index : index;
+        index = index > 0 && self->reply.index > index ? self->reply.index : index;
+        self->wanted_index = s_position (self, replica, index);
         self->give_up_ns = env->now_ns (env) + SNAPSHOT_WAIT_NS;
     }
     if (rc == 0 && !(is_repeated && s_adopt (self, replica, taken))) {
@@ -369,6 +389,20 @@ static int s_read (void *context, backup_replica_t replica, const backup_taken_t
     return 0;
 }
 
+static int s_ask_moves (void *context, backup_replica_t replica, dt_buffer_t *body,
+                        backup_why_t *why)
+{
+    dtd_backup_source_t *self = context;
+    int rc = s_reach (self, replica.node, why);
+    if (rc == 0 && s_ask_subtree_status (self, replica) != 0) {
+        rc = s_explain (self, why);
+    }
+    if (rc == 0) {
+        dt_buffer_append (body, self->reply.body.data, self->reply.body.bytes);
+    }
+    return rc;
+}
+
 static bool s_pause (void *context, uint32_t duration_ms)
 {
     const dtd_backup_source_t *self = context;
@@ -378,7 +412,7 @@ static bool s_pause (void *context, uint32_t duration_ms)
 void dtd_backup_source_init (dtd_backup_source_t *self, const dtd_backup_port_t *port)
 {
     *self = (dtd_backup_source_t){
-        .source = {self, port->node_id, s_survey, s_take, s_read, s_pause},
+        .source = {self, port->node_id, s_survey, s_take, s_read, s_ask_moves, s_pause},
         .port = *port,
     };
 }

@@ -32,8 +32,8 @@ typedef struct {
     backup_queue_t silent;   // Those of the nodes that have not. They are not waited for again.
     bool has_catalog;        // The last survey found a catalog.
     backup_replica_t waiting_for; // The replica that is busy with a snapshot; else all zero.
-    uint64_t wanted_index;        // Any snapshot of it that reaches this index will do; or 0.
-    int64_t give_up_ns;           // When the wait for it ends.
+    uint64_t wanted_index; // Any snapshot of it that reaches this log position will do; or 0.
+    int64_t give_up_ns;    // When the wait for it ends.
 } dtd_backup_source_t;
 
 // The source must not be moved afterwards.

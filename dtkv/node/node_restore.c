@@ -100,14 +100,34 @@ static void s_forget_other_groups (const node_backup_t *backup, uint64_t index)
     dt_buffer_deinit (&payload);
 }
 
+// A subtree that moved after the backup may have raised this group's indexes to those of any other
+// group. These are whole steps ahead if that group has been through more restores, so the difference
+// is made up. Only a manifest says where the other groups are.
+static uint64_t s_step (const restore_t *self)
+{
+    if (!self->reader) {
+        return NODE_RESTORE_STEP;
+    }
+    const backup_manifest_t *manifest = backup_reader_manifest (self->reader);
+    uint64_t own = 0, most = 0;
+    for (size_t i = 0; i < manifest->groups_count; i++) {
+        const backup_group_t *group = &manifest->groups[i];
+        const uint64_t steps = (group->index + group->index_offset) / NODE_RESTORE_STEP;
+        own = group->id == self->backup.group_id ? steps : own;
+        most = steps > most ? steps : most;
+    }
+    return (most - own + 1) * NODE_RESTORE_STEP;
+}
+
 // Indexes go on far above those that were ever given out.
 static int s_raise_index (restore_t *self)
 {
     node_backup_t *backup = &self->backup;
-    if (backup->index > UINT64_MAX / 2) {
+    const uint64_t step = s_step (self);
+    if (backup->index > UINT64_MAX / 2 || step > UINT64_MAX / 4) {
         return DT_ERR_TOO_BIG;
     }
-    backup->index += NODE_RESTORE_STEP;
+    backup->index += step;
     s_forget_other_groups (backup, backup->index - 1);
     dt_entry_t entry = {
         .type = DT_ENTRY_NOOP,

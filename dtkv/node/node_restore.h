@@ -2,8 +2,8 @@
 //
 // Every node of the new cluster is given the same backup and, by its settings, the same members and
 // cluster-id; then they are started as ever. The new cluster has a number of its own, so that nodes
-// of the old one that still run are strangers to it. Indexes go on NODE_RESTORE_STEP above the
-// backup's: no index that the old cluster ever gave to a client, after the backup was taken, too,
+// of the old one that still run are strangers to it. Indexes go on at least NODE_RESTORE_STEP above
+// the backup's: no index that the old cluster ever gave to a client, after the backup was taken, too,
 // names something else in the new one, and who watched is told what it missed.
 //
 // Of a directory all groups are restored, also those that the settings do not name, unless

@@ -5,14 +5,34 @@
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "dtkv/core/dtkv_export.h"
 #include "dtkv/core/dtkv_snapshot.h"
+#include "dtkv/core/ops/dtkv_step.h"
 #include "raft/core/raft_config.h"
 #include "storage/snapshot/snapshot_file.h"
+#include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"
 
 enum { PIECE_BYTES = 3001, SALT = 5 };
 
 // --- writes --------------------------------------------------------------------------------------
+
+// This frees the body.
+static void s_command (dtkv_store_t *store, uint16_t operation, dt_buffer_t *body)
+{
+    dt_buffer_t reply = {0};
+    dtkv_outcome_t outcome;
+    const dt_entry_t entry = {.type = DT_ENTRY_COMMAND,
+                              .index = dtkv_store_log_index (store) + 1,
+                              .term = 1,
+                              .operation = operation,
+                              .payload = body->data,
+                              .payload_bytes = (uint32_t) body->bytes};
+    int code = dtkv_store_apply (store, &entry, &reply, &outcome);
+    dt_assert (code == 0 || code == 1);
+    dt_buffer_deinit (&reply);
+    dt_buffer_deinit (body);
+}
 
 // Apply [ path, argument ], where the argument is already packed.
 static void s_apply (dtkv_store_t *store, uint16_t operation, const char *path,
@@ -20,21 +40,15 @@ static void s_apply (dtkv_store_t *store, uint16_t operation, const char *path,
 {
     const uint8_t head[] = {bytes ? 0x92 : 0x91, 0xc4, (uint8_t) strlen (path)};
     dt_buffer_t body = {0};
-    dt_buffer_t reply = {0};
-    dtkv_outcome_t outcome;
     dt_buffer_append (&body, head, sizeof head);
     dt_buffer_append (&body, path, strlen (path));
     dt_buffer_append (&body, argument, bytes);
-    const dt_entry_t entry = {.type = DT_ENTRY_COMMAND,
-                              .index = dtkv_store_applied_index (store) + 1,
-                              .term = 1,
-                              .operation = operation,
-                              .payload = body.data,
-                              .payload_bytes = (uint32_t) body.bytes};
-    int code = dtkv_store_apply (store, &entry, &reply, &outcome);
-    dt_assert (code == 0 || code == 1);
-    dt_buffer_deinit (&reply);
-    dt_buffer_deinit (&body);
+    s_command (store, operation, &body);
+}
+
+void fake_cluster_mkdir (fake_cluster_t *self, uint32_t group, const char *path)
+{
+    s_apply (self->stores[group], PROTOCOL_MKDIR, path, NULL, 0);
 }
 
 void fake_cluster_put (fake_cluster_t *self, uint32_t group, const char *path, size_t value_bytes)
@@ -61,8 +75,102 @@ void fake_cluster_unmount (fake_cluster_t *self, uint32_t group, const char *pat
 void fake_cluster_reset (fake_cluster_t *self, uint32_t group)
 {
     dtkv_store_destroy (&self->stores[group]);
-    self->stores[group] = dtkv_store_new (&(dtkv_store_options_t){.limits = DTKV_LIMITS_DEFAULT});
+    self->stores[group] =
+        dtkv_store_new (&(dtkv_store_options_t){.limits = DTKV_LIMITS_DEFAULT, .group_id = group});
     fake_cluster_put (self, group, "first", 1);
+}
+
+// --- moves ---------------------------------------------------------------------------------------
+
+static void s_step (fake_cluster_t *self, uint32_t group, uint32_t kind)
+{
+    const fake_move_t *move = &self->move;
+    const dtkv_departure_t *departure =
+        &dtkv_store_tree (self->stores[move->source])->migration.departure;
+    const dtkv_step_t step = {
+        .kind = kind,
+        .token = departure->token,
+        .attempt = departure->token,
+        .source_index = departure->switch_index,
+        .frozen_index = departure->frozen_index,
+        .groups = {move->source, move->target,
+                   move->holder == move->target && kind == DTKV_STEP_FINISH ? 0 : move->holder},
+        .path = {(const uint8_t *) "s", 1}};
+    dt_buffer_t body = {0};
+    dtkv_step_write (&step, &body);
+    s_command (self->stores[group], DTKV_STEP, &body);
+}
+
+static void s_send_page (fake_cluster_t *self)
+{
+    dtkv_store_t *source = self->stores[self->move.source];
+    const uint64_t attempt = dtkv_store_tree (source)->migration.departure.attempt;
+    dt_buffer_t page = {0};
+    dtkv_export_progress_t progress;
+    const bool is_made = dtkv_export_next (source, attempt, 0, 1 << 20, &page, &progress);
+    dt_assert (is_made);
+    s_command (self->stores[self->move.target], DTKV_STEP, &page);
+}
+
+static void s_copy (fake_cluster_t *self)
+{
+    const fake_move_t *move = &self->move;
+    dtkv_store_t *source = self->stores[move->source];
+    const uint64_t token = dtkv_store_applied_index (source);
+    dt_buffer_t body = {0};
+    msgpack_write_array (&body, 4);
+    msgpack_write_bin (&body, "s", 1);
+    msgpack_write_uint (&body, move->target);
+    msgpack_write_uint (&body, move->holder);
+    msgpack_write_uint (&body, token);
+    s_command (source, PROTOCOL_SUBTREE_MOVE, &body);
+    s_step (self, move->source, DTKV_STEP_RESTART);
+    s_step (self, move->target, DTKV_STEP_OPEN);
+    dtkv_export_begin (source, token);
+    s_send_page (self);
+}
+
+// Let the source delete its copy, so that it is free for the next move.
+static void s_purge (dtkv_store_t *store)
+{
+    dt_buffer_t reply = {0};
+    dtkv_outcome_t outcome;
+    const dt_entry_t clock = {.type = DT_ENTRY_CLOCK,
+                              .index = dtkv_store_log_index (store) + 1,
+                              .term = 1,
+                              .cluster_time_ms = dtkv_store_cluster_time_ms (store) + 1};
+    (void) dtkv_store_apply (store, &clock, &reply, &outcome);
+    dt_buffer_deinit (&reply);
+}
+
+void fake_cluster_advance_move (fake_cluster_t *self, uint32_t stage)
+{
+    fake_move_t *move = &self->move;
+    while (move->stage < stage) {
+        switch (++move->stage) {
+        case FAKE_MOVE_COPIED:
+            s_copy (self);
+            break;
+        case FAKE_MOVE_FROZEN:
+            s_step (self, move->source, DTKV_STEP_FREEZE);
+            s_send_page (self);
+            break;
+        case FAKE_MOVE_SWITCHED:
+            s_step (self, move->source, DTKV_STEP_SWITCH);
+            break;
+        case FAKE_MOVE_ATTACHED:
+            s_step (self, move->target, DTKV_STEP_ATTACH);
+            break;
+        case FAKE_MOVE_REPOINTED:
+            if (move->holder != 0 && move->holder != move->target) {
+                s_step (self, move->holder, DTKV_STEP_REPOINT);
+            }
+            break;
+        default:
+            s_step (self, move->source, DTKV_STEP_FINISH);
+            s_purge (self->stores[move->source]);
+        }
+    }
 }
 
 // --- snapshots -----------------------------------------------------------------------------------
@@ -78,7 +186,7 @@ static void s_write_header (fake_cluster_t *self, uint32_t group, snapshot_heade
     raft_config_encode (config, &members);
     *header = (snapshot_header_t){
         .identity = {FAKE_CLUSTER_ID, group, self->last_node},
-        .meta = {.index = dtkv_store_applied_index (self->stores[group]),
+        .meta = {.index = dtkv_store_log_index (self->stores[group]),
                  .term = 1,
                  .config = members.data,
                  .config_bytes = (uint32_t) members.bytes},
@@ -165,8 +273,8 @@ static int s_take (void *context, backup_replica_t replica, backup_taken_t *take
         return s_fail_once (&self->take_rc[self->last_node], why);
     }
     s_write_file (self, replica.group);
-    *taken = (backup_taken_t){dtkv_store_applied_index (self->stores[replica.group]),
-                              self->file.bytes, self->last_node};
+    *taken = (backup_taken_t){dtkv_store_log_index (self->stores[replica.group]), self->file.bytes,
+                              self->last_node};
     if (self->takes[replica.group]++ == 0 && replica.group == self->trigger) {
         self->meanwhile (self);
     }
@@ -186,16 +294,31 @@ static int s_read (void *context, backup_replica_t replica, const backup_taken_t
     return 0;
 }
 
+static int s_ask_moves (void *context, backup_replica_t replica, dt_buffer_t *body,
+                        backup_why_t *why)
+{
+    const fake_cluster_t *self = context;
+    const dtkv_store_t *store = self->stores[replica.group];
+    const int rc = store ? self->moves_rc[replica.node ? replica.node : self->source.nearest]
+                         : DT_ERR_UNKNOWN_GROUP;
+    return rc ? backup_why (why, rc, "planned failure")
+              : dtkv_store_read (store, PROTOCOL_SUBTREE_STATUS, "\x90", 1, body);
+}
+
 static bool s_pause (void *context, uint32_t duration_ms)
 {
-    (void) context;
-    (void) duration_ms;
+    fake_cluster_t *self = context;
+    const fake_move_t *move = &self->move;
+    if (duration_ms > 0 && !move->is_stuck && move->stage >= FAKE_MOVE_SWITCHED &&
+        move->stage < FAKE_MOVE_DONE) {
+        fake_cluster_advance_move (self, move->stage + 1);
+    }
     return true;
 }
 
 void fake_cluster_init (fake_cluster_t *self, uint32_t groups)
 {
-    *self = (fake_cluster_t){.source = {self, 1, s_survey, s_take, s_read, s_pause}};
+    *self = (fake_cluster_t){.source = {self, 1, s_survey, s_take, s_read, s_ask_moves, s_pause}};
     for (uint32_t id = 1; id <= groups; id++) {
         fake_cluster_reset (self, id);
     }

@@ -8,6 +8,23 @@
 
 enum { FAKE_GROUPS_MAX = 8, FAKE_NODES = 3, FAKE_CLUSTER_ID = 77 };
 
+// What the move of the directory "s" has done so far.
+typedef enum {
+    FAKE_MOVE_PLANNED,
+    FAKE_MOVE_COPIED,    // The target has a hidden copy.
+    FAKE_MOVE_FROZEN,    // That copy is final.
+    FAKE_MOVE_SWITCHED,  // No group serves the directory.
+    FAKE_MOVE_ATTACHED,  // The target serves it.
+    FAKE_MOVE_REPOINTED, // The holder leads to the target.
+    FAKE_MOVE_DONE,
+} fake_move_stage_t;
+
+typedef struct {
+    uint32_t source, target, holder;
+    uint32_t stage; // A fake_move_stage_t.
+    bool is_stuck;  // Otherwise each pause of the backup advances a move that has switched.
+} fake_move_t;
+
 typedef struct fake_cluster fake_cluster_t;
 
 struct fake_cluster {
@@ -23,7 +40,9 @@ struct fake_cluster {
     // Called once, after the first snapshot of group `trigger` was taken.
     void (*meanwhile) (fake_cluster_t *self);
     uint32_t trigger;
-    dt_buffer_t file; // The last snapshot.
+    fake_move_t move;
+    int moves_rc[FAKE_NODES + 1]; // What each node answers to subtree_status, always.
+    dt_buffer_t file;             // The last snapshot.
 };
 
 // Begin with the groups 1 to `groups`.
@@ -34,8 +53,12 @@ void fake_cluster_deinit (fake_cluster_t *self);
 void fake_cluster_reset (fake_cluster_t *self, uint32_t group);
 
 // Each of these is one write to one group.
+void fake_cluster_mkdir (fake_cluster_t *self, uint32_t group, const char *path);
 void fake_cluster_put (fake_cluster_t *self, uint32_t group, const char *path, size_t value_bytes);
 void fake_cluster_mount (fake_cluster_t *self, uint32_t group, const char *path, uint32_t target);
 void fake_cluster_unmount (fake_cluster_t *self, uint32_t group, const char *path);
+
+// Write the entries that take `move` to a stage.
+void fake_cluster_advance_move (fake_cluster_t *self, uint32_t stage);
 
 #endif // FAKE_CLUSTER_H

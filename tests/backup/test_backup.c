@@ -12,10 +12,12 @@
 #include "base/dt_env_posix.h"
 #include "base/dt_error.h"
 #include "dtkv/backup/backup_dir.h"
+#include "dtkv/backup/backup_moves.h"
 #include "dtkv/backup/backup_reader.h"
 #include "dtkv/backup/backup_save.h"
 #include "tests/backup/fake_cluster.h"
 #include "tests/run_suite.h"
+#include "transport/protocol/protocol_operation.h"
 
 static fake_cluster_t cluster;
 static backup_manifest_t saved; // By the last backup that succeeded.
@@ -266,6 +268,139 @@ START_TEST (each_group_without_a_quorum_is_named_and_the_old_backup_stays)
     ck_assert_uint_eq (index, 1);
 }
 
+// --- subtrees that move --------------------------------------------------------------------------
+
+// Away from the parent's group, on to a third group, and back.
+static const fake_move_t round_trip[] = {{.source = 1, .target = 2},
+                                         {.source = 2, .target = 3, .holder = 1},
+                                         {.source = 3, .target = 1, .holder = 1}};
+
+// Make the directory "s", with a key and a mount point in it, and plan a leg of its round trip.
+static void s_plan_move (int leg)
+{
+    fake_cluster_deinit (&cluster);
+    fake_cluster_init (&cluster, 4);
+    fake_cluster_mkdir (&cluster, 1, "s");
+    fake_cluster_put (&cluster, 1, "s.key", 5000);
+    fake_cluster_mount (&cluster, 1, "s.mount", 4);
+    fake_cluster_mount (&cluster, 1, "t", 4); // Its record follows those of a hidden subtree.
+    for (int i = 0; i <= leg; i++) {
+        cluster.move = round_trip[i];
+        fake_cluster_advance_move (&cluster, i < leg ? FAKE_MOVE_DONE : FAKE_MOVE_PLANNED);
+    }
+}
+
+// The backup's group 1 leads to this group, and no other group serves the directory's content.
+static void s_assert_home (uint32_t home)
+{
+    const dtkv_mount_t inner = {(uint8_t *) "s.mount", 7, 4};
+    ck_assert_msg (s_verify ("b", NULL) == 0, "%.900s", logged);
+    ck_assert (backup_group_has_mount (&saved.groups[0], &(dtkv_mount_t){(uint8_t *) "t", 1, 4}));
+    ck_assert (home == 1 || backup_group_has_mount (&saved.groups[0],
+                                                    &(dtkv_mount_t){(uint8_t *) "s", 1, home}));
+    backup_reader_t *reader = NULL;
+    const backup_reader_options_t options = {.directory = "b", .env = &env};
+    ck_assert_int_eq (backup_reader_open (&options, &reader), 0);
+    for (size_t i = 0; i < saved.groups_count; i++) {
+        const backup_group_t *group = &backup_reader_manifest (reader)->groups[i];
+        dtkv_store_t *store = NULL;
+        dt_buffer_t reply = {0};
+        ck_assert_int_eq (backup_reader_load (reader, group, &store), 0);
+        const int code = dtkv_store_read (store, PROTOCOL_GET, "\x91\xc4\x05s.key", 8, &reply);
+        ck_assert_int_eq (code == DTKV_SUCCESS, group->id == home);
+        ck_assert_int_eq (backup_group_has_mount (group, &inner), group->id == home);
+        ck_assert_uint_eq (group->index + group->index_offset, dtkv_store_applied_index (store));
+        dt_buffer_deinit (&reply);
+        dtkv_store_destroy (&store);
+    }
+    backup_reader_close (&reader);
+}
+
+static uint32_t later_stage; // Where s_advance takes the move.
+
+static void s_advance (fake_cluster_t *self)
+{
+    fake_cluster_advance_move (self, later_stage);
+}
+
+// The move goes from any stage to any later one after the snapshot of any group.
+START_TEST (a_subtree_that_moves_during_the_backup_is_saved_once)
+{
+    const fake_move_t *move = &round_trip[_i / 3];
+    for (uint32_t stage = FAKE_MOVE_PLANNED; stage <= FAKE_MOVE_DONE; stage++) {
+        for (later_stage = stage; later_stage <= FAKE_MOVE_DONE; later_stage++) {
+            s_plan_move (_i / 3);
+            fake_cluster_advance_move (&cluster, stage);
+            cluster.trigger = 1 + (uint32_t) _i % 3;
+            cluster.meanwhile = s_advance;
+            ck_assert_msg (s_save () == 0, "%.900s", logged);
+            s_assert_home (later_stage < FAKE_MOVE_SWITCHED ? move->source : move->target);
+            ck_assert_str_eq (logged, "");
+            s_remove ("b");
+        }
+    }
+}
+
+START_TEST (a_move_that_is_copying_costs_no_second_snapshot)
+{
+    s_plan_move (0);
+    fake_cluster_advance_move (&cluster, FAKE_MOVE_FROZEN);
+    ck_assert_int_eq (s_save (), 0);
+    ck_assert_int_eq (cluster.takes[1] + cluster.takes[2] + cluster.takes[3], 3);
+}
+
+START_TEST (a_switch_that_does_not_end_fails_the_backup_and_is_named)
+{
+    s_plan_move (1);
+    cluster.move.is_stuck = true;
+    fake_cluster_advance_move (&cluster, (uint32_t) _i);
+    ck_assert_int_eq (s_save (), DT_ERR_CHANGE_BUSY);
+    assert_logged ("the move of s from group 2 to group 3 is stuck");
+    ck_assert_int_ne (access ("b", F_OK), 0);
+}
+
+// The directory makes a whole round trip after each snapshot of group 1.
+static void s_keep_moving (fake_cluster_t *self)
+{
+    for (size_t i = 0; i < sizeof round_trip / sizeof *round_trip; i++) {
+        self->move = round_trip[i];
+        fake_cluster_advance_move (self, FAKE_MOVE_DONE);
+    }
+    self->takes[1] = 0;
+}
+
+START_TEST (moves_without_end_fail_the_backup_and_are_named)
+{
+    s_plan_move (0);
+    cluster.trigger = 1;
+    cluster.meanwhile = s_keep_moving;
+    ck_assert_int_eq (s_save (), DT_ERR_CHANGE_BUSY);
+    assert_logged ("in 8 attempts: the move of s from group ");
+}
+
+START_TEST (any_member_says_whether_a_subtree_has_moved)
+{
+    cluster.moves_rc[1] = cluster.moves_rc[2] = DT_ERR_TIMEOUT;
+    ck_assert_int_eq (s_save (), 0);
+    cluster.moves_rc[3] = DT_ERR_UNKNOWN_OPERATION;
+    ck_assert_int_eq (s_save (), 0);
+    cluster.moves_rc[3] = DT_ERR_NOT_READY;
+    ck_assert_int_eq (s_save (), DT_ERR_CHANGE_BUSY);
+    assert_logged ("cannot be asked whether a subtree has moved: planned failure");
+}
+
+START_TEST (a_snapshot_must_reach_the_index_less_the_offset)
+{
+    dt_buffer_t body = {0};
+    protocol_subtree_status_write (&(protocol_subtree_status_t){.index_offset = 1000}, &body);
+    const msgpack_slice_t status = {body.data, body.bytes};
+    ck_assert_uint_eq (backup_moves_position (1050, status, 1020), 50);
+    // Before position 20 the offset may have been lower, so position 10 need not have index 1010.
+    ck_assert_uint_eq (backup_moves_position (1010, status, 1020), 20);
+    ck_assert_uint_eq (backup_moves_position (1050, (msgpack_slice_t){body.data, 1}, 1020), 1050);
+    dt_buffer_deinit (&body);
+}
+
 // --- replacing -----------------------------------------------------------------------------------
 
 START_TEST (a_cluster_that_lost_writes_does_not_replace_its_backup)
@@ -464,6 +599,13 @@ int main (void)
     tcase_add_test (tests, a_half_done_unmount_fails_the_backup);
     tcase_add_test (tests, a_mount_point_of_a_lost_group_fails_the_backup);
     tcase_add_test (tests, groups_may_come_and_go_during_the_backup);
+    tcase_add_loop_test (tests, a_subtree_that_moves_during_the_backup_is_saved_once, 0, 9);
+    tcase_add_test (tests, a_move_that_is_copying_costs_no_second_snapshot);
+    tcase_add_loop_test (tests, a_switch_that_does_not_end_fails_the_backup_and_is_named,
+                         FAKE_MOVE_SWITCHED, FAKE_MOVE_DONE);
+    tcase_add_test (tests, moves_without_end_fail_the_backup_and_are_named);
+    tcase_add_test (tests, any_member_says_whether_a_subtree_has_moved);
+    tcase_add_test (tests, a_snapshot_must_reach_the_index_less_the_offset);
     tcase_add_test (tests, other_members_stand_in_for_those_that_fail);
     tcase_add_test (tests, a_denial_is_not_tried_at_other_members);
     tcase_add_test (tests, each_group_without_a_quorum_is_named_and_the_old_backup_stays);

@@ -69,6 +69,14 @@ add_test (NAME e2e_plans_slow_move COMMAND ${plans} ${slow_move})
 set_tests_properties (e2e_plans e2e_plans_slow_move PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
 dt_schedule ("^e2e_plans_slow_move$" LABEL extended)
 
+# One function waits until a move gives up its target, so it runs only in the extended suite.
+set (backup_moves /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_backup_moves.py ${CMAKE_BINARY_DIR})
+set (lost_target test_a_move_fails_if_its_target_is_not_restored)
+add_test (NAME e2e_backup_moves COMMAND ${backup_moves} --except ${lost_target})
+add_test (NAME e2e_backup_moves_lost_target COMMAND ${backup_moves} ${lost_target})
+set_tests_properties (e2e_backup_moves e2e_backup_moves_lost_target PROPERTIES LABELS e2e TIMEOUT 300)
+dt_schedule ("^e2e_backup_moves_lost_target$" LABEL extended)
+
 # The functions that wait for nodes to be missed run only in the extended suite.
 set (catalog /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_catalog.py ${CMAKE_BINARY_DIR})
 set (absences test_a_node_that_has_lost_its_key_cannot_report_another_one

@@ -11,12 +11,15 @@
 #include "base/dt_error.h"
 #include "dtkv/backup/backup_dir.h"
 #include "dtkv/backup/backup_fetch.h"
+#include "dtkv/backup/backup_moves.h"
 #include "dtkv/backup/backup_queue.h"
 #include "dtkv/cli/files/dtctl_backup.h"
 #include "dtkv/cli/files/dtctl_snapshot_replace.h"
 #include "dtkv/cli/files/dtctl_snapshot_take.h"
 #include "dtkv/cli/files/dtctl_source.h"
 #include "dtkv/cli/text/dtctl_target.h"
+
+enum { ROUNDS_MAX = 8 }; // In which --all saves groups again because subtrees have moved.
 
 static const char s_save[] = "snapshot save";
 
@@ -88,9 +91,10 @@ static int s_fill (dtctl_source_t *source, backup_fetch_t *fetch, s_backup_t *ba
     return rc == 0 ? 0 : source->exit_code ? source->exit_code : DTCTL_EXIT_UNAVAILABLE;
 }
 
-// Take a snapshot of the group and save it: whole and on the disk, or not at all. What goes to
-// standard output is the snapshot alone, so the report goes beside it.
-static int s_save_as (dtctl_source_t *source, backup_fetch_t *fetch, const char *name)
+// Take a snapshot of the group and save it: whole and on the disk, or not at all. *is_output: the
+// file is standard output.
+static int s_save_as (dtctl_source_t *source, backup_fetch_t *fetch, const char *name,
+                      bool *is_output)
 {
     dtctl_t *self = source->ctl;
     s_backup_t backup = {0};
@@ -98,7 +102,7 @@ static int s_save_as (dtctl_source_t *source, backup_fetch_t *fetch, const char 
     if (error) {
         return s_fail (name, error);
     }
-    bool beside = dtctl_target_is (&backup.target, STDOUT_FILENO);
+    *is_output = dtctl_target_is (&backup.target, STDOUT_FILENO);
     int rc = isatty (backup.target.fd)
                  ? dtctl_usage (self, "a snapshot is binary data and is not written to a terminal: "
                                       "save it in a file, or send it through a pipe")
@@ -111,16 +115,35 @@ static int s_save_as (dtctl_source_t *source, backup_fetch_t *fetch, const char 
         return rc;
     }
     error = dtctl_target_finish (&backup.target);
-    if (error) {
-        return s_fail (name, error);
-    }
-    if (beside) {
-        dtctl_complain ("saved, index %" PRIu64 ", %" PRIu64 " bytes", fetch->taken.index,
-                        fetch->taken.bytes);
-        return DTCTL_EXIT_OK;
-    }
-    return s_show (self, "saved", fetch->taken.index, fetch->taken.bytes);
+    return error ? s_fail (name, error) : 0;
 }
+
+// What goes to standard output is the snapshot alone, so the report goes beside it.
+static int s_save_one (dtctl_source_t *source, const char *name)
+{
+    backup_fetch_t fetch = {.group = source->ctl->group};
+    bool is_output = false;
+    int rc = s_save_as (source, &fetch, name, &is_output);
+    if (rc == 0 && is_output) {
+        dtctl_complain ("saved, index %" PRIu64 ", %" PRIu64 " bytes", fetch.taken.index,
+                        fetch.taken.bytes);
+    } else if (rc == 0) {
+        rc = s_show (source->ctl, "saved", fetch.taken.index, fetch.taken.bytes);
+    }
+    return rc;
+}
+
+// --- all groups ----------------------------------------------------------------------------------
+
+// One run of --all.
+typedef struct {
+    dtctl_source_t *source;
+    const char *folder;
+    backup_queue_t known;    // All groups. It grows by those that the saved mount points lead to.
+    size_t tried;            // So many of them have had their first turn.
+    backup_manifest_t saved; // Those whose last turn succeeded.
+    int rc;                  // The exit code of the first failure.
+} s_all_t;
 
 // Make the directory of many snapshots, so that it survives a power cut. *made: it was not there.
 static int s_make_folder (const char *folder, bool *made)
@@ -163,62 +186,114 @@ static void s_name_older_files (const char *folder, const backup_queue_t *known)
     }
 }
 
-// Save a group into its file in the folder.
-static int s_save_group (dtctl_source_t *source, backup_fetch_t *fetch, const char *folder)
+static void s_note_failure (s_all_t *self, int rc)
 {
-    dtctl_output_t *out = source->ctl->out;
+    self->rc = self->rc && rc != DTCTL_EXIT_SIGNAL ? self->rc : rc;
+}
+
+// Save a group into its file in the folder. A failure does not keep the others from being saved.
+static void s_save_group (s_all_t *self, uint32_t id)
+{
+    backup_group_t found = {0};
+    backup_fetch_t fetch = {.catalog = &self->source->view.catalog, .group = id, .found = &found};
     dt_buffer_t name = {0};
-    dt_buffer_printf (&name, "%s/%s%c", folder, backup_name (fetch->group, false).text, 0);
+    dt_buffer_printf (&name, "%s/%s%c", self->folder, backup_name (id, false).text, 0);
     const char *file = (const char *) name.data;
-    dtctl_output_simple (out, "group %" PRIu32 ": ", fetch->group);
-    int rc = s_save_as (source, fetch, file);
-    dtctl_output_simple (out, rc ? "not saved\n" : "");
-    if (rc != 0 && access (file, F_OK) == 0) {
+    bool is_output = false;
+    int rc = dtctl_interrupted () ? DTCTL_EXIT_SIGNAL
+                                  : s_save_as (self->source, &fetch, file, &is_output);
+    for (uint32_t i = 0; i < found.mounts.count; i++) {
+        if (!backup_queue_has (&self->known, found.mounts.items[i].group)) {
+            backup_queue_push (&self->known, found.mounts.items[i].group);
+        }
+    }
+    if (rc == 0) {
+        backup_manifest_put (&self->saved, &found);
+    } else {
+        backup_manifest_drop (&self->saved, id);
+        s_note_failure (self, rc);
+    }
+    if (rc != 0 && !dtctl_interrupted () && access (file, F_OK) == 0) {
         dtctl_complain (
             "note: %s is from an earlier backup; dtd --restore will restore that file too", file);
     }
+    backup_group_deinit (&found);
     dt_buffer_deinit (&name);
-    return rc;
 }
 
-// A group that fails does not keep the others from being saved. Returns the first failure's code.
-static int s_save_groups (dtctl_source_t *source, const cluster_catalog_t *catalog,
-                          const char *folder)
+static void s_save_new_groups (s_all_t *self)
 {
-    backup_queue_t known = {0}; // It grows by the groups that the saved mount points lead to.
+    while (self->tried < self->known.count) {
+        s_save_group (self, self->known.ids[self->tried++]);
+    }
+}
+
+// Save groups again until no move has switched since their snapshots.
+static void s_follow_moves (s_all_t *self)
+{
+    backup_moves_t moves = {.source = &self->source->source, .catalog = &self->source->view.catalog};
+    backup_queue_t due = {0};
+    int rc = backup_moves_check (&moves, &self->saved, &due);
+    for (int round = 1; rc == 0 && due.count > 0 && round < ROUNDS_MAX; round++) {
+        for (uint32_t id = 0; backup_queue_pop (&due, &id);) {
+            s_save_group (self, id);
+        }
+        s_save_new_groups (self);
+        rc = backup_moves_check (&moves, &self->saved, &due);
+    }
+    if (rc != 0 || due.count > 0) {
+        dtctl_complain ("%s: the files may lack a subtree or hold it twice: %s", s_save,
+                        moves.why.text);
+        s_note_failure (self, rc ? dtctl_backup_exit_of (rc) : DTCTL_EXIT_UNAVAILABLE);
+    }
+    backup_queue_deinit (&due);
+}
+
+// Show each group once, however often it was saved.
+static void s_report (const s_all_t *self)
+{
+    dtctl_t *ctl = self->source->ctl;
     dt_buffer_t failed = {0};
-    int first_rc = 0;
-    for (size_t i = 0; i < catalog->groups_count; i++) {
-        backup_queue_push (&known, catalog->groups[i].id);
-    }
-    for (size_t i = 0; i < known.count; i++) {
-        backup_group_t found = {0};
-        backup_fetch_t fetch = {.catalog = catalog, .group = known.ids[i], .found = &found};
-        int rc = dtctl_interrupted () ? DTCTL_EXIT_SIGNAL : s_save_group (source, &fetch, folder);
-        if (rc != 0) {
-            dt_buffer_printf (&failed, "%s%" PRIu32, first_rc ? ", " : "", fetch.group);
-            first_rc = first_rc && rc != DTCTL_EXIT_SIGNAL ? first_rc : rc;
+    for (size_t i = 0; i < self->known.count; i++) {
+        const uint32_t id = self->known.ids[i];
+        const backup_group_t *group = backup_manifest_group (&self->saved, id);
+        dtctl_output_simple (ctl->out, "group %" PRIu32 ": %s", id, group ? "" : "not saved\n");
+        if (group) {
+            (void) s_show (ctl, "saved", group->index, group->bytes);
+        } else {
+            dt_buffer_printf (&failed, "%s%" PRIu32, failed.bytes ? ", " : "", id);
         }
-        for (uint32_t j = 0; j < found.mounts.count; j++) {
-            if (!backup_queue_has (&known, found.mounts.items[j].group)) {
-                backup_queue_push (&known, found.mounts.items[j].group);
-            }
-        }
-        backup_group_deinit (&found);
     }
-    s_name_older_files (folder, &known);
-    if (first_rc == DTCTL_EXIT_UNAVAILABLE && source->ctl->read_mode != DT_READ_STALE) {
+    s_name_older_files (self->folder, &self->known);
+    if (failed.bytes > 0 && self->rc == DTCTL_EXIT_UNAVAILABLE && ctl->read_mode != DT_READ_STALE) {
         dtctl_complain ("%s: wait longer with --timeout, or save the old data of a group that has "
                         "no quorum with --consistency stale",
                         s_save);
     }
-    if (first_rc != 0) {
+    if (failed.bytes > 0) {
         dtctl_complain ("%s: the backup is not complete; groups that were not saved: %.*s", s_save,
                         (int) failed.bytes, (const char *) failed.data);
     }
     dt_buffer_deinit (&failed);
-    backup_queue_deinit (&known);
-    return first_rc;
+}
+
+// Returns the first failure's code.
+static int s_save_groups (dtctl_source_t *source, const char *folder)
+{
+    const cluster_catalog_t *catalog = &source->view.catalog;
+    s_all_t self = {.source = source, .folder = folder};
+    for (size_t i = 0; i < catalog->groups_count; i++) {
+        backup_queue_push (&self.known, catalog->groups[i].id);
+    }
+    s_save_new_groups (&self);
+    // Stale snapshots are for groups without a quorum, which cannot say what is current.
+    if (source->ctl->read_mode != DT_READ_STALE && !dtctl_interrupted ()) {
+        s_follow_moves (&self);
+    }
+    s_report (&self);
+    backup_manifest_deinit (&self.saved);
+    backup_queue_deinit (&self.known);
+    return self.rc;
 }
 
 // Save every group of the cluster, each as it is when its turn comes.
@@ -237,7 +312,7 @@ static int s_save_all (dtctl_source_t *source, const char *folder)
     int rc = dtctl_source_survey (source);
     rc = rc ? rc : s_make_folder (folder, &made);
     if (rc == 0) {
-        rc = s_save_groups (source, &source->view.catalog, folder);
+        rc = s_save_groups (source, folder);
         dtctl_source_note_gaps (source);
     }
     backup_why_t why;
@@ -251,12 +326,13 @@ static int s_save_all (dtctl_source_t *source, const char *folder)
     return rc;
 }
 
+// --- the command ---------------------------------------------------------------------------------
+
 static int s_save_one_or_all (dtctl_t *self, const char *name, bool all)
 {
     dtctl_source_t source;
     dtctl_source_init (&source, self, s_save);
-    int rc = all ? s_save_all (&source, name)
-                 : s_save_as (&source, &(backup_fetch_t){.group = self->group}, name);
+    int rc = all ? s_save_all (&source, name) : s_save_one (&source, name);
     dtctl_source_deinit (&source);
     return rc;
 }

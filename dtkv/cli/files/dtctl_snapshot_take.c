@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/dt_memory.h"
+#include "dtkv/backup/backup_moves.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/cluster/dtctl_nodes.h"
 #include "dtkv/client/dt_client_lease.h"
@@ -190,6 +191,28 @@ static int s_find_index_to_reach (const s_request_t *request, uint64_t *index)
     return rc;
 }
 
+int dtctl_snapshot_ask_moves (dtctl_t *self, uint32_t read_mode, dt_result_t **result_p)
+{
+    static const uint8_t no_sessions[] = {0x90}; // An empty array.
+    const dt_call_options_t options = {
+        .group = self->group, .timeout_ms = self->timeout_ms, .read_mode = read_mode};
+    return dt_client_admin (self->client, DT_ADMIN_SUBTREE_STATUS,
+                            dt_bytes (no_sessions, sizeof no_sessions), &options, result_p);
+}
+
+// The log position that a snapshot needs in order to contain the index of a reply. If the offset
+// cannot be read, it counts as 0, which never accepts a snapshot that is too old.
+static uint64_t s_position (dtctl_t *self, uint64_t index)
+{
+    dt_result_t *result = NULL;
+    if (index > 0 && dtctl_snapshot_ask_moves (self, DT_READ_STALE, &result) == DT_SUCCESS) {
+        const msgpack_slice_t status = {result->body.data, result->body.bytes};
+        index = backup_moves_position (index, status, result->index);
+    }
+    dt_result_free (&result);
+    return index;
+}
+
 // --- taking --------------------------------------------------------------------------------------
 
 static bool s_is (dt_bytes_t name, const char *text)
@@ -293,9 +316,10 @@ int dtctl_snapshot_take_for_backup (dtctl_t *self, const char *action, backup_ta
         s_renew_rules (self, &index);
     }
     uint64_t deadline_ms = dtctl_now_ms () + self->timeout_ms;
+    uint64_t position = rc ? 0 : s_position (self, index);
     rc = rc ? rc : s_take (request, node_checks, taken);
     // The read may have been answered by another node, which is further than this one.
-    while (rc == 0 && taken->index < index) {
+    while (rc == 0 && taken->index < position) {
         if (dtctl_interrupted ()) {
             dtctl_complain ("%s: interrupted; nothing is saved", action);
             return DTCTL_EXIT_SIGNAL;
@@ -305,10 +329,11 @@ int dtctl_snapshot_take_for_backup (dtctl_t *self, const char *action, backup_ta
             snprintf (cause, sizeof cause,
                       "node %" PRIu32 " is behind: it is at index %" PRIu64
                       ", but must reach index %" PRIu64,
-                      taken->node_id, taken->index, index);
+                      taken->node_id, taken->index, position);
             return s_refuse_old (request, cause);
         }
         dtctl_nap (4 * POLL_MS);
+        position = s_position (self, index); // The offset may rise while the node catches up.
         rc = s_take (request, node_checks, taken);
     }
     return rc;

@@ -19,6 +19,9 @@ int dtctl_snapshot_take (dtctl_t *self, backup_taken_t *taken);
 int dtctl_snapshot_take_for_backup (dtctl_t *self, const char *action, backup_taken_t *taken,
                                     backup_why_t *why);
 
+// Send subtree_status to the group. Returns the client's code, and does not complain.
+int dtctl_snapshot_ask_moves (dtctl_t *self, uint32_t read_mode, dt_result_t **result_p);
+
 // Explain a failed request in the same way. Returns the exit code.
 int dtctl_snapshot_fail (const char *action, int code, const dt_result_t *result,
                          backup_why_t *why);

@@ -237,6 +237,30 @@ static int s_read (void *context, backup_replica_t replica, const backup_taken_t
     return rc;
 }
 
+static int s_ask_moves (void *context, backup_replica_t replica, dt_buffer_t *body,
+                        backup_why_t *why)
+{
+    dtctl_source_t *self = context;
+    dtctl_t ctl;
+    int rc = s_address (self, replica, &ctl, why);
+    if (rc != 0) {
+        return rc;
+    }
+    dt_result_t *result = NULL;
+    const int code = dtctl_snapshot_ask_moves (&ctl, DT_READ_LINEARIZABLE, &result);
+    if (code == DT_SUCCESS) {
+        dt_buffer_append (body, result->body.data, result->body.bytes);
+    } else {
+        rc = dtctl_interrupted ()           ? DT_ERR_INTERRUPTED
+             : code == DT_UNKNOWN_OPERATION ? DT_ERR_UNKNOWN_OPERATION
+             : code == DT_DENIED            ? DT_ERR_DENIED
+                                            : DT_ERR_NOT_READY;
+        (void) backup_why (why, rc, "%s", dt_code_text (code));
+    }
+    dt_result_free (&result);
+    return rc;
+}
+
 static bool s_pause (void *context, uint32_t duration_ms)
 {
     (void) context;
@@ -249,7 +273,7 @@ static bool s_pause (void *context, uint32_t duration_ms)
 void dtctl_source_init (dtctl_source_t *self, dtctl_t *ctl, const char *action)
 {
     *self = (dtctl_source_t){
-        .source = {self, ctl->limits.node_id, s_survey, s_take, s_read, s_pause},
+        .source = {self, ctl->limits.node_id, s_survey, s_take, s_read, s_ask_moves, s_pause},
         .ctl = ctl,
         .action = action,
     };

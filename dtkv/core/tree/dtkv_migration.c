@@ -76,9 +76,8 @@ static void s_read_bytes (msgpack_cursor_t *cursor, size_t bytes_max, dt_buffer_
     }
 }
 
-bool dtkv_migration_read (dtkv_tree_t *tree, msgpack_slice_t encoded)
+bool dtkv_migration_read (dtkv_migration_t *self, dt_buffer_t *hidden_path, msgpack_slice_t encoded)
 {
-    dtkv_migration_t *self = &tree->migration;
     dtkv_departure_t *departure = &self->departure;
     dt_assert (!self->is_used);
     if (encoded.bytes == 0) {
@@ -107,7 +106,7 @@ bool dtkv_migration_read (dtkv_tree_t *tree, msgpack_slice_t encoded)
     s_read_bytes (&cursor, DTKV_KEY_BYTES_CEILING, &departure->path);
     s_read_bytes (&cursor, PROTOCOL_SUBTREE_NOTE_BYTES_MAX, &departure->note);
     s_read_bytes (&cursor, DTKV_NODE_BYTES, &self->arrival.top);
-    s_read_bytes (&cursor, DTKV_KEY_BYTES_CEILING, &tree->hidden.path);
+    s_read_bytes (&cursor, DTKV_KEY_BYTES_CEILING, hidden_path);
     return elements == ELEMENTS && msgpack_cursor_finished (&cursor);
 }
 
