@@ -153,10 +153,26 @@ static bool s_look_at_limits (dtetcd_t *self)
     return true;
 }
 
+// Report keys that are in another group than the leases. False: none are known to be.
+static bool s_report_other_group (dtetcd_t *self)
+{
+    uint32_t group = etcd_store_other_group (self->store);
+    if (group != 0) {
+        dt_log_error (&self->env, s_part,
+                      "the directory %s is in group %" PRIu32
+                      ", but leases are kept in the first group, so keys cannot be attached to "
+                      "leases; move the directory back with dtctl move-subtree",
+                      self->options.root, group);
+    }
+    return group != 0;
+}
+
 static void s_serve (dtetcd_t *self)
 {
+    bool reported = false;
     for (bool looked = false; !self->signal; looked = looked || s_look_at_limits (self)) {
         tcp_loop_turn (self->loop, TURN_MS);
+        reported = reported || s_report_other_group (self);
         if (self->signal == SIGHUP) {
             self->signal = 0;
             (void) s_read_certificates (self); // those that it has stay if these are no good

@@ -6,6 +6,7 @@ import os
 import socket
 import ssl
 import subprocess
+import urllib.error
 
 from etcd_lib import Gateway, need, program
 import lib
@@ -145,6 +146,26 @@ def test_tls_serves_clients_and_its_errors_name_the_cause(workspace: Workspace) 
             lambda: "TLS handshake with the client at 127.0.0.1 failed" in gateway.log(),
             "the log names the client",
         )
+
+
+def test_a_directory_that_has_left_the_group_of_the_leases_is_reported(
+    workspace: Workspace,
+) -> None:
+    node = workspace.node(groups="1,2")
+    gateway = Gateway(workspace, node.endpoint).start()
+    put = {"key": "aw==", "value": "dg=="}
+    lease = gateway.call("/v3/lease/grant", {"TTL": 1000})["ID"]
+    gateway.call("/v3/kv/put", {**put, "lease": lease})
+    node.ctl("move-subtree", "etcd", "--to", "2")
+    check_equal(gateway.call("/v3/kv/range", {"key": put["key"]})["kvs"][0]["value"], put["value"])
+    until(lambda: "the directory etcd is in group 2" in gateway.log(), "the gateway reports it")
+    try:
+        refusal = gateway.call("/v3/kv/put", {**put, "lease": lease})
+    except urllib.error.HTTPError as error:
+        refusal = error.read()
+    check("requested lease not found" in str(refusal), str(refusal))
+    node.ctl("move-subtree", "etcd", "--to", "parent")
+    check("header" in gateway.call("/v3/kv/put", {**put, "lease": lease}), "leases work again")
 
 
 if __name__ == "__main__":

@@ -55,6 +55,7 @@ struct etcd_store {
     uint64_t term;     // of the last leader heard of
     uint32_t writer;   // the node that answered the last write: it leads
     uint32_t member;   // without a home: that node; 0: not known yet
+    uint32_t group;    // without a home: the last other group than the first that answered; 0: none
     bool asks_term;    // the answer is under way
     bool asks_member;  // likewise
     etcd_feeds_t *feeds;
@@ -248,6 +249,9 @@ static void s_hear (etcd_store_t *self, const dt_result_t *result)
     if (result->index > self->revision) {
         self->revision = result->index;
     }
+    if (result->group != 0 && result->index > 0) {
+        self->home->group = result->group;
+    }
     if (self->cluster == 0 && self->client && dt_client_limits (self->client, &limits) == 0) {
         self->cluster = limits.cluster_id;
     }
@@ -256,6 +260,11 @@ static void s_hear (etcd_store_t *self, const dt_result_t *result)
         self->writer = result->node_id;
         s_ask_term (self);
     }
+}
+
+uint32_t etcd_store_other_group (const etcd_store_t *self)
+{
+    return self->home->group;
 }
 
 // --- the gateway's own node ------------------------------------------------------------------------

@@ -50,6 +50,9 @@ etcd_store_t *etcd_store_of (etcd_call_t *call);
 typedef struct etcd_logins etcd_logins_t;
 etcd_logins_t *etcd_store_logins (etcd_store_t *self);
 
+// The group that has served keys although it is not the first, which has the leases; 0: none has.
+uint32_t etcd_store_other_group (const etcd_store_t *self);
+
 // --- asking --------------------------------------------------------------------------------------
 
 typedef void (etcd_store_done_t) (void *user, const dt_result_t *result);
