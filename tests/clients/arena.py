@@ -15,7 +15,7 @@ CLIENTS = "clients"  # whoever connects
 TUNNEL = 100  # added to a node's number: the proxy's destination for a tunnel to that node
 
 
-class _ClientProxy(Proxy):
+class ClientProxy(Proxy):
     """All who connect are clients: the runner, and what it may have started."""
 
     def __init__(self) -> None:
@@ -84,10 +84,11 @@ class Arena(lib.Cluster):
 
     def __init__(self, workspace: lib.Workspace, **settings: Any) -> None:
         self.key_file = ""  # of clients; empty: they have none
-        self.proxy = _ClientProxy()
+        self.proxy = ClientProxy()
         self.bound: dict[int, str] = {}
         super().__init__(workspace, 3, **settings)
         self.ill = False
+        self.groups = {1}
         self.faults: dict[str, Callable[[], Any]] = {
             "kill leader": lambda: self.nodes[self.leader()].kill(),
             "silence leader": lambda: self.nodes[self.leader()].pause(),
@@ -160,6 +161,13 @@ class Arena(lib.Cluster):
             return not ran.lines and (ran.code == 0 or "not found" in ran.err)
 
         lib.until(free, f"{lock} is free", period_s=0.02)
+
+    def move_subtree(self, path: str, group: int) -> None:
+        """Move a directory to a group, which is created when a case first needs it."""
+        if group not in self.groups:
+            self.ctl("group", "add", str(group), timeout="60s")
+            self.groups.add(group)
+        self.ctl("move-subtree", path, "--to", str(group), timeout="60s")
 
     def _change_leader(self) -> None:
         before = self.leader()

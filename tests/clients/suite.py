@@ -228,6 +228,8 @@ class Case:
             key_files.write(self.key_file, written(step["key_file"], self.kept), self.arena.keys())
         elif step.get("fault") == "wait until free":
             self.arena.wait_until_free(step["path"])
+        elif step.get("fault") == "move subtree":
+            self.arena.move_subtree(step["path"], step["to"])
         elif step.get("fault") == "freeze clients":
             freeze(self.runner.process.pid, step["ms"])
         elif step.get("fault") == "wait":
@@ -288,7 +290,9 @@ def cases(chosen: list[str], guarded: bool) -> list[dict[str, Any]]:
     unknown = set(chosen) - {case["name"] for case in found}
     if unknown:
         sys.exit(f"suite: no such case: {', '.join(sorted(unknown))}")
-    return [case for case in found if not chosen or case["name"] in chosen]
+    if chosen:
+        return [case for case in found if case["name"] in chosen]
+    return [case for case in found if not case.get("alone")]
 
 
 def main() -> int:

@@ -26,6 +26,13 @@ foreach (name applications bad_input dtctl_exit_codes dtctl_life dtctl_requests 
     set_tests_properties (e2e_${name} PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
 endforeach ()
 
+# One function needs Node.js, so it is a test of its own.
+set (subtree_clients /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_subtree_clients.py ${CMAKE_BINARY_DIR})
+add_test (NAME e2e_subtree_clients COMMAND ${subtree_clients} --except test_javascript_follows_a_subtree)
+add_test (NAME e2e_subtree_clients_js
+          COMMAND ${PROJECT_SOURCE_DIR}/scripts/deps-js ${subtree_clients} test_javascript_follows_a_subtree)
+set_tests_properties (e2e_subtree_clients e2e_subtree_clients_js PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
+
 # A name server for test_names.py, loaded before the programs' libraries.
 add_library (fake_names MODULE ${PROJECT_SOURCE_DIR}/tests/fake_names.c)
 target_link_libraries (fake_names PRIVATE ${CMAKE_DL_LIBS})

@@ -1,0 +1,227 @@
+"""Clients follow a subtree that moves while their connections are broken, or while they list it.
+
+tests/clients/cases/subtrees.json has the case for locks and owned keys, on three nodes with access rules.
+"""
+
+import json
+import os
+import sys
+
+import lib
+from lib import check, check_equal, until
+from test_console import Events, Http, told
+
+PYTHON = os.path.join(lib.ROOT, "dtkv/client/python")
+JS = os.path.join(lib.ROOT, "dtkv/client/js")
+sys.path[:0] = [PYTHON, os.path.join(lib.ROOT, "tests/clients")]
+
+import dongting  # noqa: E402  after the path
+from arena import CLIENTS, ClientProxy  # noqa: E402
+from names import Names  # noqa: E402
+from suite import ANSWER_S, Runner  # noqa: E402
+
+LONG_MS = 300000
+LISTED = ["app.m", *(f"app.m.{name}" for name in "abcde"), "app.z"]
+
+# Lists app and has the subtree moved after the second item, once for each group in the arguments. Meanwhile it holds a
+# lock there, which a second lock of the same client must not get.
+JS_LISTING = """
+import { execFileSync } from 'node:child_process';
+const [index, dtctl, endpoint, ...groups] = process.argv.slice(1);
+const store = await (await import(index)).connect(endpoint, { timeout: 60000 });
+for (const group of groups) {
+  const lock = await store.lock('app.m.l', { ttl: 300000 });
+  const paths = [];
+  for await (const { path } of store.list('app', { recursive: true })) {
+    if (path.startsWith('app.m.l') || paths.push(path) !== 2) continue;
+    execFileSync(dtctl, ['--endpoint', endpoint, 'move-subtree', 'app.m', '--to', group]);
+  }
+  console.log(JSON.stringify(paths));
+  if (await store.tryLock('app.m.l')) throw new Error('the lock has two holders');
+  await lock.release();
+  await (await store.tryLock('app.m.l')).release();
+}
+await store.close();
+"""
+
+
+def start(workspace, name="node", **settings):
+    node = workspace.node(
+        name, groups="1,2,3", service=f"tcp://127.0.0.1:{lib.free_ports(1)[0]}", **settings
+    )
+    node.ctl("mkdir", "-p", "app.m")
+    return node
+
+
+def move(node, group):
+    node.ctl("move-subtree", "app.m", "--to", str(group))
+
+
+class Client:
+    """One client in a runner of tests/clients. Its session and its calls outlast any test."""
+
+    def __init__(self, workspace, command, endpoint):
+        self.runner = Runner(command, Names(workspace))
+        workspace.processes.append(self.runner.process)
+        self.do("open", endpoints=[endpoint], timeout_ms=LONG_MS, session_ttl_ms=LONG_MS)
+
+    def start(self, what, **arguments):
+        """Start a call. Returns a function that waits for its result."""
+        answer = self.runner.ask({"do": what, "client": "a", **arguments})
+
+        def result():
+            found = answer.result(ANSWER_S)
+            check("gives" in found, f"{what} {arguments}: {found}")
+            return found["gives"]
+
+        return result
+
+    def do(self, what, **arguments):
+        return self.start(what, **arguments)()
+
+    def changes(self, count):
+        return self.do("changes", name="w", count=count)["changes"]
+
+    def close(self):
+        self.do("close")
+        check_equal(self.runner.close(), 0, "the runner's exit code")
+
+
+def follow_with_broken_connections(workspace, command):
+    """The subtree moves while nothing that the node sends reaches the client: out, back, and twice."""
+    node = start(workspace, "followed")
+    proxy = ClientProxy()
+    port = proxy.listen(1, int(node.endpoint.rpartition(":")[2]))
+    client = Client(workspace, command, f"tcp://127.0.0.1:{port}")
+    client.do("watch", path="app.m", name="w")
+    count = 0
+    for groups in ([2], [1], [2, 3]):
+        client.do("increment", path="app.m.n", by="1")
+        check_equal(client.changes(1), [["put", "app.m.n", str(count + 1)]])
+        proxy.set(CLIENTS, 1, "deaf")
+        unanswered = client.start("increment", path="app.m.n", by="1")
+        count += 2
+        until(lambda n=count: node.ctl("get", "app.m.n").text.strip() == str(n), "it is applied")
+        expected = [["put", "app.m.n", str(count)]]
+        for group in groups:
+            move(node, group)
+            node.ctl("put", "app.m.in", str(group))
+            expected.append(["put", "app.m.in", str(group)])
+        proxy.set(CLIENTS, 1, "cut")
+        proxy.heal()
+        check_equal(unanswered()["number"], str(count))
+        check_equal(client.changes(len(expected)), expected)
+    client.close()
+    proxy.close()
+
+
+def hold_a_lock_while_sessions_end(workspace, command):
+    """Until it is renewed, a lock that has moved belongs to the session in the source."""
+    node = start(workspace, "locked")
+    client = Client(workspace, command, node.endpoint)
+    token = client.do("lock", path="app.m.l", wait_ms=0, lease_ms=LONG_MS)["token"]
+    move(node, 2)
+
+    def end_session(group, path):
+        client.do("put_temp", path=path, value="")
+        node.ctl("--group", group, "session", "close", client.do("get", path=path)["session"])
+        client.do("put", path=path, value="")  # The client notices the loss.
+
+    end_session("2", "app.m.k")
+    check(client.do("held", path="app.m.l")["held"], "the lock is held")
+    client.do("put", path="app.m.k", value="", guard=["app.m.l", token])
+    end_session("1", "app.k")
+    until(lambda: not client.do("held", path="app.m.l")["held"], "the lock is lost")
+    node.ctl("lock", "app.m.l", "--wait", "60s", "--", "true")
+    client.close()
+
+
+def fill_pages(workspace):
+    """A node on which the keys in app.m take three pages of a listing."""
+    node = start(workspace, "listed")
+    for path in LISTED[1:]:
+        node.ctl("put", path, "-", stdin=b"x" * 400000)
+    return node
+
+
+def test_c_follows_a_subtree(workspace):
+    command = [workspace.program("tests/clients/runner")]
+    follow_with_broken_connections(workspace, command)
+    hold_a_lock_while_sessions_end(workspace, command)
+
+
+def test_python_follows_a_subtree(workspace):
+    command = [sys.executable, "-B", os.path.join(lib.ROOT, "tests/python_client/runner.py")]
+    follow_with_broken_connections(workspace, [*command, "asyncio"])
+    hold_a_lock_while_sessions_end(workspace, [*command, "sync"])
+
+
+def test_python_locks_of_one_client_exclude_each_other_after_a_move(workspace):
+    node = start(workspace)
+    with dongting.connect(node.endpoint, timeout=60) as store:
+        first, second = (store.lock("app.m.l", lease=LONG_MS / 1000) for _ in range(2))
+        first.acquire()
+        move(node, 2)
+        check(not second.acquire(0), "the second lock object does not take the grant over")
+        first.release()
+        check(second.acquire(60), "it gets the lock afterwards")
+
+
+def test_python_lists_a_subtree_that_moves(workspace):
+    node = fill_pages(workspace)
+    with dongting.connect(node.endpoint, timeout=60) as store:
+        for group in (2, 1):
+            paths = []
+            for item in store.list("app", recursive=True):
+                paths.append(item.path)
+                if len(paths) == 2:
+                    move(node, group)
+            check_equal(paths, LISTED)
+
+
+def test_javascript_follows_a_subtree(workspace):
+    node = fill_pages(workspace)
+    arguments = [
+        os.path.join(JS, "src/index.js"),
+        workspace.program("dtctl"),
+        node.endpoint,
+        "2",
+        "1",
+    ]
+    ran = lib.run(["node", "--input-type=module", "-e", JS_LISTING, *arguments])
+    check_equal([json.loads(line) for line in ran.lines], [LISTED, LISTED])
+    follow_with_broken_connections(workspace, ["node", os.path.join(JS, "test/runner.js")])
+
+
+def test_dtctl_and_the_console_follow_a_subtree(workspace):
+    node = start(workspace, console="tcp://127.0.0.1:*")
+    events = Events(Http(node), "/v1/watch/app/m/k")
+    since = events.until("ready")["index"]
+    watch = node.ctl_start("watch", "app.m.k", "--from", str(since), "-n", "4")
+    candidates = []
+    for name in ("first", "second"):
+        candidates.append(
+            node.ctl_start("elect", "app.m.leader", "--value", name, "--lease", "60s")
+        )
+        until(
+            lambda n=name: n in node.ctl("lock", "--list", "app.m.leader", code=None).text,
+            f"{name} stands",
+        )
+    for number, group in enumerate((1, 2, 3, 1)):
+        move(node, group)
+        node.ctl("put", "app.m.k", str(number))
+        while (event := events.next())[0] != "change":
+            check(event[0] in ("ready", "away"), str(event))
+        check_equal(told(event[1]), [f"app/m/k={number}"])
+        check_equal(events.id.split(".")[0], str(group), "the group in the event's id")
+        check_equal(watch.stdout.readline().decode().split()[1:], ["put", "app.m.k", str(number)])
+    check_equal(watch.wait(lib.WAIT_S), 0, "the exit code of dtctl watch")
+    move(node, 2)
+    check_equal([candidate.poll() for candidate in candidates], [None, None], "exit codes")
+    candidates[0].terminate()
+    check(candidates[1].stdout.readline(), "the second candidate leads")
+    check("first" not in node.ctl("lock", "--list", "app.m.leader").text, "the first has resigned")
+
+
+if __name__ == "__main__":
+    lib.main(globals())
