@@ -222,7 +222,8 @@ CHANGES: dict[str, list[tuple[str, str, str]]] = {
         for le in ("2.5", "5", "10", "+Inf")
     ],
     "DongtingRequestsRefused": [("dongting_requests_busy_total", 'instance="db1"', "+120")],
-    "DongtingMemberBehind": [("dongting_group_member_behind_entries", 'member="3"', "10001")],
+    # Any node may lead, and a leader reports only the other members.
+    "DongtingMemberBehind": [("dongting_group_member_behind_entries", 'member="', "10001")],
     "DongtingDiskBad": [("dongting_group_disk_ok", 'instance="db3"', "0")],
     "DongtingDiskFillsUp": [("dongting_disk_free_bytes", 'instance="db3"', "4096")],
     "DongtingDiskSlow": [
