@@ -106,7 +106,9 @@ expect "nodes that have replicas" "$(field replicas node ls | grep -cvx 0)" 6
 still_writing
 
 say "The subtree logs outgrows group 1. Split it off, and kill the node that copies it"
-seq -f 'put logs.archive.%.0f "an old line of the log"' $archived | ask $nodes batch -p - > /dev/null
+# On a slow disk, so many writes can cost the leader its role. That stops the batch, which is safe to repeat.
+archive () { seq -f 'put logs.archive.%.0f "an old line of the log"' $archived | ask $nodes batch -p -; }
+until_true 60 archive || fail "the old lines cannot be written"
 show move-subtree logs --to new --voters 4,5,6 --dry-run
 mover=$(leader $nodes) || fail "group 1 has no leader"
 echo "   \$ dtctl move-subtree logs --to new --voters 4,5,6 --no-wait"
