@@ -200,12 +200,35 @@ int dtctl_snapshot_ask_moves (dtctl_t *self, uint32_t read_mode, dt_result_t **r
                             dt_bytes (no_sessions, sizeof no_sessions), &options, result_p);
 }
 
+static bool s_is (dt_bytes_t name, const char *text)
+{
+    return name.bytes == strlen (text) && memcmp (name.data, text, name.bytes) == 0;
+}
+
+// Unlike subtree_status, this needs no permission, so a refused backup is not recorded under that name.
+static bool s_has_offset (dtctl_t *self)
+{
+    const dt_call_options_t options = {.group = self->group, .timeout_ms = self->timeout_ms};
+    dt_result_t *result = NULL;
+    dt_iterator_t items;
+    dt_status_item_t item;
+    bool has_offset = false;
+    const bool is_known = dt_code_is_success (dt_client_status (self->client, &options, &result)) &&
+                          dt_result_status (result, &items);
+    while (is_known && !has_offset && dt_status_item_next (&items, &item)) {
+        has_offset = s_is (item.name, "index_offset");
+    }
+    dt_result_free (&result);
+    return has_offset;
+}
+
 // The log position that a snapshot needs in order to contain the index of a reply. If the offset
 // cannot be read, it counts as 0, which never accepts a snapshot that is too old.
 static uint64_t s_position (dtctl_t *self, uint64_t index)
 {
     dt_result_t *result = NULL;
-    if (index > 0 && dtctl_snapshot_ask_moves (self, DT_READ_STALE, &result) == DT_SUCCESS) {
+    if (index > 0 && s_has_offset (self) &&
+        dtctl_snapshot_ask_moves (self, DT_READ_STALE, &result) == DT_SUCCESS) {
         const msgpack_slice_t status = {result->body.data, result->body.bytes};
         index = backup_moves_position (index, status, result->index);
     }
@@ -214,11 +237,6 @@ static uint64_t s_position (dtctl_t *self, uint64_t index)
 }
 
 // --- taking --------------------------------------------------------------------------------------
-
-static bool s_is (dt_bytes_t name, const char *text)
-{
-    return name.bytes == strlen (text) && memcmp (name.data, text, name.bytes) == 0;
-}
 
 // Under heavy writes a node begins each snapshot as soon as the last one ends, so a request would
 // never get its turn. Any snapshot that reaches what was committed at the first refusal will do.
