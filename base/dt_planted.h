@@ -159,6 +159,31 @@
     X (CATALOG_IS_VITAL, "catalog-is-vital", "a node exits when its replica of the catalog fails") \
     X (LEFTOVER_FORGOTTEN, "leftover-forgotten",                                                   \
        "the replica of a node that was down when it was moved is never deleted")                   \
+    X (SUBTREE_ATTACHED_EARLY, "subtree-attached-early",                                           \
+       "the target of a move serves the subtree before the source has switched")                   \
+    X (SUBTREE_FREEZE_LEAKS, "subtree-freeze-leaks", "a frozen subtree accepts writes")            \
+    X (SUBTREE_CHANGES_UNTRACKED, "subtree-changes-untracked",                                     \
+       "keys that change during the copy are not sent again")                                      \
+    X (SUBTREE_RETRY_REDIRECTED, "subtree-retry-redirected",                                       \
+       "a write that is repeated after a switch is sent on to the target")                         \
+    X (SUBTREE_OFFSET_KEPT, "subtree-offset-kept",                                                 \
+       "the target does not raise its indexes above the source's")                                 \
+    X (SUBTREE_GUEST_EXPIRES, "subtree-guest-expires",                                             \
+       "a guest session expires although its original is renewed")                                 \
+    X (SUBTREE_DEADLINE_KEPT, "subtree-deadline-kept",                                             \
+       "a key keeps the deadline that it had by the source's clock")                               \
+    X (SUBTREE_WATCH_SKIPS, "subtree-watch-skips",                                                 \
+       "a watch continues in the target at the present index")                                     \
+    X (SUBTREE_CANCELLED_LATE, "subtree-cancelled-late",                                           \
+       "a move that has switched is reported as cancelled")                                        \
+    X (SUBTREE_SENDER_BELIEVED, "subtree-sender-believed",                                         \
+       "a key is taken over by a client id that only the leader knows")                            \
+    X (SUBTREE_NOT_RESUMED, "subtree-not-resumed", "a new leader does not continue a move")        \
+    X (SUBTREE_COPY_KEPT, "subtree-copy-kept",                                                     \
+       "the target keeps the copy of a move that was given up")                                    \
+    X (SUBTREE_HOLDER_FORGOTTEN, "subtree-holder-forgotten",                                       \
+       "the mount point in a third group keeps naming the source")                                 \
+    X (SUBTREE_GUEST_STAYS, "subtree-guest-stays", "a guest session outlives its original")        \
     X (FULL_IS_STALLED, "full-is-stalled",                                                         \
        "a leader whose entries wait for room gives up, as if its disk did not answer")
 

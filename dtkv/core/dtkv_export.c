@@ -4,6 +4,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
+#include "base/dt_planted.h"
 #include "dtkv/core/dtkv_migrate.h"
 #include "dtkv/core/tree/dtkv_record.h"
 #include "dtkv/core/tree/dtkv_walk.h"
@@ -106,7 +107,7 @@ void dtkv_export_begin (dtkv_store_t *store, uint64_t attempt)
     dt_buffer_append (&self->passed, departure->path.data, departure->path.bytes);
     s_observe (self, self->top.data, self->top.bytes);
     store->export = self;
-    store->tree.observe = s_observe;
+    store->tree.observe = dt_planted (DT_PLANTED_SUBTREE_CHANGES_UNTRACKED) ? NULL : s_observe;
     store->tree.observe_context = self;
 }
 

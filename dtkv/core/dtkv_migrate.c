@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "base/dt_assert.h"
+#include "base/dt_planted.h"
 #include "dtkv/core/dtkv_export.h"
 #include "dtkv/core/ops/dtkv_visit.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -16,6 +17,9 @@ enum {
 void dtkv_stepping_exceed (dtkv_stepping_t *self, uint64_t index)
 {
     dtkv_store_t *store = self->store;
+    if (dt_planted (DT_PLANTED_SUBTREE_OFFSET_KEPT) && index > store->applied_index) {
+        return;
+    }
     if (store->applied_index <= index) {
         store->tree.migration.index_offset += index + 1 - store->applied_index;
         store->applied_index = self->context.change.index = index + 1;
@@ -152,7 +156,7 @@ int dtkv_migrate_admit (dtkv_store_t *self, const dt_entry_t *entry, const dtkv_
                                       "a subtree at or below this path is being moved to another "
                                       "group; try again when the move has ended");
     }
-    if (verdict.waits) {
+    if (verdict.waits && !dt_planted (DT_PLANTED_SUBTREE_FREEZE_LEAKS)) {
         return dtkv_migration_refuse (self->why, DTKV_BUSY,
                                       "the subtree is switching to group %" PRIu32 "; try again",
                                       self->tree.migration.departure.target);

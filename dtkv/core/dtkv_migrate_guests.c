@@ -13,6 +13,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
+#include "base/dt_planted.h"
 #include "dtkv/core/dtkv_migrate.h"
 #include "dtkv/core/ops/dtkv_visit.h"
 
@@ -58,7 +59,10 @@ static int s_receive (dtkv_stepping_t *self, const dtkv_guest_t *guest)
         dtkv_sessions_give (sessions, session, guest->principal);
     }
     dtkv_sessions_identify (sessions, session, &guest->identity);
-    dtkv_sessions_set_deadline (sessions, session, UINT64_MAX);
+    dtkv_sessions_set_deadline (sessions, session,
+                                dt_planted (DT_PLANTED_SUBTREE_GUEST_EXPIRES)
+                                    ? store->cluster_time_ms + guest->ttl_ms
+                                    : UINT64_MAX);
     return 0;
 }
 
@@ -118,6 +122,9 @@ static dtkv_session_t *s_own_guest (s_claim_t *claim, const dtkv_node_t *node)
     }
     if (identity->client_id < DTKV_CLIENT_ID_MIN) {
         return NULL;
+    }
+    if (dt_planted (DT_PLANTED_SUBTREE_SENDER_BELIEVED)) {
+        return claim->store->sender == identity->client_id ? guest : NULL;
     }
     claim->needs_client_id |= !session->identity;
     return session->identity && session->identity->client_id == identity->client_id ? guest : NULL;

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "base/dt_assert.h"
+#include "base/dt_planted.h"
 #include "dtkv/core/dtkv_migrate.h"
 #include "dtkv/core/tree/dtkv_record.h"
 #include "transport/protocol/protocol_code.h"
@@ -59,7 +60,7 @@ static void s_end_arrival (dtkv_arrival_t *arrival)
 static bool s_convert (const dtkv_stepping_t *self, dtkv_lifetime_t *lifetime)
 {
     const dtkv_store_t *store = self->store;
-    if (lifetime->ttl_ms != 0) {
+    if (lifetime->ttl_ms != 0 && !dt_planted (DT_PLANTED_SUBTREE_DEADLINE_KEPT)) {
         const uint64_t then_ms = self->step.source_ms;
         const uint64_t left_ms = lifetime->deadline_ms > then_ms ? lifetime->deadline_ms - then_ms : 0;
         lifetime->deadline_ms =
@@ -230,6 +231,10 @@ int dtkv_step_in_target (dtkv_stepping_t *self)
                                             : DTKV_NOT_FOUND;
     }
     dt_assert (self->store->tree.hidden.top);
+    if (dt_planted (DT_PLANTED_SUBTREE_ATTACHED_EARLY) && step->is_last &&
+        s_page (self, arrival) == 0) {
+        return s_attach (self, arrival);
+    }
     switch (step->kind) {
     case DTKV_STEP_PAGE:
         return s_page (self, arrival);

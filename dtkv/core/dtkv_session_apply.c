@@ -218,6 +218,11 @@ void dtkv_store_write_once (dtkv_store_t *self, const dt_entry_t *entry, dt_buff
         session = NULL; // another one may have had the id, and done this already; a guest has no client
     }
     int code = session ? s_admit (self, entry, session, &kept) : DTKV_SESSION_UNKNOWN;
+    if (dt_planted (DT_PLANTED_SUBTREE_RETRY_REDIRECTED) && kept &&
+        kept->index < self->tree.migration.switch_index) {
+        outcome->code = dtkv_store_write (self, entry, body);
+        return;
+    }
     if (code) {
         *outcome = (dtkv_outcome_t){.code = s_answer_nil (body, code)};
         return;

@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "base/dt_planted.h"
 #include "dtkv/core/dtkv_export.h"
 #include "dtkv/reconciler/migrator_internal.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -19,6 +20,7 @@
 enum {
     PAGE_BYTES_MIN = 256 * 1024, // Applying such a page takes about a millisecond.
     PAGE_BYTES_MAX = 1024 * 1024,
+    PAGE_SHRINK = 8, // The divisor, when a page is too large.
     NOTE_BYTES = PROTOCOL_SUBTREE_NOTE_BYTES_MAX,
     REPOINT_HOPS_MAX = 16,
 };
@@ -39,6 +41,7 @@ typedef struct {
     size_t page_bytes;
     dtkv_export_progress_t progress; // and what is left after it.
     bool has_export;
+    size_t page_bytes_limit; // It is lowered if the target's log has small files.
 
     int64_t waiting_ns; // Since when the move has made no progress; 0 if it has.
     int64_t pause_ns;
@@ -308,9 +311,27 @@ static void s_visit_page (void *argument, dtkv_store_t *store)
 {
     s_move_t *self = argument;
     const dt_env_t *env = self->job->migrator->service.env;
+    const size_t bytes =
+        self->page_bytes < self->page_bytes_limit ? self->page_bytes : self->page_bytes_limit;
     dt_buffer_clear (&self->page);
-    self->has_export = dtkv_export_next (store, self->attempt, (uint64_t) env->now_ns (env) / 1000000,
-                                         self->page_bytes, &self->page, &self->progress);
+    self->has_export =
+        dtkv_export_next (store, self->attempt, (uint64_t) env->now_ns (env) / 1000000, bytes,
+                          &self->page, &self->progress);
+}
+
+// An entry has to fit into one file of the target's log. A page cannot be made again, so the next
+// attempt has smaller ones. In the end, each page has a single key.
+static void s_shrink_pages (s_move_t *self)
+{
+    const size_t limit = self->page_bytes_limit;
+    self->page_bytes_limit = (self->page.bytes < limit ? self->page.bytes : limit) / PAGE_SHRINK;
+    if (self->page_bytes_limit == 0) {
+        self->page_bytes_limit = PAGE_BYTES_MAX; // In case the failure is not recorded.
+        s_fail (self,
+                "a value is too large for the log of group %" PRIu32
+                "; raise segment-size on its nodes",
+                self->target.id);
+    }
 }
 
 // Make the next page, and have the target store it. False if the attempt is over.
@@ -324,6 +345,10 @@ static bool s_send_page (s_move_t *self)
     }
     int code;
     while ((code = migrator_send (self->job, &self->target, &self->page)) != 0) {
+        if (code == -DT_ERR_TOO_BIG) {
+            s_shrink_pages (self);
+            return false;
+        }
         if (!s_may_retry (self, &self->target, code)) {
             return false;
         }
@@ -445,11 +470,17 @@ static int s_repoint (s_move_t *self, group_route_t *holder)
         msgpack_cursor_array (&cursor);
         msgpack_cursor_bytes (&cursor);
         *holder = (group_route_t){.id = (uint32_t) msgpack_cursor_uint_max (&cursor, UINT32_MAX)};
-        if (holder->id == 0) {
-            break;
+        const cluster_actor_t *cluster = self->job->migrator->service.cluster;
+        if (holder->id == 0 && cluster) {
+            holder->id = cluster->copy.first_group; // Resolve the path again, as a client does.
+        }
+        // If the source holds the parent itself, its own mount point is the one that has to stay.
+        if (holder->id == 0 || holder->id == self->job->group_id) {
+            return DTKV_NOT_FOUND;
         }
     }
-    return DTKV_NOT_FOUND;
+    // The groups point at each other until the move of that directory has attached it.
+    return DTKV_BUSY;
 }
 
 static void s_complete (s_move_t *self)
@@ -458,6 +489,7 @@ static void s_complete (s_move_t *self)
         return;
     }
     group_route_t holder = {.id = self->seen.holder == self->seen.target ? 0 : self->seen.holder};
+    holder.id = dt_planted (DT_PLANTED_SUBTREE_HOLDER_FORGOTTEN) ? 0 : holder.id;
     int code = DTKV_NOT_FOUND;
     while (holder.id != 0 && (code = s_repoint (self, &holder)) != 0 && code != DTKV_NOT_FOUND) {
         s_wait_for_group (self, &holder, code);
@@ -475,8 +507,12 @@ static void s_complete (s_move_t *self)
 
 void migrator_send_subtree (migrator_job_t *job)
 {
-    s_move_t self = {.job = job, .pause_ns = PAUSE_MIN_NS};
+    s_move_t self = {.job = job, .page_bytes_limit = PAGE_BYTES_MAX, .pause_ns = PAUSE_MIN_NS};
     for (bool goes_on = s_look (&self); goes_on;) {
+        if (dt_planted (DT_PLANTED_SUBTREE_NOT_RESUMED) && self.attempt == 0 &&
+            self.seen.attempt != 0) {
+            break;
+        }
         const uint32_t phase = self.seen.phase;
         self.target.id = self.seen.target;
         if (phase == PROTOCOL_SUBTREE_SWITCHED) {

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
+#include "base/dt_planted.h"
 #include "dtkv/reconciler/migrator_internal.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"
@@ -93,7 +94,8 @@ static void s_check_arrival (s_target_t *self)
     }
     const dtkv_step_t step = {
         .kind = DTKV_STEP_DISCARD, .attempt = arrival->attempt, .page = arrival->pages};
-    if (is_over && migrator_step (self->job, NULL, &step) == 0) {
+    if (is_over && !dt_planted (DT_PLANTED_SUBTREE_COPY_KEPT) &&
+        migrator_step (self->job, NULL, &step) == 0) {
         dt_log_info (service->env, "moves",
                      "group %" PRIu32 ": deleting the unfinished copy of a subtree of group %" PRIu32,
                      self->job->group_id, arrival->source);
@@ -125,7 +127,7 @@ static void s_check_guests (s_target_t *self, s_guests_t guests)
     const bool has_answered = s_ask_status (self, home, guests, &status);
     if (has_answered) {
         for (size_t i = 0; i < guests.count; i++) {
-            if (status.ended.data[i]) {
+            if (status.ended.data[i] && !dt_planted (DT_PLANTED_SUBTREE_GUEST_STAYS)) {
                 dtkv_guest_write (&guests.items[i], &named);
             }
         }

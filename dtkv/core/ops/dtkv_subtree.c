@@ -5,6 +5,7 @@
 
 #include <inttypes.h>
 
+#include "base/dt_planted.h"
 #include "dtkv/core/ops/dtkv_decoder.h"
 #include "dtkv/core/ops/dtkv_ops.h"
 #include "dtkv/core/ops/dtkv_route.h"
@@ -190,7 +191,7 @@ int dtkv_subtree_cancel (dtkv_context_t *self, const dtkv_request_t *request)
         s_begin (migration, request->number, PROTOCOL_SUBTREE_CANCELLED);
     } else if (dtkv_departure_is_copying (departure)) {
         dtkv_departure_end (departure, PROTOCOL_SUBTREE_CANCELLED, (msgpack_slice_t){0});
-    } else if (departure->switch_index != 0) {
+    } else if (departure->switch_index != 0 && !dt_planted (DT_PLANTED_SUBTREE_CANCELLED_LATE)) {
         code = dtkv_migration_refuse (self->why, DTKV_BAD_CHANGE,
                                       "the subtree has already switched to group %" PRIu32,
                                       departure->target);

@@ -316,7 +316,9 @@ static s_start_t s_find_start (const dtkv_watches_t *self, const s_wanted_t *wan
             continue;
         }
         if (covers && moved->is_arrival && start.after >= moved->frozen_index) {
-            start.after = moved->index;
+            start.after = dt_planted (DT_PLANTED_SUBTREE_WATCH_SKIPS)
+                              ? dtkv_store_applied_index (self->store)
+                              : moved->index;
         } else if (covers && !moved->is_arrival && wanted->resumes && start.after >= start.oldest) {
             start.until = moved;
         } else if (covers || watch_spans_switch (moved, path, wanted->depth,
