@@ -50,6 +50,19 @@ dt_program (dtsim_plans_planted
     LINK dt_sim_plans)
 target_compile_definitions (dtsim_plans_planted PRIVATE DT_PLANTED_BUGS)
 
+# Subtrees that move between groups while clients use them.
+dt_library (dt_sim_moves
+    SOURCES sim_moves.c sim_moves_call.c sim_moves_claim.c sim_moves_client.c sim_moves_look.c sim_moves_operator.c
+            sim_moves_plans.c sim_moves_watch.c
+    LINK dt_sim_cluster)
+dt_program (dtsim_moves SOURCES dtsim_moves.c LINK dt_sim_moves)
+dt_program (dtsim_moves_planted
+    SOURCES dtsim_moves.c sim_main.c sim_planted.c $<TARGET_OBJECTS:dt_dtkv_planted>
+            ${PROJECT_SOURCE_DIR}/dtkv/reconciler/migrator_source.c
+            ${PROJECT_SOURCE_DIR}/dtkv/reconciler/migrator_target.c
+    LINK dt_sim_moves)
+target_compile_definitions (dtsim_moves_planted PRIVATE DT_PLANTED_BUGS)
+
 # The size and the speed of a large cluster.
 dt_program (dtsim_scale SOURCES dtsim_scale.c LINK dt_sim)
 
@@ -102,6 +115,8 @@ endforeach ()
 
 add_test (NAME dtsim_plans_sample COMMAND dtsim_plans --seeds 3)
 add_test (NAME dtsim_plans_many COMMAND dtsim_plans --once --from 4 --seeds 60)
+add_test (NAME dtsim_moves_sample COMMAND dtsim_moves --seeds 7)
+add_test (NAME dtsim_moves_many COMMAND dtsim_moves --once --from 8 --seeds 100)
 add_test (NAME dtsim_scale_small COMMAND dtsim_scale 9 30)
 add_test (NAME dtsim_access_sample COMMAND dtsim_access --once --seeds 40)
 # Seed 18: a node without an address at its hubs was not answered for three seconds after a restart.
@@ -145,6 +160,10 @@ foreach (bug source-removed-early steps-forgotten plan-forgotten done-with-group
              catalog-is-vital)
     sim_planted (dtsim_plans ${bug})
 endforeach ()
+foreach (bug attached-early freeze-leaks changes-untracked retry-redirected offset-kept guest-expires deadline-kept
+             watch-skips cancelled-late sender-believed not-resumed copy-kept holder-forgotten guest-stays)
+    sim_planted (dtsim_moves subtree-${bug})
+endforeach ()
 foreach (bug ack-before-sync skip-directory-sync no-crc-chain retry-sync snapshot-without-sessions
              no-noop truncate-on-stale-append commit-uncapped vote-before-durable no-stickiness
              config-not-rolled-back settings-dropped stranger-not-told lease-while-asleep promise-shared
@@ -166,5 +185,5 @@ foreach (bug ack-before-sync skip-directory-sync no-crc-chain rot-cut-off retry-
 endforeach ()
 
 dt_schedule ("^dtsim_" LABEL simulation)
-dt_schedule ("planted|shrinks|^dtsim_plans_(many|regression)" LABEL extended)
+dt_schedule ("planted|shrinks|^dtsim_(plans|moves)_(many|regression)" LABEL extended)
 dt_schedule ("_sample$|_in_two_processes$" COST 10)

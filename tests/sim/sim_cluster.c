@@ -508,7 +508,7 @@ static void s_on_frame (void *argument, uint32_t from, uint32_t to, const uint8_
             sim_cluster_check_told (self->groups[part.group - 1].replicas, from, to, &part);
         }
         sim_cluster_left_told (self, from, &part);
-        if (self->director) {
+        if (self->director && self->director->told) {
             self->director->told (self->director->self, from, to, &part);
         }
     }

@@ -91,7 +91,7 @@ typedef struct {
     void (*configure) (void *self, const sim_cluster_node_t *node, sim_node_options_t *options);
     // A node has had a turn, or its life has ended.
     void (*look) (void *self, const sim_cluster_node_t *node);
-    // A node has sent this part of a frame to another.
+    // A node has sent this part of a frame to another. May be NULL.
     void (*told) (void *self, uint32_t from, uint32_t to, const peer_part_t *part);
     // A frame of replies has come for the client SIM_CLUSTER_DIRECTOR.
     void (*take) (void *self, const uint8_t *data, size_t bytes);

@@ -13,6 +13,8 @@
 #include "dtkv/node/node_groups.h"
 #include "dtkv/node/node_machine.h"
 #include "dtkv/node/node_rules.h"
+#include "dtkv/reconciler/migrator.h"
+#include "dtkv/reconciler/quota_sync.h"
 #include "raft/hosting/raft_calls_actor.h"
 #include "raft/node/raft_node.h"
 #include "storage/node/data_dir.h"
@@ -48,6 +50,8 @@ struct sim_node {
     raft_node_t *node;                        // NULL: the data directory could not be opened
     dt_machine_t *inner[SIM_NODE_GROUPS_MAX]; // the stores' machines; owned by the node
     cluster_actor_t *cluster;                 // NULL: it has none
+    quota_sync_t *quotas;                     // NULL: it has no migrator
+    migrator_t *migrator;                     // NULL: it has none
     int failure;                              // why, or the error an actor died of
     bool stopping;                            // see sim_node_stop_begin
 };
@@ -110,6 +114,12 @@ static dt_machine_t *s_new_machine (void *argument, uint32_t group_id,
     size_t place = s_place (self, group_id);
     dtkv_store_options_t store = self->options.store;
     store.group_id = group_id;
+    if (self->migrator) {
+        store.on_spans = quota_sync_on_spans;
+        store.spans_argument = self->quotas;
+        store.on_migration = migrator_on_migration;
+        store.migration_argument = self->migrator;
+    }
     dt_machine_t *machine = dtkv_machine_new (&store);
     dtkv_machine_count_memory (machine, &self->memory);
     dtkv_machine_heed (machine, self->rules);
@@ -200,6 +210,10 @@ static void s_start_node (sim_node_t *self)
 {
     self->rules = node_rules_new_board (&self->config, &self->groups);
     rules_board_on_news (self->rules, s_on_rules, self);
+    if (self->options.has_migrator) {
+        self->quotas = quota_sync_new (self->options.env);
+        self->migrator = migrator_new (self->options.env);
+    }
     self->system = actor_system_new (self->options.env);
     actor_host_t *net;
     raft_lane_t lanes[LANES_MAX];
@@ -268,6 +282,10 @@ static void s_start_node (sim_node_t *self)
     options.limits.in_flight_max = self->options.in_flight_max;
     if (self->options.has_cluster_actor) {
         s_add_cluster_actor (self, &options);
+    }
+    if (self->migrator) {
+        quota_sync_serve (self->quotas, self->cluster, &options);
+        migrator_serve (self->migrator, self->cluster, &options);
     }
     self->node = raft_node_new (&options);
     free (groups);
@@ -472,6 +490,8 @@ static void s_wind_down (sim_node_t **self_p)
         actor_system_join (self->system);
         cluster_actor_destroy (&self->cluster);
         raft_node_destroy (&self->node);
+        quota_sync_destroy (&self->quotas);
+        migrator_destroy (&self->migrator);
         actor_system_destroy (&self->system);
     }
     fiber_dispatcher_destroy (&self->dispatcher);

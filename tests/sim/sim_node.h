@@ -77,6 +77,8 @@ typedef struct {
     // It runs the cluster actor and may host the catalog, as dtd does. It also hosts groups that
     // are not among `groups`. Its default group is 1.
     bool has_cluster_actor;
+    // It moves subtrees and counts quotas across groups, as dtd does. Its groups have no `wrap`.
+    bool has_migrator;
     dt_machine_t *(*unwrap) (dt_machine_t *machine); // See cluster_actor_options_t.
     const char *zone;    // Borrowed; NULL if it has none.
     const char *service; // Borrowed: where clients are told that they reach it. May be NULL.
