@@ -39,6 +39,12 @@ static etcd_call_t *s_read (s_ask_t *self, const dt_result_t *result, admin_node
     return self->unary.call;
 }
 
+// In a group that has received a subtree, revisions are higher than positions in the log.
+static uint64_t s_revision (const admin_node_t *node, const dt_result_t *result)
+{
+    return node->applied_index + etcd_store_status_number (result, "index_offset");
+}
+
 // --- Status --------------------------------------------------------------------------------------
 
 static void s_on_status (void *user, const dt_result_t *result)
@@ -50,7 +56,7 @@ static void s_on_status (void *user, const dt_result_t *result)
         Etcdserverpb__StatusResponse answer = ETCDSERVERPB__STATUS_RESPONSE__INIT;
         Etcdserverpb__ResponseHeader header;
         char *errors[2];
-        etcd_store_header (self->store, &header, node.applied_index);
+        etcd_store_header (self->store, &header, s_revision (&node, result));
         answer.header = &header;
         answer.version = ETCD_VERSION;
         // As etcd's file, with the past, in whole pages and never of none: people divide by it.
@@ -95,7 +101,7 @@ static void s_on_hash (void *user, const dt_result_t *result)
     if (call) {
         Etcdserverpb__HashResponse answer = ETCDSERVERPB__HASH_RESPONSE__INIT;
         Etcdserverpb__ResponseHeader header;
-        etcd_store_header (self->store, &header, node.applied_index);
+        etcd_store_header (self->store, &header, s_revision (&node, result));
         answer.header = &header;
         answer.hash = s_fold (node.digest);
         etcd_call_reply (call, &answer.base);
@@ -135,7 +141,7 @@ static void s_on_alarm (void *user, const dt_result_t *result)
                 order[answer.n_alarms++] = &alarms[i];
             }
         }
-        etcd_store_header (self->store, &header, node.applied_index);
+        etcd_store_header (self->store, &header, s_revision (&node, result));
         answer.header = &header;
         answer.alarms = order;
         etcd_call_reply (call, &answer.base);
