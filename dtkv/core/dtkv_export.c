@@ -141,7 +141,8 @@ void dtkv_export_drop_if_stale (dtkv_store_t *store)
 // Returns false if the session's client id is not known yet.
 static bool s_add_owner (s_page_t *page, const dtkv_session_t *session)
 {
-    dtkv_guest_t guest = {.id = session->id, .principal = session->principal, .ttl_ms = session->ttl_ms};
+    dtkv_guest_t guest = {
+        .id = session->id, .principal = session->principal, .ttl_ms = session->ttl_ms};
     if (dtkv_session_is_guest (session)) {
         guest.identity = *session->identity;
     } else {
@@ -258,11 +259,13 @@ static void s_add_known_owners (s_page_t *page)
     dtkv_order_t *unknown = &page->export->unknown;
     dt_buffer_t known = {0};
     dtkv_position_t position = {0};
-    for (const dtkv_node_t *node; !s_is_full (page) && (node = dtkv_order_at (unknown, position));) {
+    for (const dtkv_node_t *node;
+         !s_is_full (page) && (node = dtkv_order_at (unknown, position));) {
         uint64_t id;
         memcpy (&id, dtkv_node_name (node), sizeof id);
         const dtkv_session_t *session = dtkv_sessions_find (&page->store->sessions, id, 0);
-        if (!session || ((session->sender != 0 || session->identity) && s_add_owner (page, session))) {
+        if (!session ||
+            ((session->sender != 0 || session->identity) && s_add_owner (page, session))) {
             dt_buffer_append (&known, &id, sizeof id);
         }
         position = dtkv_order_next (unknown, position);

@@ -132,8 +132,8 @@ static void s_judge (void *context, const dtkv_place_t *place)
     const dtkv_tree_t *tree = &verdict->store->tree;
     const dtkv_departure_t *departure = &tree->migration.departure;
     const dtkv_path_t *path = &place->path;
-    const bool is_beside = (place->flags & PROTOCOL_FLAG_SEQUENTIAL) &&
-                           place->operation == PROTOCOL_MKDIR_TEMP;
+    const bool is_beside =
+        (place->flags & PROTOCOL_FLAG_SEQUENTIAL) && place->operation == PROTOCOL_MKDIR_TEMP;
     if (s_uproots (place->operation) && !is_beside) {
         verdict->uproots |=
             s_is_at_or_above (path, &tree->hidden.path) ||

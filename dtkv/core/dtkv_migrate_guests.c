@@ -103,7 +103,8 @@ typedef struct {
 static bool s_is_original (const s_claim_t *claim, const dtkv_session_t *guest)
 {
     const dtkv_identity_t *identity = guest->identity;
-    return identity->home_group == claim->store->group_id && identity->home_id == claim->session->id &&
+    return identity->home_group == claim->store->group_id &&
+           identity->home_id == claim->session->id &&
            identity->home_opened == claim->session->opened;
 }
 
@@ -192,7 +193,8 @@ static void s_claim (void *context, const dtkv_place_t *place)
 int dtkv_guests_hand_over (dtkv_store_t *self, const dt_entry_t *entry,
                            const dtkv_request_t *request)
 {
-    s_claim_t claim = {self, entry, request, dtkv_sessions_find (&self->sessions, entry->session_id, 0), false};
+    s_claim_t claim = {self, entry, request,
+                       dtkv_sessions_find (&self->sessions, entry->session_id, 0), false};
     dt_assert (claim.session);
     dt_assert (!dtkv_session_is_guest (claim.session));
     dtkv_visit (entry->operation, request, &self->limits, s_claim, &claim);
@@ -200,8 +202,9 @@ int dtkv_guests_hand_over (dtkv_store_t *self, const dt_entry_t *entry,
         return 0;
     }
     if (self->sender != 0 && self->unidentified_count < UNIDENTIFIED_MAX) {
-        dtkv_guest_write (&(dtkv_guest_t){.id = entry->session_id, .identity.client_id = self->sender},
-                          &self->unidentified);
+        dtkv_guest_write (
+            &(dtkv_guest_t){.id = entry->session_id, .identity.client_id = self->sender},
+            &self->unidentified);
         if (self->unidentified_count++ == 0) {
             dtkv_store_tell_migrator (self, 0);
         }
@@ -218,7 +221,8 @@ static void s_strand (dtkv_stepping_t *self, dtkv_session_t *guest, uint64_t hei
 {
     dtkv_store_t *store = self->store;
     const uint64_t now_ms = store->cluster_time_ms;
-    const dtkv_session_t *heir = heir_id ? dtkv_sessions_find (&store->sessions, heir_id, now_ms) : NULL;
+    const dtkv_session_t *heir =
+        heir_id ? dtkv_sessions_find (&store->sessions, heir_id, now_ms) : NULL;
     if (heir && !dtkv_session_is_guest (heir) && heir->principal == guest->principal) {
         const uint32_t count = dtkv_temporaries_owned (&store->tree.temporaries, guest->id);
         dtkv_node_t **nodes = dt_zalloc (count + 1, sizeof nodes[0]);
@@ -253,7 +257,8 @@ int dtkv_step_for_guests (dtkv_stepping_t *self)
                 dtkv_sessions_identify (&store->sessions, session,
                                         &(dtkv_identity_t){.client_id = named.identity.client_id});
             }
-        } else if (session && dtkv_session_is_guest (session) && session->deadline_ms == UINT64_MAX &&
+        } else if (session && dtkv_session_is_guest (session) &&
+                   session->deadline_ms == UINT64_MAX &&
                    session->identity->home_opened == named.identity.home_opened &&
                    !dtkv_guest_is_needed (store, session)) {
             if (kind == DTKV_STEP_STRAND) {

@@ -24,7 +24,8 @@ static dtkv_node_t *s_new_mount (const dtkv_stepping_t *self, const dtkv_path_t 
                                  uint32_t group)
 {
     const dtkv_change_t *change = &self->context.change;
-    dtkv_node_t *mount = dtkv_node_new_mount (dtkv_path_name (path), dtkv_path_name_bytes (path), group);
+    dtkv_node_t *mount =
+        dtkv_node_new_mount (dtkv_path_name (path), dtkv_path_name_bytes (path), group);
     mount->create_index = mount->modify_index = change->index;
     mount->create_ms = mount->modify_ms = change->wall_ms;
     mount->writer = change->writer;
@@ -195,10 +196,9 @@ int dtkv_step_repoint (dtkv_stepping_t *self)
         return DTKV_SUCCESS;
     }
     // Another move may still change this mount point, or may be about to hand it to another group.
-    const bool is_in_use =
-        dtkv_bytes_compare (path.data, path.bytes, tree->hidden.path.data,
-                            tree->hidden.path.bytes) == 0 &&
-        tree->migration.purge_ms == 0;
+    const bool is_in_use = dtkv_bytes_compare (path.data, path.bytes, tree->hidden.path.data,
+                                               tree->hidden.path.bytes) == 0 &&
+                           tree->migration.purge_ms == 0;
     const bool is_frozen =
         dtkv_migrate_is_frozen (self->store) &&
         dtkv_path_is_below (path.data, path.bytes, departure->path.data, departure->path.bytes);

@@ -32,8 +32,9 @@ static int s_open (dtkv_stepping_t *self)
     if (makes_mount && node) {
         dtkv_directory_t *parent = node->parent;
         dtkv_tree_remove (tree, &self->context.change, node, path);
-        dtkv_tree_create (tree, &self->context.change, parent, path,
-                          dtkv_node_new_mount (dtkv_path_name (path), dtkv_path_name_bytes (path), 0));
+        dtkv_tree_create (
+            tree, &self->context.change, parent, path,
+            dtkv_node_new_mount (dtkv_path_name (path), dtkv_path_name_bytes (path), 0));
     } else if (makes_mount && (code = dtkv_mount (&self->context, &request)) != 0) {
         return dtkv_migration_refuse (self->context.why, DTKV_BAD_CHANGE,
                                       "the target, group %" PRIu32 ", cannot create the path: %s",
@@ -62,7 +63,8 @@ static bool s_convert (const dtkv_stepping_t *self, dtkv_lifetime_t *lifetime)
     const dtkv_store_t *store = self->store;
     if (lifetime->ttl_ms != 0 && !dt_planted (DT_PLANTED_SUBTREE_DEADLINE_KEPT)) {
         const uint64_t then_ms = self->step.source_ms;
-        const uint64_t left_ms = lifetime->deadline_ms > then_ms ? lifetime->deadline_ms - then_ms : 0;
+        const uint64_t left_ms =
+            lifetime->deadline_ms > then_ms ? lifetime->deadline_ms - then_ms : 0;
         lifetime->deadline_ms =
             store->cluster_time_ms + (left_ms < DTKV_TTL_MS_MAX ? left_ms : DTKV_TTL_MS_MAX);
     }
@@ -84,8 +86,8 @@ static int s_put (dtkv_stepping_t *self, const dtkv_path_t *path, dtkv_node_reco
     if (!parent || !dtkv_node_is_directory (parent) || !s_convert (self, &record->lifetime)) {
         return DTKV_CLIENT_REQ_ERROR;
     }
-    dtkv_node_t *node = dtkv_record_new_node (record, dtkv_path_name (path),
-                                              dtkv_path_name_bytes (path), path->data + path->bytes);
+    dtkv_node_t *node = dtkv_record_new_node (
+        record, dtkv_path_name (path), dtkv_path_name_bytes (path), path->data + path->bytes);
     dtkv_node_t *old = dtkv_tree_find (tree, path->data, path->bytes);
     uint32_t group;
     int code = 0;
@@ -93,7 +95,8 @@ static int s_put (dtkv_stepping_t *self, const dtkv_path_t *path, dtkv_node_reco
         (dtkv_node_is_mount (node) &&
          !dtkv_mount_read (dtkv_node_value (node), node->value_bytes, &group))) {
         code = DTKV_CLIENT_REQ_ERROR;
-    } else if (old && dtkv_node_subtree_nodes (old) > 1 && !dtkv_node_is_same_directory (old, node)) {
+    } else if (old && dtkv_node_subtree_nodes (old) > 1 &&
+               !dtkv_node_is_same_directory (old, node)) {
         code = dtkv_hidden_remove (tree, old, budget) ? 0 : DTKV_BUSY;
     }
     if (code == 0) {
@@ -117,7 +120,8 @@ static int s_take_record (dtkv_stepping_t *self, msgpack_slice_t *rest, uint64_t
     dtkv_record_read_node (start, &record);
     const size_t bytes = DTKV_NODE_BYTES + (size_t) record.name_bytes + record.value_bytes;
     if (rest->bytes < bytes || !dtkv_record_node_is_sound (&record, self->step.source_index) ||
-        !dtkv_stepping_path (&path, (msgpack_slice_t){start + DTKV_NODE_BYTES, record.name_bytes}) ||
+        !dtkv_stepping_path (&path,
+                             (msgpack_slice_t){start + DTKV_NODE_BYTES, record.name_bytes}) ||
         !dtkv_path_is_below (path.data, path.bytes, tree->hidden.path.data,
                              tree->hidden.path.bytes)) {
         return DTKV_CLIENT_REQ_ERROR;

@@ -215,7 +215,8 @@ void dtkv_store_write_once (dtkv_store_t *self, const dt_entry_t *entry, dt_buff
     dtkv_session_t *session = s_find (self, entry->session_id);
     if (session && dtkv_session_is_client_chosen (session) &&
         (entry->session_seq || dtkv_session_is_guest (session))) {
-        session = NULL; // another one may have had the id, and done this already; a guest has no client
+        session =
+            NULL; // another one may have had the id, and done this already; a guest has no client
     }
     int code = session ? s_admit (self, entry, session, &kept) : DTKV_SESSION_UNKNOWN;
     if (dt_planted (DT_PLANTED_SUBTREE_RETRY_REDIRECTED) && kept &&
@@ -234,7 +235,8 @@ void dtkv_store_write_once (dtkv_store_t *self, const dt_entry_t *entry, dt_buff
     size_t start = body->bytes;
     outcome->code = dtkv_store_write (self, entry, body);
     // A refusal because of a move has changed nothing, and the client repeats the write.
-    const bool is_final = outcome->code < DTKV_BUSY || outcome->code == DTKV_DENIED || self->command;
+    const bool is_final =
+        outcome->code < DTKV_BUSY || outcome->code == DTKV_DENIED || self->command;
     if (entry->session_seq && !kept && is_final) {
         dtkv_sessions_keep (&self->sessions, session, entry->session_seq, entry->index,
                             outcome->code, body->data + start, body->bytes - start);

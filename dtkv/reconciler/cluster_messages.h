@@ -44,7 +44,8 @@ typedef enum {
     // To a removed node that has introduced itself. A reply would not prove the sender's node key.
     CLUSTER_DISMISS = 8,
 
-    CLUSTER_MOVE_STEP = 9, // To the leader of a group, with a step of a subtree's move (dtkv_step.h).
+    CLUSTER_MOVE_STEP =
+        9, // To the leader of a group, with a step of a subtree's move (dtkv_step.h).
 } cluster_message_t;
 
 typedef struct {

@@ -81,7 +81,8 @@ static void s_on_client_alone (void *argument, const raft_call_asked_t *asked,
     self->inner.on_client_alone (self->inner.argument, asked, reply);
 }
 
-void group_service_serve (group_service_t *self, cluster_actor_t *cluster, raft_node_options_t *node)
+void group_service_serve (group_service_t *self, cluster_actor_t *cluster,
+                          raft_node_options_t *node)
 {
     dt_assert (node->catalog);
     dt_assert ((cluster != NULL) == (node->peer_port != NULL));

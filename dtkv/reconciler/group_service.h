@@ -50,7 +50,8 @@ void group_service_init (group_service_t *self, const dt_env_t *env,
 void group_service_deinit (group_service_t *self);
 
 // Enter the service in `node->cluster`, in front of the one that is there.
-void group_service_serve (group_service_t *self, cluster_actor_t *cluster, raft_node_options_t *node);
+void group_service_serve (group_service_t *self, cluster_actor_t *cluster,
+                          raft_node_options_t *node);
 
 // Add to the number of stores that have work, and wake the service unless it falls. Any thread.
 void group_service_count (group_service_t *self, int change);

@@ -26,8 +26,9 @@ bool migrator_leads (const migrator_job_t *job)
     const group_service_t *service = &job->migrator->service;
     bool leads = false;
     if (!service->is_stopping) {
-        raft_node_inspect (raft_calls_node (service->calls),
-                           &(raft_inspection_t){RAFT_INSPECT_CORES, job->group_id, s_visit_core, &leads});
+        raft_node_inspect (
+            raft_calls_node (service->calls),
+            &(raft_inspection_t){RAFT_INSPECT_CORES, job->group_id, s_visit_core, &leads});
     }
     return leads && !service->is_stopping;
 }
@@ -88,8 +89,8 @@ static int s_call_node (migrator_job_t *job, raft_call_t call)
                               : raft_calls_request (service->calls, &call, &job->reply);
     if (rc != 0) {
         dt_buffer_clear (&job->reply.body);
-        job->reply = (raft_call_reply_t){
-            .code = rc == DT_ERR_TIMEOUT ? rc : DT_ERR_OUTCOME_UNKNOWN, .body = job->reply.body};
+        job->reply = (raft_call_reply_t){.code = rc == DT_ERR_TIMEOUT ? rc : DT_ERR_OUTCOME_UNKNOWN,
+                                         .body = job->reply.body};
     }
     if (job->reply.code == DT_ERR_TIMEOUT) {
         job->timeouts += job->timeouts < DOUBLINGS_MAX;
@@ -175,7 +176,8 @@ void migrator_answer (void *argument, const raft_call_asked_t *asked, raft_call_
 {
     const migrator_t *self = argument;
     dtkv_step_t step;
-    if (asked->group_id == 0 || !dtkv_step_read (&step, (msgpack_slice_t){asked->body, asked->bytes})) {
+    if (asked->group_id == 0 ||
+        !dtkv_step_read (&step, (msgpack_slice_t){asked->body, asked->bytes})) {
         reply->code = DT_ERR_MALFORMED;
         return;
     }

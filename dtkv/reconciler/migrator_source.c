@@ -10,8 +10,8 @@
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"
 
-#define PAUSE_MIN_NS  CLUSTER_MS (2)   // Before a request is repeated. It doubles each time,
-#define PAUSE_MAX_NS  CLUSTER_MS (250) // up to this.
+#define PAUSE_MIN_NS  CLUSTER_MS (2)    // Before a request is repeated. It doubles each time,
+#define PAUSE_MAX_NS  CLUSTER_MS (250)  // up to this.
 #define NOTE_AFTER_NS CLUSTER_MS (1000) // A shorter wait is not worth an entry in the log.
 #define STALL_NS      CLUSTER_MS (1000) // For this long, the changes may come faster than they are sent.
 #define FREEZE_MIN_NS CLUSTER_MS (100)  // A freeze is given up after this. It doubles when one has
@@ -137,7 +137,8 @@ static void s_thaw (s_move_t *self)
 }
 
 // Pause before another try. Clients are not kept waiting meanwhile.
-static void s_wait (s_move_t *self, const char *format, ...) __attribute__ ((format (printf, 2, 3)));
+static void s_wait (s_move_t *self, const char *format, ...)
+    __attribute__ ((format (printf, 2, 3)));
 
 static void s_wait (s_move_t *self, const char *format, ...)
 {
@@ -171,7 +172,8 @@ static void s_wait_for_group (s_move_t *self, const group_route_t *route, int co
     }
 }
 
-static void s_fail (s_move_t *self, const char *format, ...) __attribute__ ((format (printf, 2, 3)));
+static void s_fail (s_move_t *self, const char *format, ...)
+    __attribute__ ((format (printf, 2, 3)));
 
 static void s_fail (s_move_t *self, const char *format, ...)
 {
@@ -219,7 +221,8 @@ static dtkv_step_t s_step_for_others (const s_move_t *self, uint32_t kind)
 }
 
 // A step is proposed unchecked, so each group must first show with a read that it stores a tree.
-static bool s_ask (s_move_t *self, group_route_t *route, uint32_t operation, const dt_buffer_t *body)
+static bool s_ask (s_move_t *self, group_route_t *route, uint32_t operation,
+                   const dt_buffer_t *body)
 {
     int code;
     while ((code = migrator_read (self->job, route, operation, body)) != 0) {
@@ -252,9 +255,10 @@ static bool s_check_groups (s_move_t *self)
     msgpack_write_uint (&body, self->job->group_id);
     msgpack_write_uint (&body, self->seen.target);
     msgpack_write_uint (&body, self->seen.holder);
-    is_fit = is_fit && s_ask (self, &self->target, PROTOCOL_SUBTREE_CHECK, &body) &&
-             protocol_subtree_check_read (&target, (msgpack_slice_t){answer->data, answer->bytes}) &&
-             migrator_visit (self->job, s_visit_limits, &own);
+    is_fit =
+        is_fit && s_ask (self, &self->target, PROTOCOL_SUBTREE_CHECK, &body) &&
+        protocol_subtree_check_read (&target, (msgpack_slice_t){answer->data, answer->bytes}) &&
+        migrator_visit (self->job, s_visit_limits, &own);
     dt_buffer_deinit (&body);
     const char *lower = is_fit ? protocol_subtree_lower_limit (&own, &target) : NULL;
     if (lower) {
@@ -462,7 +466,8 @@ static int s_repoint (s_move_t *self, group_route_t *holder)
     for (int hops = 0; hops < REPOINT_HOPS_MAX; hops++) {
         const int code = migrator_step (self->job, holder, &step);
         if (code != DTKV_MOVED) {
-            return code != 0 && migrator_is_abandoned (self->job, holder->id) ? DTKV_NOT_FOUND : code;
+            return code != 0 && migrator_is_abandoned (self->job, holder->id) ? DTKV_NOT_FOUND
+                                                                              : code;
         }
         // The directory with the mount point has moved on meanwhile.
         msgpack_cursor_t cursor;
@@ -497,7 +502,8 @@ static void s_complete (s_move_t *self)
             return;
         }
     }
-    const dtkv_step_t finish = {.kind = DTKV_STEP_FINISH, .groups.holder = code == 0 ? holder.id : 0};
+    const dtkv_step_t finish = {.kind = DTKV_STEP_FINISH,
+                                .groups.holder = code == 0 ? holder.id : 0};
     if (s_own_step (self, finish) == 0) {
         dt_log_info (self->job->migrator->service.env, s_part,
                      "group %" PRIu32 ": the subtree has moved to group %" PRIu32,

@@ -35,7 +35,8 @@ static void s_visit_look (void *argument, dtkv_store_t *store)
     self->arrival = dtkv_store_tree (store)->migration.arrival;
     self->arrival.top = (dt_buffer_t){0};
     dt_buffer_clear (&self->guests);
-    const dtkv_session_t *session = sessions->guests > 0 ? dtkv_sessions_behind (sessions, 0) : NULL;
+    const dtkv_session_t *session =
+        sessions->guests > 0 ? dtkv_sessions_behind (sessions, 0) : NULL;
     for (; session; session = dtkv_sessions_next (session)) {
         if (dtkv_session_is_guest (session) && session->deadline_ms == UINT64_MAX) {
             const dtkv_guest_t guest = {
@@ -97,7 +98,8 @@ static void s_check_arrival (s_target_t *self)
     if (is_over && !dt_planted (DT_PLANTED_SUBTREE_COPY_KEPT) &&
         migrator_step (self->job, NULL, &step) == 0) {
         dt_log_info (service->env, "moves",
-                     "group %" PRIu32 ": deleting the unfinished copy of a subtree of group %" PRIu32,
+                     "group %" PRIu32
+                     ": deleting the unfinished copy of a subtree of group %" PRIu32,
                      self->job->group_id, arrival->source);
     }
 }
@@ -111,7 +113,8 @@ static void s_visit_heirs (void *argument, dtkv_store_t *store)
     for (; session; session = dtkv_sessions_next (session)) {
         for (size_t i = 0; session->sender >= DTKV_CLIENT_ID_MIN && i < guests->count; i++) {
             dtkv_guest_t *guest = &guests->items[i];
-            if (guest->identity.client_id == session->sender && guest->principal == session->principal) {
+            if (guest->identity.client_id == session->sender &&
+                guest->principal == session->principal) {
                 guest->heir = found[i]++ == 0 ? session->id : 0;
             }
         }
@@ -141,10 +144,11 @@ static void s_check_guests (s_target_t *self, s_guests_t guests)
     const dtkv_step_t step = {.kind = has_answered ? DTKV_STEP_END : DTKV_STEP_STRAND,
                               .guests = {named.data, named.bytes}};
     if (named.bytes > 0 && migrator_step (self->job, NULL, &step) == 0 && !has_answered) {
-        dt_log_warn (service->env, "moves",
-                     "group %" PRIu32 ": %zu sessions of group %" PRIu32 ", which no longer exists, "
-                     "own keys here; those expire unless their clients have a session in this group",
-                     self->job->group_id, guests.count, home->id);
+        dt_log_warn (
+            service->env, "moves",
+            "group %" PRIu32 ": %zu sessions of group %" PRIu32 ", which no longer exists, "
+            "own keys here; those expire unless their clients have a session in this group",
+            self->job->group_id, guests.count, home->id);
     }
     dt_buffer_deinit (&named);
 }

@@ -23,9 +23,9 @@ typedef struct {
 // What the node knows about a group that it hosts or has to ask.
 typedef struct {
     group_route_t route;
-    int64_t drift_ns;  // Since when its records have been slightly out of date; or 0.
-    int64_t retry_ns;  // After a failed write, there is none before this time.
-    bool is_warned;    // The log says that its feature level is too low.
+    int64_t drift_ns; // Since when its records have been slightly out of date; or 0.
+    int64_t retry_ns; // After a failed write, there is none before this time.
+    bool is_warned;   // The log says that its feature level is too low.
 
     // These are valid for one round.
     bool is_led;              // This node leads it, and has applied the entries of earlier terms.
@@ -36,7 +36,7 @@ typedef struct {
 
 struct quota_sync {
     group_service_t service; // It counts the stores whose quotas span groups.
-    quota_hint_t *hints; // Owned. They wait for the next round.
+    quota_hint_t *hints;     // Owned. They wait for the next round.
     size_t hints_count;
     quota_group_t *groups; // Owned, ordered by id. Only rounds use them.
     size_t groups_count;

@@ -13,9 +13,9 @@
 #include "raft/node/raft_node_inspect.h"
 #include "transport/protocol/msgpack_writer.h"
 
-#define CALL_NS  CLUSTER_MS (500)   // A node that is down delays a round by this much.
-#define DRIFT_NS CLUSTER_MS (2000)  // A small change is written after this time.
-#define RETRY_NS CLUSTER_MS (1000)  // After a refused write.
+#define CALL_NS  CLUSTER_MS (500)  // A node that is down delays a round by this much.
+#define DRIFT_NS CLUSTER_MS (2000) // A small change is written after this time.
+#define RETRY_NS CLUSTER_MS (1000) // After a refused write.
 
 enum { FIBERS_MAX = 32 }; // Calls of a round that are in progress together.
 
@@ -136,8 +136,8 @@ static void s_address (s_round_t *round)
         quota_group_t *asked = s_group (self, sent->question->link.group);
         sent->node = group_service_route (&self->service, &asked->route);
         // A group that no longer exists cannot say that its bounds are void.
-        sent->question->is_answered =
-            sent->question->link.kind == DTKV_LINK_BOUND && group_service_is_gone (&self->service, &asked->route);
+        sent->question->is_answered = sent->question->link.kind == DTKV_LINK_BOUND &&
+                                      group_service_is_gone (&self->service, &asked->route);
         asked->route.silent_ns = asked->route.silent_ns ? asked->route.silent_ns : fiber_now_ns ();
     }
     qsort (round->sent, count, sizeof *round->sent, s_compare_nodes);
@@ -189,7 +189,8 @@ static bool s_ask_next (s_round_t *round)
     if (call.node_id != 0 && call.node_id != self->service.node_id) {
         cluster_actor_want_link (self->service.cluster, call.node_id);
     }
-    if (call.node_id == 0 || raft_calls_message (self->service.calls, &call, &reply) != 0 || reply.code) {
+    if (call.node_id == 0 || raft_calls_message (self->service.calls, &call, &reply) != 0 ||
+        reply.code) {
         dt_buffer_clear (&reply.body);
     }
     s_take_answers (self, first, count, &reply.body);

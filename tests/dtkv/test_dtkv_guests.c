@@ -44,7 +44,8 @@ static int s_write (uint16_t operation, const char *body)
     if (code != DTKV_BUSY) {
         return code;
     }
-    const dtkv_step_t step = {.kind = DTKV_STEP_IDENTIFY, .guests = {sessions.data, sessions.bytes}};
+    const dtkv_step_t step = {.kind = DTKV_STEP_IDENTIFY,
+                              .guests = {sessions.data, sessions.bytes}};
     ck_assert_int_eq (kv_move_step (s_target, step), DTKV_SUCCESS);
     dt_buffer_deinit (&sessions);
     return kv_apply_text (s_target, operation, body);
@@ -112,7 +113,8 @@ START_TEST (a_guest_lives_until_its_leader_ends_it)
     kv_move_all (&s_move);
     kv_clock (s_target, 10000000);
     const dtkv_session_t *guest = s_owner ("a.own");
-    ck_assert_int_eq (kv_session (s_target, PROTOCOL_SESSION_KEEPALIVE, guest->id), DTKV_SESSION_UNKNOWN);
+    ck_assert_int_eq (kv_session (s_target, PROTOCOL_SESSION_KEEPALIVE, guest->id),
+                      DTKV_SESSION_UNKNOWN);
     s_release (DTKV_STEP_END, guest, 0);
     kv_clock (s_target, dtkv_store_due_ms (s_target->store));
     ck_assert_int_eq (kv_get (s_target, "a.own", 0), DTKV_NOT_FOUND);
@@ -136,7 +138,8 @@ START_TEST (a_session_that_closes_during_the_freeze_ends_after_it)
     s_own (ALICE);
     kv_move_begin (&s_move);
     kv_move_freeze (&s_move);
-    ck_assert_int_eq (kv_session (s_source, PROTOCOL_SESSION_CLOSE, s_source->context.session_id), 0);
+    ck_assert_int_eq (kv_session (s_source, PROTOCOL_SESSION_CLOSE, s_source->context.session_id),
+                      0);
     kv_clock (s_source, 1500);
     ck_assert_int_eq (kv_get (s_source, "a.own", 0), DTKV_SUCCESS);
     kv_move_switch (&s_move);
@@ -165,7 +168,8 @@ START_TEST (a_lock_keeps_its_holder_and_its_queue)
 {
     const char *held = s_hold (ALICE);
     s_become (s_source, BOB);
-    ck_assert_int_eq (kv_apply_text (s_source, PROTOCOL_LOCK, "['a.lock' 0 90000]"), DTKV_LOCK_BY_OTHER);
+    ck_assert_int_eq (kv_apply_text (s_source, PROTOCOL_LOCK, "['a.lock' 0 90000]"),
+                      DTKV_LOCK_BY_OTHER);
     kv_move_all (&s_move);
     s_become (s_target, BOB + 1);
     ck_assert_int_eq (s_write (PROTOCOL_LOCK, "['a.lock' 0 90000]"), DTKV_LOCK_BY_OTHER);
@@ -200,7 +204,8 @@ START_TEST (a_grant_goes_to_a_session_that_asks_only_if_nobody_was_told)
     ck_assert_int_eq (kv_apply_text (s_source, PROTOCOL_UNLOCK, held), DTKV_SUCCESS);
     s_source->context.session_id = bob;
     if (_i == 1) {
-        ck_assert_int_eq (kv_apply_text (s_source, PROTOCOL_LOCK, "['a.lock' 0 0]"), DTKV_LOCK_BY_SELF);
+        ck_assert_int_eq (kv_apply_text (s_source, PROTOCOL_LOCK, "['a.lock' 0 0]"),
+                          DTKV_LOCK_BY_SELF);
     }
     kv_move_all (&s_move);
     s_become (s_target, BOB);

@@ -31,7 +31,8 @@ static int s_step (kv_fixture_t *group, uint32_t kind)
 static void s_assert_refused (kv_fixture_t *group, const char *body, const char *words)
 {
     ck_assert_int_eq (kv_read_text (group, PROTOCOL_SUBTREE_CHECK, body), DTKV_BAD_CHANGE);
-    ck_assert_msg (strstr (dtkv_store_why (group->store), words), "%s", dtkv_store_why (group->store));
+    ck_assert_msg (strstr (dtkv_store_why (group->store), words), "%s",
+                   dtkv_store_why (group->store));
 }
 
 START_TEST (one_group_at_most_serves_the_subtree)
@@ -74,7 +75,8 @@ START_TEST (a_freeze_ends_by_itself_and_then_cannot_switch)
     kv_clock (s_source, 3000);
     ck_assert_int_eq (kv_put (s_source, "a.new", "x", 0), DTKV_SUCCESS);
     ck_assert_int_eq (s_step (s_source, DTKV_STEP_FREEZE), DTKV_SUCCESS);
-    const dtkv_step_t late = {.kind = DTKV_STEP_SWITCH, .frozen_index = s_move.progress.frozen_index};
+    const dtkv_step_t late = {.kind = DTKV_STEP_SWITCH,
+                              .frozen_index = s_move.progress.frozen_index};
     ck_assert_int_eq (kv_move_step (s_source, late), DTKV_NOT_FOUND);
 }
 END_TEST
@@ -188,7 +190,8 @@ START_TEST (a_cancelled_move_leaves_nothing_in_the_target)
     ck_assert_int_eq (kv_put (s_source, "a.k", "w", 0), DTKV_SUCCESS_OVERWRITE);
     ck_assert_int_eq (s_step (s_source, DTKV_STEP_FREEZE), DTKV_NOT_FOUND);
     ck_assert_int_eq (s_step (s_target, DTKV_STEP_DISCARD), DTKV_NOT_FOUND);
-    ck_assert_int_eq (kv_move_step (s_target, (dtkv_step_t){.kind = DTKV_STEP_DISCARD, .page = 1}), 0);
+    ck_assert_int_eq (kv_move_step (s_target, (dtkv_step_t){.kind = DTKV_STEP_DISCARD, .page = 1}),
+                      0);
     kv_clock (s_target, dtkv_store_due_ms (s_target->store));
     ck_assert_uint_eq (dtkv_store_tree (s_target->store)->table.nodes, 0);
     ck_assert_int_eq (s_step (s_target, DTKV_STEP_ATTACH), DTKV_NOT_FOUND);

@@ -43,7 +43,8 @@ static void s_write_more (s_run_t *run, s_writer_t *writer, dtkv_store_t *store)
         dtkv_store_t *restored = NULL;
         dtkv_snapshot_destroy (&writer->snapshot);
         const int rc = kv_restore (&writer->stream, 500, dtkv_store_limits (store), &restored);
-        ck_assert_msg (rc == 0 && dtkv_store_digest (restored) == writer->digest, "seed %d", run->seed);
+        ck_assert_msg (rc == 0 && dtkv_store_digest (restored) == writer->digest, "seed %d",
+                       run->seed);
         dtkv_store_destroy (&restored);
         dt_buffer_deinit (&writer->stream);
     }
@@ -81,11 +82,16 @@ static void s_dump (const dtkv_directory_t *top, dt_buffer_t *out)
     dtkv_walk_init (&walk, top, NULL, 0);
     for (const dtkv_node_t *node = &top->node; node; node = dtkv_walk_next (&walk)) {
         const dtkv_lifetime_t lifetime = dtkv_node_lifetime (node);
-        const uint64_t words[] = {node->create_index, node->modify_index,
-                                  node->flags & DTKV_NODE_LOCK ? 0 : node->version, dtkv_node_child_version (node),
-                                  node->create_ms,    node->modify_ms,
-                                  node->writer,       node->flags & ~(uint32_t) DTKV_NODE_HIDDEN,
-                                  lifetime.ttl_ms,    lifetime.owner != 0};
+        const uint64_t words[] = {node->create_index,
+                                  node->modify_index,
+                                  node->flags & DTKV_NODE_LOCK ? 0 : node->version,
+                                  dtkv_node_child_version (node),
+                                  node->create_ms,
+                                  node->modify_ms,
+                                  node->writer,
+                                  node->flags & ~(uint32_t) DTKV_NODE_HIDDEN,
+                                  lifetime.ttl_ms,
+                                  lifetime.owner != 0};
         dt_buffer_append (out, walk.path.data, walk.path.bytes);
         dt_buffer_append (out, words, sizeof words);
         dt_buffer_append (out, dtkv_node_value (node), node->value_bytes);

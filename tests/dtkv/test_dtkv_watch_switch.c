@@ -96,8 +96,8 @@ static void s_note (void *context, const dtkv_watch_client_t *client, uint64_t r
         dt_buffer_append (&group->reply, items.data, items.bytes);
         snprintf (s_log + used, sizeof s_log - used, "%s", kv_reply (group));
     } else {
-        snprintf (s_log + used, sizeof s_log - used, "changes %u to %d;", msgpack_cursor_array (&cursor),
-                  (int) index);
+        snprintf (s_log + used, sizeof s_log - used, "changes %u to %d;",
+                  msgpack_cursor_array (&cursor), (int) index);
     }
 }
 
@@ -132,7 +132,8 @@ END_TEST
 START_TEST (a_watch_that_was_away_gets_what_it_missed_from_the_source)
 {
     s_change_and_move ();
-    ck_assert_str_eq (s_watch (s_source, (s_wanted_t){"a.k", 1001, 0, false}), "[[1 43 0 \"a\" 2]]");
+    ck_assert_str_eq (s_watch (s_source, (s_wanted_t){"a.k", 1001, 0, false}),
+                      "[[1 43 0 \"a\" 2]]");
     ck_assert_str_eq (s_watch (s_target, (s_wanted_t){"a.k", 1001, 0, true}), "[[1 39 1007]]");
     ck_assert_str_eq (s_watch (s_source, (s_wanted_t){"a.k", 1001, 0, true}), "[[1 0]]");
     ck_assert_str_eq (s_pushes (s_source), "changes 1 to 1005;[[1 43 1005 \"a\" 2 1]]");

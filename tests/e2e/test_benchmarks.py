@@ -87,7 +87,9 @@ def test_bench_redis(workspace):
 
 def test_bench_move(workspace):
     text = output_of(workspace, "bench-move", "--keys", "5000", "--seconds", "1")
-    check_lines(text, rf"^\| (no move|moving \w+) \| \d+ s \| {NUMBER} writes/s \| {NUMBER} ms \|", 5)
+    check_lines(
+        text, rf"^\| (no move|moving \w+) \| \d+ s \| {NUMBER} writes/s \| {NUMBER} ms \|", 5
+    )
     check_lines(text, r"^no write failed, and no increment was lost or applied twice$")
 
 

@@ -215,7 +215,9 @@ def test_a_plan_moves_a_busy_subtree_to_other_nodes_and_back(workspace):
                 lambda ask=ask: world.run(*ask, code=None).code == 0, "rules spread", WAIT_S, 0.05
             )
     world.do("--key", user, "move-subtree", "app", "--to", "new", code=DENIED)
-    load = Load(workspace, world.cluster.endpoints, 600, key_file=user, clients=3, directory="app.load")
+    load = Load(
+        workspace, world.cluster.endpoints, 600, key_file=user, clients=3, directory="app.load"
+    )
     until(lambda: world.do("ls", "app.load", code=None).lines, "the load writes", WAIT_S, 0.05)
 
     moved = _move(world, "app", "--key", operator, "--to", "new", "--voters", 4)

@@ -19,10 +19,11 @@ typedef enum {
     DTKV_STEP_RESTART = 1, // token, attempt: begin a new copy, and end a freeze.
     DTKV_STEP_FREEZE = 2,  // attempt: refuse writes to the subtree.
     DTKV_STEP_THAW = 3,    // attempt: accept them again.
-    DTKV_STEP_SWITCH = 4,  // attempt, frozen_index: give the subtree up, if that freeze still holds.
-    DTKV_STEP_FINISH = 5,  // token, groups.holder if that group now mounts the target.
-    DTKV_STEP_FAIL = 6,    // token, source_index of the switch or 0, data: end the move for this reason.
-    DTKV_STEP_NOTE = 7,    // token, data: say what the move waits for.
+    DTKV_STEP_SWITCH = 4, // attempt, frozen_index: give the subtree up, if that freeze still holds.
+    DTKV_STEP_FINISH = 5, // token, groups.holder if that group now mounts the target.
+    DTKV_STEP_FAIL =
+        6, // token, source_index of the switch or 0, data: end the move for this reason.
+    DTKV_STEP_NOTE = 7, // token, data: say what the move waits for.
 
     // In the target.
     DTKV_STEP_OPEN = 8, // attempt, groups, path: begin an empty hidden subtree.
@@ -33,7 +34,8 @@ typedef enum {
     // attempt, source_index of the switch, frozen_index, data: serve the subtree. `data` holds its
     // quotas, each as a name and a value.
     DTKV_STEP_ATTACH = 10,
-    DTKV_STEP_DISCARD = 11, // attempt, page (the latest one): the hidden subtree is no longer needed.
+    DTKV_STEP_DISCARD =
+        11, // attempt, page (the latest one): the hidden subtree is no longer needed.
 
     // In the holder.
     DTKV_STEP_REPOINT = 12, // groups, path: make the mount point lead to the target.

@@ -163,7 +163,8 @@ int dtkv_subtree_move (dtkv_context_t *self, const dtkv_request_t *request)
     const dtkv_subtree_groups_t groups = {migration->group_id, request->target, request->holder};
     const int code = s_may_leave (self->tree, &request->path, &groups, self->why);
     if (code == 0) {
-        dtkv_departure_t *departure = s_begin (migration, request->number, PROTOCOL_SUBTREE_COPYING);
+        dtkv_departure_t *departure =
+            s_begin (migration, request->number, PROTOCOL_SUBTREE_COPYING);
         departure->target = request->target;
         departure->holder = request->holder;
         dt_buffer_append (&departure->path, request->path.data, request->path.bytes);
@@ -220,7 +221,8 @@ int dtkv_decode_subtree_status (dtkv_request_t *request, dtkv_decoder_t *decoder
 
 // A session counts as ended only once the group has removed it. Its deadline alone does not decide
 // that, because a read-only group suspends expiry, and a new leader may be behind this one's clock.
-static void s_find_ended (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *ended)
+static void s_find_ended (const dtkv_view_t *view, const dtkv_request_t *request,
+                          dt_buffer_t *ended)
 {
     msgpack_cursor_t cursor = request->items;
     for (uint32_t i = 0; i < request->item_count; i++) {
@@ -294,8 +296,8 @@ int dtkv_decode_subtree_check (dtkv_request_t *request, dtkv_decoder_t *decoder)
     msgpack_slice_t path;
     dtkv_decoder_open (decoder, 4);
     if (dtkv_decoder_bytes (decoder, DTKV_INVALID_KEY, &path)) {
-        dtkv_decoder_refuse (decoder,
-                             dtkv_path_parse (&request->to, path.data, path.bytes, decoder->limits));
+        dtkv_decoder_refuse (
+            decoder, dtkv_path_parse (&request->to, path.data, path.bytes, decoder->limits));
     }
     request->number = s_read_group (decoder);
     request->target = s_read_group (decoder);

@@ -75,7 +75,8 @@ void dtkv_migration_write (const struct dtkv_tree *tree, dt_buffer_t *out);
 
 // Take the encoding into an unused migration, and append the path of the hidden subtree to
 // `hidden_path`. False if it is malformed.
-bool dtkv_migration_read (dtkv_migration_t *self, dt_buffer_t *hidden_path, msgpack_slice_t encoded);
+bool dtkv_migration_read (dtkv_migration_t *self, dt_buffer_t *hidden_path,
+                          msgpack_slice_t encoded);
 
 // Whether the migration agrees with the nodes of the tree.
 bool dtkv_migration_is_sound (const struct dtkv_tree *tree);

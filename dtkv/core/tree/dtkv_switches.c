@@ -39,7 +39,8 @@ bool dtkv_switch_covers (const dtkv_switch_t *self, const uint8_t *path, size_t 
 
 bool dtkv_switch_is_below (const dtkv_switch_t *self, const uint8_t *path, size_t bytes)
 {
-    return bytes < self->path_bytes && dtkv_path_is_below (self->path, self->path_bytes, path, bytes);
+    return bytes < self->path_bytes &&
+           dtkv_path_is_below (self->path, self->path_bytes, path, bytes);
 }
 
 bool dtkv_switches_look_back (const dtkv_switches_t *self, const uint8_t *path, size_t bytes,

@@ -40,7 +40,8 @@ static void s_hear (dtkv_watches_t *self, const dtkv_switch_t *moved)
         for (watch_t *watch = stream->first; watch; watch = watch->stream_next) {
             const watch_place_t *place = watch->place;
             const msgpack_slice_t path = {place->path, place->path_bytes};
-            const bool has_left = !moved->is_arrival && dtkv_switch_covers (moved, path.data, path.bytes);
+            const bool has_left =
+                !moved->is_arrival && dtkv_switch_covers (moved, path.data, path.bytes);
             if (watch->until == 0 &&
                 (has_left || watch_spans_switch (moved, path, watch->depth,
                                                  place->range ? &place->range->names : NULL))) {
