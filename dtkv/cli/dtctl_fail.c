@@ -148,8 +148,7 @@ static const char *s_remedy (int code, dt_outcome_t outcome)
     case DT_NOT_OWNER:
         return "use --session to name the session that owns the key";
     case DT_MOUNT_POINT:
-        return "dtctl mounts lists the mount points; run dtctl unmount first. If it shows that "
-               "a subtree at or below this path is being moved, wait for that move or cancel it";
+        return "dtctl mounts lists the mount points; run dtctl unmount first";
     case DT_MOVED:
     case DT_SPANS_GROUPS:
         return "dtctl mounts shows which group stores each subtree";
@@ -258,7 +257,14 @@ int dtctl_fail (const char *action, dt_bytes_t path, int code, const dt_result_t
     bool explained =
         result && result->message.bytes > 0 && outcome != DT_OUTCOME_UNCERTAIN &&
         memmem (result->message.data, result->message.bytes, unreachable, sizeof unreachable - 1);
-    const char *remedy = explained ? NULL : s_remedy (code, outcome);
+    // A move also causes MOUNT_POINT, and then there is nothing to unmount.
+    static const char moving[] = "is being moved";
+    bool is_moving =
+        code == DT_MOUNT_POINT && result && result->message.bytes > 0 &&
+        memmem (result->message.data, result->message.bytes, moving, sizeof moving - 1);
+    const char *remedy = explained   ? NULL
+                         : is_moving ? "dtctl mounts lists the running moves"
+                                     : s_remedy (code, outcome);
     dt_buffer_t text = {0};
     dt_buffer_printf (&text, "%s", action);
     if (path.bytes) {
@@ -269,7 +275,8 @@ int dtctl_fail (const char *action, dt_bytes_t path, int code, const dt_result_t
                 (result->message.bytes != strlen (dt_code_text (code)) ||
                  memcmp (result->message.data, dt_code_text (code), result->message.bytes) != 0);
     bool refused = code == DT_BAD_CHANGE && news; // by a group, or of what is to become one
-    dt_buffer_printf (&text, ": %s", refused ? "this cannot be done" : dt_code_text (code));
+    dt_buffer_printf (&text, ": %s",
+                      refused || is_moving ? "this cannot be done" : dt_code_text (code));
     if (news) {
         dt_buffer_append (&text, " (", 2);
         dtctl_text_escape (&text, result->message.data, result->message.bytes);

@@ -162,7 +162,7 @@ def test_a_move_without_a_plan_is_cancelled_and_outlives_dtctl_and_the_node(work
         world.do("move-subtree", "top.app", "--to", 2, "--wait", "1ms", code=UNKNOWN), "continues"
     )
     _says(world.do("move-subtree", "top.app", "--to", 3, code=REFUSED), "being moved to group 2")
-    _says(world.do("rm", "-r", "--yes", "top", code=REFUSED), "being moved")
+    _says(world.do("rm", "-r", "--yes", "top", code=REFUSED), "being moved", "running moves")
     _says(world.do("group", "rm", 1, code=REFUSED), "being moved out of it")
     check_equal(_move(world, "top.app", "--cancel", "--dry-run")["state"], "running")
     check_equal(_move(world, "top.app", "--cancel")["state"], "cancelled")

@@ -107,7 +107,8 @@ static int s_read_catalog (dtctl_reconciler_t *reconciler)
     if (code == DT_SUCCESS && catalog->generation == 0 && catalog->nodes_count <= 1) {
         return DT_UNKNOWN_OPERATION;
     }
-    code = dtctl_reconciler_read (reconciler, 0);
+    // With --group, s_check_start needs the latest mount points.
+    code = dtctl_reconciler_read (reconciler, reconciler->ctl->group ? ADMIN_CLUSTER_FRESH : 0);
     return code == DT_NO_QUORUM && catalog->generation == 0 ? DT_UNKNOWN_OPERATION : code;
 }
 
