@@ -2,8 +2,10 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "base/dt_memory.h"
 #include "dtkv/admin/admin_page.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/cluster/dtctl_nodes.h"
@@ -259,14 +261,37 @@ static int s_refuse_removal (uint32_t group, const char *direction, const void *
     return DTCTL_EXIT_PRECONDITION;
 }
 
+// Ask each group of the node whether it is moving a subtree to `target`.
+static int s_check_sources (dtctl_t *self, uint32_t target)
+{
+    const size_t count = dt_client_groups (self->client, NULL, 0);
+    uint32_t *groups = dt_zalloc (count + 1, sizeof *groups);
+    (void) dt_client_groups (self->client, groups, count);
+    protocol_subtree_status_t status;
+    const protocol_departure_t *departure = &status.departure;
+    dt_result_t *result = NULL;
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && i < count; i++) {
+        if (groups[i] != target &&
+            s_status (self, s_brief_options (self, groups[i]), &status, &result) == DT_SUCCESS &&
+            protocol_subtree_is_running (departure->phase) && departure->target == target) {
+            rc = s_refuse_removal (target, "into", departure->path.data, departure->path.bytes);
+        }
+    }
+    dt_result_free (&result);
+    free (groups);
+    return rc;
+}
+
 // A target does not know of a move until the copy begins, and a source not while the plan is queued.
+// The plans know, and on a node that is alone, the other groups do.
 static int s_check_plans (dtctl_t *self, uint32_t group)
 {
     cluster_catalog_t catalog = {0};
     admin_cluster_call_t call = {.client = self->client, .timeout_ms = self->timeout_ms};
     (void) admin_cluster_get (&call, ADMIN_CLUSTER_PLANS, &catalog);
-    int rc = 0;
-    for (size_t i = 0; rc == 0 && catalog.reconciler != 0 && i < catalog.plans_count; i++) {
+    int rc = catalog.generation == 0 ? s_check_sources (self, group) : 0;
+    for (size_t i = 0; rc == 0 && i < catalog.plans_count; i++) {
         const cluster_subtree_t *subtree = &catalog.plans[i].goal.subtree;
         if (!cluster_plan_has_ended (&catalog.plans[i]) &&
             (subtree->source == group || subtree->target == group)) {
