@@ -4,7 +4,7 @@ find_package (Python3 REQUIRED COMPONENTS Interpreter)
 foreach (name access alarms audit backup cluster completion console debian debug dtctl dtctl_output dtctl_watch group_moves groups import_export keys kv lanes lib lin names one_endpoint package page proxy quota quota_mounts restore room service settings shell sleep slow stalled_disk start_stop
               handshakes key_changes
               founders backup_cluster backup_replace
-              backup_schedule move_subtree overview
+              backup_schedule overview
               dtctl_careful dtctl_typed dtctl_nodes)
     add_test (NAME e2e_${name}
               COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py
@@ -83,6 +83,14 @@ add_test (NAME e2e_backup_moves COMMAND ${backup_moves} --except ${lost_target})
 add_test (NAME e2e_backup_moves_lost_target COMMAND ${backup_moves} ${lost_target})
 set_tests_properties (e2e_backup_moves e2e_backup_moves_lost_target PROPERTIES LABELS e2e TIMEOUT 300)
 dt_schedule ("^e2e_backup_moves_lost_target$" LABEL extended)
+
+# One function restarts a whole cluster, so it runs only in the extended suite.
+set (moves ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_move_subtree.py ${CMAKE_BINARY_DIR})
+set (restart test_a_plan_is_cancelled_and_survives_a_restart_of_all_nodes)
+add_test (NAME e2e_move_subtree COMMAND ${moves} --except ${restart})
+add_test (NAME e2e_move_subtree_restart COMMAND ${moves} ${restart})
+set_tests_properties (e2e_move_subtree e2e_move_subtree_restart PROPERTIES LABELS e2e TIMEOUT 300)
+dt_schedule ("^e2e_move_subtree_restart$" LABEL extended)
 
 # The functions that wait for nodes to be missed run only in the extended suite.
 set (catalog /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_catalog.py ${CMAKE_BINARY_DIR})

@@ -75,6 +75,9 @@ def test_a_status_has_the_names_that_the_protocol_promises(workspace: Workspace)
     lib.run([workspace.program("dtctl"), "key", "new-cluster", key])
     node = workspace.node(cluster_key=key, allow_plain="all")  # It also counts plain connections.
     told = node.ctl("status", "-o", "json").record()
+    node.ctl("mkdir", "app")
+    node.ctl("--timeout", "30s", "move-subtree", "app", "--to", "new")  # for index_offset
+    told.update(node.ctl("--group", "2", "status", "-o", "json").record())
     check_equal(promised - told.keys(), set(), "names that no node tells")
 
 
