@@ -29,6 +29,8 @@ ONLY_LOOK = {
     "cluster_get",
     "session_list",
     "session_nodes",
+    "subtree_status",
+    "subtree_check",
     "watch_list",
 }
 OVERRIDE, CSI = "\u202e", "\u009b"

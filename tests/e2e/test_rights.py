@@ -402,6 +402,10 @@ BODIES: dict[str, Any] = {  # of all operations that take more than a path
     "forget": [1],
     "session_open_as": [2**63, 30000],
     "session_get": [1],
+    "subtree_move": [b"secret", 2, 0, 1],
+    "subtree_cancel": [1],
+    "subtree_status": [],
+    "subtree_check": [b"secret", 1, 2, 0],
 }
 
 
