@@ -17,7 +17,7 @@
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"
 
-enum { EXPLANATION_BYTES = 1024 };
+enum { EXPLANATION_BYTES = 1024, ANSWER_MS = 100 };
 
 static void s_set_due (dt_client_t *self, uint32_t number, int64_t due_ms)
 {
@@ -117,7 +117,11 @@ int64_t client_backoff_ms (dt_client_t *self, const client_slot_t *slot)
 bool client_retry (dt_client_t *self, uint32_t number, int64_t delay_ms)
 {
     client_slot_t *slot = &self->slots[number];
-    if (self->loop->now_ms + delay_ms >= slot->deadline_ms) {
+    // A write that has only been refused is certainly not done. An attempt that the deadline cuts off
+    // would turn that into an unknown outcome, so it is left time for its answer.
+    const bool is_certain = (slot->flags & SLOT_WRITE) && !(slot->flags & SLOT_MAYBE);
+    const int64_t answer_ms = !is_certain ? 0 : delay_ms < ANSWER_MS ? delay_ms : ANSWER_MS;
+    if (self->loop->now_ms + delay_ms + answer_ms >= slot->deadline_ms) {
         return false;
     }
     if (slot->attempts < CLIENT_ATTEMPTS_MAX) {
