@@ -58,7 +58,13 @@ static int s_receive (dtkv_stepping_t *self, const dtkv_guest_t *guest)
         session = sessions->last;
         dtkv_sessions_give (sessions, session, guest->principal);
     }
-    dtkv_sessions_identify (sessions, session, &guest->identity);
+    // A new leader of the source may not know a client id that an earlier move has brought here.
+    dtkv_identity_t identity = guest->identity;
+    if (identity.client_id == 0 && session->identity &&
+        session->identity->home_opened == identity.home_opened) {
+        identity.client_id = session->identity->client_id;
+    }
+    dtkv_sessions_identify (sessions, session, &identity);
     dtkv_sessions_set_deadline (sessions, session,
                                 dt_planted (DT_PLANTED_SUBTREE_GUEST_EXPIRES)
                                     ? store->cluster_time_ms + guest->ttl_ms

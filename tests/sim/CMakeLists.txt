@@ -139,6 +139,11 @@ foreach (line IN LISTS lines)
     string (REGEX MATCH "^[0-9]+" seed "${line}")
     add_test (NAME dtsim_plans_regression_${seed} COMMAND dtsim_plans --once --seed ${seed})
 endforeach ()
+file (STRINGS moves_regressions.txt lines REGEX "^[0-9]+")
+foreach (line IN LISTS lines)
+    string (REGEX MATCH "^[0-9]+" seed "${line}")
+    add_test (NAME dtsim_moves_regression_${seed} COMMAND dtsim_moves --once --seed ${seed})
+endforeach ()
 # A failing seed tells which of its faults it takes.
 add_test (NAME dtsim_cluster_shrinks
           COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/planted_seed.sh $<TARGET_FILE:dtsim_cluster_planted> --shrink
