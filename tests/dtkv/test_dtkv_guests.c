@@ -98,6 +98,24 @@ START_TEST (only_its_own_client_takes_a_key_over)
 }
 END_TEST
 
+START_TEST (a_page_without_the_client_id_does_not_erase_it)
+{
+    s_own (ALICE);
+    kv_move_begin (&s_move);
+    kv_move_page (&s_move, 4096);
+    dtkv_guest_t guest = {.ttl_ms = 60000, .identity = *s_owner ("a.own")->identity};
+    guest.id = guest.identity.home_id;
+    guest.identity.client_id = 0;
+    dt_buffer_t guests = {0};
+    dtkv_guest_write (&guest, &guests);
+    const dtkv_step_t page = {
+        .kind = DTKV_STEP_PAGE, .page = 2, .guests = {guests.data, guests.bytes}};
+    ck_assert_int_eq (kv_move_step (s_target, page), DTKV_SUCCESS);
+    ck_assert_uint_eq (s_owner ("a.own")->identity->client_id, ALICE);
+    dt_buffer_deinit (&guests);
+}
+END_TEST
+
 START_TEST (a_small_client_id_is_not_recognized)
 {
     s_own (7);
@@ -243,6 +261,7 @@ int main (void)
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_set_timeout (tcase, 120);
     tcase_add_test (tcase, only_its_own_client_takes_a_key_over);
+    tcase_add_test (tcase, a_page_without_the_client_id_does_not_erase_it);
     tcase_add_test (tcase, a_small_client_id_is_not_recognized);
     tcase_add_test (tcase, a_guest_lives_until_its_leader_ends_it);
     tcase_add_test (tcase, a_guest_does_not_end_during_the_copy);

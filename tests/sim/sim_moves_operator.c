@@ -157,6 +157,7 @@ static bool s_is_hopeless (const sim_moves_t *self, const sim_moves_tree_t *tree
 static uint32_t s_draw_target (sim_moves_t *self, const sim_moves_tree_t *tree)
 {
     uint32_t count = self->spares_groups && tree == self->trees ? 2 : self->cluster->groups_count;
+    dt_assert (count > 1);
     uint32_t steps = (uint32_t) dt_random_between (&self->random, 1, count - 1);
     uint32_t target = (tree->home - 1 + steps) % count + 1;
     return s_is_hopeless (self, tree, target) && !sim_moves_chance (self, 5) ? 0 : target;
