@@ -85,6 +85,13 @@ def test_bench_redis(workspace):
     check(" 0.00 times" not in text, text)
 
 
+def test_bench_instructions(workspace):
+    if not shutil.which("callgrind_control"):
+        raise lib.Skipped("valgrind is not installed")
+    text = output_of(workspace, "bench-instructions", "--rounds", "1", "--seconds", "1")
+    check_lines(text, r"^\| /[^|]+ \| [1-9][\d,]* \| [1-9][\d,]* \|$")
+
+
 def test_bench_move(workspace):
     text = output_of(workspace, "bench-move", "--keys", "5000", "--seconds", "1")
     check_lines(
