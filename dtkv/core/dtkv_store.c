@@ -361,6 +361,10 @@ static void s_pace_history (dtkv_store_t *self, const dt_entry_t *entry)
 void dtkv_store_wake_history (dtkv_store_t *self)
 {
     self->history_awake_ms = self->cluster_time_ms + AWAKE_MS;
+    // It may have begun to rest with this very entry, whose changes are recorded after all.
+    if (self->history.rests && self->history.floor == self->applied_index) {
+        self->history.floor--;
+    }
     if (self->history.bytes_max) {
         s_set_history_rests (self, false);
     }
