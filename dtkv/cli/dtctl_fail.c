@@ -154,7 +154,7 @@ static const char *s_remedy (int code, dt_outcome_t outcome)
         return "dtctl mounts shows which group stores each subtree";
     case DT_COMPACTED:
         return "the node settings history-bytes-max and history-bytes-total limit how much history "
-               "is kept";
+               "is kept, and a moved subtree does not bring its history along";
     case DT_UNKNOWN_GROUP:
         return "dtctl group ls shows which nodes host each group";
     case DT_NOT_LEADER: // asked everywhere, and waited

@@ -33,6 +33,9 @@ static void s_list (const kv_model_t *self, const kv_model_request_t *request, d
         if ((!recursive && memchr (name.data, '.', name.bytes)) || (mounts && !node->mount)) {
             continue;
         }
+        if (mounts && keys_only && node->value[0] == '0') {
+            continue;
+        }
         all++;
         if (more || (request->after.bytes &&
                      kv_model_path_order (name.data, name.bytes, request->after.data,

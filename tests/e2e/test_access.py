@@ -398,7 +398,7 @@ def test_other_groups_judge_by_the_same_rules(workspace: lib.Workspace) -> None:
         hear("grant", 0)
         hear("revoke", DENIED)
 
-    lib.in_time(1, [change_twice] * 3, "what group 5 hears")
+    lib.in_time(1, [change_twice] * 20, "what group 5 hears")
     # A group that nobody used has its first rules all the same, also on nodes that have just begun.
     for node in guarded.cluster.nodes.values():
         node.stop()

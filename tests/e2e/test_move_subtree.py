@@ -154,6 +154,36 @@ def test_each_refusal_says_why_and_changes_nothing(workspace):
     check_equal(offered, ["new", "parent"])
 
 
+def test_a_move_that_would_leave_a_mount_point_behind_is_refused(workspace):
+    world = Single(workspace, 2, 3, 4)
+    world.do("put", "-p", "top.app.key", "x")
+    world.do("move-subtree", "top.app", "--to", 2)
+    for path in ("top", "top.app"):
+        ran = world.do("--group", 2, "move-subtree", path, "--to", 3, code=REFUSED)
+        _says(ran, "the mount point top.app in group 1", "with --group 1")
+
+    world.do("--group", 3, "put", "-p", "own.key", "x")
+    _says(world.do("--group", 3, "move-subtree", "own", "--to", 1, code=REFUSED), "main tree")
+    world.do("--group", 3, "move-subtree", "own", "--to", 4)
+    _says(world.do("--group", 4, "move-subtree", "own", "--to", 2, code=REFUSED), "in group 3")
+    world.do("--group", 3, "move-subtree", "own", "--to", 2)
+    check_equal(world.do("--group", 3, "get", "own.key").text.strip(), "x")
+    check_equal(_mounts(world), {"top.app": 2})
+
+
+def test_the_own_tree_of_a_group_can_be_listed_after_a_subtree_has_left(workspace):
+    world = Single(workspace, 2)
+    world.do("put", "-p", "app.key", "x")
+    world.do("--group", 2, "put", "own", "x")
+    world.do("move-subtree", "app", "--to", 2)
+    world.do("move-subtree", "app", "--to", "parent")
+    listed = world.do("--group", 2, "ls", "-R", "-o", "json").records()
+    check_equal([record["name"]["text"] for record in listed], ["app", "own"])
+    check_equal(len(world.do("--group", 2, "ls", "-R", "--keys-only").lines), 2)
+    world.do("--group", 2, "export", ".", workspace.path + "/exported")
+    world.do("--group", 2, "quota", "show")
+
+
 def test_a_move_without_a_plan_is_cancelled_and_outlives_dtctl_and_the_node(workspace):
     world = Single(workspace, 2, 3)
     world.do("put", "-p", "top.app.key", "x")
@@ -221,6 +251,9 @@ def test_a_plan_moves_a_busy_subtree_to_other_nodes_and_back(workspace):
     )
     until(lambda: world.do("ls", "app.load", code=None).lines, "the load writes", WAIT_S, 0.05)
 
+    _says(
+        world.do("move-subtree", "app", "--to", "new", "--voters", 4, "-n"), "1 voter instead of 3"
+    )
     moved = _move(world, "app", "--key", operator, "--to", "new", "--voters", 4)
     check_equal((moved["state"], moved["target"], moved["asked_by"]), ("done", 2, "operator"))
     check_equal((world.roles(2), _mounts(world)), ({4: "voter"}, {"app": 2}))

@@ -177,6 +177,11 @@ def test_python_lists_a_subtree_that_moves(workspace):
                 if len(paths) == 2:
                     move(node, group)
             check_equal(paths, LISTED)
+    # Group 2 keeps a mount point that leads nowhere.
+    with dongting.connect(node.endpoint, timeout=60, group=2) as store:
+        for values in (True, False):
+            paths = [item.path for item in store.list("app", recursive=True, values=values)]
+            check_equal(paths, ["app.m"])
 
 
 def test_javascript_follows_a_subtree(workspace):

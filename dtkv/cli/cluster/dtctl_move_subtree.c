@@ -36,7 +36,8 @@ typedef enum { S_TO_GROUP, S_TO_NEW, S_TO_PARENT } s_destination_t;
 typedef struct {
     dtctl_t *ctl;
     s_destination_t destination;
-    uint32_t group; // With S_TO_GROUP, the target.
+    uint32_t group;       // With S_TO_GROUP, the target.
+    dt_node_ids_t voters; // Those that --voters names.
     uint64_t wait_ms;
     bool is_dry_run;
     dtctl_reconciler_t reconciler;
@@ -68,7 +69,7 @@ static int s_take_flags (s_work_t *self)
     self->group = (uint32_t) group;
     self->is_dry_run = dtctl_args_has (&ctl->args, "dry-run");
     int rc = dtctl_verb_refuse_both (ctl, "to", "cancel");
-    rc = rc ? rc : dtctl_nodes_read_ids (ctl, "voters", &(dt_node_ids_t){0});
+    rc = rc ? rc : dtctl_nodes_read_ids (ctl, "voters", &self->voters);
     return rc ? rc : dtctl_plan_take_wait (ctl, &self->wait_ms);
 }
 
@@ -76,9 +77,12 @@ static int s_take_path (s_work_t *self)
 {
     cluster_subtree_t *subtree = &self->move.goal.subtree;
     dt_bytes_t path;
-    int rc = dtctl_take_path (self->ctl, self->ctl->args.arguments[0], false, &path);
+    int rc = dtctl_take_path (self->ctl, self->ctl->args.arguments[0], true, &path);
     if (rc != 0) {
         return rc;
+    }
+    if (path.bytes == 0) {
+        return dtctl_usage (self->ctl, "the root cannot be moved; give a directory such as app.db");
     }
     if (path.bytes > sizeof subtree->path) {
         dtctl_complain (
@@ -94,9 +98,7 @@ static int s_take_path (s_work_t *self)
 
 static int s_fail (const s_work_t *self, int code)
 {
-    const cluster_subtree_t *subtree = &self->move.goal.subtree;
-    return dtctl_fail ("move-subtree", dt_bytes (subtree->path, subtree->path_bytes), code,
-                       self->result);
+    return dtctl_subtree_fail (&self->move.goal.subtree, code, self->result);
 }
 
 // A node that is alone never gets a catalog, so waiting for one would only cost time.
@@ -107,8 +109,7 @@ static int s_read_catalog (dtctl_reconciler_t *reconciler)
     if (code == DT_SUCCESS && catalog->generation == 0 && catalog->nodes_count <= 1) {
         return DT_UNKNOWN_OPERATION;
     }
-    // With --group, s_check_start needs the latest mount points.
-    code = dtctl_reconciler_read (reconciler, reconciler->ctl->group ? ADMIN_CLUSTER_FRESH : 0);
+    code = dtctl_reconciler_read (reconciler, 0);
     return code == DT_NO_QUORUM && catalog->generation == 0 ? DT_UNKNOWN_OPERATION : code;
 }
 
@@ -305,6 +306,21 @@ static void s_warn_of_level (const s_work_t *self, uint32_t group, dt_buffer_t *
     }
 }
 
+// Append a warning if the target has fewer voters than the source.
+static void s_warn_of_voters (const s_work_t *self, dt_buffer_t *warning)
+{
+    const cluster_catalog_t *catalog = &self->reconciler.catalog;
+    const cluster_subtree_t *subtree = &self->move.goal.subtree;
+    const cluster_group_t *source = cluster_catalog_group (catalog, subtree->source);
+    const cluster_group_t *target = cluster_catalog_group (catalog, subtree->target);
+    const uint32_t voters = target ? target->voters.count : self->voters.count;
+    if (source && voters > 0 && voters < source->voters.count) {
+        dt_buffer_printf (warning,
+                          " The subtree will have %" PRIu32 " voter%s instead of %" PRIu32 ".",
+                          voters, dtctl_plural (voters), source->voters.count);
+    }
+}
+
 // Print the consequences of the move. They are also left in `warning`, as a string.
 static void s_warn (const s_work_t *self, dt_buffer_t *warning)
 {
@@ -321,13 +337,16 @@ static void s_warn (const s_work_t *self, dt_buffer_t *warning)
             "other keys of group %" PRIu32 " will be refused.",
             subtree->source);
     }
+    dt_buffer_printf (warning,
+                      " Sessions that clients name by id stay in group %" PRIu32
+                      ", and cannot be used for writes to the subtree.",
+                      subtree->source);
+    s_warn_of_voters (self, warning);
     s_warn_of_level (self, subtree->source, warning);
     if (self->destination != S_TO_NEW) {
         s_warn_of_level (self, subtree->target, warning);
     }
-    if (warning->bytes > 0) {
-        dtctl_complain ("warning:%.*s", (int) warning->bytes, (const char *) warning->data);
-    }
+    dtctl_complain ("warning:%.*s", (int) warning->bytes, (const char *) warning->data);
     dt_buffer_append (warning, "", 1);
 }
 
@@ -348,7 +367,7 @@ static void s_show_dry_run (const s_work_t *self, const char *warning)
     dtctl_output_number (out, "bytes", self->check.bytes);
     if (dtctl_output_format (out) == DTCTL_FORMAT_JSON) {
         dtctl_output_text (out, "goal", goal);
-        dtctl_output_text (out, "warning", warning + (*warning == ' '));
+        dtctl_output_text (out, "warning", warning + 1);
     }
     dtctl_output_end (out);
     dtctl_output_flush (out);
@@ -398,27 +417,6 @@ static int s_start (s_work_t *self)
     return code == DT_SUCCESS ? 0 : s_fail_to_send (self, code);
 }
 
-// A search that starts in the subtree's own group misses the mount point that leads to that group.
-static int s_check_start (const s_work_t *self)
-{
-    const cluster_catalog_t *catalog = &self->reconciler.catalog;
-    const cluster_subtree_t *subtree = &self->move.goal.subtree;
-    for (size_t i = 0; self->ctl->group == subtree->source &&
-                       self->ctl->group != catalog->first_group && i < catalog->mounts_count;
-         i++) {
-        const cluster_mount_t *mount = &catalog->mounts[i];
-        if (mount->group == subtree->source &&
-            cluster_subtree_is_at (subtree, mount->path, mount->path_bytes)) {
-            return dtctl_usage (self->ctl,
-                                "group %" PRIu32
-                                " is mounted at this path; leave out --group and unset "
-                                "DTCTL_GROUP, or name the group that holds the root of the tree",
-                                subtree->source);
-        }
-    }
-    return 0;
-}
-
 static int s_choose_target (s_work_t *self)
 {
     cluster_subtree_t *subtree = &self->move.goal.subtree;
@@ -437,7 +435,7 @@ static int s_choose_target (s_work_t *self)
 static int s_move (s_work_t *self)
 {
     const cluster_subtree_t *subtree = &self->move.goal.subtree;
-    int rc = s_check_start (self);
+    int rc = dtctl_subtree_check_mounts (self->ctl, subtree, self->group);
     rc = rc ? rc : s_choose_target (self);
     if (rc != 0 || subtree->target == subtree->source) {
         return rc ? rc : s_tell_arrived (self);

@@ -9,7 +9,9 @@
 #include "dtkv/admin/admin_page.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/cluster/dtctl_nodes.h"
+#include "dtkv/cli/cluster/dtctl_reconciler.h"
 #include "dtkv/client/dt_client_mount.h"
+#include "dtkv/core/tree/dtkv_path.h"
 #include "transport/protocol/msgpack_writer.h"
 
 enum { S_RETRY_MS = 100, S_HOPS_MAX = 64 };
@@ -169,11 +171,76 @@ int dtctl_subtree_locate (dtctl_t *self, cluster_plan_t *move)
            dtctl_now_ms () < deadline_ms) {
         dtctl_nap (S_RETRY_MS);
     }
-    int rc = code == DT_SUCCESS
-                 ? 0
-                 : dtctl_fail ("move-subtree", dt_bytes (subtree->path, subtree->path_bytes), code,
-                               result);
+    int rc = code == DT_SUCCESS ? 0 : dtctl_subtree_fail (subtree, code, result);
     dt_result_free (&result);
+    return rc;
+}
+
+int dtctl_subtree_fail (const cluster_subtree_t *subtree, int code, const dt_result_t *result)
+{
+    const int rc =
+        dtctl_fail ("move-subtree", dt_bytes (subtree->path, subtree->path_bytes), code, result);
+    if (code == DT_UNKNOWN_OPERATION) {
+        dtctl_complain ("a move needs version 0.3.0 or later on all nodes of its groups; dtctl "
+                        "cluster shows the versions");
+    }
+    return rc;
+}
+
+// The catalog may still list a mount point that an earlier move has just changed.
+static bool s_is_outdated (dtctl_t *self, const cluster_mount_t *mount)
+{
+    cluster_subtree_t trial = {
+        .source = mount->parent, .target = mount->group, .path_bytes = mount->path_bytes};
+    if (mount->path_bytes > sizeof trial.path) {
+        return false;
+    }
+    memcpy (trial.path, mount->path, mount->path_bytes);
+    protocol_subtree_check_t check;
+    dt_result_t *result = NULL;
+    dt_bytes_t path;
+    uint32_t group;
+    const int code = dtctl_subtree_check (self, mount->parent, &trial, &check, &result);
+    const bool is_outdated = code == DT_MOVED
+                                 ? dt_result_moved (result, &path, &group) && group != mount->group
+                                 : !dtctl_reconciler_may_recover (code);
+    dt_result_free (&result);
+    return is_outdated;
+}
+
+static bool s_is_left_behind (const cluster_subtree_t *subtree, const cluster_mount_t *mount)
+{
+    const bool is_holders = mount->parent == subtree->holder &&
+                            cluster_subtree_is_at (subtree, mount->path, mount->path_bytes);
+    return mount->group == subtree->source && !is_holders &&
+           dtkv_path_is_below ((const uint8_t *) mount->path, mount->path_bytes,
+                               (const uint8_t *) subtree->path, subtree->path_bytes);
+}
+
+int dtctl_subtree_check_mounts (dtctl_t *self, const cluster_subtree_t *subtree, uint32_t target)
+{
+    admin_cluster_t view = {0};
+    const cluster_catalog_t *catalog = &view.catalog;
+    int rc = dtctl_view_get (self, ADMIN_CLUSTER_FRESH | ADMIN_CLUSTER_MOUNTS, &view);
+    for (size_t i = 0; rc == 0 && i < catalog->mounts_count; i++) {
+        const cluster_mount_t *mount = &catalog->mounts[i];
+        if (s_is_left_behind (subtree, mount) && !s_is_outdated (self, mount)) {
+            dtctl_complain ("move-subtree: the mount point %s in group %" PRIu32
+                            " leads into this subtree, and would not follow it. Move that path "
+                            "instead, with --group %" PRIu32,
+                            mount->path, mount->parent, mount->parent);
+            rc = DTCTL_EXIT_PRECONDITION;
+        }
+    }
+    const uint32_t first = catalog->first_group;
+    if (rc == 0 && target != 0 && target == first && self->group != 0 && self->group != first) {
+        dtctl_complain ("move-subtree: the subtree belongs to the tree of group %" PRIu32
+                        ", and in the first group it would become part of the main tree too. "
+                        "Choose another target, or leave out --group and unset DTCTL_GROUP",
+                        self->group);
+        rc = DTCTL_EXIT_PRECONDITION;
+    }
+    admin_cluster_deinit (&view);
     return rc;
 }
 

@@ -30,6 +30,14 @@ int dtctl_subtree_cancel (dtctl_t *self, const cluster_plan_t *move, dt_result_t
 // otherwise the state is 0. Returns 0, or an exit code after complaining.
 int dtctl_subtree_locate (dtctl_t *self, cluster_plan_t *move);
 
+// Complain about a request of move-subtree that has failed, and return the exit code.
+int dtctl_subtree_fail (const cluster_subtree_t *subtree, int code, const dt_result_t *result);
+
+// A move changes only the mount point of the holder. Refuse it if any other mount point leads into the
+// subtree, or if it would add the subtree of another tree to the first group's. `target` is 0 if it is
+// not known yet. Returns 0, or an exit code after complaining.
+int dtctl_subtree_check_mounts (dtctl_t *self, const cluster_subtree_t *subtree, uint32_t target);
+
 // Update the state, the progress and the message of a move without a plan. Returns a code, which is
 // DT_NOT_FOUND if the source has begun another move.
 int dtctl_subtree_poll (dtctl_t *self, cluster_plan_t *move);

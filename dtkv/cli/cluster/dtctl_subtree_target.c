@@ -23,6 +23,20 @@ typedef struct {
     admin_cluster_t view;
 } s_work_t;
 
+static int s_take_voters (dtctl_nodes_t *nodes)
+{
+    int rc = dtctl_nodes_read_ids (nodes->ctl, "voters", &nodes->voters);
+    dtctl_nodes_look_up (nodes, &nodes->voters);
+    for (uint32_t i = 0; rc == 0 && i < nodes->voters.count; i++) {
+        if (!dtctl_nodes_find (nodes, nodes->voters.ids[i])) {
+            rc = dtctl_usage (nodes->ctl,
+                              "node %" PRIu32 " is not known; dtctl node ls lists the nodes",
+                              nodes->voters.ids[i]);
+        }
+    }
+    return rc;
+}
+
 static int s_read (s_work_t *self, const cluster_subtree_t *subtree)
 {
     dtctl_t *ctl = self->nodes.ctl;
@@ -38,7 +52,7 @@ static int s_read (s_work_t *self, const cluster_subtree_t *subtree)
         return dtctl_fail_answer ("move-subtree");
     }
     dtctl_nodes_know (&self->nodes, &self->source);
-    int rc = dtctl_nodes_take_ids (&self->nodes, "voters", &self->nodes.voters);
+    int rc = s_take_voters (&self->nodes);
     if (self->nodes.voters.count == 0) {
         self->nodes.voters = self->source.voters;
     }

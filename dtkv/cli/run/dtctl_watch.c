@@ -233,7 +233,8 @@ static int s_fail_gap (const dt_watch_event_t *event)
     }
     dtctl_complain ("cannot resume from index %" PRIu64
                     ": the nodes only have the history after index %" PRIu64
-                    "; give --restart to watch from the current state instead",
+                    ", or a subtree has been moved since; give --restart to watch from the "
+                    "current state instead",
                     event->index, event->oldest_index);
     return DTCTL_EXIT_GAP;
 }
@@ -261,7 +262,7 @@ static void s_note_mounts (s_run_t *self)
     dt_list_item_t item;
     uint32_t group;
     while (dt_list_next (list, &item) == DT_SUCCESS) {
-        if (dt_node_group (&item.node, &group) && s_is_selected (self, item.name)) {
+        if (dt_node_group (&item.node, &group) && group != 0 && s_is_selected (self, item.name)) {
             dtctl_complain ("note: %.*s%s%.*s is a mount point of group %" PRIu32
                             ": this watch reports no changes in the mounted subtree; watch that "
                             "subtree separately",

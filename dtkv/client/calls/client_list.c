@@ -262,7 +262,7 @@ static int s_next_below (dt_list_t *self, dt_list_item_t *item)
 static bool s_is_mount (const dt_list_t *self, const dt_list_item_t *item)
 {
     uint32_t group;
-    return item->has_node ? dt_node_group (&item->node, &group)
+    return item->has_node ? dt_node_group (&item->node, &group) && group != 0
                           : client_places_find (&self->mounts, item->name) != 0;
 }
 

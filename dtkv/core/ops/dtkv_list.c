@@ -126,6 +126,10 @@ static void s_fill_mounts (s_page_t *self)
         bool nested = memchr (name, '.', bytes);
         bool seen = request->after.bytes &&
                     dtkv_path_compare (name, bytes, request->after.data, request->after.bytes) <= 0;
+        // A name alone would not show that the mount point leads nowhere.
+        if (mount->group == 0 && (request->flags & PROTOCOL_FLAG_KEYS_ONLY)) {
+            continue;
+        }
         if (seen || (nested && !(request->flags & PROTOCOL_FLAG_RECURSIVE))) {
             continue;
         }

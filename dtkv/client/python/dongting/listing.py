@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Deque, List, NamedTuple, Optional, Set, Tuple
 
 from .arguments import to_number
 from .operations import (
+    KEYS_ONLY,
     MOUNTS_ONLY,
     RECURSIVE,
     LIST,
@@ -142,7 +143,7 @@ class Listing:
         reply = await self._engine.do(
             Request(
                 LIST,
-                [path, MOUNTS_ONLY | RECURSIVE],
+                [path, MOUNTS_ONLY | RECURSIVE | KEYS_ONLY],
                 lambda reply: reply,
                 places=[path],
                 reads=True,
@@ -169,7 +170,8 @@ class Listing:
         if position.entered:
             nodes = [node for node in nodes if not position.has_listed(to_path(node.path))]
         for number, node in enumerate(nodes if self._recursive else ()):
-            if node.is_mount or (self._mounts and to_path(node.path) in self._mounts):
+            leads_on = node.is_mount and node.value != b"0"  # group 0: the subtree has left
+            if leads_on or (self._mounts and to_path(node.path) in self._mounts):
                 mount = to_path(node.path)
                 self._left += [position.behind(mount), Position(mount)]
                 return nodes[: number + 1]
