@@ -108,6 +108,10 @@ static const s_case_t s_cases[] = {
     {PROTOCOL_FORGET, "[1]"},
     {PROTOCOL_SESSION_LIST, "[]"},
     {PROTOCOL_SESSION_NODES, "[1]"},
+    {PROTOCOL_SUBTREE_STATUS, "[]"},
+    {PROTOCOL_SUBTREE_CHECK, "['secret' 1 2 0]"},
+    {PROTOCOL_SUBTREE_MOVE, "['secret' 2 0 7]"},
+    {PROTOCOL_SUBTREE_CANCEL, "[7]"},
 };
 
 static int s_do (uint16_t operation, const char *body)

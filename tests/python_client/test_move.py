@@ -7,7 +7,7 @@ import unittest
 from world import World
 
 from dongting import do
-from dongting.codes import BUSY, COMPACTED, LOCK_BY_OTHER, MOVED
+from dongting.codes import BUSY, COMPACTED, LOCK_BY_OTHER, MOVED, UNKNOWN_GROUP
 from dongting.links import unpack
 from dongting.lock import Lock
 from dongting.watch import Watch
@@ -124,6 +124,16 @@ class Writes(unittest.TestCase):
         world.engine.places.learn(b"m", TARGET)
         world.engine.session(0, 0).end()
         self.assertTrue(world.result(world.engine.wait_lost(1, "m.k")))
+
+    def test_a_session_is_lost_once_its_group_has_been_unknown_for_its_time_to_live(self):
+        world = World("a")
+        world.do(do.put("m.k", "1", owned=True))
+        session = world.engine.session(0, 0)
+        world.answer = lambda asked: [UNKNOWN_GROUP, 0, None]
+        world.run(session.ttl)
+        self.assertTrue(session.is_open())
+        world.run(session.ttl)
+        self.assertTrue(world.result(world.engine.wait_lost(1, "")))
 
 
 class Locks(unittest.TestCase):

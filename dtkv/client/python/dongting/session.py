@@ -7,7 +7,7 @@ given back is the acknowledgement: what is below, the group forgets.
 from collections import deque
 from typing import TYPE_CHECKING, Deque, Optional, Set
 
-from .codes import CLOSED, SESSION_UNKNOWN
+from .codes import CLOSED, SESSION_UNKNOWN, UNKNOWN_GROUP
 from .errors import error_of
 from .kernel import Promise
 from .operations import SESSION_KEEPALIVE, SESSION_OPEN, Reply, to_text
@@ -92,11 +92,13 @@ class Session:
             self.end()
             return
         self._admit()
-        renewed = 0
+        renewed = groupless = 0
         while not self.ended.known:
             await self._engine.kernel.sleep(self.ttl / 3)
             if self._next == renewed and not self.ended.known:
                 reply = await ask(SESSION_KEEPALIVE, [self.id], self.group, self.lane)
-                if reply.code == SESSION_UNKNOWN:
+                # A group that has been unknown for a whole time to live is taken to be removed.
+                groupless = groupless + 1 if reply.code == UNKNOWN_GROUP else 0
+                if reply.code == SESSION_UNKNOWN or groupless > 3:
                     self.end()
             renewed = self._next
