@@ -37,7 +37,7 @@ dt_library (dt_storage
 
 # The edges to the operating system.
 dt_library (dt_storage_posix
-    SOURCES vfs/vfs_posix.c vfs/disk_kind_posix.c
+    SOURCES vfs/vfs_posix.c vfs/disk_kind_posix.c vfs/unlink_posix.c
     LINK dt_storage)
 
 # The simulated disk: for the simulator and the tests.

@@ -19,6 +19,7 @@
 
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "storage/vfs/unlink_posix.h"
 #include "storage/vfs/vfs_posix_internal.h"
 
 enum { PLACE_BYTES_MAX = 1024 };
@@ -251,7 +252,7 @@ static int s_rename (vfs_t *vfs, const char *from, const char *to)
 static int s_unlink (vfs_t *vfs, const char *path)
 {
     vfs_posix_t *self = s_self (vfs);
-    return unlinkat (self->fd, path, 0) == 0 ? 0 : s_error (self, errno, "unlink", path);
+    return unlink_posix (self->fd, path) == 0 ? 0 : s_error (self, errno, "unlink", path);
 }
 
 static int s_mkdir (vfs_t *vfs, const char *path)

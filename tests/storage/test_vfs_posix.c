@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -313,6 +314,33 @@ START_TEST (free_bytes_are_told)
 }
 END_TEST
 
+START_TEST (unlinking_a_large_file_spares_its_readers_and_its_other_names)
+{
+    enum { BYTES = 20 * 1024 * 1024 };
+    char path[100], other[100];
+    snprintf (path, sizeof path, "%s/a", root);
+    snprintf (other, sizeof other, "%s/b", root);
+    for (int has_reader = 0; has_reader < 2; has_reader++) {
+        vfs_file_t *file = s_create ("a");
+        ck_assert_int_eq (file->ops->truncate (file, BYTES), 0);
+        ck_assert_int_eq (file->ops->close (file), 0);
+        int fd = has_reader ? open (path, O_RDONLY) : link (path, other);
+        ck_assert_int_eq (vfs->ops->unlink (vfs, "a"), 0);
+        fd = has_reader ? fd : open (other, O_RDONLY);
+        ck_assert_int_eq (lseek (fd, 0, SEEK_END), BYTES);
+        close (fd);
+    }
+    // A descriptor with O_PATH cannot read, so it does not count as a user of the file.
+    struct stat st;
+    const int fd = open (other, O_PATH);
+    ck_assert_int_eq (vfs->ops->unlink (vfs, "b"), 0);
+    ck_assert_int_eq (fstat (fd, &st), 0);
+    close (fd);
+    ck_assert_int_lt (st.st_size, BYTES / 2);
+    ck_assert_int_eq (vfs->ops->unlink (vfs, "b"), DT_ERR_NOT_FOUND);
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("vfs_posix");
@@ -335,6 +363,7 @@ int main (void)
     tcase_add_test (tcase, a_lock_outlives_others_who_open_its_file);
     tcase_add_test (tcase, disks_that_forget_or_are_elsewhere_are_objected_to);
     tcase_add_test (tcase, free_bytes_are_told);
+    tcase_add_test (tcase, unlinking_a_large_file_spares_its_readers_and_its_other_names);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }
