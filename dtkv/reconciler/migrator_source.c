@@ -20,6 +20,7 @@
 enum {
     PAGE_BYTES_MIN = 256 * 1024, // Applying such a page takes about a millisecond.
     PAGE_BYTES_MAX = 1024 * 1024,
+    SCAN_PAUSES = 5, // In the first pass, clients get this many times as long as a page took.
     PAGE_SHRINK = 8, // The divisor, when a page is too large.
     NOTE_BYTES = PROTOCOL_SUBTREE_NOTE_BYTES_MAX,
     REPOINT_HOPS_MAX = 16,
@@ -391,7 +392,6 @@ static bool s_try_switch (s_move_t *self, int64_t limit_ns)
 
 static void s_copy (s_move_t *self)
 {
-    // The first pass leaves the groups to their clients for at least half of the time.
     self->page_bytes = PAGE_BYTES_MIN;
     do {
         const int64_t start_ns = fiber_now_ns ();
@@ -399,7 +399,7 @@ static void s_copy (s_move_t *self)
             return;
         }
         if (self->progress.is_scanning) {
-            migrator_pause (self->job, fiber_now_ns () - start_ns);
+            migrator_pause (self->job, SCAN_PAUSES * (fiber_now_ns () - start_ns));
         }
     } while (self->progress.is_scanning);
 
