@@ -373,6 +373,15 @@ START_TEST (a_node_of_another_cluster_is_refused_on_both_sides)
 }
 END_TEST
 
+START_TEST (a_node_at_the_address_of_another_is_told_how_to_replace_it)
+{
+    peer_fixture_node_t *one = peer_fixture_start (&(peer_fixture_options_t){.node_id = 1});
+    peer_fixture_name (one, 0, 3, peer_fixture_endpoint (one));
+    peer_fixture_wait (
+        peer_fixture_logged ("this node has the address of node 3", "dtctl node replace 3 1"));
+}
+END_TEST
+
 START_TEST (a_frame_for_another_node_is_refused_on_both_sides)
 {
     peer_fixture_node_t *one = peer_fixture_start (&(peer_fixture_options_t){.node_id = 1});
@@ -661,6 +670,7 @@ int main (void)
     tcase_add_test (tests, a_node_that_starts_again_where_its_address_is_unknown_alarms_nobody);
     tcase_add_test (tests, frames_of_an_older_link_are_dropped);
     tcase_add_test (tests, a_node_of_another_cluster_is_refused_on_both_sides);
+    tcase_add_test (tests, a_node_at_the_address_of_another_is_told_how_to_replace_it);
     tcase_add_test (tests, a_frame_for_another_node_is_refused_on_both_sides);
     tcase_add_test (tests, versions_and_own_ids_are_refused);
     tcase_add_test (tests, a_peer_that_never_reads_costs_bounded_memory_and_nobody_else_delay);

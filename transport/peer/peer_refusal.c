@@ -50,10 +50,16 @@ static void s_log_foreign (const peer_links_t *links, peer_refusal_code_t code,
                       header->from, header->cluster_id, links->cluster_id);
         break;
     case PEER_REFUSAL_ADDRESSEE:
+        if (header->from == links->node_id) {
+            break; // This node has called itself, and reports that when the refusal arrives.
+        }
         dt_log_error (links->env, "peers",
                       "refused node %" PRIu32 " because it mistook this node (node %" PRIu32
-                      ") for node %" PRIu32 "; check the addresses in that node's configuration",
-                      header->from, links->node_id, header->to);
+                      ") for node %" PRIu32 ". If this node replaces that one, run `dtctl node "
+                      "replace %" PRIu32 " %" PRIu32 "`. Otherwise check the addresses in the "
+                      "configuration of node %" PRIu32,
+                      header->from, links->node_id, header->to, header->to, links->node_id,
+                      header->from);
         break;
     case PEER_REFUSAL_CLAIMED:
         dt_log_error (links->env, "peers",
@@ -227,6 +233,14 @@ void peer_refused_us (peer_link_t *peer, const uint8_t *data, size_t bytes, int6
                       peer->node_id, peer->endpoint, refusal.expected, links->cluster_id);
         break;
     case PEER_REFUSAL_ADDRESSEE:
+        if (refusal.expected == links->node_id) {
+            dt_log_warn (links->env, "peers",
+                         "this node has the address of node %" PRIu32 ", %s. If it replaces that "
+                         "node, run `dtctl node replace %" PRIu32 " %" PRIu32 "`. Otherwise check "
+                         "the addresses in the configuration",
+                         peer->node_id, peer->endpoint, peer->node_id, links->node_id);
+            break;
+        }
         dt_log_error (links->env, "peers",
                       "the node at %s refuses this node: that address belongs to node %" PRIu64
                       ", not node %" PRIu32 "; check the addresses in the configuration",
