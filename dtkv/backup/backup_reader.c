@@ -2,7 +2,10 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 
 #include "base/dt_assert.h"
@@ -123,6 +126,38 @@ static int s_adopt_file (void *context, const char *file, const backup_name_t *n
     return rc;
 }
 
+typedef struct {
+    const char *parent;
+    char last[PATH_MAX]; // The path of the backup that sorts last; empty if there is none.
+} s_inner_t;
+
+static int s_note_inner (void *context, const char *file, const backup_name_t *name)
+{
+    (void) name;
+    s_inner_t *inner = context;
+    char path[PATH_MAX];
+    if (file[0] != '.' && snprintf (path, sizeof path, "%s/%s", inner->parent, file) < PATH_MAX &&
+        strcmp (path, inner->last) > 0 && backup_dir_is_managed (path)) {
+        memcpy (inner->last, path, strlen (path) + 1);
+    }
+    return 0;
+}
+
+// The directory may be the one that holds a node's scheduled backups.
+static void s_report_no_backup (const backup_reader_t *self)
+{
+    s_inner_t inner = {.parent = self->dir.path};
+    (void) backup_dir_list (&self->dir, s_note_inner, &inner);
+    if (inner.last[0]) {
+        dt_log_error (self->options.env, BACKUP_LOG_PART,
+                      "%s is not a backup, but contains backups; name one of them, such as %s",
+                      self->dir.path, inner.last);
+    } else {
+        dt_log_error (self->options.env, BACKUP_LOG_PART, "there is no backup in %s",
+                      self->dir.path);
+    }
+}
+
 static int s_make_up_manifest (backup_reader_t *self)
 {
     if (backup_dir_is_managed (self->dir.path)) {
@@ -131,8 +166,7 @@ static int s_make_up_manifest (backup_reader_t *self)
     }
     int rc = backup_dir_list (&self->dir, s_adopt_file, self);
     if (rc == 0 && self->manifest.groups_count == 0) {
-        dt_log_error (self->options.env, BACKUP_LOG_PART, "there is no backup in %s",
-                      self->dir.path);
+        s_report_no_backup (self);
         rc = DT_ERR_NOT_FOUND;
     }
     return rc;

@@ -214,6 +214,12 @@ static void s_follow_schedule (dtd_backup_t *self)
     s_publish (self, &state, s_now_ms (self) + wait_ms);
     dt_log_info (self->env, BACKUP_LOG_PART, "the next backup to %s is due in %" PRId64 " s",
                  self->store.path, wait_ms / 1000);
+    if (wait_ms < SETTLE_MS && !s_has_settled (self)) {
+        dt_log_info (self->env, BACKUP_LOG_PART,
+                     "the backup waits up to %d s for this node to be ready and, in a cluster, to "
+                     "find the catalog",
+                     SETTLE_MS / 1000);
+    }
     while (!self->is_stopping && s_now_ms (self) < settled_ms && !s_has_settled (self)) {
         (void) s_pause (self, SETTLE_LOOK_MS);
     }

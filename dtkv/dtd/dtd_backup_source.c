@@ -250,8 +250,15 @@ static void s_renew_rules (dtd_backup_source_t *self, backup_replica_t replica)
     int code = s_ask_number (self, replica, PROTOCOL_SESSION_KEEPALIVE, INT64_MAX);
     if (code == DT_ERR_NOT_LEADER && self->reply.leader_id != 0) {
         replica.node = self->reply.leader_id;
-        (void) s_reach (self, replica.node, &why); // If it fails, so does the request.
+        const bool is_reached = s_reach (self, replica.node, &why) == 0;
         code = s_ask_number (self, replica, PROTOCOL_SESSION_KEEPALIVE, INT64_MAX);
+        if (!is_reached && code == DT_ERR_TIMEOUT) {
+            dt_log_warn (self->port.env, BACKUP_LOG_PART,
+                         "the access rules in the backup of group %" PRIu32 " may be outdated, "
+                         "because its leader, node %" PRIu32 ", cannot be asked: %s",
+                         replica.group, replica.node, why.text);
+            return;
+        }
     }
     if (code != DT_SESSION_UNKNOWN && code != DT_ERR_INTERRUPTED) {
         (void) s_explain (self, &why);

@@ -68,6 +68,8 @@ def test_retention_removes_only_complete_backups_of_its_own(workspace: Workspace
     _await(node, "scheduled_backups_total")
     (first,) = _backups(folder)
     _verify(workspace, first)
+    ran = lib.run([workspace.program("dtctl"), "backup", "verify", str(folder)], code=1)
+    check(f"such as {first}" in ran.err, ran.err)
     taken = metrics(node)["cluster_backup_timestamp_seconds"]
     check(abs(time.time() - taken) < 300, f"the time of the backup, {taken}")
 
