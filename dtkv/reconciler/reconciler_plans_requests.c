@@ -210,6 +210,10 @@ static int s_submit (reconciler_plans_t *self, s_submission_t *submission, bool 
     submission->plan.steps_total = submission->plan.goal.kind == CLUSTER_PLAN_SUBTREE
                                        ? 100
                                        : (uint32_t) (steps->count + steps->more);
+    if (is_dry_run && steps->verdict == CLUSTER_VERDICT_WAIT) {
+        reconciler_format (submission->plan.message, sizeof submission->plan.message, "%s",
+                           steps->why);
+    }
     return is_dry_run ? 0 : s_insert (self, submission);
 }
 

@@ -122,6 +122,20 @@ def test_a_single_node_is_listed_with_all_of_its_many_groups_and_has_no_plans(wo
         check("has no cluster catalog" in ran.err, ran.err)
 
 
+def test_the_dry_run_of_a_plan_that_has_to_wait_predicts_no_result(workspace):
+    world = World(workspace)
+    until(lambda: world.catalog()["voters"] == [1, 2, 3], "the catalog survives a failure")
+    world.cluster.nodes[3].kill()
+
+    def waiting():
+        ran = world.do("node", "remove", "2", "--shrink", "--dry-run", "-o", "json", code=None)
+        return ran.code == 0 and ran.record()["warning"] and not ran.record()["steps"] and ran
+
+    ran = until(waiting, "the plan would wait for node 3", period_s=0.1)
+    check_equal(ran.record()["tolerates_after"], None)
+    check("after: not known" in ran.err, ran.err)
+
+
 def test_a_node_is_admitted_drained_and_removed(workspace):
     world = World(workspace)
     world.catalog()

@@ -6,7 +6,7 @@ from collections.abc import Callable
 import release
 from cluster import Load
 from contents import GROUPS, SMALL, Contents
-from lib import Cluster, Workspace, check, check_equal, until
+from lib import Cluster, Node, Workspace, check, check_equal, until
 
 
 def _settle(cluster: Cluster) -> None:
@@ -102,6 +102,11 @@ def upgrade_under_load(
     _check_catalog(cluster)
     change(1, release.BUILD, away=True)  # back, by a snapshot of today's
     _lead(cluster, 1)
+    until(
+        lambda: f"version {release.VERSION}" in cluster.nodes[2].ctl("node", "ls", code=None).text,
+        "node ls shows that a node has gone back",
+        period_s=0.2,
+    )
 
     load.finish(writes_min=500)
     _settle(cluster)
@@ -116,6 +121,38 @@ def test_a_cluster_is_upgraded_node_by_node_under_load_and_a_node_goes_back(
 ) -> None:
     cluster = released_cluster(workspace)
     upgrade_under_load(cluster, Contents(cluster.nodes[1], cluster.endpoints))
+
+
+def test_commands_about_the_cluster_allow_for_a_node_of_the_release(workspace: Workspace) -> None:
+    cluster = Cluster(workspace)
+    for node in cluster.nodes.values():
+        node.build = release.BUILD
+    cluster.start().ctl("put", "a", "founded")
+    until(lambda: cluster.ctl("cluster", code=None).code == 0, "all founders have joined")
+    old, new = cluster.nodes[1], cluster.nodes[2]
+    said = old.ctl("catalog", "show", code=4).err
+    check(f"it runs version {release.VERSION}" in said, said)
+    for number in (2, 3):
+        cluster.nodes[number].build = workspace.build
+        cluster.nodes[number].restart()
+
+    def eventually(node: Node, wanted: str, *arguments: str) -> None:
+        def look() -> bool:
+            if cluster.leader() == 1:  # It can neither found the catalog nor carry out a step.
+                cluster.ctl("transfer-leader", "2", code=None)
+            ran = node.ctl(*arguments, code=None)
+            return wanted in ran.text + ran.err
+
+        until(look, f"{arguments} says {wanted!r}", 90, 0.2)
+
+    eventually(old, "generation", "catalog", "show")
+    eventually(new, f"version {release.VERSION}", "node", "ls")
+    eventually(new, "until you upgrade node 1", "balance", "--dry-run")
+    removal = ("node", "remove", "1", "--shrink")
+    eventually(old, "will not learn of its removal", *removal, "--dry-run")
+    eventually(new, "was already removed", *removal, "--wait", "5s")
+    eventually(old, "node 1 was removed from the cluster", "node", "ls")
+    eventually(old, "node 1 was removed from the cluster", "cluster")
 
 
 if __name__ == "__main__":

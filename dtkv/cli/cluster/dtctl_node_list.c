@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "dtkv/cli/cluster/dtctl_peers.h"
 #include "dtkv/cli/cluster/dtctl_plan.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/cluster/cluster_health.h"
@@ -67,6 +68,9 @@ int dtctl_node_list (dtctl_t *self)
     int rc = dtctl_view_get (self, ADMIN_CLUSTER_FRESH, &view);
     if (rc != 0) {
         return rc;
+    }
+    if (!view.is_surveyed) {
+        dtctl_peers_ask_versions (self, &view.catalog);
     }
     const cluster_catalog_t *catalog = &view.catalog;
     for (size_t i = 0; i < catalog->nodes_count; i++) {

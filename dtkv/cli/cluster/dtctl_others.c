@@ -14,7 +14,7 @@ void dtctl_others_init (dtctl_others_t *self, dtctl_t *ctl, const cluster_ids_t 
     admin_cluster_source_t source = dtctl_view_source (ctl, ADMIN_CLUSTER_SURVEY);
     source.down = *down;
     *self = (dtctl_others_t){.is_wanted = true};
-    self->code = admin_cluster_view (&self->view, &source);
+    self->code = dtctl_view_take (ctl, &source, &self->view);
     self->health = cluster_health (&self->view.catalog);
 }
 

@@ -7,6 +7,7 @@
 
 #include "base/dt_env_posix.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
+#include "dtkv/cli/cluster/dtctl_peers.h"
 #include "dtkv/cli/cluster/dtctl_plan.h"
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/cluster/cluster_health.h"
@@ -117,6 +118,7 @@ static void s_show_dry_run (s_work_t *self)
         }
     }
     const int after = cluster_health (catalog).tolerates;
+    const bool must_wait = proposal->plan.message[0];
     const bool is_cut = proposal->plan.steps_total > proposal->steps_count;
     const size_t total = is_cut ? proposal->plan.steps_total : proposal->steps_count;
     dtctl_plan_describe (&self->goal, text);
@@ -126,16 +128,25 @@ static void s_show_dry_run (s_work_t *self)
         dtctl_output_number (ctl->out, "steps_total", total);
         dtctl_plan_output_steps (ctl->out, "steps", proposal->steps, proposal->steps_count);
         dtctl_output_signed (ctl->out, "tolerates_before", before);
-        dtctl_output_signed (ctl->out, "tolerates_after", after);
+        if (must_wait) {
+            dtctl_output_null (ctl->out, "tolerates_after");
+        } else {
+            dtctl_output_signed (ctl->out, "tolerates_after", after);
+        }
         dtctl_output_text (ctl->out, "warning", proposal->warning);
         s_output_admitted (self);
         dtctl_output_end (ctl->out);
         dtctl_output_flush (ctl->out);
     }
-    dtctl_view_remark ("dry run (%s): %zu step%s; nothing was changed", text, total,
-                       dtctl_plural (total));
+    dtctl_view_remark ("dry run (%s): %zu step%s%s; nothing was changed", text, total,
+                       dtctl_plural (total), must_wait ? " before the plan has to wait" : "");
     s_describe_tolerance (before, text, sizeof text);
     dtctl_view_remark ("before: %s", text);
+    if (must_wait) {
+        dtctl_view_remark ("after: not known, because the remaining steps cannot be planned yet. "
+                           "Resolve the warning, and repeat the dry run");
+        return;
+    }
     s_describe_tolerance (after, text, sizeof text);
     dtctl_view_remark ("after%s: %s", is_cut ? " the steps that are listed" : "", text);
 }
@@ -165,6 +176,34 @@ uint64_t dtctl_plan_new_token (void)
     return env.entropy (&env) | 1;
 }
 
+static void s_warn_of_old_nodes (s_work_t *self)
+{
+    cluster_catalog_t *catalog = &self->reconciler.catalog;
+    const bool removes =
+        self->goal.kind == CLUSTER_PLAN_REMOVE || self->goal.kind == CLUSTER_PLAN_REPLACE;
+    dtctl_ids_t old = {0};
+    dtctl_peers_ask_versions (self->ctl, catalog);
+    for (size_t i = 0; i < catalog->nodes_count; i++) {
+        const cluster_node_t *node = &catalog->nodes[i];
+        if (!dtctl_peers_is_old (node->version)) {
+            continue;
+        }
+        if (removes && node->id == self->goal.node) {
+            dtctl_complain ("warning: node %" PRIu32 " runs version %s, so it will not learn of "
+                            "its removal. It keeps its data and answers stale reads until you "
+                            "stop it",
+                            node->id, node->version);
+        } else {
+            dtctl_ids_add (&old, node->id);
+        }
+    }
+    if (old.count > 0) {
+        dtctl_complain ("warning: a plan may wait or fail until you upgrade %s to version 0.3.0 "
+                        "or later",
+                        dtctl_ids_text (&old, "node"));
+    }
+}
+
 static int s_submit (s_work_t *self)
 {
     dtctl_reconciler_t *reconciler = &self->reconciler;
@@ -172,6 +211,7 @@ static int s_submit (s_work_t *self)
     if (self->admitted.id != 0) {
         s_introduce (&self->admitted);
     }
+    s_warn_of_old_nodes (self);
     // From here on a plan may exist, and the user must hear about it even after Ctrl-C.
     dtctl_catch_signals ();
     reconciler->call.is_dry_run = dtctl_args_has (&self->ctl->args, "dry-run");

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "dtkv/cli/cluster/dtctl_group.h"
+#include "dtkv/cli/cluster/dtctl_peers.h"
 
 enum { S_PAUSE_MS = 200, S_CONNECT_MS = 1000 };
 
@@ -43,27 +44,21 @@ static const cluster_node_t *s_next_node (dtctl_reconciler_t *self)
     }
 }
 
-void dtctl_reconciler_turn (dtctl_reconciler_t *self)
+// Make further calls with this client, and own it. Returns false if it is NULL.
+static bool s_use (dtctl_reconciler_t *self, dt_client_t *client)
 {
-    dtctl_t *ctl = self->ctl;
-    dtctl_nap (S_PAUSE_MS);
-    const cluster_node_t *node = s_next_node (self);
-    dt_client_options_t options;
-    dt_client_options_init (&options);
-    options.endpoints = node ? node->service : ctl->endpoints;
-    options.name = "dtctl plan"; // It must not share the connections of the command's client.
-    options.connect_timeout_ms = S_CONNECT_MS;
-    dt_client_t *client = NULL;
-    dt_limits_t limits;
-    char error[DTCTL_ERROR_BYTES];
-    if (dtctl_open (&ctl->secret, &client, &options, error, sizeof error) == DT_SUCCESS &&
-        dt_client_limits (client, &limits) == DT_SUCCESS &&
-        limits.cluster_id == ctl->limits.cluster_id) {
+    if (client) {
         dt_client_close (&self->own);
         self->call.client = self->own = client;
-    } else {
-        dt_client_close (&client);
     }
+    return client != NULL;
+}
+
+void dtctl_reconciler_turn (dtctl_reconciler_t *self)
+{
+    dtctl_nap (S_PAUSE_MS);
+    const cluster_node_t *node = s_next_node (self);
+    s_use (self, dtctl_peers_open (self->ctl, node ? node->service : self->ctl->endpoints));
 }
 
 // A node that waits to be admitted has no catalog, but it refers clients to the first group.
@@ -103,6 +98,16 @@ static int s_get (dtctl_reconciler_t *self, uint32_t flags)
     return code;
 }
 
+// If the command's node is too old to have a catalog, turn to a member that has one.
+static bool s_leave_old_node (dtctl_reconciler_t *self)
+{
+    if (!dtctl_peers_is_old (self->ctl->limits.server_version)) {
+        return false;
+    }
+    s_learn_members (self);
+    return s_use (self, dtctl_peers_find_catalog (self->ctl, &self->catalog));
+}
+
 int dtctl_reconciler_read (dtctl_reconciler_t *self, uint32_t flags)
 {
     const uint64_t deadline_ms = dtctl_now_ms () + self->ctl->timeout_ms;
@@ -111,6 +116,9 @@ int dtctl_reconciler_read (dtctl_reconciler_t *self, uint32_t flags)
         int code = s_get (self, flags);
         if (code == DT_SUCCESS && self->catalog.reconciler != 0) {
             return DT_SUCCESS;
+        }
+        if (code == DT_UNKNOWN_OPERATION && !self->own && s_leave_old_node (self)) {
+            continue;
         }
         has_copy |= code == DT_SUCCESS;
         if (!has_copy && !dtctl_reconciler_may_recover (code)) {
@@ -150,9 +158,15 @@ int dtctl_reconciler_fail (const dtctl_reconciler_t *self, int code)
     snprintf (action, sizeof action, "%s%s%s", ctl->command->name,
               ctl->args.arguments_count ? " " : "",
               ctl->args.arguments_count ? ctl->args.arguments[0] : "");
+    if (code == DT_UNKNOWN_OPERATION && dtctl_peers_is_old (ctl->limits.server_version)) {
+        dtctl_complain ("%s: node %u has no cluster catalog, because it runs version %s. Upgrade "
+                        "it, or use the endpoint of a node that runs version 0.3.0 or later",
+                        action, ctl->limits.node_id, ctl->limits.server_version);
+        return DTCTL_EXIT_PRECONDITION;
+    }
     if (code == DT_UNKNOWN_OPERATION) {
         dtctl_complain ("%s: node %u has no cluster catalog, because it runs alone without the "
-                        "setting `replicate`, or is older than version 0.3.0",
+                        "setting `replicate`",
                         action, ctl->limits.node_id);
         return DTCTL_EXIT_PRECONDITION;
     }

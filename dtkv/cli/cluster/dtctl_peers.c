@@ -1,0 +1,92 @@
+#include "dtkv/cli/cluster/dtctl_peers.h"
+
+#include <pthread.h>
+#include <stdio.h>
+#include <string.h>
+
+enum { S_CONNECT_MS = 1000, S_ROUND_MAX = 32 };
+
+dt_client_t *dtctl_peers_open (const dtctl_t *ctl, const char *endpoints)
+{
+    dt_client_options_t options;
+    dt_client_options_init (&options);
+    options.endpoints = endpoints;
+    options.name = "dtctl plan"; // It must not share the connections of the command's client.
+    options.connect_timeout_ms = S_CONNECT_MS;
+    dtctl_secret_t secret; // dtctl_open changes it, and several threads may be here.
+    dtctl_secret_copy (&secret, &ctl->secret);
+    dt_client_t *client = NULL;
+    dt_limits_t limits;
+    char error[DTCTL_ERROR_BYTES];
+    if (dtctl_open (&secret, &client, &options, error, sizeof error) != DT_SUCCESS ||
+        dt_client_limits (client, &limits) != DT_SUCCESS ||
+        limits.cluster_id != ctl->limits.cluster_id) {
+        dt_client_close (&client);
+    }
+    dtctl_secret_deinit (&secret);
+    return client;
+}
+
+bool dtctl_peers_is_old (const char *version)
+{
+    return strncmp (version, "0.1.", 4) == 0 || strncmp (version, "0.2.", 4) == 0;
+}
+
+dt_client_t *dtctl_peers_find_catalog (const dtctl_t *ctl, const cluster_catalog_t *known)
+{
+    admin_cluster_call_t call = {.timeout_ms = ctl->timeout_ms};
+    for (size_t i = 0; i < known->nodes_count && !call.client; i++) {
+        const cluster_node_t *node = &known->nodes[i];
+        if (node->id == ctl->limits.node_id || node->state != CLUSTER_NODE_ACTIVE ||
+            !node->service[0] || dtctl_peers_is_old (node->version)) {
+            continue;
+        }
+        cluster_catalog_t copy = {0};
+        call.client = dtctl_peers_open (ctl, node->service);
+        if (call.client && (admin_cluster_get (&call, ADMIN_CLUSTER_LOCAL, &copy) != DT_SUCCESS ||
+                            copy.generation == 0)) {
+            dt_client_close (&call.client);
+        }
+        cluster_catalog_deinit (&copy);
+    }
+    return call.client;
+}
+
+typedef struct {
+    const dtctl_t *ctl;
+    cluster_node_t *node;
+    pthread_t thread;
+} s_question_t;
+
+static void *s_ask_version (void *argument)
+{
+    const s_question_t *question = argument;
+    cluster_node_t *node = question->node;
+    dt_client_t *client = dtctl_peers_open (question->ctl, node->service);
+    dt_limits_t limits;
+    if (client && dt_client_limits (client, &limits) == DT_SUCCESS && limits.node_id == node->id) {
+        snprintf (node->version, sizeof node->version, "%s", limits.server_version);
+    }
+    dt_client_close (&client);
+    return NULL;
+}
+
+void dtctl_peers_ask_versions (const dtctl_t *ctl, cluster_catalog_t *catalog)
+{
+    for (size_t next = 0; next < catalog->nodes_count;) {
+        s_question_t questions[S_ROUND_MAX];
+        size_t count = 0;
+        while (next < catalog->nodes_count && count < S_ROUND_MAX) {
+            cluster_node_t *node = &catalog->nodes[next++];
+            s_question_t *question = &questions[count];
+            *question = (s_question_t){.ctl = ctl, .node = node};
+            if (node->is_up && node->service[0] && node->state != CLUSTER_NODE_NEW &&
+                node->state != CLUSTER_NODE_REMOVED) {
+                count += pthread_create (&question->thread, NULL, s_ask_version, question) == 0;
+            }
+        }
+        for (size_t i = 0; i < count; i++) {
+            pthread_join (questions[i].thread, NULL);
+        }
+    }
+}

@@ -1,0 +1,27 @@
+// dtctl_peers - turns to the other nodes of a cluster for what the command's own node cannot say.
+//
+// A node older than 0.3.0 has no catalog and does not report to the reconciler. So it does not know
+// that it was removed, and the catalog does not know its version.
+
+#ifndef DTCTL_PEERS_H
+#define DTCTL_PEERS_H
+
+#include "dtkv/admin/admin_cluster.h"
+#include "dtkv/cli/dtctl.h"
+
+// Connect to these endpoints with the command's key, and wait at most a second. Returns a client,
+// which the caller closes, or NULL if no node of the command's cluster answers.
+dt_client_t *dtctl_peers_open (const dtctl_t *ctl, const char *endpoints);
+
+// Connect to an active node of `known`, other than the command's own, that has a catalog. Returns a
+// client, which the caller closes, or NULL if there is no such node.
+dt_client_t *dtctl_peers_find_catalog (const dtctl_t *ctl, const cluster_catalog_t *known);
+
+// Set the version of each admitted node that is up to the version that it runs now. A node that does
+// not answer keeps the version that it last reported.
+void dtctl_peers_ask_versions (const dtctl_t *ctl, cluster_catalog_t *catalog);
+
+// Whether a version is known to be older than 0.3.0.
+bool dtctl_peers_is_old (const char *version);
+
+#endif // DTCTL_PEERS_H
