@@ -60,14 +60,14 @@ typedef struct {
     uint64_t directory_id;                // Of its data directory; 0 if not known.
     uint8_t key[CLUSTER_KEY_BYTES];       // Its public node key; all zero if it has none.
     bool is_embedded;                     // It runs inside an application, not as dtd.
-    bool was_added; // An operator added it, so it stays ACTIVE even without replicas.
+    bool was_added;           // An operator added it, so it stays ACTIVE even without replicas.
+    uint32_t groups_unlisted; // A NEW node says that it hosts this many groups that are not listed.
 
     // Observed.
     bool is_up;                // It has answered recently.
     uint64_t memory_bytes;     // Used by the data of its groups.
     uint64_t memory_bytes_max; // Its limit for that; 0 if not known.
     bool is_disk_full;         // It must not be given replicas.
-    uint32_t groups_unlisted; // A NEW node says that it hosts this many groups that are not listed.
 } cluster_node_t;
 
 typedef struct {

@@ -215,6 +215,10 @@ void cluster_wire_write_node (const cluster_node_t *self, cluster_wire_form_t fo
     msgpack_write_bin (out, self->key, has_key ? sizeof self->key : 0);
     msgpack_write_bool (out, self->is_embedded);
     msgpack_write_bool (out, self->was_added);
+    if (form == CLUSTER_WIRE_STORED && self->groups_unlisted > 0) {
+        msgpack_write_uint (out, self->groups_unlisted);
+        return;
+    }
     if (form == CLUSTER_WIRE_STORED) {
         msgpack_write_nil (out);
         return;
@@ -245,7 +249,10 @@ void cluster_wire_read_node (cluster_node_t *self, msgpack_cursor_t *cursor)
     memcpy (self->key, key.bytes ? key.data : s_no_key, sizeof self->key);
     self->is_embedded = msgpack_cursor_bool (cursor);
     self->was_added = msgpack_cursor_bool (cursor);
-    if (!msgpack_cursor_take_nil (cursor)) {
+    self->groups_unlisted = 0;
+    if (msgpack_cursor_kind (cursor) == MSGPACK_KIND_UINT) {
+        self->groups_unlisted = s_read_u32 (cursor);
+    } else if (!msgpack_cursor_take_nil (cursor)) {
         uint32_t unknown_observed = cluster_wire_enter (cursor, 5);
         self->is_up = msgpack_cursor_bool (cursor);
         self->memory_bytes = msgpack_cursor_uint (cursor);

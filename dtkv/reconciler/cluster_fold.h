@@ -43,7 +43,7 @@ typedef struct {
     bool is_fresh;
 
     // The reconciler has run long enough to have heard from every NEW node that is alive. NEW nodes
-    // without a source are dropped.
+    // without a source are dropped, unless they host unlisted groups.
     bool forgets;
 } cluster_fold_t;
 

@@ -240,9 +240,14 @@ void cluster_fold_nodes (const cluster_fold_t *self, cluster_catalog_t *catalog,
             node->was_added = false;
         }
         node->state = s_state (node, facts->is_member, own);
-        node->groups_unlisted = has_reported ? s_count_unlisted (catalog, facts->source) : 0;
+        // A silent node is still taken to host its groups, or backups would pass without them.
+        if (has_reported) {
+            node->groups_unlisted = s_count_unlisted (catalog, facts->source);
+        } else if (node->state != CLUSTER_NODE_NEW) {
+            node->groups_unlisted = 0;
+        }
         if (self->forgets && !facts->source && !facts->is_member && s_is_unbound (catalog, node) &&
-            !s_is_in_a_plan (catalog, node->id)) {
+            node->groups_unlisted == 0 && !s_is_in_a_plan (catalog, node->id)) {
             cluster_catalog_drop_node (catalog, node->id);
         }
     }

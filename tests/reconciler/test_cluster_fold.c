@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "dtkv/cluster/cluster_wire.h"
 #include "dtkv/reconciler/cluster_fold.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -318,6 +319,31 @@ START_TEST (a_stranger_gains_no_trust_by_claiming_groups)
 }
 END_TEST
 
+START_TEST (unlisted_groups_are_remembered_until_their_node_is_removed)
+{
+    s_host (1, 7, 3, "1");
+    s_host (4, 8, 3, "4");
+    s_source (4)->is_stranger = true;
+    s_fold ();
+
+    // Another reconciler starts from the stored catalog, and never hears of node 4.
+    dt_buffer_t stored = {0};
+    cluster_wire_write (&s_catalog, CLUSTER_WIRE_STORED, &stored);
+    cluster_catalog_deinit (&s_catalog);
+    ck_assert_int_eq (cluster_wire_read (&s_catalog, stored.data, stored.bytes), 0);
+    dt_buffer_deinit (&stored);
+    s_sources[4].node_id = 0;
+    s_options.forgets = true;
+    s_fold ();
+    ck_assert_ptr_nonnull (s_node (4));
+    ck_assert_uint_eq (s_node (4)->groups_unlisted, 1);
+
+    s_node (4)->state = CLUSTER_NODE_REMOVED;
+    s_fold ();
+    ck_assert_uint_eq (s_node (4)->groups_unlisted, 0);
+}
+END_TEST
+
 START_TEST (without_access_rules_the_groups_of_strangers_are_entered)
 {
     s_host (4, 8, 3, "4");
@@ -496,6 +522,7 @@ int main (void)
     tcase_add_test (tests, a_founder_that_was_left_behind_is_no_rival);
     tcase_add_test (tests, an_abandoned_group_is_not_entered_again);
     tcase_add_test (tests, a_stranger_gains_no_trust_by_claiming_groups);
+    tcase_add_test (tests, unlisted_groups_are_remembered_until_their_node_is_removed);
     tcase_add_test (tests, without_access_rules_the_groups_of_strangers_are_entered);
     tcase_add_test (tests, a_stranger_cannot_change_the_record_of_a_trusted_node);
     tcase_add_test (tests, strangers_are_limited_in_number);
