@@ -205,8 +205,9 @@ static int s_refuse_unlisted (const cluster_catalog_t *catalog, backup_why_t *wh
         if (catalog->nodes[i].groups_unlisted > 0) {
             return backup_why (why, DT_ERR_NOT_READY,
                                "node %" PRIu32 " hosts groups but was never added to the cluster; "
-                               "run `dtctl node add %" PRIu32 "`",
-                               id, id);
+                               "run `dtctl node add %" PRIu32 " --empty`, or `dtctl node remove "
+                               "%" PRIu32 "` if it is gone for good",
+                               id, id, id);
         }
     }
     return 0;
@@ -216,6 +217,11 @@ static int s_survey (void *context, cluster_catalog_t *catalog, backup_why_t *wh
 {
     dtd_backup_source_t *self = context;
     int rc = s_get_catalog (self, catalog, why);
+    const cluster_node_t *own = cluster_catalog_node (catalog, self->port.node_id);
+    if (rc == 0 && own && own->state == CLUSTER_NODE_REMOVED) {
+        rc = backup_why (why, DT_ERR_NOT_READY,
+                         "this node was removed from the cluster; set backup-dir on a member");
+    }
     rc = rc ? rc : s_refuse_unlisted (catalog, why);
     char rivalry[CLUSTER_TEXT_BYTES];
     if (rc == 0 && cluster_lineage_has_rivals (catalog, rivalry)) {

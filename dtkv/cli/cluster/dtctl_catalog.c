@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "dtkv/cli/cluster/dtctl_peers.h"
 #include "dtkv/cli/cluster/dtctl_plan.h"
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/cli/text/dtctl_text.h"
@@ -193,6 +194,25 @@ static int s_set (dtctl_t *self)
     return rc;
 }
 
+// A node that is cut off from its peers cannot tell that the catalog is well, but dtctl may reach them.
+static int s_refuse_if_cut_off (dtctl_reconciler_t *self)
+{
+    if (admin_cluster_get (&self->call, ADMIN_CLUSTER_LOCAL, &self->catalog) != DT_SUCCESS) {
+        return 0;
+    }
+    dt_client_t *other = dtctl_peers_find_catalog (self->ctl, &self->catalog, true);
+    if (!other) {
+        return 0;
+    }
+    dt_client_close (&other);
+    dtctl_complain (
+        "catalog rebuild: the catalog does not need to be rebuilt: it has a quorum and a "
+        "reconciler. If node %" PRIu32 " reports otherwise, check its connections to "
+        "the other nodes",
+        self->ctl->limits.node_id);
+    return DTCTL_EXIT_PRECONDITION;
+}
+
 // It is sent once and only to the node that the user has named, because each request that takes
 // effect starts another generation.
 static int s_rebuild (dtctl_t *self)
@@ -201,6 +221,7 @@ static int s_rebuild (dtctl_t *self)
     uint32_t generation = 0;
     cluster_ids_t voters = {0};
     int rc = dtctl_reconciler_init (&reconciler, self);
+    rc = rc ? rc : s_refuse_if_cut_off (&reconciler);
     reconciler.call.is_dry_run = dtctl_args_has (&self->args, "dry-run");
     int code = rc ? DT_SUCCESS : admin_cluster_rebuild (&reconciler.call, &generation, &voters);
     if (code == DT_NO_QUORUM) {

@@ -62,10 +62,26 @@ static void s_show (dtctl_t *self, const cluster_catalog_t *catalog, const clust
     dtctl_output_end (out);
 }
 
+// A group whose nodes are all too old to report is known only by its mount point.
+static bool s_lacks_mounted_group (const cluster_catalog_t *catalog)
+{
+    for (size_t i = 0; i < catalog->mounts_count; i++) {
+        const uint32_t group = catalog->mounts[i].group;
+        if (group != 0 && !cluster_catalog_group (catalog, group) &&
+            !cluster_catalog_is_abandoned (catalog, group)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 int dtctl_node_list (dtctl_t *self)
 {
     admin_cluster_t view = {0};
     int rc = dtctl_view_get (self, ADMIN_CLUSTER_FRESH, &view);
+    if (rc == 0 && !view.is_surveyed && s_lacks_mounted_group (&view.catalog)) {
+        rc = dtctl_view_get (self, ADMIN_CLUSTER_FRESH | ADMIN_CLUSTER_SURVEY, &view);
+    }
     if (rc != 0) {
         return rc;
     }
@@ -83,8 +99,9 @@ int dtctl_node_list (dtctl_t *self)
         dtctl_complain ("note: zones and nodes without replicas are left out, because you lack the "
                         "operate permission");
     } else if (catalog->reconciler == 0 && catalog->generation != 0) {
-        dtctl_complain (
-            "note: the cluster's catalog has no quorum, so dtctl asked the nodes itself");
+        dtctl_complain ("note: the cluster's catalog has no quorum, or node %" PRIu32
+                        " cannot reach its leader, so dtctl asked the nodes itself",
+                        self->limits.node_id);
     }
     dtctl_view_tell_gaps (&view);
     rc = view.is_complete ? 0 : DTCTL_EXIT_UNAVAILABLE;

@@ -131,8 +131,8 @@ static void s_tell_notes (const dtctl_others_t *self)
 {
     const cluster_catalog_t *catalog = &self->view.catalog;
     if (catalog->generation != 0 && catalog->reconciler == 0 && self->view.removed_node == 0) {
-        dtctl_view_remark ("note: the cluster's catalog has no quorum, so plans cannot run; see "
-                           "dtctl catalog show");
+        dtctl_view_remark ("note: the cluster's catalog has no quorum, or the node that was asked "
+                           "cannot reach its leader; see dtctl catalog show");
     }
     if (self->health.groups_at_zone_risk > 0) {
         dtctl_view_remark ("note: %" PRIu32 " group%s would not survive the loss of one zone; "

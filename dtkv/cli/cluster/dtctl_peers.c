@@ -32,8 +32,10 @@ bool dtctl_peers_is_old (const char *version)
     return strncmp (version, "0.1.", 4) == 0 || strncmp (version, "0.2.", 4) == 0;
 }
 
-dt_client_t *dtctl_peers_find_catalog (const dtctl_t *ctl, const cluster_catalog_t *known)
+dt_client_t *dtctl_peers_find_catalog (const dtctl_t *ctl, const cluster_catalog_t *known,
+                                       bool needs_reconciler)
 {
+    const uint32_t flags = needs_reconciler ? ADMIN_CLUSTER_FRESH : ADMIN_CLUSTER_LOCAL;
     admin_cluster_call_t call = {.timeout_ms = ctl->timeout_ms};
     for (size_t i = 0; i < known->nodes_count && !call.client; i++) {
         const cluster_node_t *node = &known->nodes[i];
@@ -43,8 +45,9 @@ dt_client_t *dtctl_peers_find_catalog (const dtctl_t *ctl, const cluster_catalog
         }
         cluster_catalog_t copy = {0};
         call.client = dtctl_peers_open (ctl, node->service);
-        if (call.client && (admin_cluster_get (&call, ADMIN_CLUSTER_LOCAL, &copy) != DT_SUCCESS ||
-                            copy.generation == 0)) {
+        if (call.client &&
+            (admin_cluster_get (&call, flags, &copy) != DT_SUCCESS || copy.generation == 0 ||
+             copy.generation < known->generation || (needs_reconciler && copy.reconciler == 0))) {
             dt_client_close (&call.client);
         }
         cluster_catalog_deinit (&copy);

@@ -13,9 +13,10 @@
 // which the caller closes, or NULL if no node of the command's cluster answers.
 dt_client_t *dtctl_peers_open (const dtctl_t *ctl, const char *endpoints);
 
-// Connect to an active node of `known`, other than the command's own, that has a catalog. Returns a
-// client, which the caller closes, or NULL if there is no such node.
-dt_client_t *dtctl_peers_find_catalog (const dtctl_t *ctl, const cluster_catalog_t *known);
+// Connect to an active node of `known`, other than the command's own, whose catalog is of no earlier
+// generation. Returns a client, which the caller closes, or NULL if there is no such node.
+dt_client_t *dtctl_peers_find_catalog (const dtctl_t *ctl, const cluster_catalog_t *known,
+                                       bool needs_reconciler);
 
 // Set the version of each admitted node that is up to the version that it runs now. A node that does
 // not answer keeps the version that it last reported.

@@ -176,11 +176,15 @@ uint64_t dtctl_plan_new_token (void)
     return env.entropy (&env) | 1;
 }
 
+static bool s_removes (const s_work_t *self, uint32_t node_id)
+{
+    return node_id == self->goal.node &&
+           (self->goal.kind == CLUSTER_PLAN_REMOVE || self->goal.kind == CLUSTER_PLAN_REPLACE);
+}
+
 static void s_warn_of_old_nodes (s_work_t *self)
 {
     cluster_catalog_t *catalog = &self->reconciler.catalog;
-    const bool removes =
-        self->goal.kind == CLUSTER_PLAN_REMOVE || self->goal.kind == CLUSTER_PLAN_REPLACE;
     dtctl_ids_t old = {0};
     dtctl_peers_ask_versions (self->ctl, catalog);
     for (size_t i = 0; i < catalog->nodes_count; i++) {
@@ -188,7 +192,7 @@ static void s_warn_of_old_nodes (s_work_t *self)
         if (!dtctl_peers_is_old (node->version)) {
             continue;
         }
-        if (removes && node->id == self->goal.node) {
+        if (s_removes (self, node->id)) {
             dtctl_complain ("warning: node %" PRIu32 " runs version %s, so it will not learn of "
                             "its removal. It keeps its data and answers stale reads until you "
                             "stop it",
@@ -208,10 +212,23 @@ static int s_submit (s_work_t *self)
 {
     dtctl_reconciler_t *reconciler = &self->reconciler;
     self->token = dtctl_plan_new_token ();
-    if (self->admitted.id != 0) {
+    if (self->admitted.id != 0 && self->admitted.state != CLUSTER_NODE_REMOVED) {
         s_introduce (&self->admitted);
     }
     s_warn_of_old_nodes (self);
+    if (s_removes (self, reconciler->catalog.backup.node)) {
+        dtctl_complain ("warning: node %" PRIu32
+                        " took the latest scheduled backup. Make sure that "
+                        "another node has the setting backup-dir",
+                        self->goal.node);
+    }
+    const cluster_node_t *node = cluster_catalog_node (&reconciler->catalog, self->goal.node);
+    if (node && node->groups_unlisted > 0 && s_removes (self, node->id)) {
+        dtctl_complain ("warning: node %" PRIu32
+                        " hosts groups that the catalog does not list. The "
+                        "plan does not move them, and later backups leave them out",
+                        node->id);
+    }
     // From here on a plan may exist, and the user must hear about it even after Ctrl-C.
     dtctl_catch_signals ();
     reconciler->call.is_dry_run = dtctl_args_has (&self->ctl->args, "dry-run");

@@ -105,7 +105,7 @@ static bool s_leave_old_node (dtctl_reconciler_t *self)
         return false;
     }
     s_learn_members (self);
-    return s_use (self, dtctl_peers_find_catalog (self->ctl, &self->catalog));
+    return s_use (self, dtctl_peers_find_catalog (self->ctl, &self->catalog, false));
 }
 
 int dtctl_reconciler_read (dtctl_reconciler_t *self, uint32_t flags)

@@ -38,7 +38,7 @@ int dtctl_view_take (const dtctl_t *self, const admin_cluster_source_t *source,
     if (code != DT_SUCCESS || view->catalog.generation != 0) {
         return code;
     }
-    // Without a catalog, a removed node looks like a new one, and an old node sees no new nodes.
+    // Without a catalog, a removed node looks like a new one, and nodes without replicas are missed.
     const uint32_t id = self->limits.node_id;
     const cluster_node_t *asked = cluster_catalog_node (&view->catalog, id);
     const bool is_old =
@@ -47,14 +47,14 @@ int dtctl_view_take (const dtctl_t *self, const admin_cluster_source_t *source,
         return code;
     }
     admin_cluster_source_t member = *source;
-    member.client = dtctl_peers_find_catalog (self, &view->catalog);
+    member.client = dtctl_peers_find_catalog (self, &view->catalog, false);
     member.endpoints = NULL;
     admin_cluster_t other = {0};
     if (member.client && admin_cluster_view (&other, &member) == DT_SUCCESS &&
         other.catalog.reconciler != 0) {
         asked = cluster_catalog_node (&other.catalog, id);
         other.removed_node = asked && asked->state == CLUSTER_NODE_REMOVED ? id : 0;
-        if (is_old || other.removed_node != 0) {
+        if (asked) {
             admin_cluster_deinit (view);
             *view = other;
             other = (admin_cluster_t){0};

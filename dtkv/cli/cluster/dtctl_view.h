@@ -10,8 +10,8 @@
 // first. `flags` are those of admin_cluster_source_t.
 admin_cluster_source_t dtctl_view_source (dtctl_t *self, uint32_t flags);
 
-// As admin_cluster_view. If the command's node has no catalog because it is too old or was removed
-// while it was too old, the view comes from a member that has one.
+// As admin_cluster_view. If the command's node has no catalog because it is too old or is not a
+// member, the view comes from a member that has one.
 int dtctl_view_take (const dtctl_t *self, const admin_cluster_source_t *source,
                      admin_cluster_t *view);
 

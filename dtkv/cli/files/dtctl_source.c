@@ -67,8 +67,9 @@ bool dtctl_source_lacks_groups (const dtctl_source_t *self, backup_why_t *why)
         if (!node->is_up && node->groups_unlisted > 0) {
             (void) backup_why (why, 0,
                                "node %" PRIu32 " hosts groups that the catalog does not list, and "
-                               "it does not answer at its client endpoint",
-                               node->id);
+                               "it does not answer at its client endpoint. Start it, or run "
+                               "`dtctl node remove %" PRIu32 "` if it is gone for good",
+                               node->id, node->id);
             return true;
         }
     }
@@ -105,6 +106,12 @@ void dtctl_source_note_gaps (const dtctl_source_t *self)
         dtctl_complain ("note: node %" PRIu32 " was removed from the cluster, so it cannot record "
                         "backups. Use the endpoint of a member",
                         self->view.removed_node);
+    }
+    const cluster_node_t *asked = cluster_catalog_node (catalog, self->ctl->limits.node_id);
+    if (catalog->generation == 0 && asked && asked->state == CLUSTER_NODE_NEW) {
+        dtctl_complain ("note: node %" PRIu32 " is not a member of the cluster, so it cannot "
+                        "record backups, and may not know all groups. Use the endpoint of a member",
+                        asked->id);
     }
     for (size_t i = 0; catalog->reconciler == 0 && i < catalog->nodes_count; i++) {
         const cluster_node_t *node = &catalog->nodes[i];
