@@ -48,7 +48,7 @@ enum {
 };
 
 #define TRIM_AFTER_NS (5 * INT64_C (1000000000)) // all groups had a leader
-#define TRIM_PAUSE_NS (2 * INT64_C (1000000000)) // Between two trims for closed groups.
+#define TRIM_DELAY_NS (2 * INT64_C (1000000000)) // After a group was opened or closed.
 
 static const char s_part[] = "node"; // in log lines
 
@@ -69,8 +69,8 @@ struct node {
     quota_sync_t *quotas; // counts quotas across groups
     migrator_t *migrator; // moves subtrees between groups
     cluster_actor_t *cluster;     // NULL if the node has no peer endpoint.
-    uint32_t groups_closed;       // How many groups had been closed at the last trim.
-    int64_t closed_trim_ns;       // Closed groups cause no trim before this time.
+    uint32_t group_changes;       // Those for which a trim has been planned.
+    int64_t changes_trim_ns;      // When that trim is due; 0 if it is done.
     int64_t trim_ns;              // when to give back what the start took; 0: not known yet
     raft_memory_t memory;         // of the groups' states
     node_audit_t *audit;          // NULL: nobody wants to know who changed what
@@ -531,15 +531,18 @@ net_report_t *node_reports (node_t *self)
     return raft_node_reports (self->node);
 }
 
-// The C library keeps the memory of a closed group, although a node that has given replicas away
-// will not need it again. Trimming holds up allocations, so a series of closings shares one trim.
-static void s_trim_closed (node_t *self, int64_t now_ns)
+// The C library keeps the memory of a closed group, and what a new one needed to catch up. Trimming
+// holds up allocations, so a series of such changes shares one trim.
+static void s_trim_after_changes (node_t *self, int64_t now_ns)
 {
-    uint32_t closed = raft_node_groups_closed (self->node);
-    if (closed != self->groups_closed && now_ns >= self->closed_trim_ns) {
-        self->groups_closed = closed;
-        self->closed_trim_ns = now_ns + TRIM_PAUSE_NS;
+    const uint32_t changes = raft_node_group_changes (self->node);
+    if (self->changes_trim_ns != 0 && now_ns >= self->changes_trim_ns) {
+        self->changes_trim_ns = 0;
         dt_heap_trim ();
+    }
+    if (self->changes_trim_ns == 0 && changes != self->group_changes) {
+        self->group_changes = changes;
+        self->changes_trim_ns = now_ns + TRIM_DELAY_NS;
     }
 }
 
@@ -553,7 +556,7 @@ int node_watch (node_t *self)
         self->trim_ns = INT64_MAX;
         dt_heap_trim ();
     }
-    s_trim_closed (self, now_ns);
+    s_trim_after_changes (self, now_ns);
     node_acts_watch (self->acts);
     return actor_system_watch (self->hosts.system);
 }

@@ -182,8 +182,8 @@ raft_index_t raft_node_member_index (raft_node_t *self, uint32_t group_id, raft_
 // Tell its groups that there are newer rules, on behalf of an actor that runs.
 void raft_node_pass_on_rules (raft_node_t *self, actor_t *from);
 
-// How many groups have been closed, and their memory freed, since the node started. Any thread.
-uint32_t raft_node_groups_closed (const raft_node_t *self);
+// How many groups have been opened or closed since the node started. Any thread.
+uint32_t raft_node_group_changes (const raft_node_t *self);
 
 // The groups this node has a part in, ascending; the caller frees them. Any thread.
 uint32_t *raft_node_taking_part (raft_node_t *self, uint32_t *count);

@@ -499,13 +499,13 @@ int raft_node_close_group (raft_node_t *self, uint32_t group_id)
         atomic_fetch_sub (&self->alive, 1);
     }
     s_destroy (self, hosted);
-    atomic_fetch_add (&self->closed, 1);
+    atomic_fetch_add (&self->group_changes, 1);
     return 0;
 }
 
-uint32_t raft_node_groups_closed (const raft_node_t *self)
+uint32_t raft_node_group_changes (const raft_node_t *self)
 {
-    return atomic_load (&self->closed);
+    return atomic_load (&self->group_changes);
 }
 
 int raft_node_open_group (raft_node_t *self, const raft_node_group_t *group)
@@ -514,6 +514,7 @@ int raft_node_open_group (raft_node_t *self, const raft_node_group_t *group)
         return DT_ERR_STOPPING;
     }
     raft_node_host (self, group);
+    atomic_fetch_add (&self->group_changes, 1);
     return 0;
 }
 

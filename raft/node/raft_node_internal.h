@@ -43,7 +43,7 @@ struct raft_node {
     raft_calls_t *calls;                          // NULL: there is no service that makes calls
     raft_pace_t pace;                             // of all groups' snapshots
     atomic_size_t alive;                          // groups that have not failed
-    atomic_uint closed;                           // How many groups have been closed and freed.
+    atomic_uint group_changes;                    // How many groups were opened or closed.
     raft_measures_t measures;                     // that the groups add to
     atomic_bool stopping;                         // raft_node_stop_begin was called
     pthread_mutex_t lock;   // of groups and groups_count: the keeper changes them
