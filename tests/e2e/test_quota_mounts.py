@@ -208,7 +208,12 @@ def test_nested_groups_on_different_nodes(workspace: Workspace) -> None:
     until(lambda: _usage(world.do, "app") == (5, 10), "all is counted", period_s=0.05)
     _wait(world.do, OVER_QUOTA, *everywhere)
     viewer = world.add("viewer", "list app")
-    check("full keys=5/5" in world.ask(viewer, "quota", "show", "app", node=1).text, "list will do")
+    # A key that _wait has added and removed may still be counted for a moment.
+    until(
+        lambda: "full keys=5/5" in world.ask(viewer, "quota", "show", "app", node=1).text,
+        "list will do",
+        period_s=0.05,
+    )
 
     def rests() -> bool:
         def look() -> Any:
