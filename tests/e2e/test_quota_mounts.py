@@ -59,15 +59,18 @@ def test_a_single_node_counts_refuses_and_lifts(workspace: Workspace) -> None:
     node.ctl("put", "app.x.n.b", "22")
     until(lambda: _usage(node.ctl, "app") == (4, 9), "all is counted", period_s=0.05)
     _wait(node.ctl, OVER_QUOTA, *everywhere)
-    why = node.ctl("put", "app.x.n.c", "", code=OVER_QUOTA).err
-    check("the quota of app in group 1: 4 of 4 keys are used" in why, why)
-    check_equal(
-        [
+
+    def has_settled() -> bool:
+        """A key that _wait has added and removed may still be counted for a moment."""
+        why = node.ctl("put", "app.x.n.c", "", code=OVER_QUOTA).err
+        counts = [
             (status["quotas"], status["quotas_near"], status["quota_use_percent"])
             for status in (_status(node, group) for group in (1, 2, 3))
-        ],
-        [(1, 1, 100), (0, 0, 0), (0, 0, 0)],
-    )
+        ]
+        is_explained = "the quota of app in group 1: 4 of 4 keys are used" in why
+        return is_explained and counts == [(1, 1, 100), (0, 0, 0), (0, 0, 0)]
+
+    until(has_settled, "the refusal and the status show 4 of 4 keys", period_s=0.05)
     check_equal(_status(node, 3)["nodes"], 4, "the records are not keys")
 
     node.ctl("--group", "3", "snapshot", "take")
