@@ -201,7 +201,7 @@ static bool s_is_full (const s_page_t *page)
     return page->records.bytes + page->guests.bytes >= page->bytes_max;
 }
 
-// The next nodes of the first pass may be in directories that were made anew since it passed them.
+// The next nodes of the first pass may be in directories that were recreated after it passed them.
 static void s_add_ancestors (s_page_t *page)
 {
     dtkv_export_t *self = page->export;

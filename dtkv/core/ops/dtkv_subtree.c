@@ -5,6 +5,7 @@
 
 #include <inttypes.h>
 
+#include "base/dt_assert.h"
 #include "base/dt_planted.h"
 #include "dtkv/core/ops/dtkv_decoder.h"
 #include "dtkv/core/ops/dtkv_ops.h"
@@ -147,6 +148,8 @@ int dtkv_decode_subtree_move (dtkv_request_t *request, dtkv_decoder_t *decoder)
 static dtkv_departure_t *s_begin (dtkv_migration_t *migration, uint64_t token, uint32_t phase)
 {
     dtkv_departure_t *departure = &migration->departure;
+    dt_assert (token != 0); // That token stands for "no move".
+    dt_assert (!protocol_subtree_is_running (departure->phase));
     dt_buffer_deinit (&departure->path);
     dt_buffer_deinit (&departure->note);
     *departure = (dtkv_departure_t){.token = token, .phase = phase};
@@ -168,6 +171,8 @@ int dtkv_subtree_move (dtkv_context_t *self, const dtkv_request_t *request)
         departure->target = request->target;
         departure->holder = request->holder;
         dt_buffer_append (&departure->path, request->path.data, request->path.bytes);
+        dt_assert (departure->path.bytes > 0);
+        dt_assert (departure->target != 0 && departure->target != migration->group_id);
     }
     return dtkv_reply_nil (self, code);
 }

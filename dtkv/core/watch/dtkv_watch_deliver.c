@@ -587,7 +587,7 @@ static void s_note_ended (watch_stream_t *stream, const watch_t *watch, uint64_t
     stream->ended_count++;
 }
 
-// A watch has missed changes: end it, or let it start anew.
+// A watch has missed changes: end it, or restart it.
 static void s_miss (dtkv_watches_t *self, watch_stream_t *stream, watch_t *watch)
 {
     if (!watch->falls_back && !watch->paging) {
