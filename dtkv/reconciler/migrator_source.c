@@ -427,7 +427,8 @@ static void s_copy (s_move_t *self)
             fewest = left->changed;
             stall_ns = fiber_now_ns () + STALL_NS;
         }
-        self->page_bytes = PAGE_BYTES_MAX;
+        // Other writes wait behind a page, so pages are large only while small ones fall behind.
+        self->page_bytes = left->changed > fewest + fewest / 16 ? PAGE_BYTES_MAX : PAGE_BYTES_MIN;
         if (!s_send_page (self)) {
             return;
         }

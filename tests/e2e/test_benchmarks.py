@@ -88,7 +88,7 @@ def test_bench_redis(workspace):
 def test_bench_instructions(workspace):
     if not shutil.which("callgrind_control"):
         raise lib.Skipped("valgrind is not installed")
-    text = output_of(workspace, "bench-instructions", "--rounds", "1", "--seconds", "1")
+    text = output_of(workspace, "bench-instructions", "--rounds", "1", "--frames", "4")
     check_lines(text, r"^\| /[^|]+ \| [1-9][\d,]* \| [1-9][\d,]* \|$")
 
 

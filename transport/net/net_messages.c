@@ -98,7 +98,7 @@ static inline bool s_same_client (const net_client_t *a, const net_client_t *b)
     return a->delimiter == b->delimiter && transport_route_equal (&a->route, &b->route);
 }
 
-static bool s_takes (const net_replies_t *self, uint32_t at, const net_client_t *client)
+static inline bool s_takes (const net_replies_t *self, uint32_t at, const net_client_t *client)
 {
     // A REQ client expects one message for each reply.
     return at < self->count && !client->delimiter &&
@@ -110,16 +110,14 @@ static bool s_takes (const net_replies_t *self, uint32_t at, const net_client_t 
 // frames finds the open one of a client that takes turns with others, and bounds the search.
 enum { LOOK_BACK = 16 };
 
-dt_buffer_t *net_replies_frame (net_replies_t *self, const net_client_t *client)
+static __attribute__ ((noinline)) net_reply_frame_t *s_other_frame (net_replies_t *self,
+                                                                    const net_client_t *client)
 {
-    if (s_takes (self, self->last, client)) {
-        return &self->frames[self->last].frame;
-    }
     uint32_t end = self->count > LOOK_BACK ? self->count - LOOK_BACK : 0;
     for (uint32_t i = self->count; i-- > end;) {
         if (s_takes (self, i, client)) {
             self->last = i;
-            return &self->frames[i].frame;
+            return &self->frames[i];
         }
     }
     if (self->count == self->capacity) {
@@ -133,7 +131,18 @@ dt_buffer_t *net_replies_frame (net_replies_t *self, const net_client_t *client)
     frame->replies = frame->reads = 0;
     transport_route_copy (&frame->client.route, &client->route);
     dt_buffer_init (&frame->frame);
-    return &self->frames[self->last].frame;
+    return frame;
+}
+
+static inline net_reply_frame_t *s_frame (net_replies_t *self, const net_client_t *client)
+{
+    return s_takes (self, self->last, client) ? &self->frames[self->last]
+                                              : s_other_frame (self, client);
+}
+
+dt_buffer_t *net_replies_frame (net_replies_t *self, const net_client_t *client)
+{
+    return &s_frame (self, client)->frame;
 }
 
 bool net_reply_frame_shorten (net_reply_frame_t *self)
@@ -257,7 +266,8 @@ void net_replies_add (net_replies_t *self, const net_requests_t *requests, uint3
                       const net_answer_t *answer)
 {
     const net_request_t *request = &requests->items[at];
-    dt_buffer_t *frame = net_replies_frame (self, &requests->clients[request->client]);
+    net_reply_frame_t *open = s_frame (self, &requests->clients[request->client]);
+    dt_buffer_t *frame = &open->frame;
     size_t before = frame->bytes;
     if (!answer->has_digest && !answer->text && request->trace_bytes == 0 &&
         !request->want_stages) {
@@ -268,9 +278,9 @@ void net_replies_add (net_replies_t *self, const net_requests_t *requests, uint3
     }
     self->bytes += frame->bytes - before;
     self->replies++;
-    self->frames[self->last].replies++;
-    self->frames[self->last].reads += requests->message.type == NET_READ &&
-                                      !protocol_is (request->operation, PROTOCOL_KIND_STREAM);
+    open->replies++;
+    open->reads += requests->message.type == NET_READ &&
+                   !protocol_is (request->operation, PROTOCOL_KIND_STREAM);
     self->writes += requests->message.type == NET_WRITE;
     self->group_id = requests->group_id;
     self->group_life = requests->group_life;

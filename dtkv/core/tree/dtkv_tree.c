@@ -156,17 +156,22 @@ static dtkv_mounts_t *s_mounts_of (dtkv_tree_t *self, const uint8_t *path, size_
     return dtkv_hidden_covers (&self->hidden, path, path_bytes) ? &self->hidden.mounts : &self->mounts;
 }
 
-// Something of a node changes, or it comes or goes: do other rules hold?
-static void s_note_change (dtkv_tree_t *self, const uint8_t *path, size_t path_bytes)
+static __attribute__ ((noinline)) void s_note_special_change (dtkv_tree_t *self,
+                                                              const uint8_t *path, size_t path_bytes)
 {
     s_observe (self, path, path_bytes);
-    if (__builtin_expect (path_bytes == 0 || *path != '@', 1)) {
-        return;
-    }
     self->access_changes += dtkv_path_is_below (
         path, path_bytes, (const uint8_t *) DTKV_ACCESS_PATH, sizeof DTKV_ACCESS_PATH - 1);
     self->quota_changes += dtkv_path_is_below (
         path, path_bytes, (const uint8_t *) PROTOCOL_QUOTA_PATH, sizeof PROTOCOL_QUOTA_PATH - 1);
+}
+
+// Something of a node changes, or it comes or goes: do other rules hold?
+static inline void s_note_change (dtkv_tree_t *self, const uint8_t *path, size_t path_bytes)
+{
+    if (__builtin_expect (self->observe != NULL || (path_bytes > 0 && *path == '@'), 0)) {
+        s_note_special_change (self, path, path_bytes);
+    }
 }
 
 // Enter one node in table, digest and counts.
