@@ -242,6 +242,7 @@ static void s_hear (peers_t *self, peer_link_t *peer, const peer_frame_t *frame,
     if (new_life) {
         peer->hello_due = true; // it does not know us yet
         peer->members_ns = 0;
+        peer->claimed = (peer_refusals_t){0}; // Each incarnation may refuse this node at first.
     }
     if (came) {
         peer_table_reached (&self->table, peer, new_life);

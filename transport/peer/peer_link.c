@@ -71,7 +71,7 @@ bool peer_link_is_proven (peer_link_t *self, uint64_t who, uint64_t boot_id, int
     // does not hide an impostor.
     if (self->known_by != PEER_KNOWN_BY_NONE && boot_id != self->keyed_boot_id) {
         self->keyed_boot_id = boot_id;
-        self->strange_ns = 0;
+        self->strange = (peer_refusals_t){0};
     }
     return self->known_by != PEER_KNOWN_BY_NONE;
 }

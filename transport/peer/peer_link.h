@@ -41,6 +41,13 @@ typedef struct {
     uint64_t directory_id;              // of this node's data directory; 0: it is not told
 } peer_links_t;
 
+// A series of refusals of a kind that usually settles by itself. All zero: there has been none.
+typedef struct {
+    int64_t last_ns;   // The time of the latest refusal.
+    int64_t period_ns; // The time of the refusal that began the latest period.
+    uint32_t periods;  // How many periods of dead_after_ns have had a refusal.
+} peer_refusals_t;
+
 typedef struct {
     peer_links_t *links; // borrowed
     uint32_t node_id;
@@ -80,8 +87,8 @@ typedef struct {
     int64_t refusal_ns;                         // before, no further refusal is sent ...
     int64_t refuse_log_ns;                      // ... or logged
     int64_t refused_log_ns;                     // before, no refusal by the node is logged
-    int64_t claimed_since_ns, claimed_ns;       // it refused this node, first and last, as claimed
-    int64_t strange_since_ns, strange_ns;       // frames came by another key, first and last
+    peer_refusals_t claimed;                    // It refused this node as claimed, or for its key.
+    peer_refusals_t strange;                    // Its frames came with another key.
     uint64_t frames_sent, bytes_sent;
     uint64_t frames_received, bytes_received;
     uint64_t lost;    // messages in frames that were dropped

@@ -10,6 +10,8 @@
 #define REFUSAL_EVERY_NS MS (100)
 #define LOG_EVERY_NS     MS (10000)
 
+enum { LASTING_PERIODS = 3 };
+
 // Whether a limit permits one more now.
 static bool s_permits (int64_t *next_ns, int64_t every_ns, int64_t now_ns)
 {
@@ -122,14 +124,20 @@ bool peer_refuse_foreign (peer_refuser_t *self, const peer_links_t *links,
     return true;
 }
 
-// Whether something that mostly settles itself goes on: it began at *since_ns and was last at *last_ns.
-static bool s_lasts (const peer_links_t *links, int64_t *since_ns, int64_t *last_ns, int64_t now_ns)
+// Count a refusal, and return whether the series has lasted too long to settle by itself. The time
+// since its first refusal would not show that: a peer that restarts twice refuses briefly each time,
+// and the second time may be before its new incarnation is known.
+static bool s_lasts (const peer_links_t *links, peer_refusals_t *series, int64_t now_ns)
 {
-    if (*last_ns == 0 || now_ns - *last_ns > LOG_EVERY_NS) {
-        *since_ns = now_ns;
+    if (series->periods == 0 || now_ns - series->last_ns > LOG_EVERY_NS) {
+        *series = (peer_refusals_t){.period_ns = now_ns, .periods = 1};
+    } else if (series->periods < LASTING_PERIODS &&
+               now_ns - series->period_ns > links->dead_after_ns) {
+        series->period_ns = now_ns;
+        series->periods++;
     }
-    *last_ns = now_ns;
-    return now_ns - *since_ns > 2 * links->dead_after_ns;
+    series->last_ns = now_ns;
+    return series->periods == LASTING_PERIODS;
 }
 
 // --- peers ---------------------------------------------------------------------------------------
@@ -177,7 +185,7 @@ void peer_refuse_key (peer_link_t *peer, const transport_route_t *route, int64_t
         s_tell (peer->links, route, PEER_REFUSAL_KEY,
                 "a node with this id must authenticate with its own node key", 0);
     }
-    if (s_lasts (peer->links, &peer->strange_since_ns, &peer->strange_ns, now_ns) &&
+    if (s_lasts (peer->links, &peer->strange, now_ns) &&
         s_permits (&peer->refuse_log_ns, LOG_EVERY_NS, now_ns)) {
         dt_log_error (peer->links->env, "peers",
                       "refused a peer that claims to be node %" PRIu32
@@ -220,7 +228,7 @@ void peer_refused_us (peer_link_t *peer, const uint8_t *data, size_t bytes, int6
     }
     // A claim may be of this node's last life, which others still believe in.
     bool settles = refusal.code == PEER_REFUSAL_CLAIMED || refusal.code == PEER_REFUSAL_KEY;
-    if ((settles && !s_lasts (peer->links, &peer->claimed_since_ns, &peer->claimed_ns, now_ns)) ||
+    if ((settles && !s_lasts (peer->links, &peer->claimed, now_ns)) ||
         !s_permits (&peer->refused_log_ns, LOG_EVERY_NS, now_ns)) {
         return;
     }
