@@ -40,6 +40,9 @@ static cluster_obstacle_t s_obstacle (const cluster_node_t *node, const cluster_
     if (!node->is_up) {
         return CLUSTER_OBSTACLE_DOWN;
     }
+    if (node->is_unreachable) {
+        return CLUSTER_OBSTACLE_UNREACHABLE;
+    }
     return node->is_disk_full ? CLUSTER_OBSTACLE_DISK : CLUSTER_OBSTACLE_NONE;
 }
 

@@ -29,6 +29,7 @@ typedef enum {
     CLUSTER_OBSTACLE_MEMORY,
     CLUSTER_OBSTACLE_DISK,
     CLUSTER_OBSTACLE_RELEASE,
+    CLUSTER_OBSTACLE_UNREACHABLE, // It was downgraded, or has only just gone down.
     CLUSTER_OBSTACLE_DOWN,
 } cluster_obstacle_t;
 

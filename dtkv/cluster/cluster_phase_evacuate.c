@@ -151,7 +151,7 @@ static void s_evacuate (cluster_model_t *model, cluster_model_group_t *group, ui
     // A node that is down may only be restarting. While the old replica works, waiting for that
     // node is better than a group that is smaller or depends on one zone.
     const bool should_wait =
-        choice.obstacle == CLUSTER_OBSTACLE_DOWN && s_is_healthy_voter (group, from);
+        choice.obstacle >= CLUSTER_OBSTACLE_UNREACHABLE && s_is_healthy_voter (group, from);
     const bool is_last = group->voters_count == 1 && group->members[0] == from;
     const bool is_worse = choice.zone_change > 0 && choice.blocked_zone_change <= 0;
     if (choice.node != CLUSTER_NOBODY && !(should_wait && is_worse)) {

@@ -232,6 +232,7 @@ void cluster_fold_nodes (const cluster_fold_t *self, cluster_catalog_t *catalog,
             s_take_report (node, facts);
         }
         node->is_up = s_is_heard (node, facts->source) || facts->is_healthy;
+        node->is_unreachable = node->is_up && !s_is_heard (node, facts->source);
         // A node that has left its groups before any of them met it can never prove who it is. As a
         // NEW node it may introduce itself, and an operator can add it.
         if (node->directory_id == 0 && !facts->is_member &&

@@ -150,6 +150,12 @@ int reconciler_calls_read (reconciler_calls_t *self)
                            "group %u is led by node %u, which runs an older version; upgrade that "
                            "node, or use dtctl transfer-leader",
                            self->group_id, leader->id);
+    } else if (leader && leader->is_unreachable) {
+        reconciler_format (
+            self->why, sizeof self->why,
+            "group %u has no leader that answers; if node %u was downgraded, upgrade "
+            "it, or use dtctl transfer-leader",
+            self->group_id, leader->id);
     } else {
         reconciler_format (self->why, sizeof self->why, "group %u %s", self->group_id,
                            group ? "has no leader that answers" : "has been removed");
