@@ -51,8 +51,8 @@ typedef struct {
     uint32_t groups_unknown; // Groups whose members are not known.
     bool knows_mounts;       // False if some mount points could not be read.
     // No group can be missing from the view: the reconciler has listed them, or each node that any
-    // group, mount point or copy of the catalog names has answered. Without a catalog, a group that
-    // shares no node with the others is found only through its mount point or an endpoint.
+    // group, mount point or copy of the catalog names has answered. A group on older nodes that share no
+    // group with the others is found only by a survey (admin_hosts.h).
     bool is_complete;
 } admin_cluster_t;
 

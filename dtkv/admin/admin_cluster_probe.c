@@ -10,6 +10,7 @@
 #include "dtkv/admin/admin_node.h"
 #include "dtkv/client/dt_client_group.h"
 #include "dtkv/client/dt_client_mount.h"
+#include "transport/protocol/protocol_admin.h"
 
 enum {
     S_CONNECT_MS = 2000, // A dead node must not hold up the survey.
@@ -175,13 +176,14 @@ static bool s_list_replicas (admin_probe_t *self, dt_client_t *client)
     const dt_call_options_t options = {.timeout_ms = s_connect_ms (self)};
     dt_result_t *result = NULL;
     dt_iterator_t groups;
-    bool listed = dt_client_group_list (client, &options, &result) == DT_SUCCESS &&
+    bool listed = admin_hosts_ask (&self->older, client, &options, &result) == DT_SUCCESS &&
                   result->node_id == self->node.id && dt_result_hosted (result, &groups);
     if (listed) {
         self->replicas = dt_zalloc ((size_t) groups.left + 1, sizeof *self->replicas);
     }
     for (dt_hosted_t hosted; listed && dt_hosted_next (&groups, &hosted);) {
-        if (!s_says (hosted.state, "is left over") && !s_says (hosted.state, "closed")) {
+        if (!s_says (hosted.state, "is left over") && !s_says (hosted.state, "closed") &&
+            !s_says (hosted.state, PROTOCOL_GROUP_ELSEWHERE)) {
             bool leads = s_says (hosted.state, "leads");
             self->replicas[self->replicas_count++] = (admin_replica_t){
                 .group.id = hosted.group,
@@ -279,5 +281,6 @@ void admin_probe_deinit (admin_probe_t *self)
 {
     free (self->replicas);
     cluster_catalog_deinit (&self->named);
+    admin_hosts_deinit (&self->older);
     *self = (admin_probe_t){0};
 }

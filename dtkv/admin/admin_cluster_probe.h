@@ -4,6 +4,7 @@
 #define ADMIN_CLUSTER_PROBE_H
 
 #include "dtkv/admin/admin_cluster.h"
+#include "dtkv/admin/admin_hosts.h"
 #include "dtkv/admin/admin_states.h"
 
 // What one node says about one group.
@@ -32,6 +33,7 @@ typedef struct {
     admin_replica_t *replicas; // Owned.
     size_t replicas_count;
     cluster_catalog_t named; // The nodes that its configurations name, and its mount points.
+    admin_hosts_t older;     // The groups that it has heard of on older nodes.
 } admin_probe_t;
 
 // Open a client of the endpoint with the source's credentials. Returns a code.

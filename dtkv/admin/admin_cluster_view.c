@@ -34,6 +34,7 @@ typedef struct {
     size_t addresses_asked; // So many of them have had their turn.
     dt_buffer_t replicas;   // Every admin_replica_t that was reported.
     cluster_catalog_t seen; // Its groups are those that were reported or asked for by referral.
+    admin_hosts_t older;    // The groups that the nodes have heard of on older nodes.
 } s_survey_t;
 
 static size_t s_addresses_count (const s_survey_t *self)
@@ -120,6 +121,9 @@ static void s_take_answer (s_survey_t *self, const admin_probe_t *probe)
     }
     s_take_groups (self, probe);
     self->view->knows_mounts &= !probe->lacks_mounts;
+    for (size_t i = 0; i < probe->older.count; i++) {
+        admin_hosts_add (&self->older, &probe->older.items[i]);
+    }
 }
 
 static void *s_run_probe (void *probe)
@@ -171,6 +175,19 @@ static void s_refer (s_survey_t *self, const uint32_t *groups, size_t count)
     s_take_nodes (self, &probe.named);
     s_take_groups (self, &probe);
     admin_probe_deinit (&probe);
+}
+
+// Add the addresses of the older nodes with groups that nobody has reported. False if none is new.
+static bool s_follow_older_nodes (s_survey_t *self)
+{
+    for (size_t i = 0; i < self->older.count; i++) {
+        const admin_host_t *host = &self->older.items[i];
+        if (admin_host_is_unlisted (host, &self->view->catalog) &&
+            !cluster_catalog_group (&self->seen, host->group)) {
+            s_add_address (self, host->node, host->service, strlen (host->service));
+        }
+    }
+    return self->addresses_asked < s_addresses_count (self);
 }
 
 // Look for the groups that must exist but that no node has reported. False if there are none.
@@ -300,6 +317,32 @@ static void s_fold_groups (s_survey_t *self)
     cluster_catalog_deinit (&reported);
 }
 
+// An older node that does not answer is taken to host what it last said. Its groups' configurations
+// are not known, so it counts as a voter.
+static void s_fold_older_nodes (s_survey_t *self)
+{
+    cluster_catalog_t *catalog = &self->view->catalog;
+    size_t kept = 0;
+    for (size_t i = 0; i < self->older.count; i++) {
+        const admin_host_t *host = &self->older.items[i];
+        const cluster_node_t *node = cluster_catalog_node (catalog, host->node);
+        if (admin_host_is_unlisted (host, catalog) && !(node && node->is_up)) {
+            self->older.items[kept++] = *host;
+        }
+    }
+    for (size_t i = 0; i < kept; i++) {
+        const admin_host_t *host = &self->older.items[i];
+        cluster_node_t *node = cluster_catalog_put_node (catalog, host->node);
+        cluster_group_t *group = cluster_catalog_put_group (catalog, host->group);
+        if (node && !node->service[0]) {
+            memcpy (node->service, host->service, sizeof node->service);
+        }
+        if (node && group) {
+            (void) cluster_ids_add (&group->voters, node->id);
+        }
+    }
+}
+
 static bool s_is_member (const cluster_catalog_t *catalog, uint32_t node_id)
 {
     for (size_t i = 0; i < catalog->groups_count; i++) {
@@ -386,9 +429,11 @@ static bool s_survey (admin_cluster_t *view, const admin_cluster_source_t *sourc
     bool has_more = true;
     while (has_more && admin_probe_now_ms () < self.model.deadline_ms) {
         s_run_round (&self);
-        has_more = self.addresses_asked < s_addresses_count (&self) || s_follow_referrals (&self);
+        has_more = self.addresses_asked < s_addresses_count (&self) ||
+                   s_follow_older_nodes (&self) || s_follow_referrals (&self);
     }
     s_fold_groups (&self);
+    s_fold_older_nodes (&self);
     s_fold_nodes (catalog);
     for (size_t i = 0; self.model.wants_mounts && i < catalog->groups_count; i++) {
         const cluster_node_t *leader = cluster_catalog_node (catalog, catalog->groups[i].leader);
@@ -399,6 +444,7 @@ static bool s_survey (admin_cluster_t *view, const admin_cluster_source_t *sourc
     }
     cluster_catalog_deinit (&before);
     cluster_catalog_deinit (&self.seen);
+    admin_hosts_deinit (&self.older);
     dt_buffer_deinit (&self.addresses);
     dt_buffer_deinit (&self.replicas);
     return !has_more;

@@ -192,10 +192,18 @@ static void s_arrange (admin_quotas_t *self, size_t rows_max)
 
 static void s_visit (s_walk_t *walk, s_place_t *place)
 {
-    if (s_fetch (walk, place) && !walk->query->skips_mounted) {
+    admin_quotas_t *found = walk->found;
+    const bool has_answered = s_fetch (walk, place);
+    if (has_answered && !walk->query->skips_mounted) {
         s_explore (walk, place);
     }
-    dt_buffer_deinit (&place->path);
+    if (has_answered && place->path.bytes > walk->query->path.bytes) {
+        found->mounts =
+            dt_realloc (found->mounts, (found->mounts_count + 1) * sizeof *found->mounts);
+        found->mounts[found->mounts_count++] = (admin_quota_mount_t){place->path, place->group};
+    } else {
+        dt_buffer_deinit (&place->path);
+    }
 }
 
 void admin_quotas_collect (admin_quotas_t *self, const admin_quotas_query_t *query)
@@ -221,6 +229,10 @@ void admin_quotas_deinit (admin_quotas_t *self)
     for (size_t i = 0; i < self->count; i++) {
         free ((void *) self->rows[i].quota.path.data);
     }
+    for (size_t i = 0; i < self->mounts_count; i++) {
+        dt_buffer_deinit (&self->mounts[i].path);
+    }
+    free (self->mounts);
     free (self->rows);
     *self = (admin_quotas_t){0};
 }

@@ -12,12 +12,19 @@ typedef struct {
     uint32_t group;      // The group that holds the quota.
 } admin_quota_row_t;
 
+typedef struct {
+    dt_buffer_t path; // Owned.
+    uint32_t group;   // The group that holds the subtree.
+} admin_quota_mount_t;
+
 // All zero is empty.
 typedef struct {
     admin_quota_row_t *rows; // Owned. Ordered by path, and then by group.
     size_t count;
-    bool has_more;  // Further quotas follow the last row.
-    uint32_t group; // The group that holds the path itself; 0 if it is not known.
+    bool has_more;               // Further quotas follow the last row.
+    uint32_t group;              // The group that holds the path itself; 0 if it is not known.
+    admin_quota_mount_t *mounts; // Owned. The mount points below the path whose groups answered.
+    size_t mounts_count;
 } admin_quotas_t;
 
 // A subtree whose quotas are missing, or some of them. Valid during the callback.

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/dt_error.h"
+#include "dtkv/admin/admin_hosts.h"
 #include "dtkv/backup/backup_dir.h"
 #include "dtkv/backup/backup_moves.h"
 #include "dtkv/client/dt_client.h"
@@ -213,6 +214,36 @@ static int s_refuse_unlisted (const cluster_catalog_t *catalog, backup_why_t *wh
     return 0;
 }
 
+// An older node neither reports to the catalog nor supplies snapshots. It tells only some nodes
+// which groups it hosts, so all nodes are asked. One that does not answer is passed over.
+static int s_refuse_older (dtd_backup_source_t *self, const cluster_catalog_t *catalog,
+                           backup_why_t *why)
+{
+    admin_hosts_t older = {0};
+    for (size_t i = 0; i < catalog->nodes_count; i++) {
+        const cluster_node_t *node = &catalog->nodes[i];
+        const backup_replica_t replica = {.node = node->id};
+        const bool may_answer = node->is_up && node->state != CLUSTER_NODE_NEW &&
+                                (node->version[0] || backup_queue_has (&self->reached, node->id));
+        backup_why_t ignored;
+        if (may_answer && s_reach (self, node->id, &ignored) == 0 &&
+            s_ask_number (self, replica, PROTOCOL_GROUP_LIST, PROTOCOL_GROUP_LIST_OLDER) == 0) {
+            admin_hosts_read (&older, self->reply.body.data, self->reply.body.bytes);
+        }
+    }
+    int rc = 0;
+    for (size_t i = 0; rc == 0 && i < older.count; i++) {
+        if (admin_host_is_unlisted (&older.items[i], catalog)) {
+            rc = backup_why (why, DT_ERR_NOT_READY,
+                             "group %" PRIu32 " is on node %" PRIu32 ", which runs a version older "
+                             "than 0.3.0; upgrade that node, or use `dtctl backup save`",
+                             older.items[i].group, older.items[i].node);
+        }
+    }
+    admin_hosts_deinit (&older);
+    return rc;
+}
+
 static int s_survey (void *context, cluster_catalog_t *catalog, backup_why_t *why)
 {
     dtd_backup_source_t *self = context;
@@ -232,6 +263,7 @@ static int s_survey (void *context, cluster_catalog_t *catalog, backup_why_t *wh
     if (rc == 0 && catalog->reconciler == 0) {
         rc = s_ask_nodes (self, catalog, why);
     }
+    rc = rc ? rc : s_refuse_older (self, catalog, why);
     if (catalog->first_group == 0 && catalog->groups_count > 0) {
         const uint32_t first = self->port.first_group;
         catalog->first_group =

@@ -32,6 +32,7 @@ typedef struct {
     char service[RAFT_ENDPOINT_BYTES_MAX + 1];
     uint32_t *groups; // owned, ascending
     uint32_t count;
+    bool is_older; // It has sent no question, so it is older than 0.3.0.
 } raft_host_t;
 
 typedef struct {

@@ -4,6 +4,8 @@
 #include "raft/hosting/raft_keeper_internal.h"
 #include "transport/protocol/protocol_admin.h"
 
+enum { ELSEWHERE_MAX = 65536 }; // As many groups as a cluster can have.
+
 static const char *s_state_name (raft_node_group_state_t state)
 {
     static const char *const names[] = {
@@ -43,6 +45,27 @@ static void s_write_entry (raft_keeper_t *self, const group_entry_t *entry, dt_b
                         failure ? dt_error_text (failure) : s_hint (self, entry->group_id, state));
 }
 
+// Write the groups that older nodes host and this node does not. Returns their number.
+static uint32_t s_write_elsewhere (const raft_keeper_t *self, dt_buffer_t *body)
+{
+    uint32_t listed = 0;
+    for (uint32_t i = 0; i < self->hosts.count; i++) {
+        const raft_host_t *host = &self->hosts.nodes[i];
+        for (uint32_t at = 0; host->is_older && at < host->count && listed < ELSEWHERE_MAX; at++) {
+            if (!raft_keeper_hosts (self, host->groups[at])) {
+                msgpack_write_array (body, 5);
+                msgpack_write_uint (body, host->groups[at]);
+                msgpack_write_text (body, PROTOCOL_GROUP_ELSEWHERE);
+                msgpack_write_text (body, "");
+                msgpack_write_uint (body, host->node_id);
+                msgpack_write_text (body, host->service);
+                listed++;
+            }
+        }
+    }
+    return listed;
+}
+
 void raft_keeper_list (raft_keeper_t *self, const raft_keeper_request_t *request)
 {
     uint64_t flags = raft_keeper_number (request, 0);
@@ -58,6 +81,9 @@ void raft_keeper_list (raft_keeper_t *self, const raft_keeper_request_t *request
             s_write_entry (self, &entries[i], &items);
             listed++;
         }
+    }
+    if ((flags & PROTOCOL_GROUP_LIST_OLDER) && !lists_hidden) {
+        listed += s_write_elsewhere (self, &items);
     }
     dt_buffer_t body = {0};
     msgpack_write_array (&body, listed);

@@ -115,6 +115,36 @@ def test_the_catalog_records_a_backup_but_is_not_needed_for_it(workspace: Worksp
     check(b"LATE" in Path(folder, "group-1.snapshot").read_bytes(), "the backup is fresh")
 
 
+def test_a_backup_through_a_node_without_a_reconciler_is_recorded(workspace: Workspace) -> None:
+    cluster = Cluster(workspace, spare=2).start()
+    first, third = cluster.nodes[1], cluster.nodes[3]
+    folder = os.path.join(workspace.path, "backup")
+
+    def catalog() -> dict[str, Any]:
+        ran = first.ctl("--timeout", "1s", "catalog", "show", "-o", "json", code=None)
+        return dict(ran.record()) if ran.code == 0 else {}
+
+    def back_up(node: Node, what: str) -> None:
+        before = until(catalog, "the catalog can be read")
+        until(
+            lambda: node.ctl("--timeout", "2s", "backup", "save", folder, code=None).code == 0
+            and (catalog().get("last_backup_ms") or 0) > (before["last_backup_ms"] or 0),
+            f"a backup through a node that is {what} is recorded",
+        )
+
+    until(lambda: catalog().get("voters") == [1, 2, 3], "there is a catalog", period_s=0.1)
+    waiting = cluster._node(4, seed=cluster.peer[1])
+    back_up(waiting.start(), "not admitted")
+    third.stop()
+    third.start(wait=False, replicate=cluster.peer[5])  # The others look for it at its old address.
+    until(lambda: third.ctl("ping", code=None).code == 0, "clients reach the node")
+    back_up(third, "cut off")
+    third.restart()
+    first.ctl("--timeout", "30s", "node", "remove", "3", "--shrink")
+    third.wait_log("this node was removed from the cluster")
+    back_up(third, "removed")
+
+
 def test_an_incomplete_or_mixed_backup_is_refused_before_anything_is_written(
     workspace: Workspace,
 ) -> None:

@@ -82,7 +82,8 @@ def test_todays_dtctl_backs_up_all_groups_of_released_nodes(workspace: lib.Works
     cluster.nodes[1].ctl("--timeout", "30s", "put", "k", "near")
     folder = os.path.join(workspace.path, "backup")
     said = cluster.nodes[1].ctl("backup", "save", folder).err
-    check(said.count("\n") == 1 and "node 3 did not answer" in said, said)
+    check(said.count("\n") == 2 and "node 3 did not answer" in said, said)
+    check("cannot list the nodes that share no group with them" in said, said)
     cluster.nodes[1].ctl("backup", "verify", folder)
     new = workspace.node("new", start=False, groups="1,104")
     new.build = release.BUILD

@@ -108,6 +108,8 @@ def test_a_quota_above_a_mount_point_waits_for_level_raise(workspace: Workspace)
             until(lambda at=start: "quotas stop at" in node.log(at), "the log has a warning")
         node.ctl("put", "app.x.b", "")
         node.ctl("rm", "app.x.b")
+    said = node.ctl("quota", "show").err
+    check("does not cover the mounted group 5, because its own group, 1," in said, said)
     node.ctl("level", "raise")
     until(lambda: "full keys=2/2" in node.ctl("quota", "show").text, "group 5 is counted")
     until(lambda: node.ctl("put", "--sequential", "app.x.n", "", code=None).code == 8, "a refusal")

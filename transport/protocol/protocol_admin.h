@@ -37,7 +37,11 @@ enum {
     PROTOCOL_GROUP_DISCARD = 1,      // Flag of group_remove: delete the log and the snapshots.
     PROTOCOL_GROUP_LIST_REMOVED = 1, // Flags of group_list: include the groups that were removed,
     PROTOCOL_GROUP_LIST_CATALOG = 2, // or list the hidden groups instead (only in node calls).
+    PROTOCOL_GROUP_LIST_OLDER = 4,   // Also list the groups on nodes older than 0.3.0.
 };
+
+// The state with which group_list lists a group on an older node.
+#define PROTOCOL_GROUP_ELSEWHERE "is elsewhere"
 
 // Parts of prepare and group_add: a list of node ids, and where a node is; succeeds: whose place it is to
 // take, 0: nobody's.

@@ -107,7 +107,7 @@ static const s_term_t s_terms[] = {
     {.name = "term", .added = true},
     {.name = "remove-flags", .limit = 1, .added = true},
     {.name = "config-index", .added = true},
-    {.name = "list-flags", .limit = 3, .added = true},
+    {.name = "list-flags", .limit = 7, .added = true},
     {.name = "wanted", .kind = TERM_ANY},
     {.name = "goal", .kind = TERM_ANY},
     {.name = "dry-run", .limit = 1},

@@ -7,9 +7,12 @@
 
 #include "base/dt_level.h"
 #include "base/dt_memory.h"
+#include "dtkv/admin/admin_hosts.h"
 #include "dtkv/admin/admin_node.h"
 #include "dtkv/cli/cluster/dtctl_nodes.h"
+#include "dtkv/cli/cluster/dtctl_peers.h"
 #include "dtkv/client/dt_client_mount.h"
+#include "transport/protocol/protocol_admin.h"
 #include "transport/protocol/protocol_settings.h"
 
 enum { WHY_BYTES = 512 };
@@ -31,7 +34,8 @@ typedef struct {
     uint32_t surveyed;   // so many of the nodes were asked for their groups
     s_group_t *groups;   // owned
     size_t groups_count;
-    bool incomplete; // there may be more groups; the user was told why
+    bool incomplete;     // there may be more groups; the user was told why
+    admin_hosts_t older; // The groups that the nodes have heard of on older nodes.
 } s_survey_t;
 
 static dt_call_options_t s_options (dtctl_t *self, uint32_t group, uint32_t wait_ms)
@@ -54,6 +58,27 @@ static uint32_t s_ask_level (dtctl_t *self, dt_client_t *client, uint32_t group,
     }
     dt_result_free (&result);
     return state.answers ? (uint32_t) state.level : 0;
+}
+
+uint32_t dtctl_level_of_group (dtctl_t *self, uint32_t group)
+{
+    // A client follows the referral to another node for a configuration, but not for a status.
+    const dt_call_options_t options = s_options (self, group, self->timeout_ms);
+    dt_group_t *config = dt_zalloc (1, sizeof *config);
+    dt_result_t *result = NULL;
+    const bool has_members = dt_client_group_get (self->client, &options, &result) == DT_SUCCESS &&
+                             dt_result_group (result, config);
+    const bool is_here = has_members && result->node_id == self->limits.node_id;
+    uint32_t level = is_here ? s_ask_level (self, self->client, group, 0) : 0;
+    for (uint32_t i = 0; has_members && level == 0 && i < config->members_count; i++) {
+        const char *service = config->members[i].service;
+        dt_client_t *client = service[0] ? dtctl_peers_open (self, service) : NULL;
+        level = client ? s_ask_level (self, client, group, 0) : 0;
+        dt_client_close (&client);
+    }
+    dt_result_free (&result);
+    free (config);
+    return level;
 }
 
 // The groups that a node hosts. *result is the caller's, also on failure.
@@ -141,11 +166,13 @@ static void s_survey_node (s_survey_t *self, const dt_group_node_t *node)
     dt_client_t *client = NULL;
     dt_result_t *result = NULL;
     dt_iterator_t groups;
+    const dt_call_options_t options = s_options (self->nodes.ctl, 0, DTCTL_NODES_ASK_MS);
     bool answers = dtctl_nodes_open (&self->nodes, node, DTCTL_NODES_ASK_MS, &client) &&
-                   s_list_groups (self->nodes.ctl, client, &result, &groups) &&
-                   result->node_id == node->id;
+                   admin_hosts_ask (&self->older, client, &options, &result) == DT_SUCCESS &&
+                   dt_result_hosted (result, &groups) && result->node_id == node->id;
     for (dt_hosted_t hosted; answers && dt_hosted_next (&groups, &hosted);) {
-        if (!s_says (hosted.state, "is left over")) { // the group continues without this node
+        if (!s_says (hosted.state, "is left over") && // the group continues without this node
+            !s_says (hosted.state, PROTOCOL_GROUP_ELSEWHERE)) {
             s_note_group (self, client, node->id, &hosted);
         }
     }
@@ -164,6 +191,24 @@ static void s_survey_new_nodes (s_survey_t *self)
     while (self->surveyed < self->nodes.count) {
         s_survey_node (self, &self->nodes.nodes[self->surveyed++]);
     }
+}
+
+// An older node may be a member of no group that was found.
+static void s_follow_older_nodes (s_survey_t *self)
+{
+    dt_group_t *config = dt_zalloc (1, sizeof *config);
+    config->members_count = 1;
+    for (size_t i = 0; i < self->older.count; i++) {
+        const admin_host_t *host = &self->older.items[i];
+        if (s_find_group (self, host->group) == self->groups_count) {
+            dt_group_node_t *node = &config->members[0];
+            node->id = host->node;
+            snprintf (node->service, sizeof node->service, "%s", host->service);
+            dtctl_nodes_know (&self->nodes, config);
+            s_survey_new_nodes (self);
+        }
+    }
+    free (config);
 }
 
 // A mounted group may live on nodes that are members of no other group.
@@ -224,10 +269,12 @@ static void s_survey (s_survey_t *self)
 {
     dtctl_nodes_know_endpoints (&self->nodes);
     s_survey_new_nodes (self);
+    s_follow_older_nodes (self);
     bool may_list = true;
     for (size_t i = 0; i < self->groups_count; i++) {
         may_list = s_follow_mounts (self, self->groups[i]) && may_list;
     }
+    admin_hosts_deinit (&self->older);
     if (!may_list) {
         dtctl_complain (
             "note: dtctl could not look for mounted groups, because you lack the list permission "

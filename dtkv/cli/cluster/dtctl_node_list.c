@@ -62,7 +62,7 @@ static void s_show (dtctl_t *self, const cluster_catalog_t *catalog, const clust
     dtctl_output_end (out);
 }
 
-// A group whose nodes are all too old to report is known only by its mount point.
+// A group whose nodes are all too old to report may be known only by its mount point.
 static bool s_lacks_mounted_group (const cluster_catalog_t *catalog)
 {
     for (size_t i = 0; i < catalog->mounts_count; i++) {
@@ -79,14 +79,12 @@ int dtctl_node_list (dtctl_t *self)
 {
     admin_cluster_t view = {0};
     int rc = dtctl_view_get (self, ADMIN_CLUSTER_FRESH, &view);
-    if (rc == 0 && !view.is_surveyed && s_lacks_mounted_group (&view.catalog)) {
+    if (rc == 0 && !view.is_surveyed &&
+        (s_lacks_mounted_group (&view.catalog) || dtctl_peers_ask_versions (self, &view.catalog))) {
         rc = dtctl_view_get (self, ADMIN_CLUSTER_FRESH | ADMIN_CLUSTER_SURVEY, &view);
     }
     if (rc != 0) {
         return rc;
-    }
-    if (!view.is_surveyed) {
-        dtctl_peers_ask_versions (self, &view.catalog);
     }
     const cluster_catalog_t *catalog = &view.catalog;
     for (size_t i = 0; i < catalog->nodes_count; i++) {

@@ -7,6 +7,7 @@
 #define DTCTL_PEERS_H
 
 #include "dtkv/admin/admin_cluster.h"
+#include "dtkv/admin/admin_hosts.h"
 #include "dtkv/cli/dtctl.h"
 
 // Connect to these endpoints with the command's key, and wait at most a second. Returns a client,
@@ -19,10 +20,8 @@ dt_client_t *dtctl_peers_find_catalog (const dtctl_t *ctl, const cluster_catalog
                                        bool needs_reconciler);
 
 // Set the version of each admitted node that is up to the version that it runs now. A node that does
-// not answer keeps the version that it last reported.
-void dtctl_peers_ask_versions (const dtctl_t *ctl, cluster_catalog_t *catalog);
-
-// Whether a version is known to be older than 0.3.0.
-bool dtctl_peers_is_old (const char *version);
+// not answer keeps the version that it last reported. Returns whether any of these nodes has heard
+// of a group on an older node that the catalog lacks.
+bool dtctl_peers_ask_versions (const dtctl_t *ctl, cluster_catalog_t *catalog);
 
 #endif // DTCTL_PEERS_H

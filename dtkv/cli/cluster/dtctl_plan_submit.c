@@ -186,10 +186,20 @@ static void s_warn_of_old_nodes (s_work_t *self)
 {
     cluster_catalog_t *catalog = &self->reconciler.catalog;
     dtctl_ids_t old = {0};
-    dtctl_peers_ask_versions (self->ctl, catalog);
+    if (dtctl_peers_ask_versions (self->ctl, catalog)) {
+        dtctl_complain ("warning: the plan leaves out the groups that only nodes older than 0.3.0 "
+                        "host. dtctl node ls lists those nodes");
+    }
     for (size_t i = 0; i < catalog->nodes_count; i++) {
         const cluster_node_t *node = &catalog->nodes[i];
-        if (!dtctl_peers_is_old (node->version)) {
+        if (s_removes (self, node->id) && !node->version[0] && node->state != CLUSTER_NODE_NEW &&
+            node->state != CLUSTER_NODE_REMOVED) {
+            dtctl_complain ("warning: node %" PRIu32 " has never reported its version. If it is "
+                            "older than 0.3.0, it will not learn of its removal. It then keeps its "
+                            "data and answers stale reads until you stop it",
+                            node->id);
+        }
+        if (!admin_hosts_is_old (node->version)) {
             continue;
         }
         if (s_removes (self, node->id)) {

@@ -7,9 +7,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/dt_level.h"
 #include "base/dt_quantity.h"
 #include "dtkv/admin/admin_quotas.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
+#include "dtkv/cli/cluster/dtctl_level.h"
 #include "dtkv/cli/cluster/dtctl_mount.h"
 #include "dtkv/cli/cluster/dtctl_view.h"
 #include "dtkv/cli/dtctl.h"
@@ -18,7 +20,7 @@
 #include "transport/protocol/protocol_quota.h"
 
 // How long `quota set` waits for the usage of mounted groups, which is exchanged four times a second.
-enum { MOUNTED_WAIT_MS = 600, MOUNTED_POLL_MS = 50 };
+enum { MOUNTED_WAIT_MS = 600, MOUNTED_POLL_MS = 50, MOUNTED_ASK_MS = 2000 };
 
 static void s_simple_use (dtctl_t *self, const char *name, uint64_t used, uint64_t most)
 {
@@ -164,6 +166,60 @@ static void s_note_quotas_above (dtctl_t *self, dt_bytes_t path)
     admin_quotas_deinit (&found);
 }
 
+static bool s_is_below (const admin_quota_mount_t *mount, dt_bytes_t path)
+{
+    return path.bytes == 0 ||
+           (mount->path.bytes > path.bytes && mount->path.data[path.bytes] == '.' &&
+            memcmp (mount->path.data, path.data, path.bytes) == 0);
+}
+
+static bool s_lacks_level (dtctl_t *self, uint32_t group)
+{
+    const uint32_t level = dtctl_level_of_group (self, group);
+    if (level == 0) {
+        dtctl_complain ("note: group %" PRIu32 " did not report its feature level, so quotas may "
+                        "not cross its mount points; see dtctl level show",
+                        group);
+    }
+    return level > 0 && level < DT_LEVEL_REMOTE_USAGE;
+}
+
+// Name the mounted groups that a quota leaves out, and return an exit code. A quota in a group that
+// lacks the level works as it did in 0.2.0, so that is no failure.
+static int s_tell_uncounted (dtctl_t *self, const admin_quotas_t *found,
+                             const admin_quota_row_t *row)
+{
+    const dt_bytes_t path = row->quota.path.bytes ? row->quota.path : dt_bytes (".", 1);
+    dtctl_ids_t mounted = {0};
+    bool stops = false;
+    int rc = 0;
+    for (size_t i = 0; i < found->mounts_count; i++) {
+        const admin_quota_mount_t *mount = &found->mounts[i];
+        if (mount->group == row->group || !s_is_below (mount, row->quota.path)) {
+            continue;
+        }
+        stops = mounted.count == 0 ? s_lacks_level (self, row->group) : stops;
+        dtctl_ids_add (&mounted, mount->group);
+        if (!stops && s_lacks_level (self, mount->group)) {
+            dtctl_complain ("the quota on %.*s does not cover group %" PRIu32 ", which is mounted "
+                            "at %.*s, or any group mounted below it, because that group is below "
+                            "feature level %d. Upgrade its nodes, then run dtctl level raise",
+                            (int) path.bytes, (const char *) path.data, mount->group,
+                            (int) mount->path.bytes, (const char *) mount->path.data,
+                            DT_LEVEL_REMOTE_USAGE);
+            rc = DTCTL_EXIT_ERROR;
+        }
+    }
+    if (stops) {
+        dtctl_complain ("note: the quota on %.*s does not cover the mounted %s, because its own "
+                        "group, %" PRIu32 ", is below feature level %d. Upgrade all nodes, then "
+                        "run dtctl level raise",
+                        (int) path.bytes, (const char *) path.data,
+                        dtctl_ids_text (&mounted, "group"), row->group, DT_LEVEL_REMOTE_USAGE);
+    }
+    return rc;
+}
+
 static int s_list (dtctl_t *self, dt_bytes_t path)
 {
     admin_quotas_query_t query = s_query_first (self, path);
@@ -171,7 +227,7 @@ static int s_list (dtctl_t *self, dt_bytes_t path)
     query.rows_max = 0;
     query.skips_mounted = false;
     admin_quotas_t found = {0};
-    const int rc = s_collect (self, query, &found);
+    int rc = s_collect (self, query, &found);
     for (size_t i = 0; i < found.count; i++) {
         if (!dtctl_args_has (&self->args, "near") || !s_is_ok (&found.rows[i])) {
             s_show (self, &found.rows[i]);
@@ -179,6 +235,10 @@ static int s_list (dtctl_t *self, dt_bytes_t path)
     }
     if (rc == 0) {
         s_note_quotas_above (self, path);
+    }
+    for (size_t i = 0; i < found.count; i++) {
+        const int uncounted = s_tell_uncounted (self, &found, &found.rows[i]);
+        rc = rc ? rc : uncounted;
     }
     admin_quotas_deinit (&found);
     return rc;
@@ -238,6 +298,20 @@ static int s_await_mounted (dtctl_t *self, const admin_quotas_query_t *query, ad
     return rc;
 }
 
+// The quota is set, so a mounted group that does not answer is passed over after a short wait.
+static int s_check_mounted (dtctl_t *self, admin_quotas_query_t query, const admin_quota_row_t *row)
+{
+    admin_quotas_t below = {0};
+    query.skips_mounted = false;
+    query.options.read_mode = DT_READ_STALE;
+    query.options.timeout_ms =
+        self->timeout_ms < MOUNTED_ASK_MS ? self->timeout_ms : MOUNTED_ASK_MS;
+    admin_quotas_collect (&below, &query);
+    const int rc = s_tell_uncounted (self, &below, row);
+    admin_quotas_deinit (&below);
+    return rc;
+}
+
 static int s_store (dtctl_t *self, const admin_quotas_query_t *query,
                     const protocol_quota_t *limits)
 {
@@ -268,11 +342,15 @@ static int s_set (dtctl_t *self, dt_bytes_t path, const protocol_quota_t *limits
     query.group = found.group || rc != 0 ? found.group : dtctl_group_id (self);
     rc = rc ? rc : s_store (self, &query, limits);
     rc = rc ? rc : s_collect (self, query, &found);
-    if (rc == 0 && is_new && s_own_row (&found, path) && s_has_mount_below (self, &query)) {
+    const bool spans = rc == 0 && s_own_row (&found, path) && s_has_mount_below (self, &query);
+    if (spans && is_new) {
         rc = s_await_mounted (self, &query, &found);
     }
     if (rc == 0 && found.count > 0) {
         s_show (self, found.rows);
+    }
+    if (rc == 0 && spans && s_own_row (&found, path)) {
+        rc = s_check_mounted (self, query, found.rows);
     }
     admin_quotas_deinit (&found);
     return rc;

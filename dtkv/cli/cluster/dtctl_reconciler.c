@@ -101,7 +101,7 @@ static int s_get (dtctl_reconciler_t *self, uint32_t flags)
 // If the command's node is too old to have a catalog, turn to a member that has one.
 static bool s_leave_old_node (dtctl_reconciler_t *self)
 {
-    if (!dtctl_peers_is_old (self->ctl->limits.server_version)) {
+    if (!admin_hosts_is_old (self->ctl->limits.server_version)) {
         return false;
     }
     s_learn_members (self);
@@ -158,7 +158,7 @@ int dtctl_reconciler_fail (const dtctl_reconciler_t *self, int code)
     snprintf (action, sizeof action, "%s%s%s", ctl->command->name,
               ctl->args.arguments_count ? " " : "",
               ctl->args.arguments_count ? ctl->args.arguments[0] : "");
-    if (code == DT_UNKNOWN_OPERATION && dtctl_peers_is_old (ctl->limits.server_version)) {
+    if (code == DT_UNKNOWN_OPERATION && admin_hosts_is_old (ctl->limits.server_version)) {
         dtctl_complain ("%s: node %u has no cluster catalog, because it runs version %s. Upgrade "
                         "it, or use the endpoint of a node that runs version 0.3.0 or later",
                         action, ctl->limits.node_id, ctl->limits.server_version);

@@ -8,6 +8,7 @@
 #include "base/dt_env_posix.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "dtkv/admin/admin_hosts.h"
 #include "dtkv/backup/backup_save.h"
 #include "dtkv/cli/dtctl_key_file.h"
 #include "dtkv/cli/files/dtctl_source.h"
@@ -116,12 +117,34 @@ static int s_take_recipients (dtctl_t *self, curve_key_t keys[BACKUP_RECIPIENTS_
     return rc;
 }
 
-// A single node and a node older than 0.3.0 have no catalog in which to record a backup.
-static void s_record_backup (const dtctl_source_t *source)
+static void s_note_older_cluster (const cluster_catalog_t *catalog)
 {
-    admin_cluster_call_t call = {.client = source->ctl->client,
+    bool has_peers = false;
+    for (size_t i = 0; i < catalog->nodes_count; i++) {
+        const cluster_node_t *node = &catalog->nodes[i];
+        if (node->is_up && !admin_hosts_is_old (node->version)) {
+            return;
+        }
+        has_peers = has_peers || node->peer[0];
+    }
+    if (has_peers) {
+        dtctl_complain (
+            "note: the nodes are older than 0.3.0, and cannot list the nodes that share "
+            "no group with them. If such a node has a group that is not mounted, add "
+            "the node to --endpoint, or that group is not in the backup");
+    }
+}
+
+// A single node and a node older than 0.3.0 have no catalog in which to record a backup.
+static void s_record_backup (dtctl_source_t *source)
+{
+    admin_cluster_call_t call = {.client = source->member ? source->member : source->ctl->client,
                                  .timeout_ms = source->ctl->timeout_ms};
     int code = admin_cluster_note_backup (&call);
+    if (code == DT_NO_QUORUM && !source->member && dtctl_source_member (source)) {
+        call.client = source->member;
+        code = admin_cluster_note_backup (&call);
+    }
     if (code != DT_SUCCESS && code != DT_UNKNOWN_OPERATION && source->view.catalog.generation > 0) {
         dtctl_complain ("note: the backup is complete, but the cluster could not record it, so the "
                         "alert for old backups is not reset: %s",
@@ -157,6 +180,7 @@ static int s_save_to (dtctl_t *self, const char *directory)
     if (rc == 0) {
         s_show_whole (self, &manifest);
         dtctl_source_note_gaps (&source);
+        s_note_older_cluster (&source.view.catalog);
         s_record_backup (&source);
     } else {
         dtctl_complain ("%s: nothing is saved; any earlier backup in %s is unchanged", s_save,

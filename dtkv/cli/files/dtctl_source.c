@@ -4,11 +4,15 @@
 
 #include "base/dt_error.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
+#include "dtkv/cli/cluster/dtctl_peers.h"
 #include "dtkv/cli/cluster/dtctl_view.h"
 #include "dtkv/cli/files/dtctl_snapshot_take.h"
 #include "dtkv/cluster/cluster_lineage.h"
 
-enum { USUAL_FIRST_GROUP = 1 };
+enum {
+    USUAL_FIRST_GROUP = 1,
+    MEMBERS_TRIED_MAX = 3, // Each takes a second to answer if the catalog has no quorum.
+};
 
 typedef struct {
     uint32_t node_id;
@@ -33,13 +37,66 @@ static void s_suspect_first_group (dtctl_source_t *self)
     }
 }
 
+// A node that has lost its disk may belong to a new cluster with the same cluster id.
+static bool s_has_reconciler (const dtctl_source_t *self, dt_client_t *client)
+{
+    const cluster_catalog_t *known = &self->view.catalog;
+    admin_cluster_call_t call = {.client = client, .timeout_ms = self->ctl->timeout_ms};
+    cluster_catalog_t head = {0};
+    const bool has = admin_cluster_get (&call, ADMIN_CLUSTER_PLANS, &head) == DT_SUCCESS &&
+                     head.reconciler != 0 &&
+                     (known->generation == 0 || head.created_ms == known->created_ms);
+    cluster_catalog_deinit (&head);
+    return has;
+}
+
+dt_client_t *dtctl_source_member (dtctl_source_t *self)
+{
+    const cluster_catalog_t *catalog = &self->view.catalog;
+    uint32_t tries = self->has_sought ? 0 : MEMBERS_TRIED_MAX;
+    self->has_sought = true;
+    // The first pass tries the catalog's voters, because one of them is the reconciler.
+    for (size_t i = 0; i < 2 * catalog->nodes_count && tries > 0 && !self->member; i++) {
+        const cluster_node_t *node = &catalog->nodes[i % catalog->nodes_count];
+        if (cluster_ids_has (&catalog->group.voters, node->id) == (i < catalog->nodes_count) &&
+            node->is_up && node->state == CLUSTER_NODE_ACTIVE &&
+            node->id != self->ctl->limits.node_id && !admin_hosts_is_old (node->version)) {
+            tries--;
+            self->member = dtctl_peers_open (self->ctl, node->service);
+            if (self->member && !s_has_reconciler (self, self->member)) {
+                dt_client_close (&self->member);
+            }
+        }
+    }
+    return self->member;
+}
+
+// Only the reconciler knows all groups. The command's node cannot ask it if that node is too old,
+// is not a member or is cut off.
+static int s_take_view (dtctl_source_t *self, admin_cluster_source_t cluster)
+{
+    if (!self->member) {
+        const int code = admin_cluster_view (&self->view, &cluster);
+        if (code != DT_SUCCESS || self->view.catalog.reconciler != 0 ||
+            self->view.code == DT_DENIED || !dtctl_source_member (self)) {
+            return code;
+        }
+    }
+    dt_limits_t limits;
+    if (dt_client_limits (self->member, &limits) == DT_SUCCESS) {
+        self->source.nearest = limits.node_id; // A node that is cut off has no fresh snapshots.
+    }
+    cluster.client = self->member;
+    return admin_cluster_view (&self->view, &cluster);
+}
+
 static int s_refresh_view (dtctl_source_t *self, backup_why_t *why)
 {
     admin_cluster_source_t cluster =
         dtctl_view_source (self->ctl, ADMIN_CLUSTER_SURVEY | ADMIN_CLUSTER_MOUNTS);
     cluster.group = USUAL_FIRST_GROUP;
     const admin_cluster_t *view = &self->view;
-    const int code = admin_cluster_view (&self->view, &cluster);
+    const int code = s_take_view (self, cluster);
     if (code == DT_DENIED) {
         return backup_why (why, DT_ERR_DENIED, "a backup needs the permission `admin` on `.`");
     }
@@ -103,14 +160,14 @@ void dtctl_source_note_gaps (const dtctl_source_t *self)
 {
     const cluster_catalog_t *catalog = &self->view.catalog;
     if (self->view.removed_node != 0) {
-        dtctl_complain ("note: node %" PRIu32 " was removed from the cluster, so it cannot record "
-                        "backups. Use the endpoint of a member",
+        dtctl_complain ("note: node %" PRIu32 " was removed from the cluster. Use the endpoint of "
+                        "a member",
                         self->view.removed_node);
     }
     const cluster_node_t *asked = cluster_catalog_node (catalog, self->ctl->limits.node_id);
     if (catalog->generation == 0 && asked && asked->state == CLUSTER_NODE_NEW) {
-        dtctl_complain ("note: node %" PRIu32 " is not a member of the cluster, so it cannot "
-                        "record backups, and may not know all groups. Use the endpoint of a member",
+        dtctl_complain ("note: node %" PRIu32 " is not a member of the cluster, so it may not "
+                        "know all groups. Use the endpoint of a member",
                         asked->id);
     }
     for (size_t i = 0; catalog->reconciler == 0 && i < catalog->nodes_count; i++) {
@@ -294,5 +351,6 @@ void dtctl_source_deinit (dtctl_source_t *self)
         dt_client_close (&members[i].client);
     }
     dt_buffer_deinit (&self->members);
+    dt_client_close (&self->member);
     admin_cluster_deinit (&self->view);
 }

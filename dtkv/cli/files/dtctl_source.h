@@ -17,6 +17,8 @@ typedef struct {
     dtctl_progress_t progress;
     uint64_t bytes;      // Read so far.
     dt_buffer_t members; // The clients that were opened to single nodes.
+    dt_client_t *member; // Owned. The result of dtctl_source_member.
+    bool has_sought;     // dtctl_source_member has searched, which it does only once.
 } dtctl_source_t;
 
 // `ctl` is connected. The source must not be moved afterwards.
@@ -25,6 +27,10 @@ void dtctl_source_deinit (dtctl_source_t *self);
 
 // Fill `view`. Returns 0, or an exit code after complaining.
 int dtctl_source_survey (dtctl_source_t *self);
+
+// A client of another node of the last survey that reaches the reconciler, for when the command's
+// own node does not. The source owns it. NULL if there is no such node.
+dt_client_t *dtctl_source_member (dtctl_source_t *self);
 
 // Whether the last survey has certainly missed groups, whose ids are not known. *why then says so.
 bool dtctl_source_lacks_groups (const dtctl_source_t *self, backup_why_t *why);
