@@ -171,6 +171,21 @@ def test_a_move_that_would_leave_a_mount_point_behind_is_refused(workspace):
     check_equal(_mounts(world), {"top.app": 2})
 
 
+def test_what_a_mount_point_of_any_tree_leads_to_is_not_removed_or_renamed(workspace):
+    world = Single(workspace, 2, 3)
+    world.do("--group", 2, "put", "-p", "top.own.key", "x")
+    world.do("--group", 2, "move-subtree", "top.own", "--to", 3)
+    _says(world.do("group", "rm", 3, code=REFUSED), "group 2 has mounted it at top.own")
+    for path in ("top", "top.own"):
+        ran = world.do("--group", 3, "mv", path, "other", code=REFUSED)
+        _says(ran, "the mount point top.own in group 2")
+    world.do("--group", 3, "mkdir", "top.own.inner")
+    world.do("--group", 3, "mv", "top.own.inner", "top.own.renamed")
+    check_equal(world.do("--group", 2, "get", "top.own.key").text.strip(), "x")
+    world.do("--group", 2, "move-subtree", "top.own", "--to", "parent")
+    world.do("group", "rm", 3)
+
+
 def test_the_own_tree_of_a_group_can_be_listed_after_a_subtree_has_left(workspace):
     world = Single(workspace, 2)
     world.do("put", "-p", "app.key", "x")

@@ -182,6 +182,16 @@ static int s_check_mounts (const dtctl_nodes_t *work)
                         work->group, (int) path.bytes, (const char *) path.data);
         rc = DTCTL_EXIT_PRECONDITION;
     }
+    // That walk also works without a quorum, but covers only the tree of the command's group.
+    const uint32_t holder =
+        rc ? 0 : dtctl_survey_find_mount (work->ctl, work->group, dt_bytes (NULL, 0), &path);
+    if (holder != 0) {
+        dtctl_complain ("group %" PRIu32 " was not removed from any node: group %" PRIu32
+                        " has mounted it at %.*s. First unmount it with dtctl --group %" PRIu32
+                        " unmount, or remove that group",
+                        work->group, holder, (int) path.bytes, (const char *) path.data, holder);
+        rc = DTCTL_EXIT_PRECONDITION;
+    }
     dt_buffer_deinit (&path);
     return rc;
 }

@@ -9,28 +9,6 @@
 #include "dtkv/cli/cluster/dtctl_peers.h"
 #include "dtkv/cli/text/dtctl_text.h"
 
-// dtctl_open records what it learns in the secret, so each thread works on a copy.
-static int s_open (void *context, dt_client_t **client_p, const dt_client_options_t *options)
-{
-    const dtctl_t *self = context;
-    dtctl_secret_t secret;
-    char error[DTCTL_ERROR_BYTES];
-    dtctl_secret_copy (&secret, &self->secret);
-    int code = dtctl_open (&secret, client_p, options, error, sizeof error);
-    dtctl_secret_deinit (&secret);
-    return code;
-}
-
-admin_cluster_source_t dtctl_view_source (dtctl_t *self, uint32_t flags)
-{
-    return (admin_cluster_source_t){.client = self->client,
-                                    .endpoints = self->endpoints,
-                                    .open = s_open,
-                                    .context = self,
-                                    .flags = flags,
-                                    .timeout_ms = self->timeout_ms};
-}
-
 int dtctl_view_take (const dtctl_t *self, const admin_cluster_source_t *source,
                      admin_cluster_t *view)
 {

@@ -3,12 +3,7 @@
 #ifndef DTCTL_VIEW_H
 #define DTCTL_VIEW_H
 
-#include "dtkv/admin/admin_cluster.h"
-#include "dtkv/cli/dtctl.h"
-
-// The source of a view, with the command's client, endpoints, key and timeout. Call dtctl_connect
-// first. `flags` are those of admin_cluster_source_t.
-admin_cluster_source_t dtctl_view_source (dtctl_t *self, uint32_t flags);
+#include "dtkv/cli/dtctl_survey.h"
 
 // As admin_cluster_view. If the command's node has no catalog because it is too old or is not a
 // member, the view comes from a member that has one.

@@ -7,6 +7,7 @@
 
 #include "base/dt_quantity.h"
 #include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/dtctl_survey.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/client/dt_client_lease.h"
 #include "dtkv/client/dt_client_lock.h"
@@ -304,6 +305,29 @@ static bool s_is_below (dt_bytes_t path, dt_bytes_t directory)
            memcmp (path.data, directory.data, directory.bytes) == 0;
 }
 
+// A group does not know where it is mounted, so it would rename a directory that a mount point leads
+// to. Returns 0, or an exit code after complaining.
+static int s_check_not_mounted (dtctl_t *self, dt_bytes_t from)
+{
+    const dt_call_options_t options = {.group = self->group, .timeout_ms = self->timeout_ms};
+    dt_result_t *result = NULL;
+    dt_node_t node;
+    const bool is_directory = dt_client_get (self->client, from, &options, &result) == DT_SUCCESS &&
+                              dt_result_node (result, &node) && node.flags & DT_NODE_DIRECTORY;
+    dt_result_free (&result);
+    dt_buffer_t path = {0};
+    const uint32_t holder =
+        is_directory ? dtctl_survey_find_mount (self, self->group, from, &path) : 0;
+    if (holder != 0) {
+        dtctl_complain ("mv: the mount point %.*s in group %" PRIu32
+                        " leads into this directory, and would lose its keys. Move the subtree "
+                        "back first, with dtctl --group %" PRIu32 " move-subtree --to parent",
+                        (int) path.bytes, (const char *) path.data, holder, holder);
+    }
+    dt_buffer_deinit (&path);
+    return holder != 0 ? DTCTL_EXIT_PRECONDITION : 0;
+}
+
 int dtctl_move (dtctl_t *self)
 {
     dt_bytes_t from;
@@ -318,6 +342,9 @@ int dtctl_move (dtctl_t *self)
     if (rc == 0 && s_is_below (to, from)) {
         rc = dtctl_usage (self, "%s is inside %s: a directory cannot be moved into itself",
                           self->args.arguments[1], self->args.arguments[0]);
+    }
+    if (rc == 0 && self->group != 0) {
+        rc = s_check_not_mounted (self, from);
     }
     if (rc != 0) {
         return rc;

@@ -1,0 +1,18 @@
+// dtctl_survey - lets any command look at the whole cluster. Call dtctl_connect first.
+
+#ifndef DTCTL_SURVEY_H
+#define DTCTL_SURVEY_H
+
+#include "dtkv/admin/admin_cluster.h"
+#include "dtkv/cli/dtctl.h"
+
+// The source of a view, with the command's client, endpoints, key and timeout. `flags` are those of
+// admin_cluster_source_t.
+admin_cluster_source_t dtctl_view_source (dtctl_t *self, uint32_t flags);
+
+// Look in the trees of all groups for a mount point that leads to `group`, at or below `top`. Returns
+// the group that holds it, and appends its path. Returns 0 if none is found, also if the cluster does
+// not answer.
+uint32_t dtctl_survey_find_mount (dtctl_t *self, uint32_t group, dt_bytes_t top, dt_buffer_t *path);
+
+#endif // DTCTL_SURVEY_H
