@@ -161,6 +161,9 @@ static void s_add_reason (backup_fetch_t *self, const s_attempts_t *attempts)
     const uint32_t node = attempts->replica.node ? attempts->replica.node : self->source->nearest;
     if (!self->catalog) {
         self->why = attempts->why;
+    } else if (node == 0) {
+        (void) backup_why (&self->why, 0, "%s%sthe node at the endpoint: %s", before.text,
+                           *before.text ? ". " : "", attempts->why.text);
     } else {
         (void) backup_why (&self->why, 0, "%s%snode %" PRIu32 ": %s", before.text,
                            *before.text ? ". " : "", node, attempts->why.text);

@@ -37,6 +37,7 @@ typedef struct {
 typedef struct {
     void *context;    // The first argument of each callback.
     uint32_t nearest; // The node that is cheapest to ask. It is tried first if it is a member.
+                      // 0: no node is preferred.
 
     // Fill an empty catalog with the cluster as it is now: the first group, every group that the
     // catalog or any node knows, their members, and the mount points if they are known.

@@ -82,10 +82,7 @@ static int s_take_view (dtctl_source_t *self, admin_cluster_source_t cluster)
             return code;
         }
     }
-    dt_limits_t limits;
-    if (dt_client_limits (self->member, &limits) == DT_SUCCESS) {
-        self->source.nearest = limits.node_id; // A node that is cut off has no fresh snapshots.
-    }
+    self->source.nearest = 0; // If the command's node is cut off, it has no fresh snapshots.
     cluster.client = self->member;
     return admin_cluster_view (&self->view, &cluster);
 }
