@@ -16,6 +16,11 @@
 // A watch follows its subtree when `dtctl move-subtree` moves it to another group. A second
 // DT_WATCH_READY then separates the changes of the two groups, and indexes keep rising.
 //
+// A watch above a subtree that leaves or joins its group gets no change for each key that it loses or
+// gains. It reports DT_WATCH_GAP, unless it has DT_WATCH_MOVES. It then continues, and reports the move
+// as one put at the subtree's path, whatever the other filters are. If the subtree has left, `previous`
+// is a directory and `node` is a mount point (dt_node_group). If it has joined, it is the reverse.
+//
 // What the application has not taken yet waits at the node: a watch takes about two windows of
 // memory here, or one entry if that is larger.
 
@@ -46,6 +51,9 @@ enum {
     DT_WATCH_PREVIOUS = 8,  // changes come with the node as it was before
 };
 
+// Also given in `filters`: a subtree below the path that changes groups is a change, and not a gap.
+enum { DT_WATCH_MOVES = 256 };
+
 typedef enum {
     DT_WATCH_READY,       // a node serves the watch: everything after `index` will come
     DT_WATCH_CHANGES,     // `changes`: all that the entry at `index` did to what is watched
@@ -56,8 +64,8 @@ typedef enum {
     DT_WATCH_AWAY,        // the node is gone, silent or cut off from its leader; `code` says why.
                           // Another one is looked for; nothing is lost
     DT_WATCH_GAP,         // cannot go on: changes after `index` are wanted, but what the nodes keep
-                          // begins after `oldest_index`, or it lives in another group now, which
-                          // cannot continue it (`code` is DT_MOVED). Or the store has only
+                          // begins after `oldest_index`, or the path or a subtree below it has
+                          // changed groups (`code` is DT_MOVED). Or the store has only
                           // reached `oldest_index` (`code` is DT_CLIENT_REQ_ERROR), because it was
                           // restored or `index` comes from another store. Call dt_watch_restart, or
                           // stop watching

@@ -179,6 +179,38 @@ START_TEST (a_watch_is_away_if_the_target_stays_unready)
 }
 END_TEST
 
+START_TEST (a_watch_is_not_away_while_it_looks_for_a_host_of_the_target)
+{
+    s_begin ();
+    s_ended (1, 20, TARGET, true);
+    for (int i = 0; i < 5; i++) {
+        now_ms = state.due_ms;
+        ck_assert_int_eq (client_watch_state_next (&state, now_ms, true), CLIENT_WATCH_SEND_OPEN);
+        client_watch_state_reply (&state, now_ms, 1, CLIENT_WATCH_SEND_OPEN,
+                                  &(dt_result_t){.code = DT_UNKNOWN_GROUP});
+        s_expect_nothing ();
+    }
+    s_open (20, true);
+    s_added (25, 0);
+    s_expect (DT_WATCH_READY, 20);
+    client_watch_state_deinit (&state);
+}
+END_TEST
+
+START_TEST (a_watch_above_the_subtree_names_the_move_as_the_cause_of_its_gap)
+{
+    s_begin ();
+    dt_buffer_t body = {0};
+    s_write (&body, 4, 2, (uint64_t[]){CLIENT_PUSH_ENDED, 1});
+    msgpack_write_array (&body, 1);
+    s_write (&body, 4, 4, (uint64_t[]){1, DT_LAGGED, 20, DT_MOVED});
+    msgpack_write_uint (&body, 21);
+    s_reply (CLIENT_WATCH_SEND_OPEN, 20, &body);
+    ck_assert_int_eq (s_expect (DT_WATCH_GAP, 20).code, DT_MOVED);
+    client_watch_state_deinit (&state);
+}
+END_TEST
+
 START_TEST (a_watch_that_lost_a_push_before_the_switch_resumes_in_the_source)
 {
     s_begin ();
@@ -295,6 +327,8 @@ int main (void)
         a_watch_continues_at_once_at_the_index_that_the_source_names,
         a_watch_keeps_its_index_while_the_target_is_not_ready,
         a_watch_is_away_if_the_target_stays_unready,
+        a_watch_is_not_away_while_it_looks_for_a_host_of_the_target,
+        a_watch_above_the_subtree_names_the_move_as_the_cause_of_its_gap,
         a_watch_that_lost_a_push_before_the_switch_resumes_in_the_source,
         a_watch_reports_a_gap_unless_a_push_says_that_nothing_was_missed,
         a_freeze_does_not_make_the_pauses_of_a_write_double,

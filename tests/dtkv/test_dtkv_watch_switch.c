@@ -49,6 +49,8 @@ typedef struct {
     uint64_t after;
     uint32_t depth;
     bool resumes;
+    bool reports_moves;
+    uint32_t filters;
 } s_wanted_t;
 
 // Add a watch in a stream of its own, and return the result.
@@ -65,7 +67,11 @@ static const char *s_watch (kv_fixture_t *group, s_wanted_t wanted)
     msgpack_write_array (body, 3);
     msgpack_write_uint (body, 1);
     msgpack_write_text (body, wanted.path);
-    msgpack_write_map (body, 3);
+    msgpack_write_map (body, 5);
+    msgpack_write_uint (body, PROTOCOL_WATCH_OPTION_MOVES);
+    msgpack_write_bool (body, wanted.reports_moves);
+    msgpack_write_uint (body, PROTOCOL_WATCH_OPTION_FILTERS);
+    msgpack_write_uint (body, wanted.filters);
     msgpack_write_uint (body, PROTOCOL_WATCH_OPTION_DEPTH);
     msgpack_write_uint (body, wanted.depth);
     msgpack_write_uint (body, PROTOCOL_WATCH_OPTION_AFTER_INDEX);
@@ -121,10 +127,10 @@ static void s_change_and_move (void)
 
 START_TEST (a_watch_gets_all_changes_and_continues_in_the_target)
 {
-    s_watch (s_source, (s_wanted_t){"a", 1001, 2, false});
+    s_watch (s_source, (s_wanted_t){"a", 1001, 2, .resumes = false});
     s_change_and_move ();
     ck_assert_str_eq (s_pushes (s_source), "changes 1 to 1005;[[1 43 1005 \"a\" 2 1]]");
-    ck_assert_str_eq (s_watch (s_target, (s_wanted_t){"a", 1005, 2, true}), "[[1 0]]");
+    ck_assert_str_eq (s_watch (s_target, (s_wanted_t){"a", 1005, 2, .resumes = true}), "[[1 0]]");
     ck_assert_str_eq (s_pushes (s_target), "changes 1 to 1008;");
 }
 END_TEST
@@ -132,26 +138,52 @@ END_TEST
 START_TEST (a_watch_that_was_away_gets_what_it_missed_from_the_source)
 {
     s_change_and_move ();
-    ck_assert_str_eq (s_watch (s_source, (s_wanted_t){"a.k", 1001, 0, false}),
+    ck_assert_str_eq (s_watch (s_source, (s_wanted_t){"a.k", 1001, 0, .resumes = false}),
                       "[[1 43 0 \"a\" 2]]");
-    ck_assert_str_eq (s_watch (s_target, (s_wanted_t){"a.k", 1001, 0, true}), "[[1 39 1007]]");
-    ck_assert_str_eq (s_watch (s_source, (s_wanted_t){"a.k", 1001, 0, true}), "[[1 0]]");
+    ck_assert_str_eq (s_watch (s_target, (s_wanted_t){"a.k", 1001, 0, .resumes = true}), "[[1 39 1007]]");
+    ck_assert_str_eq (s_watch (s_source, (s_wanted_t){"a.k", 1001, 0, .resumes = true}), "[[1 0]]");
     ck_assert_str_eq (s_pushes (s_source), "changes 1 to 1005;[[1 43 1005 \"a\" 2 1]]");
 }
 END_TEST
 
 START_TEST (a_watch_above_the_subtree_is_told_that_it_has_missed_changes)
 {
-    s_watch (s_source, (s_wanted_t){"", 1001, 2, false});
+    s_watch (s_source, (s_wanted_t){"", 1001, 2, .resumes = false});
     s_change_and_move ();
-    ck_assert_str_eq (s_pushes (s_source), "changes 1 to 1005;[[1 42 1005]]");
-    ck_assert_str_eq (s_watch (s_source, (s_wanted_t){"", 1005, 2, true}), "[[1 39 1006]]");
+    ck_assert_str_eq (s_pushes (s_source), "changes 1 to 1005;[[1 42 1005 43]]");
+    ck_assert_str_eq (s_watch (s_source, (s_wanted_t){"", 1005, 2, .resumes = true}), "[[1 39 1006]]");
+}
+END_TEST
+
+// With `_i` 1, the watch is added only after the move.
+START_TEST (a_watch_that_reports_moves_continues_above_the_subtree)
+{
+    const s_wanted_t wanted = {"", 1001, 2, .reports_moves = true};
+    if (_i == 1) {
+        s_change_and_move ();
+    }
+    ck_assert_str_eq (s_watch (s_source, wanted), "[[1 0]]");
+    if (_i == 0) {
+        s_change_and_move ();
+    }
+    ck_assert_str_eq (s_pushes (s_source), "changes 3 to 1008;");
+}
+END_TEST
+
+START_TEST (no_filter_hides_a_move)
+{
+    enum { NO_PUTS = 1 };
+    s_watch (s_source, (s_wanted_t){"", 1001, 2, .reports_moves = true, .filters = NO_PUTS});
+    s_watch (s_target, (s_wanted_t){"", 0, 2, .reports_moves = true, .filters = NO_PUTS});
+    s_change_and_move ();
+    ck_assert_str_eq (s_pushes (s_source), "changes 1 to 1008;");
+    ck_assert_str_eq (s_pushes (s_target), "changes 1 to 1008;");
 }
 END_TEST
 
 START_TEST (a_watch_on_the_children_of_the_parent_sees_the_mount_point)
 {
-    s_watch (s_source, (s_wanted_t){"", 1001, 1, false});
+    s_watch (s_source, (s_wanted_t){"", 1001, 1, .resumes = false});
     s_change_and_move ();
     ck_assert_str_eq (s_pushes (s_source), "changes 2 to 1008;");
 }
@@ -167,6 +199,8 @@ int main (void)
     tcase_add_test (tcase, a_watch_that_was_away_gets_what_it_missed_from_the_source);
     tcase_add_test (tcase, a_watch_above_the_subtree_is_told_that_it_has_missed_changes);
     tcase_add_test (tcase, a_watch_on_the_children_of_the_parent_sees_the_mount_point);
+    tcase_add_loop_test (tcase, a_watch_that_reports_moves_continues_above_the_subtree, 0, 2);
+    tcase_add_test (tcase, no_filter_hides_a_move);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);
 }

@@ -1,7 +1,9 @@
 #!/usr/bin/env python3
 """dtctl move-subtree on real processes: with and without a catalog, interrupted, and refused."""
 
+import os
 import signal
+import subprocess
 
 import lib
 from cluster import Load
@@ -277,6 +279,26 @@ def test_a_plan_moves_a_busy_subtree_to_other_nodes_and_back(workspace):
     world.do("move-subtree", "app", "--key", operator, "--to", "parent")
     check_equal((_mounts(world), world.do("get", "app.key").text.strip()), ({}, "x"))
     load.finish(writes_min=1)
+
+
+def test_a_watch_follows_a_subtree_to_other_nodes_without_an_alarm(workspace):
+    world = _world(workspace)
+    world.do("group", "add", 2, "--voters", 4)
+    watch = subprocess.Popen(
+        [world.ctl, "--endpoint", world.nodes[1].endpoint, "watch", "app.key", "--initial", "-n6"],
+        stdout=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+        env={**os.environ, "HOME": world.home},
+    )
+    workspace.processes.append(watch)
+    check(any(b"state-end" in line for line in watch.stdout), "the watch begins")
+    for number, target in enumerate((2, "parent") * 3):
+        world.do("move-subtree", "app", "--to", target)
+        world.do("put", "app.key", number)
+        check_equal(watch.stdout.readline().decode().split()[1:], ["put", "app.key", str(number)])
+    check_equal(watch.wait(WAIT_S), 0)
+    complaints = watch.stderr.read().decode()
+    check("unknown raft group" not in complaints, complaints)
 
 
 def test_a_plan_is_cancelled_and_survives_a_restart_of_all_nodes(workspace):

@@ -31,12 +31,18 @@ const [index, dtctl, endpoint, ...groups] = process.argv.slice(1);
 const store = await (await import(index)).connect(endpoint, { timeout: 60000 });
 for (const group of groups) {
   const lock = await store.lock('app.m.l', { ttl: 300000 });
+  const above = store.watch('app', { moves: true });
+  await above.ready();
   const paths = [];
   for await (const { path } of store.list('app', { recursive: true })) {
     if (path.startsWith('app.m.l') || paths.push(path) !== 2) continue;
     execFileSync(dtctl, ['--endpoint', endpoint, 'move-subtree', 'app.m', '--to', group]);
   }
   console.log(JSON.stringify(paths));
+  for await (const { type, path } of above) {
+    if (type === 'missed') throw new Error('the watch has missed changes');
+    if (path === 'app.m') break;
+  }
   if (await store.tryLock('app.m.l')) throw new Error('the lock has two holders');
   await lock.release();
   await (await store.tryLock('app.m.l')).release();
@@ -196,6 +202,51 @@ def test_javascript_follows_a_subtree(workspace):
     ran = lib.run(["node", "--input-type=module", "-e", JS_LISTING, *arguments])
     check_equal([json.loads(line) for line in ran.lines], [LISTED, LISTED])
     follow_with_broken_connections(workspace, ["node", os.path.join(JS, "test/runner.js")])
+
+
+def test_watches_above_a_subtree_are_told_of_its_moves(workspace):
+    node = start(workspace)
+    since = str(node.ctl("put", "app.k", "0", "-o", "json").record()["index"])
+    watch = node.ctl_start("watch", "app", "--from", since, "-n", "7")
+    copies = [node.ctl_start("watch", "app", "--initial", *more) for more in ([], ["--restart"])]
+    for copy in copies:
+        check(any(b"state-end" in line for line in copy.stdout), "the watch begins")
+    with dongting.connect(node.endpoint, timeout=60) as store:
+        with store.watch("app", moves=True) as told_of, store.watch("app") as plain:
+            node.ctl("put", "app.m.k", "1")
+            move(node, 2)
+            node.ctl("put", "app.m.k", "2")
+            node.ctl("put", "app.k", "3")
+            changes = [told_of.next(lib.WAIT_S) for _ in range(3)]
+            check_equal(
+                [(change.path, change.value) for change in changes],
+                [("app.m.k", b"1"), ("app.m", b"2"), ("app.k", b"3")],
+            )
+            check_equal([plain.next(lib.WAIT_S).kind for _ in range(2)], ["put", "missed"])
+    note = watch.stderr.readline().decode()
+    check("app.m has moved to group 2" in note, note)
+    advised = note.partition("run dtctl ")[2].split()
+    check_equal(node.ctl(*advised, "-n", "1").text.split()[1:], ["put", "app.m.k", "2"])
+    check(any(b"state-begin" in line for line in copies[1].stdout), "the state is printed again")
+    move(node, 3)
+    move(node, 1)
+    node.ctl("put", "app.m.k", "4")
+    node.ctl("rm", "app.k")
+    check_equal(watch.wait(lib.WAIT_S), 0, "the exit code of dtctl watch")
+    check_equal(
+        [" ".join(line.decode().split()[2:]) for line in watch.stdout],
+        ["app.m.k 1", "app.m 2", "app.k 3", "app.m 3", "app.m.", "app.m.k 4", "app.k"],
+    )
+    notes = watch.stderr.read().decode()
+    check("mount point of group 3" in notes and "moved into the watched group" in notes, notes)
+    check_equal(copies[0].wait(lib.WAIT_S), 12, "a state that lacks the subtree's keys")
+    check(b"app.m has moved into the watched group" in copies[0].stderr.read(), "the reason")
+    copies[1].terminate()
+    check(b"disconnected" not in copies[1].stderr.read(), "no wrong reason")
+
+    removals = node.ctl("watch", "app", "--from", since, "--only", "remove", "-n", "1")
+    check_equal(removals.text.split()[1:], ["remove", "app.k"])
+    check("app.m has moved to group 2" in removals.err, removals.err)
 
 
 def test_dtctl_and_the_console_follow_a_subtree(workspace):

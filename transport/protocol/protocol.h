@@ -56,7 +56,8 @@ enum {
     X (INITIAL, 4, "initial")                                                                      \
     X (FILTERS, 5, "filters")                                                                      \
     X (OVERFLOW, 6, "overflow")                                                                    \
-    X (RESUMES, 7, "resumes")
+    X (RESUMES, 7, "resumes")                                                                      \
+    X (MOVES, 8, "moves")
 
 #define PROTOCOL_EXTRA_TABLE(X)                                                                    \
     X (DIGEST, 1, "digest")                                                                        \

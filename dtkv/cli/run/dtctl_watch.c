@@ -201,6 +201,64 @@ static int s_tell (s_run_t *self, const s_news_t *news)
     return 0;
 }
 
+// The mount point is at `name` below `parent`, which may be empty.
+static void s_note_mount (dt_bytes_t parent, dt_bytes_t name, uint32_t group)
+{
+    dtctl_complain ("note: %.*s%s%.*s is a mount point of group %" PRIu32
+                    ": this watch reports no changes in the mounted subtree; watch that "
+                    "subtree separately",
+                    (int) parent.bytes, parent.bytes ? (const char *) parent.data : "",
+                    parent.bytes ? "." : "", (int) name.bytes, (const char *) name.data, group);
+}
+
+// Say how a change alters what the watch covers. Returns 0, or an exit code.
+static int s_note_move (const s_run_t *self, uint64_t index, const dt_watch_change_t *change)
+{
+    const int bytes = (int) change->path.bytes;
+    const char *path = change->path.data;
+    const bool has_joined =
+        (change->previous.flags & DT_NODE_MOUNT) && (change->node.flags & DT_NODE_DIRECTORY);
+    uint32_t group;
+    if (self->options.depth != DT_WATCH_SUBTREE || change->path.bytes <= self->options.path.bytes) {
+        return 0;
+    }
+    if (has_joined && self->options.initial) {
+        dtctl_complain ("%.*s has moved into the watched group at index %" PRIu64
+                        ", and its keys are missing from the state that was printed; give "
+                        "--restart to print the state again after a move",
+                        bytes, path, index);
+        return DTCTL_EXIT_GAP;
+    }
+    if (has_joined) {
+        dtctl_complain ("note: %.*s has moved into the watched group: this watch now reports its "
+                        "changes, but not the keys that it has brought",
+                        bytes, path);
+    } else if (!dt_node_group (&change->node, &group)) {
+        return 0;
+    } else if (change->previous.flags & DT_NODE_DIRECTORY) {
+        char where[32] = "another group";
+        if (group != 0) {
+            snprintf (where, sizeof where, "group %" PRIu32, group);
+        }
+        dtctl_complain ("note: %.*s has moved to %s: this watch continues without that subtree; to "
+                        "follow it without a gap, run dtctl watch %.*s --from %" PRIu64,
+                        bytes, path, where, bytes, path, index);
+    } else if (group != 0) {
+        s_note_mount (dt_bytes (NULL, 0), change->path, group);
+    }
+    return 0;
+}
+
+// The node sends a move in full, so the filters are applied to it here. False: it is left out.
+static bool s_filter (const s_run_t *self, dt_watch_change_t *change)
+{
+    if (self->options.filters & DT_WATCH_KEYS_ONLY) {
+        change->node.has_value = change->previous.has_value = false;
+        change->node.value = change->previous.value = dt_bytes (NULL, 0);
+    }
+    return change->removed || !(self->options.filters & DT_WATCH_NO_PUTS);
+}
+
 static int s_tell_changes (s_run_t *self, const dt_watch_event_t *event)
 {
     bool state = event->kind == DT_WATCH_STATE;
@@ -208,8 +266,11 @@ static int s_tell_changes (s_run_t *self, const dt_watch_event_t *event)
     int rc = 0;
     for (dt_watch_change_t change; rc == 0 && dt_watch_change_next (&changes, &change);) {
         const char *kind = state ? "state" : change.removed ? "remove" : "put";
-        rc = s_tell (self, &(s_news_t){event->index, kind, &change});
-        self->count += !state;
+        rc = state ? 0 : s_note_move (self, event->index, &change);
+        if (rc == 0 && (state || s_filter (self, &change))) {
+            rc = s_tell (self, &(s_news_t){event->index, kind, &change});
+            self->count += !state;
+        }
     }
     return rc;
 }
@@ -233,7 +294,7 @@ static int s_fail_gap (const dt_watch_event_t *event)
     }
     dtctl_complain ("cannot resume from index %" PRIu64
                     ": the nodes only have the history after index %" PRIu64
-                    ", or a subtree has been moved since; give --restart to watch from the "
+                    ", or the path has changed groups since; give --restart to watch from the "
                     "current state instead",
                     event->index, event->oldest_index);
     return DTCTL_EXIT_GAP;
@@ -263,12 +324,7 @@ static void s_note_mounts (s_run_t *self)
     uint32_t group;
     while (dt_list_next (list, &item) == DT_SUCCESS) {
         if (dt_node_group (&item.node, &group) && group != 0 && s_is_selected (self, item.name)) {
-            dtctl_complain ("note: %.*s%s%.*s is a mount point of group %" PRIu32
-                            ": this watch reports no changes in the mounted subtree; watch that "
-                            "subtree separately",
-                            (int) path.bytes, path.bytes ? (const char *) path.data : "",
-                            path.bytes ? "." : "", (int) item.name.bytes,
-                            (const char *) item.name.data, group);
+            s_note_mount (path, item.name, group);
         }
     }
     dt_list_close (&list);
@@ -282,6 +338,7 @@ static int s_take_event (s_run_t *self, const dt_watch_event_t *event)
         return s_tell_changes (self, event);
     case DT_WATCH_STATE_BEGIN:
         self->in_state = true;
+        s_note_mounts (self);
         return s_tell (self, &(s_news_t){event->index, "state-begin", NULL});
     case DT_WATCH_STATE_END:
         self->in_state = false;
@@ -289,6 +346,12 @@ static int s_take_event (s_run_t *self, const dt_watch_event_t *event)
     case DT_WATCH_PROGRESS:
         return s_tell (self, &(s_news_t){event->index, "progress", NULL});
     case DT_WATCH_AWAY:
+        if (event->code == DT_MOVED) {
+            self->noted = false;
+            dtctl_complain ("note: the path, or a subtree below it, is changing groups; the watch "
+                            "continues by itself");
+            return 0;
+        }
         dtctl_complain ("the watch was disconnected from its node: %s; looking for another node. "
                         "The watch will resume where it stopped, so nothing is lost",
                         dt_code_text (event->code));
@@ -392,6 +455,8 @@ static int s_take_options (s_run_t *self)
     self->together = dtctl_args_has (&ctl->args, "together");
     int rc = s_take_depth (ctl, &options->depth);
     rc = rc ? rc : s_take_filters (ctl, &options->filters);
+    // With --restart, the state is printed again after a move, so that a copy of it stays right.
+    options->filters |= options->restart ? 0u : DT_WATCH_MOVES;
     rc = rc ? rc : s_take_end (self);
     rc = rc ? rc : dtctl_take_number (ctl, "from", UINT64_MAX, &options->after_index);
     rc = rc ? rc : dtctl_range_take (&self->names, ctl, false);

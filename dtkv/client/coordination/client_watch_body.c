@@ -45,7 +45,8 @@ void client_watch_write_add (dt_buffer_t *out, uint64_t stream, const dt_watch_o
     msgpack_write_array (out, range ? 5 : 3);
     msgpack_write_uint (out, WATCH);
     msgpack_write_bin (out, options->path.data, (uint32_t) options->path.bytes);
-    msgpack_write_map (out, 5 + (after != NULL));
+    bool reports_moves = options->filters & DT_WATCH_MOVES;
+    msgpack_write_map (out, 5 + (after != NULL) + reports_moves);
     msgpack_write_uint (out, 1);
     msgpack_write_uint (out, depths[options->depth]);
     msgpack_write_uint (out, 2);
@@ -57,9 +58,13 @@ void client_watch_write_add (dt_buffer_t *out, uint64_t stream, const dt_watch_o
     msgpack_write_uint (out, 4);
     msgpack_write_bool (out, initial);
     msgpack_write_uint (out, 5);
-    msgpack_write_uint (out, options->filters);
+    msgpack_write_uint (out, options->filters & ~(uint32_t) DT_WATCH_MOVES);
     msgpack_write_uint (out, 7); // Also when false: it shows that this client can follow a move.
     msgpack_write_bool (out, resumes);
+    if (reports_moves) {
+        msgpack_write_uint (out, 8);
+        msgpack_write_bool (out, true);
+    }
     if (range) {
         msgpack_write_bin (out, range->from.data, (uint32_t) range->from.bytes);
         if (range->to_end) {
@@ -169,6 +174,10 @@ static void s_read_notice (msgpack_cursor_t *cursor, client_push_t *push)
     uint64_t watch = msgpack_cursor_uint (cursor);
     push->code = ended ? (int) msgpack_cursor_uint_max (cursor, INT32_MAX) : 0;
     push->index = msgpack_cursor_uint (cursor);
+    if (push->code == DT_LAGGED && left && msgpack_cursor_kind (cursor) == MSGPACK_KIND_UINT) {
+        push->spans_move = msgpack_cursor_uint (cursor) == DT_MOVED;
+        left--;
+    }
     s_skip (cursor, left);
     if (push->count != 1 || watch != WATCH) {
         msgpack_cursor_fail (cursor);

@@ -45,6 +45,7 @@ typedef struct {
     dt_bytes_t items; // back to back: of CHANGES, CHANGES_MORE and STATE
     uint64_t index;   // STATE_END: of the state; ENDED: everything up to it was sent
     int code;         // ENDED
+    bool spans_move;  // ENDED: because a subtree below the path has changed groups
     uint64_t applied; // how far the node is
 } client_push_t;
 

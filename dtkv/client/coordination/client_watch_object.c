@@ -448,7 +448,7 @@ static bool s_are_valid (const dt_watch_options_t *options)
 {
     return (options->path.data || options->path.bytes == 0) &&
            options->path.bytes <= PATH_BYTES_MAX && options->depth <= DT_WATCH_CHILDREN &&
-           options->filters < 2 * DT_WATCH_PREVIOUS &&
+           (options->filters & ~(uint32_t) DT_WATCH_MOVES) < 2 * DT_WATCH_PREVIOUS &&
            (options->window_bytes == 0 || (options->window_bytes >= WINDOW_BYTES_MIN &&
                                            options->window_bytes <= WINDOW_BYTES_MAX));
 }

@@ -86,9 +86,30 @@ static void s_enter (client_watch_state_t *self, client_watch_phase_t phase, int
     client_watch_piece_free (&self->held); // it comes again, whole
 }
 
+// Ask the next group or node on the way to a subtree's new place.
+static void s_hop (client_watch_state_t *self, int64_t now_ms)
+{
+    s_enter (self, CLIENT_WATCH_APART, DT_MOVED);
+    self->due_ms = now_ms;
+    if (self->hops >= HOPS_AT_ONCE) {
+        self->due_ms += client_places_pause_ms (self->hops - HOPS_AT_ONCE);
+    }
+    self->hops++;
+}
+
+// The new group may be on other nodes, and so new that not every node has heard of it.
+static bool s_seeks_host (const client_watch_state_t *self, int code)
+{
+    return code == DT_UNKNOWN_GROUP && self->arriving && self->hops < HOPS_QUIET;
+}
+
 void client_watch_state_lost (client_watch_state_t *self, int64_t now_ms, int code)
 {
     if (!client_watch_state_is_served (self)) {
+        return;
+    }
+    if (s_seeks_host (self, code)) {
+        s_hop (self, now_ms);
         return;
     }
     s_enter (self, CLIENT_WATCH_APART, code);
@@ -96,9 +117,6 @@ void client_watch_state_lost (client_watch_state_t *self, int64_t now_ms, int co
     pause_ms = pause_ms < RETRY_MS_MAX ? pause_ms : RETRY_MS_MAX;
     self->due_ms =
         now_ms + pause_ms / 2 + (int64_t) dt_random_below (&self->random, (uint64_t) pause_ms);
-    if (self->arriving && self->failures == 0 && code == DT_UNKNOWN_GROUP) {
-        self->due_ms = now_ms; // The new group is on other nodes.
-    }
     self->failures++;
 }
 
@@ -175,12 +193,7 @@ bool client_watch_state_moved (client_watch_state_t *self, int64_t now_ms,
     }
     bool complete = moved->complete && self->phase == CLIENT_WATCH_LIVE && !self->held;
     bool was_here = self->settled;
-    s_enter (self, CLIENT_WATCH_APART, DT_MOVED);
-    self->due_ms = now_ms;
-    if (self->hops >= HOPS_AT_ONCE) {
-        self->due_ms += client_places_pause_ms (self->hops - HOPS_AT_ONCE);
-    }
-    self->hops++;
+    s_hop (self, now_ms);
     self->failures = self->refusals = 0;
     self->compacted = false;
     self->settled = false;
@@ -347,6 +360,10 @@ static void s_pushed (client_watch_state_t *self, int64_t now_ms, const dt_resul
     }
     if (code == DT_TOO_BIG) {
         client_watch_state_end (self, code);
+    } else if (code == DT_LAGGED && push.spans_move && push.seq == self->seq) {
+        // No other node could continue the watch either.
+        client_watch_state_lost (self, now_ms, DT_MOVED);
+        s_miss (self, DT_MOVED);
     } else if (code) {
         client_watch_state_lost (self, now_ms, code);
     }
@@ -424,7 +441,7 @@ void client_watch_state_reply (client_watch_state_t *self, int64_t now_ms, unsig
     if (!client_watch_state_is_served (self)) {
         return;
     }
-    if (reply->code && s_is_refusal (reply->code)) {
+    if (s_is_refusal (reply->code) && !s_seeks_host (self, reply->code)) {
         s_refused (self, now_ms, nodes, reply->code);
     } else if (reply->code) {
         client_watch_state_lost (self, now_ms, reply->code);

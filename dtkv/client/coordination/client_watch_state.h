@@ -80,7 +80,7 @@ typedef struct {
     bool arriving;   // the old group has sent all its changes, and no group has accepted it since
     uint32_t target; // while arriving: the group that the old one named; 0: none
     bool at_target;  // while arriving: that group is the one that is asked
-    unsigned hops;   // MOVED answers since it was last live
+    unsigned hops;   // answers since it was last live that have only shown the way
 
     // What has come.
     bool has_index;             //

@@ -233,6 +233,8 @@ export interface WatchOptions {
   after?: number;
   /** Include the previous value in each change. */
   previous?: boolean;
+  /** Report a subtree below the path that changes groups as one `put` at its path, instead of `missed`. */
+  moves?: boolean;
   /** If false, report changes without their values. */
   values?: boolean;
   encoding?: BufferEncoding;

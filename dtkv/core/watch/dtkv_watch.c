@@ -63,6 +63,7 @@ typedef struct {
     uint32_t overflow;
     bool resumes;       // `after` is an index of this group
     bool follows;       // it has the option `resumes`, with either value
+    bool reports_moves; // it has the option `moves`
     bool ranged;        // of the path's children only those in
     dtkv_range_t range; // this range, without the path itself
     bool unknown;       // it has elements or keys that this version does not know
@@ -98,15 +99,15 @@ static void s_read_range (msgpack_cursor_t *cursor, uint32_t *left, s_wanted_t *
     }
 }
 
-// Older versions ignored this key, whatever its value was.
-static void s_read_resumes (msgpack_cursor_t *cursor, s_wanted_t *wanted)
+// Read an option that older versions ignored, whatever its value was. False if it is not a bool.
+static bool s_read_new_bool (msgpack_cursor_t *cursor, bool *value)
 {
-    if (msgpack_cursor_kind (cursor) == MSGPACK_KIND_BOOL) {
-        wanted->resumes = msgpack_cursor_bool (cursor);
-        wanted->follows = true;
-    } else {
+    if (msgpack_cursor_kind (cursor) != MSGPACK_KIND_BOOL) {
         msgpack_cursor_skip (cursor, BODY_DEPTH);
+        return false;
     }
+    *value = msgpack_cursor_bool (cursor);
+    return true;
 }
 
 static void s_read_options (msgpack_cursor_t *cursor, s_wanted_t *wanted)
@@ -134,7 +135,10 @@ static void s_read_options (msgpack_cursor_t *cursor, s_wanted_t *wanted)
             wanted->overflow = (uint32_t) msgpack_cursor_uint_max (cursor, 1);
             break;
         case PROTOCOL_WATCH_OPTION_RESUMES:
-            s_read_resumes (cursor, wanted);
+            wanted->follows = s_read_new_bool (cursor, &wanted->resumes);
+            break;
+        case PROTOCOL_WATCH_OPTION_MOVES:
+            s_read_new_bool (cursor, &wanted->reports_moves);
             break;
         case MSGPACK_KEY_NO_NUMBER:
             wanted->unknown = true;
@@ -321,8 +325,9 @@ static s_start_t s_find_start (const dtkv_watches_t *self, const s_wanted_t *wan
                               : moved->index;
         } else if (covers && !moved->is_arrival && wanted->resumes && start.after >= start.oldest) {
             start.until = moved;
-        } else if (covers || watch_spans_switch (moved, path, wanted->depth,
-                                                 wanted->ranged ? &wanted->range : NULL)) {
+        } else if (covers || (!wanted->reports_moves &&
+                              watch_spans_switch (moved, path, wanted->depth,
+                                                  wanted->ranged ? &wanted->range : NULL))) {
             start.oldest = moved->index > start.oldest ? moved->index : start.oldest;
         }
     }
@@ -377,6 +382,7 @@ static int s_add_one (dtkv_watches_t *self, watch_stream_t *stream, const s_want
         .latest = wanted->mode == 1,
         .falls_back = wanted->overflow == 1,
         .follows = wanted->follows,
+        .reports_moves = wanted->reports_moves,
     };
     if (dt_planted (DT_PLANTED_WATCH_RESUME_REPEATS) && wanted->has_after && like.after) {
         like.after--;

@@ -302,11 +302,18 @@ static bool s_is_latest (const dtkv_watches_t *self, const dtkv_event_t *event)
     return node && node->modify_index <= event->index;
 }
 
+// Such an event is sent in full, whatever the watch's filters and mode are.
+static bool s_is_reported_move (const dtkv_watches_t *self, const watch_t *watch,
+                                const dtkv_event_t *event)
+{
+    return watch->reports_moves && watch_is_switch (self, event);
+}
+
 static bool s_wants (const dtkv_watches_t *self, const watch_t *watch, const dtkv_event_t *event)
 {
     uint8_t unwanted =
         event->kind == DTKV_EVENT_PUT ? WATCH_FILTER_NO_PUTS : WATCH_FILTER_NO_REMOVES;
-    if (watch->filters & unwanted) {
+    if ((watch->filters & unwanted) && !s_is_reported_move (self, watch, event)) {
         return false;
     }
     if (event->index <= watch->after || (watch->until != 0 && event->index > watch->until) ||
@@ -320,7 +327,8 @@ static bool s_wants (const dtkv_watches_t *self, const watch_t *watch, const dtk
                                       paging->cursor.bytes) > 0)) {
         return false;
     }
-    return !watch->latest || watch->until != 0 || s_is_latest (self, event);
+    return !watch->latest || watch->until != 0 || s_is_latest (self, event) ||
+           s_is_reported_move (self, watch, event);
 }
 
 static void s_add_event (dtkv_watches_t *self, watch_t *watch, const dtkv_event_t *event)
@@ -329,9 +337,11 @@ static void s_add_event (dtkv_watches_t *self, watch_t *watch, const dtkv_event_
         bool same = self->items_index == event->index && !dt_planted (DT_PLANTED_WATCH_ENTRY_SPLIT);
         s_flush (self, watch->stream, same ? DTKV_PUSH_EVENTS_MORE : DTKV_PUSH_EVENTS);
     }
-    bool previous = watch->filters & WATCH_FILTER_PREVIOUS;
+    uint8_t filters =
+        s_is_reported_move (self, watch, event) ? WATCH_FILTER_PREVIOUS : watch->filters;
+    bool previous = filters & WATCH_FILTER_PREVIOUS;
     bool put = event->kind == DTKV_EVENT_PUT;
-    bool values = !(watch->filters & WATCH_FILTER_NO_VALUES);
+    bool values = !(filters & WATCH_FILTER_NO_VALUES);
     s_add_head (self, watch, event->index, previous ? 6 : put ? 5 : 4);
     msgpack_write_uint (&self->items, event->kind);
     msgpack_write_bin (&self->items, event->path, event->path_bytes);
@@ -573,10 +583,15 @@ static void s_note_resync (watch_stream_t *stream, const watch_t *watch, uint64_
 static void s_note_ended (watch_stream_t *stream, const watch_t *watch, uint64_t index, int code,
                           const dtkv_mount_t *mount, bool continues)
 {
-    msgpack_write_array (&stream->ended, continues ? 6 : mount ? 5 : 3);
+    const bool spans_move =
+        code == DTKV_LAGGED && watch->follows && watch->until != 0 && watch->until_bytes == 0;
+    msgpack_write_array (&stream->ended, continues ? 6 : mount ? 5 : spans_move ? 4 : 3);
     msgpack_write_uint (&stream->ended, watch->id);
     msgpack_write_uint (&stream->ended, (uint64_t) code);
     msgpack_write_uint (&stream->ended, watch->until && watch->until < index ? watch->until : index);
+    if (spans_move) {
+        msgpack_write_uint (&stream->ended, DTKV_MOVED);
+    }
     if (mount) {
         msgpack_write_bin (&stream->ended, mount->path, mount->path_bytes);
         msgpack_write_uint (&stream->ended, mount->group);

@@ -44,6 +44,9 @@ bool watch_serve (dtkv_watches_t *self, watch_stream_t *stream);
 bool watch_spans_switch (const dtkv_switch_t *moved, msgpack_slice_t path, uint32_t depth,
                          const dtkv_range_t *range);
 
+// Whether an event is the one at the top of a subtree that has left or arrived.
+bool watch_is_switch (const dtkv_watches_t *self, const dtkv_event_t *event);
+
 // Have a watch end when it has got the changes before a subtree's move.
 void watch_stop_at_switch (dtkv_watches_t *self, watch_t *watch, const dtkv_switch_t *moved);
 

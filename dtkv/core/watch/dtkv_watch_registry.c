@@ -277,6 +277,7 @@ watch_t *watch_new (watch_registry_t *self, watch_stream_t *stream, const uint8_
         .latest = like->latest,
         .falls_back = like->falls_back,
         .follows = like->follows,
+        .reports_moves = like->reports_moves,
     };
     watch->place_next = watch->place->first;
     if (watch->place_next) {

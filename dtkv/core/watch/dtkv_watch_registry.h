@@ -68,6 +68,7 @@ struct watch {
     uint8_t filters;        // WATCH_FILTER_*
     bool latest;            // only the latest change of each node
     bool follows;           // Its client can continue it in another group.
+    bool reports_moves;     // A subtree that moves below it is an event, and does not end it.
     bool falls_back;        // state anew when events are lost
     bool replaying;         // in stream.replaying: wants entries the stream is done with
 };

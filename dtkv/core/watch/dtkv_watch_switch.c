@@ -1,8 +1,9 @@
 // What the move of a subtree to or from another group means for watches.
 //
 // A watch in a subtree that has left gets the changes before the switch, and is then sent on to the
-// target. A watch above a subtree that has left or arrived cannot be told what it has gained or lost, so
-// it is treated like a watch that has lagged.
+// target. A watch above a subtree that has left or arrived gets no event for each key that it loses or
+// gains. A copy that its client keeps would be wrong, so it is treated like a watch that has lagged,
+// unless it has asked for moves to be reported. It then gets one event for the subtree, and continues.
 
 #include <string.h>
 
@@ -20,6 +21,19 @@ bool watch_spans_switch (const dtkv_switch_t *moved, msgpack_slice_t path, uint3
     const uint8_t *dot = memchr (name, '.', moved->path_bytes - skip);
     return !range ||
            dtkv_range_has (range, name, dot ? (size_t) (dot - name) : moved->path_bytes - skip);
+}
+
+bool watch_is_switch (const dtkv_watches_t *self, const dtkv_event_t *event)
+{
+    const dtkv_switches_t *switches = dtkv_store_switches (self->store);
+    for (uint32_t i = switches->count; i > 0 && switches->items[i - 1].index >= event->index; i--) {
+        const dtkv_switch_t *moved = &switches->items[i - 1];
+        if (moved->index == event->index) {
+            return moved->path_bytes == event->path_bytes &&
+                   dtkv_switch_covers (moved, event->path, event->path_bytes);
+        }
+    }
+    return false;
 }
 
 void watch_stop_at_switch (dtkv_watches_t *self, watch_t *watch, const dtkv_switch_t *moved)
@@ -42,9 +56,11 @@ static void s_hear (dtkv_watches_t *self, const dtkv_switch_t *moved)
             const msgpack_slice_t path = {place->path, place->path_bytes};
             const bool has_left =
                 !moved->is_arrival && dtkv_switch_covers (moved, path.data, path.bytes);
-            if (watch->until == 0 &&
-                (has_left || watch_spans_switch (moved, path, watch->depth,
-                                                 place->range ? &place->range->names : NULL))) {
+            // Initial state that is half sent has to begin again in any case.
+            const bool misses = (!watch->reports_moves || watch->paging) &&
+                                watch_spans_switch (moved, path, watch->depth,
+                                                    place->range ? &place->range->names : NULL);
+            if (watch->until == 0 && (has_left || misses)) {
                 watch_stop_at_switch (self, watch, moved);
             }
         }

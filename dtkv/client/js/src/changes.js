@@ -40,7 +40,7 @@ export class Changes {
   constructor(
     client,
     path,
-    { depth, range, initial, after, previous, values = true, encoding, signal },
+    { depth, range, initial, after, previous, moves, values = true, encoding, signal },
   ) {
     this.#client = client;
     this.#encoding = encoding;
@@ -49,7 +49,7 @@ export class Changes {
     const bounds = range === undefined ? [] : ends(range);
     const wake = () => this.#wake();
     this.#watch = client.enter(
-      (core) => new Watch(core, path, { depth, bounds, initial, after, filters }, wake),
+      (core) => new Watch(core, path, { depth, bounds, initial, after, filters, moves }, wake),
     );
     if (this.#watch.over) return;
     client.watches.add(this);

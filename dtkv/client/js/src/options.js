@@ -44,7 +44,7 @@ const SWITCHES = [
 const KINDS = new Map(
   Object.entries({
     ...Object.fromEntries(
-      [...SWITCHES, 'parents', 'values', 'count', 'mounts'].map((name) => [name, FLAG]),
+      [...SWITCHES, 'parents', 'values', 'count', 'mounts', 'moves'].map((name) => [name, FLAG]),
     ),
     ...Object.fromEntries(
       ['ttl', 'session', 'minIndex', 'at', 'after', 'permits', 'group'].map((name) => [

@@ -378,6 +378,7 @@ export class Store extends EventEmitter {
       'after',
       'previous',
       'values',
+      'moves',
       'encoding',
       'signal',
     ]);

@@ -72,16 +72,18 @@ export class Watch {
   /**
    * @param {Core} core
    * @param {string} path
-   * @param {{ depth?: number, bounds?: unknown[], initial?: boolean, after?: number, filters?: number }} options
+   * @param {{ depth?: number, bounds?: unknown[], initial?: boolean, after?: number, filters?: number,
+   *   moves?: boolean }} options
    *   bounds: the two ends of a range of children
    * @param {() => void} wake there is something to take
    */
-  constructor(core, path, { depth = 2, bounds = [], initial = false, after, filters = 0 }, wake) {
+  constructor(core, path, { depth = 2, bounds = [], initial = false, after, filters = 0, moves = false }, wake) {
     this.core = core;
     this.path = path;
     this.depth = depth;
     this.bounds = bounds;
     this.filters = filters;
+    this.moves = moves;
     this.wake = wake;
     this.#state = initial;
     this.#after = this.#index = after;
@@ -214,6 +216,7 @@ export class Watch {
       [6, 1],
       [7, !this.#state && this.#group === this.#origin], // also when false: this client can follow a move
     ];
+    if (this.moves) options.push([8, true]);
     if (this.#state) options.push([4, true]);
     else if (this.#after !== undefined) options.push([3, this.#after]);
     this.#ask(

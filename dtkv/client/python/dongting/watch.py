@@ -113,6 +113,7 @@ class Watch:
         depth: int = 2,
         previous: bool = False,
         within: Optional[Range] = None,
+        moves: bool = False,
     ) -> None:
         """Watch the changes at and below a path, which need not exist yet.
 
@@ -121,6 +122,7 @@ class Watch:
         depth: 0 for the path alone, 1 to include its children, 2 for the whole subtree.
         previous: include the previous state of the key in each change.
         within: watch only the children in this range and their subtrees, and not the path itself.
+        moves: report a subtree below the path that changes groups as one "put" at its path, instead of "missed".
         """
         initial = to_flag("initial", initial)
         after = None if after is None else to_number("after", after)
@@ -133,6 +135,7 @@ class Watch:
         self._path = to_path(path)
         self._depth, self._previous = to_number("depth", depth), to_flag("previous", previous)
         self._ends = [] if within is None else to_ends(within)
+        self._moves = to_flag("moves", moves)
         self._wants_state = initial
         self._missed = False  # the state that is to come stands for changes that were lost
         self._reached = after  # everything up to this index has come
@@ -365,6 +368,8 @@ class Watch:
         options: Dict[int, Any] = {1: self._depth, 5: 8 * self._previous}
         # Also when false: it shows that this client can follow a move.
         options[7] = self._reached is not None and self._group == self._origin
+        if self._moves:
+            options[8] = True
         if self._wants_state:
             options[4] = True
         elif self._reached is not None:
