@@ -139,7 +139,8 @@ static dtkv_session_t *s_own_guest (s_claim_t *claim, const dtkv_node_t *node)
 
 // One client id may contend with several sessions, for example one for each thread. They may swap their
 // places in the queue, but two of them must never believe that they hold the same grant. So a grant
-// that some session has been told of is handed over only to one that shows its token.
+// that some session may have been told of is handed over only to one that shows its token. A client
+// whose reply was lost has no token. It sets CONVERT to state that its id has no other contender.
 static bool s_may_take (const s_claim_t *claim, const dtkv_node_t *contender)
 {
     const dtkv_lock_place_t place = dtkv_lock_place (contender);
@@ -147,7 +148,8 @@ static bool s_may_take (const s_claim_t *claim, const dtkv_node_t *contender)
         return place.token == claim->request->number;
     }
     return place.mode == claim->request->mode &&
-           (place.token == 0 || contender->version == DTKV_GRANT_UNTOLD_VERSION);
+           (place.token == 0 || contender->version == DTKV_GRANT_UNTOLD_VERSION ||
+            (claim->request->flags & PROTOCOL_FLAG_CONVERT));
 }
 
 // The contender that the write's session takes over in a lock; NULL if there is none.

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "dtkv/client/coordination/client_watch_state.h"
+#include "dtkv/client/dt_client_lock.h"
 #include "tests/client/client_fixture.h"
 #include "transport/protocol/msgpack_writer.h"
 
@@ -321,6 +322,28 @@ START_TEST (a_write_without_a_reply_is_repeated_in_the_same_group_after_a_move)
 }
 END_TEST
 
+// The flags are the last element of the body.
+static bool s_claims_grant (fake_server_t *server, dt_client_t *client, size_t number)
+{
+    static const uint8_t convert[] = {0xcd, DT_CONVERT >> 8, 0};
+    fake_seen_t seen;
+    dt_client_lock (client, dt_text ("m.l"), &(dt_lock_request_t){0}, NULL, NULL);
+    ck_assert (fake_server_seen (server, DT_OPERATION_LOCK, number, &seen));
+    return memcmp (seen.body + seen.body_bytes - sizeof convert, convert, sizeof convert) == 0;
+}
+
+START_TEST (a_lock_request_claims_a_moved_grant_unless_the_client_has_other_sessions)
+{
+    fake_server_t *server = fake_server_new (1);
+    dt_client_t *client = s_connect (server, 20000);
+    ck_assert (s_claims_grant (server, client, 0));
+    ck_assert_int_eq (dt_client_session_open (client, 5000, NULL, NULL), DT_SUCCESS);
+    ck_assert (!s_claims_grant (server, client, 1));
+    dt_client_close (&client);
+    fake_server_destroy (&server);
+}
+END_TEST
+
 int main (void)
 {
     const TTest *const tests[] = {
@@ -333,6 +356,7 @@ int main (void)
         a_watch_reports_a_gap_unless_a_push_says_that_nothing_was_missed,
         a_freeze_does_not_make_the_pauses_of_a_write_double,
         a_write_without_a_reply_is_repeated_in_the_same_group_after_a_move,
+        a_lock_request_claims_a_moved_grant_unless_the_client_has_other_sessions,
     };
     return fixture_run ("client_move", tests, sizeof tests / sizeof tests[0]);
 }

@@ -210,6 +210,19 @@ START_TEST (another_session_of_the_holders_client_needs_its_token)
 }
 END_TEST
 
+START_TEST (a_client_with_one_contender_gets_the_grant_whose_reply_it_has_lost)
+{
+    const char *claim = "['a.lock' 0 0 0 '' 0 512]";
+    const char *held = s_hold (ALICE);
+    kv_move_all (&s_move);
+    s_become (s_target, BOB);
+    ck_assert_int_eq (s_write (PROTOCOL_LOCK, claim), DTKV_LOCK_BY_OTHER);
+    s_become (s_target, ALICE);
+    ck_assert_int_eq (s_write (PROTOCOL_LOCK, claim), DTKV_LOCK_BY_SELF);
+    ck_assert_int_eq (s_write (PROTOCOL_UNLOCK, held), DTKV_SUCCESS);
+}
+END_TEST
+
 // With `_i` 1, the waiter has learned of its grant before the move.
 START_TEST (a_grant_goes_to_a_session_that_asks_only_if_nobody_was_told)
 {
@@ -269,6 +282,7 @@ int main (void)
     tcase_add_test (tcase, the_last_page_waits_until_the_leader_has_seen_each_owner);
     tcase_add_test (tcase, a_lock_keeps_its_holder_and_its_queue);
     tcase_add_test (tcase, another_session_of_the_holders_client_needs_its_token);
+    tcase_add_test (tcase, a_client_with_one_contender_gets_the_grant_whose_reply_it_has_lost);
     tcase_add_loop_test (tcase, a_grant_goes_to_a_session_that_asks_only_if_nobody_was_told, 0, 2);
     tcase_add_test (tcase, keys_outlive_their_home_group_if_their_client_is_here);
     suite_add_tcase (suite, tcase);

@@ -6,6 +6,8 @@ tests/clients/cases/subtrees.json has the case for locks and owned keys, on thre
 import json
 import os
 import sys
+from concurrent.futures import ThreadPoolExecutor
+from unittest import mock
 
 import lib
 from lib import check, check_equal, until
@@ -171,6 +173,28 @@ def test_python_locks_of_one_client_exclude_each_other_after_a_move(workspace):
         check(not second.acquire(0), "the second lock object does not take the grant over")
         first.release()
         check(second.acquire(60), "it gets the lock afterwards")
+
+
+def test_python_gets_a_grant_whose_reply_was_lost_before_the_move(workspace):
+    node = start(workspace)
+    proxy = ClientProxy()
+    port = proxy.listen(1, int(node.endpoint.rpartition(":")[2]))
+    with dongting.connect(f"tcp://127.0.0.1:{port}", timeout=60, session_ttl=300) as store:
+        store.put("app.m.k", "opens the session")
+        lock = store.lock("app.m.l", lease=LONG_MS / 1000)
+        proxy.set(CLIENTS, 1, "deaf")
+        # The request is given up, so its next attempt is a new write, which goes to the target.
+        with mock.patch("dongting.lock.ASK_S", 0.5), ThreadPoolExecutor() as pool:
+            with mock.patch("dongting.lock.log") as log:
+                acquired = pool.submit(lock.acquire, 60)
+                until(lambda: node.ctl("ls", "app.m.l", code=None).lines, "the lock is granted")
+                proxy.set(CLIENTS, 1, "cut")
+                until(lambda: log.warning.called, "the request has timed out")
+            move(node, 2)
+            proxy.heal()
+            check(acquired.result(), "the client gets its grant")
+        check_equal(len(node.ctl("ls", "app.m.l").lines), 1, "contenders")
+    proxy.close()
 
 
 def test_python_lists_a_subtree_that_moves(workspace):

@@ -17,6 +17,12 @@ static uint32_t s_ttl_ms (const sim_moves_client_t *client)
     return TTL_MS_STEP * (client->number + 1);
 }
 
+// Every other client behaves like one of version 0.2.0, which cannot claim a grant without its token.
+static bool s_claims_grants (const sim_moves_client_t *client)
+{
+    return client->number % 2 == 0;
+}
+
 // Whether the key must exist now.
 static bool s_binds (const sim_moves_t *self, const sim_moves_claim_t *claim)
 {
@@ -184,6 +190,10 @@ static void s_on_lock (sim_moves_t *self, sim_moves_client_t *client, const prot
     if (call->claim->is_granted && token == 0 && call->claim->owner_group != call->group) {
         // A source that was restored from a snapshot assumes that a holder knows its token.
         // The client now waits behind itself, and gives up.
+        if (s_claims_grants (client) && s_binds (self, call->claim)) {
+            sim_moves_fail (self, "client %u waits in group %u behind its own grant %s",
+                            client->number, call->group, call->claim->path);
+        }
         self->totals->self_waits++;
         sim_moves_restart_client (self, client);
         return;
@@ -232,10 +242,14 @@ static void s_use_lock (sim_moves_t *self, sim_moves_client_t *client, sim_moves
     call.operation = PROTOCOL_LOCK;
     call.done = s_on_lock;
     call.floor = call.tree->token;
-    dt_buffer_t *body = sim_moves_call (self, client, call, 3);
+    dt_buffer_t *body = sim_moves_call (self, client, call, 7);
     msgpack_write_text (body, path);
     msgpack_write_uint (body, DTKV_LOCK_EXCLUSIVE);
     msgpack_write_uint (body, DTKV_LOCK_WAIT_FOR_EVER);
+    msgpack_write_uint (body, 0);
+    msgpack_write_text (body, "");
+    msgpack_write_uint (body, 0);
+    msgpack_write_uint (body, s_claims_grants (client) ? PROTOCOL_FLAG_CONVERT : 0);
 }
 
 static void s_use_key (sim_moves_t *self, sim_moves_client_t *client, sim_moves_call_t call)

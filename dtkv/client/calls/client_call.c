@@ -383,6 +383,7 @@ int dt_client_session_open_async (dt_client_t *self, uint32_t ttl_ms,
                                   const dt_call_options_t *options, dt_callback_t *callback,
                                   void *user)
 {
+    self->names_sessions = true;
     client_call_t call = {DT_OPERATION_SESSION_OPEN, SLOT_WRITE, options, callback, user, {0}};
     return s_call_number (self, &call, ttl_ms);
 }
@@ -399,6 +400,7 @@ int dt_client_session_keepalive_async (dt_client_t *self, uint64_t session_id,
                                        const dt_call_options_t *options, dt_callback_t *callback,
                                        void *user)
 {
+    self->names_sessions = true;
     client_call_t call = {DT_OPERATION_SESSION_KEEPALIVE, SLOT_SAFE, options, callback, user, {0}};
     return s_call_number (self, &call, session_id);
 }

@@ -10,6 +10,7 @@ int dt_client_session_open_as_async (dt_client_t *self, uint64_t id, uint64_t tt
                                      const dt_call_options_t *options, dt_callback_t *callback,
                                      void *user)
 {
+    self->names_sessions = true;
     client_call_t call = {DT_OPERATION_SESSION_OPEN_AS, SLOT_WRITE, options, callback, user, {0}};
     client_request_t request;
     uint8_t *place;

@@ -487,7 +487,10 @@ static uint8_t *s_write_options (const client_request_t *self, uint8_t *place)
     msgpack_put_array (self->start, 6);
     place = msgpack_put_map (place, count);
     place = s_put_pair (place, PROTOCOL_OPTION_SESSION_SEQ, self->sequence);
-    place = s_put_pair (place, PROTOCOL_OPTION_SESSION_ID, options->session);
+    if (options->session != 0) {
+        self->client->names_sessions = true;
+        place = s_put_pair (place, PROTOCOL_OPTION_SESSION_ID, options->session);
+    }
     place = s_put_pair (place, PROTOCOL_OPTION_MIN_INDEX, options->min_index);
     place = s_put_pair (place, PROTOCOL_OPTION_READ_MODE, options->read_mode);
     if (options->want_digest) {

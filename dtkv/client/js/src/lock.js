@@ -13,6 +13,7 @@ import { encode, exact, toText } from './wire.js';
 
 const LOCK = 83;
 const PARENTS = 1;
+const CONVERT = 512; // take over a grant that has moved: each lock has a client id of its own
 const FOR_EVER = Number.MAX_SAFE_INTEGER;
 const ASK_AGAIN_MS = 1000; // for who may not read the queue
 
@@ -115,7 +116,7 @@ async function turn(client, path, signal) {
  *   signal: AbortSignal }} options
  */
 export async function acquire(client, path, { ttl, wait, mode, permits, value, signal }) {
-  const how = [mode, wait ? FOR_EVER : 0, 0, value, permits, PARENTS];
+  const how = [mode, wait ? FOR_EVER : 0, 0, value, permits, PARENTS | CONVERT];
   for (;;) {
     signal.throwIfAborted();
     const lock = new Lock(client, path, ttl);

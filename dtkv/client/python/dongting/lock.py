@@ -3,6 +3,9 @@
 It counts as held up to 99 % of its lease after the request that began the lease was sent, so it is over here before it
 is over at the cluster, with clocks that differ by 1 % in speed. Once that time has passed the lock is lost, even if the
 answer to a renewal still arrives.
+
+Each lane has a client id of its own. So its lock requests have the flag CONVERT, with which they take over a grant that
+has moved to another group before its reply arrived.
 """
 
 from typing import TYPE_CHECKING, Any, Optional, Tuple
@@ -24,6 +27,7 @@ from .codes import (
 from .errors import DongtingError, Fenced, error_of
 from .kernel import FOREVER, Cancelled, Promise, Task, log
 from .operations import (
+    CONVERT,
     LOCK,
     LOCK_RENEW,
     PARENTS,
@@ -133,7 +137,7 @@ class Lock:
             )
             limit_s = ASK_S if timeout <= 0 else max(0.1, min(ASK_S, left))
             reply = await self._ask(
-                LOCK, [self._mode, wait_ms, *self._arguments, PARENTS], lane, limit_s
+                LOCK, [self._mode, wait_ms, *self._arguments, PARENTS | CONVERT], lane, limit_s
             )
             if reply.code in (SUCCESS, LOCK_BY_SELF):
                 if self._granted(reply, lane, sent):
@@ -269,7 +273,8 @@ class Lock:
         while not self._engine.closed and self._engine.has_session(lane):
             reply = await self._ask(UNLOCK, [token], lane, ASK_S)
             if reply.code == FENCED and token == 0:  # it was granted meanwhile, or is not there
-                reply = await self._ask(LOCK, [self._mode, 0, *self._arguments], lane, ASK_S)
+                body = [self._mode, 0, *self._arguments, CONVERT]
+                reply = await self._ask(LOCK, body, lane, ASK_S)
                 if reply.code in (SUCCESS, LOCK_BY_SELF):
                     token = reply.body[0]
                     continue
