@@ -322,6 +322,33 @@ START_TEST (a_write_without_a_reply_is_repeated_in_the_same_group_after_a_move)
 }
 END_TEST
 
+static void s_note_lost (void *user, uint64_t session_id)
+{
+    fixture_result (user, &(dt_result_t){.index = session_id});
+}
+
+START_TEST (the_session_of_a_removed_group_is_reported_as_lost)
+{
+    fake_server_t *server = fake_server_new (1);
+    fixture_results_t *lost = fixture_results_new ();
+    dt_client_options_t options = fixture_options (server, NULL);
+    options.session = true;
+    options.session_ttl_ms = 1000;
+    options.session_lost = s_note_lost;
+    options.session_user = lost;
+    dt_client_t *client = fixture_open (&options);
+    fake_server_rule (server, (fake_rule_t){.action = FAKE_CODE,
+                                            .operation = DT_OPERATION_SESSION_KEEPALIVE,
+                                            .times = UINT32_MAX,
+                                            .code = DT_UNKNOWN_GROUP});
+    fixture_results_wait (lost, 1);
+    ck_assert_uint_gt (fake_server_count (server, DT_OPERATION_SESSION_KEEPALIVE), 1);
+    dt_client_close (&client);
+    fixture_results_destroy (&lost);
+    fake_server_destroy (&server);
+}
+END_TEST
+
 // The flags are the last element of the body.
 static bool s_claims_grant (fake_server_t *server, dt_client_t *client, size_t number)
 {
@@ -356,6 +383,7 @@ int main (void)
         a_watch_reports_a_gap_unless_a_push_says_that_nothing_was_missed,
         a_freeze_does_not_make_the_pauses_of_a_write_double,
         a_write_without_a_reply_is_repeated_in_the_same_group_after_a_move,
+        the_session_of_a_removed_group_is_reported_as_lost,
         a_lock_request_claims_a_moved_grant_unless_the_client_has_other_sessions,
     };
     return fixture_run ("client_move", tests, sizeof tests / sizeof tests[0]);

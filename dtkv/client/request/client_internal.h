@@ -134,6 +134,7 @@ struct client_session {
     int64_t due_ms;   // keepalive, or the next attempt to open
     uint64_t renewed; // of sequence at the last keepalive
     uint32_t denials; // attempts to open it that the access rules denied, since it was last open
+    int64_t gone_ms;  // since when no node has known its group; 0: it was renewed since
     int64_t retry_ms; // after a denial: the next attempt if a write waits; due_ms may be later
 };
 

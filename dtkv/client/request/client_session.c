@@ -140,6 +140,7 @@ static void s_opened (void *user, const dt_result_t *result)
     if (result->code == DT_SUCCESS && dt_result_session (result, &id, &ttl_ms) && id) {
         self->state = SESSION_OPEN;
         self->denials = 0;
+        self->gone_ms = 0;
         self->ttl_ms = ttl_ms ? ttl_ms : client->options.session_ttl_ms;
         self->due_ms = client->loop->now_ms + (int64_t) self->ttl_ms / 3;
         self->renewed = atomic_load (&self->sequence);
@@ -167,6 +168,18 @@ static void s_opened (void *user, const dt_result_t *result)
     }
 }
 
+// A group that no node has known for a whole time to live is taken to be removed.
+static bool s_has_lost_group (client_session_t *self, int code)
+{
+    const int64_t now_ms = self->client->loop->now_ms;
+    if (code == DT_SUCCESS) {
+        self->gone_ms = 0;
+    } else if (code == DT_UNKNOWN_GROUP && self->gone_ms == 0) {
+        self->gone_ms = now_ms;
+    }
+    return code == DT_UNKNOWN_GROUP && now_ms - self->gone_ms >= (int64_t) self->ttl_ms;
+}
+
 static void s_renewed (void *user, const dt_result_t *result)
 {
     client_session_t *self = user;
@@ -174,7 +187,7 @@ static void s_renewed (void *user, const dt_result_t *result)
     // A group of a subtree that has left it may be gone for good: the next keepalive is soon
     // enough.
     bool gone = result->code == DT_UNKNOWN_GROUP && self != &self->client->session;
-    if (result->code == DT_SESSION_UNKNOWN) {
+    if (result->code == DT_SESSION_UNKNOWN || s_has_lost_group (self, result->code)) {
         client_session_lost (self, atomic_load_explicit (&self->id, memory_order_relaxed));
     } else if (!dt_code_is_success (result->code) && self->state == SESSION_OPEN && !gone) {
         self->due_ms = self->client->loop->now_ms + SESSION_RETRY_MS;
@@ -215,6 +228,7 @@ static void s_keep_alive (client_session_t *self)
     uint64_t next = atomic_load_explicit (&self->sequence, memory_order_relaxed);
     if (next != self->renewed) { // writes renew it
         self->renewed = next;
+        self->gone_ms = 0;
         return;
     }
     if (!s_ask (self, DT_OPERATION_SESSION_KEEPALIVE,

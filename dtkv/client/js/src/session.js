@@ -142,6 +142,8 @@ export class Session {
         if (this.over) return;
         if (reply?.code === codes.SUCCESS) this.renewed(sentAt);
         else if (reply && reply.code < 64) this.expired();
+        // The group has been removed, and the time to live has passed since the last renewal.
+        else if (reply?.code === codes.UNKNOWN_GROUP && !this.alive) this.expired();
         if (!this.over) this.#live(reply?.code === codes.SUCCESS ? sentAt : this.core.alarms.now);
       };
       const { renewal, group } = this;

@@ -122,3 +122,16 @@ test('the client and each of its locks have ids of their own, whatever hello off
   }
   assert.equal([...ids].filter((id) => id >= 2n ** 32n).length, 3);
 });
+
+test('the session of a removed group is reported as lost after its time to live', () => {
+  let lost = 0;
+  const world = new World([A], { ttl: 3000, lost: () => lost++ }).up(A);
+  world.core.places.learn('a', TARGET);
+  world.submit();
+  world.answer(asked(world)[0], 0);
+  for (let now = 0; now < 6000; now += 10, world.pass(10)) {
+    if (now === 2900) assert.equal(lost, 0);
+    for (const renewal of world.asked(A)) world.answer(renewal, codes.UNKNOWN_GROUP);
+  }
+  assert.equal(lost, 1);
+});
