@@ -156,6 +156,37 @@ def test_each_refusal_says_why_and_changes_nothing(workspace):
     check_equal(offered, ["new", "parent"])
 
 
+def test_a_target_that_cannot_take_the_subtree_is_warned_of(workspace):
+    world = Single(workspace, 2)
+    world.do("put", "-p", "app.key", "x" * 100)
+
+    def warning(*arguments):
+        return world.do("move-subtree", "app", "--to", 2, *arguments).err
+
+    for limit, amount, words in (("--keys", 1, "1 more keys"), ("--bytes", 50, "50 more bytes")):
+        world.do("--group", 2, "quota", "set", "app", limit, amount)
+        check(f"A quota of group 2 allows only {words}" in warning("-n"), warning("-n"))
+        world.do("--group", 2, "quota", "rm", "app")
+    world.do("--group", 2, "quota", "set", ".", "--keys", 100)
+    for words in ("quota", "read-only", "leases"):
+        check(words not in warning("-n"), warning("-n"))
+    _hold(world, 2)
+    for flag in ("-n", "--no-wait"):
+        check("Group 2 is read-only" in warning(flag), flag)
+
+
+def test_keys_of_leases_are_warned_of_and_a_later_error_names_the_session(workspace):
+    world = Single(workspace, 2)
+    world.do("mkdir", "-p", "app.deep")
+    session = world.do("session", "open", "--ttl", "1h").text.strip()
+    for path in ("app.deep.key", "outside"):
+        world.do("put", path, "x", "--attach", session)
+    for flags in (["-n"], []):
+        _says(world.do("move-subtree", "app", "--to", 2, *flags), "has 1 key of such sessions")
+    ran = world.do("put", "app.deep.key", "y", "--attach", session, code=NOT_FOUND)
+    _says(ran, f"session {session} is not open in group 2", "subtree was moved")
+
+
 def test_a_move_that_would_leave_a_mount_point_behind_is_refused(workspace):
     world = Single(workspace, 2, 3, 4)
     world.do("put", "-p", "top.app.key", "x")
@@ -279,6 +310,21 @@ def test_a_plan_moves_a_busy_subtree_to_other_nodes_and_back(workspace):
     world.do("move-subtree", "app", "--key", operator, "--to", "parent")
     check_equal((_mounts(world), world.do("get", "app.key").text.strip()), ({}, "x"))
     load.finish(writes_min=1)
+
+
+def test_a_node_without_memory_for_the_copy_is_warned_of(workspace):
+    world = World(workspace, memory_max="16MiB")
+    value = workspace.file("value", bytes(1_000_000))
+    for i in range(10):
+        world.do("put", "-p", f"big.{i}", "--file", value)
+    world.do("put", "-p", "small.key", "x")
+
+    def warning(path):
+        return world.do("move-subtree", path, "--to", "new", "--voters", 2, "-n").err
+
+    until(lambda: "Node 2 needs about" in warning("big"), "memory is reported", WAIT_S, 0.1)
+    check("Node 1" not in warning("big"), "node 1 gets no copy")
+    check("memory-max" not in warning("small"), "a small subtree fits")
 
 
 def test_a_watch_follows_a_subtree_to_other_nodes_without_an_alarm(workspace):

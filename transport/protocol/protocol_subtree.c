@@ -6,7 +6,7 @@ enum {
     STATUS_ELEMENTS = 6,
     DEPARTURE_ELEMENTS = 9,
     ARRIVAL_ELEMENTS = 4,
-    CHECK_ELEMENTS = 5,
+    CHECK_ELEMENTS = 8,
 };
 
 // Open an array. Returns how many elements a later version has appended to it.
@@ -106,6 +106,9 @@ void protocol_subtree_check_write (const protocol_subtree_check_t *self, dt_buff
     msgpack_write_uint (out, self->key_bytes_max);
     msgpack_write_uint (out, self->value_bytes_max);
     msgpack_write_uint (out, self->depth_max);
+    msgpack_write_uint (out, self->leased_keys);
+    msgpack_write_uint (out, self->keys_free);
+    msgpack_write_uint (out, self->bytes_free);
 }
 
 bool protocol_subtree_check_read (protocol_subtree_check_t *self, msgpack_slice_t body)
@@ -118,6 +121,9 @@ bool protocol_subtree_check_read (protocol_subtree_check_t *self, msgpack_slice_
     self->key_bytes_max = s_read_32 (&cursor);
     self->value_bytes_max = s_read_32 (&cursor);
     self->depth_max = s_read_32 (&cursor);
+    self->leased_keys = msgpack_cursor_uint (&cursor);
+    self->keys_free = msgpack_cursor_uint (&cursor);
+    self->bytes_free = msgpack_cursor_uint (&cursor);
     s_close (&cursor, unknown);
     return msgpack_cursor_finished (&cursor);
 }

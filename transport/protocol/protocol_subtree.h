@@ -67,6 +67,9 @@ typedef struct {
     uint32_t key_bytes_max;
     uint32_t value_bytes_max;
     uint32_t depth_max;
+    uint64_t leased_keys; // In the source: the keys below the path whose sessions are named by id.
+    uint64_t keys_free;   // In the target: what its quotas at or above the path still allow,
+    uint64_t bytes_free;  // or UINT64_MAX if they set no limit.
 } protocol_subtree_check_t;
 
 static inline bool protocol_subtree_is_running (uint32_t phase)

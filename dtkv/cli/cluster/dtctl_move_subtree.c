@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/dt_level.h"
+#include "dtkv/admin/admin_change.h"
 #include "dtkv/admin/admin_node.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/cluster/dtctl_nodes.h"
@@ -16,7 +17,10 @@
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/cli/text/dtctl_text.h"
 
-enum { S_RETRY_MS = 100 };
+enum {
+    S_RETRY_MS = 100,
+    S_KEY_MEMORY = 128, // About what a node needs for a key, beside its name and value.
+};
 
 const dtctl_flag_t dtctl_move_subtree_flags[] = {
     {"to", 0, "GROUP|new|parent",
@@ -44,6 +48,7 @@ typedef struct {
     int catalog_code;               // Of reading the catalog. DT_UNKNOWN_OPERATION: there is none.
     cluster_plan_t move;            // Its state is 0 until the move exists.
     protocol_subtree_check_t check; // The source's.
+    protocol_subtree_check_t room;  // The target's. All zero if it has not been checked.
     dt_result_t *result;            // Of the last request to a group.
 } s_work_t;
 
@@ -268,14 +273,13 @@ static int s_check_group (s_work_t *self, uint32_t group, protocol_subtree_check
 static int s_check (s_work_t *self)
 {
     const cluster_subtree_t *subtree = &self->move.goal.subtree;
-    protocol_subtree_check_t target = {0};
     int rc = s_check_group (self, subtree->source, &self->check);
     if (rc != 0 || (self->destination == S_TO_NEW && self->is_dry_run)) {
         return rc;
     }
-    rc = s_check_group (self, subtree->target, &target);
-    const char *limit = rc == 0 && target.depth_max != 0
-                            ? protocol_subtree_lower_limit (&self->check, &target)
+    rc = s_check_group (self, subtree->target, &self->room);
+    const char *limit = rc == 0 && self->room.depth_max != 0
+                            ? protocol_subtree_lower_limit (&self->check, &self->room)
                             : NULL;
     if (limit) {
         dtctl_complain ("move-subtree: the setting %s is lower in group %" PRIu32
@@ -321,6 +325,78 @@ static void s_warn_of_voters (const s_work_t *self, dt_buffer_t *warning)
     }
 }
 
+static void s_warn_of_sessions (const s_work_t *self, dt_buffer_t *warning)
+{
+    const uint64_t count = self->check.leased_keys;
+    dt_buffer_printf (warning,
+                      " Sessions that clients name by id stay in group %" PRIu32
+                      ", and cannot be used for writes to the subtree.",
+                      self->move.goal.subtree.source);
+    if (count > 0) {
+        dt_buffer_printf (warning,
+                          " The subtree has %" PRIu64 " key%s of such sessions (leases): programs "
+                          "that write with those sessions, such as the etcd gateway, will get errors.",
+                          count, dtctl_plural (count));
+    }
+}
+
+static void s_warn_of_read_only (const s_work_t *self, uint32_t group, dt_buffer_t *warning)
+{
+    const dt_call_options_t options = {.group = group, .timeout_ms = DTCTL_NODES_ASK_MS};
+    dt_group_t config;
+    dt_result_t *result = NULL;
+    if (dt_client_group_get (self->ctl->client, &options, &result) == DT_SUCCESS &&
+        dt_result_group (result, &config) && dtctl_nodes_read_only_since (&config) != 0) {
+        dt_buffer_printf (warning,
+                          " Group %" PRIu32 " is read-only, so the move cannot proceed until you run "
+                          "dtctl group set %" PRIu32 " read-only=default.",
+                          group, group);
+    }
+    dt_result_free (&result);
+}
+
+static void s_warn_of_quota (const s_work_t *self, dt_buffer_t *warning)
+{
+    const protocol_subtree_check_t *room = &self->room;
+    const uint32_t target = self->move.goal.subtree.target;
+    const bool lacks_keys = self->check.keys >= room->keys_free; // The directory counts too.
+    if (room->depth_max != 0 && (lacks_keys || self->check.bytes > room->bytes_free)) {
+        dt_buffer_printf (warning,
+                          " A quota of group %" PRIu32 " allows only %" PRIu64 " more %s, so writes "
+                          "that add data will be refused after the move; see dtctl --group %" PRIu32
+                          " quota show.",
+                          target, lacks_keys ? room->keys_free : room->bytes_free,
+                          lacks_keys ? "keys" : "bytes", target);
+    }
+}
+
+static void s_warn_of_memory (const s_work_t *self, const cluster_node_t *node,
+                              dt_buffer_t *warning)
+{
+    const uint64_t needed = self->check.bytes + self->check.keys * S_KEY_MEMORY;
+    if (node->memory_bytes_max != 0 && node->memory_bytes + needed > node->memory_bytes_max) {
+        dt_buffer_printf (warning, " Node %" PRIu32 " needs about ", node->id);
+        dtctl_text_size (warning, needed);
+        dt_buffer_printf (warning, " for the copy, which would exceed its memory-max: the move may "
+                                   "stall, and the node's groups may refuse writes.");
+    }
+}
+
+// Whether a node has a replica of the target, or will have one when the target is created.
+static bool s_hosts_target (const s_work_t *self, uint32_t node)
+{
+    const cluster_catalog_t *catalog = &self->reconciler.catalog;
+    const cluster_subtree_t *subtree = &self->move.goal.subtree;
+    const bool is_new = self->destination == S_TO_NEW;
+    if (self->voters.count > 0) {
+        return admin_change_has (&self->voters, node);
+    }
+    const cluster_group_t *group =
+        cluster_catalog_group (catalog, is_new ? subtree->source : subtree->target);
+    return group && (cluster_ids_has (&group->voters, node) ||
+                     (!is_new && cluster_ids_has (&group->observers, node)));
+}
+
 // Print the consequences of the move. They are also left in `warning`, as a string.
 static void s_warn (const s_work_t *self, dt_buffer_t *warning)
 {
@@ -337,13 +413,19 @@ static void s_warn (const s_work_t *self, dt_buffer_t *warning)
             "other keys of group %" PRIu32 " will be refused.",
             subtree->source);
     }
-    dt_buffer_printf (warning,
-                      " Sessions that clients name by id stay in group %" PRIu32
-                      ", and cannot be used for writes to the subtree.",
-                      subtree->source);
+    s_warn_of_sessions (self, warning);
     s_warn_of_voters (self, warning);
+    s_warn_of_quota (self, warning);
+    const cluster_catalog_t *catalog = &self->reconciler.catalog;
+    for (size_t i = 0; i < catalog->nodes_count; i++) {
+        if (s_hosts_target (self, catalog->nodes[i].id)) {
+            s_warn_of_memory (self, &catalog->nodes[i], warning);
+        }
+    }
+    s_warn_of_read_only (self, subtree->source, warning);
     s_warn_of_level (self, subtree->source, warning);
     if (self->destination != S_TO_NEW) {
+        s_warn_of_read_only (self, subtree->target, warning);
         s_warn_of_level (self, subtree->target, warning);
     }
     dtctl_complain ("warning:%.*s", (int) warning->bytes, (const char *) warning->data);

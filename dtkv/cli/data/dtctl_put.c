@@ -166,7 +166,7 @@ int dtctl_put (dtctl_t *self)
         int64_t began_us = dtctl_trace_begin (self, &options);
         int code = s_put (self, path, value, &life, &options, &result);
         dtctl_trace_end ("put", began_us, result);
-        if (code == DT_NOT_FOUND && life.attach) {
+        if (code == DT_NOT_FOUND && life.attach && result->message.bytes == 0) {
             dtctl_complain ("put: session %" PRIu64 " has ended or never existed", life.attach);
             dt_result_free (&result);
             dt_buffer_deinit (&buffer);

@@ -1,5 +1,7 @@
 // put_attached: a value that ends with a session, while everybody may change it or remove it.
 
+#include <inttypes.h>
+
 #include "dtkv/core/ops/dtkv_decoder.h"
 #include "dtkv/core/ops/dtkv_ops.h"
 #include "transport/protocol/protocol.h"
@@ -24,11 +26,25 @@ static bool s_owns (const dtkv_context_t *self, const dtkv_request_t *request)
     return node && dtkv_node_lifetime (node).owner == request->number;
 }
 
+// A program whose subtree has moved would otherwise take NOT_FOUND to be about its key.
+static void s_blame_session (const dtkv_context_t *self, uint64_t session)
+{
+    const dtkv_migration_t *migration = &self->tree->migration;
+    if (migration->is_used && self->why) {
+        dtkv_migration_refuse (self->why, DTKV_NOT_FOUND,
+                               "session %" PRIu64 " is not open in group %" PRIu32
+                               ", which holds this path: it has ended, or it stayed in another "
+                               "group when the subtree was moved",
+                               session, migration->group_id);
+    }
+}
+
 int dtkv_put_attached (dtkv_context_t *self, const dtkv_request_t *request)
 {
     const uint64_t session = request->number;
     if (session) {
         if (!dtkv_session_for (self->sessions, session, self->now_ms, self->who)) {
+            s_blame_session (self, session);
             // Not SESSION_UNKNOWN: that is about the session under which the write is done.
             return dtkv_reply_nil (self, DTKV_NOT_FOUND);
         }

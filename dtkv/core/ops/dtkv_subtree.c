@@ -310,6 +310,55 @@ int dtkv_decode_subtree_check (dtkv_request_t *request, dtkv_decoder_t *decoder)
     return dtkv_decoder_close (decoder);
 }
 
+// A guest session has an id of the client-chosen kind, but need not stand for such a session.
+static bool s_is_leased (const dtkv_sessions_t *sessions, const dtkv_lifetime_t *lifetime)
+{
+    if (lifetime->attached || lifetime->owner < DTKV_SESSION_CLIENT_CHOSEN) {
+        return lifetime->attached;
+    }
+    return !dtkv_session_is_guest (dtkv_sessions_find (sessions, lifetime->owner, 0));
+}
+
+static uint64_t s_count_leased (const dtkv_view_t *view, const dtkv_path_t *path)
+{
+    const dtkv_temporaries_t *temporaries = &view->tree->temporaries;
+    const dtkv_node_t *top = dtkv_tree_find (view->tree, path->data, path->bytes);
+    const bool has_leases = temporaries->attached > 0 || view->sessions->client_chosen > 0;
+    uint64_t count = 0;
+    for (uint32_t i = 0; has_leases && i < temporaries->count; i++) {
+        const dtkv_temporary_t *temporary = temporaries->heap[i];
+        if (s_is_leased (view->sessions, &temporary->lifetime)) {
+            const dtkv_directory_t *above = temporary->node->parent;
+            while (above && &above->node != top) {
+                above = above->node.parent;
+            }
+            count += above != NULL;
+        }
+    }
+    return count;
+}
+
+static void s_lower_free (uint64_t *free_now, uint64_t limit, uint64_t used)
+{
+    const uint64_t left = limit > used ? limit - used : 0;
+    if (limit != PROTOCOL_QUOTA_NONE && left < *free_now) {
+        *free_now = left;
+    }
+}
+
+static void s_find_free (const dtkv_tree_t *tree, const dtkv_path_t *path,
+                         protocol_subtree_check_t *check)
+{
+    const dtkv_quota_t *quota = dtkv_quotas_above (&tree->quotas, path->data, path->bytes);
+    for (; quota; quota = quota->above) {
+        if (!quota->bound) {
+            const dtkv_used_t used = dtkv_quota_used (quota, tree);
+            s_lower_free (&check->keys_free, quota->limits.keys_max, used.keys);
+            s_lower_free (&check->bytes_free, quota->limits.bytes_max, used.bytes);
+        }
+    }
+}
+
 int dtkv_subtree_check (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
 {
     const dtkv_tree_t *tree = view->tree;
@@ -329,8 +378,20 @@ int dtkv_subtree_check (const dtkv_view_t *view, const dtkv_request_t *request, 
     }
     const dtkv_used_t size =
         is_source ? dtkv_tree_used (tree, path->data, path->bytes) : (dtkv_used_t){0};
-    const protocol_subtree_check_t check = {size.keys, size.bytes, view->limits->key_bytes_max,
-                                            view->limits->value_bytes_max, view->limits->depth_max};
+    protocol_subtree_check_t check = {
+        .keys = size.keys,
+        .bytes = size.bytes,
+        .key_bytes_max = view->limits->key_bytes_max,
+        .value_bytes_max = view->limits->value_bytes_max,
+        .depth_max = view->limits->depth_max,
+        .leased_keys = is_source ? s_count_leased (view, path) : 0,
+        .keys_free = UINT64_MAX,
+        .bytes_free = UINT64_MAX,
+    };
+    // The holder's quotas count the subtree already.
+    if (!is_source && groups.holder != groups.target) {
+        s_find_free (tree, path, &check);
+    }
     protocol_subtree_check_write (&check, reply);
     return DTKV_SUCCESS;
 }
