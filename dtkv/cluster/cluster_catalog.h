@@ -14,6 +14,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "base/dt_buffer.h"
+
 enum {
     CLUSTER_MEMBERS_MAX = 32,      // Most voters, and most observers, of one group.
     CLUSTER_NODES_MAX = 1024,      // Most nodes in a catalog, removed ones included.
@@ -296,5 +298,8 @@ uint32_t cluster_subtree_percent (uint64_t keys_arrived, uint64_t keys);
 const char *cluster_node_state_name (uint32_t state);
 const char *cluster_plan_kind_name (uint32_t kind);
 const char *cluster_plan_state_name (uint32_t state);
+
+// Append a goal in the words of the command that asks for it. A subtree's path is not escaped.
+void cluster_goal_describe (const cluster_goal_t *goal, dt_buffer_t *out);
 
 #endif // CLUSTER_CATALOG_H

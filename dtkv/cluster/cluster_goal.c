@@ -195,3 +195,27 @@ bool cluster_goal_check (const cluster_catalog_t *catalog, const cluster_goal_t 
     return s_check_leaving (catalog, goal, why) &&
            (goal->successor == 0 || s_check_arriving (catalog, goal->successor, why));
 }
+
+void cluster_goal_describe (const cluster_goal_t *goal, dt_buffer_t *out)
+{
+    const cluster_subtree_t *subtree = &goal->subtree;
+    dt_buffer_printf (out, "%s", cluster_plan_kind_name (goal->kind));
+    if (subtree->path_bytes > 0) {
+        dt_buffer_append (out, " ", 1);
+        dt_buffer_append (out, subtree->path, subtree->path_bytes);
+        dt_buffer_printf (out, " from group %" PRIu32 " to group %" PRIu32, subtree->source,
+                          subtree->target);
+    }
+    if (goal->node != 0) {
+        dt_buffer_printf (out, " node %" PRIu32, goal->node);
+    }
+    if (goal->successor != 0) {
+        dt_buffer_printf (out, " with node %" PRIu32, goal->successor);
+    }
+    if (goal->replicas != 0) {
+        dt_buffer_printf (out, " --replicas %" PRIu32, goal->replicas);
+    }
+    dt_buffer_printf (out, "%s%s%s", goal->flags & CLUSTER_PLAN_SHRINK ? " --shrink" : "",
+                      goal->flags & CLUSTER_PLAN_EMPTY ? " --empty" : "",
+                      goal->flags & CLUSTER_PLAN_LEADERS_ONLY ? " --leaders-only" : "");
+}

@@ -9,6 +9,7 @@
 #include "base/dt_error.h"
 #include "base/dt_escape.h"
 #include "base/dt_memory.h"
+#include "dtkv/cluster/cluster_wire.h"
 #include "dtkv/node/node_acts_limit.h"
 #include "transport/protocol/protocol_admin.h"
 #include "transport/protocol/protocol_code.h"
@@ -226,6 +227,33 @@ static bool s_is_passed_check (const net_act_t *request)
     return (msgpack_cursor_uint (&cursor) & PROTOCOL_GROUP_CHECK) != 0;
 }
 
+// The details of plan_submit. False if the request is another one, or is malformed.
+static bool s_describe_plan (dt_buffer_t *details, const net_act_t *request)
+{
+    if (request->operation != PROTOCOL_PLAN_SUBMIT) {
+        return false;
+    }
+    cluster_goal_t goal = {0};
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, request->body.data, request->body.bytes);
+    msgpack_cursor_array (&cursor);
+    cluster_wire_read_goal (&goal, &cursor);
+    msgpack_cursor_uint (&cursor);
+    const bool is_dry_run = msgpack_cursor_kind (&cursor) == MSGPACK_KIND_BOOL
+                                ? msgpack_cursor_bool (&cursor)
+                                : !msgpack_cursor_take_nil (&cursor) && msgpack_cursor_uint (&cursor) == 1;
+    if (cursor.rc != 0) {
+        return false;
+    }
+    if (is_dry_run) {
+        dt_buffer_printf (details, "dry run: ");
+    } else if (request->plan_id != 0) {
+        dt_buffer_printf (details, "plan %" PRIu64 ": ", request->plan_id);
+    }
+    cluster_goal_describe (&goal, details);
+    return true;
+}
+
 void node_acts_take_request (void *argument, const net_act_t *request)
 {
     node_acts_t *self = argument;
@@ -236,7 +264,9 @@ void node_acts_take_request (void *argument, const net_act_t *request)
         return;
     }
     dt_buffer_t details = {0};
-    dtkv_act_describe (&details, request->operation, request->body);
+    if (!s_describe_plan (&details, request)) {
+        dtkv_act_describe (&details, request->operation, request->body);
+    }
     if (!dtkv_act_is_done (request->code)) {
         dtkv_act_shorten (&details);
     }

@@ -327,6 +327,17 @@ def test_a_node_without_memory_for_the_copy_is_warned_of(workspace):
     check("memory-max" not in warning("small"), "a small subtree fits")
 
 
+def test_the_record_of_a_plan_says_what_was_asked(workspace):
+    world = World(workspace)
+    world.do("put", "-p", "app.key", "x")
+    world.do("group", "add", 2)
+    world.do("move-subtree", "app", "--to", 2, "-n")
+    plan = _move(world, "app", "--to", 2)["id"]
+    for beginning in ("dry run", f"plan {plan}"):
+        details = f"{beginning}: move-subtree app from group 1 to group 2"
+        until(lambda d=details: any(d in node.log() for node in world.nodes.values()), details)
+
+
 def test_a_watch_follows_a_subtree_to_other_nodes_without_an_alarm(workspace):
     world = _world(workspace)
     world.do("group", "add", 2, "--voters", 4)

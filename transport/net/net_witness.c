@@ -22,6 +22,17 @@ static bool s_denies_a_watch (msgpack_slice_t reply)
     return false;
 }
 
+// The reply is [ [ plan-id, ... ], ... ].
+static uint64_t s_plan_id (msgpack_slice_t reply)
+{
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, reply.data, reply.bytes);
+    msgpack_cursor_array (&cursor);
+    msgpack_cursor_array (&cursor);
+    const uint64_t id = msgpack_cursor_uint (&cursor);
+    return cursor.rc == 0 ? id : 0;
+}
+
 void net_witnessed_add (net_witnessed_t *self, const net_act_t *request, msgpack_slice_t reply)
 {
     if (request->by_node != 0 && protocol_is_catalog_group (request->group_id)) {
@@ -34,6 +45,7 @@ void net_witnessed_add (net_witnessed_t *self, const net_act_t *request, msgpack
     }
     net_act_t act = *request;
     act.body.data = NULL;
+    act.plan_id = act.operation == PROTOCOL_PLAN_SUBMIT && act.code == 0 ? s_plan_id (reply) : 0;
     dt_buffer_append (&self->acts, &act, sizeof act);
     dt_buffer_append (&self->acts, request->body.data, act.body.bytes);
 }

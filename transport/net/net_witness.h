@@ -23,6 +23,7 @@ typedef struct {
     uint32_t code;        // of the reply, without a sign
     uint64_t index;       // of the reply; 0: none
     msgpack_slice_t body; // of the request
+    uint64_t plan_id;     // The plan that a plan_submit has started; otherwise 0.
     uint32_t by_node;     // The node whose call it was; 0 for a client's request.
 } net_act_t;
 

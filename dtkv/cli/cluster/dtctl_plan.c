@@ -33,8 +33,8 @@ int dtctl_plan_take_wait (dtctl_t *self, uint64_t *wait_ms)
     return rc ? rc : dtctl_verb_refuse_both (self, "dry-run", "no-wait");
 }
 
-// A long path is cut between two characters, so that the groups still fit.
-static void s_describe_subtree (const cluster_subtree_t *subtree, char text[CLUSTER_TEXT_BYTES])
+// The path is escaped. A long one is cut between two characters, so that the groups still fit.
+static void s_shorten_path (cluster_subtree_t *subtree)
 {
     dt_buffer_t path = {0};
     dtctl_text_escape (&path, subtree->path, subtree->path_bytes);
@@ -42,10 +42,9 @@ static void s_describe_subtree (const cluster_subtree_t *subtree, char text[CLUS
     while (bytes > 0 && bytes < path.bytes && (path.data[bytes] & 0xc0) == 0x80) {
         bytes--;
     }
-    snprintf (text, CLUSTER_TEXT_BYTES,
-              "move-subtree %.*s%s from group %" PRIu32 " to group %" PRIu32, (int) bytes,
-              (const char *) path.data, bytes < path.bytes ? "..." : "", subtree->source,
-              subtree->target);
+    subtree->path_bytes =
+        (uint32_t) snprintf ((char *) subtree->path, sizeof subtree->path, "%.*s%s", (int) bytes,
+                             (const char *) path.data, bytes < path.bytes ? "..." : "");
     dt_buffer_deinit (&path);
 }
 
@@ -70,24 +69,14 @@ void dtctl_plan_progress (const cluster_plan_t *plan, char text[DTCTL_PLAN_WORDS
 
 void dtctl_plan_describe (const cluster_goal_t *goal, char text[CLUSTER_TEXT_BYTES])
 {
-    if (goal->subtree.path_bytes > 0) {
-        s_describe_subtree (&goal->subtree, text);
-        return;
+    cluster_goal_t shown = *goal;
+    dt_buffer_t words = {0};
+    if (shown.subtree.path_bytes > 0) {
+        s_shorten_path (&shown.subtree);
     }
-    char node[24] = "", successor[32] = "", replicas[32] = "";
-    if (goal->node != 0) {
-        snprintf (node, sizeof node, " node %" PRIu32, goal->node);
-    }
-    if (goal->successor != 0) {
-        snprintf (successor, sizeof successor, " with node %" PRIu32, goal->successor);
-    }
-    if (goal->replicas != 0) {
-        snprintf (replicas, sizeof replicas, " --replicas %" PRIu32, goal->replicas);
-    }
-    snprintf (text, CLUSTER_TEXT_BYTES, "%s%s%s%s%s%s%s", cluster_plan_kind_name (goal->kind), node,
-              successor, replicas, goal->flags & CLUSTER_PLAN_SHRINK ? " --shrink" : "",
-              goal->flags & CLUSTER_PLAN_EMPTY ? " --empty" : "",
-              goal->flags & CLUSTER_PLAN_LEADERS_ONLY ? " --leaders-only" : "");
+    cluster_goal_describe (&shown, &words);
+    snprintf (text, CLUSTER_TEXT_BYTES, "%.*s", (int) words.bytes, (const char *) words.data);
+    dt_buffer_deinit (&words);
 }
 
 static const char *s_step_name (const cluster_step_t *step)
