@@ -239,9 +239,10 @@ static bool s_describe_plan (dt_buffer_t *details, const net_act_t *request)
     msgpack_cursor_array (&cursor);
     cluster_wire_read_goal (&goal, &cursor);
     msgpack_cursor_uint (&cursor);
-    const bool is_dry_run = msgpack_cursor_kind (&cursor) == MSGPACK_KIND_BOOL
-                                ? msgpack_cursor_bool (&cursor)
-                                : !msgpack_cursor_take_nil (&cursor) && msgpack_cursor_uint (&cursor) == 1;
+    const bool is_dry_run =
+        msgpack_cursor_kind (&cursor) == MSGPACK_KIND_BOOL
+            ? msgpack_cursor_bool (&cursor)
+            : !msgpack_cursor_take_nil (&cursor) && msgpack_cursor_uint (&cursor) == 1;
     if (cursor.rc != 0) {
         return false;
     }

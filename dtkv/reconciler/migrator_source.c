@@ -237,8 +237,10 @@ static bool s_ask (s_move_t *self, group_route_t *route, uint32_t operation,
 static void s_visit_limits (void *argument, dtkv_store_t *store)
 {
     const dtkv_limits_t *limits = dtkv_store_limits (store);
-    *(protocol_subtree_check_t *) argument = (protocol_subtree_check_t){
-        .key_bytes_max = limits->key_bytes_max, .value_bytes_max = limits->value_bytes_max, .depth_max = limits->depth_max};
+    *(protocol_subtree_check_t *) argument =
+        (protocol_subtree_check_t){.key_bytes_max = limits->key_bytes_max,
+                                   .value_bytes_max = limits->value_bytes_max,
+                                   .depth_max = limits->depth_max};
 }
 
 static bool s_check_groups (s_move_t *self)

@@ -140,7 +140,8 @@ START_TEST (a_watch_that_was_away_gets_what_it_missed_from_the_source)
     s_change_and_move ();
     ck_assert_str_eq (s_watch (s_source, (s_wanted_t){"a.k", 1001, 0, .resumes = false}),
                       "[[1 43 0 \"a\" 2]]");
-    ck_assert_str_eq (s_watch (s_target, (s_wanted_t){"a.k", 1001, 0, .resumes = true}), "[[1 39 1007]]");
+    ck_assert_str_eq (s_watch (s_target, (s_wanted_t){"a.k", 1001, 0, .resumes = true}),
+                      "[[1 39 1007]]");
     ck_assert_str_eq (s_watch (s_source, (s_wanted_t){"a.k", 1001, 0, .resumes = true}), "[[1 0]]");
     ck_assert_str_eq (s_pushes (s_source), "changes 1 to 1005;[[1 43 1005 \"a\" 2 1]]");
 }
@@ -151,7 +152,8 @@ START_TEST (a_watch_above_the_subtree_is_told_that_it_has_missed_changes)
     s_watch (s_source, (s_wanted_t){"", 1001, 2, .resumes = false});
     s_change_and_move ();
     ck_assert_str_eq (s_pushes (s_source), "changes 1 to 1005;[[1 42 1005 43]]");
-    ck_assert_str_eq (s_watch (s_source, (s_wanted_t){"", 1005, 2, .resumes = true}), "[[1 39 1006]]");
+    ck_assert_str_eq (s_watch (s_source, (s_wanted_t){"", 1005, 2, .resumes = true}),
+                      "[[1 39 1006]]");
 }
 END_TEST
 

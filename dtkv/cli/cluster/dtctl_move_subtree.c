@@ -333,10 +333,11 @@ static void s_warn_of_sessions (const s_work_t *self, dt_buffer_t *warning)
                       ", and cannot be used for writes to the subtree.",
                       self->move.goal.subtree.source);
     if (count > 0) {
-        dt_buffer_printf (warning,
-                          " The subtree has %" PRIu64 " key%s of such sessions (leases): programs "
-                          "that write with those sessions, such as the etcd gateway, will get errors.",
-                          count, dtctl_plural (count));
+        dt_buffer_printf (
+            warning,
+            " The subtree has %" PRIu64 " key%s of such sessions (leases): programs "
+            "that write with those sessions, such as the etcd gateway, will get errors.",
+            count, dtctl_plural (count));
     }
 }
 
@@ -348,7 +349,8 @@ static void s_warn_of_read_only (const s_work_t *self, uint32_t group, dt_buffer
     if (dt_client_group_get (self->ctl->client, &options, &result) == DT_SUCCESS &&
         dt_result_group (result, &config) && dtctl_nodes_read_only_since (&config) != 0) {
         dt_buffer_printf (warning,
-                          " Group %" PRIu32 " is read-only, so the move cannot proceed until you run "
+                          " Group %" PRIu32
+                          " is read-only, so the move cannot proceed until you run "
                           "dtctl group set %" PRIu32 " read-only=default.",
                           group, group);
     }
@@ -362,7 +364,8 @@ static void s_warn_of_quota (const s_work_t *self, dt_buffer_t *warning)
     const bool lacks_keys = self->check.keys >= room->keys_free; // The directory counts too.
     if (room->depth_max != 0 && (lacks_keys || self->check.bytes > room->bytes_free)) {
         dt_buffer_printf (warning,
-                          " A quota of group %" PRIu32 " allows only %" PRIu64 " more %s, so writes "
+                          " A quota of group %" PRIu32 " allows only %" PRIu64
+                          " more %s, so writes "
                           "that add data will be refused after the move; see dtctl --group %" PRIu32
                           " quota show.",
                           target, lacks_keys ? room->keys_free : room->bytes_free,

@@ -77,7 +77,12 @@ export class Watch {
    *   bounds: the two ends of a range of children
    * @param {() => void} wake there is something to take
    */
-  constructor(core, path, { depth = 2, bounds = [], initial = false, after, filters = 0, moves = false }, wake) {
+  constructor(
+    core,
+    path,
+    { depth = 2, bounds = [], initial = false, after, filters = 0, moves = false },
+    wake,
+  ) {
     this.core = core;
     this.path = path;
     this.depth = depth;
