@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "dtkv/client/coordination/client_watch_state.h"
-#include "dtkv/client/dt_client_lock.h"
+#include "dtkv/client/dt_client_lock_object.h"
 #include "tests/client/client_fixture.h"
 #include "transport/protocol/msgpack_writer.h"
 
@@ -354,7 +354,15 @@ static bool s_claims_grant (fake_server_t *server, dt_client_t *client, size_t n
 {
     static const uint8_t convert[] = {0xcd, DT_CONVERT >> 8, 0};
     fake_seen_t seen;
-    dt_client_lock (client, dt_text ("m.l"), &(dt_lock_request_t){0}, NULL, NULL);
+    dt_lock_t *lock;
+    fake_server_rule (server, (fake_rule_t){.action = FAKE_CODE,
+                                            .operation = DT_OPERATION_LOCK,
+                                            .times = 1,
+                                            .code = DT_LOCK_BY_OTHER});
+    ck_assert_int_eq (dt_lock_new (&lock, client, &(dt_lock_options_t){.path = dt_text ("m.l")}),
+                      0);
+    ck_assert_int_eq (dt_lock_acquire (lock, 0), DT_LOCK_BY_OTHER);
+    dt_lock_destroy (&lock);
     ck_assert (fake_server_seen (server, DT_OPERATION_LOCK, number, &seen));
     return memcmp (seen.body + seen.body_bytes - sizeof convert, convert, sizeof convert) == 0;
 }

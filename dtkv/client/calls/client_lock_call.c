@@ -7,14 +7,6 @@
 #include "dtkv/client/wire/client_body.h"
 #include "transport/protocol/msgpack_cursor.h"
 
-// DT_CONVERT lets the request take over a grant that has moved here and whose reply was lost. That is
-// safe only if the client's own session is the only one that contends under this client id.
-static uint32_t s_lock_flags (dt_client_t *self, const dt_call_options_t *options)
-{
-    const bool has_others = self->names_sessions || (options && options->session != 0);
-    return client_flags (options) | (has_others ? 0u : DT_CONVERT);
-}
-
 // [ path, mode, wait-ms, lease-ms, value, permits, flags ]
 int dt_client_lock_async (dt_client_t *self, dt_bytes_t path, const dt_lock_request_t *lock,
                           const dt_call_options_t *options, dt_callback_t *callback, void *user)
@@ -39,7 +31,7 @@ int dt_client_lock_async (dt_client_t *self, dt_bytes_t path, const dt_lock_requ
     place = msgpack_put_uint (place, lock->lease_ms);
     place = client_put_bytes (place, lock->value);
     place = msgpack_put_uint (place, lock->permits);
-    place = msgpack_put_uint (place, s_lock_flags (self, options));
+    place = msgpack_put_uint (place, client_flags (options));
     client_request_end (&request, &call, place);
     return 0;
 }

@@ -269,7 +269,10 @@ static int s_submit (dt_lock_t *self, const s_order_t *order, s_flight_t *flight
     dt_lock_request_t request = self->request;
     switch (order->send) {
     case CLIENT_LOCK_SEND_LOCK:
-        options.flags = self->parents ? DT_PARENTS : 0;
+        // DT_CONVERT takes over a grant that has moved to another group before its reply arrived.
+        // That is safe only if no other session can contend under this client's id.
+        options.flags =
+            (self->parents ? DT_PARENTS : 0u) | (self->client->names_sessions ? 0u : DT_CONVERT);
         request.wait_ms = order->wait_ms;
         return dt_client_lock_async (self->client, self->path, &request, &options, s_answered,
                                      flight);
