@@ -154,6 +154,9 @@
     X (OLD_COPY_TAKEN, "old-copy-taken", "a node takes a copy of the catalog that is older")       \
     X (COPY_NOT_SAVED, "copy-not-saved", "a node saves only its first copy of the catalog")        \
     X (COPY_SAVED_AT_REST, "copy-saved-at-rest", "a node saves its copy after each poll")          \
+    X (CATALOG_RULES_IGNORED, "catalog-rules-ignored",                                             \
+       "a node does not take the access rules from its copy of the catalog")                       \
+    X (CATALOG_RULES_KEPT, "catalog-rules-kept", "the catalog keeps its first access rules")       \
     X (MOUNTS_KEPT, "mounts-kept", "the catalog keeps mount points that were removed")             \
     X (UNTRUSTED_OBEYED, "untrusted-obeyed", "a node carries out the calls of any other node")     \
     X (CATALOG_IS_VITAL, "catalog-is-vital", "a node exits when its replica of the catalog fails") \

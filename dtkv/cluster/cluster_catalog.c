@@ -127,7 +127,16 @@ void cluster_catalog_deinit (cluster_catalog_t *self)
     free (self->groups);
     free (self->mounts);
     free (self->plans);
+    dt_buffer_deinit (&self->rules.content);
     *self = (cluster_catalog_t){0};
+}
+
+void cluster_access_copy (cluster_access_t *self, const cluster_access_t *other)
+{
+    dt_assert (self != other);
+    dt_buffer_deinit (&self->content);
+    *self = (cluster_access_t){other->group, other->index, other->in_force, {0}};
+    dt_buffer_append (&self->content, other->content.data, other->content.bytes);
 }
 
 void cluster_catalog_copy (cluster_catalog_t *self, const cluster_catalog_t *other)
@@ -135,6 +144,8 @@ void cluster_catalog_copy (cluster_catalog_t *self, const cluster_catalog_t *oth
     dt_assert (self != other);
     cluster_catalog_deinit (self);
     *self = *other;
+    self->rules.content = (dt_buffer_t){0};
+    cluster_access_copy (&self->rules, &other->rules);
     self->nodes = s_duplicate (&s_nodes, other->nodes, other->nodes_count);
     self->groups = s_duplicate (&s_groups, other->groups, other->groups_count);
     self->plans = s_duplicate (&s_plans, other->plans, other->plans_count);

@@ -1,4 +1,5 @@
-// cluster_catalog - what a cluster consists of: its nodes, groups, mount points and plans.
+// cluster_catalog - what a cluster consists of: its nodes, groups, mount points, access rules and
+// plans.
 //
 // This is a plain value that does no I/O. The catalog group replicates it, every node keeps a copy,
 // and clients receive it. Fields that are marked "observed" change all the time. They are not
@@ -30,6 +31,10 @@ enum {
     CLUSTER_NAME_BYTES = 64,
     CLUSTER_TEXT_BYTES = 256,
     CLUSTER_KEY_BYTES = 32,
+
+    // Most bytes of encoded access rules. Their paths and values have at most 1 MiB, and the
+    // encoding can double that.
+    CLUSTER_ACCESS_BYTES_MAX = 5 * 512 * 1024,
 };
 
 // A set of node ids, in ascending order.
@@ -211,6 +216,14 @@ typedef struct {
     cluster_orphan_t items[CLUSTER_ORPHANS_MAX];
 } cluster_orphans_t;
 
+// An edition of the access rules. All zero if no node has reported one.
+typedef struct {
+    uint32_t group;      // The group where they are made.
+    uint64_t index;      // They are as of this entry of that group.
+    bool in_force;       // False if they were removed.
+    dt_buffer_t content; // Owned, as dtkv_rules_write writes it. Empty outside the nodes.
+} cluster_access_t;
+
 // All zero is an empty catalog. Each array is owned, and ordered by id; mounts are ordered by path
 // and then by parent.
 typedef struct {
@@ -227,6 +240,7 @@ typedef struct {
     cluster_backup_t backup;
     cluster_abandoned_t abandoned;
     cluster_orphans_t orphans;
+    cluster_access_t rules; // The newest edition. The rules group is the authority.
 
     cluster_node_t *nodes;
     size_t nodes_count;
@@ -246,6 +260,9 @@ void cluster_catalog_deinit (cluster_catalog_t *self);
 
 // Replace the contents of `self` by a deep copy of `other`.
 void cluster_catalog_copy (cluster_catalog_t *self, const cluster_catalog_t *other);
+
+// Replace the contents of `self` by a deep copy of `other`.
+void cluster_access_copy (cluster_access_t *self, const cluster_access_t *other);
 
 // Find a record; NULL if there is none. A pointer is valid until its array changes.
 cluster_node_t *cluster_catalog_node (const cluster_catalog_t *self, uint32_t id);

@@ -1,6 +1,7 @@
 // A whole catalog:
 //
-//     [ format, head, [ node ... ], [ group ... ], [ mount ... ], [ plan ... ], reconciler ]
+//     [ format, head, [ node ... ], [ group ... ], [ mount ... ], [ plan ... ], reconciler,
+//       rules ? ]
 //
 // The lists are in the catalog's order, without repeats. cluster_wire_parts.h describes the parts.
 
@@ -13,7 +14,10 @@ enum { ELEMENTS = 7 };
 
 void cluster_wire_write (const cluster_catalog_t *self, cluster_wire_form_t form, dt_buffer_t *out)
 {
-    msgpack_write_array (out, ELEMENTS);
+    const bool has_rules = self->rules.index != 0;
+    const bool is_private = form == CLUSTER_WIRE_PRIVATE;
+    form = is_private ? CLUSTER_WIRE_STORED : form;
+    msgpack_write_array (out, ELEMENTS + has_rules);
     msgpack_write_uint (out, CLUSTER_CATALOG_FORMAT);
     cluster_wire_write_head (self, form, out);
     msgpack_write_array (out, (uint32_t) self->nodes_count);
@@ -33,6 +37,9 @@ void cluster_wire_write (const cluster_catalog_t *self, cluster_wire_form_t form
         cluster_wire_write_plan (&self->plans[i], out);
     }
     msgpack_write_uint (out, form == CLUSTER_WIRE_OBSERVED ? self->reconciler : 0);
+    if (has_rules) {
+        cluster_wire_write_rules (&self->rules, is_private, out);
+    }
 }
 
 // Each of these reads one item and appends it. An item that does not land in a new last place is out
@@ -115,6 +122,12 @@ int cluster_wire_read (cluster_catalog_t *self, const void *data, size_t bytes)
     s_read_list (self, s_append_mount, &cursor);
     s_read_list (self, s_append_plan, &cursor);
     self->reconciler = (uint32_t) msgpack_cursor_uint_max (&cursor, UINT32_MAX);
+    if (elements > ELEMENTS && msgpack_cursor_kind (&cursor) == MSGPACK_KIND_ARRAY) {
+        cluster_access_t rules;
+        cluster_wire_read_rules (&rules, &cursor);
+        cluster_access_copy (&self->rules, &rules);
+        elements--;
+    }
     cluster_wire_leave (&cursor, elements - ELEMENTS);
     if (!msgpack_cursor_finished (&cursor)) {
         cluster_catalog_deinit (self);

@@ -15,18 +15,21 @@ enum {
     CLUSTER_CATALOG_FORMAT = 1, // Of a whole catalog, and of each record.
 };
 
+// Clients and backups get the first two forms, which name the edition of the access rules but lack
+// its content.
 typedef enum {
     CLUSTER_WIRE_STORED,   // Only the replicated fields.
     CLUSTER_WIRE_OBSERVED, // The observed fields too.
+    CLUSTER_WIRE_PRIVATE,  // The replicated fields with the content of the rules. Only for nodes.
 } cluster_wire_form_t;
 
-// A whole catalog. The reader accepts both forms, and replaces the contents of `self`.
+// A whole catalog. The reader accepts all forms, and replaces the contents of `self`.
 void cluster_wire_write (const cluster_catalog_t *self, cluster_wire_form_t form, dt_buffer_t *out);
 int cluster_wire_read (cluster_catalog_t *self, const void *data, size_t bytes);
 
 // A catalog as a set of named records, as the catalog group stores it. The names are "head",
-// "node.ID", "group.ID", "mount.PARENT-HASH" and "plan.ID". A NULL value means that the record
-// was removed.
+// "rules", "node.ID", "group.ID", "mount.PARENT-HASH" and "plan.ID". A NULL value means that the
+// record was removed.
 typedef void (cluster_record_fn) (void *context, const char *name, const void *value, size_t bytes);
 
 // Call `fn` for each record whose replicated fields differ between two catalogs. With an empty

@@ -355,6 +355,29 @@ void cluster_wire_read_mount (cluster_mount_t *self, msgpack_cursor_t *cursor)
     cluster_wire_leave (cursor, unknown);
 }
 
+void cluster_wire_write_rules (const cluster_access_t *self, bool with_content, dt_buffer_t *out)
+{
+    msgpack_write_array (out, 4);
+    msgpack_write_uint (out, self->group);
+    msgpack_write_uint (out, self->index);
+    msgpack_write_bool (out, self->in_force);
+    msgpack_write_bin (out, self->content.data, with_content ? (uint32_t) self->content.bytes : 0);
+}
+
+void cluster_wire_read_rules (cluster_access_t *self, msgpack_cursor_t *cursor)
+{
+    uint32_t unknown = cluster_wire_enter (cursor, 4);
+    self->group = s_read_u32 (cursor);
+    self->index = msgpack_cursor_uint (cursor);
+    self->in_force = msgpack_cursor_bool (cursor);
+    msgpack_slice_t content = msgpack_cursor_bytes (cursor);
+    self->content = (dt_buffer_t){.data = (uint8_t *) content.data, .bytes = content.bytes};
+    if (self->group == 0 || self->index == 0 || content.bytes > CLUSTER_ACCESS_BYTES_MAX) {
+        msgpack_cursor_fail (cursor);
+    }
+    cluster_wire_leave (cursor, unknown);
+}
+
 void cluster_wire_write_goal (const cluster_goal_t *self, dt_buffer_t *out)
 {
     const cluster_subtree_t *subtree = &self->subtree;

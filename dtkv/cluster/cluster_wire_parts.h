@@ -10,6 +10,7 @@
 //                 nil or [ leader, is-changing, next-voters, healthy, bytes, load ],
 //                 [ founders, rivals ] ? ]
 //     mount     [ path, parent, group ]
+//     rules     [ group, index, in-force, content ]
 //     plan      [ id, token, goal, state, steps-done, steps-total, [ step ... ], created-ms,
 //                 ended-ms, asked-by, message, has-failed ]
 //     goal      [ kind, flags, node, successor, replicas, [ path, source, target, holder ] ? ]
@@ -30,8 +31,8 @@
 uint32_t cluster_wire_enter (msgpack_cursor_t *cursor, uint32_t known);
 void cluster_wire_leave (msgpack_cursor_t *cursor, uint32_t unknown);
 
-// The head is every replicated field outside the arrays. Its reader touches no other field. Like
-// the readers of nodes and groups, it keeps the observed fields if the record has none.
+// The head is every replicated field but the arrays and the rules. Its reader touches no other
+// field. Like the readers of nodes and groups, it keeps the observed fields if the record has none.
 void cluster_wire_write_head (const cluster_catalog_t *self, cluster_wire_form_t form,
                               dt_buffer_t *out);
 void cluster_wire_read_head (cluster_catalog_t *self, msgpack_cursor_t *cursor);
@@ -47,6 +48,10 @@ void cluster_wire_read_group (cluster_group_t *self, msgpack_cursor_t *cursor);
 // The path that is read points into the cursor's input, and no NUL follows it.
 void cluster_wire_write_mount (const cluster_mount_t *self, dt_buffer_t *out);
 void cluster_wire_read_mount (cluster_mount_t *self, msgpack_cursor_t *cursor);
+
+// The content that is read points into the cursor's input, and must not be freed.
+void cluster_wire_write_rules (const cluster_access_t *self, bool with_content, dt_buffer_t *out);
+void cluster_wire_read_rules (cluster_access_t *self, msgpack_cursor_t *cursor);
 
 // Read the number of a format. Returns 0, DT_ERR_MALFORMED or DT_ERR_NEWER_FORMAT.
 int cluster_wire_read_format (msgpack_cursor_t *cursor);

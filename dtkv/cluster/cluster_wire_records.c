@@ -68,6 +68,12 @@ static void s_write_plan (const void *item, dt_buffer_t *out)
     cluster_wire_write_plan (item, out);
 }
 
+static void s_write_rules (const void *item, dt_buffer_t *out)
+{
+    cluster_wire_write_rules (item, true, out);
+}
+
+static const s_kind_t s_rules = {"rules", sizeof (cluster_access_t), NULL, s_write_rules};
 static const s_kind_t s_head = {"head", sizeof (cluster_catalog_t), NULL, s_write_head};
 static const s_kind_t s_nodes = {"node.", sizeof (cluster_node_t), s_node_id, s_write_node};
 static const s_kind_t s_groups = {"group.", sizeof (cluster_group_t), s_group_id, s_write_group};
@@ -76,7 +82,7 @@ static const s_kind_t s_plans = {"plan.", sizeof (cluster_plan_t), s_plan_id, s_
 
 static void s_name (const s_kind_t *kind, const void *item, char name[NAME_BYTES])
 {
-    if (kind == &s_head) {
+    if (!kind->id) {
         snprintf (name, NAME_BYTES, "%s", kind->prefix);
     } else if (kind == &s_mounts) {
         const cluster_mount_t *mount = item;
@@ -176,11 +182,26 @@ static void s_diff_list (s_diff_t *diff, const s_kind_t *kind, s_list_t before, 
     }
 }
 
+// An edition never changes, so its content, which may be large, need not be compared.
+static void s_diff_rules (s_diff_t *diff, const cluster_access_t *before,
+                          const cluster_access_t *after)
+{
+    if (before->group == after->group && before->index == after->index) {
+        return;
+    }
+    if (after->index == 0) {
+        diff->fn (diff->context, s_rules.prefix, NULL, 0);
+    } else {
+        s_diff_item (diff, &s_rules, NULL, after);
+    }
+}
+
 void cluster_wire_diff (const cluster_catalog_t *before, const cluster_catalog_t *after,
                         cluster_record_fn *fn, void *context)
 {
     s_diff_t diff = {.fn = fn, .context = context};
     s_diff_item (&diff, &s_head, before, after);
+    s_diff_rules (&diff, &before->rules, &after->rules);
     s_diff_list (&diff, &s_nodes, (s_list_t){before->nodes, before->nodes_count},
                  (s_list_t){after->nodes, after->nodes_count});
     s_diff_list (&diff, &s_groups, (s_list_t){before->groups, before->groups_count},
@@ -224,6 +245,19 @@ static bool s_apply_head (cluster_catalog_t *self, s_record_t *record)
     }
     dt_buffer_deinit (&empty);
     return is_sound;
+}
+
+static bool s_apply_rules (cluster_catalog_t *self, s_record_t *record)
+{
+    cluster_access_t rules = {0};
+    if (!record->is_removed) {
+        cluster_wire_read_rules (&rules, &record->cursor);
+        if (!s_finish (record, &s_rules, &rules)) {
+            return false;
+        }
+    }
+    cluster_access_copy (&self->rules, &rules);
+    return true;
 }
 
 static bool s_apply_node (cluster_catalog_t *self, s_record_t *record)
@@ -305,6 +339,7 @@ static const struct {
     bool (*apply) (cluster_catalog_t *self, s_record_t *record);
 } s_handlers[] = {
     {&s_head, 0, s_apply_head},
+    {&s_rules, 0, s_apply_rules},
     {&s_nodes, UINT32_MAX, s_apply_node},
     {&s_groups, UINT32_MAX, s_apply_group},
     {&s_mounts, UINT32_MAX, s_apply_mount},

@@ -2,7 +2,8 @@
 //
 // Rules are made in one group (dtkv/core/tree/dtkv_access.h). The board holds the newest edition that
 // this node has seen. Reads in other groups are judged by it, and so are requests about nodes and
-// groups. A leader copies it into its group's log before the next write. Keepers tell other nodes.
+// groups. A leader copies it into its group's log before the next write. The cluster's catalog
+// brings it to other nodes, and so do keepers.
 //
 // An empty board does not mean that there are no rules, so a node serves clients only once its
 // board is sure (docs/adr/0027-rules-unknown-is-not-no-rules.md):

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
+#include "dtkv/cluster/cluster_catalog.h"
 #include "dtkv/machine/dtkv_machine.h"
 #include "dtkv/machine/session_machine.h"
 #include "transport/protocol/protocol_settings.h"
@@ -161,8 +162,11 @@ dt_machine_t *node_machine_new (const node_config_t *config, uint32_t group_id,
 
 dt_machine_t *node_machine_new_hidden (const dt_env_t *env, uint32_t group_id)
 {
+    // The access rules are one record, so that a crash cannot leave parts of two editions.
+    dtkv_limits_t limits = DTKV_LIMITS_DEFAULT;
+    limits.value_bytes_max = CLUSTER_ACCESS_BYTES_MAX + 1024;
     return dtkv_machine_new (&(dtkv_store_options_t){
-        .limits = DTKV_LIMITS_DEFAULT,
+        .limits = limits,
         .hash_seed = env->entropy (env),
         .group_id = group_id,
     });

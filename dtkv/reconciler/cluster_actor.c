@@ -6,7 +6,6 @@
 #include "actors/actor_host.h"
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
-#include "dtkv/machine/rules_edition.h"
 #include "dtkv/reconciler/reconciler.h"
 
 #define ROUND_NS CLUSTER_MS (500)
@@ -16,29 +15,13 @@ fiber_t *cluster_actor_spawn (const char *name, fiber_fn *fn, void *argument)
     return fiber_start (fiber_group_of (fiber_self ()), name, fn, argument, NULL);
 }
 
-bool cluster_actor_rules (const cluster_actor_t *self, uint32_t *group, bool *are_in_force)
-{
-    const net_guard_t *guard = &self->options.guard;
-    bool is_sure = raft_node_knows_rules (self->node);
-    rules_version_t version = {0};
-    if (guard->write_version) {
-        dt_buffer_t written = {0};
-        guard->write_version (guard->argument, &written);
-        is_sure = rules_version_read (&version, written.data, written.bytes) && is_sure;
-        dt_buffer_deinit (&written);
-    }
-    *group = version.group;
-    *are_in_force = version.in_force;
-    return is_sure;
-}
-
 uint32_t cluster_actor_first_group (const cluster_actor_t *self)
 {
-    uint32_t group = self->first_group;
-    bool are_in_force;
-    if (group == 0 && !cluster_actor_rules (self, &group, &are_in_force)) {
+    rules_version_t rules = {0};
+    if (self->first_group == 0 && !cluster_actor_rules (self, &rules)) {
         return 0;
     }
+    uint32_t group = self->first_group ? self->first_group : rules.group;
     // If that group is gone, or the founders began without groups, the lowest one stands in.
     const group_entry_t *entry = group_catalog_find (self->options.catalog, group);
     if (group == 0 || (entry && entry->state == GROUP_REMOVED)) {
@@ -77,6 +60,7 @@ static void s_search (cluster_actor_t *self)
 static void s_round (cluster_actor_t *self)
 {
     cluster_actor_relink (self);
+    cluster_actor_take_rules (self, false); // The board may not have been ready for them before.
     cluster_actor_remove_outdated (self);
     cluster_actor_leave (self);
     if (self->must_outgrow_rival) {
@@ -150,6 +134,10 @@ cluster_actor_t *cluster_actor_new (const cluster_actor_options_t *options,
                                            .on_message = cluster_actor_on_message,
                                            .on_client = cluster_actor_on_client,
                                            .greeting_operation = CLUSTER_GREET};
+    node->cluster_view =
+        (raft_node_cluster_view_t){.argument = self,
+                                   .find_host = cluster_actor_find_host,
+                                   .has_current_rules = cluster_actor_has_current_rules};
     return self;
 }
 

@@ -1,5 +1,6 @@
 // The node's copy of the catalog: its file, and the trust, links and summary that follow from it.
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -133,6 +134,7 @@ static void s_on_changed (cluster_actor_t *self)
         reconciler_end (self->reconciler);
     }
     cluster_actor_relink (self);
+    cluster_actor_take_rules (self, false);
     fiber_condition_signal (self->save_wanted);
     fiber_condition_signal_all (self->changed);
 }
@@ -201,11 +203,35 @@ cluster_summary_t cluster_actor_summary (cluster_actor_t *self)
     return summary;
 }
 
+bool cluster_actor_find_host (void *argument, uint32_t group_id, uint32_t turn,
+                              raft_node_info_t *host)
+{
+    cluster_actor_t *self = argument;
+    if (cluster_actor_summary (self).reconciler == 0) {
+        return false; // The group may have moved since the copy was last updated.
+    }
+    *host = (raft_node_info_t){0};
+    pthread_mutex_lock (&self->lock);
+    const cluster_group_t *group = cluster_catalog_group (&self->copy, group_id);
+    // This node does not host the group, so a record that lists it as a member is outdated.
+    uint32_t count = group && !cluster_group_has (group, self->facts.id) ? group->voters.count : 0;
+    for (uint32_t i = 0; i < count && host->id == 0; i++) {
+        const cluster_node_t *node =
+            cluster_catalog_node (&self->copy, group->voters.ids[(turn + i) % count]);
+        if (node && node->service[0]) {
+            host->id = node->id;
+            snprintf (host->service, sizeof host->service, "%s", node->service);
+        }
+    }
+    pthread_mutex_unlock (&self->lock);
+    return host->id != 0;
+}
+
 void cluster_actor_copy (cluster_actor_t *self, cluster_catalog_t *catalog)
 {
     dt_buffer_t stored = {0};
     pthread_mutex_lock (&self->lock);
-    cluster_wire_write (&self->copy, CLUSTER_WIRE_STORED, &stored);
+    cluster_wire_write (&self->copy, CLUSTER_WIRE_PRIVATE, &stored);
     pthread_mutex_unlock (&self->lock);
     cluster_catalog_deinit (catalog);
     // This leaves the catalog empty on failure, which cannot happen with what was just written.
@@ -236,7 +262,7 @@ static void s_load (cluster_actor_t *self)
 static int s_save (cluster_actor_t *self)
 {
     dt_buffer_t stored = {0};
-    cluster_wire_write (&self->copy, CLUSTER_WIRE_STORED, &stored);
+    cluster_wire_write (&self->copy, CLUSTER_WIRE_PRIVATE, &stored);
     self->is_unsaved = false;
     int rc = catalog_file_save (self->vfs, self->options.cluster_id, &stored);
     self->is_unsaved = self->is_unsaved || rc != 0;

@@ -347,7 +347,7 @@ void cluster_actor_on_greet (cluster_actor_t *self, const raft_call_asked_t *ask
     dt_buffer_t copy = {0};
     if (greeting.wants_copy && asked->sender.is_trusted &&
         cluster_stamp_supersedes (&welcome.stamp, &greeting.stamp)) {
-        cluster_wire_write (&self->copy, CLUSTER_WIRE_STORED, &copy);
+        cluster_wire_write (&self->copy, CLUSTER_WIRE_PRIVATE, &copy);
         if (greeting.wants_offer) {
             welcome.is_offer_lost = !s_send_offer (self, asked, &copy);
         } else {
@@ -383,6 +383,11 @@ static bool s_follow (cluster_actor_t *self, uint32_t reconciler, const cluster_
     if (dt_planted (DT_PLANTED_COPY_SAVED_AT_REST) && is_same) {
         cluster_actor_update (self, (msgpack_slice_t){0});
     }
+    const cluster_stamp_t updated = cluster_stamp_of (&self->copy);
+    if (poll->are_rules_current && cluster_stamp_is_same_catalog (&poll->stamp, &updated) &&
+        poll->stamp.version == updated.version) {
+        cluster_actor_take_rules (self, true);
+    }
     if (is_news) {
         cluster_actor_relink (self);
         fiber_condition_signal_all (self->changed);
@@ -412,7 +417,8 @@ void cluster_actor_on_poll (cluster_actor_t *self, const raft_call_asked_t *aske
     if (reply->code != 0) {
         return;
     }
-    dt_buffer_t report = {0};
+    dt_buffer_t report = {0}, rules = {0};
+    bool confirms_rules = false;
     if (s_follow (self, asked->sender.node_id, &poll)) {
         if (poll.wants_proof) {
             s_prove (self, asked->sender.node_id);
@@ -425,10 +431,14 @@ void cluster_actor_on_poll (cluster_actor_t *self, const raft_call_asked_t *aske
         }
         bool follows = poll.boot_id == self->report.boot_id && poll.since <= self->report.sequence;
         cluster_report_write (&self->report, follows ? poll.since : 0, &report);
+        confirms_rules = cluster_actor_report_rules (self, poll.are_rules_current, &rules);
     }
     cluster_polled_write (&(cluster_polled_t){cluster_stamp_of (&self->copy),
                                               {report.data, report.bytes},
-                                              self->token},
+                                              self->token,
+                                              {rules.data, rules.bytes},
+                                              confirms_rules},
                           &reply->body);
+    dt_buffer_deinit (&rules);
     dt_buffer_deinit (&report);
 }

@@ -10,6 +10,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+#include "dtkv/machine/rules_edition.h"
 #include "dtkv/reconciler/cluster_actor.h"
 #include "dtkv/reconciler/cluster_founding.h"
 #include "dtkv/reconciler/cluster_report.h"
@@ -63,6 +64,8 @@ struct cluster_actor {
     int64_t heard_ns;          // When that was.
     bool is_unsaved;           // The file lacks a change of the copy.
     int64_t adopted_ns;        // When the copy was last replaced as a whole.
+    atomic_int_least64_t
+        rules_current_until_ns; // A poll has said that the copy's rules are current.
 
     uint32_t poller;          // The reconciler that has polled this node last; 0 if none has.
     int64_t polled_ns;        // When that was.
@@ -97,9 +100,6 @@ struct cluster_actor {
 // cluster_actor.c
 // Start a fiber of the actor. NULL if the node has run out of stacks.
 fiber_t *cluster_actor_spawn (const char *name, fiber_fn *fn, void *argument);
-// The group where the access rules are made or would be, and whether there are rules. The result is
-// false while the node is not sure.
-bool cluster_actor_rules (const cluster_actor_t *self, uint32_t *group, bool *are_in_force);
 // The first group as far as this node knows; 0 if it does not.
 uint32_t cluster_actor_first_group (const cluster_actor_t *self);
 // Send a message whose body is in a buffer. Returns the reply's code if there is a reply.
@@ -122,6 +122,22 @@ void cluster_actor_want_link (cluster_actor_t *self, uint32_t node);
 void cluster_actor_hear_of (cluster_actor_t *self, uint32_t reconciler);
 // The reconciler that has polled this node within `age_ns`; 0 if none has.
 uint32_t cluster_actor_poller (const cluster_actor_t *self, int64_t age_ns);
+// As in raft_node_cluster_view_t.
+bool cluster_actor_find_host (void *self, uint32_t group_id, uint32_t turn, raft_node_info_t *host);
+
+// cluster_actor_rules.c
+// The version of the rules on the node's board. The result is false while the node is not sure.
+bool cluster_actor_rules (const cluster_actor_t *self, rules_version_t *version);
+rules_version_t cluster_actor_rules_version (const cluster_access_t *rules);
+// Whether `offered` is later than `known`, no matter who has offered it.
+bool cluster_actor_rules_follow (const rules_version_t *offered, const rules_version_t *known);
+// Give the board the copy's rules if they are news to it. `are_current`: a poll has just said so.
+void cluster_actor_take_rules (cluster_actor_t *self, bool are_current);
+// Append the board's rules if the catalog needs them from this node. Returns `confirms_rules` of
+// cluster_polled_t. Call it right after cluster_actor_scan.
+bool cluster_actor_report_rules (const cluster_actor_t *self, bool are_current, dt_buffer_t *rules);
+// As in raft_node_cluster_view_t.
+bool cluster_actor_has_current_rules (void *self);
 
 // cluster_actor_scan.c
 void cluster_actor_run_scanner (void *self);

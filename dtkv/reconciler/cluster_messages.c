@@ -95,7 +95,7 @@ int cluster_welcome_read (cluster_welcome_t *self, const void *data, size_t byte
 
 void cluster_poll_write (const cluster_poll_t *self, dt_buffer_t *out)
 {
-    msgpack_write_array (out, 8);
+    msgpack_write_array (out, 9);
     s_write_stamp (&self->stamp, out);
     msgpack_write_uint (out, self->term);
     msgpack_write_uint (out, self->boot_id);
@@ -104,13 +104,14 @@ void cluster_poll_write (const cluster_poll_t *self, dt_buffer_t *out)
     msgpack_write_uint (out, self->base);
     s_write_bin (self->news, out);
     msgpack_write_bool (out, self->wants_proof);
+    msgpack_write_bool (out, self->are_rules_current);
 }
 
 int cluster_poll_read (cluster_poll_t *self, const void *data, size_t bytes)
 {
     msgpack_cursor_t cursor;
     msgpack_cursor_init (&cursor, data, bytes);
-    uint32_t unknown = cluster_wire_enter (&cursor, 8);
+    uint32_t unknown = cluster_wire_enter (&cursor, 9);
     s_read_stamp (&self->stamp, &cursor);
     self->term = msgpack_cursor_uint (&cursor);
     self->boot_id = msgpack_cursor_uint (&cursor);
@@ -119,25 +120,30 @@ int cluster_poll_read (cluster_poll_t *self, const void *data, size_t bytes)
     self->base = msgpack_cursor_uint (&cursor);
     self->news = msgpack_cursor_bytes (&cursor);
     self->wants_proof = msgpack_cursor_bool (&cursor);
+    self->are_rules_current = msgpack_cursor_bool (&cursor);
     return s_finish (&cursor, unknown);
 }
 
 void cluster_polled_write (const cluster_polled_t *self, dt_buffer_t *out)
 {
-    msgpack_write_array (out, 3);
+    msgpack_write_array (out, 5);
     s_write_stamp (&self->stamp, out);
     s_write_bin (self->report, out);
     msgpack_write_uint (out, self->token);
+    s_write_bin (self->rules, out);
+    msgpack_write_bool (out, self->confirms_rules);
 }
 
 int cluster_polled_read (cluster_polled_t *self, const void *data, size_t bytes)
 {
     msgpack_cursor_t cursor;
     msgpack_cursor_init (&cursor, data, bytes);
-    uint32_t unknown = cluster_wire_enter (&cursor, 3);
+    uint32_t unknown = cluster_wire_enter (&cursor, 5);
     s_read_stamp (&self->stamp, &cursor);
     self->report = msgpack_cursor_bytes (&cursor);
     self->token = msgpack_cursor_uint (&cursor);
+    self->rules = msgpack_cursor_bytes (&cursor);
+    self->confirms_rules = msgpack_cursor_bool (&cursor);
     return s_finish (&cursor, unknown);
 }
 

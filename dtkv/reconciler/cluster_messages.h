@@ -3,8 +3,9 @@
 //     message      body                                      reply
 //     GREET        [ stamp, wants-copy, introduction,        welcome
 //                    wants-offer ]
-//     POLL         [ stamp, term, boot-id, since, is-fresh,  [ stamp, report, token ]
-//                    base, news, wants-proof ]
+//     POLL         [ stamp, term, boot-id, since, is-fresh,  [ stamp, report, token, rules,
+//                    base, news, wants-proof,                  confirms-rules ]
+//                    are-rules-current ]
 //     INTRODUCE    [ is-trusted, introduction ]              none
 //     FORWARD      [ asked-by, operation, body, created-ms ] that of the operation
 //     PROVE        [ token ]                                 none
@@ -15,9 +16,9 @@
 //     welcome      [ directory-id, takes-requests, stamp, reconciler, hosted-generation, copy,
 //                    is-offer-lost ]
 //
-// `introduction` and `report` (cluster_report.h), `copy` (cluster_wire.h), `news` and `body` are
-// bins, which may be empty. Later versions may append elements to any array. Readers return 0 or
-// DT_ERR_MALFORMED, and the slices that they fill in point into their input.
+// `introduction` and `report` (cluster_report.h), `copy` (cluster_wire.h), `news`, `rules` and
+// `body` are bins, which may be empty. Later versions may append elements to any array. Readers
+// return 0 or DT_ERR_MALFORMED, and the slices that they fill in point into their input.
 
 #ifndef CLUSTER_MESSAGES_H
 #define CLUSTER_MESSAGES_H
@@ -74,12 +75,15 @@ typedef struct {
     uint64_t base;        // The version that `news` applies to. With 0, `news` is a whole catalog.
     msgpack_slice_t news; // Otherwise it is a run of records; see cluster_news_add.
     bool wants_proof;     // The receiver must send PROVE before it answers.
+    bool are_rules_current; // The rules group's leader has lately confirmed the catalog's rules.
 } cluster_poll_t;
 
 typedef struct {
     cluster_stamp_t stamp;  // Of the node's copy, after the poll.
     msgpack_slice_t report; // Empty if the node follows another catalog or a later reconciler.
     uint64_t token;         // As in PROVE.
+    msgpack_slice_t rules;  // Access rules that the copy lacks (dtkv_rules.h); usually empty.
+    bool confirms_rules;    // The node leads the rules group, and the copy has its newest rules.
 } cluster_polled_t;
 
 typedef struct {

@@ -43,6 +43,7 @@ void reconciler_leave (reconciler_t *self)
     }
     free (self->sources);
     dt_buffer_deinit (&self->head);
+    dt_buffer_deinit (&self->rules.content);
     cluster_catalog_deinit (&self->view);
     free (self);
 }
@@ -232,16 +233,19 @@ static bool s_fold (void *argument, cluster_catalog_t *draft)
 {
     reconciler_t *self = argument;
     const cluster_actor_t *actor = self->actor;
-    uint32_t rules_group;
-    bool has_rules;
-    bool is_sure = cluster_actor_rules (actor, &rules_group, &has_rules);
+    rules_version_t own;
+    bool is_sure = cluster_actor_rules (actor, &own);
     if (is_sure) {
-        draft->rules_group = has_rules ? rules_group : 0;
+        draft->rules_group = own.in_force ? own.group : 0;
+    }
+    if (draft->rules.group != self->rules.group || draft->rules.index != self->rules.index) {
+        cluster_access_copy (&draft->rules, &self->rules);
     }
     const cluster_fold_t fold = {
         .sources = self->sources,
         .count = self->sources_count,
-        .is_guarded = curve_key_is_set (&actor->options.node_key) && (!is_sure || has_rules),
+        .is_guarded = curve_key_is_set (&actor->options.node_key) &&
+                      (!is_sure || own.in_force || draft->rules.in_force),
         .is_fresh = self->round_suspect && reconciler_round_polled (self) >= self->round_suspect,
         .forgets = fiber_now_ns () - self->started_ns > FORGET_NS,
     };
@@ -262,11 +266,10 @@ static bool s_fold (void *argument, cluster_catalog_t *draft)
 // The rules and the passing of time change the catalog too, although no report does.
 static void s_review (reconciler_t *self, bool *forgets)
 {
-    uint32_t group;
-    bool has_rules;
-    bool is_sure = cluster_actor_rules (self->actor, &group, &has_rules);
+    rules_version_t own;
+    bool is_sure = cluster_actor_rules (self->actor, &own);
     bool forgets_now = fiber_now_ns () - self->started_ns > FORGET_NS;
-    self->is_dirty |= is_sure && self->view.rules_group != (has_rules ? group : 0);
+    self->is_dirty |= is_sure && self->view.rules_group != (own.in_force ? own.group : 0);
     self->is_dirty |= forgets_now != *forgets;
     *forgets = forgets_now;
     reconciler_review_nodes (self);
@@ -342,6 +345,7 @@ static int s_take_over (reconciler_t *self)
     rc = rc ? rc : reconciler_commit (self, &draft, true);
     cluster_catalog_deinit (&draft);
     self->history_base = self->view.version;
+    cluster_access_copy (&self->rules, &self->view.rules);
     return rc;
 }
 

@@ -54,6 +54,9 @@ struct reconciler {
     int64_t rival_since_ns; // Since when some node has followed a rival catalog; 0 if none does.
     int64_t rival_seen_ns;  // When that was last seen.
 
+    cluster_access_t rules; // The newest edition that a node has reported, or else the catalog's.
+    int64_t rules_current_until_ns; // The rules group's leader has confirmed the catalog's edition.
+
     reconciler_port_t port;
     reconciler_plans_t *plans;
     fiber_t *plans_fiber; // NULL unless it runs.
@@ -93,6 +96,10 @@ uint64_t reconciler_round_polled (const reconciler_t *self);
 bool reconciler_calls (const reconciler_t *self, uint32_t node_id);
 void reconciler_meet (reconciler_t *self, const cluster_introduce_t *introduce);
 reconciler_node_t *reconciler_node (const reconciler_t *self, uint32_t node_id);
+
+// reconciler_rules.c
+// Take what a trusted node says about the access rules, after its report has been taken.
+void reconciler_take_rules (reconciler_node_t *node, const cluster_polled_t *polled);
 
 // reconciler_answer.c
 void reconciler_answer (reconciler_t *self, const cluster_forward_t *request,

@@ -95,6 +95,7 @@ static void s_write_poll (const reconciler_node_t *node, bool is_fresh, dt_buffe
                            .boot_id = node->source.report.boot_id,
                            .since = node->source.report.sequence,
                            .is_fresh = is_fresh,
+                           .are_rules_current = fiber_now_ns () < self->rules_current_until_ns,
                            .wants_proof =
                                s_needs_proof (node) && (node->token == 0 || node->failures > 0)};
     dt_buffer_t news = {0};
@@ -107,7 +108,7 @@ static void s_write_poll (const reconciler_node_t *node, bool is_fresh, dt_buffe
             dt_buffer_append (&news, records->data, records->bytes);
         }
     } else if (is_behind) {
-        cluster_wire_write (&self->view, CLUSTER_WIRE_STORED, &news);
+        cluster_wire_write (&self->view, CLUSTER_WIRE_PRIVATE, &news);
     }
     poll.news = (msgpack_slice_t){news.data, news.bytes};
     cluster_poll_write (&poll, body);
@@ -190,6 +191,9 @@ static int s_poll (reconciler_node_t *node)
         node->has_stamp = true;
         rc = polled.report.bytes ? s_take_report (node, polled.report) : DT_ERR_FOREIGN;
         node->round = rc == 0 ? round : node->round;
+        if (rc == 0 && s_is_trusted (self, node->source.node_id)) {
+            reconciler_take_rules (node, &polled);
+        }
         if (polled.report.bytes == 0) {
             s_on_other_catalog (node);
         }

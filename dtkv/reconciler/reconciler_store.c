@@ -177,6 +177,7 @@ static int s_write (reconciler_t *self, cluster_catalog_t *draft, s_changes_t *c
     draft->version = self->view.version + 1;
     cluster_catalog_t head = *draft;
     head.nodes_count = head.groups_count = head.mounts_count = head.plans_count = 0;
+    head.rules = (cluster_access_t){0};
     cluster_wire_diff (&(cluster_catalog_t){0}, &head, s_collect, changes);
     cluster_news_add (&changes->news, HEAD, changes->head.data, changes->head.bytes);
     msgpack_cursor_t cursor;

@@ -13,10 +13,10 @@
 // it waits until the members given add this node. All nodes of a new group must be given the same
 // one.
 //
-// Keepers tell each other what their nodes host (raft_hosts.h). So a request for a group that is
-// not here is refused with the name of a node that has it. Nodes without a common group have no
-// link; those that joined tell the members of their settings all the same, and name one of them
-// when they know nobody better.
+// A request for a group that is not here is refused with the name of a node that has it, taken from
+// the cluster's catalog. In case that cannot answer, keepers also tell each other what their nodes
+// host (raft_hosts.h). Nodes without a common group have no link; those that joined tell the
+// members of their settings all the same, and name one of them when they know nobody better.
 
 #ifndef RAFT_KEEPER_ACTOR_H
 #define RAFT_KEEPER_ACTOR_H

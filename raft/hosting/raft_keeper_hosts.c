@@ -172,19 +172,35 @@ static bool s_may_hear_more (const raft_keeper_t *self)
            (age_ns < REACHED_NS || (age_ns < TOLD_NS && !raft_keeper_all_have_told (self)));
 }
 
+// What other nodes have told is needed only while the cluster's catalog cannot answer: there is none
+// yet, it has no quorum, or the group is too new to be listed.
+static bool s_find_host (raft_keeper_t *self, uint32_t group_id, raft_node_info_t *host)
+{
+    const raft_node_cluster_view_t *view = &self->options->cluster_view;
+    if (view->find_host && view->find_host (view->argument, group_id, self->listed_turn++, host)) {
+        return true;
+    }
+    const raft_host_t *told = raft_hosts_find (&self->hosts, group_id);
+    if (told) {
+        host->id = told->node_id;
+        memcpy (host->service, told->service, sizeof host->service);
+    }
+    return told != NULL;
+}
+
 // The group is not here: say who has it.
 void raft_keeper_refer (raft_keeper_t *self, const raft_keeper_request_t *request)
 {
     uint32_t asked = request->asked->group_id;
     uint32_t group_id = asked ? asked : self->options->default_group;
-    const raft_host_t *host = raft_hosts_find (&self->hosts, group_id);
+    raft_node_info_t host;
     net_answer_t answer = {
         .code = DT_ERR_UNKNOWN_GROUP,
         .text = "this node has no such group, and does not know of any node that hosts it"};
-    if (host) {
+    if (s_find_host (self, group_id, &host)) {
         answer.text = "this node has no such group; the node named in this reply hosts it";
-        answer.leader_id = host->node_id;
-        answer.leader_address = host->service[0] ? host->service : NULL;
+        answer.leader_id = host.id;
+        answer.leader_address = host.service[0] ? host.service : NULL;
     } else {
         const raft_node_info_t *node = s_who_knows_more (self);
         if (node) {

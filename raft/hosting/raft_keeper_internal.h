@@ -26,9 +26,10 @@ enum {
 // What a keeper does so that its node knows the access rules: raft_keeper_rules.c.
 typedef struct {
     int64_t ask_near_ns; // When the nodes that have a link to this one are asked next.
+    int64_t asked_near_ns; // When they were asked last.
     int64_t ask_hubs_ns; // When the hubs are asked next.
     int64_t replayed_ns; // When all groups were seen to have replayed their logs; 0: not yet.
-    int64_t answered_ns; // When a hub answered last.
+    int64_t answered_ns; // When a hub answered last, or the catalog was current.
     int64_t warn_ns;     // The log does not say again before this time that none does.
     int64_t warn_directory_ns; // Nor before this time that a node has the wrong directory.
     int64_t save_ns;     // When the file is looked at next; FIBER_FOREVER: it is up to date.
@@ -92,6 +93,7 @@ struct raft_keeper {
     uint32_t near_count;                //
     uint32_t named;                     // a link is kept to this node for its sake; 0: none
     uint32_t referred;                  // clients were sent to so many nodes that may know more
+    uint32_t listed_turn;               // chooses among the hosts that the cluster's catalog lists
     raft_keeper_change_t *changes;      // owned, each too: not finished, oldest first
     fiber_condition_t *change_ended;    // signalled when one has
     fiber_condition_t *catalog_free;    // signalled when catalog_taken ends

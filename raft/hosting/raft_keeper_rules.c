@@ -1,5 +1,8 @@
 // How a keeper sees to it that its node knows the access rules (transport/net/net_guard.h).
 //
+// Changes also arrive with the cluster's catalog. These messages remain for nodes that are not sure
+// of the rules yet, for a catalog without a quorum, and for nodes of 0.2.0.
+//
 // Each message that says what a node hosts carries a question: empty while the node is not sure of
 // the rules, else the version that it has. The answer is empty unless the other node is sure and
 // has something better.
@@ -22,6 +25,7 @@
 #define ASK_UNSURE_NS MS (100)   // Clients wait meanwhile.
 #define ASK_HUBS_NS   MS (500)   // So that a change holds everywhere within a second.
 #define ASK_NEAR_NS   MS (2000)  // These nodes push their news, so this only repairs a loss.
+#define ASK_RARELY_NS MS (30000) // The catalog repairs losses of rules, but not those of seeds.
 #define WARN_NS       MS (10000) // Then the log says that the node still waits.
 #define UNANSWERED_NS MS (10000) // Then the log says that the rules may be outdated.
 #define WARN_AGAIN_NS MS (600000)
@@ -37,6 +41,12 @@ enum {
 static const net_guard_t *s_guard (const raft_keeper_t *self)
 {
     return &self->options->guard;
+}
+
+static bool s_is_catalog_current (const raft_keeper_t *self)
+{
+    const raft_node_cluster_view_t *view = &self->options->cluster_view;
+    return view->has_current_rules && view->has_current_rules (view->argument);
 }
 
 static int64_t s_earlier (int64_t one_ns, int64_t other_ns)
@@ -233,13 +243,14 @@ void raft_keeper_hear_rules (raft_keeper_t *self, const peer_message_t *told)
     }
 }
 
-// A node that does not host the group where the rules are made depends on its hubs, which may all
-// have been replaced while it was down.
+// A node that does not host the group where the rules are made depends on the catalog or on its
+// hubs, which may all have been replaced while it was down.
 static void s_warn_if_unanswered (raft_keeper_t *self, int64_t now_ns)
 {
     raft_keeper_rules_t *rules = &self->rules;
     const net_guard_t *guard = s_guard (self);
-    if (rules->answered_ns == 0 || raft_keeper_hosts (self, guard->source (guard->argument))) {
+    if (rules->answered_ns == 0 || s_is_catalog_current (self) ||
+        raft_keeper_hosts (self, guard->source (guard->argument))) {
         rules->answered_ns = now_ns;
     }
     bool is_stale = now_ns - rules->answered_ns >= UNANSWERED_NS;
@@ -263,8 +274,12 @@ static int64_t s_ask_if_due (raft_keeper_t *self, int64_t now_ns)
     }
     if (now_ns >= rules->ask_near_ns) {
         raft_keeper_review_hubs (self);
-        for (uint32_t i = 0; i < self->near_count; i++) {
-            raft_keeper_tell_hosted (self, self->near[i].node_id);
+        if (!is_sure || !s_is_catalog_current (self) ||
+            now_ns - rules->asked_near_ns >= ASK_RARELY_NS) {
+            rules->asked_near_ns = now_ns;
+            for (uint32_t i = 0; i < self->near_count; i++) {
+                raft_keeper_tell_hosted (self, self->near[i].node_id);
+            }
         }
         rules->ask_near_ns = now_ns + (is_sure ? ASK_NEAR_NS : ASK_UNSURE_NS);
     }

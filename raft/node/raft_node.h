@@ -61,6 +61,16 @@ typedef struct raft_node_settings {
     void *argument;
 } raft_node_settings_t; // all zero: operators have no say
 
+// What the node's copy of the cluster's catalog says. Any thread. All zero if there is no catalog.
+typedef struct {
+    void *argument;
+    // Fill in the id and service of a node that hosts a group; `turn` chooses among them. False if
+    // the copy does not list the group, or may be outdated.
+    bool (*find_host) (void *argument, uint32_t group_id, uint32_t turn, raft_node_info_t *host);
+    // Whether changes of the access rules reach this node through the catalog at present.
+    bool (*has_current_rules) (void *argument);
+} raft_node_cluster_view_t;
+
 typedef struct {
     actor_system_t *system;       // borrowed
     const raft_front_t *fronts;   // borrowed for the call
@@ -123,6 +133,7 @@ typedef struct {
     void (*on_wrong_directory) (void *argument, uint32_t witness_id);
     void *wrong_directory_argument;
     raft_calls_service_t cluster; // The service that makes node calls. It needs a catalog.
+    raft_node_cluster_view_t cluster_view;
     // Borrowed, like `catalog`: the list of the hidden groups (storage/node/hidden_groups.h), which
     // the node opens by itself. NULL if it cannot host any.
     group_catalog_t *hidden;

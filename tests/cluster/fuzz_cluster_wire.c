@@ -1,7 +1,7 @@
 // fuzz_cluster_wire - any bytes as a catalog, and as a record: a name, a NUL and a value.
 //
 // What is accepted must survive being written and read again, and be safe to judge and to plan on.
-// A record that is refused must change nothing.
+// A record that is refused must change nothing. Only the private form may have the rules' content.
 
 #include "base/dt_assert.h"
 #include "dtkv/cluster/cluster_health.h"
@@ -31,9 +31,16 @@ static void s_use (cluster_catalog_t *catalog)
     cluster_catalog_t again = {0}, stored = {0};
     cluster_wire_write (catalog, CLUSTER_WIRE_OBSERVED, &written);
     dt_assert (cluster_wire_read (&again, written.data, written.bytes) == 0);
+    dt_assert (again.rules.content.bytes == 0);
+    dt_buffer_append (&again.rules.content, catalog->rules.content.data,
+                      catalog->rules.content.bytes);
     dt_assert (made_equal (&again, catalog));
     cluster_wire_diff (&(cluster_catalog_t){0}, catalog, s_apply, &stored);
     made_unobserved (&again);
+    dt_assert (made_equal (&again, &stored));
+    dt_buffer_clear (&written);
+    cluster_wire_write (catalog, CLUSTER_WIRE_PRIVATE, &written);
+    dt_assert (cluster_wire_read (&again, written.data, written.bytes) == 0);
     dt_assert (made_equal (&again, &stored));
     cluster_catalog_deinit (&again);
     cluster_catalog_deinit (&stored);

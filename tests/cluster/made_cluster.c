@@ -195,6 +195,13 @@ static bool s_plans_equal (const cluster_plan_t *one, const cluster_plan_t *othe
            SAME (ended_ms) && SAME_TEXT (asked_by) && SAME_TEXT (message) && SAME (has_failed);
 }
 
+static bool s_rules_equal (const cluster_access_t *one, const cluster_access_t *other)
+{
+    return SAME (group) && SAME (index) && SAME (in_force) && SAME (content.bytes) &&
+           (one->content.bytes == 0 ||
+            memcmp (one->content.data, other->content.data, one->content.bytes) == 0);
+}
+
 bool made_equal (const cluster_catalog_t *one, const cluster_catalog_t *other)
 {
     bool is_equal = SAME (cluster_id) && SAME (generation) && SAME (version) && SAME (created_ms) &&
@@ -203,7 +210,7 @@ bool made_equal (const cluster_catalog_t *one, const cluster_catalog_t *other)
                     SAME (settings.moves_max) && SAME_TEXT (settings.leader_zone) &&
                     SAME (backup.taken_ms) && SAME (backup.node) && SAME (reconciler) &&
                     SAME (nodes_count) && SAME (groups_count) && SAME (mounts_count) &&
-                    SAME (plans_count);
+                    SAME (plans_count) && s_rules_equal (&one->rules, &other->rules);
     for (size_t i = 0; is_equal && i < one->nodes_count; i++) {
         is_equal = s_nodes_equal (&one->nodes[i], &other->nodes[i]);
     }

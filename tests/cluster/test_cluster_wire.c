@@ -109,6 +109,58 @@ START_TEST (orphans_are_stored)
 }
 END_TEST
 
+static void s_set_rules (uint64_t index, size_t bytes)
+{
+    dt_buffer_deinit (&s_sample.rules.content);
+    s_sample.rules = (cluster_access_t){.group = 900, .index = index, .in_force = true};
+    memset (dt_buffer_reserve (&s_sample.rules.content, bytes), 'r', bytes);
+    s_sample.rules.content.bytes = bytes;
+}
+
+START_TEST (only_the_private_form_has_the_content_of_the_rules)
+{
+    s_set_rules (12, 100000);
+    for (cluster_wire_form_t form = CLUSTER_WIRE_STORED; form <= CLUSTER_WIRE_OBSERVED; form++) {
+        ck_assert_int_eq (s_write_and_read (form), 0);
+        ck_assert_uint_lt (s_buffer.bytes, 4096);
+        ck_assert_uint_eq (s_read.rules.index, 12);
+        ck_assert_uint_eq (s_read.rules.content.bytes, 0);
+    }
+    ck_assert_int_eq (s_write_and_read (CLUSTER_WIRE_PRIVATE), 0);
+    made_unobserved (&s_sample);
+    ck_assert (made_equal (&s_read, &s_sample));
+}
+END_TEST
+
+START_TEST (rules_are_one_record_that_changes_only_with_the_edition)
+{
+    made_sample (&s_read);
+    s_set_rules (12, CLUSTER_ACCESS_BYTES_MAX);
+    ck_assert_str_eq (s_catch_up (), "rules ");
+    s_sample.version++;
+    ck_assert_str_eq (s_catch_up (), "head ");
+    ck_assert (made_equal (&s_read, &s_sample));
+    s_set_rules (13, 5);
+    ck_assert_str_eq (s_catch_up (), "rules ");
+    ck_assert (made_equal (&s_read, &s_sample));
+    cluster_access_copy (&s_sample.rules, &(cluster_access_t){0});
+    ck_assert_str_eq (s_catch_up (), "-rules ");
+    ck_assert (made_equal (&s_read, &s_sample));
+}
+END_TEST
+
+START_TEST (rules_without_an_origin_or_over_the_limit_are_refused)
+{
+    ck_assert_int_eq (APPLY ("rules", "\x92\x01\x94\x00\x05\xc3\xc4\x01r"), DT_ERR_MALFORMED);
+    ck_assert_int_eq (APPLY ("rules", "\x92\x01\x94\x01\x00\xc3\xc4\x01r"), DT_ERR_MALFORMED);
+    ck_assert_uint_eq (s_read.rules.content.bytes, 0);
+    ck_assert_int_eq (APPLY ("rules", "\x92\x01\x94\x01\x05\xc3\xc4\x01r"), 0);
+    ck_assert_uint_eq (s_read.rules.index, 5);
+    s_set_rules (12, CLUSTER_ACCESS_BYTES_MAX + 1);
+    ck_assert_int_eq (s_write_and_read (CLUSTER_WIRE_PRIVATE), DT_ERR_MALFORMED);
+}
+END_TEST
+
 START_TEST (empty_catalog_can_be_sent)
 {
     cluster_catalog_deinit (&s_sample);
@@ -296,6 +348,9 @@ int main (void)
     tcase_add_test (tcase, stored_form_keeps_only_replicated_fields);
     tcase_add_test (tcase, founders_rivals_and_abandoned_groups_are_stored);
     tcase_add_test (tcase, orphans_are_stored);
+    tcase_add_test (tcase, only_the_private_form_has_the_content_of_the_rules);
+    tcase_add_test (tcase, rules_are_one_record_that_changes_only_with_the_edition);
+    tcase_add_test (tcase, rules_without_an_origin_or_over_the_limit_are_refused);
     tcase_add_test (tcase, empty_catalog_can_be_sent);
     tcase_add_test (tcase, kept_catalog_of_format_1_is_readable);
     tcase_add_test (tcase, kept_records_of_format_1_are_readable);

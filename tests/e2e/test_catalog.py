@@ -4,27 +4,33 @@ import os
 import re
 import shutil
 import types
+from pathlib import Path
 
 import lib
 import msgpack
 import zmq
 from lib import check, check_equal, until
-from test_access import Guarded
+from test_access import DENIED, Guarded
 
-GET, SET, REBUILD, BACKUP_NOTE = 121, 124, 125, 126
+STATUS, GET, SET, REBUILD, BACKUP_NOTE = 46, 121, 124, 125, 126
 FRESH, LOCAL = 1, 2
 MALFORMED, NO_QUORUM, BAD_CHANGE = 64, 83, 84
 NEW, ACTIVE = 1, 2
 
 
-def ask(node, operation, body):
-    """The code and the body of the reply, through the node's admin socket."""
+def exchange(node, operation, body, group=0):
+    """The whole reply, through the node's admin socket."""
     with zmq.Context.instance().socket(zmq.DEALER) as socket:
         socket.linger = 0
         socket.connect(f"ipc://{node.data_dir}/admin.sock")
-        socket.send(msgpack.packb([1, operation, 0, 20000, body]))
+        socket.send(msgpack.packb([1, operation, group, 20000, body]))
         check(socket.poll(30000), f"{node.name} answers")
-        reply = msgpack.unpackb(socket.recv_multipart()[-1], strict_map_key=False)
+        return msgpack.unpackb(socket.recv_multipart()[-1], strict_map_key=False)
+
+
+def ask(node, operation, body):
+    """The code and the body of the reply."""
+    reply = exchange(node, operation, body)
     return reply[1], reply[3]
 
 
@@ -110,6 +116,93 @@ def test_a_guarded_cluster_founds_its_catalog_and_trusts_only_what_it_is_told(wo
     empty.start(wait=False)
     seen = await_catalog(empty, lambda c: True, "node 4 has read its copy", LOCAL)
     check_equal((seen.groups, seen.moves_max), ({1: [1, 2, 3], 9: [5]}, 3), "the copy on its own")
+
+
+def test_the_catalog_brings_the_rules_to_every_node_and_to_no_client(workspace):
+    guarded = Guarded(workspace, 3, spare=1, election_time="300ms")
+    cluster = guarded.cluster
+    empty = join(cluster, 4)
+    guarded.admin("node", "add", "4", "--empty")
+    alice, bob = guarded.add("alice", "operate"), guarded.add("bob", "operate")
+    remembered = Path(empty.data_dir, "access_rules").read_bytes()
+    # Once they are encoded, these rules are larger than a value of a data group may be.
+    roles = b"".join(b'put @access.roles.r%04d "read %s"\n' % (n, b"p" * 495) for n in range(2000))
+    guarded.admin("mkdir", "-p", "@access.roles")
+    guarded.run("--endpoint", cluster.endpoints, "--timeout", "60s", "batch", "-", stdin=roles)
+    copy = Path(empty.data_dir, "cluster_catalog")
+    until(lambda: copy.exists() and b"r1999" in copy.read_bytes(), "node 4 saves the rules")
+    check(copy.stat().st_size > 1024 * 1024, "the rules are large")
+
+    def shown():
+        return guarded.admin("catalog", "show", "-o", "json").record()
+
+    before = shown()
+    check_equal((before["rules_group"], before["rules_in_force"]), (1, True), "catalog show")
+    for flags in (FRESH, LOCAL):
+        check(b"@access" not in ask(empty, GET, [flags])[1], "a client gets no rules")
+    backup = Path(workspace.path, "backup")
+    guarded.admin("backup", "save", str(backup))
+    (saved,) = backup.rglob("*catalog*")
+    check(b"@access" not in saved.read_bytes(), "the backup's catalog has no rules")
+
+    # The next reconciler reads the rules from the catalog's group.
+    former = cluster.nodes[before["reconciler"]]
+    former.kill()
+    await_catalog(empty, lambda c: c.reconciler != before["reconciler"], "another reconciler")
+    check(shown()["rules_index"] >= before["rules_index"], "the edition has not gone back")
+    guarded.admin("access", "rm", "bob")
+    until(lambda: b"who.bob" not in copy.read_bytes(), "node 4 saves the revocation")
+
+    # Only its copy of the catalog can tell node 4 of the revocation now.
+    for node in cluster.nodes.values():
+        if node.alive():
+            node.stop()
+    Path(empty.data_dir, "access_rules").write_bytes(remembered)
+    empty.start()
+    guarded.ask(alice, "node", "settings", node=4)
+    guarded.ask(bob, "node", "settings", node=4, code=DENIED)
+
+
+def test_the_catalog_follows_rules_that_are_made_again_in_another_group(workspace):
+    """The rules of the lower group would outrank the new ones, if they still existed."""
+    guarded = Guarded(workspace, 1, spare=1)
+    first, other = guarded.cluster.nodes[1], join(guarded.cluster, 2)
+    guarded.admin("node", "add", "2", "--empty")
+    guarded.admin("group", "add", "2", "--voters", "1")
+    alice = guarded.add("alice", "operate")
+
+    def listed():
+        shown = guarded.ask_locally(1, "catalog", "show", "-o", "json").record()
+        return shown["rules_group"], shown["rules_in_force"]
+
+    until(lambda: listed() == (1, True), "the catalog has the rules of group 1")
+    guarded.ask_locally(1, "rm", "-r", "--yes", "@access")
+    guarded.init("--group", "2")
+    until(lambda: listed() == (2, True), "the catalog has the rules of group 2")
+    copy = Path(other.data_dir, "cluster_catalog")
+    until(lambda: b"who.alice" not in copy.read_bytes(), "node 2 saves them")
+    for node in (first, other):
+        node.restart()
+    for number in (1, 2):
+        guarded.ask(alice, "node", "settings", node=number, code=DENIED)
+
+
+def test_a_node_names_a_host_that_it_knows_only_from_the_catalog(workspace):
+    cluster = lib.Cluster(workspace, 3, spare=3).start()
+    for number in (4, 5, 6):
+        join(cluster, number)
+        cluster.ctl("node", "add", str(number), "--empty")
+    seen = await_catalog(cluster.nodes[1], lambda c: len(c.voters) == 5, "five voters")
+    # This node has a link only to node 1 and to the reconciler.
+    (outsider,) = set(cluster.nodes) - set(seen.voters)
+    host = max(set(seen.voters) - {1, seen.reconciler})
+    place = f"{host}={cluster.peer[host]},{cluster.service[host]}"
+    cluster.ctl("group", "add", "9", "--voters", str(host), "--node", place)
+    await_catalog(cluster.nodes[outsider], lambda c: 9 in c.groups, "the group is listed", LOCAL)
+    until(
+        lambda: cluster.service[host] in str(exchange(cluster.nodes[outsider], STATUS, None, 9)),
+        "the node names the host",
+    )
 
 
 def test_a_node_that_has_lost_its_key_cannot_report_another_one(workspace):

@@ -72,6 +72,8 @@ dt_program (dtsim_access SOURCES dtsim_access.c LINK dt_sim_access)
 dt_program (dtsim_access_planted
     SOURCES dtsim_access.c sim_main.c sim_planted.c
             ${PROJECT_SOURCE_DIR}/dtkv/machine/rules_board.c
+            ${PROJECT_SOURCE_DIR}/dtkv/reconciler/cluster_actor_rules.c
+            ${PROJECT_SOURCE_DIR}/dtkv/reconciler/reconciler_rules.c
             ${PROJECT_SOURCE_DIR}/raft/hosting/raft_keeper_hubs.c
             ${PROJECT_SOURCE_DIR}/raft/hosting/raft_keeper_rules.c
     LINK dt_sim_access)
@@ -157,7 +159,8 @@ function (sim_planted program bug)
               COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/planted_seed.sh $<TARGET_FILE:${program}_planted>
                       $<TARGET_FILE:${program}> ${bug} 2000 ${ARGN})
 endfunction ()
-foreach (bug unknown-rules-are-none rules-forgotten rules-asked-once seeds-not-asked)
+foreach (bug unknown-rules-are-none rules-forgotten rules-asked-once seeds-not-asked catalog-rules-ignored
+             catalog-rules-kept)
     sim_planted (dtsim_access ${bug})
 endforeach ()
 foreach (bug source-removed-early steps-forgotten plan-forgotten done-with-group-left token-ignored step-not-undone

@@ -10,6 +10,7 @@
 #include "base/dt_error.h"
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
+#include "dtkv/cluster/cluster_wire.h"
 #include "dtkv/core/tree/dtkv_result.h"
 #include "raft/group/raft_change.h"
 #include "tests/sim/sim_access_judge.h"
@@ -34,6 +35,8 @@ enum {
     RETRY_MS = 300,    // of the administrator
     RETRIES_MAX = 100,
     NO_CODE = -1,
+    CATALOG_EPISODES = 3,
+    CATALOG_WITHIN_S = 90, // After the last fault, every copy has the newest rules.
 };
 
 typedef struct s_world s_world_t;
@@ -45,6 +48,8 @@ typedef struct {
     vfs_sim_disk_t *disk; // NULL: the node has never been started.
     sim_clock_t *clock;
     sim_node_t *node; // NULL: it is down.
+    uint64_t edition; // The index of the rules that it went by at the last look, in this life.
+    uint64_t listed;  // The same for the rules in its copy of the catalog.
 } s_node_t;
 
 typedef struct {
@@ -73,7 +78,9 @@ struct s_world {
     uint32_t oldest;       // No node may go by an older version of the rules.
     s_request_t *requests; // [id - 1]
     size_t requests_count;
-    bool has_moved; // The joiner alone hosts the group where the rules are made.
+    bool has_moved;        // The joiner alone hosts the group where the rules are made.
+    bool has_catalog;      // The nodes run the cluster actor.
+    bool is_catalog_alone; // Nodes that start ignore the rules that other keepers send.
 };
 
 static __attribute__ ((format (printf, 2, 3))) void s_fail (s_world_t *self, const char *format,
@@ -154,7 +161,7 @@ static size_t s_send (s_world_t *self, const s_request_t *request, const dt_buff
                                         .id = place + 1,
                                         .operation = request->operation,
                                         .group = request->group_id,
-                                        .timeout_ms = RETRY_MS,
+                                        .timeout_ms = request->group_id ? RETRY_MS : SETTLE_MS,
                                         .read_mode = is_stale ? RAFT_READ_STALE : 0,
                                         .body = {body->data, body->bytes},
                                     });
@@ -309,7 +316,10 @@ static void s_start (s_world_t *self, uint32_t id)
         .net = self->net,
         .endpoint = endpoint,
         .who = sim_access_who,
+        .has_cluster_actor = self->has_catalog && id != RESTORED,
+        .ignores_told_rules = self->is_catalog_alone,
     };
+    node->edition = node->listed = 0;
     s_choose_groups (self, id, &options);
     node->node = sim_node_start (&options);
     self->totals->starts++;
@@ -327,6 +337,22 @@ static void s_end (s_world_t *self, uint32_t id)
 static int64_t s_next_ns (const s_node_t *node)
 {
     return node->node ? sim_clock_to_world (node->clock, sim_node_next_ns (node->node)) : INT64_MAX;
+}
+
+static void s_check_editions (s_world_t *self, s_node_t *node)
+{
+    cluster_catalog_t copy = {0};
+    cluster_actor_copy (sim_node_cluster_actor (node->node), &copy);
+    uint64_t edition = sim_node_rules (node->node).index;
+    if (edition < node->edition || copy.rules.index < node->listed) {
+        s_fail (self,
+                "node %" PRIu32 " had edition %" PRIu64 " of the rules and %" PRIu64
+                " in its catalog, and now has %" PRIu64 " and %" PRIu64,
+                node->id, node->edition, node->listed, edition, copy.rules.index);
+    }
+    node->edition = edition;
+    node->listed = copy.rules.index;
+    cluster_catalog_deinit (&copy);
 }
 
 static void s_pass (s_world_t *self, int64_t ms)
@@ -348,6 +374,11 @@ static void s_pass (s_world_t *self, int64_t ms)
             if (sim_node_failure (node->node) != 0) {
                 s_fail (self, "node %" PRIu32 " has failed", node->id);
             }
+        }
+    }
+    for (size_t i = 0; self->has_catalog && i < JOINER && !self->result->failure[0]; i++) {
+        if (self->nodes[i].node) {
+            s_check_editions (self, &self->nodes[i]);
         }
     }
 }
@@ -443,6 +474,77 @@ static void s_admit (s_world_t *self, uint32_t id)
     free (config);
 }
 
+// Have the catalog trust the loner, whose group no mount point leads to.
+static void s_add_loner (s_world_t *self)
+{
+    dt_buffer_t body = {0};
+    msgpack_write_array (&body, 3);
+    cluster_wire_write_goal (
+        &(cluster_goal_t){.kind = CLUSTER_PLAN_ADD, .flags = CLUSTER_PLAN_EMPTY, .node = LONER},
+        &body);
+    msgpack_write_uint (&body, 1); // the token
+    msgpack_write_uint (&body, 0); // not a dry run
+    s_send (
+        self,
+        &(s_request_t){.node_id = 1, .client = SIM_ACCESS_LOCAL, .operation = PROTOCOL_PLAN_SUBMIT},
+        &body, false);
+    dt_buffer_deinit (&body);
+}
+
+// A running node whose copy of the catalog lacks the newest rules; 0 if there is none.
+static uint32_t s_find_outdated (s_world_t *self)
+{
+    uint64_t newest = 0;
+    for (uint32_t id = 1; id <= JOINER; id++) {
+        const s_node_t *node = &self->nodes[id - 1];
+        bool hosts = self->has_moved ? id == JOINER : id <= FOUNDERS;
+        // A replica that has loaded a snapshot gives the same rules a higher index, so the lowest counts.
+        newest = hosts && (newest == 0 || node->edition < newest) ? node->edition : newest;
+    }
+    for (uint32_t id = 1; id <= JOINER; id++) {
+        s_node_t *node = &self->nodes[id - 1];
+        if (node->node &&
+            (node->listed < newest ||
+             !cluster_actor_summary (sim_node_cluster_actor (node->node)).reconciler)) {
+            return id;
+        }
+    }
+    return 0;
+}
+
+static void s_await_catalog (s_world_t *self)
+{
+    for (uint32_t s = 0, id; !self->result->failure[0] && (id = s_find_outdated (self)) != 0; s++) {
+        if (s == CATALOG_WITHIN_S) {
+            s_fail (self, "the catalog on node %" PRIu32 " does not get the newest rules", id);
+        } else if (self->has_moved && s % 10 == 0) {
+            const s_request_t request = {.node_id = JOINER,
+                                         .client = SIM_ACCESS_LOCAL,
+                                         .operation = PROTOCOL_CATALOG_REBUILD};
+            dt_buffer_t body = {0};
+            msgpack_write_array (&body, 0);
+            s_send (self, &request, &body, false);
+            dt_buffer_deinit (&body);
+        } else if (!self->has_moved && !self->is_catalog_alone) {
+            s_add_loner (self);
+        }
+        s_pass (self, 1000);
+    }
+}
+
+// Restart the running nodes, so that they ignore the rules that other keepers send, or no longer do.
+static void s_leave_to_catalog (s_world_t *self, bool is_alone)
+{
+    self->is_catalog_alone = is_alone;
+    for (uint32_t id = 1; id <= JOINER; id++) {
+        if (self->nodes[id - 1].node) {
+            s_end (self, id);
+            s_start (self, id);
+        }
+    }
+    s_pass (self, SETTLE_MS);
+}
+
 // --- a run ---------------------------------------------------------------------------------------
 
 // When all is well, every node serves exactly what the rules allow. Without this, a node that
@@ -494,7 +596,7 @@ static void s_run_episode (s_world_t *self, uint32_t comes)
         s_commit_rules (self, 5);
     }
     s_pass_probing (self, SPREAD_MS);
-    if (!is_cut && founders_up > FOUNDERS / 2) {
+    if (!is_cut && founders_up > FOUNDERS / 2 && !self->is_catalog_alone) {
         self->oldest = self->judge.acknowledged; // even for the nodes that have missed it
     }
     for (uint32_t id = 1; id <= JOINER; id++) {
@@ -509,6 +611,30 @@ static void s_run_episode (s_world_t *self, uint32_t comes)
         s_admit (self, comes);
     }
     s_pass (self, SETTLE_MS);
+    if (self->is_catalog_alone) {
+        s_await_catalog (self);
+    }
+    self->oldest = self->judge.acknowledged;
+    s_check_at_rest (self);
+}
+
+static void s_run_catalog_alone (s_world_t *self)
+{
+    s_await_catalog (self);
+    s_leave_to_catalog (self, true);
+    for (int episode = 0; episode < CATALOG_EPISODES && !self->result->failure[0]; episode++) {
+        s_run_episode (self, 0);
+    }
+    s_leave_to_catalog (self, false);
+}
+
+// The catalog has lost its quorum with the founders, and has missed the changes since.
+static void s_run_rebuild (s_world_t *self)
+{
+    s_leave_to_catalog (self, true);
+    sim_access_judge_change (&self->judge, &self->random);
+    s_commit_rules (self, RETRIES_MAX);
+    s_await_catalog (self);
     self->oldest = self->judge.acknowledged;
     s_check_at_rest (self);
 }
@@ -595,6 +721,7 @@ static void s_run_restore (s_world_t *self)
 static void s_init (s_world_t *self, uint64_t seed)
 {
     dt_random_init_stream (&self->random, seed, "access");
+    self->has_catalog = seed % 2 == 1;
     self->backend = fiber_backend_sim_new (seed, true);
     self->net = sim_net_new (self->backend, seed);
     if (s_chance (self, 2)) {
@@ -647,8 +774,14 @@ void sim_access_run (uint64_t seed, bool verbose, dt_buffer_t *events, void *tot
     for (uint64_t episode = 0; episode < EPISODES && !result->failure[0]; episode++) {
         s_run_episode (self, episode == loner_comes ? LONER : episode == joiner_comes ? JOINER : 0);
     }
+    if (!result->failure[0] && self->has_catalog) {
+        s_run_catalog_alone (self);
+    }
     if (!result->failure[0] && s_chance (self, 2)) {
         s_run_move (self);
+    }
+    if (!result->failure[0] && self->has_catalog && self->has_moved) {
+        s_run_rebuild (self);
     }
     if (!result->failure[0]) {
         s_run_restore (self);

@@ -6,6 +6,11 @@
 // time. In half of the runs group 1 then moves to node 5, and the founders are stopped for good. In
 // the end group 103 is restored by itself as a new cluster.
 //
+// With an odd seed, the nodes also run the cluster's catalog. For some episodes they then ignore the
+// rules that other keepers send, so a change must reach them through the catalog alone. The catalog
+// loses its quorum with the founders, and is rebuilt. Neither the edition that a node goes by nor the
+// one in its copy of the catalog may go back while the node runs.
+//
 // The invariant: no request is served that the last committed rules forbid. A node that cannot
 // reach the others may go by older rules, but by none older than it had while it could.
 

@@ -195,6 +195,13 @@ static sim_port_t *s_new_port (const sim_node_t *self)
     return port;
 }
 
+static void s_ignore_rules (void *argument, const uint8_t *rules, size_t bytes)
+{
+    (void) argument;
+    (void) rules;
+    (void) bytes;
+}
+
 static void s_add_cluster_actor (sim_node_t *self, raft_node_options_t *options)
 {
     options->default_group = 1;
@@ -204,6 +211,9 @@ static void s_add_cluster_actor (sim_node_t *self, raft_node_options_t *options)
                                            .unwrap = self->options.unwrap,
                                            .first_group = self->config.join ? 0 : 1};
     self->cluster = cluster_actor_new (&actor, options);
+    if (self->options.ignores_told_rules) { // The cluster actor has copied the real guard.
+        options->guard.hear = options->guard.hear_record = s_ignore_rules;
+    }
 }
 
 static void s_start_node (sim_node_t *self)
@@ -397,6 +407,17 @@ bool sim_node_group_has_failed (sim_node_t *self, uint32_t group_id)
 {
     int failure;
     return raft_node_group_state (self->node, group_id, &failure) == RAFT_NODE_GROUP_FAILED;
+}
+
+rules_version_t sim_node_rules (sim_node_t *self)
+{
+    dt_buffer_t written = {0};
+    rules_version_t version;
+    rules_board_guard (self->rules).write_version (self->rules, &written);
+    bool is_read = rules_version_read (&version, written.data, written.bytes);
+    dt_assert (is_read);
+    dt_buffer_deinit (&written);
+    return version;
 }
 
 cluster_actor_t *sim_node_cluster_actor (sim_node_t *self)

@@ -11,6 +11,7 @@
 #include "actors/fiber/fiber_dispatcher.h"
 #include "base/dt_env.h"
 #include "dtkv/core/dtkv_store.h"
+#include "dtkv/machine/rules_edition.h"
 #include "dtkv/reconciler/cluster_actor.h"
 #include "raft/core/raft_core.h"
 #include "raft/hosting/raft_calls.h"
@@ -77,6 +78,9 @@ typedef struct {
     // It runs the cluster actor and may host the catalog, as dtd does. It also hosts groups that
     // are not among `groups`. Its default group is 1.
     bool has_cluster_actor;
+    // It ignores the rules in the messages of other keepers, so changes reach it only through the
+    // catalog and its own groups.
+    bool ignores_told_rules;
     // It moves subtrees and counts quotas across groups, as dtd does. Its groups have no `wrap`.
     bool has_migrator;
     dt_machine_t *(*unwrap) (dt_machine_t *machine); // See cluster_actor_options_t.
@@ -120,6 +124,9 @@ bool sim_node_list_has_failed (const sim_node_t *self);
 
 // Whether its replica of a group has failed, also during recovery.
 bool sim_node_group_has_failed (sim_node_t *self, uint32_t group_id);
+
+// The version of the access rules that the node goes by.
+rules_version_t sim_node_rules (sim_node_t *self);
 
 // The cluster actor of a node that has one and has not failed.
 cluster_actor_t *sim_node_cluster_actor (sim_node_t *self);

@@ -45,6 +45,22 @@ static void s_settings (dtctl_t *self, const cluster_settings_t *settings)
     dtctl_output_text (self->out, "leader_zone", settings->leader_zone);
 }
 
+static void s_rules (dtctl_t *self, const cluster_catalog_t *catalog)
+{
+    const cluster_access_t *rules = &catalog->rules;
+    if (rules->index != 0) {
+        dtctl_view_print (self, "%-12s %s, as of entry %" PRIu64 " of group %" PRIu32, "rules",
+                          rules->in_force ? "in force" : "removed", rules->index, rules->group);
+    } else {
+        dtctl_view_print (self, "%-12s %s", "rules", catalog->rules_group ? "not listed" : "none");
+    }
+    dtctl_output_number (self->out, "rules_group",
+                         rules->index ? rules->group : catalog->rules_group);
+    dtctl_output_number (self->out, "rules_index", rules->index);
+    dtctl_output_bool (self->out, "rules_in_force",
+                       rules->index ? rules->in_force : catalog->rules_group != 0);
+}
+
 static void s_print (dtctl_t *self, const cluster_catalog_t *catalog)
 {
     dt_buffer_t backup = {0};
@@ -63,6 +79,7 @@ static void s_print (dtctl_t *self, const cluster_catalog_t *catalog)
     dtctl_output_signed (self->out, "tolerates", tolerates);
     s_number (self, "groups", catalog->groups_count);
     s_number (self, "mounts", catalog->mounts_count);
+    s_rules (self, catalog);
     dtctl_view_print (self, "%-12s %.*s", "last-backup", (int) backup.bytes,
                       (const char *) backup.data);
     dtctl_output_time (self->out, "last_backup", catalog->backup.taken_ms);
