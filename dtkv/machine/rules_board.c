@@ -370,9 +370,6 @@ static void s_hear (void *argument, const uint8_t *rules, size_t bytes)
     rules_board_t *self = argument;
     rules_edition_t *edition = rules_edition_read (rules, bytes);
     pthread_mutex_lock (&self->lock);
-    if (!self->has_recalled) {
-        rules_edition_release (&edition); // It might outrank later rules of another group on disk.
-    }
     s_unlock (self, s_offer (self, edition));
 }
 

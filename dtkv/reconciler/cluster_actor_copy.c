@@ -163,7 +163,8 @@ void cluster_actor_offer (cluster_actor_t *self, msgpack_slice_t encoded)
         offered.cluster_id == self->options.cluster_id) {
         const cluster_stamp_t stamp = cluster_stamp_of (&offered);
         const cluster_stamp_t own = cluster_stamp_of (&self->copy);
-        if (cluster_stamp_supersedes (&stamp, &own)) {
+        if (cluster_stamp_supersedes (&stamp, &own) &&
+            !cluster_actor_doubts_rules (self, &offered)) {
             cluster_actor_adopt (self, &offered);
         }
     }

@@ -131,6 +131,8 @@ bool cluster_actor_rules (const cluster_actor_t *self, rules_version_t *version)
 rules_version_t cluster_actor_rules_version (const cluster_access_t *rules);
 // Whether `offered` is later than `known`, no matter who has offered it.
 bool cluster_actor_rules_follow (const rules_version_t *offered, const rules_version_t *known);
+// Whether a catalog may belong to founders that lost their disks and made other rules.
+bool cluster_actor_doubts_rules (const cluster_actor_t *self, const cluster_catalog_t *catalog);
 // Give the board the copy's rules if they are news to it. `are_current`: a poll has just said so.
 void cluster_actor_take_rules (cluster_actor_t *self, bool are_current);
 // Append the board's rules if the catalog needs them from this node. Returns `confirms_rules` of

@@ -40,8 +40,27 @@ bool cluster_actor_has_current_rules (void *argument)
     return self->env->now_ns (self->env) < atomic_load (&self->rules_current_until_ns);
 }
 
+// A node that has no copy yet believes any catalog from an address in its settings. The indexes of a
+// rules group that was founded again may be higher than those of the real one.
+bool cluster_actor_doubts_rules (const cluster_actor_t *self, const cluster_catalog_t *catalog)
+{
+    const uint32_t group_id = catalog->rules.index ? catalog->rules.group : catalog->first_group;
+    const cluster_group_t *group = cluster_catalog_group (catalog, group_id);
+    for (size_t i = 0; i < catalog->nodes_count; i++) {
+        const cluster_node_t *node = &catalog->nodes[i];
+        if ((!group || cluster_group_has (group, node->id)) &&
+            raft_node_doubts (self->node, node->id, node->directory_id)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void cluster_actor_take_rules (cluster_actor_t *self, bool are_current)
 {
+    if (cluster_actor_doubts_rules (self, &self->copy)) {
+        return;
+    }
     const net_guard_t *guard = &self->options.guard;
     const cluster_access_t *rules = &self->copy.rules;
     const rules_version_t offered = cluster_actor_rules_version (rules);

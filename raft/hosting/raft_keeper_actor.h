@@ -56,6 +56,9 @@ void raft_keeper_ask (raft_keeper_t *self, raft_keeper_question_t *question);
 // thread.
 void raft_keeper_renew_rules (raft_keeper_t *self);
 
+// See raft_node_doubts. Only on the keeper's host.
+bool raft_keeper_doubts (const raft_keeper_t *self, uint32_t node_id, uint64_t directory_id);
+
 // Free it after the host was joined. Accepts NULL.
 void raft_keeper_destroy (raft_keeper_t **self_p);
 

@@ -215,6 +215,12 @@ static bool s_is_from_wrong_directory (raft_keeper_t *self, const peer_message_t
     return true;
 }
 
+bool raft_keeper_doubts (const raft_keeper_t *self, uint32_t node_id, uint64_t directory_id)
+{
+    return (s_guard (self)->recall && !self->rules.is_recalled) ||
+           raft_seeds_disown (&self->seeds, node_id, directory_id);
+}
+
 void raft_keeper_hear_rules (raft_keeper_t *self, const peer_message_t *told)
 {
     const net_guard_t *guard = s_guard (self);

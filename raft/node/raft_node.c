@@ -223,6 +223,11 @@ int raft_node_failure (raft_node_t *self)
     return rc;
 }
 
+bool raft_node_doubts (raft_node_t *self, uint32_t node_id, uint64_t directory_id)
+{
+    return self->keeper && raft_keeper_doubts (self->keeper, node_id, directory_id);
+}
+
 void raft_node_renew_rules (raft_node_t *self)
 {
     if (self->keeper) {

@@ -171,6 +171,10 @@ bool raft_node_takes_part (raft_node_t *self);
 // The error of a group that has failed; 0: none has. Any thread.
 int raft_node_failure (raft_node_t *self);
 
+// Whether this node knows another data directory for a member of the rules group (raft_seeds_disown),
+// or has yet to read its file of access rules. Only on the disk host of the first lane.
+bool raft_node_doubts (raft_node_t *self, uint32_t node_id, uint64_t directory_id);
+
 // The guard knows newer rules: other nodes and the groups hear of them. Any thread.
 void raft_node_renew_rules (raft_node_t *self);
 

@@ -151,8 +151,6 @@ START_TEST (what_other_nodes_tell_counts_if_it_is_news)
     rules_board_t *elsewhere = rules_board_new (&s_joiner);
     const net_guard_t guard = rules_board_guard (elsewhere);
     dt_buffer_t why = {0};
-    guard.hear (elsewhere, new.data, new.bytes); // The node's file has not been read yet.
-    guard.recall (elsewhere, NULL, 0);
     guard.hear (elsewhere, (const uint8_t *) "nonsense", 8);
     ck_assert_int_eq (rules_board_judge (elsewhere, 0, PROTOCOL_RIGHT_ADMIN, &why), 0);
     guard.hear (elsewhere, new.data, new.bytes);

@@ -50,8 +50,7 @@ typedef struct {
 
     // The group where the rules are made, or would be; 0: not known.
     uint32_t (*source) (void *argument);
-    // New rules for other nodes (nothing: none), and what one has told. They make nobody sure,
-    // and are ignored before `recall`.
+    // New rules for other nodes (nothing: none), and what one has told. They make nobody sure.
     void (*tell) (void *argument, dt_buffer_t *rules);
     void (*hear) (void *argument, const uint8_t *rules, size_t bytes);
     // Append a few bytes that name what the guard has.
