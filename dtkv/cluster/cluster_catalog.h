@@ -75,6 +75,7 @@ typedef struct {
     uint64_t memory_bytes;     // Used by the data of its groups.
     uint64_t memory_bytes_max; // Its limit for that; 0 if not known.
     bool is_disk_full;         // It must not be given replicas.
+    uint64_t disk_free_bytes;  // On the disk of its data directory, at least 1; 0 if not known.
     // Its groups hear from it but the reconciler does not, as after a downgrade. This is set only in
     // the reconciler's own view: it is neither sent nor compared.
     bool is_unreachable;

@@ -61,6 +61,7 @@ static void s_copy_nodes (cluster_model_t *self, const cluster_catalog_t *catalo
             .takes_part = obstacle == CLUSTER_OBSTACLE_NONE || obstacle == CLUSTER_OBSTACLE_DISK,
             .memory_bytes = node->memory_bytes,
             .memory_bytes_max = node->memory_bytes_max,
+            .disk_free_bytes = node->disk_free_bytes,
         };
     }
     self->nodes[catalog->nodes_count].obstacle = CLUSTER_OBSTACLE_UNFIT;
@@ -241,6 +242,7 @@ static void s_join (cluster_model_t *self, cluster_model_group_t *group, uint16_
     }
     s_attach (self, group, to);
     self->nodes[to].memory_bytes += group->bytes;
+    cluster_disk_take (&self->nodes[to].disk_free_bytes, group->bytes);
 }
 
 static void s_apply (cluster_model_t *self, cluster_step_kind_t kind, cluster_model_group_t *group,

@@ -27,6 +27,7 @@ typedef enum {
     CLUSTER_OBSTACLE_NONE,
     CLUSTER_OBSTACLE_UNFIT, // It is not active, is a member already, or lacks the state machine.
     CLUSTER_OBSTACLE_MEMORY,
+    CLUSTER_OBSTACLE_DISK_SPACE, // Its disk is not full, but the group would fill it.
     CLUSTER_OBSTACLE_DISK,
     CLUSTER_OBSTACLE_RELEASE,
     CLUSTER_OBSTACLE_UNREACHABLE, // It was downgraded, or has only just gone down.
@@ -41,6 +42,7 @@ typedef struct {
     bool takes_part;           // It is active, up and of this release, so it has a share to carry.
     uint64_t memory_bytes;     // After the steps so far.
     uint64_t memory_bytes_max; // 0 if not known.
+    uint64_t disk_free_bytes;  // Less the replicas that it has been given; 0 if not known.
     uint64_t sums[CLUSTER_MEASURES];  // Over its groups.
     double squares[CLUSTER_MEASURES]; // The sums of the squares.
     uint32_t *groups;                 // Owned places of its groups. Those that have left it remain.
@@ -109,6 +111,13 @@ void cluster_model_report_obstacle (cluster_model_t *self, cluster_verdict_t ver
 // The same for a group that is not available, is changing, or is degraded.
 void cluster_model_report_group (cluster_model_t *self, cluster_verdict_t verdict,
                                  const cluster_model_group_t *group);
+
+// Count a new replica against a node's free disk space, which stays 0 only if it is not known. A
+// replica that leaves is not counted, because its files may be deleted much later.
+static inline void cluster_disk_take (uint64_t *free_bytes, uint64_t bytes)
+{
+    *free_bytes = *free_bytes > bytes ? *free_bytes - bytes : *free_bytes != 0;
+}
 
 // The place of a node among the members of a group; -1 if it is not a member.
 static inline int cluster_model_place (const cluster_model_group_t *group, uint16_t node)

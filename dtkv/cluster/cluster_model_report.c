@@ -58,11 +58,18 @@ void cluster_model_report_obstacle (cluster_model_t *self, cluster_verdict_t ver
     dt_assert (obstacle > CLUSTER_OBSTACLE_UNFIT);
     const uint32_t id = self->topology->ids[node];
     if (!group) {
-        dt_assert (obstacle != CLUSTER_OBSTACLE_MEMORY);
+        dt_assert (causes[obstacle]);
         cluster_model_report (self, verdict, "node %" PRIu32 " cannot take replicas because %s", id,
                               causes[obstacle]);
     } else if (obstacle == CLUSTER_OBSTACLE_MEMORY) {
         s_report_memory (self, verdict, group, node);
+    } else if (obstacle == CLUSTER_OBSTACLE_DISK_SPACE) {
+        cluster_model_report (self, verdict,
+                              "group %" PRIu32 " needs %" PRIu64 " MiB, but node %" PRIu32
+                              " would have only %" PRIu64 " MiB free on its disk; free some space "
+                              "on it, or use another node",
+                              group->id, (group->bytes + MIB - 1) / MIB, id,
+                              self->nodes[node].disk_free_bytes / MIB);
     } else {
         cluster_model_report (
             self, verdict, "node %" PRIu32 " cannot take a replica of group %" PRIu32 " because %s",

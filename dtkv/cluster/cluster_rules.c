@@ -2,6 +2,14 @@
 
 #include "dtkv/cluster/cluster_score.h"
 
+// A group keeps two snapshots, and needs space to write the next one.
+enum { SNAPSHOTS_ON_DISK = 3 };
+
+static bool s_fits_disk (const cluster_model_node_t *node, uint64_t bytes)
+{
+    return node->disk_free_bytes == 0 || bytes < node->disk_free_bytes;
+}
+
 static bool s_fits (const cluster_model_node_t *node, uint64_t bytes, uint64_t reserve_bytes)
 {
     const uint64_t limit = node->memory_bytes_max - reserve_bytes;
@@ -22,12 +30,17 @@ cluster_obstacle_t cluster_rules_obstacle (const cluster_model_t *model,
     if (node->obstacle != CLUSTER_OBSTACLE_NONE) {
         return node->obstacle;
     }
+    if (!s_fits_disk (node, group->bytes)) {
+        return CLUSTER_OBSTACLE_DISK_SPACE;
+    }
     return s_fits (node, group->bytes, 0) ? CLUSTER_OBSTACLE_NONE : CLUSTER_OBSTACLE_MEMORY;
 }
 
 bool cluster_rules_has_headroom (const cluster_model_t *model, uint16_t to, uint64_t bytes)
 {
-    return s_fits (&model->nodes[to], bytes, model->nodes[to].memory_bytes_max / 10);
+    const cluster_model_node_t *node = &model->nodes[to];
+    return s_fits (node, bytes, node->memory_bytes_max / 10) &&
+           s_fits_disk (node, SNAPSHOTS_ON_DISK * bytes);
 }
 
 int cluster_rules_zone_change (const cluster_model_t *model, const cluster_model_group_t *group,

@@ -12,7 +12,8 @@
 cluster_obstacle_t cluster_rules_obstacle (const cluster_model_t *model,
                                            const cluster_model_group_t *group, uint16_t to);
 
-// Whether a node would keep a tenth of its memory free with that many more bytes.
+// Whether a node would keep a tenth of its memory free with that many more bytes, and has the disk
+// space for their snapshots.
 bool cluster_rules_has_headroom (const cluster_model_t *model, uint16_t to, uint64_t bytes);
 
 // How a move changes the number of voters that zones hold beyond their limit: -1, 0 or 1.

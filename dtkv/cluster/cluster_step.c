@@ -5,11 +5,14 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "dtkv/cluster/cluster_model.h"
+
 static void s_join (cluster_catalog_t *catalog, cluster_group_t *group, uint32_t id, bool is_voter)
 {
     cluster_node_t *node = cluster_catalog_node (catalog, id);
     if (node && !cluster_group_has (group, id)) {
         node->memory_bytes += group->bytes;
+        cluster_disk_take (&node->disk_free_bytes, group->bytes);
     }
     cluster_ids_remove (&group->observers, id);
     cluster_ids_add (is_voter ? &group->voters : &group->observers, id);

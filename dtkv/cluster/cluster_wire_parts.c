@@ -223,12 +223,13 @@ void cluster_wire_write_node (const cluster_node_t *self, cluster_wire_form_t fo
         msgpack_write_nil (out);
         return;
     }
-    msgpack_write_array (out, 5);
+    msgpack_write_array (out, 6);
     msgpack_write_bool (out, self->is_up);
     msgpack_write_uint (out, self->memory_bytes);
     msgpack_write_uint (out, self->memory_bytes_max);
     msgpack_write_bool (out, self->is_disk_full);
     msgpack_write_uint (out, self->groups_unlisted);
+    msgpack_write_uint (out, self->disk_free_bytes);
 }
 
 void cluster_wire_read_node (cluster_node_t *self, msgpack_cursor_t *cursor)
@@ -259,7 +260,8 @@ void cluster_wire_read_node (cluster_node_t *self, msgpack_cursor_t *cursor)
         self->memory_bytes_max = msgpack_cursor_uint (cursor);
         self->is_disk_full = msgpack_cursor_bool (cursor);
         self->groups_unlisted = s_read_u32 (cursor);
-        cluster_wire_leave (cursor, unknown_observed);
+        self->disk_free_bytes = unknown_observed > 0 ? msgpack_cursor_uint (cursor) : 0;
+        cluster_wire_leave (cursor, unknown_observed - (unknown_observed > 0));
     }
     cluster_wire_leave (cursor, unknown);
 }

@@ -9,8 +9,10 @@
 #include "dtkv/reconciler/reconciler.h"
 #include "storage/node/catalog_file.h"
 
-#define SAVE_PAUSE_NS CLUSTER_MS (250)
-#define SAVE_RETRY_NS CLUSTER_MS (10000)
+#define SAVE_PAUSE_NS   CLUSTER_MS (250)
+#define SAVE_RETRY_NS   CLUSTER_MS (10000)
+#define MEASURE_NS      CLUSTER_MS (1000)
+#define DISK_NOISE_PART 64
 
 uint32_t cluster_actor_poller (const cluster_actor_t *self, int64_t age_ns)
 {
@@ -271,6 +273,19 @@ static int s_save (cluster_actor_t *self)
     return rc;
 }
 
+// Every change makes the reconciler derive the catalog again, so small ones are not reported.
+static void s_measure_disk (cluster_actor_t *self)
+{
+    uint64_t bytes;
+    if (self->vfs->ops->free_bytes (self->vfs, "", &bytes) != 0) {
+        return;
+    }
+    const uint64_t known = self->facts.disk_free_bytes;
+    if (known == 0 || (bytes > known ? bytes - known : known - bytes) > known / DISK_NOISE_PART) {
+        self->facts.disk_free_bytes = bytes > 0 ? bytes : 1;
+    }
+}
+
 // The node must not cancel a fiber that is waiting for the disk, so this is not the main fiber.
 void cluster_actor_run_saver (void *argument)
 {
@@ -281,10 +296,17 @@ void cluster_actor_run_saver (void *argument)
     }
     int rc = 0;
     int64_t next_ns = 0;
+    int64_t measure_ns = 0;
     while (!self->is_stopping) {
+        // The scanner cannot do this, because a node whose disk hangs must still report.
+        if (fiber_now_ns () >= measure_ns) {
+            s_measure_disk (self);
+            measure_ns = fiber_now_ns () + MEASURE_NS;
+            continue;
+        }
         if (!self->is_unsaved || fiber_now_ns () < next_ns) {
-            (void) fiber_condition_wait (self->save_wanted,
-                                         self->is_unsaved ? next_ns : FIBER_FOREVER);
+            const bool saves_first = self->is_unsaved && next_ns < measure_ns;
+            (void) fiber_condition_wait (self->save_wanted, saves_first ? next_ns : measure_ns);
             continue;
         }
         int before = rc;

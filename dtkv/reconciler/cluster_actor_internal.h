@@ -34,7 +34,7 @@ typedef struct {
 // A node has only one of these, so the fields are grouped by topic and not by size.
 // NOLINTNEXTLINE(clang-analyzer-optin.performance.Padding)
 struct cluster_actor {
-    // These are constant once the main fiber has started.
+    // These are constant once the main fiber has started, except for `facts.disk_free_bytes`.
     const dt_env_t *env;
     raft_node_options_t options; // The node's. Its arrays are not used.
     vfs_t *vfs;

@@ -22,6 +22,8 @@ enum {
 #define TRANSFER_PACE_NS RECONCILER_MS (100)
 // The pause after a step was given up. It doubles each time.
 #define PAUSE_NS RECONCILER_MS (250)
+// The pause after a step has found its target's disk full. Each attempt may fill that disk again.
+#define BACK_OFF_NS RECONCILER_MS (30000)
 // A refusal has to last this long to fail a plan, so that a node can restart meanwhile.
 #define REFUSED_NS RECONCILER_MS (15000)
 
@@ -55,6 +57,9 @@ void reconciler_run_note_step (reconciler_run_t *run, const reconciler_worker_t 
         run->setbacks += run->setbacks < SETBACKS_MAX;
         run->turn_ns = 0;
         reconciler_format (run->setback, sizeof run->setback, "%s", worker->step.setback);
+    }
+    if (worker->step.backs_off) {
+        run->pause_ns = now_ns + BACK_OFF_NS;
     }
 }
 

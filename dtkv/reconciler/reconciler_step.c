@@ -283,7 +283,9 @@ static int s_act (reconciler_step_t *self, const reconciler_decision_t *decision
     case RECONCILER_ACTION_TRANSFER:
         return s_after_call (self, reconciler_calls_transfer (calls, self->step.to));
     case RECONCILER_ACTION_GIVE_UP:
+    case RECONCILER_ACTION_BACK_OFF:
     case RECONCILER_ACTION_FAIL:
+        self->backs_off = decision->action == RECONCILER_ACTION_BACK_OFF;
         return s_give_up (self, decision->why, decision->action == RECONCILER_ACTION_FAIL);
     default:
         return s_clean_up (self, decision->action == RECONCILER_ACTION_DONE, decision->leftover);

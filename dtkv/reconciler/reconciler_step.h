@@ -16,6 +16,7 @@ typedef struct {
     cluster_step_t step; // A copy of its record.
     bool is_done;        // It has ended, and was not undone.
     bool is_stuck;       // It has long been able neither to go on nor to be undone.
+    bool backs_off;      // It was given up for a cause that will last.
     int64_t progress_ns; // When it last made progress.
     uint64_t progress;   // A number that changes when its target or its group moves on.
     char waits_for[CLUSTER_TEXT_BYTES]; // Empty while it does not wait.

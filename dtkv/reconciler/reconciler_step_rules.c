@@ -251,6 +251,14 @@ static reconciler_decision_t s_remove (const cluster_step_t *step,
 // The target takes the source's place in one change, so the group is never short of a replica.
 static reconciler_decision_t s_swap (const cluster_step_t *step, const reconciler_config_t *config)
 {
+    // Even a target that has caught up could not store the group's next entries.
+    const reconciler_member_t *target = reconciler_config_member (config, step->to);
+    if (target->is_active && target->is_disk_full) {
+        return s_because (RECONCILER_ACTION_BACK_OFF,
+                          "the disk of node %u is too full for a replica of group %u; free some "
+                          "space on it, or use another node",
+                          step->to, step->group);
+    }
     if (!s_target_is_ready (step, config)) {
         return s_wait_for_target (step, config);
     }

@@ -32,6 +32,7 @@ typedef enum {
     RECONCILER_ACTION_CHANGE,   // Change the group to `lists`.
     RECONCILER_ACTION_TRANSFER, // Transfer leadership to the target.
     RECONCILER_ACTION_GIVE_UP,  // Undo the step and plan again, as `why` says.
+    RECONCILER_ACTION_BACK_OFF, // The same, but the cause will last, so the plan pauses first.
     RECONCILER_ACTION_FAIL,     // Undo the step and fail the plan, as `why` says.
     RECONCILER_ACTION_DONE,     // Delete the replica on `leftover`, and end the step.
     RECONCILER_ACTION_UNDONE,   // The same, but the step has achieved nothing.

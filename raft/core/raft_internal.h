@@ -104,6 +104,7 @@ typedef struct {
     uint64_t repair_round;       // the last round in whose answer it said so
     raft_room_t memory_room;     // as it said
     raft_room_t disk_room;       // the same
+    bool snapshot_lacks_space;   // The last snapshot that it was sent did not fit on its disk.
     bool leaving;                // no member any more; kept until it knows
     uint64_t slept_round;        // it slept when it answered this round; 0: it did not lately
     int64_t leave_by_ns;         // leaving: forgotten at the latest

@@ -190,6 +190,8 @@ uint32_t raft_core_peers (const raft_core_t *self, raft_peer_status_t *peers, ui
             .differs = peer->differs > 0 || peer->astray > 0,
             .level = peer->level,
             .outdated = raft_level_is_outdated (self, peer),
+            .disk_full = peer->disk_room != RAFT_ROOM_ANY ||
+                         (peer->state == RAFT_PEER_SNAPSHOT && peer->snapshot_lacks_space),
             .paced = peer->fetch_ns != RAFT_NEVER_NS,
             .reads = self->now_ns < peer->reader.until_ns && !self->sleep.asleep,
             .clock_off = peer->clock.off,

@@ -370,6 +370,7 @@ void raft_replicate_snapshot_sent (raft_core_t *self, const raft_event_t *event,
     peer->sending_snapshot = false;
     int rc = event->snapshot_sent.rc;
     peer->snapshot_index = rc == 0 ? event->snapshot_sent.index : 0;
+    peer->snapshot_lacks_space = rc == DT_ERR_NO_SPACE;
     raft_trace (self, DT_LOG_INFO, "snapshot sent to=%u rc=%s index=%lu", peer->id,
                 dt_error_name (rc), event->snapshot_sent.index);
     if (peer->state != RAFT_PEER_SNAPSHOT) {

@@ -205,6 +205,21 @@ static void s_take_piece (snapshot_receiver_t *self, const peer_message_t *messa
     }
 }
 
+// A snapshot that cannot fit would fill the disk at each attempt, and so degrade the node's other
+// groups. A replica that has a snapshot tries all the same: a full disk makes it delete its older
+// snapshot and compact its log, which may free the space that it needs.
+static bool s_is_too_large (snapshot_receiver_t *self)
+{
+    raft_snapshots_t *owner = self->snapshots;
+    vfs_t *vfs = owner->options.vfs;
+    uint64_t free_bytes;
+    if (owner->base != 0 || vfs->ops->free_bytes (vfs, owner->directory, &free_bytes) != 0) {
+        return false;
+    }
+    const disk_reserve_t *reserve = owner->options.reserve;
+    return self->total > free_bytes + (reserve ? disk_reserve_held (reserve) : 0);
+}
+
 static int s_open_writer (snapshot_receiver_t *self, const snapshot_chunk_t *chunk)
 {
     snapshot_meta_t meta = {
@@ -245,7 +260,7 @@ static void s_begin (snapshot_receiver_t *self, const peer_message_t *message,
         s_done (self, message); // all that is in it is here, durably
         return;
     }
-    int rc = s_open_writer (self, chunk);
+    int rc = s_is_too_large (self) ? DT_ERR_NO_SPACE : s_open_writer (self, chunk);
     if (rc != 0) {
         s_fail (self, message, rc);
         return;

@@ -113,9 +113,9 @@ static int s_lock (vfs_t *vfs, const char *path, int flags)
     return s_under (vfs)->ops->lock (s_under (vfs), path, VFS_READ);
 }
 
-static int s_free_bytes (vfs_t *vfs, uint64_t *bytes)
+static int s_free_bytes (vfs_t *vfs, const char *path, uint64_t *bytes)
 {
-    return s_under (vfs)->ops->free_bytes (s_under (vfs), bytes);
+    return s_under (vfs)->ops->free_bytes (s_under (vfs), path, bytes);
 }
 
 // --- what is refused -----------------------------------------------------------------------------

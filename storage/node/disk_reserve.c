@@ -53,7 +53,7 @@ static int s_open (const disk_reserve_t *self, vfs_file_t **file)
         return rc;
     }
     uint64_t free_bytes = 0;
-    rc = vfs->ops->free_bytes (vfs, &free_bytes);
+    rc = vfs->ops->free_bytes (vfs, "", &free_bytes);
     if (rc == 0 && free_bytes < self->options.bytes + self->options.bytes / 4) {
         rc = DT_ERR_NO_SPACE;
     }
@@ -107,6 +107,11 @@ bool disk_reserve_give (disk_reserve_t *self, vfs_t *vfs)
     }
     atomic_fetch_and (&self->state, ~(unsigned) GIVING);
     return rc == 0;
+}
+
+uint64_t disk_reserve_held (const disk_reserve_t *self)
+{
+    return atomic_load (&self->state) & WHOLE ? self->options.bytes : 0;
 }
 
 bool disk_reserve_is_short (const disk_reserve_t *self)

@@ -43,8 +43,8 @@ typedef struct {
     // machine or on another one that shares the disk. VFS_WRITE: for this process alone, by a file
     // VFS_LOCK_NAME in the directory; VFS_READ: shared by readers, and nothing is made.
     int (*lock) (vfs_t *self, const char *path, int flags);
-    // Bytes free for this process on the disk.
-    int (*free_bytes) (vfs_t *self, uint64_t *bytes);
+    // Bytes free for this process on the disk that holds a directory.
+    int (*free_bytes) (vfs_t *self, const char *path, uint64_t *bytes);
 
     int (*close) (vfs_file_t *file); // the file is freed, whatever the result
     // The same, but the caller neither waits for its disk nor learns the result. NULL: not

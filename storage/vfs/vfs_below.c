@@ -87,9 +87,12 @@ static int s_lock (vfs_t *vfs, const char *path, int flags)
     return rc;
 }
 
-static int s_free_bytes (vfs_t *vfs, uint64_t *bytes)
+static int s_free_bytes (vfs_t *vfs, const char *path, uint64_t *bytes)
 {
-    return s_outer (vfs)->ops->free_bytes (s_outer (vfs), bytes);
+    char *whole = s_outer_path (vfs, path);
+    int rc = s_outer (vfs)->ops->free_bytes (s_outer (vfs), whole, bytes);
+    free (whole);
+    return rc;
 }
 
 // No file ever points to this table, so it has no functions for files.

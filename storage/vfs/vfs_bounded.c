@@ -424,9 +424,9 @@ static int s_lock (vfs_t *vfs, const char *path, int flags)
     return s_self (vfs)->inner->ops->lock (s_self (vfs)->inner, path, flags);
 }
 
-static int s_free_bytes (vfs_t *vfs, uint64_t *bytes)
+static int s_free_bytes (vfs_t *vfs, const char *path, uint64_t *bytes)
 {
-    return s_self (vfs)->inner->ops->free_bytes (s_self (vfs)->inner, bytes);
+    return s_self (vfs)->inner->ops->free_bytes (s_self (vfs)->inner, path, bytes);
 }
 
 static const vfs_ops_t s_ops = {

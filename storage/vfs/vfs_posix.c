@@ -423,12 +423,17 @@ static int s_lock (vfs_t *vfs, const char *path, int flags)
     return 0;
 }
 
-static int s_free_bytes (vfs_t *vfs, uint64_t *bytes)
+static int s_free_bytes (vfs_t *vfs, const char *path, uint64_t *bytes)
 {
     vfs_posix_t *self = s_self (vfs);
     struct statvfs st;
-    if (fstatvfs (self->fd, &st) != 0) {
-        return s_error (self, errno, "statvfs", "");
+    int fd = *path ? openat (self->fd, path, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : self->fd;
+    int error = fd < 0 || fstatvfs (fd, &st) != 0 ? errno : 0;
+    if (*path && fd >= 0) {
+        close (fd);
+    }
+    if (fd < 0 || error != 0) {
+        return s_error (self, error, "statvfs", path);
     }
     *bytes = (uint64_t) st.f_bavail * st.f_frsize;
     return 0;

@@ -298,8 +298,9 @@ static void s_unlock (vfs_sim_disk_t *disk, const vfs_sim_t *mount)
     disk->lock_count = left;
 }
 
-static int s_free_bytes (vfs_t *vfs, uint64_t *bytes)
+static int s_free_bytes (vfs_t *vfs, const char *path, uint64_t *bytes)
 {
+    (void) path;
     vfs_sim_t *self = s_self (vfs);
     uint64_t capacity = self->disk->faults.capacity_bytes;
     uint64_t used = self->disk->used_pages * SIM_PAGE_BYTES;

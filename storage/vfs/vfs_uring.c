@@ -136,7 +136,7 @@ static void s_do_lock (void *argument)
 static void s_do_free_bytes (void *argument)
 {
     s_call_t *call = argument;
-    call->rc = call->vfs->ops->free_bytes (call->vfs, &call->number);
+    call->rc = call->vfs->ops->free_bytes (call->vfs, call->path, &call->number);
 }
 
 static void s_do_close (void *argument)
@@ -289,10 +289,10 @@ static int s_lock (vfs_t *vfs, const char *path, int flags)
                       &(s_call_t){.path = path, .flags = flags});
 }
 
-static int s_free_bytes (vfs_t *vfs, uint64_t *bytes)
+static int s_free_bytes (vfs_t *vfs, const char *path, uint64_t *bytes)
 {
-    s_call_t call = {0};
-    int rc = s_call_at (vfs, "", 0, s_do_free_bytes, &call);
+    s_call_t call = {.path = path};
+    int rc = s_call_at (vfs, path, strlen (path), s_do_free_bytes, &call);
     if (rc == 0) {
         *bytes = call.number;
     }

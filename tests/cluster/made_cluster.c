@@ -172,7 +172,7 @@ static bool s_nodes_equal (const cluster_node_t *one, const cluster_node_t *othe
     return SAME (id) && SAME (state) && SAME_TEXT (peer) && SAME_TEXT (service) &&
            SAME_TEXT (zone) && SAME_TEXT (version) && SAME (directory_id) && SAME_BYTES (key) &&
            SAME (is_embedded) && SAME (was_added) && SAME (is_up) && SAME (memory_bytes) &&
-           SAME (memory_bytes_max) && SAME (is_disk_full);
+           SAME (memory_bytes_max) && SAME (is_disk_full) && SAME (disk_free_bytes);
 }
 
 static bool s_groups_equal (const cluster_group_t *one, const cluster_group_t *other)
@@ -244,7 +244,7 @@ void made_unobserved (cluster_catalog_t *catalog)
     for (size_t i = 0; i < catalog->nodes_count; i++) {
         cluster_node_t *node = &catalog->nodes[i];
         node->is_up = node->is_disk_full = false;
-        node->memory_bytes = node->memory_bytes_max = 0;
+        node->memory_bytes = node->memory_bytes_max = node->disk_free_bytes = 0;
     }
 }
 

@@ -147,6 +147,31 @@ START_TEST (plans_wait_for_a_node_that_cannot_take_replicas)
 }
 END_TEST
 
+START_TEST (node_gets_only_the_replicas_that_fit_on_its_disk)
+{
+    s_make ("----", "123", 2);
+    s_catalog.groups[0].bytes = s_catalog.groups[1].bytes = 29 * MIB;
+    s_node (4)->disk_free_bytes = 24 * MIB;
+    EXPECT (GOAL (REPLACE, .node = 3, .successor = 4), WAIT, "",
+            "group 1 needs 29 MiB, but node 4 would have only 24 MiB free on its disk");
+    s_node (4)->disk_free_bytes = 40 * MIB;
+    EXPECT (GOAL (DRAIN, .node = 3), WAIT, "1:3>4", "group 2 needs 29 MiB");
+    s_assume_all ();
+    EXPECT (GOAL (DRAIN, .node = 3), WAIT, "", "only 11 MiB free");
+}
+END_TEST
+
+START_TEST (nodes_with_disk_space_for_three_snapshots_are_preferred)
+{
+    s_make ("---", "1", 2);
+    s_catalog.groups[0].bytes = s_catalog.groups[1].bytes = 100 * MIB;
+    s_node (2)->disk_free_bytes = s_node (3)->disk_free_bytes = 299 * MIB;
+    EXPECT (BALANCE, OK, "", "");
+    s_node (3)->disk_free_bytes = 401 * MIB;
+    EXPECT (GOAL (DRAIN, .node = 1), OK, "1:1>3 2:1>3", "");
+}
+END_TEST
+
 START_TEST (balance_leaves_a_tenth_of_the_memory_free)
 {
     s_make ("--", "1", 2);
@@ -390,6 +415,8 @@ int main (void)
     tcase_add_test (tcase, shrink_never_drops_a_last_voter_or_a_quorum);
     tcase_add_test (tcase, shrink_drops_only_what_no_node_can_take);
     tcase_add_test (tcase, plans_wait_for_a_node_that_cannot_take_replicas);
+    tcase_add_test (tcase, node_gets_only_the_replicas_that_fit_on_its_disk);
+    tcase_add_test (tcase, nodes_with_disk_space_for_three_snapshots_are_preferred);
     tcase_add_test (tcase, balance_leaves_a_tenth_of_the_memory_free);
     tcase_add_test (tcase, replace_moves_every_role_of_a_dead_or_live_node);
     tcase_add_test (tcase, most_endangered_group_is_repaired_first);

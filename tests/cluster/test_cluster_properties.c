@@ -74,6 +74,7 @@ static void s_add_random_faults (cluster_node_t *node)
     node->state = s_one_in (12) ? s_between (CLUSTER_NODE_NEW, CLUSTER_NODE_REMOVED) : node->state;
     node->version[0] = s_one_in (15) ? '\0' : node->version[0];
     node->memory_bytes_max = s_one_in (4) ? node->memory_bytes + s_between (1, 2000) * MIB : 0;
+    node->disk_free_bytes = s_one_in (6) ? s_between (1, 4000) * MIB : 0;
     if (s_one_in (10)) {
         made_down (&s_catalog, node->id);
     }
@@ -156,6 +157,7 @@ static void s_check_target (const cluster_goal_t *goal, const cluster_step_t *st
     EXPECT (!cluster_group_has (group, to->id));
     EXPECT (group->is_tree || to->is_embedded);
     EXPECT (!to->memory_bytes_max || to->memory_bytes + group->bytes <= to->memory_bytes_max);
+    EXPECT (!to->disk_free_bytes || group->bytes < to->disk_free_bytes);
 }
 
 // Check a step, and carry it out.
@@ -242,7 +244,8 @@ static void s_take_some (const cluster_goal_t *goal)
     for (size_t i = 0; i < s_steps.count; i++) {
         const cluster_step_t *step = &s_steps.steps[i];
         const cluster_node_t *to = s_node (step->to);
-        const bool is_free = !(passed_groups >> step->group & 1) && !(to && to->memory_bytes_max);
+        const bool is_free = !(passed_groups >> step->group & 1) &&
+                             !(to && (to->memory_bytes_max || to->disk_free_bytes));
         if (i == 0 || (is_free && s_one_in (2))) {
             s_take (goal, step);
             cluster_group_t *group = cluster_catalog_group (&s_catalog, step->group);

@@ -52,6 +52,7 @@ static const char *s_catch_up (void)
 
 START_TEST (observed_form_keeps_every_field)
 {
+    s_sample.nodes[0].disk_free_bytes = 9000 * MIB;
     ck_assert_int_eq (s_write_and_read (CLUSTER_WIRE_OBSERVED), 0);
     ck_assert (made_equal (&s_read, &s_sample));
 }

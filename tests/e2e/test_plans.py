@@ -3,6 +3,7 @@
 
 import os
 import re
+import subprocess
 
 import lib
 from cluster import Load
@@ -141,6 +142,35 @@ def test_a_dead_node_is_replaced_in_all_groups_ahead_of_a_plan_that_waits(worksp
         check(3 not in roles and len(roles) == 3, f"group {group}: {roles}")
         check_equal(list(roles.values()).count("observer"), observers)
     world.check_tidy()
+
+
+def test_a_disk_that_is_too_small_is_named_and_never_filled(workspace):
+    world = World(workspace, snapshot_after="1MiB")
+    disk = workspace.directory("node4")
+    lib.mount_small(disk, 12)
+    try:
+        world.admit(4)
+        world.add_group(2, "--voters", "3")
+        world.fill(2)
+
+        def dry_run():
+            ran = world.do("node", "replace", 3, 4, "--dry-run")
+            return ran.text + ran.err
+
+        cause = r"group 2 needs .* node 4 .* free on its disk"
+        until(lambda: re.search(cause, dry_run()), "the dry run names the disk", period_s=0.1)
+
+        # The group now looks small to the planner, but its last snapshot is still the large one.
+        world.do("--group", 2, "rm", "-r", "--yes", "bulk")
+        plan = world.start_plan("node", "replace", 3, 4)
+        cause = "the disk of node 4 is too full for a replica of group 2"
+        until(lambda: cause in world.plan(plan)["message"], "the plan names it", period_s=0.1)
+        until(lambda: world.roles(2) == {3: "voter"}, "the step is undone", period_s=0.1)
+        check("no space left on the disk:" not in world.nodes[4].log(), "the disk was never full")
+    finally:
+        if 4 in world.nodes and world.nodes[4].alive():
+            world.nodes[4].kill()
+        subprocess.run(["umount", disk], check=False)
 
 
 def test_a_node_that_was_drained_while_down_loses_just_those_replicas(workspace):

@@ -480,6 +480,28 @@ START_TEST (full_disk_over_there_is_reported_and_can_be_tried_again)
 }
 END_TEST
 
+START_TEST (first_snapshot_that_cannot_fit_is_refused_before_it_is_written)
+{
+    s_start_with (BYTES);
+    vfs_sim_set_faults (s_world.nodes[2].disk, &(vfs_sim_faults_t){.capacity_bytes = BYTES - 1});
+    const uint64_t changes = vfs_sim_counters (s_world.nodes[2].disk)->changes;
+    ck_assert_int_eq (s_send (), DT_ERR_NO_SPACE);
+    ck_assert_uint_eq (vfs_sim_counters (s_world.nodes[2].disk)->changes, changes);
+}
+END_TEST
+
+START_TEST (disk_that_fills_during_a_transfer_is_reported)
+{
+    s_start_with (BYTES);
+    snapshot_world_send (&s_world, 1, 2, TERM, INDEX);
+    ck_assert (snapshot_world_run (&s_world, SECOND, s_half_sent));
+    vfs_sim_set_faults (s_world.nodes[2].disk, &(vfs_sim_faults_t){.capacity_bytes = 2 * MIB});
+    ck_assert (snapshot_world_run (&s_world, 60 * SECOND, s_one_sent));
+    ck_assert_int_eq (s_world.nodes[1].sent[0].rc, DT_ERR_NO_SPACE);
+    ck_assert_uint_eq (snapshot_world_files (&s_world, 2), 0);
+}
+END_TEST
+
 START_TEST (failed_disk_over_there_is_reported)
 {
     s_start_with (BYTES);
@@ -679,6 +701,8 @@ int main (void)
     suite_add_tcase (suite, ends);
     TCase *disks = s_case ("disks");
     tcase_add_test (disks, full_disk_over_there_is_reported_and_can_be_tried_again);
+    tcase_add_test (disks, first_snapshot_that_cannot_fit_is_refused_before_it_is_written);
+    tcase_add_test (disks, disk_that_fills_during_a_transfer_is_reported);
     tcase_add_test (disks, failed_disk_over_there_is_reported);
     tcase_add_test (disks, snapshot_that_is_pruned_while_it_is_sent_arrives);
     suite_add_tcase (suite, disks);

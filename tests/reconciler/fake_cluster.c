@@ -173,7 +173,9 @@ static int s_config_get (const fake_group_t *group, dt_buffer_t *reply)
     for (uint32_t id = 1; id < FAKE_NODES; id++) {
         if (s_is_member (group, id)) {
             uint64_t match = s_is_healthy (group, id) && id != group->leader ? group->index : 0;
-            msgpack_write_map (reply, 4);
+            msgpack_write_map (reply, 5);
+            msgpack_write_text (reply, "disk_full");
+            msgpack_write_bool (reply, id == fake.full_node);
             s_write_number (reply, "id", id);
             s_write_number (reply, "match", match);
             s_write_number (reply, "applied", match);

@@ -30,6 +30,7 @@ typedef struct {
     uint32_t lacks_machine; // This node refuses group_add.
     uint32_t wary_node;     // This node does not trust the reconciler yet.
     uint32_t mute_node;     // This node reports, but its replicas never hear from a leader.
+    uint32_t full_node;     // Leaders find this node's disk full, but its reports do not show it.
     int64_t catch_up_ns;    // How long a new replica takes.
     cluster_catalog_t catalog;
 

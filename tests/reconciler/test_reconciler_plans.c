@@ -320,6 +320,25 @@ SCRIPT (a_waiting_plan_still_counts_its_blocked_steps, 9)
     ck_assert_uint_eq (fake_finish (id), CLUSTER_PLAN_DONE);
 }
 
+SCRIPT (a_full_disk_undoes_the_step_and_pauses_the_plan, 1)
+{
+    uint64_t id = s_drain_slowly ();
+    fake.full_node = 4;
+    fake_sleep (2);
+    for (int i = 0; i < 2500; i++) {
+        fake_assert_tidy ();
+        fake_sleep (0.01);
+    }
+    ASSERT_SAYS (fake_plan (id)->message, "the disk of node 4 is too full");
+    fake.full_node = 0;
+    ck_assert_uint_eq (fake_finish (id), CLUSTER_PLAN_DONE);
+    fake.full_node = 3;
+    id = fake_start (s_replace (4, 3));
+    ck_assert_uint_eq (fake_finish (id), CLUSTER_PLAN_FAILED);
+    ASSERT_SAYS (fake_plan (id)->message, "the disk of node 3 is too full");
+    fake_assert_tidy ();
+}
+
 SCRIPT (a_plan_that_gets_on_again_stops_saying_that_it_waits, 9)
 {
     fake.catalog.settings.moves_max = 1;
@@ -652,6 +671,7 @@ int main (void)
     tcase_add_test (tests, only_what_a_plan_has_left_is_deleted);
     tcase_add_test (tests, a_waiting_plan_says_why_and_lets_its_repair_go_first);
     tcase_add_test (tests, a_waiting_plan_still_counts_its_blocked_steps);
+    tcase_add_test (tests, a_full_disk_undoes_the_step_and_pauses_the_plan);
     tcase_add_test (tests, a_plan_that_gets_on_again_stops_saying_that_it_waits);
     tcase_add_test (tests, a_group_without_a_leader_does_not_hold_up_the_others);
     tcase_add_test (tests, a_plan_fails_if_its_steps_never_work);

@@ -104,6 +104,18 @@ START_TEST (the_source_stays_until_the_target_has_caught_up)
 }
 END_TEST
 
+START_TEST (a_target_with_a_full_disk_is_given_up)
+{
+    s_group ("123", "4");
+    s_member (4)->is_disk_full = true;
+    ck_assert (s_move (JOINED) == RECONCILER_ACTION_BACK_OFF);
+    s_member (4)->receives_snapshot = true;
+    ck_assert (s_decide (CLUSTER_STEP_ADD, 0, 4, JOINED) == RECONCILER_ACTION_BACK_OFF);
+    ck_assert_ptr_nonnull (strstr (s_decision.why, "the disk of node 4 is too full"));
+    ck_assert (s_move (JOINED | UNDO) == RECONCILER_ACTION_CHANGE && s_gives ("123", ""));
+}
+END_TEST
+
 START_TEST (a_dead_source_is_replaced)
 {
     s_group ("123", "4");
@@ -284,6 +296,7 @@ int main (void)
     TCase *tests = tcase_create ("rules");
     tcase_add_test (tests, a_move_adds_an_observer_and_then_swaps_in_one_change);
     tcase_add_test (tests, the_source_stays_until_the_target_has_caught_up);
+    tcase_add_test (tests, a_target_with_a_full_disk_is_given_up);
     tcase_add_test (tests, a_dead_source_is_replaced);
     tcase_add_test (tests, an_observer_is_replaced_by_an_observer);
     tcase_add_test (tests, an_only_voter_keeps_its_replica_until_it_has_handed_over);

@@ -309,7 +309,8 @@ END_TEST
 START_TEST (free_bytes_are_told)
 {
     uint64_t bytes = 0;
-    ck_assert_int_eq (vfs->ops->free_bytes (vfs, &bytes), 0);
+    ck_assert_int_eq (vfs->ops->free_bytes (vfs, "", &bytes), 0);
+    ck_assert_int_eq (vfs->ops->free_bytes (vfs, "missing", &bytes), DT_ERR_NOT_FOUND);
     ck_assert_uint_gt (bytes, 0);
 }
 END_TEST

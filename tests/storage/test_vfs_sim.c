@@ -151,7 +151,7 @@ START_TEST (capacity_limits_writes_and_allocations_and_unlink_frees)
     vfs_sim_set_faults (disk_test_disk, &faults);
     vfs_file_t *file = disk_test_synced_file ();
     uint64_t free_bytes = 0;
-    ck_assert_int_eq (disk_test_vfs->ops->free_bytes (disk_test_vfs, &free_bytes), 0);
+    ck_assert_int_eq (disk_test_vfs->ops->free_bytes (disk_test_vfs, "", &free_bytes), 0);
     ck_assert_uint_eq (free_bytes, 12288);
     ck_assert_int_eq (file->ops->allocate (file, 20000), DT_ERR_NO_SPACE);
     ck_assert_int_eq (file->ops->allocate (file, 16384), 0);

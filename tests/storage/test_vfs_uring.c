@@ -228,7 +228,7 @@ static void s_names (void *argument)
     ck_assert_str_eq (names, "d/ g ");
     ck_assert_int_eq (s_vfs->ops->unlink (s_vfs, "d/g"), 0);
     ck_assert_int_eq (s_vfs->ops->rmdir (s_vfs, "d"), 0);
-    ck_assert_int_eq (s_vfs->ops->free_bytes (s_vfs, &free_bytes), 0);
+    ck_assert_int_eq (s_vfs->ops->free_bytes (s_vfs, "", &free_bytes), 0);
     ck_assert_uint_gt (free_bytes, 0);
 }
 

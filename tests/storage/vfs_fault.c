@@ -106,10 +106,10 @@ static int s_lock (vfs_t *vfs, const char *path, int flags)
     return self->below->ops->lock (self->below, path, flags);
 }
 
-static int s_free_bytes (vfs_t *vfs, uint64_t *bytes)
+static int s_free_bytes (vfs_t *vfs, const char *path, uint64_t *bytes)
 {
     vfs_fault_t *self = s_self (vfs);
-    return self->below->ops->free_bytes (self->below, bytes);
+    return self->below->ops->free_bytes (self->below, path, bytes);
 }
 
 static int s_close (vfs_file_t *base)
