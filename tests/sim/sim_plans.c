@@ -318,6 +318,9 @@ static void s_await_quiet (sim_plans_t *self)
         if (sim_cluster_now_ns (self->cluster) > until_ns) {
             sim_plans_fail (self, "the cluster does not come to rest: node %u keeps writing", id);
         }
+        // The reconciler keeps trying to delete a replica on a node whose list of groups has failed,
+        // and each attempt writes an entry to the group's log.
+        s_restart_failed (self);
     }
     char why[CLUSTER_TEXT_BYTES];
     if (s_is_fine (self) &&
