@@ -162,15 +162,47 @@ static int s_take_page (console_call_t *self, s_query_t *query, s_page_t *page, 
     return DT_SUCCESS;
 }
 
+json_t *console_list_mounts (console_call_t *self)
+{
+    const dt_call_options_t options = {.flags = DT_RECURSIVE | DT_MOUNTS_ONLY};
+    dt_list_t *list = dt_list_open (self->client, console_call_path (self), 0, &options);
+    json_t *mounts = json_array ();
+    dt_buffer_t path = {0};
+    dt_list_item_t item;
+    int code;
+    while ((code = dt_list_next (list, &item)) == DT_SUCCESS) {
+        uint32_t group = 0;
+        if (dt_node_group (&item.node, &group) && group != 0) {
+            dt_buffer_clear (&path);
+            s_write_path (self, item.name, &path);
+            json_array_append_new (mounts,
+                                   console_json_path (dt_bytes (path.data, path.bytes), true));
+        }
+    }
+    if (!dt_list_done (list)) {
+        s_fail (self, code, dt_list_result (list));
+        json_decref (mounts);
+        mounts = NULL;
+    }
+    dt_buffer_deinit (&path);
+    dt_list_close (&list);
+    return mounts;
+}
+
 static void s_answer (console_call_t *self, const s_query_t *query, const s_page_t *page)
 {
+    const bool ends_search = query->match.bytes > 0 && query->after.bytes == 0;
+    json_t *mounts = ends_search ? console_list_mounts (self) : NULL;
+    if (ends_search && !mounts) {
+        return;
+    }
     dt_bytes_t next = dt_bytes (query->after.data, query->after.bytes);
     console_answer_json (self, 200,
-                         json_pack ("{s:o, s:I, s:o, s:O}", "path",
+                         json_pack ("{s:o, s:I, s:o, s:O, s:o*}", "path",
                                     console_json_path (console_call_path (self), true), "index",
                                     (json_int_t) page->index, "next",
                                     next.bytes ? console_json_path (next, false) : json_null (),
-                                    "items", page->items));
+                                    "items", page->items, "mounts", mounts));
 }
 
 static void s_show_page (console_call_t *self, s_query_t *query)

@@ -117,12 +117,17 @@ void console_locks (console_call_t *call)
         } while (dt_code_is_success (code) && search.after.bytes > 0 && ++pages < PAGES_MAX &&
                  json_array_size (search.items) < search.limit);
     }
-    if (dt_code_is_success (code)) {
+    if (dt_code_is_success (code) && search.after.bytes > 0) {
         console_answer_page (
             call, json_incref (search.items),
-            search.after.bytes > 0
-                ? console_json_path (dt_bytes (search.after.data, search.after.bytes), false)
-                : json_null ());
+            console_json_path (dt_bytes (search.after.data, search.after.bytes), false));
+    } else if (dt_code_is_success (code)) {
+        json_t *mounts = console_list_mounts (call);
+        if (mounts) {
+            console_answer_json (
+                call, 200,
+                json_pack ("{s:n, s:O, s:o}", "next", "items", search.items, "mounts", mounts));
+        }
     }
     json_decref (search.items);
     dt_buffer_deinit (&search.after);

@@ -20,6 +20,10 @@ void console_watch (console_call_t *self);
 // A page of a directory, when the address ends with a slash.
 void console_list (console_call_t *self);
 
+// The paths of the mount points below the call's directory, where a search does not look. The caller
+// owns the array. Returns NULL after answering with an error.
+json_t *console_list_mounts (console_call_t *self);
+
 // /v1/cluster
 void console_cluster (console_call_t *self);
 

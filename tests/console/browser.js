@@ -84,6 +84,14 @@ async function largeDirectoriesAreQuick() {
   await reads('value-76543');
 }
 
+async function searchesCrossMountPoints() {
+  await open('keys/');
+  await page.getByRole('searchbox').fill('mounted-key');
+  await page.getByRole('link', { name: 'mounted-key' }).waitFor();
+  await open('locks/');
+  await page.getByRole('link', { name: 'mounted-lock' }).waitFor();
+}
+
 async function changesAreSeen() {
   await open('watch/app');
   await see('Waiting for changes.');
@@ -118,6 +126,7 @@ for (const use of [
   whoWasSlowerIsTold,
   textStaysText,
   largeDirectoriesAreQuick,
+  searchesCrossMountPoints,
   changesAreSeen,
   () => aLeaderThatDiesIsSeen(line),
 ]) {

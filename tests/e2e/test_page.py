@@ -22,6 +22,14 @@ def fill(cluster: lib.Cluster) -> None:
     cluster.ctl("batch", "-p", "-", stdin=lines.encode(), timeout="60s")
 
 
+def mount(cluster: lib.Cluster) -> None:
+    """A key and a held lock in another group."""
+    cluster.ctl("put", "-p", "far.mounted-key", "x")
+    cluster.ctl("move-subtree", "far", "--to", "new", timeout="60s")
+    cluster.nodes[2].ctl_start("lock", "far.mounted-lock", "--lease", "5m")
+    lib.until(lambda: cluster.ctl("ls", "far.mounted-lock", code=None).lines, "the lock is held")
+
+
 def find_chromium() -> str:
     """The browser's program, once the package that drives it is installed."""
     chromium = shutil.which("chromium")
@@ -50,6 +58,7 @@ def test_the_page_shows_a_cluster_and_edits_its_keys(workspace: lib.Workspace) -
     chromium = find_chromium()
     cluster = lib.Cluster(workspace, console="tcp://127.0.0.1:*").start()
     fill(cluster)
+    mount(cluster)
     if cluster.leader() != 1:
         cluster.ctl("transfer-leader", "1")
     addresses = [

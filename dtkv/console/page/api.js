@@ -124,3 +124,24 @@ export async function watch(path, signal, onEvent) {
     });
   }
 }
+
+/**
+ * A search that goes on below the mount points which its last page names.
+ * @param {string} kind the route, such as 'locks/'
+ * @param {string} path where it begins
+ * @param {string} query without `after`
+ * @param {AbortSignal} signal
+ */
+export function pages(kind, path, query, signal) {
+  const paths = [path];
+  let after = '';
+  return {
+    hasMore: () => paths.length > 0,
+    async next() {
+      const page = await get(`${kind}${paths[0]}?${query}${after && `&after=${after}`}`, signal);
+      after = page.next ?? '';
+      if (!after) paths.splice(0, 1, ...(page.mounts ?? []));
+      return page;
+    },
+  };
+}

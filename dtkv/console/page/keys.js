@@ -1,6 +1,6 @@
 // The tree: a directory and what is in it, search, and one key beside it.
 
-import { ask, get, watch } from './api.js';
+import { ask, get, pages, watch } from './api.js';
 import { ask as dialog, h, stored, tell } from './dom.js';
 import { count, name, parent, shown, size, typed } from './format.js';
 import { longList } from './list.js';
@@ -44,7 +44,6 @@ export async function showKeys(path, signal) {
   const directory = path.endsWith('/') || path === '' ? path : parent(path);
   const open = path === directory ? null : path;
   let sought = '';
-  let next = '';
   const sum = h('span.dim', { role: 'status' });
   const place = h('div.listing');
   const panel = h('section.value', { 'aria-label': 'Key' });
@@ -54,8 +53,11 @@ export async function showKeys(path, signal) {
     let ended = false;
     const stop = new AbortController();
     signal.addEventListener('abort', () => stop.abort());
-    next = '';
     const found = sought;
+    const query = found
+      ? `recursive&match=${encodeURIComponent(found)}&limit=${PAGE}`
+      : `limit=${PAGE}`;
+    const source = pages('keys/', directory, query, stop.signal);
     const list = longList({
       label: found ? 'Search results' : 'Directory contents',
       draw: (/** @type {any} */ item) =>
@@ -69,12 +71,8 @@ export async function showKeys(path, signal) {
         if (ended || found !== sought || list.items.length >= (found ? FOUND_MAX : Infinity)) {
           return null;
         }
-        const query = found
-          ? `?recursive&match=${encodeURIComponent(found)}&limit=${PAGE}`
-          : `?limit=${PAGE}`;
-        const page = await get(`keys/${directory}${query}${next && `&after=${next}`}`, stop.signal);
-        next = page.next ?? '';
-        ended = page.next === null;
+        const page = await source.next();
+        ended = !source.hasMore();
         const there = list.items.length + page.items.length;
         if (there === 0 && ended) {
           sum.textContent = found ? 'No matches.' : 'This directory is empty.';

@@ -1,6 +1,6 @@
 // Locks, sessions, quotas and slow requests: a table each.
 
-import { get } from './api.js';
+import { get, pages } from './api.js';
 import { h, row, stored, table } from './dom.js';
 import { count, moment, shown, size, span } from './format.js';
 
@@ -26,7 +26,7 @@ const STAGES = [
 
 /**
  * A list that comes in pages, as a table.
- * @param {string} route
+ * @param {[string, string]} route its kind, and the path
  * @param {string[]} heads
  * @param {(item: any) => any[]} cells
  * @param {string} none said when there is nothing
@@ -36,17 +36,19 @@ async function paged(route, heads, cells, none, signal) {
   const place = h('div');
   const body = h('tbody');
   const gaps = h('div');
-  let after = '';
+  const source = pages(...route, 'limit=200', signal);
   const more = h('button', { type: 'button', onclick: () => load() }, 'More');
   const load = async () => {
-    const page = await get(`${route}?limit=200${after && `&after=${after}`}`, signal);
-    body.append(...page.items.map((/** @type {any} */ item) => row(heads, cells(item))));
-    after = page.next ?? '';
-    more.hidden = !after;
+    let page;
+    do {
+      page = await source.next();
+      body.append(...page.items.map((/** @type {any} */ item) => row(heads, cells(item))));
+    } while (page.next === null && source.hasMore());
+    more.hidden = !source.hasMore();
     gaps.replaceChildren(...(page.left_out ?? []).map(leftOut));
-    return page.items.length + gaps.childElementCount;
+    return body.childElementCount + gaps.childElementCount;
   };
-  if ((await load()) === 0 && !after) return h('p.empty', {}, none);
+  if ((await load()) === 0 && !source.hasMore()) return h('p.empty', {}, none);
   const whole = table(heads, []);
   whole.querySelector('tbody').replaceWith(body);
   place.append(gaps, whole, more);
@@ -61,7 +63,7 @@ export async function showLocks(path, signal) {
     {},
     h('h1', {}, 'Locks'),
     await paged(
-      `locks/${path}`,
+      ['locks/', path],
       heads,
       (lock) => {
         const lines = (/** @type {(contender: any) => any} */ part) =>
@@ -117,7 +119,7 @@ export async function showSessions(id, signal) {
     {},
     h('h1', {}, 'Sessions'),
     await paged(
-      'sessions',
+      ['sessions', ''],
       heads,
       (session) => [
         h('a', { href: `#/sessions/${session.session}` }, String(session.session)),
@@ -157,7 +159,7 @@ export async function showQuotas(path, signal) {
     {},
     h('h1', {}, 'Quotas'),
     await paged(
-      `quotas/${path}`,
+      ['quotas/', path],
       heads,
       (quota) => [
         link(quota.path),
