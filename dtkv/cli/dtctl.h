@@ -270,6 +270,9 @@ int dtctl_session_list (dtctl_t *self);
 uint64_t dtctl_now_ms (void);
 int64_t dtctl_now_ns (void);
 
+// Wait, for polling.
+void dtctl_nap (unsigned ms);
+
 // The commands
 // -------------------------------------------------------------------------------------
 

@@ -3,6 +3,8 @@
 #include "dtkv/client/dt_client_mount.h"
 #include "dtkv/core/tree/dtkv_path.h"
 
+enum { S_RETRY_MS = 200 };
+
 // dtctl_open records what it learns in the secret, so each thread works on a copy.
 static int s_open (void *context, dt_client_t **client_p, const dt_client_options_t *options)
 {
@@ -25,8 +27,13 @@ admin_cluster_source_t dtctl_view_source (dtctl_t *self, uint32_t flags)
                                     .timeout_ms = self->timeout_ms};
 }
 
+typedef struct {
+    uint32_t holder; // 0 if no mount point was found.
+    int code;        // The holder's answer about it.
+} s_found_t;
+
 // The catalog may still list a mount point that has just been changed or removed.
-static bool s_is_gone (dtctl_t *self, const cluster_mount_t *mount)
+static s_found_t s_confirm (dtctl_t *self, const cluster_mount_t *mount)
 {
     const dt_call_options_t options = {.group = mount->parent, .timeout_ms = self->timeout_ms};
     dt_result_t *result = NULL;
@@ -34,30 +41,42 @@ static bool s_is_gone (dtctl_t *self, const cluster_mount_t *mount)
     uint32_t group;
     const int code =
         dt_client_get (self->client, dt_bytes (mount->path, mount->path_bytes), &options, &result);
-    const bool is_gone =
-        code == DT_MOVED ? dt_result_moved (result, &path, &group) && group != mount->group
-                         : code == DT_SUCCESS || code == DT_NOT_FOUND || code == DT_UNKNOWN_GROUP;
+    const bool is_gone = code == DT_MOVED
+                             ? dt_result_moved (result, &path, &group) && group != mount->group
+                             : code == DT_SUCCESS || code == DT_NOT_FOUND;
     dt_result_free (&result);
-    return is_gone;
+    return (s_found_t){is_gone ? 0 : mount->parent, code};
 }
 
-uint32_t dtctl_survey_find_mount (dtctl_t *self, uint32_t group, dt_bytes_t top, dt_buffer_t *path)
+static s_found_t s_find (dtctl_t *self, uint32_t group, dt_bytes_t top, dt_buffer_t *path)
 {
     const admin_cluster_source_t source =
         dtctl_view_source (self, ADMIN_CLUSTER_FRESH | ADMIN_CLUSTER_MOUNTS);
     admin_cluster_t view = {0};
-    uint32_t holder = 0;
+    s_found_t found = {0};
     (void) admin_cluster_view (&view, &source); // After a failure the view is empty.
-    for (size_t i = 0; holder == 0 && i < view.catalog.mounts_count; i++) {
+    for (size_t i = 0; found.holder == 0 && i < view.catalog.mounts_count; i++) {
         const cluster_mount_t *mount = &view.catalog.mounts[i];
-        const bool is_below =
-            top.bytes == 0 || dtkv_path_is_below ((const uint8_t *) mount->path, mount->path_bytes,
-                                                  top.data, top.bytes);
-        if (mount->group == group && is_below && !s_is_gone (self, mount)) {
-            holder = mount->parent;
-            dt_buffer_append (path, mount->path, mount->path_bytes);
+        dt_buffer_clear (path);
+        dt_buffer_append (path, mount->path, mount->path_bytes);
+        if (mount->group == group &&
+            (top.bytes == 0 || dtkv_path_is_below (path->data, path->bytes, top.data, top.bytes))) {
+            found = s_confirm (self, mount);
         }
     }
     admin_cluster_deinit (&view);
-    return holder;
+    return found;
+}
+
+// An unknown holder has either all its nodes down or has just been removed. In the second case the
+// catalog soon drops its mount points.
+uint32_t dtctl_survey_find_mount (dtctl_t *self, uint32_t group, dt_bytes_t top, dt_buffer_t *path)
+{
+    const uint64_t deadline_ms = dtctl_now_ms () + self->timeout_ms;
+    s_found_t found = s_find (self, group, top, path);
+    while (found.holder != 0 && found.code == DT_UNKNOWN_GROUP && dtctl_now_ms () < deadline_ms) {
+        dtctl_nap (S_RETRY_MS);
+        found = s_find (self, group, top, path);
+    }
+    return found.holder;
 }

@@ -11,7 +11,7 @@
 admin_cluster_source_t dtctl_view_source (dtctl_t *self, uint32_t flags);
 
 // Look in the trees of all groups for a mount point that leads to `group`, at or below `top`. Returns
-// the group that holds it, and appends its path. Returns 0 if none is found, also if the cluster does
+// the group that holds it, and sets `path` to its path. Returns 0 if none is found, also if the cluster does
 // not answer.
 uint32_t dtctl_survey_find_mount (dtctl_t *self, uint32_t group, dt_bytes_t top, dt_buffer_t *path);
 

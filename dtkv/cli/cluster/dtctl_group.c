@@ -1,19 +1,12 @@
 #include "dtkv/cli/cluster/dtctl_group.h"
 
 #include <stdlib.h>
-#include <time.h>
 
 #include "base/dt_memory.h"
 #include "dtkv/admin/admin_change.h"
 #include "dtkv/cli/cluster/dtctl_nodes.h"
 
 enum { LEADER_POLL_MS = 100, LEADER_ASKS = 3 };
-
-void dtctl_nap (unsigned ms)
-{
-    struct timespec nap = {ms / 1000, (long) (ms % 1000) * 1000000};
-    nanosleep (&nap, NULL);
-}
 
 static int s_get_config (dtctl_t *self, dt_group_t *config)
 {

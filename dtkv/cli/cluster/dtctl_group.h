@@ -39,9 +39,6 @@ uint32_t dtctl_group_id (dtctl_t *self);
 // the tree does not answer, or is none.
 bool dtctl_mount_leads_to (dtctl_t *self, uint32_t group, dt_buffer_t *path);
 
-// Wait, for polling.
-void dtctl_nap (unsigned ms);
-
 // Read the settings among the command's arguments, "sleep-after=0s", from that one on; wanted has
 // room for DT_GROUP_SETTINGS_MAX. 0, or an exit code after complaining.
 int dtctl_group_settings (dtctl_t *self, size_t from, dt_group_setting_t *wanted, uint32_t *count);

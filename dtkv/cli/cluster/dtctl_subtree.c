@@ -187,7 +187,8 @@ int dtctl_subtree_fail (const cluster_subtree_t *subtree, int code, const dt_res
     return rc;
 }
 
-// The catalog may still list a mount point that an earlier move has just changed.
+// The catalog may still list a mount point that an earlier move has just changed. A group whose
+// nodes are all down may be reported as unknown.
 static bool s_is_outdated (dtctl_t *self, const cluster_mount_t *mount)
 {
     cluster_subtree_t trial = {
@@ -203,7 +204,7 @@ static bool s_is_outdated (dtctl_t *self, const cluster_mount_t *mount)
     const int code = dtctl_subtree_check (self, mount->parent, &trial, &check, &result);
     const bool is_outdated = code == DT_MOVED
                                  ? dt_result_moved (result, &path, &group) && group != mount->group
-                                 : !dtctl_reconciler_may_recover (code);
+                                 : code != DT_UNKNOWN_GROUP && !dtctl_reconciler_may_recover (code);
     dt_result_free (&result);
     return is_outdated;
 }
