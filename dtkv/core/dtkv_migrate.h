@@ -70,4 +70,8 @@ int dtkv_guests_hand_over (dtkv_store_t *self, const dt_entry_t *entry,
 // Whether a session is a guest that must not end yet, because the hidden subtree has nodes of it.
 bool dtkv_guest_is_needed (const dtkv_store_t *self, const dtkv_session_t *session);
 
+// The id of the session that a guest represents, if the subtree has come back to that session's group
+// and the guest still has attached keys. Otherwise 0.
+uint64_t dtkv_guest_heir_at_home (const dtkv_store_t *self, const dtkv_session_t *guest);
+
 #endif // DTKV_MIGRATE_H

@@ -223,8 +223,55 @@ int dtkv_guests_hand_over (dtkv_store_t *self, const dt_entry_t *entry,
 
 // --- the leader's steps ----------------------------------------------------------------------------
 
-// The client's own session takes the keys. Lock contenders stay, because holders take theirs when they
-// renew, and a waiter queues again when its contender goes.
+uint64_t dtkv_guest_heir_at_home (const dtkv_store_t *self, const dtkv_session_t *guest)
+{
+    const dtkv_identity_t *identity = guest->identity;
+    const dtkv_session_t *original =
+        identity->home_group == self->group_id
+            ? dtkv_sessions_find (&self->sessions, identity->home_id, self->cluster_time_ms)
+            : NULL;
+    if (!original || original->opened != identity->home_opened ||
+        dtkv_guest_is_needed (self, guest)) {
+        return 0;
+    }
+    const dtkv_temporary_t *owned = dtkv_temporaries_of (&self->tree.temporaries, guest->id);
+    while (owned && !dtkv_node_is_attached (owned->node)) {
+        owned = owned->behind;
+    }
+    return owned ? original->id : 0;
+}
+
+// Give the heir either the attached keys of a guest, or its other keys. Lock contenders stay, because
+// holders take theirs when they renew, and a waiter queues again when its contender goes.
+static void s_bequeath (dtkv_stepping_t *self, const dtkv_session_t *guest,
+                        const dtkv_session_t *heir, bool attached)
+{
+    dtkv_store_t *store = self->store;
+    const uint32_t count = dtkv_temporaries_owned (&store->tree.temporaries, guest->id);
+    dtkv_node_t **nodes = dt_zalloc (count + 1, sizeof nodes[0]);
+    dtkv_temporaries_list (&store->tree.temporaries, guest->id, nodes);
+    for (uint32_t i = 0; i < count; i++) {
+        if (!dtkv_node_is_lock (nodes[i]) && dtkv_node_is_attached (nodes[i]) == attached) {
+            s_give (store, &self->context.change, nodes[i], heir);
+        }
+    }
+    free (nodes);
+}
+
+// No write claims an attached key for its session, so the leader's step returns it.
+static void s_return (dtkv_stepping_t *self, dtkv_session_t *guest)
+{
+    dtkv_store_t *store = self->store;
+    const uint64_t heir_id = dtkv_guest_heir_at_home (store, guest);
+    if (heir_id != 0) {
+        s_bequeath (self, guest, dtkv_sessions_find (&store->sessions, heir_id, 0), true);
+        if (dtkv_temporaries_owned (&store->tree.temporaries, guest->id) == 0) {
+            dtkv_sessions_close (&store->sessions, guest);
+        }
+    }
+}
+
+// The client's own session takes the keys.
 static void s_strand (dtkv_stepping_t *self, dtkv_session_t *guest, uint64_t heir_id)
 {
     dtkv_store_t *store = self->store;
@@ -232,15 +279,7 @@ static void s_strand (dtkv_stepping_t *self, dtkv_session_t *guest, uint64_t hei
     const dtkv_session_t *heir =
         heir_id ? dtkv_sessions_find (&store->sessions, heir_id, now_ms) : NULL;
     if (heir && !dtkv_session_is_guest (heir) && heir->principal == guest->principal) {
-        const uint32_t count = dtkv_temporaries_owned (&store->tree.temporaries, guest->id);
-        dtkv_node_t **nodes = dt_zalloc (count + 1, sizeof nodes[0]);
-        dtkv_temporaries_list (&store->tree.temporaries, guest->id, nodes);
-        for (uint32_t i = 0; i < count; i++) {
-            if (!dtkv_node_is_lock (nodes[i]) && !dtkv_node_is_attached (nodes[i])) {
-                s_give (store, &self->context.change, nodes[i], heir);
-            }
-        }
-        free (nodes);
+        s_bequeath (self, guest, heir, false);
     }
     // A holder may have renewed its lease in the home group just before that group went away.
     dtkv_sessions_set_deadline (&store->sessions, guest, now_ms + guest->ttl_ms);
@@ -271,6 +310,8 @@ int dtkv_step_for_guests (dtkv_stepping_t *self)
                    !dtkv_guest_is_needed (store, session)) {
             if (kind == DTKV_STEP_STRAND) {
                 s_strand (self, session, named.heir);
+            } else if (named.heir != 0) {
+                s_return (self, session);
             } else {
                 // CLOCK entries remove what it owns, a bounded amount at a time.
                 dtkv_sessions_set_deadline (&store->sessions, session, store->cluster_time_ms);

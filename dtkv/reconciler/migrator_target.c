@@ -6,6 +6,7 @@
 
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
+#include "dtkv/core/dtkv_migrate.h"
 #include "dtkv/reconciler/migrator_internal.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"
@@ -39,8 +40,10 @@ static void s_visit_look (void *argument, dtkv_store_t *store)
         sessions->guests > 0 ? dtkv_sessions_behind (sessions, 0) : NULL;
     for (; session; session = dtkv_sessions_next (session)) {
         if (dtkv_session_is_guest (session) && session->deadline_ms == UINT64_MAX) {
-            const dtkv_guest_t guest = {
-                .id = session->id, .principal = session->principal, .identity = *session->identity};
+            const dtkv_guest_t guest = {.id = session->id,
+                                        .principal = session->principal,
+                                        .identity = *session->identity,
+                                        .heir = dtkv_guest_heir_at_home (store, session)};
             dt_buffer_append (&self->guests, &guest, sizeof guest);
         }
     }
@@ -129,8 +132,10 @@ static void s_check_guests (s_target_t *self, s_guests_t guests)
     dt_buffer_t named = {0};
     const bool has_answered = s_ask_status (self, home, guests, &status);
     if (has_answered) {
-        for (size_t i = 0; i < guests.count; i++) {
-            if (status.ended.data[i] && !dt_planted (DT_PLANTED_SUBTREE_GUEST_STAYS)) {
+        for (size_t i = 0, returns = 0; i < guests.count; i++) {
+            const bool has_ended =
+                status.ended.data[i] && !dt_planted (DT_PLANTED_SUBTREE_GUEST_STAYS);
+            if (guests.items[i].heir ? returns++ < STRANDED_MAX : has_ended) {
                 dtkv_guest_write (&guests.items[i], &named);
             }
         }

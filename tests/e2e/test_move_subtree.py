@@ -186,6 +186,15 @@ def test_keys_of_leases_are_warned_of_and_a_later_error_names_the_session(worksp
     ran = world.do("put", "app.deep.key", "y", "--attach", session, code=NOT_FOUND)
     _says(ran, f"session {session} is not open in group 2", "subtree was moved")
 
+    world.do("move-subtree", "app", "--to", "parent")
+
+    def owner():
+        return world.do("get", "-l", "app.deep.key", "-o", "json").record()["owner_session"]
+
+    until(lambda: owner() == int(session), "the session has its key back", WAIT_S)
+    world.do("session", "close", session)
+    world.do("get", "app.deep.key", code=NOT_FOUND)
+
 
 def test_a_move_that_would_leave_a_mount_point_behind_is_refused(workspace):
     world = Single(workspace, 2, 3, 4)
@@ -310,6 +319,27 @@ def test_a_plan_moves_a_busy_subtree_to_other_nodes_and_back(workspace):
     world.do("move-subtree", "app", "--key", operator, "--to", "parent")
     check_equal((_mounts(world), world.do("get", "app.key").text.strip()), ({}, "x"))
     load.finish(writes_min=1)
+
+
+def test_a_mount_point_counts_although_the_caller_cannot_read_it(workspace):
+    world = _world(workspace)
+    operator = world.add("operator", "operate")
+    for group, voters in ((2, "4"), (3, "1,2,3"), (4, "1,2,3")):
+        world.do("group", "add", group, "--voters", voters)
+    world.do("--group", 2, "put", "-p", "top.own.key", "x")
+    world.do("--group", 2, "move-subtree", "top.own", "--to", 3)
+    until(lambda: world.do("--key", operator, "plan", "ls", code=None).code == 0, "rules spread")
+    _says(world.do("--key", operator, "group", "rm", 3, code=REFUSED), "group 2 has mounted it")
+
+    world.nodes[4].kill()
+    impatient = ("--endpoint", world.nodes[1].endpoint, "--timeout", "3s")
+    _says(world.run(*impatient, "group", "rm", "3", code=REFUSED), "group 2 has mounted it")
+    ran = world.run(*impatient, "--group", "3", "move-subtree", "top", "--to", "4", code=REFUSED)
+    _says(ran, "the mount point top.own in group 2")
+
+    world.nodes[4].start()
+    for group in (2, 3):
+        world.do("group", "rm", group)
 
 
 def test_a_node_without_memory_for_the_copy_is_warned_of(workspace):

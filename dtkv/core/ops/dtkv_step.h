@@ -42,7 +42,7 @@ typedef enum {
 
     // In a group that has guest sessions. `guests` lists the sessions.
     DTKV_STEP_IDENTIFY = 13, // Record the client ids of sessions of this group.
-    DTKV_STEP_END = 14,      // End guests whose original sessions have ended.
+    DTKV_STEP_END = 14,      // End guests whose originals have ended, or return their keys.
     DTKV_STEP_STRAND = 15,   // Let guests expire, because their home group no longer exists.
 } dtkv_step_kind_t;
 
@@ -67,7 +67,9 @@ typedef struct {
     uint64_t id; // In a page, the id in the source. Otherwise the id in the step's own group.
     uint64_t principal;
     uint64_t ttl_ms;
-    uint64_t heir; // In STRAND, the same client's session in this group; or 0.
+    // In STRAND, the same client's session in this group. In END, the original session, if it is in
+    // this group and gets its attached keys back. Otherwise 0.
+    uint64_t heir;
     dtkv_identity_t identity;
 } dtkv_guest_t;
 
