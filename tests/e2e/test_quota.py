@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 from typing import Any
 
+import dongting_client as wire
 import lib
 from lib import Cluster, Workspace, check, check_equal
 
 MIB = 1 << 20
+GROUP_REMOVE = 53
 
 
 def used(node: lib.Node, path: str = ".") -> dict[str, Any]:
@@ -140,7 +143,8 @@ def test_show_follows_nested_mount_points_and_names_a_missing_group(workspace: W
     check_equal(shown(), list(groups.items()), "all, in path order")
     check_equal(shown("b.m"), [("b.m.n.o", 3)], "below a path")
     check_equal(shown("a"), [("a", 1)], "a path that does not exist")
-    node.ctl("--group", "3", "group", "rm", "3")  # Seen from group 3, nothing mounts it.
+    with contextlib.closing(wire.Client(node.endpoint, group=3)) as client:
+        client.call(GROUP_REMOVE, [])  # dtctl would refuse, because the group is mounted.
     del groups["b.m.n.o"]
     check_equal(shown(code=6), list(groups.items()), "the other groups")
 
