@@ -131,7 +131,7 @@ void dtkv_export_drop_if_stale (dtkv_store_t *store)
 {
     const dtkv_departure_t *departure = &store->tree.migration.departure;
     if (!dtkv_departure_is_copying (departure) || departure->attempt != store->export->attempt ||
-        store->export->changed.nodes > store->tree.table.nodes + CHANGED_SPARE) {
+        store->export->changed.nodes > dtkv_tree_nodes (&store->tree) + CHANGED_SPARE) {
         dtkv_export_drop (store);
     }
 }

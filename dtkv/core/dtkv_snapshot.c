@@ -9,6 +9,8 @@
 // both, when a batch was taken back: then the copy is written, it is the same. Sessions do the same
 // for themselves.
 //
+// The values of a removed range are copied later, in steps (dtkv_sweep.h). The stream waits for that.
+//
 // A node that arrives from another group keeps its indexes, which do not show that it is new. So the
 // overlay gets a copy with version 0 for it, which means that there was no node at that path.
 
@@ -108,7 +110,7 @@ dtkv_snapshot_t *dtkv_snapshot_new (dtkv_store_t *store)
         .remotes_bytes = store->tree.remotes.encoded.bytes,
         .applied_index = store->applied_index,
         .cluster_time_ms = store->cluster_time_ms,
-        .nodes = store->tree.table.nodes,
+        .nodes = dtkv_tree_nodes (&store->tree),
         .sessions = dt_planted (DT_PLANTED_SNAPSHOT_WITHOUT_SESSIONS) ? 0 : store->sessions.count,
     };
     dt_buffer_append (&self->remotes, store->tree.remotes.encoded.data, self->header.remotes_bytes);
@@ -238,6 +240,10 @@ static bool s_next_nodes (dtkv_snapshot_t *self, size_t end, dt_buffer_t *out)
 void dtkv_snapshot_next (dtkv_snapshot_t *self, size_t bytes_max, dt_buffer_t *out, bool *done)
 {
     dt_assert (self->stage != STAGE_DONE);
+    if (dtkv_sweep_for_snapshot (&self->store->tree, bytes_max / BYTES_PER_NODE + 1)) {
+        *done = false;
+        return;
+    }
     size_t end = out->bytes + (bytes_max ? bytes_max : 1);
     if (self->stage == STAGE_HEADER) {
         dtkv_record_write_header (&self->header, out);
@@ -275,6 +281,7 @@ void dtkv_snapshot_destroy (dtkv_snapshot_t **self_p)
     *self_p = NULL;
     dtkv_store_t *store = self->store;
     store->snapshot = NULL;
+    dtkv_sweep_forget_snapshot (&store->tree);
     store->tree.capture = NULL;
     store->tree.capture_context = NULL;
     dtkv_sessions_snapshot_end (&store->sessions);

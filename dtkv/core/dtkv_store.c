@@ -733,6 +733,12 @@ const dtkv_sessions_t *dtkv_store_session_table (const dtkv_store_t *self)
     return &self->sessions;
 }
 
+bool dtkv_store_sweep (dtkv_store_t *self)
+{
+    enum { SLICE_VALUES = 2048 }; // This takes about half a millisecond.
+    return dtkv_sweep (&self->tree, SLICE_VALUES);
+}
+
 uint64_t dtkv_store_bytes (const dtkv_store_t *self)
 {
     return self->tree.root->below_bytes;
@@ -747,7 +753,7 @@ uint64_t dtkv_store_memory (const dtkv_store_t *self)
 {
     const dtkv_tree_t *tree = &self->tree;
     return tree->root->below_bytes + (tree->hidden.top ? tree->hidden.top->below_bytes : 0) +
-           tree->table.nodes * NODE_MEMORY +
+           dtkv_tree_nodes (tree) * NODE_MEMORY +
            tree->directories * DIRECTORY_MEMORY +
            (uint64_t) tree->temporaries.count * TEMPORARY_MEMORY + self->sessions.bytes +
            (uint64_t) self->sessions.count * SESSION_MEMORY;

@@ -162,6 +162,9 @@ uint64_t dtkv_store_digest_recompute (const dtkv_store_t *self);
 // Digest of tree and sessions without applied index and cluster time: what a write changed.
 uint64_t dtkv_store_content_digest (const dtkv_store_t *self);
 
+// Free a slice of the values that have been removed (dtkv_sweep.h). Returns whether more are left.
+bool dtkv_store_sweep (dtkv_store_t *self);
+
 // How many nodes there are, without the root; bytes of their names and values; sessions.
 uint64_t dtkv_store_nodes (const dtkv_store_t *self);
 uint64_t dtkv_store_bytes (const dtkv_store_t *self);

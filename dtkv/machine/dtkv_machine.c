@@ -281,13 +281,15 @@ static bool s_stream_push (dt_machine_t *self, uint64_t now_ms, dt_machine_send_
 {
     s_sender_t sender = {send, context};
     dtkv_watches_t *watches = s_of (self)->watches;
+    // This is the machine's only turn for work in the background.
+    const bool has_unswept = dtkv_store_sweep (s_of (self)->store);
     if (!watches) {
-        return false;
+        return has_unswept;
     }
     rules_reader_renew (&s_of (self)->rules, s_of (self)->store);
     bool more = dtkv_watches_push (watches, now_ms, s_send, &sender, deadline_ms);
     dtkv_store_let_history_rest (s_of (self)->store, dtkv_watches_streams (watches) == 0);
-    return more;
+    return more || has_unswept;
 }
 
 static void s_stream_led (dt_machine_t *self, bool led)

@@ -235,7 +235,7 @@ static bool s_group_rests (sim_moves_t *self, uint32_t id, char why[SIM_MOVES_WH
                                 departure->note.data ? (const char *) departure->note.data : "");
     }
     if (status.arrival.source != 0 || status.leftover_keys != 0 ||
-        dtkv_store_tree (store)->table.nodes != dtkv_store_tree (store)->root->descendants) {
+        dtkv_tree_nodes (dtkv_store_tree (store)) != dtkv_store_tree (store)->root->descendants) {
         return sim_moves_lacks (why, "group %u still has a hidden subtree", id);
     }
     return true;

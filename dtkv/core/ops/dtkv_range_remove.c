@@ -6,6 +6,8 @@
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"
 
+enum { AHEAD = 16 }; // This many values are on their way into the cache.
+
 int dtkv_decode_range_remove (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
     dtkv_decoder_open (decoder, 3);
@@ -30,7 +32,14 @@ static int s_collect (const dtkv_context_t *self, const dtkv_request_t *request,
     dtkv_position_t begin = {0};
     dtkv_position_t end = {0};
     uint64_t left = dtkv_range_find (&request->range, children, &begin, &end);
-    for (; left > 0; left--) {
+    const uint64_t most = left < self->ranged_left ? left : self->ranged_left;
+    dt_buffer_reserve (values, (most + 1) * sizeof (dtkv_node_t *));
+    dtkv_position_t ahead = begin;
+    for (uint64_t fetched = 0; left > 0; left--, fetched--) {
+        for (; fetched < AHEAD && fetched < left; fetched++) {
+            __builtin_prefetch (dtkv_node_name (dtkv_order_at (children, ahead)) - 1);
+            ahead = dtkv_order_next (children, ahead);
+        }
         dtkv_node_t *node = dtkv_order_at (children, begin);
         begin = dtkv_order_next (children, begin);
         if (dtkv_node_is_directory (node) || dtkv_node_is_mount (node)) {
@@ -71,32 +80,20 @@ static bool s_reply (dtkv_context_t *self, dtkv_node_t *const *nodes, uint64_t c
     return true;
 }
 
-static void s_remove (dtkv_context_t *self, const dtkv_path_t *directory, dtkv_node_t *const *nodes,
-                      uint64_t count)
+static void s_note_for_audit (dtkv_audit_t *audit, const dtkv_path_t *directory,
+                              dtkv_node_t *const *nodes, uint64_t count)
 {
-    dtkv_audit_t *audit = self->tree->audit;
-    dt_buffer_t buffer = {0};
-    dt_buffer_append (&buffer, directory->data, directory->bytes);
-    dt_buffer_append (&buffer, ".", directory->bytes ? 1 : 0);
-    size_t name_at = buffer.bytes;
+    dt_buffer_t path = {0};
+    dt_buffer_append (&path, directory->data, directory->bytes);
+    dt_buffer_append (&path, ".", directory->bytes ? 1 : 0);
+    size_t name_at = path.bytes;
     for (uint64_t i = 0; i < count; i++) {
-        buffer.bytes = name_at;
-        dt_buffer_append (&buffer, dtkv_node_name (nodes[i]), nodes[i]->name_bytes);
-        const dtkv_path_t path = {
-            .data = buffer.data,
-            .bytes = (uint32_t) buffer.bytes,
-            .parent_bytes = directory->bytes,
-            .depth = directory->depth + 1,
-        };
-        if (audit) {
-            dtkv_audit_note_in_range (audit, path.data, path.bytes);
-        }
-        dtkv_tree_remove (self->tree, &self->change, nodes[i], &path);
+        path.bytes = name_at;
+        dt_buffer_append (&path, dtkv_node_name (nodes[i]), nodes[i]->name_bytes);
+        dtkv_audit_note_in_range (audit, path.data, (uint32_t) path.bytes);
     }
-    if (audit) {
-        dtkv_audit_end_range (audit);
-    }
-    dt_buffer_deinit (&buffer);
+    dtkv_audit_end_range (audit);
+    dt_buffer_deinit (&path);
 }
 
 int dtkv_range_remove (dtkv_context_t *self, const dtkv_request_t *request)
@@ -123,7 +120,13 @@ int dtkv_range_remove (dtkv_context_t *self, const dtkv_request_t *request)
         dtkv_reply_nil (self, code);
     } else {
         self->ranged_left -= count;
-        s_remove (self, path, nodes, count);
+        if (self->tree->audit) {
+            s_note_for_audit (self->tree->audit, path, nodes, count);
+        }
+        size_t bytes;
+        dtkv_tree_remove_values (self->tree, &self->change, path,
+                                 (dtkv_node_t **) (void *) dt_buffer_detach (&values, &bytes),
+                                 count);
     }
     dt_buffer_deinit (&values);
     return code;

@@ -122,6 +122,8 @@ void dtkv_hidden_put (dtkv_tree_t *tree, dtkv_directory_t *parent, const dtkv_pa
         dtkv_node_destroy (&old);
     }
     // The node keeps its indexes, so a snapshot could not tell from them that it is new here.
+    // It must first get any removed value that had the same path.
+    dtkv_sweep_for_snapshot (tree, UINT64_MAX);
     s_capture (tree, NULL, path);
     dtkv_tree_attach (tree, parent, path->data, path->bytes, node);
 }

@@ -168,6 +168,17 @@ void dtkv_history_end (dtkv_history_t *self, uint64_t index, const dtkv_node_t *
     chunk->last = ++self->next;
 }
 
+bool dtkv_history_skip (dtkv_history_t *self, uint64_t index, uint64_t count, uint64_t bytes)
+{
+    const uint64_t least = bytes + count * (sizeof (dtkv_event_t) + sizeof *self->events);
+    if (least <= dtkv_history_bound (self)) {
+        return false;
+    }
+    self->next += count; // A watch notices from its position that it has missed them.
+    dtkv_history_rest (self, false, index);
+    return true;
+}
+
 void dtkv_history_drop_last (dtkv_history_t *self, uint64_t events)
 {
     dt_assert (events <= self->next - self->first);

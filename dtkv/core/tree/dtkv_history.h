@@ -77,6 +77,10 @@ void dtkv_history_begin (dtkv_history_t *self, const uint8_t *path, size_t path_
                          const struct dtkv_node *before);
 void dtkv_history_end (dtkv_history_t *self, uint64_t index, const struct dtkv_node *after);
 
+// An entry is about to remove `count` keys whose paths and values have `bytes` together. If these events
+// cannot fit, forget everything up to and including them, as trimming would, and return true.
+bool dtkv_history_skip (dtkv_history_t *self, uint64_t index, uint64_t count, uint64_t bytes);
+
 // Forget the last events: their changes were taken back.
 void dtkv_history_drop_last (dtkv_history_t *self, uint64_t events);
 

@@ -456,6 +456,54 @@ void dtkv_order_remove (dtkv_order_t *self, const uint8_t *name, size_t bytes)
     }
 }
 
+// Take the given nodes out of a leaf, as far as they are in it. Returns how many that were.
+static uint32_t s_leaf_remove_many (dtkv_leaf_t *leaf, dtkv_node_t *const *nodes, uint64_t count)
+{
+    uint32_t *heads = s_heads (leaf);
+    uint32_t removed = 0;
+    for (uint32_t slot = 0; slot < leaf->count; slot++) {
+        if (removed < count && leaf->nodes[slot] == nodes[removed]) {
+            removed++;
+        } else {
+            leaf->nodes[slot - removed] = leaf->nodes[slot];
+            heads[slot - removed] = heads[slot];
+        }
+    }
+    leaf->count -= removed;
+    return removed;
+}
+
+// The leaves at both ends may stay thin. They merge when a later removal meets them.
+void dtkv_order_remove_many (dtkv_order_t *self, dtkv_node_t *const *nodes, uint64_t count)
+{
+    dt_assert (count > 0 && count <= self->nodes);
+    uint32_t index = s_find_leaf (self, dtkv_node_name (nodes[0]), nodes[0]->name_bytes);
+    uint32_t kept = index;
+    for (uint64_t done = 0; done < count; index++) {
+        dt_assert (index < self->count);
+        dtkv_leaf_t *leaf = self->entries[index].leaf;
+        done += s_leaf_remove_many (leaf, nodes + done, count - done);
+        if (leaf->count == 0) {
+            free (leaf);
+            continue;
+        }
+        self->entries[kept].leaf = leaf;
+        s_set_count (self, kept);
+        s_set_head (self, kept++);
+    }
+    const uint32_t behind = self->count - index;
+    uint16_t *counts = s_counts (self);
+    memmove (self->entries + kept, self->entries + index, behind * sizeof self->entries[0]);
+    memmove (counts + kept, counts + index, behind * sizeof counts[0]);
+    self->count = kept + behind;
+    self->nodes -= count;
+    if (self->count == 0) {
+        dtkv_order_deinit (self);
+    } else if (self->count < self->capacity / 4) {
+        s_set_capacity (self, 2 * self->count);
+    }
+}
+
 void dtkv_order_replace (dtkv_order_t *self, const dtkv_node_t *old, dtkv_node_t *node)
 {
     dt_assert (self->count);

@@ -51,6 +51,9 @@ void dtkv_order_insert (dtkv_order_t *self, struct dtkv_node *node);
 // Remove the node of that name, which must be there (asserted).
 void dtkv_order_remove (dtkv_order_t *self, const uint8_t *name, size_t bytes);
 
+// Remove nodes that are there, given in their order. Only one node of each leaf that stays is read.
+void dtkv_order_remove_many (dtkv_order_t *self, struct dtkv_node *const *nodes, uint64_t count);
+
 // Put another node of the same name in the place of `old`, which must be there (asserted).
 void dtkv_order_replace (dtkv_order_t *self, const struct dtkv_node *old, struct dtkv_node *node);
 

@@ -11,6 +11,7 @@
 #include "dtkv/core/tree/dtkv_walk.h"
 
 enum { FORESEEN_LINES = 6 }; // of a node: it and a value of 256 bytes
+enum { VALUES_AHEAD = 16 };  // A loop over values fetches the one that is this far ahead.
 
 typedef struct {
     const uint8_t *path;
@@ -20,6 +21,11 @@ typedef struct {
 static uint32_t s_hash (const dtkv_tree_t *self, const uint8_t *path, size_t bytes)
 {
     return dtkv_table_hash (dt_hash64 (path, bytes, self->seed));
+}
+
+uint32_t dtkv_tree_hash (const dtkv_tree_t *self, const uint8_t *path, size_t bytes)
+{
+    return s_hash (self, path, bytes);
 }
 
 // A node matches if its name, and those of its ancestors up to the root, are the path's segments.
@@ -54,6 +60,8 @@ void dtkv_tree_init (dtkv_tree_t *self, uint64_t seed)
 
 void dtkv_tree_deinit (dtkv_tree_t *self)
 {
+    dtkv_sweep_forget_snapshot (self);
+    dtkv_sweep (self, UINT64_MAX);
     dtkv_temporaries_deinit (&self->temporaries);
     dtkv_mounts_deinit (&self->mounts);
     dtkv_quotas_deinit (&self->quotas);
@@ -209,6 +217,9 @@ void dtkv_tree_link (dtkv_tree_t *self, dtkv_directory_t *parent, const uint8_t 
                      size_t path_bytes, dtkv_node_t *node)
 {
     dt_assert (!node->parent);
+    if (__builtin_expect (self->remains != NULL, 0)) {
+        dtkv_sweep (self, 2); // However busy the group is, old values go faster than new ones come.
+    }
     node->parent = parent;
     dtkv_order_insert (&parent->children, node);
     s_enter (self, node, path, path_bytes);
@@ -419,8 +430,8 @@ void dtkv_tree_record_come (dtkv_tree_t *self, const dtkv_change_t *change, cons
     dtkv_walk_deinit (&walk);
 }
 
-static void s_bump (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_directory_t *directory,
-                    const uint8_t *path, size_t path_bytes)
+static void s_bump_by (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_directory_t *directory,
+                       const uint8_t *path, size_t path_bytes, uint64_t changes)
 {
     s_capture (self, &directory->node, path, path_bytes);
     if (self->undo) {
@@ -428,8 +439,14 @@ static void s_bump (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_directo
         record->child_version = directory->child_version;
         record->changed_index = directory->changed_index;
     }
-    dtkv_tree_set_child_version (self, directory, path, path_bytes, directory->child_version + 1,
+    dtkv_tree_set_child_version (self, directory, path, path_bytes, directory->child_version + changes,
                                  change->index);
+}
+
+static void s_bump (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_directory_t *directory,
+                    const uint8_t *path, size_t path_bytes)
+{
+    s_bump_by (self, change, directory, path, path_bytes, 1);
 }
 
 void dtkv_tree_create (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_directory_t *parent,
@@ -550,6 +567,76 @@ void dtkv_tree_remove (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_node
     s_bump (self, change, parent, path->data, path->parent_bytes);
 }
 
+// Call dtkv_tree_remove for each value, or only record that it goes.
+static void s_each_value (dtkv_tree_t *self, const dtkv_change_t *change, const dtkv_path_t *path,
+                          dtkv_node_t *const *nodes, uint64_t count, bool removes)
+{
+    dt_buffer_t buffer = {0};
+    dt_buffer_append (&buffer, path->data, path->bytes);
+    dt_buffer_append (&buffer, ".", path->bytes > 0);
+    const size_t name_at = buffer.bytes;
+    for (uint64_t i = 0; i < count; i++) {
+        buffer.bytes = name_at;
+        dt_buffer_append (&buffer, dtkv_node_name (nodes[i]), nodes[i]->name_bytes);
+        const dtkv_path_t child = {.data = buffer.data,
+                                   .bytes = (uint32_t) buffer.bytes,
+                                   .parent_bytes = path->bytes,
+                                   .depth = path->depth + 1};
+        if (removes) {
+            dtkv_tree_remove (self, change, nodes[i], &child);
+        } else {
+            s_record_one_gone (self, change, nodes[i], child.data, child.bytes);
+        }
+    }
+    dt_buffer_deinit (&buffer);
+}
+
+// Whether a value of the directory may be one that s_note_change counts.
+static bool s_may_be_special (const dtkv_tree_t *self, const dtkv_path_t *directory)
+{
+    if (directory->bytes > 0) {
+        return directory->data[0] == '@';
+    }
+    const dtkv_node_t *access =
+        dtkv_tree_find (self, (const uint8_t *) DTKV_ACCESS_PATH, sizeof DTKV_ACCESS_PATH - 1);
+    const dtkv_node_t *quota = dtkv_tree_find (self, (const uint8_t *) PROTOCOL_QUOTA_PATH,
+                                               sizeof PROTOCOL_QUOTA_PATH - 1);
+    return (access && !dtkv_node_is_directory (access)) ||
+           (quota && !dtkv_node_is_directory (quota));
+}
+
+void dtkv_tree_remove_values (dtkv_tree_t *self, const dtkv_change_t *change,
+                              const dtkv_path_t *path, dtkv_node_t **nodes, uint64_t count)
+{
+    // A transaction, a move of a subtree, and the rules and quotas have to hear of each path.
+    if (count == 0 || self->undo || self->observe || s_may_be_special (self, path)) {
+        s_each_value (self, change, path, nodes, count, true);
+        free (nodes);
+        return;
+    }
+    dtkv_directory_t *directory = nodes[0]->parent;
+    dtkv_directory_t *nowhere = dtkv_sweep_add (self, directory, path, nodes, count);
+    uint64_t bytes = 0;
+    for (uint64_t i = 0; i < count; i++) {
+        dtkv_node_t *node = nodes[i];
+        if (i + VALUES_AHEAD < count) {
+            __builtin_prefetch (nodes[i + VALUES_AHEAD], 1);
+            __builtin_prefetch (dtkv_node_name (nodes[i + VALUES_AHEAD]) - 1);
+        }
+        s_unindex (self, node);
+        dtkv_tree_digest_drop (self, node);
+        bytes += node->name_bytes + node->value_bytes;
+        node->parent = nowhere;
+    }
+    if (self->history &&
+        !dtkv_history_skip (self->history, change->index, count, bytes + count * path->bytes)) {
+        s_each_value (self, change, path, nodes, count, false);
+    }
+    dtkv_order_remove_many (&directory->children, nodes, count);
+    s_count (directory, 0 - count, 0 - bytes);
+    s_bump_by (self, change, directory, path->data, path->bytes, count);
+}
+
 void dtkv_tree_move (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_node_t *node,
                      const dtkv_path_t *from, dtkv_directory_t *parent, const dtkv_path_t *to)
 {
@@ -642,7 +729,7 @@ void dtkv_tree_check (const dtkv_tree_t *self)
     dtkv_temporaries_check (&self->temporaries);
     dt_assert (temporaries == self->temporaries.count);
     dt_assert (mounts == self->mounts.count + self->hidden.mounts.count);
-    dt_assert (nodes == self->table.nodes);
+    dt_assert (nodes == dtkv_tree_nodes (self));
     dt_assert (nodes == self->root->descendants + (hidden ? hidden->descendants : 0));
     dt_assert (bytes == self->root->below_bytes + (hidden ? hidden->below_bytes : 0));
     dt_assert (dtkv_migration_is_sound (self));

@@ -16,6 +16,7 @@
 #include "dtkv/core/tree/dtkv_node.h"
 #include "dtkv/core/tree/dtkv_path.h"
 #include "dtkv/core/tree/dtkv_quotas.h"
+#include "dtkv/core/tree/dtkv_sweep.h"
 #include "dtkv/core/tree/dtkv_table.h"
 #include "dtkv/core/tree/dtkv_temporary.h"
 #include "dtkv/core/tree/dtkv_undo.h"
@@ -52,6 +53,8 @@ typedef struct dtkv_tree {
     void *observe_context;
     dtkv_hidden_t hidden;
     dtkv_migration_t migration;
+    dtkv_remains_t *remains; // Owned list, newest first: removed values that are not freed yet.
+    uint64_t unswept;        // How many those are. They are still in the table.
 } dtkv_tree_t;
 
 // Which entry changes the tree.
@@ -64,6 +67,15 @@ typedef struct {
 // Make a tree of an empty root with all metadata 0.
 void dtkv_tree_init (dtkv_tree_t *self, uint64_t seed);
 void dtkv_tree_deinit (dtkv_tree_t *self);
+
+// How many nodes the tree has, without the root.
+static inline uint64_t dtkv_tree_nodes (const dtkv_tree_t *self)
+{
+    return self->table.nodes - self->unswept;
+}
+
+// The hash under which the table has the node at a path.
+uint32_t dtkv_tree_hash (const dtkv_tree_t *self, const uint8_t *path, size_t bytes);
 
 // Bring into the cache what finding a path, and then using its node, will touch: first where it
 // stands in the table; a little later, with what that returned, the node.
@@ -99,6 +111,11 @@ void dtkv_tree_convert (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_nod
 // Remove a node other than the root, with all that is below it.
 void dtkv_tree_remove (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_node_t *node,
                        const dtkv_path_t *path);
+
+// Remove values of the directory at `path`, with the same result as one dtkv_tree_remove for each. They
+// are in the order of their names, and none is a mount point. Takes the array, which malloc has made.
+void dtkv_tree_remove_values (dtkv_tree_t *self, const dtkv_change_t *change,
+                              const dtkv_path_t *path, dtkv_node_t **nodes, uint64_t count);
 
 // Move a node other than the root, with all that is below it, to a path that is free and not below
 // it: it and what is below it keep their metadata, but for who modified it and when.
