@@ -179,7 +179,11 @@ static int s_conclude (s_poll_t *self)
 {
     const protocol_departure_t *departure = &self->status.departure;
     if (departure->phase == PROTOCOL_SUBTREE_DONE) {
-        return reconciler_plans_end_as (self->plans, self->plan.id, CLUSTER_PLAN_DONE, "");
+        // Commands rely on the catalog's mount points when the group that holds one is down.
+        const int rc = self->plans->port->refresh (self->plans->port->self);
+        return reconciler_is_over (rc)
+                   ? rc
+                   : reconciler_plans_end_as (self->plans, self->plan.id, CLUSTER_PLAN_DONE, "");
     }
     if (departure->phase == PROTOCOL_SUBTREE_CANCELLED) {
         return s_end_unmoved (self, CLUSTER_PLAN_CANCELLED,

@@ -328,9 +328,6 @@ def test_a_mount_point_counts_although_the_caller_cannot_read_it(workspace):
         world.do("group", "add", group, "--voters", voters)
     world.do("--group", 2, "put", "-p", "top.own.key", "x")
     world.do("--group", 2, "move-subtree", "top.own", "--to", 3)
-    until(lambda: world.do("--key", operator, "plan", "ls", code=None).code == 0, "rules spread")
-    _says(world.do("--key", operator, "group", "rm", 3, code=REFUSED), "group 2 has mounted it")
-
     world.nodes[4].kill()
     impatient = ("--endpoint", world.nodes[1].endpoint, "--timeout", "3s")
     _says(world.run(*impatient, "group", "rm", "3", code=REFUSED), "group 2 has mounted it")
@@ -338,6 +335,8 @@ def test_a_mount_point_counts_although_the_caller_cannot_read_it(workspace):
     _says(ran, "the mount point top.own in group 2")
 
     world.nodes[4].start()
+    until(lambda: world.do("--key", operator, "plan", "ls", code=None).code == 0, "rules spread")
+    _says(world.do("--key", operator, "group", "rm", 3, code=REFUSED), "group 2 has mounted it")
     for group in (2, 3):
         world.do("group", "rm", group)
 

@@ -13,7 +13,7 @@
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/client/dt_client_mount.h"
 
-enum { S_SWITCH_POLL_MS = 50, S_WALKS_MAX = 3 };
+enum { S_SWITCH_POLL_MS = 50, S_WALKS_MAX = 3, S_CATALOG_WAIT_MS = 1000 };
 
 static int s_take (dtctl_t *self, dt_bytes_t *path)
 {
@@ -33,6 +33,16 @@ static void s_show (dtctl_t *self, dt_bytes_t path, const char *what, uint32_t g
     dtctl_output_text (self->out, "result", what);
     dtctl_output_number (self->out, "group", group);
     dtctl_output_end (self->out);
+}
+
+// Commands rely on the catalog's mount points when the group that holds one is down. Without this
+// request, the catalog would learn of the new one within seconds.
+static void s_update_catalog (dtctl_t *self)
+{
+    admin_cluster_call_t call = {.client = self->client, .timeout_ms = S_CATALOG_WAIT_MS};
+    cluster_catalog_t catalog = {0};
+    (void) admin_cluster_get (&call, ADMIN_CLUSTER_FRESH | ADMIN_CLUSTER_PLANS, &catalog);
+    cluster_catalog_deinit (&catalog);
 }
 
 int dtctl_mount (dtctl_t *self)
@@ -69,6 +79,7 @@ int dtctl_mount (dtctl_t *self)
     } else if (!dt_code_is_success (code)) {
         return dtctl_fail_free ("mount", path, code, &result);
     } else {
+        s_update_catalog (self);
         s_show (self, path, "lives in group", (uint32_t) group);
     }
     dt_result_free (&result);
