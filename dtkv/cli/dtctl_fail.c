@@ -184,7 +184,8 @@ static const char *s_remedy (int code, dt_outcome_t outcome)
     case DT_TOO_MANY_SESSIONS:
         return "raise the nodes' sessions-max setting to allow more sessions";
     case DT_TOO_MANY_WATCHES:
-        return "raise the node's watches-max setting to allow more watches";
+        return "close some watches, or raise the node's watches-max, client-watch-bytes-max or "
+               "memory-max setting; dtctl watch --list shows who uses what";
     case DT_UNKNOWN_OPERATION:
         return "the group is not a key-value store, or the node is older than this dtctl";
     default:

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/dt_assert.h"
 #include "base/dt_hash.h"
@@ -177,6 +178,12 @@ const char *dtkv_store_why (const dtkv_store_t *self)
 void dtkv_store_forget_why (const dtkv_store_t *self)
 {
     dt_buffer_clear (self->why);
+}
+
+void dtkv_store_set_why (const dtkv_store_t *self, const char *text)
+{
+    dt_buffer_clear (self->why);
+    dt_buffer_append (self->why, text, strlen (text) + 1);
 }
 
 const dtkv_access_t *dtkv_store_own_access (const dtkv_store_t *self)

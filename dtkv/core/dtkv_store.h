@@ -119,6 +119,7 @@ const char *dtkv_store_why (const dtkv_store_t *self);
 
 // Forget it: what is answered next is not the store's, and the text may be about somebody else.
 void dtkv_store_forget_why (const dtkv_store_t *self);
+void dtkv_store_set_why (const dtkv_store_t *self, const char *text);
 
 // How many quotas are near, or used up.
 uint32_t dtkv_store_quotas_near (const dtkv_store_t *self);

@@ -159,6 +159,7 @@ static const struct {
     {"group_quota_use_ratio", "Usage of the fullest quota, as a fraction of its limit."},
     {"group_watches", "Watches on this node."},
     {"group_watch_streams", "Connections with watches."},
+    {"group_watch_bytes", "Memory counted for watches and their streams."},
     {"group_watch_lag", "Lag of the slowest watcher, in log entries."},
     {"group_history_bytes", "Memory used by the history of recent changes."},
     {"group_history_from", "Index at which the history of changes starts."},

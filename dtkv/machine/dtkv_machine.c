@@ -169,12 +169,13 @@ static uint32_t s_status (const dt_machine_t *self, dt_buffer_t *map)
     }
     protocol_status_add_uint (map, "watches", dtkv_watches_count (watches));
     protocol_status_add_uint (map, "watch_streams", dtkv_watches_streams (watches));
+    protocol_status_add_uint (map, "watch_bytes", dtkv_watches_bytes (watches));
     protocol_status_add_uint (map, "watch_lag", dtkv_watches_lag (watches));
     protocol_status_add_uint (map, "history_bytes",
                               dtkv_history_bytes (dtkv_store_history (store)));
     protocol_status_add_uint (map, "history_from",
                               dtkv_history_oldest (dtkv_store_history (store)));
-    return 14 + has_offset;
+    return 15 + has_offset;
 }
 
 static dt_machine_snapshot_t *s_snapshot_begin (dt_machine_t *self)
@@ -251,15 +252,20 @@ static int s_stream_request (dt_machine_t *self, const uint8_t *client, size_t c
                              size_t bytes, uint64_t now_ms, dt_buffer_t *reply)
 {
     s_machine_t *machine = s_of (self);
+    dtkv_store_forget_why (machine->store);
     if (!machine->watches) {
         msgpack_write_nil (reply);
         return DTKV_TOO_MANY_WATCHES;
     }
     dtkv_store_let_history_rest (machine->store, false);
-    dtkv_store_forget_why (machine->store);
-    return dtkv_watches_request (machine->watches,
-                                 &(dtkv_watch_client_t){client, client_bytes, machine->who},
-                                 request_id, operation, body, bytes, now_ms, reply);
+    int code = dtkv_watches_request (machine->watches,
+                                     &(dtkv_watch_client_t){client, client_bytes, machine->who},
+                                     request_id, operation, body, bytes, now_ms, reply);
+    const char *why = dtkv_watches_why (machine->watches);
+    if (why) {
+        dtkv_store_set_why (machine->store, why);
+    }
+    return code;
 }
 
 // What raft gave to send with; dtkv/core does not know it.

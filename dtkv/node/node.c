@@ -16,6 +16,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/core/ops/dtkv_level.h"
 #include "dtkv/core/ops/dtkv_room.h"
+#include "dtkv/machine/watch_memory.h"
 #include "dtkv/node/node_acts.h"
 #include "dtkv/node/node_cgroup.h"
 #include "dtkv/node/node_groups.h"
@@ -75,6 +76,7 @@ struct node {
     raft_memory_t memory;         // of the groups' states
     node_audit_t *audit;          // NULL: nobody wants to know who changed what
     node_acts_t *acts;            // records administrative acts
+    dtkv_watch_pool_t *watches;   // Owned: the memory for their watches.
     dtkv_history_share_t history; // memory of their last changes
 };
 
@@ -195,7 +197,7 @@ static dt_machine_t *s_new_machine (void *argument, uint32_t group_id,
     return node_machine_new (self->config, group_id, settings, self->env,
                              &(node_machine_shares_t){&self->history, &self->memory, audit,
                                                       self->rules.board, self->acts, self->quotas,
-                                                      self->migrator});
+                                                      self->migrator, self->watches});
 }
 
 // Any thread.
@@ -428,6 +430,7 @@ static void s_free (node_t **self_p)
     node_groups_deinit (&self->groups);
     data_dir_close (&self->data_dir);
     vfs_posix_destroy (&self->vfs);
+    watch_memory_destroy (&self->watches);
     free (self);
 }
 
@@ -437,6 +440,8 @@ int node_start (node_t **self_p, const node_config_t *config, const dt_env_t *en
     self->config = config;
     self->env = env;
     self->history.bytes_max = config->history_bytes_total;
+    self->watches = watch_memory_new (&self->memory, env->entropy (env));
+    watch_memory_limit_clients (self->watches, config->client_watch_bytes_max);
     // The threads made here take no signals; who they belong to decides on those [ZMQ-12].
     sigset_t all, before;
     sigfillset (&all);
@@ -658,5 +663,6 @@ void node_adjust (node_t *self)
     raft_node_options_t options = {0};
     node_options_take (&options, self->config);
     raft_node_adjust (self->node, &options);
+    watch_memory_limit_clients (self->watches, self->config->client_watch_bytes_max);
     node_ports_restrict (&self->ports, self->config->allow_plain, self->env);
 }

@@ -55,6 +55,7 @@ enum {
     SET_IN_FLIGHT_MAX,
     SET_CLIENT_IN_FLIGHT_MAX,
     SET_CLIENT_WRITES_MAX,
+    SET_CLIENT_WATCH_BYTES_MAX,
     SET_SESSIONS_MAX,
     SET_MEMORY_MAX,
     SET_HISTORY_BYTES_MAX,
@@ -181,6 +182,11 @@ static const node_setting_t s_settings[SETTINGS] = {
     [SET_CLIENT_WRITES_MAX] = {"client-writes-max", KIND_NUMBER, "0", 0, 10000000, NULL,
                                "Maximum number of writes per second for each client. Further "
                                "writes are answered with BUSY. 0: no limit."},
+    [SET_CLIENT_WATCH_BYTES_MAX] =
+        {"client-watch-bytes-max", KIND_SIZE, "0", 0, 1024 * 1024 * MIB, NULL,
+         "Memory limit for the watches of one principal, in all groups on this node. Without "
+         "access rules, the limit applies to each connection. 0: only the client's share of "
+         "memory-max applies."},
     [SET_IN_FLIGHT_MAX] = {"in-flight-max", KIND_NUMBER, "200000", 1, 10000000, NULL,
                            "Maximum number of unanswered requests on this node. Further requests "
                            "are answered with BUSY."},
@@ -188,7 +194,7 @@ static const node_setting_t s_settings[SETTINGS] = {
                           "Maximum number of sessions per group."},
     [SET_MEMORY_MAX] =
         {"memory-max", KIND_SIZE, "0", 0, 1024 * 1024 * MIB, NULL,
-         "Memory limit for the data of all groups. When the data exceeds this limit, only "
+         "Memory limit for the data and watches of all groups. Above this limit, only "
          "removals and small writes are accepted. 0: about half of the memory of the machine or "
          "container."},
     [SET_HISTORY_BYTES_MAX] = {"history-bytes-max", KIND_SIZE, "16MiB", 0, 1024 * 1024 * MIB, NULL,
@@ -201,7 +207,9 @@ static const node_setting_t s_settings[SETTINGS] = {
          "is larger than this limit, the group instead gets its history-bytes-max divided by the "
          "number of groups that receive writes."},
     [SET_WATCHES_MAX] = {"watches-max", KIND_NUMBER, "1000000", 0, 100000000, NULL,
-                         "Maximum number of watches per group on this node."},
+                         "Maximum number of watches per group on this node. Clients with few "
+                         "watches may exceed it by a quarter, so that one client cannot lock the "
+                         "others out."},
     [SET_MAX_CLIENTS] = {"max-clients", KIND_NUMBER, "10000", 1, 100000, NULL,
                          "Number of client connections for which the node reserves file "
                          "descriptors."},
@@ -292,7 +300,7 @@ bool node_setting_is_live (int at)
 {
     return at == SET_LOG_LEVEL || at == SET_SLOW_REQUEST || at == SET_IN_FLIGHT_MAX ||
            at == SET_CLIENT_IN_FLIGHT_MAX || at == SET_CLIENT_WRITES_MAX || at == SET_CATCH_UP_RATE ||
-           at == SET_ALLOW_PLAIN;
+           at == SET_CLIENT_WATCH_BYTES_MAX || at == SET_ALLOW_PLAIN;
 }
 
 static int s_rank_plain (const char *value)
@@ -557,6 +565,7 @@ static void s_convert_live (node_config_t *self, const uint64_t *numbers)
     self->in_flight_max = numbers[SET_IN_FLIGHT_MAX];
     self->client_shares.in_flight_max = numbers[SET_CLIENT_IN_FLIGHT_MAX];
     self->client_shares.writes_max = numbers[SET_CLIENT_WRITES_MAX];
+    self->client_watch_bytes_max = numbers[SET_CLIENT_WATCH_BYTES_MAX];
     self->catch_up_rate = numbers[SET_CATCH_UP_RATE];
 }
 

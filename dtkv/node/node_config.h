@@ -80,6 +80,7 @@ typedef struct {
     uint64_t memory_max;              // for the states of all groups; 0: by what there is
     uint64_t history_bytes_total;     // of all groups
     uint64_t watches_max;             // of a group
+    uint64_t client_watch_bytes_max;  // of one client, in all groups; 0: only its share
     uint64_t stop_timeout_ms;         // for an orderly stop
     uint64_t max_clients;             // connections the node makes room for
     dt_log_level_t log_level;

@@ -154,8 +154,9 @@ dt_machine_t *node_machine_new (const node_config_t *config, uint32_t group_id,
         dtkv_machine_heed (machine, shares->rules);
     }
     if (store.history_bytes_max) {
-        dtkv_machine_let_watch (machine,
-                                &(dtkv_watches_options_t){config->watches_max, WATCH_STREAMS_MAX});
+        const dtkv_watches_options_t watches = {config->watches_max, WATCH_STREAMS_MAX,
+                                                shares ? shares->watches : NULL};
+        dtkv_machine_let_watch (machine, &watches);
     }
     return machine;
 }

@@ -5,6 +5,7 @@
 
 #include "dtkv/core/ops/dtkv_audit.h"
 #include "dtkv/core/tree/dtkv_history.h"
+#include "dtkv/core/watch/dtkv_watch_pool.h"
 #include "dtkv/machine/rules_board.h"
 #include "dtkv/node/node_acts.h"
 #include "dtkv/node/node_config.h"
@@ -23,6 +24,7 @@ typedef struct {
     node_acts_t *acts;     // records administrative entries if there is no audit; may be NULL
     quota_sync_t *quotas;  // hears of quotas that span groups; may be NULL
     migrator_t *migrator;  // hears of subtrees that move; may be NULL
+    dtkv_watch_pool_t *watches; // The memory for watches; may be NULL.
 } node_machine_shares_t;
 
 // Are the application's machines sound? DT_ERR_USAGE: *why says what is wrong.

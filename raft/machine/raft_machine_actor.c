@@ -35,12 +35,14 @@ static void s_reply (raft_machine_host_t *self, const net_requests_t *requests, 
                      int code, uint64_t index)
 {
     const net_request_t *request = &requests->items[at];
+    // The reply to watch_add has code 0 even if some of its watches were refused.
+    const bool may_refuse = code > 0 || request->operation == PROTOCOL_WATCH_ADD;
     net_answer_t answer = {
         .code = code,
         .index = index,
         .body = self->body.data,
         .body_bytes = self->body.bytes,
-        .text = self->talk.why && code > 0 ? self->talk.why (self->machine) : NULL,
+        .text = may_refuse && self->talk.why ? self->talk.why (self->machine) : NULL,
     };
     if (request->want_digest) {
         answer.has_digest = true;

@@ -5,11 +5,10 @@
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "raft/machine/raft_machine_client.h"
 #include "raft/machine/raft_machine_internal.h"
 
-// How a client is named to the machine: its route, the socket it came through, the size of the route's
-// envelope, and whether it sends a delimiter.
-enum { NAME_TAIL = 3 };
+enum { NAME_TAIL = RAFT_MACHINE_CLIENT_TAIL };
 
 typedef struct {
     size_t bytes;

@@ -42,6 +42,7 @@ VALUES = {
     "in-flight-max": ("1", "2", "3"),
     "client-in-flight-max": ("0", "2", "3"),
     "client-writes-max": ("0", "2", "3"),
+    "client-watch-bytes-max": ("0", "1MiB", "2MiB"),
     "sessions-max": ("1", "2", "3"),
     "memory-max": ("0", "1GiB", "2GiB"),
     "history-bytes-max": ("0", "1MiB", "2MiB"),

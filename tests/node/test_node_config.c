@@ -188,6 +188,8 @@ static const struct {
      "10000000", "10000001"},
     {"client-writes-max", S_FIELD (client_shares.writes_max), "1000", 1000, "0", "-1", "10000000",
      "10000001"},
+    {"client-watch-bytes-max", S_FIELD (client_watch_bytes_max), "64MiB", 64 * MIB, "0", "-1",
+     "1TiB", "2TiB"},
     {"sessions-max", S_FIELD (sessions_max), "999999", 999999, "1", "0", "1000000", "1000001"},
     {"memory-max", S_FIELD (memory_max), "1.5GiB", 1536 * MIB, "0", "-1", "1TiB", "2TiB"},
     {"history-bytes-max", S_FIELD (presets.values[GROUP_SETTING_HISTORY_BYTES_MAX]), "160MiB",

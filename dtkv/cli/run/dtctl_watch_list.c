@@ -3,14 +3,32 @@
 #include <inttypes.h>
 
 #include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/text/dtctl_text.h"
 #include "transport/protocol/msgpack_cursor.h"
 
-enum { S_FIELDS = 6, S_DEPTH = 4 };
+enum { S_FIELDS = 6, S_MEMORY_FIELDS = 3, S_DEPTH = 4 };
 
 static const char *const s_names[S_FIELDS] = {
     "stream", "watches", "sent", "acknowledged", "unacknowledged_bytes", "lag"};
 
-// One stream: [ stream-id, watches, seq, acked, unacked-bytes, lag ].
+// Nodes before 0.3.0 do not send these fields.
+static void s_show_memory (dtctl_t *self, msgpack_cursor_t *cursor)
+{
+    const uint64_t bytes = msgpack_cursor_uint (cursor);
+    const msgpack_slice_t name = msgpack_cursor_bytes (cursor);
+    const uint64_t client_bytes = msgpack_cursor_uint (cursor);
+    dt_buffer_t client = {0};
+    dtctl_text_escape (&client, name.data, name.bytes);
+    dt_buffer_append (&client, "", 1);
+    dtctl_output_simple (self->out, " bytes=%" PRIu64 " client=%s client_bytes=%" PRIu64, bytes,
+                         (const char *) client.data, client_bytes);
+    dtctl_output_number (self->out, "bytes", bytes);
+    dtctl_output_text (self->out, "client", (const char *) client.data);
+    dtctl_output_number (self->out, "client_bytes", client_bytes);
+    dt_buffer_deinit (&client);
+}
+
+// One stream: [ stream-id, watches, seq, acked, unacked-bytes, lag, bytes, client, client-bytes ].
 static void s_show (dtctl_t *self, msgpack_cursor_t *cursor)
 {
     uint32_t elements = msgpack_cursor_array (cursor);
@@ -23,6 +41,10 @@ static void s_show (dtctl_t *self, msgpack_cursor_t *cursor)
         uint64_t number = msgpack_cursor_uint (cursor);
         dtctl_output_simple (self->out, "%s%s=%" PRIu64, i ? " " : "", s_names[i], number);
         dtctl_output_number (self->out, s_names[i], number);
+    }
+    if (elements >= S_FIELDS + S_MEMORY_FIELDS) {
+        s_show_memory (self, cursor);
+        elements -= S_MEMORY_FIELDS;
     }
     dtctl_output_simple (self->out, "\n");
     dtctl_output_end (self->out);

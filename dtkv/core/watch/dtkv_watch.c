@@ -1,9 +1,11 @@
 #include "dtkv/core/watch/dtkv_watch.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
+#include "base/dt_hash.h"
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
 #include "dtkv/core/ops/dtkv_permit.h"
@@ -17,6 +19,8 @@ enum {
     PUSH_BUDGET = 512 * 1024, // of one call
     BODY_DEPTH = 6,           // arrays and maps inside the elements of a body
     LIST_MAX = 10000,         // streams watch_list shows
+    MODEST_PART = 10,         // A client with less than this part of a limit may exceed the limit,
+    EXCESS_PART = 4,          // by this part.
 };
 
 dtkv_watches_t *dtkv_watches_new (const dtkv_watches_options_t *options, const dtkv_store_t *store)
@@ -28,7 +32,7 @@ dtkv_watches_t *dtkv_watches_new (const dtkv_watches_options_t *options, const d
     self->mounts = dtkv_store_tree (store)->mounts.changes;
     self->switch_index = dtkv_store_applied_index (store);
     self->rules = dtkv_store_access (store)->built_from;
-    watch_registry_init (&self->registry, dtkv_store_tree (store)->seed);
+    watch_registry_init (&self->registry, dtkv_store_tree (store)->seed, options->pool);
     return self;
 }
 
@@ -254,14 +258,43 @@ static int s_nil (dt_buffer_t *reply, int code)
     return code;
 }
 
+// The number of the client that a new stream counts for.
+static uint64_t s_owner (const dtkv_watches_t *self, const dtkv_watch_client_t *client)
+{
+    const dtkv_access_t *access = dtkv_store_access (self->store);
+    const dtkv_watch_pool_t *pool = self->options.pool;
+    const uint64_t seed = pool ? pool->seed : self->registry.seed;
+    if (access->in_force) {
+        // A principal's number differs from group to group; its name does not.
+        const dtkv_principal_t *principal = dtkv_access_who (access, client->who);
+        return dt_hash64 (principal->name, principal->name_bytes, seed) +
+               (principal->number == DTKV_ACCESS_LOCAL);
+    }
+    return pool ? pool->connection (pool, client->data, client->bytes)
+                : dt_hash64 (client->data, client->bytes, ~seed);
+}
+
+// Whether a client that has `own` of all `total` streams or watches must not add another.
+static bool s_is_full (uint64_t own, uint64_t total, uint64_t limit)
+{
+    return total >= limit + (own < limit / MODEST_PART ? limit / EXCESS_PART : 0);
+}
+
 static int s_open (dtkv_watches_t *self, const dtkv_watch_client_t *client, uint64_t request_id,
                    uint64_t window_bytes, dt_buffer_t *reply)
 {
-    if (self->registry.streams.count >= self->options.streams_max) {
+    watch_stream_t *stream = watch_stream_new (&self->registry, self->last_stream + 1, client->data,
+                                               client->bytes, s_owner (self, client));
+    const bool is_full = s_is_full (stream->owner->streams - 1, self->registry.streams.count - 1,
+                                    self->options.streams_max);
+    self->why = is_full ? "this node has reached its limit of watch streams for the group; close "
+                          "some, watch a common parent directory, or use another node"
+                        : watch_stream_charge (stream, watch_stream_bytes (stream));
+    if (self->why) {
+        watch_stream_destroy (&self->registry, &stream);
         return s_nil (reply, DTKV_TOO_MANY_WATCHES);
     }
-    watch_stream_t *stream =
-        watch_stream_new (&self->registry, ++self->last_stream, client->data, client->bytes);
+    self->last_stream++;
     stream->request_id = request_id;
     stream->who = client->who;
     stream->window_bytes = window_bytes == 0 ? DTKV_WATCH_WINDOW_BYTES
@@ -357,11 +390,24 @@ static int s_refusal (const dtkv_watches_t *self, const watch_stream_t *stream,
     if (!start->until && s_mount (self, wanted)) {
         return DTKV_MOVED;
     }
-    if (self->registry.watches.count >= self->options.watches_max ||
-        s_same (self, stream, wanted) >= DTKV_WATCH_SAME_MAX) {
-        return DTKV_TOO_MANY_WATCHES;
-    }
     return start->after < start->oldest ? DTKV_COMPACTED : 0;
+}
+
+// Charge the stream for a new watch. Returns NULL, or which limit prevents that.
+static const char *s_charge (const dtkv_watches_t *self, watch_stream_t *stream,
+                             const s_wanted_t *wanted)
+{
+    if (s_is_full (stream->owner->watches, self->registry.watches.count,
+                   self->options.watches_max)) {
+        return "this node has reached watches-max for the group; close some watches, or raise the "
+               "setting";
+    }
+    if (s_same (self, stream, wanted) >= DTKV_WATCH_SAME_MAX) {
+        return "the stream has reached its limit of watches on one path; use another stream";
+    }
+    const char *refusal = wanted->initial ? watch_stream_charge_paging (stream) : NULL;
+    const size_t bytes = watch_bytes (wanted->path.bytes, wanted->ranged ? &wanted->range : NULL);
+    return refusal ? refusal : watch_stream_charge (stream, bytes);
 }
 
 static int s_add_one (dtkv_watches_t *self, watch_stream_t *stream, const s_wanted_t *wanted,
@@ -370,6 +416,11 @@ static int s_add_one (dtkv_watches_t *self, watch_stream_t *stream, const s_want
     int code = s_refusal (self, stream, wanted, start);
     if (code) {
         return code;
+    }
+    const char *refusal = s_charge (self, stream, wanted);
+    if (refusal) {
+        self->why = refusal;
+        return DTKV_TOO_MANY_WATCHES;
     }
     uint64_t applied = dtkv_store_applied_index (self->store);
     watch_t like = {
@@ -463,6 +514,24 @@ static int s_ack (dtkv_watches_t *self, watch_stream_t *stream, uint64_t seq, dt
     return s_nil (reply, DTKV_SUCCESS);
 }
 
+// Append the name of a stream's client, and the bytes that the client holds in all groups.
+static void s_write_owner (const dtkv_watches_t *self, const watch_stream_t *stream,
+                           dt_buffer_t *reply)
+{
+    const dtkv_access_t *access = dtkv_store_access (self->store);
+    const uint64_t number = stream->owner->link.hash;
+    dtkv_watch_pool_t *pool = self->options.pool;
+    if (access->in_force) {
+        const dtkv_principal_t *principal = dtkv_access_who (access, stream->who);
+        msgpack_write_bin (reply, principal->name, principal->name_bytes);
+    } else {
+        char name[32];
+        int bytes = snprintf (name, sizeof name, "connection-%08x", (unsigned) (number >> 32));
+        msgpack_write_bin (reply, name, (uint32_t) bytes);
+    }
+    msgpack_write_uint (reply, pool ? pool->held (pool, number) : 0);
+}
+
 static int s_list (const dtkv_watches_t *self, dt_buffer_t *reply)
 {
     uint64_t count = self->registry.streams.count;
@@ -472,13 +541,15 @@ static int s_list (const dtkv_watches_t *self, dt_buffer_t *reply)
     const watch_stream_t *stream = self->registry.tick_first;
     for (uint64_t i = 0; i < count; i++, stream = stream->tick_next) {
         bool behind = stream->scanning || stream->pending_count || stream->paging;
-        msgpack_write_array (reply, 6);
+        msgpack_write_array (reply, 9);
         msgpack_write_uint (reply, stream->id);
         msgpack_write_uint (reply, stream->count);
         msgpack_write_uint (reply, stream->seq);
         msgpack_write_uint (reply, stream->acked);
         msgpack_write_uint (reply, stream->sent_bytes - stream->acked_bytes);
         msgpack_write_uint (reply, behind ? applied - stream->seen : 0);
+        msgpack_write_uint (reply, stream->charged);
+        s_write_owner (self, stream, reply);
     }
     return DTKV_SUCCESS;
 }
@@ -503,6 +574,7 @@ int dtkv_watches_request (dtkv_watches_t *self, const dtkv_watch_client_t *clien
 {
     s_body_t read;
     self->now_ms = now_ms;
+    self->why = NULL;
     int code = s_read_body (&read, operation, body, bytes);
     code = code ? code : s_judge (self, client->who, operation);
     if (code) {
@@ -528,6 +600,11 @@ int dtkv_watches_request (dtkv_watches_t *self, const dtkv_watch_client_t *clien
     default:
         return s_ack (self, stream, read.seq, reply);
     }
+}
+
+const char *dtkv_watches_why (const dtkv_watches_t *self)
+{
+    return self->why;
 }
 
 // --- streams -------------------------------------------------------------------------------------
@@ -624,6 +701,16 @@ uint64_t dtkv_watches_count (const dtkv_watches_t *self)
 uint32_t dtkv_watches_streams (const dtkv_watches_t *self)
 {
     return (uint32_t) self->registry.streams.count;
+}
+
+uint64_t dtkv_watches_bytes (const dtkv_watches_t *self)
+{
+    uint64_t bytes = 0;
+    const watch_stream_t *stream = self->registry.tick_first;
+    for (; stream; stream = stream->tick_next) {
+        bytes += stream->charged;
+    }
+    return bytes;
 }
 
 uint64_t dtkv_watches_lag (const dtkv_watches_t *self)

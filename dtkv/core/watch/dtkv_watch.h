@@ -18,6 +18,7 @@
 
 #include "base/dt_buffer.h"
 #include "dtkv/core/dtkv_store.h"
+#include "dtkv/core/watch/dtkv_watch_pool.h"
 
 typedef struct dtkv_watches dtkv_watches_t;
 
@@ -42,9 +43,12 @@ typedef enum {
     DTKV_PUSH_RESYNC = 8,  // events were lost; the state follows as initial state
 } dtkv_push_t;
 
+// One client may reach either limit alone. So that it cannot lock the others out, a client that has
+// less than a tenth of a limit may exceed it, until the total is a quarter above it.
 typedef struct {
     uint64_t watches_max; // of all streams
     uint32_t streams_max;
+    dtkv_watch_pool_t *pool; // Borrowed. NULL: memory is not limited.
 } dtkv_watches_options_t;
 
 // Who asked: opaque bytes, equal for requests of the same connection.
@@ -72,6 +76,9 @@ int dtkv_watches_request (dtkv_watches_t *self, const dtkv_watch_client_t *clien
                           uint64_t request_id, uint32_t operation, const void *body, size_t bytes,
                           uint64_t now_ms, dt_buffer_t *reply);
 
+// Which limit refused the last request, or one of its watches (static text); NULL: none did.
+const char *dtkv_watches_why (const dtkv_watches_t *self);
+
 // Entries were applied, or time has passed: send what is due, some of it. True: there is more that
 // may be sent at once. Otherwise call again when something was applied, and at *deadline_ms
 // (UINT64_MAX: never).
@@ -89,6 +96,9 @@ void dtkv_watches_end (dtkv_watches_t *self, int code, dtkv_watch_send_fn *send,
 
 uint64_t dtkv_watches_count (const dtkv_watches_t *self);
 uint32_t dtkv_watches_streams (const dtkv_watches_t *self);
+
+// The memory that is counted for all streams and watches.
+uint64_t dtkv_watches_bytes (const dtkv_watches_t *self);
 
 // How many entries the stream furthest behind has not been sent.
 uint64_t dtkv_watches_lag (const dtkv_watches_t *self);

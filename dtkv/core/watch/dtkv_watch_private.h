@@ -15,6 +15,7 @@ struct dtkv_watches {
     uint64_t switch_index;    // of the last move of a subtree that was looked at
     uint64_t rules;           // changes of who may do what that were looked at
     uint64_t last_stream;     // id given last
+    const char *why;          // See dtkv_watches_why.
     bool cut_off;             // the node hears no leader
     dt_buffer_t items;        // reused: items of the push being filled
     uint32_t items_count;     //

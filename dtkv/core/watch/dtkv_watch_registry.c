@@ -7,16 +7,20 @@
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
 
-enum { TABLE_START = 16 };
+enum {
+    TABLE_START = 16,
+    TABLE_SPARSE = 4, // A table shrinks when it has this many buckets for each item.
+    HEAP_COST = 16,   // What the heap adds to an allocation.
+    BUCKETS_COST = 2 * sizeof (watch_link_t *), // Of an item in a table that has just grown.
+};
 
 #define of_link(link, type, member)                                                                \
     ((type *) ((uint8_t *) (uintptr_t) (link) -offsetof (type, member)))
 
 // --- tables --------------------------------------------------------------------------------------
 
-static void s_table_grow (watch_table_t *self)
+static void s_table_resize (watch_table_t *self, uint64_t capacity)
 {
-    uint64_t capacity = self->capacity ? self->capacity * 2 : TABLE_START;
     watch_link_t **buckets = dt_zalloc (capacity, sizeof buckets[0]);
     for (uint64_t i = 0; i < self->capacity; i++) {
         for (watch_link_t *link = self->buckets[i], *next; link; link = next) {
@@ -33,7 +37,7 @@ static void s_table_grow (watch_table_t *self)
 static void s_table_insert (watch_table_t *self, watch_link_t *link, uint64_t hash)
 {
     if (self->count == self->capacity) {
-        s_table_grow (self);
+        s_table_resize (self, self->capacity ? self->capacity * 2 : TABLE_START);
     }
     watch_link_t **bucket = &self->buckets[hash & (self->capacity - 1)];
     link->hash = hash;
@@ -50,6 +54,10 @@ static void s_table_remove (watch_table_t *self, const watch_link_t *link)
     }
     *place = link->next;
     self->count--;
+    // Nobody is charged for the buckets of items that are gone.
+    if (self->capacity > TABLE_START && self->count < self->capacity / TABLE_SPARSE) {
+        s_table_resize (self, self->capacity / 2);
+    }
 }
 
 static watch_link_t *s_table_first (const watch_table_t *self, uint64_t hash)
@@ -69,6 +77,61 @@ static watch_link_t *s_table_next (const watch_link_t *link)
         next = next->next;
     }
     return next;
+}
+
+// --- memory --------------------------------------------------------------------------------------
+
+size_t watch_stream_bytes (const watch_stream_t *stream)
+{
+    return sizeof *stream + stream->client_bytes + WATCH_PENDING_MAX * sizeof *stream->pending +
+           sizeof *stream->owner + 4 * HEAP_COST + 2 * BUCKETS_COST;
+}
+
+size_t watch_bytes (size_t path_bytes, const dtkv_range_t *names)
+{
+    const size_t place = sizeof (watch_place_t) + path_bytes + HEAP_COST;
+    const size_t range =
+        names ? place + sizeof (watch_range_t) + names->from.bytes + names->to.bytes + HEAP_COST : 0;
+    return sizeof (watch_t) + sizeof (watch_paging_t) + 2 * HEAP_COST + 3 * BUCKETS_COST + place +
+           range;
+}
+
+static size_t s_watch_bytes (const watch_t *watch)
+{
+    const watch_place_t *place = watch->place;
+    return watch_bytes (place->path_bytes, place->range ? &place->range->names : NULL);
+}
+
+const char *watch_stream_charge (watch_stream_t *stream, size_t bytes)
+{
+    const watch_owner_t *owner = stream->owner;
+    const char *refusal =
+        owner->pool ? owner->pool->take (owner->pool, owner->link.hash, bytes) : NULL;
+    stream->charged += refusal ? 0 : bytes;
+    return refusal;
+}
+
+const char *watch_stream_charge_paging (watch_stream_t *stream)
+{
+    watch_paging_t *paging = stream->paging ? stream->paging->paging : NULL;
+    if (!paging || paging->cursor.capacity <= paging->charged) {
+        return NULL;
+    }
+    const char *refusal = watch_stream_charge (stream, paging->cursor.capacity - paging->charged);
+    if (!refusal) {
+        paging->charged = paging->cursor.capacity;
+    }
+    return refusal;
+}
+
+static void s_refund (watch_stream_t *stream, size_t bytes)
+{
+    const watch_owner_t *owner = stream->owner;
+    dt_assert (stream->charged >= bytes);
+    stream->charged -= bytes;
+    if (owner->pool && bytes > 0) {
+        owner->pool->give (owner->pool, owner->link.hash, bytes);
+    }
 }
 
 // --- lists ---------------------------------------------------------------------------------------
@@ -148,6 +211,7 @@ void watch_set_paging (watch_t *watch, bool on)
 {
     if (watch->paging) {
         s_leave_special (&watch->stream->paging, watch);
+        s_refund (watch->stream, watch->paging->charged);
         dt_buffer_deinit (&watch->paging->cursor);
         free (watch->paging);
         watch->paging = NULL;
@@ -290,6 +354,7 @@ watch_t *watch_new (watch_registry_t *self, watch_stream_t *stream, const uint8_
     }
     stream->first = watch;
     stream->count++;
+    stream->owner->watches++;
     s_table_insert (&self->ids, &watch->by_id, s_pair_hash (stream, watch->id));
     s_table_insert (&self->watches, &watch->by_place, s_on_place_hash (stream, watch->place));
     return watch;
@@ -336,6 +401,8 @@ void watch_destroy (watch_registry_t *self, watch_t **watch_p)
         watch->stream_next->stream_prev = watch->stream_prev;
     }
     stream->count--;
+    stream->owner->watches--;
+    s_refund (stream, s_watch_bytes (watch));
     *(watch->place_prev ? &watch->place_prev->place_next : &place->first) = watch->place_next;
     if (watch->place_next) {
         watch->place_next->place_prev = watch->place_prev;
@@ -346,9 +413,9 @@ void watch_destroy (watch_registry_t *self, watch_t **watch_p)
 
 // --- streams -------------------------------------------------------------------------------------
 
-void watch_registry_init (watch_registry_t *self, uint64_t seed)
+void watch_registry_init (watch_registry_t *self, uint64_t seed, dtkv_watch_pool_t *pool)
 {
-    *self = (watch_registry_t){.seed = seed};
+    *self = (watch_registry_t){.seed = seed, .pool = pool};
 }
 
 void watch_registry_deinit (watch_registry_t *self)
@@ -359,6 +426,7 @@ void watch_registry_deinit (watch_registry_t *self)
     free (self->ids.buckets);
     free (self->watches.buckets);
     free (self->streams.buckets);
+    free (self->owners.buckets);
 }
 
 static uint64_t s_stream_hash (uint64_t id)
@@ -366,10 +434,24 @@ static uint64_t s_stream_hash (uint64_t id)
     return dt_hash_mix (id);
 }
 
+static watch_owner_t *s_owner (watch_registry_t *self, uint64_t number)
+{
+    watch_link_t *link = s_table_first (&self->owners, number);
+    if (link) {
+        return of_link (link, watch_owner_t, link);
+    }
+    watch_owner_t *owner = dt_zalloc (1, sizeof *owner);
+    owner->pool = self->pool;
+    s_table_insert (&self->owners, &owner->link, number);
+    return owner;
+}
+
 watch_stream_t *watch_stream_new (watch_registry_t *self, uint64_t id, const void *client,
-                                  size_t client_bytes)
+                                  size_t client_bytes, uint64_t owner)
 {
     watch_stream_t *stream = dt_zalloc (1, sizeof *stream);
+    stream->owner = s_owner (self, owner);
+    stream->owner->streams++;
     stream->id = id;
     stream->client = dt_malloc (client_bytes + 1);
     memcpy (stream->client, client, client_bytes);
@@ -402,6 +484,11 @@ void watch_stream_destroy (watch_registry_t *self, watch_stream_t **stream_p)
     watch_stream_set_ready (self, stream, false);
     s_leave_ticks (self, stream);
     s_table_remove (&self->streams, &stream->by_id);
+    s_refund (stream, stream->charged);
+    if (--stream->owner->streams == 0) {
+        s_table_remove (&self->owners, &stream->owner->link);
+        free (stream->owner);
+    }
     dt_buffer_deinit (&stream->ended);
     dt_buffer_deinit (&stream->resyncs);
     free (stream->pending);
@@ -414,8 +501,10 @@ void watch_stream_destroy (watch_registry_t *self, watch_stream_t **stream_p)
 static void s_check_stream (const watch_registry_t *self, const watch_stream_t *stream)
 {
     uint64_t count = 0;
+    uint64_t bytes = watch_stream_bytes (stream);
     for (const watch_t *watch = stream->first; watch; watch = watch->stream_next) {
         count++;
+        bytes += s_watch_bytes (watch) + (watch->paging ? watch->paging->charged : 0);
         dt_assert (watch->stream == stream);
         dt_assert (watch_find (self, stream, watch->id) == watch);
         const watch_place_t *place = watch->place;
@@ -426,6 +515,8 @@ static void s_check_stream (const watch_registry_t *self, const watch_stream_t *
         dt_assert (!watch->paging || !watch->replaying);
     }
     dt_assert (count == stream->count);
+    dt_assert (bytes == stream->charged);
+    dt_assert (s_table_first (&self->owners, stream->owner->link.hash) == &stream->owner->link);
     for (const watch_t *watch = stream->replaying; watch; watch = watch->special_next) {
         dt_assert (watch->replaying);
         dt_assert (watch->stream == stream);
@@ -463,4 +554,14 @@ void watch_registry_check (const watch_registry_t *self)
     dt_assert (watches == self->watches.count);
     dt_assert (watches == self->ids.count);
     dt_assert (self->places.count <= watches);
+    for (uint64_t i = 0; i < self->owners.capacity; i++) {
+        for (const watch_link_t *link = self->owners.buckets[i]; link; link = link->next) {
+            const watch_owner_t *owner = of_link (link, watch_owner_t, link);
+            dt_assert (owner->streams > 0);
+            streams -= owner->streams;
+            watches -= owner->watches;
+        }
+    }
+    dt_assert (streams == 0);
+    dt_assert (watches == 0);
 }

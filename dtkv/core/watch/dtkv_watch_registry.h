@@ -13,6 +13,7 @@
 #include <stdint.h>
 
 #include "base/dt_buffer.h"
+#include "dtkv/core/watch/dtkv_watch_pool.h"
 #include "dtkv/core/watch/dtkv_watch_range.h"
 
 typedef struct watch_link watch_link_t;
@@ -32,6 +33,14 @@ typedef struct watch watch_t;
 typedef struct watch_place watch_place_t;
 typedef struct watch_stream watch_stream_t;
 
+// What one client has in this group. It exists as long as the client has a stream.
+typedef struct {
+    watch_link_t link;       // In registry.owners. Its hash is the client's number.
+    dtkv_watch_pool_t *pool; // Borrowed; or NULL.
+    uint64_t streams;        // Never 0.
+    uint64_t watches;        // Of all its streams.
+} watch_owner_t;
+
 struct watch_place {
     watch_link_t link;     // in registry.places; a range is not
     watch_t *first;        // of the watches on it; NULL: only ranges are watched here
@@ -45,6 +54,7 @@ struct watch_place {
 typedef struct {
     bool begun;         // the watched node itself is done
     dt_buffer_t cursor; // path of the last node sent
+    size_t charged;     // Bytes that are counted for it; see watch_stream_charge_paging.
 } watch_paging_t;
 
 struct watch {
@@ -93,6 +103,8 @@ struct watch_stream {
     uint8_t *client;            // owned
     size_t client_bytes;        //
     uint64_t who;               // opened it: see dtkv_access_who
+    watch_owner_t *owner;       // The client that it counts for.
+    uint64_t charged;           // Bytes that are counted for it and its watches.
     watch_t *first;             // its watches
     uint64_t count;             //
     watch_t *replaying;         // watches that want older entries
@@ -134,21 +146,38 @@ typedef struct {
     watch_table_t ids;
     watch_table_t watches;
     watch_table_t streams;
+    watch_table_t owners;
+    dtkv_watch_pool_t *pool; // Borrowed; or NULL.
     watch_stream_t *ready_first;
     watch_stream_t *ready_last;
     watch_stream_t *tick_first;
     watch_stream_t *tick_last;
 } watch_registry_t;
 
-void watch_registry_init (watch_registry_t *self, uint64_t seed);
+void watch_registry_init (watch_registry_t *self, uint64_t seed, dtkv_watch_pool_t *pool);
 // All streams must be gone (asserted).
 void watch_registry_deinit (watch_registry_t *self);
 
+// Add a stream for the client with the number `owner`. The caller charges it with watch_stream_bytes.
 watch_stream_t *watch_stream_new (watch_registry_t *self, uint64_t id, const void *client,
-                                  size_t client_bytes);
+                                  size_t client_bytes, uint64_t owner);
 watch_stream_t *watch_stream_find (const watch_registry_t *self, uint64_t id);
 // Its watches go too.
 void watch_stream_destroy (watch_registry_t *self, watch_stream_t **stream_p);
+
+// The memory that a stream without watches can take.
+size_t watch_stream_bytes (const watch_stream_t *stream);
+
+// The memory that a watch can take. A place that several watches share counts for each of them.
+size_t watch_bytes (size_t path_bytes, const dtkv_range_t *names);
+
+// Count bytes for a stream's client. Returns NULL, or the pool's refusal. They are returned to the
+// pool when the stream or the watch is destroyed.
+const char *watch_stream_charge (watch_stream_t *stream, size_t bytes);
+
+// The same for the cursor of the watch that is getting its initial state. Call it before another
+// watch interrupts that one: a stream could otherwise collect any number of cursors.
+const char *watch_stream_charge_paging (watch_stream_t *stream);
 
 // The stream may have something to send, or has not.
 void watch_stream_set_ready (watch_registry_t *self, watch_stream_t *stream, bool ready);
@@ -162,7 +191,8 @@ watch_place_t *watch_place_find (const watch_registry_t *self, const uint8_t *pa
 watch_place_t *watch_place_find_range (const watch_registry_t *self, const uint8_t *path,
                                        size_t bytes, const dtkv_range_t *names);
 
-// Add a watch that does not exist, with the values of *like. `names` NULL: it is no range.
+// Add a watch that does not exist, with the values of *like. `names` NULL: it is no range. The
+// stream must have been charged with watch_bytes.
 watch_t *watch_new (watch_registry_t *self, watch_stream_t *stream, const uint8_t *path,
                     size_t bytes, const dtkv_range_t *names, const watch_t *like);
 watch_t *watch_find (const watch_registry_t *self, const watch_stream_t *stream, uint32_t id);

@@ -1,0 +1,87 @@
+"""One client takes all that it can get of a node's memory, and the others still get some."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import dongting_client as dongting
+import lib
+from lib import check, check_equal, until
+from test_access import Guarded
+from test_rights import connect
+
+MIB = 1 << 20
+MESSAGE = 3  # in a reply's extras
+TOO_MANY_WATCHES = 41
+
+
+def connect_plainly(node: lib.Node) -> Any:
+    dongting._keys.clear()  # An earlier test may have chosen a key.
+    return dongting.Client(node.endpoint, timeout=30)
+
+
+def fill_with_watches(client: Any, prefix: str) -> tuple[int, str]:
+    """Add watches on long paths until one is refused. Returns their number and the reason."""
+    stream = client.call(dongting.WATCH_OPEN, None).body[1]
+    added = 0
+    while added < 20000:
+        watches = [[i, f"{prefix}.{i}{'x' * 8000}"] for i in range(added, added + 100)]
+        reply = client.call(dongting.WATCH_ADD, [stream, watches])
+        codes = [code for _, code in reply.body]
+        added += codes.count(0)
+        if any(codes):
+            check_equal(codes[-1], TOO_MANY_WATCHES)
+            return added, reply.extras[MESSAGE]
+    raise AssertionError("no watch was refused")
+
+
+def can_watch(client: Any, path: str) -> bool:
+    stream = client.call(dongting.WATCH_OPEN, None).body[1]
+    return bool(client.call(dongting.WATCH_ADD, [stream, [[1, path]]]).body == [[1, 0]])
+
+
+def test_the_watches_of_a_principal_have_one_share_in_all_groups(workspace: lib.Workspace) -> None:
+    guarded = Guarded(workspace, memory_max="32MiB", groups="1,2")
+    alice, bob = guarded.add("alice", "all alice"), guarded.add("bob", "all bob")
+    first = connect(guarded, alice)
+    added, why = fill_with_watches(first, "alice")
+    check(11 * MIB < added * 8000 < 12 * MIB, f"three eighths of memory-max: {added} watches")
+    check("share of memory-max" in why, why)
+
+    second = dongting.Client(guarded.cluster.service[1], group=2)
+    replies = [second.wait(second.send(dongting.WATCH_OPEN, None)) for _ in range(3)]
+    check_equal(replies[-1].code, TOO_MANY_WATCHES, "on another connection, in another group")
+    check("share of memory-max" in replies[-1].extras[MESSAGE], replies[-1])
+
+    other = connect(guarded, bob)
+    check(can_watch(other, "bob"), "another principal watches")
+    other.put("bob", b"x" * MIB)
+    rows = {row["client"]: row for row in guarded.admin("watch", "--list", "-o", "json").records()}
+    check(rows["alice"]["client_bytes"] >= rows["alice"]["bytes"] > added * 8000, rows)
+    check(0 < rows["bob"]["client_bytes"] < 10000, rows)
+    status = guarded.admin("status", "-o", "json").record()
+    check_equal(status["watch_bytes"], rows["alice"]["bytes"] + rows["bob"]["bytes"])
+
+
+def test_a_connection_with_all_streams_leaves_some_for_others(workspace: lib.Workspace) -> None:
+    node = workspace.node(memory_max="256MiB")
+    greedy = connect_plainly(node)
+    numbers = [greedy.send(dongting.WATCH_OPEN, None) for _ in range(10001)]
+    refusal = greedy.wait(numbers[-1])
+    check_equal(refusal.code, TOO_MANY_WATCHES)
+    check("limit of watch streams" in refusal.extras[MESSAGE], refusal)
+    check(can_watch(connect_plainly(node), "a"), "another connection watches")
+    check_equal(node.ctl("status", "-o", "json").record()["watch_streams"], 10001)
+
+
+def test_the_limit_for_a_clients_watches_changes_at_run_time(workspace: lib.Workspace) -> None:
+    node = workspace.node(client_watch_bytes_max="100KiB")
+    added, why = fill_with_watches(connect_plainly(node), "a")
+    check_equal(added, 11)
+    check("client-watch-bytes-max" in why, why)
+    node.ctl("node", "set", "client-watch-bytes-max", "1MiB")
+    until(lambda: fill_with_watches(connect_plainly(node), "a")[0] > 100, "more fit")
+
+
+if __name__ == "__main__":
+    lib.main(globals())
