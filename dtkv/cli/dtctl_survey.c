@@ -27,9 +27,16 @@ admin_cluster_source_t dtctl_view_source (dtctl_t *self, uint32_t flags)
                                     .timeout_ms = self->timeout_ms};
 }
 
+void dtctl_survey_tell_unasked (void)
+{
+    dtctl_complain ("note: not every group could be asked for its mount points, so a new one may "
+                    "have been missed; dtctl cluster shows the groups that are down");
+}
+
 typedef struct {
     uint32_t holder; // 0 if no mount point was found.
     int code;        // The holder's answer about it.
+    bool is_certain; // Every group has listed its mount points.
 } s_found_t;
 
 // The catalog may still list a mount point that has just been changed or removed.
@@ -45,13 +52,12 @@ static s_found_t s_confirm (dtctl_t *self, const cluster_mount_t *mount)
                              ? dt_result_moved (result, &path, &group) && group != mount->group
                              : code == DT_SUCCESS || code == DT_NOT_FOUND;
     dt_result_free (&result);
-    return (s_found_t){is_gone ? 0 : mount->parent, code};
+    return (s_found_t){is_gone ? 0 : mount->parent, code, true};
 }
 
 static s_found_t s_find (dtctl_t *self, uint32_t group, dt_bytes_t top, dt_buffer_t *path)
 {
-    const admin_cluster_source_t source =
-        dtctl_view_source (self, ADMIN_CLUSTER_FRESH | ADMIN_CLUSTER_MOUNTS);
+    const admin_cluster_source_t source = dtctl_view_source (self, DTCTL_SURVEY_MOUNTS);
     admin_cluster_t view = {0};
     s_found_t found = {0};
     (void) admin_cluster_view (&view, &source); // After a failure the view is empty.
@@ -64,6 +70,7 @@ static s_found_t s_find (dtctl_t *self, uint32_t group, dt_bytes_t top, dt_buffe
             found = s_confirm (self, mount);
         }
     }
+    found.is_certain = found.holder != 0 || (view.knows_mounts && view.is_complete);
     admin_cluster_deinit (&view);
     return found;
 }
@@ -77,6 +84,9 @@ uint32_t dtctl_survey_find_mount (dtctl_t *self, uint32_t group, dt_bytes_t top,
     while (found.holder != 0 && found.code == DT_UNKNOWN_GROUP && dtctl_now_ms () < deadline_ms) {
         dtctl_nap (S_RETRY_MS);
         found = s_find (self, group, top, path);
+    }
+    if (!found.is_certain) {
+        dtctl_survey_tell_unasked ();
     }
     return found.holder;
 }

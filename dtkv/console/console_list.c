@@ -162,7 +162,7 @@ static int s_take_page (console_call_t *self, s_query_t *query, s_page_t *page, 
     return DT_SUCCESS;
 }
 
-json_t *console_list_mounts (console_call_t *self)
+bool console_list_mounts (console_call_t *self, json_t **mounts_p)
 {
     const dt_call_options_t options = {.flags = DT_RECURSIVE | DT_MOUNTS_ONLY};
     dt_list_t *list = dt_list_open (self->client, console_call_path (self), 0, &options);
@@ -179,21 +179,22 @@ json_t *console_list_mounts (console_call_t *self)
                                    console_json_path (dt_bytes (path.data, path.bytes), true));
         }
     }
-    if (!dt_list_done (list)) {
+    const bool is_done = dt_list_done (list);
+    if (!is_done) {
         s_fail (self, code, dt_list_result (list));
-        json_decref (mounts);
-        mounts = NULL;
     }
+    *mounts_p = is_done && json_array_size (mounts) > 0 ? json_incref (mounts) : NULL;
+    json_decref (mounts);
     dt_buffer_deinit (&path);
     dt_list_close (&list);
-    return mounts;
+    return is_done;
 }
 
 static void s_answer (console_call_t *self, const s_query_t *query, const s_page_t *page)
 {
     const bool ends_search = query->match.bytes > 0 && query->after.bytes == 0;
-    json_t *mounts = ends_search ? console_list_mounts (self) : NULL;
-    if (ends_search && !mounts) {
+    json_t *mounts = NULL;
+    if (ends_search && !console_list_mounts (self, &mounts)) {
         return;
     }
     dt_bytes_t next = dt_bytes (query->after.data, query->after.bytes);

@@ -122,11 +122,11 @@ void console_locks (console_call_t *call)
             call, json_incref (search.items),
             console_json_path (dt_bytes (search.after.data, search.after.bytes), false));
     } else if (dt_code_is_success (code)) {
-        json_t *mounts = console_list_mounts (call);
-        if (mounts) {
+        json_t *mounts;
+        if (console_list_mounts (call, &mounts)) {
             console_answer_json (
                 call, 200,
-                json_pack ("{s:n, s:O, s:o}", "next", "items", search.items, "mounts", mounts));
+                json_pack ("{s:n, s:O, s:o*}", "next", "items", search.items, "mounts", mounts));
         }
     }
     json_decref (search.items);

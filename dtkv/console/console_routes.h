@@ -21,8 +21,8 @@ void console_watch (console_call_t *self);
 void console_list (console_call_t *self);
 
 // The paths of the mount points below the call's directory, where a search does not look. The caller
-// owns the array. Returns NULL after answering with an error.
-json_t *console_list_mounts (console_call_t *self);
+// owns the array, which is NULL if there are none. Returns false after answering with an error.
+bool console_list_mounts (console_call_t *self, json_t **mounts_p);
 
 // /v1/cluster
 void console_cluster (console_call_t *self);

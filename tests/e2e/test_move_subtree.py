@@ -8,6 +8,7 @@ import subprocess
 import lib
 from cluster import Load
 from lib import check, check_equal, until
+from test_access import Guarded
 from test_plans import World
 
 USAGE, NOT_FOUND, REFUSED, DENIED, UNAVAILABLE, UNKNOWN, LIMIT = 2, 3, 4, 5, 6, 7, 8
@@ -339,6 +340,16 @@ def test_a_mount_point_counts_although_the_caller_cannot_read_it(workspace):
     _says(world.do("--key", operator, "group", "rm", 3, code=REFUSED), "group 2 has mounted it")
     for group in (2, 3):
         world.do("group", "rm", group)
+
+
+def test_an_operator_is_refused_a_mounted_group_without_a_catalog(workspace):
+    guarded = Guarded(workspace, 1)
+    operator = guarded.add("operator", "operate")
+    guarded.admin("group", "add", "2")
+    guarded.admin("mount", "app", "2")
+    ask = ("--key", operator, "--endpoint", guarded.cluster.endpoints)
+    _says(guarded.run(*ask, "group", "rm", "2", code=REFUSED), "subtree app lives in it")
+    guarded.run(*ask, "ls", "-R", code=DENIED)
 
 
 def test_a_node_without_memory_for_the_copy_is_warned_of(workspace):

@@ -2,16 +2,14 @@
 
 from __future__ import annotations
 
-import contextlib
 import os
+import shutil
 from typing import Any
 
-import dongting_client as wire
 import lib
 from lib import Cluster, Workspace, check, check_equal
 
 MIB = 1 << 20
-GROUP_REMOVE = 53
 
 
 def used(node: lib.Node, path: str = ".") -> dict[str, Any]:
@@ -143,8 +141,9 @@ def test_show_follows_nested_mount_points_and_names_a_missing_group(workspace: W
     check_equal(shown(), list(groups.items()), "all, in path order")
     check_equal(shown("b.m"), [("b.m.n.o", 3)], "below a path")
     check_equal(shown("a"), [("a", 1)], "a path that does not exist")
-    with contextlib.closing(wire.Client(node.endpoint, group=3)) as client:
-        client.call(GROUP_REMOVE, [])  # dtctl would refuse, because the group is mounted.
+    node.stop()
+    shutil.rmtree(os.path.join(node.data_dir, "groups", "3", "log"))
+    node.start()
     del groups["b.m.n.o"]
     check_equal(shown(code=6), list(groups.items()), "the other groups")
 

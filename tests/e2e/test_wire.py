@@ -94,7 +94,7 @@ def requests_with(extra, stream, session):
         (95, [stream, 0, extra]),
         (98, [extra]),
         (46, [extra]),
-        (55, [extra]),
+        (55, [0, extra]),
         (57, [extra]),
         (106, [1, extra]),
         (119, [extra]),

@@ -47,6 +47,10 @@ def test_a_group_that_only_a_released_node_hosts_is_covered_or_named(workspace: 
     check_equal([record["group"] for record in levels], [1, 108])
     _eventually(first, "the plan leaves out the groups", "balance", "--dry-run")
 
+    cluster.ctl("group", "add", "13", timeout="30s")
+    apart.ctl("--timeout", "30s", "--group", "108", "mount", "own", "13")
+    check("group 108 has mounted it" in first.ctl("group", "rm", "13", code=4).err, "refused")
+
     scheduled = workspace.directory("scheduled")
     second.restart(backup_dir=scheduled)
     second.wait_log("group 108 is on node 4, which runs a version older than 0.3.0")

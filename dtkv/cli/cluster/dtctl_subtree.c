@@ -222,7 +222,7 @@ int dtctl_subtree_check_mounts (dtctl_t *self, const cluster_subtree_t *subtree,
 {
     admin_cluster_t view = {0};
     const cluster_catalog_t *catalog = &view.catalog;
-    int rc = dtctl_view_get (self, ADMIN_CLUSTER_FRESH | ADMIN_CLUSTER_MOUNTS, &view);
+    int rc = dtctl_view_get (self, DTCTL_SURVEY_MOUNTS, &view);
     for (size_t i = 0; rc == 0 && i < catalog->mounts_count; i++) {
         const cluster_mount_t *mount = &catalog->mounts[i];
         if (s_is_left_behind (subtree, mount) && !s_is_outdated (self, mount)) {
@@ -232,6 +232,9 @@ int dtctl_subtree_check_mounts (dtctl_t *self, const cluster_subtree_t *subtree,
                             mount->path, mount->parent, mount->parent);
             rc = DTCTL_EXIT_PRECONDITION;
         }
+    }
+    if (rc == 0 && !(view.knows_mounts && view.is_complete)) {
+        dtctl_survey_tell_unasked ();
     }
     const uint32_t first = catalog->first_group;
     if (rc == 0 && target != 0 && target == first && self->group != 0 && self->group != first) {

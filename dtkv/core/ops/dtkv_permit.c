@@ -313,8 +313,18 @@ static void s_judge (void *context, const dtkv_place_t *place)
     }
 }
 
+// An operator has to know where a group is mounted before removing it, also without a catalog.
+static bool s_may_list_mounts (const dtkv_permit_t *self, const dtkv_request_t *request)
+{
+    return request->flags == (PROTOCOL_FLAG_RECURSIVE | PROTOCOL_FLAG_MOUNTS_ONLY) &&
+           dtkv_access_may (self->access, self->who, PROTOCOL_RIGHT_OPERATE, NULL, 0);
+}
+
 int dtkv_permit (const dtkv_permit_t *self, uint16_t operation, const dtkv_request_t *request)
 {
+    if (operation == PROTOCOL_LIST && s_may_list_mounts (self, request)) {
+        return 0;
+    }
     s_judge_t judge = {.permit = self, .operation = operation};
     dtkv_visit (operation, request, self->limits, s_judge, &judge);
     return judge.code;
