@@ -197,6 +197,17 @@ static bool s_call_sockets (fiber_backend_real_t *self)
     return any;
 }
 
+// Only a poll finds out that an inbox which was empty has mail.
+static bool s_has_empty_inbox (const fiber_backend_real_t *self)
+{
+    for (size_t i = 0; i < self->watch_count; i++) {
+        if (self->watches[i].is_empty) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void s_make_polls (fiber_backend_real_t *self)
 {
     self->polls =
@@ -278,7 +289,7 @@ static void s_wait (fiber_backend_t *base, int64_t deadline_ns)
         timeout_ns = timeout_ns > 0 ? timeout_ns : 0;
     }
     // Without descriptors to look at there is no need for the kernel but to sleep.
-    if (timeout_ns != 0 || self->fd_count > 0) {
+    if (timeout_ns != 0 || self->fd_count > 0 || (!any && s_has_empty_inbox (self))) {
         s_poll (self, timeout_ns);
     }
     self->waited_ticks = s_ticks ();

@@ -157,6 +157,36 @@ START_TEST (a_watched_socket_wakes_for_every_message_of_another_thread)
 }
 END_TEST
 
+// Sends each message only after the inbox has been found empty, and never lets the thread sleep.
+static void s_send_while_busy (void *argument)
+{
+    s_rig_t *self = argument;
+    for (long i = 0; i < MESSAGES; i++) {
+        for (int64_t until_ns = fiber_now_ns () + 50000; fiber_now_ns () < until_ns;) {
+            fiber_yield ();
+        }
+        zmq_send (self->out, &i, sizeof i, 0);
+        while (self->count <= i) {
+            fiber_yield ();
+        }
+    }
+}
+
+START_TEST (a_thread_that_never_sleeps_still_reads_its_inbox)
+{
+    s_rig_t rig;
+    s_init (&rig, true);
+    rig.is_inbox = true;
+    s_open_sockets (&rig);
+    fiber_start (rig.group, "receive", s_receive, &rig, NULL);
+    fiber_start (rig.group, "send", s_send_while_busy, &rig, NULL);
+    s_run (&rig);
+    ck_assert_int_eq (rig.count, MESSAGES);
+    s_close_sockets (&rig);
+    s_deinit (&rig);
+}
+END_TEST
+
 static void s_send_slowly (void *argument)
 {
     s_rig_t *self = argument;
@@ -569,6 +599,7 @@ int main (void)
 {
     TCase *tests = tcase_create ("real");
     tcase_add_loop_test (tests, a_watched_socket_wakes_for_every_message_of_another_thread, 0, 2);
+    tcase_add_test (tests, a_thread_that_never_sleeps_still_reads_its_inbox);
     tcase_add_test (tests, no_message_is_missed_when_something_else_consumed_the_edge);
     tcase_add_test (tests, a_watched_descriptor_calls_until_unwatched);
     tcase_add_test (tests, input_is_seen_while_fibers_stay_ready);
