@@ -10,6 +10,9 @@
 
 // X (NAME, "name", "what is wrong")
 #define DT_PLANTED_TABLE(X)                                                                        \
+    X (READS_UNSLICED, "reads-unsliced", "a batch of reads runs to its end at once")               \
+    X (APPLY_UNSLICED, "apply-unsliced", "a log batch is applied without a pause")                 \
+    X (WINDOW_UNBOUNDED, "window-unbounded", "one client may fill the log with any work")          \
     X (ACK_BEFORE_SYNC, "ack-before-sync", "log writes count as durable without a sync")           \
     X (SKIP_DIRECTORY_SYNC, "skip-directory-sync", "a new segment's name is not synced")           \
     X (NO_CRC_CHAIN, "no-crc-chain",                                                               \

@@ -152,6 +152,12 @@ int64_t fiber_backend_sim_now_ns (const fiber_backend_sim_t *self)
     return self->now_ns;
 }
 
+void fiber_backend_sim_spend (fiber_backend_sim_t *self, int64_t work_ns)
+{
+    dt_assert (work_ns >= 0);
+    self->now_ns += work_ns;
+}
+
 static s_event_t *s_new_event (fiber_backend_sim_t *self)
 {
     if (self->free) {

@@ -23,6 +23,9 @@ fiber_backend_t *fiber_backend_sim_base (fiber_backend_sim_t *self);
 
 int64_t fiber_backend_sim_now_ns (const fiber_backend_sim_t *self);
 
+// The running fiber works for this long: time passes, but nothing else runs until the next wait.
+void fiber_backend_sim_spend (fiber_backend_sim_t *self, int64_t work_ns);
+
 // Call fn (argument) at a virtual time (not before now), from a wait of the dispatcher, outside of
 // any fiber. Events at the same time run in order of scheduling. Returns an id for cancel.
 uint64_t fiber_backend_sim_at (fiber_backend_sim_t *self, int64_t time_ns, fiber_sim_event_fn *fn,

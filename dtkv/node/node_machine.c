@@ -4,6 +4,7 @@
 
 #include "base/dt_assert.h"
 #include "dtkv/cluster/cluster_catalog.h"
+#include "dtkv/core/ops/dtkv_work.h"
 #include "dtkv/machine/dtkv_machine.h"
 #include "dtkv/machine/session_machine.h"
 #include "transport/protocol/protocol_settings.h"
@@ -205,6 +206,14 @@ static void s_limits (const void *machine, protocol_limits_t *limits)
     dtkv_machine_tell_limits (machine, limits);
 }
 
+// An item takes about a microsecond.
+static net_weight_t s_weigh (uint16_t operation, const uint8_t *body, size_t bytes)
+{
+    const dtkv_work_t work = dtkv_work_of (operation, body, bytes);
+    const uint32_t us = work.items + work.is_open_ended;
+    return (net_weight_t){us < UINT16_MAX ? (uint16_t) us : UINT16_MAX, work.is_open_ended};
+}
+
 static uint32_t s_orphans (dt_machine_t *machine, uint64_t *session_ids, uint32_t count_max)
 {
     uint32_t count = dtkv_machine_orphans (machine, session_ids, count_max);
@@ -217,6 +226,7 @@ const raft_machine_talk_t node_machine_talk = {
     .tell_who = s_tell_who,
     .why = s_why,
     .limits = s_limits,
+    .weigh = s_weigh,
     .orphans = s_orphans,
     .tell_sender = dtkv_machine_tell_sender,
     .index_offset = dtkv_machine_index_offset,

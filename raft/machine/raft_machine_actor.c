@@ -4,11 +4,14 @@
 #include <string.h>
 
 #include "actors/actor_host.h"
+#include "actors/fiber/fiber_dispatcher.h"
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "base/dt_planted.h"
 #include "raft/machine/raft_machine_internal.h"
 #include "transport/protocol/msgpack_writer.h"
+#include "transport/protocol/protocol_operation.h"
 
 enum {
     WAITING_MAX = 1000,         // queries that wait for a change
@@ -16,6 +19,8 @@ enum {
     REPLIES_BYTES = 512 * 1024, // replies are sent once they are more
     TRAIL_MS = 1,               // between looks at a trail that is behind
     MARK_MS = 1000,             // of cluster time: the state's digest is told so often
+    PLAIN_NS = 500,             // The charge for a get or a put, plus 1 ns for each byte.
+    ROUNDS_OWED_MAX = 8,        // Enough for a request to pass through all actors of a thread.
 };
 
 static uint64_t s_index_offset (const raft_machine_host_t *self)
@@ -215,6 +220,72 @@ static int64_t s_wake_at_ns (const raft_machine_host_t *self)
     return wake_at_ns;
 }
 
+// --- slices --------------------------------------------------------------------------------------
+// Reading the clock would add a tenth to the cost of a get or a put, so these two are charged by their
+// size. All other requests are timed.
+
+// Pass on the results of the work so far.
+static void s_settle (raft_machine_host_t *self)
+{
+    raft_machine_send_replies (self);
+    s_tell_applied (self, false);
+    s_ask_waiting (self);
+    raft_machine_finish_snapshot (self);
+    if (self->ending) {
+        raft_machine_end_streams (self);
+    }
+    raft_machine_push (self);
+}
+
+// A request needs a round of the dispatcher for each actor that it passes. If a long request ran in
+// each of these rounds, others would wait for it many times. So a slice that was too long is followed
+// by more rounds without one, provided that other fibers can use them.
+static void s_end_slice (raft_machine_host_t *self)
+{
+    const int64_t rounds = self->spent_ns / RAFT_MACHINE_SLICE_NS;
+    if (rounds > self->rounds_owed) {
+        self->rounds_owed = rounds < ROUNDS_OWED_MAX ? (uint32_t) rounds : ROUNDS_OWED_MAX;
+    }
+    self->spent_ns = 0;
+}
+
+static bool s_gives_way (raft_machine_host_t *self)
+{
+    if (self->rounds_owed > 0 &&
+        fiber_dispatcher_ready (actor_host_dispatcher (actor_host_of (self->actor)))) {
+        self->rounds_owed--;
+        return true;
+    }
+    self->rounds_owed = 0;
+    return false;
+}
+
+static void s_yield_slice (raft_machine_host_t *self)
+{
+    s_end_slice (self);
+    do {
+        fiber_yield ();
+    } while (s_gives_way (self));
+}
+
+// Between two entries, when the slice is used up. Entries and deferred reads get equal time.
+static void s_pause_applying (raft_machine_host_t *self, uint64_t applied)
+{
+    const net_passed_t *passed = self->passed;
+    self->passed = NULL;
+    self->applied = applied;
+    self->reads_ahead_ns = self->turns ? self->reads_ahead_ns - self->spent_ns : 0;
+    s_settle (self);
+    s_yield_slice (self);
+    if (self->turns && self->reads_ahead_ns <= 0) {
+        raft_machine_serve_reads (self);
+        self->reads_ahead_ns = self->spent_ns;
+        raft_machine_send_replies (self);
+        s_yield_slice (self);
+    }
+    self->passed = passed;
+}
+
 // --- entries and reads ---------------------------------------------------------------------------
 
 _Static_assert((int) DT_ENTRY_NOOP == (int) LOG_ENTRY_NOOP, "one numbering");
@@ -296,6 +367,10 @@ static void s_apply (raft_machine_host_t *self, const machine_apply_t *apply)
         if (ops->foresee && (i - apply->first) % AHEAD == 0 && i < apply->last) {
             s_foresee_entries (self, apply, i);
         }
+        if (__builtin_expect (self->spent_ns >= RAFT_MACHINE_SLICE_NS, 0) &&
+            !dt_planted (DT_PLANTED_APPLY_UNSLICED)) {
+            s_pause_applying (self, i - 1);
+        }
         const log_entry_t *logged = log_batch_entry (apply->batch, i);
         s_pass_time (self, logged);
         const dt_entry_t entry = s_shown (logged);
@@ -305,7 +380,17 @@ static void s_apply (raft_machine_host_t *self, const machine_apply_t *apply)
         if (sender != self->sender && self->talk.tell_sender) {
             self->talk.tell_sender (self->machine, self->sender = sender);
         }
-        int code = ops->apply (self->machine, &entry, &self->body);
+        int code;
+        int64_t timed_ns = -1;
+        if (__builtin_expect (entry.operation == PROTOCOL_PUT, 1)) {
+            self->spent_ns += PLAIN_NS + entry.payload_bytes;
+            code = ops->apply (self->machine, &entry, &self->body);
+        } else {
+            const int64_t begun_ns = self->env->now_ns (self->env);
+            code = ops->apply (self->machine, &entry, &self->body);
+            timed_ns = self->env->now_ns (self->env) - begun_ns;
+            self->spent_ns += timed_ns;
+        }
         if (__builtin_expect (code == DT_MACHINE_STOP, 0)) {
             s_stop (self, apply, i);
             self->passed = NULL;
@@ -315,6 +400,9 @@ static void s_apply (raft_machine_host_t *self, const machine_apply_t *apply)
             uint64_t index = ops->reply_index ? ops->reply_index (self->machine) : entry.index;
             uint32_t at = (uint32_t) (logged - apply->batch->entries);
             s_reply (self, requests, at, code, index);
+            if (timed_ns >= 0 && requests->items[at].weight.is_open_ended) {
+                net_replies_note_work (self->replies, timed_ns);
+            }
             s_weigh (&heaviest, at, code, &self->body);
             s_bound_replies (self);
         }
@@ -327,11 +415,11 @@ static void s_apply (raft_machine_host_t *self, const machine_apply_t *apply)
 }
 
 static void s_foresee_queries (raft_machine_host_t *self, const net_requests_t *requests,
-                               uint32_t from)
+                               uint32_t from, uint32_t to)
 {
     dt_coming_t coming[AHEAD];
     size_t count = 0;
-    for (uint32_t i = from; i < requests->count && count < AHEAD; i++) {
+    for (uint32_t i = from; i < to && count < AHEAD; i++) {
         const net_request_t *request = &requests->items[i];
         coming[count++] = (dt_coming_t){request->body, (uint32_t) request->body_bytes,
                                         (uint16_t) request->operation};
@@ -339,27 +427,43 @@ static void s_foresee_queries (raft_machine_host_t *self, const net_requests_t *
     self->machine->ops->foresee (self->machine, coming, count);
 }
 
-static void s_read (raft_machine_host_t *self, const net_requests_t *requests)
+static int s_query_timed (raft_machine_host_t *self, const net_requests_t *requests,
+                          const net_request_t *request)
+{
+    const dt_machine_ops_t *ops = self->machine->ops;
+    const int64_t begun_ns = self->env->now_ns (self->env);
+    int code = ops->is_stream && ops->is_stream (self->machine, request->operation)
+                   ? raft_machine_stream_request (self, requests, request)
+                   : ops->query (self->machine, request->operation, request->body,
+                                 request->body_bytes, &self->body);
+    self->spent_ns += self->env->now_ns (self->env) - begun_ns;
+    return code;
+}
+
+uint32_t raft_machine_read (raft_machine_host_t *self, const net_requests_t *requests,
+                            uint32_t from, uint32_t to, int64_t limit_ns)
 {
     const dt_machine_ops_t *ops = self->machine->ops;
     uint64_t index = s_read_index (self);
     s_heaviest_t heaviest = {0};
     uint32_t waiting = 0;
     self->passed = &requests->passed;
-    if (self->talk.tell_time) {
-        self->talk.tell_time (self->machine, requests->cluster_ms);
-    }
-    for (uint32_t i = 0; i < requests->count; i++) {
-        if (ops->foresee && i % AHEAD == 0 && i + 1 < requests->count) {
-            s_foresee_queries (self, requests, i);
+    uint32_t i = from;
+    for (; i < to && self->spent_ns < limit_ns; i++) {
+        if (i % AHEAD == 0 && ops->foresee && i + 1 < to) {
+            s_foresee_queries (self, requests, i, to);
         }
         const net_request_t *request = &requests->items[i];
         dt_buffer_clear (&self->body);
         s_tell_who (self, request);
-        int code = ops->is_stream && ops->is_stream (self->machine, request->operation)
-                       ? raft_machine_stream_request (self, requests, request)
-                       : ops->query (self->machine, request->operation, request->body,
-                                     request->body_bytes, &self->body);
+        int code;
+        if (__builtin_expect (request->operation == PROTOCOL_GET, 1)) {
+            code = ops->query (self->machine, PROTOCOL_GET, request->body, request->body_bytes,
+                               &self->body);
+            self->spent_ns += PLAIN_NS + (int64_t) self->body.bytes;
+        } else {
+            code = s_query_timed (self, requests, request);
+        }
         if (code == DT_MACHINE_LATER) {
             if (s_let_wait (self, requests, i)) {
                 waiting++;
@@ -371,8 +475,27 @@ static void s_read (raft_machine_host_t *self, const net_requests_t *requests)
         s_weigh (&heaviest, i, code, &self->body);
         s_bound_replies (self);
     }
-    s_tell_slow (self, requests, requests->count - waiting, &heaviest);
+    s_tell_slow (self, requests, i - from - waiting, &heaviest);
     self->passed = NULL;
+    return i;
+}
+
+// Takes the requests. They run at once unless other reads wait or the slice is used up.
+static void s_on_reads (raft_machine_host_t *self, net_requests_t *requests)
+{
+    // Deferred reads get this time too, so no read sees a key that an earlier one saw expired.
+    if (self->talk.tell_time) {
+        self->talk.tell_time (self->machine, requests->cluster_ms);
+    }
+    const int64_t limit_ns =
+        dt_planted (DT_PLANTED_READS_UNSLICED) ? INT64_MAX : RAFT_MACHINE_SLICE_NS;
+    const uint32_t done =
+        self->turns ? 0 : raft_machine_read (self, requests, 0, requests->count, limit_ns);
+    if (done < requests->count) {
+        raft_machine_defer_reads (self, requests, done);
+    } else {
+        net_requests_free (requests);
+    }
 }
 
 static void s_status (raft_machine_host_t *self, const machine_status_t *status)
@@ -402,8 +525,8 @@ static void s_handle (raft_machine_host_t *self, actor_message_t *message)
         s_apply (self, (machine_apply_t *) message);
         break;
     case NET_READ:
-        s_read (self, (net_requests_t *) message);
-        break;
+        s_on_reads (self, (net_requests_t *) message);
+        return;
     case MACHINE_STATUS:
         s_status (self, (machine_status_t *) message);
         break;
@@ -453,7 +576,7 @@ static void s_run (void *argument)
     for (;;) {
         actor_message_t *message;
         int rc;
-        if (self->push_more) {
+        if (self->push_more || self->turns) {
             fiber_yield ();
             rc = actor_receive (self->actor, &message, 0);
         } else {
@@ -470,15 +593,17 @@ static void s_run (void *argument)
             rc = actor_try_receive (self->actor, &message);
         }
         raft_machine_send_replies (self);
-        s_rest (self);
-        s_tell_applied (self, false);
-        s_ask_waiting (self);
-        raft_machine_finish_snapshot (self);
-        if (self->ending) {
-            raft_machine_end_streams (self);
+        if (self->turns && self->spent_ns < RAFT_MACHINE_SLICE_NS && !s_gives_way (self)) {
+            raft_machine_serve_reads (self);
+            raft_machine_send_replies (self);
+            self->rounds_owed = 1;
         }
-        raft_machine_push (self);
+        s_end_slice (self);
+        s_rest (self);
+        s_settle (self);
     }
+    raft_machine_refuse_reads (self, DT_ERR_STOPPING, NULL);
+    raft_machine_send_replies (self);
     raft_machine_end_streams (self);
 }
 

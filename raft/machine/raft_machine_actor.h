@@ -3,6 +3,9 @@
 // Wiring only: it takes entries, reads and snapshot requests in the order in which they were sent,
 // calls the machine, packs the replies of everything that had piled up into one frame for each
 // client and sends them to the net actor.
+//
+// It works in slices of about a millisecond. Reads that do not fit into a slice are deferred, and
+// their owners take turns (raft_turns.h). Later messages may overtake a deferred read.
 
 #ifndef RAFT_MACHINE_ACTOR_H
 #define RAFT_MACHINE_ACTOR_H

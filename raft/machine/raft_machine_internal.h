@@ -5,10 +5,14 @@
 #define RAFT_MACHINE_INTERNAL_H
 
 #include "raft/machine/raft_machine_actor.h"
+#include "raft/machine/raft_turns.h"
 
 enum {
     RAFT_MACHINE_REST_MS = 250
 }; // the state's digest is told once no entry has come for so long
+
+// The work after which the actor lets the other fibers of its thread run.
+enum { RAFT_MACHINE_SLICE_NS = 1000 * 1000 };
 
 struct raft_machine_host {
     actor_t *actor;                   // owned by its host
@@ -41,6 +45,11 @@ struct raft_machine_host {
     size_t waiting_count;             //
     uint64_t asked_at;                // entry after which they were asked last
     dt_buffer_t body;                 // reused: body of one reply
+    int64_t spent_ns;                 // The work done in the current slice.
+    raft_turns_t *turns;              // Owned: the deferred reads. NULL if there are none.
+    int64_t expire_at_ns;             // When their deadlines are checked next.
+    int64_t reads_ahead_ns;           // The work that entries may do before these reads continue.
+    uint32_t rounds_owed;             // Rounds in which other fibers go before these reads.
 };
 
 static inline void raft_machine_send_replies (raft_machine_host_t *self)
@@ -67,6 +76,20 @@ static inline void raft_machine_begin_rest (raft_machine_host_t *self)
 {
     self->rest_ns = self->env->now_ns (self->env) + RAFT_MACHINE_REST_MS * INT64_C (1000000);
 }
+
+// Answer requests->items[from .. to) until self->spent_ns reaches limit_ns. Returns the position
+// of the first request that is left.
+uint32_t raft_machine_read (raft_machine_host_t *self, const net_requests_t *requests,
+                            uint32_t from, uint32_t to, int64_t limit_ns);
+
+// Queue the reads from position `from` on, of which there must be one. Takes the requests.
+void raft_machine_defer_reads (raft_machine_host_t *self, net_requests_t *requests, uint32_t from);
+
+// Answer deferred reads, of which there must be one, for the rest of the slice.
+void raft_machine_serve_reads (raft_machine_host_t *self);
+
+// Answer all deferred reads with an error. If `text` is NULL, the error's own text is used.
+void raft_machine_refuse_reads (raft_machine_host_t *self, int rc, const char *text);
 
 // Hand the machine a request that opens a stream or steers one. Returns its code; the body of the
 // reply is in self->body.

@@ -1,6 +1,7 @@
 // raft_machine_snapshots - a machine's state to the snapshot actor, chunk by chunk, and back.
 
 #include "base/dt_assert.h"
+#include "base/dt_error.h"
 #include "raft/machine/raft_machine_internal.h"
 
 // One step of a snapshot: what a write may have to wait for.
@@ -67,6 +68,9 @@ void raft_machine_restore (raft_machine_host_t *self, const machine_restore_t *r
     const dt_machine_ops_t *ops = self->machine->ops;
     machine_restored_t *restored = raft_machine_message_new (MACHINE_RESTORED);
     if (restore->first) {
+        // A machine need not answer queries while its state is being replaced.
+        raft_machine_refuse_reads (self, DT_ERR_NOT_READY,
+                                   "this node is loading a snapshot; try again soon");
         restored->rc = ops->restore_begin (self->machine);
     }
     if (restored->rc == 0) {

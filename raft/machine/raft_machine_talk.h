@@ -22,6 +22,8 @@ typedef struct {
     const char *(*why) (const dt_machine_t *machine);
     // The limits that requests to a machine have, for hello.
     net_limits_fn *limits;
+    // The work that a write is expected to cause.
+    net_weigh_fn *weigh;
     // Find open sessions whose principal was removed. Writes at most count_max ids, returns how many.
     uint32_t (*orphans) (dt_machine_t *machine, uint64_t *session_ids, uint32_t count_max);
     // The client id with which the next entries were sent: net_request_t.client_id, or 0 if this node

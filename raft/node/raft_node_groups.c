@@ -298,6 +298,7 @@ static void s_let_clients_in (void *argument)
                        .check = s_check,
                        .check_argument = raft_machine_host_machine (order->hosted->machine),
                        .limits = order->node->options.talk.limits,
+                       .weigh = order->node->options.talk.weigh,
                        .is_hidden = order->hosted->is_hidden,
                    });
 }

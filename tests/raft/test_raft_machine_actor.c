@@ -10,11 +10,14 @@
 #include "actors/fiber/fiber_backend_sim.h"
 #include "actors/fiber/fiber_dispatcher.h"
 #include "base/dt_env_posix.h"
+#include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "raft/machine/raft_machine_actor.h"
 #include "tests/run_suite.h"
+#include "transport/net/net_batch.h"
+#include "transport/protocol/protocol_operation.h"
 
-enum { SEEDS = 50, WRITE = 1, TURNS_MAX = 100 };
+enum { SEEDS = 50, WRITE = 1, TURNS_MAX = 100, READS = NET_REQUESTS_MAX };
 
 typedef struct {
     char did[8];            // what happened, a letter each: 'w'ritten, 'a'pplied
@@ -26,6 +29,8 @@ typedef struct {
     uint64_t refused;       // entry at which the machine stops; 0: none
     uint64_t applied;       // what the group was told last
     bool stopped;           // "
+    uint32_t answered;      // Reads that succeeded.
+    uint32_t not_ready;     // Reads that were refused with NOT_READY.
 } s_world_t;
 
 static s_world_t *s_world_of (dt_machine_t *machine)
@@ -59,7 +64,47 @@ static void s_destroy (dt_machine_t *self)
     (void) self; // part of the world
 }
 
-static const dt_machine_ops_t s_ops = {.apply = s_apply, .due_ms = s_due_ms, .destroy = s_destroy};
+static uint64_t s_applied (const dt_machine_t *self)
+{
+    (void) self;
+    return 1;
+}
+
+// Nothing has happened before a restore begins.
+static int s_query (const dt_machine_t *self, uint16_t operation, const uint8_t *payload,
+                    size_t bytes, dt_buffer_t *reply)
+{
+    (void) operation;
+    (void) payload;
+    (void) bytes;
+    (void) reply;
+    ck_assert_uint_eq (s_world_of ((dt_machine_t *) (uintptr_t) self)->count, 0);
+    return 0;
+}
+
+static int s_restore_begin (dt_machine_t *self)
+{
+    s_did (s_world_of (self), 'b');
+    return 0;
+}
+
+static int s_restore_feed (dt_machine_t *self, const uint8_t *data, size_t bytes)
+{
+    (void) data;
+    (void) bytes;
+    s_did (s_world_of (self), 'f');
+    return 0;
+}
+
+static const dt_machine_ops_t s_ops = {
+    .apply = s_apply,
+    .query = s_query,
+    .applied = s_applied,
+    .due_ms = s_due_ms,
+    .restore_begin = s_restore_begin,
+    .restore_feed = s_restore_feed,
+    .destroy = s_destroy,
+};
 
 // --- its neighbours ------------------------------------------------------------------------------
 
@@ -99,6 +144,18 @@ static void s_send_entries (s_world_t *self, uint64_t first, uint32_t count)
     actor_answer (self->group, self->machine_actor, &apply->message);
 }
 
+static void s_count_replies (s_world_t *self, const net_replies_t *replies)
+{
+    for (uint32_t i = 0; i < replies->count; i++) {
+        msgpack_cursor_t cursor;
+        msgpack_cursor_init (&cursor, replies->frames[i].frame.data, replies->frames[i].frame.bytes);
+        for (protocol_reply_t reply; protocol_reply_next (&cursor, &reply) == 1;) {
+            self->answered += reply.code == 0;
+            self->not_ready += reply.code == -DT_ERR_NOT_READY;
+        }
+    }
+}
+
 static void s_hear (s_world_t *self)
 {
     actor_message_t *message;
@@ -106,6 +163,8 @@ static void s_hear (s_world_t *self)
         if (message->type == MACHINE_APPLIED) {
             self->applied = ((machine_applied_t *) message)->index;
             self->stopped = ((machine_applied_t *) message)->stopped;
+        } else if (message->type == NET_REPLIES) {
+            s_count_replies (self, (net_replies_t *) message);
         }
         actor_message_free (&message);
     }
@@ -133,6 +192,27 @@ static void s_eager_group_run (void *argument)
     s_hear (self);
 }
 
+// More reads than fit into a slice, and then the first piece of a snapshot.
+static void s_restoring_group_run (void *argument)
+{
+    s_world_t *self = argument;
+    const uint8_t nil = 0xc0;
+    net_batch_t batch = {0};
+    for (uint64_t id = 1; id <= READS; id++) {
+        net_batch_add (&batch, &(net_batch_place_t){NET_READ, 1, NULL}, &(net_client_t){0},
+                       &(protocol_request_t){.id = id, .operation = PROTOCOL_GET, .body = {&nil, 1}});
+    }
+    net_requests_t *requests = net_batch_take (&batch);
+    net_batch_deinit (&batch);
+    requests->net = self->group;
+    requests->deadline_ns = FIBER_FOREVER;
+    actor_answer (self->group, self->machine_actor, &requests->message);
+    machine_restore_t *restore = raft_machine_message_new (MACHINE_RESTORE);
+    restore->first = true;
+    actor_answer (self->group, self->machine_actor, &restore->message);
+    s_hear (self);
+}
+
 static void s_run_world (s_world_t *self, const dt_env_t *env, uint64_t seed, fiber_fn *group_run)
 {
     fiber_backend_sim_t *backend = fiber_backend_sim_new (seed, true);
@@ -148,7 +228,7 @@ static void s_run_world (s_world_t *self, const dt_env_t *env, uint64_t seed, fi
     raft_machine_host_t *machine = raft_machine_host_new (
         host, &(raft_machine_host_options_t){.name = "machine", .machine = &self->machine});
     self->machine_actor = raft_machine_host_actor (machine);
-    raft_machine_host_connect (machine, self->group, NULL, NULL);
+    raft_machine_host_connect (machine, self->group, self->group, NULL);
     actor_system_start (system);
     for (int turns = 0; self->count < 2; turns++) {
         ck_assert_int_lt (turns, TURNS_MAX);
@@ -191,12 +271,25 @@ START_TEST (machine_that_stopped_at_an_entry_takes_none_behind_it)
 }
 END_TEST
 
+START_TEST (deferred_reads_never_see_a_state_that_is_being_restored)
+{
+    dt_env_t env;
+    dt_env_posix_init (&env, 2, DT_LOG_ERROR);
+    s_world_t world = {0};
+    s_run_world (&world, &env, 1, s_restoring_group_run);
+    ck_assert_str_eq (world.did, "bf");
+    ck_assert_uint_gt (world.not_ready, 0);
+    ck_assert_uint_eq (world.answered + world.not_ready, READS);
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("raft_machine_actor");
     TCase *facts = tcase_create ("facts");
     tcase_add_test (facts, follower_writes_before_it_applies);
     tcase_add_test (facts, machine_that_stopped_at_an_entry_takes_none_behind_it);
+    tcase_add_test (facts, deferred_reads_never_see_a_state_that_is_being_restored);
     suite_add_tcase (suite, facts);
     return run_suite (suite);
 }

@@ -109,6 +109,13 @@ target_compile_definitions (dtsim_cluster_planted PRIVATE DT_PLANTED_BUGS)
 dt_test (test_sim_cluster SOURCES test_sim_cluster.c ${raft_planted} LINK dt_sim)
 target_compile_definitions (test_sim_cluster PRIVATE DT_PLANTED_BUGS)
 
+# A state machine that takes time for its work.
+dt_test (test_sim_turns
+    SOURCES test_sim_turns.c sim_planted.c ${PROJECT_SOURCE_DIR}/raft/machine/raft_machine_actor.c
+            ${PROJECT_SOURCE_DIR}/transport/net/net_windows.c
+    LINK dt_sim)
+target_compile_definitions (test_sim_turns PRIVATE DT_PLANTED_BUGS)
+
 # Two processes: other addresses, other memory, another environment.
 foreach (program dtsim dtsim_cluster)
     add_test (NAME ${program}_in_two_processes

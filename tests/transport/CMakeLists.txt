@@ -51,6 +51,7 @@ dt_test (test_peer_actor SOURCES test_peer_actor.c LINK dt_peer_fixture)
 dt_test (test_peer_calls SOURCES test_peer_calls.c LINK dt_transport_actor dt_transport_zmq dt_base_posix Threads::Threads)
 dt_test (test_peer_port SOURCES test_peer_port.c ${PROJECT_SOURCE_DIR}/tests/fake_names.c
          LINK dt_transport_zmq dt_base_posix Threads::Threads ${CMAKE_DL_LIBS})
+dt_test (test_net_windows SOURCES test_net_windows.c LINK dt_transport_actor)
 dt_test (test_net_shares SOURCES test_net_shares.c LINK dt_transport_actor)
 dt_test (test_net_slow SOURCES test_net_slow.c LINK dt_transport_actor)
 dt_test (test_tcp_timers SOURCES test_tcp_timers.c LINK dt_tcp)

@@ -124,7 +124,7 @@ static void s_setup (void)
         s_group_t *group = &s_world.groups[i];
         group->actor = actor_new (
             host, &(actor_options_t){.name = "group", .run = s_run_group, .argument = group});
-        net_add_group (s_world.net, &(net_group_t){i + 1, group->actor, s_check, NULL, NULL, false});
+        net_add_group (s_world.net, &(net_group_t){i + 1, group->actor, s_check, NULL, NULL, NULL, false});
     }
     actor_system_start (s_world.system);
     s_turn ();
@@ -437,7 +437,7 @@ START_TEST (answers_of_a_group_that_was_removed_do_not_count_for_the_next_of_its
     s_keep_busy (1);
     net_close_group (s_world.net, 1);
     net_remove_group (s_world.net, 1);
-    net_add_group (s_world.net, &(net_group_t){1, s_world.groups[0].actor, s_check, NULL, NULL, false});
+    net_add_group (s_world.net, &(net_group_t){1, s_world.groups[0].actor, s_check, NULL, NULL, NULL, false});
     s_ask (0, WRITE, 10);
     ck_assert_uint_eq (net_group_in_flight (s_world.net, 1), 1);
     s_answer (0); // the former one's

@@ -8,7 +8,6 @@
 #include "actors/fiber/fiber_dispatcher.h"
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
-#include "base/dt_hash.h"
 #include "base/dt_memory.h"
 #include "transport/net/net_internal.h"
 #include "transport/protocol/protocol_operation.h"
@@ -23,39 +22,52 @@ enum {
     ROUND_BATCHES = 16,  // at most, however many groups there are
     JOINED_BYTES = 2048, // of replies to a client: no more are joined
     WRITES = 0,          // the first of a group's batches
+    LIGHT_BYTES = 4096,  // A shorter write is not weighed by its bytes.
+    BYTES_PER_US = 512,  // The speed at which a longer one is assumed to be logged and applied.
 };
 
 // --- batches -------------------------------------------------------------------------------------
 
-void net_seal (net_t *self, net_served_t *group, net_batch_t *batch)
+// Note on a batch where its replies belong.
+static void s_stamp (net_t *self, net_served_t *group, net_requests_t *requests,
+                     uint32_t timeout_ms)
 {
-    if (!batch->requests) {
-        return;
-    }
-    net_requests_t *requests = net_batch_take (batch);
     int64_t now_ns = self->env->now_ns (self->env);
-    requests->deadline_ns = now_ns + (int64_t) batch->timeout_ms * INT64_C (1000000);
+    requests->deadline_ns = now_ns + (int64_t) timeout_ms * INT64_C (1000000);
     requests->group_life = group->incarnation;
     requests->worth_ns = net_common_worth_ns (self->common, now_ns);
     requests->net = self->actor;
-    uint32_t count = requests->count;
-    bool writes = requests->message.type == NET_WRITE;
-    int rc = actor_send (self->actor, group->group.actor, &requests->message);
-    if (rc == 0) {
-        if (writes) {
-            net_crowd_sent (&self->write_batching, &group->writer, count, fiber_now_ns ());
-        }
-        return;
+    if (requests->message.type == NET_WRITE) {
+        net_crowd_sent (&self->write_batching, &group->writer, requests->count, fiber_now_ns ());
     }
-    net_count_in_flight (self, group, -(int64_t) count);
-    net_count (&self->counters.refused, count);
-    net_count (&self->counters.busy, count);
-    if (!self->replies) {
-        self->replies = net_replies_new ();
-    }
-    net_replies_refuse (self->replies, requests, 0, count, rc,
-                        "the group's queue is full; try again", NULL);
+}
+
+// The replies come back as the group's would, and so free the requests' shares and windows.
+static void s_refuse_batch (net_t *self, net_requests_t *requests, int rc, const char *text)
+{
+    net_count (&self->counters.refused, requests->count);
+    net_replies_t *replies = net_replies_new ();
+    net_replies_refuse (replies, requests, 0, requests->count, rc, text, NULL);
+    net_replies_send (&replies, self->actor, self->actor);
     net_requests_free (requests);
+}
+
+static void s_hand_over (net_t *self, net_served_t *group, net_requests_t *requests)
+{
+    int rc = actor_send (self->actor, group->group.actor, &requests->message);
+    if (rc != 0) {
+        net_count (&self->counters.busy, requests->count);
+        s_refuse_batch (self, requests, rc, "the group's queue is full; try again");
+    }
+}
+
+void net_seal (net_t *self, net_served_t *group, net_batch_t *batch)
+{
+    if (batch->requests) {
+        net_requests_t *requests = net_batch_take (batch);
+        s_stamp (self, group, requests, batch->timeout_ms);
+        s_hand_over (self, group, requests);
+    }
 }
 
 static void s_list (net_t *self, net_served_t *group)
@@ -68,7 +80,7 @@ static void s_list (net_t *self, net_served_t *group)
     }
 }
 
-static void s_add (net_t *self, net_served_t *group, uint16_t kind, const net_client_t *client,
+static inline void s_add (net_t *self, net_served_t *group, uint16_t kind, const net_client_t *client,
                    const protocol_request_t *request, dt_blob_t *frame)
 {
     net_batch_t *batch = &group->batches[kind - NET_WRITE];
@@ -119,24 +131,14 @@ static void s_seal_all (net_t *self, bool idle)
 
 // --- requests ------------------------------------------------------------------------------------
 
-// Who proved a key is one client over all his connections; who proved none is one for each.
-static uint64_t s_share_of (const net_client_t *client)
-{
-    return client->who
-               ? client->who
-               : dt_hash64 (client->route.data, transport_route_connection_bytes (&client->route),
-                            client->route.door) |
-                     (UINT64_C (1) << 63);
-}
-
 // False: the client has to wait, and was told so. The local administrator never has.
 static bool s_take_share (net_t *self, const net_client_t *client, uint64_t id, uint16_t kind)
 {
     if (client->who == ZAP_ADMINISTRATOR) {
         return true;
     }
-    const net_share_answer_t answer = net_common_take_share (self->common, s_share_of (client),
-                                                             kind == NET_WRITE, fiber_now_ns ());
+    const net_share_answer_t answer = net_common_take_share (
+        self->common, net_client_owner (client), kind == NET_WRITE, fiber_now_ns ());
     if (answer == NET_SHARE_GRANTED) {
         return true;
     }
@@ -147,6 +149,54 @@ static bool s_take_share (net_t *self, const net_client_t *client, uint64_t id, 
             ? "this client has exceeded its rate limit for writes on this node (client-writes-max)"
             : "this client has too many requests in flight on this node (client-in-flight-max)");
     return false;
+}
+
+static net_weight_t s_weigh (const net_served_t *group, const protocol_request_t *request)
+{
+    net_weight_t weight = {0};
+    if (group->group.weigh) {
+        weight = group->group.weigh ((uint16_t) request->operation, request->body.data,
+                                     request->body.bytes);
+    }
+    if (request->body.bytes >= LIGHT_BYTES) {
+        const size_t us = weight.us + request->body.bytes / BYTES_PER_US;
+        weight.us = us < UINT16_MAX ? (uint16_t) us : UINT16_MAX;
+    }
+    return weight;
+}
+
+// Pass a write through its owner's window.
+static __attribute__ ((noinline)) void s_add_weighed (net_t *self, net_served_t *group,
+                                                      const net_client_t *client,
+                                                      const protocol_request_t *request,
+                                                      dt_blob_t *frame)
+{
+    const net_weight_t weight = s_weigh (group, request);
+    if (weight.us == 0 && self->windows.held_bytes == 0) {
+        s_add (self, group, NET_WRITE, client, request, frame);
+        return;
+    }
+    const net_window_key_t key = {net_client_owner (client), group->incarnation};
+    const net_window_write_t write = {{NET_WRITE, group->group.group_id, frame},
+                                      client,
+                                      request,
+                                      weight,
+                                      self->env->now_ns (self->env)};
+    const net_window_verdict_t verdict = net_windows_offer (&self->windows, key, &write);
+    if (verdict == NET_WINDOW_PASSED) {
+        s_add (self, group, NET_WRITE, client, request, frame);
+        net_requests_t *requests = group->batches[WRITES].requests;
+        requests->items[requests->count - 1].weight = weight;
+    } else if (verdict == NET_WINDOW_HELD) {
+        net_count_in_flight (self, group, 1);
+    } else {
+        if (net_common_limits (self->common)) {
+            net_common_give_back (self->common, key.owner, 1);
+        }
+        net_count (&self->counters.busy, 1);
+        net_refuse (self, client, request->id, DT_ERR_BUSY,
+                    "this client has too many writes waiting for their turn; try again");
+    }
 }
 
 static void s_on_request (net_t *self, const net_client_t *client,
@@ -200,7 +250,12 @@ static void s_on_request (net_t *self, const net_client_t *client,
     if (net_common_limits (self->common) && !s_take_share (self, client, request->id, kind)) {
         return;
     }
-    s_add (self, group, kind, client, request, frame);
+    if (kind == NET_WRITE && (request->operation != PROTOCOL_PUT ||
+                              request->body.bytes >= LIGHT_BYTES || self->windows.held_bytes > 0)) {
+        s_add_weighed (self, group, client, request, frame);
+    } else {
+        s_add (self, group, kind, client, request, frame);
+    }
 }
 
 static void s_on_frame (net_t *self, transport_message_t *message)
@@ -367,6 +422,22 @@ static net_served_t *s_whose (net_t *self, const net_replies_t *replies)
     return group && group->incarnation == replies->group_life ? group : NULL;
 }
 
+// Replies to weighed writes make room for the writes that their owner has waiting.
+static void s_release_held (net_t *self, net_served_t *group, const net_reply_frame_t *frame)
+{
+    const net_window_key_t key = {net_client_owner (&frame->client), group->incarnation};
+    net_windows_answered (&self->windows, key, &frame->load);
+    for (net_requests_t *held; (held = net_windows_release (&self->windows, key));) {
+        net_seal (self, group, &group->batches[WRITES]); // It may have the owner's earlier writes.
+        s_stamp (self, group, held, 0);                  // Writes do not time out.
+        if (group->closing || atomic_load_explicit (&self->draining, memory_order_relaxed)) {
+            s_refuse_batch (self, held, DT_ERR_STOPPING, NULL);
+        } else {
+            s_hand_over (self, group, held);
+        }
+    }
+}
+
 static void s_on_mail (net_t *self, actor_message_t *message)
 {
     if (message->type != NET_REPLIES) {
@@ -378,14 +449,17 @@ static void s_on_mail (net_t *self, actor_message_t *message)
     net_replies_t *replies = (net_replies_t *) message;
     s_tell_witness (self, replies);
     for (uint32_t i = 0; i < replies->count && net_common_limits (self->common); i++) {
-        net_common_give_back (self->common, s_share_of (&replies->frames[i].client),
+        net_common_give_back (self->common, net_client_owner (&replies->frames[i].client),
                               replies->frames[i].replies);
     }
+    net_served_t *group = replies->replies > 0 ? s_whose (self, replies) : NULL;
     for (uint32_t i = 0; i < replies->count; i++) {
+        if (group && replies->frames[i].load.us > 0) {
+            s_release_held (self, group, &replies->frames[i]);
+        }
         s_join (self, &replies->frames[i]);
     }
     net_common_measure (self->common, &replies->answered);
-    net_served_t *group = replies->replies > 0 ? s_whose (self, replies) : NULL;
     if (group) {
         dt_assert (group->in_flight >= replies->replies);
         net_count_in_flight (self, group, -(int64_t) replies->replies);

@@ -116,6 +116,7 @@ void net_batch_add (net_batch_t *self, const net_batch_place_t *place, const net
     item->read_mode = (uint8_t) request->read_mode;
     item->want_digest = request->want_digest;
     item->want_stages = request->want_stages;
+    item->weight = (net_weight_t){0};
     item->client = s_client_of (self, client);
     s_put_bytes (self, item, request);
     if (request->min_index > requests->min_index) {

@@ -113,6 +113,7 @@ void net_remove_group (net_t *self, uint32_t group_id)
     }
     net_count_in_flight (self, group, -(int64_t) group->in_flight);
     net_crowd_leave (&self->write_batching, &group->writer);
+    net_windows_forget (&self->windows, group->incarnation);
     s_unlist (self, group);
     s_empty_group (group);
     if (group->group.is_hidden) {
@@ -128,6 +129,7 @@ void net_remove_group (net_t *self, uint32_t group_id)
 
 void net_free_groups (net_t *self)
 {
+    net_windows_deinit (&self->windows);
     s_empty_group (&self->keeper);
     for (size_t i = 0; i < self->groups_count; i++) {
         s_empty_group (self->groups[i]);

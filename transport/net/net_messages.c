@@ -4,8 +4,18 @@
 #include <string.h>
 
 #include "base/dt_error.h"
+#include "base/dt_hash.h"
 #include "base/dt_memory.h"
 #include "transport/protocol/protocol_operation.h"
+
+uint64_t net_client_owner (const net_client_t *client)
+{
+    return client->who
+               ? client->who
+               : dt_hash64 (client->route.data, transport_route_connection_bytes (&client->route),
+                            client->route.door) |
+                     (UINT64_C (1) << 63);
+}
 
 void net_requests_free (void *argument)
 {
@@ -129,6 +139,7 @@ static __attribute__ ((noinline)) net_reply_frame_t *s_other_frame (net_replies_
     frame->client.delimiter = client->delimiter;
     frame->client.who = client->who;
     frame->replies = frame->reads = 0;
+    frame->load = (net_load_t){0};
     transport_route_copy (&frame->client.route, &client->route);
     dt_buffer_init (&frame->frame);
     return frame;
@@ -279,6 +290,9 @@ void net_replies_add (net_replies_t *self, const net_requests_t *requests, uint3
     self->bytes += frame->bytes - before;
     self->replies++;
     open->replies++;
+    if (__builtin_expect (request->weight.us > 0, 0)) {
+        net_load_add (&open->load, request->weight);
+    }
     open->reads += requests->message.type == NET_READ &&
                    !protocol_is (request->operation, PROTOCOL_KIND_STREAM);
     self->writes += requests->message.type == NET_WRITE;
@@ -288,6 +302,15 @@ void net_replies_add (net_replies_t *self, const net_requests_t *requests, uint3
     self->net = requests->net;
     if (net_is_worth_witnessing (request->operation, s_number (answer->code))) {
         s_witness (self, requests, at, answer);
+    }
+}
+
+void net_replies_note_work (net_replies_t *self, int64_t work_ns)
+{
+    net_load_t *load = &self->frames[self->last].load;
+    const int64_t work_us = work_ns / 1000 + 1;
+    if (work_us > load->longest_us) {
+        load->longest_us = work_us < UINT32_MAX ? (uint32_t) work_us : UINT32_MAX;
     }
 }
 

@@ -43,6 +43,29 @@ typedef struct {
     bool delimiter;          // it sent an empty frame first and gets one back
 } net_client_t;
 
+// The owner of a client's requests, for limits and fair shares: the client key if the connection
+// proved one, and otherwise the connection. Never 0.
+uint64_t net_client_owner (const net_client_t *client);
+
+// The work that a write is expected to cause when it is applied (net_windows.h).
+typedef struct {
+    uint16_t us;        // 0 if the write is not counted.
+    bool is_open_ended; // It also does work that depends on the data. Then `us` is above 0.
+} net_weight_t;
+
+// The sum of several weights.
+typedef struct {
+    uint64_t us;
+    uint32_t open_ended; // The number of such writes.
+    uint32_t longest_us; // In replies: the longest time that one of these took; 0 if none was applied.
+} net_load_t;
+
+static inline void net_load_add (net_load_t *self, net_weight_t weight)
+{
+    self->us += weight.us;
+    self->open_ended += weight.is_open_ended;
+}
+
 typedef struct {
     uint64_t id;          // chosen by the client
     uint64_t principal;   // who asks, 0: not said
@@ -61,6 +84,7 @@ typedef struct {
     bool want_digest;     //
     bool want_stages;     //
     bool proven;          // principal is what the connection proved, not what the client says
+    net_weight_t weight;  // Its reply returns this to the net actor.
 } net_request_t;
 
 // When requests passed where behind the group, by env's clock; 0: they did not.
@@ -108,6 +132,7 @@ typedef struct {
     dt_buffer_t frame; // owned: replies back to back
     uint32_t replies;  // to requests that were in flight
     uint32_t reads;    // of them, to what changes nothing: NET_READs that are not about a stream
+    net_load_t load;   // Of the writes among them.
 } net_reply_frame_t;
 
 // For a client that has no room for a frame: put in the place of each long reply that it is to ask again,
@@ -160,6 +185,9 @@ typedef struct {
 
 void net_replies_add (net_replies_t *self, const net_requests_t *requests, uint32_t at,
                       const net_answer_t *answer);
+
+// Note how long the open-ended write took whose reply was added last.
+void net_replies_note_work (net_replies_t *self, int64_t work_ns);
 
 // Who leads, for those who asked another node.
 typedef struct {

@@ -1,0 +1,18 @@
+// dtkv_work - estimates from a write's body how long the write will take to apply.
+
+#ifndef DTKV_WORK_H
+#define DTKV_WORK_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+typedef struct {
+    uint32_t items; // Conditions, operations and items of batches. 0 for a write of a single key.
+    bool is_open_ended; // It may visit a range or a subtree, whose size the body does not show.
+} dtkv_work_t;
+
+// The body must have passed dtkv_operation_admit. Both branches of a transaction count.
+dtkv_work_t dtkv_work_of (uint16_t operation, const uint8_t *body, size_t bytes);
+
+#endif // DTKV_WORK_H

@@ -1,0 +1,125 @@
+// raft_machine_reads - reads that wait for their owner's turn.
+//
+// A read reaches this actor only after all entries that it must see. It is therefore still
+// linearizable if it runs later, on a newer state.
+
+#include <stdlib.h>
+
+#include "base/dt_error.h"
+#include "base/dt_memory.h"
+#include "raft/machine/raft_machine_internal.h"
+
+enum {
+    OWNER_BYTES_MAX = 32 * 1024 * 1024,
+    BYTES_MAX = 128 * 1024 * 1024,
+    EXPIRE_EVERY_NS = 20 * 1000 * 1000,
+};
+
+typedef struct s_batch s_batch_t;
+
+// Consecutive requests of one client.
+typedef struct {
+    raft_job_t job;
+    s_batch_t *batch;
+    uint32_t from, to; // The requests that have not been answered yet.
+} s_run_t;
+
+struct s_batch {
+    net_requests_t *requests; // Owned.
+    uint32_t references;      // One for each run that is queued.
+    s_run_t runs[];
+};
+
+static void s_release (s_batch_t *batch)
+{
+    if (--batch->references == 0) {
+        net_requests_free (batch->requests);
+        free (batch);
+    }
+}
+
+static void s_refuse (raft_machine_host_t *self, const s_run_t *run, int rc, const char *text)
+{
+    const net_requests_t *requests = run->batch->requests;
+    net_replies_refuse (raft_machine_replies_to (self, requests->net), requests, run->from, run->to,
+                        rc, text, NULL);
+}
+
+void raft_machine_defer_reads (raft_machine_host_t *self, net_requests_t *requests, uint32_t from)
+{
+    if (!self->turns) {
+        self->turns = raft_turns_new (
+            &(raft_turns_options_t){RAFT_MACHINE_SLICE_NS, OWNER_BYTES_MAX, BYTES_MAX});
+    }
+    const net_request_t *items = requests->items;
+    size_t runs = 1;
+    for (uint32_t i = from + 1; i < requests->count; i++) {
+        runs += items[i].client != items[i - 1].client;
+    }
+    s_batch_t *batch = dt_malloc (sizeof *batch + runs * sizeof *batch->runs);
+    batch->requests = requests;
+    batch->references = 1;
+    for (s_run_t *run = batch->runs; from < requests->count; from = run++->to) {
+        const uint32_t client = items[from].client;
+        *run = (s_run_t){{.deadline_ns = requests->deadline_ns}, batch, from, from};
+        for (; run->to < requests->count && items[run->to].client == client; run->to++) {
+            run->job.bytes += sizeof *items + items[run->to].body_bytes;
+        }
+        if (raft_turns_add (self->turns, net_client_owner (&requests->clients[client]),
+                            &run->job)) {
+            batch->references++;
+        } else {
+            s_refuse (self, run, DT_ERR_BUSY,
+                      "this client has too many reads waiting for their turn; try again");
+        }
+    }
+    s_release (batch);
+}
+
+static void s_refuse_until (raft_machine_host_t *self, int64_t until_ns, int rc, const char *text)
+{
+    raft_job_t *next = raft_turns_take_expired (self->turns, until_ns);
+    while (next) {
+        const s_run_t *run = (s_run_t *) next;
+        next = next->next;
+        s_refuse (self, run, rc, text);
+        s_release (run->batch);
+    }
+}
+
+void raft_machine_refuse_reads (raft_machine_host_t *self, int rc, const char *text)
+{
+    if (self->turns) {
+        s_refuse_until (self, INT64_MAX, rc, text);
+        raft_turns_destroy (&self->turns);
+    }
+}
+
+void raft_machine_serve_reads (raft_machine_host_t *self)
+{
+    const int64_t now_ns = self->env->now_ns (self->env);
+    if (now_ns >= self->expire_at_ns) {
+        self->expire_at_ns = now_ns + EXPIRE_EVERY_NS;
+        s_refuse_until (self, now_ns, DT_ERR_TIMEOUT,
+                        "the read timed out while it waited behind other reads");
+    }
+    bool served_newcomer = false;
+    while (!raft_turns_is_empty (self->turns) && self->spent_ns < RAFT_MACHINE_SLICE_NS) {
+        const raft_turn_t turn = raft_turns_next (self->turns);
+        if (served_newcomer && !turn.is_newcomer) {
+            break; // The newcomers' replies leave before a request that may be long begins.
+        }
+        served_newcomer = turn.is_newcomer;
+        s_run_t *run = (s_run_t *) turn.job;
+        const int64_t before_ns = self->spent_ns;
+        run->from = raft_machine_read (self, run->batch->requests, run->from, run->to,
+                                       before_ns + turn.allowance_ns);
+        raft_turns_charge (self->turns, self->spent_ns - before_ns, run->from == run->to);
+        if (run->from == run->to) {
+            s_release (run->batch);
+        }
+    }
+    if (raft_turns_is_empty (self->turns)) {
+        raft_turns_destroy (&self->turns);
+    }
+}

@@ -1,0 +1,91 @@
+"""Clients take turns by the work that they cause. These tests judge by the order of replies."""
+
+from __future__ import annotations
+
+import time
+
+import lib
+import msgpack
+from lib import check, check_equal
+
+import dongting_client as dongting
+
+TRANSACTION = 89
+KEYS = 20_000
+MANY = 150
+
+# Each condition looks at all keys of the directory.
+CONDITIONS = [[9, "heavy", [0, 3, 0, None, None]]] * 9
+PUT = [dongting.PUT, ["written", b"v"]]
+WRITE = [CONDITIONS, [PUT], [PUT]]
+
+
+def fill(endpoint: str) -> dongting.Client:
+    client = dongting.Client(endpoint, timeout=240)
+    client.mkdir("heavy")
+    for first in range(0, KEYS, 5000):
+        client.batch_put([[f"heavy.k{i}", b"v"] for i in range(first, first + 5000)])
+    return client
+
+
+def check_that_a_put_overtakes(
+    heavy: dongting.Client, operation: int, body: list, count: int = MANY
+) -> list[int]:
+    """The indexes in the replies show which requests ran before the bystander's put.
+
+    Returns the ids of the requests that have not been waited for."""
+    bystander = dongting.Client(heavy.endpoint, timeout=240)
+    bystander.ping()
+    # The node reads a connection in order, so the answer to the ping shows that it has them all.
+    sent = [heavy.send(operation, body) for _ in range(count)]
+    heavy.ping()
+    put = bystander.wait(bystander.send(dongting.PUT, ["bystander", b"v"]))
+    dongting.checked(put, (dongting.SUCCESS, dongting.OVERWRITTEN))
+    bystander.close()
+    for before, number in enumerate(sent):
+        check(before < count // 2, "half of the requests ran before the bystander's put")
+        if dongting.checked(heavy.wait(number), (dongting.SUCCESS,)).index >= put.index:
+            break
+    return sent[before + 1 :]
+
+
+def finish(heavy: dongting.Client, sent: list[int]) -> None:
+    indexes = [dongting.checked(heavy.wait(number), (dongting.SUCCESS,)).index for number in sent]
+    check_equal(indexes, sorted(indexes), "the order of one client's requests")
+
+
+def test_a_put_overtakes_the_long_reads_of_another_client(workspace: lib.Workspace) -> None:
+    for placement in ("compact", "spread"):
+        node = workspace.node(placement, placement=placement)
+        check_that_a_put_overtakes(fill(node.endpoint), TRANSACTION, [CONDITIONS, []], 20_000)
+        node.kill()
+
+
+def test_a_put_overtakes_the_long_writes_of_another_client(workspace: lib.Workspace) -> None:
+    heavy = fill(workspace.node().endpoint)
+    for operation, body in (
+        (TRANSACTION, WRITE),
+        (TRANSACTION, [[], [[TRANSACTION, msgpack.packb(WRITE)]]]),
+        (dongting.BATCH_PUT, [[[f"k{i}", b""] for i in range(5000)]]),
+    ):
+        finish(heavy, check_that_a_put_overtakes(heavy, operation, body))
+
+
+def test_long_reads_and_writes_cause_no_election(workspace: lib.Workspace) -> None:
+    cluster = lib.Cluster(workspace, election_time="2s", placement="compact").start()
+    leader = cluster.leader()
+    heavy = fill(cluster.service[leader])
+    term = cluster.status(leader)["term"]
+    finish(heavy, check_that_a_put_overtakes(heavy, TRANSACTION, WRITE))
+    check_that_a_put_overtakes(heavy, TRANSACTION, [CONDITIONS, []], 20_000)
+    # The remaining reads keep the leader busy for more than two election timeouts.
+    end = time.monotonic() + 4.5
+    while time.monotonic() < end:
+        for node in cluster.nodes.values():
+            check_equal(node.ctl("status", "-o", "json").record()["term"], term, "the term")
+        time.sleep(0.5)
+    cluster.nodes[leader].kill()
+
+
+if __name__ == "__main__":
+    lib.main(globals())

@@ -1,0 +1,416 @@
+// A whole node whose state machine takes simulated time for its work. The tests check the longest step
+// of the node's thread, and how long a bystander waits beside a client that causes much work.
+//
+// The program is compiled with the planted bugs. None is active unless a test plants it.
+
+#include <check.h>
+#include <stdio.h>
+
+#include "base/dt_error.h"
+#include "base/dt_planted.h"
+#include "tests/run_suite.h"
+#include "tests/sim/sim_node.h"
+#include "transport/protocol/protocol_operation.h"
+#include "transport/protocol/protocol_request.h"
+
+#define MS INT64_C (1000000)
+
+enum { HEAVY, HEAVY_TOO, BYSTANDER, CLIENTS };
+
+enum { MANY = 400, SEEDS = 12, STEP_MS_MAX = 12, WAIT_MS_MAX = 50, CODES = 128 };
+
+typedef struct {
+    uint64_t sent, answered;
+    uint64_t codes[CODES]; // How many replies had each code.
+    uint64_t last_id;      // Of the last reply that was not a refusal.
+    uint64_t last_index;   // Of that reply.
+} s_client_t;
+
+typedef struct {
+    dt_env_t env;
+    fiber_backend_sim_t *backend;
+    vfs_sim_disk_t *disk;
+    sim_node_t *node;
+    const dt_machine_ops_t *inner; // The functions of the store.
+    dt_machine_ops_t ops;          // The same, but they take time.
+    int64_t step_ns;               // The work in the current round of the dispatcher.
+    int64_t longest_step_ns;
+    bool has_one_principal; // HEAVY and HEAVY_TOO prove the same key.
+    uint32_t timeout_ms;    // Of the next requests.
+    s_client_t clients[CLIENTS];
+} s_world_t;
+
+static s_world_t s_world; // The machine's functions have no other way to it.
+
+// --- a machine that takes time -------------------------------------------------------------------
+
+static void s_work (uint16_t operation)
+{
+    const bool is_long = operation == PROTOCOL_LIST || operation == PROTOCOL_RANGE_REMOVE ||
+                         operation == PROTOCOL_MKDIR;
+    const int64_t work_ns = is_long ? 5 * MS : operation == PROTOCOL_RANGE_LIST ? MS / 2 : 0;
+    fiber_backend_sim_spend (s_world.backend, work_ns);
+    s_world.step_ns += work_ns;
+}
+
+static int s_apply (dt_machine_t *self, const dt_entry_t *entry, dt_buffer_t *reply)
+{
+    s_work (entry->operation);
+    return s_world.inner->apply (self, entry, reply);
+}
+
+static int s_query (const dt_machine_t *self, uint16_t operation, const uint8_t *payload,
+                    size_t bytes, dt_buffer_t *reply)
+{
+    s_work (operation);
+    return s_world.inner->query (self, operation, payload, bytes, reply);
+}
+
+static dt_machine_t *s_wrap (void *argument, dt_machine_t *machine)
+{
+    (void) argument;
+    s_world.inner = machine->ops;
+    s_world.ops = *machine->ops;
+    s_world.ops.apply = s_apply;
+    s_world.ops.query = s_query;
+    machine->ops = &s_world.ops;
+    return machine;
+}
+
+// --- the world -----------------------------------------------------------------------------------
+
+static int64_t s_now_ns (const dt_env_t *env)
+{
+    (void) env;
+    return fiber_backend_sim_now_ns (s_world.backend);
+}
+
+static int64_t s_wall_ms (const dt_env_t *env)
+{
+    return s_now_ns (env) / MS;
+}
+
+static uint64_t s_entropy (const dt_env_t *env)
+{
+    (void) env;
+    return 42;
+}
+
+static void s_log (const dt_env_t *env, dt_log_level_t level, const char *line)
+{
+    (void) env;
+    (void) level;
+    fprintf (stderr, "%s\n", line);
+}
+
+static void s_delay (void *context, vfs_sim_op_t op, uint64_t bytes, int64_t stall_ns)
+{
+    (void) context;
+    (void) op;
+    (void) bytes;
+    (void) fiber_sleep_until (fiber_now_ns () + MS / 10 + stall_ns);
+}
+
+static uint64_t s_who (uint32_t client)
+{
+    return s_world.has_one_principal && client != BYSTANDER ? 1000 : 0;
+}
+
+// A client's requests are carried out in the order in which it sent them.
+static void s_on_reply (void *argument, uint32_t number, const uint8_t *data, size_t bytes)
+{
+    (void) argument;
+    s_client_t *client = &s_world.clients[number];
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, data, bytes);
+    for (protocol_reply_t reply; protocol_reply_next (&cursor, &reply) == 1;) {
+        ck_assert_uint_lt (reply.code, CODES);
+        client->codes[reply.code]++;
+        client->answered++;
+        if (reply.index > 0) {
+            ck_assert_uint_gt (reply.id, client->last_id);
+            ck_assert_uint_ge (reply.index, client->last_index);
+            client->last_id = reply.id;
+            client->last_index = reply.index;
+        }
+    }
+}
+
+static void s_step (void)
+{
+    s_world.step_ns = 0;
+    sim_node_turn (s_world.node, s_now_ns (NULL) + MS);
+    if (s_world.step_ns > s_world.longest_step_ns) {
+        s_world.longest_step_ns = s_world.step_ns;
+    }
+}
+
+static void s_begin (int seed, unsigned bug)
+{
+    dt_planted_bug = bug;
+    s_world = (s_world_t){
+        .env = {.now_ns = s_now_ns,
+                .wall_ms = s_wall_ms,
+                .entropy = s_entropy,
+                .log = s_log,
+                .log_level = DT_LOG_ERROR},
+        .backend = fiber_backend_sim_new ((uint64_t) seed, true),
+    };
+    s_world.disk = vfs_sim_disk_new ((uint64_t) seed, &s_world.env);
+    const raft_config_t alone = raft_config_sole (1);
+    s_world.node = sim_node_start (&(sim_node_options_t){
+        .env = &s_world.env,
+        .backend = fiber_backend_sim_base (s_world.backend),
+        .disk = s_world.disk,
+        .delay = s_delay,
+        .reply = s_on_reply,
+        .who = s_who,
+        .placement = (sim_node_placement_t) (seed % SIM_NODE_PLACEMENTS),
+        .segment_bytes = 64 * 1024,
+        .snapshot_after_bytes = 16 * 1024,
+        .in_flight_max = 10000,
+        .store = {.limits = DTKV_LIMITS_DEFAULT},
+        .node_id = 1,
+        .bootstrap = &alone,
+        .groups = {{.group_id = 1, .wrap = s_wrap}},
+        .groups_count = 1,
+    });
+    while (!sim_node_ready (s_world.node)) {
+        s_step ();
+    }
+}
+
+// Whatever a test has left waiting must be answered when the node stops.
+static void s_end (void)
+{
+    sim_node_stop (&s_world.node);
+    for (int i = 0; i < CLIENTS; i++) {
+        ck_assert_uint_eq (s_world.clients[i].answered, s_world.clients[i].sent);
+    }
+    vfs_sim_disk_destroy (&s_world.disk);
+    fiber_backend_sim_destroy (&s_world.backend);
+}
+
+// Send one frame of equal requests.
+static void s_send (uint32_t client, uint32_t operation, int count)
+{
+    const bool is_range = operation == PROTOCOL_RANGE_LIST || operation == PROTOCOL_RANGE_REMOVE;
+    dt_buffer_t body = {0}, frame = {0};
+    msgpack_write_array (&body, is_range ? 3 : operation == PROTOCOL_PUT ? 2 : 1);
+    msgpack_write_text (&body, "key");
+    for (int i = is_range ? 2 : operation == PROTOCOL_PUT; i > 0; i--) {
+        msgpack_write_text (&body, i == 2 ? "a" : "z");
+    }
+    for (int i = 0; i < count; i++) {
+        protocol_request_write (&frame, &(protocol_request_t){
+                                            .id = ++s_world.clients[client].sent,
+                                            .operation = operation,
+                                            .timeout_ms = s_world.timeout_ms,
+                                            .body = {body.data, body.bytes},
+                                        });
+    }
+    sim_port_push (sim_node_port (s_world.node), client, frame.data, frame.bytes);
+    dt_buffer_deinit (&body);
+    dt_buffer_deinit (&frame);
+}
+
+// Returns how long it took until the client had this many replies.
+static int64_t s_await (uint32_t client, uint64_t replies)
+{
+    const int64_t begun_ns = s_now_ns (NULL);
+    while (s_world.clients[client].answered < replies) {
+        ck_assert_int_lt (s_now_ns (NULL) - begun_ns, 60000 * MS);
+        s_step ();
+    }
+    return s_now_ns (NULL) - begun_ns;
+}
+
+// The bystander puts and gets in turn until the heavy client has all its replies. Returns its longest
+// wait.
+static int64_t s_stand_by (void)
+{
+    int64_t longest_ns = 0;
+    for (int i = 0; s_world.clients[HEAVY].answered < s_world.clients[HEAVY].sent; i++) {
+        s_send (BYSTANDER, i % 2 ? PROTOCOL_GET : PROTOCOL_PUT, 1);
+        const int64_t wait_ns = s_await (BYSTANDER, s_world.clients[BYSTANDER].sent);
+        longest_ns = wait_ns > longest_ns ? wait_ns : longest_ns;
+        for (int steps = 0; steps < i % 7; steps++) {
+            s_step ();
+        }
+    }
+    return longest_ns;
+}
+
+// --- reads ---------------------------------------------------------------------------------------
+
+START_TEST (long_reads_of_one_client_hold_up_nobody)
+{
+    s_begin (_i, DT_PLANTED_NONE);
+    s_send (HEAVY, PROTOCOL_LIST, MANY);
+    ck_assert_int_le (s_stand_by (), WAIT_MS_MAX * MS);
+    ck_assert_int_le (s_world.longest_step_ns, STEP_MS_MAX * MS);
+    ck_assert_uint_eq (s_world.clients[HEAVY].last_id, MANY);
+    s_end ();
+}
+END_TEST
+
+START_TEST (reads_unsliced_is_found)
+{
+    s_begin (1, DT_PLANTED_READS_UNSLICED);
+    s_send (HEAVY, PROTOCOL_LIST, MANY);
+    ck_assert_int_gt (s_stand_by (), WAIT_MS_MAX * MS);
+    ck_assert_int_gt (s_world.longest_step_ns, STEP_MS_MAX * MS);
+    s_end ();
+}
+END_TEST
+
+START_TEST (a_deferred_read_names_the_index_at_which_it_ran)
+{
+    s_begin (_i, DT_PLANTED_NONE);
+    s_send (HEAVY, PROTOCOL_LIST, MANY);
+    s_await (HEAVY, 1);
+    s_send (BYSTANDER, PROTOCOL_PUT, 1);
+    s_await (BYSTANDER, 1);
+    ck_assert_uint_gt (s_world.clients[HEAVY].codes[DTKV_NOT_FOUND], 0);
+    s_await (HEAVY, MANY);
+    ck_assert_uint_lt (s_world.clients[HEAVY].codes[DTKV_NOT_FOUND], MANY / 2);
+    ck_assert_uint_eq (s_world.clients[HEAVY].last_index, s_world.clients[BYSTANDER].last_index);
+    s_end ();
+}
+END_TEST
+
+// The requests of HEAVY take ten times as long.
+START_TEST (clients_get_equal_time_and_not_equal_numbers_of_reads)
+{
+    s_begin (_i, DT_PLANTED_NONE);
+    s_send (HEAVY, PROTOCOL_LIST, MANY);
+    s_send (BYSTANDER, PROTOCOL_RANGE_LIST, 2000);
+    s_await (BYSTANDER, 1000);
+    ck_assert_uint_ge (s_world.clients[HEAVY].answered, 95);
+    ck_assert_uint_le (s_world.clients[HEAVY].answered, 105);
+    s_end ();
+}
+END_TEST
+
+START_TEST (the_connections_of_a_principal_have_one_share)
+{
+    s_begin (_i, DT_PLANTED_NONE);
+    s_world.has_one_principal = true;
+    s_send (HEAVY, PROTOCOL_LIST, MANY / 2);
+    s_send (HEAVY_TOO, PROTOCOL_LIST, MANY / 2);
+    s_send (BYSTANDER, PROTOCOL_LIST, MANY / 2);
+    s_await (BYSTANDER, 100);
+    ck_assert_uint_le (s_world.clients[HEAVY].answered + s_world.clients[HEAVY_TOO].answered, 105);
+    s_end ();
+}
+END_TEST
+
+START_TEST (a_read_times_out_behind_reads_that_may_wait_longer)
+{
+    s_begin (_i, DT_PLANTED_NONE);
+    s_send (HEAVY, PROTOCOL_LIST, MANY);
+    s_await (HEAVY, 1);
+    s_world.timeout_ms = 100;
+    s_send (HEAVY, PROTOCOL_GET, 3);
+    const int64_t begun_ns = s_now_ns (NULL);
+    while (s_world.clients[HEAVY].codes[-DT_ERR_TIMEOUT] < 3) {
+        ck_assert_int_lt (s_now_ns (NULL) - begun_ns, (100 + WAIT_MS_MAX) * MS);
+        s_step ();
+    }
+    ck_assert_int_ge (s_now_ns (NULL) - begun_ns, 100 * MS);
+    s_await (HEAVY, MANY + 3);
+    ck_assert_uint_eq (s_world.clients[HEAVY].last_id, MANY);
+    s_end ();
+}
+END_TEST
+
+// --- entries -------------------------------------------------------------------------------------
+
+// The node takes a mkdir for light, so all of them enter the log as one batch.
+static void s_apply_a_long_batch (void)
+{
+    s_send (HEAVY_TOO, PROTOCOL_LIST, MANY);
+    s_await (HEAVY_TOO, 1);
+    s_send (HEAVY, PROTOCOL_MKDIR, MANY / 2);
+    s_await (HEAVY, MANY / 2);
+}
+
+START_TEST (a_long_log_batch_shares_the_thread_and_lets_waiting_reads_run)
+{
+    s_begin (_i, DT_PLANTED_NONE);
+    s_apply_a_long_batch ();
+    ck_assert_int_le (s_world.longest_step_ns, STEP_MS_MAX * MS);
+    ck_assert_uint_ge (s_world.clients[HEAVY_TOO].answered, MANY / 2 - 10);
+    ck_assert_uint_le (s_world.clients[HEAVY_TOO].answered, MANY / 2 + 20);
+    s_end ();
+}
+END_TEST
+
+START_TEST (apply_unsliced_is_found)
+{
+    s_begin (1, DT_PLANTED_APPLY_UNSLICED);
+    s_apply_a_long_batch ();
+    ck_assert_int_gt (s_world.longest_step_ns, STEP_MS_MAX * MS);
+    s_end ();
+}
+END_TEST
+
+// The puts in between must not overtake the writes that are held back.
+static void s_send_long_writes (void)
+{
+    for (int i = 0; i < 4; i++) {
+        s_send (HEAVY, PROTOCOL_RANGE_REMOVE, MANY / 4);
+        s_send (HEAVY, PROTOCOL_PUT, 50);
+    }
+}
+
+START_TEST (long_writes_of_one_client_hold_up_nobody)
+{
+    s_begin (_i, DT_PLANTED_NONE);
+    s_send_long_writes ();
+    ck_assert_int_le (s_stand_by (), WAIT_MS_MAX * MS);
+    ck_assert_int_le (s_world.longest_step_ns, STEP_MS_MAX * MS);
+    ck_assert_uint_eq (s_world.clients[HEAVY].last_id, s_world.clients[HEAVY].sent);
+    ck_assert_uint_eq (s_world.clients[HEAVY].codes[-DT_ERR_BUSY], 0);
+    s_end ();
+}
+END_TEST
+
+START_TEST (window_unbounded_is_found)
+{
+    s_begin (1, DT_PLANTED_WINDOW_UNBOUNDED);
+    s_send_long_writes ();
+    ck_assert_int_gt (s_stand_by (), WAIT_MS_MAX * MS);
+    s_end ();
+}
+END_TEST
+
+START_TEST (writes_that_are_held_back_do_not_delay_a_stop)
+{
+    s_begin (_i, DT_PLANTED_NONE);
+    s_send_long_writes ();
+    s_await (HEAVY, 1);
+    s_end ();
+    ck_assert_uint_gt (s_world.clients[HEAVY].codes[-DT_ERR_STOPPING], MANY);
+}
+END_TEST
+
+int main (void)
+{
+    Suite *suite = suite_create ("sim_turns");
+    TCase *tests = tcase_create ("sim_turns");
+    tcase_add_loop_test (tests, long_reads_of_one_client_hold_up_nobody, 0, SEEDS);
+    tcase_add_test (tests, reads_unsliced_is_found);
+    tcase_add_loop_test (tests, a_deferred_read_names_the_index_at_which_it_ran, 0, 3);
+    tcase_add_loop_test (tests, clients_get_equal_time_and_not_equal_numbers_of_reads, 0, 3);
+    tcase_add_loop_test (tests, the_connections_of_a_principal_have_one_share, 0, 3);
+    tcase_add_loop_test (tests, a_read_times_out_behind_reads_that_may_wait_longer, 0, 3);
+    tcase_add_loop_test (tests, a_long_log_batch_shares_the_thread_and_lets_waiting_reads_run, 0,
+                         3);
+    tcase_add_test (tests, apply_unsliced_is_found);
+    tcase_add_loop_test (tests, long_writes_of_one_client_hold_up_nobody, 0, SEEDS);
+    tcase_add_test (tests, window_unbounded_is_found);
+    tcase_add_loop_test (tests, writes_that_are_held_back_do_not_delay_a_stop, 0, 3);
+    suite_add_tcase (suite, tests);
+    return run_suite (suite);
+}

@@ -1,0 +1,115 @@
+// The limit on the work that one owner has in a log.
+
+#include <check.h>
+
+#include "tests/run_suite.h"
+#include "transport/net/net_windows.h"
+
+enum { LARGE_BYTES = 1024 * 1024 };
+
+static const net_window_key_t s_alice = {1, 1}, s_bob = {2, 1}, s_alice_elsewhere = {1, 2};
+static const net_weight_t s_light = {0}, s_half = {NET_WINDOW_US / 2, false}, s_open = {1, true};
+
+static net_windows_t s_windows;
+static uint64_t s_last_id;
+static uint8_t s_body[LARGE_BYTES];
+
+static void s_teardown (void)
+{
+    net_windows_deinit (&s_windows);
+    ck_assert_uint_eq (s_windows.held_bytes, 0);
+    s_last_id = 0;
+}
+
+static net_window_verdict_t s_offer_bytes (net_window_key_t key, net_weight_t weight, size_t bytes)
+{
+    const net_client_t client = {.who = key.owner};
+    const protocol_request_t request = {.id = ++s_last_id, .body = {s_body, bytes}};
+    return net_windows_offer (
+        &s_windows, key, &(net_window_write_t){{NET_WRITE, 1, NULL}, &client, &request, weight, 1});
+}
+
+static net_window_verdict_t s_offer (net_window_key_t key, net_weight_t weight)
+{
+    return s_offer_bytes (key, weight, 1);
+}
+
+// Answer a load of Alice. Returns the load that this releases, whose ids must follow *id.
+static net_load_t s_answer (net_load_t load, uint64_t *id)
+{
+    net_load_t released = {0};
+    net_windows_answered (&s_windows, s_alice, &load);
+    for (net_requests_t *requests; (requests = net_windows_release (&s_windows, s_alice));) {
+        for (uint32_t i = 0; i < requests->count; i++) {
+            *id += 1;
+            ck_assert_uint_eq (requests->items[i].id, *id);
+            net_load_add (&released, requests->items[i].weight);
+        }
+        net_requests_free (requests);
+    }
+    return released;
+}
+
+START_TEST (a_full_window_holds_back_only_its_owners_writes_to_its_group)
+{
+    ck_assert_int_eq (s_offer (s_alice, s_half), NET_WINDOW_PASSED);
+    ck_assert_int_eq (s_offer (s_alice, s_half), NET_WINDOW_PASSED);
+    ck_assert_int_eq (s_offer (s_alice, s_light), NET_WINDOW_PASSED);
+    ck_assert_int_eq (s_offer (s_alice, s_half), NET_WINDOW_HELD);
+    ck_assert_int_eq (s_offer (s_alice, s_light), NET_WINDOW_HELD);
+    ck_assert_int_eq (s_offer (s_bob, s_half), NET_WINDOW_PASSED);
+    ck_assert_int_eq (s_offer (s_alice_elsewhere, s_half), NET_WINDOW_PASSED);
+    uint64_t id = 3;
+    ck_assert_uint_eq (s_answer ((net_load_t){.us = s_half.us}, &id).us, s_half.us);
+    ck_assert_uint_eq (s_answer ((net_load_t){.us = NET_WINDOW_US}, &id).us, 1);
+    ck_assert_uint_eq (s_windows.held_bytes, 0);
+    ck_assert_int_eq (s_offer (s_alice, s_light), NET_WINDOW_PASSED);
+}
+END_TEST
+
+START_TEST (the_window_follows_the_time_that_open_ended_writes_take)
+{
+    for (int i = 0; i < 1000; i++) {
+        ck_assert_int_eq (s_offer (s_alice, s_open), i < 2 ? NET_WINDOW_PASSED : NET_WINDOW_HELD);
+    }
+    const uint32_t took_us[] = {1, 1, 1, 1, 20000, 0, 5000};
+    const uint32_t next[] = {8, 32, NET_WINDOW_OPEN_ENDED_MAX, NET_WINDOW_OPEN_ENDED_MAX, 1, 1, 4};
+    net_load_t load = {.us = 2, .open_ended = 2};
+    uint64_t id = 2;
+    for (size_t i = 0; i < sizeof next / sizeof *next; i++) {
+        load.longest_us = took_us[i];
+        load = s_answer (load, &id);
+        ck_assert_uint_eq (load.open_ended, next[i]);
+    }
+}
+END_TEST
+
+START_TEST (held_bytes_are_limited_but_no_owner_is_locked_out)
+{
+    for (uint64_t owner = 1; owner <= 5; owner++) {
+        size_t held = 0;
+        net_window_verdict_t verdict;
+        do {
+            verdict = s_offer_bytes ((net_window_key_t){owner, 1}, s_half, LARGE_BYTES);
+            held += verdict == NET_WINDOW_HELD;
+        } while (verdict != NET_WINDOW_FULL);
+        ck_assert_uint_eq (held, owner < 5 ? NET_WINDOW_HELD_BYTES_MAX / LARGE_BYTES : 1);
+    }
+    net_windows_forget (&s_windows, 2);
+    ck_assert_uint_ge (s_windows.held_bytes, NET_WINDOWS_HELD_BYTES_MAX);
+    net_windows_forget (&s_windows, 1);
+    ck_assert_uint_eq (s_windows.held_bytes, 0);
+}
+END_TEST
+
+int main (void)
+{
+    Suite *suite = suite_create ("net_windows");
+    TCase *facts = tcase_create ("facts");
+    tcase_add_checked_fixture (facts, NULL, s_teardown);
+    tcase_add_test (facts, a_full_window_holds_back_only_its_owners_writes_to_its_group);
+    tcase_add_test (facts, the_window_follows_the_time_that_open_ended_writes_take);
+    tcase_add_test (facts, held_bytes_are_limited_but_no_owner_is_locked_out);
+    suite_add_tcase (suite, facts);
+    return run_suite (suite);
+}
