@@ -136,6 +136,8 @@
     X (SNAPSHOT_WITHOUT_RULES, "snapshot-without-rules",                                           \
        "who may do what is not read again when a snapshot was restored")                           \
     X (SESSION_OF_ALL, "session-of-all", "a session can be used by whoever knows its number")      \
+    X (REPLY_SHARES_FORGOTTEN, "reply-shares-forgotten",                                           \
+       "a replica that is restored from a snapshot keeps replies without regard to shares")        \
     X (UNKNOWN_RULES_ARE_NONE, "unknown-rules-are-none",                                           \
        "a node serves clients before it knows the access rules")                                   \
     X (RULES_FORGOTTEN, "rules-forgotten", "a node does not read its file of access rules")        \

@@ -107,7 +107,11 @@ bool admin_page_next_session (admin_page_t *self, admin_session_t *session)
     session->ttl_ms = msgpack_cursor_uint (cursor);
     session->left_ms = msgpack_cursor_uint (cursor);
     session->owned = msgpack_cursor_uint (cursor);
-    return s_end (self, elements, 4);
+    const bool keeps = elements >= 6;
+    session->kept_bytes = keeps ? msgpack_cursor_uint (cursor) : 0;
+    session->principal =
+        keeps && !msgpack_cursor_take_nil (cursor) ? s_read_path (cursor) : dt_bytes (NULL, 0);
+    return s_end (self, elements, keeps ? 6 : 4);
 }
 
 bool admin_page_next_owned (admin_page_t *self, dt_bytes_t *path)
@@ -141,7 +145,8 @@ bool admin_session_read (const dt_result_t *result, admin_session_t *session)
     dt_iterator_t paths;
     const bool good = dt_result_session_get (result, &read, &paths);
     if (good) {
-        *session = (admin_session_t){read.id, read.ttl_ms, read.left_ms, read.nodes};
+        *session = (admin_session_t){
+            .id = read.id, .ttl_ms = read.ttl_ms, .left_ms = read.left_ms, .owned = read.nodes};
     }
     return good;
 }

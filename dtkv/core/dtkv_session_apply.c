@@ -8,6 +8,7 @@
 #include "dtkv/core/dtkv_migrate.h"
 #include "dtkv/core/ops/dtkv_decoder.h"
 #include "dtkv/core/ops/dtkv_expire.h"
+#include "dtkv/core/ops/dtkv_reply_size.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"
 
@@ -196,6 +197,45 @@ static int s_repeat (const dtkv_kept_reply_t *kept, dt_buffer_t *body)
     return (int) kept->code;
 }
 
+static size_t s_value_bytes (const void *tree, const uint8_t *path, size_t bytes)
+{
+    const dtkv_node_t *node = dtkv_tree_find (tree, path, bytes);
+    return node && !dtkv_node_is_directory (node) ? node->value_bytes : 0;
+}
+
+// Whether a write that was not applied before fits into the shares of kept replies.
+static __attribute__ ((noinline)) bool
+s_fits_share (const dtkv_store_t *self, const dt_entry_t *entry, const dtkv_session_t *session)
+{
+    const bool has_rules = self->access.in_force;
+    if (!self->agreed.reply_shares ||
+        dtkv_sessions_has_share (&self->sessions, session, has_rules)) {
+        return true;
+    }
+    // The client cannot acknowledge later replies before it has the one for its oldest write. If that
+    // write had to wait for them to go, it would wait for ever.
+    if (session->bytes >= dtkv_limits_small_reply_bytes (&self->limits) &&
+        entry->session_seq != session->ack) {
+        return false;
+    }
+    // Permissions have not been checked yet, so under rules the answer must not depend on any value.
+    return dtkv_reply_is_small (entry->operation,
+                                (msgpack_slice_t){entry->payload, entry->payload_bytes},
+                                &self->limits, has_rules ? NULL : s_value_bytes, &self->tree);
+}
+
+static int s_refuse_share (const dtkv_store_t *self)
+{
+    dtkv_store_set_why (self, self->access.in_force
+                                  ? "this principal's sessions have used up its share of the space "
+                                    "for unacknowledged replies; acknowledge replies or close "
+                                    "sessions (dtctl session ls -o table)"
+                                  : "unacknowledged replies leave space only for small replies in "
+                                    "this group; acknowledge replies or close sessions (dtctl "
+                                    "session ls -o table)");
+    return DTKV_SESSION_WINDOW_FULL;
+}
+
 // A seq that is too low or too high uses the session all the same: its client lives.
 static int s_admit (dtkv_store_t *self, const dt_entry_t *entry, dtkv_session_t *session,
                     const dtkv_kept_reply_t **kept)
@@ -203,9 +243,15 @@ static int s_admit (dtkv_store_t *self, const dt_entry_t *entry, dtkv_session_t 
     s_note_sender (self, session);
     dtkv_sessions_touch (&self->sessions, session, entry->index, self->cluster_time_ms);
     dtkv_sessions_ack (&self->sessions, session, entry->index, entry->session_ack);
-    return entry->session_seq
-               ? dtkv_sessions_admit (&self->sessions, session, entry->session_seq, kept)
-               : 0;
+    if (!entry->session_seq) {
+        return 0;
+    }
+    int code = dtkv_sessions_admit (&self->sessions, session, entry->session_seq, kept);
+    if (__builtin_expect (dtkv_sessions_are_crowded (&self->sessions), 0) && !code && !*kept &&
+        !s_fits_share (self, entry, session)) {
+        return s_refuse_share (self);
+    }
+    return code;
 }
 
 void dtkv_store_write_once (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *body,

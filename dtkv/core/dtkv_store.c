@@ -6,6 +6,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_hash.h"
+#include "base/dt_level.h"
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
 #include "dtkv/core/dtkv_export.h"
@@ -339,6 +340,12 @@ void dtkv_store_agree (dtkv_store_t *self, const dtkv_agreed_t *agreed)
     dtkv_store_renew_quotas (self);
 }
 
+void dtkv_store_tell_level (dtkv_store_t *self, uint32_t level)
+{
+    self->agreed.reply_shares =
+        level >= DT_LEVEL_REPLY_SHARES && !dt_planted (DT_PLANTED_REPLY_SHARES_FORGOTTEN);
+}
+
 static void s_set_history_rests (dtkv_store_t *self, bool rests)
 {
     if (rests == !self->tree.history) {
@@ -616,6 +623,7 @@ int dtkv_store_read_for (const dtkv_store_t *self, uint64_t who, uint16_t operat
         .now_ms = now_ms > self->cluster_time_ms ? now_ms : self->cluster_time_ms,
         .shows_left = now_ms > 0,
         .permit = access->in_force ? &permit : NULL,
+        .own_access = &self->access,
         .why = self->why,
     };
     return dtkv_run_read (&view, operation, &request, reply);
@@ -763,7 +771,7 @@ uint64_t dtkv_store_memory (const dtkv_store_t *self)
            dtkv_tree_nodes (tree) * NODE_MEMORY +
            tree->directories * DIRECTORY_MEMORY +
            (uint64_t) tree->temporaries.count * TEMPORARY_MEMORY + self->sessions.bytes +
-           (uint64_t) self->sessions.count * SESSION_MEMORY;
+           (uint64_t) self->sessions.count * SESSION_MEMORY + self->sessions.ring_bytes;
 }
 
 const dtkv_limits_t *dtkv_store_limits (const dtkv_store_t *self)

@@ -90,6 +90,10 @@ uint32_t dtkv_store_orphans (const dtkv_store_t *self, uint64_t *session_ids, ui
 // Follow what the members agreed on by the entry just applied.
 void dtkv_store_agree (dtkv_store_t *self, const dtkv_agreed_t *agreed);
 
+// Tell a store that was just restored the group's feature level at the snapshot's index. A replica
+// must call this before it applies further entries.
+void dtkv_store_tell_level (dtkv_store_t *self, uint32_t level);
+
 // These requests are about to be applied or read: bring what they touch into the processor's cache.
 void dtkv_store_foresee (const dtkv_store_t *self, const dt_coming_t *coming, size_t count);
 

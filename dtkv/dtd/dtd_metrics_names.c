@@ -153,6 +153,7 @@ static const struct {
     {"group_bytes", "Bytes in the names and values of all keys and directories."},
     {"group_memory_bytes", "Memory used by the group's data."},
     {"group_sessions", "Open sessions."},
+    {"group_kept_reply_bytes", "Replies that sessions keep until clients acknowledge them."},
     {"group_lock_contenders", "Number of clients that hold or wait for locks."},
     {"group_quotas", "Number of quotas that are set."},
     {"group_quotas_near", "Quotas that have reached their warning threshold."},

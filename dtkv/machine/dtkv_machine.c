@@ -151,6 +151,7 @@ static uint32_t s_status (const dt_machine_t *self, dt_buffer_t *map)
     protocol_status_add_uint (map, "nodes", dtkv_store_nodes (store));
     protocol_status_add_uint (map, "bytes", dtkv_store_bytes (store));
     protocol_status_add_uint (map, "sessions", dtkv_store_sessions (store));
+    protocol_status_add_uint (map, "kept_reply_bytes", dtkv_store_session_table (store)->bytes);
     protocol_status_add_uint (map, "digest", dtkv_store_digest (store));
     protocol_status_add_uint (map, "memory_bytes", dtkv_store_memory (store));
     protocol_status_add_uint (map, "quotas", dtkv_store_tree (store)->quotas.own_count);
@@ -165,7 +166,7 @@ static uint32_t s_status (const dt_machine_t *self, dt_buffer_t *map)
     }
     const dtkv_watches_t *watches = s_of_const (self)->watches;
     if (!watches) {
-        return 9 + has_offset;
+        return 10 + has_offset;
     }
     protocol_status_add_uint (map, "watches", dtkv_watches_count (watches));
     protocol_status_add_uint (map, "watch_streams", dtkv_watches_streams (watches));
@@ -175,7 +176,7 @@ static uint32_t s_status (const dt_machine_t *self, dt_buffer_t *map)
                               dtkv_history_bytes (dtkv_store_history (store)));
     protocol_status_add_uint (map, "history_from",
                               dtkv_history_oldest (dtkv_store_history (store)));
-    return 15 + has_offset;
+    return 16 + has_offset;
 }
 
 static dt_machine_snapshot_t *s_snapshot_begin (dt_machine_t *self)
@@ -396,6 +397,13 @@ void dtkv_machine_tell_sender (dt_machine_t *self, uint64_t client_id)
     if (self->ops == &s_ops) {
         s_of (self)->sender = client_id;
         dtkv_store_tell_sender (s_of (self)->store, client_id);
+    }
+}
+
+void dtkv_machine_tell_level (dt_machine_t *self, uint32_t level)
+{
+    if (self->ops == &s_ops) {
+        dtkv_store_tell_level (s_of (self)->store, level);
     }
 }
 

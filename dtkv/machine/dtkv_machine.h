@@ -50,6 +50,7 @@ void dtkv_machine_limits (const dtkv_limits_t *limits, protocol_limits_t *told);
 
 // For raft_machine_talk_t. They accept machines of every kind.
 void dtkv_machine_tell_sender (dt_machine_t *self, uint64_t client_id);
+void dtkv_machine_tell_level (dt_machine_t *self, uint32_t level);
 uint64_t dtkv_machine_index_offset (const dt_machine_t *self);
 
 #endif // DTKV_MACHINE_H

@@ -229,6 +229,7 @@ const raft_machine_talk_t node_machine_talk = {
     .weigh = s_weigh,
     .orphans = s_orphans,
     .tell_sender = dtkv_machine_tell_sender,
+    .tell_level = dtkv_machine_tell_level,
     .index_offset = dtkv_machine_index_offset,
 };
 

@@ -99,6 +99,7 @@ typedef struct {
     actor_message_t message;
     dt_buffer_t bytes; // owned; the machine's bytes, next piece
     bool first, last;  // piece
+    uint32_t level;    // With the last piece: that of the snapshot's configuration.
 } machine_restore_t;
 
 typedef struct {

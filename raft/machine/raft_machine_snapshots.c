@@ -80,6 +80,9 @@ void raft_machine_restore (raft_machine_host_t *self, const machine_restore_t *r
         restored->rc = ops->restore_finish (self->machine);
     }
     if (restored->rc == 0 && restore->last) {
+        if (self->talk.tell_level) {
+            self->talk.tell_level (self->machine, restore->level);
+        }
         restored->digest = ops->digest (self->machine);
         self->applied = ops->applied (self->machine);
         self->applied_told = self->applied;

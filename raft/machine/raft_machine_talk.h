@@ -29,6 +29,9 @@ typedef struct {
     // The client id with which the next entries were sent: net_request_t.client_id, or 0 if this node
     // did not receive them from a client. It must not change any result.
     void (*tell_sender) (dt_machine_t *machine, uint64_t client_id);
+    // The group's feature level at the index of the snapshot that was just restored. Later levels
+    // come with CONFIG entries.
+    void (*tell_level) (dt_machine_t *machine, uint32_t level);
     // What the machine adds to positions in the log when it gives indexes to clients. It only grows.
     uint64_t (*index_offset) (const dt_machine_t *machine);
 } raft_machine_talk_t;

@@ -142,6 +142,18 @@ static void s_answer_loaded (snapshot_disk_t *self, int rc, bool found)
     actor_answer (owner->actor, owner->group, &loaded->message);
 }
 
+// The feature level of the snapshot that is being loaded. If its configuration cannot be read, the
+// load fails in s_answer_loaded.
+static uint32_t s_level (const snapshot_disk_t *self)
+{
+    const snapshot_meta_t *meta = snapshot_reader_meta (self->reader);
+    raft_config_t *config = dt_malloc (sizeof *config);
+    const int rc = raft_config_decode (meta->config, meta->config_bytes, config);
+    const uint32_t level = rc == 0 ? config->level : 0;
+    free (config);
+    return level;
+}
+
 static void s_load_next (snapshot_disk_t *self)
 {
     raft_snapshots_t *owner = self->snapshots;
@@ -155,6 +167,7 @@ static void s_load_next (snapshot_disk_t *self)
     machine_restore_t *restore = raft_machine_message_new (MACHINE_RESTORE);
     restore->first = self->loading_first;
     restore->last = bytes == 0;
+    restore->level = restore->last ? s_level (self) : 0;
     self->loading_first = false;
     self->loading_last = restore->last;
     dt_buffer_append (&restore->bytes, data, bytes);

@@ -3,9 +3,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/ops/dtkv_operation.h"
 #include "dtkv/core/ops/dtkv_permit.h"
+#include "dtkv/core/ops/dtkv_reply_size.h"
 #include "dtkv/core/tree/dtkv_path.h"
 #include "dtkv/core/tree/dtkv_result.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -178,6 +180,26 @@ static bool s_window_full (const kv_model_t *self, const kv_model_session_t *ses
            all >= self->limits.session_all_bytes_max;
 }
 
+static size_t s_value_bytes (const void *model, const uint8_t *path, size_t bytes)
+{
+    const kv_model_node_t *node = kv_model_find (model, path, bytes);
+    return node && !node->directory ? node->value_bytes : 0;
+}
+
+static bool s_has_share (const kv_model_t *self, const kv_model_session_t *session)
+{
+    const uint64_t shared = self->limits.session_all_bytes_max - self->limits.session_all_bytes_max / 4;
+    uint64_t all = 0;
+    uint64_t own = 0;
+    for (size_t i = 0; i < self->session_count; i++) {
+        all += s_session_bytes (&self->sessions[i]);
+        if (self->guard && self->sessions[i].principal == session->principal) {
+            own += s_session_bytes (&self->sessions[i]);
+        }
+    }
+    return !self->agreed.reply_shares || (all < shared && own < shared - all);
+}
+
 int kv_model_session_write (kv_model_t *self, const dt_entry_t *entry, dt_buffer_t *body,
                             uint64_t *index)
 {
@@ -215,9 +237,20 @@ int kv_model_session_write (kv_model_t *self, const dt_entry_t *entry, dt_buffer
     if (s_window_full (self, session)) {
         return kv_model_nil (body, DTKV_SESSION_WINDOW_FULL);
     }
+    // The store's estimate is used here too, and is then compared with the real reply.
+    const uint64_t small_bytes = dtkv_limits_small_reply_bytes (&self->limits);
+    const bool is_small =
+        dtkv_reply_is_small (entry->operation, (msgpack_slice_t){entry->payload, entry->payload_bytes},
+                             &self->limits, self->guard ? NULL : s_value_bytes, self);
+    if (!s_has_share (self, session) &&
+        !(is_small && (seq == session->ack || s_session_bytes (session) < small_bytes))) {
+        return kv_model_nil (body, DTKV_SESSION_WINDOW_FULL);
+    }
     *index = entry->index;
     size_t start = body->bytes;
     int code = kv_model_write_body (self, entry, body);
+    dt_assert (!is_small || body->bytes - start <= small_bytes || code == DTKV_MOVED ||
+               code == DTKV_SPANS_GROUPS);
     session = s_session (self, entry->session_id);
     session->replies =
         dt_realloc (session->replies, (session->count + 1) * sizeof session->replies[0]);
@@ -229,15 +262,33 @@ int kv_model_session_write (kv_model_t *self, const dt_entry_t *entry, dt_buffer
     return code;
 }
 
+static void s_write_principal (const kv_model_t *self, uint64_t principal, dt_buffer_t *reply)
+{
+    const size_t skip = strlen (DTKV_ACCESS_PATH_WHO ".");
+    for (size_t i = 0; principal > DTKV_ACCESS_LOCAL && i < self->count; i++) {
+        const kv_model_node_t *node = &self->nodes[i];
+        if (node->create_index == principal && node->path_bytes > skip &&
+            memcmp (node->path, DTKV_ACCESS_PATH_WHO ".", skip) == 0) {
+            msgpack_write_bin (reply, node->path + skip, (uint32_t) (node->path_bytes - skip));
+            return;
+        }
+    }
+    msgpack_write_nil (reply);
+}
+
 static void s_write_session (const kv_model_t *self, const kv_model_session_t *session,
-                             dt_buffer_t *reply)
+                             bool with_kept, dt_buffer_t *reply)
 {
     bool lives = session->deadline_ms > self->time_ms;
-    msgpack_write_array (reply, 4);
+    msgpack_write_array (reply, with_kept ? 6 : 4);
     msgpack_write_uint (reply, session->id);
     msgpack_write_uint (reply, session->ttl_ms);
     msgpack_write_uint (reply, lives ? session->deadline_ms - self->time_ms : 0);
     msgpack_write_uint (reply, kv_model_owned_by (self, session->id));
+    if (with_kept) {
+        msgpack_write_uint (reply, s_session_bytes (session));
+        s_write_principal (self, session->principal, reply);
+    }
 }
 
 static void s_read_list (const kv_model_t *self, const kv_model_request_t *request,
@@ -253,7 +304,7 @@ static void s_read_list (const kv_model_t *self, const kv_model_request_t *reque
             more |= session->opened > request->number;
             continue;
         }
-        s_write_session (self, session, &items);
+        s_write_session (self, session, session->count > 0, &items);
         last = session->opened;
         count++;
     }
@@ -328,7 +379,7 @@ int kv_model_read_sessions (const kv_model_t *self, uint16_t operation,
     }
     msgpack_write_array (reply, operation == PROTOCOL_SESSION_GET ? 3 : 2);
     if (operation == PROTOCOL_SESSION_GET) {
-        s_write_session (self, session, reply);
+        s_write_session (self, session, false, reply);
     }
     s_read_nodes (self, request, reply);
     return DTKV_SUCCESS;

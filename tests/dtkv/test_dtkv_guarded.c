@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/dt_level.h"
 #include "dtkv/core/dtkv_snapshot.h"
 #include "dtkv/core/ops/dtkv_permit.h"
 #include "dtkv/core/tree/dtkv_access.h"
@@ -109,6 +110,7 @@ static void s_restore_replica (s_world_t *self)
     kv_snapshot (self->store, 200, &stream);
     ck_assert_int_eq (kv_restore (&stream, 999, dtkv_store_limits (self->store), &self->replica),
                       0);
+    dtkv_store_tell_level (self->replica, DT_LEVEL);
     dt_buffer_deinit (&stream);
 }
 
@@ -164,6 +166,10 @@ START_TEST (programs_with_principals_give_what_the_model_gives)
     self->program.with_sessions = true;
     self->program.with_mounts = seed % 2;
     kv_model_guard_by (self->model, &self->guard);
+    const dtkv_agreed_t agreed = {.reply_shares = true};
+    dtkv_store_agree (self->store, &agreed);
+    dtkv_store_agree (self->replica, &agreed);
+    kv_model_agree (self->model, &agreed);
     s_put_rule (self, "anyone", "all a");
     for (int i = 0; i < STEPS; i++) {
         if (i % 40 == 0) {

@@ -34,13 +34,14 @@ static unsigned s_run (const s_options_t *options)
     program.with_sessions = options->sessions;
     program.with_mounts = options->mounts;
     program.with_quotas = options->quotas;
-    const dtkv_agreed_t agreed = {.quotas = options->quotas};
+    const dtkv_agreed_t agreed = {.quotas = options->quotas, .reply_shares = options->seed % 2};
     dtkv_store_agree (store, &agreed);
     kv_model_agree (model, &agreed);
     for (unsigned i = 0; i < options->steps; i++) {
         dt_entry_t entry;
         if (options->quotas && i % 200 == 199) { // other settings of the group
             const dtkv_agreed_t other = {
+                .reply_shares = agreed.reply_shares,
                 .value_bytes_max = (i * 7) % 500,
                 .key_bytes_max = i % 400 == 199 ? 60 : 0,
                 .depth_max = i % 600 == 199 ? 9 : 0,

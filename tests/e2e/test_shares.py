@@ -12,7 +12,8 @@ from test_rights import connect
 
 MIB = 1 << 20
 MESSAGE = 3  # in a reply's extras
-TOO_MANY_WATCHES = 41
+SESSION_WINDOW_FULL, TOO_MANY_WATCHES = 33, 41
+TRANSACTION = 89
 
 
 def connect_plainly(node: lib.Node) -> Any:
@@ -81,6 +82,64 @@ def test_the_limit_for_a_clients_watches_changes_at_run_time(workspace: lib.Work
     check("client-watch-bytes-max" in why, why)
     node.ctl("node", "set", "client-watch-bytes-max", "1MiB")
     until(lambda: fill_with_watches(connect_plainly(node), "a")[0] > 100, "more fit")
+
+
+def write_large(client: Any, path: str) -> Any:
+    """Leave the value at the path unacknowledged in a new session."""
+    body = [[], [[dongting.GET, [path]], [dongting.PUT, [path + "-n", b"1"]]]]
+    return dongting.Session(client, 600000).send_once(TRANSACTION, body, 1)
+
+
+def fill_with_replies(client: Any, path: str) -> tuple[int, str]:
+    """Returns how many large replies are kept before a write is refused, and the reason."""
+    client.put(path, b"x" * MIB)
+    for count in range(300):
+        reply = write_large(client, path)
+        if reply.code != 0:
+            check_equal(reply.code, SESSION_WINDOW_FULL)
+            return count, reply.extras[MESSAGE]
+    raise AssertionError("no write was refused")
+
+
+def test_the_kept_replies_of_a_principal_have_a_share(workspace: lib.Workspace) -> None:
+    guarded = Guarded(workspace)
+    alice, bob = guarded.add("alice", "all alice"), guarded.add("bob", "all bob")
+    client = connect(guarded, alice, timeout=60)
+    client.mkdir("alice")
+    count, why = fill_with_replies(client, "alice.big")
+    check_equal(count, 96)
+    check("its share" in why, why)
+    rows = guarded.admin("session", "ls", "-o", "json").records()
+    check_equal([row["kept_for"] for row in rows if row["kept_bytes"] > MIB], ["alice"] * 96)
+
+    guarded.admin("snapshot", "take", "--timeout", "60s")
+    node = guarded.cluster.nodes[1]
+    node.kill()
+    node.start()
+    guarded.leader()
+    refusal = write_large(connect(guarded, alice, timeout=60), "alice.big")
+    check_equal(refusal.code, SESSION_WINDOW_FULL, "after a start from the snapshot")
+    other = connect(guarded, bob, timeout=60)
+    other.mkdir("bob")
+    other.put("bob.big", b"x" * MIB)
+    check_equal(write_large(other, "bob.big").code, 0, "another principal's large reply")
+
+    guarded.admin("access", "rm", "alice")
+    until(
+        lambda: guarded.admin("status", "-o", "json").record()["kept_reply_bytes"] < 2 * MIB,
+        "the replies of the removed principal are gone",
+    )
+
+
+def test_without_rules_large_replies_leave_space_for_small_ones(workspace: lib.Workspace) -> None:
+    node = workspace.node()
+    count, why = fill_with_replies(connect_plainly(node), "big")
+    check_equal(count, 192)
+    check("only for small replies" in why, why)
+    session = dongting.Session(connect_plainly(node))
+    check_equal(session.write(dongting.PUT, ["key", b"1"]).code, dongting.SUCCESS)
+    reply = session.write(dongting.PUT, ["key", b"2", dongting.PREVIOUS])
+    check_equal(reply.code, dongting.OVERWRITTEN, "a small previous value")
 
 
 if __name__ == "__main__":

@@ -195,7 +195,7 @@ foreach (bug ack-before-sync skip-directory-sync no-crc-chain rot-cut-off retry-
              guard-not-checked ttl-early session-nodes-left
              watch-slow-loses watch-entry-split watch-resume-repeats watch-initial-gap
              watch-progress-early mount-not-checked move-not-counted
-             access-not-nested access-of-the-past snapshot-without-rules session-of-all)
+             access-not-nested access-of-the-past snapshot-without-rules session-of-all reply-shares-forgotten)
     sim_planted (dtsim ${bug})
 endforeach ()
 

@@ -573,6 +573,11 @@ dt_machine_t *sim_check_unwrap (dt_machine_t *machine)
     return machine->ops == &s_ops ? ((s_tap_t *) machine)->inner : machine;
 }
 
+void sim_check_tell_level (dt_machine_t *machine, uint32_t level)
+{
+    dtkv_machine_tell_level (sim_check_unwrap (machine), level);
+}
+
 // --- replies -------------------------------------------------------------------------------------
 
 static void s_check_read (sim_check_t *self, const protocol_request_t *request,

@@ -523,10 +523,14 @@ void sim_cluster_draw_options (sim_cluster_t *self, uint32_t members, dt_random_
         .hash_seed = dt_random_next (&self->entropy),
     };
     store.limits.session_replies_max = (uint32_t) dt_random_between (swarm, 4, 64);
+    if (self->seed % 23 == 22) { // The shares of kept replies are often used up.
+        store.limits.session_all_bytes_max = 2048;
+    }
     self->watchers = sim_watchers_draw (self->seed, &store);
     self->options = (sim_node_options_t){
         .reply = s_on_reply,
         .reply_argument = self,
+        .tell_level = sim_check_tell_level,
         .segment_bytes = (uint32_t) dt_random_between (swarm, 1, 4) * 64 * 1024,
         .snapshot_after_bytes = dt_random_between (swarm, 16, 256) * 1024,
         .open_files_max = self->seed % 5 == 0 ? 1 + (uint32_t) (self->seed / 5 % 8) : 0,

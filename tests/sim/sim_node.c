@@ -155,6 +155,7 @@ static raft_machine_talk_t s_talk (const sim_node_t *self)
 {
     raft_machine_talk_t talk = node_machine_talk;
     talk.tell_who = self->options.tell_who ? self->options.tell_who : talk.tell_who;
+    talk.tell_level = self->options.tell_level ? self->options.tell_level : talk.tell_level;
     return talk;
 }
 

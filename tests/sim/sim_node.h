@@ -74,6 +74,7 @@ typedef struct {
     size_t groups_count;
     uint64_t (*who) (uint32_t client);                      // what connections prove; NULL: nothing
     void (*tell_who) (dt_machine_t *machine, uint64_t who); // before each request; may be NULL
+    void (*tell_level) (dt_machine_t *machine, uint32_t level); // after a restore; may be NULL
     bool has_hidden_groups; // It may host the cluster's catalog.
     // It runs the cluster actor and may host the catalog, as dtd does. It also hosts groups that
     // are not among `groups`. Its default group is 1.

@@ -570,6 +570,9 @@ static void s_init (s_world_t *self, dt_random_t *swarm)
         .hash_seed = dt_random_next (&self->entropy),
     };
     store.limits.session_replies_max = (uint32_t) dt_random_between (swarm, 4, 64);
+    if (self->seed % 23 == 22) { // The shares of kept replies are often used up.
+        store.limits.session_all_bytes_max = 2048;
+    }
     sim_watchers_options_t watchers = sim_watchers_draw (self->seed, &store);
     self->check = sim_check_new (&store, 1, s_world_ns, self);
     sim_clients_options_t clients = {
@@ -619,6 +622,7 @@ static void s_init (s_world_t *self, dt_random_t *swarm)
         .groups_count = 1,
         .who = guarded ? sim_rules_who : NULL,
         .tell_who = sim_check_tell_who,
+        .tell_level = sim_check_tell_level,
     };
 }
 

@@ -40,15 +40,14 @@ static int s_ask (dtctl_t *self, dt_admin_t operation, const dt_buffer_t *body,
 }
 
 // [ [ [ session-id, ttl-ms, left-ms, owned ] ... ], next ]; *next is 0 at the end. The sessions
-// belong to the caller.
+// and *result, into which they point, belong to the caller.
 static int s_fetch_sessions (dtctl_t *self, uint64_t items_max, uint64_t *next,
-                             admin_session_t **sessions, uint32_t *count)
+                             admin_session_t **sessions, uint32_t *count, dt_result_t **result)
 {
     dt_buffer_t body = {0};
-    dt_result_t *result;
     admin_page_t page = {0};
     admin_page_ask_sessions (&body, *next, items_max);
-    int rc = s_ask (self, DT_ADMIN_SESSION_LIST, &body, &result, &page);
+    int rc = s_ask (self, DT_ADMIN_SESSION_LIST, &body, result, &page);
     dt_buffer_deinit (&body);
     if (rc != 0) {
         return rc;
@@ -60,7 +59,6 @@ static int s_fetch_sessions (dtctl_t *self, uint64_t items_max, uint64_t *next,
     }
     bool good = admin_page_close (&page);
     *next = page.after_number;
-    dt_result_free (&result);
     return good ? 0 : dtctl_fail_answer ("session ls");
 }
 
@@ -105,6 +103,16 @@ static void s_simple (dtctl_t *self, const admin_session_t *session)
     dt_buffer_deinit (&text);
 }
 
+static void s_show_kept (dtctl_t *self, const admin_session_t *session)
+{
+    dt_buffer_t name = {0};
+    dtctl_text_escape (&name, session->principal.data, session->principal.bytes);
+    dt_buffer_append (&name, "", 1);
+    dtctl_output_number (self->out, "kept_bytes", session->kept_bytes);
+    dtctl_output_text (self->out, "kept_for", (const char *) name.data);
+    dt_buffer_deinit (&name);
+}
+
 static int s_show (dtctl_t *self, const admin_session_t *session, bool with_keys)
 {
     dt_buffer_t after = {0};
@@ -124,6 +132,7 @@ static int s_show (dtctl_t *self, const admin_session_t *session, bool with_keys
         dtctl_output_duration (self->out, "left", session->left_ms);
         dtctl_output_duration (self->out, "ttl", session->ttl_ms);
         dtctl_output_number (self->out, "owned", session->owned);
+        s_show_kept (self, session);
         if (with_keys && dtctl_output_format (self->out) == DTCTL_FORMAT_JSON) {
             dt_buffer_t array = {0};
             dt_buffer_printf (&array, "[%.*s]", (int) json.bytes, (char *) json.data);
@@ -145,12 +154,15 @@ static int s_list (dtctl_t *self, uint64_t limit, bool with_keys)
     do {
         admin_session_t *sessions = NULL;
         uint32_t count = 0;
-        rc = s_fetch_sessions (self, limit < S_PAGE ? limit : S_PAGE, &next, &sessions, &count);
+        dt_result_t *result = NULL;
+        rc = s_fetch_sessions (self, limit < S_PAGE ? limit : S_PAGE, &next, &sessions, &count,
+                               &result);
         for (uint32_t i = 0; i < count && rc == 0; i++) {
             rc = s_show (self, &sessions[i], with_keys);
             rc = rc == S_ENDED ? 0 : rc;
         }
         free (sessions);
+        dt_result_free (&result);
         limit -= count < limit ? count : limit;
     } while (rc == 0 && next > 0 && limit > 0 && !dtctl_output_is_unread (self->out));
     return rc;
@@ -180,11 +192,13 @@ static int s_show_given (dtctl_t *self, uint64_t id)
     uint64_t next = id - 1;
     admin_session_t *sessions = NULL;
     uint32_t count = 0;
-    int rc = s_fetch_sessions (self, 1, &next, &sessions, &count);
+    dt_result_t *result = NULL;
+    int rc = s_fetch_sessions (self, 1, &next, &sessions, &count, &result);
     if (rc == 0) {
         rc = count > 0 && sessions->id == id ? s_show (self, sessions, true) : S_ENDED;
     }
     free (sessions);
+    dt_result_free (&result);
     return rc;
 }
 

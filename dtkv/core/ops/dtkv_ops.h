@@ -49,6 +49,7 @@ typedef struct {
     bool shows_left;             // META says how long temporary nodes still live
     const dtkv_permit_t *permit; // by which who asks is judged; NULL: he is not
     dt_buffer_t *why;            // as in dtkv_context_t
+    const dtkv_access_t *own_access; // The rules in this tree, whose numbers the sessions have.
 } dtkv_view_t;
 
 typedef int (dtkv_write_fn) (dtkv_context_t *self, const dtkv_request_t *request);

@@ -7,16 +7,37 @@
 #include "dtkv/core/ops/dtkv_ops.h"
 #include "transport/protocol/msgpack_writer.h"
 
-// [ session-id, ttl-ms, left-ms, owned ]
-static void s_write_session (const dtkv_view_t *view, const dtkv_session_t *session,
+// [ session-id, ttl-ms, left-ms, owned ], with space for `more` elements.
+static void s_write_session (const dtkv_view_t *view, const dtkv_session_t *session, uint32_t more,
                              dt_buffer_t *reply)
 {
     uint64_t end_ms = dtkv_session_end_ms (session, view->now_ms);
-    msgpack_write_array (reply, 4);
+    msgpack_write_array (reply, 4 + more);
     msgpack_write_uint (reply, session->id);
     msgpack_write_uint (reply, session->ttl_ms);
     msgpack_write_uint (reply, end_ms > view->now_ms ? end_ms - view->now_ms : 0);
     msgpack_write_uint (reply, dtkv_temporaries_owned (&view->tree->temporaries, session->id));
+}
+
+// A session that keeps replies has two more elements: their size, and the name of its principal or
+// nil.
+static void s_write_listed (const dtkv_view_t *view, const dtkv_session_t *session,
+                            dt_buffer_t *reply)
+{
+    s_write_session (view, session, session->bytes > 0 ? 2 : 0, reply);
+    if (session->bytes == 0) {
+        return;
+    }
+    msgpack_write_uint (reply, session->bytes);
+    const dtkv_principal_t *principal =
+        session->principal > DTKV_ACCESS_LOCAL
+            ? dtkv_access_numbered (view->own_access, session->principal)
+            : NULL;
+    if (principal) {
+        msgpack_write_bin (reply, principal->name, principal->name_bytes);
+    } else {
+        msgpack_write_nil (reply);
+    }
 }
 
 // [ after ?, items-max ? ]
@@ -41,7 +62,7 @@ int dtkv_session_list (const dtkv_view_t *view, const dtkv_request_t *request, d
     msgpack_write_array (reply, 2);
     msgpack_write_array (reply, count);
     for (const dtkv_session_t *at = first; count > 0; count--) {
-        s_write_session (view, at, reply);
+        s_write_listed (view, at, reply);
         at = dtkv_sessions_next (at);
     }
     if (session) {
@@ -170,7 +191,7 @@ int dtkv_session_get (const dtkv_view_t *view, const dtkv_request_t *request, dt
         return DTKV_SESSION_UNKNOWN;
     }
     msgpack_write_array (reply, 3);
-    s_write_session (view, session, reply);
+    s_write_session (view, session, 0, reply);
     s_write_nodes (view, request, reply);
     return DTKV_SUCCESS;
 }

@@ -15,6 +15,10 @@ typedef struct {
     uint32_t value_bytes_max; //
     uint32_t depth_max;       //
     uint32_t batch_items_max; //
+    // The group's level has shares of kept replies (dtkv_session.h). This field is in neither the
+    // tree's snapshot nor the digest, so that the programs of 0.2.0 can still read the tree. After a
+    // restore it comes from the configuration that the snapshot file carries.
+    bool reply_shares;
 } dtkv_agreed_t;
 
 static inline bool dtkv_agreed_is_empty (const dtkv_agreed_t *self)

@@ -33,6 +33,12 @@ enum {
     DTKV_SESSION_TTL_MS_MAX = 86400000,
 };
 
+// The size up to which a kept reply counts as small: 4 KiB, unless a session may keep very little.
+static inline uint64_t dtkv_limits_small_reply_bytes (const dtkv_limits_t *self)
+{
+    return self->session_bytes_max / 2 < 4096 ? self->session_bytes_max / 2 : 4096;
+}
+
 #define DTKV_TTL_MS_MAX 3153600000000ull // of a node: 100 years
 
 #define DTKV_LIMITS_DEFAULT                                                                        \

@@ -299,6 +299,35 @@ void dtkv_sessions_snapshot_end (dtkv_sessions_t *self)
     self->cursor = NULL;
 }
 
+// Bytes.
+
+// Count bytes that a session's replies have gained; or lost, if the number has wrapped around.
+static void s_count (dtkv_sessions_t *self, const dtkv_session_t *session, uint64_t bytes)
+{
+    self->bytes += bytes;
+    if (session->principal != 0) {
+        self->owned_bytes += bytes;
+        dtkv_session_owners_at (&self->owners, session->principal)->bytes += bytes;
+    }
+}
+
+// One reply far above the acknowledged one is enough to make a ring large.
+static uint64_t s_ring_bytes (const dtkv_session_t *session)
+{
+    return session->ring_capacity > RING_KEEP ? session->ring_capacity * sizeof *session->ring : 0;
+}
+
+bool dtkv_sessions_has_share (const dtkv_sessions_t *self, const dtkv_session_t *session,
+                              bool by_principal)
+{
+    const uint64_t all_bytes_max = self->limits->session_all_bytes_max;
+    const uint64_t held = !by_principal ? 0
+                          : session->principal != 0
+                              ? dtkv_session_owners_at (&self->owners, session->principal)->bytes
+                              : self->bytes - self->owned_bytes;
+    return self->bytes + held < all_bytes_max - all_bytes_max / 4;
+}
+
 // Life.
 
 void dtkv_sessions_init (dtkv_sessions_t *self, const dtkv_limits_t *limits)
@@ -371,6 +400,7 @@ dtkv_session_t *dtkv_sessions_add (dtkv_sessions_t *self, uint64_t id, uint64_t 
 
 void dtkv_sessions_give (dtkv_sessions_t *self, dtkv_session_t *session, uint64_t principal)
 {
+    dt_assert (session->bytes == 0);
     dtkv_session_owners_remove (&self->owners, session->principal);
     session->principal = principal;
     dtkv_session_owners_add (&self->owners, principal);
@@ -435,9 +465,10 @@ void dtkv_sessions_close (dtkv_sessions_t *self, dtkv_session_t *session)
     self->count--;
     self->client_chosen -= dtkv_session_is_client_chosen (session);
     self->guests -= dtkv_session_is_guest (session);
+    s_count (self, session, -session->bytes);
+    self->ring_bytes -= s_ring_bytes (session);
     dtkv_session_owners_remove (&self->owners, session->principal);
     s_digest_drop (self, session);
-    self->bytes -= session->bytes;
     if (s_unpassed (self, session)) {
         session->dead = true;
     } else {
@@ -470,7 +501,7 @@ static void s_forget (dtkv_sessions_t *self, dtkv_session_t *session, dtkv_kept_
 {
     session->replies_digest -= reply->digest;
     session->bytes -= reply->bytes + REPLY_COST;
-    self->bytes -= reply->bytes + REPLY_COST;
+    s_count (self, session, -(uint64_t) (reply->bytes + REPLY_COST));
     session->replies--;
     free (reply->body);
     *reply = (dtkv_kept_reply_t){0};
@@ -495,6 +526,7 @@ void dtkv_sessions_ack (dtkv_sessions_t *self, dtkv_session_t *session, uint64_t
     }
     session->ack = ack;
     if (session->replies == 0 && session->ring_capacity > RING_KEEP) {
+        self->ring_bytes -= s_ring_bytes (session);
         free (session->ring);
         session->ring = NULL;
         session->ring_capacity = 0;
@@ -527,7 +559,7 @@ int dtkv_sessions_admit (const dtkv_sessions_t *self, const dtkv_session_t *sess
 }
 
 // Make room so that all seqs up to `seq` have slots of their own.
-static void s_ring_grow (dtkv_session_t *session, uint64_t seq)
+static void s_ring_grow (dtkv_sessions_t *self, dtkv_session_t *session, uint64_t seq)
 {
     uint32_t capacity = session->ring_capacity ? session->ring_capacity : RING_MIN;
     while (capacity <= seq - session->ack) {
@@ -542,9 +574,11 @@ static void s_ring_grow (dtkv_session_t *session, uint64_t seq)
             ring[session->ring[i].seq & (capacity - 1)] = session->ring[i];
         }
     }
+    self->ring_bytes -= s_ring_bytes (session);
     free (session->ring);
     session->ring = ring;
     session->ring_capacity = capacity;
+    self->ring_bytes += s_ring_bytes (session);
 }
 
 void dtkv_sessions_keep (dtkv_sessions_t *self, dtkv_session_t *session, uint64_t seq,
@@ -552,7 +586,7 @@ void dtkv_sessions_keep (dtkv_sessions_t *self, dtkv_session_t *session, uint64_
 {
     s_capture (self, session);
     session->changed_index = index > session->changed_index ? index : session->changed_index;
-    s_ring_grow (session, seq);
+    s_ring_grow (self, session, seq);
     dtkv_kept_reply_t *reply = &session->ring[seq & (session->ring_capacity - 1)];
     dt_assert (!reply->seq);
     bool nil = bytes == 0 || (bytes == 1 && body[0] == 0xc0);
@@ -563,7 +597,7 @@ void dtkv_sessions_keep (dtkv_sessions_t *self, dtkv_session_t *session, uint64_
     }
     session->replies++;
     session->bytes += reply->bytes + REPLY_COST;
-    self->bytes += reply->bytes + REPLY_COST;
+    s_count (self, session, reply->bytes + REPLY_COST);
     reply->digest = s_reply_digest (session, reply);
     session->replies_digest += reply->digest;
     s_digest_again (self, session);
@@ -616,8 +650,31 @@ static void s_check_session (const dtkv_sessions_t *self, const dtkv_session_t *
     dt_assert (slot == 0 || s_earlier (self->heap[(slot - 1) / 2], session));
 }
 
+static void s_check_owners (const dtkv_sessions_t *self)
+{
+    const dtkv_session_owners_t *owners = &self->owners;
+    uint64_t *bytes = dt_zalloc (owners->count + 1, sizeof *bytes);
+    uint64_t owned_bytes = 0;
+    uint64_t ring_bytes = 0;
+    for (const dtkv_session_t *session = self->first; session; session = session->behind) {
+        if (!session->dead && session->principal != 0) {
+            bytes[dtkv_session_owners_at (owners, session->principal) - owners->items] +=
+                session->bytes;
+            owned_bytes += session->bytes;
+        }
+        ring_bytes += session->dead ? 0 : s_ring_bytes (session);
+    }
+    for (uint32_t i = 0; i < owners->count; i++) {
+        dt_assert (owners->items[i].bytes == bytes[i]);
+    }
+    dt_assert (owned_bytes == self->owned_bytes);
+    dt_assert (ring_bytes == self->ring_bytes);
+    free (bytes);
+}
+
 void dtkv_sessions_check (const dtkv_sessions_t *self)
 {
+    s_check_owners (self);
     uint32_t count = 0;
     uint32_t client_chosen = 0;
     uint32_t guests = 0;

@@ -4,6 +4,10 @@
 // A session's id is the index of the entry that opened it, or one that the client chose, which is
 // higher than any index. Its replies are kept from its acknowledged sequence number on. It expires
 // when cluster time reaches its deadline, whether or not it has been removed yet (dtkv_expire.h).
+//
+// From DT_LEVEL_REPLY_SHARES on, the space for kept replies is shared. Three quarters of it are for
+// writes of any kind, and a principal may hold as much of that part as remains unused. Beyond these
+// shares, only writes with small replies are applied, and only a few for each session.
 
 #ifndef DTKV_SESSION_H
 #define DTKV_SESSION_H
@@ -79,6 +83,8 @@ typedef struct {
     dtkv_session_t *last;
     dtkv_session_owners_t owners;
     uint64_t bytes;           // of all kept replies
+    uint64_t owned_bytes;     // Of `bytes`, those in sessions whose principal is not 0.
+    uint64_t ring_bytes;      // The memory of large rings. It differs between replicas.
     uint64_t digest;          // sum over the sessions that do not owe theirs
     dtkv_session_t **owing;   // owned: those who do; NULL: none ever did
     uint32_t owing_count;     //
@@ -154,6 +160,16 @@ void dtkv_sessions_ack (dtkv_sessions_t *self, dtkv_session_t *session, uint64_t
 // DTKV_SESSION_WINDOW_FULL. *kept is the first reply if it was carried out before, NULL if not.
 int dtkv_sessions_admit (const dtkv_sessions_t *self, const dtkv_session_t *session, uint64_t seq,
                          const dtkv_kept_reply_t **kept);
+
+// Whether so much is kept that a share may be used up. If not, dtkv_sessions_has_share is true.
+static inline bool dtkv_sessions_are_crowded (const dtkv_sessions_t *self)
+{
+    return self->bytes >= self->limits->session_all_bytes_max / 4;
+}
+
+// Whether a session may add a reply of any size. `by_principal`: access rules are in force.
+bool dtkv_sessions_has_share (const dtkv_sessions_t *self, const dtkv_session_t *session,
+                              bool by_principal);
 
 // Keep the reply of an admitted seq that was carried out now. A body that is nil takes no room.
 void dtkv_sessions_keep (dtkv_sessions_t *self, dtkv_session_t *session, uint64_t seq,

@@ -34,6 +34,14 @@ uint32_t dtkv_session_owners_count (const dtkv_session_owners_t *self, uint64_t 
     return i < self->count && self->items[i].principal == principal ? self->items[i].sessions : 0;
 }
 
+dtkv_session_owner_t *dtkv_session_owners_at (const dtkv_session_owners_t *self, uint64_t principal)
+{
+    uint32_t i = s_place (self, principal);
+    dt_assert (i < self->count);
+    dt_assert (self->items[i].principal == principal);
+    return &self->items[i];
+}
+
 void dtkv_session_owners_add (dtkv_session_owners_t *self, uint64_t principal)
 {
     uint32_t i = s_place (self, principal);
@@ -46,7 +54,7 @@ void dtkv_session_owners_add (dtkv_session_owners_t *self, uint64_t principal)
         self->items = dt_realloc (self->items, self->capacity * sizeof self->items[0]);
     }
     memmove (self->items + i + 1, self->items + i, (self->count - i) * sizeof self->items[0]);
-    self->items[i] = (dtkv_session_owner_t){principal, 1};
+    self->items[i] = (dtkv_session_owner_t){principal, 1, 0};
     self->count++;
 }
 

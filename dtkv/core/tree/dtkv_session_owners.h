@@ -1,4 +1,5 @@
-// dtkv_session_owners - how many sessions each principal has, so that none takes those of all.
+// dtkv_session_owners - how many sessions and kept replies each principal has, so that none takes
+// those of all.
 
 #ifndef DTKV_SESSION_OWNERS_H
 #define DTKV_SESSION_OWNERS_H
@@ -8,6 +9,7 @@
 typedef struct {
     uint64_t principal;
     uint32_t sessions; // never 0
+    uint64_t bytes;    // Of the replies that they keep. Not counted for principal 0.
 } dtkv_session_owner_t;
 
 typedef struct {
@@ -19,6 +21,10 @@ typedef struct {
 void dtkv_session_owners_deinit (dtkv_session_owners_t *self);
 
 uint32_t dtkv_session_owners_count (const dtkv_session_owners_t *self, uint64_t principal);
+
+// The entry of a principal that has sessions (asserted). Valid until the next add or remove.
+dtkv_session_owner_t *dtkv_session_owners_at (const dtkv_session_owners_t *self,
+                                              uint64_t principal);
 
 // He has one more, or one less of those he has (asserted).
 void dtkv_session_owners_add (dtkv_session_owners_t *self, uint64_t principal);
