@@ -22,7 +22,8 @@
 // is a directory and `node` is a mount point (dt_node_group). If it has joined, it is the reverse.
 //
 // What the application has not taken yet waits at the node: a watch takes about two windows of
-// memory here, or one entry if that is larger.
+// memory here, plus the changes of one entry, which are collected from pieces and given together.
+// If these are more than 1 GiB, the watch ends with DT_TOO_BIG.
 
 #ifndef DT_CLIENT_WATCH_H
 #define DT_CLIENT_WATCH_H

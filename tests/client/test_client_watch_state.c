@@ -82,7 +82,7 @@ static struct {
     size_t known_count;
 } user;
 
-static uint64_t given, gaps, aways, states, anews, lost;
+static uint64_t given, gaps, aways, states, anews, lost, pieces;
 
 static bool s_chance (unsigned of)
 {
@@ -190,6 +190,7 @@ static void s_on_push (void *context, const dtkv_watch_client_t *client, uint64_
     if (client->data[0] != world.route) { // nobody hears it
         return;
     }
+    pieces += code == 0 && body[1] == DTKV_PUSH_EVENTS_MORE;
     if (s_chance (40)) {
         lost++;
         return;
@@ -578,6 +579,9 @@ static void s_run (uint64_t seed)
     kv_program_init (&program, seed, model);
     program.names = 3;
     user.options = s_options ();
+    if (seed > 60) { // Most entries with several changes are larger than this.
+        user.options.window_bytes = 16 + user.options.window_bytes % 100;
+    }
     client_watch_state_init (&user.state, &user.options, seed);
     unsigned pace = s_chance (4) ? 60 : 3;
     while (world.log_count < ENTRIES) {
@@ -637,7 +641,7 @@ static void s_run (uint64_t seed)
 
 START_TEST (nothing_is_lost_and_nothing_comes_twice_whatever_breaks)
 {
-    for (uint64_t seed = 1; seed <= 60; seed++) {
+    for (uint64_t seed = 1; seed <= 90; seed++) {
         s_run (seed);
     }
     ck_assert_uint_gt (given, 5000);
@@ -646,6 +650,7 @@ START_TEST (nothing_is_lost_and_nothing_comes_twice_whatever_breaks)
     ck_assert_uint_gt (anews, states);
     ck_assert_uint_gt (gaps, 0);
     ck_assert_uint_gt (lost, 50);
+    ck_assert_uint_gt (pieces, 50);
 }
 END_TEST
 

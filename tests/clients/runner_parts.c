@@ -228,7 +228,9 @@ int call_watch (call_t *self, dt_bytes_t path)
 {
     part_t *part = s_part_new (self, PART_WATCH, runner_word (self, "name"));
     part->changes = json_array ();
+    bool previous = json_is_true (runner_argument (self, "previous"));
     dt_watch_options_t options = {.path = path,
+                                  .filters = previous ? DT_WATCH_PREVIOUS : 0,
                                   .initial = json_is_true (runner_argument (self, "initial")),
                                   .resume = runner_argument (self, "after") != NULL,
                                   .after_index = runner_integer (self, "after")};

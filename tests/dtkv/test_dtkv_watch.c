@@ -165,6 +165,33 @@ START_TEST (an_entry_comes_in_one_push)
 }
 END_TEST
 
+START_TEST (only_a_watch_that_asks_for_pieces_pauses_within_an_entry)
+{
+    ask ("c", 7, PROTOCOL_WATCH_OPEN, "\x91\x01");
+    ask ("c", 8, PROTOCOL_WATCH_OPEN, "\x91\x01");
+    ask ("c", 1, PROTOCOL_WATCH_ADD, "\x92\x01\x91\x93\x01\xa0\x81\x09\xc3");
+    ask ("c", 1, PROTOCOL_WATCH_ADD, "\x92\x02\x91\x92\x01\xa0");
+    kv_batch_put (&s_kv, "a=1 b=2 c=3", 0);
+    ck_assert_str_eq (s_pushes (1000), "8:0:1/3 7:0:2/1");
+    ck_assert_str_eq (s_pushes (3000), "");
+    ask ("c", 1, PROTOCOL_WATCH_ACK, "\x92\x01\x01");
+    ck_assert_str_eq (s_pushes (3000), "7:0:2/1");
+    ask ("c", 1, PROTOCOL_WATCH_ACK, "\x92\x01\x02");
+    ck_assert_str_eq (s_pushes (3000), "7:0:1/1");
+}
+END_TEST
+
+START_TEST (a_watch_that_asks_for_pieces_is_alone_in_its_stream)
+{
+    ask ("c", 7, PROTOCOL_WATCH_OPEN, "\xc0");
+    ask ("c", 8, PROTOCOL_WATCH_OPEN, "\xc0");
+    ask ("c", 1, PROTOCOL_WATCH_ADD, "\x92\x01\x92\x93\x01\xa0\x81\x09\xc3\x92\x02\xa0");
+    ck_assert_str_eq (kv_reply (&s_kv), "[[1 0] [2 15]]");
+    ask ("c", 1, PROTOCOL_WATCH_ADD, "\x92\x02\x92\x92\x01\xa0\x93\x02\xa0\x81\x09\xc3");
+    ck_assert_str_eq (kv_reply (&s_kv), "[[1 0] [2 15]]");
+}
+END_TEST
+
 START_TEST (an_idle_stream_is_told_every_second_and_ends_when_not_heard)
 {
     ask ("c", 7, PROTOCOL_WATCH_OPEN, "\xc0");
@@ -331,6 +358,8 @@ int main (void)
     tcase_add_test (facts, who_asks_for_what_is_gone_is_told_where_the_history_begins);
     tcase_add_test (facts, what_is_forgotten_reaches_who_watches_already_and_nobody_else);
     tcase_add_test (facts, an_entry_comes_in_one_push);
+    tcase_add_test (facts, only_a_watch_that_asks_for_pieces_pauses_within_an_entry);
+    tcase_add_test (facts, a_watch_that_asks_for_pieces_is_alone_in_its_stream);
     tcase_add_test (facts, an_idle_stream_is_told_every_second_and_ends_when_not_heard);
     tcase_add_test (facts, an_idle_stream_is_told_that_the_node_hears_no_leader);
     tcase_add_test (facts, who_asks_how_far_a_stream_is_hears_so_after_all_there_is);

@@ -46,6 +46,7 @@ typedef struct {
     uint32_t filters;
     bool latest;
     bool falls_back;
+    bool pieces;
     bool initial; // not complete yet
     bool whole;   // what is known is the whole state
     bool exact;   // every event is compared; not for `latest`
@@ -62,6 +63,7 @@ typedef struct {
     uint64_t more_of;  // entry of which more must follow; 0: none
     uint64_t unacked;  // bytes
     uint64_t window;
+    bool pieces; // it has one watch, with that option
     uint32_t next_id;
     s_client_watch_t watches[WATCHES];
 } s_client_t;
@@ -79,6 +81,9 @@ typedef struct {
     uint64_t got;    // items
     uint64_t lagged; // watches
     uint64_t resyncs;
+    uint64_t pushes;
+    uint64_t pieces;   // pushes that ended within an entry
+    uint64_t given_up; // entries whose last piece never came
 } s_world_t;
 
 static void s_copy_events (s_world_t *self)
@@ -329,7 +334,13 @@ static void s_on_send (void *context, const dtkv_watch_client_t *who, uint64_t r
     ck_assert_uint_eq (msgpack_cursor_uint (&cursor), ++client->seq);
     uint32_t count = msgpack_cursor_array (&cursor);
     bool page = kind == DTKV_PUSH_INITIAL || kind == DTKV_PUSH_INITIAL_END;
-    ck_assert (client->unacked < client->window || client->more_of || page);
+    ck_assert (client->unacked < client->window || (client->more_of && !client->pieces) || page);
+    bool gives_up = client->pieces && (kind == DTKV_PUSH_ENDED || kind == DTKV_PUSH_RESYNC);
+    ck_assert (!client->more_of || gives_up || kind == DTKV_PUSH_EVENTS ||
+               kind == DTKV_PUSH_EVENTS_MORE);
+    self->given_up += client->more_of && gives_up;
+    self->pushes++;
+    self->pieces += kind == DTKV_PUSH_EVENTS_MORE;
     client->unacked += bytes;
     for (uint32_t i = 0; i < count; i++) {
         s_on_item (self, client, kind, msgpack_cursor_object (&cursor, 5));
@@ -343,6 +354,10 @@ static void s_on_send (void *context, const dtkv_watch_client_t *who, uint64_t r
         s_client_watch_t *watch = &client->watches[i];
         if (!watch->used || watch->ended || watch->initial || !watch->exact) {
             continue;
+        }
+        // Only a push of kind 2 leaves an entry incomplete.
+        if (kind == DTKV_PUSH_EVENTS && count && client->pieces) {
+            index = self->events[watch->next - 1].index > index ? self->events[watch->next - 1].index : index;
         }
         for (size_t at = watch->next; at < self->count && self->events[at].index <= index; at++) {
             ck_assert_msg (!s_expects (watch, &self->events[at]),
@@ -387,7 +402,9 @@ static void s_write_wanted (dt_buffer_t *body, const s_client_watch_t *watch, bo
     msgpack_write_array (body, watch->ranged ? 5 : 3);
     msgpack_write_uint (body, watch->id);
     msgpack_write_text (body, watch->path);
-    msgpack_write_map (body, has_after ? 6 : 5);
+    msgpack_write_map (body, has_after ? 7 : 6);
+    msgpack_write_uint (body, 9);
+    msgpack_write_bool (body, watch->pieces);
     msgpack_write_uint (body, 1);
     msgpack_write_uint (body, watch->depth);
     msgpack_write_uint (body, 2);
@@ -444,6 +461,7 @@ static void s_add_random (s_world_t *self, uint64_t at, s_client_watch_t *watch)
     uint64_t applied = dtkv_store_applied_index (self->store);
     s_forget_all (watch);
     *watch = (s_client_watch_t){
+        .pieces = self->clients[at].pieces,
         .depth = (uint32_t) dt_random_below (&self->random, 3),
         .filters = filters[dt_random_below (&self->random, 7)],
         .latest = dt_random_chance (&self->random, 1, 5),
@@ -482,6 +500,7 @@ static void s_remove (s_world_t *self, uint64_t at, s_client_watch_t *watch)
     ck_assert_int_eq (s_ask (self, at, PROTOCOL_WATCH_REMOVE, &body, &reply), 0);
     s_forget_all (watch);
     watch->used = false;
+    self->clients[at].more_of = 0;
     dt_buffer_deinit (&body);
     dt_buffer_deinit (&reply);
 }
@@ -511,8 +530,8 @@ static void s_push (s_world_t *self)
 // Acknowledge until nothing comes any more: then everybody knows everything.
 static void s_drain (s_world_t *self)
 {
-    for (uint64_t before = UINT64_MAX; before != self->got;) {
-        before = self->got;
+    for (uint64_t before = UINT64_MAX; before != self->pushes;) {
+        before = self->pushes;
         for (uint64_t i = 0; i < STREAMS; i++) {
             s_ack (self, i);
         }
@@ -524,6 +543,7 @@ static void s_drain (s_world_t *self)
             continue;
         }
         ck_assert (!watch->initial);
+        ck_assert (!self->clients[i / WATCHES].more_of);
         for (; watch->exact && watch->next < self->count; watch->next++) {
             ck_assert (!s_expects (watch, &self->events[watch->next]));
         }
@@ -567,8 +587,10 @@ static void s_step (s_world_t *self, kv_program_t *program, unsigned acks_of_100
     s_copy_events (self);
     self->now_ms += dt_random_below (&self->random, 3);
     uint64_t at = dt_random_below (&self->random, STREAMS);
-    s_client_watch_t *watch = &self->clients[at].watches[dt_random_below (&self->random, WATCHES)];
-    if (dt_random_chance (&self->random, 1, 6)) {
+    uint64_t place = dt_random_below (&self->random, WATCHES);
+    s_client_watch_t *watch = &self->clients[at].watches[self->clients[at].pieces ? 0 : place];
+    bool keeps = self->clients[at].pieces && watch->used && !watch->ended && place > 0;
+    if (dt_random_chance (&self->random, 1, 6) && !keeps) {
         if (watch->used && !watch->ended) {
             s_remove (self, at, watch);
         } else {
@@ -586,7 +608,7 @@ static void s_step (s_world_t *self, kv_program_t *program, unsigned acks_of_100
 static s_world_t s_world;
 
 static void s_run (uint64_t seed, uint64_t history_bytes_max, unsigned acks_of_100,
-                   unsigned drain_every)
+                   unsigned drain_every, bool pieces)
 {
     printf ("seed %llu\n", (unsigned long long) seed);
     fflush (stdout);
@@ -597,7 +619,9 @@ static void s_run (uint64_t seed, uint64_t history_bytes_max, unsigned acks_of_1
     };
     s_world_init (&s_world, seed, &options);
     for (uint64_t i = 0; i < STREAMS; i++) {
-        s_open (&s_world, i, 500 + dt_random_below (&s_world.random, 3000));
+        uint64_t window = 500 + dt_random_below (&s_world.random, 3000);
+        s_world.clients[i].pieces = pieces;
+        s_open (&s_world, i, pieces ? 1 + window % 100 : window);
     }
     kv_program_t program;
     kv_model_t *model = kv_model_new (&options.limits);
@@ -617,7 +641,7 @@ static void s_run (uint64_t seed, uint64_t history_bytes_max, unsigned acks_of_1
 START_TEST (every_watch_gets_exactly_what_the_list_says)
 {
     for (uint64_t seed = 1; seed <= 10; seed++) {
-        s_run (seed, 16 << 20, 30, 500);
+        s_run (seed, 16 << 20, 30, 500, false);
         ck_assert_uint_eq (s_world.lagged, 0);
         s_world_deinit (&s_world);
     }
@@ -629,13 +653,30 @@ START_TEST (who_falls_behind_the_history_is_told)
     uint64_t lagged = 0;
     uint64_t resyncs = 0;
     for (uint64_t seed = 1; seed <= 10; seed++) {
-        s_run (seed, 70000, 2, 2000);
+        s_run (seed, 70000, 2, 2000, false);
         lagged += s_world.lagged;
         resyncs += s_world.resyncs;
         s_world_deinit (&s_world);
     }
     ck_assert_uint_gt (lagged, 0);
     ck_assert_uint_gt (resyncs, 0);
+}
+END_TEST
+
+START_TEST (entries_larger_than_the_window_come_in_pieces_or_are_given_up)
+{
+    uint64_t pieces = 0;
+    uint64_t given_up = 0;
+    for (uint64_t seed = 1; seed <= 60; seed++) {
+        bool slow = seed % 2 == 0;
+        s_run (seed, slow ? 20000 : 16 << 20, slow ? 10 : 90, slow ? 2000 : 100, true);
+        ck_assert (slow || s_world.lagged == 0);
+        pieces += s_world.pieces;
+        given_up += s_world.given_up;
+        s_world_deinit (&s_world);
+    }
+    ck_assert_uint_gt (pieces, 100);
+    ck_assert_uint_gt (given_up, 0);
 }
 END_TEST
 
@@ -646,6 +687,7 @@ int main (void)
     tcase_set_timeout (random, 200);
     tcase_add_test (random, every_watch_gets_exactly_what_the_list_says);
     tcase_add_test (random, who_falls_behind_the_history_is_told);
+    tcase_add_test (random, entries_larger_than_the_window_come_in_pieces_or_are_given_up);
     suite_add_tcase (suite, random);
     return run_suite (suite);
 }

@@ -527,13 +527,26 @@ def test_who_missed_something_is_told(workspace: lib.Workspace) -> None:
     for number in range(40):
         http_.put("/v1/keys/k", bytes([97 + number % 26]) * 8000)
     events = Events(http_, "/v1/watch/k", Last_Event_ID=heard.id)
-    check_equal(events.until("missed"), {"after": int(heard.id.split(".")[1])})
+    check_equal(events.until("missed"), {"after": int(heard.id.split(".")[1]), "cause": "history"})
     events.until("begin")
     check_equal(told(events.until("state")), ["k=" + "n" * 8000])
     events.until("end")
     moved = Events(http_, "/v1/watch/k", Last_Event_ID="9.3")
     moved.until("missed")
     moved.until("end")
+
+
+def test_a_large_revision_is_one_event(workspace: lib.Workspace) -> None:
+    http_ = console(workspace)
+    for number in range(12):
+        http_.put(f"/v1/keys/big/k{number}", b"x" * 1_000_000)
+    events = Events(http_, "/v1/watch/?previous")
+    events.until("ready")
+    http_.ask("DELETE", "/v1/keys/big?recursive")
+    changes = events.until("change")["changes"]
+    check_equal(
+        [len(change["previous"]["value"]["text"]) for change in changes[:-1]], [1_000_000] * 12
+    )
 
 
 def test_watches_go_on_when_a_leader_dies(workspace: lib.Workspace) -> None:

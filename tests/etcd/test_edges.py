@@ -50,7 +50,7 @@ def test_a_watch_may_begin_at_the_revision_of_a_compaction(workspace: Workspace)
         wire.close()
 
 
-def test_a_revision_too_large_for_a_connection_is_not_passed_in_silence(
+def test_a_revision_larger_than_the_buffer_of_a_connection_arrives_whole(
     workspace: Workspace,
 ) -> None:
     program(workspace)
@@ -69,10 +69,15 @@ def test_a_revision_too_large_for_a_connection_is_not_passed_in_silence(
     revision = server.json("del", "--prefix", "k")["header"]["revision"]
     until(lambda: len(stream.answers) == 2, "the watch is told something", wait_s=120)
     told = stream.answers[1]
-    check(
-        len(told.events) == 50 or told.compact_revision > revision,
-        f"all of it, or where to go on: {told.compact_revision}",
+    check_equal(
+        sorted(
+            (event.kv.key, event.kv.mod_revision, len(event.prev_kv.value)) for event in told.events
+        ),
+        sorted((b"k%d" % number, revision, 1_000_000) for number in range(50)),
     )
+    put(server, "k", "later")
+    until(lambda: len(stream.answers) == 3, "the watch continues")
+    check_equal([event.kv.value for event in stream.answers[2].events], [b"later"])
     stream.close()
 
 

@@ -308,6 +308,7 @@ class Client:
             data(call["path"]),
             initial=call.get("initial", False),
             after=call.get("after"),
+            previous=call.get("previous", False),
             within=within(call.get("range")),
         )
         self.watches[call["name"]] = watch

@@ -34,6 +34,7 @@ typedef struct {
 typedef struct {
     watch_judge_t *judge;
     s_watch_t watches[WATCHES_MAX];
+    bool pieces;           // it has one watch, with that option, and a window below most entries
     uint32_t connection;   // counted up
     uint32_t node;         // whom it asks
     uint64_t open_id;      // of the request that opened the stream; 0: there is none
@@ -115,7 +116,8 @@ static void s_open (sim_watchers_t *self, s_watcher_t *watcher, int64_t now_ns, 
     watcher->heard_ns = watcher->acked_ns = now_ns;
     dt_buffer_clear (&self->body);
     msgpack_write_array (&self->body, 1);
-    msgpack_write_uint (&self->body, dt_random_between (&self->random, 300, 100000));
+    uint64_t window_bytes = dt_random_between (&self->random, 300, 100000);
+    msgpack_write_uint (&self->body, watcher->pieces ? 1 + window_bytes % 300 : window_bytes);
     s_ask (self, watcher, PROTOCOL_WATCH_OPEN, now_ns, port);
     watcher->open_id = watcher->asked_id;
 }
@@ -127,7 +129,11 @@ static void s_write_wanted (dt_buffer_t *body, const s_watch_t *watch)
     msgpack_write_array (body, 3);
     msgpack_write_uint (body, wanted->id);
     msgpack_write_text (body, wanted->path);
-    msgpack_write_map (body, 5 + has_after);
+    msgpack_write_map (body, 5 + has_after + wanted->pieces);
+    if (wanted->pieces) {
+        msgpack_write_uint (body, 9);
+        msgpack_write_bool (body, true);
+    }
     msgpack_write_uint (body, 1);
     msgpack_write_uint (body, wanted->depth);
     msgpack_write_uint (body, 2);
@@ -261,9 +267,15 @@ static uint32_t s_missing (sim_watchers_t *self, s_watcher_t *watcher)
 static void s_use_stream (sim_watchers_t *self, s_watcher_t *watcher, int64_t now_ns,
                           sim_port_t *port)
 {
-    s_watch_t *watch = &watcher->watches[dt_random_below (&self->random, WATCHES_MAX)];
+    uint64_t place = dt_random_below (&self->random, WATCHES_MAX);
+    s_watch_t *watch = &watcher->watches[watcher->pieces ? 0 : place];
     if (!watch->used && s_chance (self, 300000)) {
         s_draw_watch (self, watch);
+        if (watcher->pieces) { // Few entries make several changes to a part of the tree.
+            watch->wanted.pieces = true;
+            watch->wanted.path[0] = 0;
+            watch->wanted.depth = 2;
+        }
     }
     uint32_t missing = s_missing (self, watcher);
     if (missing) {
@@ -292,6 +304,9 @@ static void s_act (sim_watchers_t *self, s_watcher_t *watcher, int64_t now_ns,
     sim_port_t *port = ports[watcher->node];
     if (!port) {
         return;
+    }
+    if (watcher->pieces && watcher->acked < watcher->seq && !slow) {
+        watcher->next_ns = now_ns + MS (1); // It needs a round trip for almost every change.
     }
     if (!watcher->open_id) {
         s_open (self, watcher, now_ns, port);
@@ -409,6 +424,7 @@ static void s_on_push (sim_watchers_t *self, s_watcher_t *watcher, const protoco
     watcher->seq += follows;
     // A node that hears no leader for a while may never hear of what happens.
     bool cut_off = follows && reply->body.data[1] == DTKV_PUSH_CUT_OFF;
+    self->counters.pieces += follows && reply->body.data[1] == DTKV_PUSH_EVENTS_MORE;
     watcher->cut_off = cut_off ? watcher->cut_off + 1 : 0;
     self->counters.told += watch_judge_told (watcher->judge) - told;
     const char *failure = watch_judge_failure (watcher->judge);
@@ -492,9 +508,9 @@ void sim_watchers_add_counters (const sim_watchers_t *self, sim_watchers_counter
 void sim_watchers_print (const sim_watchers_counters_t *totals)
 {
     printf ("streams %" PRIu64 ", watches %" PRIu64 ", resumed %" PRIu64 ", told %" PRIu64
-            ", lagged %" PRIu64 ", pushes lost %" PRIu64 "\n",
+            ", lagged %" PRIu64 ", pushes lost %" PRIu64 ", pieces of entries %" PRIu64 "\n",
             totals->streams, totals->watches, totals->resumed, totals->told, totals->lagged,
-            totals->lost);
+            totals->lost, totals->pieces);
 }
 
 sim_watchers_options_t sim_watchers_draw (uint64_t seed, dtkv_store_options_t *store)
@@ -519,6 +535,7 @@ sim_watchers_t *sim_watchers_new (const sim_watchers_options_t *options)
     dt_random_init_stream (&self->random, options->seed, "watchers");
     for (uint32_t i = 0; i < options->count; i++) {
         self->watchers[i].judge = watch_judge_new (sim_check_truth (options->check));
+        self->watchers[i].pieces = i == 0 && options->seed % 2 == 0;
     }
     return self;
 }

@@ -30,6 +30,7 @@ typedef struct {
     uint64_t told;    // changes and nodes
     uint64_t lagged;  // watches that ended, or that could not go on where they were
     uint64_t lost;    // pushes
+    uint64_t pieces;  // pushes that ended within an entry
 } sim_watchers_counters_t;
 
 // Whether anybody watches in a run, how many, and how long the nodes' history is: from a stream of

@@ -41,6 +41,7 @@ struct watch_judge {
     uint64_t told;
     uint64_t last_index; // entry of the change told last, to any watch
     uint64_t more_of;    // the last push ended in the middle of this entry; 0: it did not
+    bool pieces;         // the watch that was added last has that option
     char failure[300];
 };
 
@@ -377,6 +378,12 @@ static void s_end_initial (watch_judge_t *self, s_watch_t *watch, uint64_t index
 
 // --- pushes --------------------------------------------------------------------------------------
 
+// An entry that came in part is to come again, whole.
+static uint64_t s_told_whole (const watch_judge_t *self, const s_watch_t *watch)
+{
+    return watch->told_index - (self->more_of && self->more_of == watch->told_index);
+}
+
 static void s_on_notice (watch_judge_t *self, s_watch_t *watch, dtkv_push_t kind, uint64_t number,
                          uint64_t resume)
 {
@@ -385,7 +392,8 @@ static void s_on_notice (watch_judge_t *self, s_watch_t *watch, dtkv_push_t kind
             s_expect_told (self, watch, resume, "reliable");
         }
         watch->standing = WATCH_ENDED;
-        watch->resume = resume > watch->told_index ? resume : watch->told_index;
+        const uint64_t whole = s_told_whole (self, watch);
+        watch->resume = resume > whole ? resume : whole;
         if (number != DTKV_LAGGED) {
             s_fail_of (self, watch, "reliable", "it ended without reason", resume);
         }
@@ -482,7 +490,8 @@ bool watch_judge_push (watch_judge_t *self, uint64_t index, const uint8_t *body,
         return false;
     }
     self->seq = seq;
-    if (self->more_of && kind != DTKV_PUSH_EVENTS && kind != DTKV_PUSH_EVENTS_MORE) {
+    const bool gives_up = self->pieces && (kind == DTKV_PUSH_ENDED || kind == DTKV_PUSH_RESYNC);
+    if (self->more_of && !gives_up && kind != DTKV_PUSH_EVENTS && kind != DTKV_PUSH_EVENTS_MORE) {
         s_fail (self, "atomic: a push of kind %d in the middle of an entry", (int) kind);
     }
     for (uint32_t i = 0; i < count; i++) {
@@ -514,6 +523,7 @@ void watch_judge_added (watch_judge_t *self, const watch_wanted_t *wanted, uint6
         watch = self->watches[i].standing == WATCH_UNKNOWN ? &self->watches[i] : NULL;
     }
     watch->wanted = *wanted;
+    self->pieces = wanted->pieces;
     s_make_room (self, watch);
     s_begin_initial (watch);
     if (!wanted->initial) {
@@ -529,6 +539,7 @@ void watch_judge_removed (watch_judge_t *self, uint32_t id)
     s_watch_t *watch = s_find (self, id);
     if (watch) {
         watch->standing = WATCH_UNKNOWN;
+        self->more_of = watch->wanted.pieces ? 0 : self->more_of;
     }
 }
 
@@ -545,8 +556,7 @@ uint64_t watch_judge_resume (const watch_judge_t *self, uint32_t id)
     if (watch->standing == WATCH_ENDED) {
         return watch->resume;
     }
-    // An entry that came in part is to come again, whole.
-    uint64_t whole = watch->told_index - (self->more_of && self->more_of == watch->told_index);
+    uint64_t whole = s_told_whole (self, watch);
     return self->bookmark > whole ? self->bookmark : whole;
 }
 

@@ -32,6 +32,7 @@ typedef struct {
     bool latest;
     bool falls_back; // overflow 1
     bool initial;
+    bool pieces; // it is alone in its stream, and may end or begin anew within an entry
 } watch_wanted_t;
 
 typedef struct watch_judge watch_judge_t;

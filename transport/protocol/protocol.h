@@ -57,7 +57,8 @@ enum {
     X (FILTERS, 5, "filters")                                                                      \
     X (OVERFLOW, 6, "overflow")                                                                    \
     X (RESUMES, 7, "resumes")                                                                      \
-    X (MOVES, 8, "moves")
+    X (MOVES, 8, "moves")                                                                          \
+    X (PIECES, 9, "pieces")
 
 #define PROTOCOL_EXTRA_TABLE(X)                                                                    \
     X (DIGEST, 1, "digest")                                                                        \

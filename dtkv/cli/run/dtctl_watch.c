@@ -294,8 +294,8 @@ static int s_fail_gap (const dt_watch_event_t *event)
     }
     dtctl_complain ("cannot resume from index %" PRIu64
                     ": the nodes only have the history after index %" PRIu64
-                    ", or the path has changed groups since; give --restart to watch from the "
-                    "current state instead",
+                    " (see history-bytes-max), or the path has changed groups since; give "
+                    "--restart to watch from the current state instead",
                     event->index, event->oldest_index);
     return DTCTL_EXIT_GAP;
 }

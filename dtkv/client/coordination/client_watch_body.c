@@ -46,7 +46,7 @@ void client_watch_write_add (dt_buffer_t *out, uint64_t stream, const dt_watch_o
     msgpack_write_uint (out, WATCH);
     msgpack_write_bin (out, options->path.data, (uint32_t) options->path.bytes);
     bool reports_moves = options->filters & DT_WATCH_MOVES;
-    msgpack_write_map (out, 5 + (after != NULL) + reports_moves);
+    msgpack_write_map (out, 6 + (after != NULL) + reports_moves);
     msgpack_write_uint (out, 1);
     msgpack_write_uint (out, depths[options->depth]);
     msgpack_write_uint (out, 2);
@@ -65,6 +65,8 @@ void client_watch_write_add (dt_buffer_t *out, uint64_t stream, const dt_watch_o
         msgpack_write_uint (out, 8);
         msgpack_write_bool (out, true);
     }
+    msgpack_write_uint (out, 9); // pieces: nodes that do not know the option ignore it
+    msgpack_write_bool (out, true);
     if (range) {
         msgpack_write_bin (out, range->from.data, (uint32_t) range->from.bytes);
         if (range->to_end) {

@@ -232,16 +232,20 @@ bool client_watch_state_restart (client_watch_state_t *self, int64_t now_ms)
 
 // --- what comes ----------------------------------------------------------------------------------
 
-// Up to which push, and byte, of the stream everything was taken.
+// Up to which push, and byte, of the stream everything was taken. The pushes of an incomplete entry
+// count as taken, because the node sends the rest of the entry only when they are acknowledged.
 static void s_consumed (const client_watch_state_t *self, uint64_t *seq, uint64_t *bytes)
 {
     const client_watch_piece_t *piece = self->first;
     while (piece && piece->epoch != self->epoch) {
         piece = piece->next;
     }
-    piece = piece ? piece : self->held;
     *seq = piece ? piece->seq_before : self->seq;
     *bytes = piece ? piece->bytes_before : self->bytes;
+    if (*seq < self->acked_seq) { // The piece was acknowledged in part while it was incomplete.
+        *seq = self->acked_seq;
+        *bytes = self->acked_bytes;
+    }
 }
 
 // The node may not begin with more before what it sent was taken.
@@ -293,6 +297,9 @@ static int s_take_push (client_watch_state_t *self, const client_push_t *push, s
                    push->kind == CLIENT_PUSH_STATE;
     if (changes) {
         return s_take_changes (self, push, push_bytes, index);
+    }
+    if (push->kind == CLIENT_PUSH_ENDED || push->kind == CLIENT_PUSH_ANEW) {
+        client_watch_piece_free (&self->held); // The rest of that entry will not come.
     }
     if (self->held) {
         return DT_MALFORMED;

@@ -11,6 +11,9 @@
 // user takes it. The node is told how far that is and sends no more than a window ahead; a new
 // stream is opened once less than a window waits, so there are two windows at most.
 //
+// An entry may be larger than the window. Its pushes are acknowledged as they come, but only while
+// nothing else waits for the user, so at most one such entry is held on top of the two windows.
+//
 // When a subtree moves, its old group ends the watch with an index at which the new group continues.
 // The watch is then *arriving*: it follows every MOVED, keeping its index, until a group accepts it.
 // After any other MOVED the index means nothing in the next group, and changes were missed.
@@ -29,7 +32,7 @@ enum {
     CLIENT_WATCH_ACK_LIMIT_MS = 1500,  // what the node may spend on one
     CLIENT_WATCH_OPEN_LIMIT_MS = 3000, // and on opening a stream, adding a watch
     CLIENT_WATCH_SILENCE_MS = 1000,    // on top of these
-    CLIENT_WATCH_ENTRY_BYTES_MAX = 256 * 1024 * 1024,
+    CLIENT_WATCH_ENTRY_BYTES_MAX = 1024 * 1024 * 1024,
 };
 
 typedef enum {

@@ -68,6 +68,7 @@ typedef struct {
     bool resumes;       // `after` is an index of this group
     bool follows;       // it has the option `resumes`, with either value
     bool reports_moves; // it has the option `moves`
+    bool pieces;        // it has the option `pieces`
     bool ranged;        // of the path's children only those in
     dtkv_range_t range; // this range, without the path itself
     bool unknown;       // it has elements or keys that this version does not know
@@ -143,6 +144,9 @@ static void s_read_options (msgpack_cursor_t *cursor, s_wanted_t *wanted)
             break;
         case PROTOCOL_WATCH_OPTION_MOVES:
             s_read_new_bool (cursor, &wanted->reports_moves);
+            break;
+        case PROTOCOL_WATCH_OPTION_PIECES:
+            s_read_new_bool (cursor, &wanted->pieces);
             break;
         case MSGPACK_KEY_NO_NUMBER:
             wanted->unknown = true;
@@ -384,6 +388,10 @@ static int s_refusal (const dtkv_watches_t *self, const watch_stream_t *stream,
     if (watch_find (&self->registry, stream, wanted->id)) {
         return DTKV_CLIENT_REQ_ERROR;
     }
+    // A second watch could rewind the stream while it is paused within an entry.
+    if (stream->first && (wanted->pieces || stream->first->pieces)) {
+        return DTKV_CLIENT_REQ_ERROR;
+    }
     if (!watch_may (self, stream->who, wanted->filters, wanted->path.data, wanted->path.bytes)) {
         return DTKV_DENIED;
     }
@@ -434,6 +442,7 @@ static int s_add_one (dtkv_watches_t *self, watch_stream_t *stream, const s_want
         .falls_back = wanted->overflow == 1,
         .follows = wanted->follows,
         .reports_moves = wanted->reports_moves,
+        .pieces = wanted->pieces,
     };
     if (dt_planted (DT_PLANTED_WATCH_RESUME_REPEATS) && wanted->has_after && like.after) {
         like.after--;

@@ -1,4 +1,8 @@
 // What is sent to streams: matching, pages of initial state, pushes.
+//
+// A stream normally pauses only between log entries, because the C client of version 0.2.0 does not
+// acknowledge a part of an entry. A watch with the option `pieces` may also pause within an entry.
+// The rest of the entry then waits in the history, like any other unsent change.
 
 #include <stdlib.h>
 
@@ -270,9 +274,23 @@ void watch_send_progress (dtkv_watches_t *self, watch_stream_t *stream)
     s_push (self, stream, self->cut_off ? DTKV_PUSH_CUT_OFF : DTKV_PUSH_PROGRESS, NULL, 0);
 }
 
+static bool s_takes_pieces (const watch_stream_t *stream)
+{
+    return stream->first && stream->first->pieces;
+}
+
+static bool s_is_mid_entry (const watch_stream_t *stream)
+{
+    return stream->first && stream->first->mid_entry;
+}
+
 static void s_flush (dtkv_watches_t *self, watch_stream_t *stream, dtkv_push_t kind)
 {
-    if (self->items_count) {
+    // An entry that was begun needs its last push, even if no later event of it was for the watch.
+    if (self->items_count || (kind == DTKV_PUSH_EVENTS && s_is_mid_entry (stream))) {
+        if (s_takes_pieces (stream)) {
+            stream->first->mid_entry = kind == DTKV_PUSH_EVENTS_MORE;
+        }
         s_push (self, stream, kind, &self->items, self->items_count);
         dt_buffer_clear (&self->items);
         self->items_count = 0;
@@ -450,7 +468,15 @@ static void s_all_events_sent (dtkv_watches_t *self, watch_stream_t *stream)
     s_end_replay (stream);
 }
 
-// Send whole entries. True: all there are.
+// Whether the stream may pause before the next event of `entry`, of which it has passed some.
+static bool s_may_pause_within (const dtkv_watches_t *self, const watch_stream_t *stream,
+                                uint64_t entry)
+{
+    return s_takes_pieces (stream) &&
+           (s_is_mid_entry (stream) || (self->items_count && self->items_index == entry));
+}
+
+// Send events as far as the window and the budget allow. True: all there are.
 static bool s_serve_events (dtkv_watches_t *self, watch_stream_t *stream)
 {
     const dtkv_history_t *history = s_history (self);
@@ -463,17 +489,22 @@ static bool s_serve_events (dtkv_watches_t *self, watch_stream_t *stream)
             return true;
         }
         const dtkv_event_t *event = dtkv_history_at (history, position);
-        if (event->index != entry) {
-            if (entry) {
-                s_entry_done (stream, entry);
-            }
-            entry = 0;
-            if (!s_has_room (self, stream) || self->budget == 0) {
+        if (entry && event->index != entry) {
+            s_entry_done (stream, entry);
+            if (s_is_mid_entry (stream)) {
+                // The client holds all pieces up to this push, so they must not run on into the next entry.
                 s_flush (self, stream, DTKV_PUSH_EVENTS);
+            }
+        }
+        // A call begins with room and budget, so it passes at least one event.
+        if (entry && (!s_has_room (self, stream) || self->budget == 0)) {
+            const bool within = event->index == entry;
+            if (!within || s_may_pause_within (self, stream, entry)) {
+                s_flush (self, stream, within ? DTKV_PUSH_EVENTS_MORE : DTKV_PUSH_EVENTS);
                 return false;
             }
-            entry = event->index;
         }
+        entry = event->index;
         s_look_at (self, stream, event);
         s_pass (stream);
     }
@@ -573,9 +604,13 @@ static void s_serve_page (dtkv_watches_t *self, watch_t *watch)
 
 static void s_note_resync (watch_stream_t *stream, const watch_t *watch, uint64_t index)
 {
-    msgpack_write_array (&stream->resyncs, 2);
+    const bool spans_move = watch->pieces && watch->until != 0 && watch->until_bytes == 0;
+    msgpack_write_array (&stream->resyncs, spans_move ? 3 : 2);
     msgpack_write_uint (&stream->resyncs, watch->id);
     msgpack_write_uint (&stream->resyncs, index);
+    if (spans_move) {
+        msgpack_write_uint (&stream->resyncs, DTKV_MOVED);
+    }
     stream->resyncs_count++;
 }
 
@@ -616,6 +651,7 @@ static void s_miss (dtkv_watches_t *self, watch_stream_t *stream, watch_t *watch
     // The state may be older than what a client that came from another node had seen.
     watch->after = 0;
     watch->until = 0;
+    watch->mid_entry = false;
     watch_set_paging (watch, true);
 }
 

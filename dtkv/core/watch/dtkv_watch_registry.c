@@ -342,6 +342,7 @@ watch_t *watch_new (watch_registry_t *self, watch_stream_t *stream, const uint8_
         .falls_back = like->falls_back,
         .follows = like->follows,
         .reports_moves = like->reports_moves,
+        .pieces = like->pieces,
     };
     watch->place_next = watch->place->first;
     if (watch->place_next) {

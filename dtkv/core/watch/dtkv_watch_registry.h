@@ -79,6 +79,8 @@ struct watch {
     bool latest;            // only the latest change of each node
     bool follows;           // Its client can continue it in another group.
     bool reports_moves;     // A subtree that moves below it is an event, and does not end it.
+    bool pieces;            // Its window also applies within an entry. It is alone in its stream.
+    bool mid_entry;         // With `pieces`: its last push ended within an entry.
     bool falls_back;        // state anew when events are lost
     bool replaying;         // in stream.replaying: wants entries the stream is done with
 };

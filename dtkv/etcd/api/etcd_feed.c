@@ -82,8 +82,8 @@ static void s_post (etcd_feed_t *self)
     }
 }
 
-// A node sends a revision all at once, and drops what a connection has no room for. One that is far
-// larger than that room would be asked for and lost for ever, while its clients think all is quiet.
+// A node of version 0.2.0 sends a revision all at once, and drops what a connection has no room for.
+// A far larger revision would be asked for and lost for ever, while its clients think all is quiet.
 static bool s_is_stuck (etcd_feed_t *self, const dt_watch_event_t *event)
 {
     if (event->kind != DT_WATCH_AWAY || event->code != DT_LAGGED) {
