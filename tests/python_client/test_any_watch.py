@@ -13,6 +13,7 @@ from typing import Any, Dict, List, Optional, Tuple
 from world import Answer, Asked, World
 
 from dongting import do
+from dongting import watch as watch_module
 from dongting.watch import Change, Watch
 
 NODES = ("a", "b", "c")
@@ -41,9 +42,11 @@ class Nodes:
         self.streams: Dict[str, Stream] = {}  # by node: the last one opened there
         self.world = World(*NODES, answer=self.answer)
 
-    def state(self) -> Dict[bytes, bytes]:
+    def state(self, at: Optional[int] = None) -> Dict[bytes, bytes]:
         state: Dict[bytes, bytes] = {}
-        for _, operation, path, value in self.log:
+        for index, operation, path, value in self.log:
+            if at is not None and index > at:
+                break
             state.pop(path, None)
             if operation == PUT:
                 state[path] = value
@@ -75,6 +78,11 @@ class Nodes:
             self.world.tell(stream.asked, 0, index, [kind, stream.seq, items, index])
 
     def _tell_state(self, stream: Stream) -> None:
+        if self.random.random() < self.faults:  # it falls behind its history, and begins again
+            self._push(
+                stream, 3, [[1, self.index, PUT, b"gone", [0, bytes(self.index * 30)]]], self.index
+            )
+            self._push(stream, 8, [[1, self.index]], self.index)
         for path, value in self.state().items():
             self._push(stream, 3, [[1, self.index, PUT, path, [0, value]]], self.index)
         self._push(stream, 4, [[1, self.index]], self.index)
@@ -113,6 +121,8 @@ class Nodes:
 def run(seed: int) -> Counter[str]:
     random.seed(seed)
     nodes, told = Nodes(seed), Counter[str]()
+    # With every other seed, most states are so large that they are given as they come.
+    watch_module.STATE_HELD = 1000 if seed % 2 else 4 << 20
     copy: Dict[bytes, Optional[bytes]] = {}
     world = nodes.world
     nodes.write()
@@ -127,7 +137,10 @@ def run(seed: int) -> Counter[str]:
 
     def take(change: Change) -> None:
         told[change.kind] += 1
-        if change.kind == "missed":
+        if change.kind == "complete":
+            assert copy == nodes.state(change.at), f"seed {seed}: wrong state at {change.at}"
+        elif change.kind == "missed":
+            told[str(watch.missed_cause)] += 1
             copy.clear()
             seen.clear()
         elif change.kind == "put":
@@ -165,11 +178,12 @@ def run(seed: int) -> Counter[str]:
 
 def main(arguments: Any) -> None:
     told: Counter[str] = Counter()
-    for seed in [int(arguments[0])] if arguments else range(200):
+    for seed in [int(arguments[0])] if arguments else range(400):
         told += run(seed)
     print(dict(told))
     assert (
-        arguments or min(told["gapless"], told["missed"], told["complete"]) > 20
+        arguments
+        or min(told["gapless"], told["history"], told["interrupted"], told["complete"]) > 20
     ), "these seeds show little"
 
 

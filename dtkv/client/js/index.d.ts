@@ -220,7 +220,7 @@ export type Change<V> =
   /** The events so far make up the whole state at this index. */
   | { type: 'current'; index: number }
   /** Changes were lost. Discard your copy: the whole state follows, and then `current`. */
-  | { type: 'missed'; index: number };
+  | { type: 'missed'; index: number; cause: 'history' | 'moved' | 'future' | 'interrupted' };
 
 export interface WatchOptions {
   /** 0 for the path alone, 1 to include its children, 2 for the whole subtree. Default: 2. */

@@ -10,8 +10,9 @@ import { Watch } from './watch.js';
 /** @import { Change, WatchOptions } from '../index.js' */
 
 /** An event as users see it. @param {Event} event @param {BufferEncoding} [encoding] @returns {Change<any>} */
-function change({ type, path, index, initial, node: after, previous }, encoding) {
-  if (type === 'missed' || type === 'current') return { type, index };
+function change({ type, path, index, initial, node: after, previous, cause }, encoding) {
+  if (type === 'missed') return { type, index, cause: cause ?? 'history' };
+  if (type === 'current') return { type, index };
   const before = previous && { previous: node(previous, encoding)?.value };
   if (type === 'remove') return { type, path, index, ...before };
   const { value, directory, version, temporary } = /** @type {any} */ (node(after, encoding));

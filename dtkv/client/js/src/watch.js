@@ -1,8 +1,10 @@
 // A watch: what comes next, and how it goes on after a lost connection. Pure, as the core is.
 //
 // Each stream begins behind `index`, up to which all has come, whole entries only: so nothing is lost
-// and nothing comes twice. State is held back until it is complete, else a second one after a lost connection
-// would not say what had gone meanwhile. What cannot be had any more is told as `missed`; the state follows.
+// and nothing comes twice. What cannot be had any more is told as `missed`; the state follows.
+//
+// A small state is held back until it is complete. A large state is told as it comes. If its node is lost, it is taken
+// back with `missed`, because the next state would not say what has gone meanwhile.
 //
 // When a subtree moves, its old group ends the watch with an index at which the new group continues. The watch is then
 // arriving: it follows every MOVED, keeping its index, until a group accepts it.
@@ -35,14 +37,24 @@ const OPEN_MS = 3000;
 const PAUSE_MS = 50; // before the next node is asked
 const HOPS_AT_ONCE = 3; // from group to group; then the new group is not ready yet
 const WAITING_MAX = 1000; // events; the node is told to go on below that
+const WAITING_BYTES_MAX = 1 << 20; // and below so many bytes of these
+const STATE_HELD_BYTES = 4 << 20; // of a state that is held back until it is complete
+const EVENT_BYTES = 400; // of memory for an event, without its path and values
+const MUTE_BEATS = 3; // answered without a push, although the node was free to send one
 const FINAL = [codes.CLIENT_REQ_ERROR, codes.MALFORMED, codes.DENIED]; // of watch_add: asking again changes nothing
 const STALE = new Map([[5, 2]]);
 
 /**
  * upTo: with it, everything up to this index was told.
  * @typedef {{ type: 'put' | 'remove' | 'current' | 'missed', path: string, index: number, upTo?: number,
- *   initial: boolean, node?: any, previous?: any }} Event
+ *   initial: boolean, node?: any, previous?: any, cause?: Cause }} Event
+ * @typedef {'history' | 'moved' | 'future' | 'interrupted'} Cause
  */
+
+/** Roughly the memory that an event takes. @param {Event} event */
+function weight({ path, node, previous }) {
+  return EVENT_BYTES + path.length + (node?.[1]?.length ?? 0) + (previous?.[1]?.length ?? 0);
+}
 
 export class Watch {
   /** @type {Error | undefined} */ error = undefined;
@@ -54,6 +66,10 @@ export class Watch {
   #at = 0; // of the events
   /** @type {Event[]} */ #events = [];
   /** @type {Event[]} */ #held = []; // more of their entry, or state, is to come
+  #waitingBytes = 0; // of the events
+  #stateBytes = 0; // of the state that has come; beyond STATE_HELD_BYTES it is told as it comes
+  #toldPart = false; // of a state that is not complete
+  #mute = 0; // beats since the last push
   /** @type {Event | undefined} */ #taken = undefined;
   /** @type {Call | undefined} */ #stream = undefined;
   #id = 0; // of the stream
@@ -105,9 +121,12 @@ export class Watch {
   take() {
     this.#index = this.#taken?.upTo ?? this.#index;
     this.#taken = this.#events[this.#at];
-    if (this.#taken) this.#events[this.#at++] = /** @type {any} */ (undefined);
-    if (this.#at === this.#events.length) {
-      this.#events = [];
+    if (this.#taken) {
+      this.#events[this.#at++] = /** @type {any} */ (undefined);
+      this.#waitingBytes -= weight(this.#taken);
+    }
+    if (2 * this.#at >= this.#events.length) {
+      this.#events = this.#events.slice(this.#at);
       this.#at = 0;
     }
     this.#ack();
@@ -160,8 +179,9 @@ export class Watch {
     }
     // Not looked up each time: other calls may have learned of a move before this group has sent all its changes.
     this.#group ||= this.core.locate([this.path]);
-    this.#id = this.#seq = this.#acked = this.#cut = 0;
+    this.#id = this.#seq = this.#acked = this.#cut = this.#mute = this.#stateBytes = 0;
     this.#held = [];
+    if (this.#toldPart) this.#miss('interrupted');
     /** @type {Call} */
     const stream = this.core.submit({
       operation: WATCH_OPEN,
@@ -191,7 +211,7 @@ export class Watch {
     // The group has been removed, perhaps after its subtree has moved.
     this.core.places.forget(this.#group);
     this.#group = this.#refused = 0;
-    if (this.#origin || this.#arriving) this.#miss();
+    if (this.#origin || this.#arriving) this.#miss('moved');
   }
 
   #later() {
@@ -220,6 +240,7 @@ export class Watch {
       [5, this.filters],
       [6, 1],
       [7, !this.#state && this.#group === this.#origin], // also when false: this client can follow a move
+      [9, true],
     ];
     if (this.moves) options.push([8, true]);
     if (this.#state) options.push([4, true]);
@@ -237,7 +258,7 @@ export class Watch {
           if (code) this.#refuse(stream, code, { mount, group });
           else if (!this.#state && reply.index < (this.#after ?? 0)) {
             // The store has not come so far: it was restored, or that is another one's index.
-            this.#miss();
+            this.#miss('future');
             this.#leave(stream);
           } else {
             if (!this.#state) this.#index ??= this.#after ??= reply.index;
@@ -265,7 +286,7 @@ export class Watch {
         this.#after = resume;
         this.#origin = group;
         this.#arriving = true;
-      } else if (this.#origin && !this.#arriving) this.#miss(); // its index means nothing in that group
+      } else if (this.#origin && !this.#arriving) this.#miss('moved'); // its index means nothing in that group
       this.core.places.learn(toText(mount), group);
       this.#hopping = true;
       this.#leave(stream);
@@ -274,7 +295,7 @@ export class Watch {
     }
     if (code === codes.COMPACTED || code === codes.LAGGED) {
       // Another node's history may reach further back.
-      if (++this.#refused >= this.core.nodes.ups().length) this.#miss();
+      if (++this.#refused >= this.core.nodes.ups().length) this.#miss('history');
     } else {
       this.#fail(new DongtingError(code, this.path));
       return;
@@ -282,17 +303,23 @@ export class Watch {
     this.#leave(stream);
   }
 
-  #miss() {
-    this.#refused = this.#origin = 0;
-    this.#arriving = false;
+  /** @param {Cause} cause */
+  #miss(cause) {
+    this.#refused = this.#origin = this.#stateBytes = 0;
+    this.#arriving = this.#toldPart = false;
     this.#state = true;
     this.#held = [];
-    this.#tell([{ type: 'missed', path: this.path, index: this.#after ?? 0, initial: false }]);
+    this.#tell([
+      { type: 'missed', path: this.path, index: this.#after ?? 0, initial: false, cause },
+    ]);
   }
 
   /** @param {Event[]} events */
   #tell(events) {
-    for (const event of events) this.#events.push(event);
+    for (const event of events) {
+      this.#events.push(event);
+      this.#waitingBytes += weight(event);
+    }
     this.wake();
   }
 
@@ -300,17 +327,26 @@ export class Watch {
   #beat(stream, link) {
     this.core.alarms.after(BEAT_MS, () => {
       if (this.#stream !== stream || this.over) return;
+      if (!this.#isBehind()) this.#acked = this.#seq; // pushes without events count against the window too
+      const free = this.#acked === this.#seq;
       this.#ask(WATCH_ACK, [this.#id, this.#acked], link, (error, reply) => {
-        if (reply?.code === codes.WATCH_UNKNOWN) this.#leave(stream);
+        if (this.#stream !== stream) return;
+        // If the connection had no room for the last pushes, no later one shows the gap: the window is full.
+        const mute = free && reply?.code === 0 && ++this.#mute > MUTE_BEATS;
+        if (mute || reply?.code === codes.WATCH_UNKNOWN) this.#leave(stream);
       });
       this.#beat(stream, link);
     });
   }
 
+  #isBehind() {
+    return this.#events.length - this.#at > WAITING_MAX || this.#waitingBytes > WAITING_BYTES_MAX;
+  }
+
   /** Have the node go on, unless the user is behind. */
   #ack() {
     const link = this.#stream?.link;
-    if (!link || this.#acked === this.#seq || this.#events.length - this.#at > WAITING_MAX) return;
+    if (!link || this.#acked === this.#seq || this.#isBehind()) return;
     this.#acked = this.#seq;
     this.#ask(WATCH_ACK, [this.#id, this.#seq], link, () => {});
   }
@@ -329,6 +365,7 @@ export class Watch {
       this.#beat(stream, link);
       return;
     }
+    this.#mute = 0;
     this.#cut = kind === CUT_OFF ? this.#cut + 1 : 0;
     if (exact(seq) !== ++this.#seq || this.#cut === 3) {
       this.#leave(stream); // a push was lost, or the node is cut off from the others
@@ -349,24 +386,30 @@ export class Watch {
 
   /** @param {number} kind @param {any[]} items @param {number} index */
   #read(kind, items, index) {
-    if (kind === ANEW) this.#miss();
+    if (kind === ANEW) this.#miss(items[0][2] === codes.MOVED ? 'moved' : 'history');
     else if (kind === CHANGES || kind === CHANGES_MORE || kind === STATE) {
       for (const [, at, operation, path, node, previous] of items) {
         const type = operation === 1 ? 'put' : 'remove';
         const initial = kind === STATE;
-        this.#held.push({ type, path: toText(path), index: exact(at), initial, node, previous });
+        /** @type {Event} */
+        const event = { type, path: toText(path), index: exact(at), initial, node, previous };
+        this.#held.push(event);
+        if (this.#state) this.#stateBytes += weight(event);
       }
     } else if (kind === STATE_END) {
-      this.#state = false;
+      this.#state = this.#toldPart = false;
       this.#held.push({ type: 'current', path: this.path, index, initial: true });
     }
-    if (this.#state || kind === CHANGES_MORE) return;
-    this.#refused = 0;
-    this.#origin = this.#group;
-    this.#after = index;
+    if (kind === CHANGES_MORE || (this.#state && this.#stateBytes <= STATE_HELD_BYTES)) return;
     const last = this.#held.at(-1);
+    if (this.#state) this.#toldPart = true;
+    else {
+      this.#refused = 0;
+      this.#origin = this.#group;
+      this.#after = index;
+      if (last) last.upTo = index;
+    }
     if (!last) return;
-    last.upTo = index;
     const events = this.#held;
     this.#held = [];
     this.#tell(events);

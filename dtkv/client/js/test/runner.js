@@ -237,8 +237,8 @@ const calls = {
   async unlock({ client, path }) {
     await locks.get(client + text(path))?.release();
   },
-  async watch({ client, path, name, initial, after, range }, store) {
-    const watch = store.watch(path, { initial, after, range: range && within(range) });
+  async watch({ client, path, name, initial, after, range, previous }, store) {
+    const watch = store.watch(path, { initial, after, previous, range: range && within(range) });
     watches.set(client + name, watch);
     await watch.ready();
   },

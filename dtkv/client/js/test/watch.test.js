@@ -73,7 +73,7 @@ const put = (/** @type {string} */ path, /** @type {number} */ index) => [
 
 test('changes are told in their order, entries whole', () => {
   const served = new Served();
-  assert.deepEqual(served.serve(), { 1: 2, 5: 0, 6: 1, 7: false });
+  assert.deepEqual(served.serve(), { 1: 2, 5: 0, 6: 1, 7: false, 9: true });
   served.push(2, [put('app.a', 11)], 10);
   assert.deepEqual(served.taken(), []);
   served.push(1, [put('app.b', 11), [1, 12, 2, 'app.a']], 12);
@@ -184,6 +184,57 @@ test('a node that is behind a slow user is not told to go on', () => {
   assert.equal(acks(), 0);
   served.taken();
   assert.equal(acks(), 1);
+});
+
+/** A put of 1 MiB. @param {string} path @param {number} index */
+const large = (path, index) => [1, index, 1, path, [0, Buffer.alloc(1 << 20)]];
+
+/** The pushes that were acknowledged since the last call. @param {Served} served */
+const acknowledged = (served) =>
+  served.asked().flatMap(({ operation, body }) => (operation === 95 ? [body[1]] : []));
+
+test('pieces of an entry are acknowledged, unless large changes wait for the user', () => {
+  const served = new Served();
+  served.serve();
+  served.push(2, [large('app.a', 11)], 10);
+  assert.deepEqual(acknowledged(served), [1]);
+  served.push(1, [large('app.b', 11)], 11);
+  served.push(2, [large('app.a', 12)], 11);
+  assert.deepEqual(acknowledged(served), []);
+  assert.deepEqual(served.taken(), ['put app.a 11', 'put app.b 11']);
+  assert.deepEqual(acknowledged(served), [3]);
+});
+
+test('a large state is told as it comes, and taken back when its node is lost', () => {
+  const served = new Served({ initial: true });
+  served.serve();
+  for (const name of 'abcde') served.push(3, [large(`app.${name}`, 20)], 20);
+  assert.equal(served.taken().length, 5);
+  assert.equal(served.watch.index, undefined);
+  served.world.core.nodes.disconnected(served.stream.link, 'gone');
+  served.asked();
+  served.world.pass(50);
+  assert.equal(served.serve()[4], true);
+  served.push(3, [put('app', 30)], 30);
+  served.push(4, [[1, 30]], 30);
+  assert.equal(served.watch.take()?.cause, 'interrupted');
+  assert.deepEqual(served.taken(), ['put app 30', 'current app 30']);
+});
+
+test('an idle watch acknowledges its pushes, and leaves a node that sends none', () => {
+  const served = new Served();
+  served.serve();
+  served.push(5, [], 10);
+  for (let beat = 0; beat < 4; beat++) {
+    served.world.pass(2000);
+    for (const asked of served.asked()) {
+      if (asked.operation === 95) assert.equal(asked.body[1], 1);
+      served.world.answer(asked, 0, {});
+    }
+  }
+  served.asked();
+  served.world.pass(50);
+  assert.equal(served.serve()[3], 10);
 });
 
 test('a node that is cut off from the others is left', () => {

@@ -137,8 +137,16 @@ class Position:
 
     @property
     def at(self) -> Optional[int]:
-        """The index up to which all changes have been taken. Pass it as `after` to resume in another watch."""
+        """The index up to which all changes have been taken. Pass it as `after` to resume in another watch.
+
+        None until a state that is being reported has been taken up to its "complete".
+        """
         return self._core.at
+
+    @property
+    def missed_cause(self) -> Optional[str]:
+        """Why the watch last reported "missed": "history", "moved", "future" or "interrupted". None if it never did."""
+        return self._core.missed_cause
 
 
 class View:

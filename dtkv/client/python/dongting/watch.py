@@ -3,6 +3,9 @@
 It goes on behind the last index of which everything came, at another node if need be. Where no node has the changes
 since then in its history any more, it says so, and the present state follows.
 
+A log entry may come in pieces, which are collected and given together. A small state is collected too. A large state is
+given as it comes, so it has to be taken back with "missed" if its node is lost.
+
 When a subtree moves, its old group ends the watch with an index at which the new group continues. The watch is then
 arriving: it follows every MOVED, keeping its index, until a group accepts it.
 """
@@ -54,6 +57,9 @@ WARN_AFTER = 20  # failures in a row, after which a warning is logged
 HOPS_AT_ONCE = 3  # from group to group; then the new group is not ready yet
 WARN_AFTER_HOPS = 100  # about a quarter of a minute
 WINDOW = 1 << 20  # bytes sent ahead of what was taken
+STATE_HELD = 4 << 20  # bytes of a state that are held back until it is complete
+CHANGE_BYTES = 400  # of memory for a change, without its path and value
+MUTE_BEATS = 3  # answered without a push, although the node was free to send one
 
 FINAL = (
     INVALID_KEY,
@@ -62,7 +68,7 @@ FINAL = (
     UNKNOWN_OPERATION,
     DENIED,
 )  # no other node would serve the watch
-CHANGES, CHANGES_MORE, STATE, STATE_END, ENDED = 1, 2, 3, 4, 6
+CHANGES, CHANGES_MORE, STATE, STATE_END, ENDED, ANEW = 1, 2, 3, 4, 6, 8
 
 
 class Change(NamedTuple):
@@ -102,6 +108,21 @@ class Inbox:
         return self.replies.popleft() if self.replies else None
 
 
+class State:
+    """The part of a state that has come and is held back."""
+
+    def __init__(self) -> None:
+        self.keys: Dict[str, Change] = {}
+        self.bytes = 0  # of all changes that were added
+
+    def add(self, changes: Sequence[Change]) -> None:
+        for change in changes:
+            self.bytes += CHANGE_BYTES + len(change.path) + len(change.value or b"")
+            self.keys.pop(change.path, None)
+            if change.kind == "put":
+                self.keys[change.path] = change
+
+
 class Watch:
     def __init__(
         self,
@@ -137,7 +158,10 @@ class Watch:
         self._ends = [] if within is None else to_ends(within)
         self._moves = to_flag("moves", moves)
         self._wants_state = initial
-        self._missed = False  # the state that is to come stands for changes that were lost
+        self._missed = ""  # why the state that is to come has to begin with "missed", if it has to
+        self.missed_cause: Optional[str] = None  # of the last "missed" that was given
+        self._state: Optional[State] = None  # None: no state is coming, or it is given as it comes
+        self._state_at = 0  # the index of the last complete state
         self._reached = after  # everything up to this index has come
         self._group = engine.places.route([self._path]) or engine.group
         self._arriving = (
@@ -161,14 +185,15 @@ class Watch:
 
     @property
     def at(self) -> Optional[int]:
-        """Everything up to this index was taken."""
+        """Everything up to this index was taken. None while a state has not been taken completely."""
         reached = (
             self._reached
         )  # first: the engine's thread may be adding changes, and then moves this on
         try:
-            return self.changes[0].at - 1
+            first = self.changes[0].at
         except IndexError:
             return reached
+        return None if reached is None or first <= self._state_at else first - 1
 
     async def begun(self, timeout: float = FOREVER) -> None:
         """Wait until a node serves it: what is written from then on will come."""
@@ -288,19 +313,22 @@ class Watch:
             if complete[:1] == [1] and self._reached is not None:
                 self._arriving, self._origin = True, group or None
             elif self._reached is not None and not self._arriving:
-                self._begin_anew()  # indexes of the old group mean nothing there
+                self._begin_anew("moved")  # indexes of the old group mean nothing there
         elif code in (COMPACTED, LAGGED):
             self._refusals += 1
             links.leave(self._group, link)
-            if self._refusals >= links.count():
-                self._begin_anew()
+            if code == LAGGED and reply.body == [MOVED]:  # a subtree below the path has moved
+                self._begin_anew("moved")
+            elif self._refusals >= links.count():
+                self._begin_anew("history")
         elif 4 in reply.extras:
             links.prefer(self._group, to_text(reply.extras[4]))
         else:
             links.leave(self._group, link)
 
-    def _begin_anew(self) -> None:
-        self._missed = self._missed or self._reached is not None
+    def _begin_anew(self, cause: str) -> None:
+        if self._reached is not None:
+            self._missed = cause
         self._wants_state, self._reached, self._refusals = True, None, 0
         self._arriving, self._origin = False, None
 
@@ -332,7 +360,7 @@ class Watch:
             self._refusals, self._trouble = 0, ""
             if not self._wants_state and added.at < (self._reached or 0):
                 # The store has not come so far: it was restored, or that is another one's index.
-                self._begin_anew()
+                self._begin_anew("future")
                 return None
             if self._reached is None and not self._wants_state:
                 self._reached = added.at
@@ -365,7 +393,7 @@ class Watch:
             link.streams[number] = remove
 
     def _options(self) -> Dict[int, Any]:
-        options: Dict[int, Any] = {1: self._depth, 5: 8 * self._previous}
+        options: Dict[int, Any] = {1: self._depth, 5: 8 * self._previous, 9: True}
         # Also when false: it shows that this client can follow a move.
         options[7] = self._reached is not None and self._group == self._origin
         if self._moves:
@@ -377,19 +405,23 @@ class Watch:
         return options
 
     async def _beat(self, link: Link, stream: int, inbox: Inbox) -> None:
-        """Notice a node that is silent or cut off from its leader."""
+        """Notice a node that is silent or cut off from its leader, and the loss of its last pushes."""
+        mute, before = 0, 0
         while True:
             await self._engine.kernel.sleep(BEAT_S)
             taken = self._stream[3] if self._stream else 0
             reply = await self._engine.links.ask(
                 link, WATCH_ACK, [stream, taken], self._group, ANSWER_S, {5: 2, 8: STALE_MS}
             )
-            if reply is None or reply.code:
+            # If the connection had no room for them, no later push shows the gap: the window is full.
+            came = self._stream[2] if self._stream else 0
+            mute, before = mute + 1 if came == taken == before else 0, came
+            if reply is None or reply.code or mute >= MUTE_BEATS:
                 inbox.put(None)
 
     async def _listen(self, inbox: Inbox) -> Optional[Reply]:
         """Take push after push."""
-        state: Dict[str, Change] = {}
+        self._state = State() if self._wants_state else None
         held: List[Change] = []  # of an entry of which more is to come
         while True:
             push = await inbox.next()
@@ -403,37 +435,44 @@ class Watch:
                 _, code, resume, *where = items[0]
                 self._reached = resume if self._reached is not None else None
                 return Reply(code, 0, where, {})
-            if self._wants_state:
-                self._gather(state, kind, items, push.at)
-                self._acknowledge()
-                continue
-            if kind in (CHANGES, CHANGES_MORE):
+            if kind == ANEW:  # the node has lost changes to the state that it was sending
+                self._state, held = State(), []
+            elif kind in (CHANGES, CHANGES_MORE, STATE):
                 held += [self._change(item) for item in items]
-            if kind != CHANGES_MORE:
-                self._give(held)
-                self._reached = max(push.at, self._reached or 0)
+            if kind == STATE_END:
+                self._end_state(items[0][1])
+            elif kind != CHANGES_MORE:
+                self._pass_on(held, push.at)
                 held = []
             if not self.changes:
                 self._acknowledge()
 
-    def _gather(self, state: Dict[str, Change], kind: int, items: List[Any], at: int) -> None:
-        """Put the state together: nobody is given a part of it, as another node may have to begin anew."""
-        for change in [
-            self._change(item) for item in items if kind in (CHANGES, CHANGES_MORE, STATE)
-        ]:
-            state.pop(change.path, None)
-            if change.kind == "put":
-                state[change.path] = change
-        if kind == STATE_END:
-            at = items[0][1]
-            begin = [Change("missed", to_text(self._path), None, at)] if self._missed else []
-            self._give(
-                begin
-                + [change._replace(at=at) for change in state.values()]
-                + [Change("complete", to_text(self._path), None, at)]
+    def _pass_on(self, changes: List[Change], at: int) -> None:
+        """Give whole entries or a page of the state, unless the state is still held back."""
+        if self._state is None:
+            self._give(changes)
+        else:
+            self._state.add(changes)
+            if self._state.bytes > STATE_HELD:
+                self._release_state(list(self._state.keys.values()), at)
+        if not self._wants_state:
+            self._reached = max(at, self._reached or 0)
+
+    def _release_state(self, changes: List[Change], at: int) -> None:
+        if self._missed:
+            self.missed_cause = self._missed
+            self._give([Change("missed", to_text(self._path), None, at)])
+        self._give(changes)
+        self._state, self._missed = None, "interrupted"  # should it have to begin again
+
+    def _end_state(self, at: int) -> None:
+        self._state_at = at
+        if self._state is not None:
+            self._release_state(
+                [change._replace(at=at) for change in self._state.keys.values()], at
             )
-            self._wants_state = self._missed = False
-            self._reached = at
+        self._give([Change("complete", to_text(self._path), None, at)])
+        self._wants_state, self._missed, self._reached = False, "", at
 
     @staticmethod
     def _change(item: List[Any]) -> Change:
