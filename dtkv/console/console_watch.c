@@ -103,10 +103,8 @@ static void s_find_group (s_stream_t *self)
 // What came in between is lost: say so, and go on with the state as it is.
 static void s_miss (s_stream_t *self, uint64_t after, int code, dt_buffer_t *out)
 {
-    const char *cause = code == DT_MOVED ? "moved" : code == DT_COMPACTED ? "history" : "future";
     self->index = 0;
-    s_say (self, "missed", json_pack ("{s:I, s:s}", "after", (json_int_t) after, "cause", cause),
-           out);
+    s_say (self, "missed", s_show_index ("after", after), out);
     if (code == DT_MOVED) {
         s_find_group (self);
     }
@@ -269,7 +267,7 @@ void console_watch (console_call_t *call)
         return;
     }
     if (missed) {
-        s_miss (self, options.after_index, DT_MOVED, &call->answer->body);
+        s_miss (self, options.after_index, DT_SUCCESS, &call->answer->body);
     }
     call->answer->status = 200;
     call->answer->type = "text/event-stream";

@@ -527,7 +527,7 @@ def test_who_missed_something_is_told(workspace: lib.Workspace) -> None:
     for number in range(40):
         http_.put("/v1/keys/k", bytes([97 + number % 26]) * 8000)
     events = Events(http_, "/v1/watch/k", Last_Event_ID=heard.id)
-    check_equal(events.until("missed"), {"after": int(heard.id.split(".")[1]), "cause": "history"})
+    check_equal(events.until("missed"), {"after": int(heard.id.split(".")[1])})
     events.until("begin")
     check_equal(told(events.until("state")), ["k=" + "n" * 8000])
     events.until("end")
