@@ -57,10 +57,11 @@ dt_client_t *dtctl_source_member (dtctl_source_t *self)
     self->has_sought = true;
     // The first pass tries the catalog's voters, because one of them is the reconciler.
     for (size_t i = 0; i < 2 * catalog->nodes_count && tries > 0 && !self->member; i++) {
-        const cluster_node_t *node = &catalog->nodes[i % catalog->nodes_count];
-        if (cluster_ids_has (&catalog->group.voters, node->id) == (i < catalog->nodes_count) &&
-            node->is_up && node->state == CLUSTER_NODE_ACTIVE &&
-            node->id != self->ctl->limits.node_id && !admin_hosts_is_old (node->version)) {
+        const bool is_first_pass = i < catalog->nodes_count;
+        const cluster_node_t *node = &catalog->nodes[is_first_pass ? i : i - catalog->nodes_count];
+        if (cluster_ids_has (&catalog->group.voters, node->id) == is_first_pass && node->is_up &&
+            node->state == CLUSTER_NODE_ACTIVE && node->id != self->ctl->limits.node_id &&
+            !admin_hosts_is_old (node->version)) {
             tries--;
             self->member = dtctl_peers_open (self->ctl, node->service);
             if (self->member && !s_has_reconciler (self, self->member)) {
