@@ -52,7 +52,7 @@ static s_found_t s_confirm (dtctl_t *self, const cluster_mount_t *mount)
                              ? dt_result_moved (result, &path, &group) && group != mount->group
                              : code == DT_SUCCESS || code == DT_NOT_FOUND;
     dt_result_free (&result);
-    return (s_found_t){is_gone ? 0 : mount->parent, code, true};
+    return (s_found_t){.holder = is_gone ? 0 : mount->parent, .code = code};
 }
 
 static s_found_t s_find (dtctl_t *self, uint32_t group, dt_bytes_t top, dt_buffer_t *path)

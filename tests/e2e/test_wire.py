@@ -94,6 +94,7 @@ def requests_with(extra, stream, session):
         (95, [stream, 0, extra]),
         (98, [extra]),
         (46, [extra]),
+        (55, [8 if extra == 7 else extra]),  # 7 is a valid set of flags.
         (55, [0, extra]),
         (57, [extra]),
         (106, [1, extra]),

@@ -17,6 +17,7 @@
 #include "dtkv/cli/dtctl.h"
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/cli/text/dtctl_text.h"
+#include "dtkv/core/tree/dtkv_path.h"
 #include "transport/protocol/protocol_quota.h"
 
 // How long `quota set` waits for the usage of mounted groups, which is exchanged four times a second.
@@ -168,9 +169,8 @@ static void s_note_quotas_above (dtctl_t *self, dt_bytes_t path)
 
 static bool s_is_below (const admin_quota_mount_t *mount, dt_bytes_t path)
 {
-    return path.bytes == 0 ||
-           (mount->path.bytes > path.bytes && mount->path.data[path.bytes] == '.' &&
-            memcmp (mount->path.data, path.data, path.bytes) == 0);
+    return mount->path.bytes > path.bytes &&
+           dtkv_path_is_below (mount->path.data, mount->path.bytes, path.data, path.bytes);
 }
 
 static bool s_lacks_level (dtctl_t *self, uint32_t group)
@@ -185,7 +185,7 @@ static bool s_lacks_level (dtctl_t *self, uint32_t group)
 }
 
 // Name the mounted groups that a quota leaves out, and return an exit code. A quota in a group that
-// lacks the level works as it did in 0.2.0, so that is no failure.
+// lacks the level works as it did in 0.2.0, so the command still succeeds.
 static int s_tell_uncounted (dtctl_t *self, const admin_quotas_t *found,
                              const admin_quota_row_t *row)
 {

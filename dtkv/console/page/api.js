@@ -126,7 +126,7 @@ export async function watch(path, signal, onEvent) {
 }
 
 /**
- * A search that goes on below the mount points which its last page names.
+ * A search that continues below the mount points which its last page names.
  * @param {string} kind the route, such as 'locks/'
  * @param {string} path where it begins
  * @param {string} query without `after`

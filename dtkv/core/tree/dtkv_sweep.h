@@ -23,7 +23,8 @@ dtkv_directory_t *dtkv_sweep_add (struct dtkv_tree *tree, const dtkv_directory_t
 // Free at most `budget` values, those removed last first. Returns whether any are left.
 bool dtkv_sweep (struct dtkv_tree *tree, uint64_t budget);
 
-// The same, but only for values that the snapshot has yet to see. It must not go on while any are left.
+// The same, but only for values that the snapshot has yet to see. The snapshot must wait until none
+// are left.
 bool dtkv_sweep_for_snapshot (struct dtkv_tree *tree, uint64_t budget);
 
 // The snapshot has ended. A later one does not contain the values that were removed before it.
