@@ -14,6 +14,7 @@ dt_library (dt_raft
             group/raft_group_backup.c
             machine/raft_machine_reads.c machine/raft_turns.c
             node/raft_node_inspect.c
+            ttl/raft_ttl_actor.c
             group/raft_group_orphans.c
             hosting/raft_keeper_hidden.c hosting/raft_keeper_list.c
             snapshot/raft_snapshot_actor.c

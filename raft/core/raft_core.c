@@ -401,6 +401,7 @@ static raft_handler_fn *const s_handlers[RAFT_EVENT_KINDS] = {
     [RAFT_EVENT_SNAPSHOT_TAKE] = raft_snapshot_take,
     [RAFT_EVENT_SNAPSHOT_SAVED] = raft_snapshot_saved,
     [RAFT_EVENT_SNAPSHOT_FAILED] = raft_snapshot_failed,
+    [RAFT_EVENT_CLOCK] = raft_propose_clock,
     [RAFT_EVENT_DISK_FULL] = s_disk_full,
     [RAFT_EVENT_DISK_STALLED] = s_disk_stalled,
     [RAFT_EVENT_DISK_FAILED] = s_disk_failed,
@@ -458,8 +459,8 @@ static int64_t s_nearest_ns (const raft_core_t *self)
         raft_snapshot_deadline_ns (self),    raft_read_deadline_ns (self),
         raft_election_deadline_ns (self),    raft_lease_deadline_ns (self),
         raft_replicate_deadline_ns (self),   raft_transfer_deadline_ns (self),
-        raft_propose_deadline_ns (self),     raft_sleep_deadline_ns (self),
         raft_commit_note_deadline_ns (self), raft_replica_deadline_ns (self),
+        raft_sleep_deadline_ns (self),
     };
     int64_t nearest_ns = RAFT_NEVER_NS;
     for (size_t i = 0; i < sizeof deadlines / sizeof *deadlines; i++) {
@@ -480,7 +481,6 @@ static void s_settle (raft_core_t *self, raft_effects_t *effects)
     raft_commit_settle (self, effects);
     raft_election_note_ready (self);
     raft_membership_settle (self, effects);
-    raft_propose_settle (self, effects);
     raft_read_settle (self, effects);
     raft_transfer_settle (self, effects);
     raft_replica_settle (self);

@@ -215,6 +215,11 @@ bool raft_core_takes_snapshot (const raft_core_t *self, raft_node_id_t from, raf
 // 0: it was no such answer.
 int64_t raft_core_trip_ns (const raft_core_t *self);
 
+// When the state machine needs its next CLOCK entry, on this node's clock. RAFT_NEVER_NS if it needs
+// none, or if this node cannot append one at present: only a leader does, and only once its first
+// entry and its last CLOCK entry are applied. Any step may change the result.
+int64_t raft_core_clock_due_ns (const raft_core_t *self);
+
 // What bounds the next write at this leader; nobody else bounds any. A refused PROPOSE was.
 void raft_core_bound (const raft_core_t *self, raft_bound_t *bound);
 

@@ -36,10 +36,12 @@ typedef enum {
     // counts.
     RAFT_EVENT_APPENDED,
 
-    // applied: the state machine has applied everything up to index. May be merged like APPENDED. A
-    // leader appends a CLOCK entry by itself when cluster time reaches due_ms, once what it
-    // appended itself before, its first entry or the last CLOCK, is applied.
+    // applied: the state machine has applied everything up to index. May be merged like APPENDED.
     RAFT_EVENT_APPLIED,
+
+    // No fields: the ttl actor asks for a CLOCK entry. The core appends one if the time that
+    // raft_core_clock_due_ns returns has come, and otherwise ignores the event.
+    RAFT_EVENT_CLOCK,
 
     // read: a request that reads. Followed by one READ effect, in this step or a later one.
     RAFT_EVENT_READ,

@@ -437,9 +437,8 @@ raft_handler_fn raft_propose;
 void raft_propose_first (raft_core_t *self, raft_effects_t *effects);
 // Append an entry that does nothing.
 void raft_propose_noop (raft_core_t *self, raft_effects_t *effects);
-// A leader appends a CLOCK entry when its machine wants one; when that will be.
-void raft_propose_settle (raft_core_t *self, raft_effects_t *effects);
-int64_t raft_propose_deadline_ns (const raft_core_t *self);
+// A leader appends a CLOCK entry if its machine wants one by now.
+raft_handler_fn raft_propose_clock;
 // Append a configuration as LEADER; it is in force at once. Returns its index.
 raft_index_t raft_propose_config (raft_core_t *self, const raft_config_t *config,
                                   raft_effects_t *effects);

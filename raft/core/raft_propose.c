@@ -104,7 +104,7 @@ static bool s_clock_may_come (const raft_core_t *self)
            !(dt_planted (DT_PLANTED_EXPIRY_FORGOTTEN) && self->lead.clock > 0);
 }
 
-int64_t raft_propose_deadline_ns (const raft_core_t *self)
+int64_t raft_core_clock_due_ns (const raft_core_t *self)
 {
     if (!s_clock_may_come (self)) {
         return RAFT_NEVER_NS;
@@ -118,8 +118,9 @@ int64_t raft_propose_deadline_ns (const raft_core_t *self)
                                  : RAFT_NEVER_NS;
 }
 
-void raft_propose_settle (raft_core_t *self, raft_effects_t *effects)
+void raft_propose_clock (raft_core_t *self, const raft_event_t *event, raft_effects_t *effects)
 {
+    (void) event;
     if (!s_clock_may_come (self) || self->due_ms > raft_time_ms (self)) {
         return;
     }

@@ -8,6 +8,7 @@
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
 #include "raft/group/raft_group_internal.h"
+#include "raft/ttl/raft_ttl_actor.h"
 
 enum {
     MAILBOX_MAX = 4096,     // batches of requests, and messages of other nodes
@@ -223,6 +224,24 @@ static void s_on_applied (raft_group_t *self, const machine_applied_t *applied)
     raft_orphans_on_applied (self);
 }
 
+// The deadline may be one that an earlier group with the same id has left behind.
+static void s_on_due (raft_group_t *self)
+{
+    self->ttl_due_ns = RAFT_NEVER_NS;
+    if (self->core) {
+        raft_group_step (self, &(raft_event_t){.kind = RAFT_EVENT_CLOCK});
+    }
+}
+
+static void s_send_deadline (raft_group_t *self)
+{
+    const int64_t due_ns = self->core ? raft_core_clock_due_ns (self->core) : RAFT_NEVER_NS;
+    if (due_ns < self->ttl_due_ns) {
+        self->ttl_due_ns = due_ns;
+        raft_ttl_send_deadline (self->actor, self->options.ttl, self->options.group_id, due_ns);
+    }
+}
+
 static void s_on_log_failed (raft_group_t *self, int rc)
 {
     self->log_failed = true;
@@ -306,6 +325,9 @@ static void s_handle (raft_group_t *self, actor_message_t *message)
         break;
     case MACHINE_APPLIED:
         s_on_applied (self, (machine_applied_t *) message);
+        break;
+    case RAFT_TTL_DUE:
+        s_on_due (self);
         break;
     case MACHINE_ORPHANS:
         raft_orphans_close (self, (machine_orphans_t *) message);
@@ -473,6 +495,7 @@ static void s_run (void *argument)
         }
         s_tick_if_due (self);
         raft_group_carry_out (self);
+        s_send_deadline (self);
     }
     raft_group_leave_recovery (self);
     if (self->failed_rc != 0 && self->core) {
@@ -498,6 +521,7 @@ raft_group_t *raft_group_new (actor_host_t *host, const raft_group_options_t *op
     self->replay_next = 1;
     atomic_init (&self->member_index, UINT64_MAX);
     self->recovery_end_ns = FIBER_FOREVER;
+    self->ttl_due_ns = RAFT_NEVER_NS;
     raft_effects_init (&self->effects);
     self->actor = actor_new (host, &(actor_options_t){
                                        .name = options->name,

@@ -69,6 +69,7 @@ typedef struct {
     bool closes_orphans;           // its machine can be asked for MACHINE_ORPHANS
     raft_needs_fn *needs;          // NULL: every write needs ANY
     net_guard_t guard;             // of the node
+    actor_t *ttl;        // The ttl actor of the group's lane.
     const dt_env_t *env; // Borrowed. NULL selects that of the host.
     bool is_hidden;      // It holds the cluster's catalog. Its failure never ends the process.
 } raft_group_options_t;

@@ -93,6 +93,7 @@ struct raft_group {
     const char *failed_why;            // the same in words; static
     raft_group_tally_t tally;
     raft_group_backups_t backups;
+    int64_t ttl_due_ns;          // The deadline that the ttl actor has, or RAFT_NEVER_NS.
     raft_orphans_t orphans;      // sessions of removed principals that are still to be closed
     actor_message_t *held;       // oldest first
     actor_message_t **held_tail; // where the next one goes

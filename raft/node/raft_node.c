@@ -96,6 +96,15 @@ static void s_take_lanes (raft_node_t *self, const raft_node_options_t *options)
     }
 }
 
+static void s_new_ttls (raft_node_t *self)
+{
+    for (unsigned i = 0; i < self->options.lanes_count; i++) {
+        char name[16];
+        snprintf (name, sizeof name, i > 0 ? "ttl-%u" : "ttl", i + 1);
+        self->ttls[i] = raft_ttl_new (self->lanes[i].ttl, name);
+    }
+}
+
 static void s_new_calls (raft_node_t *self)
 {
     if (self->options.cluster.run) {
@@ -120,6 +129,7 @@ raft_node_t *raft_node_new (const raft_node_options_t *options)
     self->options.fronts = NULL;
     self->measures.plain = options->plain;
     s_take_lanes (self, options);
+    s_new_ttls (self);
     self->pace.bytes_per_second = options->catch_up_rate;
     pthread_mutex_init (&self->lock, NULL);
     if (options->reserve) {
@@ -409,7 +419,8 @@ static bool s_drained (raft_node_t *self)
 static void s_set_stop_order (raft_node_t *self)
 {
     size_t count = self->groups_count;
-    self->stop_order = dt_zalloc (count * RAFT_HOSTED_ACTORS + 2 + NETS_MAX, sizeof (actor_t *));
+    self->stop_order =
+        dt_zalloc (count * RAFT_HOSTED_ACTORS + RAFT_LANES_MAX + 2 + NETS_MAX, sizeof (actor_t *));
     for (size_t i = 0; i < count; i++) {
         actor_t *actors[RAFT_HOSTED_ACTORS];
         raft_hosted_actors (self->groups[i], actors);
@@ -418,6 +429,9 @@ static void s_set_stop_order (raft_node_t *self)
         }
     }
     self->stop_count = count * RAFT_HOSTED_ACTORS;
+    for (size_t i = 0; i < self->options.lanes_count; i++) {
+        self->stop_order[self->stop_count++] = raft_ttl_actor (self->ttls[i]);
+    }
     if (self->disk_keeper) {
         self->stop_order[self->stop_count++] = disk_keeper_actor (self->disk_keeper);
     }
@@ -512,6 +526,9 @@ void raft_node_destroy (raft_node_t **self_p)
     }
     for (size_t i = 0; i < self->groups_count; i++) {
         raft_hosted_destroy (&self->groups[i]);
+    }
+    for (size_t i = 0; i < self->options.lanes_count; i++) {
+        raft_ttl_destroy (&self->ttls[i]);
     }
     raft_calls_destroy (&self->calls);
     raft_keeper_destroy (&self->keeper);

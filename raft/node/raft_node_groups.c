@@ -111,6 +111,7 @@ static void s_new_raft_group (raft_node_t *node, raft_hosted_t *self,
     wanted.group_id = group->group_id;
     wanted.alive = &node->alive;
     wanted.recoveries = &node->recoveries[self->lane];
+    wanted.ttl = raft_ttl_actor (node->ttls[self->lane]);
     wanted.node_id = options->node_id;
     wanted.directory_id = options->directory_id;
     pthread_mutex_lock (&node->lock);
@@ -327,6 +328,24 @@ static void s_forget_peers (void *argument)
     peers_remove_group (order->node->peers, order->hosted->group_id);
 }
 
+static void s_add_to_ttl (void *argument)
+{
+    const s_order_t *order = argument;
+    raft_ttl_add_group (order->node->ttls[order->hosted->lane], order->hosted->group_id,
+                        raft_group_actor (order->hosted->group));
+}
+
+static void s_remove_from_ttl (void *argument)
+{
+    const s_order_t *order = argument;
+    raft_ttl_remove_group (order->node->ttls[order->hosted->lane], order->hosted->group_id);
+}
+
+static void s_on_ttl (raft_node_t *node, const raft_hosted_t *hosted, fiber_fn *fn)
+{
+    s_on_host (node->lanes[hosted->lane].ttl, fn, &(s_order_t){.node = node, .hosted = hosted});
+}
+
 // --- coming --------------------------------------------------------------------------------------
 
 static void s_admit (const raft_hosted_t *self)
@@ -382,6 +401,7 @@ void raft_node_host (raft_node_t *self, const raft_node_group_t *group)
     s_new_disk_actors (self, hosted);
     s_new_machine (self, hosted, group->machine);
     s_connect (self, hosted);
+    s_on_ttl (self, hosted, s_add_to_ttl);
     s_on_peers (self, hosted, s_let_peers_in); // before the group names its nodes
     if (actor_host_running (self->options.peers)) {
         s_admit (hosted);
@@ -494,6 +514,7 @@ int raft_node_close_group (raft_node_t *self, uint32_t group_id)
     s_stop (hosted);
     (void) s_on_nets (self, hosted, s_forget_clients);
     s_on_peers (self, hosted, s_forget_peers);
+    s_on_ttl (self, hosted, s_remove_from_ttl);
     s_dismiss (hosted);
     s_strike (self, hosted);
     if (!hosted->is_hidden && raft_group_failure (hosted->group) == 0) {

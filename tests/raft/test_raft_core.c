@@ -386,16 +386,21 @@ static bool s_appends_clock (void)
     return append && append->append.batch->entries[0].type == LOG_ENTRY_CLOCK;
 }
 
+// Whether the core appends a CLOCK entry when the ttl actor asks for one.
+static bool s_clock_comes_at (int64_t ms)
+{
+    one_core_step_at (ms, (raft_event_t){.kind = RAFT_EVENT_CLOCK});
+    return s_appends_clock ();
+}
+
 START_TEST (clock_entry_comes_when_the_machine_is_due_and_not_before)
 {
     one_core_new ((raft_core_options_t){0});
     one_core_lead ();
     one_core_step_at (10, s_applied (2, 500));
-    ck_assert_int_eq (effects.next_deadline_ns, 500 * 1000000);
-    one_core_step_at (499, (raft_event_t){.kind = RAFT_EVENT_TICK});
-    ck_assert (!s_appends_clock ());
-    one_core_step_at (500, (raft_event_t){.kind = RAFT_EVENT_TICK});
-    ck_assert (s_appends_clock ());
+    ck_assert_int_eq (raft_core_clock_due_ns (core), 500 * 1000000);
+    ck_assert (!s_clock_comes_at (499));
+    ck_assert (s_clock_comes_at (500));
     ck_assert_uint_eq (one_core_find (RAFT_EFFECT_APPEND)->append.batch->entries[0].cluster_time_ms,
                        500);
     one_core_end ();
@@ -407,18 +412,19 @@ START_TEST (next_clock_entry_waits_until_the_last_is_applied)
     one_core_new ((raft_core_options_t){0});
     one_core_lead ();
     one_core_step_at (500, s_applied (2, 500));
-    ck_assert (s_appends_clock ());
+    ck_assert (s_clock_comes_at (500));
     one_core_step_at (
         600, (raft_event_t){.kind = RAFT_EVENT_APPENDED, .appended = {.index = 3, .term = 1}});
-    ck_assert (!s_appends_clock ());
+    ck_assert (!s_clock_comes_at (600));
     one_core_step_at (700, s_applied (2, 500)); // a report from before
-    ck_assert (!s_appends_clock ());
+    ck_assert_int_eq (raft_core_clock_due_ns (core), RAFT_NEVER_NS);
+    ck_assert (!s_clock_comes_at (700));
     one_core_step_at (800, s_applied (3, 600)); // and there is more to do
-    ck_assert (s_appends_clock ());
+    ck_assert (s_clock_comes_at (800));
     one_core_step_at (
         800, (raft_event_t){.kind = RAFT_EVENT_APPENDED, .appended = {.index = 4, .term = 1}});
     one_core_step_at (900, s_applied (4, 0));
-    ck_assert (!s_appends_clock ());
+    ck_assert (!s_clock_comes_at (900));
     one_core_end ();
 }
 END_TEST
@@ -429,15 +435,15 @@ START_TEST (no_clock_entry_comes_while_stopping_or_on_a_full_disk)
     one_core_lead ();
     one_core_step_at (10, (raft_event_t){.kind = RAFT_EVENT_DISK_FULL, .disk_full.on = true});
     one_core_step_at (500, s_applied (2, 500));
-    ck_assert (!s_appends_clock ());
+    ck_assert (!s_clock_comes_at (500));
     one_core_step_at (600, (raft_event_t){.kind = RAFT_EVENT_DISK_FULL, .disk_full.on = false});
-    ck_assert (s_appends_clock ());
+    ck_assert (s_clock_comes_at (600));
     one_core_end ();
     one_core_new ((raft_core_options_t){0});
     one_core_lead ();
     one_core_step_at (10, (raft_event_t){.kind = RAFT_EVENT_STOP});
     one_core_step_at (500, s_applied (2, 500));
-    ck_assert (!s_appends_clock ());
+    ck_assert (!s_clock_comes_at (500));
     one_core_end ();
 }
 END_TEST

@@ -63,12 +63,14 @@ START_TEST (read_only_group_refuses_commands_and_lets_nothing_expire)
     raft_index_t last = raft_core_config (core)->index;
     one_core_step_at (20,
                       (raft_event_t){.kind = RAFT_EVENT_APPLIED, .applied = {last, .due_ms = 30}});
-    one_core_step_at (500, (raft_event_t){.kind = RAFT_EVENT_TICK});
+    one_core_step_at (500, (raft_event_t){.kind = RAFT_EVENT_CLOCK});
     ck_assert_ptr_null (one_core_find (RAFT_EFFECT_APPEND));
     one_core_step_at (
         500, (raft_event_t){.kind = RAFT_EVENT_PROPOSE, .propose.batch = raft_print_batch (1, 1)});
     ck_assert_int_eq (one_core_find (RAFT_EFFECT_REFUSE)->refuse.rc, DT_ERR_READ_ONLY);
     s_set (GROUP_SETTING_READ_ONLY, 0, true, 0);
+    ck_assert_int_le (raft_core_clock_due_ns (core), 500 * 1000000);
+    one_core_step_at (500, (raft_event_t){.kind = RAFT_EVENT_CLOCK});
     raft_status_t status;
     raft_core_status (core, &status);
     ck_assert_uint_eq (status.last, last + 2); // what was due comes at once

@@ -186,7 +186,8 @@ foreach (bug ack-before-sync skip-directory-sync no-crc-chain retry-sync snapsho
              removed-forgotten older-vote-believed
              guard-not-checked ttl-early session-nodes-left
              watch-slow-loses watch-entry-split watch-resume-repeats watch-initial-gap
-             watch-progress-early cluster-time-from-boot expiry-forgotten time-stands-still mount-not-checked move-not-counted)
+             watch-progress-early cluster-time-from-boot expiry-forgotten time-stands-still mount-not-checked move-not-counted
+             ttl-keeps-later)
     sim_planted (dtsim_cluster ${bug})
 endforeach ()
 foreach (bug ack-before-sync skip-directory-sync no-crc-chain rot-cut-off retry-sync durable-past-hole former-life-counts mute-sectors-left

@@ -1,0 +1,167 @@
+#include "raft/ttl/raft_ttl_actor.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "actors/actor_host.h"
+#include "actors/fiber/fiber_timer.h"
+#include "base/dt_assert.h"
+#include "base/dt_error.h"
+#include "base/dt_memory.h"
+#include "base/dt_planted.h"
+
+typedef struct {
+    fiber_timer_t timer; // First, so that a timer that is due leads to its group.
+    uint32_t group_id;
+    actor_t *actor; // Borrowed.
+} s_group_t;
+
+typedef struct {
+    actor_message_t message;
+    uint32_t group_id;
+    int64_t due_ns;
+} s_deadline_t;
+
+struct raft_ttl {
+    actor_t *actor;           // Owned by its host.
+    const dt_env_t *env;      // Borrowed.
+    s_group_t **groups;       // Owned, and sorted by id.
+    size_t count;             // The number of groups.
+    fiber_timers_t deadlines; // The timers of the groups that have a deadline.
+};
+
+static void s_free_message (actor_message_t *message)
+{
+    free (message);
+}
+
+static void *s_new_message (uint16_t type, size_t bytes)
+{
+    actor_message_t *message = dt_zalloc (1, bytes);
+    message->type = type;
+    message->free_fn = s_free_message;
+    return message;
+}
+
+// The position of the first group whose id is not lower than group_id.
+static size_t s_position (const raft_ttl_t *self, uint32_t group_id)
+{
+    size_t low = 0;
+    for (size_t high = self->count; low < high;) {
+        const size_t middle = low + (high - low) / 2;
+        if (self->groups[middle]->group_id < group_id) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
+static s_group_t *s_find (const raft_ttl_t *self, uint32_t group_id)
+{
+    const size_t at = s_position (self, group_id);
+    return at < self->count && self->groups[at]->group_id == group_id ? self->groups[at] : NULL;
+}
+
+static void s_on_deadline (raft_ttl_t *self, const s_deadline_t *deadline)
+{
+    s_group_t *group = s_find (self, deadline->group_id);
+    if (!group) {
+        return;
+    }
+    if (fiber_timer_armed (&group->timer) &&
+        (fiber_timers_deadline_ns (&self->deadlines, &group->timer) <= deadline->due_ns ||
+         dt_planted (DT_PLANTED_TTL_KEEPS_LATER))) {
+        return;
+    }
+    fiber_timers_disarm (&self->deadlines, &group->timer);
+    fiber_timers_arm (&self->deadlines, &group->timer, deadline->due_ns);
+}
+
+static void s_ask_due_groups (raft_ttl_t *self)
+{
+    const int64_t now_ns = self->env->now_ns (self->env);
+    for (fiber_timer_t *timer; (timer = fiber_timers_due (&self->deadlines, now_ns));) {
+        actor_answer (self->actor, ((s_group_t *) timer)->actor,
+                      s_new_message (RAFT_TTL_DUE, sizeof (actor_message_t)));
+    }
+}
+
+static void s_run (void *argument)
+{
+    raft_ttl_t *self = argument;
+    for (;;) {
+        actor_message_t *message;
+        const int rc = actor_receive (self->actor, &message, fiber_timers_next_ns (&self->deadlines));
+        if (rc == DT_ERR_CLOSED) {
+            return;
+        }
+        if (rc == 0) {
+            dt_assert (message->type == RAFT_TTL_DEADLINE);
+            s_on_deadline (self, (s_deadline_t *) message);
+            actor_message_free (&message);
+        }
+        s_ask_due_groups (self);
+    }
+}
+
+raft_ttl_t *raft_ttl_new (actor_host_t *host, const char *name)
+{
+    raft_ttl_t *self = dt_zalloc (1, sizeof *self);
+    self->env = actor_host_env (host);
+    self->actor = actor_new (host, &(actor_options_t){.name = name, .run = s_run, .argument = self});
+    return self;
+}
+
+void raft_ttl_destroy (raft_ttl_t **self_p)
+{
+    raft_ttl_t *self = *self_p;
+    *self_p = NULL;
+    if (!self) {
+        return;
+    }
+    for (size_t i = 0; i < self->count; i++) {
+        fiber_timers_disarm (&self->deadlines, &self->groups[i]->timer);
+        free (self->groups[i]);
+    }
+    fiber_timers_deinit (&self->deadlines);
+    free (self->groups);
+    free (self);
+}
+
+actor_t *raft_ttl_actor (raft_ttl_t *self)
+{
+    return self->actor;
+}
+
+void raft_ttl_add_group (raft_ttl_t *self, uint32_t group_id, actor_t *group)
+{
+    dt_assert (!s_find (self, group_id));
+    const size_t at = s_position (self, group_id);
+    self->groups = dt_realloc (self->groups, (self->count + 1) * sizeof (s_group_t *));
+    memmove (&self->groups[at + 1], &self->groups[at], (self->count - at) * sizeof (s_group_t *));
+    self->groups[at] = dt_memdup (&(s_group_t){.group_id = group_id, .actor = group},
+                                  sizeof (s_group_t));
+    self->count++;
+}
+
+void raft_ttl_remove_group (raft_ttl_t *self, uint32_t group_id)
+{
+    s_group_t *group = s_find (self, group_id);
+    dt_assert (group);
+    const size_t at = s_position (self, group_id);
+    self->count--;
+    memmove (&self->groups[at], &self->groups[at + 1], (self->count - at) * sizeof (s_group_t *));
+    fiber_timers_disarm (&self->deadlines, &group->timer);
+    free (group);
+}
+
+void raft_ttl_send_deadline (actor_t *group, actor_t *ttl, uint32_t group_id, int64_t due_ns)
+{
+    s_deadline_t *deadline = s_new_message (RAFT_TTL_DEADLINE, sizeof *deadline);
+    deadline->group_id = group_id;
+    deadline->due_ns = due_ns;
+    // A group sends only deadlines that are earlier than its last, which bounds their number.
+    actor_answer (group, ttl, &deadline->message);
+}
