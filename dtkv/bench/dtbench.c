@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "base/dt_streams_posix.h"
+#include "dtkv/bench/dtbench_bystander.h"
 #include "dtkv/bench/dtbench_report.h"
 
 static void s_sleep_until (uint64_t until_ns)
@@ -133,6 +134,9 @@ int main (int argc, char **argv)
     int rc = dtbench_options_parse (&options, argc, argv);
     if (rc) {
         return rc < 0 ? 2 : 0;
+    }
+    if (options.bystander) {
+        return dtbench_bystander_run (&options);
     }
     static dtbench_report_t report;
     report.options = &options;

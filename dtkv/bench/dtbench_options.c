@@ -11,6 +11,7 @@
 static const char s_help[] =
     "usage: dtbench [run] [options]     measure a node or cluster\n"
     "       dtbench probe [options]     measure the machine: raw echo and disk\n"
+    "       dtbench bystander [options] measure how long small requests wait beside heavy jobs\n"
     "\n"
     "Defaults are shown in parentheses.\n"
     "\n"
@@ -52,6 +53,24 @@ static const char s_help[] =
     "  --want-p99 MS       exit with code 4 if the 99th percentile latency is above MS\n"
     "  --version           print the version\n"
     "\n"
+    "`dtbench bystander` puts a heavy load on the leader that --endpoint names, so do not run it in\n"
+    "production. It writes below benchmark-bystander, and removes that directory before and after.\n"
+    "It takes --key, --group, --key-count (1000000), --value-size, --timeout, --json and:\n"
+    "  --job NAME          run only this job. Below a million keys, the jobs are smaller:\n"
+    "       idle            nothing, for comparison\n"
+    "       load            write the keys, in batches\n"
+    "       conditions      900 transactions at once, each with a condition on a million keys\n"
+    "       lists           one transaction that lists the subdirectories of the keys 9999 times\n"
+    "       watches         add 100000 watches on paths of 8000 bytes\n"
+    "       streams         open 10000 watch streams\n"
+    "       replies         leave 270 replies of 1 MB unacknowledged\n"
+    "       range           remove the keys as a range\n"
+    "       subtree         remove the keys with their directory\n"
+    "  --bystander-key FILE\n"
+    "                      client key of a second principal; required with --key\n"
+    "  --duration S        seconds to keep measuring after each job (2)\n"
+    "It exits with code 1 if a request of the bystander fails or an election takes place.\n"
+    "\n"
     "Exit codes: 0 success, 1 a request failed, 2 invalid usage, 3 no node answers, 4 too slow.\n";
 
 enum {
@@ -86,6 +105,8 @@ enum {
     OPTION_JSON,
     OPTION_WANT_RATE,
     OPTION_WANT_P99,
+    OPTION_JOB,
+    OPTION_BYSTANDER_KEY,
     OPTION_HELP,
     OPTION_VERSION,
 };
@@ -122,6 +143,8 @@ static const struct option s_options[] = {
     {"json", no_argument, NULL, OPTION_JSON},
     {"want-rate", required_argument, NULL, OPTION_WANT_RATE},
     {"want-p99", required_argument, NULL, OPTION_WANT_P99},
+    {"job", required_argument, NULL, OPTION_JOB},
+    {"bystander-key", required_argument, NULL, OPTION_BYSTANDER_KEY},
     {"help", no_argument, NULL, OPTION_HELP},
     {"version", no_argument, NULL, OPTION_VERSION},
     {NULL, 0, NULL, 0},
@@ -215,6 +238,12 @@ static bool s_set (dtbench_options_t *self, int option, const char *value)
     case OPTION_KEY:
         self->key = value;
         return true;
+    case OPTION_JOB:
+        self->job = value;
+        return true;
+    case OPTION_BYSTANDER_KEY:
+        self->bystander_key = value;
+        return true;
     case OPTION_DIR:
         self->directory = value;
         return true;
@@ -307,6 +336,44 @@ static int s_check (const dtbench_options_t *self)
     return 0;
 }
 
+static uint64_t s_bit (int option)
+{
+    return UINT64_C (1) << (option - OPTION_ENDPOINT);
+}
+
+// `given` has a bit for each option on the command line.
+static int s_check_bystander (dtbench_options_t *self, uint64_t given)
+{
+    const uint64_t own = s_bit (OPTION_JOB) | s_bit (OPTION_BYSTANDER_KEY);
+    const uint64_t shared = s_bit (OPTION_ENDPOINT) | s_bit (OPTION_KEY) | s_bit (OPTION_GROUP) |
+                            s_bit (OPTION_KEY_COUNT) | s_bit (OPTION_VALUE_SIZE) |
+                            s_bit (OPTION_TIMEOUT) | s_bit (OPTION_DURATION) | s_bit (OPTION_JSON);
+    const uint64_t misplaced = given & (self->bystander ? ~(own | shared) : own);
+    for (const struct option *option = s_options; option->name; option++) {
+        if (misplaced & s_bit (option->val)) {
+            fprintf (stderr, "dtbench: --%s %s `dtbench bystander`\n", option->name,
+                     self->bystander ? "does not apply to" : "applies only to");
+            return -1;
+        }
+    }
+    if (!self->bystander) {
+        return 0;
+    }
+    if (self->probe_only || strchr (self->endpoint, ',')) {
+        fprintf (stderr, "dtbench: bystander %s\n",
+                 self->probe_only ? "cannot be combined with probe"
+                                  : "takes only one endpoint; use the leader's");
+        return -1;
+    }
+    if (!self->key != !self->bystander_key) {
+        fprintf (stderr, "dtbench: bystander needs both --key and --bystander-key, or neither\n");
+        return -1;
+    }
+    self->key_count = given & s_bit (OPTION_KEY_COUNT) ? self->key_count : 1000000;
+    self->duration_s = given & s_bit (OPTION_DURATION) ? self->duration_s : 2;
+    return 0;
+}
+
 int dtbench_options_parse (dtbench_options_t *self, int argc, char **argv)
 {
     *self = (dtbench_options_t){.endpoint = "tcp://127.0.0.1:9332",
@@ -325,6 +392,7 @@ int dtbench_options_parse (dtbench_options_t *self, int argc, char **argv)
                                 .directory = ".",
                                 .probe_s = 3};
     int option, place;
+    uint64_t given = 0;
     while ((option = getopt_long (argc, argv, "hvV", s_options, &place)) != -1) {
         if (option == OPTION_HELP || option == 'h') {
             fputs (s_help, stdout);
@@ -337,6 +405,7 @@ int dtbench_options_parse (dtbench_options_t *self, int argc, char **argv)
         if (option == '?') {
             return -1;
         }
+        given |= s_bit (option);
         if (!s_set_flag (self, option) && !s_set (self, option, optarg)) {
             fprintf (stderr, "dtbench: --%s: invalid value \"%s\"\n", s_options[place].name,
                      optarg);
@@ -346,6 +415,8 @@ int dtbench_options_parse (dtbench_options_t *self, int argc, char **argv)
     for (; optind < argc; optind++) {
         if (strcmp (argv[optind], "probe") == 0) {
             self->probe = self->probe_only = true;
+        } else if (strcmp (argv[optind], "bystander") == 0) {
+            self->bystander = true;
         } else if (strcmp (argv[optind], "run")) {
             fprintf (stderr, "dtbench: unknown command \"%s\"; see --help\n", argv[optind]);
             return -1;
@@ -354,5 +425,5 @@ int dtbench_options_parse (dtbench_options_t *self, int argc, char **argv)
     if (self->connections) {
         self->pending_max = self->connections;
     }
-    return s_check (self);
+    return s_check_bystander (self, given) ? -1 : s_check (self);
 }

@@ -46,6 +46,9 @@ typedef struct {
     bool probe_only;
     const char *directory; // where the probe writes
     double probe_s;        // length of each of its parts
+    bool bystander;            // The command is `dtbench bystander`.
+    const char *job;           // Its only job; NULL selects all.
+    const char *bystander_key; // The bystander's key file. It is NULL if `key` is.
 } dtbench_options_t;
 
 // Read the command line. 0, 1: help was printed, -1: it is wrong and the reason was printed.

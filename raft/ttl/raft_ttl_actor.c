@@ -93,7 +93,8 @@ static void s_run (void *argument)
     raft_ttl_t *self = argument;
     for (;;) {
         actor_message_t *message;
-        const int rc = actor_receive (self->actor, &message, fiber_timers_next_ns (&self->deadlines));
+        const int rc =
+            actor_receive (self->actor, &message, fiber_timers_next_ns (&self->deadlines));
         if (rc == DT_ERR_CLOSED) {
             return;
         }
@@ -110,7 +111,8 @@ raft_ttl_t *raft_ttl_new (actor_host_t *host, const char *name)
 {
     raft_ttl_t *self = dt_zalloc (1, sizeof *self);
     self->env = actor_host_env (host);
-    self->actor = actor_new (host, &(actor_options_t){.name = name, .run = s_run, .argument = self});
+    self->actor =
+        actor_new (host, &(actor_options_t){.name = name, .run = s_run, .argument = self});
     return self;
 }
 
@@ -141,8 +143,8 @@ void raft_ttl_add_group (raft_ttl_t *self, uint32_t group_id, actor_t *group)
     const size_t at = s_position (self, group_id);
     self->groups = dt_realloc (self->groups, (self->count + 1) * sizeof (s_group_t *));
     memmove (&self->groups[at + 1], &self->groups[at], (self->count - at) * sizeof (s_group_t *));
-    self->groups[at] = dt_memdup (&(s_group_t){.group_id = group_id, .actor = group},
-                                  sizeof (s_group_t));
+    self->groups[at] =
+        dt_memdup (&(s_group_t){.group_id = group_id, .actor = group}, sizeof (s_group_t));
     self->count++;
 }
 

@@ -19,7 +19,7 @@ typedef struct raft_ttl raft_ttl_t;
 
 enum {
     RAFT_TTL_DEADLINE = 800, // From a group; see raft_ttl_send_deadline.
-    RAFT_TTL_DUE,            // To a group, without fields: its deadline has passed and is forgotten.
+    RAFT_TTL_DUE, // To a group, without fields: its deadline has passed and is forgotten.
 };
 
 // Create the actor on a host. The name is copied.

@@ -18,6 +18,7 @@ set_tests_properties (e2e_debian PROPERTIES TIMEOUT 600)
 foreach (name applications bad_input dtctl_exit_codes dtctl_life dtctl_requests faults limits lock mounts node_set python_demo replicas rights security strangers temporary watch
               lineage rules_unknown
               seed shares
+              bystander
               turns
               wire
               backup_protocol audit_acts revocation)

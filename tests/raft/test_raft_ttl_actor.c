@@ -69,7 +69,8 @@ static void s_run (fiber_fn *script)
     actor_host_t *host = actor_system_add_local (system, dispatcher);
     s_ttl = raft_ttl_new (host, "ttl");
     for (int i = 0; i < GROUPS; i++) {
-        const actor_options_t options = {.name = "raft", .run = s_group_run, .argument = &s_groups[i]};
+        const actor_options_t options = {
+            .name = "raft", .run = s_group_run, .argument = &s_groups[i]};
         s_groups[i] = (s_group_t){.actor = actor_new (host, &options)};
         raft_ttl_add_group (s_ttl, s_id (i), s_groups[i].actor);
     }
