@@ -46,6 +46,7 @@ def test_bench_etcd(workspace):
         raise lib.Skipped("etcd-server or golang-etcd-server-dev is not installed")
     text = output_of(workspace, "bench-etcd", "--rounds", "1", "--seconds", "1", "--keys", "1000")
     check_lines(text, rf"{NUMBER} times as many as etcd", 5)
+    check_lines(text, rf"connections?: {NUMBER} s, etcd {NUMBER} s$", 4)
     check_lines(text, rf"^  (etcd|Dongting) +{NUMBER} MiB", 2)
 
 

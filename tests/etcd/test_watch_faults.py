@@ -148,5 +148,63 @@ def test_a_slow_reader_costs_little(workspace: Workspace) -> None:
     check_equal(events(slow), events(quick), "what both are told")
 
 
+def watch_many(wire: Wire, keys: list[bytes]) -> Stream:
+    """One stream with a watch for each of the keys. Their ids count from 0."""
+    rpc = wire.messages.etcdserverpb
+    stream = wire.stream("/etcdserverpb.Watch/Watch")
+    for key in keys:
+        stream.send(rpc.WatchRequest(create_request=rpc.WatchCreateRequest(key=key)))
+    until(lambda: len(stream.answers) == len(keys), "the watches are made")
+    return stream
+
+
+def test_a_node_sends_a_change_once_for_all_paused_watches(workspace: Workspace) -> None:
+    """The watches of a full stream get a change from the gateway, even if the node has stopped since."""
+    program(workspace)
+    messages = Messages(workspace)
+    node = workspace.node()
+    gateway = Gateway(workspace, node.endpoint).start()
+    writer = Wire(gateway, messages)
+    slow, quick = watch_many(Wire(gateway, messages), [b"k"] * 40), watch_many(writer, [b"k"])
+    slow.pause()
+    value = b"x" * 900 * KIB
+    writer.call("/etcdserverpb.KV/Put", messages.etcdserverpb.PutRequest(key=b"k", value=value))
+    until(lambda: events(quick), "the gateway has the change")
+    node.pause()
+    slow.go_on()
+    until(lambda: len(slow.answers) == 80, "each watch has the change", wait_s=60)
+    node.resume()
+    check_equal(sorted(answer.watch_id for answer in slow.answers[40:]), list(range(40)))
+    check(events(slow) == events(quick) * 40, "all watches have the same event")
+
+
+def test_paused_watches_miss_nothing(workspace: Workspace) -> None:
+    """Watches of `k` fall out of their feed's backlog, those of `l` do not, and one is canceled meanwhile."""
+    program(workspace)
+    messages = Messages(workspace)
+    rpc = messages.etcdserverpb
+    gateway = Gateway(workspace, workspace.node(history_bytes_max="100MiB").endpoint).start()
+    writer = Wire(gateway, messages)
+    keys = [b"k", b"l"] * 5
+    stream = watch_many(Wire(gateway, messages), keys)
+    stream.pause()
+    written: dict[bytes, list[int]] = {b"k": [], b"l": []}
+    for number in range(120):
+        key = b"l" if number % 4 == 0 else b"k"
+        put = rpc.PutRequest(key=key, value=b"x" * 100 * KIB)
+        written[key].append(writer.call("/etcdserverpb.KV/Put", put).header.revision)
+        if number == 100:
+            stream.send(rpc.WatchRequest(cancel_request=rpc.WatchCancelRequest(watch_id=9)))
+            stream.go_on()
+    stream.send(rpc.WatchRequest(progress_request=rpc.WatchProgressRequest()))
+    until(lambda: stream.answers[-1].watch_id == -1, "progress follows all events", wait_s=60)
+    for watch_id, key in enumerate(keys):
+        answers = [answer for answer in stream.answers if answer.watch_id == watch_id]
+        revisions = [event.kv.mod_revision for answer in answers for event in answer.events]
+        check_equal(answers[-1].canceled, watch_id == 9, "only the last watch is canceled")
+        count = len(revisions) if watch_id == 9 else None
+        check_equal(revisions, written[key][:count], f"the revisions of watch {watch_id}")
+
+
 if __name__ == "__main__":
     lib.main(globals())

@@ -4,6 +4,6 @@ dt_library (dt_etcd_kv SOURCES etcd_auth.c etcd_cluster.c etcd_hash.c etcd_kv.c 
 
 # Watch, Lease, Lock and Election.
 dt_library (dt_etcd_live
-    SOURCES etcd_contender.c etcd_election.c etcd_feed.c etcd_health.c etcd_lease.c etcd_lock.c etcd_watch.c
+    SOURCES etcd_contender.c etcd_election.c etcd_feed.c etcd_revision.c etcd_health.c etcd_lease.c etcd_lock.c etcd_watch.c
             etcd_watch_state.c
     LINK dt_etcd_store dt_etcd_messages dt_base)

@@ -11,6 +11,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/client/dt_client_range.h"
 #include "dtkv/client/dt_client_watch.h"
+#include "dtkv/etcd/api/etcd_revision.h"
 #include "dtkv/etcd/store/etcd_key.h"
 
 enum {
@@ -19,11 +20,12 @@ enum {
     S_STUCK_MS = 10000, // for so long the same changes may be lost on their way from a node
 };
 
-// One event of the client library, with the bytes it points to behind it.
-typedef struct s_told {
-    struct s_told *next;
-    dt_watch_event_t event;
-    uint8_t bytes[];
+// One event of the client library: first in the queue, then perhaps in the backlog.
+typedef struct etcd_feed_told {
+    struct etcd_feed_told *next;
+    dt_watch_event_t event;   // without its changes
+    etcd_revision_t revision; // the changes
+    size_t waiting;           // readers that will resume here
 } s_told_t;
 
 struct etcd_feed {
@@ -32,12 +34,21 @@ struct etcd_feed {
     etcd_feed_t *next, **at; // in the table; at is NULL: not there
     dt_buffer_t packed;      // the watched range, as s_write_range packs it
     uint64_t hash;           // of it
+    uint64_t filed;          // the hash under which it is in the table
     int64_t position;        // everything up to it was handed out
     etcd_reader_t *readers;
     etcd_reader_t *coming; // the next to be called
     dt_watch_t *watch;
     bool busy; // readers are being called
     bool dead; // to be freed
+    bool late; // it is in the table under its first revision, because the shared feed is past that
+
+    // Revisions that were handed out, from the first that a held reader waits for.
+    s_told_t *backlog, **backlog_end;
+    size_t backlog_bytes;   // of these
+    size_t *backlogs_bytes; // of all feeds; NULL until a reader is held
+    s_told_t *giving;       // the revision with which a reader is being called
+    etcd_reader_t *resumed; // the reader that is given the backlog; NULL once it has left
 
     uint64_t lost_after; // the revision behind which changes were last lost on their way
     int64_t lost_ms;     // when that began; 0: never
@@ -58,18 +69,26 @@ struct etcd_feeds {
 
 // --- what the watch says -------------------------------------------------------------------------
 
-static s_told_t *s_copy (const dt_watch_event_t *event)
+static s_told_t *s_copy (const etcd_feed_t *self, const dt_watch_event_t *event)
 {
-    size_t bytes = (size_t) (event->changes.end - event->changes.place);
-    s_told_t *told = dt_malloc (sizeof *told + bytes);
-    told->next = NULL;
+    s_told_t *told = dt_zalloc (1, sizeof *told);
     told->event = *event;
-    if (bytes) {
-        memcpy (told->bytes, event->changes.place, bytes);
+    told->event.changes = (dt_iterator_t){0};
+    if (event->kind == DT_WATCH_CHANGES) {
+        etcd_revision_init (&told->revision, self->store, event);
     }
-    told->event.changes.place = told->bytes;
-    told->event.changes.end = told->bytes + bytes;
     return told;
+}
+
+static size_t s_bytes (const s_told_t *told)
+{
+    return sizeof *told + told->revision.bytes;
+}
+
+static void s_free_told (s_told_t *told)
+{
+    etcd_revision_deinit (&told->revision);
+    free (told);
 }
 
 static void s_look (void *feed);
@@ -119,10 +138,10 @@ static void s_on_event (void *user, dt_watch_t *watch, const dt_watch_event_t *e
             s_post (self);
         }
     } else {
-        s_told_t *told = s_copy (event);
+        s_told_t *told = s_copy (self, event);
         *self->end = told;
         self->end = &told->next;
-        self->bytes += sizeof *told + (size_t) (told->event.changes.end - told->bytes);
+        self->bytes += s_bytes (told);
         self->heard = changes ? (int64_t) event->index : self->heard;
         s_post (self);
     }
@@ -206,13 +225,14 @@ static void s_begin (etcd_feed_t *self)
     }
 }
 
-static void s_enter (etcd_feed_t *self)
+static void s_enter (etcd_feed_t *self, uint64_t hash)
 {
     etcd_feeds_t **feeds = etcd_store_feeds (self->store);
     if (!*feeds) {
         *feeds = dt_zalloc (1, sizeof **feeds);
     }
-    etcd_feed_t **at = &(*feeds)->buckets[self->hash % S_BUCKETS];
+    etcd_feed_t **at = &(*feeds)->buckets[hash % S_BUCKETS];
+    self->filed = hash;
     self->next = *at;
     self->at = at;
     if (self->next) {
@@ -243,7 +263,7 @@ static etcd_feed_t *s_find (etcd_store_t *store, const dt_buffer_t *packed, uint
 {
     const etcd_feeds_t *feeds = *etcd_store_feeds (store);
     etcd_feed_t *feed = feeds ? feeds->buckets[hash % S_BUCKETS] : NULL;
-    while (feed && (feed->hash != hash || feed->packed.bytes != packed->bytes ||
+    while (feed && (feed->filed != hash || feed->packed.bytes != packed->bytes ||
                     memcmp (feed->packed.data, packed->data, packed->bytes) != 0)) {
         feed = feed->next;
     }
@@ -255,8 +275,9 @@ static void s_free (etcd_feed_t *self)
     while (self->first) {
         s_told_t *told = self->first;
         self->first = told->next;
-        free (told);
+        s_free_told (told);
     }
+    dt_assert (!self->backlog);
     dt_buffer_deinit (&self->packed);
     free (self);
 }
@@ -282,12 +303,13 @@ static etcd_feed_t *s_new (etcd_store_t *store, dt_buffer_t *packed, uint64_t ha
     self->hash = hash;
     self->position = position;
     self->end = &self->first;
+    self->backlog_end = &self->backlog;
     *packed = (dt_buffer_t){0};
     s_begin (self);
     return self;
 }
 
-// --- handing out ---------------------------------------------------------------------------------
+// --- the list of readers -------------------------------------------------------------------------
 
 static void s_link (etcd_feed_t *self, etcd_reader_t *reader)
 {
@@ -306,6 +328,13 @@ static void s_unlink (etcd_reader_t *reader)
     if (feed->coming == reader) {
         feed->coming = reader->next;
     }
+    if (feed->resumed == reader) {
+        feed->resumed = NULL;
+    }
+    if (reader->held) {
+        reader->held->waiting--;
+        reader->held = NULL;
+    }
     *reader->at = reader->next;
     if (reader->next) {
         reader->next->at = reader->at;
@@ -320,80 +349,77 @@ static etcd_reader_t *s_next_reader (etcd_feed_t *self)
     return reader;
 }
 
-// The changes of a revision as events, made once for all readers.
-typedef struct {
-    Mvccpb__Event *events, **pointers;
-    Mvccpb__KeyValue *values; // two for each event: as it is, and as it was
-    size_t count;
-    dt_buffer_t keys;
-} s_events_t;
+// --- the backlog ---------------------------------------------------------------------------------
 
-static void s_make_event (s_events_t *events, int64_t revision, const dt_watch_change_t *change,
-                          dt_bytes_t key)
+// Free the oldest revisions, as far as no reader waits for them.
+static void s_trim (etcd_feed_t *self)
 {
-    Mvccpb__Event *event = &events->events[events->count];
-    Mvccpb__KeyValue *values = &events->values[2 * events->count];
-    mvccpb__event__init (event);
-    event->kv = &values[0];
-    if (change->removed) {
-        event->type = MVCCPB__EVENT__EVENT_TYPE__DELETE;
-        mvccpb__key_value__init (&values[0]);
-        values[0].key = (ProtobufCBinaryData){.len = key.bytes, .data = (uint8_t *) key.data};
-        values[0].mod_revision = revision;
-    } else {
-        etcd_store_key_value (&values[0], key, &change->node);
+    while (self->backlog && self->backlog->waiting == 0) {
+        s_told_t *told = self->backlog;
+        self->backlog = told->next;
+        self->backlog_bytes -= s_bytes (told);
+        *self->backlogs_bytes -= s_bytes (told);
+        s_free_told (told);
     }
-    if (change->has_previous) {
-        etcd_store_key_value (&values[1], key, &change->previous);
-        event->prev_kv = &values[1];
-    }
-    events->pointers[events->count++] = event;
+    self->backlog_end = self->backlog ? self->backlog_end : &self->backlog;
 }
 
-// Directories are no keys of etcd, nor is what else somebody put there whose name none stands for.
-static bool s_is_key (const dt_watch_change_t *change)
+// One revision of any size may stay, if the gateway has space for it.
+static bool s_keeps_too_much (const etcd_feed_t *self)
 {
-    return (!change->has_node || change->node.has_value) &&
-           (!change->has_previous || change->previous.has_value);
+    return self->backlog &&
+           ((self->backlog->next && self->backlog_bytes > ETCD_FEED_BACKLOG_BYTES_MAX) ||
+            *self->backlogs_bytes > ETCD_FEED_BACKLOGS_BYTES_MAX);
 }
 
-static void s_make_events (const etcd_feed_t *self, const dt_watch_event_t *event,
-                           s_events_t *events)
+// Add a revision that was handed out. The readers that are farthest behind leave if it does not fit.
+static void s_keep (etcd_feed_t *self, s_told_t *told)
 {
-    dt_iterator_t changes = event->changes;
-    *events = (s_events_t){0};
-    events->events = dt_malloc (event->count * sizeof *events->events);
-    events->pointers = dt_malloc (event->count * sizeof (Mvccpb__Event *));
-    events->values = dt_malloc (2 * event->count * sizeof *events->values);
-    // Keys are no longer than their paths, so that none moves.
-    dt_buffer_reserve (&events->keys, (size_t) (changes.end - changes.place));
-    for (dt_watch_change_t change; dt_watch_change_next (&changes, &change);) {
-        size_t start = events->keys.bytes;
-        if (s_is_key (&change) && etcd_store_key (self->store, change.path, &events->keys)) {
-            s_make_event (events, (int64_t) event->index, &change,
-                          dt_bytes (events->keys.data + start, events->keys.bytes - start));
+    s_trim (self);
+    if (!self->backlog && told->waiting == 0) {
+        s_free_told (told);
+        return;
+    }
+    *self->backlog_end = told;
+    self->backlog_end = &told->next;
+    self->backlog_bytes += s_bytes (told);
+    *self->backlogs_bytes += s_bytes (told);
+    while (s_keeps_too_much (self)) {
+        self->coming = self->readers;
+        for (etcd_reader_t *reader; (reader = s_next_reader (self));) {
+            if (reader->held == self->backlog) {
+                s_unlink (reader);
+            }
+        }
+        s_trim (self);
+    }
+}
+
+// --- handing out ---------------------------------------------------------------------------------
+
+static void s_give (etcd_feed_t *self, etcd_reader_t *reader, s_told_t *told)
+{
+    self->giving = told;
+    reader->calls->changed (reader, (int64_t) told->event.index, told->revision.events,
+                            told->revision.count);
+    self->giving = NULL;
+}
+
+// Takes over `told`.
+static void s_give_changes (etcd_feed_t *self, s_told_t *told)
+{
+    self->position = (int64_t) told->event.index; // whoever joins now comes too late for it
+    if (told->revision.count == 0) {
+        s_free_told (told);
+        return;
+    }
+    self->coming = self->readers;
+    for (etcd_reader_t *reader; (reader = s_next_reader (self));) {
+        if (!reader->held) {
+            s_give (self, reader, told);
         }
     }
-}
-
-static void s_free_events (s_events_t *events)
-{
-    free (events->events);
-    free (events->pointers);
-    free (events->values);
-    dt_buffer_deinit (&events->keys);
-}
-
-static void s_give_changes (etcd_feed_t *self, const dt_watch_event_t *event)
-{
-    s_events_t events;
-    s_make_events (self, event, &events);
-    self->position = (int64_t) event->index; // whoever joins now comes too late for it
-    self->coming = events.count ? self->readers : NULL;
-    for (etcd_reader_t *reader; (reader = s_next_reader (self));) {
-        reader->calls->changed (reader, self->position, events.pointers, events.count);
-    }
-    s_free_events (&events);
+    s_keep (self, told);
 }
 
 static void s_give_end (etcd_feed_t *self, const dt_watch_event_t *event)
@@ -406,10 +432,13 @@ static void s_give_end (etcd_feed_t *self, const dt_watch_event_t *event)
         oldest = header.revision > oldest ? header.revision : oldest;
     }
     s_exit (self); // nobody joins any more
-    while (self->readers) {
-        etcd_reader_t *reader = self->readers;
+    self->coming = self->readers;
+    for (etcd_reader_t *reader; (reader = s_next_reader (self));) {
+        bool held = reader->held; // it finds out for itself when it joins again
         s_unlink (reader);
-        reader->calls->lost (reader, compacted ? oldest + 1 : 0, event->code);
+        if (!held) {
+            reader->calls->lost (reader, compacted ? oldest + 1 : 0, event->code);
+        }
     }
 }
 
@@ -417,7 +446,9 @@ static void s_give_passed (etcd_feed_t *self)
 {
     self->coming = self->readers;
     for (etcd_reader_t *reader; (reader = s_next_reader (self));) {
-        reader->calls->passed (reader, self->position);
+        if (!reader->held) {
+            reader->calls->passed (reader, self->position);
+        }
     }
 }
 
@@ -429,13 +460,15 @@ static void s_merge (etcd_feed_t *self)
     }
     etcd_feed_t *shared = s_find (self->store, &self->packed, self->hash);
     if (!shared) {
-        s_enter (self);
+        s_enter (self, self->hash);
     } else if (shared->position <= self->position) {
-        while (self->readers) {
-            etcd_reader_t *reader = self->readers;
-            s_unlink (reader);
-            s_link (shared, reader);
-            etcd_feed_ask (reader); // it may have asked here
+        self->coming = self->readers;
+        for (etcd_reader_t *reader; (reader = s_next_reader (self));) {
+            if (!reader->held) {
+                s_unlink (reader);
+                s_link (shared, reader);
+                etcd_feed_ask (reader); // it may have asked here
+            }
         }
     }
 }
@@ -462,20 +495,26 @@ static void s_look (void *argument)
     int64_t heard;
     bool overrun;
     s_told_t *told = s_take (self, &heard, &overrun);
+    if (self->late) { // it moves on from its first revision
+        self->late = false;
+        s_exit (self);
+    }
     self->busy = true;
     while (told) {
         s_told_t *next = told->next;
+        told->next = NULL;
         if (told->event.kind == DT_WATCH_CHANGES) {
-            s_give_changes (self, &told->event);
+            s_give_changes (self, told);
         } else {
             s_give_end (self, &told->event);
+            s_free_told (told);
         }
-        free (told);
         told = next;
     }
     self->position = heard > self->position ? heard : self->position;
     s_give_passed (self);
     self->busy = false;
+    s_trim (self);
     s_merge (self);
     if (!self->readers) {
         s_end (self);
@@ -492,19 +531,33 @@ void etcd_feed_join (etcd_store_t *store, etcd_reader_t *reader, const etcd_feed
                      int64_t revision)
 {
     dt_assert (!reader->feed);
+    dt_assert (revision > 0);
     dt_buffer_t packed = {0};
     s_write_range (&packed, range);
     uint64_t hash = dt_hash64 (packed.data, packed.bytes, 0);
     etcd_feed_t *feed = s_find (store, &packed, hash);
-    if (!feed || feed->position >= revision) {
-        bool shared = !feed;
+    bool late = feed && feed->position >= revision;
+    uint64_t filed = late ? hash + (uint64_t) revision : hash;
+    if (late) {
+        feed = s_find (store, &packed, filed);
+        dt_assert (!feed || feed->position == revision - 1);
+    }
+    if (!feed) {
         feed = s_new (store, &packed, hash, revision - 1);
-        if (shared) {
-            s_enter (feed);
-        }
+        feed->late = late;
+        s_enter (feed, filed);
     }
     dt_buffer_deinit (&packed);
     s_link (feed, reader);
+}
+
+// Release what no reader needs.
+static void s_tidy (etcd_feed_t *self)
+{
+    s_trim (self);
+    if (!self->readers) {
+        s_end (self);
+    }
 }
 
 void etcd_feed_leave (etcd_reader_t *reader)
@@ -512,15 +565,50 @@ void etcd_feed_leave (etcd_reader_t *reader)
     etcd_feed_t *feed = reader->feed;
     if (feed) {
         s_unlink (reader);
-        if (!feed->readers && !feed->busy) {
-            s_end (feed);
+        if (!feed->busy) {
+            s_tidy (feed);
         }
     }
+}
+
+void etcd_feed_hold (etcd_reader_t *reader, size_t *backlogs_bytes)
+{
+    etcd_feed_t *feed = reader->feed;
+    dt_assert (feed->giving);
+    dt_assert (!reader->held);
+    feed->backlogs_bytes = backlogs_bytes;
+    reader->held = feed->giving;
+    reader->held->waiting++;
+}
+
+void etcd_feed_resume (etcd_reader_t *reader)
+{
+    etcd_feed_t *feed = reader->feed;
+    s_told_t *told = reader->held;
+    dt_assert (told);
+    dt_assert (!feed->busy);
+    told->waiting--;
+    reader->held = NULL;
+    feed->busy = true;
+    feed->resumed = reader;
+    for (; told && feed->resumed && !reader->held; told = told->next) {
+        s_give (feed, reader, told);
+    }
+    if (feed->resumed && !reader->held) {
+        reader->calls->passed (reader, feed->position);
+    }
+    feed->resumed = NULL;
+    feed->busy = false;
+    s_tidy (feed);
 }
 
 int64_t etcd_feed_position (etcd_reader_t *reader)
 {
     etcd_feed_t *feed = reader->feed;
+    const s_told_t *coming = reader->held ? reader->held : feed->giving;
+    if (coming) {
+        return (int64_t) coming->event.index - 1;
+    }
     // What is being handed out was heard, and not given to everybody.
     bool all = !feed->busy && !feed->first && !feed->overrun;
     return all && feed->heard > feed->position ? feed->heard : feed->position;

@@ -6,8 +6,12 @@
 //     lost                                              no more comes: the reader has left
 //
 // A reader says from which revision on it wants changes. A feed that has given only earlier ones takes it in;
-// else it gets a feed of its own, which it leaves for the shared one as soon as it is as far. Both may then
-// say the same: a reader keeps account of what it had (etcd_watch_state.h).
+// else it gets another feed, together with the readers that begin at the same revision. It leaves that feed for
+// the shared one as soon as it is as far. Both may then say the same: a reader keeps account of what it had
+// (etcd_watch_state.h).
+//
+// A reader that cannot take a revision yet is held. The feed keeps that revision and the following ones in
+// its backlog, once for all held readers, so that no node has to send them again.
 //
 // Loop's thread only. A reader may join and leave within the functions it is called by.
 
@@ -15,6 +19,11 @@
 #define ETCD_FEED_H
 
 #include "dtkv/etcd/store/etcd_store.h"
+
+enum {
+    ETCD_FEED_BACKLOG_BYTES_MAX = 4 * 1024 * 1024,    // of one feed, unless it is a single revision
+    ETCD_FEED_BACKLOGS_BYTES_MAX = 128 * 1024 * 1024, // of all feeds of a gateway
+};
 
 typedef struct etcd_feed etcd_feed_t;
 typedef struct etcd_reader etcd_reader_t;
@@ -32,8 +41,9 @@ typedef struct {
 // Embedded in what reads. Zeroed: it reads nothing.
 struct etcd_reader {
     const etcd_reader_calls_t *calls;
-    etcd_feed_t *feed;         // NULL: none
-    etcd_reader_t *next, **at; // of the feed
+    etcd_feed_t *feed;           // NULL: none
+    etcd_reader_t *next, **at;   // of the feed
+    struct etcd_feed_told *held; // the revision at which it will resume; NULL: it is not held
 };
 
 // What is to be read.
@@ -48,6 +58,14 @@ void etcd_feed_join (etcd_store_t *store, etcd_reader_t *reader, const etcd_feed
 
 // Nothing happens if it reads nothing.
 void etcd_feed_leave (etcd_reader_t *reader);
+
+// Within `changed`: the reader does not take this revision, and is not called until etcd_feed_resume.
+// If the backlog outgrows a limit or the feed ends, the reader leaves without being told: its `feed`
+// becomes NULL. `backlogs_bytes` counts the backlogs of all feeds, and outlives the readers.
+void etcd_feed_hold (etcd_reader_t *reader, size_t *backlogs_bytes);
+
+// Give a held reader what it has missed, until it is held again. Not within a call from a feed.
+void etcd_feed_resume (etcd_reader_t *reader);
 
 // Up to which revision everything was given.
 int64_t etcd_feed_position (etcd_reader_t *reader);

@@ -2,10 +2,10 @@
 // have come by then: that is the revision a watch "from now on" begins behind, and what a progress answer
 // promises. What a watch waits for comes by etcd_feed.h, what its client is told by etcd_watch_state.h.
 //
-// A client that does not read is sent no more: a watch that has something to say then leaves its feed, and
-// reads on from where it was once there is room. So it costs the gateway no more than ETCD_CALL_WAITING_HIGH
-// and an answer; the rest waits in the nodes' history. What it asks for is charged to its call as long as it
-// is kept.
+// A client that does not read is sent no more: a watch that has something to say then pauses. Once there is
+// room, the paused watches continue in turn, from the backlog of their feed or else from the nodes' history.
+// So the client costs the gateway no more than ETCD_CALL_WAITING_HIGH and an answer, beside the limited
+// backlogs. What it asks for is charged to its call as long as it is kept.
 
 #include "dtkv/etcd/api/etcd_methods.h"
 
@@ -48,8 +48,8 @@ typedef struct s_reader {
     etcd_watch_t *watch;
     dt_buffer_t key, range_end;
     uint32_t filters;
-    struct s_reader *paused_next; // of the stream
-    bool paused;                  // its client has to read first
+    // Its place among the paused readers of the stream; paused_at is NULL if it is not paused.
+    struct s_reader *paused_next, **paused_at;
 } s_reader_t;
 
 struct s_stream {
@@ -60,7 +60,8 @@ struct s_stream {
     size_t waiting, asked;     // how many these are, how many of them wait for the answer under way
     s_progress_t *progress, **progress_end;
     size_t behind; // watches that were not sent everything up to the first of these
-    s_reader_t *paused;
+    s_reader_t *paused, **paused_end; // wait for the client to read; the longest waiting is first
+    bool resumes;                     // the loop will call s_resume
     tcp_timer_t retry, notify;
 };
 
@@ -95,10 +96,23 @@ static void s_join (s_reader_t *self)
 
 static void s_pause (s_reader_t *self)
 {
-    etcd_feed_leave (&self->reader);
-    self->paused = true;
-    self->paused_next = self->stream->paused;
-    self->stream->paused = self;
+    s_stream_t *stream = self->stream;
+    etcd_feed_hold (&self->reader, etcd_call_backlogs_bytes (stream->call));
+    self->paused_next = NULL;
+    self->paused_at = stream->paused_end;
+    *stream->paused_end = self;
+    stream->paused_end = &self->paused_next;
+}
+
+static void s_unpause (s_reader_t *self)
+{
+    *self->paused_at = self->paused_next;
+    if (self->paused_next) {
+        self->paused_next->paused_at = self->paused_at;
+    } else {
+        self->stream->paused_end = self->paused_at;
+    }
+    self->paused_at = NULL;
 }
 
 // With its watch, and a feed that has its range once more.
@@ -111,12 +125,8 @@ static void s_free_reader (s_reader_t *self)
 {
     s_charge (self->stream, -1, s_reader_bytes (self));
     etcd_feed_leave (&self->reader);
-    if (self->paused) {
-        s_reader_t **at = &self->stream->paused;
-        while (*at != self) {
-            at = &(*at)->paused_next;
-        }
-        *at = self->paused_next;
+    if (self->paused_at) {
+        s_unpause (self);
     }
     dt_buffer_deinit (&self->key);
     dt_buffer_deinit (&self->range_end);
@@ -187,12 +197,14 @@ static void s_on_changed (etcd_reader_t *reader, int64_t revision, Mvccpb__Event
 {
     s_reader_t *self = (s_reader_t *) reader;
     s_stream_t *stream = self->stream;
-    if (etcd_call_is_full (stream->call)) {
-        s_pause (self);
-        return;
-    }
     bool behind = s_is_behind (stream, self->watch);
-    etcd_watch_state_events (&stream->state, self->watch, revision, events, count);
+    if (etcd_call_is_full (stream->call)) {
+        // Watches that pause at the same revision can then share a feed, should they have to join again.
+        etcd_watch_state_passed (self->watch, revision - 1);
+        s_pause (self);
+    } else {
+        etcd_watch_state_events (&stream->state, self->watch, revision, events, count);
+    }
     s_moved_on (stream, behind, self->watch);
 }
 
@@ -234,7 +246,7 @@ static void s_on_notify (void *argument)
     for (size_t i = 0; i < self->state.count; i++) {
         etcd_watch_t *watch = self->state.items[i];
         s_reader_t *reader = watch->user;
-        if (watch->notify && reader->reader.feed && !etcd_call_is_full (self->call)) {
+        if (watch->notify && !reader->paused_at && !etcd_call_is_full (self->call)) {
             etcd_watch_state_notify (&self->state, watch, etcd_feed_position (&reader->reader));
         }
     }
@@ -321,8 +333,12 @@ static void s_free_request (s_stream_t *self)
     free (request);
 }
 
+// The client has gone. The stream is freed once the store and the loop have made their last calls.
 static void s_free_stream (s_stream_t *self)
 {
+    if (self->asked || self->resumes) {
+        return;
+    }
     while (self->first) {
         s_free_request (self);
     }
@@ -395,6 +411,7 @@ static s_stream_t *s_open (etcd_call_t *call)
     self->store = store;
     self->end = &self->first;
     self->progress_end = &self->progress;
+    self->paused_end = &self->paused;
     etcd_watch_state_init (&self->state, S_FRAGMENT_BYTES, s_on_answer, self);
     etcd_call_set_context (call, self);
     return self;
@@ -446,9 +463,7 @@ static void s_on_gone (etcd_call_t *call)
     tcp_timer_stop (&self->retry);
     tcp_timer_stop (&self->notify);
     for (size_t i = 0; i < self->state.count; i++) {
-        s_reader_t *reader = self->state.items[i]->user;
-        reader->paused = false; // the list of these is not needed any more
-        s_free_reader (reader);
+        s_free_reader (self->state.items[i]->user);
     }
     etcd_watch_state_deinit (&self->state);
     while (self->progress) {
@@ -456,19 +471,35 @@ static void s_on_gone (etcd_call_t *call)
         self->progress = progress->next;
         free (progress);
     }
-    if (!self->asked) {
+    s_free_stream (self);
+}
+
+static void s_resume (void *argument)
+{
+    s_stream_t *self = argument;
+    self->resumes = false;
+    if (!self->call) {
         s_free_stream (self);
+        return;
+    }
+    while (self->paused && !etcd_call_is_full (self->call)) {
+        s_reader_t *reader = self->paused;
+        s_unpause (reader);
+        if (reader->reader.feed) {
+            etcd_feed_resume (&reader->reader);
+        } else {
+            s_join (reader);
+        }
     }
 }
 
+// The carrier is in the middle of sending, so more answers have to wait until it has returned.
 static void s_on_room (etcd_call_t *call)
 {
     s_stream_t *self = etcd_call_context (call);
-    while (self->paused) {
-        s_reader_t *reader = self->paused;
-        self->paused = reader->paused_next;
-        reader->paused = false;
-        s_join (reader);
+    if (self->paused && !self->resumes) {
+        self->resumes = true;
+        tcp_loop_defer (etcd_call_loop (call), s_resume, self);
     }
 }
 

@@ -21,12 +21,13 @@ import (
 
 var (
 	endpoints   = flag.String("endpoints", "127.0.0.1:2379", "separated by commas")
-	work        = flag.String("work", "put", "put, get, txn (compare and set), or fill (write each key once)")
+	work        = flag.String("work", "put", "put, get, txn (compare and set), watch (each worker watches, one writes), or fill (write each key once)")
 	connections = flag.Int("connections", 10, "that the workers share")
 	workers     = flag.Int("workers", 100, "each with one request at a time")
 	keyCount    = flag.Int("keys", 10000, "get finds them only after fill")
 	valueBytes  = flag.Int("value-bytes", 256, "of each value")
 	fillBatch   = flag.Int("fill-batch", 1, "puts in a transaction of fill")
+	watchedPuts = flag.Int("watched-puts", 1, "that each watch receives")
 	warmup      = flag.Duration("warmup", time.Second, "before anything counts")
 	duration    = flag.Duration("duration", 3*time.Second, "of the measurement")
 )
@@ -173,14 +174,62 @@ func measure(all []*worker, ask func(*worker, context.Context) error) map[string
 	}
 }
 
+// watch measures how long it takes until every watch has received all puts of its key. Workers that share a
+// connection also share a stream.
+func watch(all []*worker) map[string]float64 {
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
+	defer cancel()
+	channels := make([]clientv3.WatchChan, len(all))
+	for i, w := range all {
+		channels[i] = w.client.Watch(ctx, keyOf(i%*keyCount), clientv3.WithCreatedNotify())
+		if answer := <-channels[i]; !answer.Created {
+			log.Fatalf("cannot watch: %v", answer.Err())
+		}
+	}
+	start := time.Now()
+	go func() {
+		for put := 0; put < *watchedPuts**keyCount; put++ {
+			if _, err := all[0].client.Put(ctx, keyOf(put%*keyCount), all[0].value); err != nil {
+				log.Fatal(err)
+			}
+		}
+	}()
+	together(all, func(w *worker) {
+		for received := 0; received < *watchedPuts; {
+			answer, open := <-channels[w.number]
+			if !open || answer.Err() != nil {
+				log.Fatalf("a watch has ended: %v", answer.Err())
+			}
+			for _, event := range answer.Events {
+				if string(event.Kv.Key) != keyOf(w.number%*keyCount) || string(event.Kv.Value) != w.value {
+					log.Fatalf("%s has not the value that was put", event.Kv.Key)
+				}
+				if err := w.wrote(event.Kv.ModRevision); err != nil {
+					log.Fatal(err)
+				}
+				received++
+			}
+		}
+	})
+	return map[string]float64{"seconds": time.Since(start).Seconds()}
+}
+
+func report(figures map[string]float64) {
+	if err := json.NewEncoder(os.Stdout).Encode(figures); err != nil {
+		log.Fatal(err)
+	}
+}
+
 func main() {
 	flag.Parse()
 	ask := map[string]func(*worker, context.Context) error{"put": (*worker).put, "get": (*worker).get, "txn": (*worker).txn}[*work]
 	if *work == "fill" {
 		together(connect(), (*worker).fill)
+	} else if *work == "watch" {
+		report(watch(connect()))
 	} else if ask == nil {
 		log.Fatalf("no work is called %q", *work)
-	} else if err := json.NewEncoder(os.Stdout).Encode(measure(connect(), ask)); err != nil {
-		log.Fatal(err)
+	} else {
+		report(measure(connect(), ask))
 	}
 }

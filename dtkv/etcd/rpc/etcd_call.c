@@ -318,10 +318,22 @@ void etcd_call_stop (etcd_call_t *self)
     }
 }
 
+// A stream may be refilled for ever before its client has taken the last byte.
+static void s_drop_taken (etcd_call_t *self)
+{
+    size_t waiting = etcd_call_waiting (self);
+    if (self->taken > waiting) {
+        memmove (self->out.data, self->out.data + self->taken, waiting);
+        self->out.bytes = waiting;
+        self->taken = 0;
+    }
+}
+
 void etcd_call_answer (etcd_call_t *self, const ProtobufCMessage *answer)
 {
     dt_assert (self->known);
     dt_assert (answer->descriptor == self->route->method->answer);
+    s_drop_taken (self);
     self->form->answer (self, answer);
     s_account (self);
     self->full = self->full || s_is_above (self, ETCD_CALL_WAITING_HIGH);
@@ -350,6 +362,11 @@ void etcd_call_reply (etcd_call_t *self, const ProtobufCMessage *answer)
 size_t etcd_call_waiting (const etcd_call_t *self)
 {
     return self->out.bytes - self->taken;
+}
+
+size_t *etcd_call_backlogs_bytes (const etcd_call_t *self)
+{
+    return &self->link->service->backlogs_bytes;
 }
 
 void *etcd_call_context (const etcd_call_t *self)

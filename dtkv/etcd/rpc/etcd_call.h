@@ -94,6 +94,9 @@ bool etcd_call_is_full (const etcd_call_t *call);
 // gets no more while it holds too much.
 void etcd_call_charge (etcd_call_t *call, ptrdiff_t bytes);
 
+// The gateway's count of the bytes that feeds keep for full calls (etcd_feed.h).
+size_t *etcd_call_backlogs_bytes (const etcd_call_t *call);
+
 // What the method keeps for this call; NULL at first.
 void *etcd_call_context (const etcd_call_t *call);
 void etcd_call_set_context (etcd_call_t *call, void *context);

@@ -29,9 +29,10 @@ typedef struct {
     tcp_loop_t *loop;
     etcd_store_t *store;
     const etcd_router_t *router;
-    etcd_arena_t arena; // of the message that a method looks at
-    dt_buffer_t wire;   // of a message that came as JSON
-    size_t held_bytes;  // of all connections, see ETCD_GATEWAY_BYTES_MAX
+    etcd_arena_t arena;    // of the message that a method looks at
+    dt_buffer_t wire;      // of a message that came as JSON
+    size_t held_bytes;     // of all connections, see ETCD_GATEWAY_BYTES_MAX
+    size_t backlogs_bytes; // see etcd_call_backlogs_bytes
     size_t connections;
     etcd_call_t *need_leader; // streams that end when there is none
     bool leaderless;          // calls that need one are refused
