@@ -11,6 +11,9 @@
 // X (NAME, "name", "what is wrong")
 #define DT_PLANTED_TABLE(X)                                                                        \
     X (READS_UNSLICED, "reads-unsliced", "a batch of reads runs to its end at once")               \
+    X (REQUEST_UNSLICED, "request-unsliced", "a long request is never interrupted")                \
+    X (READ_RESUMED_BLINDLY, "read-resumed-blindly",                                               \
+       "a suspended read continues although what it has read has changed")                         \
     X (APPLY_UNSLICED, "apply-unsliced", "a log batch is applied without a pause")                 \
     X (WINDOW_UNBOUNDED, "window-unbounded", "one client may fill the log with any work")          \
     X (ACK_BEFORE_SYNC, "ack-before-sync", "log writes count as durable without a sync")           \

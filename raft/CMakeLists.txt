@@ -12,7 +12,7 @@ dt_library (dt_raft
             hosting/raft_calls.c hosting/raft_calls_serve.c hosting/raft_calls_thread.c hosting/raft_calls_trust.c
             hosting/raft_keeper_hubs.c hosting/raft_keeper_rules.c
             group/raft_group_backup.c
-            machine/raft_machine_reads.c machine/raft_turns.c
+            machine/raft_machine_pacing.c machine/raft_machine_reads.c machine/raft_turns.c
             node/raft_node_inspect.c
             ttl/raft_ttl_actor.c
             group/raft_group_orphans.c

@@ -8,6 +8,7 @@ dt_install_program (dtbench 1 "measure a node of Dongting, and what the machine 
 dt_program (bare_bench SOURCES bare_bench.c bare_dialect.c LINK dt_bench)
 dt_program (event_bench SOURCES event_bench.c LINK dt_bench dt_dtkv_core)
 dt_program (kv_core_bench SOURCES kv_core_bench.c core_bench.c LINK dt_dtkv_core dt_base_posix)
+dt_program (step_core_bench SOURCES step_core_bench.c core_bench.c LINK dt_dtkv_core dt_base_posix)
 dt_program (watch_core_bench SOURCES watch_core_bench.c core_bench.c LINK dt_dtkv_core dt_base_posix)
 dt_program (snapshot_bench
     SOURCES snapshot_bench.c

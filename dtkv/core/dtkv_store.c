@@ -10,6 +10,7 @@
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
 #include "dtkv/core/dtkv_export.h"
+#include "dtkv/core/dtkv_long_read.h"
 #include "dtkv/core/dtkv_migrate.h"
 #include "dtkv/core/ops/dtkv_audit.h"
 #include "dtkv/core/ops/dtkv_expire.h"
@@ -534,13 +535,7 @@ static int s_read_transaction (const dtkv_store_t *self, const dtkv_request_t *r
         msgpack_write_nil (reply);
         return DTKV_CLIENT_REQ_ERROR;
     }
-    dtkv_context_t context = {
-        .tree = (dtkv_tree_t *) &self->tree, // not written to
-        .limits = &self->limits,
-        .body = reply,
-        .body_bytes_max = SIZE_MAX,
-    };
-    return dtkv_transaction (&context, request);
+    return dtkv_long_read (self, request, reply);
 }
 
 // Does a request about the past name an index that is still to come? Its answer would change.
@@ -637,6 +632,11 @@ uint64_t dtkv_store_applied_index (const dtkv_store_t *self)
 uint64_t dtkv_store_log_index (const dtkv_store_t *self)
 {
     return self->applied_index - self->tree.migration.index_offset;
+}
+
+void dtkv_store_set_pacer (dtkv_store_t *self, struct raft_pacer *pacer)
+{
+    self->tree.pacer = pacer;
 }
 
 void dtkv_store_tell_sender (dtkv_store_t *self, uint64_t client_id)

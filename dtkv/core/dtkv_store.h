@@ -149,6 +149,9 @@ uint64_t dtkv_store_log_index (const dtkv_store_t *self);
 // not receive them from a client. It changes no result.
 void dtkv_store_tell_sender (dtkv_store_t *self, uint64_t client_id);
 
+// Charge long work to a pacer (raft_pacer.h), which is borrowed. It changes no result.
+void dtkv_store_set_pacer (dtkv_store_t *self, struct raft_pacer *pacer);
+
 // Move to `out` the sessions whose writes wait for a DTKV_STEP_IDENTIFY, as that step lists them.
 void dtkv_store_take_unidentified (dtkv_store_t *self, dt_buffer_t *out);
 

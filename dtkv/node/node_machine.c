@@ -220,6 +220,13 @@ static uint32_t s_orphans (dt_machine_t *machine, uint64_t *session_ids, uint32_
     return count > 0 ? count : session_machine_orphans (machine, session_ids, count_max);
 }
 
+static void s_tell_pacer (dt_machine_t *machine, raft_pacer_t *pacer)
+{
+    if (dtkv_machine_is (machine)) {
+        dtkv_store_set_pacer (dtkv_machine_store (machine), pacer);
+    }
+}
+
 const raft_machine_talk_t node_machine_talk = {
     .tell_time = s_tell_time,
     .tell_settings = s_tell_settings,
@@ -227,6 +234,7 @@ const raft_machine_talk_t node_machine_talk = {
     .why = s_why,
     .limits = s_limits,
     .weigh = s_weigh,
+    .tell_pacer = s_tell_pacer,
     .orphans = s_orphans,
     .tell_sender = dtkv_machine_tell_sender,
     .tell_level = dtkv_machine_tell_level,

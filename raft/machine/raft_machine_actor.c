@@ -386,10 +386,9 @@ static void s_apply (raft_machine_host_t *self, const machine_apply_t *apply)
             self->spent_ns += PLAIN_NS + entry.payload_bytes;
             code = ops->apply (self->machine, &entry, &self->body);
         } else {
-            const int64_t begun_ns = self->env->now_ns (self->env);
+            raft_machine_begin_timing (self);
             code = ops->apply (self->machine, &entry, &self->body);
-            timed_ns = self->env->now_ns (self->env) - begun_ns;
-            self->spent_ns += timed_ns;
+            timed_ns = raft_machine_end_timing (self);
         }
         if (__builtin_expect (code == DT_MACHINE_STOP, 0)) {
             s_stop (self, apply, i);
@@ -431,12 +430,11 @@ static int s_query_timed (raft_machine_host_t *self, const net_requests_t *reque
                           const net_request_t *request)
 {
     const dt_machine_ops_t *ops = self->machine->ops;
-    const int64_t begun_ns = self->env->now_ns (self->env);
+    raft_machine_begin_timing (self);
     int code = ops->is_stream && ops->is_stream (self->machine, request->operation)
                    ? raft_machine_stream_request (self, requests, request)
-                   : ops->query (self->machine, request->operation, request->body,
-                                 request->body_bytes, &self->body);
-    self->spent_ns += self->env->now_ns (self->env) - begun_ns;
+                   : raft_machine_query (self, request);
+    (void) raft_machine_end_timing (self);
     return code;
 }
 
@@ -463,6 +461,9 @@ uint32_t raft_machine_read (raft_machine_host_t *self, const net_requests_t *req
             self->spent_ns += PLAIN_NS + (int64_t) self->body.bytes;
         } else {
             code = s_query_timed (self, requests, request);
+            if (self->progress.is_long) {
+                break;
+            }
         }
         if (code == DT_MACHINE_LATER) {
             if (s_let_wait (self, requests, i)) {
@@ -619,6 +620,7 @@ raft_machine_host_t *raft_machine_host_new (actor_host_t *host,
     self->push_at_ns = FIBER_FOREVER;
     self->rest_ns = FIBER_FOREVER;
     self->mark_told = true;
+    raft_machine_offer_pacer (self);
     self->actor = actor_new (host, &(actor_options_t){
                                        .name = options->name,
                                        .run = s_run,

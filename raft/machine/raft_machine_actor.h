@@ -5,7 +5,8 @@
 // client and sends them to the net actor.
 //
 // It works in slices of about a millisecond. Reads that do not fit into a slice are deferred, and
-// their owners take turns (raft_turns.h). Later messages may overtake a deferred read.
+// their owners take turns (raft_turns.h). Later messages may overtake a deferred read. A request that
+// takes longer than a slice is interrupted (raft_pacer.h).
 
 #ifndef RAFT_MACHINE_ACTOR_H
 #define RAFT_MACHINE_ACTOR_H
@@ -145,6 +146,10 @@ actor_t *raft_machine_host_actor (raft_machine_host_t *self);
 
 // The machine, for tests and the simulator, while no fiber of the host runs.
 dt_machine_t *raft_machine_host_machine (raft_machine_host_t *self);
+
+// Whether the machine has been interrupted in the middle of a request. Nothing may look at its state
+// then. Call it on the host's thread.
+bool raft_machine_host_is_interrupted (const raft_machine_host_t *self);
 
 // Allocate a message of one of the types above; its free function releases what it owns.
 void *raft_machine_message_new (uint16_t type);

@@ -14,6 +14,16 @@ enum {
 // The work after which the actor lets the other fibers of its thread run.
 enum { RAFT_MACHINE_SLICE_NS = 1000 * 1000 };
 
+// A suspended read holds its unfinished reply, so their number is limited. Further long reads wait.
+enum { RAFT_MACHINE_SUSPENDED_MAX = 8 };
+
+// How far a long read has come. All zero for a read that has not been suspended.
+typedef struct {
+    raft_suspended_t *suspended; // Owned. NULL if the read has to start from its beginning.
+    uint32_t restarts;           // How often entries have changed what it had read.
+    bool is_long;                // It has been suspended at least once.
+} raft_progress_t;
+
 struct raft_machine_host {
     actor_t *actor;                   // owned by its host
     const dt_env_t *env;              // borrowed
@@ -50,6 +60,13 @@ struct raft_machine_host {
     int64_t expire_at_ns;             // When their deadlines are checked next.
     int64_t reads_ahead_ns;           // The work that entries may do before these reads continue.
     uint32_t rounds_owed;             // Rounds in which other fibers go before these reads.
+    raft_pacer_t pacer;               // The machine charges its work to it.
+    raft_progress_t progress;         // Of the read that raft_machine_read runs first or has left.
+    uint32_t suspended_count;         // The reads that are suspended.
+    bool is_timing;                   // The machine is working on a request that is timed.
+    bool is_interrupted;              // Other fibers run in the middle of that request.
+    int64_t slice_begun_ns;           // When that request began or continued.
+    int64_t earlier_slices_ns;        // Its work before then.
 };
 
 static inline void raft_machine_send_replies (raft_machine_host_t *self)
@@ -77,12 +94,28 @@ static inline void raft_machine_begin_rest (raft_machine_host_t *self)
     self->rest_ns = self->env->now_ns (self->env) + RAFT_MACHINE_REST_MS * INT64_C (1000000);
 }
 
-// Answer requests->items[from .. to) until self->spent_ns reaches limit_ns. Returns the position
-// of the first request that is left.
+// Give the machine the pacer.
+void raft_machine_offer_pacer (raft_machine_host_t *self);
+
+// Between these two calls, the machine works on one request, and other fibers may run whenever it
+// charges work. The second adds the request's own time to self->spent_ns and returns it.
+void raft_machine_begin_timing (raft_machine_host_t *self);
+int64_t raft_machine_end_timing (raft_machine_host_t *self);
+
+// Start or resume a read that is being timed, according to self->progress, which it updates. Returns
+// its code. The read has finished unless self->progress.is_long is set afterwards.
+int raft_machine_query (raft_machine_host_t *self, const net_request_t *request);
+
+// Free what a read has done so far.
+void raft_machine_drop_progress (raft_machine_host_t *self, raft_progress_t *progress);
+
+// Answer requests->items[from .. to) until self->spent_ns reaches limit_ns or a read is suspended.
+// Returns the position of the first request that is left.
 uint32_t raft_machine_read (raft_machine_host_t *self, const net_requests_t *requests,
                             uint32_t from, uint32_t to, int64_t limit_ns);
 
-// Queue the reads from position `from` on, of which there must be one. Takes the requests.
+// Queue the reads from position `from` on, of which there must be one. Takes the requests, and
+// self->progress.
 void raft_machine_defer_reads (raft_machine_host_t *self, net_requests_t *requests, uint32_t from);
 
 // Answer deferred reads, of which there must be one, for the rest of the slice.

@@ -21,7 +21,8 @@ typedef struct s_batch s_batch_t;
 typedef struct {
     raft_job_t job;
     s_batch_t *batch;
-    uint32_t from, to; // The requests that have not been answered yet.
+    uint32_t from, to;        // The requests that have not been answered yet.
+    raft_progress_t progress; // Of the first of them.
 } s_run_t;
 
 struct s_batch {
@@ -38,8 +39,9 @@ static void s_release (s_batch_t *batch)
     }
 }
 
-static void s_refuse (raft_machine_host_t *self, const s_run_t *run, int rc, const char *text)
+static void s_refuse (raft_machine_host_t *self, s_run_t *run, int rc, const char *text)
 {
+    raft_machine_drop_progress (self, &run->progress);
     const net_requests_t *requests = run->batch->requests;
     net_replies_refuse (raft_machine_replies_to (self, requests->net), requests, run->from, run->to,
                         rc, text, NULL);
@@ -61,7 +63,8 @@ void raft_machine_defer_reads (raft_machine_host_t *self, net_requests_t *reques
     batch->references = 1;
     for (s_run_t *run = batch->runs; from < requests->count; from = run++->to) {
         const uint32_t client = items[from].client;
-        *run = (s_run_t){{.deadline_ns = requests->deadline_ns}, batch, from, from};
+        *run = (s_run_t){{.deadline_ns = requests->deadline_ns}, batch, from, from, self->progress};
+        self->progress = (raft_progress_t){0};
         for (; run->to < requests->count && items[run->to].client == client; run->to++) {
             run->job.bytes += sizeof *items + items[run->to].body_bytes;
         }
@@ -80,7 +83,7 @@ static void s_refuse_until (raft_machine_host_t *self, int64_t until_ns, int rc,
 {
     raft_job_t *next = raft_turns_take_expired (self->turns, until_ns);
     while (next) {
-        const s_run_t *run = (s_run_t *) next;
+        s_run_t *run = (s_run_t *) next;
         next = next->next;
         s_refuse (self, run, rc, text);
         s_release (run->batch);
@@ -93,6 +96,25 @@ void raft_machine_refuse_reads (raft_machine_host_t *self, int rc, const char *t
         s_refuse_until (self, INT64_MAX, rc, text);
         raft_turns_destroy (&self->turns);
     }
+}
+
+// Returns the work to charge to the run's owner.
+static int64_t s_take_turn (raft_machine_host_t *self, s_run_t *run, int64_t allowance_ns)
+{
+    const bool is_long = run->progress.is_long;
+    if (is_long && !run->progress.suspended &&
+        self->suspended_count == RAFT_MACHINE_SUSPENDED_MAX) {
+        return allowance_ns; // It could not keep its progress, so it waits for another to finish.
+    }
+    const int64_t before_ns = self->spent_ns;
+    self->progress = run->progress;
+    run->from = raft_machine_read (self, run->batch->requests, run->from,
+                                   is_long ? run->from + 1 : run->to, before_ns + allowance_ns);
+    run->progress = self->progress;
+    self->progress = (raft_progress_t){0};
+    // A long read ends its owner's turn, so that the place it leaves goes to the next owner.
+    const int64_t work_ns = self->spent_ns - before_ns;
+    return is_long && work_ns < allowance_ns ? allowance_ns : work_ns;
 }
 
 void raft_machine_serve_reads (raft_machine_host_t *self)
@@ -111,10 +133,8 @@ void raft_machine_serve_reads (raft_machine_host_t *self)
         }
         served_newcomer = turn.is_newcomer;
         s_run_t *run = (s_run_t *) turn.job;
-        const int64_t before_ns = self->spent_ns;
-        run->from = raft_machine_read (self, run->batch->requests, run->from, run->to,
-                                       before_ns + turn.allowance_ns);
-        raft_turns_charge (self->turns, self->spent_ns - before_ns, run->from == run->to);
+        const int64_t work_ns = s_take_turn (self, run, turn.allowance_ns);
+        raft_turns_charge (self->turns, work_ns, run->from == run->to);
         if (run->from == run->to) {
             s_release (run->batch);
         }

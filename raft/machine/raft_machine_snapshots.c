@@ -67,10 +67,10 @@ void raft_machine_restore (raft_machine_host_t *self, const machine_restore_t *r
 {
     const dt_machine_ops_t *ops = self->machine->ops;
     machine_restored_t *restored = raft_machine_message_new (MACHINE_RESTORED);
+    // A machine need not answer queries while its state is being replaced.
+    raft_machine_refuse_reads (self, DT_ERR_NOT_READY,
+                               "this node is loading a snapshot; try again soon");
     if (restore->first) {
-        // A machine need not answer queries while its state is being replaced.
-        raft_machine_refuse_reads (self, DT_ERR_NOT_READY,
-                                   "this node is loading a snapshot; try again soon");
         restored->rc = ops->restore_begin (self->machine);
     }
     if (restored->rc == 0) {
@@ -80,6 +80,7 @@ void raft_machine_restore (raft_machine_host_t *self, const machine_restore_t *r
         restored->rc = ops->restore_finish (self->machine);
     }
     if (restored->rc == 0 && restore->last) {
+        raft_machine_offer_pacer (self);
         if (self->talk.tell_level) {
             self->talk.tell_level (self->machine, restore->level);
         }

@@ -8,6 +8,7 @@
 
 #include "raft/core/raft_config.h"
 #include "raft/machine/dt_machine.h"
+#include "raft/machine/raft_pacer.h"
 #include "transport/net/net_actor.h"
 
 // Any may be NULL, and each is called with machines of every kind.
@@ -22,6 +23,10 @@ typedef struct {
     const char *(*why) (const dt_machine_t *machine);
     // The limits that requests to a machine have, for hello.
     net_limits_fn *limits;
+    // What the machine charges long work to, at the start and after each restored snapshot.
+    void (*tell_pacer) (dt_machine_t *machine, raft_pacer_t *pacer);
+    // Let the time pass that the machine has charged. Only a simulator has this function.
+    void (*take_time) (dt_machine_t *machine, uint64_t work_ns);
     // The work that a write is expected to cause.
     net_weigh_fn *weigh;
     // Find open sessions whose principal was removed. Writes at most count_max ids, returns how many.

@@ -15,6 +15,10 @@ dt_test (test_dtkv_sweep SOURCES test_dtkv_sweep.c LINK dt_kv_model)
 dt_test (test_dtkv_room SOURCES test_dtkv_room.c LINK dt_kv_model)
 dt_test (test_dtkv_limits SOURCES test_dtkv_limits.c LINK dt_kv_model)
 dt_test (test_dtkv_txn SOURCES test_dtkv_txn.c LINK dt_kv_model)
+dt_test (test_dtkv_long_read
+    SOURCES test_dtkv_long_read.c ../sim/sim_planted.c ${PROJECT_SOURCE_DIR}/dtkv/core/dtkv_long_read.c
+    LINK dt_kv_model)
+target_compile_definitions (test_dtkv_long_read PRIVATE DT_PLANTED_BUGS)
 dt_test (test_dtkv_mount SOURCES test_dtkv_mount.c LINK dt_kv_model)
 dt_test (test_dtkv_quota SOURCES test_dtkv_quota.c LINK dt_kv_model)
 dt_test (test_dtkv_exchange SOURCES test_dtkv_exchange.c LINK dt_kv_model)

@@ -112,6 +112,7 @@ target_compile_definitions (test_sim_cluster PRIVATE DT_PLANTED_BUGS)
 # A state machine that takes time for its work.
 dt_test (test_sim_turns
     SOURCES test_sim_turns.c sim_planted.c ${PROJECT_SOURCE_DIR}/raft/machine/raft_machine_actor.c
+            ${PROJECT_SOURCE_DIR}/raft/machine/raft_machine_pacing.c
             ${PROJECT_SOURCE_DIR}/transport/net/net_windows.c
     LINK dt_sim)
 target_compile_definitions (test_sim_turns PRIVATE DT_PLANTED_BUGS)

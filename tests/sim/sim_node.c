@@ -151,11 +151,18 @@ static void s_make_groups (sim_node_t *self, raft_node_group_t *groups)
     }
 }
 
+static void s_tell_pacer (dt_machine_t *machine, raft_pacer_t *pacer)
+{
+    dtkv_store_set_pacer (dtkv_machine_store (machine), pacer);
+}
+
 static raft_machine_talk_t s_talk (const sim_node_t *self)
 {
     raft_machine_talk_t talk = node_machine_talk;
     talk.tell_who = self->options.tell_who ? self->options.tell_who : talk.tell_who;
     talk.tell_level = self->options.tell_level ? self->options.tell_level : talk.tell_level;
+    talk.take_time = self->options.take_time;
+    talk.tell_pacer = talk.take_time ? s_tell_pacer : NULL;
     return talk;
 }
 

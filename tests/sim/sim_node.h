@@ -75,6 +75,9 @@ typedef struct {
     uint64_t (*who) (uint32_t client);                      // what connections prove; NULL: nothing
     void (*tell_who) (dt_machine_t *machine, uint64_t who); // before each request; may be NULL
     void (*tell_level) (dt_machine_t *machine, uint32_t level); // after a restore; may be NULL
+    // If not NULL, the work that stores charge takes simulated time: this function lets it pass. A
+    // `wrap` must then return the machine that it was given.
+    void (*take_time) (dt_machine_t *machine, uint64_t work_ns);
     bool has_hidden_groups; // It may host the cluster's catalog.
     // It runs the cluster actor and may host the catalog, as dtd does. It also hosts groups that
     // are not among `groups`. Its default group is 1.

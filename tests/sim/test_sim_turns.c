@@ -1,6 +1,10 @@
 // A whole node whose state machine takes simulated time for its work. The tests check the longest step
 // of the node's thread, and how long a bystander waits beside a client that causes much work.
 //
+// The store charges its own work by the keys and bytes that it visits (dtkv_cost.h). A few operations
+// take a fixed time on top of that, in one piece. Every test fails if a step is longer than STEP_MS_MAX
+// or if the bystander waits longer than WAIT_MS_MAX, unless it has planted a bug.
+//
 // The program is compiled with the planted bugs. None is active unless a test plants it.
 
 #include <check.h>
@@ -15,7 +19,7 @@
 
 #define MS INT64_C (1000000)
 
-enum { HEAVY, HEAVY_TOO, BYSTANDER, CLIENTS };
+enum { HEAVY, HEAVY_TOO, BYSTANDER, CROWD, CLIENTS = CROWD + 12 };
 
 enum { MANY = 400, SEEDS = 12, STEP_MS_MAX = 12, WAIT_MS_MAX = 50, CODES = 128 };
 
@@ -35,8 +39,10 @@ typedef struct {
     dt_machine_ops_t ops;          // The same, but they take time.
     int64_t step_ns;               // The work in the current round of the dispatcher.
     int64_t longest_step_ns;
-    bool has_one_principal; // HEAVY and HEAVY_TOO prove the same key.
-    uint32_t timeout_ms;    // Of the next requests.
+    int64_t work_ns;         // All work so far.
+    int64_t longest_wait_ns; // Of the bystander.
+    bool has_one_principal;  // HEAVY and HEAVY_TOO prove the same key.
+    uint32_t timeout_ms;     // Of the next requests.
     s_client_t clients[CLIENTS];
 } s_world_t;
 
@@ -44,13 +50,19 @@ static s_world_t s_world; // The machine's functions have no other way to it.
 
 // --- a machine that takes time -------------------------------------------------------------------
 
+static void s_take_time (dt_machine_t *machine, uint64_t work_ns)
+{
+    (void) machine;
+    fiber_backend_sim_spend (s_world.backend, (int64_t) work_ns);
+    s_world.step_ns += (int64_t) work_ns;
+    s_world.work_ns += (int64_t) work_ns;
+}
+
 static void s_work (uint16_t operation)
 {
     const bool is_long = operation == PROTOCOL_LIST || operation == PROTOCOL_RANGE_REMOVE ||
                          operation == PROTOCOL_MKDIR;
-    const int64_t work_ns = is_long ? 5 * MS : operation == PROTOCOL_RANGE_LIST ? MS / 2 : 0;
-    fiber_backend_sim_spend (s_world.backend, work_ns);
-    s_world.step_ns += work_ns;
+    s_take_time (NULL, is_long ? 5 * MS : operation == PROTOCOL_RANGE_LIST ? MS / 2 : 0);
 }
 
 static int s_apply (dt_machine_t *self, const dt_entry_t *entry, dt_buffer_t *reply)
@@ -165,11 +177,12 @@ static void s_begin (int seed, unsigned bug)
         .delay = s_delay,
         .reply = s_on_reply,
         .who = s_who,
+        .take_time = s_take_time,
         .placement = (sim_node_placement_t) (seed % SIM_NODE_PLACEMENTS),
-        .segment_bytes = 64 * 1024,
+        .segment_bytes = 1024 * 1024,
         .snapshot_after_bytes = 16 * 1024,
         .in_flight_max = 10000,
-        .store = {.limits = DTKV_LIMITS_DEFAULT},
+        .store = {.limits = DTKV_LIMITS_DEFAULT, .history_bytes_max = 1024 * 1024},
         .node_id = 1,
         .bootstrap = &alone,
         .groups = {{.group_id = 1, .wrap = s_wrap}},
@@ -183,6 +196,10 @@ static void s_begin (int seed, unsigned bug)
 // Whatever a test has left waiting must be answered when the node stops.
 static void s_end (void)
 {
+    if (dt_planted_bug == DT_PLANTED_NONE) {
+        ck_assert_int_le (s_world.longest_step_ns, STEP_MS_MAX * MS);
+        ck_assert_int_le (s_world.longest_wait_ns, WAIT_MS_MAX * MS);
+    }
     sim_node_stop (&s_world.node);
     for (int i = 0; i < CLIENTS; i++) {
         ck_assert_uint_eq (s_world.clients[i].answered, s_world.clients[i].sent);
@@ -191,27 +208,38 @@ static void s_end (void)
     fiber_backend_sim_destroy (&s_world.backend);
 }
 
-// Send one frame of equal requests.
-static void s_send (uint32_t client, uint32_t operation, int count)
+// Send one frame of equal requests, and free the body.
+static void s_send_body (uint32_t client, uint32_t operation, dt_buffer_t *body, int count)
 {
-    const bool is_range = operation == PROTOCOL_RANGE_LIST || operation == PROTOCOL_RANGE_REMOVE;
-    dt_buffer_t body = {0}, frame = {0};
-    msgpack_write_array (&body, is_range ? 3 : operation == PROTOCOL_PUT ? 2 : 1);
-    msgpack_write_text (&body, "key");
-    for (int i = is_range ? 2 : operation == PROTOCOL_PUT; i > 0; i--) {
-        msgpack_write_text (&body, i == 2 ? "a" : "z");
-    }
+    dt_buffer_t frame = {0};
     for (int i = 0; i < count; i++) {
         protocol_request_write (&frame, &(protocol_request_t){
                                             .id = ++s_world.clients[client].sent,
                                             .operation = operation,
                                             .timeout_ms = s_world.timeout_ms,
-                                            .body = {body.data, body.bytes},
+                                            .body = {body->data, body->bytes},
                                         });
     }
     sim_port_push (sim_node_port (s_world.node), client, frame.data, frame.bytes);
-    dt_buffer_deinit (&body);
+    dt_buffer_deinit (body);
     dt_buffer_deinit (&frame);
+}
+
+static void s_send_at (uint32_t client, uint32_t operation, const char *path, int count)
+{
+    const bool is_range = operation == PROTOCOL_RANGE_LIST || operation == PROTOCOL_RANGE_REMOVE;
+    dt_buffer_t body = {0};
+    msgpack_write_array (&body, is_range ? 3 : operation == PROTOCOL_PUT ? 2 : 1);
+    msgpack_write_text (&body, path);
+    for (int i = is_range ? 2 : operation == PROTOCOL_PUT; i > 0; i--) {
+        msgpack_write_text (&body, i == 2 ? "a" : "z");
+    }
+    s_send_body (client, operation, &body, count);
+}
+
+static void s_send (uint32_t client, uint32_t operation, int count)
+{
+    s_send_at (client, operation, "key", count);
 }
 
 // Returns how long it took until the client had this many replies.
@@ -229,16 +257,17 @@ static int64_t s_await (uint32_t client, uint64_t replies)
 // wait.
 static int64_t s_stand_by (void)
 {
-    int64_t longest_ns = 0;
     for (int i = 0; s_world.clients[HEAVY].answered < s_world.clients[HEAVY].sent; i++) {
         s_send (BYSTANDER, i % 2 ? PROTOCOL_GET : PROTOCOL_PUT, 1);
         const int64_t wait_ns = s_await (BYSTANDER, s_world.clients[BYSTANDER].sent);
-        longest_ns = wait_ns > longest_ns ? wait_ns : longest_ns;
+        if (wait_ns > s_world.longest_wait_ns) {
+            s_world.longest_wait_ns = wait_ns;
+        }
         for (int steps = 0; steps < i % 7; steps++) {
             s_step ();
         }
     }
-    return longest_ns;
+    return s_world.longest_wait_ns;
 }
 
 // --- reads ---------------------------------------------------------------------------------------
@@ -395,6 +424,156 @@ START_TEST (writes_that_are_held_back_do_not_delay_a_stop)
 }
 END_TEST
 
+// --- one long request ----------------------------------------------------------------------------
+
+// The conditions compare each key with a value so long that they take LONG_MS together.
+enum { KEYS = 2000, CONDITIONS = 50, VALUE_BYTES = 8000, LONG_MS = 200 };
+
+static void s_begin_with_keys (int seed, unsigned bug)
+{
+    s_begin (seed, bug);
+    dt_buffer_t body = {0};
+    msgpack_write_array (&body, 2);
+    msgpack_write_array (&body, KEYS);
+    for (int i = 0; i < KEYS; i++) {
+        char path[16];
+        snprintf (path, sizeof path, "big.%d", i);
+        msgpack_write_array (&body, 2);
+        msgpack_write_text (&body, path);
+        msgpack_write_text (&body, "v");
+    }
+    msgpack_write_uint (&body, PROTOCOL_FLAG_PARENTS);
+    s_send_body (HEAVY_TOO, PROTOCOL_BATCH_PUT, &body, 1);
+    s_await (HEAVY_TOO, 1);
+    ck_assert_uint_eq (s_world.clients[HEAVY_TOO].codes[DTKV_SUCCESS], 1);
+    s_world.work_ns = 0;
+    s_world.timeout_ms = 60000;
+}
+
+static void s_send_long_transaction (uint32_t client, bool writes)
+{
+    static const uint8_t value[VALUE_BYTES];
+    dt_buffer_t body = {0};
+    msgpack_write_array (&body, 2);
+    msgpack_write_array (&body, CONDITIONS);
+    for (int i = 0; i < CONDITIONS; i++) {
+        msgpack_write_array (&body, 3);
+        msgpack_write_uint (&body, DTKV_IF_ALL_COMPARE);
+        msgpack_write_text (&body, "big");
+        msgpack_write_array (&body, 5);
+        msgpack_write_uint (&body, DTKV_WHAT_VALUE);
+        msgpack_write_uint (&body, DTKV_RELATION_NOT_EQUAL);
+        msgpack_write_bin (&body, value, sizeof value);
+        msgpack_write_nil (&body);
+        msgpack_write_nil (&body);
+    }
+    msgpack_write_array (&body, writes);
+    if (writes) {
+        msgpack_write_array (&body, 2);
+        msgpack_write_uint (&body, PROTOCOL_PUT);
+        msgpack_write_array (&body, 2);
+        msgpack_write_text (&body, "done");
+        msgpack_write_text (&body, "v");
+    }
+    s_send_body (client, PROTOCOL_TRANSACTION, &body, 1);
+}
+
+// The transactions have succeeded, and none of their work was done twice.
+static void s_assert_work (int transactions)
+{
+    ck_assert_uint_eq (s_world.clients[HEAVY].codes[DTKV_SUCCESS], 1);
+    ck_assert_int_ge (s_world.work_ns, transactions * LONG_MS * MS);
+    ck_assert_int_le (s_world.work_ns, transactions * (LONG_MS + 10) * MS);
+}
+
+START_TEST (one_long_read_holds_up_nobody)
+{
+    s_begin_with_keys (_i, DT_PLANTED_NONE);
+    s_send_long_transaction (HEAVY, false);
+    s_stand_by ();
+    s_assert_work (1);
+    ck_assert_uint_gt (s_world.clients[BYSTANDER].answered, 20);
+    ck_assert_uint_gt (s_world.clients[HEAVY].last_index, s_world.clients[HEAVY_TOO].last_index);
+    s_end ();
+}
+END_TEST
+
+START_TEST (request_unsliced_is_found)
+{
+    s_begin_with_keys (1, DT_PLANTED_REQUEST_UNSLICED);
+    s_send_long_transaction (HEAVY, false);
+    ck_assert_int_gt (s_stand_by (), WAIT_MS_MAX * MS);
+    ck_assert_int_gt (s_world.longest_step_ns, STEP_MS_MAX * MS);
+    s_end ();
+}
+END_TEST
+
+START_TEST (a_long_read_finishes_although_what_it_reads_keeps_changing)
+{
+    s_begin_with_keys (_i, DT_PLANTED_NONE);
+    s_send_long_transaction (HEAVY, false);
+    while (s_world.clients[HEAVY].answered == 0) {
+        ck_assert_int_lt (s_world.work_ns, 2 * LONG_MS * MS);
+        s_send_at (HEAVY_TOO, PROTOCOL_PUT, "big.7", 1);
+        s_await (HEAVY_TOO, s_world.clients[HEAVY_TOO].sent);
+    }
+    ck_assert_uint_eq (s_world.clients[HEAVY].codes[DTKV_SUCCESS], 1);
+    ck_assert_uint_ge (s_world.clients[HEAVY_TOO].answered, 4);
+    s_end ();
+}
+END_TEST
+
+START_TEST (more_long_reads_than_can_be_suspended_all_finish)
+{
+    s_begin_with_keys (_i, DT_PLANTED_NONE);
+    for (uint32_t client = CROWD; client < CLIENTS; client++) {
+        s_send_long_transaction (client, false);
+    }
+    s_send_long_transaction (HEAVY, false);
+    s_stand_by ();
+    for (uint32_t client = CROWD; client < CLIENTS; client++) {
+        s_await (client, 1);
+        ck_assert_uint_eq (s_world.clients[client].codes[DTKV_SUCCESS], 1);
+    }
+    s_assert_work (CLIENTS - CROWD + 1);
+    s_end ();
+}
+END_TEST
+
+START_TEST (a_suspended_read_ends_at_its_timeout_or_when_the_node_stops)
+{
+    s_begin_with_keys (_i, DT_PLANTED_NONE);
+    s_send_long_transaction (HEAVY_TOO, false);
+    s_step ();
+    s_world.timeout_ms = LONG_MS / 4;
+    s_send_long_transaction (HEAVY, false);
+    s_await (HEAVY, 1);
+    ck_assert_uint_eq (s_world.clients[HEAVY].codes[-DT_ERR_TIMEOUT], 1);
+    s_end ();
+    ck_assert_uint_eq (s_world.clients[HEAVY_TOO].answered, 2);
+}
+END_TEST
+
+// Later entries have to wait for it, but the other actors of the thread do not.
+START_TEST (one_long_write_shares_the_thread)
+{
+    s_begin_with_keys (_i, DT_PLANTED_NONE);
+    s_send_long_transaction (HEAVY, true);
+    while (s_world.work_ns < 10 * MS) {
+        ck_assert_uint_eq (s_world.clients[HEAVY].answered, 0);
+        s_step ();
+    }
+    dt_buffer_t nothing = {0};
+    msgpack_write_nil (&nothing);
+    s_send_body (BYSTANDER, PROTOCOL_PING, &nothing, 1);
+    s_world.longest_wait_ns = s_await (BYSTANDER, 1);
+    ck_assert_uint_eq (s_world.clients[BYSTANDER].codes[0], 1);
+    s_await (HEAVY, 1);
+    s_assert_work (1);
+    s_end ();
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("sim_turns");
@@ -411,6 +590,12 @@ int main (void)
     tcase_add_loop_test (tests, long_writes_of_one_client_hold_up_nobody, 0, SEEDS);
     tcase_add_test (tests, window_unbounded_is_found);
     tcase_add_loop_test (tests, writes_that_are_held_back_do_not_delay_a_stop, 0, 3);
+    tcase_add_loop_test (tests, one_long_read_holds_up_nobody, 0, SEEDS);
+    tcase_add_test (tests, request_unsliced_is_found);
+    tcase_add_loop_test (tests, a_long_read_finishes_although_what_it_reads_keeps_changing, 0, 3);
+    tcase_add_loop_test (tests, more_long_reads_than_can_be_suspended_all_finish, 0, 3);
+    tcase_add_loop_test (tests, a_suspended_read_ends_at_its_timeout_or_when_the_node_stops, 0, 3);
+    tcase_add_loop_test (tests, one_long_write_shares_the_thread, 0, 3);
     suite_add_tcase (suite, tests);
     return run_suite (suite);
 }

@@ -3,6 +3,7 @@
 #include "base/dt_assert.h"
 #include "dtkv/core/ops/dtkv_decoder.h"
 #include "dtkv/core/ops/dtkv_ops.h"
+#include "dtkv/core/tree/dtkv_cost.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"
 
@@ -41,7 +42,10 @@ static int s_run (dtkv_context_t *self, const dtkv_request_t *request, s_item_fn
         // 128.
         size_t place = self->body->bytes;
         msgpack_write_uint (self->body, 0);
+        const size_t bytes_left = msgpack_cursor_left (&items.items);
         int code = run_item (self, &items);
+        raft_pacer_charge (self->tree->pacer,
+                           dtkv_cost_of_item (bytes_left - msgpack_cursor_left (&items.items)));
         dt_assert (code >= 0 && code < DTKV_RESULT_COUNT);
         self->body->data[place] = (uint8_t) code;
         if (stop && s_failed (code)) {

@@ -1,11 +1,15 @@
 #include "dtkv/core/ops/dtkv_compare.h"
 
+#include "base/dt_assert.h"
 #include "dtkv/core/ops/dtkv_lock.h"
+#include "dtkv/core/tree/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_result.h"
 
 // Of what a condition holds, where the body, the list and the item are arrays already and the
 // request is one around them; and of what its operand holds.
 enum { ITEM_DEPTH = MSGPACK_REQUEST_DEPTH_MAX - 4, OPERAND_DEPTH = ITEM_DEPTH - 1 };
+
+enum { SCAN_NODES = 32 }; // A range is compared in groups of this many children.
 
 // --- reading -------------------------------------------------------------------------------------
 
@@ -109,26 +113,68 @@ static bool s_compares (const dtkv_compare_t *self, const dtkv_node_t *node)
     return s_stands ((number > self->number) - (number < self->number), self->relation);
 }
 
+// Compare children from a position on, until one fails, none is left or the pacer is due.
+static int s_scan (const dtkv_compare_t *self, const dtkv_order_t *children, dtkv_position_t at,
+                   raft_pacer_t *pacer, dtkv_looks_t *looks, bool *holds)
+{
+    const uint64_t visit_ns = DTKV_COST_VISIT_NS + self->value.bytes / DTKV_COST_BYTES_PER_NS;
+    while (looks->left > 0) {
+        // The nodes are anywhere in memory, so several are fetched at the same time.
+        const dtkv_node_t *nodes[SCAN_NODES];
+        const size_t count = looks->left < SCAN_NODES ? (size_t) looks->left : SCAN_NODES;
+        for (size_t i = 0; i < count; i++) {
+            nodes[i] = dtkv_order_at (children, at);
+            __builtin_prefetch (&nodes[i]->modify_index);
+            __builtin_prefetch (dtkv_node_name (nodes[i]) - 1);
+            at = dtkv_order_next (children, at);
+        }
+        for (size_t i = 0; i < count; i++) {
+            if (!s_compares (self, nodes[i])) {
+                looks->left = 0;
+                *holds = false;
+                return 0;
+            }
+        }
+        looks->left -= count;
+        raft_pacer_charge (pacer, count * visit_ns);
+        if (looks->left > 0 && raft_pacer_is_due (pacer)) {
+            const dtkv_node_t *next = dtkv_order_at (children, at);
+            dt_buffer_clear (&looks->next_name);
+            dt_buffer_append (&looks->next_name, dtkv_node_name (next), next->name_bytes);
+            return RAFT_READ_SUSPENDED;
+        }
+    }
+    *holds = true;
+    return 0;
+}
+
 // A range without children is like one node that is not there.
 static int s_judge_all (const dtkv_compare_t *self, const dtkv_node_t *directory,
-                        uint64_t *looks_left, bool *holds)
+                        raft_pacer_t *pacer, dtkv_looks_t *looks, bool *holds)
 {
-    dtkv_position_t at;
+    dtkv_position_t at = {0};
     dtkv_position_t end;
     const dtkv_order_t *children = directory && dtkv_node_is_directory (directory)
                                        ? &dtkv_node_directory (directory)->children
                                        : NULL;
+    if (looks->left > 0) {
+        dt_assert (children);
+        const bool is_there =
+            dtkv_order_find (children, looks->next_name.data, looks->next_name.bytes, &at);
+        dt_assert (is_there);
+        return s_scan (self, children, at, pacer, looks, holds);
+    }
     uint64_t count = children ? dtkv_range_find (&self->range, children, &at, &end) : 0;
-    if (count > *looks_left) {
+    if (count > looks->allowed) {
         return DTKV_BATCH_TOO_LARGE;
     }
-    *looks_left -= count;
-    *holds = count > 0 || s_compares (self, NULL);
-    for (; count > 0 && *holds; count--) {
-        *holds = s_compares (self, dtkv_order_at (children, at));
-        at = dtkv_order_next (children, at);
+    if (count == 0) {
+        *holds = s_compares (self, NULL);
+        return 0;
     }
-    return 0;
+    looks->allowed -= count;
+    looks->left = count;
+    return s_scan (self, children, at, pacer, looks, holds);
 }
 
 static bool s_holds (const dtkv_compare_t *self, const dtkv_tree_t *tree, const dtkv_node_t *node)
@@ -158,12 +204,12 @@ static bool s_holds (const dtkv_compare_t *self, const dtkv_tree_t *tree, const 
     }
 }
 
-int dtkv_compare_judge (const dtkv_compare_t *self, const dtkv_tree_t *tree, uint64_t *looks_left,
+int dtkv_compare_judge (const dtkv_compare_t *self, const dtkv_tree_t *tree, dtkv_looks_t *looks,
                         bool *holds)
 {
     const dtkv_node_t *node = dtkv_tree_find (tree, self->path.data, self->path.bytes);
     if (self->kind == DTKV_IF_ALL_COMPARE) {
-        return s_judge_all (self, node, looks_left, holds);
+        return s_judge_all (self, node, tree->pacer, looks, holds);
     }
     *holds = self->kind == DTKV_IF_COMPARE ? s_compares (self, node) : s_holds (self, tree, node);
     return 0;

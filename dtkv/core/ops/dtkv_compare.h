@@ -25,9 +25,17 @@ typedef struct {
 // Read the next condition. What is none fails the cursor.
 dtkv_compare_t dtkv_compare_read (msgpack_cursor_t *cursor);
 
-// Does it hold? 0, or DTKV_BATCH_TOO_LARGE if that takes a look at more than *looks_left children,
-// of which those that were looked at are taken off.
-int dtkv_compare_judge (const dtkv_compare_t *self, const dtkv_tree_t *tree, uint64_t *looks_left,
+// The children that the range conditions of one transaction look at.
+typedef struct {
+    uint64_t allowed;      // How many the conditions that have not begun may look at together.
+    uint64_t left;         // How many a suspended condition has still to look at; otherwise 0.
+    dt_buffer_t next_name; // Owned: the first of those.
+} dtkv_looks_t;
+
+// Does it hold? Returns 0 and sets *holds, or DTKV_BATCH_TOO_LARGE if its range has more children than
+// are allowed. RAFT_READ_SUSPENDED: the tree's pacer is due. Call again with the same condition, on a
+// tree in which the children of its directory have not changed.
+int dtkv_compare_judge (const dtkv_compare_t *self, const dtkv_tree_t *tree, dtkv_looks_t *looks,
                         bool *holds);
 
 #endif // DTKV_COMPARE_H

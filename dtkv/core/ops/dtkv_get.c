@@ -2,6 +2,7 @@
 
 #include "dtkv/core/ops/dtkv_decoder.h"
 #include "dtkv/core/ops/dtkv_ops.h"
+#include "dtkv/core/tree/dtkv_cost.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"
 
@@ -96,7 +97,9 @@ int dtkv_batch_get (const dtkv_view_t *view, const dtkv_request_t *request, dt_b
     size_t reply_bytes_max = reply->bytes + view->limits->reply_bytes_max;
     msgpack_write_array (reply, request->item_count);
     for (uint32_t i = 0; i < request->item_count; i++) {
+        const size_t before = reply->bytes;
         s_get_item (view, &items, reply_bytes_max, reply);
+        raft_pacer_charge (view->tree->pacer, dtkv_cost_of_item (reply->bytes - before));
     }
     return DTKV_SUCCESS;
 }

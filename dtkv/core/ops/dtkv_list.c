@@ -5,6 +5,7 @@
 #include "dtkv/core/ops/dtkv_decoder.h"
 #include "dtkv/core/ops/dtkv_ops.h"
 #include "dtkv/core/ops/dtkv_page.h"
+#include "dtkv/core/tree/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_walk.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"
@@ -32,7 +33,8 @@ static bool s_add (s_page_t *self, const uint8_t *name, size_t bytes, const dtkv
 {
     bool keys_only = self->request->flags & PROTOCOL_FLAG_KEYS_ONLY;
     size_t before = self->reply->bytes;
-    if (!dtkv_page_has_room (&self->page)) {
+    if (!dtkv_page_has_room (&self->page) ||
+        !dtkv_page_may_fit (&self->page, keys_only ? 0 : node->value_bytes)) {
         self->more = true;
         return false;
     }
@@ -161,6 +163,8 @@ static void s_page (const dtkv_view_t *view, const dtkv_request_t *request,
     }
     msgpack_write_uint (reply, page.page.count + page.counted);
     dt_buffer_deinit (&page.last);
+    const uint64_t visits = view->limits->list_items_max - page.looks + page.page.count;
+    raft_pacer_charge (view->tree->pacer, visits * DTKV_COST_VISIT_NS);
 }
 
 static void s_count (const dtkv_request_t *request, const dtkv_directory_t *directory,

@@ -34,6 +34,13 @@ static inline bool dtkv_page_has_room (const dtkv_page_t *self)
     return self->count < self->items_max;
 }
 
+// False if an item of at least this size is sure to make the page too large. This saves copying a large
+// value only to take it out again.
+static inline bool dtkv_page_may_fit (const dtkv_page_t *self, size_t bytes)
+{
+    return self->count == 0 || self->reply->bytes - self->start + bytes <= self->bytes_max;
+}
+
 // Count the item that was written from `before` on. False: it makes the page too large, and was
 // taken out again.
 bool dtkv_page_keep (dtkv_page_t *self, size_t before);

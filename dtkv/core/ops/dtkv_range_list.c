@@ -7,6 +7,7 @@
 #include "dtkv/core/ops/dtkv_decoder.h"
 #include "dtkv/core/ops/dtkv_ops.h"
 #include "dtkv/core/ops/dtkv_page.h"
+#include "dtkv/core/tree/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_past.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"
@@ -166,6 +167,10 @@ static void s_write_page (const dtkv_view_t *view, const dtkv_request_t *request
     for (; left > 0 && dtkv_page_has_room (&page); left--) {
         const size_t before = reply->bytes;
         const s_child_t child = s_next (rest);
+        if (child.node && !(request->flags & PROTOCOL_FLAG_KEYS_ONLY) &&
+            !dtkv_page_may_fit (&page, child.node->value_bytes)) {
+            break;
+        }
         s_write_child (view, &child, request->flags, reply);
         if (!dtkv_page_keep (&page, before)) {
             break;
@@ -173,6 +178,7 @@ static void s_write_page (const dtkv_view_t *view, const dtkv_request_t *request
         last = child.name;
     }
     dtkv_page_close (&page);
+    raft_pacer_charge (view->tree->pacer, page.count * DTKV_COST_VISIT_NS);
     if (left > 0) {
         s_write_next (last, rest->reverse, reply);
     } else {

@@ -7,44 +7,75 @@
 // A transaction may hold others. All their conditions are judged first, by what is there before any
 // of them does something: that is what those who write to the same store with etcd's API expect.
 
+#include "dtkv/core/ops/dtkv_transact.h"
+
 #include "base/dt_assert.h"
-#include "dtkv/core/ops/dtkv_compare.h"
-#include "dtkv/core/ops/dtkv_ops.h"
-#include "dtkv/core/ops/dtkv_transaction.h"
+#include "dtkv/core/tree/dtkv_cost.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"
 
 enum { BIN_BYTES = 5 }; // before the answer of a nested transaction
 
-typedef struct {
-    dtkv_context_t *context;
-    dt_buffer_t hold; // of each transaction that is carried out a byte, in the order of their turns
-    size_t turn;      // of the next
-} s_run_t;
-
-// Judge one and what is nested in the branch that applies. 0, or why that cannot be done.
-static int s_judge (s_run_t *self, msgpack_cursor_t cursor, bool nests, uint64_t *looks_left)
+static dtkv_transact_level_t *s_push (dtkv_transact_t *self, msgpack_cursor_t cursor)
 {
-    uint8_t hold = true;
-    int code = 0;
-    for (uint32_t count = msgpack_cursor_array (&cursor); count; count--) {
-        const dtkv_compare_t condition = dtkv_compare_read (&cursor);
-        bool holds = false;
-        if (hold && !code) {
-            code = dtkv_compare_judge (&condition, self->context->tree, looks_left, &holds);
-            hold = holds;
-        }
-    }
-    dt_buffer_append (&self->hold, &hold, 1);
-    uint32_t count = nests ? dtkv_transaction_choose (&cursor, hold) : 0;
-    for (; count && !code; count--) {
-        const dtkv_transaction_item_t item = dtkv_transaction_item (&cursor);
-        if (item.operation == PROTOCOL_TRANSACTION) {
-            code = s_judge (self, dtkv_transaction_inside (&item), true, looks_left);
-        }
+    dt_assert (self->depth <= DTKV_TRANSACTION_NESTED_MAX);
+    dtkv_transact_level_t *level = &self->levels[self->depth++];
+    *level = (dtkv_transact_level_t){.cursor = cursor, .holds = true};
+    return level;
+}
+
+// --- conditions ----------------------------------------------------------------------------------
+
+static void s_begin_conditions (dtkv_transact_t *self, msgpack_cursor_t cursor)
+{
+    dtkv_transact_level_t *level = s_push (self, cursor);
+    level->conditions = msgpack_cursor_array (&level->cursor);
+}
+
+// A condition that is suspended stays the next one.
+static int s_judge_condition (dtkv_transact_t *self, dtkv_transact_level_t *level,
+                              const dtkv_tree_t *tree)
+{
+    msgpack_cursor_t cursor = level->cursor;
+    const dtkv_compare_t condition = dtkv_compare_read (&cursor);
+    const int code =
+        level->holds ? dtkv_compare_judge (&condition, tree, &self->looks, &level->holds) : 0;
+    if (code == 0) {
+        level->cursor = cursor;
+        level->conditions--;
+        raft_pacer_charge (tree->pacer,
+                           dtkv_cost_of_item (condition.path.bytes + condition.value.bytes));
     }
     return code;
 }
+
+// One step through the conditions, including those nested in the branches that apply. 0, or why they
+// cannot be judged.
+static int s_judge_step (dtkv_transact_t *self, const dtkv_tree_t *tree)
+{
+    dtkv_transact_level_t *level = &self->levels[self->depth - 1];
+    if (level->conditions > 0) {
+        return s_judge_condition (self, level, tree);
+    }
+    if (!level->is_decided) {
+        const uint8_t holds = level->holds;
+        dt_buffer_append (&self->hold, &holds, 1);
+        level->operations = self->nests ? dtkv_transaction_choose (&level->cursor, holds) : 0;
+        level->is_decided = true;
+    }
+    while (level->operations > 0) {
+        level->operations--;
+        const dtkv_transaction_item_t item = dtkv_transaction_item (&level->cursor);
+        if (item.operation == PROTOCOL_TRANSACTION) {
+            s_begin_conditions (self, dtkv_transaction_inside (&item));
+            return 0;
+        }
+    }
+    self->depth--;
+    return 0;
+}
+
+// --- operations ----------------------------------------------------------------------------------
 
 // Does this code of an operation fail the transaction?
 static bool s_failed (uint16_t operation, int code)
@@ -62,106 +93,157 @@ static bool s_failed (uint16_t operation, int code)
     }
 }
 
-static int s_run_branches (s_run_t *self, msgpack_cursor_t cursor, uint32_t *count,
-                           uint32_t *failed);
-
-static int s_run_nested (s_run_t *self, const dtkv_transaction_item_t *item)
+// Begin the branch that applies, and its reply: [ succeeded, [ [ code, body ] ... ] ].
+static dtkv_transact_level_t *s_begin_branch (dtkv_transact_t *self, msgpack_cursor_t cursor,
+                                              dt_buffer_t *body)
 {
-    dt_buffer_t *body = self->context->body;
-    uint32_t count;
-    uint32_t failed;
-    const size_t start = body->bytes;
-    dt_buffer_reserve (body, BIN_BYTES);
-    body->bytes += BIN_BYTES;
-    int code = s_run_branches (self, dtkv_transaction_inside (item), &count, &failed);
-    (void) msgpack_put_fix_bin (body->data + start, (uint32_t) (body->bytes - start - BIN_BYTES));
-    return code;
+    const bool holds = self->hold.data[self->turn++];
+    dtkv_transact_level_t *level = s_push (self, cursor);
+    msgpack_cursor_skip (&level->cursor, MSGPACK_REQUEST_DEPTH_MAX - 2);
+    level->operations = dtkv_transaction_choose (&level->cursor, holds);
+    msgpack_write_array (body, 2);
+    msgpack_write_bool (body, holds);
+    msgpack_write_array (body, level->operations);
+    return level;
 }
 
-static int s_run_operation (s_run_t *self, const dtkv_transaction_item_t *item)
+static int s_end_branch (dtkv_transact_t *self, const dtkv_context_t *context)
 {
-    dtkv_context_t *context = self->context;
+    const size_t bin_at = self->levels[--self->depth].bin_at;
+    if (self->depth == 0) {
+        return 0;
+    }
+    dt_buffer_t *body = context->body;
+    (void) msgpack_put_fix_bin (body->data + bin_at, (uint32_t) (body->bytes - bin_at - BIN_BYTES));
+    return body->bytes > context->body_bytes_max ? DTKV_BATCH_TOO_LARGE : 0;
+}
+
+static int s_run_operation (dtkv_context_t *context, const dtkv_transaction_item_t *item)
+{
     dtkv_request_t request;
     const uint16_t number = item->operation;
-    int code;
-    if (number == PROTOCOL_TRANSACTION) {
-        code = s_run_nested (self, item);
-    } else {
-        code = dtkv_request_decode (&request, number, item->body.data, item->body.bytes,
-                                    context->limits);
-        if (code) {
-            return dtkv_reply_nil (context, code);
-        }
-        code =
-            dtkv_operation_writes (number, NULL, 0)
-                ? dtkv_run_write (context, number, &request)
-                : dtkv_run_read (&(dtkv_view_t){.tree = context->tree, .limits = context->limits},
-                                 number, &request, context->body);
+    int code =
+        dtkv_request_decode (&request, number, item->body.data, item->body.bytes, context->limits);
+    if (code) {
+        return dtkv_reply_nil (context, code);
     }
+    code = dtkv_operation_writes (number, NULL, 0)
+               ? dtkv_run_write (context, number, &request)
+               : dtkv_run_read (&(dtkv_view_t){.tree = context->tree, .limits = context->limits},
+                                number, &request, context->body);
     return context->body->bytes > context->body_bytes_max ? DTKV_BATCH_TOO_LARGE : code;
 }
 
-// Carry out the branch that applies, up to its end or the first failure: of `count` operations
-// number *failed. Appends [ succeeded, [ [ code, body ] ... ] ], not whole after a failure.
-static int s_run_branches (s_run_t *self, msgpack_cursor_t cursor, uint32_t *count,
-                           uint32_t *failed)
+// One step through the operations. 0, or the code with which the transaction fails.
+static int s_run_step (dtkv_transact_t *self, dtkv_context_t *context)
 {
-    dt_buffer_t *body = self->context->body;
-    const bool hold = self->hold.data[self->turn++];
-    msgpack_cursor_skip (&cursor, MSGPACK_REQUEST_DEPTH_MAX - 2);
-    *count = dtkv_transaction_choose (&cursor, hold);
+    dtkv_transact_level_t *level = &self->levels[self->depth - 1];
+    if (level->operations == 0) {
+        return s_end_branch (self, context);
+    }
+    level->operations--;
+    dt_buffer_t *body = context->body;
+    const dtkv_transaction_item_t item = dtkv_transaction_item (&level->cursor);
     msgpack_write_array (body, 2);
-    msgpack_write_bool (body, hold);
-    msgpack_write_array (body, *count);
-    for (uint32_t i = 0; i < *count; i++) {
-        const dtkv_transaction_item_t item = dtkv_transaction_item (&cursor);
-        msgpack_write_array (body, 2);
-        size_t place = body->bytes;
-        msgpack_write_uint (body, 0); // the code, known afterwards
-        int code = s_run_operation (self, &item);
-        dt_assert (code >= 0 && code < DTKV_RESULT_COUNT);
-        if (s_failed (item.operation, code)) {
-            *failed = i;
-            return code;
+    const size_t code_at = body->bytes;
+    msgpack_write_uint (body, DTKV_SUCCESS); // Another code replaces it afterwards.
+    if (item.operation == PROTOCOL_TRANSACTION) {
+        const size_t bin_at = body->bytes;
+        dt_buffer_reserve (body, BIN_BYTES);
+        body->bytes += BIN_BYTES;
+        s_begin_branch (self, dtkv_transaction_inside (&item), body)->bin_at = bin_at;
+        return 0;
+    }
+    const int code = s_run_operation (context, &item);
+    dt_assert (code >= 0 && code < DTKV_RESULT_COUNT);
+    body->data[code_at] = (uint8_t) code;
+    raft_pacer_t *pacer = context->tree->pacer;
+    raft_pacer_charge (pacer, dtkv_cost_of_item (item.body.bytes + body->bytes - code_at));
+    if (item.operation != PROTOCOL_GET && item.operation != PROTOCOL_PUT) {
+        raft_pacer_report (pacer);
+    }
+    return s_failed (item.operation, code) ? code : 0;
+}
+
+// The reply blames the operation of the outermost transaction that was begun last.
+static int s_reply_failure (const dtkv_transact_t *self, dtkv_context_t *context, int code)
+{
+    // A nested transaction whose reply has become too large fails for that reason, whatever else
+    // went wrong in it.
+    if (self->depth > 1 && context->body->bytes > context->body_bytes_max) {
+        code = DTKV_BATCH_TOO_LARGE;
+    }
+    context->body->bytes = self->reply_at;
+    msgpack_write_array (context->body, 2);
+    msgpack_write_bool (context->body, self->hold.data[0]);
+    dtkv_reply_aborted (context, self->count, self->count - self->levels[0].operations - 1, code);
+    return code;
+}
+
+// --- the whole -----------------------------------------------------------------------------------
+
+void dtkv_transact_init (dtkv_transact_t *self, const dtkv_request_t *request,
+                         const dtkv_limits_t *limits)
+{
+    *self = (dtkv_transact_t){
+        .items = request->items,
+        .nests = request->nests,
+        .looks = {.allowed = limits->range_items_max},
+    };
+    s_begin_conditions (self, self->items);
+}
+
+void dtkv_transact_deinit (dtkv_transact_t *self)
+{
+    dt_buffer_deinit (&self->hold);
+    dt_buffer_deinit (&self->looks.next_name);
+}
+
+int dtkv_transact_continue (dtkv_transact_t *self, dtkv_context_t *context)
+{
+    while (self->depth > 0) {
+        if (raft_pacer_is_due (context->tree->pacer)) {
+            return RAFT_READ_SUSPENDED;
         }
-        body->data[place] = (uint8_t) code;
+        if (self->is_judged) {
+            const int code = s_run_step (self, context);
+            if (code) {
+                return s_reply_failure (self, context, code);
+            }
+            continue;
+        }
+        const int code = s_judge_step (self, context->tree);
+        if (code) {
+            return code == RAFT_READ_SUSPENDED ? code : dtkv_reply_nil (context, code);
+        }
+        if (self->depth == 0) {
+            self->is_judged = true;
+            dtkv_bound_reply (context);
+            self->reply_at = context->body->bytes;
+            self->count = s_begin_branch (self, self->items, context->body)->operations;
+        }
     }
     return DTKV_SUCCESS;
 }
 
-static int s_run (s_run_t *self, const dtkv_request_t *request)
+int dtkv_transaction (dtkv_context_t *self, const dtkv_request_t *request)
 {
-    dtkv_context_t *context = self->context;
-    uint32_t count = 0;
-    uint32_t failed = 0;
-    dtkv_bound_reply (context);
-    const size_t start = context->body->bytes;
+    dtkv_transact_t transact;
+    dtkv_transact_init (&transact, request, self->limits);
     dtkv_undo_t undo = {0};
     if (request->writes) {
-        context->tree->undo = &undo;
+        self->tree->undo = &undo;
     }
-    int code = s_run_branches (self, request->items, &count, &failed);
+    const int code = dtkv_transact_continue (&transact, self);
+    dt_assert (code != RAFT_READ_SUSPENDED);
     if (request->writes) {
-        context->tree->undo = NULL;
+        self->tree->undo = NULL;
     }
     if (code == DTKV_SUCCESS) {
         dtkv_undo_commit (&undo);
-        return code;
+    } else {
+        dtkv_undo_rollback (&undo, self->tree);
     }
-    dtkv_undo_rollback (&undo, context->tree);
-    context->body->bytes = start;
-    msgpack_write_array (context->body, 2);
-    msgpack_write_bool (context->body, self->hold.data[0]);
-    dtkv_reply_aborted (context, count, failed, code);
-    return code;
-}
-
-int dtkv_transaction (dtkv_context_t *self, const dtkv_request_t *request)
-{
-    s_run_t run = {.context = self};
-    uint64_t looks_left = self->limits->range_items_max;
-    int code = s_judge (&run, request->items, request->nests, &looks_left);
-    code = code ? dtkv_reply_nil (self, code) : s_run (&run, request);
-    dt_buffer_deinit (&run.hold);
+    dtkv_transact_deinit (&transact);
     return code;
 }

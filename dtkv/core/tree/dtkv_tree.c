@@ -534,6 +534,10 @@ void dtkv_tree_renew (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_node_
                       const dtkv_path_t *path, const dtkv_lifetime_t *lifetime)
 {
     dt_assert (dtkv_node_is_temporary (node));
+    const dtkv_lifetime_t before = dtkv_node_lifetime (node);
+    self->lifetime_changes += before.owner != lifetime->owner ||
+                              before.ttl_ms != lifetime->ttl_ms ||
+                              before.attached != lifetime->attached;
     s_keep_before (self, DTKV_UNDO_METADATA, node, path);
     s_set_lifetime (self, node, lifetime, change->index);
     s_digest_again (self, node, path->data, path->bytes);

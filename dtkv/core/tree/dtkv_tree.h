@@ -38,6 +38,8 @@ typedef struct dtkv_tree {
     dtkv_remotes_t remotes;         // what other groups use of quotas
     uint64_t access_changes;        // of nodes at and below @access (dtkv_access.h)
     uint64_t quota_changes;         // the same of @quota, and of what else quotas depend on
+    uint64_t lifetime_changes;      // Renewals that changed more than a deadline. They have no event.
+    struct raft_pacer *pacer;       // Borrowed: long work is charged to it (dtkv_cost.h); or NULL.
     uint64_t forgotten;             // up to which entry the history was dropped for good
     uint64_t seed;                  // of the hash, secret
     uint64_t digest;                // sum of what the nodes add, but for those that owe it

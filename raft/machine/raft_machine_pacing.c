@@ -1,0 +1,115 @@
+// raft_machine_pacing - the host's side of raft_pacer.h: times one request, and interrupts it when it
+// has run for a slice.
+
+#include "actors/fiber/fiber.h"
+#include "base/dt_assert.h"
+#include "base/dt_planted.h"
+#include "raft/machine/raft_machine_internal.h"
+
+// A read that has been outdated this often is not suspended again, so that it finishes whatever others
+// write. Entries then wait for it.
+enum { RESTARTS_MAX = 3 };
+
+static void s_report (raft_pacer_t *pacer, uint64_t work_ns)
+{
+    raft_machine_host_t *self =
+        (raft_machine_host_t *) (void *) ((char *) pacer - offsetof (raft_machine_host_t, pacer));
+    if (!self->is_timing || self->is_interrupted) {
+        return; // The work is not that of a request.
+    }
+    if (self->talk.take_time) {
+        self->talk.take_time (self->machine, work_ns);
+    }
+    const int64_t slice_ns = self->env->now_ns (self->env) - self->slice_begun_ns;
+    if (slice_ns < RAFT_MACHINE_SLICE_NS || dt_planted (DT_PLANTED_REQUEST_UNSLICED)) {
+        return;
+    }
+    if (pacer->wants_stop) {
+        pacer->is_due = true;
+        return;
+    }
+    self->earlier_slices_ns += slice_ns;
+    self->is_interrupted = true;
+    raft_machine_send_replies (self);
+    fiber_yield ();
+    self->is_interrupted = false;
+    self->slice_begun_ns = self->env->now_ns (self->env);
+}
+
+void raft_machine_offer_pacer (raft_machine_host_t *self)
+{
+    self->pacer.report = s_report;
+    if (self->talk.tell_pacer) {
+        self->talk.tell_pacer (self->machine, &self->pacer);
+    }
+}
+
+void raft_machine_begin_timing (raft_machine_host_t *self)
+{
+    self->is_timing = true;
+    self->earlier_slices_ns = 0;
+    self->slice_begun_ns = self->env->now_ns (self->env);
+}
+
+int64_t raft_machine_end_timing (raft_machine_host_t *self)
+{
+    self->is_timing = false;
+    const int64_t work_ns =
+        self->earlier_slices_ns + self->env->now_ns (self->env) - self->slice_begun_ns;
+    self->spent_ns += work_ns;
+    return work_ns;
+}
+
+void raft_machine_drop_progress (raft_machine_host_t *self, raft_progress_t *progress)
+{
+    if (progress->suspended) {
+        progress->suspended->destroy (progress->suspended);
+        progress->suspended = NULL;
+        self->suspended_count--;
+    }
+}
+
+static int s_start (raft_machine_host_t *self, const net_request_t *request)
+{
+    raft_progress_t *progress = &self->progress;
+    raft_pacer_t *pacer = &self->pacer;
+    pacer->may_suspend = progress->restarts < RESTARTS_MAX;
+    const int code = self->machine->ops->query (self->machine, request->operation, request->body,
+                                                request->body_bytes, &self->body);
+    pacer->may_suspend = false;
+    if (pacer->suspended) {
+        dt_assert (code == RAFT_READ_SUSPENDED);
+        *progress = (raft_progress_t){pacer->suspended, progress->restarts, true};
+        pacer->suspended = NULL;
+        if (++self->suspended_count > RAFT_MACHINE_SUSPENDED_MAX) {
+            raft_machine_drop_progress (self, progress);
+        }
+    } else {
+        *progress = (raft_progress_t){0};
+    }
+    return code;
+}
+
+int raft_machine_query (raft_machine_host_t *self, const net_request_t *request)
+{
+    raft_progress_t *progress = &self->progress;
+    if (!progress->suspended) {
+        return s_start (self, request);
+    }
+    const int code = progress->suspended->resume (progress->suspended, &self->body);
+    if (code == RAFT_READ_SUSPENDED) {
+        return code;
+    }
+    raft_machine_drop_progress (self, progress);
+    if (code == RAFT_READ_OUTDATED) {
+        progress->restarts++;
+        return s_start (self, request);
+    }
+    *progress = (raft_progress_t){0};
+    return code;
+}
+
+bool raft_machine_host_is_interrupted (const raft_machine_host_t *self)
+{
+    return self->is_interrupted;
+}
