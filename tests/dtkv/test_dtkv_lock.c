@@ -127,6 +127,25 @@ START_TEST (shared_holders_are_promoted_together)
 }
 END_TEST
 
+START_TEST (every_token_of_many_holders_is_found_and_no_other)
+{
+    enum { HOLDERS = 1000, WAITERS = 300 };
+    const uint64_t first = s_sessions[3] + 2;
+    for (int i = 0; i < HOLDERS + WAITERS; i++) {
+        s_kv.context.session_id = 0;
+        assert_code (kv_session (&s_kv, PROTOCOL_SESSION_OPEN, 50000), SUCCESS);
+        s_sessions[0] = s_kv.outcome.index;
+        ck_assert_int_eq (s_lock (0, "l", SEMAPHORE, 9000, 0, HOLDERS),
+                          i < HOLDERS ? DTKV_SUCCESS : DTKV_LOCK_BY_OTHER);
+    }
+    const dtkv_tree_t *tree = dtkv_store_tree (s_kv.store);
+    for (uint64_t token = 0; token <= s_kv.outcome.index; token++) {
+        const bool is_held = token >= first && token % 2 == 0 && (token - first) / 2 < HOLDERS;
+        ck_assert (dtkv_lock_holds (tree, (const uint8_t *) "l", 1, token) == is_held);
+    }
+}
+END_TEST
+
 START_TEST (semaphore_holds_as_many_as_it_permits)
 {
     assert_code (s_lock (0, "l", SEMAPHORE, 0, 0, 2), SUCCESS);
@@ -234,6 +253,7 @@ int main (void)
         free_lock_is_granted_with_the_entry_as_token,
         held_lock_refuses_and_queues_in_order,
         shared_holders_are_promoted_together,
+        every_token_of_many_holders_is_found_and_no_other,
         semaphore_holds_as_many_as_it_permits,
         waiter_leaves_when_its_time_is_over_or_it_wants_to,
         lease_ends_and_the_next_holds,

@@ -142,6 +142,23 @@ START_TEST (what_a_session_owns_is_listed_by_path_page_by_page)
 }
 END_TEST
 
+// One of the short paths is met last, in whichever order the session's nodes are kept.
+START_TEST (a_page_does_not_skip_a_path_that_was_too_long_for_it)
+{
+    const uint64_t id = s_kv.context.session_id = s_open (5000);
+    char path[1501] = {0};
+    assert_code (kv_put_temp (&s_kv, "y", "", 0, OWNED), SUCCESS);
+    for (const char *letter = "abc"; *letter; letter++) {
+        memset (path, *letter, sizeof path - 1);
+        assert_code (kv_put_temp (&s_kv, path, "", 0, OWNED), SUCCESS);
+    }
+    assert_code (kv_put_temp (&s_kv, "z", "", 0, OWNED), SUCCESS);
+    assert_code (s_list_nodes (id, "nil", 0), SUCCESS);
+    ck_assert_ptr_null (strpbrk (kv_reply (&s_kv), "bcyz"));
+    ck_assert_ptr_nonnull (strchr (kv_reply (&s_kv), 'a'));
+}
+END_TEST
+
 START_TEST (long_paths_make_short_pages)
 {
     enum { NODES = 30, NAME = 600 };
@@ -188,6 +205,7 @@ int main (void)
         replies_to_writes_do_not_tell_it,
         sessions_are_listed_in_order_page_by_page,
         what_a_session_owns_is_listed_by_path_page_by_page,
+        a_page_does_not_skip_a_path_that_was_too_long_for_it,
         long_paths_make_short_pages,
     };
     Suite *suite = suite_create ("dtkv_session_list");

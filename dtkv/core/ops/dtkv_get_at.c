@@ -5,6 +5,8 @@
 #include "base/dt_memory.h"
 #include "dtkv/core/ops/dtkv_decoder.h"
 #include "dtkv/core/ops/dtkv_ops.h"
+#include "dtkv/core/tree/dtkv_cost.h"
+#include "dtkv/core/tree/dtkv_event_order.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"
 
@@ -34,6 +36,7 @@ int dtkv_get_at (const dtkv_view_t *view, const dtkv_request_t *request, dt_buff
     for (; position < history->next; position++) {
         // What was there before the first later change was there then.
         const dtkv_event_t *event = dtkv_history_at (history, position);
+        raft_pacer_charge (view->tree->pacer, DTKV_COST_VISIT_NS);
         if (s_is_at (event, &request->path)) {
             dtkv_image_write (reply, dtkv_event_before (event), event->before_bytes, true, meta);
             return event->before_bytes ? DTKV_SUCCESS : DTKV_NOT_FOUND;
@@ -46,20 +49,12 @@ int dtkv_get_at (const dtkv_view_t *view, const dtkv_request_t *request, dt_buff
 
 // Events of a subtree in order of path and time.
 typedef struct {
-    const dtkv_event_t **events; // owned
+    dtkv_sorted_t *events; // owned
     size_t count;
 } s_changes_t;
 
-static int s_compare (const void *a, const void *b)
-{
-    const dtkv_event_t *one = *(const dtkv_event_t *const *) a;
-    const dtkv_event_t *other = *(const dtkv_event_t *const *) b;
-    int order = dtkv_path_compare (one->path, one->path_bytes, other->path, other->path_bytes);
-    return order ? order : (one->position > other->position) - (one->position < other->position);
-}
-
 static s_changes_t s_collect (const dtkv_history_t *history, const dtkv_request_t *request,
-                              uint64_t to)
+                              uint64_t to, raft_pacer_t *pacer)
 {
     uint64_t first = dtkv_history_find (history, request->number);
     uint64_t end = dtkv_history_find (history, to);
@@ -67,14 +62,15 @@ static s_changes_t s_collect (const dtkv_history_t *history, const dtkv_request_
     s_changes_t changes = {.events = dt_malloc ((end - first + 1) * sizeof *changes.events)};
     for (uint64_t i = first; i < end; i++) {
         const dtkv_event_t *event = dtkv_history_at (history, i);
+        raft_pacer_charge (pacer, DTKV_COST_VISIT_NS);
         if (dtkv_path_is_below (event->path, event->path_bytes, request->path.data,
                                 request->path.bytes) &&
             dtkv_path_compare (event->path, event->path_bytes, request->after.data,
                                request->after.bytes) > 0) {
-            changes.events[changes.count++] = event;
+            changes.events[changes.count++].event = event;
         }
     }
-    qsort (changes.events, changes.count, sizeof *changes.events, s_compare);
+    dtkv_events_sort (changes.events, changes.count, pacer);
     return changes;
 }
 
@@ -90,11 +86,6 @@ static void s_write_change (dt_buffer_t *out, const dtkv_event_t *first, const d
     msgpack_write_bin (out, first->path, first->path_bytes);
     dtkv_image_write (out, dtkv_event_before (first), first->before_bytes, values, meta);
     dtkv_image_write (out, dtkv_event_after (last), last->after_bytes, values, meta);
-}
-
-static bool s_same_path (const dtkv_event_t *a, const dtkv_event_t *b)
-{
-    return a->path_bytes == b->path_bytes && memcmp (a->path, b->path, a->path_bytes) == 0;
 }
 
 int dtkv_decode_diff (dtkv_request_t *request, dtkv_decoder_t *decoder)
@@ -119,17 +110,15 @@ int dtkv_diff (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer
         msgpack_write_nil (reply);
         return DTKV_COMPACTED;
     }
-    s_changes_t changes = s_collect (history, request, to);
+    s_changes_t changes = s_collect (history, request, to, view->tree->pacer);
     dt_buffer_t items = {0};
     uint32_t count = 0;
     const dtkv_event_t *more = NULL; // the last one of the page, if there are others behind it
     for (size_t i = 0; i < changes.count && !more;) {
-        size_t end = i + 1;
-        while (end < changes.count && s_same_path (changes.events[i], changes.events[end])) {
-            end++;
-        }
-        const dtkv_event_t *first = changes.events[i];
-        const dtkv_event_t *last = changes.events[end - 1];
+        size_t end = dtkv_events_path_end (changes.events, changes.count, i);
+        const dtkv_event_t *first = changes.events[i].event;
+        const dtkv_event_t *last = changes.events[end - 1].event;
+        raft_pacer_charge (view->tree->pacer, DTKV_COST_ITEM_NS);
         if (first->before_bytes || last->after_bytes) {
             s_write_change (&items, first, last, request->flags);
             count++;

@@ -177,22 +177,51 @@ uint64_t dtkv_lock_leave (dtkv_tree_t *tree, const dtkv_sessions_t *sessions,
     return removed + 1;
 }
 
+static bool s_holds_before (const dtkv_order_t *contenders, dtkv_position_t position,
+                            uint64_t token)
+{
+    const s_contender_t contender = s_read (dtkv_order_at (contenders, position));
+    return contender.holds && contender.token < token;
+}
+
+// The first contender that holds a lock by a token; NULL if none does. Holders come before waiters and
+// were granted the lock in their order, so their tokens never fall.
+static dtkv_node_t *s_holder (const dtkv_directory_t *lock, uint64_t token)
+{
+    const dtkv_order_t *contenders = &lock->children;
+    dtkv_position_t at = {0};
+    if (contenders->nodes > 0 && s_holds_before (contenders, at, token)) {
+        // Find the last holder with a lower token: first its leaf, then its slot.
+        for (uint32_t end = contenders->count; end - at.leaf > 1;) {
+            const dtkv_position_t middle = {.leaf = at.leaf + (end - at.leaf) / 2};
+            if (s_holds_before (contenders, middle, token)) {
+                at = middle;
+            } else {
+                end = middle.leaf;
+            }
+        }
+        const dtkv_position_t next_leaf = {.leaf = at.leaf + 1};
+        for (uint32_t end = (uint32_t) dtkv_order_between (contenders, at, next_leaf);
+             end - at.slot > 1;) {
+            const dtkv_position_t middle = {at.leaf, at.slot + (end - at.slot) / 2};
+            if (s_holds_before (contenders, middle, token)) {
+                at = middle;
+            } else {
+                end = middle.slot;
+            }
+        }
+        at = dtkv_order_next (contenders, at);
+    }
+    dtkv_node_t *node = dtkv_order_at (contenders, at);
+    const s_contender_t found = node ? s_read (node) : (s_contender_t){0};
+    return found.holds && found.token == token ? node : NULL;
+}
+
 bool dtkv_lock_holds (const dtkv_tree_t *tree, const uint8_t *path, size_t bytes, uint64_t token)
 {
     const dtkv_node_t *node = dtkv_tree_find (tree, path, bytes);
-    if (!node || !dtkv_node_is_lock (node) || !dtkv_node_is_directory (node)) {
-        return false;
-    }
-    const dtkv_order_t *contenders = &dtkv_node_directory (node)->children;
-    dtkv_position_t position = {0};
-    for (const dtkv_node_t *at; (at = dtkv_order_at (contenders, position));) {
-        const s_contender_t contender = s_read (at);
-        if (!contender.holds || contender.token == token) {
-            return contender.holds;
-        }
-        position = dtkv_order_next (contenders, position);
-    }
-    return false;
+    return node && dtkv_node_is_lock (node) && dtkv_node_is_directory (node) &&
+           s_holder (dtkv_node_directory (node), token);
 }
 
 bool dtkv_lock_below (const dtkv_tree_t *tree, const dtkv_directory_t *directory)
@@ -466,23 +495,6 @@ int dtkv_lock (dtkv_context_t *self, const dtkv_request_t *request)
     code = code ? dtkv_reply_nil (self, code) : s_queue (self, request, lock, &contender, &value);
     dt_buffer_deinit (&value);
     return code;
-}
-
-// The contender that holds a lock by a token; NULL if none does.
-static dtkv_node_t *s_holder (const dtkv_directory_t *lock, uint64_t token)
-{
-    dtkv_position_t position = {0};
-    for (dtkv_node_t *at; (at = dtkv_order_at (&lock->children, position));) {
-        const s_contender_t contender = s_read (at);
-        if (!contender.holds) {
-            return NULL;
-        }
-        if (contender.token == token) {
-            return at;
-        }
-        position = dtkv_order_next (&lock->children, position);
-    }
-    return NULL;
 }
 
 static void s_leave (dtkv_context_t *self, dtkv_node_t *contender)

@@ -119,7 +119,7 @@ static s_child_t s_next (s_rest_t *self)
             s_pass_node (self); // it is not what it was
         }
         s_pass_changed (self);
-        if (changed->first->before_bytes > 0) {
+        if (changed->was_there) {
             return (s_child_t){.name = name, .before = changed->first};
         }
     }
@@ -224,7 +224,8 @@ int dtkv_range_list (const dtkv_view_t *view, const dtkv_request_t *request, dt_
     s_rest_t rest = {.reverse = request->flags & PROTOCOL_FLAG_REVERSE};
     int code = request->number ? s_check_index (view, request->number) : 0;
     if (!code && request->number && view->history->bytes_max) {
-        rest.past = dtkv_pasts_get (view->pasts, view->history, &request->path, request->number);
+        rest.past = dtkv_pasts_get (view->pasts, view->history, &request->path, request->number,
+                                    view->tree->pacer);
     }
     code = code ? code : s_find_directory (view, request, &rest);
     if (code) {

@@ -5,6 +5,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/core/ops/dtkv_decoder.h"
 #include "dtkv/core/ops/dtkv_ops.h"
+#include "dtkv/core/tree/dtkv_cost.h"
 #include "transport/protocol/msgpack_writer.h"
 
 // [ session-id, ttl-ms, left-ms, owned ], with space for `more` elements.
@@ -78,8 +79,9 @@ int dtkv_session_list (const dtkv_view_t *view, const dtkv_request_t *request, d
 typedef struct {
     dt_buffer_t *paths; // owned, and so is each
     uint32_t count;
-    size_t bytes; // of all of them
-    bool more;    // some were left out
+    size_t bytes;       // of all of them
+    dt_buffer_t beyond; // The lowest path that was left out. Empty if none was.
+    dt_buffer_t path;   // The one that is being added.
     uint32_t items_max;
     size_t bytes_max;
 } s_page_t;
@@ -101,9 +103,12 @@ static void s_cut (s_page_t *self)
            (keep == 0 || bytes + self->paths[keep].bytes <= self->bytes_max)) {
         bytes += self->paths[keep++].bytes;
     }
+    if (keep < self->count) {
+        dt_buffer_clear (&self->beyond);
+        dt_buffer_append (&self->beyond, self->paths[keep].data, self->paths[keep].bytes);
+    }
     for (uint32_t i = keep; i < self->count; i++) {
         dt_buffer_deinit (&self->paths[i]);
-        self->more = true;
     }
     self->count = keep;
     self->bytes = bytes;
@@ -111,14 +116,16 @@ static void s_cut (s_page_t *self)
 
 static void s_add (s_page_t *self, const dtkv_node_t *node, msgpack_slice_t after)
 {
-    dt_buffer_t path = {0};
-    dtkv_node_path (node, &path);
-    if (dtkv_bytes_compare (path.data, path.bytes, after.data, after.bytes) <= 0) {
-        dt_buffer_deinit (&path);
+    dt_buffer_t *path = &self->path;
+    dt_buffer_clear (path);
+    dtkv_node_path (node, path);
+    if (dtkv_bytes_compare (path->data, path->bytes, after.data, after.bytes) <= 0 ||
+        (self->beyond.bytes > 0 && s_compare (path, &self->beyond) > 0)) {
         return;
     }
-    self->paths[self->count++] = path;
-    self->bytes += path.bytes;
+    self->paths[self->count] = (dt_buffer_t){0};
+    dt_buffer_append (&self->paths[self->count++], path->data, path->bytes);
+    self->bytes += path->bytes;
     if (self->count == 2 * self->items_max || self->bytes > 2 * self->bytes_max) {
         s_cut (self);
     }
@@ -144,13 +151,14 @@ static void s_write_nodes (const dtkv_view_t *view, const dtkv_request_t *reques
     const dtkv_temporary_t *owned = dtkv_temporaries_of (&view->tree->temporaries, request->number);
     for (; owned; owned = owned->behind) {
         s_add (&page, owned->node, request->after);
+        raft_pacer_charge (view->tree->pacer, dtkv_cost_of_item (page.path.bytes));
     }
     s_cut (&page);
     msgpack_write_array (reply, page.count);
     for (uint32_t i = 0; i < page.count; i++) {
         msgpack_write_bin (reply, page.paths[i].data, (uint32_t) page.paths[i].bytes);
     }
-    if (page.more) {
+    if (page.beyond.bytes > 0) {
         const dt_buffer_t *last = &page.paths[page.count - 1];
         msgpack_write_bin (reply, last->data, (uint32_t) last->bytes);
     } else {
@@ -160,6 +168,8 @@ static void s_write_nodes (const dtkv_view_t *view, const dtkv_request_t *reques
         dt_buffer_deinit (&page.paths[i]);
     }
     free (page.paths);
+    dt_buffer_deinit (&page.beyond);
+    dt_buffer_deinit (&page.path);
 }
 
 int dtkv_session_nodes (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)

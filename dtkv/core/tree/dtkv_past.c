@@ -5,6 +5,10 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
+#include "dtkv/core/tree/dtkv_cost.h"
+#include "dtkv/core/tree/dtkv_event_order.h"
+
+enum { AHEAD = 8 }; // This many events are on their way into the cache.
 
 static void s_clear (dtkv_past_t *self)
 {
@@ -59,99 +63,104 @@ static int s_compare_paths (const dtkv_event_t *a, const dtkv_event_t *b)
     return dtkv_bytes_compare (a->path, a->path_bytes, b->path, b->path_bytes);
 }
 
-static int s_compare_changed (const void *a, const void *b)
+// The first changed child from `low` on whose path is not below the event's. It is usually near.
+static size_t s_seek (const dtkv_past_t *self, size_t low, const dtkv_event_t *event)
 {
-    const dtkv_event_t *one = ((const dtkv_changed_t *) a)->first;
-    const dtkv_event_t *other = ((const dtkv_changed_t *) b)->first;
-    int order = s_compare_paths (one, other);
-    return order ? order : (one->position > other->position) - (one->position < other->position);
-}
-
-static dtkv_changed_t *s_find (const dtkv_past_t *self, const dtkv_event_t *event)
-{
-    size_t low = 0;
-    size_t high = self->count;
+    size_t high = low;
+    for (size_t step = 1;
+         high < self->count && s_compare_paths (self->changed[high].first, event) < 0; step *= 2) {
+        low = high + 1;
+        high += step;
+    }
+    high = high < self->count ? high : self->count;
     while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        int order = s_compare_paths (event, self->changed[middle].first);
-        if (order == 0) {
-            return &self->changed[middle];
-        }
-        if (order > 0) {
+        const size_t middle = low + (high - low) / 2;
+        if (s_compare_paths (self->changed[middle].first, event) < 0) {
             low = middle + 1;
         } else {
             high = middle;
         }
     }
-    return NULL;
+    return low;
 }
 
-// One for each child, of changes in order of name and time. Returns how many are left.
-static size_t s_unite (dtkv_changed_t *changed, size_t count)
-{
-    size_t kept = 0;
-    for (size_t i = 0; i < count; i++) {
-        if (kept && s_compare_paths (changed[kept - 1].first, changed[i].first) == 0) {
-            changed[kept - 1].last = changed[i].last;
-        } else {
-            changed[kept++] = changed[i];
-        }
-    }
-    return kept;
-}
+// A child that is not among the changed ones yet, and the one before which it belongs.
+typedef struct {
+    dtkv_changed_t changed;
+    size_t place;
+} s_added_t;
 
-// Put children in that are not there yet, from the last one back: what stands before the first of
-// them stays where it is.
-static void s_merge (dtkv_past_t *self, const dtkv_changed_t *added, size_t count)
+// Put children in, from the last one back: what stands before the first of them stays where it is.
+static void s_insert (dtkv_past_t *self, const s_added_t *added, size_t count)
 {
-    size_t from = self->count;
-    size_t to = self->count + count;
-    if (to > self->room) {
-        self->room = to + to / 2;
+    size_t end = self->count;
+    self->count += count;
+    if (self->count > self->room) {
+        self->room = self->count + self->count / 2;
         self->changed = dt_realloc (self->changed, self->room * sizeof *self->changed);
     }
-    self->count = to;
-    while (count > 0) {
-        bool old =
-            from > 0 && s_compare_paths (self->changed[from - 1].first, added[count - 1].first) > 0;
-        self->changed[--to] = old ? self->changed[--from] : added[--count];
+    for (; count > 0; count--) {
+        const size_t place = added[count - 1].place;
+        memmove (self->changed + place + count, self->changed + place,
+                 (end - place) * sizeof *self->changed);
+        self->changed[place + count - 1] = added[count - 1].changed;
+        end = place;
     }
 }
 
-static void s_go_on (dtkv_past_t *self, const dtkv_history_t *history)
+// Take in new events of children, which are in order of name and time.
+static void s_merge (dtkv_past_t *self, const dtkv_sorted_t *events, size_t count,
+                     raft_pacer_t *pacer)
 {
-    dt_buffer_t buffer = {0};
+    s_added_t *added = dt_malloc (count * sizeof *added);
+    size_t added_count = 0;
+    for (size_t i = 0, end, place = 0; i < count; i = end) {
+        if (i + AHEAD < count) {
+            __builtin_prefetch (events[i + AHEAD].event);
+        }
+        end = dtkv_events_path_end (events, count, i);
+        const dtkv_event_t *first = events[i].event;
+        const bool is_there = events[end - 1].event->after_bytes > 0;
+        place = s_seek (self, place, first);
+        if (place < self->count && s_compare_paths (self->changed[place].first, first) == 0) {
+            self->changed[place].is_there = is_there;
+        } else {
+            added[added_count++] = (s_added_t){{first, first->before_bytes > 0, is_there}, place};
+        }
+        raft_pacer_charge (pacer, DTKV_COST_VISIT_NS);
+    }
+    s_insert (self, added, added_count);
+    free (added);
+}
+
+static void s_go_on (dtkv_past_t *self, const dtkv_history_t *history, raft_pacer_t *pacer)
+{
+    dtkv_sorted_t *events = dt_malloc ((history->next - self->seen + 1) * sizeof *events);
+    size_t count = 0;
     for (; self->seen < history->next; self->seen++) {
         const dtkv_event_t *event = dtkv_history_at (history, self->seen);
         bool itself;
+        raft_pacer_charge (pacer, DTKV_COST_VISIT_NS);
         if (!s_concerns (self, event, &itself)) {
             continue;
         }
         if (itself) {
             self->itself = self->itself ? self->itself : event;
-            continue;
-        }
-        dtkv_changed_t *known = s_find (self, event);
-        if (known) {
-            known->last = event;
         } else {
-            const dtkv_changed_t changed = {event, event};
-            dt_buffer_append (&buffer, &changed, sizeof changed);
+            events[count++].event = event;
         }
     }
-    if (buffer.bytes > 0) {
-        dtkv_changed_t *added = (dtkv_changed_t *) (void *) buffer.data;
-        size_t count = buffer.bytes / sizeof *added;
-        qsort (added, count, sizeof *added, s_compare_changed);
-        s_merge (self, added, s_unite (added, count));
+    if (count > 0) {
+        dtkv_events_sort (events, count, pacer);
+        s_merge (self, events, count, pacer);
     }
-    dt_buffer_deinit (&buffer);
+    free (events);
 }
 
 // --- from outside --------------------------------------------------------------------------------
 
 const dtkv_past_t *dtkv_pasts_get (dtkv_pasts_t *self, const dtkv_history_t *history,
-                                   const dtkv_path_t *path, uint64_t index)
+                                   const dtkv_path_t *path, uint64_t index, raft_pacer_t *pacer)
 {
     dt_assert (index > 0);
     dt_assert (index >= history->floor);
@@ -174,7 +183,7 @@ const dtkv_past_t *dtkv_pasts_get (dtkv_pasts_t *self, const dtkv_history_t *his
         self->oldest = index < self->oldest ? index : self->oldest;
     }
     found->used = ++self->questions;
-    s_go_on (found, history);
+    s_go_on (found, history, pacer);
     return found;
 }
 
@@ -209,8 +218,7 @@ int64_t dtkv_past_find (const dtkv_past_t *self, const dtkv_range_t *range, size
     *end = range->to_end ? self->count : s_lower_bound (self, range->to);
     *end = *end < *first ? *first : *end;
     for (size_t i = *first; i < *end; i++) {
-        more += self->changed[i].first->before_bytes > 0;
-        more -= self->changed[i].last->after_bytes > 0;
+        more += self->changed[i].was_there - self->changed[i].is_there;
     }
     return more;
 }

@@ -10,12 +10,14 @@
 #include "dtkv/core/tree/dtkv_history.h"
 #include "dtkv/core/tree/dtkv_path.h"
 #include "dtkv/core/tree/dtkv_range.h"
+#include "raft/machine/raft_pacer.h"
 
 // A child that was changed. What was there before the first change was there at the index; what is
 // there after the last one is there now.
 typedef struct {
     const dtkv_event_t *first;
-    const dtkv_event_t *last;
+    bool was_there; // Before the first change.
+    bool is_there;  // After the last one.
 } dtkv_changed_t;
 
 typedef struct {
@@ -41,9 +43,9 @@ typedef struct dtkv_pasts {
 void dtkv_pasts_deinit (dtkv_pasts_t *self);
 
 // The past of a directory at an index that the history reaches back to (not below its floor,
-// asserted), above 0. Valid until the next call or entry.
+// asserted), above 0. Valid until the next call or entry. The work is charged to the pacer, which may be NULL.
 const dtkv_past_t *dtkv_pasts_get (dtkv_pasts_t *self, const dtkv_history_t *history,
-                                   const dtkv_path_t *path, uint64_t index);
+                                   const dtkv_path_t *path, uint64_t index, raft_pacer_t *pacer);
 
 // The history has forgotten what comes before an index: forget what was found there.
 void dtkv_pasts_forget (dtkv_pasts_t *self, uint64_t floor);
