@@ -4,12 +4,14 @@
 #include <sys/mman.h>
 #include <time.h>
 #include <unistd.h>
+#include <xxhash.h>
 
 #include "base/dt_blob.h"
 #include "base/dt_buffer.h"
 #include "base/dt_crc32c.h"
 #include "base/dt_env_posix.h"
 #include "base/dt_error.h"
+#include "base/dt_hash.h"
 #include "base/dt_memory.h"
 #include "base/dt_random.h"
 #include "base/dt_word.h"
@@ -261,12 +263,30 @@ START_TEST (the_nearest_word_is_found_and_a_far_one_is_not_offered)
 }
 END_TEST
 
+START_TEST (hash_is_that_of_libxxhash_for_every_length)
+{
+    static uint8_t bytes[2200];
+    dt_random_t random;
+    dt_random_init (&random, 1);
+    for (size_t i = 0; i < sizeof bytes; i++) {
+        bytes[i] = (uint8_t) dt_random_next (&random);
+    }
+    for (size_t length = 0; length <= sizeof bytes; length++) {
+        const uint8_t *start = bytes + sizeof bytes - length;
+        uint64_t seed = length % 5 == 0 ? 0 : dt_random_next (&random);
+        ck_assert_uint_eq (dt_hash64 (start, length, seed),
+                           XXH3_64bits_withSeed (start, length, seed));
+    }
+}
+END_TEST
+
 int main (void)
 {
     TCase *tcase = tcase_create ("base");
     tcase_add_test (tcase, crc32c_gives_the_check_value_of_its_rfc);
     tcase_add_test (tcase, crc32c_chains_over_split_runs);
     tcase_add_test (tcase, crc32c_is_the_same_for_every_length);
+    tcase_add_test (tcase, hash_is_that_of_libxxhash_for_every_length);
     tcase_add_test (tcase, buffer_keeps_what_was_appended_while_it_grows);
     tcase_add_test (tcase, blob_returns_wrapped_memory_with_the_last_reference);
     tcase_add_test (tcase, random_streams_differ_by_name_and_repeat_by_seed);
