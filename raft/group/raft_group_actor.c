@@ -66,7 +66,10 @@ static uint32_t s_refuse_newer (raft_group_t *self, net_requests_t *requests)
             continue;
         }
         highest = level > highest ? level : highest;
-        requests->items[kept++] = requests->items[i];
+        if (kept != i) {
+            requests->items[kept] = requests->items[i];
+        }
+        kept++;
     }
     requests->count = kept;
     return highest;

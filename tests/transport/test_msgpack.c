@@ -196,6 +196,20 @@ static int s_skip (const void *data, size_t bytes, unsigned depth)
     return cursor.rc;
 }
 
+START_TEST (skip_ends_behind_a_flat_array_and_refuses_every_part_of_it)
+{
+    const uint8_t flat[] = {0x94, 0xc4, 1, 'a', 0xc5, 0, 2, 'b', 'c', 0xa1, 'd', 0x7f, 0xc0};
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, flat, sizeof flat);
+    msgpack_cursor_skip (&cursor, 1);
+    ck_assert_int_eq (cursor.rc, 0);
+    ck_assert_uint_eq (msgpack_cursor_left (&cursor), 1);
+    for (size_t bytes = 0; bytes < sizeof flat - 1; bytes++) {
+        ck_assert_int_eq (s_skip (flat, bytes, 1), DT_ERR_MALFORMED);
+    }
+}
+END_TEST
+
 START_TEST (skip_accepts_eight_levels_and_refuses_nine)
 {
     uint8_t nested[9] = {0x91, 0x91, 0x91, 0x91, 0x91, 0x91, 0x91, 0x91, 0x01};
@@ -416,6 +430,7 @@ int main (void)
     TCase *tests = tcase_create ("msgpack");
     tcase_set_timeout (tests, 60);
     tcase_add_test (tests, random_objects_read_and_write_as_msgpack_c_does);
+    tcase_add_test (tests, skip_ends_behind_a_flat_array_and_refuses_every_part_of_it);
     tcase_add_test (tests, skip_accepts_eight_levels_and_refuses_nine);
     tcase_add_test (tests, skip_takes_floats_and_negatives_but_they_cannot_be_read);
     tcase_add_test (tests, integers_of_either_sign_come_back_in_their_smallest_encoding);

@@ -296,9 +296,36 @@ refuse:
     return -1;
 }
 
-void msgpack_cursor_skip (msgpack_cursor_t *self, unsigned depth)
+// The end of a short array of short strings and small numbers, such as the body of a get or a put.
+// NULL: the object is of another form, or does not fit.
+static inline const uint8_t *s_flat_array_end (const uint8_t *place, const uint8_t *end)
 {
-    dt_assert (depth <= MSGPACK_DEPTH_MAX);
+    if (place == end || (*place & 0xf0) != 0x90) {
+        return NULL;
+    }
+    for (unsigned count = *place++ & 0x0f; count > 0; count--) {
+        const size_t left = (size_t) (end - place);
+        size_t bytes = SIZE_MAX;
+        if (left >= 2 && *place == 0xc4) {
+            bytes = 2 + (size_t) place[1];
+        } else if (left >= 3 && *place == 0xc5) {
+            bytes = 3 + ((size_t) place[1] << 8 | place[2]);
+        } else if (left >= 1 && (*place & 0xe0) == 0xa0) {
+            bytes = 1 + (size_t) (*place & 0x1f);
+        } else if (left >= 1 && *place < 0x80) {
+            bytes = 1;
+        }
+        if (bytes > left) {
+            return NULL;
+        }
+        place += bytes;
+    }
+    return place;
+}
+
+// Not inlined, so that a flat array does not pay for its large frame.
+static __attribute__ ((noinline)) void s_skip_nested (msgpack_cursor_t *self, unsigned depth)
+{
     uint64_t waiting[MSGPACK_DEPTH_MAX]; // objects still to come, per open array or map
     unsigned open = 0;
     uint64_t count = 1; // objects still to come at this level
@@ -323,6 +350,17 @@ void msgpack_cursor_skip (msgpack_cursor_t *self, unsigned depth)
             }
             count = waiting[--open];
         }
+    }
+}
+
+void msgpack_cursor_skip (msgpack_cursor_t *self, unsigned depth)
+{
+    dt_assert (depth <= MSGPACK_DEPTH_MAX);
+    const uint8_t *end = depth > 0 ? s_flat_array_end (self->place, self->end) : NULL;
+    if (end) {
+        self->place = end;
+    } else {
+        s_skip_nested (self, depth);
     }
 }
 

@@ -112,11 +112,11 @@ static void s_look (void *context, const dtkv_place_t *place)
                                   (const uint8_t *) DTKV_ACCESS_PATH, bytes);
 }
 
-// A put of a path in a short bin that does not begin with "@": most of what a leader is asked.
+// A put of a path in a short bin or str that does not begin with "@": most of what a leader is asked.
 static bool s_is_usual_put (uint16_t operation, const uint8_t *body, size_t bytes)
 {
-    return operation == PROTOCOL_PUT && bytes > 3 && (body[0] & 0xf0) == 0x90 && body[1] == 0xc4 &&
-           body[3] != '@';
+    return operation == PROTOCOL_PUT && bytes > 3 && (body[0] & 0xf0) == 0x90 &&
+           (body[1] == 0xc4 ? body[3] != '@' : (body[1] & 0xe0) == 0xa0 && body[2] != '@');
 }
 
 uint32_t dtkv_request_level (uint64_t who, uint16_t operation, const uint8_t *body, size_t bytes)

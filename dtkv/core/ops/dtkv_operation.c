@@ -71,9 +71,28 @@ int dtkv_operation_validate (uint16_t operation, const void *body, size_t bytes,
     return dtkv_request_decode (&request, operation, body, bytes, limits);
 }
 
+// Whether the body of a put is a valid path and value and nothing else. Most are, and this finds it
+// out in half the time that decoding takes.
+static bool s_is_plain_put (const void *body, size_t bytes, const dtkv_limits_t *limits)
+{
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, body, bytes);
+    if (msgpack_cursor_array (&cursor) != 2) {
+        return false;
+    }
+    const msgpack_slice_t key = msgpack_cursor_bytes (&cursor);
+    const msgpack_slice_t value = msgpack_cursor_bytes (&cursor);
+    dtkv_path_t path;
+    return msgpack_cursor_finished (&cursor) && value.bytes <= limits->value_bytes_max &&
+           dtkv_path_parse (&path, key.data, key.bytes, limits) == 0;
+}
+
 int dtkv_operation_admit (uint16_t operation, const void *body, size_t bytes,
                           const dtkv_limits_t *limits)
 {
+    if (operation == PROTOCOL_PUT && s_is_plain_put (body, bytes, limits)) {
+        return 0;
+    }
     dtkv_request_t request;
     int code = dtkv_request_decode (&request, operation, body, bytes, limits);
     return code == 0 && request.unknown ? PROTOCOL_HAS_UNKNOWN : code;
