@@ -29,6 +29,7 @@ static const char s_help[] =
     "  --key-count N       number of keys, named benchmark.key0 and so on (10000)\n"
     "  --max-pending N     maximum number of requests in flight, for all clients together (2000)\n"
     "  --clients N         number of clients, each with its own connection and I/O thread (1)\n"
+    "  --shared            let the clients share one connection and I/O thread, as they do by default in a program\n"
     "  --async | --sync    use callbacks, or use threads that each wait for one request (async)\n"
     "  --threads N         number of threads to use with --sync (1)\n"
     "  --rate R            send R requests per second without waiting for replies (open loop).\n"
@@ -83,6 +84,7 @@ enum {
     OPTION_KEY_COUNT,
     OPTION_MAX_PENDING,
     OPTION_CLIENTS,
+    OPTION_SHARED,
     OPTION_ASYNC,
     OPTION_SYNC,
     OPTION_THREADS,
@@ -121,6 +123,7 @@ static const struct option s_options[] = {
     {"key-count", required_argument, NULL, OPTION_KEY_COUNT},
     {"max-pending", required_argument, NULL, OPTION_MAX_PENDING},
     {"clients", required_argument, NULL, OPTION_CLIENTS},
+    {"shared", no_argument, NULL, OPTION_SHARED},
     {"async", no_argument, NULL, OPTION_ASYNC},
     {"sync", no_argument, NULL, OPTION_SYNC},
     {"threads", required_argument, NULL, OPTION_THREADS},
@@ -209,6 +212,9 @@ static bool s_set_flag (dtbench_options_t *self, int option)
         return true;
     case OPTION_PLAIN:
         self->plain = true;
+        return true;
+    case OPTION_SHARED:
+        self->shared = true;
         return true;
     case OPTION_SESSION:
         self->session = true;

@@ -27,6 +27,7 @@ typedef struct {
     uint32_t pending_max; // over all clients
     uint32_t clients;
     uint32_t threads; // of sync mode, over all clients
+    bool shared; // the clients share one connection and I/O thread
     bool sync;
     bool plain;           // one request per message, without the library
     uint32_t connections; // of plain mode, each with one request in flight; 0: one with all of them

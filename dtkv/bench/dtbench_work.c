@@ -368,7 +368,7 @@ static bool s_open_clients (dtbench_work_t *self)
     }
     for (uint32_t i = 0; i < bench->clients; i++) {
         char error[200], name[32];
-        snprintf (name, sizeof name, "dtbench-%u", i); // with one name they would share a connection
+        snprintf (name, sizeof name, "dtbench-%u", bench->shared ? 0 : i); // with one name they would share a connection
         options.name = name;
         int code = bench->key ? dt_client_open_with_key_file (&self->clients[i], &options,
                                                               bench->key, error, sizeof error)
