@@ -17,8 +17,8 @@
 //     8  range_remove, and range_list in transactions
 //     9  keys attached to a session, sessions with a client-chosen id, forget; transactions in
 //        transactions, and conditions that compare or are about children
-//    10  usage of quotas in other groups (dtkv/core/tree/dtkv_remote.h), moves of subtrees, and
-//        shares of the replies that sessions keep
+//    10  usage of quotas in other groups (dtkv/core/tree/dtkv_remote.h), moves of subtrees,
+//        shares of the replies that sessions keep, and removals of any size
 //
 // The numbers stand in logs and snapshots. Whoever needs a new one adds a line and raises DT_LEVEL.
 
@@ -38,6 +38,7 @@ enum {
     DT_LEVEL_REMOTE_USAGE = 10,
     DT_LEVEL_SUBTREES = 10,
     DT_LEVEL_REPLY_SHARES = 10,
+    DT_LEVEL_LARGE_REMOVALS = 10,
     DT_LEVEL = 10, // of this version
 };
 

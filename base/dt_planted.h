@@ -131,6 +131,10 @@
     X (STATES_NOT_COMPARED, "states-not-compared", "nobody compares the replicas' states")         \
     X (DISKS_OF_OTHERS, "disks-of-others",                                                         \
        "a leader does not look whether a quorum's disks have room")                                \
+    X (RANGE_UNDO_NOT_COUNTED, "range-undo-not-counted",                                           \
+       "a range that a failed transaction puts back is missing from its directory's counts")       \
+    X (REMOVED_NOT_IN_SNAPSHOT, "removed-not-in-snapshot",                                         \
+       "a snapshot loses the keys of a large removal that comes after its start")                  \
     X (MOVE_NOT_COUNTED, "move-not-counted",                                                       \
        "what a directory that is moved holds is not counted where it comes to")                    \
     X (ACCESS_NOT_NESTED, "access-not-nested",                                                     \

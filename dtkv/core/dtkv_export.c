@@ -26,6 +26,7 @@ struct dtkv_export {
     uint64_t cluster_ms;  // The store's time when it was last seen to change,
     uint64_t seen_ms;     // and the caller's clock at that moment.
     bool is_scanning;
+    bool is_overrun; // It has missed a large removal, so the copy has to begin again.
 };
 
 // A page that is being made.
@@ -92,6 +93,18 @@ static void s_observe (void *context, const uint8_t *path, size_t bytes)
     }
 }
 
+// Noting each path of a large removal would hold up the group for longer than a new copy does.
+static bool s_observe_many (void *context, const uint8_t *path, size_t bytes, uint64_t count)
+{
+    enum { OBSERVED_MAX = 10000 };
+    dtkv_export_t *self = context;
+    if (!dtkv_path_is_below (path, bytes, self->top.data, self->top.bytes)) {
+        return false;
+    }
+    self->is_overrun |= count > OBSERVED_MAX;
+    return !self->is_overrun;
+}
+
 void dtkv_export_begin (dtkv_store_t *store, uint64_t attempt)
 {
     const dtkv_departure_t *departure = &store->tree.migration.departure;
@@ -108,6 +121,7 @@ void dtkv_export_begin (dtkv_store_t *store, uint64_t attempt)
     s_observe (self, self->top.data, self->top.bytes);
     store->export = self;
     store->tree.observe = dt_planted (DT_PLANTED_SUBTREE_CHANGES_UNTRACKED) ? NULL : s_observe;
+    store->tree.observe_many = s_observe_many;
     store->tree.observe_context = self;
 }
 
@@ -131,6 +145,7 @@ void dtkv_export_drop_if_stale (dtkv_store_t *store)
 {
     const dtkv_departure_t *departure = &store->tree.migration.departure;
     if (!dtkv_departure_is_copying (departure) || departure->attempt != store->export->attempt ||
+        store->export->is_overrun ||
         store->export->changed.nodes > dtkv_tree_nodes (&store->tree) + CHANGED_SPARE) {
         dtkv_export_drop (store);
     }

@@ -35,7 +35,7 @@ enum {
 // are on average. test_dtkv_memory compares it with the heap.
 enum {
     NODE_MEMORY = 128,      // the node, its place in the table and among its siblings
-    DIRECTORY_MEMORY = 176, // more than that, with few children
+    DIRECTORY_MEMORY = 208, // more than that, with few children
     TEMPORARY_MEMORY = 128, // the same
     SESSION_MEMORY = 208,
 };
@@ -288,6 +288,7 @@ int dtkv_store_write (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
         .parents_left = self->limits.batch_items_max,
         .removals_left = self->limits.batch_items_max,
         .ranged_left = self->limits.range_items_max,
+        .counts_only_temporaries = self->agreed.large_removals,
         .session = entry->session_id,
         .now_ms = self->cluster_time_ms,
         .sessions = &self->sessions,
@@ -345,6 +346,7 @@ void dtkv_store_tell_level (dtkv_store_t *self, uint32_t level)
 {
     self->agreed.reply_shares =
         level >= DT_LEVEL_REPLY_SHARES && !dt_planted (DT_PLANTED_REPLY_SHARES_FORGOTTEN);
+    self->agreed.large_removals = level >= DT_LEVEL_LARGE_REMOVALS;
 }
 
 static void s_set_history_rests (dtkv_store_t *self, bool rests)
@@ -498,6 +500,9 @@ int dtkv_store_apply (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
     dtkv_store_renew_access (self);
     dtkv_store_renew_quotas (self);
     if (self->history.bytes_max) {
+        if (__builtin_expect (self->tree.removal_event_bytes > 0, 0)) {
+            dtkv_tree_end_removals (&self->tree, self->applied_index);
+        }
         dtkv_history_trim (&self->history);
         if (!self->tree.history &&
             (entry->type == DT_ENTRY_COMMAND || entry->type == DT_ENTRY_CLOCK)) {
@@ -748,10 +753,24 @@ const dtkv_sessions_t *dtkv_store_session_table (const dtkv_store_t *self)
     return &self->sessions;
 }
 
+void dtkv_store_retire (dtkv_store_t *self, dtkv_store_t **old_p)
+{
+    dtkv_sweep_adopt (&self->tree, &(*old_p)->tree);
+    dtkv_store_destroy (old_p);
+}
+
 bool dtkv_store_sweep (dtkv_store_t *self)
 {
-    enum { SLICE_VALUES = 2048 }; // This takes about half a millisecond.
-    return dtkv_sweep (&self->tree, SLICE_VALUES);
+    enum { SLICE_NODES = 1024 }; // This takes about half a millisecond.
+    if (!self->tree.remains) {
+        return false;
+    }
+    const bool more = dtkv_sweep (&self->tree, SLICE_NODES);
+    // glibc merges small free blocks only at the next large allocation, and then all of them at once.
+    // After a million keys that takes 200 ms, so each slice makes such an allocation.
+    void *volatile large = dt_malloc (4096);
+    free (large);
+    return more;
 }
 
 uint64_t dtkv_store_bytes (const dtkv_store_t *self)

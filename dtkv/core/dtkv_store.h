@@ -173,6 +173,9 @@ uint64_t dtkv_store_content_digest (const dtkv_store_t *self);
 // Free a slice of the values that have been removed (dtkv_sweep.h). Returns whether more are left.
 bool dtkv_store_sweep (dtkv_store_t *self);
 
+// Destroy a store that this one replaces. Its keys are freed later, by this store's dtkv_store_sweep.
+void dtkv_store_retire (dtkv_store_t *self, dtkv_store_t **old_p);
+
 // How many nodes there are, without the root; bytes of their names and values; sessions.
 uint64_t dtkv_store_nodes (const dtkv_store_t *self);
 uint64_t dtkv_store_bytes (const dtkv_store_t *self);

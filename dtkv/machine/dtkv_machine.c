@@ -220,7 +220,7 @@ static int s_restore_finish (dt_machine_t *self)
         if (machine->watches) {
             dtkv_watches_rebase (machine->watches, store);
         }
-        dtkv_store_destroy (&machine->store);
+        dtkv_store_retire (store, &machine->store);
         machine->store = store;
         dtkv_store_tell_sender (store, machine->sender);
         s_follow_limits (machine);

@@ -92,7 +92,8 @@ int kv_model_range_list (const kv_model_t *self, const kv_model_request_t *reque
 }
 
 // The first thing that keeps the range where it is; 0: nothing does.
-static int s_may_remove (const kv_model_t *self, const kv_model_request_t *request, uint64_t *count)
+static int s_may_remove (const kv_model_t *self, const kv_model_request_t *request, uint64_t *count,
+                         uint64_t *cost)
 {
     for (size_t i = 0; i < self->count; i++) {
         const kv_model_node_t *node = &self->nodes[i];
@@ -102,7 +103,9 @@ static int s_may_remove (const kv_model_t *self, const kv_model_request_t *reque
         if (node->lock || !kv_model_may_change (self, node)) {
             return node->lock ? DTKV_IS_LOCK_NODE : DTKV_NOT_OWNER;
         }
-        if (++*count > self->ranged_left) {
+        ++*count;
+        *cost += !self->agreed.large_removals || node->owner || node->ttl_ms;
+        if (*cost > self->ranged_left) {
             return DTKV_BATCH_TOO_LARGE;
         }
     }
@@ -116,7 +119,8 @@ int kv_model_range_remove (kv_model_t *self, const kv_model_request_t *request, 
         return kv_model_nil (body, parent ? DTKV_PARENT_NOT_DIR : DTKV_NOT_FOUND);
     }
     uint64_t count = 0;
-    int code = s_may_remove (self, request, &count);
+    uint64_t cost = 0;
+    int code = s_may_remove (self, request, &count, &cost);
     if (code) {
         return kv_model_nil (body, code);
     }
@@ -146,6 +150,6 @@ int kv_model_range_remove (kv_model_t *self, const kv_model_request_t *request, 
             kv_model_cut_node (self, i);
         }
     }
-    self->ranged_left -= count;
+    self->ranged_left -= cost;
     return DTKV_SUCCESS;
 }

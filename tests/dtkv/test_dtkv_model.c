@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "dtkv/core/tree/dtkv_tree.h"
 #include "tests/dtkv/kv_program.h"
 #include "tests/run_suite.h"
 
@@ -27,6 +28,9 @@ static unsigned s_run (const s_options_t *options)
     };
     kv_model_t *model = kv_model_new (&store_options.limits);
     dtkv_store_t *store = dtkv_store_new (&store_options);
+    if (options->seed % 3 != 0) { // Even the smallest removal takes the path of a large one.
+        ((dtkv_tree_t *) dtkv_store_tree (store))->large_removal = 1;
+    }
     kv_program_t program;
     kv_program_init (&program, options->seed, model);
     program.names = options->names;
@@ -34,7 +38,9 @@ static unsigned s_run (const s_options_t *options)
     program.with_sessions = options->sessions;
     program.with_mounts = options->mounts;
     program.with_quotas = options->quotas;
-    const dtkv_agreed_t agreed = {.quotas = options->quotas, .reply_shares = options->seed % 2};
+    const dtkv_agreed_t agreed = {.quotas = options->quotas,
+                                  .reply_shares = options->seed % 2,
+                                  .large_removals = options->seed % 4 < 2};
     dtkv_store_agree (store, &agreed);
     kv_model_agree (model, &agreed);
     for (unsigned i = 0; i < options->steps; i++) {
@@ -42,6 +48,7 @@ static unsigned s_run (const s_options_t *options)
         if (options->quotas && i % 200 == 199) { // other settings of the group
             const dtkv_agreed_t other = {
                 .reply_shares = agreed.reply_shares,
+                .large_removals = agreed.large_removals,
                 .value_bytes_max = (i * 7) % 500,
                 .key_bytes_max = i % 400 == 199 ? 60 : 0,
                 .depth_max = i % 600 == 199 ? 9 : 0,

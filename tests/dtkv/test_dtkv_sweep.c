@@ -1,9 +1,10 @@
-// A range whose values are freed later leaves the same state as one that is removed value by value.
+// A range or subtree that is removed at once leaves the same state as one that is removed key by key.
 
 #include <check.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "base/dt_level.h"
 #include "base/dt_random.h"
 #include "dtkv/core/tree/dtkv_result.h"
 #include "dtkv/core/tree/dtkv_tree.h"
@@ -17,17 +18,24 @@ enum { NAMES = 3000, STEPS = 150, SEEDS = 40, TEXT_BYTES = 96 };
 static const dtkv_limits_t s_limits = DTKV_LIMITS_DEFAULT;
 static const char *const s_directories[] = {"", "a", "a.in", "b", "b.in"};
 
-// Both stores get the same entries, except that `eager` gets each range in a transaction, which
-// removes and frees one value after another.
+// Both stores get the same entries, but `eager` removes and frees one key after another.
 static kv_fixture_t s_lazy, s_eager;
 static dt_random_t s_random;
 static dtkv_snapshot_t *s_snapshot; // Of `lazy`, read in steps.
 static dt_buffer_t s_read, s_expected;
 
+static dtkv_tree_t *s_tree (const kv_fixture_t *kv)
+{
+    return (dtkv_tree_t *) dtkv_store_tree (kv->store);
+}
+
 static void s_setup (void)
 {
     kv_fixture_init (&s_lazy, &s_limits);
     kv_fixture_init (&s_eager, &s_limits);
+    dtkv_store_tell_level (s_lazy.store, DT_LEVEL_LARGE_REMOVALS);
+    dtkv_store_tell_level (s_eager.store, DT_LEVEL_LARGE_REMOVALS);
+    s_tree (&s_eager)->large_removal = UINT64_MAX;
 }
 
 static void s_teardown (void)
@@ -59,21 +67,76 @@ static void s_put_many (const char *directory, unsigned first, unsigned count, c
     }
 }
 
-static void s_remove_range (const char *directory, unsigned from, unsigned to)
+static int s_apply_both (uint16_t operation, const char *body)
 {
-    char range[TEXT_BYTES], transaction[2 * TEXT_BYTES];
-    snprintf (range, sizeof range, "['%s' '%05u' '%05u' %u]", directory, from, to,
-              (unsigned) PROTOCOL_FLAG_ABSENT_OK);
-    snprintf (transaction, sizeof transaction, "[[] [[%u %s]]]", (unsigned) PROTOCOL_RANGE_REMOVE,
-              range);
-    ck_assert_int_eq (kv_apply_text (&s_lazy, PROTOCOL_RANGE_REMOVE, range), DTKV_SUCCESS);
-    ck_assert_int_eq (kv_apply_text (&s_eager, PROTOCOL_TRANSACTION, transaction), DTKV_SUCCESS);
+    const int code = kv_apply_text (&s_lazy, operation, body);
+    ck_assert_int_eq (code, kv_apply_text (&s_eager, operation, body));
+    ck_assert_uint_eq (s_lazy.reply.bytes, s_eager.reply.bytes);
+    ck_assert (memcmp (s_lazy.reply.data, s_eager.reply.data, s_lazy.reply.bytes) == 0);
+    return code;
 }
 
-static void s_apply_both (uint16_t operation, const char *body)
+static void s_remove_range (const char *directory, unsigned from, unsigned to)
 {
-    ck_assert_int_eq (kv_apply_text (&s_lazy, operation, body),
-                      kv_apply_text (&s_eager, operation, body));
+    char range[TEXT_BYTES];
+    snprintf (range, sizeof range, "['%s' '%05u' '%05u' %u]", directory, from, to,
+              (unsigned) PROTOCOL_FLAG_ABSENT_OK);
+    ck_assert_int_eq (s_apply_both (PROTOCOL_RANGE_REMOVE, range), DTKV_SUCCESS);
+}
+
+static const char *s_any_directory (void)
+{
+    return s_directories[s_below (sizeof s_directories / sizeof *s_directories)];
+}
+
+static void s_add_operation (dt_buffer_t *text)
+{
+    const char *directory = s_any_directory (), *dot = *directory ? "." : "";
+    const unsigned first = s_below (NAMES), absent_ok = PROTOCOL_FLAG_ABSENT_OK;
+    switch (s_below (8)) {
+    case 0:
+        dt_buffer_printf (text, "[%u ['%s' %u]]", PROTOCOL_REMOVE, *directory ? directory : "b",
+                          PROTOCOL_FLAG_RECURSIVE | absent_ok);
+        break;
+    case 1:
+        dt_buffer_printf (text, "[%u %s]", PROTOCOL_MOVE, s_below (2) ? "['a' 'b']" : "['b' 'a']");
+        break;
+    case 2:
+    case 3: // Enough new keys to split leaves, with names that share no prefix with the others.
+        for (unsigned i = s_below (400); i > 0; i--) {
+            dt_buffer_printf (text, "[%u ['%s%s%0*ux' 'new' %u]]", PROTOCOL_PUT, directory, dot,
+                              first % 2 ? 5 : 1, first + i, PROTOCOL_FLAG_PARENTS);
+        }
+        break;
+    case 4:
+        dt_buffer_printf (text, "[%u ['%s' nil nil %u]]", PROTOCOL_RANGE_REMOVE, directory,
+                          absent_ok);
+        break;
+    default:
+        dt_buffer_printf (text, "[%u ['%s' '%05u' '%05u' %u]]", PROTOCOL_RANGE_REMOVE, directory,
+                          first, first + s_below (NAMES / 2),
+                          absent_ok | (s_below (2) ? PROTOCOL_FLAG_PREVIOUS : 0));
+    }
+}
+
+// Two of three transactions end with an operation that fails.
+static void s_transact (void)
+{
+    dt_buffer_t text = {0};
+    dt_buffer_printf (&text, "[[] [");
+    for (unsigned i = 1 + s_below (5); i > 0; i--) {
+        s_add_operation (&text);
+    }
+    const bool fails = s_below (3) > 0;
+    if (fails) {
+        dt_buffer_printf (&text, "[%u ['none']]", PROTOCOL_REMOVE);
+    }
+    dt_buffer_printf (&text, "]]%c", 0);
+    const uint64_t digest = dtkv_store_content_digest (s_lazy.store);
+    const int code = s_apply_both (PROTOCOL_TRANSACTION, (const char *) text.data);
+    ck_assert_int_ne (code, DTKV_CLIENT_REQ_ERROR);
+    ck_assert (!fails || dtkv_store_content_digest (s_lazy.store) == digest);
+    dt_buffer_deinit (&text);
 }
 
 static void s_step_snapshot (size_t bytes)
@@ -112,9 +175,14 @@ static void s_compare (void)
 
 static void s_step (void)
 {
-    const char *directory = s_directories[s_below (sizeof s_directories / sizeof *s_directories)];
+    const char *directory = s_any_directory ();
     const unsigned first = s_below (NAMES), count = s_below (s_below (2) ? NAMES / 2 : 10);
-    switch (s_below (10)) {
+    switch (s_below (13)) {
+    case 10:
+    case 11:
+    case 12:
+        s_transact ();
+        break;
     case 0:
     case 1:
     case 2:
@@ -148,6 +216,9 @@ static void s_step (void)
 START_TEST (random_programs_give_the_same_state_history_and_snapshots)
 {
     dt_random_init (&s_random, (uint64_t) _i + 1);
+    if (_i % 2) {
+        s_tree (&s_lazy)->large_removal = 1;
+    }
     for (unsigned i = 0; i < STEPS; i++) {
         s_step ();
         s_compare ();
@@ -207,6 +278,55 @@ START_TEST (new_keys_free_old_ones_if_nobody_sweeps)
 }
 END_TEST
 
+START_TEST (a_subtree_of_any_size_is_gone_at_once_from_level_10_on)
+{
+    const dtkv_tree_t *tree = s_tree (&s_lazy);
+    s_put_many ("a.in", 0, 30000, "v");
+    dtkv_store_tell_level (s_lazy.store, DT_LEVEL_LARGE_REMOVALS - 1);
+    ck_assert_int_eq (kv_remove (&s_lazy, "a", PROTOCOL_FLAG_RECURSIVE), DTKV_BATCH_TOO_LARGE);
+    dtkv_store_tell_level (s_lazy.store, DT_LEVEL_LARGE_REMOVALS);
+    ck_assert_int_eq (kv_remove (&s_lazy, "a", PROTOCOL_FLAG_RECURSIVE), DTKV_SUCCESS);
+    ck_assert_uint_eq (tree->unswept, 30001);
+    ck_assert_uint_eq (dtkv_store_nodes (s_lazy.store), 0);
+    ck_assert_int_eq (kv_get (&s_lazy, "a.in.00001", 0), DTKV_NOT_FOUND);
+    ck_assert_int_eq (kv_get (&s_lazy, "in.00001", 0), DTKV_NOT_FOUND);
+    dtkv_store_check (s_lazy.store);
+}
+END_TEST
+
+START_TEST (a_failed_transaction_puts_a_large_removal_back_and_keeps_the_history)
+{
+    s_put_many ("a", 0, 30000, "v");
+    const dtkv_history_t *history = dtkv_store_history (s_lazy.store);
+    const uint64_t first = history->first, next = history->next;
+    char text[TEXT_BYTES];
+    snprintf (text, sizeof text, "[[] [[%u ['a' nil nil]] [%u ['a' %u]] [%u ['none']]]]",
+              PROTOCOL_RANGE_REMOVE, PROTOCOL_REMOVE, PROTOCOL_FLAG_RECURSIVE, PROTOCOL_REMOVE);
+    ck_assert_int_eq (s_apply_both (PROTOCOL_TRANSACTION, text), DTKV_NOT_FOUND);
+    ck_assert_uint_eq (s_tree (&s_lazy)->unswept, 0);
+    ck_assert_uint_eq (history->first, first);
+    ck_assert_uint_eq (history->next, next);
+    s_compare ();
+    dtkv_store_check (s_lazy.store);
+}
+END_TEST
+
+START_TEST (a_replaced_store_is_freed_in_slices)
+{
+    s_put_many ("", 0, 20000, "v");
+    s_put_many ("a", 0, 1000, "v");
+    s_remove_range ("a", 0, 500);
+    dtkv_store_retire (s_eager.store, &s_lazy.store);
+    ck_assert_ptr_null (s_lazy.store);
+    unsigned slices = 1;
+    while (dtkv_store_sweep (s_eager.store)) {
+        slices++;
+    }
+    ck_assert_uint_ge (slices, 10);
+    dtkv_store_check (s_eager.store);
+}
+END_TEST
+
 int main (void)
 {
     TCase *tcase = tcase_create ("sweep");
@@ -217,6 +337,9 @@ int main (void)
     tcase_add_test (tcase, a_large_range_is_gone_at_once_and_freed_in_slices);
     tcase_add_test (tcase, a_snapshot_has_removed_values_only_under_the_paths_that_they_had);
     tcase_add_test (tcase, new_keys_free_old_ones_if_nobody_sweeps);
+    tcase_add_test (tcase, a_subtree_of_any_size_is_gone_at_once_from_level_10_on);
+    tcase_add_test (tcase, a_failed_transaction_puts_a_large_removal_back_and_keeps_the_history);
+    tcase_add_test (tcase, a_replaced_store_is_freed_in_slices);
     Suite *suite = suite_create ("dtkv_sweep");
     suite_add_tcase (suite, tcase);
     return run_suite (suite);

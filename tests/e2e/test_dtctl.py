@@ -332,6 +332,18 @@ def test_a_subtree_over_the_batch_limit_is_removed_whole(workspace):
     check_equal(node.ctl("ls").text, "", "what is left")
 
 
+def test_a_subtree_with_too_many_temporary_keys_is_removed_in_steps(workspace):
+    node = workspace.node()
+    node.ctl("group", "set", "1", "batch-items-max=100")
+    for i in range(110):
+        node.ctl("put", "-p", "--ttl", "1h", f"big.d{i % 2}.n{i}", "v")
+    before = int(node.ctl("rm", "-ry", "big.d0.n0").text.split()[-1])
+    removed = node.ctl("rm", "-ry", "big").text
+    check(removed.startswith("removed 112,"), removed)
+    check(int(removed.split()[-1]) > before + 2, removed)
+    check_equal(node.ctl("ls").text, "", "what is left")
+
+
 def test_tree_draws_branches(workspace):
     node = workspace.node()
     for key in ("a.b.c", "a.b.d", "a.e", "f"):

@@ -62,7 +62,8 @@ const dtctl_command_t dtctl_commands[] = {
      dtctl_list_flags, 0, 1, dtctl_list},
     {"rm", s_keys, "KEY", "remove a key or a directory",
      "To remove a directory that is not empty, give -r, and confirm on the terminal or with -y.\n"
-     "A subtree with more entries than batch_items_max (see dtctl info) is removed in several steps.\n"
+     "A subtree with more temporary entries than batch_items_max (see dtctl info) is removed in\n"
+     "several steps. Below feature level 10, permanent entries count too.\n"
      "With --prefix, --from or --to, KEY names a directory. Only the matching keys in that directory\n"
      "are removed. The directory itself and its subdirectories are kept.\n"
      "\n"

@@ -6,6 +6,7 @@
 #include "base/dt_planted.h"
 #include "dtkv/core/ops/dtkv_audit.h"
 #include "dtkv/core/ops/dtkv_lock.h"
+#include "dtkv/core/tree/dtkv_cost.h"
 
 // Nodes and sessions removed by one entry, about: part of the state machine. Whole owners and
 // subtrees make it more.
@@ -59,6 +60,7 @@ uint64_t dtkv_end_session (dtkv_tree_t *tree, dtkv_sessions_t *sessions, dtkv_se
     count -= count > 1 && dt_planted (DT_PLANTED_SESSION_NODES_LEFT);
     for (uint32_t i = 0; i < count; i++) {
         removed += s_remove (tree, sessions, nodes[i], change, now_ms);
+        raft_pacer_charge (tree->pacer, DTKV_COST_ITEM_NS);
     }
     free (nodes);
     dtkv_sessions_close (sessions, session);

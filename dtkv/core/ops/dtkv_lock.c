@@ -7,7 +7,6 @@
 #include "dtkv/core/ops/dtkv_decoder.h"
 #include "dtkv/core/ops/dtkv_ops.h"
 #include "dtkv/core/ops/dtkv_quota.h"
-#include "dtkv/core/tree/dtkv_walk.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"
 #include "transport/protocol/protocol_operation.h"
@@ -230,12 +229,14 @@ bool dtkv_lock_below (const dtkv_tree_t *tree, const dtkv_directory_t *directory
     if (tree->temporaries.contenders == 0) {
         return false;
     }
-    dtkv_walk_t walk;
-    dtkv_walk_init (&walk, directory, NULL, 0);
-    for (const dtkv_node_t *node; !found && (node = dtkv_walk_next (&walk));) {
-        found = dtkv_node_is_lock (node);
+    // Every lock has a contender, which is temporary.
+    dt_buffer_t temporaries = {0};
+    dtkv_temporaries_below (directory, &temporaries);
+    dtkv_node_t *const *nodes = (dtkv_node_t *const *) (const void *) temporaries.data;
+    for (size_t i = 0; !found && i < temporaries.bytes / sizeof nodes[0]; i++) {
+        found = dtkv_node_is_lock (nodes[i]);
     }
-    dtkv_walk_deinit (&walk);
+    dt_buffer_deinit (&temporaries);
     return found;
 }
 

@@ -3,10 +3,9 @@
 #include "dtkv/core/ops/dtkv_audit.h"
 #include "dtkv/core/ops/dtkv_decoder.h"
 #include "dtkv/core/ops/dtkv_ops.h"
+#include "dtkv/core/tree/dtkv_cost.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"
-
-enum { AHEAD = 16 }; // This many values are on their way into the cache.
 
 int dtkv_decode_range_remove (dtkv_request_t *request, dtkv_decoder_t *decoder)
 {
@@ -25,51 +24,54 @@ static int s_may_remove (const dtkv_context_t *self, const dtkv_node_t *node)
     return dtkv_may_change (self, node) ? 0 : DTKV_NOT_OWNER;
 }
 
-// Collect the values of a range. 0, or why they cannot go.
-static int s_collect (const dtkv_context_t *self, const dtkv_request_t *request,
-                      const dtkv_order_t *children, dt_buffer_t *values)
+// Find the values of a range, and how many of them count against the request's limit. Returns 0, or the
+// first reason in the order of names why they cannot go. Plain values can always go, so this does not
+// look at them.
+static int s_survey (const dtkv_context_t *self, const dtkv_request_t *request,
+                     const dtkv_order_t *children, dtkv_range_span_t *span, uint64_t *cost)
 {
-    dtkv_position_t begin = {0};
-    dtkv_position_t end = {0};
-    uint64_t left = dtkv_range_find (&request->range, children, &begin, &end);
-    const uint64_t most = left < self->ranged_left ? left : self->ranged_left;
-    dt_buffer_reserve (values, (most + 1) * sizeof (dtkv_node_t *));
-    dtkv_position_t ahead = begin;
-    for (uint64_t fetched = 0; left > 0; left--, fetched--) {
-        for (; fetched < AHEAD && fetched < left; fetched++) {
-            __builtin_prefetch (dtkv_node_name (dtkv_order_at (children, ahead)) - 1);
-            ahead = dtkv_order_next (children, ahead);
+    if (dtkv_range_find (&request->range, children, &span->begin, &span->end) == 0) {
+        return 0;
+    }
+    uint64_t temporaries = 0;
+    dtkv_marks_t marks = {children, span->begin, span->end, true, 0};
+    for (;;) {
+        const dtkv_node_t *node = dtkv_marks_next (&marks);
+        *cost = temporaries + (self->counts_only_temporaries ? 0 : marks.plain);
+        if (*cost > self->ranged_left) {
+            return DTKV_BATCH_TOO_LARGE;
         }
-        dtkv_node_t *node = dtkv_order_at (children, begin);
-        begin = dtkv_order_next (children, begin);
-        if (dtkv_node_is_directory (node) || dtkv_node_is_mount (node)) {
-            continue;
+        if (!node) {
+            break;
         }
-        int code = s_may_remove (self, node);
+        const int code = s_may_remove (self, node);
         if (code) {
             return code;
         }
-        if (values->bytes / sizeof node == self->ranged_left) {
-            return DTKV_BATCH_TOO_LARGE;
-        }
-        dt_buffer_append (values, &node, sizeof node);
+        temporaries++;
+        raft_pacer_charge (self->tree->pacer, DTKV_COST_VISIT_NS);
+        span->bytes += dtkv_node_subtree_bytes (node);
     }
+    span->values = marks.plain + temporaries;
+    span->bytes += dtkv_order_tally (children, span->begin, span->end).bytes;
     return 0;
 }
 
 // [ [ [ name, node ] ... ], nil, count ]: what goes, if that is asked for. False: it is too much.
-static bool s_reply (dtkv_context_t *self, dtkv_node_t *const *nodes, uint64_t count,
+static bool s_reply (dtkv_context_t *self, const dtkv_order_t *children, dtkv_range_span_t span,
                      uint32_t flags)
 {
+    const uint64_t count = span.values;
     dt_buffer_t *reply = self->body;
     size_t start = reply->bytes;
     uint64_t shown = flags & PROTOCOL_FLAG_PREVIOUS ? count : 0;
     msgpack_write_array (reply, 3);
     msgpack_write_array (reply, (uint32_t) shown);
     for (uint64_t i = 0; i < shown && reply->bytes <= self->body_bytes_max; i++) {
+        const dtkv_node_t *node = dtkv_range_span_take (&span, children);
         msgpack_write_array (reply, 2);
-        msgpack_write_bin (reply, dtkv_node_name (nodes[i]), nodes[i]->name_bytes);
-        dtkv_reply_node (reply, nodes[i], flags);
+        msgpack_write_bin (reply, dtkv_node_name (node), node->name_bytes);
+        dtkv_reply_node (reply, node, flags);
     }
     msgpack_write_nil (reply);
     msgpack_write_uint (reply, count);
@@ -80,17 +82,28 @@ static bool s_reply (dtkv_context_t *self, dtkv_node_t *const *nodes, uint64_t c
     return true;
 }
 
-static void s_note_for_audit (dtkv_audit_t *audit, const dtkv_path_t *directory,
-                              dtkv_node_t *const *nodes, uint64_t count)
+// A range with more values than a line of the audit trail may list is recorded by its directory.
+static void s_note_for_audit (const dtkv_context_t *self, const dtkv_path_t *directory,
+                              const dtkv_order_t *children, dtkv_range_span_t span)
 {
+    dtkv_audit_t *audit = self->tree->audit;
+    if (span.values > self->limits->range_items_max) {
+        if (directory->bytes > 0) {
+            dtkv_audit_note_in_range (audit, directory->data, directory->bytes);
+        }
+        dtkv_audit_end_range (audit);
+        return;
+    }
     dt_buffer_t path = {0};
     dt_buffer_append (&path, directory->data, directory->bytes);
     dt_buffer_append (&path, ".", directory->bytes ? 1 : 0);
     size_t name_at = path.bytes;
-    for (uint64_t i = 0; i < count; i++) {
+    while (span.values > 0) {
+        const dtkv_node_t *node = dtkv_range_span_take (&span, children);
         path.bytes = name_at;
-        dt_buffer_append (&path, dtkv_node_name (nodes[i]), nodes[i]->name_bytes);
+        dt_buffer_append (&path, dtkv_node_name (node), node->name_bytes);
         dtkv_audit_note_in_range (audit, path.data, (uint32_t) path.bytes);
+        raft_pacer_charge (self->tree->pacer, DTKV_COST_VISIT_NS);
     }
     dtkv_audit_end_range (audit);
     dt_buffer_deinit (&path);
@@ -107,27 +120,22 @@ int dtkv_range_remove (dtkv_context_t *self, const dtkv_request_t *request)
     if (!node && !(request->flags & PROTOCOL_FLAG_ABSENT_OK)) {
         return dtkv_reply_nil (self, DTKV_NOT_FOUND);
     }
-    dt_buffer_t values = {0};
-    int code =
-        s_collect (self, request, node ? &dtkv_node_directory (node)->children : &none, &values);
-    uint64_t count = values.bytes / sizeof (dtkv_node_t *);
-    dtkv_node_t *const *nodes = (dtkv_node_t *const *) (const void *) values.data;
+    dtkv_directory_t *directory = node ? dtkv_node_directory (node) : NULL;
+    const dtkv_order_t *children = directory ? &directory->children : &none;
+    dtkv_range_span_t span = {0};
+    uint64_t cost = 0;
+    int code = s_survey (self, request, children, &span, &cost);
     dtkv_bound_reply (self);
-    if (!code && !s_reply (self, nodes, count, request->flags)) {
+    if (!code && !s_reply (self, children, span, request->flags)) {
         code = DTKV_BATCH_TOO_LARGE;
     }
     if (code) {
-        dtkv_reply_nil (self, code);
-    } else {
-        self->ranged_left -= count;
-        if (self->tree->audit) {
-            s_note_for_audit (self->tree->audit, path, nodes, count);
-        }
-        size_t bytes;
-        dtkv_tree_remove_values (self->tree, &self->change, path,
-                                 (dtkv_node_t **) (void *) dt_buffer_detach (&values, &bytes),
-                                 count);
+        return dtkv_reply_nil (self, code);
     }
-    dt_buffer_deinit (&values);
-    return code;
+    self->ranged_left -= cost;
+    if (self->tree->audit) {
+        s_note_for_audit (self, path, children, span);
+    }
+    dtkv_tree_remove_span (self->tree, &self->change, directory, path, &span);
+    return DTKV_SUCCESS;
 }

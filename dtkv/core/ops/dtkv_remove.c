@@ -28,11 +28,13 @@ int dtkv_remove_node (dtkv_context_t *self, const dtkv_path_t *path, uint32_t fl
         if (!(flags & PROTOCOL_FLAG_RECURSIVE)) {
             return dtkv_reply_nil (self, DTKV_HAS_CHILDREN);
         }
-        nodes = dtkv_node_directory (node)->descendants + 1;
+        const dtkv_directory_t *directory = dtkv_node_directory (node);
+        nodes = self->counts_only_temporaries ? directory->sums.temporaries
+                                              : directory->descendants + 1;
         if (nodes > self->removals_left) {
             return dtkv_reply_nil (self, DTKV_BATCH_TOO_LARGE);
         }
-        if (dtkv_lock_below (self->tree, dtkv_node_directory (node))) {
+        if (dtkv_lock_below (self->tree, directory)) {
             return dtkv_reply_nil (self, DTKV_IS_LOCK_NODE);
         }
     }

@@ -19,6 +19,8 @@ typedef struct {
     // tree's snapshot nor the digest, so that the programs of 0.2.0 can still read the tree. After a
     // restore it comes from the configuration that the snapshot file carries.
     bool reply_shares;
+    // The group's level allows removals of any size (ADR 0041). It is kept like `reply_shares`.
+    bool large_removals;
 } dtkv_agreed_t;
 
 static inline bool dtkv_agreed_is_empty (const dtkv_agreed_t *self)

@@ -11,6 +11,7 @@
 enum {
     DTKV_COST_VISIT_NS = 20,    // To look at the next child of a directory, or the next event.
     DTKV_COST_ITEM_NS = 500,    // To decode and carry out one condition, operation or batch item.
+    DTKV_COST_NODE_NS = 200,    // To enter one of many nodes in an index, or to take it out.
     DTKV_COST_BYTES_PER_NS = 4, // To copy or compare bytes.
 };
 

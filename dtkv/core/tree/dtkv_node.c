@@ -42,6 +42,27 @@ static uint8_t *s_pointer (const dtkv_node_t *self)
     return (uint8_t *) (self + 1) + self->name_bytes;
 }
 
+// The count of spare bytes is their first byte. If that is UINT8_MAX, it is in the next two.
+static inline void s_set_spare (dtkv_node_t *self, uint8_t *value_end, size_t spare)
+{
+    self->has_spare = spare > 0;
+    if (spare >= UINT8_MAX) {
+        *value_end = UINT8_MAX;
+        memcpy (value_end + 1, &(uint16_t){(uint16_t) spare}, sizeof (uint16_t));
+    } else if (spare > 0) {
+        *value_end = (uint8_t) spare;
+    }
+}
+
+static size_t s_spare (const dtkv_node_t *self, const uint8_t *value_end)
+{
+    uint16_t spare = self->has_spare ? *value_end : 0;
+    if (spare == UINT8_MAX) {
+        memcpy (&spare, value_end + 1, sizeof spare);
+    }
+    return spare;
+}
+
 dtkv_node_t *dtkv_node_new_value_for (const void *name, size_t name_bytes, const void *value,
                                       size_t value_bytes, const dtkv_lifetime_t *lifetime)
 {
@@ -53,9 +74,9 @@ dtkv_node_t *dtkv_node_new_value_for (const void *name, size_t name_bytes, const
     size_t allocated = s_allocation (used);
     dtkv_node_t *self = dt_malloc (allocated);
     *self = (dtkv_node_t){.name_bytes = (uint16_t) name_bytes,
-                          .spare = (uint16_t) (allocated - used),
                           .value_bytes = (uint32_t) value_bytes,
                           .flags = s_flags (lifetime)};
+    s_set_spare (self, (uint8_t *) self + used, allocated - used);
     memcpy (dtkv_node_name (self), name, name_bytes);
     if (ends) {
         dtkv_temporary_t *temporary = s_temporary_new (lifetime);
@@ -174,7 +195,6 @@ static void s_copy_metadata (dtkv_node_t *to, const dtkv_node_t *from)
     to->create_ms = from->create_ms;
     to->modify_ms = from->modify_ms;
     to->writer = from->writer;
-    to->digest = from->digest;
     const uint32_t of_lifetime = DTKV_NODE_TEMPORARY | DTKV_NODE_ATTACHED;
     to->flags = (from->flags & ~of_lifetime) | (to->flags & of_lifetime);
 }
@@ -213,6 +233,8 @@ void dtkv_node_give_children (dtkv_node_t *from, dtkv_node_t *to)
     parent->children = old->children;
     parent->descendants = old->descendants;
     parent->below_bytes = dt_planted (DT_PLANTED_MOVE_NOT_COUNTED) ? 0 : old->below_bytes;
+    parent->sums = old->sums;
+    old->sums = (dtkv_sums_t){0};
     old->children = (dtkv_order_t){0};
     old->descendants = 0;
     old->below_bytes = 0;
@@ -237,8 +259,21 @@ void dtkv_node_destroy (dtkv_node_t **self_p)
     if (dtkv_node_is_directory (self)) {
         dtkv_directory_t *directory = dtkv_node_directory (self);
         dtkv_order_deinit (&directory->children);
-        free (directory);
+        if (directory->pins > 0) {
+            directory->is_destroyed = true;
+            self->parent = NULL;
+        } else {
+            free (directory);
+        }
     } else {
+        free (self);
+    }
+}
+
+void dtkv_node_unpin (dtkv_directory_t *self)
+{
+    dt_assert (self->pins > 0);
+    if (--self->pins == 0 && self->is_destroyed) {
         free (self);
     }
 }
@@ -247,7 +282,12 @@ bool dtkv_node_set_value (dtkv_node_t *self, const void *value, size_t value_byt
 {
     dt_assert (!dtkv_node_is_directory (self));
     dt_assert (value_bytes <= DTKV_VALUE_BYTES_CEILING);
-    size_t room = (size_t) self->value_bytes + self->spare;
+    uint8_t *place = dtkv_node_value (self);
+    if (value_bytes == self->value_bytes && value_bytes > 0) {
+        memcpy (place, value, value_bytes);
+        return true;
+    }
+    size_t room = (size_t) self->value_bytes + s_spare (self, place + self->value_bytes);
     // A value that jitters by an eighth keeps its memory; one that shrank more gives it back.
     size_t spare_max = value_bytes / 8 + 64;
     spare_max = spare_max < UINT16_MAX ? spare_max : UINT16_MAX;
@@ -255,10 +295,10 @@ bool dtkv_node_set_value (dtkv_node_t *self, const void *value, size_t value_byt
         return false;
     }
     if (value_bytes) {
-        memcpy (dtkv_node_value (self), value, value_bytes);
+        memcpy (place, value, value_bytes);
     }
     self->value_bytes = (uint32_t) value_bytes;
-    self->spare = (uint16_t) (room - value_bytes);
+    s_set_spare (self, place + value_bytes, room - value_bytes);
     return true;
 }
 

@@ -46,10 +46,19 @@ struct dtkv_node {
     uint64_t writer;           // principal of modify_index
     uint64_t digest;           // what the node adds to the tree's digest
     uint16_t name_bytes;       // last segment
-    uint16_t spare;            // allocated bytes behind the value
+    uint16_t tally;            // The tally that it is counted in (dtkv_tally.h); 0 if none.
     uint32_t value_bytes : 24; // 0 for a directory
-    uint32_t flags : 8;        // DTKV_NODE_*
+    uint32_t flags : 6;        // DTKV_NODE_*
+    uint32_t has_spare : 1;    // Allocated bytes follow the value, and begin with their count.
+    uint32_t owes : 1;         // It adds nothing to the digest yet (dtkv_tree_digest.h).
 };
+
+// What the nodes below a directory add to the totals of the tree. All sums wrap around.
+typedef struct {
+    uint64_t digest;
+    uint32_t directories;
+    uint32_t temporaries;
+} dtkv_sums_t;
 
 struct dtkv_directory {
     dtkv_order_t children;       // by name
@@ -58,6 +67,9 @@ struct dtkv_directory {
     uint64_t moved_index;        // entry that moved it here; 0: none did
     uint64_t descendants;        // nodes below it, at any depth
     uint64_t below_bytes;        // of their names and values
+    dtkv_sums_t sums;            // Over the nodes below it, at any depth.
+    uint32_t pins;               // Removed ranges whose values still point to it.
+    bool is_destroyed;           // Only the pins keep its memory.
     dtkv_temporary_t *temporary; // owned; NULL: it is permanent
     dtkv_node_t node;            // last: its name follows
 };
@@ -97,6 +109,48 @@ static inline bool dtkv_node_is_attached (const dtkv_node_t *self)
 static inline bool dtkv_node_is_mount (const dtkv_node_t *self)
 {
     return self->flags & DTKV_NODE_MOUNT;
+}
+
+// Whether removing a range leaves the node where it is.
+static inline bool dtkv_node_stays_in_range (const dtkv_node_t *self)
+{
+    return self->flags & (DTKV_NODE_DIRECTORY | DTKV_NODE_MOUNT);
+}
+
+// So many nodes and bytes come to be in a directory, or go: then they are given as 0 minus that.
+static inline void dtkv_directory_count (dtkv_directory_t *self, uint64_t nodes, uint64_t bytes)
+{
+    for (; self; self = self->node.parent) {
+        self->descendants += nodes;
+        self->below_bytes += bytes;
+        if (self->node.flags & DTKV_NODE_HIDDEN) {
+            break;
+        }
+    }
+}
+
+// Add to the sums of a directory, which may be NULL, and of those above it.
+static inline void dtkv_directory_sum (dtkv_directory_t *self, dtkv_sums_t sums)
+{
+    for (; self; self = self->node.parent) {
+        self->sums.digest += sums.digest;
+        self->sums.directories += sums.directories;
+        self->sums.temporaries += sums.temporaries;
+        if (self->node.flags & DTKV_NODE_HIDDEN) {
+            break;
+        }
+    }
+}
+
+static inline dtkv_sums_t dtkv_sums_negate (dtkv_sums_t sums)
+{
+    return (dtkv_sums_t){0 - sums.digest, 0 - sums.directories, 0 - sums.temporaries};
+}
+
+// What the node adds to the tree's digest at the moment.
+static inline uint64_t dtkv_node_digest (const dtkv_node_t *self)
+{
+    return self->owes ? 0 : self->digest;
 }
 
 // Whether both are directories, and either both or neither is a lock.
@@ -169,6 +223,9 @@ void dtkv_node_give_children (dtkv_node_t *from, dtkv_node_t *to);
 
 // Free one node, not its children. Nulls the pointer; accepts NULL.
 void dtkv_node_destroy (dtkv_node_t **self_p);
+
+// Take one pin off a directory. The last one frees a directory that was destroyed meanwhile.
+void dtkv_node_unpin (dtkv_directory_t *self);
 
 // Replace the value of a value node where it stands. False, and nothing is changed, if it does not
 // fit, or if so much would be left over that the memory should be given back: then make another.

@@ -2,6 +2,7 @@
 // the first name of leaf i; every name starts with the `shared` bytes of its leaf and of the order.
 // A head is a few bytes of a name as a big-endian number, filled up with zeros: heads never order
 // two names wrongly, but may be equal for different names, and then the names decide.
+// In a leaf, the lowest bit of a head is not part of the name. It is the node's mark.
 
 #include "dtkv/core/tree/dtkv_order.h"
 
@@ -15,12 +16,17 @@
 
 struct dtkv_leaf {
     uint32_t count;
-    uint32_t capacity;
+    uint16_t capacity;
+    uint16_t staying;     // How many of its nodes are directories or mount points.
     uint32_t shared;      // leading bytes all names of the leaf have in common, at least
+    uint16_t tally;       // The number of its tally; 0 if it has none.
+    uint16_t marked;      // How many of its nodes are marked.
     dtkv_node_t *nodes[]; // capacity of them, followed by as many heads
 };
 
 enum { LEAF_NODES_MIN = 4, ENTRIES_MIN = 1 };
+enum { MARK = 1 };  // In a head.
+enum { AHEAD = 8 }; // A loop over nodes fetches the one that is this far ahead into the cache.
 
 static uint32_t *s_heads (const dtkv_leaf_t *leaf)
 {
@@ -45,9 +51,47 @@ static uint32_t s_head32 (const uint8_t *name, size_t bytes, size_t shared)
     if (bytes >= shared + sizeof (uint32_t)) {
         uint32_t word;
         memcpy (&word, name + shared, sizeof word);
-        return __builtin_bswap32 (word);
+        return __builtin_bswap32 (word) & ~(uint32_t) MARK;
     }
-    return (uint32_t) (s_head64 (name, bytes, shared) >> 32);
+    return (uint32_t) (s_head64 (name, bytes, shared) >> 32) & ~(uint32_t) MARK;
+}
+
+static uint32_t s_marked_head (const dtkv_node_t *node, size_t shared)
+{
+    return s_head32 (dtkv_node_name (node), node->name_bytes, shared) | (node->flags != 0);
+}
+
+static void s_prefetch (const dtkv_node_t *node)
+{
+    __builtin_prefetch (&node->digest);
+    __builtin_prefetch (dtkv_node_name (node));
+}
+
+// Count a node that comes into a leaf, and one that leaves it.
+static inline void s_count_in (dtkv_order_t *self, dtkv_leaf_t *leaf, dtkv_node_t *node)
+{
+    node->tally = node->flags ? 0 : leaf->tally;
+    if (node->flags) {
+        leaf->marked++;
+        leaf->staying += dtkv_node_stays_in_range (node);
+    } else if (node->tally) {
+        dtkv_tally_t *tally = &self->tallies->items[node->tally];
+        tally->digest += dtkv_node_digest (node);
+        tally->bytes += node->name_bytes + node->value_bytes;
+    }
+}
+
+static inline void s_count_out (dtkv_order_t *self, dtkv_leaf_t *leaf, dtkv_node_t *node)
+{
+    if (node->flags) {
+        leaf->marked--;
+        leaf->staying -= dtkv_node_stays_in_range (node);
+    } else if (node->tally) {
+        dtkv_tally_t *tally = &self->tallies->items[node->tally];
+        tally->digest -= dtkv_node_digest (node);
+        tally->bytes -= node->name_bytes + node->value_bytes;
+        node->tally = 0;
+    }
 }
 
 static uint32_t s_common (const uint8_t *a, size_t a_bytes, const uint8_t *b, size_t b_bytes,
@@ -84,9 +128,49 @@ static dtkv_leaf_t *s_leaf_new (uint32_t capacity, uint32_t shared)
 {
     dtkv_leaf_t *leaf = dt_malloc (sizeof *leaf + capacity * (sizeof leaf->nodes[0] + 4));
     leaf->count = 0;
-    leaf->capacity = capacity;
+    leaf->capacity = (uint16_t) capacity;
     leaf->shared = shared;
+    leaf->tally = leaf->marked = leaf->staying = 0;
     return leaf;
+}
+
+static dtkv_tallies_t *s_tallies (dtkv_order_t *self)
+{
+    if (!self->tallies) {
+        self->tallies = dtkv_tallies_new ();
+    }
+    return self->tallies;
+}
+
+static dtkv_leaf_t *s_leaf_new_with_tally (dtkv_order_t *self, uint32_t shared)
+{
+    dtkv_leaf_t *leaf = s_leaf_new (DTKV_LEAF_NODES, shared);
+    leaf->tally = dtkv_tallies_take (s_tallies (self));
+    return leaf;
+}
+
+static void s_leaf_free (dtkv_order_t *self, dtkv_leaf_t *leaf)
+{
+    dtkv_tallies_give_back (self->tallies, leaf->tally);
+    free (leaf);
+}
+
+// Move the nodes from a slot on into a new leaf.
+static dtkv_leaf_t *s_leaf_split (dtkv_order_t *self, dtkv_leaf_t *left, uint32_t kept)
+{
+    dtkv_leaf_t *right = s_leaf_new_with_tally (self, left->shared);
+    right->count = left->count - kept;
+    memcpy (right->nodes, left->nodes + kept, right->count * sizeof right->nodes[0]);
+    memcpy (s_heads (right), s_heads (left) + kept, right->count * sizeof (uint32_t));
+    left->count = kept;
+    for (uint32_t i = 0; i < right->count; i++) {
+        if (i + AHEAD < right->count) {
+            s_prefetch (right->nodes[i + AHEAD]);
+        }
+        s_count_out (self, left, right->nodes[i]);
+        s_count_in (self, right, right->nodes[i]);
+    }
+    return right;
 }
 
 static dtkv_leaf_t *s_leaf_resize (dtkv_leaf_t *leaf, uint32_t capacity)
@@ -94,6 +178,9 @@ static dtkv_leaf_t *s_leaf_resize (dtkv_leaf_t *leaf, uint32_t capacity)
     dtkv_leaf_t *resized = s_leaf_new (capacity, leaf->shared);
     dt_assert (leaf->count <= capacity);
     resized->count = leaf->count;
+    resized->tally = leaf->tally;
+    resized->marked = leaf->marked;
+    resized->staying = leaf->staying;
     memcpy (resized->nodes, leaf->nodes, leaf->count * sizeof leaf->nodes[0]);
     memcpy (s_heads (resized), s_heads (leaf), leaf->count * sizeof (uint32_t));
     free (leaf);
@@ -105,7 +192,7 @@ static void s_leaf_set_shared (dtkv_leaf_t *leaf, uint32_t shared)
     leaf->shared = shared;
     uint32_t *heads = s_heads (leaf);
     for (uint32_t i = 0; i < leaf->count; i++) {
-        heads[i] = s_head32 (dtkv_node_name (leaf->nodes[i]), leaf->nodes[i]->name_bytes, shared);
+        heads[i] = s_marked_head (leaf->nodes[i], shared);
     }
 }
 
@@ -143,7 +230,7 @@ static uint32_t s_leaf_find (const dtkv_leaf_t *leaf, const uint8_t *name, size_
         }
     }
     high = low;
-    while (high < leaf->count && heads[high] == head) {
+    while (high < leaf->count && heads[high] <= (head | MARK)) {
         high++;
     }
     while (low < high) {
@@ -162,15 +249,16 @@ static uint32_t s_leaf_find (const dtkv_leaf_t *leaf, const uint8_t *name, size_
     return low;
 }
 
-static void s_leaf_insert (dtkv_leaf_t *leaf, uint32_t slot, dtkv_node_t *node)
+static void s_leaf_insert (dtkv_order_t *self, dtkv_leaf_t *leaf, uint32_t slot, dtkv_node_t *node)
 {
     uint32_t *heads = s_heads (leaf);
     uint32_t behind = leaf->count - slot;
     memmove (leaf->nodes + slot + 1, leaf->nodes + slot, behind * sizeof leaf->nodes[0]);
     memmove (heads + slot + 1, heads + slot, behind * sizeof heads[0]);
     leaf->nodes[slot] = node;
-    heads[slot] = s_head32 (dtkv_node_name (node), node->name_bytes, leaf->shared);
+    heads[slot] = s_marked_head (node, leaf->shared);
     leaf->count++;
+    s_count_in (self, leaf, node);
 }
 
 static void s_leaf_cut (dtkv_leaf_t *leaf, uint32_t slot)
@@ -272,16 +360,26 @@ static void s_entries_insert (dtkv_order_t *self, uint32_t index, dtkv_leaf_t *l
     }
 }
 
+// The order has no leaves left. It keeps its tallies if a cut, which may come back, still uses them.
+static void s_become_empty (dtkv_order_t *self)
+{
+    free (self->entries);
+    if (self->tallies && self->tallies->holders == 1) {
+        dtkv_tallies_release (&self->tallies);
+    }
+    *self = (dtkv_order_t){.tallies = self->tallies};
+}
+
 static void s_entries_cut (dtkv_order_t *self, uint32_t index)
 {
-    free (self->entries[index].leaf);
+    s_leaf_free (self, self->entries[index].leaf);
     self->count--;
     const uint32_t behind = self->count - index;
     uint16_t *counts = s_counts (self);
     memmove (self->entries + index, self->entries + index + 1, behind * sizeof self->entries[0]);
     memmove (counts + index, counts + index + 1, behind * sizeof counts[0]);
     if (self->count == 0) {
-        dtkv_order_deinit (self);
+        s_become_empty (self);
     } else if (self->count < self->capacity / 4) {
         s_set_capacity (self, self->capacity / 2);
     }
@@ -290,8 +388,9 @@ static void s_entries_cut (dtkv_order_t *self, uint32_t index)
 void dtkv_order_deinit (dtkv_order_t *self)
 {
     for (uint32_t i = 0; i < self->count; i++) {
-        free (self->entries[i].leaf);
+        s_leaf_free (self, self->entries[i].leaf);
     }
+    dtkv_tallies_release (&self->tallies);
     free (self->entries);
     *self = (dtkv_order_t){0};
 }
@@ -317,8 +416,8 @@ bool dtkv_order_find (const dtkv_order_t *self, const uint8_t *name, size_t byte
 // neighbour stays full.
 static void s_insert_leaf (dtkv_order_t *self, uint32_t index, dtkv_node_t *node, uint32_t shared)
 {
-    dtkv_leaf_t *leaf = s_leaf_new (DTKV_LEAF_NODES, shared);
-    s_leaf_insert (leaf, 0, node);
+    dtkv_leaf_t *leaf = s_leaf_new_with_tally (self, shared);
+    s_leaf_insert (self, leaf, 0, node);
     s_entries_insert (self, index, leaf);
 }
 
@@ -327,16 +426,12 @@ static void s_insert_splitting (dtkv_order_t *self, uint32_t index, uint32_t slo
                                 dtkv_node_t *node)
 {
     dtkv_leaf_t *left = self->entries[index].leaf;
-    dtkv_leaf_t *right = s_leaf_new (DTKV_LEAF_NODES, left->shared);
     uint32_t kept = left->count / 2;
-    right->count = left->count - kept;
-    memcpy (right->nodes, left->nodes + kept, right->count * sizeof right->nodes[0]);
-    memcpy (s_heads (right), s_heads (left) + kept, right->count * sizeof (uint32_t));
-    left->count = kept;
+    dtkv_leaf_t *right = s_leaf_split (self, left, kept);
     if (slot <= kept) {
-        s_leaf_insert (left, slot, node);
+        s_leaf_insert (self, left, slot, node);
     } else {
-        s_leaf_insert (right, slot - kept, node);
+        s_leaf_insert (self, right, slot - kept, node);
     }
     s_leaf_find_shared (left);
     s_leaf_find_shared (right);
@@ -372,7 +467,7 @@ static void s_insert_at (dtkv_order_t *self, uint32_t index, uint32_t slot, dtkv
         leaf = s_leaf_resize (leaf, leaf->capacity * 2);
         self->entries[index].leaf = leaf;
     }
-    s_leaf_insert (leaf, slot, node);
+    s_leaf_insert (self, leaf, slot, node);
     s_set_count (self, index);
     if (slot == 0) {
         s_set_head (self, index);
@@ -385,7 +480,7 @@ void dtkv_order_insert (dtkv_order_t *self, dtkv_node_t *node)
     if (self->count == 0) {
         dtkv_leaf_t *leaf = s_leaf_new (LEAF_NODES_MIN, node->name_bytes);
         self->shared = node->name_bytes;
-        s_leaf_insert (leaf, 0, node);
+        s_leaf_insert (self, leaf, 0, node);
         s_entries_insert (self, 0, leaf);
         self->nodes = 1;
         return;
@@ -415,6 +510,9 @@ static void s_merge (dtkv_order_t *self, uint32_t index)
     }
     memcpy (left->nodes + left->count, right->nodes, right->count * sizeof right->nodes[0]);
     left->count += right->count;
+    for (uint32_t i = 0; i < right->count; i++) {
+        s_count_in (self, left, right->nodes[i]);
+    }
     const dtkv_node_t *last = left->nodes[left->count - 1];
     s_leaf_set_shared (left, s_common (dtkv_node_name (left->nodes[0]), left->nodes[0]->name_bytes,
                                        dtkv_node_name (last), last->name_bytes, UINT32_MAX));
@@ -430,6 +528,7 @@ void dtkv_order_remove (dtkv_order_t *self, const uint8_t *name, size_t bytes)
     bool exact;
     uint32_t slot = s_leaf_find (leaf, name, bytes, &exact);
     dt_assert (exact);
+    s_count_out (self, leaf, leaf->nodes[slot]);
     s_leaf_cut (leaf, slot);
     self->nodes--;
     if (leaf->count == 0) {
@@ -456,52 +555,156 @@ void dtkv_order_remove (dtkv_order_t *self, const uint8_t *name, size_t bytes)
     }
 }
 
-// Take the given nodes out of a leaf, as far as they are in it. Returns how many that were.
-static uint32_t s_leaf_remove_many (dtkv_leaf_t *leaf, dtkv_node_t *const *nodes, uint64_t count)
+// Make a leaf begin at a position, and return its index.
+static uint32_t s_split_at (dtkv_order_t *self, dtkv_position_t position)
 {
-    uint32_t *heads = s_heads (leaf);
-    uint32_t removed = 0;
-    for (uint32_t slot = 0; slot < leaf->count; slot++) {
-        if (removed < count && leaf->nodes[slot] == nodes[removed]) {
-            removed++;
-        } else {
-            leaf->nodes[slot - removed] = leaf->nodes[slot];
-            heads[slot - removed] = heads[slot];
-        }
+    if (position.slot == 0) {
+        return position.leaf;
     }
-    leaf->count -= removed;
-    return removed;
+    dtkv_leaf_t *right = s_leaf_split (self, self->entries[position.leaf].leaf, position.slot);
+    s_set_count (self, position.leaf);
+    s_entries_insert (self, position.leaf + 1, right);
+    return position.leaf + 1;
 }
 
-// The leaves at both ends may stay thin. They merge when a later removal meets them.
-void dtkv_order_remove_many (dtkv_order_t *self, dtkv_node_t *const *nodes, uint64_t count)
+// Merge the leaves on both sides of a seam if they fit into one, so that cuts leave no thin leaves.
+static void s_mend (dtkv_order_t *self, uint32_t index)
 {
-    dt_assert (count > 0 && count <= self->nodes);
-    uint32_t index = s_find_leaf (self, dtkv_node_name (nodes[0]), nodes[0]->name_bytes);
-    uint32_t kept = index;
-    for (uint64_t done = 0; done < count; index++) {
-        dt_assert (index < self->count);
-        dtkv_leaf_t *leaf = self->entries[index].leaf;
-        done += s_leaf_remove_many (leaf, nodes + done, count - done);
-        if (leaf->count == 0) {
-            free (leaf);
-            continue;
-        }
-        self->entries[kept].leaf = leaf;
-        s_set_count (self, kept);
-        s_set_head (self, kept++);
+    if (index > 0 && index < self->count &&
+        s_counts (self)[index - 1] + s_counts (self)[index] <= DTKV_LEAF_NODES) {
+        s_merge (self, index - 1);
     }
-    const uint32_t behind = self->count - index;
+}
+
+// Put all leaves of another order in the place of the leaves from `first` to before `last`, which the
+// caller has taken. The heads of both orders must skip the same number of bytes.
+static void s_splice (dtkv_order_t *self, uint32_t first, uint32_t last, const dtkv_order_t *other)
+{
+    const uint32_t behind = self->count - last;
+    const uint32_t seam = first + other->count;
+    if (seam + behind == 0) {
+        s_become_empty (self);
+        return;
+    }
+    if (seam + behind > self->capacity) {
+        s_set_capacity (self, 2 * (seam + behind));
+    }
     uint16_t *counts = s_counts (self);
-    memmove (self->entries + kept, self->entries + index, behind * sizeof self->entries[0]);
-    memmove (counts + kept, counts + index, behind * sizeof counts[0]);
-    self->count = kept + behind;
-    self->nodes -= count;
-    if (self->count == 0) {
-        dtkv_order_deinit (self);
-    } else if (self->count < self->capacity / 4) {
+    memmove (self->entries + seam, self->entries + last, behind * sizeof self->entries[0]);
+    memmove (counts + seam, counts + last, behind * sizeof counts[0]);
+    if (other->count > 0) {
+        memcpy (self->entries + first, other->entries, other->count * sizeof self->entries[0]);
+        memcpy (counts + first, s_counts (other), other->count * sizeof counts[0]);
+    }
+    self->count = seam + behind;
+    if (self->count < self->capacity / 4) {
         s_set_capacity (self, 2 * self->count);
     }
+    s_mend (self, seam);
+    if (first < seam) {
+        s_mend (self, first);
+    }
+}
+
+// Move the nodes that stay from a leaf of a cut to a new leaf. Each leaves a hole, which is NULL.
+static dtkv_leaf_t *s_leaf_of_staying (dtkv_order_t *self, dtkv_leaf_t *from)
+{
+    uint32_t capacity = LEAF_NODES_MIN;
+    while (capacity < from->staying) {
+        capacity *= 2;
+    }
+    dtkv_leaf_t *leaf = s_leaf_new (capacity, from->shared);
+    leaf->tally = dtkv_tallies_take (self->tallies);
+    leaf->marked = leaf->staying = from->staying;
+    for (uint32_t slot = 0; leaf->count < from->staying; slot++) {
+        if ((s_heads (from)[slot] & MARK) &&
+            (from->marked == from->staying || dtkv_node_stays_in_range (from->nodes[slot]))) {
+            s_heads (leaf)[leaf->count] = s_heads (from)[slot];
+            leaf->nodes[leaf->count++] = from->nodes[slot];
+            from->nodes[slot] = NULL;
+        }
+    }
+    return leaf;
+}
+
+// Make the leaves that take the place of a cut.
+static void s_keep_staying (dtkv_order_t *self, dtkv_order_t *cut, dtkv_order_t *kept)
+{
+    s_set_capacity (kept, cut->count);
+    for (uint32_t i = 0; i < cut->count; i++) {
+        dtkv_leaf_t *leaf = cut->entries[i].leaf;
+        if (leaf->staying > 0) {
+            cut->nodes -= leaf->staying;
+            kept->entries[kept->count].leaf = s_leaf_of_staying (self, leaf);
+            s_set_count (kept, kept->count);
+            s_set_head (kept, kept->count++);
+        }
+    }
+}
+
+void dtkv_order_cut (dtkv_order_t *self, dtkv_position_t begin, dtkv_position_t end,
+                     dtkv_order_t *cut)
+{
+    *cut = (dtkv_order_t){.nodes = dtkv_order_between (self, begin, end)};
+    dt_assert (cut->nodes > 0);
+    const uint32_t last = s_split_at (self, end) + (begin.slot > 0);
+    const uint32_t first = s_split_at (self, begin);
+    cut->shared = self->shared;
+    cut->tallies = s_tallies (self);
+    cut->tallies->holders++;
+    s_set_capacity (cut, last - first);
+    cut->count = last - first;
+    memcpy (cut->entries, self->entries + first, cut->count * sizeof cut->entries[0]);
+    memcpy (s_counts (cut), s_counts (self) + first, cut->count * sizeof (uint16_t));
+    dtkv_order_t kept = {.shared = self->shared};
+    s_keep_staying (self, cut, &kept);
+    self->nodes -= cut->nodes;
+    s_splice (self, first, last, &kept);
+    free (kept.entries);
+}
+
+void dtkv_order_uncut (dtkv_order_t *self, dtkv_position_t begin, dtkv_order_t *cut)
+{
+    dt_assert (self->tallies == cut->tallies);
+    const uint32_t first = s_split_at (self, begin);
+    dtkv_position_t end = {.leaf = first};
+    for (uint32_t i = 0; i < cut->count; i++) {
+        dtkv_leaf_t *leaf = cut->entries[i].leaf;
+        for (uint32_t slot = 0; leaf->staying > 0 && slot < leaf->count; slot++) {
+            if (!leaf->nodes[slot]) {
+                leaf->nodes[slot] = dtkv_order_at (self, end);
+                end = dtkv_order_next (self, end);
+            }
+        }
+    }
+    const uint32_t last = s_split_at (self, end);
+    if (self->shared != cut->shared) {
+        s_set_shared (self, cut->shared);
+    }
+    for (uint32_t i = first; i < last; i++) {
+        s_leaf_free (self, self->entries[i].leaf);
+    }
+    self->nodes += cut->nodes;
+    s_splice (self, first, last, cut);
+    cut->count = 0;
+    dtkv_order_deinit (cut);
+}
+
+dtkv_node_t *dtkv_order_pop (dtkv_order_t *self)
+{
+    dtkv_node_t *node = NULL;
+    while (!node && self->nodes > 0) {
+        dtkv_leaf_t *leaf = self->entries[self->count - 1].leaf;
+        node = leaf->nodes[--leaf->count];
+        if (leaf->count == 0) {
+            s_leaf_free (self, leaf);
+            self->count--;
+        } else if (leaf->count >= AHEAD && leaf->nodes[leaf->count - AHEAD]) {
+            s_prefetch (leaf->nodes[leaf->count - AHEAD]);
+        }
+    }
+    self->nodes -= node != NULL;
+    return node;
 }
 
 void dtkv_order_replace (dtkv_order_t *self, const dtkv_node_t *old, dtkv_node_t *node)
@@ -513,6 +716,9 @@ void dtkv_order_replace (dtkv_order_t *self, const dtkv_node_t *old, dtkv_node_t
     uint32_t slot = s_leaf_find (leaf, name, old->name_bytes, &exact);
     dt_assert (exact);
     dt_assert (leaf->nodes[slot] == old);
+    s_count_out (self, leaf, leaf->nodes[slot]);
+    s_count_in (self, leaf, node);
+    s_heads (leaf)[slot] = (s_heads (leaf)[slot] & ~(uint32_t) MARK) | (node->flags != 0);
     leaf->nodes[slot] = node;
 }
 
@@ -522,6 +728,15 @@ dtkv_node_t *dtkv_order_at (const dtkv_order_t *self, dtkv_position_t position)
         return NULL;
     }
     return self->entries[position.leaf].leaf->nodes[position.slot];
+}
+
+void dtkv_order_prefetch (const dtkv_order_t *self, dtkv_position_t position)
+{
+    const dtkv_leaf_t *leaf = self->entries[position.leaf].leaf;
+    if (position.slot + AHEAD < leaf->count) {
+        __builtin_prefetch (leaf->nodes[position.slot + AHEAD]);
+        s_prefetch (leaf->nodes[position.slot + AHEAD]);
+    }
 }
 
 dtkv_position_t dtkv_order_next (const dtkv_order_t *self, dtkv_position_t position)
@@ -557,6 +772,88 @@ uint64_t dtkv_order_between (const dtkv_order_t *self, dtkv_position_t from, dtk
     return nodes + to.slot - from.slot;
 }
 
+// Add the plain values in the slots from `from` to before `to`, one by one.
+static void s_leaf_add_up (const dtkv_leaf_t *leaf, uint32_t from, uint32_t to, dtkv_tally_t *sum)
+{
+    for (uint32_t slot = from; slot < to; slot++) {
+        if (!(s_heads (leaf)[slot] & MARK)) {
+            sum->digest += dtkv_node_digest (leaf->nodes[slot]);
+            sum->bytes += leaf->nodes[slot]->name_bytes + leaf->nodes[slot]->value_bytes;
+        }
+    }
+}
+
+dtkv_tally_t dtkv_order_tally (const dtkv_order_t *self, dtkv_position_t from, dtkv_position_t to)
+{
+    dtkv_tally_t sum = {0};
+    for (; from.leaf < to.leaf; from = (dtkv_position_t){.leaf = from.leaf + 1}) {
+        const dtkv_leaf_t *leaf = self->entries[from.leaf].leaf;
+        if (from.leaf + AHEAD < to.leaf) {
+            __builtin_prefetch (self->entries[from.leaf + AHEAD].leaf);
+        }
+        if (leaf->tally && from.slot == 0) {
+            sum.digest += self->tallies->items[leaf->tally].digest;
+            sum.bytes += self->tallies->items[leaf->tally].bytes;
+        } else {
+            s_leaf_add_up (leaf, from.slot, leaf->count, &sum);
+        }
+    }
+    if (to.slot > 0) {
+        s_leaf_add_up (self->entries[to.leaf].leaf, from.slot, to.slot, &sum);
+    }
+    return sum;
+}
+
+dtkv_node_t *dtkv_marks_next (dtkv_marks_t *self)
+{
+    dtkv_position_t *at = &self->at;
+    while (at->leaf < self->end.leaf || (at->leaf == self->end.leaf && at->slot < self->end.slot)) {
+        const dtkv_leaf_t *leaf = self->order->entries[at->leaf].leaf;
+        const uint32_t *heads = s_heads (leaf);
+        const uint32_t end = at->leaf < self->end.leaf ? leaf->count : self->end.slot;
+        const bool skips = self->skips_staying && leaf->marked == leaf->staying;
+        uint32_t slot = leaf->marked > 0 ? at->slot : end;
+        self->plain += slot - at->slot;
+        for (; slot < end && (skips || !(heads[slot] & MARK)); slot++) {
+            self->plain += !(heads[slot] & MARK);
+        }
+        if (slot < end) {
+            if (slot + AHEAD < end && (heads[slot + AHEAD] & MARK)) {
+                s_prefetch (leaf->nodes[slot + AHEAD]);
+            }
+            at->slot = slot + 1;
+            if (self->skips_staying && dtkv_node_stays_in_range (leaf->nodes[slot])) {
+                continue;
+            }
+            return leaf->nodes[slot];
+        }
+        *at = (dtkv_position_t){.leaf = at->leaf + 1};
+        if (at->leaf + AHEAD < self->end.leaf) {
+            __builtin_prefetch (self->order->entries[at->leaf + AHEAD].leaf);
+        }
+    }
+    return NULL;
+}
+
+static void s_check_tally (const dtkv_order_t *self, const dtkv_leaf_t *leaf)
+{
+    uint32_t marked = 0;
+    uint32_t staying = 0;
+    for (uint32_t i = 0; i < leaf->count; i++) {
+        marked += leaf->nodes[i]->flags != 0;
+        staying += dtkv_node_stays_in_range (leaf->nodes[i]);
+        dt_assert (leaf->nodes[i]->tally == (leaf->nodes[i]->flags ? 0 : leaf->tally));
+    }
+    dt_assert (marked == leaf->marked);
+    dt_assert (staying == leaf->staying);
+    if (leaf->tally) {
+        dtkv_tally_t sum = {0};
+        s_leaf_add_up (leaf, 0, leaf->count, &sum);
+        dt_assert (sum.digest == self->tallies->items[leaf->tally].digest);
+        dt_assert (sum.bytes == self->tallies->items[leaf->tally].bytes);
+    }
+}
+
 static void s_check_leaf (const dtkv_order_t *self, const dtkv_leaf_t *leaf)
 {
     dt_assert (leaf->count > 0);
@@ -571,7 +868,7 @@ static void s_check_leaf (const dtkv_order_t *self, const dtkv_leaf_t *leaf)
         dt_assert (node->name_bytes >= self->shared);
         dt_assert (memcmp (name, dtkv_node_name (first), leaf->shared) == 0);
         dt_assert (memcmp (name, dtkv_node_name (first_of_all), self->shared) == 0);
-        dt_assert (s_heads (leaf)[i] == s_head32 (name, node->name_bytes, leaf->shared));
+        dt_assert (s_heads (leaf)[i] == s_marked_head (node, leaf->shared));
         dt_assert (i == 0 || s_compare (name, node->name_bytes, leaf->nodes[i - 1]) > 0);
     }
 }
@@ -584,6 +881,7 @@ void dtkv_order_check (const dtkv_order_t *self)
     for (uint32_t i = 0; i < self->count; i++) {
         const dtkv_leaf_t *leaf = self->entries[i].leaf;
         s_check_leaf (self, leaf);
+        s_check_tally (self, leaf);
         dt_assert (s_counts (self)[i] == leaf->count);
         const dtkv_node_t *first = leaf->nodes[0];
         dt_assert (self->entries[i].head ==

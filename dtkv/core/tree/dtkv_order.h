@@ -4,6 +4,9 @@
 // beside each pointer, the few bytes of the name that follow what all names of the leaf (or of the
 // whole order) share, so that a search touches one or two nodes only. Holds pointers, owns no node.
 //
+// A node with any flag is marked in its leaf, so that such nodes can be found without a look at the
+// others. The others are the plain values, and each leaf has a tally of them (dtkv_tally.h).
+//
 // Cost: 12 bytes per node in full leaves (names arriving in order), 18 on average in random order.
 
 #ifndef DTKV_ORDER_H
@@ -12,6 +15,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+
+#include "dtkv/core/tree/dtkv_tally.h"
 
 struct dtkv_node;
 
@@ -30,6 +35,7 @@ typedef struct {
     uint32_t capacity;           // room for leaves
     uint32_t shared;             // leading bytes all names have in common, at least
     uint64_t nodes;              // over all leaves
+    dtkv_tallies_t *tallies;     // Held. NULL until a leaf needs a tally.
 } dtkv_order_t;
 
 // A place between nodes; valid until the order changes.
@@ -51,14 +57,28 @@ void dtkv_order_insert (dtkv_order_t *self, struct dtkv_node *node);
 // Remove the node of that name, which must be there (asserted).
 void dtkv_order_remove (dtkv_order_t *self, const uint8_t *name, size_t bytes);
 
-// Remove nodes that are there, given in their order. Only one node of each leaf that stays is read.
-void dtkv_order_remove_many (dtkv_order_t *self, struct dtkv_node *const *nodes, uint64_t count);
+// Take the values from one position to before a later one out of the order, leaf by leaf. Directories
+// and mount points stay. The values go into `cut`, an empty order that is then good only for
+// dtkv_order_uncut, dtkv_order_pop and dtkv_order_deinit.
+void dtkv_order_cut (dtkv_order_t *self, dtkv_position_t begin, dtkv_position_t end,
+                     dtkv_order_t *cut);
+
+// Put a cut back, which becomes empty. The order must have the same names as just after the cut, and
+// `begin` must be the position of the name at which the cut began.
+void dtkv_order_uncut (dtkv_order_t *self, dtkv_position_t begin, dtkv_order_t *cut);
+
+// Take out the last node; NULL if there is none. The order is then good only for this function and
+// for dtkv_order_deinit.
+struct dtkv_node *dtkv_order_pop (dtkv_order_t *self);
 
 // Put another node of the same name in the place of `old`, which must be there (asserted).
 void dtkv_order_replace (dtkv_order_t *self, const struct dtkv_node *old, struct dtkv_node *node);
 
 // The node at a position; NULL at the end.
 struct dtkv_node *dtkv_order_at (const dtkv_order_t *self, dtkv_position_t position);
+
+// For a loop over positions: fetch a node that comes soon after this position into the cache.
+void dtkv_order_prefetch (const dtkv_order_t *self, dtkv_position_t position);
 
 // The last node. The order must not be empty.
 struct dtkv_node *dtkv_order_last (const dtkv_order_t *self);
@@ -72,6 +92,21 @@ bool dtkv_order_back (const dtkv_order_t *self, dtkv_position_t *position);
 // How many nodes there are from one position to before a later one. Costs an addition for each leaf
 // between them: microseconds where there are a million nodes.
 uint64_t dtkv_order_between (const dtkv_order_t *self, dtkv_position_t from, dtkv_position_t to);
+
+// The sums over the plain values from one position to before a later one, at a similar cost.
+dtkv_tally_t dtkv_order_tally (const dtkv_order_t *self, dtkv_position_t from, dtkv_position_t to);
+
+// Goes through the marked nodes from one position to before a later one.
+typedef struct {
+    const dtkv_order_t *order;
+    dtkv_position_t at; // Where the search continues.
+    dtkv_position_t end;
+    bool skips_staying; // Leave out directories and mount points, so only temporary values remain.
+    uint64_t plain; // How many plain values it has passed.
+} dtkv_marks_t;
+
+// The next marked node; NULL at the end.
+struct dtkv_node *dtkv_marks_next (dtkv_marks_t *self);
 
 // Assert the whole invariant.
 void dtkv_order_check (const dtkv_order_t *self);

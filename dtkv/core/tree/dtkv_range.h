@@ -37,4 +37,15 @@ static inline bool dtkv_range_has (const dtkv_range_t *self, const uint8_t *name
 uint64_t dtkv_range_find (const dtkv_range_t *self, const dtkv_order_t *children,
                           dtkv_position_t *begin, dtkv_position_t *end);
 
+// The children of a directory that are in a range. It is valid until the directory changes.
+typedef struct {
+    dtkv_position_t begin;
+    dtkv_position_t end;
+    uint64_t values; // How many of them are neither directories nor mount points.
+    uint64_t bytes;  // Of the names and values of those.
+} dtkv_range_span_t;
+
+// The next of a span's values, at which `begin` and `values` advance. There must be one.
+struct dtkv_node *dtkv_range_span_take (dtkv_range_span_t *self, const dtkv_order_t *children);
+
 #endif // DTKV_RANGE_H

@@ -1,91 +1,156 @@
+// The sweep frees the last child first, and a directory after its children. So the parents of a node
+// that is still in the hash table are valid, and a lookup can follow them to see that it is removed.
+
 #include "dtkv/core/tree/dtkv_sweep.h"
 
 #include <stdlib.h>
 
+#include "base/dt_assert.h"
 #include "base/dt_memory.h"
+#include "base/dt_planted.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 
-enum { AHEAD = 8 }; // A value is fetched into the cache this many turns before it is freed.
+enum { BYTES_PER_NODE = 1024 }; // A value counts as one more node for each so many bytes.
 
 struct dtkv_remains {
     dtkv_remains_t *older;
-    dtkv_node_t **nodes; // Owned, and so are the first `count` values.
-    uint64_t count;
-    dt_buffer_t path; // The directory's path with its dot, followed by scratch space.
-    size_t name_at;
-    bool is_in_snapshot;        // The snapshot that is being read began before the removal.
-    dtkv_directory_t *nowhere;  // Owned. It is its own parent, so no path matches a child of it.
-    dtkv_directory_t *stand_in; // Owned. It shows the snapshot when the directory was last moved.
+    dtkv_directory_t *top;    // Owned, with all that is below it.
+    dtkv_directory_t *at;     // The directory whose children are being freed.
+    dtkv_directory_t *pinned; // The parent that the children of `top` point to, or NULL.
+    dt_buffer_t path;         // The path of `at`.
+    bool is_in_table;         // False if the nodes come from another tree.
+    bool is_in_snapshot;      // The snapshot that is being read began before the removal.
 };
 
-dtkv_directory_t *dtkv_sweep_add (dtkv_tree_t *tree, const dtkv_directory_t *directory,
-                                  const dtkv_path_t *path, dtkv_node_t **nodes, uint64_t count)
+static dtkv_remains_t *s_remains_new (dtkv_directory_t *top, dtkv_remains_t *older)
 {
     dtkv_remains_t *self = dt_malloc (sizeof *self);
-    *self = (dtkv_remains_t){
-        .older = tree->remains,
-        .nodes = nodes,
-        .count = count,
-        .is_in_snapshot = tree->capture != NULL,
-        .nowhere = dtkv_node_directory (dtkv_node_new_directory (NULL, 0)),
-        .stand_in = dtkv_node_directory (dtkv_node_new_directory (NULL, 0)),
-    };
-    self->nowhere->node.parent = self->nowhere;
-    for (; directory; directory = directory->node.parent) {
-        if (directory->moved_index > self->stand_in->moved_index) {
-            self->stand_in->moved_index = directory->moved_index;
-        }
-    }
-    dt_buffer_append (&self->path, path->data, path->bytes);
-    dt_buffer_append (&self->path, ".", path->bytes > 0);
-    self->name_at = self->path.bytes;
-    tree->remains = self;
-    tree->unswept += count;
-    return self->nowhere;
+    *self = (dtkv_remains_t){.older = older, .top = top, .at = top};
+    return self;
 }
 
-static void s_free_last (dtkv_tree_t *tree, dtkv_remains_t *self)
+void dtkv_sweep_add (dtkv_tree_t *tree, dtkv_directory_t *top, dtkv_directory_t *pinned,
+                     const uint8_t *path, size_t path_bytes)
 {
-    dtkv_node_t *node = self->nodes[--self->count];
-    if (self->count >= AHEAD) {
-        __builtin_prefetch (dtkv_node_name (self->nodes[self->count - AHEAD]));
+    dt_assert (!top->node.parent);
+    dtkv_remains_t *self = tree->remains = s_remains_new (top, tree->remains);
+    self->pinned = pinned;
+    self->is_in_table = true;
+    self->is_in_snapshot = tree->capture && !dt_planted (DT_PLANTED_REMOVED_NOT_IN_SNAPSHOT);
+    dt_buffer_append (&self->path, path, path_bytes);
+}
+
+static void s_disown (dtkv_tree_t *tree)
+{
+    for (dtkv_remains_t *self = tree->remains; self; self = self->older) {
+        self->is_in_table = self->is_in_snapshot = false;
     }
+}
+
+void dtkv_sweep_adopt (dtkv_tree_t *tree, dtkv_tree_t *other)
+{
+    s_disown (other);
+    dtkv_temporaries_abandon (&other->temporaries);
+    dtkv_remains_t *list = s_remains_new (other->root, other->remains);
+    if (other->hidden.top) {
+        list = s_remains_new (other->hidden.top, list);
+    }
+    other->root = other->hidden.top = NULL;
+    other->remains = NULL;
+    dtkv_remains_t **end = &tree->remains;
+    while (*end) {
+        end = &(*end)->older;
+    }
+    *end = list;
+}
+
+bool dtkv_sweep_is_alive (const dtkv_tree_t *tree, const dtkv_node_t *node)
+{
+    const dtkv_directory_t *top = node->parent;
+    while (top->node.parent) {
+        top = top->node.parent;
+    }
+    if (top != tree->root || node->parent->pins == 0) {
+        return top == tree->root;
+    }
+    // The values of a removed range still point to their directory, but it does not list them.
+    const dtkv_order_t *siblings = &node->parent->children;
+    dtkv_position_t position;
+    return dtkv_order_find (siblings, dtkv_node_name (node), node->name_bytes, &position) &&
+           dtkv_order_at (siblings, position) == node;
+}
+
+static void s_path_enter (dtkv_remains_t *self, const dtkv_node_t *node)
+{
+    if (self->is_in_table) {
+        dt_buffer_append (&self->path, ".", self->path.bytes > 0);
+        dt_buffer_append (&self->path, dtkv_node_name (node), node->name_bytes);
+    }
+}
+
+// Free a child of `at`. The path ends with the child's name, which this takes off again.
+static void s_free_node (dtkv_tree_t *tree, dtkv_remains_t *self, dtkv_node_t *node)
+{
     dt_buffer_t *path = &self->path;
-    path->bytes = self->name_at;
-    dt_buffer_append (path, dtkv_node_name (node), node->name_bytes);
     if (self->is_in_snapshot) {
-        node->parent = self->stand_in;
+        node->parent = self->at;
         tree->capture (tree->capture_context, node, path->data, path->bytes);
     }
-    dtkv_table_remove (&tree->table, dtkv_tree_hash (tree, path->data, path->bytes), node);
-    tree->unswept--;
+    if (self->is_in_table) {
+        dtkv_table_remove (&tree->table, dtkv_tree_hash (tree, path->data, path->bytes), node);
+        tree->unswept--;
+        path->bytes -= node->name_bytes;
+        path->bytes -= path->bytes > 0; // The dot.
+    } else if (dtkv_node_is_temporary (node)) {
+        dtkv_node_temporary (node)->node = NULL; // Its index was abandoned.
+    }
     dtkv_node_destroy (&node);
 }
 
-static void s_destroy_directory (dtkv_directory_t *directory)
-{
-    dtkv_node_t *node = &directory->node;
-    dtkv_node_destroy (&node);
-}
-
-static void s_free_one (dtkv_tree_t *tree)
+static void s_finish (dtkv_tree_t *tree)
 {
     dtkv_remains_t *self = tree->remains;
-    s_free_last (tree, self);
-    if (self->count == 0) {
-        tree->remains = self->older;
-        s_destroy_directory (self->nowhere);
-        s_destroy_directory (self->stand_in);
-        dt_buffer_deinit (&self->path);
-        free (self->nodes);
-        free (self);
+    tree->remains = self->older;
+    if (self->pinned) {
+        dtkv_node_unpin (self->pinned);
     }
+    dtkv_node_t *top = &self->top->node;
+    dtkv_node_destroy (&top);
+    dt_buffer_deinit (&self->path);
+    free (self);
+}
+
+// Free one node of the newest remains. Returns what is left of the budget.
+static uint64_t s_free_one (dtkv_tree_t *tree, uint64_t budget)
+{
+    dtkv_remains_t *self = tree->remains;
+    dtkv_node_t *node;
+    while ((node = dtkv_order_pop (&self->at->children))) {
+        s_path_enter (self, node);
+        if (!dtkv_node_is_directory (node)) {
+            break;
+        }
+        self->at = dtkv_node_directory (node);
+    }
+    if (!node && self->at != self->top) {
+        node = &self->at->node;
+        self->at = node->parent;
+    }
+    uint64_t cost = 1;
+    if (node) {
+        cost += node->value_bytes / BYTES_PER_NODE;
+        s_free_node (tree, self, node);
+    }
+    if (self->at == self->top && self->top->children.nodes == 0) {
+        s_finish (tree);
+    }
+    return budget > cost ? budget - cost : 0;
 }
 
 bool dtkv_sweep (dtkv_tree_t *tree, uint64_t budget)
 {
-    for (; tree->remains && budget > 0; budget--) {
-        s_free_one (tree);
+    while (tree->remains && budget > 0) {
+        budget = s_free_one (tree, budget);
     }
     return tree->remains != NULL;
 }
@@ -93,11 +158,11 @@ bool dtkv_sweep (dtkv_tree_t *tree, uint64_t budget)
 // Those are the newest, so they are at the head of the list.
 bool dtkv_sweep_for_snapshot (dtkv_tree_t *tree, uint64_t budget)
 {
-    for (; tree->remains && tree->remains->is_in_snapshot; budget--) {
+    while (tree->remains && tree->remains->is_in_snapshot) {
         if (budget == 0) {
             return true;
         }
-        s_free_one (tree);
+        budget = s_free_one (tree, budget);
     }
     return false;
 }
@@ -107,4 +172,10 @@ void dtkv_sweep_forget_snapshot (dtkv_tree_t *tree)
     for (dtkv_remains_t *self = tree->remains; self; self = self->older) {
         self->is_in_snapshot = false;
     }
+}
+
+void dtkv_sweep_deinit (dtkv_tree_t *tree)
+{
+    s_disown (tree);
+    dtkv_sweep (tree, UINT64_MAX);
 }

@@ -1,10 +1,12 @@
 #include "dtkv/core/tree/dtkv_temporary.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/dt_assert.h"
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
+#include "dtkv/core/tree/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_path.h"
 
 enum { HEAP_MIN = 16, OWNERS_MIN = 16 };
@@ -23,6 +25,10 @@ void dtkv_temporaries_deinit (dtkv_temporaries_t *self)
 
 static int s_compare_paths (const dtkv_node_t *a, const dtkv_node_t *b)
 {
+    if (a->parent == b->parent) {
+        return dtkv_bytes_compare (dtkv_node_name (a), a->name_bytes, dtkv_node_name (b),
+                                   b->name_bytes);
+    }
     dt_buffer_t paths[2] = {{0}, {0}};
     dt_buffer_t keys[2] = {{0}, {0}};
     dtkv_node_path (a, &paths[0]);
@@ -207,7 +213,8 @@ void dtkv_temporaries_add (dtkv_temporaries_t *self, dtkv_node_t *node)
     }
 }
 
-void dtkv_temporaries_remove (dtkv_temporaries_t *self, dtkv_node_t *node)
+// Take a node out of all but the heap.
+static dtkv_temporary_t *s_forget (dtkv_temporaries_t *self, dtkv_node_t *node)
 {
     dtkv_temporary_t *temporary = dtkv_node_temporary (node);
     dt_assert (temporary->node == node);
@@ -217,8 +224,80 @@ void dtkv_temporaries_remove (dtkv_temporaries_t *self, dtkv_node_t *node)
     self->directories -= dtkv_node_is_directory (node);
     self->contenders -= (node->flags & DTKV_NODE_LOCK) != 0;
     self->attached -= dtkv_node_is_attached (node);
-    s_heap_remove (self, temporary);
     temporary->node = NULL;
+    return temporary;
+}
+
+void dtkv_temporaries_remove (dtkv_temporaries_t *self, dtkv_node_t *node)
+{
+    s_heap_remove (self, s_forget (self, node));
+}
+
+void dtkv_temporaries_remove_many (dtkv_temporaries_t *self, dtkv_node_t *const *nodes,
+                                   size_t count, raft_pacer_t *pacer)
+{
+    enum { REBUILD_SHARE = 8, AHEAD = 16 };
+    if (count <= self->count / REBUILD_SHARE) {
+        for (size_t i = 0; i < count; i++) {
+            dtkv_temporaries_remove (self, nodes[i]);
+            raft_pacer_charge (pacer, DTKV_COST_NODE_NS);
+        }
+        return;
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (i + AHEAD < count) {
+            __builtin_prefetch (dtkv_node_name (nodes[i + AHEAD]));
+            __builtin_prefetch (dtkv_node_temporary (nodes[i + AHEAD / 2]));
+        }
+        self->heap[s_forget (self, nodes[i])->heap_slot] = NULL;
+        raft_pacer_charge (pacer, DTKV_COST_NODE_NS);
+    }
+    const uint32_t before = self->count;
+    self->count = 0;
+    for (uint32_t slot = 0; slot < before; slot++) {
+        if (self->heap[slot]) {
+            s_heap_set (self, self->count++, self->heap[slot]);
+            raft_pacer_charge (pacer, DTKV_COST_VISIT_NS);
+        }
+    }
+    for (uint32_t slot = self->count / 2; slot-- > 0;) {
+        s_heap_down (self, self->heap[slot]);
+        raft_pacer_charge (pacer, DTKV_COST_NODE_NS);
+    }
+}
+
+void dtkv_temporaries_abandon (dtkv_temporaries_t *self)
+{
+    self->count = 0;
+    dtkv_temporaries_deinit (self);
+}
+
+void dtkv_temporaries_below (const dtkv_directory_t *directory, dt_buffer_t *nodes)
+{
+    dt_buffer_t waiting = {0}; // A stack of directories.
+    for (;;) {
+        const dtkv_order_t *children = &directory->children;
+        dtkv_marks_t marks = {.order = children, .end = {.leaf = children->count}};
+        for (uint32_t left = directory->sums.temporaries; left > 0;) {
+            dtkv_node_t *node = dtkv_marks_next (&marks);
+            if (dtkv_node_is_temporary (node)) {
+                dt_buffer_append (nodes, &node, sizeof node);
+                left--;
+            }
+            const dtkv_directory_t *below =
+                dtkv_node_is_directory (node) ? dtkv_node_directory (node) : NULL;
+            if (below && below->sums.temporaries > 0) {
+                dt_buffer_append (&waiting, &below, sizeof below);
+                left -= below->sums.temporaries;
+            }
+        }
+        if (waiting.bytes == 0) {
+            break;
+        }
+        waiting.bytes -= sizeof directory;
+        memcpy (&directory, waiting.data + waiting.bytes, sizeof directory);
+    }
+    dt_buffer_deinit (&waiting);
 }
 
 dtkv_node_t *dtkv_temporaries_first (const dtkv_temporaries_t *self)

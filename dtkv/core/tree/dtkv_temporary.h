@@ -11,6 +11,8 @@
 
 #include "dtkv/core/tree/dtkv_node.h"
 
+struct raft_pacer;
+
 struct dtkv_temporary {
     dtkv_lifetime_t lifetime;
     uint64_t changed_index;   // entry that last changed the lifetime
@@ -46,6 +48,18 @@ void dtkv_temporaries_deinit (dtkv_temporaries_t *self);
 // lifetime changes.
 void dtkv_temporaries_add (dtkv_temporaries_t *self, dtkv_node_t *node);
 void dtkv_temporaries_remove (dtkv_temporaries_t *self, dtkv_node_t *node);
+
+// Take out many nodes. If they are a large part of the index, this is quicker than one by one.
+// The work is charged to `pacer`, which may be NULL.
+void dtkv_temporaries_remove_many (dtkv_temporaries_t *self, dtkv_node_t *const *nodes,
+                                   size_t count, struct raft_pacer *pacer);
+
+// Forget all nodes without a visit. Their records must have `node` set to NULL before they are freed.
+void dtkv_temporaries_abandon (dtkv_temporaries_t *self);
+
+// Append pointers to the temporary nodes below a directory. It does not visit plain values, and does
+// not enter directories that have no temporary node.
+void dtkv_temporaries_below (const dtkv_directory_t *directory, dt_buffer_t *nodes);
 
 // The node that expires first; NULL if there is no temporary node.
 dtkv_node_t *dtkv_temporaries_first (const dtkv_temporaries_t *self);

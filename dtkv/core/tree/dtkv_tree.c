@@ -7,11 +7,12 @@
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/tree/dtkv_access.h"
+#include "dtkv/core/tree/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_tree_digest.h"
 #include "dtkv/core/tree/dtkv_walk.h"
 
 enum { FORESEEN_LINES = 6 }; // of a node: it and a value of 256 bytes
-enum { VALUES_AHEAD = 16 };  // A loop over values fetches the one that is this far ahead.
+enum { LARGE_REMOVAL = 256 }; // Fewer nodes are removed more quickly one by one.
 
 typedef struct {
     const uint8_t *path;
@@ -50,9 +51,28 @@ static bool s_match (const dtkv_node_t *node, const void *opaque)
     }
 }
 
+typedef struct {
+    s_key_t key;
+    const dtkv_tree_t *tree;
+} s_search_t;
+
+static bool s_match_alive (const dtkv_node_t *node, const void *opaque)
+{
+    const s_search_t *search = opaque;
+    return dtkv_sweep_is_alive (search->tree, node) && s_match (node, &search->key);
+}
+
+static __attribute__ ((noinline)) dtkv_node_t *s_find_among_removed (const dtkv_tree_t *self,
+                                                                     const uint8_t *path,
+                                                                     size_t bytes)
+{
+    const s_search_t search = {{path, bytes}, self};
+    return dtkv_table_find (&self->table, s_hash (self, path, bytes), s_match_alive, &search);
+}
+
 void dtkv_tree_init (dtkv_tree_t *self, uint64_t seed)
 {
-    *self = (dtkv_tree_t){.seed = seed};
+    *self = (dtkv_tree_t){.seed = seed, .large_removal = LARGE_REMOVAL};
     dtkv_table_init (&self->table);
     self->root = dtkv_node_directory (dtkv_node_new_directory (NULL, 0));
     dtkv_tree_digest_add (self, &self->root->node, NULL, 0);
@@ -60,8 +80,7 @@ void dtkv_tree_init (dtkv_tree_t *self, uint64_t seed)
 
 void dtkv_tree_deinit (dtkv_tree_t *self)
 {
-    dtkv_sweep_forget_snapshot (self);
-    dtkv_sweep (self, UINT64_MAX);
+    dtkv_sweep_deinit (self);
     dtkv_temporaries_deinit (&self->temporaries);
     dtkv_mounts_deinit (&self->mounts);
     dtkv_quotas_deinit (&self->quotas);
@@ -97,6 +116,9 @@ dtkv_node_t *dtkv_tree_find (const dtkv_tree_t *self, const uint8_t *path, size_
     if (bytes == 0) {
         return &self->root->node;
     }
+    if (__builtin_expect (self->unswept > 0, 0)) {
+        return s_find_among_removed (self, path, bytes);
+    }
     s_key_t key = {path, bytes};
     return dtkv_table_find (&self->table, s_hash (self, path, bytes), s_match, &key);
 }
@@ -109,30 +131,11 @@ static void s_capture (dtkv_tree_t *self, const dtkv_node_t *node, const uint8_t
     }
 }
 
-static void s_digest_again (dtkv_tree_t *self, dtkv_node_t *node, const uint8_t *path,
-                            size_t path_bytes)
-{
-    dtkv_tree_digest_drop (self, node);
-    dtkv_tree_digest_add (self, node, path, path_bytes);
-}
-
-// So many nodes and bytes come to be in a directory, or go: then they are given as 0 minus that.
-static void s_count (dtkv_directory_t *directory, uint64_t nodes, uint64_t bytes)
-{
-    for (; directory; directory = directory->node.parent) {
-        directory->descendants += nodes;
-        directory->below_bytes += bytes;
-        if (directory->node.flags & DTKV_NODE_HIDDEN) {
-            break;
-        }
-    }
-}
-
 // A value takes the place of another one.
 static void s_count_value (dtkv_directory_t *directory, uint64_t old_bytes, uint64_t bytes)
 {
     if (bytes != old_bytes) {
-        s_count (directory, 0, bytes - old_bytes);
+        dtkv_directory_count (directory, 0, bytes - old_bytes);
     }
 }
 
@@ -141,6 +144,7 @@ static void s_index (dtkv_tree_t *self, dtkv_node_t *node)
 {
     if (dtkv_node_is_temporary (node)) {
         dtkv_temporaries_add (&self->temporaries, node);
+        dtkv_directory_sum (node->parent, (dtkv_sums_t){.temporaries = 1});
     }
 }
 
@@ -148,6 +152,7 @@ static void s_unindex (dtkv_tree_t *self, dtkv_node_t *node)
 {
     if (dtkv_node_is_temporary (node)) {
         dtkv_temporaries_remove (&self->temporaries, node);
+        dtkv_directory_sum (node->parent, dtkv_sums_negate ((dtkv_sums_t){.temporaries = 1}));
     }
 }
 
@@ -188,7 +193,10 @@ static void s_enter (dtkv_tree_t *self, dtkv_node_t *node, const uint8_t *path, 
     dtkv_table_insert (&self->table, s_hash (self, path, path_bytes), node);
     dtkv_tree_digest_add (self, node, path, path_bytes);
     s_note_change (self, path, path_bytes);
-    self->directories += dtkv_node_is_directory (node);
+    if (dtkv_node_is_directory (node)) {
+        self->directories++;
+        dtkv_directory_sum (node->parent, (dtkv_sums_t){.directories = 1});
+    }
     s_index (self, node);
     if (dtkv_node_is_mount (node)) {
         uint32_t group = 0;
@@ -210,7 +218,10 @@ static void s_leave (dtkv_tree_t *self, dtkv_node_t *node, const uint8_t *path, 
     }
     dtkv_table_remove (&self->table, s_hash (self, path, path_bytes), node);
     dtkv_tree_digest_drop (self, node);
-    self->directories -= dtkv_node_is_directory (node);
+    if (dtkv_node_is_directory (node)) {
+        self->directories--;
+        dtkv_directory_sum (node->parent, dtkv_sums_negate ((dtkv_sums_t){.directories = 1}));
+    }
 }
 
 void dtkv_tree_link (dtkv_tree_t *self, dtkv_directory_t *parent, const uint8_t *path,
@@ -223,13 +234,19 @@ void dtkv_tree_link (dtkv_tree_t *self, dtkv_directory_t *parent, const uint8_t 
     node->parent = parent;
     dtkv_order_insert (&parent->children, node);
     s_enter (self, node, path, path_bytes);
-    s_count (parent, dtkv_node_subtree_nodes (node), dtkv_node_subtree_bytes (node));
+    dtkv_directory_count (parent, dtkv_node_subtree_nodes (node), dtkv_node_subtree_bytes (node));
+    if (dtkv_node_is_directory (node)) {
+        dtkv_directory_sum (parent, dtkv_node_directory (node)->sums);
+    }
 }
 
 void dtkv_tree_unlink (dtkv_tree_t *self, dtkv_node_t *node, const uint8_t *path, size_t path_bytes)
 {
     s_leave (self, node, path, path_bytes);
-    s_count (node->parent, 0 - dtkv_node_subtree_nodes (node), 0 - dtkv_node_subtree_bytes (node));
+    dtkv_directory_count (node->parent, 0 - dtkv_node_subtree_nodes (node), 0 - dtkv_node_subtree_bytes (node));
+    if (dtkv_node_is_directory (node)) {
+        dtkv_directory_sum (node->parent, dtkv_sums_negate (dtkv_node_directory (node)->sums));
+    }
     dtkv_order_remove (&node->parent->children, dtkv_node_name (node), node->name_bytes);
     node->parent = NULL;
 }
@@ -245,6 +262,7 @@ void dtkv_tree_attach (dtkv_tree_t *self, dtkv_directory_t *parent, const uint8_
     dtkv_walk_init (&walk, dtkv_node_directory (node), path, path_bytes);
     for (dtkv_node_t *below; (below = dtkv_walk_next (&walk));) {
         s_enter (self, below, walk.path.data, walk.path.bytes);
+        raft_pacer_charge (self->pacer, dtkv_cost_of_item (below->value_bytes));
     }
     dtkv_walk_deinit (&walk);
 }
@@ -257,6 +275,7 @@ void dtkv_tree_detach (dtkv_tree_t *self, dtkv_node_t *node, const uint8_t *path
         dtkv_walk_init (&walk, dtkv_node_directory (node), path, path_bytes);
         for (dtkv_node_t *below; (below = dtkv_walk_next (&walk));) {
             s_leave (self, below, walk.path.data, walk.path.bytes);
+            raft_pacer_charge (self->pacer, DTKV_COST_NODE_NS);
         }
         dtkv_walk_deinit (&walk);
     }
@@ -293,10 +312,10 @@ void dtkv_tree_substitute (dtkv_tree_t *self, dtkv_node_t *old, const uint8_t *p
     s_note_change (self, path, path_bytes);
     s_unindex (self, old);
     dtkv_table_replace (&self->table, s_hash (self, path, path_bytes), old, node);
+    dtkv_tree_digest_drop (self, old);
     dtkv_order_replace (&old->parent->children, old, node);
     node->parent = old->parent;
     s_count_value (node->parent, old->value_bytes, node->value_bytes);
-    dtkv_tree_digest_drop (self, old);
     dtkv_tree_digest_add (self, node, path, path_bytes);
     dtkv_node_destroy (&old);
     s_index (self, node);
@@ -318,7 +337,7 @@ void dtkv_tree_set_metadata (dtkv_tree_t *self, dtkv_node_t *node, const uint8_t
         dtkv_node_directory (node)->changed_index = dtkv_node_directory (copy)->changed_index;
     }
     s_index (self, node);
-    s_digest_again (self, node, path, path_bytes);
+    dtkv_tree_digest_renew (self, node, path, path_bytes);
 }
 
 dtkv_directory_t *dtkv_tree_temporary_above (dtkv_directory_t *directory)
@@ -336,7 +355,9 @@ void dtkv_tree_set_child_version (dtkv_tree_t *self, dtkv_directory_t *directory
     s_observe (self, path, path_bytes);
     directory->child_version = child_version;
     directory->changed_index = changed_index;
-    s_digest_again (self, &directory->node, path, path_bytes);
+    if (!dtkv_tree_digest_owe (self, &directory->node)) {
+        dtkv_tree_digest_renew (self, &directory->node, path, path_bytes);
+    }
 }
 
 void dtkv_tree_record_begin (dtkv_tree_t *self, const uint8_t *path, size_t path_bytes,
@@ -362,6 +383,7 @@ static void s_record_one_gone (dtkv_tree_t *self, const dtkv_change_t *change,
 {
     dtkv_tree_record_begin (self, path, path_bytes, node);
     dtkv_tree_record_end (self, change, NULL);
+    raft_pacer_charge (self->pacer, DTKV_COST_NODE_NS + node->value_bytes / DTKV_COST_BYTES_PER_NS);
 }
 
 static void s_record_one_come (dtkv_tree_t *self, const dtkv_change_t *change,
@@ -426,6 +448,7 @@ void dtkv_tree_record_come (dtkv_tree_t *self, const dtkv_change_t *change, cons
     dtkv_walk_init (&walk, dtkv_node_directory (node), path, path_bytes);
     for (const dtkv_node_t *below; (below = dtkv_walk_next (&walk));) {
         s_record_one_come (self, change, below, walk.path.data, walk.path.bytes);
+        raft_pacer_charge (self->pacer, dtkv_cost_of_item (below->value_bytes));
     }
     dtkv_walk_deinit (&walk);
 }
@@ -524,9 +547,14 @@ void dtkv_tree_overwrite_for (dtkv_tree_t *self, const dtkv_change_t *change, dt
         s_set_lifetime (self, node, lifetime, change->index);
     }
     dtkv_tree_record_end (self, change, node);
-    s_count_value (node->parent, old_bytes, value_bytes);
+    if (value_bytes != old_bytes) {
+        dtkv_directory_count (node->parent, 0, value_bytes - old_bytes);
+        if (node->tally) {
+            node->parent->children.tallies->items[node->tally].bytes += value_bytes - old_bytes;
+        }
+    }
     if (!dtkv_tree_digest_owe (self, node)) {
-        s_digest_again (self, node, path->data, path->bytes);
+        dtkv_tree_digest_renew (self, node, path->data, path->bytes);
     }
 }
 
@@ -540,7 +568,7 @@ void dtkv_tree_renew (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_node_
                               before.attached != lifetime->attached;
     s_keep_before (self, DTKV_UNDO_METADATA, node, path);
     s_set_lifetime (self, node, lifetime, change->index);
-    s_digest_again (self, node, path->data, path->bytes);
+    dtkv_tree_digest_renew (self, node, path->data, path->bytes);
 }
 
 void dtkv_tree_convert (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_node_t *node,
@@ -554,12 +582,72 @@ void dtkv_tree_convert (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_nod
     s_stamp (node, change);
     dtkv_node_directory (node)->changed_index = change->index;
     dtkv_tree_record_end (self, change, node);
-    s_digest_again (self, node, path->data, path->bytes);
+    dtkv_tree_digest_renew (self, node, path->data, path->bytes);
+}
+
+// Whether the nodes that are about to go below a path can go without a visit to each.
+static bool s_goes_at_once (const dtkv_tree_t *self, const dtkv_path_t *path, uint64_t count)
+{
+    return count >= self->large_removal &&
+           !dtkv_hidden_covers (&self->hidden, path->data, path->bytes) &&
+           !(self->observe &&
+             self->observe_many (self->observe_context, path->data, path->bytes, count));
+}
+
+// Whether to record the events of a large removal below a path. `bytes`: of the names and values. The
+// history hears of events that cannot fit only after the entry, which may yet be taken back.
+static bool s_events_fit (dtkv_tree_t *self, const dtkv_path_t *path, uint64_t count, uint64_t bytes)
+{
+    enum { IMAGE_BYTES_MIN = 14 }; // A node with its metadata, if each number fits into one byte.
+    if (!self->history) {
+        return false;
+    }
+    self->removal_event_bytes +=
+        bytes + count * (path->bytes + IMAGE_BYTES_MIN + sizeof (dtkv_event_t) + sizeof (void *));
+    const bool fit = self->removal_event_bytes <= dtkv_history_bound (self->history);
+    self->unrecorded += fit ? 0 : count;
+    return fit;
+}
+
+void dtkv_tree_end_removals (dtkv_tree_t *self, uint64_t index)
+{
+    if (self->unrecorded > 0 && self->history) {
+        const bool skipped =
+            dtkv_history_skip (self->history, index, self->unrecorded, UINT64_MAX / 2);
+        dt_assert (skipped);
+    }
+    self->removal_event_bytes = self->unrecorded = 0;
+}
+
+static void s_keep_removal (dtkv_tree_t *self, dtkv_removal_t *removal, const dtkv_path_t *path)
+{
+    if (self->undo) {
+        dtkv_undo_add (self->undo, DTKV_UNDO_REMOVAL, path->data, path->bytes)->removal = removal;
+    } else {
+        dtkv_removal_commit (&removal);
+    }
+}
+
+static void s_remove_subtree (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_directory_t *top,
+                              const dtkv_path_t *path)
+{
+    dtkv_directory_t *parent = top->node.parent;
+    if (s_events_fit (self, path, top->descendants + 1, top->below_bytes)) {
+        dtkv_tree_record_gone (self, change, &top->node, path->data, path->bytes);
+    }
+    s_keep_removal (self, dtkv_removal_of_subtree (self, top, path), path);
+    s_bump (self, change, parent, path->data, path->parent_bytes);
 }
 
 void dtkv_tree_remove (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_node_t *node,
                        const dtkv_path_t *path)
 {
+    if (dtkv_node_is_directory (node) &&
+        !dtkv_mounts_below (&self->mounts, path->data, path->bytes) &&
+        s_goes_at_once (self, path, dtkv_node_directory (node)->descendants)) {
+        s_remove_subtree (self, change, dtkv_node_directory (node), path);
+        return;
+    }
     dtkv_directory_t *parent = node->parent;
     dtkv_tree_record_gone (self, change, node, path->data, path->bytes);
     dtkv_tree_detach (self, node, path->data, path->bytes);
@@ -571,36 +659,42 @@ void dtkv_tree_remove (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_node
     s_bump (self, change, parent, path->data, path->parent_bytes);
 }
 
-// Call dtkv_tree_remove for each value, or only record that it goes.
-static void s_each_value (dtkv_tree_t *self, const dtkv_change_t *change, const dtkv_path_t *path,
-                          dtkv_node_t *const *nodes, uint64_t count, bool removes)
+// Call dtkv_tree_remove for each value of a span, or only record that it goes.
+static void s_each_value (dtkv_tree_t *self, const dtkv_change_t *change,
+                          const dtkv_directory_t *directory, const dtkv_path_t *path,
+                          dtkv_range_span_t span, bool removes)
 {
+    const uint64_t count = span.values;
+    // Removing a value changes the positions of the others, so they are collected first.
+    dtkv_node_t **nodes = removes ? dt_malloc (count * sizeof nodes[0]) : NULL;
+    for (uint64_t i = 0; removes && i < count; i++) {
+        nodes[i] = dtkv_range_span_take (&span, &directory->children);
+    }
     dt_buffer_t buffer = {0};
     dt_buffer_append (&buffer, path->data, path->bytes);
     dt_buffer_append (&buffer, ".", path->bytes > 0);
     const size_t name_at = buffer.bytes;
     for (uint64_t i = 0; i < count; i++) {
+        dtkv_node_t *node = removes ? nodes[i] : dtkv_range_span_take (&span, &directory->children);
         buffer.bytes = name_at;
-        dt_buffer_append (&buffer, dtkv_node_name (nodes[i]), nodes[i]->name_bytes);
+        dt_buffer_append (&buffer, dtkv_node_name (node), node->name_bytes);
         const dtkv_path_t child = {.data = buffer.data,
                                    .bytes = (uint32_t) buffer.bytes,
                                    .parent_bytes = path->bytes,
                                    .depth = path->depth + 1};
         if (removes) {
-            dtkv_tree_remove (self, change, nodes[i], &child);
+            dtkv_tree_remove (self, change, node, &child);
         } else {
-            s_record_one_gone (self, change, nodes[i], child.data, child.bytes);
+            s_record_one_gone (self, change, node, child.data, child.bytes);
         }
     }
     dt_buffer_deinit (&buffer);
+    free (nodes);
 }
 
-// Whether a value of the directory may be one that s_note_change counts.
-static bool s_may_be_special (const dtkv_tree_t *self, const dtkv_path_t *directory)
+// Whether the root has a value that s_note_change counts, in the place of the usual directory.
+static bool s_root_has_special_value (const dtkv_tree_t *self)
 {
-    if (directory->bytes > 0) {
-        return directory->data[0] == '@';
-    }
     const dtkv_node_t *access =
         dtkv_tree_find (self, (const uint8_t *) DTKV_ACCESS_PATH, sizeof DTKV_ACCESS_PATH - 1);
     const dtkv_node_t *quota = dtkv_tree_find (self, (const uint8_t *) PROTOCOL_QUOTA_PATH,
@@ -609,36 +703,24 @@ static bool s_may_be_special (const dtkv_tree_t *self, const dtkv_path_t *direct
            (quota && !dtkv_node_is_directory (quota));
 }
 
-void dtkv_tree_remove_values (dtkv_tree_t *self, const dtkv_change_t *change,
-                              const dtkv_path_t *path, dtkv_node_t **nodes, uint64_t count)
+void dtkv_tree_remove_span (dtkv_tree_t *self, const dtkv_change_t *change,
+                            dtkv_directory_t *directory, const dtkv_path_t *path,
+                            const dtkv_range_span_t *span)
 {
-    // A transaction, a move of a subtree, and the rules and quotas have to hear of each path.
-    if (count == 0 || self->undo || self->observe || s_may_be_special (self, path)) {
-        s_each_value (self, change, path, nodes, count, true);
-        free (nodes);
+    if (span->values == 0) {
         return;
     }
-    dtkv_directory_t *directory = nodes[0]->parent;
-    dtkv_directory_t *nowhere = dtkv_sweep_add (self, directory, path, nodes, count);
-    uint64_t bytes = 0;
-    for (uint64_t i = 0; i < count; i++) {
-        dtkv_node_t *node = nodes[i];
-        if (i + VALUES_AHEAD < count) {
-            __builtin_prefetch (nodes[i + VALUES_AHEAD], 1);
-            __builtin_prefetch (dtkv_node_name (nodes[i + VALUES_AHEAD]) - 1);
-        }
-        s_unindex (self, node);
-        dtkv_tree_digest_drop (self, node);
-        bytes += node->name_bytes + node->value_bytes;
-        node->parent = nowhere;
+    if (!s_goes_at_once (self, path, span->values) ||
+        (path->bytes == 0 && s_root_has_special_value (self))) {
+        s_each_value (self, change, directory, path, *span, true);
+        return;
     }
-    if (self->history &&
-        !dtkv_history_skip (self->history, change->index, count, bytes + count * path->bytes)) {
-        s_each_value (self, change, path, nodes, count, false);
+    if (s_events_fit (self, path, span->values, span->bytes)) {
+        s_each_value (self, change, directory, path, *span, false);
     }
-    dtkv_order_remove_many (&directory->children, nodes, count);
-    s_count (directory, 0 - count, 0 - bytes);
-    s_bump_by (self, change, directory, path->data, path->bytes, count);
+    s_note_change (self, path->data, path->bytes);
+    s_keep_removal (self, dtkv_removal_of_span (self, directory, path, span), path);
+    s_bump_by (self, change, directory, path->data, path->bytes, span->values);
 }
 
 void dtkv_tree_move (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_node_t *node,
@@ -674,6 +756,7 @@ void dtkv_tree_move (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_node_t
 static void s_check_directory (const dtkv_directory_t *directory)
 {
     uint64_t descendants = 0;
+    dtkv_sums_t sums = {0};
     uint64_t bytes = 0;
     dtkv_order_check (&directory->children);
     dtkv_position_t position = {0};
@@ -681,10 +764,18 @@ static void s_check_directory (const dtkv_directory_t *directory)
         dt_assert (node->parent == directory);
         descendants += dtkv_node_subtree_nodes (node);
         bytes += dtkv_node_subtree_bytes (node);
+        const dtkv_sums_t below =
+            dtkv_node_is_directory (node) ? dtkv_node_directory (node)->sums : (dtkv_sums_t){0};
+        sums.digest += below.digest + dtkv_node_digest (node);
+        sums.directories += below.directories + dtkv_node_is_directory (node);
+        sums.temporaries += below.temporaries + dtkv_node_is_temporary (node);
         position = dtkv_order_next (&directory->children, position);
     }
     dt_assert (descendants == directory->descendants);
     dt_assert (bytes == directory->below_bytes);
+    dt_assert (sums.digest == directory->sums.digest);
+    dt_assert (sums.directories == directory->sums.directories);
+    dt_assert (sums.temporaries == directory->sums.temporaries);
 }
 
 void dtkv_tree_check (const dtkv_tree_t *self)

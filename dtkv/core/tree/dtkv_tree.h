@@ -16,6 +16,7 @@
 #include "dtkv/core/tree/dtkv_node.h"
 #include "dtkv/core/tree/dtkv_path.h"
 #include "dtkv/core/tree/dtkv_quotas.h"
+#include "dtkv/core/tree/dtkv_range.h"
 #include "dtkv/core/tree/dtkv_sweep.h"
 #include "dtkv/core/tree/dtkv_table.h"
 #include "dtkv/core/tree/dtkv_temporary.h"
@@ -28,6 +29,11 @@ typedef void (dtkv_capture_fn) (void *context, const dtkv_node_t *node, const ui
 
 // Told of each path at which a node is created, changed or removed, perhaps several times.
 typedef void (dtkv_observe_fn) (void *context, const uint8_t *path, size_t path_bytes);
+
+// Told that `count` nodes below a path are about to be removed. Returns true if dtkv_observe_fn has to
+// be told of each of them.
+typedef bool (dtkv_observe_many_fn) (void *context, const uint8_t *path, size_t path_bytes,
+                                     uint64_t count);
 
 typedef struct dtkv_tree {
     dtkv_table_t table;             // every node but the root, by the hash of its path
@@ -45,6 +51,8 @@ typedef struct dtkv_tree {
     uint64_t digest;                // sum of what the nodes add, but for those that owe it
     dtkv_node_t **owing;            // owned: nodes that owe it (dtkv_tree_digest.h)
     uint32_t owing_count;           //
+    uint32_t owing_capacity;        // Of `owing`.
+    uint64_t owing_bytes;           // Of the values that began to owe since the digest was taken.
     uint64_t directories;           // but for the root
     dtkv_undo_t *undo;              // borrowed; NULL: changes stand
     dtkv_history_t *history;        // borrowed; NULL: changes are not recorded
@@ -52,11 +60,15 @@ typedef struct dtkv_tree {
     dtkv_capture_fn *capture;       // NULL: nobody wants to know
     void *capture_context;
     dtkv_observe_fn *observe; // NULL unless a subtree is being exported.
+    dtkv_observe_many_fn *observe_many; // Set if `observe` is.
     void *observe_context;
     dtkv_hidden_t hidden;
     dtkv_migration_t migration;
-    dtkv_remains_t *remains; // Owned list, newest first: removed values that are not freed yet.
-    uint64_t unswept;        // How many those are. They are still in the table.
+    dtkv_remains_t *remains; // Owned list, newest first: removed nodes that are not freed yet.
+    uint64_t unswept;        // How many removed nodes are still in the table.
+    uint64_t large_removal;  // A removal of at least so many nodes uses dtkv_removal.h.
+    uint64_t removal_event_bytes; // What this entry's large removals need in the history, at least.
+    uint64_t unrecorded;          // Their events that were left out because they cannot fit.
 } dtkv_tree_t;
 
 // Which entry changes the tree.
@@ -114,10 +126,15 @@ void dtkv_tree_convert (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_nod
 void dtkv_tree_remove (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_node_t *node,
                        const dtkv_path_t *path);
 
-// Remove values of the directory at `path`, with the same result as one dtkv_tree_remove for each. They
-// are in the order of their names, and none is a mount point. Takes the array, which malloc has made.
-void dtkv_tree_remove_values (dtkv_tree_t *self, const dtkv_change_t *change,
-                              const dtkv_path_t *path, dtkv_node_t **nodes, uint64_t count);
+// Remove the values in a span of the directory at `path`, with the same result as one dtkv_tree_remove
+// for each, in the order of their names.
+void dtkv_tree_remove_span (dtkv_tree_t *self, const dtkv_change_t *change,
+                            dtkv_directory_t *directory, const dtkv_path_t *path,
+                            const dtkv_range_span_t *span);
+
+// Call this after an entry if `removal_event_bytes` is not 0. If events were left out, the history then
+// begins after the entry, as it would have after recording and trimming them.
+void dtkv_tree_end_removals (dtkv_tree_t *self, uint64_t index);
 
 // Move a node other than the root, with all that is below it, to a path that is free and not below
 // it: it and what is below it keep their metadata, but for who modified it and when.

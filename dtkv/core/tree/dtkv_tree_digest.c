@@ -6,46 +6,74 @@
 #include "dtkv/core/tree/dtkv_walk.h"
 
 enum { OWING_MAX = 8192 }; // whoever asks for the digest waits for so many hashes
+enum { OWING_BYTES_MAX = 16 * 1024 * 1024 }; // The values that those hashes cover.
 
-// A place is a small number and a digest any: who stands at the place it names, owes.
-static bool s_owes (const dtkv_tree_t *self, const dtkv_node_t *node)
+static inline void s_adjust (dtkv_tree_t *self, const dtkv_node_t *node, uint64_t change)
 {
-    return node->digest < self->owing_count && self->owing[node->digest] == node;
+    self->digest += change;
+    if (node->tally) {
+        node->parent->children.tallies->items[node->tally].digest += change;
+    }
+    dtkv_directory_sum (node->parent, (dtkv_sums_t){.digest = change});
+}
+
+static void s_stop_owing (dtkv_tree_t *self, dtkv_node_t *node)
+{
+    dtkv_node_t *last = self->owing[--self->owing_count];
+    self->owing[node->digest] = last;
+    last->digest = node->digest;
+    node->owes = false;
+    node->digest = 0;
 }
 
 void dtkv_tree_digest_add (dtkv_tree_t *self, dtkv_node_t *node, const uint8_t *path,
                            size_t path_bytes)
 {
     node->digest = dtkv_digest_node (path, path_bytes, node);
-    self->digest += node->digest;
+    s_adjust (self, node, node->digest);
 }
 
 void dtkv_tree_digest_drop (dtkv_tree_t *self, dtkv_node_t *node)
 {
-    if (!s_owes (self, node)) {
-        self->digest -= node->digest;
-        return;
+    if (node->owes) {
+        s_stop_owing (self, node);
+    } else {
+        s_adjust (self, node, 0 - node->digest);
+        node->digest = 0;
     }
-    dtkv_node_t *last = self->owing[--self->owing_count];
-    self->owing[node->digest] = last;
-    last->digest = node->digest;
+}
+
+void dtkv_tree_digest_renew (dtkv_tree_t *self, dtkv_node_t *node, const uint8_t *path,
+                             size_t path_bytes)
+{
+    if (node->owes) {
+        s_stop_owing (self, node);
+    }
+    const uint64_t before = node->digest;
+    node->digest = dtkv_digest_node (path, path_bytes, node);
+    s_adjust (self, node, node->digest - before);
+}
+
+static __attribute__ ((noinline)) bool s_begin_owing (dtkv_tree_t *self, dtkv_node_t *node)
+{
+    if (self->owing_bytes >= OWING_BYTES_MAX) {
+        return false;
+    }
+    if (self->owing_count == self->owing_capacity) {
+        self->owing_capacity = self->owing_capacity ? 2 * self->owing_capacity : 8;
+        self->owing = dt_realloc (self->owing, self->owing_capacity * sizeof self->owing[0]);
+    }
+    s_adjust (self, node, 0 - node->digest);
+    node->owes = true;
+    node->digest = self->owing_count;
+    self->owing[self->owing_count++] = node;
+    self->owing_bytes += node->value_bytes;
+    return true;
 }
 
 bool dtkv_tree_digest_owe (dtkv_tree_t *self, dtkv_node_t *node)
 {
-    if (s_owes (self, node)) {
-        return true;
-    }
-    if (self->owing_count == OWING_MAX) {
-        return false;
-    }
-    if (!self->owing) {
-        self->owing = dt_malloc (OWING_MAX * sizeof self->owing[0]);
-    }
-    self->digest -= node->digest;
-    node->digest = self->owing_count;
-    self->owing[self->owing_count++] = node;
-    return true;
+    return node->owes || (self->owing_count < OWING_MAX && s_begin_owing (self, node));
 }
 
 uint64_t dtkv_tree_digest (dtkv_tree_t *self)
@@ -53,10 +81,12 @@ uint64_t dtkv_tree_digest (dtkv_tree_t *self)
     dt_buffer_t path = {0};
     while (self->owing_count > 0) {
         dtkv_node_t *node = self->owing[--self->owing_count];
+        node->owes = false;
         dt_buffer_clear (&path);
         dtkv_node_path (node, &path);
         dtkv_tree_digest_add (self, node, path.data, path.bytes);
     }
+    self->owing_bytes = 0;
     dt_buffer_deinit (&path);
     return self->digest;
 }
@@ -80,6 +110,7 @@ void dtkv_tree_digest_check (const dtkv_tree_t *self)
     dt_buffer_t path = {0};
     for (uint32_t i = 0; i < self->owing_count; i++) {
         const dtkv_node_t *node = self->owing[i];
+        dt_assert (node->owes);
         dt_assert (node->digest == i);
         dt_buffer_clear (&path);
         dtkv_node_path (node, &path);

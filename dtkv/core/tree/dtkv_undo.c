@@ -44,6 +44,8 @@ void dtkv_undo_commit (dtkv_undo_t *self)
     for (size_t i = 0; i < self->count; i++) {
         if (self->records[i].node) {
             dtkv_tree_free_detached (&self->records[i].node);
+        } else if (self->records[i].removal) {
+            dtkv_removal_commit (&self->records[i].removal);
         }
     }
     s_clear (self);
@@ -61,6 +63,10 @@ static void s_take_back (const dtkv_undo_t *self, dtkv_tree_t *tree, dtkv_undo_r
 {
     const uint8_t *path = self->paths.data + record->path;
     size_t bytes = record->path_bytes;
+    if (record->kind == DTKV_UNDO_REMOVAL) {
+        dtkv_removal_take_back (&record->removal);
+        return;
+    }
     if (record->kind == DTKV_UNDO_REMOVED) {
         s_attach (tree, record->node, path, bytes);
         return;
@@ -97,6 +103,7 @@ void dtkv_undo_rollback (dtkv_undo_t *self, dtkv_tree_t *tree)
     for (size_t i = self->count; i-- > 0;) {
         s_take_back (self, tree, &self->records[i]);
     }
+    tree->removal_event_bytes = tree->unrecorded = 0;
     if (self->events) {
         dtkv_history_drop_last (tree->history, self->events);
     }

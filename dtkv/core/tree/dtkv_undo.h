@@ -10,6 +10,7 @@
 
 #include "base/dt_buffer.h"
 #include "dtkv/core/tree/dtkv_node.h"
+#include "dtkv/core/tree/dtkv_removal.h"
 
 struct dtkv_tree;
 
@@ -20,6 +21,7 @@ typedef enum {
     DTKV_UNDO_METADATA, // a node's lifetime and metadata changed: node is a copy from before
     DTKV_UNDO_BUMPED,   // a directory's child version was counted up
     DTKV_UNDO_MOVED,    // a node came here: node is what it was before, without its children
+    DTKV_UNDO_REMOVAL,  // A large subtree or range was removed: `removal` has it.
 } dtkv_undo_kind_t;
 
 typedef struct {
@@ -29,6 +31,7 @@ typedef struct {
     size_t path;            // offset in dtkv_undo_t.paths
     size_t source;          // of a moved node: where it was, likewise
     dtkv_node_t *node;      // owned
+    dtkv_removal_t *removal; // Owned.
     uint64_t child_version; // of a directory before
     uint64_t changed_index; // of a directory before
 } dtkv_undo_record_t;
