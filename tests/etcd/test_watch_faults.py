@@ -206,5 +206,38 @@ def test_paused_watches_miss_nothing(workspace: Workspace) -> None:
         check_equal(revisions, written[key][:count], f"the revisions of watch {watch_id}")
 
 
+def test_a_compacted_watch_does_not_end_others_of_its_key(workspace: Workspace) -> None:
+    """The later watches join the feed of the first one before a node has said that its start is gone."""
+    program(workspace)
+    messages = Messages(workspace)
+    rpc = messages.etcdserverpb
+    node = workspace.node()
+    gateway = Gateway(workspace, node.endpoint).start()
+    wire = Wire(gateway, messages)
+
+    def put() -> int:
+        return int(wire.call("/etcdserverpb.KV/Put", rpc.PutRequest(key=b"k")).header.revision)
+
+    revisions = [put() for _ in range(5)]
+    gateway.call("/v3/kv/compaction", {"revision": revisions[3]})
+    stream = wire.stream("/etcdserverpb.Watch/Watch")
+    node.pause()  # The requests behind the first one are then carried out together.
+    stream.send(rpc.WatchRequest(progress_request=rpc.WatchProgressRequest()))
+    for start in (revisions[0], revisions[1], revisions[4], 0):
+        create = rpc.WatchCreateRequest(key=b"k", start_revision=start)
+        stream.send(rpc.WatchRequest(create_request=create))
+    time.sleep(0.2)
+    node.resume()
+    until(lambda: sum(answer.created for answer in stream.answers) == 4, "the watches are made")
+    last = put()
+
+    def canceled() -> list[int]:
+        return sorted(answer.watch_id for answer in list(stream.answers) if answer.canceled)
+
+    until(lambda: len(canceled()) + len(events(stream)) >= 5 or 3 in canceled(), "all is told")
+    check_equal(canceled(), [0, 1], "the watches that begin before the compaction")
+    check_equal(sorted(revision for revision, _ in events(stream)), [revisions[4], last, last])
+
+
 if __name__ == "__main__":
     lib.main(globals())

@@ -436,7 +436,14 @@ static void s_give_end (etcd_feed_t *self, const dt_watch_event_t *event)
     for (etcd_reader_t *reader; (reader = s_next_reader (self));) {
         bool held = reader->held; // it finds out for itself when it joins again
         s_unlink (reader);
-        if (!held) {
+        if (held) {
+            continue;
+        }
+        if (compacted && reader->first > self->position + 1) { // it does not need what is gone
+            etcd_feed_range_t range = s_read_range (&self->packed);
+            etcd_feed_join (self->store, reader, &range, reader->first);
+            etcd_feed_ask (reader); // it may have asked here
+        } else {
             reader->calls->lost (reader, compacted ? oldest + 1 : 0, event->code);
         }
     }
@@ -466,6 +473,7 @@ static void s_merge (etcd_feed_t *self)
         for (etcd_reader_t *reader; (reader = s_next_reader (self));) {
             if (!reader->held) {
                 s_unlink (reader);
+                reader->first = reader->first > self->position ? reader->first : self->position + 1;
                 s_link (shared, reader);
                 etcd_feed_ask (reader); // it may have asked here
             }
@@ -548,6 +556,7 @@ void etcd_feed_join (etcd_store_t *store, etcd_reader_t *reader, const etcd_feed
         s_enter (feed, filed);
     }
     dt_buffer_deinit (&packed);
+    reader->first = revision;
     s_link (feed, reader);
 }
 

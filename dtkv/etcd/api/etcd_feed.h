@@ -43,6 +43,7 @@ struct etcd_reader {
     const etcd_reader_calls_t *calls;
     etcd_feed_t *feed;           // NULL: none
     etcd_reader_t *next, **at;   // of the feed
+    int64_t first;               // the revision from which it has asked to read
     struct etcd_feed_told *held; // the revision at which it will resume; NULL: it is not held
 };
 
