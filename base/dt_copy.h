@@ -32,4 +32,12 @@ static inline void dt_copy_past_cache (void *to, const void *from, size_t bytes)
 #endif
 }
 
+// Call this before another thread is told of such copies. Ordinary barriers do not order them.
+static inline void dt_copy_fence (void)
+{
+#ifdef __SSE2__
+    _mm_sfence ();
+#endif
+}
+
 #endif // DT_COPY_H

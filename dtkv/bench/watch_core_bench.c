@@ -10,7 +10,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_random.h"
 #include "dtkv/bench/core_bench.h"
-#include "dtkv/core/watch/dtkv_watch.h"
+#include "dtkv/core/watch/dtkv_watch_local.h"
 #include "transport/protocol/msgpack_cursor.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"
@@ -19,11 +19,11 @@ enum { HISTORY_BYTES = 16 << 20, ROUNDS = 21, TOGETHER = 16, STREAMS = 100, WATC
 
 static const uint8_t s_client = 'c';
 
-static uint64_t s_ask (dtkv_watches_t *watches, uint32_t operation, const dt_buffer_t *body,
+static uint64_t s_ask (dtkv_watch_local_t *watches, uint32_t operation, const dt_buffer_t *body,
                        dt_buffer_t *reply)
 {
     dt_buffer_clear (reply);
-    int code = dtkv_watches_request (watches, &(dtkv_watch_client_t){&s_client, 1, 0}, 1, operation,
+    int code = dtkv_watch_local_request (watches, &(dtkv_watch_client_t){&s_client, 1, 0}, 1, operation,
                                      body->data, body->bytes, 1000, reply);
     dt_assert (code == 0);
     msgpack_cursor_t cursor;
@@ -39,14 +39,14 @@ static uint64_t s_ask (dtkv_watches_t *watches, uint32_t operation, const dt_buf
     return msgpack_cursor_uint (&cursor);
 }
 
-static uint64_t s_open_stream (dtkv_watches_t *watches, dt_buffer_t *reply)
+static uint64_t s_open_stream (dtkv_watch_local_t *watches, dt_buffer_t *reply)
 {
     const dt_buffer_t nil = {.data = (uint8_t *) "\xc0", .bytes = 1};
     return s_ask (watches, PROTOCOL_WATCH_OPEN, &nil, reply);
 }
 
 // Add watches `from` .. to a stream, each of a path of 24 bytes that is `same` or its own.
-static void s_add (core_bench_t *self, dtkv_watches_t *watches, uint64_t stream, uint64_t from,
+static void s_add (core_bench_t *self, dtkv_watch_local_t *watches, uint64_t stream, uint64_t from,
                    uint32_t count, bool same)
 {
     dt_buffer_clear (&self->request);
@@ -103,7 +103,7 @@ static void s_overwrite_some (core_bench_t *self, dt_random_t *random)
 }
 
 // Nanoseconds for an overwrite; pushes are looked for after each 64, as after a batch.
-static double s_overwrite (core_bench_t *self, dtkv_watches_t *watches, uint64_t ops)
+static double s_overwrite (core_bench_t *self, dtkv_watch_local_t *watches, uint64_t ops)
 {
     uint64_t items = 0;
     uint64_t deadline_ms;
@@ -116,7 +116,7 @@ static double s_overwrite (core_bench_t *self, dtkv_watches_t *watches, uint64_t
             s_overwrite_some (self, &random);
         }
         if (watches) {
-            dtkv_watches_push (watches, 1000, s_count, &items, &deadline_ms);
+            dtkv_watch_local_push (watches, 1000, s_count, &items, &deadline_ms);
         }
         took += core_bench_now_ns () - start;
     }
@@ -148,7 +148,7 @@ static void s_unwatched (core_bench_t *self)
     core_bench_open (&with, HISTORY_BYTES);
     s_fill (self);
     s_fill (&with);
-    dtkv_watches_t *watches = dtkv_watches_new (
+    dtkv_watch_local_t *watches = dtkv_watch_local_new (
         &(dtkv_watches_options_t){.watches_max = 1000000, .streams_max = 10}, with.store);
     for (int i = 0; i < ROUNDS; i++) {
         off[i] = s_overwrite (self, NULL, self->ops / ROUNDS);
@@ -164,7 +164,7 @@ static void s_unwatched (core_bench_t *self)
     core_bench_print ("put, no history (fastest of 21 rounds)", off[0]);
     core_bench_print ("put, history, nobody watches", on[0]);
     core_bench_print ("put, history, others are watched", watched[0]);
-    dtkv_watches_destroy (&watches);
+    dtkv_watch_local_destroy (&watches);
     core_bench_close (&with);
     core_bench_close (self);
     dt_buffer_deinit (&with.request);
@@ -176,7 +176,7 @@ static void s_unwatched (core_bench_t *self)
 static void s_register (core_bench_t *self, uint64_t count)
 {
     core_bench_open (self, HISTORY_BYTES);
-    dtkv_watches_t *watches = dtkv_watches_new (
+    dtkv_watch_local_t *watches = dtkv_watch_local_new (
         &(dtkv_watches_options_t){.watches_max = count, .streams_max = STREAMS}, self->store);
     uint64_t streams[STREAMS];
     for (int i = 0; i < STREAMS; i++) {
@@ -192,7 +192,7 @@ static void s_register (core_bench_t *self, uint64_t count)
     double bytes = (double) (core_bench_resident_bytes () - before) / (double) count;
     core_bench_print ("watch_add, each on a different path", ns);
     printf ("%-44s %8.0f bytes\n", "memory of a watch", bytes);
-    dtkv_watches_destroy (&watches);
+    dtkv_watch_local_destroy (&watches);
     core_bench_close (self);
 }
 
@@ -200,7 +200,7 @@ static void s_register (core_bench_t *self, uint64_t count)
 static void s_fan_out (core_bench_t *self)
 {
     core_bench_open (self, HISTORY_BYTES);
-    dtkv_watches_t *watches = dtkv_watches_new (
+    dtkv_watch_local_t *watches = dtkv_watch_local_new (
         &(dtkv_watches_options_t){.watches_max = WATCHERS, .streams_max = STREAMS}, self->store);
     for (uint64_t i = 0; i < STREAMS; i++) {
         s_add (self, watches, s_open_stream (watches, &self->reply), i * 100, 100, true);
@@ -212,14 +212,14 @@ static void s_fan_out (core_bench_t *self)
         int64_t start = core_bench_now_ns ();
         core_bench_make_put (self, 0);
         core_bench_apply (self, PROTOCOL_PUT);
-        while (dtkv_watches_push (watches, 1000, s_count, &items, &deadline_ms)) {
+        while (dtkv_watch_local_push (watches, 1000, s_count, &items, &deadline_ms)) {
         }
         took[i] = (double) (core_bench_now_ns () - start) / 1e6;
         dt_assert (items == WATCHERS);
     }
     qsort (took, ROUNDS, sizeof *took, s_compare);
     printf ("%-44s %8.2f ms\n", "a write packed for 10 000 watches", took[ROUNDS / 2]);
-    dtkv_watches_destroy (&watches);
+    dtkv_watch_local_destroy (&watches);
     core_bench_close (self);
 }
 

@@ -10,6 +10,7 @@
 #include "dtkv/core/dtkv_snapshot.h"
 #include "dtkv/core/ops/dtkv_refusal.h"
 #include "dtkv/machine/dtkv_config.h"
+#include "dtkv/machine/watch_feed.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"
 
@@ -29,7 +30,7 @@ typedef struct {
     dtkv_store_options_t options;  // of every store made here
     dtkv_store_t *store;           // owned
     dtkv_restore_t *restore;       // owned; NULL: none going on
-    dtkv_watches_t *watches;       // owned; NULL: nobody may watch
+    raft_feed_t *watches;          // owned; NULL: nobody may watch
     uint64_t reply_index;          // of the entry applied last
     uint64_t cluster_ms;           // the group's time, told before reads; 0: never
     uint64_t who;                  // asks what is read next
@@ -164,19 +165,14 @@ static uint32_t s_status (const dt_machine_t *self, dt_buffer_t *map)
     if (has_offset) {
         protocol_status_add_uint (map, "index_offset", tree->migration.index_offset);
     }
-    const dtkv_watches_t *watches = s_of_const (self)->watches;
-    if (!watches) {
+    if (!s_of_const (self)->watches) {
         return 10 + has_offset;
     }
-    protocol_status_add_uint (map, "watches", dtkv_watches_count (watches));
-    protocol_status_add_uint (map, "watch_streams", dtkv_watches_streams (watches));
-    protocol_status_add_uint (map, "watch_bytes", dtkv_watches_bytes (watches));
-    protocol_status_add_uint (map, "watch_lag", dtkv_watches_lag (watches));
     protocol_status_add_uint (map, "history_bytes",
                               dtkv_history_bytes (dtkv_store_history (store)));
     protocol_status_add_uint (map, "history_from",
                               dtkv_history_oldest (dtkv_store_history (store)));
-    return 16 + has_offset;
+    return 12 + has_offset;
 }
 
 static dt_machine_snapshot_t *s_snapshot_begin (dt_machine_t *self)
@@ -218,7 +214,7 @@ static int s_restore_finish (dt_machine_t *self)
     dtkv_restore_destroy (&machine->restore);
     if (rc == 0) {
         if (machine->watches) {
-            dtkv_watches_rebase (machine->watches, store);
+            watch_feed_rebase (machine->watches, store);
         }
         dtkv_store_retire (store, &machine->store);
         machine->store = store;
@@ -248,70 +244,36 @@ static bool s_is_stream (const dt_machine_t *self, uint16_t operation)
     return protocol_is (operation, PROTOCOL_KIND_STREAM);
 }
 
+// Requests come here only if nobody may watch. Otherwise they go to the watch actor.
 static int s_stream_request (dt_machine_t *self, const uint8_t *client, size_t client_bytes,
                              uint64_t request_id, uint16_t operation, const uint8_t *body,
                              size_t bytes, uint64_t now_ms, dt_buffer_t *reply)
 {
-    s_machine_t *machine = s_of (self);
-    dtkv_store_forget_why (machine->store);
-    if (!machine->watches) {
-        msgpack_write_nil (reply);
-        return DTKV_TOO_MANY_WATCHES;
-    }
-    dtkv_store_let_history_rest (machine->store, false);
-    int code = dtkv_watches_request (machine->watches,
-                                     &(dtkv_watch_client_t){client, client_bytes, machine->who},
-                                     request_id, operation, body, bytes, now_ms, reply);
-    const char *why = dtkv_watches_why (machine->watches);
-    if (why) {
-        dtkv_store_set_why (machine->store, why);
-    }
-    return code;
+    (void) client;
+    (void) client_bytes;
+    (void) request_id;
+    (void) operation;
+    (void) body;
+    (void) bytes;
+    (void) now_ms;
+    dtkv_store_forget_why (s_of (self)->store);
+    msgpack_write_nil (reply);
+    return DTKV_TOO_MANY_WATCHES;
 }
 
-// What raft gave to send with; dtkv/core does not know it.
-typedef struct {
-    dt_machine_send_fn *send;
-    void *context;
-} s_sender_t;
-
-static void s_send (void *context, const dtkv_watch_client_t *client, uint64_t request_id, int code,
-                    uint64_t index, const uint8_t *body, size_t bytes)
-{
-    s_sender_t *sender = context;
-    sender->send (sender->context, client->data, client->bytes, request_id, code, index, body,
-                  bytes);
-}
-
+// It sends nothing, but this is the machine's only turn for work in the background.
 static bool s_stream_push (dt_machine_t *self, uint64_t now_ms, dt_machine_send_fn *send,
                            void *context, uint64_t *deadline_ms)
 {
-    s_sender_t sender = {send, context};
-    dtkv_watches_t *watches = s_of (self)->watches;
-    // This is the machine's only turn for work in the background.
-    const bool has_unswept = dtkv_store_sweep (s_of (self)->store);
-    if (!watches) {
-        return has_unswept;
+    (void) now_ms;
+    (void) send;
+    (void) context;
+    *deadline_ms = UINT64_MAX;
+    s_machine_t *machine = s_of (self);
+    if (machine->watches) {
+        dtkv_store_let_history_rest (machine->store, !watch_feed_is_running (machine->watches));
     }
-    rules_reader_renew (&s_of (self)->rules, s_of (self)->store);
-    bool more = dtkv_watches_push (watches, now_ms, s_send, &sender, deadline_ms);
-    dtkv_store_let_history_rest (s_of (self)->store, dtkv_watches_streams (watches) == 0);
-    return more || has_unswept;
-}
-
-static void s_stream_led (dt_machine_t *self, bool led)
-{
-    if (s_of (self)->watches) {
-        dtkv_watches_set_led (s_of (self)->watches, led);
-    }
-}
-
-static void s_stream_end (dt_machine_t *self, int code, dt_machine_send_fn *send, void *context)
-{
-    s_sender_t sender = {send, context};
-    if (s_of (self)->watches) {
-        dtkv_watches_end (s_of (self)->watches, code, s_send, &sender);
-    }
+    return dtkv_store_sweep (machine->store);
 }
 
 static void s_destroy (dt_machine_t *self)
@@ -320,7 +282,7 @@ static void s_destroy (dt_machine_t *self)
     s_count_memory (machine, 0, 1);
     rules_reader_deinit (&machine->rules);
     dtkv_restore_destroy (&machine->restore);
-    dtkv_watches_destroy (&machine->watches);
+    watch_feed_destroy (&machine->watches);
     dtkv_store_destroy (&machine->store);
     for (s_limits_t *limits = machine->limits; limits;) {
         s_limits_t *older = limits->older;
@@ -351,8 +313,6 @@ static const dt_machine_ops_t s_ops = {
     .is_stream = s_is_stream,
     .stream_request = s_stream_request,
     .stream_push = s_stream_push,
-    .stream_led = s_stream_led,
-    .stream_end = s_stream_end,
     .destroy = s_destroy,
 };
 
@@ -370,7 +330,12 @@ void dtkv_machine_let_watch (dt_machine_t *self, const dtkv_watches_options_t *o
 {
     s_machine_t *machine = s_of (self);
     dt_assert (!machine->watches);
-    machine->watches = dtkv_watches_new (options, machine->store);
+    machine->watches = watch_feed_new (options, machine->store, &machine->rules);
+}
+
+raft_feed_t *dtkv_machine_feed (dt_machine_t *self)
+{
+    return self->ops == &s_ops ? s_of (self)->watches : NULL;
 }
 
 bool dtkv_machine_tell_time (dt_machine_t *self, uint64_t cluster_ms)

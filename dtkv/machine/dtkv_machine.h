@@ -8,6 +8,7 @@
 #include "dtkv/machine/rules_board.h"
 #include "raft/group/raft_memory.h"
 #include "raft/machine/dt_machine.h"
+#include "raft/machine/raft_feed.h"
 #include "transport/protocol/protocol_hello.h"
 
 // Create a machine around an empty store.
@@ -52,5 +53,6 @@ void dtkv_machine_limits (const dtkv_limits_t *limits, protocol_limits_t *told);
 void dtkv_machine_tell_sender (dt_machine_t *self, uint64_t client_id);
 void dtkv_machine_tell_level (dt_machine_t *self, uint32_t level);
 uint64_t dtkv_machine_index_offset (const dt_machine_t *self);
+raft_feed_t *dtkv_machine_feed (dt_machine_t *self);
 
 #endif // DTKV_MACHINE_H

@@ -20,6 +20,7 @@ static void s_add_spread (node_hosts_t *self)
     self->lanes[0].disk = s_add (self, "disk");
     self->lanes[0].machine = s_add (self, "machine");
     self->lanes[0].ttl = s_add (self, "ttl");
+    self->lanes[0].watch = s_add (self, "watch");
 }
 
 static void s_add_lanes (node_hosts_t *self)
@@ -31,7 +32,7 @@ static void s_add_lanes (node_hosts_t *self)
         // All groups talk with the network, and with the keeper of groups, which is in the first.
         actor_host_t *host = i == 0 ? s_add (self, name)
                                     : actor_system_add_lane (self->system, name, self->use_uring);
-        self->lanes[i] = (raft_lane_t){host, host, host, NULL, host};
+        self->lanes[i] = (raft_lane_t){host, host, host, NULL, host, host};
     }
 }
 
@@ -54,8 +55,8 @@ static void s_add_hosts (node_hosts_t *self, bool spread)
     } else if (self->count > 1) {
         s_add_lanes (self);
     } else {
-        self->peers = s_add (self, "node");
-        self->lanes[0] = (raft_lane_t){self->peers, self->peers, self->peers, NULL, self->peers};
+        actor_host_t *host = self->peers = s_add (self, "node");
+        self->lanes[0] = (raft_lane_t){host, host, host, NULL, host, host};
     }
     s_add_fronts (self);
 }

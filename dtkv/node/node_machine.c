@@ -239,6 +239,7 @@ const raft_machine_talk_t node_machine_talk = {
     .tell_sender = dtkv_machine_tell_sender,
     .tell_level = dtkv_machine_tell_level,
     .index_offset = dtkv_machine_index_offset,
+    .feed = dtkv_machine_feed,
 };
 
 void node_machine_limits (const node_config_t *config, protocol_limits_t *told)

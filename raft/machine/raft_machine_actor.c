@@ -464,6 +464,10 @@ uint32_t raft_machine_read (raft_machine_host_t *self, const net_requests_t *req
             if (self->progress.is_long) {
                 break;
             }
+            if (code == RAFT_MACHINE_FORWARDED) {
+                waiting++;
+                continue;
+            }
         }
         if (code == DT_MACHINE_LATER) {
             if (s_let_wait (self, requests, i)) {
@@ -499,15 +503,15 @@ static void s_on_reads (raft_machine_host_t *self, net_requests_t *requests)
     }
 }
 
-static void s_status (raft_machine_host_t *self, const machine_status_t *status)
+static void s_status (raft_machine_host_t *self, machine_status_t *status)
 {
-    dt_buffer_t pairs = {0};
-    uint32_t count = status->count + self->machine->ops->status (self->machine, &pairs);
+    status->count += self->machine->ops->status (self->machine, &status->pairs);
+    if (raft_machine_stream_status (self, status)) {
+        return;
+    }
     dt_buffer_clear (&self->body);
-    msgpack_write_map (&self->body, count);
+    msgpack_write_map (&self->body, status->count);
     dt_buffer_append (&self->body, status->pairs.data, status->pairs.bytes);
-    dt_buffer_append (&self->body, pairs.data, pairs.bytes);
-    dt_buffer_deinit (&pairs);
     s_reply (self, status->requests, 0, 0, status->index);
 }
 
@@ -553,6 +557,10 @@ static void s_handle (raft_machine_host_t *self, actor_message_t *message)
         break;
     case MACHINE_RESTORE:
         raft_machine_restore (self, (machine_restore_t *) message);
+        break;
+    case WATCH_QUERY:
+    case WATCH_IDLE:
+        raft_watch_sender_handle (self->to_watch, message);
         break;
     default:
         dt_unreachable ();
@@ -605,7 +613,7 @@ static void s_run (void *argument)
     }
     raft_machine_refuse_reads (self, DT_ERR_STOPPING, NULL);
     raft_machine_send_replies (self);
-    raft_machine_end_streams (self);
+    raft_machine_close_streams (self);
 }
 
 raft_machine_host_t *raft_machine_host_new (actor_host_t *host,
@@ -615,6 +623,7 @@ raft_machine_host_t *raft_machine_host_new (actor_host_t *host,
     self->env = options->env ? options->env : actor_host_env (host);
     self->machine = options->machine;
     self->talk = options->talk;
+    self->watch = options->watch;
     self->side_effects = options->trail;
     self->group_id = options->group_id;
     self->push_at_ns = FIBER_FOREVER;
@@ -649,8 +658,9 @@ void raft_machine_host_destroy (raft_machine_host_t **self_p)
             net_requests_free (self->waiting[i]);
         }
         free (self->waiting);
+        raft_watch_sender_destroy (&self->to_watch);
         self->machine->ops->destroy (self->machine);
-        free (self->nets);
+        raft_stream_routes_deinit (&self->routes);
         dt_buffer_deinit (&self->body);
         free (self);
     }

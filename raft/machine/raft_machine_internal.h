@@ -5,7 +5,9 @@
 #define RAFT_MACHINE_INTERNAL_H
 
 #include "raft/machine/raft_machine_actor.h"
+#include "raft/machine/raft_stream_routes.h"
 #include "raft/machine/raft_turns.h"
+#include "raft/machine/raft_watch_sender.h"
 
 enum {
     RAFT_MACHINE_REST_MS = 250
@@ -35,8 +37,10 @@ struct raft_machine_host {
     machine_chunk_t *last_chunk;      // of that snapshot, held back until then; NULL: none
     actor_t *group, *snapshot, *net;  // whom it talks to
     dt_machine_snapshot_t *reading;   // the snapshot being read; NULL: none
-    actor_t **nets;                   // owned: those that opened streams, by their number
-    size_t nets_count;                //
+    actor_t *watch;                   // The lane's watch actor; or NULL.
+    raft_watch_sender_t *to_watch;    // Owned. NULL until the machine's feed is first needed.
+    raft_stream_routes_t routes;      // Of the streams that the machine serves itself.
+    bool is_led;                      // This node hears a leader.
     net_replies_t *replies;           // not sent yet; NULL: none
     const net_passed_t *passed;       // of the requests being answered; NULL: nobody knows
     uint64_t applied;                 // last entry applied
@@ -125,9 +129,13 @@ void raft_machine_serve_reads (raft_machine_host_t *self);
 void raft_machine_refuse_reads (raft_machine_host_t *self, int rc, const char *text);
 
 // Hand the machine a request that opens a stream or steers one. Returns its code; the body of the
-// reply is in self->body.
+// reply is in self->body. RAFT_MACHINE_FORWARDED: the watch actor will reply.
+enum { RAFT_MACHINE_FORWARDED = DT_MACHINE_STOP + 10 };
 int raft_machine_stream_request (raft_machine_host_t *self, const net_requests_t *requests,
                                  const net_request_t *request);
+
+// Add the watcher's figures to a status. True: the watch actor does that, and will reply.
+bool raft_machine_stream_status (raft_machine_host_t *self, machine_status_t *status);
 
 // Send what streams have to say, and note when they want their next turn.
 void raft_machine_push (raft_machine_host_t *self);
@@ -137,6 +145,9 @@ void raft_machine_tell_led (raft_machine_host_t *self, bool led);
 
 // End all streams with STOPPING.
 void raft_machine_end_streams (raft_machine_host_t *self);
+
+// The same as the actor's last action. It waits until the watch actor has let go of the machine.
+void raft_machine_close_streams (raft_machine_host_t *self);
 
 // Begin to read a snapshot of the state as it is. Takes the message.
 void raft_machine_snapshot_begin (raft_machine_host_t *self, machine_snapshot_t *snapshot);

@@ -8,6 +8,7 @@
 
 #include "raft/core/raft_config.h"
 #include "raft/machine/dt_machine.h"
+#include "raft/machine/raft_feed.h"
 #include "raft/machine/raft_pacer.h"
 #include "transport/net/net_actor.h"
 
@@ -39,6 +40,9 @@ typedef struct {
     void (*tell_level) (dt_machine_t *machine, uint32_t level);
     // What the machine adds to positions in the log when it gives indexes to clients. It only grows.
     uint64_t (*index_offset) (const dt_machine_t *machine);
+    // The feed by which the watch actor serves the machine's streams. If there is none, the machine's
+    // own actor serves them, through the stream_* functions.
+    raft_feed_t *(*feed) (dt_machine_t *machine);
 } raft_machine_talk_t;
 
 #endif // RAFT_MACHINE_TALK_H

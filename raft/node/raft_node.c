@@ -96,12 +96,14 @@ static void s_take_lanes (raft_node_t *self, const raft_node_options_t *options)
     }
 }
 
-static void s_new_ttls (raft_node_t *self)
+static void s_new_lane_actors (raft_node_t *self)
 {
     for (unsigned i = 0; i < self->options.lanes_count; i++) {
-        char name[16];
+        char name[24];
         snprintf (name, sizeof name, i > 0 ? "ttl-%u" : "ttl", i + 1);
         self->ttls[i] = raft_ttl_new (self->lanes[i].ttl, name);
+        snprintf (name, sizeof name, i > 0 ? "watch-%u" : "watch", i + 1);
+        self->watches[i] = raft_watch_new (self->lanes[i].watch, name);
     }
 }
 
@@ -129,7 +131,7 @@ raft_node_t *raft_node_new (const raft_node_options_t *options)
     self->options.fronts = NULL;
     self->measures.plain = options->plain;
     s_take_lanes (self, options);
-    s_new_ttls (self);
+    s_new_lane_actors (self);
     self->pace.bytes_per_second = options->catch_up_rate;
     pthread_mutex_init (&self->lock, NULL);
     if (options->reserve) {
@@ -420,7 +422,8 @@ static void s_set_stop_order (raft_node_t *self)
 {
     size_t count = self->groups_count;
     self->stop_order =
-        dt_zalloc (count * RAFT_HOSTED_ACTORS + RAFT_LANES_MAX + 2 + NETS_MAX, sizeof (actor_t *));
+        dt_zalloc (count * RAFT_HOSTED_ACTORS + (size_t) 2 * RAFT_LANES_MAX + 2 + NETS_MAX,
+                   sizeof (actor_t *));
     for (size_t i = 0; i < count; i++) {
         actor_t *actors[RAFT_HOSTED_ACTORS];
         raft_hosted_actors (self->groups[i], actors);
@@ -431,6 +434,7 @@ static void s_set_stop_order (raft_node_t *self)
     self->stop_count = count * RAFT_HOSTED_ACTORS;
     for (size_t i = 0; i < self->options.lanes_count; i++) {
         self->stop_order[self->stop_count++] = raft_ttl_actor (self->ttls[i]);
+        self->stop_order[self->stop_count++] = raft_watch_actor (self->watches[i]);
     }
     if (self->disk_keeper) {
         self->stop_order[self->stop_count++] = disk_keeper_actor (self->disk_keeper);
@@ -529,6 +533,7 @@ void raft_node_destroy (raft_node_t **self_p)
     }
     for (size_t i = 0; i < self->options.lanes_count; i++) {
         raft_ttl_destroy (&self->ttls[i]);
+        raft_watch_destroy (&self->watches[i]);
     }
     raft_calls_destroy (&self->calls);
     raft_keeper_destroy (&self->keeper);

@@ -33,6 +33,7 @@ typedef struct {
     actor_host_t *machine;
     vfs_t *vfs; // borrowed; its root is the data directory, whichever lane it is of
     actor_host_t *ttl;
+    actor_host_t *watch;
 } raft_lane_t;
 
 // Where clients are served. The endpoints of all fronts are the same.

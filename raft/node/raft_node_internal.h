@@ -9,6 +9,7 @@
 #include "raft/hosting/raft_calls_actor.h"
 #include "raft/hosting/raft_keeper_actor.h"
 #include "raft/machine/raft_machine_actor.h"
+#include "raft/machine/raft_watch_actor.h"
 #include "raft/node/raft_node.h"
 #include "raft/snapshot/raft_snapshot_actor.h"
 #include "raft/ttl/raft_ttl_actor.h"
@@ -37,6 +38,7 @@ struct raft_node {
     raft_recoveries_t recoveries[RAFT_LANES_MAX]; // of each lane's groups
     uint32_t lane_groups[RAFT_LANES_MAX];         // lock: how many each has
     raft_ttl_t *ttls[RAFT_LANES_MAX];             // Owned: the ttl actor of each lane.
+    raft_watch_t *watches[RAFT_LANES_MAX];        // Owned: the watch actor of each lane.
     net_common_t common;                          // of the nets
     net_t *nets[NETS_MAX];                        // owned: one a front
     peers_t *peers;                               // NULL: no other nodes

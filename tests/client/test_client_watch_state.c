@@ -11,7 +11,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/client/coordination/client_watch_state.h"
 #include "dtkv/client/wire/client_body.h"
-#include "dtkv/core/watch/dtkv_watch.h"
+#include "dtkv/core/watch/dtkv_watch_local.h"
 #include "tests/client/client_fixture.h"
 #include "tests/dtkv/kv_program.h"
 #include "tests/dtkv/kv_request.h"
@@ -31,7 +31,7 @@ typedef struct {
 
 typedef struct {
     dtkv_store_t *store;
-    dtkv_watches_t *watches;
+    dtkv_watch_local_t *watches;
     size_t applied; // entries of the log
     bool cut;       // off from its leader
 } s_node_t;
@@ -172,13 +172,13 @@ static void s_start_node (s_node_t *node)
     node->applied = 0;
     node->store = dtkv_store_new (&options);
     s_catch_up (node, applied);
-    node->watches = dtkv_watches_new (
+    node->watches = dtkv_watch_local_new (
         &(dtkv_watches_options_t){.watches_max = 100, .streams_max = 10}, node->store);
 }
 
 static void s_stop_node (s_node_t *node)
 {
-    dtkv_watches_destroy (&node->watches);
+    dtkv_watch_local_destroy (&node->watches);
     dtkv_store_destroy (&node->store);
 }
 
@@ -220,7 +220,7 @@ static void s_answer (s_node_t *node, const s_message_t *asked)
         index = dtkv_store_applied_index (node->store);
         ck_assert_int_eq (
             dtkv_watch_validate (operations[asked->send], asked->body.data, asked->body.bytes), 0);
-        code = dtkv_watches_request (node->watches, &(dtkv_watch_client_t){&world.route, 1, 0}, 1,
+        code = dtkv_watch_local_request (node->watches, &(dtkv_watch_client_t){&world.route, 1, 0}, 1,
                                      operations[asked->send], asked->body.data, asked->body.bytes,
                                      (uint64_t) world.now_ms, &reply);
     }
@@ -239,12 +239,12 @@ static void s_run_nodes (void)
 {
     for (unsigned i = 0; i < NODES; i++) {
         s_node_t *node = &world.nodes[i];
-        dtkv_watches_set_led (node->watches, !node->cut);
+        dtkv_watches_set_led (node->watches->watches, !node->cut);
         if (!node->cut) {
             s_catch_up (node, dt_random_below (&world.random, 4));
         }
         uint64_t deadline_ms;
-        dtkv_watches_push (node->watches, (uint64_t) world.now_ms, s_on_push, NULL, &deadline_ms);
+        dtkv_watch_local_push (node->watches, (uint64_t) world.now_ms, s_on_push, NULL, &deadline_ms);
     }
 }
 

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
-#include "dtkv/core/watch/dtkv_watch.h"
+#include "dtkv/core/watch/dtkv_watch_local.h"
 #include "tests/dtkv/kv_program.h"
 #include "tests/dtkv/kv_request.h"
 #include "transport/protocol/msgpack_cursor.h"
@@ -31,7 +31,7 @@ static void s_on_send (void *context, const dtkv_watch_client_t *client, uint64_
     dt_assert (msgpack_cursor_finished (&cursor));
 }
 
-static void s_request (kv_fixture_t *kv, dtkv_watches_t *watches, uint32_t operation,
+static void s_request (kv_fixture_t *kv, dtkv_watch_local_t *watches, uint32_t operation,
                        const uint8_t *body, size_t bytes, uint64_t now_ms)
 {
     uint8_t client = 'c';
@@ -40,7 +40,7 @@ static void s_request (kv_fixture_t *kv, dtkv_watches_t *watches, uint32_t opera
     memcpy (copy, body, bytes);
     dt_buffer_clear (&kv->reply);
     int valid = dtkv_watch_validate (operation, copy, bytes);
-    int code = dtkv_watches_request (watches, &(dtkv_watch_client_t){&client, 1, 0}, 1, operation,
+    int code = dtkv_watch_local_request (watches, &(dtkv_watch_client_t){&client, 1, 0}, 1, operation,
                                      copy, bytes, now_ms, &kv->reply);
     dt_assert (valid == 0 || valid == PROTOCOL_HAS_UNKNOWN || code == valid);
     free (copy);
@@ -61,7 +61,7 @@ int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes)
     uint64_t deadline_ms;
     dtkv_limits_t limits = kv_program_limits ();
     kv_fixture_init (&kv, &limits);
-    dtkv_watches_t *watches = dtkv_watches_new (
+    dtkv_watch_local_t *watches = dtkv_watch_local_new (
         &(dtkv_watches_options_t){.watches_max = 100, .streams_max = 3}, kv.store);
     while (bytes >= 2) {
         unsigned what = data[0] % 10;
@@ -75,25 +75,25 @@ int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes)
             kv_remove (&kv, paths[data[1] % 4], PROTOCOL_FLAG_RECURSIVE);
             length = 0;
         } else if (what == 8) {
-            dtkv_watches_set_led (watches, data[1] % 2);
+            dtkv_watches_set_led (watches->watches, data[1] % 2);
             length = 0;
         } else if (what == 9) {
-            dtkv_watches_rebase (watches, kv.store);
+            dtkv_watch_local_rebase (watches, kv.store);
             length = 0;
         } else {
             now_ms += (uint64_t) data[1] * 10;
-            dtkv_watches_push (watches, now_ms, s_on_send, NULL, &deadline_ms);
+            dtkv_watch_local_push (watches, now_ms, s_on_send, NULL, &deadline_ms);
             length = 0;
         }
-        dtkv_watches_check (watches);
+        dtkv_watches_check (watches->watches);
         data += 2 + length;
         bytes -= 2 + length;
     }
     for (int i = 0; i < 10; i++) {
-        dtkv_watches_push (watches, now_ms, s_on_send, NULL, &deadline_ms);
+        dtkv_watch_local_push (watches, now_ms, s_on_send, NULL, &deadline_ms);
     }
-    dtkv_watches_end (watches, 73, s_on_send, NULL);
-    dtkv_watches_destroy (&watches);
+    dtkv_watches_end (watches->watches, 73, s_on_send, NULL);
+    dtkv_watch_local_destroy (&watches);
     kv_fixture_deinit (&kv);
     return 0;
 }

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "dtkv/core/watch/dtkv_watch.h"
+#include "dtkv/core/watch/dtkv_watch_local.h"
 #include "dtkv/core/watch/dtkv_watch_registry.h"
 #include "tests/dtkv/kv_request.h"
 #include "tests/run_suite.h"
@@ -34,7 +34,7 @@ static void s_note (void *context, const dtkv_watch_client_t *client, uint64_t r
               (unsigned long long) request_id, code, (unsigned long long) kind, items);
 }
 
-static dtkv_watches_t *s_watches;
+static dtkv_watch_local_t *s_watches;
 static uint64_t s_who; // what the clients' connections proved
 
 static void s_setup (void)
@@ -42,15 +42,15 @@ static void s_setup (void)
     dtkv_limits_t limits = DTKV_LIMITS_DEFAULT;
     s_who = 0;
     kv_fixture_init (&s_kv, &limits);
-    s_watches = dtkv_watches_new (&(dtkv_watches_options_t){.watches_max = 3, .streams_max = 2},
+    s_watches = dtkv_watch_local_new (&(dtkv_watches_options_t){.watches_max = 3, .streams_max = 2},
                                   s_kv.store);
     s_log[0] = 0;
 }
 
 static void s_teardown (void)
 {
-    dtkv_watches_check (s_watches);
-    dtkv_watches_destroy (&s_watches);
+    dtkv_watches_check (s_watches->watches);
+    dtkv_watch_local_destroy (&s_watches);
     kv_fixture_deinit (&s_kv);
 }
 
@@ -58,7 +58,7 @@ static const char *s_pushes (uint64_t now_ms)
 {
     uint64_t deadline_ms;
     s_log[0] = 0;
-    while (dtkv_watches_push (s_watches, now_ms, s_note, NULL, &deadline_ms)) {
+    while (dtkv_watch_local_push (s_watches, now_ms, s_note, NULL, &deadline_ms)) {
     }
     return s_log;
 }
@@ -68,7 +68,7 @@ static int s_raw (const char *client, uint64_t request_id, uint32_t operation, c
                   size_t bytes)
 {
     dt_buffer_clear (&s_kv.reply);
-    return dtkv_watches_request (
+    return dtkv_watch_local_request (
         s_watches, &(dtkv_watch_client_t){(const uint8_t *) client, strlen (client), s_who},
         request_id, operation, body, bytes, 1000, &s_kv.reply);
 }
@@ -116,8 +116,8 @@ START_TEST (a_stream_ends_when_its_client_says_so)
     ask ("c", 7, PROTOCOL_WATCH_OPEN, "\xc0");
     ask ("c", 1, PROTOCOL_WATCH_ADD, "\x92\x01\x91\x92\x01\xa0");
     ck_assert_int_eq (ask ("c", 1, PROTOCOL_WATCH_REMOVE, "\x92\x01\xc0"), DTKV_SUCCESS);
-    ck_assert_uint_eq (dtkv_watches_streams (s_watches), 0);
-    ck_assert_uint_eq (dtkv_watches_count (s_watches), 0);
+    ck_assert_uint_eq (dtkv_watches_streams (s_watches->watches), 0);
+    ck_assert_uint_eq (dtkv_watches_count (s_watches->watches), 0);
     kv_put (&s_kv, "a", "1", 0);
     ck_assert_str_eq (s_pushes (5000), "");
 }
@@ -131,11 +131,11 @@ START_TEST (who_asks_for_what_is_gone_is_told_where_the_history_begins)
     kv_snapshot (s_kv.store, 100, &stream);
     ck_assert_int_eq (kv_restore (&stream, 100, dtkv_store_limits (s_kv.store), &restored), 0);
     dt_buffer_deinit (&stream);
-    dtkv_watches_rebase (s_watches, restored);
+    dtkv_watch_local_rebase (s_watches, restored);
     ask ("c", 7, PROTOCOL_WATCH_OPEN, "\xc0");
     ask ("c", 1, PROTOCOL_WATCH_ADD, "\x92\x01\x91\x93\x01\xa0\x81\x03\x00");
     ck_assert_str_eq (kv_reply (&s_kv), "[[1 39 1]]");
-    dtkv_watches_rebase (s_watches, s_kv.store);
+    dtkv_watch_local_rebase (s_watches, s_kv.store);
     dtkv_store_destroy (&restored);
 }
 END_TEST
@@ -200,7 +200,7 @@ START_TEST (an_idle_stream_is_told_every_second_and_ends_when_not_heard)
     ck_assert_str_eq (s_pushes (2500), "");
     ck_assert_str_eq (s_pushes (30999), "7:0:5/0");
     ck_assert_str_eq (s_pushes (32000), "7:-71:0/0");
-    ck_assert_uint_eq (dtkv_watches_streams (s_watches), 0);
+    ck_assert_uint_eq (dtkv_watches_streams (s_watches->watches), 0);
 }
 END_TEST
 
@@ -226,9 +226,9 @@ END_TEST
 START_TEST (an_idle_stream_is_told_that_the_node_hears_no_leader)
 {
     ask ("c", 7, PROTOCOL_WATCH_OPEN, "\xc0");
-    dtkv_watches_set_led (s_watches, false);
+    dtkv_watches_set_led (s_watches->watches, false);
     ck_assert_str_eq (s_pushes (2000), "7:0:7/0");
-    dtkv_watches_set_led (s_watches, true);
+    dtkv_watches_set_led (s_watches->watches, true);
     ck_assert_str_eq (s_pushes (3000), "7:0:5/0");
 }
 END_TEST
@@ -241,13 +241,13 @@ START_TEST (a_client_that_does_not_acknowledge_gets_its_window_only)
     kv_put (&s_kv, "b", "1", 0);
     kv_put (&s_kv, "c", "1", 0);
     ck_assert_str_eq (s_pushes (1000), "7:0:1/1");
-    ck_assert_uint_gt (dtkv_watches_lag (s_watches), 0);
+    ck_assert_uint_gt (dtkv_watches_lag (s_watches->watches), 0);
     ck_assert_str_eq (s_pushes (1000), "");
     ask ("c", 1, PROTOCOL_WATCH_ACK, "\x92\x01\x01");
     ck_assert_str_eq (s_pushes (1000), "7:0:1/1");
     ask ("c", 1, PROTOCOL_WATCH_ACK, "\x92\x01\x02");
     ck_assert_str_eq (s_pushes (1000), "7:0:1/1");
-    ck_assert_uint_eq (dtkv_watches_lag (s_watches), 0);
+    ck_assert_uint_eq (dtkv_watches_lag (s_watches->watches), 0);
 }
 END_TEST
 
@@ -255,9 +255,9 @@ START_TEST (a_restored_store_ends_watches)
 {
     ask ("c", 7, PROTOCOL_WATCH_OPEN, "\xc0");
     ask ("c", 1, PROTOCOL_WATCH_ADD, "\x92\x01\x92\x92\x01\xa0\x93\x02\xa0\x81\x06\x01");
-    dtkv_watches_rebase (s_watches, s_kv.store);
+    dtkv_watch_local_rebase (s_watches, s_kv.store);
     ck_assert_str_eq (s_pushes (1000), "7:0:8/1 7:0:6/1 7:0:3/1 7:0:4/1");
-    ck_assert_uint_eq (dtkv_watches_count (s_watches), 1);
+    ck_assert_uint_eq (dtkv_watches_count (s_watches->watches), 1);
 }
 END_TEST
 
@@ -268,7 +268,7 @@ START_TEST (a_watch_on_what_goes_to_another_group_is_told_where)
     ask ("c", 1, PROTOCOL_WATCH_ADD, "\x92\x01\x92\x92\x01\xa3m.x\x92\x02\xa1n");
     ck_assert_int_eq (kv_apply_text (&s_kv, PROTOCOL_MOUNT, "['m' 102]"), DTKV_SUCCESS);
     ck_assert_str_eq (s_pushes (1000), "7:0:6/1");
-    ck_assert_uint_eq (dtkv_watches_count (s_watches), 1);
+    ck_assert_uint_eq (dtkv_watches_count (s_watches->watches), 1);
     // [ watch, 43, 0, mount-point, group ]
     ask ("c", 1, PROTOCOL_WATCH_ADD, "\x92\x01\x91\x92\x03\xa3m.x");
     ck_assert_str_eq (kv_reply (&s_kv), "[[3 43 0 \"m\" 102]]");
@@ -326,7 +326,7 @@ START_TEST (a_watch_ends_when_its_right_does_and_hears_nothing_of_later)
     ck_assert_str_eq (s_pushes (1000), "7:0:6/1");
     ask ("c", 1, PROTOCOL_WATCH_ACK, "\x92\x01\x02");
     ck_assert_str_eq (s_pushes (1000), "7:0:1/1");
-    ck_assert_uint_eq (dtkv_watches_count (s_watches), 1);
+    ck_assert_uint_eq (dtkv_watches_count (s_watches->watches), 1);
 }
 END_TEST
 
@@ -334,9 +334,9 @@ START_TEST (a_node_that_stops_ends_its_streams)
 {
     ask ("c", 7, PROTOCOL_WATCH_OPEN, "\xc0");
     ask ("d", 8, PROTOCOL_WATCH_OPEN, "\xc0");
-    dtkv_watches_end (s_watches, 73, s_note, NULL);
+    dtkv_watches_end (s_watches->watches, 73, s_note, NULL);
     ck_assert_str_eq (s_log, "7:73:0/0 8:73:0/0");
-    ck_assert_uint_eq (dtkv_watches_streams (s_watches), 0);
+    ck_assert_uint_eq (dtkv_watches_streams (s_watches->watches), 0);
 }
 END_TEST
 

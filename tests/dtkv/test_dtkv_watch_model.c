@@ -10,7 +10,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/tree/dtkv_walk.h"
-#include "dtkv/core/watch/dtkv_watch.h"
+#include "dtkv/core/watch/dtkv_watch_local.h"
 #include "dtkv/core/watch/dtkv_watch_registry.h"
 #include "tests/dtkv/kv_program.h"
 #include "tests/dtkv/kv_request.h"
@@ -70,7 +70,7 @@ typedef struct {
 
 typedef struct {
     dtkv_store_t *store;
-    dtkv_watches_t *watches;
+    dtkv_watch_local_t *watches;
     s_event_t *events;
     size_t count;
     size_t capacity;
@@ -375,7 +375,7 @@ static int s_ask (s_world_t *self, uint64_t client, uint32_t operation, const dt
 {
     uint8_t route = (uint8_t) client;
     ck_assert_int_eq (dtkv_watch_validate (operation, body->data, body->bytes), 0);
-    return dtkv_watches_request (self->watches, &(dtkv_watch_client_t){&route, 1, 0}, client,
+    return dtkv_watch_local_request (self->watches, &(dtkv_watch_client_t){&route, 1, 0}, client,
                                  operation, body->data, body->bytes, self->now_ms, reply);
 }
 
@@ -522,9 +522,9 @@ static void s_ack (s_world_t *self, uint64_t at)
 static void s_push (s_world_t *self)
 {
     uint64_t deadline_ms;
-    while (dtkv_watches_push (self->watches, self->now_ms, s_on_send, self, &deadline_ms)) {
+    while (dtkv_watch_local_push (self->watches, self->now_ms, s_on_send, self, &deadline_ms)) {
     }
-    dtkv_watches_check (self->watches);
+    dtkv_watches_check (self->watches->watches);
 }
 
 // Acknowledge until nothing comes any more: then everybody knows everything.
@@ -556,7 +556,7 @@ static void s_drain (s_world_t *self)
 static void s_world_init (s_world_t *self, uint64_t seed, const dtkv_store_options_t *options)
 {
     *self = (s_world_t){.store = dtkv_store_new (options), .now_ms = 1000};
-    self->watches = dtkv_watches_new (
+    self->watches = dtkv_watch_local_new (
         &(dtkv_watches_options_t){.watches_max = 1000, .streams_max = STREAMS}, self->store);
     dt_random_init (&self->random, seed);
 }
@@ -572,7 +572,7 @@ static void s_world_deinit (s_world_t *self)
         dt_buffer_deinit (&self->events[i].after);
     }
     free (self->events);
-    dtkv_watches_destroy (&self->watches);
+    dtkv_watch_local_destroy (&self->watches);
     dtkv_store_destroy (&self->store);
 }
 

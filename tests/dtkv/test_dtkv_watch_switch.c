@@ -3,7 +3,7 @@
 #include <check.h>
 #include <stdio.h>
 
-#include "dtkv/core/watch/dtkv_watch.h"
+#include "dtkv/core/watch/dtkv_watch_local.h"
 #include "tests/dtkv/kv_move.h"
 #include "tests/run_suite.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -12,7 +12,7 @@
 static kv_move_t s_move;
 static kv_fixture_t *const s_source = &s_move.source;
 static kv_fixture_t *const s_target = &s_move.target;
-static dtkv_watches_t *s_watches[2]; // Of the source and of the target.
+static dtkv_watch_local_t *s_watches[2]; // Of the source and of the target.
 static char s_log[1024];
 
 static void s_setup (void)
@@ -22,15 +22,15 @@ static void s_setup (void)
     kv_put (s_source, "a.k", "v", PROTOCOL_FLAG_PARENTS);
     for (int i = 0; i < 2; i++) {
         const dtkv_watches_options_t options = {.watches_max = 9, .streams_max = 9};
-        s_watches[i] = dtkv_watches_new (&options, (i == 0 ? s_source : s_target)->store);
+        s_watches[i] = dtkv_watch_local_new (&options, (i == 0 ? s_source : s_target)->store);
     }
 }
 
 static void s_teardown (void)
 {
     for (int i = 0; i < 2; i++) {
-        dtkv_watches_check (s_watches[i]);
-        dtkv_watches_destroy (&s_watches[i]);
+        dtkv_watches_check (s_watches[i]->watches);
+        dtkv_watch_local_destroy (&s_watches[i]);
     }
     kv_move_deinit (&s_move);
 }
@@ -39,8 +39,9 @@ static void s_ask (kv_fixture_t *group, uint32_t operation)
 {
     const dtkv_watch_client_t client = {(const uint8_t *) "c", 1, 0};
     dt_buffer_clear (&group->reply);
-    ck_assert_int_eq (dtkv_watches_request (s_watches[group == s_target], &client, 1, operation,
-                                            group->body.data, group->body.bytes, 0, &group->reply),
+    ck_assert_int_eq (dtkv_watch_local_request (s_watches[group == s_target], &client, 1, operation,
+                                                group->body.data, group->body.bytes, 0,
+                                                &group->reply),
                       DTKV_SUCCESS);
 }
 
@@ -62,7 +63,7 @@ static const char *s_watch (kv_fixture_t *group, s_wanted_t wanted)
     s_ask (group, PROTOCOL_WATCH_OPEN);
     dt_buffer_clear (body);
     msgpack_write_array (body, 2);
-    msgpack_write_uint (body, dtkv_watches_streams (s_watches[group == s_target]));
+    msgpack_write_uint (body, dtkv_watches_streams (s_watches[group == s_target]->watches));
     msgpack_write_array (body, 1);
     msgpack_write_array (body, 3);
     msgpack_write_uint (body, 1);
@@ -111,7 +112,7 @@ static const char *s_pushes (kv_fixture_t *group)
 {
     uint64_t deadline_ms;
     s_log[0] = 0;
-    while (dtkv_watches_push (s_watches[group == s_target], 0, s_note, group, &deadline_ms)) {
+    while (dtkv_watch_local_push (s_watches[group == s_target], 0, s_note, group, &deadline_ms)) {
     }
     return s_log;
 }

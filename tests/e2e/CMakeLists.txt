@@ -19,6 +19,7 @@ foreach (name applications bad_input dtctl_exit_codes dtctl_life dtctl_requests 
               lineage rules_unknown
               seed shares
               bystander
+              spread
               turns
               wire
               backup_protocol audit_acts revocation)

@@ -3,7 +3,7 @@
 #include <check.h>
 #include <string.h>
 
-#include "dtkv/core/watch/dtkv_watch.h"
+#include "dtkv/core/watch/dtkv_watch_local.h"
 #include "dtkv/machine/watch_memory.h"
 #include "tests/dtkv/kv_request.h"
 #include "tests/run_suite.h"
@@ -15,7 +15,7 @@ enum { KIB = 1024, MIB = 1024 * KIB, LIMIT = 64 * MIB };
 static raft_memory_t s_memory;
 static dtkv_watch_pool_t *s_pool;
 static kv_fixture_t s_kv;
-static dtkv_watches_t *s_watches;
+static dtkv_watch_local_t *s_watches;
 
 static void s_setup (void)
 {
@@ -23,13 +23,13 @@ static void s_setup (void)
     s_memory.bytes = 0;
     s_pool = watch_memory_new (&s_memory, 7);
     kv_fixture_init (&s_kv, &DTKV_LIMITS_DEFAULT);
-    s_watches = dtkv_watches_new (&(dtkv_watches_options_t){40, 20, s_pool}, s_kv.store);
+    s_watches = dtkv_watch_local_new (&(dtkv_watches_options_t){40, 20, s_pool}, s_kv.store);
 }
 
 static void s_teardown (void)
 {
-    dtkv_watches_check (s_watches);
-    dtkv_watches_destroy (&s_watches);
+    dtkv_watches_check (s_watches->watches);
+    dtkv_watch_local_destroy (&s_watches);
     kv_fixture_deinit (&s_kv);
     for (uint64_t client = 0; client < 1000; client++) {
         const uint64_t held = s_pool->held (s_pool, client);
@@ -54,8 +54,8 @@ static int s_ask (uint8_t connection, uint8_t envelope, uint32_t operation, cons
 {
     const uint8_t name[] = {connection, envelope, 0, 1, 0};
     dt_buffer_clear (&s_kv.reply);
-    return dtkv_watches_request (s_watches, &(dtkv_watch_client_t){name, sizeof name, 0}, 1,
-                                 operation, body, bytes, 1000, &s_kv.reply);
+    return dtkv_watch_local_request (s_watches, &(dtkv_watch_client_t){name, sizeof name, 0}, 1,
+                                     operation, body, bytes, 1000, &s_kv.reply);
 }
 
 static int s_open (uint8_t connection, uint8_t envelope)
@@ -79,7 +79,7 @@ static bool s_add (uint8_t connection, uint64_t stream, uint32_t id, size_t byte
     ck_assert_int_eq (s_ask (connection, 0, PROTOCOL_WATCH_ADD, body.data, body.bytes), 0);
     dt_buffer_deinit (&body);
     const bool added = s_kv.reply.data[s_kv.reply.bytes - 1] == DTKV_SUCCESS;
-    ck_assert (added == !dtkv_watches_why (s_watches));
+    ck_assert (added == !dtkv_watches_why (s_watches->watches));
     return added;
 }
 
@@ -146,8 +146,8 @@ START_TEST (watches_count_their_paths_and_return_all_that_they_took)
     ck_assert (!s_add (1, 1, 3, 8000, false));
     ck_assert (s_add (1, 1, 3, 10, false));
     ck_assert_int_eq (s_open (1, 9), DTKV_TOO_MANY_WATCHES); // Another envelope does not help.
-    ck_assert_uint_eq (s_memory.bytes, dtkv_watches_bytes (s_watches));
-    dtkv_watches_check (s_watches);
+    ck_assert_uint_eq (s_memory.bytes, dtkv_watches_bytes (s_watches->watches));
+    dtkv_watches_check (s_watches->watches);
     ck_assert_int_eq (s_ask (1, 0, PROTOCOL_WATCH_REMOVE, "\x92\x01\x91\x01", 4), 0);
     ck_assert (s_add (1, 1, 4, 8000, false));
     ck_assert_int_eq (s_ask (1, 0, PROTOCOL_WATCH_REMOVE, "\x92\x01\xc0", 3), 0);
@@ -164,7 +164,7 @@ START_TEST (the_cursor_of_an_interrupted_initial_state_is_counted)
     ck_assert_int_eq (s_ask (1, 0, PROTOCOL_WATCH_OPEN, "\x91\xcd\x04\x00", 4), 0);
     ck_assert (s_add (1, 1, 1, 1, true));
     uint64_t deadline_ms;
-    dtkv_watches_push (s_watches, 1000, s_discard, NULL, &deadline_ms);
+    dtkv_watch_local_push (s_watches, 1000, s_discard, NULL, &deadline_ms);
     const uint64_t before = s_memory.bytes;
     ck_assert (s_add (1, 1, 2, 1, true));
     ck_assert_uint_gt (s_memory.bytes, before + sizeof key);
@@ -180,7 +180,7 @@ START_TEST (a_client_at_the_limits_of_a_group_does_not_lock_others_out)
     for (uint32_t id = 0; id <= 40; id++) {
         ck_assert (s_add (1, 1, id, 1, false) == (id < 40));
     }
-    ck_assert_ptr_nonnull (strstr (dtkv_watches_why (s_watches), "watches-max"));
+    ck_assert_ptr_nonnull (strstr (dtkv_watches_why (s_watches->watches), "watches-max"));
     for (uint8_t connection = 2; connection < 7; connection++) {
         ck_assert_int_eq (s_open (connection, 0), 0);
     }

@@ -508,22 +508,10 @@ static bool s_stream_push (dt_machine_t *machine, uint64_t now_ms, dt_machine_se
     return self->inner->ops->stream_push (self->inner, now_ms, send, context, deadline_ms);
 }
 
-static void s_stream_led (dt_machine_t *machine, bool led)
-{
-    s_tap_t *self = (s_tap_t *) machine;
-    self->inner->ops->stream_led (self->inner, led);
-}
-
 static void s_keep_history (dt_machine_t *machine, uint64_t bytes_max)
 {
     s_tap_t *self = (s_tap_t *) machine;
     self->inner->ops->keep_history (self->inner, bytes_max);
-}
-
-static void s_stream_end (dt_machine_t *machine, int code, dt_machine_send_fn *send, void *context)
-{
-    s_tap_t *self = (s_tap_t *) machine;
-    self->inner->ops->stream_end (self->inner, code, send, context);
 }
 
 static void s_destroy (dt_machine_t *machine)
@@ -551,8 +539,6 @@ static dt_machine_ops_t s_ops = {
     .is_stream = s_is_stream,
     .stream_request = s_stream_request,
     .stream_push = s_stream_push,
-    .stream_led = s_stream_led,
-    .stream_end = s_stream_end,
     .destroy = s_destroy,
 };
 
@@ -571,6 +557,11 @@ dt_machine_t *sim_check_wrap (void *argument, dt_machine_t *inner)
 dt_machine_t *sim_check_unwrap (dt_machine_t *machine)
 {
     return machine->ops == &s_ops ? ((s_tap_t *) machine)->inner : machine;
+}
+
+raft_feed_t *sim_check_feed (dt_machine_t *machine)
+{
+    return dtkv_machine_feed (sim_check_unwrap (machine));
 }
 
 void sim_check_tell_level (dt_machine_t *machine, uint32_t level)

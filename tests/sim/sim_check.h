@@ -46,6 +46,9 @@ void sim_check_tell_who (dt_machine_t *machine, uint64_t who);
 // Tell any machine the level of the snapshot that it has restored. For sim_node_options_t.
 void sim_check_tell_level (dt_machine_t *machine, uint32_t level);
 
+// For sim_node_options_t.feed.
+struct raft_feed *sim_check_feed (dt_machine_t *machine);
+
 // Have somebody told of each entry when it is applied for the first time, after it.
 typedef void (sim_check_entry_fn) (void *argument, uint64_t index);
 void sim_check_tell_entries (sim_check_t *self, sim_check_entry_fn *tell, void *argument);

@@ -531,6 +531,7 @@ void sim_cluster_draw_options (sim_cluster_t *self, uint32_t members, dt_random_
         .reply = s_on_reply,
         .reply_argument = self,
         .tell_level = sim_check_tell_level,
+        .feed = sim_check_feed,
         .segment_bytes = (uint32_t) dt_random_between (swarm, 1, 4) * 64 * 1024,
         .snapshot_after_bytes = dt_random_between (swarm, 16, 256) * 1024,
         .open_files_max = self->seed % 5 == 0 ? 1 + (uint32_t) (self->seed / 5 % 8) : 0,

@@ -163,6 +163,7 @@ static raft_machine_talk_t s_talk (const sim_node_t *self)
     talk.tell_level = self->options.tell_level ? self->options.tell_level : talk.tell_level;
     talk.take_time = self->options.take_time;
     talk.tell_pacer = talk.take_time ? s_tell_pacer : NULL;
+    talk.feed = self->options.feed ? self->options.feed : talk.feed;
     return talk;
 }
 
@@ -180,19 +181,20 @@ static actor_host_t *s_host (sim_node_t *self)
 static size_t s_place_actors (sim_node_t *self, actor_host_t **net, raft_lane_t lanes[LANES_MAX])
 {
     *net = s_host (self);
-    lanes[0] = (raft_lane_t){*net, *net, *net, vfs_bounded_vfs (self->few[0]), *net};
+    lanes[0] = (raft_lane_t){*net, *net, *net, vfs_bounded_vfs (self->few[0]), *net, *net};
     if (self->options.placement == SIM_NODE_SPREAD) {
         lanes[0].raft = s_host (self);
         lanes[0].disk = s_host (self);
         lanes[0].machine = s_host (self);
         lanes[0].ttl = s_host (self);
+        lanes[0].watch = s_host (self);
     }
     if (self->options.placement != SIM_NODE_LANES) {
         return 1;
     }
     for (size_t i = 0; i < LANES_MAX; i++) {
         actor_host_t *host = s_host (self);
-        lanes[i] = (raft_lane_t){host, host, host, vfs_bounded_vfs (self->few[i]), host};
+        lanes[i] = (raft_lane_t){host, host, host, vfs_bounded_vfs (self->few[i]), host, host};
     }
     return LANES_MAX;
 }

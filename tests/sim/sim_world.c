@@ -623,6 +623,7 @@ static void s_init (s_world_t *self, dt_random_t *swarm)
         .who = guarded ? sim_rules_who : NULL,
         .tell_who = sim_check_tell_who,
         .tell_level = sim_check_tell_level,
+        .feed = sim_check_feed,
     };
 }
 

@@ -306,6 +306,55 @@ void dtkv_access_build (dtkv_access_t *self, const dtkv_tree_t *tree, const dtkv
     *self = fresh;
 }
 
+static uint32_t s_end (uint32_t end, dtkv_span_t span)
+{
+    return span.to > end ? span.to : end;
+}
+
+static void *s_duplicate (const void *items, size_t count, size_t size)
+{
+    return count > 0 ? dt_memdup (items, count * size) : NULL;
+}
+
+void dtkv_access_copy (dtkv_access_t *copy, const dtkv_access_t *self)
+{
+    uint32_t grants = 0;
+    uint32_t roles = 0;
+    for (uint32_t i = 0; i < self->principals_count; i++) {
+        grants = s_end (grants, self->principals[i].grants);
+        roles = s_end (roles, self->principals[i].roles);
+    }
+    for (uint32_t i = 0; i < roles; i++) {
+        grants = s_end (grants, self->roles[i]);
+    }
+    *copy = (dtkv_access_t){
+        .in_force = self->in_force,
+        .built_from = self->built_from,
+        .bytes = self->bytes,
+        .text = s_duplicate (self->text, self->bytes, 1),
+        .grants = s_duplicate (self->grants, grants, sizeof *self->grants),
+        .roles = s_duplicate (self->roles, roles, sizeof *self->roles),
+        .principals =
+            s_duplicate (self->principals, self->principals_count, sizeof *self->principals),
+        .principals_count = self->principals_count,
+        .keys = s_duplicate (self->keys, self->keys_capacity, sizeof *self->keys),
+        .keys_capacity = self->keys_capacity,
+        .anyone = self->anyone,
+        .has_anyone = self->has_anyone,
+    };
+    for (uint32_t i = 0; i < grants; i++) {
+        if (self->grants[i].path_bytes > 0) {
+            copy->grants[i].path = copy->text + (self->grants[i].path - self->text);
+        } else {
+            copy->grants[i].path = copy->text;
+        }
+    }
+    for (uint32_t i = 0; i < self->principals_count; i++) {
+        copy->principals[i].name = copy->text + (self->principals[i].name - self->text);
+    }
+    copy->anyone.name = (const uint8_t *) DTKV_ACCESS_ANYONE;
+}
+
 void dtkv_access_each_key (const dtkv_tree_t *tree, const dtkv_limits_t *limits,
                            dtkv_access_key_fn *fn, void *context)
 {

@@ -86,6 +86,9 @@ void dtkv_access_deinit (dtkv_access_t *self);
 void dtkv_access_build (dtkv_access_t *self, const struct dtkv_tree *tree,
                         const dtkv_limits_t *limits);
 
+// Copy what judging a request takes, for another thread. The copy has no `rules`.
+void dtkv_access_copy (dtkv_access_t *copy, const dtkv_access_t *self);
+
 // Is a node below `@access` of the kind that holds a rule?
 bool dtkv_access_is_rule (const struct dtkv_node *node);
 

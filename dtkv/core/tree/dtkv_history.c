@@ -5,6 +5,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_copy.h"
 #include "base/dt_memory.h"
+#include "dtkv/core/tree/dtkv_history_chunk.h"
 #include "dtkv/core/tree/dtkv_node.h"
 #include "dtkv/core/tree/dtkv_pack.h"
 #include "transport/protocol/msgpack_cursor.h"
@@ -14,16 +15,8 @@
 enum {
     CHUNK_BYTES_MAX = 64 * 1024,
     CHUNKS_MIN = 16, // of a full history, which loses one at a time
-    LINE_BYTES = 64, // records begin at a multiple
+    LINE_BYTES = DTKV_HISTORY_LINE_BYTES,
     EVENTS_START = 256,
-};
-
-struct dtkv_history_chunk {
-    dtkv_history_chunk_t *behind; // the next newer one
-    uint64_t last;                // position behind its last event
-    size_t bytes;                 // room
-    size_t used;                  // a multiple of LINE_BYTES
-    uint8_t data[] __attribute__ ((aligned (LINE_BYTES)));
 };
 
 void dtkv_history_init (dtkv_history_t *self, uint64_t bytes_max, dtkv_history_share_t *share)
@@ -60,7 +53,7 @@ static void s_free_chunks (dtkv_history_t *self)
     while (self->oldest) {
         dtkv_history_chunk_t *chunk = self->oldest;
         self->oldest = chunk->behind;
-        free (chunk);
+        dtkv_history_chunk_release (chunk);
     }
     self->newest = NULL;
     self->chunk_bytes = 0;
@@ -94,7 +87,13 @@ static dtkv_history_chunk_t *s_chunk_with_room (dtkv_history_t *self, size_t byt
     room = room < CHUNK_BYTES_MAX ? room : CHUNK_BYTES_MAX;
     room = room > bytes ? room : bytes;
     chunk = dt_malloc_aligned (LINE_BYTES, sizeof *chunk + room);
-    *chunk = (dtkv_history_chunk_t){.bytes = room, .last = self->next};
+    *chunk = (dtkv_history_chunk_t){
+        .ahead = self->newest,
+        .serial = self->chunks_made++,
+        .references = 1,
+        .bytes = room,
+        .last = self->next,
+    };
     if (self->newest) {
         self->newest->behind = chunk;
     } else {
@@ -203,12 +202,15 @@ static void s_drop_oldest_chunk (dtkv_history_t *self)
 {
     dtkv_history_chunk_t *chunk = self->oldest;
     if (chunk == self->newest) {
-        chunk->used = 0; // for what comes next
-        return;
+        if (atomic_load_explicit (&chunk->references, memory_order_acquire) == 1) {
+            chunk->used = 0; // for what comes next
+            return;
+        }
+        self->newest = NULL; // A mirror may still be reading it.
     }
     self->oldest = chunk->behind;
     self->chunk_bytes -= chunk->bytes;
-    free (chunk);
+    dtkv_history_chunk_release (chunk);
 }
 
 void dtkv_history_forget (dtkv_history_t *self, uint64_t index)

@@ -60,6 +60,7 @@ typedef struct {
     uint64_t forgotten;           // up to which entry nobody may ask
     dtkv_history_chunk_t *oldest; // owned list of chunks
     dtkv_history_chunk_t *newest;
+    uint64_t chunks_made;  // The serial number of the next chunk.
     size_t chunk_bytes;    // of all chunks
     dt_buffer_t record;    // the event being recorded, with what follows it
     uint32_t path_bytes;   // of it

@@ -23,17 +23,25 @@ enum {
     EXCESS_PART = 4,          // by this part.
 };
 
-dtkv_watches_t *dtkv_watches_new (const dtkv_watches_options_t *options, const dtkv_store_t *store)
+dtkv_watches_t *dtkv_watches_new (const dtkv_watches_options_t *options, uint64_t seed)
 {
     dtkv_watches_t *self = dt_zalloc (1, sizeof *self);
     self->options = *options;
-    self->store = store;
-    self->heard = dtkv_store_history (store)->next;
-    self->mounts = dtkv_store_tree (store)->mounts.changes;
-    self->switch_index = dtkv_store_applied_index (store);
-    self->rules = dtkv_store_access (store)->built_from;
-    watch_registry_init (&self->registry, dtkv_store_tree (store)->seed, options->pool);
+    watch_view_clear (&self->view);
+    watch_registry_init (&self->registry, seed, options->pool);
     return self;
+}
+
+void dtkv_watches_release (dtkv_watches_t *self)
+{
+    dt_assert (self->registry.streams.count == 0);
+    watch_view_clear (&self->view);
+    dtkv_watch_query_destroy (&self->answer);
+    dt_buffer_deinit (&self->awaiting);
+    dt_buffer_deinit (&self->items);
+    dt_buffer_deinit (&self->body);
+    self->heard = 0;
+    self->is_asking = false;
 }
 
 void dtkv_watches_destroy (dtkv_watches_t **self_p)
@@ -47,9 +55,8 @@ void dtkv_watches_destroy (dtkv_watches_t **self_p)
         watch_stream_t *stream = self->registry.tick_first;
         watch_stream_destroy (&self->registry, &stream);
     }
+    dtkv_watches_release (self);
     watch_registry_deinit (&self->registry);
-    dt_buffer_deinit (&self->items);
-    dt_buffer_deinit (&self->body);
     free (self);
 }
 
@@ -265,7 +272,7 @@ static int s_nil (dt_buffer_t *reply, int code)
 // The number of the client that a new stream counts for.
 static uint64_t s_owner (const dtkv_watches_t *self, const dtkv_watch_client_t *client)
 {
-    const dtkv_access_t *access = dtkv_store_access (self->store);
+    const dtkv_access_t *access = &self->view.access;
     const dtkv_watch_pool_t *pool = self->options.pool;
     const uint64_t seed = pool ? pool->seed : self->registry.seed;
     if (access->in_force) {
@@ -305,7 +312,7 @@ static int s_open (dtkv_watches_t *self, const dtkv_watch_client_t *client, uint
                            : window_bytes > DTKV_WATCH_WINDOW_BYTES_MAX
                                ? DTKV_WATCH_WINDOW_BYTES_MAX
                                : window_bytes;
-    stream->seen = dtkv_store_applied_index (self->store);
+    stream->seen = self->view.applied;
     stream->heard_ms = stream->pushed_ms = self->now_ms;
     watch_stream_set_tick (&self->registry, stream, self->now_ms + DTKV_WATCH_PROGRESS_MS);
     msgpack_write_array (reply, 3);
@@ -334,7 +341,7 @@ static uint32_t s_same (const dtkv_watches_t *self, const watch_stream_t *stream
 // The mount point behind which the watched path lives; NULL: it lives here.
 static const dtkv_mount_t *s_mount (const dtkv_watches_t *self, const s_wanted_t *wanted)
 {
-    return dtkv_mounts_above (&dtkv_store_tree (self->store)->mounts, wanted->path.data,
+    return dtkv_mounts_above (&self->view.mounts, wanted->path.data,
                               wanted->path.bytes);
 }
 
@@ -347,9 +354,9 @@ typedef struct {
 
 static s_start_t s_find_start (const dtkv_watches_t *self, const s_wanted_t *wanted)
 {
-    const dtkv_switches_t *switches = dtkv_store_switches (self->store);
+    const dtkv_switches_t *switches = &self->view.switches;
     const msgpack_slice_t path = wanted->path;
-    s_start_t start = {wanted->after, dtkv_history_oldest_watch (dtkv_store_history (self->store)), NULL};
+    s_start_t start = {wanted->after, dtkv_history_oldest_watch (&self->view.mirror.history), NULL};
     for (uint32_t i = 0; i < switches->count && !start.until; i++) {
         const dtkv_switch_t *moved = &switches->items[i];
         const bool covers = dtkv_switch_covers (moved, path.data, path.bytes);
@@ -358,7 +365,7 @@ static s_start_t s_find_start (const dtkv_watches_t *self, const s_wanted_t *wan
         }
         if (covers && moved->is_arrival && start.after >= moved->frozen_index) {
             start.after = dt_planted (DT_PLANTED_SUBTREE_WATCH_SKIPS)
-                              ? dtkv_store_applied_index (self->store)
+                              ? self->view.applied
                               : moved->index;
         } else if (covers && !moved->is_arrival && wanted->resumes && start.after >= start.oldest) {
             start.until = moved;
@@ -377,7 +384,7 @@ static int s_refusal (const dtkv_watches_t *self, const watch_stream_t *stream,
 {
     dtkv_path_t path;
     int code = dtkv_path_parse (&path, wanted->path.data, wanted->path.bytes,
-                                dtkv_store_limits (self->store));
+                                &self->view.limits);
     if (!code && (wanted->range.from.bytes > DTKV_KEY_BYTES_CEILING ||
                   wanted->range.to.bytes > DTKV_KEY_BYTES_CEILING)) {
         code = DTKV_KEY_TOO_LONG;
@@ -430,7 +437,7 @@ static int s_add_one (dtkv_watches_t *self, watch_stream_t *stream, const s_want
         self->why = refusal;
         return DTKV_TOO_MANY_WATCHES;
     }
-    uint64_t applied = dtkv_store_applied_index (self->store);
+    uint64_t applied = self->view.applied;
     watch_t like = {
         .id = wanted->id,
         .after = wanted->initial     ? 0
@@ -458,7 +465,7 @@ static int s_add_one (dtkv_watches_t *self, watch_stream_t *stream, const s_want
     } else if (watch->after < applied) {
         // Entries may have been applied that nobody of this stream was told of.
         watch_rewind (self, stream,
-                      dtkv_history_find (dtkv_store_history (self->store), watch->after));
+                      dtkv_history_find (&self->view.mirror.history, watch->after));
         watch_set_replaying (watch, true);
     }
     return DTKV_SUCCESS;
@@ -470,7 +477,6 @@ static int s_add (dtkv_watches_t *self, watch_stream_t *stream, s_body_t *body, 
         stream->asked = true;
         watch_stream_set_ready (&self->registry, stream, true);
     }
-    watch_hear (self); // what was applied before is not for the new ones
     msgpack_write_array (reply, body->count);
     for (uint32_t i = 0; i < body->count; i++) {
         s_wanted_t wanted;
@@ -527,7 +533,7 @@ static int s_ack (dtkv_watches_t *self, watch_stream_t *stream, uint64_t seq, dt
 static void s_write_owner (const dtkv_watches_t *self, const watch_stream_t *stream,
                            dt_buffer_t *reply)
 {
-    const dtkv_access_t *access = dtkv_store_access (self->store);
+    const dtkv_access_t *access = &self->view.access;
     const uint64_t number = stream->owner->link.hash;
     dtkv_watch_pool_t *pool = self->options.pool;
     if (access->in_force) {
@@ -544,7 +550,7 @@ static void s_write_owner (const dtkv_watches_t *self, const watch_stream_t *str
 static int s_list (const dtkv_watches_t *self, dt_buffer_t *reply)
 {
     uint64_t count = self->registry.streams.count;
-    uint64_t applied = dtkv_store_applied_index (self->store);
+    uint64_t applied = self->view.applied;
     count = count < LIST_MAX ? count : LIST_MAX;
     msgpack_write_array (reply, (uint32_t) count);
     const watch_stream_t *stream = self->registry.tick_first;
@@ -566,7 +572,7 @@ static int s_list (const dtkv_watches_t *self, dt_buffer_t *reply)
 // May he ask about streams at all? What he may watch is judged watch by watch.
 static int s_judge (const dtkv_watches_t *self, uint64_t who, uint32_t operation)
 {
-    const dtkv_access_t *access = dtkv_store_access (self->store);
+    const dtkv_access_t *access = &self->view.access;
     const dtkv_principal_t *principal = dtkv_access_who (access, who);
     bool lists = operation == PROTOCOL_WATCH_LIST;
     if (!access->in_force) {
@@ -581,6 +587,7 @@ int dtkv_watches_request (dtkv_watches_t *self, const dtkv_watch_client_t *clien
                           uint64_t request_id, uint32_t operation, const void *body, size_t bytes,
                           uint64_t now_ms, dt_buffer_t *reply)
 {
+    dt_assert (!dtkv_watches_is_busy (self)); // What was applied before is not for new watches.
     s_body_t read;
     self->now_ms = now_ms;
     self->why = NULL;
@@ -633,7 +640,7 @@ static void s_tick (dtkv_watches_t *self, watch_stream_t *stream)
         return;
     }
     if (!stream->ready && self->now_ms >= stream->pushed_ms + DTKV_WATCH_PROGRESS_MS &&
-        watch_has_credit (stream) && watch_serve (self, stream)) {
+        watch_has_credit (stream) && watch_serve (self, stream) && !stream->paging) {
         watch_send_progress (self, stream);
     }
     watch_stream_set_tick (&self->registry, stream, self->now_ms + DTKV_WATCH_PROGRESS_MS);
@@ -642,7 +649,7 @@ static void s_tick (dtkv_watches_t *self, watch_stream_t *stream)
 // Everything was sent, as far as the client lets. If he asked how far that is, say so.
 static void s_answer (dtkv_watches_t *self, watch_stream_t *stream)
 {
-    if (stream->asked && watch_has_credit (stream)) {
+    if (stream->asked && watch_has_credit (stream) && !stream->paging) {
         stream->asked = false;
         watch_send_progress (self, stream);
     }
@@ -655,7 +662,11 @@ bool dtkv_watches_push (dtkv_watches_t *self, uint64_t now_ms, dtkv_watch_send_f
     self->send = send;
     self->context = context;
     self->budget = PUSH_BUDGET;
-    watch_hear (self);
+    if (!watch_hear (self) || !watch_send_pages (self)) {
+        self->send = NULL;
+        *deadline_ms = now_ms;
+        return true;
+    }
     watch_stream_t *stream;
     while (self->budget && (stream = self->registry.ready_first)) {
         // Behind all others, so that each gets its turn.
@@ -679,17 +690,28 @@ void dtkv_watches_set_led (dtkv_watches_t *self, bool led)
     self->cut_off = !led;
 }
 
-void dtkv_watches_rebase (dtkv_watches_t *self, const dtkv_store_t *store)
+void dtkv_watches_take (dtkv_watches_t *self, dtkv_watch_block_t **block_p)
 {
-    self->store = store;
-    self->heard = dtkv_store_history (store)->next;
-    self->mounts = UINT64_MAX; // of another tree: look
-    self->switch_index = dtkv_store_applied_index (store);
-    self->rules = UINT64_MAX;
-    watch_stream_t *stream = self->registry.tick_first;
-    for (; stream; stream = stream->tick_next) {
-        watch_lag (self, stream);
-    }
+    dt_assert (!dtkv_watches_is_busy (self));
+    dtkv_watch_block_t *block = *block_p;
+    const uint64_t mounts_added = self->view.mounts.changes;
+    watch_view_add (&self->view, block);
+    watch_hear_block (self, block, block->is_first || mounts_added != self->view.mounts.changes);
+    self->answer = block->answer;
+    self->answer_first = self->answer_next = 0;
+    block->answer = NULL;
+    dtkv_watch_block_destroy (block_p);
+    (void) watch_hear (self);
+}
+
+bool dtkv_watches_is_busy (const dtkv_watches_t *self)
+{
+    return self->heard < self->view.mirror.history.next || self->answer;
+}
+
+bool dtkv_watches_is_idle (const dtkv_watches_t *self)
+{
+    return self->registry.streams.count == 0 && !self->is_asking;
 }
 
 void dtkv_watches_end (dtkv_watches_t *self, int code, dtkv_watch_send_fn *send, void *context)
@@ -724,7 +746,7 @@ uint64_t dtkv_watches_bytes (const dtkv_watches_t *self)
 
 uint64_t dtkv_watches_lag (const dtkv_watches_t *self)
 {
-    uint64_t applied = dtkv_store_applied_index (self->store);
+    uint64_t applied = self->view.applied;
     uint64_t lag = 0;
     const watch_stream_t *stream = self->registry.tick_first;
     for (; stream; stream = stream->tick_next) {

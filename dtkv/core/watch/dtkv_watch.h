@@ -6,8 +6,9 @@
 // store's history, or once these are many only the one to go on from. What may be sent is bounded
 // by the bytes the client has not acknowledged; a stream the history has run away from is told so.
 //
-// Pure: time comes in, what is to be sent goes out through a function. Belongs to the owner of the
-// store; local to a node, no part of the replicated state.
+// Pure: time comes in, what is to be sent goes out through a function. The watches never touch the
+// store, and may be on another thread. They learn of it from blocks (dtkv_watch_block.h). They are
+// local to a node, and no part of the replicated state.
 
 #ifndef DTKV_WATCH_H
 #define DTKV_WATCH_H
@@ -17,7 +18,8 @@
 #include <stdint.h>
 
 #include "base/dt_buffer.h"
-#include "dtkv/core/dtkv_store.h"
+#include "dtkv/core/tree/dtkv_result.h"
+#include "dtkv/core/watch/dtkv_watch_block.h"
 #include "dtkv/core/watch/dtkv_watch_pool.h"
 
 typedef struct dtkv_watches dtkv_watches_t;
@@ -63,15 +65,33 @@ typedef void (dtkv_watch_send_fn) (void *context, const dtkv_watch_client_t *cli
                                    uint64_t request_id, int code, uint64_t index,
                                    const uint8_t *body, size_t bytes);
 
-// No streams; the store is borrowed and must have a history.
-dtkv_watches_t *dtkv_watches_new (const dtkv_watches_options_t *options, const dtkv_store_t *store);
+// Create watches without streams. They refuse requests until they have taken a first block. `seed` is
+// for their hash tables, and must be unknown to clients.
+dtkv_watches_t *dtkv_watches_new (const dtkv_watches_options_t *options, uint64_t seed);
 void dtkv_watches_destroy (dtkv_watches_t **self_p);
+
+// Take the store's next block, and null the pointer. If it is a first block, existing watches have
+// missed changes. Not while the watches are busy.
+void dtkv_watches_take (dtkv_watches_t *self, dtkv_watch_block_t **block_p);
+
+// Whether the last block takes more calls of dtkv_watches_push. Blocks and requests have to wait.
+bool dtkv_watches_is_busy (const dtkv_watches_t *self);
+
+// After a push: the initial state that streams are waiting for. The caller passes it to
+// dtkv_watch_feed_next. NULL if none is needed, or if the last query has not been answered yet.
+dtkv_watch_query_t *dtkv_watches_query (dtkv_watches_t *self);
+
+// Whether there are no streams, and no query is under way.
+bool dtkv_watches_is_idle (const dtkv_watches_t *self);
+
+// Release what the blocks have brought, when no streams are left (asserted) and the feed stops.
+void dtkv_watches_release (dtkv_watches_t *self);
 
 // Check the form of a request of watches (PROTOCOL_KIND_STREAM). Touches no state; any thread. 0,
 // DTKV_CLIENT_REQ_ERROR, or PROTOCOL_HAS_UNKNOWN if it is valid but has unknown elements or keys.
 int dtkv_watch_validate (uint32_t operation, const void *body, size_t bytes);
 
-// Carry it out; the store takes none of them. The code; appends the reply's body.
+// Carry it out, but not while the watches are busy. Returns the code; appends the reply's body.
 int dtkv_watches_request (dtkv_watches_t *self, const dtkv_watch_client_t *client,
                           uint64_t request_id, uint32_t operation, const void *body, size_t bytes,
                           uint64_t now_ms, dt_buffer_t *reply);
@@ -79,17 +99,14 @@ int dtkv_watches_request (dtkv_watches_t *self, const dtkv_watch_client_t *clien
 // Which limit refused the last request, or one of its watches (static text); NULL: none did.
 const char *dtkv_watches_why (const dtkv_watches_t *self);
 
-// Entries were applied, or time has passed: send what is due, some of it. True: there is more that
-// may be sent at once. Otherwise call again when something was applied, and at *deadline_ms
+// A block was taken, or time has passed: send what is due, some of it. True: there is more that
+// may be sent at once. Otherwise call again after a block or a request, and at *deadline_ms
 // (UINT64_MAX: never).
 bool dtkv_watches_push (dtkv_watches_t *self, uint64_t now_ms, dtkv_watch_send_fn *send,
                         void *context, uint64_t *deadline_ms);
 
 // Whether the node hears a leader; if not, idle streams are told. At first it does.
 void dtkv_watches_set_led (dtkv_watches_t *self, bool led);
-
-// The store was replaced by that of a snapshot: what happened in between is not known.
-void dtkv_watches_rebase (dtkv_watches_t *self, const dtkv_store_t *store);
 
 // End all streams with a code.
 void dtkv_watches_end (dtkv_watches_t *self, int code, dtkv_watch_send_fn *send, void *context);

@@ -1,4 +1,4 @@
-// What is sent to streams: matching, pages of initial state, pushes.
+// What is sent to streams: matching and pushes.
 //
 // A stream normally pauses only between log entries, because the C client of version 0.2.0 does not
 // acknowledge a part of an entry. A watch with the option `pieces` may also pause within an entry.
@@ -9,23 +9,21 @@
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
-#include "dtkv/core/ops/dtkv_ops.h"
 #include "dtkv/core/ops/dtkv_permit.h"
-#include "dtkv/core/tree/dtkv_walk.h"
 #include "dtkv/core/watch/dtkv_watch_private.h"
 #include "transport/protocol/msgpack_writer.h"
-#include "transport/protocol/protocol.h"
+#include "transport/protocol/protocol_operation.h"
 
 enum {
-    PUSH_BYTES = 64 * 1024, // a push is closed once its items are more
-    PAGE_NODES = 256,       // nodes of one page of initial state
+    HEAR_STEPS = 16 * 1024, // Of one call: places that are looked up, and watches that are woken.
+    WAKE_STEPS_MIN = 1024,  // One event may take this many steps, plus one for each stream.
     LOOK_COST = 64,         // what looking at an event costs of the budget
     FEW_WATCHES = 16,       // of one stream
 };
 
 static const dtkv_history_t *s_history (const dtkv_watches_t *self)
 {
-    return dtkv_store_history (self->store);
+    return &self->view.mirror.history;
 }
 
 // --- matching ------------------------------------------------------------------------------------
@@ -97,94 +95,89 @@ static void s_wake (dtkv_watches_t *self, watch_stream_t *stream, uint64_t posit
     }
 }
 
+// Wake the streams that watch a place. Each watch takes a step; it stops when none is left.
 static void s_wake_place (dtkv_watches_t *self, const watch_place_t *place, unsigned above,
-                          uint64_t position)
+                          uint64_t position, int64_t *steps_left)
 {
-    for (watch_t *watch = place->first; watch; watch = watch->place_next) {
+    for (watch_t *watch = place->first; watch && --*steps_left > 0; watch = watch->place_next) {
         if (s_reaches (watch, above)) {
             s_wake (self, watch->stream, position);
         }
     }
 }
 
-static void s_hear_event (dtkv_watches_t *self, const dtkv_event_t *event)
+// Returns the steps that it took. A million watches may cover one event. It is then cheaper to wake
+// every stream, which does no harm because a stream matches each event again before sending it.
+static int64_t s_hear_event (dtkv_watches_t *self, const dtkv_event_t *event)
 {
+    const int64_t steps_max = WAKE_STEPS_MIN + (int64_t) self->registry.streams.count;
+    int64_t left = steps_max;
     s_prefix_t prefix = {.path = event->path, .bytes = event->path_bytes};
-    for (; !prefix.end; s_prefix_next (&prefix)) {
+    for (; !prefix.end && --left > 0; s_prefix_next (&prefix)) {
         const watch_place_t *place = watch_place_find (&self->registry, prefix.path, prefix.bytes);
         if (!place) {
             continue;
         }
         msgpack_slice_t name;
-        s_wake_place (self, place, prefix.above, event->position);
-        for (watch_range_t *range = s_range (&prefix, place, &name); range;
+        s_wake_place (self, place, prefix.above, event->position, &left);
+        for (watch_range_t *range = s_range (&prefix, place, &name); range && left > 0;
              range = watch_ranges_next (range, name)) {
-            s_wake_place (self, range->place, prefix.above, event->position);
+            s_wake_place (self, range->place, prefix.above, event->position, &left);
         }
     }
-}
-
-// Subtrees may have begun to live in other groups: every stream has to look whether it watched
-// there, once it knows all that came before.
-static void s_hear_mounts (dtkv_watches_t *self)
-{
-    uint64_t changes = dtkv_store_tree (self->store)->mounts.changes;
-    if (changes == self->mounts) {
-        return;
+    if (left > 0) {
+        return steps_max - left;
     }
-    self->mounts = changes;
-    watch_stream_t *stream = self->registry.tick_first;
-    for (; stream; stream = stream->tick_next) {
-        stream->moved = true;
-        watch_stream_set_ready (&self->registry, stream, true);
+    for (watch_stream_t *stream = self->registry.tick_first; stream; stream = stream->tick_next) {
+        s_wake (self, stream, event->position);
     }
-}
-
-// Who may do what has changed: every stream is judged before anything more is sent to it.
-static void s_hear_rules (dtkv_watches_t *self)
-{
-    uint64_t rules = dtkv_store_access (self->store)->built_from;
-    if (rules == self->rules) {
-        return;
-    }
-    self->rules = rules;
-    watch_stream_t *stream = self->registry.tick_first;
-    for (; stream; stream = stream->tick_next) {
-        stream->judge = true;
-        watch_stream_set_ready (&self->registry, stream, true);
-    }
+    return 2 * steps_max;
 }
 
 bool watch_may (const dtkv_watches_t *self, uint64_t who, uint32_t filters, const uint8_t *path,
                 size_t bytes)
 {
-    const dtkv_access_t *access = dtkv_store_access (self->store);
+    const dtkv_access_t *access = &self->view.access;
     uint32_t right = filters & WATCH_FILTER_NO_VALUES ? PROTOCOL_RIGHT_LIST : PROTOCOL_RIGHT_WATCH;
     return !access->in_force ||
            dtkv_access_may (access, dtkv_access_who (access, who), right, path, bytes);
 }
 
-void watch_hear (dtkv_watches_t *self)
+void watch_hear_block (dtkv_watches_t *self, const dtkv_watch_block_t *block, bool has_new_mounts)
 {
     const dtkv_history_t *history = s_history (self);
-    s_hear_rules (self);
-    s_hear_mounts (self);
+    if (block->is_first) {
+        self->switch_index = block->applied;
+    }
     watch_hear_switches (self);
-    if (self->registry.watches.count == 0) {
+    // It is not known whom lost events concerned.
+    const bool has_lost =
+        block->is_first || (self->heard < history->first && self->registry.watches.count > 0);
+    if (has_lost || self->registry.watches.count == 0) {
         self->heard = history->next;
+    }
+    if (!has_lost && !has_new_mounts && !block->access) {
         return;
     }
-    if (self->heard < history->first) {
-        // Whom the lost ones concerned is not known.
-        watch_stream_t *stream = self->registry.tick_first;
-        for (; stream; stream = stream->tick_next) {
+    for (watch_stream_t *stream = self->registry.tick_first; stream; stream = stream->tick_next) {
+        // New rules judge a stream before anything more is sent to it. New mount points are looked at
+        // once it has been sent all that came before them.
+        stream->judge |= block->access != NULL;
+        stream->moved |= has_new_mounts;
+        watch_stream_set_ready (&self->registry, stream, true);
+        if (has_lost) {
             watch_lag (self, stream);
         }
-        self->heard = history->next;
     }
-    for (; self->heard < history->next; self->heard++) {
-        s_hear_event (self, dtkv_history_at (history, self->heard));
+}
+
+bool watch_hear (dtkv_watches_t *self)
+{
+    const dtkv_history_t *history = s_history (self);
+    for (int64_t steps = 0; self->heard < history->next && steps < HEAR_STEPS; self->heard++) {
+        steps += s_hear_event (self, dtkv_history_at (history, self->heard));
     }
+    return self->heard == history->next;
 }
 
 void watch_rewind (dtkv_watches_t *self, watch_stream_t *stream, uint64_t position)
@@ -219,8 +212,7 @@ bool watch_has_credit (const watch_stream_t *stream)
            stream->seq - stream->acked < WATCH_UNACKED_MAX;
 }
 
-// The same, with the items that are ready to be sent.
-static bool s_has_room (const dtkv_watches_t *self, const watch_stream_t *stream)
+bool watch_has_room (const dtkv_watches_t *self, const watch_stream_t *stream)
 {
     return watch_has_credit (stream) &&
            stream->sent_bytes - stream->acked_bytes + self->items.bytes < stream->window_bytes;
@@ -249,7 +241,7 @@ static void s_push (dtkv_watches_t *self, watch_stream_t *stream, dtkv_push_t ki
         stream->acked_bytes = stream->totals[stream->acked % WATCH_UNACKED_MAX];
     }
     dt_buffer_t *body = &self->body;
-    uint64_t applied = dtkv_store_applied_index (self->store);
+    uint64_t applied = self->view.applied;
     uint64_t complete =
         dt_planted (DT_PLANTED_WATCH_PROGRESS_EARLY) ? applied : s_complete_index (stream);
     dt_buffer_clear (body);
@@ -284,7 +276,7 @@ static bool s_is_mid_entry (const watch_stream_t *stream)
     return stream->first && stream->first->mid_entry;
 }
 
-static void s_flush (dtkv_watches_t *self, watch_stream_t *stream, dtkv_push_t kind)
+void watch_flush (dtkv_watches_t *self, watch_stream_t *stream, dtkv_push_t kind)
 {
     // An entry that was begun needs its last push, even if no later event of it was for the watch.
     if (self->items_count || (kind == DTKV_PUSH_EVENTS && s_is_mid_entry (stream))) {
@@ -297,7 +289,7 @@ static void s_flush (dtkv_watches_t *self, watch_stream_t *stream, dtkv_push_t k
     }
 }
 
-static void s_add_head (dtkv_watches_t *self, const watch_t *watch, uint64_t index,
+void watch_add_head (dtkv_watches_t *self, const watch_t *watch, uint64_t index,
                         uint32_t elements)
 {
     msgpack_write_array (&self->items, elements);
@@ -309,17 +301,6 @@ static void s_add_head (dtkv_watches_t *self, const watch_t *watch, uint64_t ind
 
 // --- events --------------------------------------------------------------------------------------
 
-// Nothing newer is known of the event's node.
-static bool s_is_latest (const dtkv_watches_t *self, const dtkv_event_t *event)
-{
-    const dtkv_node_t *node =
-        dtkv_tree_find (dtkv_store_tree (self->store), event->path, event->path_bytes);
-    if (event->kind == DTKV_EVENT_REMOVE) {
-        return !node;
-    }
-    return node && node->modify_index <= event->index;
-}
-
 // Such an event is sent in full, whatever the watch's filters and mode are.
 static bool s_is_reported_move (const dtkv_watches_t *self, const watch_t *watch,
                                 const dtkv_event_t *event)
@@ -327,7 +308,7 @@ static bool s_is_reported_move (const dtkv_watches_t *self, const watch_t *watch
     return watch->reports_moves && watch_is_switch (self, event);
 }
 
-static bool s_wants (const dtkv_watches_t *self, const watch_t *watch, const dtkv_event_t *event)
+static bool s_wants (dtkv_watches_t *self, const watch_t *watch, const dtkv_event_t *event)
 {
     uint8_t unwanted =
         event->kind == DTKV_EVENT_PUT ? WATCH_FILTER_NO_PUTS : WATCH_FILTER_NO_REMOVES;
@@ -345,22 +326,22 @@ static bool s_wants (const dtkv_watches_t *self, const watch_t *watch, const dtk
                                       paging->cursor.bytes) > 0)) {
         return false;
     }
-    return !watch->latest || watch->until != 0 || s_is_latest (self, event) ||
+    return !watch->latest || watch->until != 0 || !watch_view_has_newer (&self->view, event, self->registry.seed) ||
            s_is_reported_move (self, watch, event);
 }
 
 static void s_add_event (dtkv_watches_t *self, watch_t *watch, const dtkv_event_t *event)
 {
-    if (self->items.bytes > PUSH_BYTES || dt_planted (DT_PLANTED_WATCH_ENTRY_SPLIT)) {
+    if (self->items.bytes > WATCH_PUSH_BYTES || dt_planted (DT_PLANTED_WATCH_ENTRY_SPLIT)) {
         bool same = self->items_index == event->index && !dt_planted (DT_PLANTED_WATCH_ENTRY_SPLIT);
-        s_flush (self, watch->stream, same ? DTKV_PUSH_EVENTS_MORE : DTKV_PUSH_EVENTS);
+        watch_flush (self, watch->stream, same ? DTKV_PUSH_EVENTS_MORE : DTKV_PUSH_EVENTS);
     }
     uint8_t filters =
         s_is_reported_move (self, watch, event) ? WATCH_FILTER_PREVIOUS : watch->filters;
     bool previous = filters & WATCH_FILTER_PREVIOUS;
     bool put = event->kind == DTKV_EVENT_PUT;
     bool values = !(filters & WATCH_FILTER_NO_VALUES);
-    s_add_head (self, watch, event->index, previous ? 6 : put ? 5 : 4);
+    watch_add_head (self, watch, event->index, previous ? 6 : put ? 5 : 4);
     msgpack_write_uint (&self->items, event->kind);
     msgpack_write_bin (&self->items, event->path, event->path_bytes);
     if (put || previous) {
@@ -462,7 +443,7 @@ static void s_entry_done (watch_stream_t *stream, uint64_t index)
 
 static void s_all_events_sent (dtkv_watches_t *self, watch_stream_t *stream)
 {
-    uint64_t applied = dtkv_store_applied_index (self->store);
+    uint64_t applied = self->view.applied;
     stream->scanning = false;
     stream->seen = applied > stream->seen ? applied : stream->seen;
     s_end_replay (stream);
@@ -493,14 +474,14 @@ static bool s_serve_events (dtkv_watches_t *self, watch_stream_t *stream)
             s_entry_done (stream, entry);
             if (s_is_mid_entry (stream)) {
                 // The client holds all pieces up to this push, so they must not run on into the next entry.
-                s_flush (self, stream, DTKV_PUSH_EVENTS);
+                watch_flush (self, stream, DTKV_PUSH_EVENTS);
             }
         }
         // A call begins with room and budget, so it passes at least one event.
-        if (entry && (!s_has_room (self, stream) || self->budget == 0)) {
+        if (entry && (!watch_has_room (self, stream) || self->budget == 0)) {
             const bool within = event->index == entry;
             if (!within || s_may_pause_within (self, stream, entry)) {
-                s_flush (self, stream, within ? DTKV_PUSH_EVENTS_MORE : DTKV_PUSH_EVENTS);
+                watch_flush (self, stream, within ? DTKV_PUSH_EVENTS_MORE : DTKV_PUSH_EVENTS);
                 return false;
             }
         }
@@ -509,95 +490,8 @@ static bool s_serve_events (dtkv_watches_t *self, watch_stream_t *stream)
         s_pass (stream);
     }
     s_all_events_sent (self, stream);
-    s_flush (self, stream, DTKV_PUSH_EVENTS);
+    watch_flush (self, stream, DTKV_PUSH_EVENTS);
     return true;
-}
-
-// --- initial state -------------------------------------------------------------------------------
-
-static void s_add_initial (dtkv_watches_t *self, const watch_t *watch, const uint8_t *path,
-                           size_t bytes, const dtkv_node_t *node)
-{
-    uint64_t index = dtkv_store_applied_index (self->store);
-    s_add_head (self, watch, index, 5);
-    msgpack_write_uint (&self->items, DTKV_EVENT_PUT);
-    msgpack_write_bin (&self->items, path, (uint32_t) bytes);
-    if (watch->filters & WATCH_FILTER_NO_VALUES) {
-        dt_buffer_t image = {0};
-        dtkv_reply_node (&image, node, PROTOCOL_FLAG_META);
-        dtkv_image_write (&self->items, image.data, image.bytes, false, true);
-        dt_buffer_deinit (&image);
-    } else {
-        dtkv_reply_node (&self->items, node, PROTOCOL_FLAG_META);
-    }
-}
-
-// Does a path relative to the directory begin with a name of the range?
-static bool s_is_in (const watch_range_t *range, const uint8_t *path, size_t bytes)
-{
-    const uint8_t *dot = memchr (path, '.', bytes);
-    return dtkv_range_has (&range->names, path, dot ? (size_t) (dot - path) : bytes);
-}
-
-// Add nodes of one page, which ends where the window does. True: there are no more.
-static bool s_fill_page (dtkv_watches_t *self, watch_t *watch, const dtkv_directory_t *directory)
-{
-    watch_paging_t *paging = watch->paging;
-    const watch_range_t *range = watch->place->range;
-    size_t top = watch->place->path_bytes;
-    size_t skip = top ? top + 1 : 0;
-    dtkv_walk_t walk;
-    dtkv_walk_init (&walk, directory, watch->place->path, top);
-    if (paging->cursor.bytes > top) {
-        dtkv_walk_seek (&walk, paging->cursor.data + skip, paging->cursor.bytes - skip);
-    } else if (range) {
-        dtkv_walk_from (&walk, range->names.from.data, range->names.from.bytes);
-    }
-    bool complete = false;
-    for (int looks = 0;
-         looks < PAGE_NODES && self->items.bytes < PUSH_BYTES && s_has_room (self, watch->stream);
-         looks++) {
-        if (watch->depth < 2) {
-            walk.entered = NULL; // children of children are too deep
-        }
-        const dtkv_node_t *node = dtkv_walk_next (&walk);
-        if (!node || (range && !s_is_in (range, walk.path.data + skip, walk.path.bytes - skip))) {
-            complete = true;
-            break;
-        }
-        dt_buffer_clear (&paging->cursor);
-        dt_buffer_append (&paging->cursor, walk.path.data, walk.path.bytes);
-        s_add_initial (self, watch, walk.path.data, walk.path.bytes, node);
-    }
-    dtkv_walk_deinit (&walk);
-    return complete;
-}
-
-// Read one page of a watch's state. Only when all events were sent.
-static void s_serve_page (dtkv_watches_t *self, watch_t *watch)
-{
-    watch_stream_t *stream = watch->stream;
-    watch_paging_t *paging = watch->paging;
-    uint64_t applied = dtkv_store_applied_index (self->store);
-    const watch_place_t *place = watch->place;
-    const dtkv_node_t *node =
-        dtkv_tree_find (dtkv_store_tree (self->store), place->path, place->path_bytes);
-    if (!paging->begun) {
-        paging->begun = true;
-        dt_buffer_append (&paging->cursor, place->path, place->path_bytes);
-        if (node && !place->range) {
-            s_add_initial (self, watch, place->path, place->path_bytes, node);
-        }
-    }
-    bool complete = !node || !dtkv_node_is_directory (node) || watch->depth == 0 ||
-                    s_fill_page (self, watch, dtkv_node_directory (node));
-    s_flush (self, stream, DTKV_PUSH_INITIAL);
-    if (complete) {
-        watch->after = applied;
-        watch_set_paging (watch, false);
-        s_add_head (self, watch, applied, 2);
-        s_flush (self, stream, DTKV_PUSH_INITIAL_END);
-    }
 }
 
 // --- streams -------------------------------------------------------------------------------------
@@ -658,7 +552,7 @@ static void s_miss (dtkv_watches_t *self, watch_stream_t *stream, watch_t *watch
 // End the watches on what lives in other groups. All events were sent.
 static void s_end_moved (dtkv_watches_t *self, watch_stream_t *stream)
 {
-    const dtkv_mounts_t *mounts = &dtkv_store_tree (self->store)->mounts;
+    const dtkv_mounts_t *mounts = &self->view.mounts;
     stream->moved = false;
     stream->lag_index = s_complete_index (stream);
     for (watch_t *watch = stream->first, *next; watch; watch = next) {
@@ -738,7 +632,9 @@ bool watch_serve (dtkv_watches_t *self, watch_stream_t *stream)
             s_end_moved (self, stream);
         } else if (stream->paging) {
             s_all_events_sent (self, stream);
-            s_serve_page (self, stream->paging);
+            if (!watch_serve_page (self, stream)) {
+                return true;
+            }
         } else {
             s_all_events_sent (self, stream);
             return true;

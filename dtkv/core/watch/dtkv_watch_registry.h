@@ -53,6 +53,7 @@ struct watch_place {
 // How far initial state was read.
 typedef struct {
     bool begun;         // the watched node itself is done
+    bool is_asked;      // The query that is under way has its next page.
     dt_buffer_t cursor; // path of the last node sent
     size_t charged;     // Bytes that are counted for it; see watch_stream_charge_paging.
 } watch_paging_t;
@@ -117,6 +118,7 @@ struct watch_stream {
     bool judge;                 // the rules have changed: some of its watches may have to end
     bool asked;                 // the client wants to know how far it is
     bool moved;                 // some of its watches may be about what lives elsewhere now
+    bool awaits_page;           // It is in the queue for initial state, or in the query.
     watch_stream_t *tick_prev;  // all streams, by tick_ms
     watch_stream_t *tick_next;  //
     uint64_t tick_ms;           //

@@ -25,7 +25,7 @@ bool watch_spans_switch (const dtkv_switch_t *moved, msgpack_slice_t path, uint3
 
 bool watch_is_switch (const dtkv_watches_t *self, const dtkv_event_t *event)
 {
-    const dtkv_switches_t *switches = dtkv_store_switches (self->store);
+    const dtkv_switches_t *switches = &self->view.switches;
     for (uint32_t i = switches->count; i > 0 && switches->items[i - 1].index >= event->index; i--) {
         const dtkv_switch_t *moved = &switches->items[i - 1];
         if (moved->index == event->index) {
@@ -69,7 +69,7 @@ static void s_hear (dtkv_watches_t *self, const dtkv_switch_t *moved)
 
 void watch_hear_switches (dtkv_watches_t *self)
 {
-    const dtkv_switches_t *switches = dtkv_store_switches (self->store);
+    const dtkv_switches_t *switches = &self->view.switches;
     for (uint32_t i = 0; i < switches->count; i++) {
         if (switches->items[i].index > self->switch_index) {
             self->switch_index = switches->items[i].index;

@@ -1,0 +1,33 @@
+// dtkv_history_chunk - the memory that holds a history's events, for dtkv_history*.c only.
+//
+// Events are only appended, so another thread may read those that it was told of while more are added.
+// That thread may also use `references` and `serial`. All other fields belong to the history.
+
+#ifndef DTKV_HISTORY_CHUNK_H
+#define DTKV_HISTORY_CHUNK_H
+
+#include <stdlib.h>
+
+#include "dtkv/core/tree/dtkv_history.h"
+
+enum { DTKV_HISTORY_LINE_BYTES = 64 }; // Events begin at a multiple of this.
+
+struct dtkv_history_chunk {
+    dtkv_history_chunk_t *behind; // The next newer chunk of the history.
+    dtkv_history_chunk_t *ahead;  // The next older one. Not valid in the oldest chunk.
+    uint64_t serial;              // A history numbers its chunks from 0, without gaps.
+    atomic_uint references;       // The history has one, and so has a part or a mirror.
+    uint64_t last;                // The position after its last event.
+    size_t bytes;                 // The size of `data`.
+    size_t used;                  // A multiple of DTKV_HISTORY_LINE_BYTES.
+    uint8_t data[] __attribute__ ((aligned (DTKV_HISTORY_LINE_BYTES)));
+};
+
+static inline void dtkv_history_chunk_release (dtkv_history_chunk_t *self)
+{
+    if (atomic_fetch_sub_explicit (&self->references, 1, memory_order_acq_rel) == 1) {
+        free (self);
+    }
+}
+
+#endif // DTKV_HISTORY_CHUNK_H

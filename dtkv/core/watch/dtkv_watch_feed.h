@@ -1,0 +1,29 @@
+// dtkv_watch_feed - makes the blocks by which watches follow a store (dtkv_watch_block.h).
+//
+// This is the only part of the watch code that reads the store. It belongs to the store's owner.
+
+#ifndef DTKV_WATCH_FEED_H
+#define DTKV_WATCH_FEED_H
+
+#include "dtkv/core/dtkv_store.h"
+#include "dtkv/core/watch/dtkv_watch_block.h"
+
+// What the blocks so far have said. Set it to zero to begin, and when the store is replaced: the next
+// block then has everything, including all the history that the store keeps.
+typedef struct {
+    bool has_begun;              // A block was made.
+    uint64_t applied;            // Of the last block.
+    dtkv_history_mark_t history; // How far the history was sent.
+    const dtkv_access_t *access; // The rules that were sent. Only the address is used,
+    uint64_t access_built_from;  // together with this version.
+    uint64_t mounts_added;       // The mount points change if one of
+    uint32_t mounts_count;       // these two numbers does.
+    uint64_t switch_index;       // Of the last switch that was sent.
+} dtkv_watch_feed_t;
+
+// Make the next block, between entries. Returns NULL if nothing has changed and there is no query.
+// Takes the query, which may be NULL, and answers as much of it as takes about half a millisecond.
+dtkv_watch_block_t *dtkv_watch_feed_next (dtkv_watch_feed_t *self, const dtkv_store_t *store,
+                                          dtkv_watch_query_t *query);
+
+#endif // DTKV_WATCH_FEED_H

@@ -1,0 +1,209 @@
+// Initial state: asking the store for pages, and sending them.
+//
+// A page shows the state at the index of the block that brings it. It is right for a watch only if the
+// stream has been sent exactly the events up to that index. The watches therefore take no further block
+// until each page has had its chance. What a window does not allow then is dropped and asked for again.
+//
+// One query is under way at a time, which bounds the memory for pages and the store's work for them.
+
+#include <string.h>
+
+#include "base/dt_assert.h"
+#include "base/dt_memory.h"
+#include "dtkv/core/watch/dtkv_watch_private.h"
+#include "transport/protocol/msgpack_writer.h"
+
+enum {
+    PUSH_ITEMS = 256,         // Of one push of initial state.
+    STREAM_PAGES_MAX = 64,    // Of one stream in one query.
+    QUERY_BYTES = 128 * 1024, // A query is closed once its paths are longer.
+    IMAGE_DEPTH = 3,          // Of the arrays in an image.
+};
+
+// --- asking --------------------------------------------------------------------------------------
+
+static msgpack_slice_t s_copy (uint8_t **place, const uint8_t *data, size_t bytes)
+{
+    const msgpack_slice_t copy = {*place, bytes};
+    if (bytes > 0) {
+        memcpy (*place, data, bytes);
+    }
+    *place += bytes;
+    return copy;
+}
+
+// Returns the bytes that were copied.
+static size_t s_ask (dtkv_watch_page_t *page, watch_t *watch)
+{
+    const watch_stream_t *stream = watch->stream;
+    const watch_place_t *place = watch->place;
+    const dt_buffer_t *cursor = &watch->paging->cursor;
+    const dtkv_range_t range = place->range ? place->range->names : (dtkv_range_t){0};
+    const size_t bytes = place->path_bytes + cursor->bytes + range.from.bytes + range.to.bytes;
+    *page = (dtkv_watch_page_t){
+        .stream = stream->id,
+        .watch = watch->id,
+        .depth = watch->depth,
+        .has_values = !(watch->filters & WATCH_FILTER_NO_VALUES),
+        .is_ranged = place->range != NULL,
+        .has_begun = watch->paging->begun,
+        .room_bytes = stream->window_bytes - (stream->sent_bytes - stream->acked_bytes),
+        .range.to_end = range.to_end,
+        .names = dt_malloc (bytes + 1),
+    };
+    uint8_t *next = page->names;
+    page->path = s_copy (&next, place->path, place->path_bytes);
+    page->cursor = s_copy (&next, cursor->data, cursor->bytes);
+    page->range.from = s_copy (&next, range.from.data, range.from.bytes);
+    page->range.to = s_copy (&next, range.to.data, range.to.bytes);
+    watch->paging->is_asked = true;
+    return bytes;
+}
+
+static bool s_is_full (const dtkv_watch_query_t *query, size_t bytes)
+{
+    return query->count == DTKV_WATCH_QUERY_PAGES_MAX || bytes > QUERY_BYTES;
+}
+
+dtkv_watch_query_t *dtkv_watches_query (dtkv_watches_t *self)
+{
+    if (self->is_asking || self->awaiting.bytes == 0) {
+        return NULL;
+    }
+    dtkv_watch_query_t *query = dt_zalloc (1, sizeof *query);
+    query->pages = dt_malloc (DTKV_WATCH_QUERY_PAGES_MAX * sizeof *query->pages);
+    size_t bytes = 0;
+    size_t taken = 0;
+    for (; taken < self->awaiting.bytes && !s_is_full (query, bytes); taken += sizeof (uint64_t)) {
+        uint64_t id;
+        memcpy (&id, self->awaiting.data + taken, sizeof id);
+        watch_stream_t *stream = watch_stream_find (&self->registry, id);
+        if (!stream) {
+            continue;
+        }
+        watch_t *watch = watch_has_credit (stream) ? stream->paging : NULL;
+        stream->awaits_page = watch != NULL;
+        for (int i = 0; watch && i < STREAM_PAGES_MAX && !s_is_full (query, bytes); i++) {
+            bytes += s_ask (&query->pages[query->count++], watch);
+            watch = watch->special_next;
+        }
+    }
+    self->awaiting.bytes -= taken;
+    memmove (self->awaiting.data, self->awaiting.data + taken, self->awaiting.bytes);
+    if (query->count == 0) {
+        dtkv_watch_query_destroy (&query);
+    }
+    self->is_asking = query != NULL;
+    return query;
+}
+
+// --- sending -------------------------------------------------------------------------------------
+
+static void s_set_cursor (watch_paging_t *paging, msgpack_slice_t path)
+{
+    dt_buffer_clear (&paging->cursor);
+    dt_buffer_append (&paging->cursor, path.data, path.bytes);
+}
+
+static void s_send_page (dtkv_watches_t *self, watch_t *watch, const dtkv_watch_page_t *page)
+{
+    watch_stream_t *stream = watch->stream;
+    watch_paging_t *paging = watch->paging;
+    const uint64_t index = self->view.applied;
+    paging->is_asked = false;
+    if (!paging->begun) {
+        paging->begun = true;
+        s_set_cursor (paging, page->path);
+    }
+    size_t offset = page->from;
+    while (offset < page->to && watch_has_room (self, stream)) {
+        msgpack_cursor_t cursor;
+        msgpack_cursor_init (&cursor, self->answer->items.data + offset, page->to - offset);
+        const msgpack_slice_t path = msgpack_cursor_bytes (&cursor);
+        const msgpack_slice_t image = msgpack_cursor_object (&cursor, IMAGE_DEPTH);
+        dt_assert (cursor.rc == 0);
+        offset = (size_t) (cursor.place - self->answer->items.data);
+        s_set_cursor (paging, path);
+        watch_add_head (self, watch, index, 5);
+        msgpack_write_uint (&self->items, DTKV_EVENT_PUT);
+        msgpack_write_bin (&self->items, path.data, (uint32_t) path.bytes);
+        dt_buffer_append (&self->items, image.data, image.bytes);
+        if (self->items_count == PUSH_ITEMS || self->items.bytes >= WATCH_PUSH_BYTES) {
+            watch_flush (self, stream, DTKV_PUSH_INITIAL);
+        }
+    }
+    watch_flush (self, stream, DTKV_PUSH_INITIAL);
+    if (offset == page->to && page->is_last) {
+        watch->after = index;
+        watch_set_paging (watch, false);
+        watch_add_head (self, watch, index, 2);
+        watch_flush (self, stream, DTKV_PUSH_INITIAL_END);
+    }
+}
+
+bool watch_serve_page (dtkv_watches_t *self, watch_stream_t *stream)
+{
+    watch_t *watch = stream->paging;
+    dtkv_watch_query_t *answer = self->answer;
+    // A watch that was replaced or restarted since the query has a new `paging`, which is not asked.
+    if (answer && self->answer_next < answer->count && watch->paging->is_asked) {
+        const dtkv_watch_page_t *page = &answer->pages[self->answer_next];
+        if (page->is_read && page->stream == stream->id && page->watch == watch->id) {
+            self->answer_next++;
+            s_send_page (self, watch, page);
+            return true;
+        }
+    }
+    if (!stream->awaits_page) {
+        stream->awaits_page = true;
+        dt_buffer_append (&self->awaiting, &stream->id, sizeof stream->id);
+    }
+    return false;
+}
+
+// Put the streams that the store had no space for at the front of the queue, in their order.
+static void s_requeue (dtkv_watches_t *self)
+{
+    const dtkv_watch_query_t *answer = self->answer;
+    dt_buffer_t queue = {0};
+    for (uint32_t i = 0; i < answer->count; i++) {
+        const dtkv_watch_page_t *page = &answer->pages[i];
+        if (!page->is_read && (i == 0 || page->stream != page[-1].stream)) {
+            dt_buffer_append (&queue, &page->stream, sizeof page->stream);
+        }
+    }
+    if (queue.bytes > 0) {
+        dt_buffer_append (&queue, self->awaiting.data, self->awaiting.bytes);
+        dt_buffer_deinit (&self->awaiting);
+        self->awaiting = queue;
+    }
+}
+
+bool watch_send_pages (dtkv_watches_t *self)
+{
+    const dtkv_watch_query_t *answer = self->answer;
+    if (!answer) {
+        return true;
+    }
+    while (self->answer_first < answer->count) {
+        const dtkv_watch_page_t *page = &answer->pages[self->answer_first];
+        watch_stream_t *stream =
+            page->is_read ? watch_stream_find (&self->registry, page->stream) : NULL;
+        if (stream && !watch_serve (self, stream)) {
+            return false;
+        }
+        if (stream) { // Its next turn puts it at the end of the queue, if it needs more.
+            stream->awaits_page = false;
+            watch_stream_set_ready (&self->registry, stream, true);
+        }
+        while (self->answer_first < answer->count &&
+               answer->pages[self->answer_first].stream == page->stream) {
+            self->answer_first++;
+        }
+        self->answer_next = self->answer_first;
+    }
+    s_requeue (self);
+    dtkv_watch_query_destroy (&self->answer);
+    self->is_asking = false;
+    return true;
+}

@@ -1,0 +1,33 @@
+// dtkv_watch_view - all that the watches know of their store: the sum of the blocks so far.
+//
+// Part of dtkv_watch: nobody else includes it.
+
+#ifndef DTKV_WATCH_VIEW_H
+#define DTKV_WATCH_VIEW_H
+
+#include "dtkv/core/watch/dtkv_watch_block.h"
+
+typedef struct {
+    uint64_t applied;             // The index of the last block.
+    dtkv_limits_t limits;         // The store's limits at that index,
+    dtkv_history_mirror_t mirror; // its history,
+    dtkv_access_t access;         // the rules by which it judges reads,
+    dtkv_mounts_t mounts;         // its mount points,
+    dtkv_switches_t switches;     // and the moves of subtrees.
+    uint64_t *newest;             // Owned, or NULL: position + 1 of a path's newest event, by hash.
+    uint64_t newest_capacity;     // A power of 2.
+    uint64_t newest_next;         // The events from this position on are not in that table yet.
+} watch_view_t;
+
+// Release everything. Until the next first block, the view has rules that allow nothing. Accepts a
+// view that is all zero.
+void watch_view_clear (watch_view_t *self);
+
+// Move the contents of the next block into the view, except for its answer.
+void watch_view_add (watch_view_t *self, dtkv_watch_block_t *block);
+
+// Whether a later entry is known to have changed the same path, or the same entry has undone the
+// event. In a long history, such a change may go unnoticed.
+bool watch_view_has_newer (watch_view_t *self, const dtkv_event_t *event, uint64_t seed);
+
+#endif // DTKV_WATCH_VIEW_H
