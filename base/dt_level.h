@@ -18,7 +18,7 @@
 //     9  keys attached to a session, sessions with a client-chosen id, forget; transactions in
 //        transactions, and conditions that compare or are about children
 //    10  usage of quotas in other groups (dtkv/core/tree/dtkv_remote.h), moves of subtrees,
-//        shares of the replies that sessions keep, and removals of any size
+//        shares of the replies that sessions keep, removals of any size, and limits for one principal
 //
 // The numbers stand in logs and snapshots. Whoever needs a new one adds a line and raises DT_LEVEL.
 

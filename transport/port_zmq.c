@@ -11,6 +11,7 @@
 #include "transport/port_zmq_ledger.h"
 #include "transport/protocol/protocol.h"
 #include "transport/security/curve_zmq.h"
+#include "transport/zmq_census.h"
 #include "transport/zmq_edge.h"
 
 enum {
@@ -109,6 +110,9 @@ static int s_send (transport_port_t *base, const transport_route_t *route, bool 
         return zmq_edge_error (errno);
     }
     if (account) {
+        if (bytes > TRANSPORT_CHARGED_BYTES) {
+            port_zmq_ledger_charge (account, self->options.accounts, base->payer);
+        }
         int rc = zmq_edge_send_counted (socket, account, body);
         if (rc != 0) {
             return rc;
@@ -248,6 +252,7 @@ static int s_open_door (s_port_t *self, int at, const char *endpoint)
         .socket = zmq_socket (self->context, ZMQ_ROUTER),
         .door = (uint8_t) at,
         .judged = at == JUDGED,
+        .meter = self->options.census ? zmq_census_meter (self->options.census) : NULL,
     };
     int zmq_errno = door->socket ? s_configure (self, door->socket) : errno;
     if (zmq_errno != 0) {

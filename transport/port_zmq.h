@@ -13,9 +13,9 @@
 //   at most send_messages_max * 376 bytes + client_bytes_max, about 16 MiB by default, or one body
 //   over the limit; twice that with the largest envelopes. libzmq learns late what was read, so a client that reads is sure of
 //   send_messages_max / 2 only: keep that above the requests one client may have in flight.
-// - a message of too many frames is drained frame by frame and none is kept. What is NOT bounded: a
-//   multipart message whose last frame never comes is kept by libzmq, which hands out and counts
-//   whole messages only. Only who may connect limits that: bind to a trusted network.
+// - a message of too many frames is drained frame by frame and none is kept.
+// - with a census, connections and unfinished messages over TCP: see zmq_census.h. At a unix socket
+//   neither is bounded: libzmq keeps a multipart message whose last frame never comes.
 // - with a judge, unfinished handshakes over TCP: see security/pending_handshakes.h.
 // - a frame over frame_bytes_max makes libzmq close that client's connection.
 //
@@ -25,6 +25,7 @@
 #define PORT_ZMQ_H
 
 #include "base/dt_env.h"
+#include "transport/client_accounts.h"
 #include "transport/security/zap_server_zmq.h"
 #include "transport/transport_port.h"
 
@@ -55,6 +56,8 @@ typedef struct {
     uint64_t io_threads;      // of the context that serve it, a bit for each; all
     uint32_t silence_ms; // port_zmtp only: a client with replies waiting is dead once its machine
                          // has not answered for this long; 30 000
+    client_accounts_t *accounts; // Where connections and waiting bytes are counted; may be NULL.
+    struct zmq_census *census;   // port_zmq only: told of each frame; may be NULL.
 } port_zmq_options_t;
 
 // Bind a port. zmq_context and env outlive it. Failures are logged with the endpoint's name.

@@ -9,6 +9,12 @@
 
 #define BUCKETS_MIN 64
 
+// Where else a body counts.
+typedef struct {
+    client_accounts_t *accounts; // NULL: nowhere.
+    client_account_t *payer;
+} s_charge_t;
+
 // The sum over all clients. Outlives the ledger while bodies are inside libzmq.
 typedef struct {
     atomic_size_t bytes;
@@ -19,6 +25,7 @@ struct port_zmq_account {
     atomic_size_t bytes;      // waiting for this client
     atomic_uint references;   // the ledger's and one per body inside libzmq
     s_total_t *total;         //
+    s_charge_t charge;        // For the next body; used on the port's thread only.
     port_zmq_account_t *next; // in its bucket
     uint64_t hash;            // of the route
     uint8_t door;             // of the route
@@ -42,6 +49,7 @@ struct port_zmq_ledger {
 // handover through libzmq's queues would do, but is not visible to those who check for races.
 typedef struct {
     port_zmq_account_t *account;
+    s_charge_t charge;
     bool keep; // set and read on the port's thread only
     atomic_size_t bytes;
 } s_body_t;
@@ -173,11 +181,27 @@ port_zmq_account_t *port_zmq_ledger_admit (port_zmq_ledger_t *self, const transp
     return waiting == 0 || fits ? account : NULL;
 }
 
+void port_zmq_ledger_charge (port_zmq_account_t *account, client_accounts_t *accounts,
+                             client_account_t *payer)
+{
+    account->charge = (s_charge_t){accounts, payer};
+}
+
+static void s_charge (const s_charge_t *charge, int64_t bytes)
+{
+    if (charge->accounts) {
+        client_accounts_add (charge->accounts, charge->payer, PROTOCOL_POOL_REPLY_BYTES, bytes);
+    }
+}
+
 void *port_zmq_ledger_enter (port_zmq_account_t *account, size_t bytes)
 {
     s_body_t *body = dt_malloc (sizeof *body);
     body->account = account;
     body->keep = false;
+    body->charge = account->charge;
+    account->charge.accounts = NULL;
+    s_charge (&body->charge, (int64_t) bytes);
     atomic_fetch_add (&account->references, 1);
     atomic_fetch_add (&account->bytes, bytes);
     atomic_fetch_add (&account->total->bytes, bytes);
@@ -197,6 +221,7 @@ void port_zmq_ledger_return (void *data, void *hint)
     port_zmq_account_t *account = body->account;
     atomic_fetch_sub (&account->total->bytes, bytes);
     atomic_fetch_sub (&account->bytes, bytes);
+    s_charge (&body->charge, -(int64_t) bytes);
     s_account_unref (account);
     if (!body->keep) {
         free (data);

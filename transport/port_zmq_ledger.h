@@ -12,6 +12,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "transport/client_accounts.h"
 #include "transport/transport_port.h"
 
 typedef struct port_zmq_ledger port_zmq_ledger_t;
@@ -32,6 +33,11 @@ void port_zmq_ledger_destroy (port_zmq_ledger_t **self_p);
 // nothing waits for the client and the total permits, a body over its limit is let through.
 port_zmq_account_t *port_zmq_ledger_admit (port_zmq_ledger_t *self, const transport_route_t *route,
                                            size_t bytes);
+
+// Have the next body that is entered count in `accounts` (may be NULL) too, for `payer` (may be NULL).
+// `accounts` must outlive the body.
+void port_zmq_ledger_charge (port_zmq_account_t *account, client_accounts_t *accounts,
+                             client_account_t *payer);
 
 // Enter a body into the account admitted last. Its memory, allocated with malloc, then goes to
 // libzmq with port_zmq_ledger_return as its zmq_free_fn and what this returned as the hint.

@@ -21,6 +21,7 @@
 enum {
     TRANSPORT_ROUTE_BYTES_MAX = 255,
     TRANSPORT_SHARE_BYTES = 8 * 1024, // a frame this long is shared, shorter ones are copied
+    TRANSPORT_CHARGED_BYTES = 2048,   // A longer body needs its transport_port_t.payer.
     TRANSPORT_DOORS_MAX = 4,          // sockets of a port
 };
 
@@ -165,6 +166,10 @@ struct transport_port {
     // Drop what was not sent, free the port and null the pointer. Accepts a NULL port.
     // Messages received before stay valid until released.
     void (*close) (transport_port_t **self_p);
+
+    // The user of the port sets this during a send: the account that the body counts for while it
+    // waits. A port that knows the account of each connection ignores it.
+    struct client_account *payer;
 };
 
 #endif // TRANSPORT_PORT_H

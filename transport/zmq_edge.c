@@ -12,6 +12,7 @@
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "transport/protocol/protocol_envelope.h"
+#include "transport/zmq_census.h"
 
 #define ZERO_COPY_BYTES_MIN (16 * 1024) // from here on moving memory is cheaper than copying it
 #define REBIND_TRIES        5000        // a second
@@ -153,7 +154,11 @@ static void s_hand_out (zmq_msg_t *frame, transport_message_t *message)
 static uint64_t s_who (zmq_msg_t *body)
 {
     const char *text = zmq_msg_gets (body, "User-Id");
-    return text ? strtoull (text, NULL, 10) : 0;
+    uint64_t who = 0;
+    for (; text && *text >= '0' && *text <= '9'; text++) { // Several times as fast as strtoull.
+        who = who * 10 + (uint64_t) (*text - '0');
+    }
+    return who;
 }
 
 // Read an envelope and a delimiter, of which *frame is the first frame. The body ends up in *frame.
@@ -221,6 +226,9 @@ int zmq_edge_receive_routed (zmq_edge_reader_t *reader, bool delimiter,
     int rc = s_receive_message (reader, delimiter, message, &frame, counters);
     if (rc == 0) {
         message->who = reader->judged ? s_who (&frame) : 0;
+        if (reader->meter) {
+            zmq_census_report (reader->meter, &message->route, &frame, message->who);
+        }
         s_hand_out (&frame, message);
         counters->received++;
         counters->received_bytes += message->bytes;

@@ -24,6 +24,7 @@ typedef struct {
     uint8_t door;  // of the routes it hands out
     bool judged;   // all its listeners ask who connects (curve_zmq_ask), and messages say so
     bool draining; //
+    struct zmq_census_meter *meter; // Told of each frame of a ROUTER; may be NULL.
 } zmq_edge_reader_t;
 
 typedef struct {

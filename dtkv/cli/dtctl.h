@@ -239,6 +239,8 @@ int dtctl_key_make (dtctl_t *self, const char *path);
 // watch --list: who watches at the node that is asked.
 int dtctl_watch_list (dtctl_t *self);
 int dtctl_slow (dtctl_t *self);
+int dtctl_show_usage (dtctl_t *self);
+int dtctl_limit (dtctl_t *self);
 int dtctl_debug (dtctl_t *self);
 
 // backup save, verify and restore.

@@ -36,19 +36,13 @@ typedef struct {
 } s_route_t;
 
 static const s_route_t s_routes[] = {
-    {"GET", "/v1/keys/", console_keys_get},
-    {"PUT", "/v1/keys/", console_keys_put},
-    {"DELETE", "/v1/keys/", console_keys_delete},
-    {"GET", "/v1/history/", console_history},
-    {"GET", "/v1/watch/", console_watch},
-    {"GET", "/v1/cluster", console_cluster},
-    {"POST", "/v1/cluster/leader", console_lead},
-    {"POST", "/v1/cluster/members", console_members},
-    {"GET", "/v1/locks/", console_locks},
-    {"GET", "/v1/sessions/", console_sessions},
-    {"GET", "/v1/quotas/", console_quotas},
-    {"GET", "/v1/slow", console_slow},
-    {"GET", "/v1/cluster/overview", console_overview},
+    {"GET", "/v1/keys/", console_keys_get},       {"PUT", "/v1/keys/", console_keys_put},
+    {"DELETE", "/v1/keys/", console_keys_delete}, {"GET", "/v1/history/", console_history},
+    {"GET", "/v1/watch/", console_watch},         {"GET", "/v1/cluster", console_cluster},
+    {"POST", "/v1/cluster/leader", console_lead}, {"POST", "/v1/cluster/members", console_members},
+    {"GET", "/v1/locks/", console_locks},         {"GET", "/v1/sessions/", console_sessions},
+    {"GET", "/v1/quotas/", console_quotas},       {"GET", "/v1/slow", console_slow},
+    {"GET", "/v1/usage", console_usage},          {"GET", "/v1/cluster/overview", console_overview},
 };
 
 // Whether a route is at an address; then *rest is what follows. What nothing follows may end with a

@@ -41,5 +41,6 @@ void console_quotas (console_call_t *self);
 
 // /v1/slow
 void console_slow (console_call_t *self);
+void console_usage (console_call_t *self);
 
 #endif // CONSOLE_ROUTES_H

@@ -203,13 +203,24 @@ static size_t s_value_bytes (const void *tree, const uint8_t *path, size_t bytes
     return node && !dtkv_node_is_directory (node) ? node->value_bytes : 0;
 }
 
+// The limit is read from the group's own copy of the rules, so all replicas decide alike.
+static bool s_is_at_own_limit (const dtkv_store_t *self, const dtkv_session_t *session)
+{
+    if (!self->access.limits_kept_bytes || !self->who || !self->who->limits) {
+        return false;
+    }
+    const uint64_t limit = self->who->limits->values[PROTOCOL_POOL_KEPT_BYTES];
+    return limit > 0 && dtkv_sessions_kept_by_owner (&self->sessions, session) >= limit;
+}
+
 // Whether a write that was not applied before fits into the shares of kept replies.
 static __attribute__ ((noinline)) bool
 s_fits_share (const dtkv_store_t *self, const dt_entry_t *entry, const dtkv_session_t *session)
 {
     const bool has_rules = self->access.in_force;
     if (!self->agreed.reply_shares ||
-        dtkv_sessions_has_share (&self->sessions, session, has_rules)) {
+        (dtkv_sessions_has_share (&self->sessions, session, has_rules) &&
+         !s_is_at_own_limit (self, session))) {
         return true;
     }
     // The client cannot acknowledge later replies before it has the one for its oldest write. If that
@@ -224,8 +235,13 @@ s_fits_share (const dtkv_store_t *self, const dt_entry_t *entry, const dtkv_sess
                                 &self->limits, has_rules ? NULL : s_value_bytes, &self->tree);
 }
 
-static int s_refuse_share (const dtkv_store_t *self)
+static int s_refuse_share (const dtkv_store_t *self, const dtkv_session_t *session)
 {
+    if (s_is_at_own_limit (self, session)) {
+        dtkv_store_set_why (self, "this principal's sessions have reached its limit `kept-bytes`; "
+                                  "acknowledge replies or close sessions (see dtctl usage)");
+        return DTKV_SESSION_WINDOW_FULL;
+    }
     dtkv_store_set_why (self, self->access.in_force
                                   ? "this principal's sessions have used up its share of the space "
                                     "for unacknowledged replies; acknowledge replies or close "
@@ -247,9 +263,11 @@ static int s_admit (dtkv_store_t *self, const dt_entry_t *entry, dtkv_session_t 
         return 0;
     }
     int code = dtkv_sessions_admit (&self->sessions, session, entry->session_seq, kept);
-    if (__builtin_expect (dtkv_sessions_are_crowded (&self->sessions), 0) && !code && !*kept &&
+    const bool may_be_over =
+        dtkv_sessions_are_crowded (&self->sessions) || self->access.limits_kept_bytes;
+    if (__builtin_expect (may_be_over, 0) && !code && !*kept &&
         !s_fits_share (self, entry, session)) {
-        return s_refuse_share (self);
+        return s_refuse_share (self, session);
     }
     return code;
 }

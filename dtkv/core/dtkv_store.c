@@ -135,6 +135,7 @@ static dtkv_permit_t s_permit (const dtkv_store_t *self, const dtkv_access_t *ac
         .limits = &self->limits,
         .who = who,
         .why = self->why,
+        .takes_limits = self->agreed.reply_shares, // Both came with the same level.
     };
 }
 

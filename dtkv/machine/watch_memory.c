@@ -26,6 +26,8 @@ struct s_account {
 typedef struct {
     dtkv_watch_pool_t pool;        // First: what the groups see.
     raft_memory_t *memory;         // Borrowed. It includes `bytes`.
+    watch_memory_limit_fn *limit;  // Tells the clients' own limits; may be NULL.
+    void *limit_argument;          // For `limit`.
     pthread_mutex_t lock;          // Protects the fields below.
     uint64_t client_bytes_max;     // 0: no limit is set.
     uint64_t bytes;                // The sum of all accounts.
@@ -58,21 +60,40 @@ static uint64_t s_small_part (uint64_t bytes)
     return bytes < WATCH_MEMORY_SMALL_BYTES ? bytes : WATCH_MEMORY_SMALL_BYTES;
 }
 
-static const char *s_refusal (const s_memory_t *self, uint64_t held, uint64_t bytes)
+static uint64_t s_own_limit (const s_memory_t *self, uint64_t client)
 {
-    if (self->client_bytes_max > 0 && held + bytes > self->client_bytes_max) {
+    return self->limit ? self->limit (self->limit_argument, client) : 0;
+}
+
+static uint64_t s_reserve (const s_memory_t *self)
+{
+    return s_larger (self->memory->bytes_max / RESERVE_PART, RESERVE_BYTES_MIN);
+}
+
+static uint64_t s_capacity (const s_memory_t *self)
+{
+    const uint64_t data = s_minus (atomic_load (&self->memory->bytes), self->bytes);
+    return s_larger (s_minus (self->memory->bytes_max, data) / 2, s_reserve (self));
+}
+
+static const char *s_refusal (const s_memory_t *self, uint64_t client, uint64_t held,
+                              uint64_t bytes)
+{
+    const uint64_t own = s_own_limit (self, client);
+    if (own > 0 && held + bytes > own) {
+        return "this principal's watches have reached its limit `watch-bytes` on this node; close "
+               "some of them (see dtctl usage)";
+    }
+    if (own == 0 && self->client_bytes_max > 0 && held + bytes > self->client_bytes_max) {
         return "this client's watches have reached client-watch-bytes-max on this node; close "
                "some of them, or raise the setting";
     }
     const uint64_t limit = self->memory->bytes_max;
-    const uint64_t reserve = s_larger (limit / RESERVE_PART, RESERVE_BYTES_MIN);
     const bool is_small = held + bytes <= WATCH_MEMORY_SMALL_BYTES;
-    if (limit == 0 || (is_small && self->small_bytes + bytes <= reserve)) {
+    if (limit == 0 || (is_small && self->small_bytes + bytes <= s_reserve (self))) {
         return NULL;
     }
-    const uint64_t data = s_minus (atomic_load (&self->memory->bytes), self->bytes);
-    const uint64_t capacity = s_larger (s_minus (limit, data) / 2, reserve);
-    if (held + bytes <= UNUSED_TIMES * s_minus (capacity, self->bytes + bytes)) {
+    if (held + bytes <= UNUSED_TIMES * s_minus (s_capacity (self), self->bytes + bytes)) {
         return NULL;
     }
     return is_small ? "other clients use all of this node's memory for watches; use another node, "
@@ -99,7 +120,7 @@ static const char *s_take (dtkv_watch_pool_t *pool, uint64_t client, size_t byte
     s_memory_t *self = (s_memory_t *) pool;
     pthread_mutex_lock (&self->lock);
     s_account_t **link = s_find (self, client);
-    const char *refusal = s_refusal (self, *link ? (*link)->bytes : 0, bytes);
+    const char *refusal = s_refusal (self, client, *link ? (*link)->bytes : 0, bytes);
     if (!refusal) {
         if (!*link) {
             *link = dt_zalloc (1, sizeof **link);
@@ -169,5 +190,33 @@ void watch_memory_limit_clients (dtkv_watch_pool_t *pool, uint64_t bytes_max)
     s_memory_t *self = (s_memory_t *) pool;
     pthread_mutex_lock (&self->lock);
     self->client_bytes_max = bytes_max;
+    pthread_mutex_unlock (&self->lock);
+}
+
+void watch_memory_limit_by (dtkv_watch_pool_t *pool, watch_memory_limit_fn *limit, void *argument)
+{
+    s_memory_t *self = (s_memory_t *) pool;
+    self->limit = limit;
+    self->limit_argument = argument;
+}
+
+uint64_t watch_memory_share (dtkv_watch_pool_t *pool, uint64_t client)
+{
+    s_memory_t *self = (s_memory_t *) pool;
+    pthread_mutex_lock (&self->lock);
+    const s_account_t *account = *s_find (self, client);
+    const uint64_t left = s_minus (s_capacity (self), self->bytes - (account ? account->bytes : 0));
+    const uint64_t share = left / (UNUSED_TIMES + 1) * UNUSED_TIMES;
+    const uint64_t setting = s_own_limit (self, client) ? 0 : self->client_bytes_max;
+    pthread_mutex_unlock (&self->lock);
+    return setting > 0 && setting < share ? setting : share;
+}
+
+void watch_memory_total (dtkv_watch_pool_t *pool, uint64_t *bytes, uint64_t *bytes_max)
+{
+    s_memory_t *self = (s_memory_t *) pool;
+    pthread_mutex_lock (&self->lock);
+    *bytes = self->bytes;
+    *bytes_max = s_capacity (self);
     pthread_mutex_unlock (&self->lock);
 }

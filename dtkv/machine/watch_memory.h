@@ -27,4 +27,15 @@ void watch_memory_destroy (dtkv_watch_pool_t **pool_p);
 // Set a further limit for each client; 0: none. Clients keep what they hold already.
 void watch_memory_limit_clients (dtkv_watch_pool_t *pool, uint64_t bytes_max);
 
+// Ask `limit` for a client's own limit, which replaces the one above; 0: it has none. Call this before
+// the pool is used. `limit` is called on any thread, with the pool locked.
+typedef uint64_t (watch_memory_limit_fn) (void *argument, uint64_t client);
+void watch_memory_limit_by (dtkv_watch_pool_t *pool, watch_memory_limit_fn *limit, void *argument);
+
+// The most that a client could hold now, apart from its own limit and the reserve.
+uint64_t watch_memory_share (dtkv_watch_pool_t *pool, uint64_t client);
+
+// What all clients hold, and could hold now.
+void watch_memory_total (dtkv_watch_pool_t *pool, uint64_t *bytes, uint64_t *bytes_max);
+
 #endif // WATCH_MEMORY_H

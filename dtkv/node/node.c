@@ -40,12 +40,10 @@
 
 enum {
     LAST_REPLIES_US = 100000,
-    REPLIES_BYTES_MAX = 256 * 1024 * 1024,
     RESERVE_BYTES_MAX = 128 * 1024 * 1024,
     RESERVE_PART = 16, // of the disk, at most
     RESERVE_ALIGN = 1024 * 1024,
     SEGMENT_BYTES_LEAST = 16 * 1024 * 1024, // takes the longest entry
-    REPLIES_PART = 4,                       // of the memory for states, at most
 };
 
 #define TRIM_AFTER_NS (5 * INT64_C (1000000000)) // all groups had a leader
@@ -77,6 +75,7 @@ struct node {
     node_audit_t *audit;          // NULL: nobody wants to know who changed what
     node_acts_t *acts;            // records administrative acts
     dtkv_watch_pool_t *watches;   // Owned: the memory for their watches.
+    node_shares_t *shares;        // Owned: what each principal uses of the node.
     dtkv_history_share_t history; // memory of their last changes
 };
 
@@ -179,13 +178,6 @@ static size_t s_processors (void)
                        : (size_t) sysconf (_SC_NPROCESSORS_ONLN);
     uint64_t quota = node_cgroup_processors ("");
     return quota < count ? (size_t) quota : count;
-}
-
-// Replies and events that clients are slow to take.
-static size_t s_replies_bytes_max (const node_t *self)
-{
-    uint64_t part = self->memory.bytes_max / REPLIES_PART;
-    return part > 0 && part < REPLIES_BYTES_MAX ? (size_t) part : REPLIES_BYTES_MAX;
 }
 
 // Any thread.
@@ -336,6 +328,7 @@ static void s_new_node (node_t *self)
         .witness = {self->acts, node_acts_take_request},
         .trail = self->audit ? node_audit_side_effects (self->audit) : (raft_side_effects_t){0},
         .guard = rules_board_guard (self->rules.board),
+        .pools = {node_shares_accounts (self->shares), node_shares_write_usage, self->shares},
         .settings = self->config->steered ? *self->config->steered : (raft_node_settings_t){0},
     };
     node_options_take (&options, self->config);
@@ -376,8 +369,13 @@ static int s_start (node_t *self, const char **why)
     }
     if (rc == 0) {
         s_bound_memory (self);
+        self->shares = node_shares_new (&(node_shares_options_t){
+            .memory_bytes_max = self->memory.bytes_max,
+            .connection_bytes = node_ports_connection_bytes (self->config, &threads),
+            .watches = self->watches,
+        });
         rc = node_ports_open (&self->ports, self->config, &pairs, &threads, self->env,
-                              s_replies_bytes_max (self));
+                              node_shares_accounts (self->shares));
     }
     curve_wipe (&pairs, sizeof pairs);
     if (rc != 0) {
@@ -401,11 +399,12 @@ static int s_start (node_t *self, const char **why)
                  self->config->node_id, (unsigned long long) self->cluster_id,
                  self->config->data_dir, self->ports.service);
     node_rules_init (&self->rules, node_rules_new_board (self->config, &self->groups),
-                     self->ports.judge, &self->node);
+                     self->ports.judge, &self->node, self->shares);
     self->acts = node_acts_new (self->env, self->audit, self->rules.board);
     self->quotas = quota_sync_new (self->env);
     self->migrator = migrator_new (self->env);
     s_new_node (self);
+    node_shares_renew (self->shares, self->rules.board, raft_node_net (self->node));
     actor_system_start (self->hosts.system);
     return 0;
 }
@@ -430,6 +429,7 @@ static void s_free (node_t **self_p)
     node_groups_deinit (&self->groups);
     data_dir_close (&self->data_dir);
     vfs_posix_destroy (&self->vfs);
+    node_shares_destroy (&self->shares);
     watch_memory_destroy (&self->watches);
     free (self);
 }

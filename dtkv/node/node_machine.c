@@ -211,7 +211,8 @@ static net_weight_t s_weigh (uint16_t operation, const uint8_t *body, size_t byt
 {
     const dtkv_work_t work = dtkv_work_of (operation, body, bytes);
     const uint32_t us = work.items + work.is_open_ended;
-    return (net_weight_t){us < UINT16_MAX ? (uint16_t) us : UINT16_MAX, work.is_open_ended};
+    return (net_weight_t){.us = us < UINT16_MAX ? (uint16_t) us : UINT16_MAX,
+                          .is_open_ended = work.is_open_ended};
 }
 
 static uint32_t s_orphans (dt_machine_t *machine, uint64_t *session_ids, uint32_t count_max)

@@ -83,6 +83,13 @@ bool node_ports_share (const char *endpoint)
     return strncmp (endpoint, "tcp://", 6) == 0 && zmtp_listener_knows (endpoint);
 }
 
+uint64_t node_ports_connection_bytes (const node_config_t *config, const node_threads_t *threads)
+{
+    const bool is_own =
+        threads->own && !*config->cluster_key && zmtp_listener_knows (config->service);
+    return is_own ? PORT_ZMTP_CONNECTION_BYTES : ZMQ_CENSUS_CONNECTION_BYTES;
+}
+
 static int s_open_port (node_ports_t *self, const port_zmq_options_t *options, bool own, size_t at,
                         const dt_env_t *env)
 {
@@ -153,7 +160,7 @@ void node_ports_restrict (node_ports_t *self, node_plain_t allowed, const dt_env
 
 static int s_open_clients (node_ports_t *self, const node_config_t *config,
                            const curve_keyring_t *keys, const node_threads_t *threads,
-                           const dt_env_t *env, size_t replies_bytes_max)
+                           const dt_env_t *env, client_accounts_t *accounts)
 {
     char admin_socket[NODE_ENDPOINT_BYTES];
     s_name_admin_socket (config, env, admin_socket);
@@ -179,7 +186,10 @@ static int s_open_clients (node_ports_t *self, const node_config_t *config,
         .listeners = listeners,
         .listeners_count = count,
         .backlog = transport_backlog (),
-        .total_bytes_max = replies_bytes_max / threads->fronts,
+        .total_bytes_max =
+            client_accounts_size (accounts, PROTOCOL_POOL_REPLY_BYTES) / threads->fronts,
+        .accounts = accounts,
+        .census = self->census,
         .judge = self->judge,
         .io_threads = node_threads_of_clients (threads),
     };
@@ -206,7 +216,8 @@ static int s_open_clients (node_ports_t *self, const node_config_t *config,
 }
 
 int node_ports_open (node_ports_t *self, const node_config_t *config, const node_pairs_t *pairs,
-                     const node_threads_t *threads, const dt_env_t *env, size_t replies_bytes_max)
+                     const node_threads_t *threads, const dt_env_t *env,
+                     client_accounts_t *accounts)
 {
     const curve_keyring_t *keys = &pairs->cluster;
     *self = (node_ports_t){.shared = {.fd = -1}};
@@ -224,11 +235,16 @@ int node_ports_open (node_ports_t *self, const node_config_t *config, const node
     self->context =
         transport_zmq_context_beside (env, threads->clients + threads->nodes, sockets, files);
     int rc = self->context ? s_judge (self, keys, env) : DT_ERR_IO;
+    if (rc == 0) {
+        self->census = zmq_census_new (accounts, env);
+        const zap_observer_t observer = zmq_census_observer (self->census);
+        zap_server_observe (self->judge, &observer);
+    }
     if (rc == 0 && is_relayed) {
         rc = s_start_relays (self, config, env);
     }
     if (rc == 0) {
-        rc = s_open_clients (self, config, keys, threads, env, replies_bytes_max);
+        rc = s_open_clients (self, config, keys, threads, env, accounts);
     }
     if (rc == 0 && *config->replicate) {
         const zmtp_relay_t *relay = self->peer_relay;
@@ -241,6 +257,7 @@ int node_ports_open (node_ports_t *self, const node_config_t *config, const node
                 .keys = keys,
                 .own = keys->count > 0 ? &pairs->own : NULL,
                 .judge = self->judge,
+                .meter = zmq_census_meter (self->census),
                 .io_threads = node_threads_of_nodes (threads),
             });
     }
@@ -263,6 +280,7 @@ void node_ports_close (node_ports_t *self)
         zmq_ctx_term (self->context);
         self->context = NULL;
     }
+    zmq_census_destroy (&self->census);
     zmtp_relay_stop (&self->client_relay); // Only now, since it carries the last replies.
     zmtp_relay_stop (&self->peer_relay);
     if (*self->admin_socket) {

@@ -14,6 +14,7 @@
 #include "transport/peer/peer_port.h"
 #include "transport/security/zap_server_zmq.h"
 #include "transport/transport_port.h"
+#include "transport/zmq_census.h"
 #include "transport/zmtp/zmtp_listener.h"
 #include "transport/zmtp/zmtp_relay.h"
 
@@ -22,6 +23,7 @@ enum { NODE_ENDPOINT_BYTES = 256 }; // with its zero
 typedef struct {
     void *context;                          // ZeroMQ's, of all of them
     zap_server_t *judge;                    // who is let in
+    zmq_census_t *census;                   // Bounds the connections that libzmq serves.
     zmtp_listener_t shared;                 // by all of these; fd -1: there is one
     transport_port_t *clients[NETS_MAX];    // until somebody takes them
     peer_port_t *peers;                     // the same; NULL: no other nodes
@@ -43,9 +45,13 @@ typedef struct {
 // looks up.
 bool node_ports_share (const char *endpoint);
 
-// Open them, encrypted if there are keys; env outlives them. replies_bytes_max: of answers that
+// What one connection to the client port counts as.
+uint64_t node_ports_connection_bytes (const node_config_t *config, const node_threads_t *threads);
+
+// Open them, encrypted if there are keys; env and accounts outlive them.
 int node_ports_open (node_ports_t *self, const node_config_t *config, const node_pairs_t *pairs,
-                     const node_threads_t *threads, const dt_env_t *env, size_t replies_bytes_max);
+                     const node_threads_t *threads, const dt_env_t *env,
+                     client_accounts_t *accounts);
 
 // Read the cluster's keys again, and let in whoever is a node by them. *keys are for the ports that
 // were taken, the one to be shown first; the caller wipes them. DT_ERR_USAGE: see node_keys_load.

@@ -17,6 +17,9 @@ static void s_on_news (void *argument)
     bool others = rules_board_each_key (self->board, s_add_key, &clients);
     clients.others = others ? KEY_LET_IN : KEY_REFUSED;
     zap_server_set (self->judge, ZAP_CLIENTS, &clients);
+    if (*self->node) {
+        node_shares_renew (self->shares, self->board, raft_node_net (*self->node));
+    }
     raft_node_renew_rules (*self->node);
 }
 
@@ -33,9 +36,9 @@ rules_board_t *node_rules_new_board (const node_config_t *config, const node_gro
 }
 
 void node_rules_init (node_rules_t *self, rules_board_t *board, zap_server_t *judge,
-                      raft_node_t **node)
+                      raft_node_t **node, node_shares_t *shares)
 {
-    *self = (node_rules_t){board, judge, node};
+    *self = (node_rules_t){board, judge, node, shares};
     rules_board_on_news (self->board, s_on_news, self);
 }
 

@@ -6,12 +6,14 @@
 #include "dtkv/machine/rules_board.h"
 #include "dtkv/node/node_groups.h"
 #include "dtkv/node/node_ports.h"
+#include "dtkv/node/node_shares.h"
 #include "raft/node/raft_node.h"
 
 typedef struct {
     rules_board_t *board;
-    zap_server_t *judge; // borrowed: lets clients in
-    raft_node_t **node;  // borrowed: tells groups and other nodes
+    zap_server_t *judge;   // borrowed: lets clients in
+    raft_node_t **node;    // borrowed: tells groups and other nodes
+    node_shares_t *shares; // Borrowed: limits the principals.
 } node_rules_t;
 
 // The board of a node with these settings and groups.
@@ -19,7 +21,7 @@ rules_board_t *node_rules_new_board (const node_config_t *config, const node_gro
 
 // Takes the board over. What is borrowed outlives it.
 void node_rules_init (node_rules_t *self, rules_board_t *board, zap_server_t *judge,
-                      raft_node_t **node);
+                      raft_node_t **node, node_shares_t *shares);
 
 // After the node's actors have ended.
 void node_rules_deinit (node_rules_t *self);

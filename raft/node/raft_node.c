@@ -63,6 +63,7 @@ static void s_new_network (raft_node_t *self, const raft_node_options_t *options
     dt_assert (options->fronts_count <= NETS_MAX);
     const net_limits_t limits = s_limits (options);
     net_common_init (&self->common, self->env, &limits);
+    self->common.pools = options->pools;
     for (size_t i = 0; i < options->fronts_count; i++) {
         self->nets[i] = s_new_net (self, options, (uint8_t) i);
     }
@@ -282,6 +283,11 @@ const raft_measures_t *raft_node_measures (const raft_node_t *self)
 net_report_t *raft_node_reports (raft_node_t *self)
 {
     return &self->common.reports;
+}
+
+net_common_t *raft_node_net (raft_node_t *self)
+{
+    return &self->common;
 }
 
 void raft_node_adjust (raft_node_t *self, const raft_node_options_t *options)

@@ -129,6 +129,7 @@ typedef struct {
     raft_machine_talk_t talk; // with all machines
     raft_side_effects_t trail;       // that they leave together
     net_guard_t guard;        // who may do what
+    net_pools_t pools;        // Of which each principal has a share.
     raft_node_settings_t settings;
     net_witness_t witness; // who is told of administrative requests
     // See peers_wrong_directory_fn. May be NULL.
@@ -220,6 +221,9 @@ const raft_measures_t *raft_node_measures (const raft_node_t *self);
 // Where the node's process finds out that a report is wanted, and leaves it. Any thread; it lives as
 // long as the node.
 net_report_t *raft_node_reports (raft_node_t *self);
+
+// What the node's net actors count together. It lives as long as the node. Any thread.
+net_common_t *raft_node_net (raft_node_t *self);
 
 // Other limits hold from now on. Of the options only `shares`, `slow_ns`, `limits.in_flight_max` and
 // `catch_up_rate` are looked at. Any thread.

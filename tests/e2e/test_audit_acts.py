@@ -25,6 +25,7 @@ LINES_MAX = 60  # refusals of one key that get a line in one minute
 ONLY_LOOK = {
     "slow",
     "report",
+    "usage",
     "node_settings",
     "cluster_get",
     "session_list",
@@ -68,6 +69,7 @@ def test_every_administrative_operation_is_recorded_when_refused_and_when_allowe
         **BODIES,
         "slow": [],
         "report": None,
+        "usage": None,
         "node_settings": None,
         "node_set": [[[b"log-level", b"info"]]],
     }

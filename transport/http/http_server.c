@@ -14,6 +14,8 @@
 
 enum {
     STACK_BYTES = 512 * 1024,
+    ANSWERS_BYTES_MAX = 64 * 1024 * 1024,
+    SHORT_ANSWER_BYTES = 64 * 1024, // It is sent whatever else is waiting.
     PIECE_BYTES = 32 * 1024,
     BODIES_MAX = 16, // of the longest that may be there at the same time
     LOOK_MS = 200,   // between looks whether who hears a stream is still there
@@ -25,7 +27,8 @@ struct http_server {
     char address[TCP_ADDRESS_BYTES];
     struct MHD_Daemon *daemon;
     atomic_bool stops;
-    atomic_size_t bodies; // bytes of all that are on their way in or being dealt with
+    atomic_size_t bodies;  // bytes of all that are on their way in or being dealt with
+    atomic_size_t answers; // Bytes of the long answers that have not been sent yet.
 };
 
 // An answer that goes on.
@@ -212,11 +215,35 @@ static enum MHD_Result s_send (http_server_t *self, struct MHD_Connection *conne
     return sent;
 }
 
+// Count an answer until its request ends, or replace it. The answer to a write is never replaced,
+// because the write has happened.
+static void s_limit_answer (http_server_t *self, http_request_t *request, http_answer_t *answer)
+{
+    const size_t bytes = answer->body.bytes;
+    if (bytes <= SHORT_ANSWER_BYTES || answer->stream) {
+        return;
+    }
+    const size_t before = atomic_fetch_add (&self->answers, bytes);
+    if (before == 0 || before + bytes <= ANSWERS_BYTES_MAX ||
+        strcmp (request->method, "GET") != 0) {
+        request->answer_bytes = bytes;
+        return;
+    }
+    atomic_fetch_sub (&self->answers, bytes);
+    dt_buffer_deinit (&answer->body);
+    dt_buffer_deinit (&answer->headers);
+    *answer = (http_answer_t){.status = 503, .type = "text/plain; charset=utf-8"};
+    http_answer_header (answer, "Retry-After", "1");
+    dt_buffer_printf (&answer->body, "answers that clients have not read have reached the limit of "
+                                     "64 MiB; try again\n");
+}
+
 static enum MHD_Result s_answer (http_server_t *self, struct MHD_Connection *connection,
                                  http_request_t *request)
 {
     http_answer_t answer = {.status = 500};
     self->options.handler (self->options.argument, request, &answer);
+    s_limit_answer (self, request, &answer);
     if (request->malformed) { // The line may have said where the request ends.
         http_answer_header (&answer, "Connection", "close");
     }
@@ -314,6 +341,7 @@ static void s_on_end (void *argument, struct MHD_Connection *connection, void **
     (void) how;
     if (request) {
         atomic_fetch_sub (&self->bodies, request->body.bytes);
+        atomic_fetch_sub (&self->answers, request->answer_bytes);
         dt_buffer_deinit (&request->body);
         free (request);
         *context = NULL;

@@ -3,6 +3,9 @@
 // What a request means is its handler's business. Paths and parameters are given as they were sent,
 // percent signs included (http_path.h reads them): a slash in a name must not look like one between
 // names.
+//
+// Answers that clients have not read may take 64 MiB together. Beyond that, a long answer to a GET is
+// replaced by status 503.
 
 #ifndef HTTP_SERVER_H
 #define HTTP_SERVER_H
@@ -24,6 +27,7 @@ typedef struct {
     // What is wrong with a header line, or NULL. Such a line may have been a condition, so a handler
     // that writes must refuse the request. The connection is closed after the answer.
     const char *malformed;
+    size_t answer_bytes; // The server's own: what the answer counts towards its limit.
 } http_request_t;
 
 // The value of a header's first line; NULL: it was not sent.

@@ -131,24 +131,53 @@ static void s_seal_all (net_t *self, bool idle)
 
 // --- requests ------------------------------------------------------------------------------------
 
+static void s_refuse_busy (net_t *self, const net_client_t *client, uint64_t id, const char *why)
+{
+    net_count (&self->counters.busy, 1);
+    net_refuse (self, client, id, DT_ERR_BUSY, why);
+}
+
 // False: the client has to wait, and was told so. The local administrator never has.
 static bool s_take_share (net_t *self, const net_client_t *client, uint64_t id, uint16_t kind)
 {
-    if (client->who == ZAP_ADMINISTRATOR) {
-        return true;
+    const char *refusal = client->who == ZAP_ADMINISTRATOR
+                              ? NULL
+                              : net_common_take_share (self->common, client, kind == NET_WRITE);
+    if (refusal) {
+        s_refuse_busy (self, client, id, refusal);
     }
-    const net_share_answer_t answer = net_common_take_share (
-        self->common, net_client_owner (client), kind == NET_WRITE, fiber_now_ns ());
-    if (answer == NET_SHARE_GRANTED) {
-        return true;
+    return !refusal;
+}
+
+// Refuse a request that has been counted as in flight for its client.
+static void s_take_back (net_t *self, const net_client_t *client, uint64_t id, const char *why)
+{
+    if (net_common_limits (self->common)) {
+        net_common_give_back (self->common, client, 1);
     }
-    net_count (&self->counters.busy, 1);
-    net_refuse (
-        self, client, id, DT_ERR_BUSY,
-        answer == NET_SHARE_WRITES
-            ? "this client has exceeded its rate limit for writes on this node (client-writes-max)"
-            : "this client has too many requests in flight on this node (client-in-flight-max)");
-    return false;
+    s_refuse_busy (self, client, id, why);
+}
+
+// Count the body of a large request until it is answered. False: it was refused.
+static bool s_charge (net_t *self, const net_client_t *client, const protocol_request_t *request)
+{
+    const char *refusal = net_common_take_bytes (self->common, client, request->body.bytes);
+    if (refusal) {
+        s_take_back (self, client, request->id, refusal);
+    }
+    return !refusal;
+}
+
+static __attribute__ ((noinline)) void s_add_large_read (net_t *self, net_served_t *group,
+                                                         const net_client_t *client,
+                                                         const protocol_request_t *request,
+                                                         dt_blob_t *frame)
+{
+    if (s_charge (self, client, request)) {
+        s_add (self, group, NET_READ, client, request, frame);
+        net_requests_t *requests = group->batches[NET_READ - NET_WRITE].requests;
+        requests->items[requests->count - 1].weight = (net_weight_t){.us = 1, .is_charged = true};
+    }
 }
 
 static net_weight_t s_weigh (const net_served_t *group, const protocol_request_t *request)
@@ -161,6 +190,7 @@ static net_weight_t s_weigh (const net_served_t *group, const protocol_request_t
     if (request->body.bytes >= LIGHT_BYTES) {
         const size_t us = weight.us + request->body.bytes / BYTES_PER_US;
         weight.us = us < UINT16_MAX ? (uint16_t) us : UINT16_MAX;
+        weight.is_charged = true;
     }
     return weight;
 }
@@ -174,6 +204,9 @@ static __attribute__ ((noinline)) void s_add_weighed (net_t *self, net_served_t 
     const net_weight_t weight = s_weigh (group, request);
     if (weight.us == 0 && self->windows.held_bytes == 0) {
         s_add (self, group, NET_WRITE, client, request, frame);
+        return;
+    }
+    if (weight.is_charged && !s_charge (self, client, request)) {
         return;
     }
     const net_window_key_t key = {net_client_owner (client), group->incarnation};
@@ -190,12 +223,9 @@ static __attribute__ ((noinline)) void s_add_weighed (net_t *self, net_served_t 
     } else if (verdict == NET_WINDOW_HELD) {
         net_count_in_flight (self, group, 1);
     } else {
-        if (net_common_limits (self->common)) {
-            net_common_give_back (self->common, key.owner, 1);
-        }
-        net_count (&self->counters.busy, 1);
-        net_refuse (self, client, request->id, DT_ERR_BUSY,
-                    "this client has too many writes waiting for their turn; try again");
+        net_common_give_bytes (self->common, client, weight.is_charged ? request->body.bytes : 0);
+        s_take_back (self, client, request->id,
+                     "this client has too many writes waiting for their turn; try again");
     }
 }
 
@@ -253,6 +283,8 @@ static void s_on_request (net_t *self, const net_client_t *client,
     if (kind == NET_WRITE && (request->operation != PROTOCOL_PUT ||
                               request->body.bytes >= LIGHT_BYTES || self->windows.held_bytes > 0)) {
         s_add_weighed (self, group, client, request, frame);
+    } else if (__builtin_expect (request->body.bytes >= LIGHT_BYTES, 0) && kind == NET_READ) {
+        s_add_large_read (self, group, client, request, frame);
     } else {
         s_add (self, group, kind, client, request, frame);
     }
@@ -335,6 +367,9 @@ static bool s_receive (net_t *self)
 
 // --- sending -------------------------------------------------------------------------------------
 
+static const char s_unread[] = "this client has too many unread replies (8 MiB for one connection, "
+                               "or reply-bytes in dtctl usage); try again";
+
 static void s_send (net_t *self, net_reply_frame_t *frame)
 {
     if (__builtin_expect (frame->client.route.door == NET_DOOR_OF_CALLS, 0)) {
@@ -349,9 +384,35 @@ static void s_send (net_t *self, net_reply_frame_t *frame)
     }
     // A hundred reads of large values at once are answered faster than any client takes them. Told
     // nothing, it would wait for the rest until its time is up.
-    if (rc == DT_ERR_BUSY && net_reply_frame_shorten (frame)) {
+    if (rc == DT_ERR_BUSY && net_reply_frame_shorten (frame, s_unread)) {
         (void) port->send (port, &frame->client.route, frame->client.delimiter, &frame->frame);
     }
+}
+
+// A long frame counts towards its principal's share while it waits. The port limits each connection
+// and the whole pool.
+static __attribute__ ((noinline)) void s_send_long (net_t *self, net_reply_frame_t *frame)
+{
+    client_accounts_t *accounts = self->common->pools.accounts;
+    client_account_t *account = accounts && frame->client.route.door != NET_DOOR_OF_CALLS
+                                    ? client_accounts_find (accounts, frame->client.who)
+                                    : NULL;
+    const client_verdict_t verdict =
+        account ? client_accounts_judge (accounts, account, PROTOCOL_POOL_REPLY_BYTES,
+                                         frame->frame.bytes)
+                : CLIENT_FITS;
+    if (verdict == CLIENT_OVER_OWN_LIMIT || verdict == CLIENT_OVER_SHARE) {
+        // Pushes and short replies cannot be shortened. They go out if their connection has space.
+        const char *why = verdict == CLIENT_OVER_OWN_LIMIT
+                              ? "this principal has too many unread replies for its limit "
+                                "`reply-bytes` on this node (see dtctl usage); try again"
+                              : "this principal has too many unread replies for its share of "
+                                "memory-max on this node (reply-bytes in dtctl usage); try again";
+        net_count (&self->counters.replies_lost, net_reply_frame_shorten (frame, why));
+    }
+    self->options.port->payer = account;
+    s_send (self, frame);
+    self->options.port->payer = NULL;
 }
 
 // Before the replies leave, so that a client never knows of an act that the witness does not.
@@ -390,7 +451,7 @@ static void s_join (net_t *self, net_reply_frame_t *frame)
 {
     if (frame->frame.bytes > JOINED_BYTES) {
         s_send_all (self);
-        s_send (self, frame);
+        s_send_long (self, frame);
         return;
     }
     if (!self->replies) {
@@ -438,6 +499,17 @@ static void s_release_held (net_t *self, net_served_t *group, const net_reply_fr
     }
 }
 
+// `group` is NULL if it was removed meanwhile.
+static void s_settle (net_t *self, net_served_t *group, const net_reply_frame_t *frame)
+{
+    if (frame->charged_bytes > 0) {
+        net_common_give_bytes (self->common, &frame->client, frame->charged_bytes);
+    }
+    if (group && frame->load.us > 0) {
+        s_release_held (self, group, frame);
+    }
+}
+
 static void s_on_mail (net_t *self, actor_message_t *message)
 {
     if (message->type != NET_REPLIES) {
@@ -449,13 +521,13 @@ static void s_on_mail (net_t *self, actor_message_t *message)
     net_replies_t *replies = (net_replies_t *) message;
     s_tell_witness (self, replies);
     for (uint32_t i = 0; i < replies->count && net_common_limits (self->common); i++) {
-        net_common_give_back (self->common, net_client_owner (&replies->frames[i].client),
-                              replies->frames[i].replies);
+        net_common_give_back (self->common, &replies->frames[i].client, replies->frames[i].replies);
     }
     net_served_t *group = replies->replies > 0 ? s_whose (self, replies) : NULL;
     for (uint32_t i = 0; i < replies->count; i++) {
-        if (group && replies->frames[i].load.us > 0) {
-            s_release_held (self, group, &replies->frames[i]);
+        const net_reply_frame_t *frame = &replies->frames[i];
+        if (__builtin_expect ((frame->load.us | frame->charged_bytes) != 0, 0)) {
+            s_settle (self, group, frame);
         }
         s_join (self, &replies->frames[i]);
     }

@@ -1,4 +1,4 @@
-// net_answers - what a net actor answers by itself: hello, slow, report, and refusals.
+// net_answers - what a net actor answers by itself: hello, slow, report, usage, and refusals.
 
 #include <string.h>
 
@@ -209,6 +209,22 @@ void net_tell_report (net_t *self, const net_client_t *client, const protocol_re
     dt_buffer_deinit (&body);
 }
 
+static void s_tell_usage (net_t *self, const net_client_t *client,
+                          const protocol_request_t *request)
+{
+    if (!net_may (self, client, request)) {
+        return;
+    }
+    const net_pools_t *pools = &self->common->pools;
+    dt_buffer_t body = {0};
+    if (pools->write_usage) {
+        pools->write_usage (pools->argument, self->common, &body);
+    }
+    net_reply (self, client,
+               &(protocol_reply_t){.id = request->id, .body = {body.data, body.bytes}});
+    dt_buffer_deinit (&body);
+}
+
 void net_answer_here (net_t *self, const net_client_t *client, const protocol_request_t *request)
 {
     switch (request->operation) {
@@ -220,6 +236,9 @@ void net_answer_here (net_t *self, const net_client_t *client, const protocol_re
         break;
     case PROTOCOL_REPORT:
         net_tell_report (self, client, request);
+        break;
+    case PROTOCOL_USAGE:
+        s_tell_usage (self, client, request);
         break;
     default: // PROTOCOL_PING
         net_reply (self, client, &(protocol_reply_t){.id = request->id});

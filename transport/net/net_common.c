@@ -25,7 +25,7 @@ void net_common_adjust (net_common_t *self, const net_limits_t *limits)
     self->slow_ns = limits->slow_ns;
     self->shares.limits = limits->shares;
     net_shares_forget (&self->shares); // while there were none, nothing was given back
-    atomic_store (&self->limits, net_shares_limit (&self->shares));
+    atomic_store (&self->limits, net_shares_limit (&self->shares) || self->has_own_rates);
     pthread_mutex_unlock (&self->lock);
 }
 
@@ -39,31 +39,6 @@ void net_common_deinit (net_common_t *self)
     net_slow_deinit (&self->slow);
     net_shares_deinit (&self->shares);
     pthread_mutex_destroy (&self->lock);
-}
-
-// --- shares --------------------------------------------------------------------------------------
-
-net_share_answer_t net_common_take_share (net_common_t *self, uint64_t client, bool write,
-                                          int64_t now_ns)
-{
-    pthread_mutex_lock (&self->lock);
-    net_share_answer_t answer = net_shares_take (&self->shares, client, write, now_ns);
-    pthread_mutex_unlock (&self->lock);
-    return answer;
-}
-
-void net_common_give_back (net_common_t *self, uint64_t client, uint64_t requests)
-{
-    pthread_mutex_lock (&self->lock);
-    net_shares_give_back (&self->shares, client, requests);
-    pthread_mutex_unlock (&self->lock);
-}
-
-void net_common_forget_shares (net_common_t *self)
-{
-    pthread_mutex_lock (&self->lock);
-    net_shares_forget (&self->shares);
-    pthread_mutex_unlock (&self->lock);
 }
 
 // --- how long it took ----------------------------------------------------------------------------

@@ -11,7 +11,9 @@
 
 #include "base/dt_env.h"
 #include "base/dt_histogram.h"
+#include "transport/client_accounts.h"
 #include "transport/net/net_answered.h"
+#include "transport/net/net_messages.h"
 #include "transport/net/net_report.h"
 #include "transport/net/net_shares.h"
 #include "transport/net/net_slow.h"
@@ -25,8 +27,18 @@ typedef struct {
     uint64_t in_flight_max;    // requests accepted and not yet answered
 } net_limits_t;
 
+typedef struct net_common net_common_t;
+
+// The node's pools. All zero: only the limits of net_limits_t apply, and `usage` is answered with nil.
 typedef struct {
+    client_accounts_t *accounts;                                                   // Borrowed.
+    void (*write_usage) (void *argument, net_common_t *common, dt_buffer_t *body); // Any thread.
+    void *argument;
+} net_pools_t;
+
+struct net_common {
     const dt_env_t *env;     // borrowed
+    net_pools_t pools;       // Set before the net actors start.
     atomic_bool limits;      // shares have some
     net_report_t reports;    // from the process, which finds out here that one is wanted
     atomic_size_t in_flight; // requests accepted and not yet answered, as told once a round
@@ -34,12 +46,13 @@ typedef struct {
     _Atomic (dt_histogram_t *) durations[NET_COMMON_OPERATIONS]; // owned: of requests; NULL: none
     pthread_mutex_t lock;     // of what follows, and for who adds durations; held for moments
     net_shares_t shares;      // of clients
+    bool has_own_rates;       // Some principal has its own limit of requests or writes.
     net_slow_t slow;          // requests that took longest
     int64_t slow_ns;          // those that take longer are told in the log; 0: none is
     net_report_made_t report; // the last one from the process
     int64_t slow_told_ns;     // when the log had one last: at most one line a second,
     uint64_t slow_left_out;   // and so many were left out since
-} net_common_t;
+};
 
 void net_common_init (net_common_t *self, const dt_env_t *env, const net_limits_t *limits);
 void net_common_deinit (net_common_t *self);
@@ -58,11 +71,23 @@ static inline bool net_common_limits (const net_common_t *self)
     return atomic_load_explicit (&self->limits, memory_order_relaxed);
 }
 
-// As net_shares.h has them.
-net_share_answer_t net_common_take_share (net_common_t *self, uint64_t client, bool write,
-                                          int64_t now_ns);
-void net_common_give_back (net_common_t *self, uint64_t client, uint64_t requests);
+// Count a request that is in flight. Returns NULL, or a static text that names the limit.
+const char *net_common_take_share (net_common_t *self, const net_client_t *client, bool write);
+void net_common_give_back (net_common_t *self, const net_client_t *client, uint64_t requests);
+
+// The same for the bytes of a large request. These are counted whatever net_common_limits says.
+const char *net_common_take_bytes (net_common_t *self, const net_client_t *client, uint64_t bytes);
+void net_common_give_bytes (net_common_t *self, const net_client_t *client, uint64_t bytes);
+
+// As net_shares_forget.
 void net_common_forget_shares (net_common_t *self);
+
+// The accounts have new rules. `has_own_rates`: some account limits requests in flight or writes.
+void net_common_renew_accounts (net_common_t *self, bool has_own_rates);
+
+// Fill in `used` and `limit` for request-bytes, in-flight or writes, as far as they are counted: for an
+// account, apart from its own limit, or (NULL) for all clients.
+void net_common_usage (net_common_t *self, const client_account_t *account, protocol_usage_t *row);
 
 // Requests were answered: note how long they took, and log the slow ones.
 void net_common_measure (net_common_t *self, net_answered_t *answered);

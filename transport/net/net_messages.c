@@ -140,6 +140,7 @@ static __attribute__ ((noinline)) net_reply_frame_t *s_other_frame (net_replies_
     frame->client.who = client->who;
     frame->replies = frame->reads = 0;
     frame->load = (net_load_t){0};
+    frame->charged_bytes = 0;
     transport_route_copy (&frame->client.route, &client->route);
     dt_buffer_init (&frame->frame);
     return frame;
@@ -156,9 +157,8 @@ dt_buffer_t *net_replies_frame (net_replies_t *self, const net_client_t *client)
     return &s_frame (self, client)->frame;
 }
 
-bool net_reply_frame_shorten (net_reply_frame_t *self)
+bool net_reply_frame_shorten (net_reply_frame_t *self, const char *why)
 {
-    static const char why[] = "this client has too many unread replies; try again";
     int code = self->reads == self->replies ? DT_ERR_BUSY : DT_ERR_OUTCOME_UNKNOWN;
     dt_buffer_t shorter = {0};
     uint32_t replies = 0;
@@ -170,7 +170,7 @@ bool net_reply_frame_shorten (net_reply_frame_t *self)
             reply =
                 (protocol_reply_t){.id = reply.id, .code = (uint32_t) -code, .trace = reply.trace};
             if (left_out++ == 0) { // for all of them, or they would be long again
-                reply.message = (msgpack_slice_t){(const uint8_t *) why, sizeof why - 1};
+                reply.message = (msgpack_slice_t){(const uint8_t *) why, strlen (why)};
             }
         }
         protocol_reply_write (&shorter, &reply);
@@ -291,7 +291,10 @@ void net_replies_add (net_replies_t *self, const net_requests_t *requests, uint3
     self->replies++;
     open->replies++;
     if (__builtin_expect (request->weight.us > 0, 0)) {
-        net_load_add (&open->load, request->weight);
+        if (requests->message.type == NET_WRITE) {
+            net_load_add (&open->load, request->weight);
+        }
+        open->charged_bytes += request->weight.is_charged ? request->body_bytes : 0;
     }
     open->reads += requests->message.type == NET_READ &&
                    !protocol_is (request->operation, PROTOCOL_KIND_STREAM);

@@ -51,6 +51,7 @@ uint64_t net_client_owner (const net_client_t *client);
 typedef struct {
     uint16_t us;        // 0 if the write is not counted.
     bool is_open_ended; // It also does work that depends on the data. Then `us` is above 0.
+    bool is_charged;    // Its body counts towards request-bytes. Then `us` is above 0, also in a read.
 } net_weight_t;
 
 // The sum of several weights.
@@ -133,12 +134,14 @@ typedef struct {
     uint32_t replies;  // to requests that were in flight
     uint32_t reads;    // of them, to what changes nothing: NET_READs that are not about a stream
     net_load_t load;   // Of the writes among them.
+    uint64_t charged_bytes; // Of the bodies of their requests that are charged (net_weight_t).
 } net_reply_frame_t;
 
 // For a client that has no room for a frame: put in the place of each long reply that it is to ask again,
 // BUSY if all are to reads, else OUTCOME_UNKNOWN. False, and nothing is changed: there is no long one, or
 // the frame has what answers no request, as pushes of a stream, which notices their loss by itself.
-bool net_reply_frame_shorten (net_reply_frame_t *self);
+// `why` names the limit.
+bool net_reply_frame_shorten (net_reply_frame_t *self, const char *why);
 
 typedef struct {
     actor_message_t message;   // NET_REPLIES

@@ -13,6 +13,7 @@ enum { SLOTS_MIN = 16 };
 struct net_share {
     uint64_t client; // 0: free
     uint64_t in_flight;
+    uint64_t bytes;  // Of its large requests.
     int64_t paid_ns; // up to when its writes have used up what flows in
 };
 
@@ -39,7 +40,7 @@ static net_share_t *s_slot (const net_shares_t *self, uint64_t client)
 
 static bool s_rests (const net_share_t *share, int64_t now_ns)
 {
-    return share->in_flight == 0 && share->paid_ns <= now_ns;
+    return share->in_flight == 0 && share->bytes == 0 && share->paid_ns <= now_ns;
 }
 
 // Make room for one more, without those that rest.
@@ -80,8 +81,13 @@ static net_share_t *s_share (net_shares_t *self, uint64_t client, int64_t now_ns
 
 net_share_answer_t net_shares_take (net_shares_t *self, uint64_t client, bool write, int64_t now_ns)
 {
+    return net_shares_take_within (self, client, write, now_ns, &self->limits);
+}
+
+net_share_answer_t net_shares_take_within (net_shares_t *self, uint64_t client, bool write,
+                                           int64_t now_ns, const net_share_limits_t *limits)
+{
     dt_assert (client != 0);
-    const net_share_limits_t *limits = &self->limits;
     net_share_t *share = s_share (self, client, now_ns);
     if (limits->in_flight_max > 0 && share->in_flight >= limits->in_flight_max) {
         return NET_SHARE_IN_FLIGHT;
@@ -106,9 +112,38 @@ void net_shares_give_back (net_shares_t *self, uint64_t client, uint64_t request
     }
 }
 
+void net_shares_add_bytes (net_shares_t *self, uint64_t client, uint64_t bytes, int64_t now_ns)
+{
+    dt_assert (client != 0);
+    s_share (self, client, now_ns)->bytes += bytes;
+    self->bytes += bytes;
+}
+
+void net_shares_remove_bytes (net_shares_t *self, uint64_t client, uint64_t bytes)
+{
+    net_share_t *share = self->capacity > 0 ? s_slot (self, client) : NULL;
+    if (share && share->client) {
+        bytes = bytes < share->bytes ? bytes : share->bytes;
+        share->bytes -= bytes;
+        self->bytes -= bytes;
+    }
+}
+
+net_share_use_t net_shares_use (const net_shares_t *self, uint64_t client, int64_t now_ns)
+{
+    const net_share_t *share = self->capacity > 0 ? s_slot (self, client) : NULL;
+    if (!share || !share->client) {
+        return (net_share_use_t){0};
+    }
+    return (net_share_use_t){share->in_flight, share->bytes,
+                             share->paid_ns > now_ns ? share->paid_ns - now_ns : 0};
+}
+
 void net_shares_forget (net_shares_t *self)
 {
     for (uint32_t i = 0; i < self->capacity; i++) {
         self->slots[i].in_flight = 0;
+        self->slots[i].bytes = 0;
     }
+    self->bytes = 0;
 }

@@ -683,8 +683,9 @@ static int s_open (s_port_t *self)
         zmq_errno = zmq_edge_choose_callers (self->router.socket, self->options.plain != NULL);
     }
     if (self->options.judge) {
-        zap_server_watch (self->options.judge, self->router.socket, self->base.closed,
-                          self->options.frame_bytes_max);
+        zap_server_watch_peers (self->options.judge, self->router.socket, self->base.closed,
+                                self->options.frame_bytes_max);
+        self->router.meter = self->options.meter;
     }
     int rc = zmq_edge_bind (self->router.socket, self->env, self->options.endpoint, zmq_errno,
                             self->endpoint);

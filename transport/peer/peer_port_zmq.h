@@ -46,6 +46,7 @@ typedef struct {
     // For a port behind a zmtp_relay, which needs keys and a judge; otherwise both are NULL.
     const char *plain_endpoint;    // The inner endpoint for plain connections.
     const plain_endpoint_t *plain; // Borrowed; see peer_port_t.
+    struct zmq_census_meter *meter; // Told of each frame, if there is a judge; may be NULL.
 } peer_port_zmq_options_t;
 
 // Bind a port. zmq_context and env outlive it; the context has room for the sockets. Failures are

@@ -100,6 +100,8 @@ typedef enum {
        "[ items-max ? ]") \
     X (REPORT,            107, report,            PORT,   OPERATE, NO,         FIRST,    NONE,    NO,          DENIED, NONE,    \
        "nil") \
+    X (USAGE,             131, usage,             PORT,   OPERATE, NO,         FIRST,    NONE,    NO,          DENIED, NONE,    \
+       "nil") \
     X (GROUP_ADD,          52, group_add,         NODE,   OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
        "[ [ voter ... ], [ observer ... ], [ [ node, peer, service ] ... ], add-flags ?, settings ?, term ? ]") \
     X (GROUP_REMOVE,       53, group_remove,      NODE,   OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \

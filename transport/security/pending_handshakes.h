@@ -32,13 +32,14 @@ typedef struct {
     size_t frame_bytes_max; // of the listener
     int64_t accepted_ns;    // when libzmq reported it
     uint64_t received;      // bytes from the other side, at the last measurement
+    uint64_t read;          // Of `received`, those that libzmq has taken from the kernel.
     uint64_t written;       // bytes to the other side, at the last measurement
     bool is_matched;        // plain only: some handshake's success was counted against this one
 } pending_handshake_t;
 
 // How connections are measured and closed.
 typedef struct {
-    // Set `received` and `written`. False: the connection is gone.
+    // Set `received`, `read` and `written`. False: the connection is gone.
     bool (*measure) (pending_handshake_t *connection);
     void (*close) (const pending_handshake_t *connection);
 } pending_handshake_ops_t;

@@ -29,14 +29,18 @@ static bool s_is_at_port (int fd, uint16_t port)
 static bool s_measure (pending_handshake_t *connection)
 {
     int queued = 0;
+    int unread = 0;
     struct tcp_info info = {0};
     socklen_t bytes = sizeof info;
     if (!s_is_at_port (connection->fd, connection->port) ||
         ioctl (connection->fd, SIOCOUTQ, &queued) != 0 ||
-        getsockopt (connection->fd, IPPROTO_TCP, TCP_INFO, &info, &bytes) != 0) {
+        getsockopt (connection->fd, IPPROTO_TCP, TCP_INFO, &info, &bytes) != 0 ||
+        ioctl (connection->fd, SIOCINQ, &unread) != 0) {
         return false;
     }
     connection->received = info.tcpi_bytes_received;
+    connection->read =
+        connection->received > (uint64_t) unread ? connection->received - (uint64_t) unread : 0;
     connection->written = info.tcpi_bytes_acked + (uint64_t) queued;
     return true;
 }

@@ -40,6 +40,8 @@ struct zap_server {
     atomic_int watched;                   // sockets whose handshakes it is told of
     bool encrypted[WATCHED_MAX];          // of each, set before it is counted
     size_t frame_bytes_max[WATCHED_MAX];  // of each, set before it is counted
+    bool of_peers[WATCHED_MAX];           // of each, set before it is counted
+    zap_observer_t observer;              // Read only after a socket is counted; may be all NULL.
     void *ears[WATCHED_MAX];              // PAIRs it is told by, the thread's
     failed_handshakes_t failures[2];      // at plain sockets, at encrypted ones; the thread's
     pending_handshakes_t pending[2];      // at plain sockets, at encrypted ones; the thread's
@@ -95,6 +97,10 @@ static key_verdict_t s_judge (zap_server_t *self, const zap_request_t *request, 
     pthread_mutex_unlock (&self->lock);
     if (verdict == KEY_REFUSED && domain < ZAP_DOMAINS) {
         s_log_refusal (self, domain, request);
+    }
+    if (verdict == KEY_LET_IN && domain == ZAP_CLIENTS && atomic_load (&self->watched) > 0 &&
+        self->observer.admits && !self->observer.admits (self->observer.argument, *number)) {
+        return KEY_LATER;
     }
     return verdict;
 }
@@ -209,6 +215,9 @@ static void s_follow (zap_server_t *self, int at, uint16_t kind, uint32_t value,
             .accepted_ns = self->env->now_ns (self->env),
         };
         pending_handshakes_add (pending, &connection);
+        if (self->observer.accepted) {
+            self->observer.accepted (self->observer.argument, &connection, self->of_peers[at]);
+        }
     }
 }
 
@@ -288,7 +297,12 @@ static void *s_run (void *argument)
         for (int i = 0; i < ears; i++) {
             items[1 + i] = (zmq_pollitem_t){.socket = self->ears[i], .events = ZMQ_POLLIN};
         }
-        if (zmq_poll (items, 1 + ears, s_enforce (self)) < 0) {
+        long wait_ms = s_enforce (self);
+        if (ears > 0 && self->observer.tick) {
+            const long tick_ms = self->observer.tick (self->observer.argument);
+            wait_ms = wait_ms < 0 || (tick_ms >= 0 && tick_ms < wait_ms) ? tick_ms : wait_ms;
+        }
+        if (zmq_poll (items, 1 + ears, wait_ms) < 0) {
             works = errno == EINTR;
             continue;
         }
@@ -340,6 +354,11 @@ int zap_server_start (zap_server_t **self_p, void *context, const dt_env_t *env)
     return DT_ERR_IO;
 }
 
+void zap_server_observe (zap_server_t *self, const zap_observer_t *observer)
+{
+    self->observer = *observer;
+}
+
 void zap_server_set (zap_server_t *self, zap_domain_t domain, key_table_t *table)
 {
     pthread_mutex_lock (&self->lock);
@@ -373,6 +392,16 @@ void zap_server_watch (zap_server_t *self, void *socket, bool encrypted, size_t 
         atomic_store (&self->watched, at + 1);
         s_send (self->bell, "", 0, 0);
     }
+}
+
+void zap_server_watch_peers (zap_server_t *self, void *socket, bool encrypted,
+                             size_t frame_bytes_max)
+{
+    int at = atomic_load (&self->watched);
+    if (at < WATCHED_MAX) {
+        self->of_peers[at] = true;
+    }
+    zap_server_watch (self, socket, encrypted, frame_bytes_max);
 }
 
 void zap_server_unwatch (void *socket)

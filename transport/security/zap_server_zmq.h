@@ -15,6 +15,7 @@
 #define ZAP_SERVER_ZMQ_H
 
 #include "base/dt_env.h"
+#include "transport/security/pending_handshakes.h"
 #include "transport/security/zap_rules.h"
 
 typedef struct zap_server zap_server_t;
@@ -29,6 +30,20 @@ typedef struct {
 // it. DT_ERR_IO: no socket or thread, logged.
 int zap_server_start (zap_server_t **self_p, void *context, const dt_env_t *env);
 
+// Follows the connections beyond their handshakes. It is called on the server's thread.
+typedef struct {
+    void *argument;
+    // A TCP connection was accepted, at the endpoint for other nodes or at the one for clients.
+    void (*accepted) (void *argument, const pending_handshake_t *connection, bool is_peer);
+    // Whether a client with a valid key may have one more connection.
+    bool (*admits) (void *argument, uint64_t who);
+    // Returns the milliseconds until the next call is due; -1: none is.
+    long (*tick) (void *argument);
+} zap_observer_t;
+
+// Set the observer, at most once and before any socket is watched. It outlives the server.
+void zap_server_observe (zap_server_t *self, const zap_observer_t *observer);
+
 // Judge by this table from now on; *table is taken and empty after that. Who is connected stays so,
 // with the number he has. Any thread.
 void zap_server_set (zap_server_t *self, zap_domain_t domain, key_table_t *table);
@@ -42,6 +57,8 @@ void zap_server_admit_plain_nodes (zap_server_t *self);
 // heard. Watching also limits the memory of unfinished handshakes, for which it needs the socket's
 // frame size limit.
 void zap_server_watch (zap_server_t *self, void *socket, bool encrypted, size_t frame_bytes_max);
+void zap_server_watch_peers (zap_server_t *self, void *socket, bool encrypted,
+                             size_t frame_bytes_max);
 void zap_server_unwatch (void *socket);
 
 // Any thread.

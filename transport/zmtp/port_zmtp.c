@@ -33,10 +33,13 @@ enum {
 enum {
     // An unfinished frame up to this size, as every command is, needs no claim on the budget.
     UNCLAIMED_BYTES_MAX = ZMTP_COMMAND_BYTES_MAX + ZMTP_HEADER_BYTES_MAX,
-    BUDGET_FRAMES_MIN = 4, // of the largest size, however little memory the port has
+    ADMINISTRATORS_MORE = 256, // Connections that the admin socket gets when all others are in use.
+    BUDGET_FRAMES_MIN = 4,     // of the largest size, however little memory the port has
 };
 
 #define GREETING_NS (INT64_C (5000000000)) // for a client to say that it is one
+
+#define LOG_GAP_NS (INT64_C (10000000000)) // Between two log lines about refused connections.
 
 // What epoll tells and a route holds. incarnation 0: a listener or the timer.
 typedef struct {
@@ -49,11 +52,13 @@ typedef struct {
     s_key_t key;
     uint32_t listener; // it came by
     uint64_t who;
-    int64_t deadline_ns; // without a word it ends then; 0: never
-    bool greeted;        // it has said in time that it is a client
-    uint32_t events;     // that epoll tells of
-    size_t held;         // its part of the port's `held`
-    zmtp_claim_t claim;  // for its unfinished frame; while that waits, the client is not read
+    int64_t deadline_ns;       // without a word it ends then; 0: never
+    bool greeted;              // it has said in time that it is a client
+    uint32_t events;           // that epoll tells of
+    size_t held;               // its part of the port's `held`
+    zmtp_claim_t claim;        // for its unfinished frame; while that waits, the client is not read
+    size_t granted;            // The bytes of `claim` that are counted in the accounts.
+    client_account_t *account; // The principal that it had when it connected; may be NULL.
 } s_client_t;
 
 typedef struct {
@@ -82,6 +87,7 @@ typedef struct {
     failed_handshakes_t failed;          //
     size_t held;                         // bytes in buffers of replies that clients have not taken
     zmtp_budget_t budget;                // for unfinished frames
+    int64_t log_ns;                      // No refused connection is logged before this time.
     transport_counters_t counters;
 } s_port_t;
 
@@ -138,10 +144,23 @@ static void s_stop_reading (s_port_t *self)
     dt_buffer_clear (&self->answer);
 }
 
+static void s_count (const s_port_t *self, const s_client_t *client, protocol_pool_t pool,
+                     size_t before, size_t after)
+{
+    if (self->options.accounts && before != after) {
+        client_accounts_add (self->options.accounts, client->account, pool,
+                             (int64_t) after - (int64_t) before);
+    }
+}
+
 // Have epoll tell of a client that may be read, and of one that takes more while something waits for
 // it. The timer runs for a client that is held up in either direction.
 static void s_settle (s_port_t *self, s_client_t *client)
 {
+    const size_t granted = client->claim.waits ? 0 : client->claim.bytes;
+    s_count (self, client, PROTOCOL_POOL_UNFINISHED_BYTES, client->granted, granted);
+    s_count (self, client, PROTOCOL_POOL_REPLY_BYTES, client->held, client->stream.unsent.bytes);
+    client->granted = granted;
     self->held += client->stream.unsent.bytes - client->held;
     client->held = client->stream.unsent.bytes;
     const uint32_t events = (client->claim.waits ? 0 : EPOLLIN) | (client->held > 0 ? EPOLLOUT : 0);
@@ -173,6 +192,9 @@ static void s_end (s_port_t *self, s_client_t *client)
     s_set_deadline (self, client, 0);
     s_count_timed (self, -(client->events != EPOLLIN));
     self->held -= client->held;
+    s_count (self, client, PROTOCOL_POOL_CONNECTIONS, 1, 0);
+    s_count (self, client, PROTOCOL_POOL_UNFINISHED_BYTES, client->granted, 0);
+    s_count (self, client, PROTOCOL_POOL_REPLY_BYTES, client->held, 0);
     zmtp_budget_release (&self->budget, &client->claim);
     self->clients[client->key.place] = NULL;
     self->free_place = client->key.place < self->free_place ? client->key.place : self->free_place;
@@ -228,9 +250,39 @@ static uint32_t s_take_place (s_port_t *self)
     return place;
 }
 
+// Whether there is memory for one more connection. A refusal is logged now and then.
+static bool s_admits (s_port_t *self, const client_account_t *account, uint64_t who)
+{
+    const client_accounts_t *accounts = self->options.accounts;
+    const client_verdict_t verdict =
+        client_accounts_judge (accounts, account, PROTOCOL_POOL_CONNECTIONS, 1);
+    if (verdict == CLIENT_FITS ||
+        (who == ZAP_ADMINISTRATOR &&
+         client_accounts_total (accounts, PROTOCOL_POOL_CONNECTIONS) <
+             client_accounts_size (accounts, PROTOCOL_POOL_CONNECTIONS) + ADMINISTRATORS_MORE)) {
+        return true;
+    }
+    const int64_t now_ns = self->env->now_ns (self->env);
+    if (now_ns >= self->log_ns) {
+        self->log_ns = now_ns + LOG_GAP_NS;
+        dt_log_warn (self->env, "transport",
+                     "refused a connection: %s; this is logged at most every 10 seconds",
+                     client_verdict_of_connection (verdict));
+    }
+    return false;
+}
+
 static void s_begin (s_port_t *self, uint32_t listener, int fd, uint64_t who)
 {
+    client_accounts_t *accounts = self->options.accounts;
+    client_account_t *account = accounts ? client_accounts_find (accounts, who) : NULL;
+    if (accounts && !s_admits (self, account, who)) {
+        close (fd);
+        return;
+    }
     s_client_t *client = dt_zalloc (1, sizeof *client);
+    client->account = account;
+    s_count (self, client, PROTOCOL_POOL_CONNECTIONS, 0, 1);
     self->incarnations += self->incarnations == UINT32_MAX ? 2 : 1; // 0 is reserved
     client->stream.fd = fd;
     client->listener = listener;

@@ -5,6 +5,7 @@
 // ours. Here a request costs one call to read and one to write.
 //
 // What is bounded:
+// - Connections: as the accounts allow (client_accounts.h). A further one is closed at once.
 // - Handshakes: 5 seconds in all, and one command of ZMTP_COMMAND_BYTES_MAX.
 // - Input: one unfinished frame of frame_bytes_max for each connection. Frames over 8 KiB share a
 //   budget (zmtp_budget.h) of total_bytes_max, or of four of the largest frames if that is more.
@@ -21,6 +22,8 @@
 #define PORT_ZMTP_H
 
 #include "transport/port_zmq.h"
+
+enum { PORT_ZMTP_CONNECTION_BYTES = 16 * 1024 }; // What a connection counts as, with its buffers.
 
 // Whether it can take the place of port_zmq: all listeners are plain, at addresses or paths, and judge
 // nobody but the users of a unix socket.

@@ -560,6 +560,21 @@ static int s_remove (dtctl_t *self, const char *name, bool is_role)
         return dtctl_fail_free ("access rm", dt_text (rule.path), code, &result);
     }
     dt_result_free (&result);
+    if (is_role) {
+        return 0;
+    }
+    // A later principal with this name must not inherit the limits. An administrator who has just
+    // removed itself is no longer allowed to look.
+    (void) snprintf (rule.path, sizeof rule.path, DTKV_ACCESS_PATH_LIMITS ".%.*s", PATH_BYTES / 2,
+                     name);
+    code = dt_client_get (self->client, dt_text (rule.path), &options, &result);
+    dt_result_free (&result);
+    if (code == DT_SUCCESS && !dt_code_is_success (dt_client_remove (
+                                  self->client, dt_text (rule.path), &options, &result))) {
+        dtctl_complain ("note: the limits of %s are still stored; remove them with dtctl limit rm",
+                        name);
+    }
+    dt_result_free (&result);
     return 0;
 }
 

@@ -409,6 +409,18 @@ const dtctl_command_t dtctl_commands[] = {
      "  dtctl slow\n"
      "  dtctl slow -o json | jq 'select(.took_us > 100000)'\n",
      dtctl_slow_flags, 0, 0, dtctl_slow},
+    {"usage", s_monitoring, "[NAME]", "show what each principal uses of the nodes, and its limits",
+     "Asks every node and group. Prints one line for each principal, pool and node or group: the\n"
+     "amount in use, and the limit. The limit is the principal's share at this moment, or its own\n"
+     "limit (see dtctl limit) if that is lower. A principal appears only in the pools that it uses or\n"
+     "has a limit for. With NAME, only that principal is shown.\n"
+     "\n"
+     "It needs the permission `operate`. If a node or group cannot be asked, the command names it,\n"
+     "prints the rest, and exits with code 6.\n"
+     "\n"
+     "  dtctl usage\n"
+     "  dtctl usage alice -o json\n",
+     NULL, 0, 1, dtctl_show_usage},
     {"debug", s_monitoring, "bundle [FILE]",
      "collect diagnostics from every node into a text file for a bug report",
      "Collects the status, members, settings, metrics, slow requests and recent log lines of each\n"
@@ -659,7 +671,7 @@ const dtctl_command_t dtctl_commands[] = {
      "                         `revoke NAME role ROLE` or `revoke NAME key KEY`\n"
      "show [NAME]              show all rules, or those of NAME. Without permission to see all rules,\n"
      "                         you see only your own rules\n"
-     "rm NAME                  remove a principal and end its sessions in every group\n"
+     "rm NAME                  remove a principal and its limits, and end its sessions in every group\n"
      "check NAME VERB PATH     test a permission: prints yes, or prints no and exits with code 5\n"
      "\n"
      "  dtctl access init --cluster /etc/dongting/cluster.key\n"
@@ -699,6 +711,25 @@ const dtctl_command_t dtctl_commands[] = {
      "  dtctl quota show --near\n"
      "  dtctl quota rm app.billing\n",
      dtctl_quota_flags, 1, 2, dtctl_quota},
+    {"limit", s_security, "set|show|rm [NAME] [LIMIT VALUE]...",
+     "limit the connections, memory and request rate of one principal",
+     "set NAME LIMIT VALUE...  set limits, and keep the principal's other limits\n"
+     "show [NAME]              print the limits of all principals, or those of NAME\n"
+     "rm NAME [LIMIT]...       lift these limits, or all limits of NAME\n"
+     "\n"
+     "The limits are stored with the access rules, and apply on each node of the cluster:\n"
+     "\n"
+     "connections              open connections\n"
+     "request-bytes            size of the large requests that wait for an answer\n"
+     "reply-bytes              size of the replies that the principal has not read\n"
+     "watch-bytes              memory for its watches\n"
+     "kept-bytes               unacknowledged replies that its sessions keep, in each group\n"
+     "in-flight                number of unanswered requests\n"
+     "writes                   writes per second\n"
+     "\n"
+     "  dtctl limit set alice connections 100 watch-bytes 16MiB\n"
+     "  dtctl limit rm alice connections\n",
+     NULL, 1, 16, dtctl_limit},
     {"help", s_self, "[COMMAND]", "show the list of commands, or the help of one command",
      "  dtctl help\n"
      "  dtctl help import\n",

@@ -5,7 +5,7 @@ import { showChanges } from './changes.js';
 import { showCluster } from './cluster.js';
 import { h } from './dom.js';
 import { showKeys } from './keys.js';
-import { showLocks, showQuotas, showSessions, showSlow } from './lists.js';
+import { showLocks, showQuotas, showSessions, showSlow, showUsage } from './lists.js';
 
 /** @type {Record<string, [string, (path: string, signal: AbortSignal) => Promise<HTMLElement>]>} */
 const VIEWS = {
@@ -15,6 +15,7 @@ const VIEWS = {
   locks: ['Locks', showLocks],
   sessions: ['Sessions', showSessions],
   quotas: ['Quotas', showQuotas],
+  usage: ['Usage', showUsage],
   slow: ['Slow requests', showSlow],
 };
 

@@ -1,4 +1,4 @@
-// Locks, sessions, quotas and slow requests: a table each.
+// Locks, sessions, quotas, usage and slow requests: a table each.
 
 import { get, pages } from './api.js';
 import { h, row, stored, table } from './dom.js';
@@ -169,6 +169,34 @@ export async function showQuotas(path, signal) {
       ],
       'No quotas are set. Use "dtctl quota set" to add one.',
       signal,
+    ),
+  );
+}
+
+/** @param {string} _path @param {AbortSignal} signal */
+export async function showUsage(_path, signal) {
+  const { items, left_out: gaps } = await get('usage', signal);
+  const heads = ['Principal', 'Pool', 'Where', 'Used', 'Kind of limit'];
+  const cells = (/** @type {any} */ item) => {
+    const text = item.pool.endsWith('-bytes') ? size : count;
+    const group = item.group ? `group ${item.group}` : 'each group';
+    const shared = item.principal === null ? 'whole pool' : 'share';
+    return [
+      item.principal === null ? h('em', {}, 'all clients') : stored(item.principal),
+      item.pool,
+      item.node ? `node ${item.node}` : group,
+      used(item.used ?? 0, item.limit, text, `${item.pool} used`),
+      item.own_limit ? 'own limit' : shared,
+    ];
+  };
+  return h(
+    'div',
+    {},
+    h('h1', {}, 'Usage'),
+    gaps.map((/** @type {any} */ gap) => h('p.bad', {}, gap.detail)),
+    table(
+      heads,
+      items.map((/** @type {any} */ item) => row(heads, cells(item))),
     ),
   );
 }

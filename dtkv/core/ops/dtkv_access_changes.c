@@ -75,8 +75,10 @@ static void s_describe_texts (dt_buffer_t *out, const dtkv_access_rule_t *rule,
     }
     s_lines_t old_lines = s_lines_of (before);
     s_lines_t new_lines = s_lines_of (after);
-    s_describe_lines (out, "granted ", rule, &new_lines, &old_lines);
-    s_describe_lines (out, "revoked from ", rule, &old_lines, &new_lines);
+    s_describe_lines (out, rule->is_limits ? "set limits of " : "granted ", rule, &new_lines,
+                      &old_lines);
+    s_describe_lines (out, rule->is_limits ? "lifted limits of " : "revoked from ", rule,
+                      &old_lines, &new_lines);
     free (old_lines.items);
     free (new_lines.items);
 }
@@ -84,6 +86,9 @@ static void s_describe_texts (dt_buffer_t *out, const dtkv_access_rule_t *rule,
 // In the order of dtkv_access_t.rules.
 static int s_compare_rules (const dtkv_access_rule_t *one, const dtkv_access_rule_t *other)
 {
+    if (one->is_limits != other->is_limits) {
+        return one->is_limits ? 1 : -1;
+    }
     if (one->is_role != other->is_role) {
         return one->is_role ? -1 : 1;
     }
@@ -104,7 +109,7 @@ void dtkv_access_describe_changes (dt_buffer_t *out, const dtkv_access_t *before
                         ? -1
                         : s_compare_rules (&before->rules[old_at], &after->rules[new_at]);
         const dtkv_access_rule_t *rule = order < 0 ? &before->rules[old_at] : &after->rules[new_at];
-        if (order != 0) {
+        if (order != 0 && !rule->is_limits) {
             s_describe_presence (out, order < 0 ? "removed " : "added ", rule);
         }
         const msgpack_slice_t none = {(const uint8_t *) "", 0};

@@ -7,6 +7,7 @@
 #include "base/dt_text.h"
 #include "dtkv/core/ops/dtkv_own.h"
 #include "dtkv/core/ops/dtkv_visit.h"
+#include "dtkv/core/tree/dtkv_access_limits.h"
 #include "dtkv/core/tree/dtkv_access_text.h"
 #include "dtkv/core/tree/dtkv_result.h"
 #include "transport/protocol/protocol_operation.h"
@@ -184,11 +185,39 @@ static int s_judge_text (const dtkv_permit_t *self, msgpack_slice_t name, bool o
     return s_end (self, DTKV_CLIENT_REQ_ERROR);
 }
 
+// Below the feature level the code is the one that version 0.2.0 gives for this path.
+static int s_judge_limits (s_judge_t *judge, const dtkv_place_t *place)
+{
+    const dtkv_permit_t *self = judge->permit;
+    if (!self->takes_limits) {
+        return s_refuse (self, DTKV_CLIENT_REQ_ERROR,
+                         "limits for a principal need feature level 10; upgrade all nodes, and "
+                         "then run dtctl level raise");
+    }
+    judge->bytes += place->path.bytes + place->value->bytes;
+    if (self->access->limits_bytes + judge->bytes > DTKV_ACCESS_BYTES_MAX / 4) {
+        return s_refuse (self, DTKV_VALUE_TOO_LONG,
+                         "the limits of all principals would exceed 256 KiB of text");
+    }
+    protocol_own_limits_t limits;
+    uint32_t line;
+    const char *why = dtkv_access_limits_read (&limits, *place->value, &line);
+    if (!why) {
+        return 0;
+    }
+    dt_buffer_clear (self->why);
+    dt_buffer_printf (self->why, "line %u: %s", line, why);
+    return s_end (self, DTKV_CLIENT_REQ_ERROR);
+}
+
 static int s_judge_value (s_judge_t *judge, const dtkv_place_t *place)
 {
     const dtkv_permit_t *self = judge->permit;
     const dtkv_path_t *path = &place->path;
     msgpack_slice_t name;
+    if (dtkv_access_name_below (path, DTKV_ACCESS_PATH_LIMITS, &name) && s_is_name (name)) {
+        return s_judge_limits (judge, place);
+    }
     bool of_role = dtkv_access_name_below (path, DTKV_ACCESS_PATH_ROLES, &name);
     if ((!of_role && !dtkv_access_name_below (path, DTKV_ACCESS_PATH_WHO, &name)) ||
         !s_is_name (name)) {

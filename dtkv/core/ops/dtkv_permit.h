@@ -22,6 +22,7 @@ typedef struct {
     const dtkv_limits_t *limits;
     const dtkv_principal_t *who; // who asks
     dt_buffer_t *why;            // becomes a text, with its zero, when something is refused
+    bool takes_limits;           // The group's feature level allows `@access.limits`.
 } dtkv_permit_t;
 
 // 0, or the code to answer: DTKV_DENIED; of what is put below `@access` DTKV_CLIENT_REQ_ERROR and

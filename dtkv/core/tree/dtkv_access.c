@@ -7,6 +7,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
+#include "dtkv/core/tree/dtkv_access_limits.h"
 #include "dtkv/core/tree/dtkv_access_text.h"
 #include "dtkv/core/tree/dtkv_path.h"
 #include "dtkv/core/tree/dtkv_tree.h"
@@ -14,10 +15,7 @@
 
 enum { SLOTS_MIN = 8 };
 
-typedef struct dtkv_access_slot {
-    uint64_t key; // 0: free
-    uint32_t who; // position of the principal
-} s_slot_t;
+typedef dtkv_access_slot_t s_slot_t;
 
 static const dtkv_principal_t s_local = {
     .number = DTKV_ACCESS_LOCAL,
@@ -33,6 +31,7 @@ void dtkv_access_deinit (dtkv_access_t *self)
     free (self->principals);
     free (self->keys);
     free (self->rules);
+    free (self->limits);
     *self = (dtkv_access_t){0};
 }
 
@@ -55,7 +54,8 @@ typedef struct {
     uint32_t keys;
     s_role_t *known; // owned: all roles, by name
     uint32_t known_count;
-    size_t text; // bytes used
+    size_t text;           // bytes used
+    uint32_t limits_count; // Of self->limits, read so far.
 } s_build_t;
 
 // The directory at a path; NULL: there is none that can hold rules.
@@ -168,7 +168,8 @@ static dtkv_span_t s_read (s_build_t *build, const dtkv_node_t *node, msgpack_sl
         .of_role = !who,
         .of_copy = who && build->self->source != 0,
     };
-    build->self->rules[build->self->rules_count++] = (dtkv_access_rule_t){name, text.left, !who};
+    build->self->rules[build->self->rules_count++] =
+        (dtkv_access_rule_t){name, text.left, !who, false};
     while (dtkv_access_text_next (&text, build->limits, &line)) {
         switch (line.kind) {
         case DTKV_ACCESS_GRANT:
@@ -233,6 +234,34 @@ static void s_read_principal (s_build_t *build, const dtkv_node_t *node)
     }
 }
 
+static int s_compare_principal (const void *name, const void *principal)
+{
+    const msgpack_slice_t *a = name;
+    const dtkv_principal_t *b = principal;
+    return dtkv_bytes_compare (a->data, a->bytes, b->name, b->name_bytes);
+}
+
+// Limits for a name that no principal has are kept, but limit nobody.
+static void s_read_limits (s_build_t *build, const dtkv_node_t *node)
+{
+    dtkv_access_t *self = build->self;
+    const msgpack_slice_t name = s_copy (build, dtkv_node_name (node), node->name_bytes);
+    const msgpack_slice_t text = s_copy (build, dtkv_node_value (node), node->value_bytes);
+    self->rules[self->rules_count++] = (dtkv_access_rule_t){name, text, false, true};
+    protocol_own_limits_t *limits = &self->limits[build->limits_count++];
+    uint32_t line;
+    (void) dtkv_access_limits_read (limits, text, &line);
+    self->limits_kept_bytes |= limits->values[PROTOCOL_POOL_KEPT_BYTES] > 0;
+    dtkv_principal_t *who =
+        bsearch (&name, self->principals, self->principals_count, sizeof *who, s_compare_principal);
+    if (who) {
+        who->limits = limits;
+    }
+    if (s_compare_principal (&name, &self->anyone) == 0) {
+        self->anyone.limits = limits;
+    }
+}
+
 typedef void (s_read_fn) (s_build_t *build, const dtkv_node_t *node);
 
 static void s_read_all (s_build_t *build, const dtkv_directory_t *directory, s_read_fn *read)
@@ -279,15 +308,20 @@ static void s_build (dtkv_access_t *self, const dtkv_tree_t *tree, const dtkv_li
     const dtkv_directory_t *roles = s_directory (tree, DTKV_ACCESS_PATH_ROLES);
     const dtkv_directory_t *who = s_directory (tree, DTKV_ACCESS_PATH_WHO);
     self->bytes = s_measure (roles) + s_measure (who);
-    self->text = dt_malloc (self->bytes + 1);
+    const dtkv_directory_t *limited = s_directory (tree, DTKV_ACCESS_PATH_LIMITS);
+    const size_t limited_count = limited ? limited->children.nodes : 0;
+    self->limits_bytes = s_measure (limited);
+    self->limits = dt_zalloc (limited_count + 1, sizeof self->limits[0]);
+    self->text = dt_malloc (self->bytes + self->limits_bytes + 1);
     s_build_t build = {.self = self, .limits = limits};
     build.known = dt_zalloc ((roles ? roles->children.nodes : 0) + 1, sizeof *build.known);
     self->principals = dt_zalloc ((who ? who->children.nodes : 0) + 1, sizeof self->principals[0]);
     self->rules = dt_zalloc ((size_t) (roles ? roles->children.nodes : 0) +
-                                 (who ? who->children.nodes : 0) + 1,
+                                 (who ? who->children.nodes : 0) + limited_count + 1,
                              sizeof self->rules[0]);
     s_read_all (&build, roles, s_read_role);
     s_read_all (&build, who, s_read_principal);
+    s_read_all (&build, limited, s_read_limits);
     free (build.known);
 }
 

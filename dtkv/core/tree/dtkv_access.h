@@ -18,6 +18,7 @@
 #include "dtkv/core/tree/dtkv_limits.h"
 #include "dtkv/core/tree/dtkv_path.h"
 #include "transport/protocol/msgpack_cursor.h"
+#include "transport/protocol/protocol_usage.h"
 
 struct dtkv_node;
 struct dtkv_tree;
@@ -28,6 +29,8 @@ struct dtkv_tree;
 #define DTKV_ACCESS_PATH_WHO   "@access.who"
 #define DTKV_ACCESS_PATH_COPY  "@access.copy" // of which group's rules these are a copy
 #define DTKV_ACCESS_ANYONE     "anyone"       // the principal that are all who prove no key
+
+#define DTKV_ACCESS_PATH_LIMITS "@access.limits" // See dtkv_access_limits.h.
 
 enum {
     DTKV_ACCESS_BYTES_MAX = 1024 * 1024, // of all names and values
@@ -50,8 +53,9 @@ typedef struct {
     uint64_t number;
     const uint8_t *name; // in the index's text
     uint32_t name_bytes;
-    dtkv_span_t grants; // his own
-    dtkv_span_t roles;  // of which he has all grants
+    dtkv_span_t grants;                  // his own
+    dtkv_span_t roles;                   // of which he has all grants
+    const protocol_own_limits_t *limits; // In the index; NULL if none were set.
 } dtkv_principal_t;
 
 // A value below `@access.roles` or `@access.who`, as it was when the index was built.
@@ -59,7 +63,13 @@ typedef struct {
     msgpack_slice_t name; // in the index's text
     msgpack_slice_t text; // the same
     bool is_role;
+    bool is_limits; // It is a value below `@access.limits` instead.
 } dtkv_access_rule_t;
+
+typedef struct dtkv_access_slot {
+    uint64_t key; // 0: free
+    uint32_t who; // position of the principal
+} dtkv_access_slot_t;
 
 typedef struct {
     bool in_force;
@@ -76,9 +86,12 @@ typedef struct {
     uint32_t keys_capacity;        // power of 2
     dtkv_principal_t anyone;
     bool has_anyone;           // there is a principal of that name
-    dtkv_access_rule_t *rules; // owned: the roles, then the principals, each in the order of names
+    dtkv_access_rule_t *rules; // owned: roles, principals and limits, each in the order of names
     uint32_t rules_count;
-} dtkv_access_t; // all zero: not in force
+    protocol_own_limits_t *limits; // Owned: one for each value below `@access.limits`.
+    uint64_t limits_bytes;  // Of their names and values. Version 0.2.0 leaves them out of `bytes`.
+    bool limits_kept_bytes; // Some principal has a limit for its kept replies.
+} dtkv_access_t;            // all zero: not in force
 
 void dtkv_access_deinit (dtkv_access_t *self);
 

@@ -317,14 +317,18 @@ static uint64_t s_ring_bytes (const dtkv_session_t *session)
     return session->ring_capacity > RING_KEEP ? session->ring_capacity * sizeof *session->ring : 0;
 }
 
+uint64_t dtkv_sessions_kept_by_owner (const dtkv_sessions_t *self, const dtkv_session_t *session)
+{
+    return session->principal != 0
+               ? dtkv_session_owners_at (&self->owners, session->principal)->bytes
+               : self->bytes - self->owned_bytes;
+}
+
 bool dtkv_sessions_has_share (const dtkv_sessions_t *self, const dtkv_session_t *session,
                               bool by_principal)
 {
     const uint64_t all_bytes_max = self->limits->session_all_bytes_max;
-    const uint64_t held = !by_principal ? 0
-                          : session->principal != 0
-                              ? dtkv_session_owners_at (&self->owners, session->principal)->bytes
-                              : self->bytes - self->owned_bytes;
+    const uint64_t held = by_principal ? dtkv_sessions_kept_by_owner (self, session) : 0;
     return self->bytes + held < all_bytes_max - all_bytes_max / 4;
 }
 

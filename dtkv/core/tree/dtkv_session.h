@@ -167,6 +167,9 @@ static inline bool dtkv_sessions_are_crowded (const dtkv_sessions_t *self)
     return self->bytes >= self->limits->session_all_bytes_max / 4;
 }
 
+// The bytes that the sessions of a session's principal keep.
+uint64_t dtkv_sessions_kept_by_owner (const dtkv_sessions_t *self, const dtkv_session_t *session);
+
 // Whether a session may add a reply of any size. `by_principal`: access rules are in force.
 bool dtkv_sessions_has_share (const dtkv_sessions_t *self, const dtkv_session_t *session,
                               bool by_principal);

@@ -1,0 +1,33 @@
+// node_shares - sizes a node's pools by memory-max, gives them the principals' limits, and reports who
+// uses what (docs/QUOTAS.md, "Shares").
+
+#ifndef NODE_SHARES_H
+#define NODE_SHARES_H
+
+#include "dtkv/core/watch/dtkv_watch_pool.h"
+#include "dtkv/machine/rules_board.h"
+#include "transport/client_accounts.h"
+#include "transport/net/net_common.h"
+
+typedef struct node_shares node_shares_t;
+
+typedef struct {
+    uint64_t memory_bytes_max;  // 0 if it is not known.
+    uint64_t connection_bytes;  // What one connection to the client port counts as.
+    dtkv_watch_pool_t *watches; // Borrowed. It must not be used after node_shares_destroy.
+} node_shares_options_t;
+
+node_shares_t *node_shares_new (const node_shares_options_t *options);
+
+// After the node's ports have been closed. Accepts NULL.
+void node_shares_destroy (node_shares_t **self_p);
+
+client_accounts_t *node_shares_accounts (const node_shares_t *self);
+
+// Follow the newest access rules of the board. Any thread.
+void node_shares_renew (node_shares_t *self, rules_board_t *board, net_common_t *net);
+
+// Append the reply to `usage`. `self` is a node_shares_t. Any thread.
+void node_shares_write_usage (void *self, net_common_t *net, dt_buffer_t *body);
+
+#endif // NODE_SHARES_H

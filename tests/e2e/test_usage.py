@@ -1,0 +1,201 @@
+"""Limits for one principal, and the report of who uses what."""
+
+from __future__ import annotations
+
+import json
+import os
+import urllib.error
+import urllib.request
+from pathlib import Path
+from typing import Any
+
+import dongting_client as dongting
+import lib
+import zmq
+from lib import check, check_equal, until
+from test_access import Guarded
+from test_console import bearer
+from test_rights import connect
+from test_shares import MESSAGE, MIB, can_watch, fill_with_replies, fill_with_watches, write_large
+
+MIN_INDEX = 4  # in a request's options
+USAGE, NOT_FOUND, DENIED, UNAVAILABLE = 2, 3, 5, 6
+
+
+def row(guarded: Guarded, principal: str, pool: str) -> dict[str, Any]:
+    rows = guarded.admin("usage", principal, "-o", "json").records()
+    return next((each for each in rows if each["pool"] == pool), {})
+
+
+def two_principals(workspace: lib.Workspace, *limits: str) -> tuple[Guarded, str, str]:
+    """Alice has the limits, and Bob has none."""
+    guarded = Guarded(workspace, groups="1,2")
+    alice, bob = guarded.add("alice", "all alice"), guarded.add("bob", "all bob")
+    guarded.admin("limit", "set", "alice", *limits)
+    return guarded, alice, bob
+
+
+def refusals(client: Any, count: int, *request: Any) -> list[str]:
+    """Send a request several times at once, and return the reasons given with BUSY."""
+    replies = [client.wait(number) for number in [client.send(*request) for _ in range(count)]]
+    return [reply.extras.get(MESSAGE, "") for reply in replies if reply.code == dongting.BUSY]
+
+
+def test_limits_are_checked_kept_and_audited(workspace: lib.Workspace) -> None:
+    audit = os.path.join(workspace.path, "audit.log")
+    guarded = Guarded(workspace, audit_file=audit)
+    alice = guarded.add("alice", "all alice")
+    for words, code, text in (
+        (("set", "alice", "conections", "5"), USAGE, "is not a limit; use connections"),
+        (("set", "alice", "connections", "0"), USAGE, "whole number"),
+        (("set", "alice", "watch-bytes", "much"), USAGE, "such as 64MiB"),
+        (("set", "alice", "writes"), USAGE, "with its VALUE"),
+        (("set", "alcie", "writes", "5"), NOT_FOUND, "no principal alcie"),
+        (("rm", "alcie"), NOT_FOUND, "no principal alcie"),
+    ):
+        ran = guarded.admin("limit", *words, code=code)
+        check(text in ran.err, ran.err)
+    ran = guarded.admin("put", "-p", "@access.limits.alice", "writes 5\nwrites x", code=None)
+    check(ran.code != 0 and "line 2" in ran.err, ran.err)
+
+    guarded.admin("limit", "set", "alice", "writes", "500", "watch-bytes", "1MiB")
+    guarded.admin("limit", "set", "alice", "connections", "9")
+    guarded.admin("limit", "rm", "alice", "writes")
+    guarded.ask(alice, "limit", "rm", "alice", code=DENIED)
+    guarded.ask(alice, "usage", code=DENIED)
+    guarded.cluster.nodes[1].restart()
+    guarded.leader()
+    check_equal(
+        guarded.admin("limit", "show").lines,
+        ["alice\tconnections\t9", f"alice\twatch-bytes\t{MIB}"],
+    )
+    check_equal(row(guarded, "alice", "connections")["limit"], 9, "the limit in force")
+    trail = Path(audit).read_text(encoding="utf-8")
+    check("set limits of alice: connections 9" in trail, trail)
+    check("lifted limits of alice: writes 500" in trail, trail)
+    guarded.admin("access", "rm", "alice")
+    check_equal(guarded.admin("limit", "show").lines, [], "limits of a removed principal")
+
+
+def test_a_principal_has_its_own_limits_for_memory(workspace: lib.Workspace) -> None:
+    guarded, alice, bob = two_principals(workspace, "watch-bytes", "100KiB", "kept-bytes", "3MiB")
+    client = connect(guarded, alice)
+    added, why = fill_with_watches(client, "alice")
+    check_equal(added, 11)
+    check("`watch-bytes`" in why, why)
+    found = row(guarded, "alice", "watch-bytes")
+    check(found["own_limit"] and 88000 < found["used"] <= found["limit"] == 102400, found)
+
+    second = dongting.Client(guarded.cluster.service[1], group=2, timeout=30)
+    second.mkdir("alice")
+    count, why = fill_with_replies(second, "alice.big")
+    check_equal(count, 3)
+    check("`kept-bytes`" in why, why)
+    found = row(guarded, "alice", "kept-bytes")
+    check(found["group"] == 2 and found["used"] > found["limit"] == 3 * MIB, found)
+
+    connect(guarded, bob)
+    other = dongting.Client(guarded.cluster.service[1], group=2, timeout=30)
+    check(can_watch(other, "bob"), "another principal watches")
+    other.mkdir("bob")
+    other.put("bob.big", bytes(MIB))
+    check_equal([write_large(other, "bob.big").code for _ in range(5)], [0] * 5)
+
+
+def test_a_principal_has_its_own_rates(workspace: lib.Workspace) -> None:
+    guarded, alice, bob = two_principals(workspace, "in-flight", "10")
+    client, other = connect(guarded, alice), connect(guarded, bob)
+    reasons = refusals(client, 50, dongting.GET, ["alice"])
+    check(len(reasons) == 40 and "`in-flight`" in reasons[0], reasons)
+    guarded.admin("limit", "set", "alice", "in-flight", "1000", "writes", "2")
+    reasons = refusals(client, 50, dongting.PUT, ["alice", b"1"])
+    check(len(reasons) >= 40 and "`writes`" in reasons[0], reasons)
+    check_equal(refusals(other, 50, dongting.PUT, ["bob", b"1"]), [])
+    guarded.admin("limit", "rm", "alice")
+    check_equal(refusals(client, 50, dongting.PUT, ["alice", b"1"]), [])
+
+
+def test_waiting_bytes_count_over_all_connections(workspace: lib.Workspace) -> None:
+    guarded, alice, bob = two_principals(workspace, "request-bytes", "1MiB", "reply-bytes", "2MiB")
+    other = connect(guarded, bob)
+    waiter, client = connect(guarded, alice, timeout=60), connect(guarded, alice)
+    client.put("alice", bytes(MIB))
+    paths = ["alice." + "x" * 994] * 700
+    waiter.send(dongting.BATCH_GET, [paths], {MIN_INDEX: 1 << 40})
+    waiter.flush()
+    until(lambda: row(guarded, "alice", "request-bytes")["used"] > 700000, "the request waits")
+    reasons = refusals(client, 1, dongting.PUT, ["alice", bytes(MIB // 2)])
+    check(reasons and "`request-bytes`" in reasons[0], reasons)
+    other.put("bob", bytes(MIB))
+
+    deaf = zmq.Context.instance().socket(zmq.DEALER)
+    dongting.configure(deaf)
+    deaf.rcvhwm, deaf.rcvbuf = 1, 4096
+    deaf.connect(guarded.cluster.service[1])
+
+    def is_refused() -> bool:
+        deaf.send(dongting.pack_request(1, dongting.GET, ["alice"], 0, 5000, None))
+        return "`reply-bytes`" in "".join(refusals(client, 1, dongting.GET, ["alice"]))
+
+    until(is_refused, "another connection of the principal is refused")
+    check_equal(other.get("bob"), bytes(MIB))
+    deaf.close()
+    until(lambda: row(guarded, "alice", "reply-bytes")["used"] == 0, "the replies are gone")
+    check_equal(client.get("alice"), bytes(MIB))
+
+
+def test_a_principal_has_its_own_limit_of_connections(workspace: lib.Workspace) -> None:
+    guarded, alice, bob = two_principals(workspace, "connections", "2")
+    clients = [connect(guarded, alice) for _ in range(2)]
+    for client in clients:
+        client.ping()
+    until(lambda: row(guarded, "alice", "connections")["used"] == 2, "both are counted")
+    ran = guarded.ask(alice, "put", "alice", "1", "--timeout", "1s", code=None)
+    check(ran.code != 0, "a third connection is refused")
+    guarded.cluster.nodes[1].wait_log("connection of alice: .* its limit `connections`")
+    guarded.ask(bob, "put", "bob", "1")
+    clients[0].ping()
+    clients[1].close()
+    until(lambda: guarded.ask(alice, "put", "alice", "1", code=None).code == 0, "a place is free")
+
+
+def test_usage_covers_all_nodes_or_names_those_left_out(workspace: lib.Workspace) -> None:
+    guarded = Guarded(workspace, 3, console="tcp://127.0.0.1:*")
+    name = "<b>\u202eeve"
+    key = guarded.add(name, "all eve")
+    guarded.admin("limit", "set", name, "connections", "7")
+    until(
+        lambda: [each["node"] for each in guarded.admin("usage", name, "-o", "json").records()]
+        == [1, 2, 3],
+        "every node has the limit",
+    )
+    check("\u202e" not in guarded.admin("usage").text, "a layout control is escaped")
+
+    leader = guarded.leader()
+    gone = leader % 3 + 1
+    guarded.cluster.nodes[gone].kill()
+    ran = guarded.admin("usage", name, "-o", "json", code=UNAVAILABLE)
+    check(f"node {gone} was left out" in ran.err, ran.err)
+    check_equal({each["node"] for each in ran.records()}, {1, 2, 3} - {gone})
+
+    address = guarded.cluster.nodes[leader].wait_log(r"console at (http://\S+/)").group(1)
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+
+    def ask() -> Any:
+        headers = {"Authorization": bearer(key)}
+        try:
+            with opener.open(urllib.request.Request(address + "v1/usage", None, headers)) as answer:
+                return json.load(answer)
+        except urllib.error.HTTPError as error:
+            return error.code
+
+    check_equal(ask(), 403)
+    guarded.admin("access", "grant", name, "operate")
+    guarded.await_rule(name)
+    page = ask()
+    check_equal([gap["node"] for gap in page["left_out"]], [gone])
+    check_equal([each["limit"] for each in page["items"] if each["principal"] == name], [7, 7])
+
+
+if __name__ == "__main__":
+    lib.main(globals())

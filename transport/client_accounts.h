@@ -1,0 +1,94 @@
+// client_accounts - how much of a node's pools each principal uses, and may use. Thread safe.
+//
+// A node has one table. Its ports and net actors count in it, and the access rules say which client
+// keys belong to which account. Without access rules there are no accounts, and only the totals are
+// counted. Accounts live as long as the table, so a pointer to one may be kept.
+//
+// A principal's share of a pool is three quarters of what the others leave of it, or its own limit if
+// that is lower. So no principal can take everything, however many connections it has.
+
+#ifndef CLIENT_ACCOUNTS_H
+#define CLIENT_ACCOUNTS_H
+
+#include <stdatomic.h>
+
+#include "transport/protocol/protocol_usage.h"
+
+typedef struct client_accounts client_accounts_t;
+
+typedef struct client_account {
+    atomic_uint_least64_t used[PROTOCOL_POOLS];
+    atomic_uint_least64_t limits[PROTOCOL_POOLS]; // Those set for this principal; 0: none.
+    uint64_t number;                              // Unique in the table, and never 0.
+    bool is_listed; // The rules name it. Protected by the table's lock.
+    size_t name_bytes;
+    uint8_t name[];
+} client_account_t;
+
+// Create a table for pools of these sizes. A size of 0 means that the pool has no limit.
+client_accounts_t *client_accounts_new (const uint64_t sizes[PROTOCOL_POOLS]);
+
+// Accepts NULL. Nothing may count in the table any more.
+void client_accounts_destroy (client_accounts_t **self_p);
+
+typedef struct {
+    msgpack_slice_t name;
+    protocol_own_limits_t limits;
+} client_principal_t;
+
+typedef struct {
+    uint64_t who;       // As in transport_message_t.
+    uint32_t principal; // Its position in client_rules_t.principals.
+} client_key_t;
+
+// All zero: there are no access rules.
+typedef struct {
+    const client_principal_t *principals; // The first has all clients with no other principal.
+    uint32_t principals_count;
+    const client_key_t *keys;
+    uint32_t keys_count;
+} client_rules_t;
+
+// Follow new access rules, which are borrowed until the call returns.
+void client_accounts_set (client_accounts_t *self, const client_rules_t *rules);
+
+// The account of a client. NULL without access rules, and for the local administrator.
+client_account_t *client_accounts_find (client_accounts_t *self, uint64_t who);
+
+// Tell of each account that the rules name, in the order of names. `fn` must not call
+// client_accounts_find or client_accounts_set.
+typedef void (client_account_fn) (void *argument, const client_account_t *account);
+void client_accounts_each (client_accounts_t *self, client_account_fn *fn, void *argument);
+
+// Count more or less of a pool for an account, which may be NULL, and for the total.
+void client_accounts_add (client_accounts_t *self, client_account_t *account, protocol_pool_t pool,
+                          int64_t amount);
+
+uint64_t client_accounts_total (const client_accounts_t *self, protocol_pool_t pool);
+uint64_t client_accounts_size (const client_accounts_t *self, protocol_pool_t pool);
+
+// The share of a client that uses `used` of a pool of which `total` is in use.
+static inline uint64_t client_share (uint64_t size, uint64_t total, uint64_t used)
+{
+    const uint64_t others = total > used ? total - used : 0;
+    const uint64_t left = size > others ? size - others : 0;
+    return size == 0 ? PROTOCOL_USAGE_NONE : left - left / 4;
+}
+
+typedef enum {
+    CLIENT_FITS,
+    CLIENT_OVER_OWN_LIMIT, // The limit that was set for the principal.
+    CLIENT_OVER_SHARE,     // Its share of the pool.
+    CLIENT_OVER_POOL,      // The pool is full.
+} client_verdict_t;
+
+// Whether an account, which may be NULL, may have `amount` more. An account that has nothing is only
+// refused if the pool is full, so that a single large item can pass.
+client_verdict_t client_accounts_judge (const client_accounts_t *self,
+                                        const client_account_t *account, protocol_pool_t pool,
+                                        uint64_t amount);
+
+// Why a connection was refused or closed, for the log.
+const char *client_verdict_of_connection (client_verdict_t verdict);
+
+#endif // CLIENT_ACCOUNTS_H

@@ -1,0 +1,462 @@
+#include "transport/zmq_census.h"
+
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/dt_memory.h"
+#include "transport/security/pending_handshakes_linux.h"
+
+enum {
+    PAGE_COUNTERS = 1024,
+    PAGES = 1024,         // Connections with higher descriptors are not followed.
+    METER_SLOTS = 4096,   // Routes whose descriptor a meter remembers.
+    ROUTE_BYTES = 5,      // libzmq names a connection by a zero byte and a number.
+    FRAME_OVERHEAD = 256, // More than the header, the encryption and the envelope of a message.
+    TRICKLE_BYTES = 256,  // So much between two measurements is taken for heartbeats.
+    GROWTH_BYTES = 4 * 1024 * 1024,
+    PEER_CONNECTIONS_MIN = 1024,
+    PEER_BYTES_MIN = 128 * 1024 * 1024,
+};
+
+#define LOOK_NS    INT64_C (10000000)    // Between two looks at the size of the process.
+#define BUSY_NS    INT64_C (10000)       // For each connection: the shortest pause,
+#define IDLE_NS    INT64_C (200000)      // and the pause, beyond a second, when nothing happens.
+#define SECOND_NS  INT64_C (1000000000)  // Also how long a new connection is followed closely.
+#define LOG_GAP_NS INT64_C (10000000000) // Between two log lines.
+
+// What the ports report about a descriptor.
+typedef struct {
+    atomic_uint_least64_t delivered; // Bytes handed out. It only grows, across connections.
+    atomic_uint_least64_t who;       // The sender of the last frame.
+} s_counter_t;
+
+struct zmq_census_meter {
+    zmq_census_t *census;
+    zmq_census_meter_t *next;
+    struct {
+        uint32_t number;      // From the route.
+        s_counter_t *counter; // NULL if the slot is free.
+    } slots[METER_SLOTS];
+};
+
+typedef struct {
+    pending_handshake_t socket; // Its `read` is that of the last measurement.
+    bool is_peer;               // It came to the endpoint for other nodes.
+    bool has_spoken;            // A message has been handed out.
+    bool is_stalled;            // None was handed out since the measurement before the last.
+    bool is_closed;             // It is removed at the end of the sweep.
+    uint64_t delivered;         // The counter's value at the last measurement.
+    uint64_t held;              // Bytes inside libzmq.
+    client_account_t *account;  // For which it is counted; may be NULL.
+} s_connection_t;
+
+struct zmq_census {
+    client_accounts_t *accounts; // Borrowed.
+    const dt_env_t *env;         // Borrowed.
+    zmq_census_meter_t *meters;  // Owned.
+    _Atomic (s_counter_t *)
+        pages[PAGES];            // Owned. The fields below belong to the zap_server's thread.
+    uint64_t *seen;              // By descriptor: `delivered` of its last connection,
+    uint32_t *places;            // and its place in `connections` plus 1, or 0.
+    size_t descriptors;          // The length of both.
+    s_connection_t *connections; // Owned, the oldest first.
+    size_t count, capacity;      // Of `connections`.
+    int statm;                   // /proc/self/statm, or -1.
+    uint64_t low_pages[2];       // The least size and resident size since the last sweep.
+    int64_t look_ns, swept_ns;   // When the next look is due, and the last sweep was.
+    int64_t accepted_ns, log_ns; // The last accept; no log line before this time.
+    uint64_t unlogged;           // Connections closed or refused without a log line.
+};
+
+// NULL if the descriptor is out of range. Any thread.
+static s_counter_t *s_counter (zmq_census_t *self, int fd)
+{
+    if (fd < 0 || fd >= PAGES * PAGE_COUNTERS) {
+        return NULL;
+    }
+    _Atomic (s_counter_t *) *place = &self->pages[fd / PAGE_COUNTERS];
+    s_counter_t *page = atomic_load (place);
+    if (!page) {
+        s_counter_t *fresh = dt_zalloc (PAGE_COUNTERS, sizeof *fresh);
+        if (atomic_compare_exchange_strong (place, &page, fresh)) {
+            page = fresh;
+        } else {
+            free (fresh);
+        }
+    }
+    return &page[fd % PAGE_COUNTERS];
+}
+
+zmq_census_meter_t *zmq_census_meter (zmq_census_t *self)
+{
+    zmq_census_meter_t *meter = dt_zalloc (1, sizeof *meter);
+    meter->census = self;
+    meter->next = self->meters;
+    self->meters = meter;
+    return meter;
+}
+
+// Asking libzmq for the descriptor is slow, so the answer is remembered by the route.
+void zmq_census_report (zmq_census_meter_t *meter, const transport_route_t *route, zmq_msg_t *frame,
+                        uint64_t who)
+{
+    const bool is_numbered =
+        transport_route_connection_bytes (route) == ROUTE_BYTES && route->data[0] == 0;
+    uint32_t number = 0;
+    if (is_numbered) {
+        memcpy (&number, route->data + 1, sizeof number);
+    }
+    const uint32_t at = __builtin_bswap32 (number) % METER_SLOTS;
+    s_counter_t *counter = meter->slots[at].counter;
+    if (!is_numbered || !counter || meter->slots[at].number != number) {
+        counter = s_counter (meter->census, zmq_msg_get (frame, ZMQ_SRCFD));
+        if (!counter) {
+            return;
+        }
+        atomic_store (&counter->who, who);
+        if (is_numbered) {
+            meter->slots[at].number = number;
+            meter->slots[at].counter = counter;
+        }
+    }
+    const uint64_t before = atomic_load_explicit (&counter->delivered, memory_order_relaxed);
+    atomic_store_explicit (&counter->delivered, before + zmq_msg_size (frame) + FRAME_OVERHEAD,
+                           memory_order_release);
+}
+
+static void s_log (zmq_census_t *self, const char *verb, const client_account_t *account,
+                   const char *why)
+{
+    const int64_t now_ns = self->env->now_ns (self->env);
+    if (now_ns < self->log_ns) {
+        self->unlogged++;
+        return;
+    }
+    dt_log_warn (self->env, "transport",
+                 "%s a connection%s%.*s: %s; %" PRIu64 " more since the last such line", verb,
+                 account ? " of " : "", account ? (int) account->name_bytes : 0,
+                 account ? (const char *) account->name : "", why, self->unlogged);
+    self->log_ns = now_ns + LOG_GAP_NS;
+    self->unlogged = 0;
+}
+
+// Add a connection to the accounts (sign 1), or take it out (-1).
+static void s_count (zmq_census_t *self, const s_connection_t *connection, int64_t sign)
+{
+    if (!connection->is_peer) {
+        client_accounts_add (self->accounts, connection->account, PROTOCOL_POOL_CONNECTIONS, sign);
+        client_accounts_add (self->accounts, connection->account, PROTOCOL_POOL_UNFINISHED_BYTES,
+                             sign * (int64_t) connection->held);
+    }
+}
+
+static void s_forget (zmq_census_t *self, s_connection_t *connection)
+{
+    s_count (self, connection, -1);
+    connection->is_closed = true;
+    self->seen[connection->socket.fd] = connection->delivered;
+    self->places[connection->socket.fd] = 0;
+}
+
+static void s_close (zmq_census_t *self, s_connection_t *connection, const char *why)
+{
+    pending_handshakes_linux.close (&connection->socket);
+    s_log (self, "closed", connection->account, why);
+    s_forget (self, connection);
+}
+
+static void s_measure (zmq_census_t *self, s_connection_t *connection)
+{
+    const uint64_t read_before = connection->socket.read;
+    if (!pending_handshakes_linux.measure (&connection->socket) ||
+        connection->socket.read < read_before / 2) { // The descriptor has another connection.
+        s_forget (self, connection);
+        return;
+    }
+    s_counter_t *counter = s_counter (self, connection->socket.fd);
+    const uint64_t delivered = atomic_load (&counter->delivered);
+    const uint64_t handed_out = delivered - connection->delivered;
+    uint64_t held = connection->held;
+    if (connection->socket.read > read_before + TRICKLE_BYTES) {
+        held += connection->socket.read - read_before;
+    }
+    s_count (self, connection, -1);
+    connection->held = held > handed_out ? held - handed_out : 0;
+    connection->delivered = delivered;
+    connection->is_stalled = handed_out == 0;
+    connection->has_spoken = connection->has_spoken || handed_out > 0;
+    if (connection->has_spoken && !connection->is_peer) {
+        connection->account = client_accounts_find (self->accounts, atomic_load (&counter->who));
+    }
+    s_count (self, connection, 1);
+}
+
+static bool s_is_open_at (const s_connection_t *connection, bool is_peer)
+{
+    return !connection->is_closed && connection->is_peer == is_peer;
+}
+
+static uint64_t s_size (const zmq_census_t *self, protocol_pool_t pool, uint64_t least)
+{
+    const uint64_t size = client_accounts_size (self->accounts, pool);
+    return size == 0 ? UINT64_MAX : size > least ? size : least;
+}
+
+static void s_limit_principals (zmq_census_t *self)
+{
+    for (size_t i = self->count; i-- > 0;) {
+        s_connection_t *connection = &self->connections[i];
+        const client_account_t *account = connection->is_closed ? NULL : connection->account;
+        if (!account || atomic_load (&account->used[PROTOCOL_POOL_CONNECTIONS]) <= 1) {
+            continue;
+        }
+        // A share shrinks when others connect, and that must not end connections that are in use.
+        const uint64_t used = atomic_load (&account->used[PROTOCOL_POOL_CONNECTIONS]);
+        const uint64_t own = atomic_load (&account->limits[PROTOCOL_POOL_CONNECTIONS]);
+        const uint64_t size = client_accounts_size (self->accounts, PROTOCOL_POOL_CONNECTIONS);
+        if (own > 0 && used > own) {
+            s_close (self, connection, client_verdict_of_connection (CLIENT_OVER_OWN_LIMIT));
+        } else if (used > client_share (size, used, used)) {
+            s_close (self, connection, client_verdict_of_connection (CLIENT_OVER_SHARE));
+        }
+    }
+}
+
+static void s_limit_connections (zmq_census_t *self, bool is_peer)
+{
+    const uint64_t size =
+        s_size (self, PROTOCOL_POOL_CONNECTIONS, is_peer ? PEER_CONNECTIONS_MIN : 0);
+    const char *why = client_verdict_of_connection (CLIENT_OVER_POOL);
+    uint64_t open = 0;
+    for (size_t i = 0; i < self->count; i++) {
+        open += s_is_open_at (&self->connections[i], is_peer);
+    }
+    for (size_t i = 0; i < self->count && open > size; i++) {
+        if (s_is_open_at (&self->connections[i], is_peer) && !self->connections[i].has_spoken) {
+            s_close (self, &self->connections[i], why);
+            open--;
+        }
+    }
+    for (size_t i = self->count; i-- > 0 && open > size;) {
+        if (s_is_open_at (&self->connections[i], is_peer)) {
+            s_close (self, &self->connections[i], why);
+            open--;
+        }
+    }
+}
+
+// What the connection's principal holds. Without one, the connection counts by itself.
+static uint64_t s_held_by_owner (const s_connection_t *connection)
+{
+    return connection->account
+               ? atomic_load (&connection->account->used[PROTOCOL_POOL_UNFINISHED_BYTES])
+               : connection->held;
+}
+
+// The connection to close first comes first. Other nodes never stall for long, and strangers do.
+static int s_compare_victims (const void *one, const void *other)
+{
+    const s_connection_t *a = *(s_connection_t *const *) one;
+    const s_connection_t *b = *(s_connection_t *const *) other;
+    if (a->is_peer && a->is_stalled != b->is_stalled) {
+        return a->is_stalled ? -1 : 1;
+    }
+    if (s_held_by_owner (a) != s_held_by_owner (b)) {
+        return s_held_by_owner (a) > s_held_by_owner (b) ? -1 : 1;
+    }
+    return (a->held < b->held) - (a->held > b->held);
+}
+
+static void s_limit_input (zmq_census_t *self, bool is_peer)
+{
+    const uint64_t size =
+        s_size (self, PROTOCOL_POOL_UNFINISHED_BYTES, is_peer ? PEER_BYTES_MIN : 0);
+    s_connection_t **victims = dt_zalloc (self->count + 1, sizeof (s_connection_t *));
+    size_t count = 0;
+    uint64_t held = 0;
+    for (size_t i = 0; i < self->count; i++) {
+        s_connection_t *connection = &self->connections[i];
+        // Less than that fits into the buffer that every connection has.
+        if (s_is_open_at (connection, is_peer) && connection->held > TRANSPORT_SHARE_BYTES) {
+            victims[count++] = connection;
+            held += connection->held;
+        }
+    }
+    if (held > size) {
+        qsort (victims, count, sizeof (s_connection_t *), s_compare_victims);
+        for (size_t i = 0; i < count && held > size - size / 4; i++) {
+            held -= victims[i]->held;
+            s_close (self, victims[i],
+                     "unfinished messages have filled their part of memory-max (unfinished-bytes "
+                     "in dtctl usage)");
+        }
+    }
+    free (victims);
+}
+
+static void s_sweep (zmq_census_t *self, int64_t now_ns)
+{
+    for (size_t i = 0; i < self->count; i++) {
+        if (!self->connections[i].is_closed) {
+            s_measure (self, &self->connections[i]);
+        }
+    }
+    s_limit_principals (self);
+    for (int is_peer = 0; is_peer < 2; is_peer++) {
+        s_limit_connections (self, is_peer);
+        s_limit_input (self, is_peer);
+    }
+    size_t kept = 0;
+    for (size_t i = 0; i < self->count; i++) {
+        if (!self->connections[i].is_closed) {
+            self->connections[kept++] = self->connections[i];
+            self->places[self->connections[i].socket.fd] = (uint32_t) kept;
+        }
+    }
+    self->count = kept;
+    self->swept_ns = now_ns;
+    self->low_pages[0] = self->low_pages[1] = UINT64_MAX / 2;
+}
+
+// Whether the process has grown since the last sweep. Memory that is only reused does no harm.
+static bool s_has_grown (zmq_census_t *self)
+{
+    char text[64] = "";
+    if (pread (self->statm, text, sizeof text - 1, 0) <= 0) {
+        return true;
+    }
+    const uint64_t growth = GROWTH_BYTES / (uint64_t) sysconf (_SC_PAGESIZE);
+    bool has_grown = false;
+    char *at = text;
+    for (int i = 0; i < 2; i++) {
+        const uint64_t pages = strtoull (at, &at, 10);
+        has_grown = has_grown || pages > self->low_pages[i] + growth;
+        self->low_pages[i] = pages < self->low_pages[i] ? pages : self->low_pages[i];
+    }
+    return has_grown;
+}
+
+static bool s_may_sweep (const zmq_census_t *self, int64_t now_ns)
+{
+    return now_ns - self->swept_ns >= (int64_t) self->count * BUSY_NS;
+}
+
+static long s_on_tick (void *argument)
+{
+    zmq_census_t *self = argument;
+    if (self->count == 0) {
+        return -1;
+    }
+    const int64_t now_ns = self->env->now_ns (self->env);
+    if (now_ns >= self->look_ns) {
+        self->look_ns = now_ns + LOOK_NS;
+        const bool is_due = s_has_grown (self) || now_ns - self->accepted_ns < SECOND_NS ||
+                            now_ns - self->swept_ns > SECOND_NS + (int64_t) self->count * IDLE_NS;
+        if (is_due && s_may_sweep (self, now_ns)) {
+            s_sweep (self, now_ns);
+            (void) s_has_grown (self); // Growth counts from here.
+        }
+    }
+    return (long) ((self->look_ns - now_ns) / 1000000) + 1;
+}
+
+static void s_make_room (zmq_census_t *self, size_t fd)
+{
+    if (fd >= self->descriptors) {
+        const size_t more = 2 * fd + 1 - self->descriptors;
+        self->seen = dt_realloc (self->seen, (2 * fd + 1) * sizeof *self->seen);
+        self->places = dt_realloc (self->places, (2 * fd + 1) * sizeof *self->places);
+        memset (self->seen + self->descriptors, 0, more * sizeof *self->seen);
+        memset (self->places + self->descriptors, 0, more * sizeof *self->places);
+        self->descriptors += more;
+    }
+    if (self->count == self->capacity) {
+        self->capacity = 2 * self->capacity + 16;
+        self->connections =
+            dt_realloc (self->connections, self->capacity * sizeof *self->connections);
+    }
+}
+
+// The port may have reported frames of the new connection already. So the count goes on from what was
+// last seen of the previous connection, which errs in the new one's favour.
+static void s_on_accepted (void *argument, const pending_handshake_t *socket, bool is_peer)
+{
+    zmq_census_t *self = argument;
+    if (!s_counter (self, socket->fd)) {
+        return;
+    }
+    s_make_room (self, (size_t) socket->fd);
+    if (self->places[socket->fd] > 0) {
+        s_forget (self, &self->connections[self->places[socket->fd] - 1]);
+    }
+    s_connection_t *connection = &self->connections[self->count++];
+    *connection = (s_connection_t){
+        .socket = *socket, .is_peer = is_peer, .delivered = self->seen[socket->fd]};
+    self->places[socket->fd] = (uint32_t) self->count;
+    self->accepted_ns = socket->accepted_ns;
+    s_count (self, connection, 1);
+}
+
+// The connection itself is in the total, but not yet in the account.
+static bool s_is_over_share (zmq_census_t *self, const client_account_t *account,
+                             client_verdict_t *verdict)
+{
+    *verdict = client_accounts_judge (self->accounts, account, PROTOCOL_POOL_CONNECTIONS, 1);
+    return *verdict == CLIENT_OVER_OWN_LIMIT || *verdict == CLIENT_OVER_SHARE;
+}
+
+static bool s_admits (void *argument, uint64_t who)
+{
+    zmq_census_t *self = argument;
+    const client_account_t *account = client_accounts_find (self->accounts, who);
+    const int64_t now_ns = self->env->now_ns (self->env);
+    client_verdict_t verdict;
+    if (s_is_over_share (self, account, &verdict) && s_may_sweep (self, now_ns)) {
+        s_sweep (self, now_ns); // Some of its connections may have ended.
+    }
+    if (!s_is_over_share (self, account, &verdict)) {
+        return true;
+    }
+    s_log (self, "refused", account, client_verdict_of_connection (verdict));
+    return false;
+}
+
+zap_observer_t zmq_census_observer (zmq_census_t *self)
+{
+    return (zap_observer_t){self, s_on_accepted, s_admits, s_on_tick};
+}
+
+zmq_census_t *zmq_census_new (client_accounts_t *accounts, const dt_env_t *env)
+{
+    zmq_census_t *self = dt_zalloc (1, sizeof *self);
+    self->accounts = accounts;
+    self->env = env;
+    self->statm = open ("/proc/self/statm", O_RDONLY | O_CLOEXEC);
+    return self;
+}
+
+void zmq_census_destroy (zmq_census_t **self_p)
+{
+    zmq_census_t *self = *self_p;
+    *self_p = NULL;
+    if (!self) {
+        return;
+    }
+    for (zmq_census_meter_t *meter; (meter = self->meters);) {
+        self->meters = meter->next;
+        free (meter);
+    }
+    for (int i = 0; i < PAGES; i++) {
+        free (atomic_load (&self->pages[i]));
+    }
+    if (self->statm >= 0) {
+        close (self->statm);
+    }
+    free (self->seen);
+    free (self->places);
+    free (self->connections);
+    free (self);
+}
