@@ -3,6 +3,7 @@ dt_library (dt_storage
     SOURCES node/disk_reserve.c
             node/hard_state.c
             node/hard_state_slots.c
+            log/log_bulk.c
             log/log_entry.c
             log/log_index.c
             log/log_record.c

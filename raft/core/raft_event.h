@@ -209,7 +209,7 @@ typedef struct {
             raft_node_id_t node; // the effect's
             raft_index_t first;  // the effect's
             log_batch_t *batch;  // consumed; begins at first; NULL: rc says why
-            int rc;              // 0, or NOT_FOUND: compacted meanwhile
+            int rc;              // 0, NOT_FOUND: compacted meanwhile, or CORRUPT: damaged on disk
         } fetched;
         struct {
             raft_node_id_t node;

@@ -316,9 +316,22 @@ static bool s_is_ours (const raft_core_t *self, const log_batch_t *batch)
            term == log_batch_entry (batch, last)->term;
 }
 
+// An entry cannot be read from disk. If the snapshot covers it, the snapshot takes the place of all
+// that it covers, and a peer that needs one of those entries is sent the snapshot.
+static void s_drop_damaged (raft_core_t *self, raft_index_t index, raft_effects_t *effects)
+{
+    if (index >= raft_log_first (self->log) && index <= self->snapshot.index) {
+        raft_log_compact (self->log, self->snapshot.index);
+        raft_effects_add (effects, RAFT_EFFECT_COMPACT)->compact.index = self->snapshot.index;
+    }
+}
+
 void raft_replicate_fetched (raft_core_t *self, const raft_event_t *event, raft_effects_t *effects)
 {
     log_batch_t *batch = event->fetched.batch;
+    if (event->fetched.rc == DT_ERR_CORRUPT) {
+        s_drop_damaged (self, event->fetched.first, effects);
+    }
     raft_peer_t *peer =
         self->role == RAFT_LEADER ? raft_peers_find (self, event->fetched.node) : NULL;
     if (peer && peer->fetching) {

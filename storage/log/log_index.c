@@ -142,6 +142,12 @@ uint64_t log_index_term (const log_index_t *self, uint64_t index)
     return count ? self->runs[count - 1].term : 0;
 }
 
+uint64_t log_index_next_run (const log_index_t *self, uint64_t index)
+{
+    size_t count = s_runs_upto (self, index);
+    return count < self->run_count ? self->runs[count].index : 0;
+}
+
 static uint32_t s_file_crc (const uint8_t *data, size_t bytes)
 {
     static const uint8_t zeros[4];

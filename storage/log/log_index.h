@@ -95,6 +95,9 @@ const log_point_t *log_index_find (const log_index_t *self, uint64_t index);
 // The term of a noted entry; 0: not noted.
 uint64_t log_index_term (const log_index_t *self, uint64_t index);
 
+// The first entry after `index` that has a higher term; 0: there is none.
+uint64_t log_index_next_run (const log_index_t *self, uint64_t index);
+
 // --- the file ------------------------------------------------------------------------------------
 
 typedef struct {

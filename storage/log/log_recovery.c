@@ -7,6 +7,8 @@
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 
+enum { WINDOWS_AHEAD = 4 }; // How far ahead of the scan the disk reads.
+
 // --- what files are there ------------------------------------------------------------------------
 
 static void s_numbers_add (log_numbers_t *self, uint64_t number)
@@ -220,6 +222,11 @@ int log_recovery_load_window (log_recovery_t *self, vfs_file_t *file, const log_
         bytes = run->limit - run->position;
     }
     log_recovery_need_window (self, bytes);
+    // The log was written past the page cache. Keep the disk busy while this window is verified.
+    uint64_t ahead = run->position + (uint64_t) WINDOWS_AHEAD * LOG_RECOVERY_WINDOW_BYTES;
+    if (file->ops->prefetch && ahead < run->limit) {
+        file->ops->prefetch (file, ahead, bytes);
+    }
     size_t got = 0;
     uint64_t unreadable;
     int rc = log_read_around (file, self->window, bytes, run->position, &got, &unreadable);
@@ -262,6 +269,9 @@ static bool s_accept (log_recovery_t *self, log_segment_t *segment, const log_re
         segment->last_index = entry->index;
         segment->last_term = entry->term;
         self->report->entries++;
+        if (entry->type == LOG_ENTRY_CONFIG) {
+            s_numbers_add (&self->configs, entry->index);
+        }
     }
     if (record->synced_index > self->proven) {
         self->proven = record->synced_index;
@@ -421,6 +431,7 @@ static bool s_use_index (log_recovery_t *self, log_segment_t *segment,
         segment->end_chain = key.end_chain;
         segment->index_saved = true;
         self->report->index_used++;
+        self->report->skipped_until = key.last_index;
         self->proven = key.last_index;
     }
     return used;
@@ -519,6 +530,7 @@ void log_recovery_deinit (log_recovery_t *self)
     free (self->logs.numbers);
     free (self->indexes.numbers);
     free (self->spares.numbers);
+    free (self->configs.numbers);
     free (self->window);
     log_index_deinit (&self->index);
     *self = (log_recovery_t){0};

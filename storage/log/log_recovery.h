@@ -65,6 +65,7 @@ typedef struct {
     log_segment_t **segments; // live ones, oldest first; owned
     size_t segment_count;
     log_index_t index;   // of the live segments
+    log_numbers_t configs; // The indexes of the CONFIG entries that were verified.
     uint64_t proven;     // D
     uint64_t torn_from;  // TORN: to be zeroed in the last segment
     uint64_t torn_to;    // 0: nothing

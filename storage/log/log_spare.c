@@ -153,9 +153,33 @@ static int s_begin (log_spares_t *self, uint32_t least, uint32_t bytes, log_spar
     return rc ? rc : spare->file->ops->allocate (spare->file, spare->bytes);
 }
 
-// Fill it to so many bytes at least, if it has as many.
-static int s_fill (const log_spares_t *self, log_spare_t *spare, uint64_t upto_bytes)
+// Clear everything that is still to be filled. If the disk cannot do that, it stays to be filled.
+static int s_clear (log_spares_t *self, log_spare_t *spare)
 {
+    vfs_file_t *file = spare->file;
+    while (spare->filled < spare->bytes) {
+        uint64_t end;
+        if (log_parts_run (spare->mute, spare->bytes, spare->filled, &end)) {
+            int rc = file->ops->clear ? file->ops->clear (file, spare->filled, end - spare->filled)
+                                      : DT_ERR_UNSUPPORTED;
+            if (rc) {
+                self->cannot_clear = rc == DT_ERR_UNSUPPORTED;
+                return self->cannot_clear ? 0 : rc;
+            }
+            spare->is_cleared = true;
+        }
+        spare->filled = end;
+    }
+    return 0;
+}
+
+// Fill it to so many bytes at least, if it has as many.
+static int s_fill (log_spares_t *self, log_spare_t *spare, uint64_t upto_bytes)
+{
+    int clear_rc = self->clears && !self->cannot_clear ? s_clear (self, spare) : 0;
+    if (clear_rc) {
+        return clear_rc;
+    }
     uint64_t upto = log_align (upto_bytes, self->piece_bytes);
     while (spare->filled < spare->bytes) {
         uint64_t end;

@@ -7,7 +7,8 @@
 // contains at start, it is zeroed wholly before use.
 //
 // Zeros take the disk from the log. So a file is used at the length it has, and one that the log
-// needs before it is done ends where it is filled to.
+// needs before it is done ends where it is filled to. While the log asks for it, a spare is cleared
+// instead of filled (log_bulk.h), which writes nothing and is done in one step.
 
 #ifndef LOG_SPARE_H
 #define LOG_SPARE_H
@@ -29,6 +30,7 @@ typedef struct {
     uint32_t bytes;   // that it is to have; ready: that it has
     log_parts_t mute; // to be filled with zeros
     uint64_t filled;  // bytes from its beginning on where that is done, or not needed
+    bool is_cleared;  // Some of its zeros were not written, but made by clearing.
 } log_spare_t;
 
 typedef struct {
@@ -45,6 +47,8 @@ typedef struct {
     bool begun;        // `next` is being made
     bool stepping;     // log_spares_step is at it
     bool told_full;    // that there is no space was logged, and there was none since
+    bool clears;       // Set by the owner: clear spares instead of filling them, if the disk can.
+    bool cannot_clear; // The disk has said that it cannot.
     log_spare_t next;
     uint32_t ready_count;
     log_spare_t *ready; // owned; the first is taken first

@@ -361,6 +361,7 @@ static log_store_t *s_new (const log_store_options_t *options)
     self->least_bytes = LOG_SEGMENT_BYTES_MIN;
     self->spares_max = options->spares_max ? options->spares_max : LOG_SPARES_DEFAULT;
     self->piece_bytes = options->piece_bytes ? options->piece_bytes : LOG_ZERO_CHUNK_BYTES;
+    self->bulk.large_bytes = options->large_bytes ? options->large_bytes : LOG_BULK_LARGE_BYTES;
     log_spares_init (&self->spares, self->vfs, self->env, self->directory, self->segment_bytes,
                      self->piece_bytes, self->spares_max);
     return self;
@@ -389,6 +390,8 @@ static void s_adopt (log_store_t *self, log_recovery_t *recovery)
     self->segments = recovery->segments;
     self->segment_count = recovery->segment_count;
     self->index = recovery->index;
+    self->configs = recovery->configs;
+    recovery->configs = (log_numbers_t){0};
     self->proven = recovery->proven;
     self->salt = log_store_current (self)->header.salt;
     recovery->segments = NULL;
@@ -479,6 +482,7 @@ static void s_free (log_store_t *self)
     log_index_deinit (&self->index);
     free (self->segments);
     free (self->dropped);
+    free (self->configs.numbers);
     free (self->directory);
     free (self);
 }
@@ -584,6 +588,25 @@ int log_store_term (const log_store_t *self, uint64_t index, uint64_t *term)
     }
     *term = index < log_store_first (self) ? self->segments[0]->header.prev_term
                                            : log_index_term (&self->index, index);
+    return 0;
+}
+
+uint64_t log_store_term_end (const log_store_t *self, uint64_t index)
+{
+    dt_assert (index >= log_store_first (self));
+    dt_assert (index <= self->last_index);
+    uint64_t next = log_index_next_run (&self->index, index);
+    return next > 0 ? next - 1 : self->last_index;
+}
+
+uint64_t log_store_config_after (const log_store_t *self, uint64_t index)
+{
+    for (size_t i = 0; i < self->configs.count; i++) {
+        uint64_t config = self->configs.numbers[i];
+        if (config > index && config >= log_store_first (self)) {
+            return config;
+        }
+    }
     return 0;
 }
 

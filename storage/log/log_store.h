@@ -44,6 +44,7 @@ typedef struct {
     uint32_t segment_bytes;      // at most, of new segments, a multiple of 4096; 0: the default
     uint32_t spares_max;         // files kept for recycling; 0: the default
     uint32_t piece_bytes;        // zeros written at a time, a power of two from 4096 on; 0: 1 MiB
+    uint32_t large_bytes;        // A flush of this size is large (log_bulk.h); 0: 64 KiB.
     uint64_t snapshot_index;     // the log must be contiguous from here (durable snapshot); 0: none
     uint64_t snapshot_term;      // term of the entry at snapshot_index
     uint64_t durable_hint;       // an index known to have been durable here: the hard state's
@@ -70,6 +71,7 @@ typedef struct {
     uint64_t bytes_scanned; // bytes read and verified
     uint32_t segments;      // live segment files
     uint32_t index_used;    // segments not scanned thanks to their index file
+    uint64_t skipped_until; // The last entry of those segments; 0: there are none.
     uint32_t leftovers;     // dead segments, stale index files and temporary files removed
     bool created;           // there was no log: a new one was started
     bool restarted;         // the log was behind the snapshot: restarted after it
@@ -193,6 +195,13 @@ int log_store_read (log_store_t *self, uint64_t from, uint64_t max_index, size_t
 // The term of an entry, pending ones included, or of the index before the first. No I/O.
 // DT_ERR_NOT_FOUND: outside of first - 1 .. last.
 int log_store_term (const log_store_t *self, uint64_t index, uint64_t *term);
+
+// The last entry of the run of equal terms that entry `index` (in first .. last) belongs to. No I/O.
+uint64_t log_store_term_end (const log_store_t *self, uint64_t index);
+
+// The first CONFIG entry after `index` among those that were verified when the log was opened; 0:
+// there is none. To be asked before the log is changed at its end. No I/O.
+uint64_t log_store_config_after (const log_store_t *self, uint64_t index);
 
 uint64_t log_store_first (const log_store_t *self);   // last + 1 when the log is empty
 uint64_t log_store_last (const log_store_t *self);    // pending ones included

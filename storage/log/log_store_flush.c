@@ -11,6 +11,8 @@
 // A large write buffer is freed after it has carried this many small writes in a row.
 enum { SMALL_WRITE_BYTES = 32 * 1024, SMALL_WRITES_MAX = 16 };
 
+enum { BLOCK_BYTES = 4096 }; // File systems mark whole blocks as written.
+
 // --- segments ------------------------------------------------------------------------------------
 
 static int s_write_header (log_store_t *self, log_segment_t *segment, vfs_file_t *file)
@@ -55,7 +57,7 @@ int log_store_roll (log_store_t *self, const log_roll_t *roll)
         .prev_chain = roll->prev_chain,
         .salt = self->salt,
         .segment_bytes = spare.bytes,
-        .flags = roll->flags,
+        .flags = roll->flags | (spare.is_cleared ? LOG_SEGMENT_CLEARED : 0),
         .created_ms = (uint64_t) self->env->wall_ms (self->env),
     };
     segment->began_ns = self->env->now_ns (self->env);
@@ -64,6 +66,8 @@ int log_store_roll (log_store_t *self, const log_roll_t *roll)
     segment->end_offset = LOG_SEGMENT_HEADER_BYTES;
     segment->end_chain = roll->prev_chain;
     segment->file_bytes = spare.bytes;
+    // What the log leaves unused of a cleared file must be filled before small flushes reuse it.
+    segment->mute = spare.is_cleared ? LOG_PARTS_ALL : 0;
     segment->file = spare.file;
     char from[LOG_PATH_BYTES];
     char to[LOG_PATH_BYTES];
@@ -85,6 +89,7 @@ int log_store_roll (log_store_t *self, const log_roll_t *roll)
     self->segments =
         dt_realloc (self->segments, (self->segment_count + 1) * sizeof self->segments[0]);
     self->segments[self->segment_count++] = segment;
+    self->filled_to = 0;
     return 0;
 }
 
@@ -143,6 +148,51 @@ static int s_roll_for (log_store_t *self, const log_extent_t *extent)
     rc = log_store_write_end (self, old, old->file);
     old->pins--;
     return rc ? rc : log_store_rest_file (self, old);
+}
+
+// --- zeros ---------------------------------------------------------------------------------------
+
+// On a disk that is short of space, nothing is left for the file system to find space for later.
+void log_store_choose_zeros (log_store_t *self)
+{
+    self->spares.clears = log_bulk_is_on (&self->bulk) && !self->is_short;
+}
+
+static void s_note_flush (log_store_t *self, const log_write_buffer_t *buffer)
+{
+    uint64_t mute_bytes = 0;
+    for (size_t i = 0; i < buffer->extent_count; i++) {
+        const log_extent_t *extent = &buffer->extents[i];
+        if (extent->mute_offset > 0) {
+            mute_bytes += extent->to - extent->from - (extent->mute_offset - extent->file_offset);
+        }
+    }
+    log_bulk_note (&self->bulk, buffer->bytes.bytes, mute_bytes);
+    log_store_choose_zeros (self);
+}
+
+// Before a series of small flushes enters space that is only cleared, fill that space. The zeros
+// begin at this extent, so they cannot overwrite an earlier flush, and no later flush has begun.
+static int s_fill_ahead (log_store_t *self, const log_extent_t *extent)
+{
+    const log_segment_t *current = log_store_current (self);
+    if (!(current->header.flags & LOG_SEGMENT_CLEARED) ||
+        extent->file_offset + (extent->to - extent->from) <= self->filled_to) {
+        return 0;
+    }
+    uint64_t bytes = log_bulk_fill_bytes (&self->bulk);
+    if (bytes == 0) {
+        return 0;
+    }
+    bytes = bytes < self->piece_bytes ? bytes : self->piece_bytes;
+    uint64_t from = self->filled_to > extent->file_offset ? self->filled_to : extent->file_offset;
+    uint64_t to = log_align (from + bytes, BLOCK_BYTES);
+    to = to < current->header.segment_bytes ? to : current->header.segment_bytes;
+    self->filling = true;
+    int rc = log_zero_fill (current->file, from, to);
+    self->filling = false;
+    self->filled_to = to;
+    return rc ? log_store_fail (self, rc, "filling a segment with zeros") : self->failed;
 }
 
 // --- flushing ------------------------------------------------------------------------------------
@@ -206,6 +256,10 @@ static int s_write_extent (log_store_t *self, const log_write_buffer_t *buffer,
         }
         extent->begins_segment = false;
     }
+    int fill_rc = s_fill_ahead (self, extent);
+    if (fill_rc) {
+        return fill_rc;
+    }
     vfs_file_t *file = log_store_current (self)->file;
     size_t bytes = extent->to - extent->from;
     int rc = (dt_planted (DT_PLANTED_ACK_BEFORE_SYNC) ? file->ops->write : file->ops->write_sync) (
@@ -241,6 +295,7 @@ static int s_write_active (log_store_t *self)
     log_store_end_extent (self, buffer);
     buffer->rolls = buffer->extent_count > 1 || buffer->extents[0].begins_segment;
     self->closed++;
+    s_note_flush (self, buffer);
     return s_write_buffer (self, buffer);
 }
 
@@ -273,7 +328,7 @@ bool log_store_can_flush (log_store_t *self)
     }
     const log_write_buffer_t *active = log_store_active (self);
     const vfs_file_t *file = log_store_current (self)->file;
-    return self->closed < LOG_FLIGHTS_MAX && self->failed == 0 &&
+    return self->closed < LOG_FLIGHTS_MAX && self->failed == 0 && !self->filling &&
            !self->buffers[self->oldest].rolls && active->extent_count == 1 &&
            !active->extents[0].begins_segment && file->ops->overlaps && file->ops->overlaps (file);
 }

@@ -12,6 +12,7 @@
 #ifndef LOG_STORE_INTERNAL_H
 #define LOG_STORE_INTERNAL_H
 
+#include "storage/log/log_bulk.h"
 #include "storage/log/log_recovery.h"
 
 // A run of records that stands in one piece in one segment.
@@ -64,9 +65,13 @@ struct log_store {
     size_t dropped_count;
     log_segment_t *cached; // sealed segment whose file is kept open for the next read, or NULL
     log_index_t index;     // of all entries, pending ones included
+    log_numbers_t configs; // The indexes of the CONFIG entries that recovery verified.
     log_spares_t spares;
     uint32_t spares_max; // as the options say
     bool is_short;       // the disk is: no files are kept for recycling
+    log_bulk_t bulk;     // What the recent flushes were like.
+    uint64_t filled_to;  // If the current segment was cleared, it has been filled up to here.
+    bool filling;        // A flush writes zeros ahead of itself, so no later one may begin.
 
     uint64_t last_index;    // appended
     uint64_t last_term;     // of it
@@ -132,6 +137,9 @@ int log_store_roll (log_store_t *self, const log_roll_t *roll);
 // else as long as the current one. Most groups write little, and a new file is filled with zeros
 // before it is used.
 void log_store_grow (log_store_t *self, int64_t lasted_ns);
+
+// Tell the spares whether to clear files or to fill them.
+void log_store_choose_zeros (log_store_t *self);
 
 // Write the END record into a segment that was continued by another.
 int log_store_write_end (log_store_t *self, const log_segment_t *segment, vfs_file_t *file);

@@ -257,7 +257,7 @@ static int s_truncate_suffix (log_store_t *self, uint64_t from)
         .prev_seq = header->prev_seq,
         .prev_term = header->prev_term,
         .prev_chain = header->prev_chain,
-        .flags = header->flags,
+        .flags = header->flags & LOG_SEGMENT_RESTART,
     };
     place_t place = {0};
     if (from > header->first_index) {
@@ -468,6 +468,7 @@ static int s_save_index (log_store_t *self, log_segment_t *segment)
 void log_store_set_short (log_store_t *self, bool is_short)
 {
     self->is_short = is_short;
+    log_store_choose_zeros (self);
 }
 
 // What is written while the disk is short takes little, and what is left of it is for a snapshot.

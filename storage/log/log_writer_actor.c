@@ -199,7 +199,9 @@ static void s_read (log_writer_t *self, const log_writer_read_t *read)
     done->first = read->first;
     done->cookie = read->cookie;
     done->rc = log_store_read (self->store, read->first, read->last, read->bytes_max, &done->batch);
-    if (done->rc != 0 && done->rc != DT_ERR_NOT_FOUND) {
+    if (done->rc == DT_ERR_CORRUPT && read->first <= self->unverified_until) {
+        log_writer_say_covered_damage (self);
+    } else if (done->rc != 0 && done->rc != DT_ERR_NOT_FOUND) {
         log_writer_fail (self, done->rc);
     }
     log_writer_answer (self, done);

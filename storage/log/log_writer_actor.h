@@ -85,7 +85,8 @@ typedef struct {
     uint64_t last_cluster_time_ms; // of the entry at last
     uint64_t bytes;                // of the log
     uint32_t payload_bytes_max;    // an entry with a longer payload does not fit into a segment
-    log_batch_t *configs;          // owned: its CONFIG entries, not contiguous; NULL: none
+    log_batch_t *configs;          // owned: its CONFIG entries, not contiguous; NULL: none. Those
+                                   // that the snapshot covers may be left out
     log_writer_run_t *terms;       // owned: of its entries, ascending
     size_t terms_count;            // of terms
 } log_writer_opened_t;
@@ -123,8 +124,9 @@ typedef struct {
 
 typedef struct {
     actor_message_t message;
-    int rc;             // 0; NOT_FOUND: the entry was cut off or compacted meanwhile; others: what
-                        // the disk said, FAILED went before
+    int rc;             // 0; NOT_FOUND: the entry was cut off or compacted meanwhile; CORRUPT without
+                        // FAILED: it is damaged, but the snapshot covers it, so COMPACT the log;
+                        // others: what the disk said, FAILED went before
     uint64_t first;     // as asked for
     uint64_t cookie;    // as asked for
     log_batch_t *batch; // owned: a first part of what was wanted; NULL: rc is not 0

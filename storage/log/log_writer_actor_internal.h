@@ -29,6 +29,7 @@ struct log_writer {
     log_writer_persist_t *persist; // newest hard state that waits to be written
     uint64_t repair_until;         // of the hard state
     uint64_t commit;               // the same
+    uint64_t unverified_until;     // Recovery skipped covered segments up to this entry.
     bool dirty;                    // entries were appended since the last flush began
     int64_t retry_ns;              // after a full disk: when to try again
     bool due;                      // they may be flushed now: the hard state before them is durable
@@ -76,5 +77,7 @@ void log_writer_start_fiber (log_writer_t *self, const char *name, fiber_fn *fn)
 
 // log_writer_actor_open.c
 void log_writer_on_open (log_writer_t *self, const log_writer_open_t *open);
+// Warn that a segment is damaged whose entries the snapshot covers.
+void log_writer_say_covered_damage (log_writer_t *self);
 
 #endif // LOG_WRITER_ACTOR_INTERNAL_H

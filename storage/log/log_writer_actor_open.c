@@ -9,8 +9,6 @@
 #include "storage/log/log_writer_actor_internal.h"
 #include "storage/node/data_dir.h"
 
-#define SCAN_BYTES (1024 * 1024) // one read while looking for CONFIG entries
-
 static void s_collect_config (log_batch_t **configs, const log_entry_t *entry)
 {
     log_batch_t *grown = log_batch_new ((*configs ? (*configs)->count : 0) + 1);
@@ -31,67 +29,78 @@ static void s_collect_config (log_batch_t **configs, const log_entry_t *entry)
     *configs = grown;
 }
 
-static void s_note_term (log_writer_opened_t *opened, const log_entry_t *entry)
+static void s_collect_terms (const log_store_t *store, log_writer_opened_t *opened)
 {
-    size_t count = opened->terms_count;
-    if (count > 0 && opened->terms[count - 1].term == entry->term) {
-        return;
+    for (uint64_t index = opened->first; index <= opened->last;
+         index = log_store_term_end (store, index) + 1) {
+        size_t count = opened->terms_count++;
+        if ((count & (count + 1)) == 0) { // 0, 1, 3, 7, ...: full
+            opened->terms = dt_realloc (opened->terms, (2 * count + 1) * sizeof *opened->terms);
+        }
+        opened->terms[count].first = index;
+        int rc = log_store_term (store, index, &opened->terms[count].term);
+        dt_assert (rc == 0);
     }
-    if ((count & (count + 1)) == 0) { // 0, 1, 3, 7, ...: full
-        opened->terms = dt_realloc (opened->terms, (2 * count + 1) * sizeof *opened->terms);
-    }
-    opened->terms[opened->terms_count++] = (log_writer_run_t){entry->index, entry->term};
 }
 
-// Read what the log holds: its CONFIG entries, its terms, the cluster time of its last entry.
-static int s_read_all (log_writer_t *self, log_writer_opened_t *opened)
+static int s_collect_configs (log_store_t *store, log_writer_opened_t *opened)
 {
-    uint64_t index = log_store_first (self->store);
-    uint64_t last = log_store_last (self->store);
-    while (index <= last) {
+    for (uint64_t index = 0; (index = log_store_config_after (store, index)) > 0;) {
         log_batch_t *batch;
-        int rc = log_store_read (self->store, index, last, SCAN_BYTES, &batch);
+        int rc = log_store_read (store, index, index, 0, &batch);
         if (rc != 0) {
             return rc;
         }
-        for (uint32_t i = 0; i < batch->count; i++) {
-            s_note_term (opened, &batch->entries[i]);
-            if (batch->entries[i].type == LOG_ENTRY_CONFIG) {
-                s_collect_config (&opened->configs, &batch->entries[i]);
-            }
-        }
-        const log_entry_t *end = &batch->entries[batch->count - 1];
-        opened->last_term = end->term;
-        opened->last_cluster_time_ms = end->cluster_time_ms;
-        index = end->index + 1;
+        s_collect_config (&opened->configs, &batch->entries[0]);
         log_batch_unref (&batch);
-    }
-    if (last >= log_store_first (self->store)) {
-        opened->first = log_store_first (self->store);
-        opened->last = last;
-        opened->bytes = log_store_bytes (self->store);
     }
     return 0;
 }
 
-// Segments that the snapshot covers were not verified when the log was opened. Nobody needs one
-// that turns out to be damaged.
+// Say what the log holds. Recovery has noted its terms and where its CONFIG entries are, so only
+// those entries and the last one are read.
+static int s_describe (log_store_t *store, log_writer_opened_t *opened)
+{
+    uint64_t last = log_store_last (store);
+    if (last < log_store_first (store)) {
+        return 0;
+    }
+    log_batch_t *batch;
+    int rc = s_collect_configs (store, opened);
+    rc = rc ? rc : log_store_read (store, last, last, 0, &batch);
+    if (rc != 0) {
+        log_batch_unref (&opened->configs);
+        return rc;
+    }
+    opened->first = log_store_first (store);
+    opened->last = last;
+    opened->last_term = batch->entries[0].term;
+    opened->last_cluster_time_ms = batch->entries[0].cluster_time_ms;
+    opened->bytes = log_store_bytes (store);
+    log_batch_unref (&batch);
+    s_collect_terms (store, opened);
+    return 0;
+}
+
+void log_writer_say_covered_damage (log_writer_t *self)
+{
+    dt_log_warn (self->env, actor_name (self->actor),
+                 "the log under %s is damaged in a part that is no longer needed because a "
+                 "snapshot covers it: discarding the entries that the snapshot covers",
+                 self->directory);
+}
+
+// The last entry may be in a segment that the snapshot covers, and that was not verified when the
+// log was opened. Nobody needs such a segment if it turns out to be damaged.
 static int s_scan (log_writer_t *self, const log_writer_open_t *open, log_writer_opened_t *opened)
 {
-    int rc = s_read_all (self, opened);
+    int rc = s_describe (self->store, opened);
     if (rc != DT_ERR_CORRUPT || log_store_first (self->store) > open->snapshot_index) {
         return rc;
     }
-    dt_log_warn (self->env, actor_name (self->actor),
-                 "the log under %s is damaged in a part that is no longer needed because a "
-                 "snapshot covers it: discarding the entries before index %llu",
-                 self->directory, (unsigned long long) open->snapshot_index);
-    log_batch_unref (&opened->configs);
-    opened->terms_count = 0;
-    free (opened->terms);
-    opened->terms = NULL;
+    log_writer_say_covered_damage (self);
     rc = log_store_truncate_prefix (self->store, open->snapshot_index);
-    return rc ? rc : s_read_all (self, opened);
+    return rc ? rc : s_describe (self->store, opened);
 }
 
 // There is no hard state. A new group is made only where nothing else is [DISK-13].
@@ -207,6 +216,7 @@ static int s_open_log (log_writer_t *self, const log_writer_open_t *open, hard_s
             s_say_opened (self, path, rc, &report);
         }
     }
+    self->unverified_until = report.skipped_until;
     self->commit = value->commit;
     self->repair_until = value->repair_until;
     if (rc == 0 && self->repair_until > 0) {

@@ -66,6 +66,12 @@ typedef struct {
     int (*truncate) (vfs_file_t *file, uint64_t bytes);
     // Reserve real blocks (posix_fallocate) for [0, bytes) without changing content.
     int (*allocate) (vfs_file_t *file, uint64_t bytes);
+    // Make `bytes` from `offset` on, which lie within the file, read as zeros without writing them.
+    // Their space stays reserved. Durable after a sync. DT_ERR_UNSUPPORTED: the file system cannot
+    // promise that; nothing was changed, and the file may be used further. NULL: never possible.
+    int (*clear) (vfs_file_t *file, uint64_t offset, uint64_t bytes);
+    // A hint that these bytes will be read soon. It does not wait for them. May be NULL.
+    void (*prefetch) (vfs_file_t *file, uint64_t offset, uint64_t bytes);
 } vfs_ops_t;
 
 struct vfs {

@@ -339,6 +339,29 @@ static int s_allocate (vfs_file_t *base, uint64_t bytes)
     return rc;
 }
 
+static int s_clear (vfs_file_t *base, uint64_t offset, uint64_t bytes)
+{
+    s_file_t *file = s_file (base);
+    int rc = s_begin (file);
+    if (rc == 0) {
+        const vfs_ops_t *ops = file->inner->ops;
+        rc = ops->clear ? ops->clear (file->inner, offset, bytes) : DT_ERR_UNSUPPORTED;
+        (void) s_again (file->owner, rc, false); // as after allocate, the caller decides
+        rc = s_end (file, rc);
+    }
+    return rc;
+}
+
+// A file that is closed at the moment is not opened for a hint.
+static void s_prefetch (vfs_file_t *base, uint64_t offset, uint64_t bytes)
+{
+    s_file_t *file = s_file (base);
+    if (file->inner && file->inner->ops->prefetch && s_begin (file) == 0) {
+        file->inner->ops->prefetch (file->inner, offset, bytes);
+        (void) s_end (file, 0);
+    }
+}
+
 // --- names ---------------------------------------------------------------------------------------
 
 // A file with this path; moving: one that is being renamed, else one that is not.
@@ -448,6 +471,8 @@ static const vfs_ops_t s_ops = {
     .size = s_size,
     .truncate = s_truncate,
     .allocate = s_allocate,
+    .clear = s_clear,
+    .prefetch = s_prefetch,
 };
 
 vfs_bounded_t *vfs_bounded_new (vfs_t *inner, uint32_t open_max)

@@ -241,6 +241,29 @@ static int s_allocate (vfs_file_t *base, uint64_t bytes)
     return error == 0 ? 0 : s_error (file->owner, error, "allocate", file->path);
 }
 
+// Only ext4 and XFS are known to keep space for the metadata that a later write to the range
+// changes. On other file systems that write could fail when the disk is full.
+static int s_clear (vfs_file_t *base, uint64_t offset, uint64_t bytes)
+{
+    posix_file_t *file = s_file (base);
+    struct statfs fs;
+    if (fstatfs (file->fd, &fs) != 0 ||
+        (fs.f_type != EXT4_SUPER_MAGIC && fs.f_type != XFS_SUPER_MAGIC)) {
+        return DT_ERR_UNSUPPORTED;
+    }
+    while (fallocate (file->fd, FALLOC_FL_ZERO_RANGE, (off_t) offset, (off_t) bytes) != 0) {
+        if (errno != EINTR) {
+            return errno == EOPNOTSUPP ? DT_ERR_UNSUPPORTED : s_file_error (file, "clear");
+        }
+    }
+    return 0;
+}
+
+static void s_prefetch (vfs_file_t *base, uint64_t offset, uint64_t bytes)
+{
+    posix_fadvise (s_file (base)->fd, (off_t) offset, (off_t) bytes, POSIX_FADV_WILLNEED);
+}
+
 // --- names ---------------------------------------------------------------------------------------
 
 static int s_rename (vfs_t *vfs, const char *from, const char *to)
@@ -457,6 +480,8 @@ static const vfs_ops_t s_ops = {
     .size = s_size,
     .truncate = s_truncate,
     .allocate = s_allocate,
+    .clear = s_clear,
+    .prefetch = s_prefetch,
 };
 
 // A name that a power cut takes back takes everything below it along [DISK-5].

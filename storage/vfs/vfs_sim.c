@@ -334,6 +334,7 @@ static const vfs_ops_t s_ops = {
     .size = sim_file_size,
     .truncate = sim_file_truncate,
     .allocate = sim_file_allocate,
+    .clear = sim_file_clear,
 };
 
 // Find or make the directory a mount sees as its root.

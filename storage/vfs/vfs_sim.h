@@ -123,7 +123,7 @@ void vfs_sim_fail_at (vfs_sim_disk_t *self, vfs_sim_op_t op, uint64_t nth, int r
 // Stop at the nth (from 1) change from now on: that operation and all later ones of every mount
 // return DT_ERR_CLOSED and do nothing, until vfs_sim_crash or vfs_sim_kill. 0: forget the plan.
 // Changes are create, rename, unlink, mkdir, rmdir, sync_directory, write, sync, truncate,
-// allocate.
+// allocate (which includes clear).
 void vfs_sim_crash_at (vfs_sim_disk_t *self, uint64_t nth);
 
 // True: the planned crash point was reached and neither crash nor kill was called since.

@@ -271,3 +271,33 @@ int sim_file_allocate (vfs_file_t *base, uint64_t bytes)
     }
     return sim_end (&call, rc);
 }
+
+// Until the next sync, a crash may leave each sector as it was. A disk whose writes go through the
+// page cache stands for the file systems that cannot clear.
+int sim_file_clear (vfs_file_t *base, uint64_t offset, uint64_t bytes)
+{
+    static const uint8_t zeros[SIM_PAGE_BYTES];
+    sim_file_t *file = sim_file_of (base);
+    vfs_sim_disk_t *disk = file->mount->disk;
+    dt_assert (file->writable);
+    if (disk->buffered) {
+        return DT_ERR_UNSUPPORTED;
+    }
+    sim_call_t call;
+    int rc = sim_begin (&call, file->mount, VFS_SIM_ALLOCATE, 0);
+    if (rc) {
+        return rc;
+    }
+    if (call.fault) {
+        rc = sim_fault (file->mount, &disk->counters.other_errors, "clear", call.fault);
+        return sim_end (&call, rc);
+    }
+    sim_content_t *content = &sim_node (file->mount, file->node)->content;
+    dt_assert (offset + bytes <= content->size);
+    dt_assert (sim_content_missing (content, offset, bytes) == 0);
+    for (uint64_t done = 0; done < bytes; done += sizeof zeros) {
+        size_t run = bytes - done < sizeof zeros ? (size_t) (bytes - done) : sizeof zeros;
+        sim_content_write (content, zeros, run, offset + done, false);
+    }
+    return sim_end (&call, 0);
+}

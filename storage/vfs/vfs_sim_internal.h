@@ -263,6 +263,7 @@ bool sim_file_overlaps (const vfs_file_t *base);
 int sim_file_size (vfs_file_t *base, uint64_t *bytes);
 int sim_file_truncate (vfs_file_t *base, uint64_t bytes);
 int sim_file_allocate (vfs_file_t *base, uint64_t bytes);
+int sim_file_clear (vfs_file_t *base, uint64_t offset, uint64_t bytes);
 
 // Cut a file off or make it longer, and count the space it takes.
 void sim_truncate_node (vfs_sim_t *self, sim_node_t *node, uint64_t bytes);

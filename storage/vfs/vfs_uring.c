@@ -71,6 +71,7 @@ typedef struct {
     const char *path, *other; // other: the new name of a rename
     int flags;
     uint64_t bytes;
+    uint64_t offset;
     vfs_list_fn *fn;
     void *argument;
     vfs_file_t *opened; // result of open
@@ -164,6 +165,18 @@ static void s_do_allocate (void *argument)
 {
     s_call_t *call = argument;
     call->rc = call->file->ops->allocate (call->file, call->bytes);
+}
+
+static void s_do_clear (void *argument)
+{
+    s_call_t *call = argument;
+    call->rc = call->file->ops->clear (call->file, call->offset, call->bytes);
+}
+
+static void s_do_prefetch (void *argument)
+{
+    s_call_t *call = argument;
+    call->file->ops->prefetch (call->file, call->offset, call->bytes);
 }
 
 static int s_call (vfs_uring_t *self, uint64_t device, void (*fn) (void *argument), s_call_t *call)
@@ -353,6 +366,17 @@ static int s_allocate (vfs_file_t *base, uint64_t bytes)
     return s_call_file (s_file (base), s_do_allocate, &(s_call_t){.bytes = bytes});
 }
 
+static int s_clear (vfs_file_t *base, uint64_t offset, uint64_t bytes)
+{
+    return s_call_file (s_file (base), s_do_clear, &(s_call_t){.offset = offset, .bytes = bytes});
+}
+
+static void s_prefetch (vfs_file_t *base, uint64_t offset, uint64_t bytes)
+{
+    (void) s_call_file (s_file (base), s_do_prefetch,
+                        &(s_call_t){.offset = offset, .bytes = bytes});
+}
+
 // --- calls through the ring ----------------------------------------------------------------------
 
 static int s_result (const uring_file_t *file, int result, const char *call)
@@ -475,6 +499,8 @@ static const vfs_ops_t s_ops = {
     .size = s_size,
     .truncate = s_truncate,
     .allocate = s_allocate,
+    .clear = s_clear,
+    .prefetch = s_prefetch,
 };
 
 // A disk that stands still gets no more than half of the process's descriptors, or as small a part

@@ -25,6 +25,7 @@ def test_bench(workspace):
     row = r"^\| (put|get)[^|]*\| [1-9][\d,]*/s \|"
     text = output_of(workspace, "bench", *short)
     check_lines(text, row, 6)
+    check_lines(text, r"^values of \d+ bytes, \d+ in flight: .* [1-9][\d,]* us$", 2)
     check_lines(text, r"^restart after kill -9, .* \d+ ms")
     text = output_of(workspace, "bench", "--beside", workspace.build, "--turns", "1", *short)
     check_lines(text, r"^\| put[^|]*(\| [1-9]\d*/s ){2}\| [\d.]+ \|$", 2)

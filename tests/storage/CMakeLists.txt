@@ -11,6 +11,7 @@ dt_test (test_log_recovery SOURCES test_log_recovery.c log_image.c LINK dt_stora
 dt_test (test_log_torn SOURCES test_log_torn.c log_image.c LINK dt_storage_testing)
 dt_test (test_log_recycled SOURCES test_log_recycled.c LINK dt_storage_testing)
 dt_test (test_log_spare SOURCES test_log_spare.c LINK dt_storage_testing)
+dt_test (test_log_bulk SOURCES test_log_bulk.c LINK dt_storage_testing)
 dt_test (test_log_store SOURCES test_log_store.c LINK dt_storage_testing)
 dt_test (test_log_flush SOURCES test_log_flush.c LINK dt_storage_testing)
 dt_test (test_log_random SOURCES test_log_random.c LINK dt_storage_testing)

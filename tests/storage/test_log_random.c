@@ -211,6 +211,9 @@ static void s_begin (program_t *self, uint64_t seed)
         self->h.options.segment_bytes = 8 * LOG_SEGMENT_BYTES_MIN;
         self->h.options.piece_bytes = 4096u << dt_random_below (&self->h.random, 3);
     }
+    if (!self->only_short && seed % 2 == 1) { // Files are cleared at times, and filled at others.
+        self->h.options.large_bytes = 2048u << (seed / 2 % 3);
+    }
     self->h.fault.hook = s_overlap;
     self->h.fault.hook_context = self;
 }
@@ -278,6 +281,7 @@ static bool s_ends_in_former_life (log_harness_t *h)
 typedef struct {
     uint64_t overlaps; // flushes that were faster than the one before them
     uint64_t former;   // recoveries of a log that ends in a former life of its file
+    uint64_t cleared;  // Recoveries of a log that ends in a file that was cleared.
 } coverage_t;
 
 // Run until the disk dies at a random change, recover (dying again in it a few times), look, go on.
@@ -320,6 +324,7 @@ static void s_crash_program (uint64_t seed, uint32_t garbage_ppm, bool kill_only
         vfs_sim_crash_at (h->disk, 0);
         s_judge (&program, seed);
         coverage->former += s_ends_in_former_life (h);
+        coverage->cleared += (log_store_current (h->store)->header.flags & LOG_SEGMENT_CLEARED) != 0;
     }
     log_harness_deinit (h);
     coverage->overlaps += program.overlaps;
@@ -333,6 +338,16 @@ START_TEST (nothing_durable_is_lost_in_a_crash)
     }
     ck_assert_uint_gt (coverage.overlaps, 0);
     ck_assert_uint_gt (coverage.former, 0);
+}
+END_TEST
+
+START_TEST (nothing_durable_is_lost_in_a_cleared_file)
+{
+    coverage_t coverage = {0};
+    for (uint64_t seed = 700001; seed < 700120; seed += 2) {
+        s_crash_program (seed, 0, seed % 4 == 1, &coverage);
+    }
+    ck_assert_uint_gt (coverage.cleared, 10);
 }
 END_TEST
 
@@ -379,6 +394,7 @@ int main (void)
     } else {
         tcase_add_loop_test (tcase, random_programs_agree_with_the_twin, 0, 20);
         tcase_add_loop_test (tcase, nothing_durable_is_lost_in_a_crash, 0, 5);
+        tcase_add_test (tcase, nothing_durable_is_lost_in_a_cleared_file);
         tcase_add_loop_test (tcase, nothing_durable_is_lost_by_kills_followed_by_crashes, 0, 5);
         tcase_add_loop_test (tcase, garbage_sectors_are_refused_or_cut_but_never_believed, 0, 5);
     }

@@ -203,6 +203,7 @@ END_TEST
 START_TEST (a_disk_gets_short_while_a_long_spare_is_made)
 {
     h.options.segment_bytes = 64 * 1024 * 1024;
+    h.options.large_bytes = UINT32_MAX; // A spare that is cleared is never half made.
     log_harness_open (&h);
     while (log_spares_filled (&h.store->spares) <= 2 * LOG_ZERO_CHUNK_BYTES) {
         log_harness_append (&h, 10, 1, 30000);

@@ -72,21 +72,75 @@ START_TEST (what_was_committed_is_known_no_more_of_a_damaged_log)
 }
 END_TEST
 
-START_TEST (damage_below_the_snapshot_costs_only_what_nobody_needs)
+enum { COVERED = 2 * SEGMENT_ENTRIES + 10, WRITTEN = 4 * SEGMENT_ENTRIES };
+
+// Four segments with one term each, of which the first is damaged and a snapshot covers two.
+static void s_damage_below_the_snapshot (void)
 {
     for (uint32_t i = 0; i < 4; i++) {
+        writer_append_durably (1 + i * SEGMENT_ENTRIES, SEGMENT_ENTRIES, 1 + i);
+    }
+    s_damage_log ();
+    writer_start_behind (false, COVERED, 3);
+}
+
+START_TEST (damage_below_the_snapshot_costs_only_what_nobody_needs)
+{
+    s_damage_below_the_snapshot ();
+    ck_assert_uint_eq (writer_world.opened.first, 1);
+    ck_assert_uint_eq (writer_world.opened.last, WRITTEN);
+    writer_check_terms ((log_writer_run_t[]){{1, 1},
+                                             {1 + SEGMENT_ENTRIES, 2},
+                                             {1 + 2 * SEGMENT_ENTRIES, 3},
+                                             {1 + 3 * SEGMENT_ENTRIES, 4}},
+                        4);
+    // A reader gets what precedes the damage, and is then told of the damage.
+    writer_read (1, WRITTEN, 0);
+    writer_await (LOG_WRITER_READ_DONE, 1);
+    uint64_t damaged = log_batch_last (writer_last (LOG_WRITER_READ_DONE)->batch) + 1;
+    ck_assert_uint_le (damaged, 11);
+    writer_read (damaged, WRITTEN, 0);
+    writer_await (LOG_WRITER_READ_DONE, 2);
+    ck_assert_int_eq (writer_last (LOG_WRITER_READ_DONE)->rc, DT_ERR_CORRUPT);
+    writer_index (LOG_WRITER_COMPACT, COVERED);
+    writer_append_durably (WRITTEN + 1, 1, 4);
+    ck_assert_uint_eq (writer_count (LOG_WRITER_FAILED), 0);
+    writer_run_for (SECOND);
+    writer_restart_behind (COVERED, 3);
+    ck_assert_uint_gt (writer_world.opened.first, damaged);
+    ck_assert_uint_le (writer_world.opened.first, COVERED + 1);
+    ck_assert_uint_eq (writer_world.opened.last, WRITTEN + 1);
+}
+END_TEST
+
+START_TEST (damage_above_the_snapshot_that_a_read_finds_is_final)
+{
+    s_damage_below_the_snapshot ();
+    ck_assert_int_eq (vfs_sim_rot (writer_world.disk, "g/log/00000000000000000004.log", 4200, 1),
+                      0);
+    uint64_t next = COVERED + 1;
+    for (unsigned reads = 1; next > 0; reads++) {
+        writer_read (next, WRITTEN, 0);
+        writer_await (LOG_WRITER_READ_DONE, reads);
+        const log_batch_t *batch = writer_last (LOG_WRITER_READ_DONE)->batch;
+        next = batch ? log_batch_last (batch) + 1 : 0;
+    }
+    ck_assert_int_eq (writer_last (LOG_WRITER_FAILED)->rc, DT_ERR_CORRUPT);
+}
+END_TEST
+
+START_TEST (a_start_does_not_read_what_the_snapshot_covers)
+{
+    enum { SEGMENTS = 30, LAST = SEGMENTS * SEGMENT_ENTRIES };
+    for (uint32_t i = 0; i < SEGMENTS; i++) {
         writer_append_durably (1 + i * SEGMENT_ENTRIES, SEGMENT_ENTRIES, 1);
     }
-    writer_run_for (SECOND); // index files are written
-    writer_stop ();
-    ck_assert_int_eq (
-        vfs_sim_rot (writer_world.disk, "g/log/00000000000000000001.log", 4096 + 10 * 1100, 1), 0);
-    writer_start_behind (false, 2 * SEGMENT_ENTRIES + 10, 1);
-    ck_assert_uint_gt (writer_world.opened.first, 10);
-    ck_assert_uint_le (writer_world.opened.first, 2 * SEGMENT_ENTRIES + 11);
-    ck_assert_uint_eq (writer_world.opened.last, 4 * SEGMENT_ENTRIES);
-    writer_check_terms ((log_writer_run_t[]){{writer_world.opened.first, 1}}, 1);
-    writer_append_durably (4 * SEGMENT_ENTRIES + 1, 1, 1);
+    writer_run_for (SECOND); // Index files are written.
+    const vfs_sim_counters_t *counters = vfs_sim_counters (writer_world.disk);
+    uint64_t before = counters->bytes_read;
+    writer_restart_behind (LAST - 1, 1);
+    ck_assert_uint_eq (writer_world.opened.first, 1);
+    ck_assert_uint_lt (counters->bytes_read - before, (uint64_t) LAST * PAYLOAD_BYTES / 3);
 }
 END_TEST
 
@@ -208,6 +262,8 @@ int main (void)
     tcase_add_test (one, repair_is_noted_before_the_log_is_cut);
     tcase_add_test (one, what_was_committed_is_known_no_more_of_a_damaged_log);
     tcase_add_test (one, damage_below_the_snapshot_costs_only_what_nobody_needs);
+    tcase_add_test (one, damage_above_the_snapshot_that_a_read_finds_is_final);
+    tcase_add_test (one, a_start_does_not_read_what_the_snapshot_covers);
     tcase_add_test (one, lost_hard_state_is_never_made_anew);
     tcase_add_test (one, lost_hard_state_without_a_mark_is_told_by_the_log);
     tcase_add_test (one, lost_log_is_never_made_anew);

@@ -114,6 +114,26 @@ START_TEST (allocate_makes_size_and_truncate_takes_it)
 }
 END_TEST
 
+START_TEST (clear_makes_zeros_of_its_range_or_changes_nothing)
+{
+    enum { PART = 8192 };
+    static uint8_t wanted[3 * PART], found[3 * PART + 1];
+    size_t got = 0;
+    vfs_file_t *file = s_create ("a");
+    memset (wanted, 'x', sizeof wanted);
+    ck_assert_int_eq (file->ops->write_sync (file, wanted, sizeof wanted, 0), 0);
+    int rc = file->ops->clear (file, PART, PART);
+    if (rc != DT_ERR_UNSUPPORTED) {
+        ck_assert_int_eq (rc, 0);
+        memset (wanted + PART, 0, PART);
+    }
+    ck_assert_int_eq (file->ops->read (file, found, sizeof found, 0, &got), 0);
+    ck_assert_uint_eq (got, sizeof wanted);
+    ck_assert_mem_eq (found, wanted, sizeof wanted);
+    file->ops->close (file);
+}
+END_TEST
+
 START_TEST (errors_have_their_codes)
 {
     vfs_file_t *file = s_create ("a");
@@ -351,6 +371,7 @@ int main (void)
     tcase_add_test (tcase, what_was_synced_is_on_the_disk);
     tcase_add_test (tcase, read_beyond_the_end_gets_nothing);
     tcase_add_test (tcase, allocate_makes_size_and_truncate_takes_it);
+    tcase_add_test (tcase, clear_makes_zeros_of_its_range_or_changes_nothing);
     tcase_add_test (tcase, errors_have_their_codes);
     tcase_add_test (tcase, a_refusal_names_the_owner);
     tcase_add_test (tcase, write_to_a_file_open_for_reading_is_an_error);

@@ -183,6 +183,13 @@ static int s_allocate (vfs_file_t *base, uint64_t bytes)
     return rc ? rc : file->below->ops->allocate (file->below, bytes);
 }
 
+static int s_clear (vfs_file_t *base, uint64_t offset, uint64_t bytes)
+{
+    fault_file_t *file = s_file (base);
+    int rc = s_count (file->owner, VFS_FAULT_CLEAR);
+    return rc ? rc : file->below->ops->clear (file->below, offset, bytes);
+}
+
 static const vfs_ops_t s_ops = {
     .open = s_open,
     .rename = s_rename,
@@ -202,6 +209,7 @@ static const vfs_ops_t s_ops = {
     .size = s_size,
     .truncate = s_truncate,
     .allocate = s_allocate,
+    .clear = s_clear,
 };
 
 void vfs_fault_init (vfs_fault_t *self, vfs_t *below)

@@ -20,6 +20,7 @@ typedef enum {
     VFS_FAULT_SIZE,
     VFS_FAULT_TRUNCATE,
     VFS_FAULT_ALLOCATE,
+    VFS_FAULT_CLEAR,
     VFS_FAULT_CALLS
 } vfs_fault_call_t;
 
