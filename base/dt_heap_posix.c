@@ -4,10 +4,24 @@
 
 #ifdef __GLIBC__
 #include <malloc.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdint.h>
+#include <sys/mman.h>
 #include <sys/resource.h>
+
+#ifndef MADV_POPULATE_WRITE
+#define MADV_POPULATE_WRITE 23 // Linux 5.14; older ones refuse it.
+#endif
+
+enum { HUGE_PAGE_BYTES = 2 * 1024 * 1024, AHEAD_BYTES = 12 * HUGE_PAGE_BYTES };
+
+static atomic_bool s_keeps;      // Large blocks come from the heap, and stay in it when freed.
+static atomic_bool s_populating; // A thread is in s_populate.
 
 void dt_heap_keep (void)
 {
+    atomic_store (&s_keeps, true);
     mallopt (M_MMAP_THRESHOLD, 64 * 1024 * 1024);
     mallopt (M_TRIM_THRESHOLD, 256 * 1024 * 1024);
     // Each arena reserves 64 MiB of address space, and a thread that starts may get a new one. Under
@@ -23,6 +37,41 @@ void dt_heap_trim (void)
     malloc_trim (0);
 }
 
+// The block is in use by others by now. None of these calls changes its content.
+static void *s_populate (void *block)
+{
+    // Page by page, so that the process's memory map is never locked for long.
+    for (size_t at = 0; at < AHEAD_BYTES; at += HUGE_PAGE_BYTES) {
+        (void) madvise ((uint8_t *) block + at, HUGE_PAGE_BYTES, MADV_POPULATE_WRITE);
+    }
+    // The huge pages stay, but the kernel does not fill in again what is trimmed from them later.
+    (void) madvise (block, AHEAD_BYTES, MADV_NOHUGEPAGE);
+    atomic_store (&s_populating, false);
+    return NULL;
+}
+
+// A large block is cut from the end of the heap, and the next small ones from the same place.
+void dt_heap_grow (bool ahead)
+{
+    uint8_t *memory = atomic_load (&s_keeps) ? malloc (AHEAD_BYTES + HUGE_PAGE_BYTES) : NULL;
+    if (!memory) {
+        return;
+    }
+    uint8_t *block = memory + (0 - (uintptr_t) memory) % HUGE_PAGE_BYTES;
+    pthread_t thread;
+    if (!ahead) {
+        (void) madvise (block, AHEAD_BYTES, MADV_DONTNEED);
+    } else if (!atomic_exchange (&s_populating, true)) {
+        (void) madvise (block, AHEAD_BYTES, MADV_HUGEPAGE);
+        if (pthread_create (&thread, NULL, s_populate, block) == 0) {
+            pthread_detach (thread);
+        } else {
+            atomic_store (&s_populating, false);
+        }
+    }
+    free (memory);
+}
+
 #else
 
 void dt_heap_keep (void)
@@ -31,6 +80,11 @@ void dt_heap_keep (void)
 
 void dt_heap_trim (void)
 {
+}
+
+void dt_heap_grow (bool ahead)
+{
+    (void) ahead;
 }
 
 #endif

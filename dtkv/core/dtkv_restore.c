@@ -19,6 +19,8 @@
 #include "dtkv/core/tree/dtkv_record.h"
 #include "dtkv/core/tree/dtkv_result.h"
 
+enum { FORESEEN_NODES = 32 }; // How many places in the hash table are fetched at a time.
+
 struct dtkv_restore {
     dtkv_store_t *store; // owned until handed over
     dtkv_header_t header;
@@ -26,6 +28,8 @@ struct dtkv_restore {
     dt_buffer_t path;           // of the node read last
     dtkv_directory_t **parents; // owned: parents[d] is where a node of depth d + 1 goes
     uint32_t *parent_bytes;     // owned: length of its path
+    dt_buffer_t foreseen_path;  // Scratch space of s_foresee.
+    uint32_t *foreseen_bytes;   // Owned. The parent_bytes of foreseen_path.
     uint32_t depth;             // parents known; 0 before the root
     bool lock_empty;            // the last node was a lock: a contender has to come
     dtkv_session_t *session;    // whose replies are being read
@@ -47,6 +51,7 @@ dtkv_restore_t *dtkv_restore_new (const dtkv_store_options_t *options)
     self->store = dtkv_store_new (options);
     self->parents = dt_zalloc (DTKV_DEPTH_CEILING + 1, sizeof self->parents[0]);
     self->parent_bytes = dt_zalloc (DTKV_DEPTH_CEILING + 1, sizeof self->parent_bytes[0]);
+    self->foreseen_bytes = dt_zalloc (DTKV_DEPTH_CEILING + 1, sizeof self->foreseen_bytes[0]);
     return self;
 }
 
@@ -60,6 +65,8 @@ void dtkv_restore_destroy (dtkv_restore_t **self_p)
     dtkv_store_destroy (&self->store);
     dt_buffer_deinit (&self->pending);
     dt_buffer_deinit (&self->path);
+    dt_buffer_deinit (&self->foreseen_path);
+    free (self->foreseen_bytes);
     free (self->parents);
     free (self->parent_bytes);
     free (self);
@@ -118,9 +125,11 @@ static bool s_sound_node (const dtkv_restore_t *self, const dtkv_node_record_t *
 static bool s_in_order (const dtkv_directory_t *parent, const uint8_t *name, size_t name_bytes)
 {
     const dtkv_order_t *children = &parent->children;
-    dtkv_position_t position;
-    return !dtkv_order_find (children, name, name_bytes, &position) &&
-           dtkv_order_at (children, position) == NULL;
+    if (children->nodes == 0) {
+        return true;
+    }
+    const dtkv_node_t *last = dtkv_order_last (children);
+    return dtkv_bytes_compare (name, name_bytes, dtkv_node_name (last), last->name_bytes) > 0;
 }
 
 static void s_add_root (dtkv_restore_t *self, const dtkv_node_record_t *record)
@@ -366,11 +375,57 @@ static s_take_t s_take (dtkv_restore_t *self, const uint8_t *data, size_t bytes)
     }
 }
 
+// Each node goes to a random place in the hash table, which is rarely in the processor's cache.
+// Fetch the places of the next few nodes together. The records have not been judged yet, so this
+// only keeps within bounds. Returns the bytes that it has looked at.
+static size_t s_foresee (dtkv_restore_t *self, const uint8_t *data, size_t bytes)
+{
+    dt_buffer_t *path = &self->foreseen_path;
+    uint32_t depth = self->depth;
+    uint32_t hashes[FORESEEN_NODES];
+    size_t count = 0;
+    size_t at = 0;
+    dt_buffer_clear (path);
+    dt_buffer_append (path, self->path.data, self->path.bytes);
+    memcpy (self->foreseen_bytes, self->parent_bytes, depth * sizeof self->parent_bytes[0]);
+    while (count < FORESEEN_NODES && bytes - at >= DTKV_NODE_BYTES &&
+           data[at] == DTKV_RECORD_NODE) {
+        dtkv_node_record_t record;
+        dtkv_record_read_node (data + at, &record);
+        size_t whole = DTKV_NODE_BYTES + (size_t) record.name_bytes + record.value_bytes;
+        if (record.depth == 0 || record.depth > depth || record.depth > DTKV_DEPTH_CEILING ||
+            whole > bytes - at) {
+            break;
+        }
+        path->bytes = self->foreseen_bytes[record.depth - 1];
+        if (path->bytes) {
+            dt_buffer_append (path, ".", 1);
+        }
+        dt_buffer_append (path, data + at + DTKV_NODE_BYTES, record.name_bytes);
+        hashes[count++] = dtkv_tree_hash (&self->store->tree, path->data, path->bytes);
+        self->foreseen_bytes[record.depth] = (uint32_t) path->bytes;
+        depth = record.depth + 1;
+        at += whole;
+    }
+    // The header's count is not trusted: a split takes a few times what these nodes have brought.
+    if (count == FORESEEN_NODES) {
+        dtkv_table_expect (&self->store->tree.table, hashes[0], self->header.nodes);
+    }
+    if (count > 0) {
+        dtkv_table_prefetch_many (&self->store->tree.table, hashes, count);
+    }
+    return at;
+}
+
 // Take all complete records. Returns the bytes taken; errors go to self->rc.
 static size_t s_take_all (dtkv_restore_t *self, const uint8_t *data, size_t bytes)
 {
     size_t taken = 0;
+    size_t foreseen = 0;
     while (taken < bytes) {
+        if (taken >= foreseen && self->path.bytes > 0 && !self->session) {
+            foreseen = taken + s_foresee (self, data + taken, bytes - taken);
+        }
         s_take_t step = s_take (self, data + taken, bytes - taken);
         if (step < 0) {
             self->rc = (int) step;

@@ -325,6 +325,7 @@ static void s_new_node (node_t *self)
         .lacks_machine = s_lacks_machine,
         .machine_argument = self,
         .talk = node_machine_talk,
+        .grow_heap = dt_heap_grow,
         .witness = {self->acts, node_acts_take_request},
         .trail = self->audit ? node_audit_side_effects (self->audit) : (raft_side_effects_t){0},
         .guard = rules_board_guard (self->rules.board),

@@ -238,6 +238,7 @@ const raft_machine_talk_t node_machine_talk = {
     .tell_pacer = s_tell_pacer,
     .orphans = s_orphans,
     .tell_sender = dtkv_machine_tell_sender,
+    .restores_aside = dtkv_machine_is,
     .tell_level = dtkv_machine_tell_level,
     .index_offset = dtkv_machine_index_offset,
     .feed = dtkv_machine_feed,

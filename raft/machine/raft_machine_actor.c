@@ -115,6 +115,7 @@ static void s_rest (raft_machine_host_t *self)
 {
     if (self->rest_ns != FIBER_FOREVER && self->env->now_ns (self->env) >= self->rest_ns) {
         self->rest_ns = FIBER_FOREVER;
+        raft_machine_end_loading (self);
         if (!self->stopped) {
             s_take_mark (self, self->applied);
         }
@@ -360,6 +361,11 @@ static void s_apply (raft_machine_host_t *self, const machine_apply_t *apply)
     if (self->stopped) {
         s_stop (self, apply, apply->first);
         return;
+    }
+    if (apply->silent) {
+        raft_machine_note_loaded (self, log_batch_payload_bytes (apply->batch));
+    } else if (self->loaded_bytes > 0) {
+        raft_machine_end_loading (self);
     }
     s_heaviest_t heaviest = {0};
     self->passed = &apply->passed;
@@ -624,6 +630,7 @@ raft_machine_host_t *raft_machine_host_new (actor_host_t *host,
     self->machine = options->machine;
     self->talk = options->talk;
     self->watch = options->watch;
+    self->grow_heap = options->grow_heap;
     self->side_effects = options->trail;
     self->group_id = options->group_id;
     self->push_at_ns = FIBER_FOREVER;

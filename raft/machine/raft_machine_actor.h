@@ -101,6 +101,7 @@ typedef struct {
     dt_buffer_t bytes; // owned; the machine's bytes, next piece
     bool first, last;  // piece
     uint32_t level;    // With the last piece: that of the snapshot's configuration.
+    bool abandon;      // No piece: forget the earlier ones (see restores_aside). Not answered.
 } machine_restore_t;
 
 typedef struct {
@@ -127,6 +128,7 @@ typedef struct {
     raft_side_effects_t trail; // of its group
     uint32_t group_id;
     const dt_env_t *env; // Borrowed. NULL selects that of the host.
+    void (*grow_heap) (bool ahead); // dt_heap_grow, for large restores and replays. May be NULL.
 } raft_machine_host_options_t;
 
 // Create the actor on a host.

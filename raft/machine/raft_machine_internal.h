@@ -47,6 +47,8 @@ struct raft_machine_host {
     uint64_t sender;                  // what talk.tell_sender was told last
     uint64_t applied_told;            // the group knows
     bool stopped;                     // the machine cannot go on behind `applied`
+    void (*grow_heap) (bool ahead);   // As in the options.
+    uint64_t loaded_bytes;            // Restored or replayed since the last rest or live entry.
     uint64_t mark_span;               // of cluster time, in which the last entry was; 0: not known
     uint64_t mark_index;              // entry after which the digest was taken last,
     uint64_t mark_digest;             // and what it was
@@ -97,6 +99,10 @@ static inline void raft_machine_begin_rest (raft_machine_host_t *self)
 {
     self->rest_ns = self->env->now_ns (self->env) + RAFT_MACHINE_REST_MS * INT64_C (1000000);
 }
+
+// The machine is about to load so many bytes of a snapshot or of a replayed log; and it has stopped.
+void raft_machine_note_loaded (raft_machine_host_t *self, uint64_t bytes);
+void raft_machine_end_loading (raft_machine_host_t *self);
 
 // Give the machine the pacer.
 void raft_machine_offer_pacer (raft_machine_host_t *self);

@@ -7,6 +7,9 @@
 // One step of a snapshot: what a write may have to wait for.
 enum { SNAPSHOT_CHUNK_BYTES = 64 * 1024 };
 
+// Once a load is large, the heap is grown ahead of it after each step.
+enum { LARGE_LOAD_BYTES = 32 * 1024 * 1024, HEAP_STEP_BYTES = 4 * 1024 * 1024 };
+
 void raft_machine_snapshot_begin (raft_machine_host_t *self, machine_snapshot_t *snapshot)
 {
     if (self->stopped) {
@@ -63,9 +66,33 @@ void raft_machine_snapshot_end (raft_machine_host_t *self)
     }
 }
 
+void raft_machine_note_loaded (raft_machine_host_t *self, uint64_t bytes)
+{
+    const uint64_t before = self->loaded_bytes;
+    self->loaded_bytes += bytes;
+    if (self->grow_heap && self->loaded_bytes >= LARGE_LOAD_BYTES &&
+        before / HEAP_STEP_BYTES != self->loaded_bytes / HEAP_STEP_BYTES) {
+        self->grow_heap (true);
+    }
+}
+
+void raft_machine_end_loading (raft_machine_host_t *self)
+{
+    if (self->grow_heap && self->loaded_bytes >= LARGE_LOAD_BYTES) {
+        self->grow_heap (false);
+    }
+    self->loaded_bytes = 0;
+}
+
 void raft_machine_restore (raft_machine_host_t *self, const machine_restore_t *restore)
 {
     const dt_machine_ops_t *ops = self->machine->ops;
+    if (restore->abandon) {
+        int rc = ops->restore_begin (self->machine); // This frees what was restored so far.
+        dt_assert (rc == 0);
+        return;
+    }
+    raft_machine_note_loaded (self, restore->bytes.bytes);
     machine_restored_t *restored = raft_machine_message_new (MACHINE_RESTORED);
     // A machine need not answer queries while its state is being replaced.
     raft_machine_refuse_reads (self, DT_ERR_NOT_READY,

@@ -35,6 +35,9 @@ typedef struct {
     // The client id with which the next entries were sent: net_request_t.client_id, or 0 if this node
     // did not receive them from a client. It must not change any result.
     void (*tell_sender) (dt_machine_t *machine, uint64_t client_id);
+    // Whether the machine's state stays as it is until restore_finish, and restore_begin forgets a
+    // restore that was not finished. Asked once, before the machine is used.
+    bool (*restores_aside) (const dt_machine_t *machine);
     // The group's feature level at the index of the snapshot that was just restored. Later levels
     // come with CONFIG entries.
     void (*tell_level) (dt_machine_t *machine, uint32_t level);

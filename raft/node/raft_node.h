@@ -127,6 +127,7 @@ typedef struct {
     const char *(*lacks_machine) (void *argument, const group_settings_t *settings);
     void *machine_argument;   // of both
     raft_machine_talk_t talk; // with all machines
+    void (*grow_heap) (bool ahead); // As in raft_machine_host_options_t.
     raft_side_effects_t trail;       // that they leave together
     net_guard_t guard;        // who may do what
     net_pools_t pools;        // Of which each principal has a share.

@@ -157,9 +157,10 @@ static uint32_t s_spares (const raft_node_options_t *options)
     return (uint32_t) (freed < SPARES_MAX ? freed : SPARES_MAX) + LOG_SPARES_DEFAULT;
 }
 
-static void s_new_disk_actors (raft_node_t *node, raft_hosted_t *self)
+static void s_new_disk_actors (raft_node_t *node, raft_hosted_t *self, const dt_machine_t *machine)
 {
     const raft_node_options_t *options = &node->options;
+    const bool aside = options->talk.restores_aside && options->talk.restores_aside (machine);
     const raft_lane_t *lane = &node->lanes[self->lane];
     char name[NAME_BYTES];
     char directory[64];
@@ -189,6 +190,7 @@ static void s_new_disk_actors (raft_node_t *node, raft_hosted_t *self)
                                                           .pace = &node->pace,
                                                           .env = s_env (node, self),
                                                           .is_hidden = self->is_hidden,
+                                                          .restores_aside = aside,
                                                           .reserve = options->reserve,
                                                       });
 }
@@ -206,6 +208,7 @@ static void s_new_machine (const raft_node_t *node, raft_hosted_t *self, dt_mach
                                                                     .machine = machine,
                                                                     .talk = node->options.talk,
                                                                     .watch = watch,
+                                                                    .grow_heap = node->options.grow_heap,
                                                                     .trail = trail,
                                                                     .env = s_env (node, self),
                                                                     .group_id = self->group_id,
@@ -400,7 +403,7 @@ void raft_node_host (raft_node_t *self, const raft_node_group_t *group)
         group->contacts ? dt_memdup (group->contacts, sizeof *group->contacts) : NULL;
     atomic_fetch_add (&self->alive, !group->is_hidden);
     s_new_raft_group (self, hosted, group);
-    s_new_disk_actors (self, hosted);
+    s_new_disk_actors (self, hosted, group->machine);
     s_new_machine (self, hosted, group->machine);
     s_connect (self, hosted);
     s_on_ttl (self, hosted, s_add_to_ttl);

@@ -113,6 +113,7 @@ typedef struct {
     uint32_t idle_ms;      // receiving: a transfer that stands still this long is given up; 0: 60 s
     const dt_env_t *env; // Borrowed. NULL selects that of the host.
     bool is_hidden;      // Its messages carry PEER_KIND_HIDDEN.
+    bool restores_aside; // See raft_machine_talk_t. A start then reads the snapshot only once.
 } raft_snapshots_options_t;
 
 // Create the actor on a host.

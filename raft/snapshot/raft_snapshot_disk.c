@@ -22,6 +22,7 @@ struct snapshot_disk {
     snapshot_reader_t *reader;
     snapshot_info_t info; // of what is being loaded
     bool installing;      // it was named: its predecessors are of no use afterwards
+    bool unverified;      // It is verified only as it is loaded, so another may have to follow.
     bool loading_first;   // the next piece is the first
     bool loading_last;    // the last piece was sent
 };
@@ -154,15 +155,15 @@ static uint32_t s_level (const snapshot_disk_t *self)
     return level;
 }
 
-static void s_load_next (snapshot_disk_t *self)
+// Send the next piece to the machine. Nothing was sent if that fails.
+static int s_send_piece (snapshot_disk_t *self)
 {
     raft_snapshots_t *owner = self->snapshots;
     const uint8_t *data;
     size_t bytes;
     int rc = snapshot_reader_next (self->reader, &data, &bytes);
     if (rc != 0) {
-        s_answer_loaded (self, rc, true);
-        return;
+        return rc;
     }
     machine_restore_t *restore = raft_machine_message_new (MACHINE_RESTORE);
     restore->first = self->loading_first;
@@ -172,6 +173,19 @@ static void s_load_next (snapshot_disk_t *self)
     self->loading_last = restore->last;
     dt_buffer_append (&restore->bytes, data, bytes);
     actor_answer (owner->actor, owner->machine, &restore->message);
+    if (!self->installing) {
+        snapshot_reader_prefetch (self->reader); // The disk works while the machine does.
+    }
+    return 0;
+}
+
+// Open the snapshot that `info` names, and send its first piece.
+static int s_begin_loading (snapshot_disk_t *self)
+{
+    self->loading_first = true;
+    int rc = snapshot_reader_open (self->snapshots->store, self->info.index, self->info.term,
+                                   &self->reader, &self->info);
+    return rc ? rc : s_send_piece (self);
 }
 
 static int s_open_store (raft_snapshots_t *owner)
@@ -204,6 +218,38 @@ static int s_find_newest (snapshot_disk_t *self)
     return rc;
 }
 
+static void s_load_verified (snapshot_disk_t *self)
+{
+    int rc = s_find_newest (self);
+    if (rc == DT_ERR_NOT_FOUND || rc == DT_ERR_CORRUPT) {
+        s_answer_loaded (self, rc == DT_ERR_NOT_FOUND ? 0 : rc, false);
+        return;
+    }
+    rc = rc ? rc : s_begin_loading (self);
+    if (rc != 0) {
+        s_answer_loaded (self, rc, true);
+    }
+}
+
+// The snapshot cannot be read further. If it was not verified before, damage is no surprise: the
+// machine forgets what it got, and the start continues as it does for any other machine.
+static void s_on_unreadable (snapshot_disk_t *self, int rc)
+{
+    raft_snapshots_t *owner = self->snapshots;
+    if (!self->unverified || (rc != DT_ERR_CORRUPT && rc != DT_ERR_IO)) {
+        s_answer_loaded (self, rc, true);
+        return;
+    }
+    self->unverified = false;
+    snapshot_reader_close (&self->reader);
+    if (!self->loading_first) {
+        machine_restore_t *restore = raft_machine_message_new (MACHINE_RESTORE);
+        restore->abandon = true;
+        actor_answer (owner->actor, owner->machine, &restore->message);
+    }
+    s_load_verified (self);
+}
+
 static void s_on_load (snapshot_disk_t *self, const snapshot_load_t *load)
 {
     raft_snapshots_t *owner = self->snapshots;
@@ -211,34 +257,33 @@ static void s_on_load (snapshot_disk_t *self, const snapshot_load_t *load)
     if (self->saving) {
         s_end_saving (self, DT_ERR_CANCELLED, 0);
     }
-    int rc = owner->store ? 0 : s_open_store (owner);
     self->installing = load->index != 0;
-    uint64_t index = load->index, term = load->term;
-    if (rc == 0 && !self->installing) {
-        rc = s_find_newest (self);
-        index = self->info.index;
-        term = self->info.term;
-        if (rc == DT_ERR_NOT_FOUND || rc == DT_ERR_CORRUPT) {
-            s_answer_loaded (self, rc == DT_ERR_NOT_FOUND ? 0 : rc, false);
-            return;
-        }
-    }
-    if (rc == 0) {
-        rc = snapshot_reader_open (owner->store, index, term, &self->reader, &self->info);
-    }
+    int rc = owner->store ? 0 : s_open_store (owner);
     if (rc != 0) {
         s_answer_loaded (self, rc, true);
         return;
     }
-    self->loading_first = true;
-    s_load_next (self);
+    self->info = (snapshot_info_t){.index = load->index, .term = load->term};
+    self->unverified = !self->installing && owner->options.restores_aside &&
+                       snapshot_store_list (owner->store, &self->info, 1) > 0;
+    if (!self->installing && !self->unverified) {
+        s_load_verified (self);
+        return;
+    }
+    rc = s_begin_loading (self);
+    if (rc != 0) {
+        s_on_unreadable (self, rc);
+    }
 }
 
 static void s_on_restored (snapshot_disk_t *self, const machine_restored_t *restored)
 {
     raft_snapshots_t *owner = self->snapshots;
     if (restored->rc == 0 && !self->loading_last) {
-        s_load_next (self);
+        int read_rc = s_send_piece (self);
+        if (read_rc != 0) {
+            s_on_unreadable (self, read_rc);
+        }
         return;
     }
     int rc = restored->rc;

@@ -9,6 +9,8 @@
 #include "base/dt_memory.h"
 #include "storage/snapshot/snapshot_internal.h"
 
+enum { CHUNKS_AHEAD = 16 }; // How far snapshot_reader_prefetch reads ahead.
+
 struct snapshot_reader {
     snapshot_store_t *store;
     bool is_copy; // the store is the reader's own, without directory and identity
@@ -21,6 +23,7 @@ struct snapshot_reader {
     snapshot_trailer_t trailer;
     uint64_t position; // in the content
     uint64_t digest;   // of the chunks read so far
+    uint32_t prefetched; // Chunks before this one have been prefetched or read.
     bool in_order;     // every chunk was read from 0 on
     uint64_t at;       // in the file, of what was checked last
     const char *why;   // of the last error
@@ -278,7 +281,23 @@ int snapshot_reader_next (snapshot_reader_t *self, const uint8_t **data, size_t 
                       self->store->identity.group_id, self->path, self->why,
                       (unsigned long long) self->at);
     }
+    if (rc == 0 && *bytes == 0 && self->in_order && !self->is_copy) {
+        snapshot_note (self->store, self->header.meta.index, self->header.meta.term, true);
+    }
     return rc;
+}
+
+void snapshot_reader_prefetch (snapshot_reader_t *self)
+{
+    uint32_t next = (uint32_t) ((self->position + SNAPSHOT_CHUNK_BYTES - 1) / SNAPSHOT_CHUNK_BYTES);
+    self->prefetched = self->prefetched > next ? self->prefetched : next;
+    // One chunk for each hint, because Linux shortens a hint that is much longer.
+    while (self->file->ops->prefetch && self->prefetched < next + CHUNKS_AHEAD &&
+           self->prefetched < self->trailer.chunks) {
+        self->file->ops->prefetch (self->file,
+                                   snapshot_chunk_offset (&self->header, self->prefetched++),
+                                   SNAPSHOT_CHUNK_HEADER_BYTES + SNAPSHOT_CHUNK_BYTES);
+    }
 }
 
 int snapshot_verify_path (snapshot_store_t *store, const char *path, uint64_t index, uint64_t term,

@@ -84,7 +84,8 @@ int snapshot_store_verify (snapshot_store_t *self, uint64_t index, uint64_t term
 int snapshot_store_list (snapshot_store_t *self, snapshot_info_t *infos, uint32_t max);
 
 // Remove, durably, the oldest snapshots but the newest `keep` (from 1). A damaged one goes once a
-// newer sound one exists; soundness is what newest, verify and finish found. *removed may be NULL.
+// newer sound one exists; soundness is what newest, verify and finish found, or a reader that
+// read a snapshot from its beginning to its end. *removed may be NULL.
 int snapshot_store_prune (snapshot_store_t *self, uint32_t keep, uint32_t *removed);
 
 // 0, or DT_ERR_DISK_FAILED after a final error.
@@ -144,6 +145,10 @@ void snapshot_reader_seek (snapshot_reader_t *self, uint64_t offset);
 // if it was read from 0 on without a seek, the whole content's digest was verified too. *data is
 // valid until the next call. DT_ERR_CORRUPT (logged), DT_ERR_IO; *data, *bytes are then not set.
 int snapshot_reader_next (snapshot_reader_t *self, const uint8_t **data, size_t *bytes);
+
+// Have the disk read a few chunks ahead of the position. To be called after each
+// snapshot_reader_next by a caller that is in a hurry: it takes the disk from the log.
+void snapshot_reader_prefetch (snapshot_reader_t *self);
 
 // Free the reader. Accepts NULL.
 void snapshot_reader_close (snapshot_reader_t **self_p);

@@ -271,6 +271,34 @@ START_TEST (empty_store_survives_snapshot_and_restore)
 }
 END_TEST
 
+// Enough keys for the hash table to be split ahead of them.
+START_TEST (every_key_of_a_large_store_is_found_after_a_restore)
+{
+    enum { KEYS = 20000 };
+    kv_fixture_t fixture;
+    dtkv_limits_t limits = DTKV_LIMITS_DEFAULT;
+    dt_buffer_t stream = {0};
+    dtkv_store_t *store = NULL;
+    char path[32];
+    kv_fixture_init (&fixture, &limits);
+    for (int i = 0; i < KEYS; i++) {
+        snprintf (path, sizeof path, "k%d", i);
+        ck_assert_int_eq (kv_put (&fixture, path, "value", 0), DTKV_SUCCESS);
+    }
+    kv_snapshot (fixture.store, 1 << 20, &stream);
+    ck_assert_int_eq (kv_restore (&stream, 50001, &limits, &store), 0);
+    dtkv_store_check (store);
+    ck_assert_uint_eq (dtkv_store_digest (store), dtkv_store_digest (fixture.store));
+    for (int i = 0; i < KEYS; i++) {
+        size_t bytes = (size_t) snprintf (path, sizeof path, "k%d", i);
+        ck_assert_ptr_nonnull (dtkv_tree_find (dtkv_store_tree (store), (uint8_t *) path, bytes));
+    }
+    dtkv_store_destroy (&store);
+    dt_buffer_deinit (&stream);
+    kv_fixture_deinit (&fixture);
+}
+END_TEST
+
 // A step ends after so many nodes looked at, even if it wrote none of them.
 START_TEST (step_over_nodes_created_since_is_bounded)
 {
@@ -312,6 +340,7 @@ int main (void)
     tcase_add_test (tcase, restore_tells_a_newer_format_from_damage);
     tcase_add_test (tcase, restore_refuses_bytes_behind_the_end);
     tcase_add_test (tcase, empty_store_survives_snapshot_and_restore);
+    tcase_add_test (tcase, every_key_of_a_large_store_is_found_after_a_restore);
     tcase_add_test (tcase, step_over_nodes_created_since_is_bounded);
     suite_add_tcase (suite, tcase);
     return run_suite (suite);

@@ -218,6 +218,60 @@ def test_rotten_snapshots_are_replaced_by_the_leaders(work):
     check_equal(cluster.status(victim).get("repairing"), False, "repairing")
 
 
+def test_a_snapshot_that_turns_out_rotten_while_it_is_loaded_is_abandoned(work):
+    cluster = Cluster(work).start()
+    leader = cluster.leader()
+    node = next(node for number, node in cluster.nodes.items() if number != leader)
+    for letter in "xy":
+        value = work.file("value", letter.encode() * 500000)
+        for i in range(5):
+            cluster.ctl("put", f"{letter}{i}", "--file", value)
+        cluster.settle()
+        node.ctl("snapshot", "take")
+    older, newer = sorted(glob.glob(os.path.join(node.data_dir, "groups/1/snapshots/*.snapshot")))[-2:]
+    # The damage is in the last chunk, so the machine has been given the earlier ones.
+    for path, said in ((newer, "trying the previous snapshot"), (older, "none of the group's snapshots verifies")):
+        node.stop()
+        with open(path, "r+b") as file:
+            file.seek(-1000, os.SEEK_END)
+            file.write(b"rot")
+        start = os.path.getsize(node.log_path)
+        node.start(wait=False)
+        node.wait_log(said, start)
+        cluster.ctl("put", "after", said)
+        cluster.settle()
+        for key, wanted in (("x0", "x" * 500000), ("y4", "y" * 500000), ("after", said)):
+            check(node.ctl("get", key, "--consistency", "stale").text.strip() == wanted, f"the value of {key}")
+
+
+def test_a_follower_that_needs_a_rotten_covered_segment_gets_the_snapshot(work):
+    cluster = Cluster(work, segment_size="1MiB").start()
+    cluster.settle()
+    leader = cluster.leader()
+    late, other = (number for number in cluster.nodes if number != leader)
+    cluster.nodes[late].stop()
+    value = work.file("value", b"x" * 100000)
+    for i in range(30):
+        cluster.ctl("put", f"big{i}", "--file", value)
+    for number in (leader, other):
+        cluster.nodes[number].ctl("snapshot", "take")
+    cluster.ctl("put", "after", "1")
+    # Whichever of the two leads next has the damage, in a segment that it does not read at the start.
+    survivors = [cluster.nodes[number] for number in (leader, other)]
+    for node in survivors:
+        node.stop()
+        indexed = [path for path in log_files(node) if os.path.exists(path[:-4] + ".idx")]
+        flip(next(path for path in indexed if b"x" * 100000 in content(path)))
+    for node in cluster.nodes.values():
+        node.start(wait=False)
+    cluster.settle()
+    check(any("because a snapshot covers it" in node.log() for node in survivors), "the damage is logged")
+    check("loaded" in cluster.nodes[late].log(), "the follower has loaded a snapshot")
+    check(all("REPAIR" not in node.log() and "stopping the group" not in node.log() for node in survivors), "both serve")
+    check_equal(cluster.nodes[late].ctl("get", "big0", "--consistency", "stale").text.strip(), "x" * 100000, "big0")
+    cluster.ctl("put", "after", "2")
+
+
 def test_rotten_log_of_a_single_node_is_refused(work):
     node = work.node("alone")
     for number in range(100):

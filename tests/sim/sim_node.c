@@ -156,9 +156,17 @@ static void s_tell_pacer (dt_machine_t *machine, raft_pacer_t *pacer)
     dtkv_store_set_pacer (dtkv_machine_store (machine), pacer);
 }
 
+// Whatever wraps the store's machine passes a restore on to it.
+static bool s_restores_aside (const dt_machine_t *machine)
+{
+    (void) machine;
+    return true;
+}
+
 static raft_machine_talk_t s_talk (const sim_node_t *self)
 {
     raft_machine_talk_t talk = node_machine_talk;
+    talk.restores_aside = s_restores_aside;
     talk.tell_who = self->options.tell_who ? self->options.tell_who : talk.tell_who;
     talk.tell_level = self->options.tell_level ? self->options.tell_level : talk.tell_level;
     talk.take_time = self->options.take_time;

@@ -7,6 +7,8 @@
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"
 
+enum { FORESEEN_ITEMS = 16 };
+
 typedef int (s_item_fn) (dtkv_context_t *self, dtkv_request_t *request);
 
 static int s_put_item (dtkv_context_t *self, dtkv_request_t *request)
@@ -29,6 +31,22 @@ static bool s_failed (int code)
     return code != DTKV_SUCCESS && code != DTKV_SUCCESS_OVERWRITE;
 }
 
+// Fetch the places of the next few items in the hash table together, so that the processor does not
+// wait for them one after the other.
+static void s_foresee (const dtkv_context_t *self, dtkv_request_t items)
+{
+    uint32_t hashes[FORESEEN_ITEMS];
+    for (size_t i = 0; i < FORESEEN_ITEMS; i++) {
+        dtkv_path_t path = {0};
+        msgpack_slice_t value;
+        if (dtkv_request_item (&items, &path, &value, self->limits)) {
+            return;
+        }
+        hashes[i] = dtkv_tree_hash (self->tree, path.data, path.bytes);
+    }
+    dtkv_table_prefetch_many (&self->tree->table, hashes, FORESEEN_ITEMS);
+}
+
 // Carry out items up to the end, or up to the first failure if `stop`. Returns that failure's code
 // and sets *failed to its number.
 static int s_run (dtkv_context_t *self, const dtkv_request_t *request, s_item_fn *run_item,
@@ -37,6 +55,9 @@ static int s_run (dtkv_context_t *self, const dtkv_request_t *request, s_item_fn
     dtkv_request_t items = *request;
     msgpack_write_array (self->body, request->item_count);
     for (uint32_t i = 0; i < request->item_count; i++) {
+        if (i % FORESEEN_ITEMS == 0 && request->item_count - i >= FORESEEN_ITEMS) {
+            s_foresee (self, items);
+        }
         msgpack_write_array (self->body, 2);
         // The code comes before the node but is known after it: one byte, for all codes are below
         // 128.

@@ -149,6 +149,25 @@ void dtkv_table_insert (dtkv_table_t *self, uint32_t hash, dtkv_node_t *node)
     self->nodes++;
 }
 
+void dtkv_table_prefetch_many (const dtkv_table_t *self, const uint32_t *hashes, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        __builtin_prefetch (dtkv_table_segment (self, hashes[i]));
+    }
+    for (size_t i = 0; i < count; i++) {
+        dtkv_table_prefetch (self, hashes[i]);
+    }
+}
+
+void dtkv_table_expect (dtkv_table_t *self, uint32_t hash, uint64_t nodes)
+{
+    dtkv_segment_t *segment = dtkv_table_segment (self, hash);
+    if (segment->capacity == SEGMENT_SLOTS && segment->depth < DEPTH_MAX &&
+        nodes >> segment->depth > SEGMENT_SLOTS * 17 / 20) {
+        s_split (self, segment, hash);
+    }
+}
+
 void dtkv_table_remove (dtkv_table_t *self, uint32_t hash, const dtkv_node_t *node)
 {
     dtkv_segment_t *segment = dtkv_table_segment (self, hash);

@@ -41,6 +41,13 @@ static inline dtkv_node_t *dtkv_table_find (const dtkv_table_t *self, uint32_t h
 // Insert a node that is not there.
 void dtkv_table_insert (dtkv_table_t *self, uint32_t hash, dtkv_node_t *node);
 
+// Bring the places of these hashes into the cache, waiting for all of them at once.
+void dtkv_table_prefetch_many (const dtkv_table_t *self, const uint32_t *hashes, size_t count);
+
+// For a table that is going to hold so many nodes: split the segment of this hash once, if it would
+// have to split later anyway. A segment that is nearly empty splits much faster than a full one.
+void dtkv_table_expect (dtkv_table_t *self, uint32_t hash, uint64_t nodes);
+
 // Remove the node, which is there (asserted).
 void dtkv_table_remove (dtkv_table_t *self, uint32_t hash, const dtkv_node_t *node);
 
@@ -71,8 +78,10 @@ static inline dtkv_segment_t *dtkv_table_segment (const dtkv_table_t *self, uint
 }
 
 // For who will look for a hash soon: bring the place in the table into the cache; then, a little
-// later, say which node it is likely to be. NULL: none.
-static inline void dtkv_table_prefetch (const dtkv_table_t *self, uint32_t hash)
+// later, say which node it is likely to be. NULL: none. Unless the prefetch is inlined at
+// once, GCC takes it for a function without effects and drops the call.
+static inline __attribute__ ((always_inline)) void dtkv_table_prefetch (const dtkv_table_t *self,
+                                                                        uint32_t hash)
 {
     const dtkv_segment_t *segment = dtkv_table_segment (self, hash);
     uint32_t slot = dtkv_segment_home (segment, hash);
