@@ -122,6 +122,40 @@ static void s_fill_overwritten (core_bench_t *self)
     }
 }
 
+// Rules and quotas are read again after each entry that changes one, so a single batch writes them.
+static int s_put_settings (core_bench_t *self, const char *directory, const char *text,
+                           uint32_t count)
+{
+    dt_buffer_t *out = s_begin (self, 2);
+    msgpack_write_array (out, count);
+    for (uint32_t i = 0; i < count; i++) {
+        msgpack_write_array (out, 2);
+        s_write_path (out, directory, i, "");
+        msgpack_write_text (out, text);
+    }
+    msgpack_write_uint (out, PROTOCOL_FLAG_PARENTS | PROTOCOL_FLAG_ATOMIC);
+    const dt_entry_t entry = {.index = ++self->index,
+                              .principal = DTKV_ACCESS_LOCAL,
+                              .proven = true,
+                              .payload = out->data,
+                              .payload_bytes = (uint32_t) out->bytes,
+                              .operation = PROTOCOL_BATCH_PUT,
+                              .type = DT_ENTRY_COMMAND};
+    dtkv_outcome_t outcome;
+    return dtkv_store_apply (self->store, &entry, &self->reply, &outcome);
+}
+
+static void s_fill_rules (core_bench_t *self)
+{
+    const int code = s_put_settings (self, DTKV_ACCESS_PATH_WHO, "read a\nwrite b\n", BATCH);
+    dt_assert (code == DTKV_SUCCESS);
+}
+
+static int s_change_rule (core_bench_t *self)
+{
+    return s_put_settings (self, DTKV_ACCESS_PATH_WHO, "read c\n", 1);
+}
+
 static void s_write_range (dt_buffer_t *out)
 {
     msgpack_write_text (out, "benchmark");
@@ -275,6 +309,7 @@ static const s_case_t s_cases[] = {
     {"a batch of 10 000 removals", s_fill_plain, s_remove_batch, 0},
     {"move 10 000 keys", s_fill_movable, s_move, 0},
     {"set a quota", s_fill_plain, s_set_quota, 0},
+    {"change the rules of one of 10 000 principals", s_fill_rules, s_change_rule, 0},
     {"forget the history", s_fill_plain, s_forget, 0},
     {"take the digest", s_fill_overwritten, s_take_digest, 0},
     {"replace the store after a restore", s_fill_plain, s_replace_store, 0},
@@ -308,6 +343,24 @@ static void s_run (core_bench_t *self, const s_case_t *run)
     core_bench_close (self);
 }
 
+// The hash table, a directory's leaves and the heap all grow in steps.
+static void s_run_growth (core_bench_t *self, const char *name)
+{
+    enum { PUTS = 16 }; // Between two readings of the clock.
+    core_bench_open (self, HISTORY_BYTES);
+    double longest = 0, before = s_processor_ms ();
+    for (uint64_t i = 0; i < self->keys; i++) {
+        s_put (self, PROTOCOL_PUT, "benchmark", s_key (self, i), "", 0);
+        if (i % PUTS == 0) {
+            const double now = s_processor_ms ();
+            longest = now - before > longest ? now - before : longest;
+            before = now;
+        }
+    }
+    printf ("%-44s %9.2f\n", name, longest);
+    core_bench_close (self);
+}
+
 int main (int argc, char **argv)
 {
     static uint8_t value[VALUE_BYTES];
@@ -320,6 +373,10 @@ int main (int argc, char **argv)
         if (argc < 3 || strstr (s_cases[i].name, argv[2])) {
             s_run (&self, &s_cases[i]);
         }
+    }
+    const char *growth = "the slowest 16 puts while the store grows";
+    if (argc < 3 || strstr (growth, argv[2])) {
+        s_run_growth (&self, growth);
     }
     dt_buffer_deinit (&self.request);
     dt_buffer_deinit (&self.reply);

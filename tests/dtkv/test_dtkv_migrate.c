@@ -57,6 +57,49 @@ START_TEST (one_group_at_most_serves_the_subtree)
 }
 END_TEST
 
+static void s_put_many (const char *directory, unsigned count)
+{
+    for (unsigned i = 0; i < count; i++) {
+        char path[32];
+        snprintf (path, sizeof path, "%s.%u", directory, i);
+        kv_put (s_source, path, "v", PROTOCOL_FLAG_PARENTS);
+    }
+}
+
+static bool s_has_export (void)
+{
+    return dtkv_store_tree (s_source->store)->observe != NULL;
+}
+
+START_TEST (a_removal_during_the_copy_reaches_the_target)
+{
+    s_put_many ("a.range", 300);
+    s_put_many ("a.tree", 300);
+    s_put_many ("outside", 20000);
+    kv_move_begin (&s_move);
+    kv_move_page (&s_move, 1024 * 1024);
+    ck_assert_int_eq (kv_apply_text (s_source, PROTOCOL_RANGE_REMOVE, "['a.range' nil nil]"), 0);
+    ck_assert_int_eq (kv_remove (s_source, "a.tree", PROTOCOL_FLAG_RECURSIVE), DTKV_SUCCESS);
+    ck_assert_int_eq (kv_apply_text (s_source, PROTOCOL_RANGE_REMOVE, "['outside' nil nil]"), 0);
+    ck_assert_uint_eq (dtkv_store_tree (s_source->store)->unswept, 20000);
+    kv_move_freeze (&s_move);
+    kv_move_switch (&s_move);
+    kv_move_attach (&s_move);
+    ck_assert_uint_eq (dtkv_store_nodes (s_target->store), 3); // a, a.k and a.range
+}
+END_TEST
+
+START_TEST (a_very_large_removal_ends_the_copy_instead_of_noting_each_path)
+{
+    s_put_many ("a.range", 20000);
+    kv_move_begin (&s_move);
+    ck_assert (s_has_export ());
+    ck_assert_int_eq (kv_apply_text (s_source, PROTOCOL_RANGE_REMOVE, "['a.range' nil nil]"), 0);
+    ck_assert_uint_eq (dtkv_store_tree (s_source->store)->unswept, 20000);
+    ck_assert (!s_has_export ());
+}
+END_TEST
+
 START_TEST (indexes_in_the_target_are_above_the_switch)
 {
     kv_move_all (&s_move);
@@ -255,6 +298,8 @@ int main (void)
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_set_timeout (tcase, 120);
     tcase_add_test (tcase, one_group_at_most_serves_the_subtree);
+    tcase_add_test (tcase, a_removal_during_the_copy_reaches_the_target);
+    tcase_add_test (tcase, a_very_large_removal_ends_the_copy_instead_of_noting_each_path);
     tcase_add_test (tcase, indexes_in_the_target_are_above_the_switch);
     tcase_add_test (tcase, a_freeze_ends_by_itself_and_then_cannot_switch);
     tcase_add_test (tcase, a_repeated_write_gets_its_reply_and_a_refused_one_is_not_kept);

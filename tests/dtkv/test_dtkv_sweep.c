@@ -311,6 +311,38 @@ START_TEST (a_failed_transaction_puts_a_large_removal_back_and_keeps_the_history
 }
 END_TEST
 
+START_TEST (leaves_without_a_tally_are_added_up_one_by_one)
+{
+    s_put_many ("a", 0, 1000, "v");
+    const dtkv_node_t *directory = dtkv_tree_find (s_tree (&s_lazy), (const uint8_t *) "a", 1);
+    dtkv_node_directory (directory)->children.tallies->count = UINT16_MAX + 1; // All are in use.
+    s_put_many ("a", 1000, 2000, "v");
+    ck_assert_uint_eq (dtkv_tree_find (s_tree (&s_lazy), (const uint8_t *) "a.02000", 7)->tally, 0);
+    s_put_many ("a", 500, 2000, "value");
+    s_remove_range ("a", 300, 2700);
+    s_compare ();
+    dtkv_store_check (s_lazy.store);
+}
+END_TEST
+
+START_TEST (events_with_long_paths_are_not_recorded_if_they_cannot_fit)
+{
+    enum { KEYS = 2000, NAME_BYTES = 8000 };
+    static char path[NAME_BYTES + 16];
+    for (unsigned i = 0; i < KEYS; i++) {
+        snprintf (path, sizeof path, "a.%0*u.%u", NAME_BYTES, 0u, i);
+        ck_assert_int_eq (kv_put (&s_lazy, path, "v", PROTOCOL_FLAG_PARENTS), DTKV_SUCCESS);
+    }
+    const dtkv_history_t *history = dtkv_store_history (s_lazy.store);
+    const uint64_t chunks = history->chunks_made, next = history->next;
+    ck_assert_int_eq (kv_apply_text (&s_lazy, PROTOCOL_MOVE, "['a' 'b']"), DTKV_SUCCESS);
+    ck_assert_int_eq (kv_remove (&s_lazy, "b", PROTOCOL_FLAG_RECURSIVE), DTKV_SUCCESS);
+    ck_assert_uint_eq (history->chunks_made, chunks);
+    ck_assert_uint_eq (history->next, next + 3 * (uint64_t) (KEYS + 2));
+    ck_assert_uint_eq (history->floor, dtkv_store_applied_index (s_lazy.store));
+}
+END_TEST
+
 START_TEST (a_replaced_store_is_freed_in_slices)
 {
     s_put_many ("", 0, 20000, "v");
@@ -340,6 +372,8 @@ int main (void)
     tcase_add_test (tcase, a_subtree_of_any_size_is_gone_at_once_from_level_10_on);
     tcase_add_test (tcase, a_failed_transaction_puts_a_large_removal_back_and_keeps_the_history);
     tcase_add_test (tcase, a_replaced_store_is_freed_in_slices);
+    tcase_add_test (tcase, leaves_without_a_tally_are_added_up_one_by_one);
+    tcase_add_test (tcase, events_with_long_paths_are_not_recorded_if_they_cannot_fit);
     Suite *suite = suite_create ("dtkv_sweep");
     suite_add_tcase (suite, tcase);
     return run_suite (suite);

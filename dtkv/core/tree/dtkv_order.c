@@ -353,11 +353,13 @@ static void s_entries_insert (dtkv_order_t *self, uint32_t index, dtkv_leaf_t *l
         const dtkv_node_t *first = self->entries[0].leaf->nodes[0];
         const dtkv_leaf_t *end = self->entries[self->count - 1].leaf;
         const dtkv_node_t *last = end->nodes[end->count - 1];
-        s_set_shared (self, s_common (dtkv_node_name (first), first->name_bytes,
-                                      dtkv_node_name (last), last->name_bytes, UINT32_MAX));
-    } else {
-        s_set_head (self, index);
+        const uint32_t shared = s_common (dtkv_node_name (first), first->name_bytes,
+                                          dtkv_node_name (last), last->name_bytes, UINT32_MAX);
+        if (shared != self->shared) {
+            s_set_shared (self, shared);
+        }
     }
+    s_set_head (self, index);
 }
 
 // The order has no leaves left. It keeps its tallies if a cut, which may come back, still uses them.

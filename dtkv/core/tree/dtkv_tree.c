@@ -12,7 +12,14 @@
 #include "dtkv/core/tree/dtkv_walk.h"
 
 enum { FORESEEN_LINES = 6 }; // of a node: it and a value of 256 bytes
-enum { LARGE_REMOVAL = 256 }; // Fewer nodes are removed more quickly one by one.
+enum { RECORDED_AHEAD = 8 }; // A loop that records events fetches the node that is this far ahead.
+enum {
+    LARGE_REMOVAL = 32, // A range of fewer values is removed more quickly one by one.
+    SUBTREE_WEIGHT = 8, // A subtree counts as so many times larger, because no leaf has to be split.
+};
+
+// What an event takes in the history beside its path and value, if each number fits into one byte.
+enum { EVENT_BYTES_MIN = sizeof (dtkv_event_t) + sizeof (dtkv_event_t *) + 13 };
 
 typedef struct {
     const uint8_t *path;
@@ -30,7 +37,7 @@ uint32_t dtkv_tree_hash (const dtkv_tree_t *self, const uint8_t *path, size_t by
 }
 
 // A node matches if its name, and those of its ancestors up to the root, are the path's segments.
-static bool s_match (const dtkv_node_t *node, const void *opaque)
+static inline bool s_match (const dtkv_node_t *node, const void *opaque)
 {
     const s_key_t *key = opaque;
     const uint8_t *path = key->path;
@@ -415,6 +422,10 @@ static void s_record_below_gone (dtkv_tree_t *self, const dtkv_change_t *change,
     }
     dtkv_walk_deinit (&walk);
     while (count-- > 0) {
+        if (count >= RECORDED_AHEAD) {
+            __builtin_prefetch (below[count - RECORDED_AHEAD].node);
+            __builtin_prefetch (dtkv_node_name (below[count - RECORDED_AHEAD].node));
+        }
         s_record_one_gone (self, change, below[count].node, paths.data + below[count].path,
                            below[count].path_bytes);
     }
@@ -588,8 +599,7 @@ void dtkv_tree_convert (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_nod
 // Whether the nodes that are about to go below a path can go without a visit to each.
 static bool s_goes_at_once (const dtkv_tree_t *self, const dtkv_path_t *path, uint64_t count)
 {
-    return count >= self->large_removal &&
-           !dtkv_hidden_covers (&self->hidden, path->data, path->bytes) &&
+    return !dtkv_hidden_covers (&self->hidden, path->data, path->bytes) &&
            !(self->observe &&
              self->observe_many (self->observe_context, path->data, path->bytes, count));
 }
@@ -598,15 +608,36 @@ static bool s_goes_at_once (const dtkv_tree_t *self, const dtkv_path_t *path, ui
 // history hears of events that cannot fit only after the entry, which may yet be taken back.
 static bool s_events_fit (dtkv_tree_t *self, const dtkv_path_t *path, uint64_t count, uint64_t bytes)
 {
-    enum { IMAGE_BYTES_MIN = 14 }; // A node with its metadata, if each number fits into one byte.
     if (!self->history) {
         return false;
     }
-    self->removal_event_bytes +=
-        bytes + count * (path->bytes + IMAGE_BYTES_MIN + sizeof (dtkv_event_t) + sizeof (void *));
+    self->removal_event_bytes += bytes + count * (path->bytes + EVENT_BYTES_MIN);
     const bool fit = self->removal_event_bytes <= dtkv_history_bound (self->history);
     self->unrecorded += fit ? 0 : count;
     return fit;
+}
+
+// The same for a node and all that is below it.
+static bool s_subtree_events_fit (dtkv_tree_t *self, const dtkv_node_t *node, const dtkv_path_t *path)
+{
+    if (!self->history || dtkv_node_subtree_nodes (node) == 1) {
+        return self->history != NULL;
+    }
+    const dtkv_directory_t *top = dtkv_node_directory (node);
+    const uint64_t bound = dtkv_history_bound (self->history);
+    uint64_t bytes = top->below_bytes;
+    // The name of a directory is also part of each path below it, and may be long.
+    if (top->sums.directories > 0 &&
+        self->removal_event_bytes + top->descendants * EVENT_BYTES_MIN <= bound) {
+        dtkv_walk_t walk;
+        dtkv_walk_init (&walk, top, NULL, 0);
+        for (const dtkv_node_t *below; bytes <= bound && (below = dtkv_walk_next (&walk));) {
+            bytes += walk.path.bytes - below->name_bytes;
+            raft_pacer_charge (self->pacer, DTKV_COST_VISIT_NS);
+        }
+        dtkv_walk_deinit (&walk);
+    }
+    return s_events_fit (self, path, top->descendants + 1, bytes);
 }
 
 void dtkv_tree_end_removals (dtkv_tree_t *self, uint64_t index)
@@ -632,7 +663,7 @@ static void s_remove_subtree (dtkv_tree_t *self, const dtkv_change_t *change, dt
                               const dtkv_path_t *path)
 {
     dtkv_directory_t *parent = top->node.parent;
-    if (s_events_fit (self, path, top->descendants + 1, top->below_bytes)) {
+    if (s_subtree_events_fit (self, &top->node, path)) {
         dtkv_tree_record_gone (self, change, &top->node, path->data, path->bytes);
     }
     s_keep_removal (self, dtkv_removal_of_subtree (self, top, path), path);
@@ -643,6 +674,7 @@ void dtkv_tree_remove (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_node
                        const dtkv_path_t *path)
 {
     if (dtkv_node_is_directory (node) &&
+        dtkv_node_directory (node)->descendants * SUBTREE_WEIGHT >= self->large_removal &&
         !dtkv_mounts_below (&self->mounts, path->data, path->bytes) &&
         s_goes_at_once (self, path, dtkv_node_directory (node)->descendants)) {
         s_remove_subtree (self, change, dtkv_node_directory (node), path);
@@ -710,7 +742,7 @@ void dtkv_tree_remove_span (dtkv_tree_t *self, const dtkv_change_t *change,
     if (span->values == 0) {
         return;
     }
-    if (!s_goes_at_once (self, path, span->values) ||
+    if (span->values < self->large_removal || !s_goes_at_once (self, path, span->values) ||
         (path->bytes == 0 && s_root_has_special_value (self))) {
         s_each_value (self, change, directory, path, *span, true);
         return;
@@ -727,7 +759,9 @@ void dtkv_tree_move (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_node_t
                      const dtkv_path_t *from, dtkv_directory_t *parent, const dtkv_path_t *to)
 {
     dtkv_directory_t *before = node->parent;
-    dtkv_tree_record_gone (self, change, node, from->data, from->bytes);
+    if (s_subtree_events_fit (self, node, from)) {
+        dtkv_tree_record_gone (self, change, node, from->data, from->bytes);
+    }
     dtkv_tree_detach (self, node, from->data, from->bytes);
     // The name is in the node's own memory.
     dtkv_node_t *moved = dtkv_node_copy (node, dtkv_path_name (to), dtkv_path_name_bytes (to));
@@ -740,7 +774,9 @@ void dtkv_tree_move (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_node_t
         dtkv_node_directory (moved)->moved_index = change->index;
     }
     dtkv_tree_attach (self, parent, to->data, to->bytes, moved);
-    dtkv_tree_record_come (self, change, moved, to->data, to->bytes);
+    if (s_subtree_events_fit (self, moved, to)) {
+        dtkv_tree_record_come (self, change, moved, to->data, to->bytes);
+    }
     if (self->undo) {
         dtkv_undo_record_t *record =
             dtkv_undo_add (self->undo, DTKV_UNDO_MOVED, to->data, to->bytes);

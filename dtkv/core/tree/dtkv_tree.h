@@ -66,8 +66,8 @@ typedef struct dtkv_tree {
     dtkv_migration_t migration;
     dtkv_remains_t *remains; // Owned list, newest first: removed nodes that are not freed yet.
     uint64_t unswept;        // How many removed nodes are still in the table.
-    uint64_t large_removal;  // A removal of at least so many nodes uses dtkv_removal.h.
-    uint64_t removal_event_bytes; // What this entry's large removals need in the history, at least.
+    uint64_t large_removal;  // A range of at least so many values uses dtkv_removal.h.
+    uint64_t removal_event_bytes; // What this entry's large removals and moves need in the history, at least.
     uint64_t unrecorded;          // Their events that were left out because they cannot fit.
 } dtkv_tree_t;
 

@@ -104,6 +104,7 @@ dtkv_node_t *dtkv_walk_next (dtkv_walk_t *self)
             self->count--;
             continue;
         }
+        dtkv_order_prefetch (children, level->position);
         level->position = dtkv_order_next (children, level->position);
         s_set_name (self, level->path_bytes, dtkv_node_name (node), node->name_bytes);
         self->entered = s_below (self, node);
