@@ -21,6 +21,7 @@ enum {
     HISTORY_BYTES = 16 * 1024 * 1024, // The default of a node.
     BATCH = 10000,                    // The default of batch-items-max, and of a session's keys.
     RECORDED = 100000,                // The events of so many removals still fit into the history.
+    ROLES = 10000,
     VALUE_BYTES = 16,
     TTL_MS = 3600000,
 };
@@ -122,38 +123,46 @@ static void s_fill_overwritten (core_bench_t *self)
     }
 }
 
-// Rules and quotas are read again after each entry that changes one, so a single batch writes them.
-static int s_put_settings (core_bench_t *self, const char *directory, const char *text,
-                           uint32_t count)
+// Apply the request for the administrator of the node's machine.
+static int s_apply_locally (core_bench_t *self, uint16_t operation)
 {
-    dt_buffer_t *out = s_begin (self, 2);
-    msgpack_write_array (out, count);
-    for (uint32_t i = 0; i < count; i++) {
-        msgpack_write_array (out, 2);
-        s_write_path (out, directory, i, "");
-        msgpack_write_text (out, text);
-    }
-    msgpack_write_uint (out, PROTOCOL_FLAG_PARENTS | PROTOCOL_FLAG_ATOMIC);
     const dt_entry_t entry = {.index = ++self->index,
                               .principal = DTKV_ACCESS_LOCAL,
                               .proven = true,
-                              .payload = out->data,
-                              .payload_bytes = (uint32_t) out->bytes,
-                              .operation = PROTOCOL_BATCH_PUT,
+                              .payload = self->request.data,
+                              .payload_bytes = (uint32_t) self->request.bytes,
+                              .operation = operation,
                               .type = DT_ENTRY_COMMAND};
     dtkv_outcome_t outcome;
     return dtkv_store_apply (self->store, &entry, &self->reply, &outcome);
 }
 
+// The rules are read again after each entry that changes one, so a single batch writes them.
+static int s_put_rules (core_bench_t *self, const char *text, uint32_t count)
+{
+    dt_buffer_t *out = s_begin (self, 2);
+    msgpack_write_array (out, count);
+    for (uint32_t i = 0; i < count; i++) {
+        msgpack_write_array (out, 2);
+        s_write_path (out, DTKV_ACCESS_PATH_ROLES, i, "");
+        msgpack_write_text (out, text);
+    }
+    msgpack_write_uint (out, PROTOCOL_FLAG_PARENTS | PROTOCOL_FLAG_ATOMIC);
+    return s_apply_locally (self, PROTOCOL_BATCH_PUT);
+}
+
 static void s_fill_rules (core_bench_t *self)
 {
-    const int code = s_put_settings (self, DTKV_ACCESS_PATH_WHO, "read a\nwrite b\n", BATCH);
+    msgpack_write_text (s_begin (self, 1), DTKV_ACCESS_PATH);
+    int code = s_apply_locally (self, PROTOCOL_MKDIR);
+    dt_assert (code == DTKV_SUCCESS);
+    code = s_put_rules (self, "read a\n", ROLES);
     dt_assert (code == DTKV_SUCCESS);
 }
 
 static int s_change_rule (core_bench_t *self)
 {
-    return s_put_settings (self, DTKV_ACCESS_PATH_WHO, "read c\n", 1);
+    return s_put_rules (self, "read c\n", 1);
 }
 
 static void s_write_range (dt_buffer_t *out)
@@ -309,7 +318,7 @@ static const s_case_t s_cases[] = {
     {"a batch of 10 000 removals", s_fill_plain, s_remove_batch, 0},
     {"move 10 000 keys", s_fill_movable, s_move, 0},
     {"set a quota", s_fill_plain, s_set_quota, 0},
-    {"change the rules of one of 10 000 principals", s_fill_rules, s_change_rule, 0},
+    {"change one of 10 000 access roles", s_fill_rules, s_change_rule, 0},
     {"forget the history", s_fill_plain, s_forget, 0},
     {"take the digest", s_fill_overwritten, s_take_digest, 0},
     {"replace the store after a restore", s_fill_plain, s_replace_store, 0},
@@ -329,7 +338,6 @@ static void s_run (core_bench_t *self, const s_case_t *run)
         const double before = now;
         more = dtkv_store_sweep (self->store);
         if (!more) { // The allocator may have put off work until the next large allocation.
-            s_put (self, PROTOCOL_PUT, "after", 0, "", 0);
             dt_buffer_t large = {0};
             dt_buffer_reserve (&large, 65536);
             dt_buffer_deinit (&large);

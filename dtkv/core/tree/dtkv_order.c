@@ -612,6 +612,15 @@ static void s_splice (dtkv_order_t *self, uint32_t first, uint32_t last, const d
     }
 }
 
+// For a loop over all leaves: the one at an index. A later one is fetched into the cache.
+static dtkv_leaf_t *s_leaf_in_turn (const dtkv_order_t *self, uint32_t index)
+{
+    if (index + AHEAD < self->count) {
+        __builtin_prefetch (self->entries[index + AHEAD].leaf);
+    }
+    return self->entries[index].leaf;
+}
+
 // Move the nodes that stay from a leaf of a cut to a new leaf. Each leaves a hole, which is NULL.
 static dtkv_leaf_t *s_leaf_of_staying (dtkv_order_t *self, dtkv_leaf_t *from)
 {
@@ -638,7 +647,7 @@ static void s_keep_staying (dtkv_order_t *self, dtkv_order_t *cut, dtkv_order_t 
 {
     s_set_capacity (kept, cut->count);
     for (uint32_t i = 0; i < cut->count; i++) {
-        dtkv_leaf_t *leaf = cut->entries[i].leaf;
+        dtkv_leaf_t *leaf = s_leaf_in_turn (cut, i);
         if (leaf->staying > 0) {
             cut->nodes -= leaf->staying;
             kept->entries[kept->count].leaf = s_leaf_of_staying (self, leaf);
@@ -675,7 +684,7 @@ void dtkv_order_uncut (dtkv_order_t *self, dtkv_position_t begin, dtkv_order_t *
     const uint32_t first = s_split_at (self, begin);
     dtkv_position_t end = {.leaf = first};
     for (uint32_t i = 0; i < cut->count; i++) {
-        dtkv_leaf_t *leaf = cut->entries[i].leaf;
+        dtkv_leaf_t *leaf = s_leaf_in_turn (cut, i);
         for (uint32_t slot = 0; leaf->staying > 0 && slot < leaf->count; slot++) {
             if (!leaf->nodes[slot]) {
                 leaf->nodes[slot] = dtkv_order_at (self, end);

@@ -81,7 +81,8 @@ static void s_add_up (dtkv_removal_t *self, const dtkv_range_span_t *span)
     const dtkv_order_t *children = &self->parent->children;
     dtkv_tally_t tally = dtkv_order_tally (children, span->begin, span->end);
     dtkv_marks_t marks = {children, span->begin, span->end, true, 0};
-    for (dtkv_node_t *node; (node = dtkv_marks_next (&marks));) {
+    const bool has_temporaries = self->parent->sums.temporaries > 0;
+    for (dtkv_node_t *node; has_temporaries && (node = dtkv_marks_next (&marks));) {
         tally.digest += node->digest;
         tally.bytes += dtkv_node_subtree_bytes (node);
         dt_buffer_append (&self->temporaries, &node, sizeof node);
