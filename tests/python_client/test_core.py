@@ -10,9 +10,11 @@ from world import ROOT, Answer, Asked, World
 
 import dongting
 from dongting import do
+from dongting.codes import LOCK_BY_OTHER
 from dongting.endpoints import to_address
 from dongting.keys import refusal
 from dongting.links import unpack
+from dongting.lock import Lock
 from dongting.places import Places
 from dongting.shell import open_with
 
@@ -191,6 +193,15 @@ class Writes(unittest.TestCase):
         with self.assertRaises(dongting.OutcomeUnknown):
             write.result()
         self.assertIsNone(read.result())
+
+    def test_closing_ends_a_wait_for_a_lock_whose_watch_no_node_serves_yet(self) -> None:
+        queued = [LOCK_BY_OTHER, 3, [0, "0001"]]
+        world = World("a", answer=lambda asked: queued if asked.operation == do.LOCK else None)
+        waiter = world.start(Lock(world.engine, "l").acquire())
+        world.run(0.5)
+        world.result(world.engine.close())
+        world.run(0.5)
+        self.assertRaises(dongting.Closed, waiter.result)
 
     def test_wait_lost_reports_the_sessions_that_own_keys_in_any_group(self) -> None:
         owned = do.put("m.x", "1", owned=True)

@@ -168,7 +168,10 @@ class Lock:
         try:
             there = False
             while kernel.now < until:
-                for change in await watch.take(until - kernel.now):
+                changes = await watch.take(until - kernel.now)
+                if not changes:  # The time is over, or the store has been closed.
+                    return
+                for change in changes:
                     there = there or change.kind == "put"
                     if (
                         change.kind == "remove"
