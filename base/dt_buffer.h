@@ -27,7 +27,8 @@ void dt_buffer_grow (dt_buffer_t *self, size_t bytes);
 // Make room for `bytes` more and return where they go. dt_buffer_t.bytes is not changed.
 static inline uint8_t *dt_buffer_reserve (dt_buffer_t *self, size_t bytes)
 {
-    if (__builtin_expect (self->capacity - self->bytes < bytes, 0)) {
+    // With <=, a buffer without memory gets some even for 0 bytes, so the result is never NULL.
+    if (__builtin_expect (self->capacity - self->bytes <= bytes, 0)) {
         dt_buffer_grow (self, bytes);
     }
     return self->data + self->bytes;

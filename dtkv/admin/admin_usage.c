@@ -18,9 +18,10 @@ static void s_add (admin_usage_t *self, const protocol_usage_t *usage, uint32_t 
         self->rows = dt_realloc (self->rows, (2 * self->count + 1) * sizeof *self->rows);
     }
     admin_usage_row_t *row = &self->rows[self->count++];
-    *row = (admin_usage_row_t){*usage, node, group};
-    row->usage.principal.data =
-        usage->principal.bytes ? dt_memdup (usage->principal.data, usage->principal.bytes) : NULL;
+    const msgpack_slice_t name = usage->principal;
+    *row = (admin_usage_row_t){*usage, node, group,
+                               name.bytes ? dt_memdup (name.data, name.bytes) : NULL};
+    row->usage.principal.data = row->name;
 }
 
 static void s_add_gap (admin_usage_t *self, admin_usage_gap_t gap)
@@ -32,7 +33,7 @@ static void s_add_gap (admin_usage_t *self, admin_usage_gap_t gap)
 void admin_usage_deinit (admin_usage_t *self)
 {
     for (size_t i = 0; i < self->count; i++) {
-        free ((void *) (uintptr_t) self->rows[i].usage.principal.data);
+        free (self->rows[i].name);
     }
     free (self->rows);
     free (self->gaps);

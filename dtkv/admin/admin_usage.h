@@ -7,9 +7,10 @@
 #include "transport/protocol/protocol_usage.h"
 
 typedef struct {
-    protocol_usage_t usage; // The bytes of its principal are owned.
+    protocol_usage_t usage; // Its principal points to `name`.
     uint32_t node;          // 0 in a row about a group.
     uint32_t group;         // 0 in a row about a node.
+    uint8_t *name;          // Owned.
 } admin_usage_row_t;
 
 // A node or a group that could not be asked. If both are 0, some may not even have been found.

@@ -33,6 +33,7 @@ struct raft_machine_host {
     raft_machine_talk_t talk;         // with it
     raft_side_effects_t side_effects; // of applied entries, such as audit records
     uint32_t group_id;                //
+    bool is_led;                      // This node hears a leader.
     uint64_t side_effects_mark;       // must be on disk before the snapshot being read is complete
     machine_chunk_t *last_chunk;      // of that snapshot, held back until then; NULL: none
     actor_t *group, *snapshot, *net;  // whom it talks to
@@ -40,7 +41,6 @@ struct raft_machine_host {
     actor_t *watch;                   // The lane's watch actor; or NULL.
     raft_watch_sender_t *to_watch;    // Owned. NULL until the machine's feed is first needed.
     raft_stream_routes_t routes;      // Of the streams that the machine serves itself.
-    bool is_led;                      // This node hears a leader.
     net_replies_t *replies;           // not sent yet; NULL: none
     const net_passed_t *passed;       // of the requests being answered; NULL: nobody knows
     uint64_t applied;                 // last entry applied
@@ -65,10 +65,10 @@ struct raft_machine_host {
     raft_turns_t *turns;              // Owned: the deferred reads. NULL if there are none.
     int64_t expire_at_ns;             // When their deadlines are checked next.
     int64_t reads_ahead_ns;           // The work that entries may do before these reads continue.
-    uint32_t rounds_owed;             // Rounds in which other fibers go before these reads.
     raft_pacer_t pacer;               // The machine charges its work to it.
     raft_progress_t progress;         // Of the read that raft_machine_read runs first or has left.
     uint32_t suspended_count;         // The reads that are suspended.
+    uint32_t rounds_owed;             // Rounds in which other fibers go before these reads.
     bool is_timing;                   // The machine is working on a request that is timed.
     bool is_interrupted;              // Other fibers run in the middle of that request.
     int64_t slice_begun_ns;           // When that request began or continued.

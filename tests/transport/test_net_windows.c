@@ -8,7 +8,8 @@
 enum { LARGE_BYTES = 1024 * 1024 };
 
 static const net_window_key_t s_alice = {1, 1}, s_bob = {2, 1}, s_alice_elsewhere = {1, 2};
-static const net_weight_t s_light = {0}, s_half = {NET_WINDOW_US / 2, false}, s_open = {1, true};
+static const net_weight_t s_light = {0}, s_half = {.us = NET_WINDOW_US / 2},
+                          s_open = {.us = 1, .is_open_ended = true};
 
 static net_windows_t s_windows;
 static uint64_t s_last_id;
