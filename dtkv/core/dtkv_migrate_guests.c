@@ -32,7 +32,7 @@ bool dtkv_guest_is_needed (const dtkv_store_t *self, const dtkv_session_t *sessi
     }
     const dtkv_temporary_t *owned = dtkv_temporaries_of (&tree->temporaries, session->id);
     while (owned && !dtkv_hidden_has (&tree->hidden, owned->node)) {
-        owned = owned->behind;
+        owned = dtkv_temporaries_next (&tree->temporaries, owned);
     }
     return owned != NULL;
 }
@@ -236,7 +236,7 @@ uint64_t dtkv_guest_heir_at_home (const dtkv_store_t *self, const dtkv_session_t
     }
     const dtkv_temporary_t *owned = dtkv_temporaries_of (&self->tree.temporaries, guest->id);
     while (owned && !dtkv_node_is_attached (owned->node)) {
-        owned = owned->behind;
+        owned = dtkv_temporaries_next (&self->tree.temporaries, owned);
     }
     return owned ? original->id : 0;
 }

@@ -289,7 +289,7 @@ int dtkv_store_write (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
         .parents_left = self->limits.batch_items_max,
         .removals_left = self->limits.batch_items_max,
         .ranged_left = self->limits.range_items_max,
-        .counts_only_temporaries = self->agreed.large_removals,
+        .removes_any_number = self->agreed.large_removals,
         .session = entry->session_id,
         .now_ms = self->cluster_time_ms,
         .sessions = &self->sessions,

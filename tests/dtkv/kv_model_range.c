@@ -104,7 +104,7 @@ static int s_may_remove (const kv_model_t *self, const kv_model_request_t *reque
             return node->lock ? DTKV_IS_LOCK_NODE : DTKV_NOT_OWNER;
         }
         ++*count;
-        *cost += !self->agreed.large_removals || node->owner || node->ttl_ms;
+        *cost += !self->agreed.large_removals;
         if (*cost > self->ranged_left) {
             return DTKV_BATCH_TOO_LARGE;
         }

@@ -162,17 +162,6 @@ int kv_model_mkdir (kv_model_t *self, msgpack_slice_t path, uint64_t flags, dt_b
     return kv_model_nil (body, code);
 }
 
-static uint64_t s_temporaries_below (const kv_model_t *self, msgpack_slice_t path)
-{
-    uint64_t count = 0;
-    for (size_t i = 0; i < self->count; i++) {
-        const kv_model_node_t *node = &self->nodes[i];
-        count += node->path_bytes > path.bytes && node->path[path.bytes] == '.' &&
-                 memcmp (node->path, path.data, path.bytes) == 0 && (node->owner || node->ttl_ms);
-    }
-    return count;
-}
-
 int kv_model_remove (kv_model_t *self, msgpack_slice_t path, uint64_t flags, dt_buffer_t *body)
 {
     if (path.bytes == 0) {
@@ -195,9 +184,7 @@ int kv_model_remove (kv_model_t *self, msgpack_slice_t path, uint64_t flags, dt_
     if (below && !(flags & PROTOCOL_FLAG_RECURSIVE)) {
         return kv_model_nil (body, DTKV_HAS_CHILDREN);
     }
-    uint64_t cost = self->agreed.large_removals ? s_temporaries_below (self, path)
-                    : below                     ? below + 1
-                                                : 0;
+    uint64_t cost = below && !self->agreed.large_removals ? below + 1 : 0;
     if (cost <= self->removals_left && kv_model_lock_below (self, path)) {
         return kv_model_nil (body, DTKV_IS_LOCK_NODE);
     }

@@ -212,6 +212,43 @@ START_TEST (list_is_ordered_by_bytes_of_names)
 }
 END_TEST
 
+// The values between the directories fill several leaves, which a list passes without a visit.
+START_TEST (a_page_of_directories_ends_after_the_same_number_of_children_of_any_kind)
+{
+    enum { CHILDREN = 3000, DIRECTORY_EVERY = 1100 };
+    const unsigned looks[] = {1, 2, 255, 256, 257, 700, 1100, CHILDREN};
+    for (unsigned i = 0; i < 2 * sizeof looks / sizeof looks[0]; i++) {
+        s_teardown ();
+        s_limits.list_items_max = looks[i / 2];
+        kv_fixture_init (&s_kv, &s_limits);
+        char name[16], expected[64];
+        for (unsigned child = 0; child < CHILDREN; child++) {
+            snprintf (name, sizeof name, "%04u", child);
+            assert_code (child % DIRECTORY_EVERY ? kv_put (&s_kv, name, "", 0)
+                                                 : kv_mkdir (&s_kv, name, 0),
+                         SUCCESS);
+        }
+        const unsigned flags = PROTOCOL_FLAG_DIRECTORIES_ONLY | PROTOCOL_FLAG_COUNT_ONLY |
+                               (i % 2 ? PROTOCOL_FLAG_RECURSIVE : 0);
+        for (unsigned first = 0; first < CHILDREN; first += looks[i / 2]) {
+            const unsigned end = first + looks[i / 2] < CHILDREN ? first + looks[i / 2] : CHILDREN;
+            unsigned directories = 0;
+            for (unsigned child = first; child < end; child++) {
+                directories += child % DIRECTORY_EVERY == 0;
+            }
+            assert_code (kv_list (&s_kv, "", flags, 0, 0, first ? name : NULL), SUCCESS);
+            snprintf (name, sizeof name, "%04u", end - 1);
+            if (end < CHILDREN) {
+                snprintf (expected, sizeof expected, "[[] \"%s\" %u]", name, directories);
+            } else {
+                snprintf (expected, sizeof expected, "[[] nil %u]", directories);
+            }
+            assert_reply (expected);
+        }
+    }
+}
+END_TEST
+
 START_TEST (list_shows_nodes_of_direct_children)
 {
     assert_code (kv_batch_put (&s_kv, "d.a=1 d.s.x=2", PROTOCOL_FLAG_PARENTS), SUCCESS);
@@ -649,6 +686,7 @@ int main (void)
         recursive_remove_takes_the_subtree,
         recursive_remove_of_too_many_nodes_is_refused,
         list_is_ordered_by_bytes_of_names,
+        a_page_of_directories_ends_after_the_same_number_of_children_of_any_kind,
         list_shows_nodes_of_direct_children,
         recursive_list_shows_a_directory_before_its_children,
         list_pages_go_on_after_the_cursor_even_if_its_node_is_gone,

@@ -15,7 +15,7 @@
 
 enum { NAMES = 3000, STEPS = 150, SEEDS = 40, TEXT_BYTES = 96 };
 
-static const dtkv_limits_t s_limits = DTKV_LIMITS_DEFAULT;
+static dtkv_limits_t s_limits = DTKV_LIMITS_DEFAULT;
 static const char *const s_directories[] = {"", "a", "a.in", "b", "b.in"};
 
 // Both stores get the same entries, but `eager` removes and frees one key after another.
@@ -230,6 +230,139 @@ START_TEST (random_programs_give_the_same_state_history_and_snapshots)
 }
 END_TEST
 
+// --- temporary keys ------------------------------------------------------------------------------
+
+enum { SESSIONS = 3, SESSION_KEYS = 600, TEMPORARY_NAMES = 1000 };
+
+static void s_use_session (uint64_t id)
+{
+    s_lazy.context.session_id = s_eager.context.session_id = id;
+    s_lazy.context.session_seq = s_eager.context.session_seq = id ? s_lazy.context.index + 1 : 0;
+    s_lazy.context.session_ack = s_eager.context.session_ack = s_lazy.context.session_seq;
+}
+
+static uint64_t s_open_session (void)
+{
+    char text[TEXT_BYTES];
+    snprintf (text, sizeof text, "[%u]", 5000 + s_below (20000));
+    ck_assert_int_eq (s_apply_both (PROTOCOL_SESSION_OPEN, text), DTKV_SUCCESS);
+    return dtkv_store_applied_index (s_lazy.store);
+}
+
+// Keys of one kind. One entry creates them, so their paths decide which of them expires first.
+static void s_add_temporaries (dt_buffer_t *text, uint64_t session, bool may_own)
+{
+    const unsigned kind = s_below (may_own ? 5 : 4), ttl_ms = 1000 * (1 + s_below (4));
+    const unsigned flags = PROTOCOL_FLAG_PARENTS | PROTOCOL_FLAG_CONVERT;
+    const char *directories[] = {s_any_directory (), s_any_directory ()};
+    const unsigned first = s_below (TEMPORARY_NAMES);
+    for (unsigned i = s_below (kind < 2 ? 1200 : 400); i > 0; i--) {
+        const char *directory = directories[i % 2];
+        const bool attaches = kind == 2 || kind == 3;
+        dt_buffer_printf (text, "[%u ['%s%s%05u' '%.*s' %u %u]]",
+                          attaches ? PROTOCOL_PUT_ATTACHED : PROTOCOL_PUT_TEMP, directory,
+                          *directory ? "." : "", first + i / 2, (int) s_below (3), "vvv",
+                          attaches ? (unsigned) session : ttl_ms,
+                          flags | (kind == 4 ? PROTOCOL_FLAG_OWNED : 0));
+    }
+}
+
+static void s_read_both (uint16_t operation, const char *body)
+{
+    ck_assert_int_eq (kv_read_text (&s_lazy, operation, body),
+                      kv_read_text (&s_eager, operation, body));
+    ck_assert_uint_eq (s_lazy.reply.bytes, s_eager.reply.bytes);
+    ck_assert (memcmp (s_lazy.reply.data, s_eager.reply.data, s_lazy.reply.bytes) == 0);
+}
+
+// Returns the transaction's code.
+static int s_transact_with_temporaries (uint64_t session, uint64_t other)
+{
+    const bool in_session = s_below (2);
+    dt_buffer_t text = {0};
+    dt_buffer_printf (&text, "[[] [");
+    for (unsigned i = 1 + s_below (3); i > 0; i--) {
+        if (s_below (2)) {
+            s_add_temporaries (&text, other, in_session);
+        } else {
+            s_add_operation (&text);
+        }
+    }
+    if (s_below (4) == 0) {
+        dt_buffer_printf (&text, "[%u ['none']]", PROTOCOL_REMOVE);
+    }
+    dt_buffer_printf (&text, "]]%c", 0);
+    s_use_session (in_session ? session : 0);
+    const int code = s_apply_both (PROTOCOL_TRANSACTION, (const char *) text.data);
+    s_use_session (0);
+    dt_buffer_deinit (&text);
+    return code;
+}
+
+START_TEST (removed_temporary_keys_do_not_expire_and_belong_to_no_session)
+{
+    unsigned stale_steps = 0, at_limit = 0, removed_while_due = 0;
+    for (uint64_t seed = 1; seed <= 8; seed++) {
+        dt_random_init (&s_random, seed);
+        s_teardown ();
+        s_limits.session_nodes_max = SESSION_KEYS;
+        s_setup ();
+        const dtkv_temporaries_t *index = &s_tree (&s_lazy)->temporaries;
+        uint64_t sessions[SESSIONS] = {0};
+        for (unsigned step = 0; step < 2 * STEPS; step++) {
+            uint64_t *session = &sessions[s_below (SESSIONS)];
+            char body[TEXT_BYTES];
+            snprintf (body, sizeof body, "[%u]", (unsigned) *session);
+            if (kv_read_text (&s_eager, PROTOCOL_SESSION_GET, body) != DTKV_SUCCESS) {
+                *session = s_open_session ();
+            } else if (s_below (5) == 0) {
+                kv_clock (&s_lazy, s_lazy.context.cluster_time_ms + 1000);
+                kv_clock (&s_eager, s_eager.context.cluster_time_ms + 1000);
+            } else if (s_below (6) == 0) {
+                s_step_snapshot (1 + s_below (200000));
+            } else {
+                const uint64_t epoch = index->epoch;
+                const bool has_backlog = index->deadlines.due.count > 512;
+                const int code = s_transact_with_temporaries (*session, sessions[step % SESSIONS]);
+                at_limit += code == DTKV_TOO_MANY_OWNED;
+                removed_while_due += has_backlog && index->epoch != epoch;
+            }
+            stale_steps += dtkv_deadlines_count (&index->deadlines) > index->count;
+            s_read_both (PROTOCOL_SESSION_GET, body);
+            s_compare ();
+            dtkv_store_check (s_lazy.store);
+        }
+    }
+    s_limits = DTKV_LIMITS_DEFAULT;
+    ck_assert_uint_gt (stale_steps, 100);
+    ck_assert_uint_gt (at_limit, 0);
+    ck_assert_uint_gt (removed_while_due, 0);
+}
+END_TEST
+
+START_TEST (any_number_of_temporary_keys_is_removed_without_a_visit)
+{
+    const dtkv_tree_t *tree = s_tree (&s_lazy);
+    for (unsigned i = 0; i < 30000; i++) {
+        char path[TEXT_BYTES];
+        snprintf (path, sizeof path, "a.%05u", i);
+        ck_assert_int_eq (kv_put_temp (&s_lazy, path, "v", 5000, PROTOCOL_FLAG_PARENTS), 0);
+    }
+    ck_assert_int_eq (_i ? kv_remove (&s_lazy, "a", PROTOCOL_FLAG_RECURSIVE)
+                         : kv_apply_text (&s_lazy, PROTOCOL_RANGE_REMOVE, "['a' nil nil]"),
+                      DTKV_SUCCESS);
+    ck_assert_uint_eq (tree->temporaries.count, 0);
+    ck_assert_uint_eq (dtkv_deadlines_count (&tree->temporaries.deadlines), 30000);
+    ck_assert_uint_eq (dtkv_store_due_ms (s_lazy.store), UINT64_MAX);
+    while (dtkv_store_sweep (s_lazy.store)) {
+    }
+    ck_assert_uint_eq (dtkv_deadlines_count (&tree->temporaries.deadlines), 0);
+    dtkv_store_check (s_lazy.store);
+}
+END_TEST
+
+// --- single cases --------------------------------------------------------------------------------
+
 START_TEST (a_large_range_is_gone_at_once_and_freed_in_slices)
 {
     const dtkv_tree_t *tree = dtkv_store_tree (s_lazy.store);
@@ -366,6 +499,8 @@ int main (void)
     tcase_add_checked_fixture (tcase, s_setup, s_teardown);
     tcase_add_loop_test (tcase, random_programs_give_the_same_state_history_and_snapshots, 0,
                          SEEDS);
+    tcase_add_test (tcase, removed_temporary_keys_do_not_expire_and_belong_to_no_session);
+    tcase_add_loop_test (tcase, any_number_of_temporary_keys_is_removed_without_a_visit, 0, 2);
     tcase_add_test (tcase, a_large_range_is_gone_at_once_and_freed_in_slices);
     tcase_add_test (tcase, a_snapshot_has_removed_values_only_under_the_paths_that_they_had);
     tcase_add_test (tcase, new_keys_free_old_ones_if_nobody_sweeps);

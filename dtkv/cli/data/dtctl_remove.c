@@ -1,7 +1,7 @@
 // dtctl_remove - the command rm.
 //
-// A node removes at most batch_items_max nodes in one request. From feature level 10 on, it counts only
-// the temporary ones. A larger subtree goes in bites, from the leaves up, with a stack of
+// Below feature level 10, a node removes at most batch_items_max nodes in one request. A larger
+// subtree then goes in bites, from the leaves up, with a stack of
 // directories: try the whole directory; if that is too much, remove a page of its children and put
 // those that have children of their own on the stack.
 

@@ -48,8 +48,8 @@ int dtkv_put_attached (dtkv_context_t *self, const dtkv_request_t *request)
             // Not SESSION_UNKNOWN: that is about the session under which the write is done.
             return dtkv_reply_nil (self, DTKV_NOT_FOUND);
         }
-        if (dtkv_temporaries_owned (&self->tree->temporaries, session) >=
-                self->limits->session_nodes_max &&
+        if (dtkv_temporaries_owns_at_least (&self->tree->temporaries, session,
+                                            self->limits->session_nodes_max) &&
             !s_owns (self, request)) {
             return dtkv_reply_nil (self, DTKV_TOO_MANY_OWNED);
         }

@@ -94,8 +94,11 @@ void dtkv_expire (dtkv_tree_t *tree, dtkv_sessions_t *sessions, const dtkv_chang
     uint64_t work = 0;
     uint64_t until_ms = now_ms + (dt_planted (DT_PLANTED_TTL_EARLY) ? 1000 : 0);
     while (work < EXPIRE_MAX && dtkv_expire_due_ms (tree, sessions) <= until_ms) {
-        dtkv_node_t *node = dtkv_temporaries_first (&tree->temporaries);
+        dtkv_node_t *node = dtkv_temporaries_first_due (&tree->temporaries, until_ms, tree->pacer);
         dtkv_session_t *session = dtkv_sessions_first (sessions);
+        if (!node && (!session || session->deadline_ms > until_ms)) {
+            return; // Only removed nodes were due.
+        }
         if (!node || (session && !s_node_first (node, session))) {
             work += 1 + dtkv_end_session (tree, sessions, session, change, now_ms);
         } else if (dtkv_hidden_has (&tree->hidden, node)) {
@@ -109,9 +112,8 @@ void dtkv_expire (dtkv_tree_t *tree, dtkv_sessions_t *sessions, const dtkv_chang
 
 uint64_t dtkv_expire_due_ms (const dtkv_tree_t *tree, const dtkv_sessions_t *sessions)
 {
-    const dtkv_node_t *node = dtkv_temporaries_first (&tree->temporaries);
     const dtkv_session_t *session = dtkv_sessions_first (sessions);
-    uint64_t node_ms = node ? dtkv_node_temporary (node)->lifetime.deadline_ms : UINT64_MAX;
+    uint64_t node_ms = dtkv_temporaries_due_ms (&tree->temporaries);
     uint64_t session_ms = session ? session->deadline_ms : UINT64_MAX;
     return node_ms < session_ms ? node_ms : session_ms;
 }

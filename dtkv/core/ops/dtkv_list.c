@@ -92,6 +92,9 @@ static void s_fill_children (s_page_t *self, const dtkv_directory_t *directory)
             return;
         }
         position = dtkv_order_next (children, position);
+        if (self->request->flags & PROTOCOL_FLAG_DIRECTORIES_ONLY) {
+            self->looks -= dtkv_order_skip_plain (children, &position, self->looks);
+        }
     }
 }
 
@@ -105,6 +108,9 @@ static void s_fill_subtree (s_page_t *self, const dtkv_directory_t *directory)
     for (const dtkv_node_t *node; (node = dtkv_walk_next (&walk));) {
         if (!s_look (self, walk.path.data, walk.path.bytes, node)) {
             break;
+        }
+        if (self->request->flags & PROTOCOL_FLAG_DIRECTORIES_ONLY) {
+            self->looks -= dtkv_walk_skip_plain (&walk, self->looks);
         }
     }
     dtkv_walk_deinit (&walk);

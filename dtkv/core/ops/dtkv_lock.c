@@ -223,23 +223,6 @@ bool dtkv_lock_holds (const dtkv_tree_t *tree, const uint8_t *path, size_t bytes
            s_holder (dtkv_node_directory (node), token);
 }
 
-bool dtkv_lock_below (const dtkv_tree_t *tree, const dtkv_directory_t *directory)
-{
-    bool found = false;
-    if (tree->temporaries.contenders == 0) {
-        return false;
-    }
-    // Every lock has a contender, which is temporary.
-    dt_buffer_t temporaries = {0};
-    dtkv_temporaries_below (directory, &temporaries);
-    dtkv_node_t *const *nodes = (dtkv_node_t *const *) (const void *) temporaries.data;
-    for (size_t i = 0; !found && i < temporaries.bytes / sizeof nodes[0]; i++) {
-        found = dtkv_node_is_lock (nodes[i]);
-    }
-    dt_buffer_deinit (&temporaries);
-    return found;
-}
-
 // --- operations ----------------------------------------------------------------------------------
 
 static int s_reply (dtkv_context_t *self, int code, uint64_t token, const dtkv_node_t *contender,
@@ -485,8 +468,8 @@ int dtkv_lock (dtkv_context_t *self, const dtkv_request_t *request)
     if (!contender.holds && request->wait_ms == 0) {
         return dtkv_reply_nil (self, DTKV_LOCK_BY_OTHER);
     }
-    if (dtkv_temporaries_owned (&self->tree->temporaries, self->session) >=
-        self->limits->session_nodes_max) {
+    if (dtkv_temporaries_owns_at_least (&self->tree->temporaries, self->session,
+                                        self->limits->session_nodes_max)) {
         return dtkv_reply_nil (self, DTKV_TOO_MANY_OWNED);
     }
     dt_buffer_t value = {0};

@@ -54,7 +54,4 @@ typedef struct {
 
 dtkv_lock_place_t dtkv_lock_place (const dtkv_node_t *contender);
 
-// Is there a lock below a directory?
-bool dtkv_lock_below (const dtkv_tree_t *tree, const dtkv_directory_t *directory);
-
 #endif // DTKV_LOCK_H

@@ -38,7 +38,7 @@ static int s_may_replace (const dtkv_context_t *self, const dtkv_node_t *node,
     if (directory->descendants + 1 > self->removals_left) {
         return DTKV_BATCH_TOO_LARGE;
     }
-    if (dtkv_lock_below (self->tree, directory)) {
+    if (directory->sums.contenders > 0) {
         return DTKV_IS_LOCK_NODE;
     }
     if (dtkv_mounts_below (&self->tree->mounts, path->data, path->bytes)) {

@@ -29,8 +29,7 @@ typedef struct {
     uint64_t parents_left;  // missing directories the request may still create
     uint64_t removals_left; // nodes the request may still remove recursively
     uint64_t ranged_left;   // values of ranges it may still remove
-    // Only temporary nodes count against those two limits when they are removed (ADR 0041).
-    bool counts_only_temporaries;
+    bool removes_any_number; // Those two limits do not apply to removals (ADR 0041).
     uint64_t session;       // on behalf of which it is done; 0: none
     uint64_t now_ms;        // cluster time
     const dtkv_sessions_t *sessions; // which of them live

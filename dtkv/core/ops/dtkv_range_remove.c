@@ -33,11 +33,11 @@ static int s_survey (const dtkv_context_t *self, const dtkv_request_t *request,
     if (dtkv_range_find (&request->range, children, &span->begin, &span->end) == 0) {
         return 0;
     }
-    uint64_t temporaries = 0;
-    dtkv_marks_t marks = {children, span->begin, span->end, true, 0};
+    uint64_t marked = 0;
+    dtkv_marks_t marks = {children, span->begin, span->end, 0};
     for (;;) {
         const dtkv_node_t *node = dtkv_marks_next (&marks);
-        *cost = temporaries + (self->counts_only_temporaries ? 0 : marks.plain);
+        *cost = self->removes_any_number ? 0 : marked + marks.plain;
         if (*cost > self->ranged_left) {
             return DTKV_BATCH_TOO_LARGE;
         }
@@ -48,12 +48,11 @@ static int s_survey (const dtkv_context_t *self, const dtkv_request_t *request,
         if (code) {
             return code;
         }
-        temporaries++;
+        marked++;
         raft_pacer_charge (self->tree->pacer, DTKV_COST_VISIT_NS);
-        span->bytes += dtkv_node_subtree_bytes (node);
     }
-    span->values = marks.plain + temporaries;
-    span->bytes += dtkv_order_tally (children, span->begin, span->end).bytes;
+    span->values = marks.plain + marked;
+    span->bytes = dtkv_order_tally (children, span->begin, span->end).bytes;
     return 0;
 }
 

@@ -29,12 +29,11 @@ int dtkv_remove_node (dtkv_context_t *self, const dtkv_path_t *path, uint32_t fl
             return dtkv_reply_nil (self, DTKV_HAS_CHILDREN);
         }
         const dtkv_directory_t *directory = dtkv_node_directory (node);
-        nodes = self->counts_only_temporaries ? directory->sums.temporaries
-                                              : directory->descendants + 1;
+        nodes = self->removes_any_number ? 0 : directory->descendants + 1;
         if (nodes > self->removals_left) {
             return dtkv_reply_nil (self, DTKV_BATCH_TOO_LARGE);
         }
-        if (dtkv_lock_below (self->tree, directory)) {
+        if (directory->sums.contenders > 0) {
             return dtkv_reply_nil (self, DTKV_IS_LOCK_NODE);
         }
     }

@@ -149,7 +149,7 @@ static void s_write_nodes (const dtkv_view_t *view, const dtkv_request_t *reques
     s_page_t page = {.items_max = (uint32_t) request->items_max, .bytes_max = request->bytes_max};
     page.paths = dt_zalloc (2 * (size_t) page.items_max, sizeof *page.paths);
     const dtkv_temporary_t *owned = dtkv_temporaries_of (&view->tree->temporaries, request->number);
-    for (; owned; owned = owned->behind) {
+    for (; owned; owned = dtkv_temporaries_next (&view->tree->temporaries, owned)) {
         s_add (&page, owned->node, request->after);
         raft_pacer_charge (view->tree->pacer, dtkv_cost_of_item (page.path.bytes));
     }

@@ -55,8 +55,8 @@ static int s_lifetime (const dtkv_context_t *self, const dtkv_request_t *request
         return DTKV_SESSION_UNKNOWN;
     }
     if (owned && owner != self->session &&
-        dtkv_temporaries_owned (&self->tree->temporaries, self->session) >=
-            self->limits->session_nodes_max) {
+        dtkv_temporaries_owns_at_least (&self->tree->temporaries, self->session,
+                                        self->limits->session_nodes_max)) {
         return DTKV_TOO_MANY_OWNED;
     }
     *lifetime = (dtkv_lifetime_t){
@@ -155,7 +155,7 @@ static int s_may_end (const dtkv_context_t *self, const dtkv_directory_t *direct
     if (directory->descendants > self->limits->batch_items_max) {
         return DTKV_BATCH_TOO_LARGE;
     }
-    if (dtkv_lock_below (self->tree, directory)) {
+    if (directory->sums.contenders > 0) {
         return DTKV_IS_LOCK_NODE;
     }
     bool found = false;

@@ -169,6 +169,23 @@ void dtkv_node_set_lifetime (dtkv_node_t *self, const dtkv_lifetime_t *lifetime,
     }
 }
 
+bool dtkv_node_is_in_tree (const dtkv_node_t *self)
+{
+    const dtkv_directory_t *top = self->parent;
+    while (top->node.parent) {
+        top = top->node.parent;
+    }
+    const bool is_below_root = top->node.name_bytes == 0;
+    if (!is_below_root || self->parent->pins == 0) {
+        return is_below_root;
+    }
+    // The values of a removed range still point to their directory, but it does not list them.
+    const dtkv_order_t *siblings = &self->parent->children;
+    dtkv_position_t position;
+    return dtkv_order_find (siblings, dtkv_node_name (self), self->name_bytes, &position) &&
+           dtkv_order_at (siblings, position) == self;
+}
+
 void dtkv_node_path (const dtkv_node_t *self, dt_buffer_t *path)
 {
     size_t bytes = 0;

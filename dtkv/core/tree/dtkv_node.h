@@ -58,6 +58,8 @@ typedef struct {
     uint64_t digest;
     uint32_t directories;
     uint32_t temporaries;
+    uint32_t contenders; // The temporary nodes that hold a lock or wait for it.
+    uint32_t attached;   // The temporary nodes with DTKV_NODE_ATTACHED.
 } dtkv_sums_t;
 
 struct dtkv_directory {
@@ -136,6 +138,8 @@ static inline void dtkv_directory_sum (dtkv_directory_t *self, dtkv_sums_t sums)
         self->sums.digest += sums.digest;
         self->sums.directories += sums.directories;
         self->sums.temporaries += sums.temporaries;
+        self->sums.contenders += sums.contenders;
+        self->sums.attached += sums.attached;
         if (self->node.flags & DTKV_NODE_HIDDEN) {
             break;
         }
@@ -144,7 +148,16 @@ static inline void dtkv_directory_sum (dtkv_directory_t *self, dtkv_sums_t sums)
 
 static inline dtkv_sums_t dtkv_sums_negate (dtkv_sums_t sums)
 {
-    return (dtkv_sums_t){0 - sums.digest, 0 - sums.directories, 0 - sums.temporaries};
+    return (dtkv_sums_t){0 - sums.digest, 0 - sums.directories, 0 - sums.temporaries,
+                         0 - sums.contenders, 0 - sums.attached};
+}
+
+// What a temporary node adds to the counts of temporary nodes.
+static inline dtkv_sums_t dtkv_sums_of_temporary (const dtkv_node_t *node)
+{
+    return (dtkv_sums_t){.temporaries = 1,
+                         .contenders = (node->flags & DTKV_NODE_LOCK) != 0,
+                         .attached = dtkv_node_is_attached (node)};
 }
 
 // What the node adds to the tree's digest at the moment.
@@ -210,6 +223,15 @@ static inline bool dtkv_lifetime_ends (const dtkv_lifetime_t *self)
 {
     return self->owner || self->ttl_ms;
 }
+
+// Whether only the session that owns it may change a node with this lifetime.
+static inline bool dtkv_lifetime_is_exclusive (const dtkv_lifetime_t *self)
+{
+    return self->owner && !self->attached;
+}
+
+// Whether a node that has a parent can be reached from the root. Those of a large removal cannot.
+bool dtkv_node_is_in_tree (const dtkv_node_t *self);
 
 // Append the path of a node in a tree.
 void dtkv_node_path (const dtkv_node_t *self, dt_buffer_t *path);

@@ -56,9 +56,18 @@ static uint32_t s_head32 (const uint8_t *name, size_t bytes, size_t shared)
     return (uint32_t) (s_head64 (name, bytes, shared) >> 32) & ~(uint32_t) MARK;
 }
 
+static inline bool s_is_marked (const dtkv_node_t *node)
+{
+    if (node->flags != DTKV_NODE_TEMPORARY) {
+        return node->flags & (DTKV_NODE_DIRECTORY | DTKV_NODE_MOUNT | DTKV_NODE_LOCK);
+    }
+    const dtkv_lifetime_t lifetime = dtkv_node_lifetime (node);
+    return dtkv_lifetime_is_exclusive (&lifetime);
+}
+
 static uint32_t s_marked_head (const dtkv_node_t *node, size_t shared)
 {
-    return s_head32 (dtkv_node_name (node), node->name_bytes, shared) | (node->flags != 0);
+    return s_head32 (dtkv_node_name (node), node->name_bytes, shared) | s_is_marked (node);
 }
 
 static void s_prefetch (const dtkv_node_t *node)
@@ -67,29 +76,38 @@ static void s_prefetch (const dtkv_node_t *node)
     __builtin_prefetch (dtkv_node_name (node));
 }
 
+// Add a value to a tally if `sign` is 1, or subtract it if `sign` is -1.
+static inline void s_tally_add (dtkv_tally_t *tally, const dtkv_node_t *node, int sign)
+{
+    tally->digest += (uint64_t) sign * dtkv_node_digest (node);
+    tally->bytes += (uint64_t) sign * (node->name_bytes + node->value_bytes);
+    if (node->flags) {
+        tally->temporaries += (uint32_t) sign * dtkv_node_is_temporary (node);
+        tally->attached += (uint32_t) sign * dtkv_node_is_attached (node);
+    }
+}
+
 // Count a node that comes into a leaf, and one that leaves it.
 static inline void s_count_in (dtkv_order_t *self, dtkv_leaf_t *leaf, dtkv_node_t *node)
 {
-    node->tally = node->flags ? 0 : leaf->tally;
+    node->tally = dtkv_node_stays_in_range (node) ? 0 : leaf->tally;
     if (node->flags) {
-        leaf->marked++;
+        leaf->marked += s_is_marked (node);
         leaf->staying += dtkv_node_stays_in_range (node);
-    } else if (node->tally) {
-        dtkv_tally_t *tally = &self->tallies->items[node->tally];
-        tally->digest += dtkv_node_digest (node);
-        tally->bytes += node->name_bytes + node->value_bytes;
+    }
+    if (node->tally) {
+        s_tally_add (&self->tallies->items[node->tally], node, 1);
     }
 }
 
 static inline void s_count_out (dtkv_order_t *self, dtkv_leaf_t *leaf, dtkv_node_t *node)
 {
     if (node->flags) {
-        leaf->marked--;
+        leaf->marked -= s_is_marked (node);
         leaf->staying -= dtkv_node_stays_in_range (node);
-    } else if (node->tally) {
-        dtkv_tally_t *tally = &self->tallies->items[node->tally];
-        tally->digest -= dtkv_node_digest (node);
-        tally->bytes -= node->name_bytes + node->value_bytes;
+    }
+    if (node->tally) {
+        s_tally_add (&self->tallies->items[node->tally], node, -1);
         node->tally = 0;
     }
 }
@@ -733,7 +751,7 @@ void dtkv_order_replace (dtkv_order_t *self, const dtkv_node_t *old, dtkv_node_t
     dt_assert (leaf->nodes[slot] == old);
     s_count_out (self, leaf, leaf->nodes[slot]);
     s_count_in (self, leaf, node);
-    s_heads (leaf)[slot] = (s_heads (leaf)[slot] & ~(uint32_t) MARK) | (node->flags != 0);
+    s_heads (leaf)[slot] = (s_heads (leaf)[slot] & ~(uint32_t) MARK) | s_is_marked (node);
     leaf->nodes[slot] = node;
 }
 
@@ -787,13 +805,12 @@ uint64_t dtkv_order_between (const dtkv_order_t *self, dtkv_position_t from, dtk
     return nodes + to.slot - from.slot;
 }
 
-// Add the plain values in the slots from `from` to before `to`, one by one.
+// Add the values in the slots from `from` to before `to`, one by one.
 static void s_leaf_add_up (const dtkv_leaf_t *leaf, uint32_t from, uint32_t to, dtkv_tally_t *sum)
 {
     for (uint32_t slot = from; slot < to; slot++) {
-        if (!(s_heads (leaf)[slot] & MARK)) {
-            sum->digest += dtkv_node_digest (leaf->nodes[slot]);
-            sum->bytes += leaf->nodes[slot]->name_bytes + leaf->nodes[slot]->value_bytes;
+        if (!dtkv_node_stays_in_range (leaf->nodes[slot])) {
+            s_tally_add (sum, leaf->nodes[slot], 1);
         }
     }
 }
@@ -807,8 +824,11 @@ dtkv_tally_t dtkv_order_tally (const dtkv_order_t *self, dtkv_position_t from, d
             __builtin_prefetch (self->entries[from.leaf + AHEAD].leaf);
         }
         if (leaf->tally && from.slot == 0) {
-            sum.digest += self->tallies->items[leaf->tally].digest;
-            sum.bytes += self->tallies->items[leaf->tally].bytes;
+            const dtkv_tally_t *tally = &self->tallies->items[leaf->tally];
+            sum.digest += tally->digest;
+            sum.bytes += tally->bytes;
+            sum.temporaries += tally->temporaries;
+            sum.attached += tally->attached;
         } else {
             s_leaf_add_up (leaf, from.slot, leaf->count, &sum);
         }
@@ -826,9 +846,12 @@ dtkv_node_t *dtkv_marks_next (dtkv_marks_t *self)
         const dtkv_leaf_t *leaf = self->order->entries[at->leaf].leaf;
         const uint32_t *heads = s_heads (leaf);
         const uint32_t end = at->leaf < self->end.leaf ? leaf->count : self->end.slot;
-        const bool skips = self->skips_staying && leaf->marked == leaf->staying;
-        uint32_t slot = leaf->marked > 0 ? at->slot : end;
-        self->plain += slot - at->slot;
+        const bool skips = leaf->marked == leaf->staying;
+        uint32_t slot = at->slot;
+        if (skips && (leaf->marked == 0 || (slot == 0 && end == leaf->count))) {
+            self->plain += end - slot - leaf->marked;
+            slot = end;
+        }
         for (; slot < end && (skips || !(heads[slot] & MARK)); slot++) {
             self->plain += !(heads[slot] & MARK);
         }
@@ -837,7 +860,7 @@ dtkv_node_t *dtkv_marks_next (dtkv_marks_t *self)
                 s_prefetch (leaf->nodes[slot + AHEAD]);
             }
             at->slot = slot + 1;
-            if (self->skips_staying && dtkv_node_stays_in_range (leaf->nodes[slot])) {
+            if (dtkv_node_stays_in_range (leaf->nodes[slot])) {
                 continue;
             }
             return leaf->nodes[slot];
@@ -850,22 +873,45 @@ dtkv_node_t *dtkv_marks_next (dtkv_marks_t *self)
     return NULL;
 }
 
+uint64_t dtkv_order_skip_plain (const dtkv_order_t *self, dtkv_position_t *position, uint64_t most)
+{
+    uint64_t passed = 0; // The plain values found, of which `position` is at the last.
+    for (dtkv_position_t at = *position; at.leaf < self->count && passed < most;) {
+        const dtkv_leaf_t *leaf = s_leaf_in_turn (self, at.leaf);
+        const uint32_t end =
+            most - passed < leaf->count - at.slot ? at.slot + (uint32_t) (most - passed) : leaf->count;
+        uint32_t slot = leaf->marked == 0 ? end : at.slot;
+        while (slot < end && !(s_heads (leaf)[slot] & MARK)) {
+            slot++;
+        }
+        if (slot > at.slot) {
+            passed += slot - at.slot;
+            *position = (dtkv_position_t){at.leaf, slot - 1};
+        }
+        if (slot < leaf->count) {
+            break;
+        }
+        at = (dtkv_position_t){.leaf = at.leaf + 1};
+    }
+    return passed - (passed > 0);
+}
+
 static void s_check_tally (const dtkv_order_t *self, const dtkv_leaf_t *leaf)
 {
     uint32_t marked = 0;
     uint32_t staying = 0;
     for (uint32_t i = 0; i < leaf->count; i++) {
-        marked += leaf->nodes[i]->flags != 0;
+        marked += s_is_marked (leaf->nodes[i]);
         staying += dtkv_node_stays_in_range (leaf->nodes[i]);
-        dt_assert (leaf->nodes[i]->tally == (leaf->nodes[i]->flags ? 0 : leaf->tally));
+        dt_assert (leaf->nodes[i]->tally ==
+                   (dtkv_node_stays_in_range (leaf->nodes[i]) ? 0 : leaf->tally));
     }
     dt_assert (marked == leaf->marked);
     dt_assert (staying == leaf->staying);
     if (leaf->tally) {
         dtkv_tally_t sum = {0};
         s_leaf_add_up (leaf, 0, leaf->count, &sum);
-        dt_assert (sum.digest == self->tallies->items[leaf->tally].digest);
-        dt_assert (sum.bytes == self->tallies->items[leaf->tally].bytes);
+        dt_assert (memcmp (&sum, &self->tallies->items[leaf->tally], sizeof sum) == 0);
     }
 }
 

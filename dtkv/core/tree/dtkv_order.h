@@ -4,8 +4,9 @@
 // beside each pointer, the few bytes of the name that follow what all names of the leaf (or of the
 // whole order) share, so that a search touches one or two nodes only. Holds pointers, owns no node.
 //
-// A node with any flag is marked in its leaf, so that such nodes can be found without a look at the
-// others. The others are the plain values, and each leaf has a tally of them (dtkv_tally.h).
+// Directories, mount points and the values that only their owner may change are marked in their leaf,
+// so that they can be found without a look at the others, the plain values. Each leaf has a tally of
+// its values (dtkv_tally.h). A value must be out of the order while its mark or its flags change.
 //
 // Cost: 12 bytes per node in full leaves (names arriving in order), 18 on average in random order.
 
@@ -93,20 +94,23 @@ bool dtkv_order_back (const dtkv_order_t *self, dtkv_position_t *position);
 // between them: microseconds where there are a million nodes.
 uint64_t dtkv_order_between (const dtkv_order_t *self, dtkv_position_t from, dtkv_position_t to);
 
-// The sums over the plain values from one position to before a later one, at a similar cost.
+// The sums over the values from one position to before a later one, at a similar cost.
 dtkv_tally_t dtkv_order_tally (const dtkv_order_t *self, dtkv_position_t from, dtkv_position_t to);
 
-// Goes through the marked nodes from one position to before a later one.
+// Goes through the marked values, other than mount points, from one position to before a later one.
 typedef struct {
     const dtkv_order_t *order;
     dtkv_position_t at; // Where the search continues.
     dtkv_position_t end;
-    bool skips_staying; // Leave out directories and mount points, so only temporary values remain.
     uint64_t plain; // How many plain values it has passed.
 } dtkv_marks_t;
 
-// The next marked node; NULL at the end.
+// The next one; NULL at the end.
 struct dtkv_node *dtkv_marks_next (dtkv_marks_t *self);
+
+// If a run of plain values begins at a position, move to the last of its first `most`. Returns by how
+// many nodes the position has moved.
+uint64_t dtkv_order_skip_plain (const dtkv_order_t *self, dtkv_position_t *position, uint64_t most);
 
 // Assert the whole invariant.
 void dtkv_order_check (const dtkv_order_t *self);

@@ -5,7 +5,6 @@
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
-#include "dtkv/core/tree/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_tree.h"
 
 struct dtkv_removal {
@@ -15,7 +14,6 @@ struct dtkv_removal {
     bool is_span;
     dt_buffer_t path;        // Of the subtree, or of the span's directory.
     dt_buffer_t first_name;  // The name at which the span begins.
-    dt_buffer_t temporaries; // Pointers to the temporary nodes below `top`.
     uint64_t moved_index;    // The last entry that moved `parent` or a directory above it.
 };
 
@@ -39,12 +37,10 @@ static void s_destroy (dtkv_removal_t **self_p)
     *self_p = NULL;
     dt_buffer_deinit (&self->path);
     dt_buffer_deinit (&self->first_name);
-    dt_buffer_deinit (&self->temporaries);
     free (self);
 }
 
-// Subtract what is below `top` from the tree's totals, or add it again. The index of temporary nodes
-// compares paths, so the nodes must be linked into the tree when this is called.
+// Subtract what is below `top` from the tree's totals, or add it again.
 static void s_account (const dtkv_removal_t *self, bool is_removed)
 {
     dtkv_tree_t *tree = self->tree;
@@ -52,16 +48,8 @@ static void s_account (const dtkv_removal_t *self, bool is_removed)
     tree->digest += sign * self->top->sums.digest;
     tree->directories += sign * self->top->sums.directories;
     tree->unswept -= sign * self->top->descendants;
-    dtkv_node_t *const *nodes = (dtkv_node_t *const *) (const void *) self->temporaries.data;
-    const size_t count = self->temporaries.bytes / sizeof nodes[0];
-    if (is_removed) {
-        dtkv_temporaries_remove_many (&tree->temporaries, nodes, count, tree->pacer);
-    } else {
-        for (size_t i = 0; i < count; i++) {
-            dtkv_temporaries_add (&tree->temporaries, nodes[i]);
-            raft_pacer_charge (tree->pacer, DTKV_COST_NODE_NS);
-        }
-    }
+    const dtkv_sums_t sums = self->top->sums;
+    dtkv_temporaries_count_many (&tree->temporaries, is_removed ? dtkv_sums_negate (sums) : sums);
 }
 
 dtkv_removal_t *dtkv_removal_of_subtree (dtkv_tree_t *tree, dtkv_directory_t *top,
@@ -69,7 +57,6 @@ dtkv_removal_t *dtkv_removal_of_subtree (dtkv_tree_t *tree, dtkv_directory_t *to
 {
     dtkv_removal_t *self = s_new (tree, top->node.parent, path);
     self->top = top;
-    dtkv_temporaries_below (top, &self->temporaries);
     s_account (self, true);
     dtkv_tree_unlink (tree, &top->node, path->data, path->bytes);
     return self;
@@ -79,19 +66,11 @@ dtkv_removal_t *dtkv_removal_of_subtree (dtkv_tree_t *tree, dtkv_directory_t *to
 static void s_add_up (dtkv_removal_t *self, const dtkv_range_span_t *span)
 {
     const dtkv_order_t *children = &self->parent->children;
-    dtkv_tally_t tally = dtkv_order_tally (children, span->begin, span->end);
-    dtkv_marks_t marks = {children, span->begin, span->end, true, 0};
-    const bool has_temporaries = self->parent->sums.temporaries > 0;
-    for (dtkv_node_t *node; has_temporaries && (node = dtkv_marks_next (&marks));) {
-        tally.digest += node->digest;
-        tally.bytes += dtkv_node_subtree_bytes (node);
-        dt_buffer_append (&self->temporaries, &node, sizeof node);
-        self->top->sums.temporaries++;
-        raft_pacer_charge (self->tree->pacer, DTKV_COST_VISIT_NS);
-    }
+    const dtkv_tally_t tally = dtkv_order_tally (children, span->begin, span->end);
     self->top->descendants = span->values;
     self->top->below_bytes = tally.bytes;
-    self->top->sums.digest = tally.digest;
+    self->top->sums = (dtkv_sums_t){
+        .digest = tally.digest, .temporaries = tally.temporaries, .attached = tally.attached};
 }
 
 // Subtract the span from the directories above it, or add it again.

@@ -1,9 +1,9 @@
 // dtkv_removal - takes a subtree or a range out of the tree without visiting its nodes (ADR 0041).
 //
 // Everything that others can observe is exact at once: lookups, listings, counts and the digest. The
-// sums come from the directories and from the tallies of their leaves (dtkv_tally.h). Only temporary
-// nodes are visited, to take them out of their index. The removal is then either committed, which
-// gives its nodes to the sweep (dtkv_sweep.h), or taken back, which is as quick.
+// sums come from the directories and from the tallies of their leaves (dtkv_tally.h). The removal
+// is then either committed, which gives its nodes to the sweep (dtkv_sweep.h), or taken back, which is
+// as quick.
 //
 // This is for dtkv_tree and dtkv_undo. They record the events and update the parent's child version.
 
@@ -21,7 +21,7 @@ typedef struct dtkv_removal dtkv_removal_t;
 dtkv_removal_t *dtkv_removal_of_subtree (struct dtkv_tree *tree, dtkv_directory_t *top,
                                          const dtkv_path_t *path);
 
-// Take out the values in a span of a directory's children. There must be at least one.
+// Take out the values in a span of a directory's children. There must be at least one, and no contender.
 dtkv_removal_t *dtkv_removal_of_span (struct dtkv_tree *tree, dtkv_directory_t *directory,
                                       const dtkv_path_t *path, const dtkv_range_span_t *span);
 

@@ -64,22 +64,6 @@ void dtkv_sweep_adopt (dtkv_tree_t *tree, dtkv_tree_t *other)
     *end = list;
 }
 
-bool dtkv_sweep_is_alive (const dtkv_tree_t *tree, const dtkv_node_t *node)
-{
-    const dtkv_directory_t *top = node->parent;
-    while (top->node.parent) {
-        top = top->node.parent;
-    }
-    if (top != tree->root || node->parent->pins == 0) {
-        return top == tree->root;
-    }
-    // The values of a removed range still point to their directory, but it does not list them.
-    const dtkv_order_t *siblings = &node->parent->children;
-    dtkv_position_t position;
-    return dtkv_order_find (siblings, dtkv_node_name (node), node->name_bytes, &position) &&
-           dtkv_order_at (siblings, position) == node;
-}
-
 static void s_path_enter (dtkv_remains_t *self, const dtkv_node_t *node)
 {
     if (self->is_in_table) {
@@ -99,6 +83,9 @@ static void s_free_node (dtkv_tree_t *tree, dtkv_remains_t *self, dtkv_node_t *n
     if (self->is_in_table) {
         dtkv_table_remove (&tree->table, dtkv_tree_hash (tree, path->data, path->bytes), node);
         tree->unswept--;
+        if (dtkv_node_is_temporary (node)) {
+            dtkv_temporaries_purge (&tree->temporaries, node);
+        }
         path->bytes -= node->name_bytes;
         path->bytes -= path->bytes > 0; // The dot.
     } else if (dtkv_node_is_temporary (node)) {

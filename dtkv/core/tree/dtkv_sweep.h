@@ -1,9 +1,9 @@
 // dtkv_sweep - nodes that have been removed from the tree, but are not freed yet (ADR 0039).
 //
 // A large removal takes its nodes out of their directory, the digest and the counts at once
-// (dtkv_removal.h). What is slow is left for later, in slices: taking them out of the hash table,
-// copying them for a snapshot that is being read, and freeing them. No lookup finds them meanwhile.
-// None of this is replicated state.
+// (dtkv_removal.h). What is slow is left for later, in slices: taking them out of the hash table and
+// the index of temporary nodes, copying them for a snapshot that is being read, and freeing them. No
+// lookup finds them meanwhile. None of this is replicated state.
 
 #ifndef DTKV_SWEEP_H
 #define DTKV_SWEEP_H
@@ -24,9 +24,6 @@ void dtkv_sweep_add (struct dtkv_tree *tree, dtkv_directory_t *top, dtkv_directo
 
 // Take over all nodes of another tree, which may then only be deinitialised.
 void dtkv_sweep_adopt (struct dtkv_tree *tree, struct dtkv_tree *other);
-
-// Whether a node in the hash table belongs to the tree, and is not waiting to be freed.
-bool dtkv_sweep_is_alive (const struct dtkv_tree *tree, const dtkv_node_t *node);
 
 // Free at most `budget` nodes, those removed last first. A large value counts as several nodes.
 // Returns whether any are left.

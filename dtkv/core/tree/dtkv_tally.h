@@ -1,9 +1,10 @@
-// dtkv_tally - sums over the plain values in each leaf of a directory's order (dtkv_order.h).
+// dtkv_tally - sums over the values in each leaf of a directory's order (dtkv_order.h).
 //
 // With them, removing a range needs one addition for each leaf and no look at the values. A value
 // stores the number of its leaf's tally, so that an overwrite can adjust the sums without a search.
 // Number 0 means that the leaf has no tally, and then its values have to be added up one by one. That
-// is so for the first leaf of an order, and for leaves beyond the 65535 that a number can name.
+// is so for the first leaf of an order, and for leaves beyond the 65535 that a number can name. Mount
+// points are not counted.
 
 #ifndef DTKV_TALLY_H
 #define DTKV_TALLY_H
@@ -13,6 +14,8 @@
 typedef struct {
     uint64_t digest; // What the values add to the tree's digest.
     uint64_t bytes;  // Of their names and values. In a free tally, the number of the next free one.
+    uint32_t temporaries;
+    uint32_t attached;
 } dtkv_tally_t;
 
 // The tallies of one order. Leaves that are cut out of the order keep theirs until they are freed.

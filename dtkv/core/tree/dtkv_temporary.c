@@ -1,123 +1,37 @@
 #include "dtkv/core/tree/dtkv_temporary.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/dt_assert.h"
 #include "base/dt_hash.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/tree/dtkv_cost.h"
-#include "dtkv/core/tree/dtkv_path.h"
 
-enum { HEAP_MIN = 16, OWNERS_MIN = 16 };
+enum { OWNERS_MIN = 16 };
 
 void dtkv_temporaries_deinit (dtkv_temporaries_t *self)
 {
-    for (uint32_t i = 0; i < self->count; i++) {
-        self->heap[i]->node = NULL;
+    for (uint32_t i = 0; i < dtkv_deadlines_count (&self->deadlines); i++) {
+        dtkv_deadlines_at (&self->deadlines, i)->node = NULL;
     }
-    free (self->heap);
+    dtkv_temporaries_abandon (self);
+}
+
+void dtkv_temporaries_abandon (dtkv_temporaries_t *self)
+{
+    dtkv_deadlines_deinit (&self->deadlines);
     free (self->owners);
     *self = (dtkv_temporaries_t){0};
 }
 
-// Order.
-
-static int s_compare_paths (const dtkv_node_t *a, const dtkv_node_t *b)
+static bool s_has_removed (const dtkv_temporaries_t *self)
 {
-    if (a->parent == b->parent) {
-        return dtkv_bytes_compare (dtkv_node_name (a), a->name_bytes, dtkv_node_name (b),
-                                   b->name_bytes);
-    }
-    dt_buffer_t paths[2] = {{0}, {0}};
-    dt_buffer_t keys[2] = {{0}, {0}};
-    dtkv_node_path (a, &paths[0]);
-    dtkv_node_path (b, &paths[1]);
-    for (int i = 0; i < 2; i++) {
-        dtkv_path_sort_key (paths[i].data, paths[i].bytes, &keys[i]);
-    }
-    int order = dtkv_bytes_compare (keys[0].data, keys[0].bytes, keys[1].data, keys[1].bytes);
-    for (int i = 0; i < 2; i++) {
-        dt_buffer_deinit (&paths[i]);
-        dt_buffer_deinit (&keys[i]);
-    }
-    return order;
+    return dtkv_deadlines_count (&self->deadlines) > self->count;
 }
 
-// Of nodes that one entry created the path decides: it is the same on every replica.
-static int s_compare_created (const dtkv_node_t *a, const dtkv_node_t *b)
+bool dtkv_temporaries_is_in_tree (const dtkv_temporaries_t *self, const dtkv_temporary_t *temporary)
 {
-    if (a->create_index != b->create_index) {
-        return a->create_index < b->create_index ? -1 : 1;
-    }
-    return a == b ? 0 : s_compare_paths (a, b);
-}
-
-static bool s_earlier (const dtkv_temporary_t *a, const dtkv_temporary_t *b)
-{
-    if (a->lifetime.deadline_ms != b->lifetime.deadline_ms) {
-        return a->lifetime.deadline_ms < b->lifetime.deadline_ms;
-    }
-    return s_compare_created (a->node, b->node) < 0;
-}
-
-// Heap.
-
-static void s_heap_set (dtkv_temporaries_t *self, uint32_t slot, dtkv_temporary_t *temporary)
-{
-    self->heap[slot] = temporary;
-    temporary->heap_slot = slot;
-}
-
-static void s_heap_up (dtkv_temporaries_t *self, dtkv_temporary_t *temporary)
-{
-    uint32_t slot = temporary->heap_slot;
-    while (slot && s_earlier (temporary, self->heap[(slot - 1) / 2])) {
-        s_heap_set (self, slot, self->heap[(slot - 1) / 2]);
-        slot = (slot - 1) / 2;
-    }
-    s_heap_set (self, slot, temporary);
-}
-
-static void s_heap_down (dtkv_temporaries_t *self, dtkv_temporary_t *temporary)
-{
-    uint32_t slot = temporary->heap_slot;
-    for (;;) {
-        uint32_t child = 2 * slot + 1;
-        if (child >= self->count) {
-            break;
-        }
-        if (child + 1 < self->count && s_earlier (self->heap[child + 1], self->heap[child])) {
-            child++;
-        }
-        if (!s_earlier (self->heap[child], temporary)) {
-            break;
-        }
-        s_heap_set (self, slot, self->heap[child]);
-        slot = child;
-    }
-    s_heap_set (self, slot, temporary);
-}
-
-static void s_heap_insert (dtkv_temporaries_t *self, dtkv_temporary_t *temporary)
-{
-    if (self->count == self->capacity) {
-        self->capacity = self->capacity ? self->capacity * 2 : HEAP_MIN;
-        self->heap = dt_realloc (self->heap, self->capacity * sizeof self->heap[0]);
-    }
-    temporary->heap_slot = self->count++;
-    s_heap_up (self, temporary);
-}
-
-static void s_heap_remove (dtkv_temporaries_t *self, const dtkv_temporary_t *temporary)
-{
-    dtkv_temporary_t *last = self->heap[--self->count];
-    if (last == temporary) {
-        return;
-    }
-    s_heap_set (self, temporary->heap_slot, last);
-    s_heap_down (self, last);
-    s_heap_up (self, last);
+    return !s_has_removed (self) || dtkv_node_is_in_tree (temporary->node);
 }
 
 // Owners.
@@ -200,129 +114,136 @@ static void s_owner_remove (dtkv_temporaries_t *self, dtkv_temporary_t *temporar
 
 // The whole.
 
+static void s_count (dtkv_temporaries_t *self, dtkv_sums_t sums)
+{
+    self->count += sums.temporaries;
+    self->contenders += sums.contenders;
+    self->attached += sums.attached;
+}
+
 void dtkv_temporaries_add (dtkv_temporaries_t *self, dtkv_node_t *node)
 {
     dtkv_temporary_t *temporary = dtkv_node_temporary (node);
     temporary->node = node;
-    s_heap_insert (self, temporary);
+    dtkv_deadlines_add (&self->deadlines, temporary);
     self->directories += dtkv_node_is_directory (node);
-    self->contenders += (node->flags & DTKV_NODE_LOCK) != 0;
-    self->attached += dtkv_node_is_attached (node);
+    s_count (self, dtkv_sums_of_temporary (node));
     if (temporary->lifetime.owner) {
         s_owner_add (self, temporary);
     }
 }
 
-// Take a node out of all but the heap.
-static dtkv_temporary_t *s_forget (dtkv_temporaries_t *self, dtkv_node_t *node)
+static void s_take_out (dtkv_temporaries_t *self, dtkv_node_t *node)
 {
     dtkv_temporary_t *temporary = dtkv_node_temporary (node);
     dt_assert (temporary->node == node);
     if (temporary->lifetime.owner) {
         s_owner_remove (self, temporary);
     }
+    dtkv_deadlines_remove (&self->deadlines, temporary);
     self->directories -= dtkv_node_is_directory (node);
-    self->contenders -= (node->flags & DTKV_NODE_LOCK) != 0;
-    self->attached -= dtkv_node_is_attached (node);
     temporary->node = NULL;
-    return temporary;
 }
 
 void dtkv_temporaries_remove (dtkv_temporaries_t *self, dtkv_node_t *node)
 {
-    s_heap_remove (self, s_forget (self, node));
+    s_take_out (self, node);
+    s_count (self, dtkv_sums_negate (dtkv_sums_of_temporary (node)));
 }
 
-void dtkv_temporaries_remove_many (dtkv_temporaries_t *self, dtkv_node_t *const *nodes,
-                                   size_t count, raft_pacer_t *pacer)
+void dtkv_temporaries_count_many (dtkv_temporaries_t *self, dtkv_sums_t sums)
 {
-    enum { REBUILD_SHARE = 8, AHEAD = 16 };
-    if (count <= self->count / REBUILD_SHARE) {
-        for (size_t i = 0; i < count; i++) {
-            dtkv_temporaries_remove (self, nodes[i]);
-            raft_pacer_charge (pacer, DTKV_COST_NODE_NS);
-        }
-        return;
+    if (sums.temporaries != 0) {
+        s_count (self, sums);
+        self->epoch++;
+        dtkv_deadlines_forget_paths (&self->deadlines);
     }
-    for (size_t i = 0; i < count; i++) {
-        if (i + AHEAD < count) {
-            __builtin_prefetch (dtkv_node_name (nodes[i + AHEAD]));
-            __builtin_prefetch (dtkv_node_temporary (nodes[i + AHEAD / 2]));
+}
+
+void dtkv_temporaries_purge (dtkv_temporaries_t *self, dtkv_node_t *node)
+{
+    const dtkv_temporary_t *temporary = dtkv_node_temporary (node);
+    if (temporary->node) {
+        if (temporary->lifetime.owner) {
+            s_owner (self, temporary->lifetime.owner)->removed--;
         }
-        self->heap[s_forget (self, nodes[i])->heap_slot] = NULL;
+        s_take_out (self, node);
+    }
+}
+
+uint64_t dtkv_temporaries_due_ms (const dtkv_temporaries_t *self)
+{
+    return self->count ? dtkv_deadlines_earliest_ms (&self->deadlines) : UINT64_MAX;
+}
+
+dtkv_node_t *dtkv_temporaries_first_due (dtkv_temporaries_t *self, uint64_t until_ms,
+                                         raft_pacer_t *pacer)
+{
+    while (self->count > 0) {
+        const dtkv_temporary_t *first =
+            dtkv_deadlines_next (&self->deadlines, until_ms, s_has_removed (self));
+        if (!first || first->is_due) {
+            return first ? first->node : NULL;
+        }
+        dtkv_temporaries_purge (self, first->node);
         raft_pacer_charge (pacer, DTKV_COST_NODE_NS);
     }
-    const uint32_t before = self->count;
-    self->count = 0;
-    for (uint32_t slot = 0; slot < before; slot++) {
-        if (self->heap[slot]) {
-            s_heap_set (self, self->count++, self->heap[slot]);
-            raft_pacer_charge (pacer, DTKV_COST_VISIT_NS);
+    return NULL;
+}
+
+uint32_t dtkv_temporaries_owned (const dtkv_temporaries_t *self, uint64_t id)
+{
+    dtkv_owner_t *owner = self->owners_count ? s_owner (self, id) : NULL;
+    if (!owner || !owner->id) {
+        return 0;
+    }
+    if (!s_has_removed (self)) {
+        return owner->count;
+    }
+    if (owner->epoch != self->epoch) {
+        owner->epoch = self->epoch;
+        owner->removed = 0;
+        for (const dtkv_temporary_t *at = owner->first; at; at = at->behind) {
+            owner->removed += !dtkv_node_is_in_tree (at->node);
         }
     }
-    for (uint32_t slot = self->count / 2; slot-- > 0;) {
-        s_heap_down (self, self->heap[slot]);
-        raft_pacer_charge (pacer, DTKV_COST_NODE_NS);
+    return owner->count - owner->removed;
+}
+
+bool dtkv_temporaries_owns_at_least (const dtkv_temporaries_t *self, uint64_t owner, uint32_t count)
+{
+    const uint32_t at_most = self->owners_count ? s_owner (self, owner)->count : 0;
+    return at_most >= count && dtkv_temporaries_owned (self, owner) >= count;
+}
+
+static const dtkv_temporary_t *s_skip_removed (const dtkv_temporaries_t *self,
+                                               const dtkv_temporary_t *at)
+{
+    while (at && !dtkv_temporaries_is_in_tree (self, at)) {
+        at = at->behind;
     }
-}
-
-void dtkv_temporaries_abandon (dtkv_temporaries_t *self)
-{
-    self->count = 0;
-    dtkv_temporaries_deinit (self);
-}
-
-void dtkv_temporaries_below (const dtkv_directory_t *directory, dt_buffer_t *nodes)
-{
-    dt_buffer_t waiting = {0}; // A stack of directories.
-    for (;;) {
-        const dtkv_order_t *children = &directory->children;
-        dtkv_marks_t marks = {.order = children, .end = {.leaf = children->count}};
-        for (uint32_t left = directory->sums.temporaries; left > 0;) {
-            dtkv_node_t *node = dtkv_marks_next (&marks);
-            if (dtkv_node_is_temporary (node)) {
-                dt_buffer_append (nodes, &node, sizeof node);
-                left--;
-            }
-            const dtkv_directory_t *below =
-                dtkv_node_is_directory (node) ? dtkv_node_directory (node) : NULL;
-            if (below && below->sums.temporaries > 0) {
-                dt_buffer_append (&waiting, &below, sizeof below);
-                left -= below->sums.temporaries;
-            }
-        }
-        if (waiting.bytes == 0) {
-            break;
-        }
-        waiting.bytes -= sizeof directory;
-        memcpy (&directory, waiting.data + waiting.bytes, sizeof directory);
-    }
-    dt_buffer_deinit (&waiting);
-}
-
-dtkv_node_t *dtkv_temporaries_first (const dtkv_temporaries_t *self)
-{
-    return self->count ? self->heap[0]->node : NULL;
-}
-
-uint32_t dtkv_temporaries_owned (const dtkv_temporaries_t *self, uint64_t owner)
-{
-    return self->owners_count ? s_owner (self, owner)->count : 0;
+    return at;
 }
 
 const dtkv_temporary_t *dtkv_temporaries_of (const dtkv_temporaries_t *self, uint64_t owner)
 {
-    return self->owners_count ? s_owner (self, owner)->first : NULL;
+    return self->owners_count ? s_skip_removed (self, s_owner (self, owner)->first) : NULL;
+}
+
+const dtkv_temporary_t *dtkv_temporaries_next (const dtkv_temporaries_t *self,
+                                               const dtkv_temporary_t *owned)
+{
+    return s_skip_removed (self, owned->behind);
 }
 
 dtkv_node_t *dtkv_temporaries_find (const dtkv_temporaries_t *self, uint64_t owner,
                                     const dtkv_directory_t *lock)
 {
-    if (dtkv_temporaries_owned (self, owner) == 0) {
+    if (self->owners_count == 0) {
         return NULL;
     }
     for (dtkv_temporary_t *at = s_owner (self, owner)->first; at; at = at->behind) {
-        if (at->node->parent == lock) {
+        if (at->node->parent == lock && dtkv_temporaries_is_in_tree (self, at)) {
             return at->node;
         }
     }
@@ -331,16 +252,14 @@ dtkv_node_t *dtkv_temporaries_find (const dtkv_temporaries_t *self, uint64_t own
 
 static int s_compare_slots (const void *a, const void *b)
 {
-    return s_compare_created (*(dtkv_node_t *const *) a, *(dtkv_node_t *const *) b);
+    return dtkv_deadlines_compare_created (*(dtkv_node_t *const *) a, *(dtkv_node_t *const *) b);
 }
 
 void dtkv_temporaries_list (const dtkv_temporaries_t *self, uint64_t owner, dtkv_node_t **nodes)
 {
     size_t count = 0;
-    if (dtkv_temporaries_owned (self, owner) == 0) {
-        return;
-    }
-    for (dtkv_temporary_t *at = s_owner (self, owner)->first; at; at = at->behind) {
+    for (const dtkv_temporary_t *at = dtkv_temporaries_of (self, owner); at;
+         at = dtkv_temporaries_next (self, at)) {
         nodes[count++] = at->node;
     }
     qsort (nodes, count, sizeof nodes[0], s_compare_slots);
@@ -352,20 +271,23 @@ void dtkv_temporaries_check (const dtkv_temporaries_t *self)
     uint32_t contenders = 0;
     uint32_t attached = 0;
     uint32_t owned = 0;
-    for (uint32_t slot = 0; slot < self->count; slot++) {
-        const dtkv_temporary_t *temporary = self->heap[slot];
-        dt_assert (temporary->heap_slot == slot);
-        dt_assert (slot == 0 || s_earlier (self->heap[(slot - 1) / 2], temporary));
+    uint32_t in_tree = 0;
+    dtkv_deadlines_check (&self->deadlines);
+    for (uint32_t i = 0; i < dtkv_deadlines_count (&self->deadlines); i++) {
+        const dtkv_temporary_t *temporary = dtkv_deadlines_at (&self->deadlines, i);
+        const bool is_in_tree = dtkv_node_is_in_tree (temporary->node);
+        in_tree += is_in_tree;
         dt_assert (dtkv_node_temporary (temporary->node) == temporary);
         dt_assert (temporary->lifetime.owner || temporary->lifetime.ttl_ms);
         dt_assert (temporary->lifetime.ttl_ms || temporary->lifetime.deadline_ms == UINT64_MAX);
         directories += dtkv_node_is_directory (temporary->node);
-        contenders += (temporary->node->flags & DTKV_NODE_LOCK) != 0;
-        attached += dtkv_node_is_attached (temporary->node);
+        contenders += is_in_tree && (temporary->node->flags & DTKV_NODE_LOCK);
+        attached += is_in_tree && dtkv_node_is_attached (temporary->node);
         dt_assert (dtkv_node_is_attached (temporary->node) == temporary->lifetime.attached);
         dt_assert (!temporary->lifetime.attached || temporary->lifetime.owner);
         owned += temporary->lifetime.owner != 0;
     }
+    dt_assert (in_tree == self->count);
     dt_assert (directories == self->directories);
     dt_assert (contenders == self->contenders);
     dt_assert (attached == self->attached);
@@ -373,10 +295,13 @@ void dtkv_temporaries_check (const dtkv_temporaries_t *self)
     for (uint32_t slot = 0; slot < self->owners_capacity; slot++) {
         const dtkv_owner_t *owner = &self->owners[slot];
         uint32_t count = 0;
+        uint32_t removed = 0;
         for (const dtkv_temporary_t *at = owner->first; at; at = at->behind) {
             dt_assert (at->lifetime.owner == owner->id);
             count++;
+            removed += !dtkv_node_is_in_tree (at->node);
         }
+        dt_assert (owner->epoch != self->epoch || owner->removed == removed);
         dt_assert (count == owner->count);
         dt_assert ((owner->id != 0) == (count > 0));
         owners += owner->id != 0;

@@ -2,6 +2,9 @@
 //
 // A temporary node carries one of these records (dtkv_node.h); a permanent one pays nothing. This
 // index holds those of the nodes in the tree and owns none of them.
+//
+// The nodes of a large removal (dtkv_removal.h) stay in the index until they are freed. The counts and
+// functions here leave them out, unless they say otherwise.
 
 #ifndef DTKV_TEMPORARY_H
 #define DTKV_TEMPORARY_H
@@ -9,6 +12,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "dtkv/core/tree/dtkv_deadlines.h"
 #include "dtkv/core/tree/dtkv_node.h"
 
 struct raft_pacer;
@@ -17,7 +21,8 @@ struct dtkv_temporary {
     dtkv_lifetime_t lifetime;
     uint64_t changed_index;   // entry that last changed the lifetime
     dtkv_node_t *node;        // whose it is; NULL: in no tree
-    uint32_t heap_slot;       // where it stands in dtkv_temporaries_t.heap
+    uint32_t heap_slot;       // Its position in a heap of dtkv_deadlines_t,
+    bool is_due;              // and which of the two that is.
     dtkv_temporary_t *before; // among those of the owner, in no order
     dtkv_temporary_t *behind;
 };
@@ -26,14 +31,16 @@ struct dtkv_temporary {
 typedef struct {
     uint64_t id; // 0: the slot is free
     dtkv_temporary_t *first;
-    uint32_t count;
+    uint32_t count;   // Including removed nodes.
+    uint32_t removed; // How many of them are removed. Valid only if `epoch` is that of the index.
+    uint64_t epoch;
 } dtkv_owner_t;
 
 typedef struct {
-    dtkv_temporary_t **heap; // owned: binary heap by (deadline, create index, path)
+    dtkv_deadlines_t deadlines;
+    uint64_t epoch; // Rises whenever a large removal is made or taken back.
     uint32_t count;
-    uint32_t capacity;
-    uint32_t directories;     // temporary ones
+    uint32_t directories;     // Temporary ones, including those that are removed.
     uint32_t contenders;      // of locks
     uint32_t attached;        // that are everybody's to change
     dtkv_owner_t *owners;     // owned: open addressing by id; NULL: nothing was ever owned
@@ -49,30 +56,41 @@ void dtkv_temporaries_deinit (dtkv_temporaries_t *self);
 void dtkv_temporaries_add (dtkv_temporaries_t *self, dtkv_node_t *node);
 void dtkv_temporaries_remove (dtkv_temporaries_t *self, dtkv_node_t *node);
 
-// Take out many nodes. If they are a large part of the index, this is quicker than one by one.
-// The work is charged to `pacer`, which may be NULL.
-void dtkv_temporaries_remove_many (dtkv_temporaries_t *self, dtkv_node_t *const *nodes,
-                                   size_t count, struct raft_pacer *pacer);
+// Add the sums of a large removal to the counts: negated when it is made, and as they are when it is
+// taken back.
+void dtkv_temporaries_count_many (dtkv_temporaries_t *self, dtkv_sums_t sums);
+
+// Take out a node of a large removal that will not be taken back, if it is still in the index.
+void dtkv_temporaries_purge (dtkv_temporaries_t *self, dtkv_node_t *node);
+
+// Whether the node of a record in the index has not been removed.
+bool dtkv_temporaries_is_in_tree (const dtkv_temporaries_t *self, const dtkv_temporary_t *temporary);
 
 // Forget all nodes without a visit. Their records must have `node` set to NULL before they are freed.
 void dtkv_temporaries_abandon (dtkv_temporaries_t *self);
 
-// Append pointers to the temporary nodes below a directory. It does not visit plain values, and does
-// not enter directories that have no temporary node.
-void dtkv_temporaries_below (const dtkv_directory_t *directory, dt_buffer_t *nodes);
+// No node expires before this time. It may be the deadline of a removed node.
+uint64_t dtkv_temporaries_due_ms (const dtkv_temporaries_t *self);
 
-// The node that expires first; NULL if there is no temporary node.
-dtkv_node_t *dtkv_temporaries_first (const dtkv_temporaries_t *self);
+// The node that expires first, or NULL if none does by `until_ms`. Not during a transaction. The work
+// is charged to `pacer`, which may be NULL.
+dtkv_node_t *dtkv_temporaries_first_due (dtkv_temporaries_t *self, uint64_t until_ms,
+                                         struct raft_pacer *pacer);
 
-// How many nodes a session owns.
-uint32_t dtkv_temporaries_owned (const dtkv_temporaries_t *self, uint64_t owner);
+// How many nodes a session owns. After a large removal, the first call has to visit them.
+uint32_t dtkv_temporaries_owned (const dtkv_temporaries_t *self, uint64_t id);
+
+// Whether it owns at least `count` nodes, which rarely needs a visit.
+bool dtkv_temporaries_owns_at_least (const dtkv_temporaries_t *self, uint64_t owner, uint32_t count);
 
 // The node that a session owns directly in a directory, a lock: there is one at most. NULL: none.
 dtkv_node_t *dtkv_temporaries_find (const dtkv_temporaries_t *self, uint64_t owner,
                                     const dtkv_directory_t *lock);
 
-// The first of what a session owns, the others behind it, in no order; NULL: it owns nothing.
+// The first of what a session owns, and the one after another, in no order. NULL at the end.
 const dtkv_temporary_t *dtkv_temporaries_of (const dtkv_temporaries_t *self, uint64_t owner);
+const dtkv_temporary_t *dtkv_temporaries_next (const dtkv_temporaries_t *self,
+                                               const dtkv_temporary_t *owned);
 
 // Fill `nodes` with all that a session owns, in order of create index and path.
 void dtkv_temporaries_list (const dtkv_temporaries_t *self, uint64_t owner, dtkv_node_t **nodes);

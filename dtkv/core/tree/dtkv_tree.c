@@ -58,23 +58,17 @@ static inline bool s_match (const dtkv_node_t *node, const void *opaque)
     }
 }
 
-typedef struct {
-    s_key_t key;
-    const dtkv_tree_t *tree;
-} s_search_t;
-
-static bool s_match_alive (const dtkv_node_t *node, const void *opaque)
+static bool s_match_alive (const dtkv_node_t *node, const void *key)
 {
-    const s_search_t *search = opaque;
-    return dtkv_sweep_is_alive (search->tree, node) && s_match (node, &search->key);
+    return dtkv_node_is_in_tree (node) && s_match (node, key);
 }
 
 static __attribute__ ((noinline)) dtkv_node_t *s_find_among_removed (const dtkv_tree_t *self,
                                                                      const uint8_t *path,
                                                                      size_t bytes)
 {
-    const s_search_t search = {{path, bytes}, self};
-    return dtkv_table_find (&self->table, s_hash (self, path, bytes), s_match_alive, &search);
+    const s_key_t key = {path, bytes};
+    return dtkv_table_find (&self->table, s_hash (self, path, bytes), s_match_alive, &key);
 }
 
 void dtkv_tree_init (dtkv_tree_t *self, uint64_t seed)
@@ -87,8 +81,8 @@ void dtkv_tree_init (dtkv_tree_t *self, uint64_t seed)
 
 void dtkv_tree_deinit (dtkv_tree_t *self)
 {
-    dtkv_sweep_deinit (self);
     dtkv_temporaries_deinit (&self->temporaries);
+    dtkv_sweep_deinit (self);
     dtkv_mounts_deinit (&self->mounts);
     dtkv_quotas_deinit (&self->quotas);
     dtkv_remotes_deinit (&self->remotes);
@@ -151,7 +145,7 @@ static void s_index (dtkv_tree_t *self, dtkv_node_t *node)
 {
     if (dtkv_node_is_temporary (node)) {
         dtkv_temporaries_add (&self->temporaries, node);
-        dtkv_directory_sum (node->parent, (dtkv_sums_t){.temporaries = 1});
+        dtkv_directory_sum (node->parent, dtkv_sums_of_temporary (node));
     }
 }
 
@@ -159,8 +153,28 @@ static void s_unindex (dtkv_tree_t *self, dtkv_node_t *node)
 {
     if (dtkv_node_is_temporary (node)) {
         dtkv_temporaries_remove (&self->temporaries, node);
-        dtkv_directory_sum (node->parent, dtkv_sums_negate ((dtkv_sums_t){.temporaries = 1}));
+        dtkv_directory_sum (node->parent, dtkv_sums_negate (dtkv_sums_of_temporary (node)));
     }
+}
+
+static void s_set_lifetime (dtkv_tree_t *self, dtkv_node_t *node, const dtkv_lifetime_t *lifetime,
+                            uint64_t index)
+{
+    // The leaf of a value keeps track of these two properties.
+    const dtkv_lifetime_t before = dtkv_node_lifetime (node);
+    const bool reenters =
+        !dtkv_node_is_directory (node) &&
+        (before.attached != lifetime->attached ||
+         dtkv_lifetime_is_exclusive (&before) != dtkv_lifetime_is_exclusive (lifetime));
+    s_unindex (self, node);
+    if (reenters) {
+        dtkv_order_remove (&node->parent->children, dtkv_node_name (node), node->name_bytes);
+    }
+    dtkv_node_set_lifetime (node, lifetime, index);
+    if (reenters) {
+        dtkv_order_insert (&node->parent->children, node);
+    }
+    s_index (self, node);
 }
 
 static void s_observe (dtkv_tree_t *self, const uint8_t *path, size_t path_bytes)
@@ -332,10 +346,9 @@ void dtkv_tree_set_metadata (dtkv_tree_t *self, dtkv_node_t *node, const uint8_t
                              size_t path_bytes, const dtkv_node_t *copy)
 {
     s_note_change (self, path, path_bytes);
-    s_unindex (self, node);
     const dtkv_lifetime_t lifetime = dtkv_node_lifetime (copy);
     uint64_t index = dtkv_node_is_temporary (copy) ? dtkv_node_temporary (copy)->changed_index : 0;
-    dtkv_node_set_lifetime (node, &lifetime, index);
+    s_set_lifetime (self, node, &lifetime, index);
     node->modify_index = copy->modify_index;
     node->modify_ms = copy->modify_ms;
     node->writer = copy->writer;
@@ -343,7 +356,6 @@ void dtkv_tree_set_metadata (dtkv_tree_t *self, dtkv_node_t *node, const uint8_t
     if (dtkv_node_is_directory (node)) {
         dtkv_node_directory (node)->changed_index = dtkv_node_directory (copy)->changed_index;
     }
-    s_index (self, node);
     dtkv_tree_digest_renew (self, node, path, path_bytes);
 }
 
@@ -515,14 +527,6 @@ static void s_keep_before (dtkv_tree_t *self, dtkv_undo_kind_t kind, const dtkv_
     }
 }
 
-static void s_set_lifetime (dtkv_tree_t *self, dtkv_node_t *node, const dtkv_lifetime_t *lifetime,
-                            uint64_t index)
-{
-    s_unindex (self, node);
-    dtkv_node_set_lifetime (node, lifetime, index);
-    s_index (self, node);
-}
-
 static void s_stamp (dtkv_node_t *node, const dtkv_change_t *change)
 {
     node->modify_index = change->index;
@@ -554,16 +558,16 @@ void dtkv_tree_overwrite_for (dtkv_tree_t *self, const dtkv_change_t *change, dt
         return;
     }
     s_stamp (node, change);
-    if (dtkv_lifetime_ends (lifetime)) {
-        s_set_lifetime (self, node, lifetime, change->index);
-    }
-    dtkv_tree_record_end (self, change, node);
     if (value_bytes != old_bytes) {
         dtkv_directory_count (node->parent, 0, value_bytes - old_bytes);
         if (node->tally) {
             node->parent->children.tallies->items[node->tally].bytes += value_bytes - old_bytes;
         }
     }
+    if (dtkv_lifetime_ends (lifetime)) {
+        s_set_lifetime (self, node, lifetime, change->index);
+    }
+    dtkv_tree_record_end (self, change, node);
     if (!dtkv_tree_digest_owe (self, node)) {
         dtkv_tree_digest_renew (self, node, path->data, path->bytes);
     }
@@ -804,14 +808,16 @@ static void s_check_directory (const dtkv_directory_t *directory)
             dtkv_node_is_directory (node) ? dtkv_node_directory (node)->sums : (dtkv_sums_t){0};
         sums.digest += below.digest + dtkv_node_digest (node);
         sums.directories += below.directories + dtkv_node_is_directory (node);
-        sums.temporaries += below.temporaries + dtkv_node_is_temporary (node);
+        const dtkv_sums_t own =
+            dtkv_node_is_temporary (node) ? dtkv_sums_of_temporary (node) : (dtkv_sums_t){0};
+        sums.temporaries += below.temporaries + own.temporaries;
+        sums.contenders += below.contenders + own.contenders;
+        sums.attached += below.attached + own.attached;
         position = dtkv_order_next (&directory->children, position);
     }
     dt_assert (descendants == directory->descendants);
     dt_assert (bytes == directory->below_bytes);
-    dt_assert (sums.digest == directory->sums.digest);
-    dt_assert (sums.directories == directory->sums.directories);
-    dt_assert (sums.temporaries == directory->sums.temporaries);
+    dt_assert (memcmp (&sums, &directory->sums, sizeof sums) == 0);
 }
 
 void dtkv_tree_check (const dtkv_tree_t *self)

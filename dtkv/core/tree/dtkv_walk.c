@@ -90,6 +90,15 @@ void dtkv_walk_from (dtkv_walk_t *self, const uint8_t *name, size_t bytes)
     (void) dtkv_order_find (&level->directory->children, name, bytes, &level->position);
 }
 
+uint64_t dtkv_walk_skip_plain (dtkv_walk_t *self, uint64_t most)
+{
+    if (self->entered || self->count == 0) {
+        return 0;
+    }
+    dtkv_walk_level_t *level = &self->levels[self->count - 1];
+    return dtkv_order_skip_plain (&level->directory->children, &level->position, most);
+}
+
 dtkv_node_t *dtkv_walk_next (dtkv_walk_t *self)
 {
     if (self->entered) {

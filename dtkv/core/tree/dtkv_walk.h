@@ -39,6 +39,9 @@ void dtkv_walk_seek (dtkv_walk_t *self, const uint8_t *after, size_t bytes);
 // The same, but start at the first child whose name is not below `name`, which may be any bytes.
 void dtkv_walk_from (dtkv_walk_t *self, const uint8_t *name, size_t bytes);
 
+// The same as dtkv_order_skip_plain, for the nodes that come next in their directory.
+uint64_t dtkv_walk_skip_plain (dtkv_walk_t *self, uint64_t most);
+
 // Visit the next node; its path is in self->path until the next call. NULL at the end.
 dtkv_node_t *dtkv_walk_next (dtkv_walk_t *self);
 
