@@ -11,12 +11,16 @@
 
 #define KEYS  DTBENCH_JOBS_ROOT ".keys"
 #define LARGE DTBENCH_JOBS_ROOT ".large"
+#define OTHER DTBENCH_JOBS_ROOT ".other"
 
 enum {
     FULL_KEYS = 1000000, // Also the most keys that a release compares or removes in one request.
     BATCH_KEYS = 1000,
     BATCH_BYTES = 1000000,
     BATCHES_IN_FLIGHT = 4,
+    LARGEST_BATCH_KEYS = 10000, // The default of batch-items-max.
+    STRIDE = 7368787,           // A prime: its multiples give names in an order that jumps about.
+    TTL_MS = 3600000,
     NAME_BYTES = 64,
     WATCHES_A_REQUEST = 500,
     LONG_PATH_BYTES = 8000,
@@ -143,10 +147,11 @@ static void s_load (dtbench_heavy_t *self)
     free (value);
 }
 
-static void s_conditions (dtbench_heavy_t *self)
+// Send transactions that each have a condition on a million keys.
+static void s_compare_ranges (dtbench_heavy_t *self, uint32_t count, bool writes)
 {
     dt_buffer_t *body = &self->link.body;
-    for (uint32_t i = s_scaled (self, 900); i > 0; i--) {
+    for (uint32_t i = s_scaled (self, count); i > 0; i--) {
         msgpack_write_array (body, 2);
         msgpack_write_array (body, 1);
         msgpack_write_array (body, 3);
@@ -158,10 +163,27 @@ static void s_conditions (dtbench_heavy_t *self)
         msgpack_write_uint (body, 0);
         msgpack_write_nil (body);
         s_write_name (body, "", FULL_KEYS);
-        msgpack_write_array (body, 0);
+        msgpack_write_array (body, writes);
+        if (writes) {
+            msgpack_write_array (body, 2);
+            msgpack_write_uint (body, PROTOCOL_PUT);
+            msgpack_write_array (body, 2);
+            msgpack_write_text (body, LARGE);
+            msgpack_write_text (body, "");
+        }
         dtbench_link_queue (&self->link, PROTOCOL_TRANSACTION);
     }
     s_await (self, s_on_transaction);
+}
+
+static void s_conditions (dtbench_heavy_t *self)
+{
+    s_compare_ranges (self, 900, false);
+}
+
+static void s_writes (dtbench_heavy_t *self)
+{
+    s_compare_ranges (self, 100, true);
 }
 
 static void s_lists (dtbench_heavy_t *self)
@@ -238,12 +260,13 @@ static void s_replies (dtbench_heavy_t *self)
     free (value);
 }
 
-// Remove the keys below a number. Returns the code, and adds their count to *removed.
-static uint32_t s_remove_below (dtbench_heavy_t *self, uint32_t end, uint64_t *removed)
+// Remove a directory's keys below a number. Returns the code, and adds their count to *removed.
+static uint32_t s_remove_below (dtbench_heavy_t *self, const char *directory, uint32_t end,
+                                uint64_t *removed)
 {
     dt_buffer_t *body = &self->link.body;
     msgpack_write_array (body, 4);
-    msgpack_write_text (body, KEYS);
+    msgpack_write_text (body, directory);
     msgpack_write_nil (body);
     s_write_name (body, "", end);
     msgpack_write_uint (body, PROTOCOL_FLAG_ABSENT_OK);
@@ -261,11 +284,11 @@ static uint32_t s_remove_below (dtbench_heavy_t *self, uint32_t end, uint64_t *r
 // Nodes of release 0.2.0 remove at most a million keys at a time.
 static uint32_t s_remove_keys (dtbench_heavy_t *self, uint64_t *removed)
 {
-    uint32_t code = s_remove_below (self, UINT32_MAX, removed);
+    uint32_t code = s_remove_below (self, KEYS, UINT32_MAX, removed);
     if (code == DT_BATCH_TOO_LARGE) {
         code = DT_SUCCESS;
         for (uint32_t end = 0; code == DT_SUCCESS && end < self->options->key_count;) {
-            code = s_remove_below (self, end += FULL_KEYS, removed);
+            code = s_remove_below (self, KEYS, end += FULL_KEYS, removed);
         }
     }
     self->has_keys = self->has_keys && code != DT_SUCCESS;
@@ -278,6 +301,58 @@ static void s_range (dtbench_heavy_t *self)
     if (s_count (self, s_remove_keys (self, &removed))) {
         self->is_wrong = removed != self->options->key_count;
     }
+}
+
+static void s_remove_others (dtbench_heavy_t *self, uint32_t expected)
+{
+    uint64_t removed = 0;
+    if (s_count (self, s_remove_below (self, OTHER, UINT32_MAX, &removed)) && !self->refused) {
+        self->is_wrong |= removed != expected;
+    }
+}
+
+static void s_batches (dtbench_heavy_t *self)
+{
+    dt_buffer_t *body = &self->link.body;
+    const uint32_t keys = s_scaled (self, 50) * LARGEST_BATCH_KEYS;
+    for (uint32_t key = 0; key < keys;) {
+        msgpack_write_array (body, 2);
+        msgpack_write_array (body, LARGEST_BATCH_KEYS);
+        for (const uint32_t end = key + LARGEST_BATCH_KEYS; key < end; key++) {
+            msgpack_write_array (body, 2);
+            s_write_name (body, OTHER ".", (uint32_t) ((uint64_t) key * STRIDE % keys));
+            msgpack_write_text (body, "");
+        }
+        msgpack_write_uint (body, PROTOCOL_FLAG_PARENTS);
+        dtbench_link_queue (&self->link, PROTOCOL_BATCH_PUT);
+        if (key == keys || key % (BATCHES_IN_FLIGHT * LARGEST_BATCH_KEYS) == 0) {
+            s_await (self, s_on_batch);
+        }
+    }
+    s_remove_others (self, keys);
+}
+
+static void s_temporary (dtbench_heavy_t *self)
+{
+    dt_buffer_t *body = &self->link.body;
+    const uint32_t keys = s_scaled (self, FULL_KEYS / BATCH_KEYS) * BATCH_KEYS;
+    for (uint32_t key = 0; key < keys && !self->refused && !self->is_wrong;) {
+        msgpack_write_array (body, 2);
+        msgpack_write_array (body, 0);
+        msgpack_write_array (body, BATCH_KEYS);
+        for (const uint32_t end = key + BATCH_KEYS; key < end; key++) {
+            msgpack_write_array (body, 2);
+            msgpack_write_uint (body, PROTOCOL_PUT_TEMP);
+            msgpack_write_array (body, 4);
+            s_write_name (body, OTHER ".", key);
+            msgpack_write_text (body, "");
+            msgpack_write_uint (body, TTL_MS);
+            msgpack_write_uint (body, PROTOCOL_FLAG_PARENTS);
+        }
+        dtbench_link_queue (&self->link, PROTOCOL_TRANSACTION);
+        s_await (self, s_on_transaction);
+    }
+    s_remove_others (self, keys);
 }
 
 static uint32_t s_remove_subtree (dtbench_heavy_t *self, const char *path)
@@ -294,9 +369,18 @@ static void s_subtree (dtbench_heavy_t *self)
 }
 
 const dtbench_job_t dtbench_jobs[] = {
-    {"idle", false, s_idle},      {"load", false, s_load},      {"conditions", true, s_conditions},
-    {"lists", true, s_lists},     {"watches", true, s_watches}, {"streams", true, s_streams},
-    {"replies", true, s_replies}, {"range", true, s_range},     {"subtree", true, s_subtree},
+    {"idle", false, s_idle},
+    {"load", false, s_load},
+    {"conditions", true, s_conditions},
+    {"lists", true, s_lists},
+    {"writes", true, s_writes},
+    {"batches", true, s_batches},
+    {"temporary", true, s_temporary},
+    {"watches", true, s_watches},
+    {"streams", true, s_streams},
+    {"replies", true, s_replies},
+    {"range", true, s_range},
+    {"subtree", true, s_subtree},
     {NULL, false, NULL},
 };
 

@@ -9,7 +9,7 @@ from lib import check, check_equal
 from test_access import Guarded
 
 SMALL = ("bystander", "--key-count", "3000", "--duration", "0.1", "--timeout", "60000")
-JOBS = ["idle", "load", "conditions", "lists", "watches", "streams", "replies", "range", "subtree"]
+JOBS = "idle load conditions lists writes batches temporary watches streams replies range subtree"
 
 
 def bench(guarded: Guarded, heavy: str, bystander: str, *more: str, code: int = 0) -> lib.Ran:
@@ -23,7 +23,7 @@ def test_all_jobs_run_and_leave_nothing_behind(workspace: lib.Workspace) -> None
     guarded = Guarded(workspace)
     alice, bob = (guarded.add(name, "all benchmark-bystander") for name in ("alice", "bob"))
     jobs = json.loads(bench(guarded, alice, bob, "--json").text)["jobs"]
-    check_equal([job["job"] for job in jobs], JOBS)
+    check_equal([job["job"] for job in jobs], JOBS.split())
     for job in jobs:
         check(min(job["put_ms"], job["get_ms"], job["watch_ms"]) > 0, job)
         check_equal((job["refused"], job["elections"]), (0, 0), job)
