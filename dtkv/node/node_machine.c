@@ -206,11 +206,11 @@ static void s_limits (const void *machine, protocol_limits_t *limits)
     dtkv_machine_tell_limits (machine, limits);
 }
 
-// An item takes about a microsecond.
+// An item takes about two microseconds.
 static net_weight_t s_weigh (uint16_t operation, const uint8_t *body, size_t bytes)
 {
     const dtkv_work_t work = dtkv_work_of (operation, body, bytes);
-    const uint32_t us = work.items + work.is_open_ended;
+    const uint32_t us = 2 * work.items + work.is_open_ended;
     return (net_weight_t){.us = us < UINT16_MAX ? (uint16_t) us : UINT16_MAX,
                           .is_open_ended = work.is_open_ended};
 }

@@ -71,12 +71,12 @@ END_TEST
 START_TEST (the_window_follows_the_time_that_open_ended_writes_take)
 {
     for (int i = 0; i < 1000; i++) {
-        ck_assert_int_eq (s_offer (s_alice, s_open), i < 2 ? NET_WINDOW_PASSED : NET_WINDOW_HELD);
+        ck_assert_int_eq (s_offer (s_alice, s_open), i < 1 ? NET_WINDOW_PASSED : NET_WINDOW_HELD);
     }
     const uint32_t took_us[] = {1, 1, 1, 1, 20000, 0, 5000};
-    const uint32_t next[] = {8, 32, NET_WINDOW_OPEN_ENDED_MAX, NET_WINDOW_OPEN_ENDED_MAX, 1, 1, 4};
-    net_load_t load = {.us = 2, .open_ended = 2};
-    uint64_t id = 2;
+    const uint32_t next[] = {4, 16, NET_WINDOW_OPEN_ENDED_MAX, NET_WINDOW_OPEN_ENDED_MAX, 1, 1, 4};
+    net_load_t load = {.us = 1, .open_ended = 1};
+    uint64_t id = 1;
     for (size_t i = 0; i < sizeof next / sizeof *next; i++) {
         load.longest_us = took_us[i];
         load = s_answer (load, &id);

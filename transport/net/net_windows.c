@@ -131,7 +131,7 @@ net_window_verdict_t net_windows_offer (net_windows_t *self, net_window_key_t ke
     }
     if (!window) {
         window = *link = dt_malloc (sizeof *window);
-        *window = (net_window_t){.key = key, .estimate_us = NET_WINDOW_US / 2};
+        *window = (net_window_t){.key = key, .estimate_us = NET_WINDOW_US};
     }
     if (!holds && s_has_room (window)) {
         net_load_add (&window->in_log, write->weight);

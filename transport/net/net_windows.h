@@ -5,7 +5,7 @@
 // held back here, and so are the owner's later writes, which keeps them in order. Small writes of
 // single keys weigh nothing unless they are held back.
 //
-// The work of an open-ended write depends on the data. It is assumed to be half a window at first, and
+// The work of an open-ended write depends on the data. It is assumed to be a whole window at first, and
 // then follows the time that the owner's open-ended writes have really taken.
 //
 // Pure: no clock and no actors.

@@ -9,7 +9,7 @@
 // request is one around them; and of what its operand holds.
 enum { ITEM_DEPTH = MSGPACK_REQUEST_DEPTH_MAX - 4, OPERAND_DEPTH = ITEM_DEPTH - 1 };
 
-enum { SCAN_NODES = 32 }; // A range is compared in groups of this many children.
+enum { SCAN_AHEAD = 16 }; // A scan fetches the child that is this far ahead into the cache.
 
 // --- reading -------------------------------------------------------------------------------------
 
@@ -88,7 +88,7 @@ static bool s_stands (int order, dtkv_relation_t relation)
 }
 
 // What is not there has no value, and whatever else one may ask of it is 0.
-static bool s_compares (const dtkv_compare_t *self, const dtkv_node_t *node)
+static inline bool s_compares (const dtkv_compare_t *self, const dtkv_node_t *node)
 {
     uint64_t number = 0;
     switch (self->what) {
@@ -118,23 +118,26 @@ static int s_scan (const dtkv_compare_t *self, const dtkv_order_t *children, dtk
                    raft_pacer_t *pacer, dtkv_looks_t *looks, bool *holds)
 {
     const uint64_t visit_ns = DTKV_COST_VISIT_NS + self->value.bytes / DTKV_COST_BYTES_PER_NS;
+    const size_t field =
+        self->what == DTKV_WHAT_VERSION        ? offsetof (dtkv_node_t, version)
+        : self->what == DTKV_WHAT_MODIFY_INDEX ? offsetof (dtkv_node_t, modify_index)
+        : self->what == DTKV_WHAT_CREATE_INDEX ? offsetof (dtkv_node_t, create_index)
+                                               : offsetof (dtkv_node_t, name_bytes);
     while (looks->left > 0) {
-        // The nodes are anywhere in memory, so several are fetched at the same time.
-        const dtkv_node_t *nodes[SCAN_NODES];
-        const size_t count = looks->left < SCAN_NODES ? (size_t) looks->left : SCAN_NODES;
-        for (size_t i = 0; i < count; i++) {
-            nodes[i] = dtkv_order_at (children, at);
-            __builtin_prefetch (&nodes[i]->modify_index);
-            __builtin_prefetch (dtkv_node_name (nodes[i]) - 1);
-            at = dtkv_order_next (children, at);
-        }
-        for (size_t i = 0; i < count; i++) {
+        uint32_t in_leaf;
+        dtkv_node_t *const *nodes = dtkv_order_rest_of_leaf (children, at, &in_leaf);
+        const size_t count = looks->left < in_leaf ? (size_t) looks->left : in_leaf;
+        for (size_t i = 0, fetched = 0; i < count; i++) {
+            for (; fetched < count && fetched <= i + SCAN_AHEAD; fetched++) {
+                __builtin_prefetch ((const uint8_t *) nodes[fetched] + field);
+            }
             if (!s_compares (self, nodes[i])) {
                 looks->left = 0;
                 *holds = false;
                 return 0;
             }
         }
+        at = (dtkv_position_t){.leaf = at.leaf + 1};
         looks->left -= count;
         raft_pacer_charge (pacer, count * visit_ns);
         if (looks->left > 0 && raft_pacer_is_due (pacer)) {

@@ -763,6 +763,14 @@ dtkv_node_t *dtkv_order_at (const dtkv_order_t *self, dtkv_position_t position)
     return self->entries[position.leaf].leaf->nodes[position.slot];
 }
 
+dtkv_node_t *const *dtkv_order_rest_of_leaf (const dtkv_order_t *self, dtkv_position_t position,
+                                             uint32_t *count)
+{
+    const dtkv_leaf_t *leaf = s_leaf_in_turn (self, position.leaf);
+    *count = leaf->count - position.slot;
+    return leaf->nodes + position.slot;
+}
+
 void dtkv_order_prefetch (const dtkv_order_t *self, dtkv_position_t position)
 {
     const dtkv_leaf_t *leaf = self->entries[position.leaf].leaf;

@@ -78,6 +78,10 @@ void dtkv_order_replace (dtkv_order_t *self, const struct dtkv_node *old, struct
 // The node at a position; NULL at the end.
 struct dtkv_node *dtkv_order_at (const dtkv_order_t *self, dtkv_position_t position);
 
+// The nodes from a position, which is not the end, to the end of its leaf. Sets *count.
+struct dtkv_node *const *dtkv_order_rest_of_leaf (const dtkv_order_t *self, dtkv_position_t position,
+                                                  uint32_t *count);
+
 // For a loop over positions: fetch a node that comes soon after this position into the cache.
 void dtkv_order_prefetch (const dtkv_order_t *self, dtkv_position_t position);
 

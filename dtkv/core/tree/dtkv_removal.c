@@ -12,9 +12,9 @@ struct dtkv_removal {
     dtkv_directory_t *parent; // The directory from which the nodes were taken.
     dtkv_directory_t *top;    // Owned: the subtree, or a directory that holds the cut of a span.
     bool is_span;
-    dt_buffer_t path;        // Of the subtree, or of the span's directory.
-    dt_buffer_t first_name;  // The name at which the span begins.
-    uint64_t moved_index;    // The last entry that moved `parent` or a directory above it.
+    dt_buffer_t path;       // Of the subtree, or of the span's directory.
+    dt_buffer_t first_name; // The name at which the span begins.
+    uint64_t moved_index;   // The last entry that moved `parent` or a directory above it.
 };
 
 static dtkv_removal_t *s_new (dtkv_tree_t *tree, dtkv_directory_t *parent, const dtkv_path_t *path)
