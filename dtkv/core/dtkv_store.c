@@ -643,6 +643,9 @@ uint64_t dtkv_store_log_index (const dtkv_store_t *self)
 void dtkv_store_set_pacer (dtkv_store_t *self, struct raft_pacer *pacer)
 {
     self->tree.pacer = pacer;
+    if (self->tree.audit) {
+        self->tree.audit->pacer = pacer;
+    }
 }
 
 void dtkv_store_tell_sender (dtkv_store_t *self, uint64_t client_id)

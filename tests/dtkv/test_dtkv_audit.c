@@ -11,6 +11,7 @@
 #include "dtkv/core/tree/dtkv_result.h"
 #include "tests/dtkv/kv_request.h"
 #include "tests/run_suite.h"
+#include "transport/protocol/protocol.h"
 #include "transport/protocol/protocol_operation.h"
 
 static kv_fixture_t s_kv;
@@ -140,6 +141,26 @@ START_TEST (a_range_tells_the_values_that_went)
     ck_assert_str_eq (s_line (), "\"operation\":\"range_remove\",\"paths\":[],\"code\":0}\n");
     kv_apply_text (&s_kv, PROTOCOL_RANGE_REMOVE, "['no' nil nil]");
     ck_assert_str_eq (s_line (), "\"operation\":\"range_remove\",\"paths\":[\"no\"],\"code\":2}\n");
+}
+END_TEST
+
+// The directory's name is long in the first run, and the names of the keys are in the second.
+START_TEST (a_range_whose_paths_are_too_long_for_a_line_names_its_directory)
+{
+    enum { NAME_BYTES = 8000 };
+    static char path[NAME_BYTES + 64], expected[NAME_BYTES + 64];
+    const int directory_bytes = _i ? 1 : NAME_BYTES;
+    for (unsigned i = 0; i < DTKV_AUDIT_RANGE_BYTES_MAX / NAME_BYTES + 100; i++) {
+        snprintf (path, sizeof path, "%0*u.%0*u", directory_bytes, 0u, _i ? NAME_BYTES : 1, i);
+        ck_assert_int_eq (kv_put (&s_kv, path, "", PROTOCOL_FLAG_PARENTS), DTKV_SUCCESS);
+        dt_buffer_clear (&s_taken);
+    }
+    snprintf (path, sizeof path, "['%0*u' nil nil]", directory_bytes, 0u);
+    ck_assert_int_eq (kv_apply_text (&s_kv, PROTOCOL_RANGE_REMOVE, path), DTKV_SUCCESS);
+    snprintf (expected, sizeof expected, "\"paths\":[\"%0*u\"],\"code\":0}\n", directory_bytes, 0u);
+    const size_t bytes = strlen (expected);
+    ck_assert_uint_lt (s_taken.bytes, bytes + 200);
+    ck_assert (memcmp (s_taken.data + s_taken.bytes - bytes, expected, bytes) == 0);
 }
 END_TEST
 
@@ -314,6 +335,7 @@ END_TEST
 int main (void)
 {
     TCase *tcase = tcase_create ("audit");
+    tcase_set_timeout (tcase, 60);
     tcase_add_checked_fixture (tcase, s_begin, s_end);
     tcase_add_test (tcase, a_line_says_when_where_who_what_and_how_it_ended);
     tcase_add_test (tcase, a_refused_write_has_its_code);
@@ -322,6 +344,8 @@ int main (void)
     tcase_add_test (tcase, items_of_a_batch_that_failed_have_their_codes);
     tcase_add_test (tcase, a_transaction_tells_what_it_did_and_not_what_it_might_have_done);
     tcase_add_test (tcase, a_range_tells_the_values_that_went);
+    tcase_add_loop_test (tcase, a_range_whose_paths_are_too_long_for_a_line_names_its_directory, 0,
+                         2);
     tcase_add_test (tcase, nested_transactions_tell_their_ranges_in_turn);
     tcase_add_test (tcase, a_range_that_was_taken_back_names_no_value);
     tcase_add_test (tcase, a_write_behind_guards_tells_what_it_did);

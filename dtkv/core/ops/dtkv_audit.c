@@ -8,6 +8,8 @@
 #include "dtkv/core/ops/dtkv_step.h"
 #include "dtkv/core/ops/dtkv_transaction.h"
 #include "dtkv/core/ops/dtkv_visit.h"
+#include "dtkv/core/tree/dtkv_cost.h"
+#include "dtkv/core/tree/dtkv_node.h"
 #include "dtkv/core/tree/dtkv_remote.h"
 #include "dtkv/core/tree/dtkv_result.h"
 #include "transport/protocol/protocol_operation.h"
@@ -114,6 +116,7 @@ static void s_add_path (dtkv_audit_t *self, const uint8_t *path, size_t bytes)
     bool first = self->line.data[self->line.bytes - 1] == '[';
     dt_buffer_append (&self->line, ",", first ? 0 : 1);
     dt_escape_json_bytes (&self->line, path, bytes);
+    raft_pacer_charge (self->pacer, DTKV_COST_VISIT_NS + bytes);
 }
 
 // In lists of their own: what was done at a path, and how that ended.
@@ -374,13 +377,39 @@ void dtkv_audit_note_gone (dtkv_audit_t *self, const uint8_t *path, uint32_t byt
     s_note_path (&self->gone, path, bytes);
 }
 
-void dtkv_audit_note_in_range (dtkv_audit_t *self, const uint8_t *path, uint32_t bytes)
+// False: the paths do not all fit.
+static bool s_note_values (dtkv_audit_t *self, const dtkv_path_t *directory,
+                           const dtkv_order_t *children, dtkv_range_span_t span)
 {
-    s_note_path (&self->ranges, path, bytes);
+    if (self->ranges.bytes + span.values * directory->bytes > DTKV_AUDIT_RANGE_BYTES_MAX) {
+        return false;
+    }
+    dt_buffer_t path = {0};
+    dt_buffer_append (&path, directory->data, directory->bytes);
+    dt_buffer_append (&path, ".", directory->bytes ? 1 : 0);
+    const size_t name_at = path.bytes;
+    while (span.values > 0 && self->ranges.bytes <= DTKV_AUDIT_RANGE_BYTES_MAX) {
+        const dtkv_node_t *node = dtkv_range_span_take (&span, children);
+        path.bytes = name_at;
+        dt_buffer_append (&path, dtkv_node_name (node), node->name_bytes);
+        s_note_path (&self->ranges, path.data, (uint32_t) path.bytes);
+        raft_pacer_charge (self->pacer, DTKV_COST_VISIT_NS + path.bytes / DTKV_COST_BYTES_PER_NS);
+    }
+    dt_buffer_deinit (&path);
+    return span.values == 0;
 }
 
-void dtkv_audit_end_range (dtkv_audit_t *self)
+void dtkv_audit_note_range (dtkv_audit_t *self, const dtkv_path_t *directory,
+                            const dtkv_order_t *children, dtkv_range_span_t span,
+                            uint64_t values_max)
 {
+    const size_t before = self->ranges.bytes;
+    if (span.values > values_max || !s_note_values (self, directory, children, span)) {
+        self->ranges.bytes = before;
+        if (directory->bytes > 0) {
+            s_note_path (&self->ranges, directory->data, directory->bytes);
+        }
+    }
     s_note_path (&self->ranges, (const uint8_t *) "", 0);
 }
 

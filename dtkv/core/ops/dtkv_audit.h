@@ -38,6 +38,8 @@
 #include "base/dt_calendar.h"
 #include "dtkv/core/ops/dtkv_act.h"
 #include "dtkv/core/tree/dtkv_limits.h"
+#include "dtkv/core/tree/dtkv_path.h"
+#include "dtkv/core/tree/dtkv_range.h"
 #include "raft/machine/dt_machine.h"
 #include "transport/protocol/msgpack_cursor.h"
 
@@ -60,6 +62,7 @@ struct dtkv_audit {
     void (*take) (dtkv_audit_t *self, const uint8_t *line, size_t bytes);
     // The state is that of a snapshot: there will be no lines behind `known` up to this entry.
     void (*skip) (dtkv_audit_t *self, uint64_t index);
+    struct raft_pacer *pacer; // Borrowed from the store: long lines are charged to it. May be NULL.
     // Of dtkv_audit.c:
     dt_buffer_t gone;   // paths of what ended while an entry was applied: length (4 bytes), path
     dt_buffer_t ranges; // the same of what went with ranges; an empty path ends each of them
@@ -78,11 +81,13 @@ void dtkv_audit_deinit (dtkv_audit_t *self);
 // Something ended by itself, or with its session.
 void dtkv_audit_note_gone (dtkv_audit_t *self, const uint8_t *path, uint32_t bytes);
 
-// A value goes with the range that is being removed.
-void dtkv_audit_note_in_range (dtkv_audit_t *self, const uint8_t *path, uint32_t bytes);
-
-// A range was removed, with the values that were noted since the one before, or with none.
-void dtkv_audit_end_range (dtkv_audit_t *self);
+// The values of a span of a directory's children are being removed. The line lists the directory
+// instead of them if they are more than `values_max`, or if the paths of the entry's ranges would
+// exceed DTKV_AUDIT_RANGE_BYTES_MAX.
+enum { DTKV_AUDIT_RANGE_BYTES_MAX = 128 * 1024 * 1024 };
+void dtkv_audit_note_range (dtkv_audit_t *self, const dtkv_path_t *directory,
+                            const dtkv_order_t *children, dtkv_range_span_t span,
+                            uint64_t values_max);
 
 // The entry that is being applied is an administrative act.
 void dtkv_audit_note_act (dtkv_audit_t *self, const dtkv_act_t *act);

@@ -81,33 +81,6 @@ static bool s_reply (dtkv_context_t *self, const dtkv_order_t *children, dtkv_ra
     return true;
 }
 
-// A range with more values than a line of the audit trail may list is recorded by its directory.
-static void s_note_for_audit (const dtkv_context_t *self, const dtkv_path_t *directory,
-                              const dtkv_order_t *children, dtkv_range_span_t span)
-{
-    dtkv_audit_t *audit = self->tree->audit;
-    if (span.values > self->limits->range_items_max) {
-        if (directory->bytes > 0) {
-            dtkv_audit_note_in_range (audit, directory->data, directory->bytes);
-        }
-        dtkv_audit_end_range (audit);
-        return;
-    }
-    dt_buffer_t path = {0};
-    dt_buffer_append (&path, directory->data, directory->bytes);
-    dt_buffer_append (&path, ".", directory->bytes ? 1 : 0);
-    size_t name_at = path.bytes;
-    while (span.values > 0) {
-        const dtkv_node_t *node = dtkv_range_span_take (&span, children);
-        path.bytes = name_at;
-        dt_buffer_append (&path, dtkv_node_name (node), node->name_bytes);
-        dtkv_audit_note_in_range (audit, path.data, (uint32_t) path.bytes);
-        raft_pacer_charge (self->tree->pacer, DTKV_COST_VISIT_NS);
-    }
-    dtkv_audit_end_range (audit);
-    dt_buffer_deinit (&path);
-}
-
 int dtkv_range_remove (dtkv_context_t *self, const dtkv_request_t *request)
 {
     static const dtkv_order_t none;
@@ -133,7 +106,8 @@ int dtkv_range_remove (dtkv_context_t *self, const dtkv_request_t *request)
     }
     self->ranged_left -= cost;
     if (self->tree->audit) {
-        s_note_for_audit (self, path, children, span);
+        dtkv_audit_note_range (self->tree->audit, path, children, span,
+                               self->limits->range_items_max);
     }
     dtkv_tree_remove_span (self->tree, &self->change, directory, path, &span);
     return DTKV_SUCCESS;
