@@ -203,14 +203,23 @@ static size_t s_value_bytes (const void *tree, const uint8_t *path, size_t bytes
     return node && !dtkv_node_is_directory (node) ? node->value_bytes : 0;
 }
 
+// A client cannot acknowledge later replies before it has the one for its oldest write. If that write
+// had to wait for them to go, it would wait for ever. So they do not count against it.
+static inline uint64_t s_ignored_bytes (const dtkv_store_t *self, const dt_entry_t *entry,
+                                        const dtkv_session_t *session)
+{
+    return entry->session_seq == session->ack && self->agreed.reply_shares ? session->bytes : 0;
+}
+
 // The limit is read from the group's own copy of the rules, so all replicas decide alike.
-static bool s_is_at_own_limit (const dtkv_store_t *self, const dtkv_session_t *session)
+static bool s_is_at_own_limit (const dtkv_store_t *self, const dtkv_session_t *session,
+                               uint64_t ignored)
 {
     if (!self->access.limits_kept_bytes || !self->who || !self->who->limits) {
         return false;
     }
     const uint64_t limit = self->who->limits->values[PROTOCOL_POOL_KEPT_BYTES];
-    return limit > 0 && dtkv_sessions_kept_by_owner (&self->sessions, session) >= limit;
+    return limit > 0 && dtkv_sessions_kept_by_owner (&self->sessions, session) - ignored >= limit;
 }
 
 // Whether a write that was not applied before fits into the shares of kept replies.
@@ -218,15 +227,13 @@ static __attribute__ ((noinline)) bool
 s_fits_share (const dtkv_store_t *self, const dt_entry_t *entry, const dtkv_session_t *session)
 {
     const bool has_rules = self->access.in_force;
+    const uint64_t ignored = s_ignored_bytes (self, entry, session);
     if (!self->agreed.reply_shares ||
-        (dtkv_sessions_has_share (&self->sessions, session, has_rules) &&
-         !s_is_at_own_limit (self, session))) {
+        (dtkv_sessions_has_share (&self->sessions, session, has_rules, ignored) &&
+         !s_is_at_own_limit (self, session, ignored))) {
         return true;
     }
-    // The client cannot acknowledge later replies before it has the one for its oldest write. If that
-    // write had to wait for them to go, it would wait for ever.
-    if (session->bytes >= dtkv_limits_small_reply_bytes (&self->limits) &&
-        entry->session_seq != session->ack) {
+    if (session->bytes - ignored >= dtkv_limits_small_reply_bytes (&self->limits)) {
         return false;
     }
     // Permissions have not been checked yet, so under rules the answer must not depend on any value.
@@ -237,7 +244,7 @@ s_fits_share (const dtkv_store_t *self, const dt_entry_t *entry, const dtkv_sess
 
 static int s_refuse_share (const dtkv_store_t *self, const dtkv_session_t *session)
 {
-    if (s_is_at_own_limit (self, session)) {
+    if (s_is_at_own_limit (self, session, 0)) {
         dtkv_store_set_why (self, "this principal's sessions have reached its limit `kept-bytes`; "
                                   "acknowledge replies or close sessions (see dtctl usage)");
         return DTKV_SESSION_WINDOW_FULL;
@@ -262,7 +269,8 @@ static int s_admit (dtkv_store_t *self, const dt_entry_t *entry, dtkv_session_t 
     if (!entry->session_seq) {
         return 0;
     }
-    int code = dtkv_sessions_admit (&self->sessions, session, entry->session_seq, kept);
+    int code = dtkv_sessions_admit (&self->sessions, session, entry->session_seq,
+                                    s_ignored_bytes (self, entry, session), kept);
     const bool may_be_over =
         dtkv_sessions_are_crowded (&self->sessions) || self->access.limits_kept_bytes;
     if (__builtin_expect (may_be_over, 0) && !code && !*kept &&

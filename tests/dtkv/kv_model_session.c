@@ -170,13 +170,20 @@ static void s_session_forget (kv_model_session_t *session)
     session->count = kept;
 }
 
-static bool s_window_full (const kv_model_t *self, const kv_model_session_t *session)
+// With shares, the oldest write of a session is judged as if the session kept nothing.
+static bool s_is_oldest (const kv_model_t *self, const kv_model_session_t *session, uint64_t seq)
+{
+    return self->agreed.reply_shares && seq == session->ack;
+}
+
+static bool s_window_full (const kv_model_t *self, const kv_model_session_t *session, uint64_t seq)
 {
     uint64_t all = 0;
     for (size_t i = 0; i < self->session_count; i++) {
         all += s_session_bytes (&self->sessions[i]);
     }
-    return s_session_bytes (session) >= self->limits.session_bytes_max ||
+    return (s_session_bytes (session) >= self->limits.session_bytes_max &&
+            !s_is_oldest (self, session, seq)) ||
            all >= self->limits.session_all_bytes_max;
 }
 
@@ -186,12 +193,15 @@ static size_t s_value_bytes (const void *model, const uint8_t *path, size_t byte
     return node && !node->directory ? node->value_bytes : 0;
 }
 
-static bool s_has_share (const kv_model_t *self, const kv_model_session_t *session)
+static bool s_has_share (const kv_model_t *self, const kv_model_session_t *session, uint64_t seq)
 {
     const uint64_t shared = self->limits.session_all_bytes_max - self->limits.session_all_bytes_max / 4;
     uint64_t all = 0;
     uint64_t own = 0;
     for (size_t i = 0; i < self->session_count; i++) {
+        if (&self->sessions[i] == session && s_is_oldest (self, session, seq)) {
+            continue;
+        }
         all += s_session_bytes (&self->sessions[i]);
         if (self->guard && self->sessions[i].principal == session->principal) {
             own += s_session_bytes (&self->sessions[i]);
@@ -234,7 +244,7 @@ int kv_model_session_write (kv_model_t *self, const dt_entry_t *entry, dt_buffer
             return reply->code;
         }
     }
-    if (s_window_full (self, session)) {
+    if (s_window_full (self, session, seq)) {
         return kv_model_nil (body, DTKV_SESSION_WINDOW_FULL);
     }
     // The store's estimate is used here too, and is then compared with the real reply.
@@ -242,7 +252,7 @@ int kv_model_session_write (kv_model_t *self, const dt_entry_t *entry, dt_buffer
     const bool is_small =
         dtkv_reply_is_small (entry->operation, (msgpack_slice_t){entry->payload, entry->payload_bytes},
                              &self->limits, self->guard ? NULL : s_value_bytes, self);
-    if (!s_has_share (self, session) &&
+    if (!s_has_share (self, session, seq) &&
         !(is_small && (seq == session->ack || s_session_bytes (session) < small_bytes))) {
         return kv_model_nil (body, DTKV_SESSION_WINDOW_FULL);
     }

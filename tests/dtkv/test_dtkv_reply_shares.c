@@ -158,6 +158,31 @@ START_TEST (beyond_the_shares_a_session_keeps_little_but_its_oldest_write_is_app
 }
 END_TEST
 
+// The later replies fill the session's own limit in the first run, and the share in the second.
+START_TEST (later_replies_do_not_lock_out_the_oldest_write)
+{
+    s_limits.session_bytes_max = _i ? ALL_BYTES : ALL_BYTES / 4;
+    s_restore ();
+    const uint64_t id = s_open ();
+    uint64_t seq = 3;
+    do {
+        s_under (id, seq++, 1);
+    } while (s_write_large () == DTKV_SUCCESS);
+    assert_code (s_kv.outcome.code, SESSION_WINDOW_FULL);
+    s_under (id, 1, 1);
+    dtkv_store_tell_level (s_kv.store, DT_LEVEL_REPLY_SHARES - 1);
+    if (_i == 0) {
+        assert_code (s_write_large (), SESSION_WINDOW_FULL); // As a node of 0.2.0 decides.
+    }
+    dtkv_store_tell_level (s_kv.store, DT_LEVEL_REPLY_SHARES);
+    assert_code (s_write_large (), SUCCESS);
+    s_under (id, 2, 1);
+    assert_code (s_write_large (), SESSION_WINDOW_FULL);
+    s_under (id, 2, 2);
+    assert_code (s_write_large (), SUCCESS);
+}
+END_TEST
+
 START_TEST (the_slots_of_a_wide_window_count_as_memory)
 {
     const uint64_t before = dtkv_store_memory (s_kv.store);
@@ -181,6 +206,7 @@ int main (void)
     tcase_add_test (facts, a_repeated_write_gets_its_reply_and_a_refused_one_is_applied_later);
     tcase_add_test (facts,
                     beyond_the_shares_a_session_keeps_little_but_its_oldest_write_is_applied);
+    tcase_add_loop_test (facts, later_replies_do_not_lock_out_the_oldest_write, 0, 2);
     tcase_add_test (facts, the_slots_of_a_wide_window_count_as_memory);
     suite_add_tcase (suite, facts);
     return run_suite (suite);

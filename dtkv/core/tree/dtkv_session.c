@@ -325,11 +325,11 @@ uint64_t dtkv_sessions_kept_by_owner (const dtkv_sessions_t *self, const dtkv_se
 }
 
 bool dtkv_sessions_has_share (const dtkv_sessions_t *self, const dtkv_session_t *session,
-                              bool by_principal)
+                              bool by_principal, uint64_t ignored)
 {
     const uint64_t all_bytes_max = self->limits->session_all_bytes_max;
-    const uint64_t held = by_principal ? dtkv_sessions_kept_by_owner (self, session) : 0;
-    return self->bytes + held < all_bytes_max - all_bytes_max / 4;
+    const uint64_t held = by_principal ? dtkv_sessions_kept_by_owner (self, session) - ignored : 0;
+    return self->bytes - ignored + held < all_bytes_max - all_bytes_max / 4;
 }
 
 // Life.
@@ -539,7 +539,7 @@ void dtkv_sessions_ack (dtkv_sessions_t *self, dtkv_session_t *session, uint64_t
 }
 
 int dtkv_sessions_admit (const dtkv_sessions_t *self, const dtkv_session_t *session, uint64_t seq,
-                         const dtkv_kept_reply_t **kept)
+                         uint64_t ignored, const dtkv_kept_reply_t **kept)
 {
     *kept = NULL;
     if (seq < session->ack) {
@@ -555,7 +555,7 @@ int dtkv_sessions_admit (const dtkv_sessions_t *self, const dtkv_session_t *sess
             return 0;
         }
     }
-    if (session->bytes >= self->limits->session_bytes_max ||
+    if (session->bytes - ignored >= self->limits->session_bytes_max ||
         self->bytes >= self->limits->session_all_bytes_max) {
         return DTKV_SESSION_WINDOW_FULL;
     }

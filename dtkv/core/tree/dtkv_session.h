@@ -158,8 +158,9 @@ void dtkv_sessions_ack (dtkv_sessions_t *self, dtkv_session_t *session, uint64_t
 
 // May this seq be carried out? 0: yes. Otherwise DTKV_SESSION_SEQ_STALE or
 // DTKV_SESSION_WINDOW_FULL. *kept is the first reply if it was carried out before, NULL if not.
+// `ignored`: the bytes of the session that do not count against its own limit.
 int dtkv_sessions_admit (const dtkv_sessions_t *self, const dtkv_session_t *session, uint64_t seq,
-                         const dtkv_kept_reply_t **kept);
+                         uint64_t ignored, const dtkv_kept_reply_t **kept);
 
 // Whether so much is kept that a share may be used up. If not, dtkv_sessions_has_share is true.
 static inline bool dtkv_sessions_are_crowded (const dtkv_sessions_t *self)
@@ -171,8 +172,9 @@ static inline bool dtkv_sessions_are_crowded (const dtkv_sessions_t *self)
 uint64_t dtkv_sessions_kept_by_owner (const dtkv_sessions_t *self, const dtkv_session_t *session);
 
 // Whether a session may add a reply of any size. `by_principal`: access rules are in force.
+// `ignored`: the bytes of the session that do not count.
 bool dtkv_sessions_has_share (const dtkv_sessions_t *self, const dtkv_session_t *session,
-                              bool by_principal);
+                              bool by_principal, uint64_t ignored);
 
 // Keep the reply of an admitted seq that was carried out now. A body that is nil takes no room.
 void dtkv_sessions_keep (dtkv_sessions_t *self, dtkv_session_t *session, uint64_t seq,
