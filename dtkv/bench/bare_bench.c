@@ -195,5 +195,8 @@ int main (int argc, char **argv)
                 (double) (dtbench_now_ns () - start_ns),
             (double) dt_histogram_quantile (&self.times, 0.5) / 1e6,
             (double) dt_histogram_quantile (&self.times, 0.99) / 1e6);
+    if (watches) {
+        s_all (&self, self.count - 1, BARE_UNWATCH);
+    }
     return 0;
 }

@@ -44,6 +44,14 @@ static void s_dongting_ask (bare_talk_t *talk)
         s_close (talk, at);
         return;
     }
+    if (talk->asked == BARE_UNWATCH) {
+        size_t at = s_open (talk, ID_REQUEST, PROTOCOL_WATCH_REMOVE);
+        msgpack_write_array (&talk->out, 2);
+        msgpack_write_uint (&talk->out, talk->stream);
+        msgpack_write_nil (&talk->out);
+        s_close (talk, at);
+        return;
+    }
     bool puts = talk->asked == BARE_PUT;
     size_t at = s_open (talk, ID_REQUEST, puts ? PROTOCOL_PUT : PROTOCOL_GET);
     msgpack_write_array (&talk->out, puts ? 2 : 1);
@@ -63,9 +71,10 @@ static bare_heard_t s_on_push (bare_talk_t *talk, msgpack_cursor_t *cursor)
                : kind == DTKV_PUSH_PROGRESS ? BARE_NOTHING
                                             : BARE_WRONG;
     }
+    talk->stream = msgpack_cursor_uint (cursor);
     size_t at = s_open (talk, ID_REQUEST, PROTOCOL_WATCH_ADD);
     msgpack_write_array (&talk->out, 2);
-    msgpack_write_uint (&talk->out, msgpack_cursor_uint (cursor));
+    msgpack_write_uint (&talk->out, talk->stream);
     msgpack_write_array (&talk->out, 1);
     msgpack_write_array (&talk->out, 2);
     msgpack_write_uint (&talk->out, 1);
@@ -143,7 +152,8 @@ static void s_redis_ask (bare_talk_t *talk)
     static const char *const commands[] = {[BARE_GREET] = "PING",
                                            [BARE_PUT] = "SET ",
                                            [BARE_GET] = "GET ",
-                                           [BARE_WATCH] = "SUBSCRIBE " REDIS_CHANNEL};
+                                           [BARE_WATCH] = "SUBSCRIBE " REDIS_CHANNEL,
+                                           [BARE_UNWATCH] = "UNSUBSCRIBE " REDIS_CHANNEL};
     s_append_text (&talk->out, commands[talk->asked]);
     s_append_text (&talk->out, talk->asked == BARE_GREET ? "" : talk->key);
     if (talk->asked == BARE_PUT) {

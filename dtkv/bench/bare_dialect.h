@@ -16,6 +16,7 @@ typedef enum {
     BARE_PUT,
     BARE_GET,
     BARE_WATCH, // changes of a key are told from the answer on
+    BARE_UNWATCH, // A node would otherwise keep the stream for 30 s, and slow down the next run.
 } bare_ask_t;
 
 typedef enum {
@@ -30,6 +31,7 @@ typedef struct {
     bare_ask_t asked;     // last
     const char *key;      // of that
     const uint8_t *value; // that is put, or that a get must give
+    uint64_t stream;      // The id of the watch's stream at a node.
     dt_buffer_t out;      // to be sent
 } bare_talk_t;
 
