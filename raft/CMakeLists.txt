@@ -15,7 +15,8 @@ dt_library (dt_raft
             machine/raft_machine_pacing.c machine/raft_machine_reads.c machine/raft_turns.c
             node/raft_node_inspect.c
             ttl/raft_ttl_actor.c
-            machine/raft_stream_routes.c machine/raft_watch_actor.c machine/raft_watch_messages.c machine/raft_watch_sender.c
+            machine/raft_push_pacer.c machine/raft_stream_routes.c
+            machine/raft_watch_actor.c machine/raft_watch_messages.c machine/raft_watch_sender.c
             group/raft_group_orphans.c
             hosting/raft_keeper_hidden.c hosting/raft_keeper_list.c
             snapshot/raft_snapshot_actor.c

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "actors/fiber/fiber.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/watch/dtkv_watch_feed.h"
 #include "transport/protocol/protocol_hello.h"
@@ -147,6 +148,7 @@ raft_feed_t *watch_feed_new (const dtkv_watches_options_t *options, dtkv_store_t
 {
     s_feed_t *self = dt_zalloc (1, sizeof *self);
     self->base = (raft_feed_t){&s_ops, dtkv_watches_new (options, dtkv_store_tree (store)->seed)};
+    dtkv_watches_set_pause (self->base.watcher, fiber_yield);
     self->store = store;
     self->rules = rules;
     return &self->base;

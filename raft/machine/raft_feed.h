@@ -38,7 +38,8 @@ typedef struct {
     void (*take) (void *watcher, void *block);
     // Whether that block takes more calls of `push`. Blocks and requests wait meanwhile.
     bool (*is_busy) (const void *watcher);
-    // Append the reply's body and return its code. *why is set to a static text or NULL.
+    // Append the reply's body and return its code. *why is set to a static text or NULL. A long
+    // request may yield the thread.
     int (*request) (void *watcher, const raft_stream_request_t *request, dt_buffer_t *reply,
                     const char **why);
     // These three are as the stream_* functions of dt_machine_ops_t.

@@ -3,8 +3,10 @@
 #include <stdlib.h>
 
 #include "actors/actor_host.h"
+#include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "raft/machine/raft_push_pacer.h"
 #include "raft/machine/raft_stream_routes.h"
 #include "raft/machine/raft_watch_messages.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -12,9 +14,10 @@
 #define MS INT64_C (1000000)
 
 enum {
-    INTAKE_NS = 1000 * 1000, // For how long a turn takes blocks and requests.
-    SCAN_NS = 20 * 1000,     // Deadlines are scanned at most once in this time for each group.
-    IDLE_MS = 1000,          // A feed continues for so long without streams: starting it is costly.
+    INTAKE_NS = 1000 * 1000,    // For how long a turn takes blocks and requests.
+    SCAN_NS = 20 * 1000,        // Deadlines are scanned at most once in this time for each group.
+    SMALL_REQUEST_BYTES = 2048, // A larger request is never answered before waiting blocks.
+    IDLE_MS = 1000, // A feed continues for so long without streams: starting it is costly.
 };
 
 typedef struct raft_watch_group s_group_t;
@@ -24,6 +27,8 @@ struct raft_watch_group {
     raft_watch_channel_t *channel; // Borrowed.
     actor_message_t *head;         // Owned: the messages that wait for the group's turn.
     actor_message_t **tail;        // Where the next one goes.
+    raft_turns_t *turns;           // Owned: requests that did not fit into a slice; or NULL.
+    uint64_t index;                // The index for replies, as of the last block.
     s_group_t *previous, *next;    // In the list of all groups.
     s_group_t *next_ready;         // In the queue for turns.
     bool is_ready;                 // It is in that queue.
@@ -45,6 +50,7 @@ struct raft_watch {
     int64_t scan_at_ns;          // The deadlines are not scanned before this time.
     raft_stream_routes_t routes; // Of the clients of all groups.
     net_replies_t *replies;      // Of one group, not sent yet; or NULL.
+    raft_push_pacer_t pacer;     // Keeps the pushes from piling up at a net actor.
     dt_buffer_t body;            // Reused: the body of one reply.
 };
 
@@ -58,6 +64,7 @@ static int64_t s_now_ns (const raft_watch_t *self)
 static void s_send_replies (raft_watch_t *self)
 {
     if (self->replies) {
+        self->pacer.net = self->replies->net;
         net_replies_send (&self->replies, self->actor, NULL);
     }
 }
@@ -117,6 +124,9 @@ static void s_on_request (raft_watch_t *self, s_group_t *group, raft_watch_messa
         .body_bytes = item->body_bytes,
         .now_ms = (uint64_t) (now_ns / MS),
     };
+    // Blocks may have overtaken the request, and a new watch begins after the index of its reply.
+    message->answer.has_digest &= message->answer.index == group->index;
+    message->answer.index = group->index;
     dt_buffer_clear (&self->body);
     message->answer.code = message->ops->request (group->channel->watcher, &request, &self->body,
                                                   &message->answer.text);
@@ -132,7 +142,57 @@ static void s_on_status (raft_watch_t *self, raft_watch_message_t *message)
     msgpack_write_map (&self->body, (uint32_t) message->count);
     dt_buffer_append (&self->body, message->pairs.data, message->pairs.bytes);
     s_reply (self, message);
-    s_send_replies (self);
+}
+
+static void s_answer (raft_watch_t *self, s_group_t *group, raft_watch_message_t *message)
+{
+    if (message->message.type == WATCH_STATUS) {
+        s_on_status (self, message);
+    } else {
+        s_on_request (self, group, message);
+    }
+}
+
+// --- requests that wait for their turn -----------------------------------------------------------
+
+static raft_watch_message_t *s_message_of (raft_job_t *job)
+{
+    return (raft_watch_message_t *) ((uint8_t *) job - offsetof (raft_watch_message_t, job));
+}
+
+static void s_free (raft_watch_message_t *message)
+{
+    actor_message_t *freed = &message->message;
+    actor_message_free (&freed);
+}
+
+static bool s_has_deferred (const s_group_t *group)
+{
+    return group->turns && !raft_turns_is_empty (group->turns);
+}
+
+// The net actor has already limited the number of requests and their bytes.
+static void s_defer (s_group_t *group, raft_watch_message_t *message)
+{
+    if (!group->turns) {
+        group->turns = raft_turns_new (&(raft_turns_options_t){INTAKE_NS, SIZE_MAX, SIZE_MAX});
+    }
+    message->job.deadline_ns = FIBER_FOREVER;
+    const bool is_added =
+        raft_turns_add (group->turns, net_client_owner (message->request->clients), &message->job);
+    dt_assert (is_added);
+}
+
+static void s_answer_deferred (raft_watch_t *self, s_group_t *group, int64_t until_ns)
+{
+    for (int64_t now_ns = s_now_ns (self); s_has_deferred (group) && now_ns < until_ns;) {
+        const int64_t start_ns = now_ns;
+        raft_watch_message_t *message = s_message_of (raft_turns_next (group->turns).job);
+        s_answer (self, group, message);
+        now_ns = s_now_ns (self);
+        raft_turns_charge (group->turns, now_ns - start_ns, true);
+        s_free (message);
+    }
 }
 
 // --- groups --------------------------------------------------------------------------------------
@@ -165,6 +225,13 @@ static void s_free_group (raft_watch_t *self, s_group_t *group)
         group->head = message->next;
         actor_message_free (&message);
     }
+    raft_job_t *job = group->turns ? raft_turns_take_expired (group->turns, INT64_MAX) : NULL;
+    while (job) {
+        raft_watch_message_t *message = s_message_of (job);
+        job = job->next;
+        s_free (message);
+    }
+    raft_turns_destroy (&group->turns);
     *(group->previous ? &group->previous->next : &self->groups) = group->next;
     if (group->next) {
         group->next->previous = group->previous;
@@ -205,6 +272,7 @@ static void s_wake_due (raft_watch_t *self)
 static void s_on_block (s_group_t *group, raft_watch_message_t *message)
 {
     raft_watch_channel_t *channel = group->channel;
+    group->index = message->answer.index;
     group->is_stopped = false;
     group->is_ending = message->is_ending;
     channel->ops->set_led (channel->watcher, message->is_led);
@@ -218,6 +286,7 @@ static void s_on_block (s_group_t *group, raft_watch_message_t *message)
 static void s_on_stop (raft_watch_t *self, s_group_t *group)
 {
     const raft_watch_channel_t *channel = group->channel;
+    s_answer_deferred (self, group, FIBER_FOREVER);
     channel->ops->end (channel->watcher, DT_ERR_STOPPING, s_on_push, self);
     channel->ops->release (channel->watcher);
     group->is_stopped = true;
@@ -225,28 +294,37 @@ static void s_on_stop (raft_watch_t *self, s_group_t *group)
 }
 
 // Handle waiting messages for a while. Returns whether WATCH_CLOSE was among them.
+//
+// A request that is large, or does not fit into the slice, is set aside until after the pushes, so that
+// the blocks after it need not wait.
 static bool s_take_messages (raft_watch_t *self, s_group_t *group)
 {
     const raft_watch_channel_t *channel = group->channel;
     const int64_t until_ns = s_now_ns (self) + INTAKE_NS;
     bool is_closed = false;
-    while (group->head && !channel->ops->is_busy (channel->watcher)) {
-        actor_message_t *message = group->head;
-        group->head = message->next;
-        if (message->type == WATCH_BLOCK) {
-            s_on_block (group, (raft_watch_message_t *) message);
-        } else if (message->type == WATCH_REQUEST) {
-            s_on_request (self, group, (raft_watch_message_t *) message);
-        } else {
-            s_on_stop (self, group);
-            is_closed = message->type == WATCH_CLOSE;
-        }
-        actor_message_free (&message);
-        if (!group->head) {
-            group->tail = &group->head;
-        } else if (s_now_ns (self) >= until_ns) {
+    for (bool is_late = false; group->head && !channel->ops->is_busy (channel->watcher);) {
+        raft_watch_message_t *message = (raft_watch_message_t *) group->head;
+        const uint16_t type = message->message.type;
+        if (type == WATCH_BLOCK && is_late) {
             break;
         }
+        group->head = group->head->next;
+        group->tail = group->head ? group->tail : &group->head;
+        group->index = type == WATCH_REQUEST ? message->answer.index : group->index;
+        if (type == WATCH_BLOCK) {
+            s_on_block (group, message);
+        } else if (type == WATCH_STOP || type == WATCH_CLOSE) {
+            s_on_stop (self, group);
+            is_closed = type == WATCH_CLOSE;
+        } else if (is_late || s_has_deferred (group) ||
+                   message->request->items->body_bytes > SMALL_REQUEST_BYTES) {
+            s_defer (group, message);
+            continue;
+        } else {
+            s_answer (self, group, message);
+        }
+        s_free (message);
+        is_late = group->head && s_now_ns (self) >= until_ns;
     }
     return is_closed;
 }
@@ -281,7 +359,7 @@ static void s_push (raft_watch_t *self, s_group_t *group)
     }
     if (channel->ops->push (channel->watcher, (uint64_t) (now_ns / MS), s_on_push, self,
                             &deadline_ms) ||
-        group->head) {
+        group->head || s_has_deferred (group)) {
         s_set_ready (self, group);
     }
     void *query = channel->ops->query (channel->watcher);
@@ -305,11 +383,15 @@ static void s_take_turn (raft_watch_t *self)
     self->ready_tail = self->ready ? self->ready_tail : &self->ready;
     group->is_ready = false;
     const bool is_closed = s_take_messages (self, group);
-    if (group->is_stopped && !group->head) {
+    if (group->is_stopped && !group->head && !s_has_deferred (group)) {
         channel->group = NULL;
         s_free_group (self, group);
     } else {
         s_push (self, group);
+        if (s_has_deferred (group) && !channel->ops->is_busy (channel->watcher)) {
+            s_send_replies (self);
+            s_answer_deferred (self, group, s_now_ns (self) + INTAKE_NS);
+        }
     }
     s_send_replies (self);
     if (is_closed) {
@@ -321,11 +403,6 @@ static void s_take_turn (raft_watch_t *self)
 
 static void s_on_message (raft_watch_t *self, actor_message_t *message)
 {
-    if (message->type == WATCH_STATUS) {
-        s_on_status (self, (raft_watch_message_t *) message);
-        actor_message_free (&message);
-        return;
-    }
     s_group_t *group = s_group (self, ((raft_watch_message_t *) message)->channel);
     message->next = NULL;
     *group->tail = message;
@@ -340,7 +417,7 @@ static void s_run (void *argument)
         actor_message_t *message;
         int rc;
         if (self->ready) {
-            fiber_yield ();
+            raft_push_pacer_yield (&self->pacer, self->actor);
             rc = actor_try_receive (self->actor, &message);
         } else {
             rc = actor_receive (self->actor, &message,

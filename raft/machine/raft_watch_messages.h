@@ -17,10 +17,12 @@
 #include <stdatomic.h>
 
 #include "raft/machine/raft_feed.h"
+#include "raft/machine/raft_turns.h"
 #include "transport/net/net_messages.h"
 
 enum {
-    // To the watch actor. It handles a group's messages in order, except for WATCH_STATUS.
+    // To the watch actor. It handles a group's messages in order, except that a request which
+    // waits for its client's turn is overtaken by blocks and by the requests of other clients.
     WATCH_BLOCK = 370,
     WATCH_REQUEST,
     WATCH_STATUS, // A status request, to which the watcher adds its figures.
@@ -53,9 +55,10 @@ typedef struct {
     bool is_ending; // BLOCK: streams are to end, also those that are opened later.
 
     net_requests_t *request; // REQUEST, STATUS: owned; exactly one.
-    net_answer_t answer;     // REQUEST, STATUS: the index and the digest for the reply.
-    dt_buffer_t pairs;       // STATUS: owned; the names and values so far.
-    uint64_t count; // STATUS: the number of pairs. IDLE: the requests since the feed began.
+    raft_job_t job;          // REQUEST, STATUS: while it waits for its client's turn.
+    net_answer_t answer; // REQUEST, STATUS: the index and digest for the reply. BLOCK: the index.
+    dt_buffer_t pairs;   // STATUS: owned; the names and values so far.
+    uint64_t count;      // STATUS: the number of pairs. IDLE: the requests since the feed began.
 
     void *query; // QUERY: owned.
 } raft_watch_message_t;

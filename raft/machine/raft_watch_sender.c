@@ -64,6 +64,7 @@ static void s_send_block (raft_watch_sender_t *self, const raft_watch_moment_t *
     }
     raft_watch_message_t *message = raft_watch_message_new (WATCH_BLOCK, &self->channel);
     message->block = block;
+    message->answer.index = moment->index;
     message->bytes = block ? bytes + sizeof *message : 0;
     message->is_led = self->is_led = moment->is_led;
     message->is_ending = self->is_ending = moment->is_ending;

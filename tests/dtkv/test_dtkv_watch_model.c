@@ -2,12 +2,16 @@
 // what that list says. The comparison is of the bytes of items, in order, so it is at once the
 // check that events are ordered, unique, atomic, reliable, resumable, bookmarked, right about the
 // previous node and about creation, and filtered [JEP-7].
+//
+// A second program is built with WATCH_BUDGET_DIVISOR. In it, entries and requests arrive while the
+// watches are in the middle of an event, an entry or a sweep.
 
 #include <check.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "base/dt_assert.h"
+#include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "dtkv/core/tree/dtkv_walk.h"
 #include "dtkv/core/watch/dtkv_watch_local.h"
@@ -28,6 +32,12 @@ typedef struct {
 } s_event_t;
 
 enum { WATCHES = 24, STREAMS = 4 };
+
+#ifdef WATCH_BUDGET_DIVISOR
+static const bool s_is_sliced = true;
+#else
+static const bool s_is_sliced = false;
+#endif
 
 // What a client knows of a node.
 typedef struct {
@@ -326,6 +336,11 @@ static void s_on_send (void *context, const dtkv_watch_client_t *who, uint64_t r
     s_client_t *client = &self->clients[request_id];
     ck_assert_uint_eq (who->bytes, 1);
     ck_assert_uint_eq (who->data[0], request_id);
+    if (code == DT_ERR_TIMEOUT) { // The rest of an entry is no longer in the history.
+        ck_assert (s_is_sliced && client->more_of && !client->pieces);
+        client->id = 0;
+        return;
+    }
     ck_assert_int_eq (code, 0);
     msgpack_cursor_t cursor;
     msgpack_cursor_init (&cursor, body, bytes);
@@ -440,7 +455,13 @@ static int s_add (s_world_t *self, uint64_t at, s_client_watch_t *watch, bool ha
     msgpack_write_uint (&body, client->id);
     msgpack_write_array (&body, 1);
     s_write_wanted (&body, watch, has_after, after);
-    ck_assert_int_eq (s_ask (self, at, PROTOCOL_WATCH_ADD, &body, &reply), 0);
+    const int refusal = s_ask (self, at, PROTOCOL_WATCH_ADD, &body, &reply);
+    dt_buffer_deinit (&body);
+    if (refusal == DT_ERR_BUSY && s_is_sliced) {
+        dt_buffer_deinit (&reply);
+        return 0;
+    }
+    ck_assert_int_eq (refusal, 0);
     msgpack_cursor_t cursor;
     msgpack_cursor_init (&cursor, reply.data, reply.bytes);
     ck_assert_uint_eq (msgpack_cursor_array (&cursor), 1);
@@ -449,7 +470,6 @@ static int s_add (s_world_t *self, uint64_t at, s_client_watch_t *watch, bool ha
     int code = (int) msgpack_cursor_uint (&cursor);
     watch->used = code == 0;
     watch->next = s_first_after (self, has_after ? after : dtkv_store_applied_index (self->store));
-    dt_buffer_deinit (&body);
     dt_buffer_deinit (&reply);
     return code;
 }
@@ -500,7 +520,7 @@ static void s_remove (s_world_t *self, uint64_t at, s_client_watch_t *watch)
     ck_assert_int_eq (s_ask (self, at, PROTOCOL_WATCH_REMOVE, &body, &reply), 0);
     s_forget_all (watch);
     watch->used = false;
-    self->clients[at].more_of = 0;
+    self->clients[at].more_of &= !self->clients[at].pieces;
     dt_buffer_deinit (&body);
     dt_buffer_deinit (&reply);
 }
@@ -519,12 +539,28 @@ static void s_ack (s_world_t *self, uint64_t at)
     dt_buffer_deinit (&reply);
 }
 
-static void s_push (s_world_t *self)
+static void s_reopen (s_world_t *self, uint64_t at)
+{
+    const uint64_t window = self->clients[at].window;
+    for (int i = 0; i < WATCHES; i++) {
+        s_forget_all (&self->clients[at].watches[i]);
+    }
+    memset (&self->clients[at], 0, sizeof self->clients[at]);
+    s_open (self, at, window);
+}
+
+static void s_push (s_world_t *self, uint64_t calls)
 {
     uint64_t deadline_ms;
-    while (dtkv_watch_local_push (self->watches, self->now_ms, s_on_send, self, &deadline_ms)) {
+    while (calls-- > 0 &&
+           dtkv_watch_local_push (self->watches, self->now_ms, s_on_send, self, &deadline_ms)) {
     }
     dtkv_watches_check (self->watches->watches);
+    for (uint64_t i = 0; i < STREAMS; i++) {
+        if (self->clients[i].id == 0) {
+            s_reopen (self, i);
+        }
+    }
 }
 
 // Acknowledge until nothing comes any more: then everybody knows everything.
@@ -535,7 +571,7 @@ static void s_drain (s_world_t *self)
         for (uint64_t i = 0; i < STREAMS; i++) {
             s_ack (self, i);
         }
-        s_push (self);
+        s_push (self, UINT64_MAX);
     }
     for (int i = 0; i < STREAMS * WATCHES; i++) {
         s_client_watch_t *watch = &self->clients[i / WATCHES].watches[i % WATCHES];
@@ -601,7 +637,7 @@ static void s_step (s_world_t *self, kv_program_t *program, unsigned acks_of_100
         s_ack (self, at);
     }
     if (dt_random_chance (&self->random, 1, 3)) {
-        s_push (self);
+        s_push (self, s_is_sliced ? 1 + dt_random_below (&self->random, 40) : UINT64_MAX);
     }
 }
 

@@ -90,6 +90,12 @@ def test_bench_redis(workspace):
     check(" 0.00 times" not in text, text)
 
 
+def test_bench_watches(workspace):
+    jobs = ("one_key", "one_stream", "ranges", "replay_one", "rules", "lost")
+    text = output_of(workspace, "bench-watches", "--watches", "5000", *jobs)
+    check_lines(text, rf"^  .* {NUMBER} s( +{NUMBER}){{4}}$", 12)
+
+
 def test_bench_instructions(workspace):
     if not shutil.which("callgrind_control"):
         raise lib.Skipped("valgrind is not installed")

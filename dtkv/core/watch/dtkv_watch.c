@@ -16,7 +16,10 @@
 #include "transport/protocol/protocol_operation.h"
 
 enum {
-    PUSH_BUDGET = 512 * 1024, // of one call
+    TURN_COST = 256,          // Of the budget, for a stream's turn or tick, even if it does nothing.
+    ITEM_COST = 1024,         // For a watch that is added or removed, or a stream that is listed,
+    NAME_BYTE_COST = 2,       // and for each byte of a new watch's path and range.
+    UNHEARD_MAX = 1024,       // Blocks are taken until this many events wait to be heard.
     BODY_DEPTH = 6,           // arrays and maps inside the elements of a body
     LIST_MAX = 10000,         // streams watch_list shows
     MODEST_PART = 10,         // A client with less than this part of a limit may exceed the limit,
@@ -35,12 +38,15 @@ dtkv_watches_t *dtkv_watches_new (const dtkv_watches_options_t *options, uint64_
 void dtkv_watches_release (dtkv_watches_t *self)
 {
     dt_assert (self->registry.streams.count == 0);
+    for (watch_stream_t *stream; (stream = watch_stream_find_closed (&self->registry));) {
+        watch_stream_destroy (&self->registry, &stream);
+    }
     watch_view_clear (&self->view);
     dtkv_watch_query_destroy (&self->answer);
-    dt_buffer_deinit (&self->awaiting);
     dt_buffer_deinit (&self->items);
     dt_buffer_deinit (&self->body);
     self->heard = 0;
+    self->round.is_open = false;
     self->is_asking = false;
 }
 
@@ -196,6 +202,7 @@ typedef struct {
     uint64_t seq;             // watch_ack
     uint32_t count;           // of watch_add, watch_remove
     bool all;                 // watch_remove: the stream itself
+    bool may_rewind;          // watch_add: a watch has an after-index or wants pieces
     msgpack_cursor_t watches; // at the first of them
     bool unknown;             // it has elements or keys that this version does not know
 } s_body_t;
@@ -213,6 +220,7 @@ static void s_read_watches (s_body_t *body, bool add)
         if (add) {
             s_read_wanted (cursor, &wanted);
             body->unknown |= wanted.unknown;
+            body->may_rewind |= wanted.has_after || wanted.pieces;
         } else {
             msgpack_cursor_uint_max (cursor, UINT32_MAX);
         }
@@ -267,6 +275,16 @@ static int s_nil (dt_buffer_t *reply, int code)
 {
     msgpack_write_nil (reply);
     return code;
+}
+
+// Count a request's work.
+static void s_spend (dtkv_watches_t *self, size_t cost)
+{
+    self->budget -= (int64_t) cost;
+    if (self->budget < 0 && self->pause) {
+        self->pause ();
+        self->budget = WATCH_CALL_BUDGET;
+    }
 }
 
 // The number of the client that a new stream counts for.
@@ -454,6 +472,11 @@ static int s_add_one (dtkv_watches_t *self, watch_stream_t *stream, const s_want
     if (dt_planted (DT_PLANTED_WATCH_RESUME_REPEATS) && wanted->has_after && like.after) {
         like.after--;
     }
+    const bool replays = !wanted->initial && like.after < applied;
+    if (replays) {
+        // Entries may have been applied that nobody of this stream was told of.
+        watch_rewind (self, stream, dtkv_history_find (&self->view.mirror.history, like.after));
+    }
     watch_t *watch = watch_new (&self->registry, stream, wanted->path.data, wanted->path.bytes,
                                 wanted->ranged ? &wanted->range : NULL, &like);
     if (start->until) {
@@ -462,10 +485,7 @@ static int s_add_one (dtkv_watches_t *self, watch_stream_t *stream, const s_want
     if (wanted->initial) {
         watch_set_paging (watch, true);
         watch_stream_set_ready (&self->registry, stream, true);
-    } else if (watch->after < applied) {
-        // Entries may have been applied that nobody of this stream was told of.
-        watch_rewind (self, stream,
-                      dtkv_history_find (&self->view.mirror.history, watch->after));
+    } else if (replays) {
         watch_set_replaying (watch, true);
     }
     return DTKV_SUCCESS;
@@ -473,6 +493,11 @@ static int s_add_one (dtkv_watches_t *self, watch_stream_t *stream, const s_want
 
 static int s_add (dtkv_watches_t *self, watch_stream_t *stream, s_body_t *body, dt_buffer_t *reply)
 {
+    if (stream->open_entry != 0 && body->may_rewind) {
+        self->why = "the stream is in the middle of a large log entry; acknowledge its pushes and "
+                    "try again";
+        return s_nil (reply, DT_ERR_BUSY);
+    }
     if (body->count == 0) {
         stream->asked = true;
         watch_stream_set_ready (&self->registry, stream, true);
@@ -484,6 +509,8 @@ static int s_add (dtkv_watches_t *self, watch_stream_t *stream, s_body_t *body, 
         const s_start_t start =
             wanted.has_after && !wanted.initial ? s_find_start (self, &wanted) : (s_start_t){0};
         int code = s_add_one (self, stream, &wanted, &start);
+        s_spend (self, ITEM_COST + NAME_BYTE_COST * (wanted.path.bytes + wanted.range.from.bytes +
+                                                     wanted.range.to.bytes));
         const dtkv_mount_t *mount = code == DTKV_MOVED ? s_mount (self, &wanted) : NULL;
         msgpack_write_array (reply, mount ? 5 : code == DTKV_COMPACTED ? 3 : 2);
         msgpack_write_uint (reply, wanted.id);
@@ -504,13 +531,15 @@ static int s_remove (dtkv_watches_t *self, watch_stream_t *stream, s_body_t *bod
                      dt_buffer_t *reply)
 {
     if (body->all) {
-        watch_stream_destroy (&self->registry, &stream);
+        watch_stream_close (&self->registry, stream);
+        watch_sweep_closed (self, stream);
     }
     for (uint32_t i = 0; i < body->count; i++) {
         uint32_t id = (uint32_t) msgpack_cursor_uint (&body->watches);
         watch_t *watch = watch_find (&self->registry, stream, id);
         if (watch) {
             watch_destroy (&self->registry, &watch);
+            s_spend (self, ITEM_COST);
         }
     }
     return s_nil (reply, DTKV_SUCCESS);
@@ -547,7 +576,7 @@ static void s_write_owner (const dtkv_watches_t *self, const watch_stream_t *str
     msgpack_write_uint (reply, pool ? pool->held (pool, number) : 0);
 }
 
-static int s_list (const dtkv_watches_t *self, dt_buffer_t *reply)
+static int s_list (dtkv_watches_t *self, dt_buffer_t *reply)
 {
     uint64_t count = self->registry.streams.count;
     uint64_t applied = self->view.applied;
@@ -565,6 +594,7 @@ static int s_list (const dtkv_watches_t *self, dt_buffer_t *reply)
         msgpack_write_uint (reply, behind ? applied - stream->seen : 0);
         msgpack_write_uint (reply, stream->charged);
         s_write_owner (self, stream, reply);
+        s_spend (self, ITEM_COST);
     }
     return DTKV_SUCCESS;
 }
@@ -587,10 +617,11 @@ int dtkv_watches_request (dtkv_watches_t *self, const dtkv_watch_client_t *clien
                           uint64_t request_id, uint32_t operation, const void *body, size_t bytes,
                           uint64_t now_ms, dt_buffer_t *reply)
 {
-    dt_assert (!dtkv_watches_is_busy (self)); // What was applied before is not for new watches.
+    dt_assert (!dtkv_watches_is_busy (self));
     s_body_t read;
     self->now_ms = now_ms;
     self->why = NULL;
+    self->budget = WATCH_CALL_BUDGET;
     int code = s_read_body (&read, operation, body, bytes);
     code = code ? code : s_judge (self, client->who, operation);
     if (code) {
@@ -618,6 +649,11 @@ int dtkv_watches_request (dtkv_watches_t *self, const dtkv_watch_client_t *clien
     }
 }
 
+void dtkv_watches_set_pause (dtkv_watches_t *self, void (*pause) (void))
+{
+    self->pause = pause;
+}
+
 const char *dtkv_watches_why (const dtkv_watches_t *self)
 {
     return self->why;
@@ -630,7 +666,8 @@ static void s_end_stream (dtkv_watches_t *self, watch_stream_t *stream, int code
     static const uint8_t nil = 0xc0;
     self->send (self->context, &(dtkv_watch_client_t){stream->client, stream->client_bytes, 0},
                 stream->request_id, code, 0, &nil, 1);
-    watch_stream_destroy (&self->registry, &stream);
+    watch_stream_close (&self->registry, stream);
+    watch_sweep_closed (self, stream);
 }
 
 static void s_tick (dtkv_watches_t *self, watch_stream_t *stream)
@@ -639,7 +676,7 @@ static void s_tick (dtkv_watches_t *self, watch_stream_t *stream)
         s_end_stream (self, stream, DT_ERR_TIMEOUT);
         return;
     }
-    if (!stream->ready && self->now_ms >= stream->pushed_ms + DTKV_WATCH_PROGRESS_MS &&
+    if (!stream->ready.next && self->now_ms >= stream->pushed_ms + DTKV_WATCH_PROGRESS_MS &&
         watch_has_credit (stream) && watch_serve (self, stream) && !stream->paging) {
         watch_send_progress (self, stream);
     }
@@ -655,34 +692,58 @@ static void s_answer (dtkv_watches_t *self, watch_stream_t *stream)
     }
 }
 
+static void s_take_turn (dtkv_watches_t *self, watch_stream_t *stream)
+{
+    if (stream->closed.next) {
+        watch_sweep_closed (self, stream);
+        return;
+    }
+    const bool is_done = watch_serve (self, stream);
+    if (stream->is_broken) {
+        s_end_stream (self, stream, DT_ERR_TIMEOUT);
+    } else if (is_done) {
+        watch_stream_set_ready (&self->registry, stream, false);
+        s_answer (self, stream);
+    }
+}
+
+static bool s_has_ready (const dtkv_watches_t *self)
+{
+    return !watch_ring_is_empty (&self->registry.prompt) ||
+           !watch_ring_is_empty (&self->registry.ready);
+}
+
+// Pages, turns and ticks have a budget each, so that none of them starves the others.
 bool dtkv_watches_push (dtkv_watches_t *self, uint64_t now_ms, dtkv_watch_send_fn *send,
                         void *context, uint64_t *deadline_ms)
 {
     self->now_ms = now_ms;
     self->send = send;
     self->context = context;
-    self->budget = PUSH_BUDGET;
+    self->last_client = 0;
+    self->budget = WATCH_CALL_BUDGET;
     if (!watch_hear (self) || !watch_send_pages (self)) {
         self->send = NULL;
         *deadline_ms = now_ms;
         return true;
     }
     watch_stream_t *stream;
-    while (self->budget && (stream = self->registry.ready_first)) {
-        // Behind all others, so that each gets its turn.
-        watch_stream_set_ready (&self->registry, stream, true);
-        if (watch_serve (self, stream)) {
-            watch_stream_set_ready (&self->registry, stream, false);
-            s_answer (self, stream);
-        }
+    for (int64_t left = WATCH_CALL_BUDGET;
+         left > 0 && (stream = watch_stream_next_ready (&self->registry));) {
+        self->budget = WATCH_TURN_BUDGET;
+        s_take_turn (self, stream);
+        left -= TURN_COST + WATCH_TURN_BUDGET - self->budget;
     }
-    while (self->budget && (stream = self->registry.tick_first) && stream->tick_ms <= now_ms) {
+    for (int64_t left = WATCH_CALL_BUDGET;
+         left > 0 && (stream = self->registry.tick_first) && stream->tick_ms <= now_ms;) {
+        self->budget = WATCH_TURN_BUDGET;
         s_tick (self, stream);
+        left -= TURN_COST + WATCH_TURN_BUDGET - self->budget;
     }
     self->send = NULL;
     stream = self->registry.tick_first;
     *deadline_ms = stream ? stream->tick_ms : UINT64_MAX;
-    return self->registry.ready_first || (stream && stream->tick_ms <= now_ms);
+    return s_has_ready (self) || (stream && stream->tick_ms <= now_ms);
 }
 
 void dtkv_watches_set_led (dtkv_watches_t *self, bool led)
@@ -695,29 +756,35 @@ void dtkv_watches_take (dtkv_watches_t *self, dtkv_watch_block_t **block_p)
     dt_assert (!dtkv_watches_is_busy (self));
     dtkv_watch_block_t *block = *block_p;
     const uint64_t mounts_added = self->view.mounts.changes;
+    // Hearing is otherwise left to the next push, so that many small blocks share one round.
+    if (!block->is_first && self->heard < block->changes.mark.first) {
+        while (!watch_hear (self)) {
+        }
+    }
     watch_view_add (&self->view, block);
     watch_hear_block (self, block, block->is_first || mounts_added != self->view.mounts.changes);
     self->answer = block->answer;
-    self->answer_first = self->answer_next = 0;
+    self->answer_first = self->answer_next = self->answer_calls = 0;
     block->answer = NULL;
     dtkv_watch_block_destroy (block_p);
-    (void) watch_hear (self);
 }
 
 bool dtkv_watches_is_busy (const dtkv_watches_t *self)
 {
-    return self->heard < self->view.mirror.history.next || self->answer;
+    return self->round.is_open || self->view.mirror.history.next - self->heard > UNHEARD_MAX ||
+           self->answer;
 }
 
 bool dtkv_watches_is_idle (const dtkv_watches_t *self)
 {
-    return self->registry.streams.count == 0 && !self->is_asking;
+    return self->registry.owners.count == 0 && !self->is_asking;
 }
 
 void dtkv_watches_end (dtkv_watches_t *self, int code, dtkv_watch_send_fn *send, void *context)
 {
     self->send = send;
     self->context = context;
+    self->budget = WATCH_CALL_BUDGET;
     while (self->registry.tick_first) {
         s_end_stream (self, self->registry.tick_first, code);
     }

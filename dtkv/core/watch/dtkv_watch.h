@@ -81,7 +81,7 @@ bool dtkv_watches_is_busy (const dtkv_watches_t *self);
 // dtkv_watch_feed_next. NULL if none is needed, or if the last query has not been answered yet.
 dtkv_watch_query_t *dtkv_watches_query (dtkv_watches_t *self);
 
-// Whether there are no streams, and no query is under way.
+// Whether there are no streams, all watches are freed, and no query is under way.
 bool dtkv_watches_is_idle (const dtkv_watches_t *self);
 
 // Release what the blocks have brought, when no streams are left (asserted) and the feed stops.
@@ -96,6 +96,10 @@ int dtkv_watches_request (dtkv_watches_t *self, const dtkv_watch_client_t *clien
                           uint64_t request_id, uint32_t operation, const void *body, size_t bytes,
                           uint64_t now_ms, dt_buffer_t *reply);
 
+// Have a long request call `pause` after each millisecond or so of work, so that the thread can do other
+// things. These must not use the watches.
+void dtkv_watches_set_pause (dtkv_watches_t *self, void (*pause) (void));
+
 // Which limit refused the last request, or one of its watches (static text); NULL: none did.
 const char *dtkv_watches_why (const dtkv_watches_t *self);
 
@@ -108,7 +112,7 @@ bool dtkv_watches_push (dtkv_watches_t *self, uint64_t now_ms, dtkv_watch_send_f
 // Whether the node hears a leader; if not, idle streams are told. At first it does.
 void dtkv_watches_set_led (dtkv_watches_t *self, bool led);
 
-// End all streams with a code.
+// End all streams with a code. Later pushes, or dtkv_watches_release, free the rest of their watches.
 void dtkv_watches_end (dtkv_watches_t *self, int code, dtkv_watch_send_fn *send, void *context);
 
 uint64_t dtkv_watches_count (const dtkv_watches_t *self);

@@ -36,7 +36,7 @@ static void s_feed (dtkv_watch_local_t *self, dtkv_watch_query_t *query)
     if (block) {
         dtkv_watches_take (self->watches, &block);
     }
-    while (!watch_hear (self->watches)) {
+    while (dtkv_watches_is_busy (self->watches) && !watch_hear (self->watches)) {
     }
 }
 

@@ -17,6 +17,7 @@ enum {
     PUSH_ITEMS = 256,         // Of one push of initial state.
     STREAM_PAGES_MAX = 64,    // Of one stream in one query.
     QUERY_BYTES = 128 * 1024, // A query is closed once its paths are longer.
+    BACKLOG_CALLS = 8,        // After this many calls, an answer no longer waits for unsent events.
     IMAGE_DEPTH = 3,          // Of the arrays in an image.
 };
 
@@ -67,20 +68,14 @@ static bool s_is_full (const dtkv_watch_query_t *query, size_t bytes)
 
 dtkv_watch_query_t *dtkv_watches_query (dtkv_watches_t *self)
 {
-    if (self->is_asking || self->awaiting.bytes == 0) {
+    if (self->is_asking || watch_ring_is_empty (&self->registry.awaiting)) {
         return NULL;
     }
     dtkv_watch_query_t *query = dt_zalloc (1, sizeof *query);
     query->pages = dt_malloc (DTKV_WATCH_QUERY_PAGES_MAX * sizeof *query->pages);
     size_t bytes = 0;
-    size_t taken = 0;
-    for (; taken < self->awaiting.bytes && !s_is_full (query, bytes); taken += sizeof (uint64_t)) {
-        uint64_t id;
-        memcpy (&id, self->awaiting.data + taken, sizeof id);
-        watch_stream_t *stream = watch_stream_find (&self->registry, id);
-        if (!stream) {
-            continue;
-        }
+    watch_stream_t *stream;
+    while (!s_is_full (query, bytes) && (stream = watch_stream_next_awaiting (&self->registry))) {
         watch_t *watch = watch_has_credit (stream) ? stream->paging : NULL;
         stream->awaits_page = watch != NULL;
         for (int i = 0; watch && i < STREAM_PAGES_MAX && !s_is_full (query, bytes); i++) {
@@ -88,8 +83,6 @@ dtkv_watch_query_t *dtkv_watches_query (dtkv_watches_t *self)
             watch = watch->special_next;
         }
     }
-    self->awaiting.bytes -= taken;
-    memmove (self->awaiting.data, self->awaiting.data + taken, self->awaiting.bytes);
     if (query->count == 0) {
         dtkv_watch_query_destroy (&query);
     }
@@ -156,7 +149,7 @@ bool watch_serve_page (dtkv_watches_t *self, watch_stream_t *stream)
     }
     if (!stream->awaits_page) {
         stream->awaits_page = true;
-        dt_buffer_append (&self->awaiting, &stream->id, sizeof stream->id);
+        watch_line_add (&stream->owner->awaiting, &stream->awaiting, &self->registry.awaiting);
     }
     return false;
 }
@@ -165,17 +158,15 @@ bool watch_serve_page (dtkv_watches_t *self, watch_stream_t *stream)
 static void s_requeue (dtkv_watches_t *self)
 {
     const dtkv_watch_query_t *answer = self->answer;
-    dt_buffer_t queue = {0};
-    for (uint32_t i = 0; i < answer->count; i++) {
+    for (uint32_t i = answer->count; i-- > 0;) {
         const dtkv_watch_page_t *page = &answer->pages[i];
-        if (!page->is_read && (i == 0 || page->stream != page[-1].stream)) {
-            dt_buffer_append (&queue, &page->stream, sizeof page->stream);
+        watch_stream_t *stream = !page->is_read && (i == 0 || page->stream != page[-1].stream)
+                                     ? watch_stream_find (&self->registry, page->stream)
+                                     : NULL;
+        if (stream) {
+            watch_line_add_first (&stream->owner->awaiting, &stream->awaiting,
+                                  &self->registry.awaiting);
         }
-    }
-    if (queue.bytes > 0) {
-        dt_buffer_append (&queue, self->awaiting.data, self->awaiting.bytes);
-        dt_buffer_deinit (&self->awaiting);
-        self->awaiting = queue;
     }
 }
 
@@ -185,11 +176,12 @@ bool watch_send_pages (dtkv_watches_t *self)
     if (!answer) {
         return true;
     }
+    const bool is_patient = self->answer_calls++ < BACKLOG_CALLS;
     while (self->answer_first < answer->count) {
         const dtkv_watch_page_t *page = &answer->pages[self->answer_first];
         watch_stream_t *stream =
             page->is_read ? watch_stream_find (&self->registry, page->stream) : NULL;
-        if (stream && !watch_serve (self, stream)) {
+        if (stream && (is_patient || !watch_has_backlog (stream)) && !watch_serve (self, stream)) {
             return false;
         }
         if (stream) { // Its next turn puts it at the end of the queue, if it needs more.

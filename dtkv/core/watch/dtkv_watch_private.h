@@ -9,14 +9,36 @@
 
 enum { WATCH_PUSH_BYTES = 64 * 1024 }; // A push is closed once its items are more.
 
+// A test divides all budgets, so that work is interrupted at every possible place.
+#ifndef WATCH_BUDGET_DIVISOR
+#define WATCH_BUDGET_DIVISOR 1
+#endif
+
+// Work is counted in units of roughly a nanosecond, which is what a byte of a push costs.
+enum {
+    WATCH_CALL_BUDGET = 512 * 1024 / WATCH_BUDGET_DIVISOR, // Of one call, for all streams.
+    WATCH_TURN_BUDGET = WATCH_CALL_BUDGET / 4,             // Of one turn of a stream.
+    WATCH_OVERDRAFT = WATCH_CALL_BUDGET / 2,               // Of a turn, to finish an entry.
+};
+
+// A round of hearing lasts until all events of the view are heard (dtkv_watch_hear.c).
+typedef struct {
+    uint64_t number;   // Counted from 1.
+    bool is_open;      // It needs another call.
+    int64_t steps;     // Those that were spent on crowded places and ranges.
+    uint64_t prompted; // The watches on other places that were woken.
+} watch_round_t;
+
 struct dtkv_watches {
     dtkv_watches_options_t options;
     watch_view_t view;
     watch_registry_t registry;
     uint64_t heard;           // position: events before it are known to the streams they concern
+    watch_round_t round;      // The current or last one.
     uint64_t switch_index;    // of the last move of a subtree that was looked at
     uint64_t last_stream;     // id given last
     const char *why;          // See dtkv_watches_why.
+    void (*pause) (void);     // See dtkv_watches_set_pause; or NULL.
     bool cut_off;             // the node hears no leader
     dt_buffer_t items;        // reused: items of the push being filled
     uint32_t items_count;     //
@@ -25,13 +47,14 @@ struct dtkv_watches {
     uint64_t now_ms;          // of the call
     dtkv_watch_send_fn *send; // of the call
     void *context;            // of send
-    size_t budget;            // of the call: bytes and looks at events it may still spend
+    int64_t budget;           // The work that the current turn may still do. Negative: overdrawn.
+    uint64_t last_client;     // The client_hash of the last push of this call.
 
-    dt_buffer_t awaiting;       // The ids of the streams that wait for initial state, oldest first.
     bool is_asking;             // A query is on its way, or its answer is being sent.
     dtkv_watch_query_t *answer; // Owned: the pages of the last block; NULL once they are sent.
     uint32_t answer_first;      // The first page of the stream that is being served,
     uint32_t answer_next;       // and the first of its pages that has not been sent.
+    uint32_t answer_calls;      // The calls that have worked on the answer.
 };
 
 // Tell the streams what the block that was just added to the view means, apart from its events.
@@ -56,11 +79,27 @@ void watch_flush (dtkv_watches_t *self, watch_stream_t *stream, dtkv_push_t kind
 // Whether the window allows another item in the push that is being filled.
 bool watch_has_room (const dtkv_watches_t *self, const watch_stream_t *stream);
 
-// A stream wants events from a position on; others of it than the replaying ones from `seen` on.
+// A stream wants events from a position on; others of it than the replaying ones from `seen` on. Call
+// it before the watch that wants them is added.
 void watch_rewind (dtkv_watches_t *self, watch_stream_t *stream, uint64_t position);
 
-// What a stream waits for is not kept any more: end its watches, or let them start anew.
+// Up to which entry everything was sent to every watch whose initial state is complete.
+uint64_t watch_complete_index (const watch_stream_t *stream);
+
+// What a stream waits for is not kept any more: its watches will end, or start anew.
 void watch_lag (dtkv_watches_t *self, watch_stream_t *stream);
+
+// Begin a sweep over the watches that the stream has now. One that is under way begins again.
+void watch_sweep_begin (dtkv_watches_t *self, watch_stream_t *stream, watch_sweep_t sweep);
+
+// Continue a sweep that is under way, as far as the budget goes.
+void watch_sweep (dtkv_watches_t *self, watch_stream_t *stream, watch_sweep_t sweep);
+
+// Free the watches of a closed stream as far as the budget goes, and the stream after the last one.
+void watch_sweep_closed (dtkv_watches_t *self, watch_stream_t *stream);
+
+// Whether events or sweeps come before the stream's initial state.
+bool watch_has_backlog (const watch_stream_t *stream);
 
 // Send what is there for a stream, as far as its window and the budget go. True: nothing is left to
 // be sent, or nothing may be until it acknowledges or its page of initial state arrives.
@@ -77,8 +116,11 @@ bool watch_is_switch (const dtkv_watches_t *self, const dtkv_event_t *event);
 // Have a watch end when it has got the changes before a subtree's move.
 void watch_stop_at_switch (dtkv_watches_t *self, watch_t *watch, const dtkv_switch_t *moved);
 
-// Do that for each watch that the moves since the last call concern.
+// Begin WATCH_SWEEP_SWITCH in all streams, if subtrees have moved since the last call.
 void watch_hear_switches (dtkv_watches_t *self);
+
+// That sweep's visit: stop the watch at the first of these moves that concerns it.
+void watch_visit_for_switches (dtkv_watches_t *self, watch_t *watch);
 
 // May a client watch a path, with these filters? Who wants no values needs the right to list only.
 bool watch_may (const dtkv_watches_t *self, uint64_t who, uint32_t filters, const uint8_t *path,

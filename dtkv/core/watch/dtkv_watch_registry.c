@@ -8,8 +8,6 @@
 #include "base/dt_memory.h"
 
 enum {
-    TABLE_START = 16,
-    TABLE_SPARSE = 4, // A table shrinks when it has this many buckets for each item.
     HEAP_COST = 16,   // What the heap adds to an allocation.
     BUCKETS_COST = 2 * sizeof (watch_link_t *), // Of an item in a table that has just grown.
 };
@@ -17,74 +15,12 @@ enum {
 #define of_link(link, type, member)                                                                \
     ((type *) ((uint8_t *) (uintptr_t) (link) -offsetof (type, member)))
 
-// --- tables --------------------------------------------------------------------------------------
-
-static void s_table_resize (watch_table_t *self, uint64_t capacity)
-{
-    watch_link_t **buckets = dt_zalloc (capacity, sizeof buckets[0]);
-    for (uint64_t i = 0; i < self->capacity; i++) {
-        for (watch_link_t *link = self->buckets[i], *next; link; link = next) {
-            next = link->next;
-            link->next = buckets[link->hash & (capacity - 1)];
-            buckets[link->hash & (capacity - 1)] = link;
-        }
-    }
-    free (self->buckets);
-    self->buckets = buckets;
-    self->capacity = capacity;
-}
-
-static void s_table_insert (watch_table_t *self, watch_link_t *link, uint64_t hash)
-{
-    if (self->count == self->capacity) {
-        s_table_resize (self, self->capacity ? self->capacity * 2 : TABLE_START);
-    }
-    watch_link_t **bucket = &self->buckets[hash & (self->capacity - 1)];
-    link->hash = hash;
-    link->next = *bucket;
-    *bucket = link;
-    self->count++;
-}
-
-static void s_table_remove (watch_table_t *self, const watch_link_t *link)
-{
-    watch_link_t **place = &self->buckets[link->hash & (self->capacity - 1)];
-    while (*place != link) {
-        place = &(*place)->next;
-    }
-    *place = link->next;
-    self->count--;
-    // Nobody is charged for the buckets of items that are gone.
-    if (self->capacity > TABLE_START && self->count < self->capacity / TABLE_SPARSE) {
-        s_table_resize (self, self->capacity / 2);
-    }
-}
-
-static watch_link_t *s_table_first (const watch_table_t *self, uint64_t hash)
-{
-    watch_link_t *link = self->count ? self->buckets[hash & (self->capacity - 1)] : NULL;
-    while (link && link->hash != hash) {
-        link = link->next;
-    }
-    return link;
-}
-
-static watch_link_t *s_table_next (const watch_link_t *link)
-{
-    uint64_t hash = link->hash;
-    watch_link_t *next = link->next;
-    while (next && next->hash != hash) {
-        next = next->next;
-    }
-    return next;
-}
-
 // --- memory --------------------------------------------------------------------------------------
 
 size_t watch_stream_bytes (const watch_stream_t *stream)
 {
-    return sizeof *stream + stream->client_bytes + WATCH_PENDING_MAX * sizeof *stream->pending +
-           sizeof *stream->owner + 4 * HEAP_COST + 2 * BUCKETS_COST;
+    return sizeof *stream + stream->client_bytes + sizeof *stream->owner + 3 * HEAP_COST +
+           2 * BUCKETS_COST;
 }
 
 size_t watch_bytes (size_t path_bytes, const dtkv_range_t *names)
@@ -138,19 +74,39 @@ static void s_refund (watch_stream_t *stream, size_t bytes)
 
 void watch_stream_set_ready (watch_registry_t *self, watch_stream_t *stream, bool ready)
 {
-    if (stream->ready) {
-        *(stream->ready_prev ? &stream->ready_prev->ready_next : &self->ready_first) =
-            stream->ready_next;
-        *(stream->ready_next ? &stream->ready_next->ready_prev : &self->ready_last) =
-            stream->ready_prev;
+    if (!ready) {
+        watch_line_remove (&stream->owner->ready, &stream->ready);
+    } else if (!stream->ready.next) {
+        watch_line_add (&stream->owner->ready, &stream->ready, &self->ready);
     }
-    stream->ready = ready;
-    stream->ready_prev = stream->ready_next = NULL;
-    if (ready) {
-        stream->ready_prev = self->ready_last;
-        *(self->ready_last ? &self->ready_last->ready_next : &self->ready_first) = stream;
-        self->ready_last = stream;
+}
+
+void watch_stream_prompt (watch_registry_t *self, watch_stream_t *stream)
+{
+    if (stream->owner->ready.queue == &self->ready) {
+        watch_line_move (&stream->owner->ready, &self->prompt);
     }
+}
+
+// The two queues alternate, so that neither can starve the other.
+watch_stream_t *watch_stream_next_ready (watch_registry_t *self)
+{
+    self->was_prompt = !watch_ring_is_empty (&self->prompt) &&
+                       (!self->was_prompt || watch_ring_is_empty (&self->ready));
+    watch_ring_t *link =
+        watch_queue_turn (self->was_prompt ? &self->prompt : &self->ready, &self->ready);
+    return link ? of_link (link, watch_stream_t, ready) : NULL;
+}
+
+watch_stream_t *watch_stream_next_awaiting (watch_registry_t *self)
+{
+    watch_ring_t *link = watch_queue_turn (&self->awaiting, &self->awaiting);
+    if (!link) {
+        return NULL;
+    }
+    watch_stream_t *stream = of_link (link, watch_stream_t, awaiting);
+    watch_line_remove (&stream->owner->awaiting, link);
+    return stream;
 }
 
 static void s_leave_ticks (watch_registry_t *self, watch_stream_t *stream)
@@ -193,18 +149,20 @@ static void s_leave_special (watch_t **list, watch_t *watch)
     watch->special_prev = watch->special_next = NULL;
 }
 
+void watch_stream_end_replay (watch_stream_t *stream)
+{
+    if (stream->replaying > 0) {
+        stream->replaying = 0;
+        stream->replay = stream->replay % UINT32_MAX + 1;
+    }
+}
+
 void watch_set_replaying (watch_t *watch, bool on)
 {
     dt_assert (!watch->paging);
-    if (watch->replaying == on) {
-        return;
-    }
-    watch->replaying = on;
-    if (on) {
-        s_enter_special (&watch->stream->replaying, watch);
-    } else {
-        s_leave_special (&watch->stream->replaying, watch);
-    }
+    watch->stream->replaying -= watch_is_replaying (watch);
+    watch->stream->replaying += on;
+    watch->replay = on ? watch->stream->replay : 0;
 }
 
 void watch_set_paging (watch_t *watch, bool on)
@@ -242,8 +200,8 @@ static uint64_t s_on_place_hash (const watch_stream_t *stream, const watch_place
 
 watch_place_t *watch_place_find (const watch_registry_t *self, const uint8_t *path, size_t bytes)
 {
-    watch_link_t *link = s_table_first (&self->places, s_path_hash (self, path, bytes));
-    for (; link; link = s_table_next (link)) {
+    watch_link_t *link = watch_table_first (&self->places, s_path_hash (self, path, bytes));
+    for (; link; link = watch_table_next (link)) {
         watch_place_t *place = of_link (link, watch_place_t, link);
         if (place->path_bytes == bytes && memcmp (place->path, path, bytes) == 0) {
             return place;
@@ -273,7 +231,7 @@ static watch_place_t *s_place (watch_registry_t *self, const uint8_t *path, size
     watch_place_t *place = watch_place_find (self, path, bytes);
     if (!place) {
         place = s_place_new (path, bytes);
-        s_table_insert (&self->places, &place->link, s_path_hash (self, path, bytes));
+        watch_table_insert (&self->places, &place->link, s_path_hash (self, path, bytes));
     }
     return place;
 }
@@ -321,7 +279,7 @@ static void s_release_place (watch_registry_t *self, watch_place_t *place)
         s_release_place (self, range->directory);
         free (range);
     } else {
-        s_table_remove (&self->places, &place->link);
+        watch_table_remove (&self->places, &place->link);
     }
     free (place);
 }
@@ -349,6 +307,7 @@ watch_t *watch_new (watch_registry_t *self, watch_stream_t *stream, const uint8_
         watch->place_next->place_prev = watch;
     }
     watch->place->first = watch;
+    watch->place->count++;
     watch->stream_next = stream->first;
     if (stream->first) {
         stream->first->stream_prev = watch;
@@ -356,15 +315,15 @@ watch_t *watch_new (watch_registry_t *self, watch_stream_t *stream, const uint8_
     stream->first = watch;
     stream->count++;
     stream->owner->watches++;
-    s_table_insert (&self->ids, &watch->by_id, s_pair_hash (stream, watch->id));
-    s_table_insert (&self->watches, &watch->by_place, s_on_place_hash (stream, watch->place));
+    watch_table_insert (&self->ids, &watch->by_id, s_pair_hash (stream, watch->id));
+    watch_table_insert (&self->watches, &watch->by_place, s_on_place_hash (stream, watch->place));
     return watch;
 }
 
 watch_t *watch_find (const watch_registry_t *self, const watch_stream_t *stream, uint32_t id)
 {
-    watch_link_t *link = s_table_first (&self->ids, s_pair_hash (stream, id));
-    for (; link; link = s_table_next (link)) {
+    watch_link_t *link = watch_table_first (&self->ids, s_pair_hash (stream, id));
+    for (; link; link = watch_table_next (link)) {
         watch_t *watch = of_link (link, watch_t, by_id);
         if (watch->stream == stream && watch->id == id) {
             return watch;
@@ -376,9 +335,9 @@ watch_t *watch_find (const watch_registry_t *self, const watch_stream_t *stream,
 watch_t *watch_on_place (const watch_registry_t *self, const watch_stream_t *stream,
                          const watch_place_t *place, const watch_t *from)
 {
-    watch_link_t *link = from ? s_table_next (&from->by_place)
-                              : s_table_first (&self->watches, s_on_place_hash (stream, place));
-    for (; link; link = s_table_next (link)) {
+    watch_link_t *link = from ? watch_table_next (&from->by_place)
+                              : watch_table_first (&self->watches, s_on_place_hash (stream, place));
+    for (; link; link = watch_table_next (link)) {
         watch_t *watch = of_link (link, watch_t, by_place);
         if (watch->stream == stream && watch->place == place) {
             return watch;
@@ -395,8 +354,15 @@ void watch_destroy (watch_registry_t *self, watch_t **watch_p)
     *watch_p = NULL;
     watch_set_paging (watch, false);
     watch_set_replaying (watch, false);
-    s_table_remove (&self->ids, &watch->by_id);
-    s_table_remove (&self->watches, &watch->by_place);
+    for (int i = 0; i < WATCH_SWEEPS; i++) {
+        stream->sweeps[i] = stream->sweeps[i] == watch ? watch->stream_next : stream->sweeps[i];
+    }
+    if (watch->pieces) { // Its client gives up the entry that it has only a part of.
+        stream->mid_entry = false;
+        stream->open_entry = 0;
+    }
+    watch_table_remove (&self->ids, &watch->by_id);
+    watch_table_remove (&self->watches, &watch->by_place);
     *(watch->stream_prev ? &watch->stream_prev->stream_next : &stream->first) = watch->stream_next;
     if (watch->stream_next) {
         watch->stream_next->stream_prev = watch->stream_prev;
@@ -408,6 +374,7 @@ void watch_destroy (watch_registry_t *self, watch_t **watch_p)
     if (watch->place_next) {
         watch->place_next->place_prev = watch->place_prev;
     }
+    place->count--;
     s_release_place (self, place);
     free (watch);
 }
@@ -417,6 +384,10 @@ void watch_destroy (watch_registry_t *self, watch_t **watch_p)
 void watch_registry_init (watch_registry_t *self, uint64_t seed, dtkv_watch_pool_t *pool)
 {
     *self = (watch_registry_t){.seed = seed, .pool = pool};
+    watch_ring_init (&self->prompt);
+    watch_ring_init (&self->ready);
+    watch_ring_init (&self->awaiting);
+    watch_ring_init (&self->closed);
 }
 
 void watch_registry_deinit (watch_registry_t *self)
@@ -437,13 +408,13 @@ static uint64_t s_stream_hash (uint64_t id)
 
 static watch_owner_t *s_owner (watch_registry_t *self, uint64_t number)
 {
-    watch_link_t *link = s_table_first (&self->owners, number);
+    watch_link_t *link = watch_table_first (&self->owners, number);
     if (link) {
         return of_link (link, watch_owner_t, link);
     }
     watch_owner_t *owner = dt_zalloc (1, sizeof *owner);
     owner->pool = self->pool;
-    s_table_insert (&self->owners, &owner->link, number);
+    watch_table_insert (&self->owners, &owner->link, number);
     return owner;
 }
 
@@ -457,15 +428,17 @@ watch_stream_t *watch_stream_new (watch_registry_t *self, uint64_t id, const voi
     stream->client = dt_malloc (client_bytes + 1);
     memcpy (stream->client, client, client_bytes);
     stream->client_bytes = client_bytes;
-    s_table_insert (&self->streams, &stream->by_id, s_stream_hash (id));
+    stream->client_hash = dt_hash64 (client, client_bytes, self->seed);
+    stream->replay = 1;
+    watch_table_insert (&self->streams, &stream->by_id, s_stream_hash (id));
     s_enter_ticks (self, stream);
     return stream;
 }
 
 watch_stream_t *watch_stream_find (const watch_registry_t *self, uint64_t id)
 {
-    watch_link_t *link = s_table_first (&self->streams, s_stream_hash (id));
-    for (; link; link = s_table_next (link)) {
+    watch_link_t *link = watch_table_first (&self->streams, s_stream_hash (id));
+    for (; link; link = watch_table_next (link)) {
         watch_stream_t *stream = of_link (link, watch_stream_t, by_id);
         if (stream->id == id) {
             return stream;
@@ -474,25 +447,41 @@ watch_stream_t *watch_stream_find (const watch_registry_t *self, uint64_t id)
     return NULL;
 }
 
+void watch_stream_close (watch_registry_t *self, watch_stream_t *stream)
+{
+    s_leave_ticks (self, stream);
+    watch_table_remove (&self->streams, &stream->by_id);
+    watch_line_remove (&stream->owner->awaiting, &stream->awaiting);
+    watch_ring_insert (&self->closed, &stream->closed);
+    watch_stream_set_ready (self, stream, true);
+}
+
+watch_stream_t *watch_stream_find_closed (const watch_registry_t *self)
+{
+    return watch_ring_is_empty (&self->closed) ? NULL
+                                               : of_link (self->closed.next, watch_stream_t, closed);
+}
+
 void watch_stream_destroy (watch_registry_t *self, watch_stream_t **stream_p)
 {
     watch_stream_t *stream = *stream_p;
     *stream_p = NULL;
+    if (!stream->closed.next) {
+        watch_stream_close (self, stream);
+    }
     while (stream->first) {
         watch_t *watch = stream->first;
         watch_destroy (self, &watch);
     }
     watch_stream_set_ready (self, stream, false);
-    s_leave_ticks (self, stream);
-    s_table_remove (&self->streams, &stream->by_id);
+    watch_ring_remove (&stream->closed);
     s_refund (stream, stream->charged);
     if (--stream->owner->streams == 0) {
-        s_table_remove (&self->owners, &stream->owner->link);
+        watch_table_remove (&self->owners, &stream->owner->link);
         free (stream->owner);
     }
     dt_buffer_deinit (&stream->ended);
     dt_buffer_deinit (&stream->resyncs);
-    free (stream->pending);
     free (stream->client);
     free (stream);
 }
@@ -502,6 +491,7 @@ void watch_stream_destroy (watch_registry_t *self, watch_stream_t **stream_p)
 static void s_check_stream (const watch_registry_t *self, const watch_stream_t *stream)
 {
     uint64_t count = 0;
+    uint64_t replaying = 0;
     uint64_t bytes = watch_stream_bytes (stream);
     for (const watch_t *watch = stream->first; watch; watch = watch->stream_next) {
         count++;
@@ -513,14 +503,15 @@ static void s_check_stream (const watch_registry_t *self, const watch_stream_t *
                                  ? watch_place_find_range (self, place->path, place->path_bytes,
                                                            &place->range->names)
                                  : watch_place_find (self, place->path, place->path_bytes)));
-        dt_assert (!watch->paging || !watch->replaying);
+        dt_assert (!watch->paging || !watch_is_replaying (watch));
+        replaying += watch_is_replaying (watch);
     }
     dt_assert (count == stream->count);
     dt_assert (bytes == stream->charged);
-    dt_assert (s_table_first (&self->owners, stream->owner->link.hash) == &stream->owner->link);
-    for (const watch_t *watch = stream->replaying; watch; watch = watch->special_next) {
-        dt_assert (watch->replaying);
-        dt_assert (watch->stream == stream);
+    dt_assert (watch_table_first (&self->owners, stream->owner->link.hash) == &stream->owner->link);
+    dt_assert (replaying == stream->replaying);
+    for (int i = 0; i < WATCH_SWEEPS; i++) {
+        dt_assert (!stream->sweeps[i] || stream->sweeps[i]->stream == stream);
     }
     for (const watch_t *watch = stream->paging; watch; watch = watch->special_next) {
         dt_assert (watch->paging);
@@ -545,17 +536,24 @@ void watch_registry_check (const watch_registry_t *self)
         watches += stream->count;
         s_check_stream (self, stream);
     }
-    for (uint64_t i = 0; i < self->places.capacity; i++) {
+    for (uint64_t i = 0; i < self->places.used; i++) {
         for (const watch_link_t *link = self->places.buckets[i]; link; link = link->next) {
             const watch_place_t *place = of_link (link, watch_place_t, link);
             dt_assert (place->first || watch_ranges_check (place->ranges) > 0);
         }
     }
     dt_assert (streams == self->streams.count);
+    for (const watch_ring_t *link = self->closed.next; link != &self->closed; link = link->next) {
+        const watch_stream_t *stream = of_link (link, watch_stream_t, closed);
+        dt_assert (stream->ready.next);
+        streams++;
+        watches += stream->count;
+        s_check_stream (self, stream);
+    }
     dt_assert (watches == self->watches.count);
     dt_assert (watches == self->ids.count);
     dt_assert (self->places.count <= watches);
-    for (uint64_t i = 0; i < self->owners.capacity; i++) {
+    for (uint64_t i = 0; i < self->owners.used; i++) {
         for (const watch_link_t *link = self->owners.buckets[i]; link; link = link->next) {
             const watch_owner_t *owner = of_link (link, watch_owner_t, link);
             dt_assert (owner->streams > 0);

@@ -14,20 +14,9 @@
 
 #include "base/dt_buffer.h"
 #include "dtkv/core/watch/dtkv_watch_pool.h"
+#include "dtkv/core/watch/dtkv_watch_queue.h"
 #include "dtkv/core/watch/dtkv_watch_range.h"
-
-typedef struct watch_link watch_link_t;
-
-struct watch_link {
-    watch_link_t *next;
-    uint64_t hash;
-};
-
-typedef struct {
-    watch_link_t **buckets; // owned
-    uint64_t capacity;      // power of 2, or 0
-    uint64_t count;
-} watch_table_t;
+#include "dtkv/core/watch/dtkv_watch_table.h"
 
 typedef struct watch watch_t;
 typedef struct watch_place watch_place_t;
@@ -39,6 +28,8 @@ typedef struct {
     dtkv_watch_pool_t *pool; // Borrowed; or NULL.
     uint64_t streams;        // Never 0.
     uint64_t watches;        // Of all its streams.
+    watch_line_t ready;      // Its streams that may have work to do.
+    watch_line_t awaiting;   // Its streams that wait for initial state.
 } watch_owner_t;
 
 struct watch_place {
@@ -46,6 +37,8 @@ struct watch_place {
     watch_t *first;        // of the watches on it; NULL: only ranges are watched here
     watch_range_t *ranges; // root of those of its children; NULL: there are none
     watch_range_t *range;  // owned; NULL: it is no range
+    uint64_t scanned_round; // In this round of hearing, all its streams are scanning.
+    uint32_t count;        // Of the watches on it.
     uint32_t path_bytes;   //
     uint8_t path[];        //
 };
@@ -67,13 +60,14 @@ struct watch {
     watch_t *place_next;    //
     watch_t *stream_prev;   // of the stream
     watch_t *stream_next;   //
-    watch_t *special_prev;  // of stream.replaying or stream.paging
+    watch_t *special_prev;  // of stream.paging
     watch_t *special_next;  //
     watch_paging_t *paging; // owned; NULL: initial state is complete
     uint64_t after;         // entries up to here are not for it
     uint64_t until;         // Not 0: a subtree has moved, and later entries are not for it either.
     uint32_t until_group;   // If the watched path has left, where it continues,
     uint32_t until_bytes;   // and the length of the mount point's path. 0: the subtree is below it.
+    uint32_t replay;        // If it equals the stream's: it wants entries the stream is done with.
     uint32_t id;            // chosen by the client
     uint8_t depth;          // 0 the node, 1 its children too, 2 the subtree
     uint8_t filters;        // WATCH_FILTER_*
@@ -81,9 +75,7 @@ struct watch {
     bool follows;           // Its client can continue it in another group.
     bool reports_moves;     // A subtree that moves below it is an event, and does not end it.
     bool pieces;            // Its window also applies within an entry. It is alone in its stream.
-    bool mid_entry;         // With `pieces`: its last push ended within an entry.
     bool falls_back;        // state anew when events are lost
-    bool replaying;         // in stream.replaying: wants entries the stream is done with
 };
 
 enum {
@@ -99,25 +91,43 @@ enum {
     WATCH_UNACKED_MAX = 256, // pushes of a stream not acknowledged; power of 2
 };
 
+// Why a stream's watches have to be visited one by one (dtkv_watch_sweep.c).
+typedef enum {
+    WATCH_SWEEP_SWITCH, // A subtree has left the group or arrived.
+    WATCH_SWEEP_REWIND, // The stream has gone back in the history while watches were replaying.
+    WATCH_SWEEP_LOSS,   // Changes were lost.
+    WATCH_SWEEP_RULES,  // The access rules have changed.
+    WATCH_SWEEP_MOUNTS, // Some paths may be in other groups now.
+    WATCH_SWEEP_EVENT,  // An event is compared with each watch (dtkv_watch_deliver.c).
+    WATCH_SWEEPS,
+} watch_sweep_t;
+
 struct watch_stream {
     watch_link_t by_id;         // in registry.streams
     uint64_t id;                //
     uint64_t request_id;        // all replies carry it
     uint8_t *client;            // owned
     size_t client_bytes;        //
+    uint64_t client_hash;       // Of `client`.
     uint64_t who;               // opened it: see dtkv_access_who
     watch_owner_t *owner;       // The client that it counts for.
     uint64_t charged;           // Bytes that are counted for it and its watches.
     watch_t *first;             // its watches
     uint64_t count;             //
-    watch_t *replaying;         // watches that want older entries
+    watch_t *sweeps[WATCH_SWEEPS]; // The next watch of each sweep; NULL if it is not under way.
+    uint64_t switch_index;      // WATCH_SWEEP_SWITCH is about the moves after this index.
+    uint64_t rewound_from;      // WATCH_SWEEP_REWIND: the scan_index before the stream went back.
+    uint64_t replaying;         // The number of watches that want older entries.
+    uint32_t replay;            // Never 0. It changes when they have caught up.
     watch_t *paging;            // watches that want initial state
-    watch_stream_t *ready_prev; // there may be something to send
-    watch_stream_t *ready_next; //
-    bool ready;                 //
-    bool judge;                 // the rules have changed: some of its watches may have to end
+    watch_ring_t ready;         // In its owner's line, while it may have work to do.
+    watch_ring_t awaiting;      // In its owner's line, while it waits for the next query.
+    watch_ring_t closed;        // In registry.closed, while its watches are being freed.
+    uint64_t open_entry;        // Not 0: its last turn was interrupted within this entry,
+    bool is_mid_event;          // and within an event.
+    bool mid_entry;             // Its last push ended within an entry.
+    bool is_broken;             // The rest of that entry is lost, so the stream has to end.
     bool asked;                 // the client wants to know how far it is
-    bool moved;                 // some of its watches may be about what lives elsewhere now
     bool awaits_page;           // It is in the queue for initial state, or in the query.
     watch_stream_t *tick_prev;  // all streams, by tick_ms
     watch_stream_t *tick_next;  //
@@ -128,7 +138,6 @@ struct watch_stream {
     uint64_t scan_at;           // position
     uint64_t scan_index;        // entries up to here were scanned for the replaying ones
     uint64_t seen;              // entries up to here were sent to all others
-    uint64_t *pending;          // owned: positions of events for it, while not scanning
     uint32_t pending_first;     //
     uint32_t pending_count;     //
     dt_buffer_t ended;          // items of watches that ended
@@ -141,6 +150,7 @@ struct watch_stream {
     uint64_t acked;             // up to here
     uint64_t sent_bytes;        // of all pushes
     uint64_t acked_bytes;       // of those acknowledged
+    uint64_t pending[WATCH_PENDING_MAX]; // positions of events for it, while not scanning
     uint64_t totals[WATCH_UNACKED_MAX]; // sent_bytes as of each push, by seq
 };
 
@@ -152,8 +162,11 @@ typedef struct {
     watch_table_t streams;
     watch_table_t owners;
     dtkv_watch_pool_t *pool; // Borrowed; or NULL.
-    watch_stream_t *ready_first;
-    watch_stream_t *ready_last;
+    watch_ring_t prompt;     // The lines of ready streams that have a new, cheap event.
+    watch_ring_t ready;      // The other lines of ready streams.
+    bool was_prompt;         // The last turn was taken from `prompt`.
+    watch_ring_t awaiting;   // The lines of the streams that wait for initial state.
+    watch_ring_t closed;     // The streams that have ended and still have watches.
     watch_stream_t *tick_first;
     watch_stream_t *tick_last;
 } watch_registry_t;
@@ -166,6 +179,10 @@ void watch_registry_deinit (watch_registry_t *self);
 watch_stream_t *watch_stream_new (watch_registry_t *self, uint64_t id, const void *client,
                                   size_t client_bytes, uint64_t owner);
 watch_stream_t *watch_stream_find (const watch_registry_t *self, uint64_t id);
+// End a stream: it can no longer be found, and stays ready until it is destroyed.
+void watch_stream_close (watch_registry_t *self, watch_stream_t *stream);
+// Any stream that is closed; NULL: there is none.
+watch_stream_t *watch_stream_find_closed (const watch_registry_t *self);
 // Its watches go too.
 void watch_stream_destroy (watch_registry_t *self, watch_stream_t **stream_p);
 
@@ -185,6 +202,12 @@ const char *watch_stream_charge_paging (watch_stream_t *stream);
 
 // The stream may have something to send, or has not.
 void watch_stream_set_ready (watch_registry_t *self, watch_stream_t *stream, bool ready);
+// Let the client of a ready stream go before those that have a backlog.
+void watch_stream_prompt (watch_registry_t *self, watch_stream_t *stream);
+// The ready stream whose turn it is; NULL: there is none. It stays ready.
+watch_stream_t *watch_stream_next_ready (watch_registry_t *self);
+// Remove and return the waiting stream whose turn it is to ask for initial state; or NULL.
+watch_stream_t *watch_stream_next_awaiting (watch_registry_t *self);
 // Look at it again at tick_ms, which is not before that of any other.
 void watch_stream_set_tick (watch_registry_t *self, watch_stream_t *stream, uint64_t tick_ms);
 
@@ -206,7 +229,15 @@ void watch_destroy (watch_registry_t *self, watch_t **watch_p);
 watch_t *watch_on_place (const watch_registry_t *self, const watch_stream_t *stream,
                          const watch_place_t *place, const watch_t *from);
 
-// Enter the list of watches that want older entries, or of those that want initial state.
+static inline bool watch_is_replaying (const watch_t *watch)
+{
+    return watch->replay == watch->stream->replay;
+}
+
+// All watches of the stream have caught up.
+void watch_stream_end_replay (watch_stream_t *stream);
+
+// Let a watch want older entries, or initial state.
 void watch_set_replaying (watch_t *watch, bool on);
 void watch_set_paging (watch_t *watch, bool on);
 

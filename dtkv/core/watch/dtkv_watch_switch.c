@@ -44,25 +44,32 @@ void watch_stop_at_switch (dtkv_watches_t *self, watch_t *watch, const dtkv_swit
     watch->until = moved->index - 1;
     watch->until_group = moved->group;
     watch->until_bytes = is_inside ? moved->path_bytes : 0;
-    watch->stream->moved = true;
-    watch_stream_set_ready (&self->registry, watch->stream, true);
+    watch_sweep_begin (self, watch->stream, WATCH_SWEEP_MOUNTS);
 }
 
-static void s_hear (dtkv_watches_t *self, const dtkv_switch_t *moved)
+static bool s_concerns (const dtkv_switch_t *moved, const watch_t *watch)
 {
-    for (watch_stream_t *stream = self->registry.tick_first; stream; stream = stream->tick_next) {
-        for (watch_t *watch = stream->first; watch; watch = watch->stream_next) {
-            const watch_place_t *place = watch->place;
-            const msgpack_slice_t path = {place->path, place->path_bytes};
-            const bool has_left =
-                !moved->is_arrival && dtkv_switch_covers (moved, path.data, path.bytes);
-            // Initial state that is half sent has to begin again in any case.
-            const bool misses = (!watch->reports_moves || watch->paging) &&
-                                watch_spans_switch (moved, path, watch->depth,
-                                                    place->range ? &place->range->names : NULL);
-            if (watch->until == 0 && (has_left || misses)) {
-                watch_stop_at_switch (self, watch, moved);
-            }
+    const watch_place_t *place = watch->place;
+    const msgpack_slice_t path = {place->path, place->path_bytes};
+    const bool has_left = !moved->is_arrival && dtkv_switch_covers (moved, path.data, path.bytes);
+    // Initial state that is half sent has to begin again in any case.
+    const bool misses =
+        (!watch->reports_moves || watch->paging) &&
+        watch_spans_switch (moved, path, watch->depth, place->range ? &place->range->names : NULL);
+    // A sweep that begins again also visits the watches that were added after its first move.
+    return moved->index > watch->after && (has_left || misses);
+}
+
+void watch_visit_for_switches (dtkv_watches_t *self, watch_t *watch)
+{
+    const dtkv_switches_t *switches = &self->view.switches;
+    uint32_t i = switches->count;
+    while (i > 0 && switches->items[i - 1].index > watch->stream->switch_index) {
+        i--;
+    }
+    for (; i < switches->count && watch->until == 0; i++) {
+        if (s_concerns (&switches->items[i], watch)) {
+            watch_stop_at_switch (self, watch, &switches->items[i]);
         }
     }
 }
@@ -70,10 +77,15 @@ static void s_hear (dtkv_watches_t *self, const dtkv_switch_t *moved)
 void watch_hear_switches (dtkv_watches_t *self)
 {
     const dtkv_switches_t *switches = &self->view.switches;
-    for (uint32_t i = 0; i < switches->count; i++) {
-        if (switches->items[i].index > self->switch_index) {
-            self->switch_index = switches->items[i].index;
-            s_hear (self, &switches->items[i]);
-        }
+    const uint64_t newest = switches->count > 0 ? switches->items[switches->count - 1].index : 0;
+    if (newest <= self->switch_index) {
+        return;
     }
+    for (watch_stream_t *stream = self->registry.tick_first; stream; stream = stream->tick_next) {
+        if (!stream->sweeps[WATCH_SWEEP_SWITCH]) {
+            stream->switch_index = self->switch_index;
+        }
+        watch_sweep_begin (self, stream, WATCH_SWEEP_SWITCH);
+    }
+    self->switch_index = newest;
 }
