@@ -1,6 +1,8 @@
 #include "dtkv/console/console.h"
 
+#include <errno.h>
 #include <stdlib.h>
+#include <time.h>
 
 #include "base/dt_memory.h"
 #include "dtkv/console/console_guard.h"
@@ -14,12 +16,17 @@ enum {
     SILENCE_S = 30,
     HEAD_BYTES_MAX = 64 * 1024, // the longest name, with each byte as %NN, would take 96 KiB
     BODY_BYTES_MAX = 4 * 1024 * 1024,
+    SHORT_BODY_BYTES = 16 * 1024,
+    TURNS = 8, // Requests that may work with large values at the same time.
+    TURN_WAIT_S = 20,
 };
 
 struct console {
     const dt_env_t *env;
     console_clients_t *clients;
-    atomic_uint watches; // that are open
+    atomic_uint watches;      // that are open
+    sem_t turns;              // Counts those that are free.
+    pthread_mutex_t encoding; // See console_call_t.
     console_seen_t seen;
     console_seen_t overview;
     http_server_t *server;
@@ -103,6 +110,32 @@ static void s_run_with_client (console_call_t *call, const s_route_t *route)
     }
 }
 
+// A request holds several copies of its values while it runs, so all connections at once would take
+// gigabytes. The state of the cluster never waits: it is needed most when reads are stuck.
+static void s_run_in_turn (console_call_t *call, const s_route_t *route)
+{
+    const bool reads_tree =
+        strcmp (route->method, "GET") == 0 && route->address[strlen (route->address) - 1] == '/';
+    if (!reads_tree && call->request->body.bytes <= SHORT_BODY_BYTES) {
+        s_run_with_client (call, route);
+        return;
+    }
+    struct timespec deadline;
+    clock_gettime (CLOCK_REALTIME, &deadline);
+    deadline.tv_sec += TURN_WAIT_S;
+    while (sem_timedwait (call->turns, &deadline) != 0) {
+        if (errno != EINTR) {
+            console_refuse (call, 503, DT_BUSY,
+                            "the console runs at most %d reads or large writes at a time, and this "
+                            "request has waited for %d seconds; try again",
+                            TURNS, TURN_WAIT_S);
+            return;
+        }
+    }
+    s_run_with_client (call, route);
+    sem_post (call->turns);
+}
+
 static void s_answer_route (console_call_t *call)
 {
     const char *rest;
@@ -124,7 +157,7 @@ static void s_answer_route (console_call_t *call)
         return;
     }
     if (strcmp (route->method, "GET") == 0 || console_write_headers_check (call)) {
-        s_run_with_client (call, route);
+        s_run_in_turn (call, route);
     }
 }
 
@@ -166,6 +199,8 @@ static void s_answer (void *argument, const http_request_t *request, http_answer
     console_call_t call = {.env = self->env,
                            .clients = self->clients,
                            .watches = &self->watches,
+                           .turns = &self->turns,
+                           .encoding = &self->encoding,
                            .seen = &self->seen,
                            .overview = &self->overview,
                            .request = request,
@@ -201,6 +236,8 @@ static void s_answer (void *argument, const http_request_t *request, http_answer
 static void s_free (console_t *self)
 {
     console_clients_destroy (&self->clients);
+    sem_destroy (&self->turns);
+    pthread_mutex_destroy (&self->encoding);
     pthread_mutex_destroy (&self->seen.lock);
     dt_buffer_deinit (&self->seen.text);
     pthread_mutex_destroy (&self->overview.lock);
@@ -213,6 +250,8 @@ int console_start (console_t **self_p, const console_options_t *options, const d
     console_t *self = dt_zalloc (1, sizeof *self);
     self->env = env;
     self->clients = console_clients_new (options->node, options->needs_key, options->plain, env);
+    sem_init (&self->turns, 0, TURNS);
+    pthread_mutex_init (&self->encoding, NULL);
     pthread_mutex_init (&self->seen.lock, NULL);
     pthread_mutex_init (&self->overview.lock, NULL);
     int rc = http_server_start (&self->server,

@@ -4,6 +4,7 @@
 #define CONSOLE_CALL_H
 
 #include <pthread.h>
+#include <semaphore.h>
 #include <stdatomic.h>
 
 #include "base/dt_env.h"
@@ -26,9 +27,11 @@ typedef struct {
 typedef struct {
     const dt_env_t *env;
     console_clients_t *clients;
-    atomic_uint *watches;     // that are open
-    console_seen_t *seen;     // For /v1/cluster.
-    console_seen_t *overview; // For /v1/cluster/overview.
+    atomic_uint *watches;      // that are open
+    sem_t *turns;              // For requests that may work with large values.
+    pthread_mutex_t *encoding; // Held by the watch that turns changes into JSON.
+    console_seen_t *seen;      // For /v1/cluster.
+    console_seen_t *overview;  // For /v1/cluster/overview.
     const http_request_t *request;
     http_answer_t *answer;
     dt_client_t *client;           // of who asks

@@ -22,6 +22,7 @@ typedef struct {
     const dt_env_t *env;
     console_clients_t *clients;
     atomic_uint *watches;
+    pthread_mutex_t *encoding; // Borrowed; see console_call_t.
     dt_client_t *client;
     dt_watch_t *watch;
     dt_buffer_t path;
@@ -83,6 +84,15 @@ static json_t *s_show_changes (const s_stream_t *self, const dt_watch_event_t *e
     return json_pack ("{s:I, s:o}", "index", (json_int_t) event->index, "changes", list);
 }
 
+// One watch at a time, because a large change takes several times its size meanwhile.
+static void s_say_changes (s_stream_t *self, const char *name, const dt_watch_event_t *event,
+                           dt_buffer_t *out)
+{
+    pthread_mutex_lock (self->encoding);
+    s_say (self, name, s_show_changes (self, event), out);
+    pthread_mutex_unlock (self->encoding);
+}
+
 static json_t *s_show_index (const char *name, uint64_t index)
 {
     return json_pack ("{s:I}", name, (json_int_t) index);
@@ -124,14 +134,14 @@ static bool s_tell (s_stream_t *self, const dt_watch_event_t *event, dt_buffer_t
     case DT_WATCH_CHANGES:
         // While a state comes the index says nothing yet.
         self->index = self->index > 0 ? event->index : 0;
-        s_say (self, "change", s_show_changes (self, event), out);
+        s_say_changes (self, "change", event, out);
         break;
     case DT_WATCH_STATE_BEGIN:
         self->index = 0;
         s_say (self, "begin", json_object (), out);
         break;
     case DT_WATCH_STATE:
-        s_say (self, "state", s_show_changes (self, event), out);
+        s_say_changes (self, "state", event, out);
         break;
     case DT_WATCH_STATE_END:
         self->index = event->index;
@@ -251,6 +261,7 @@ void console_watch (console_call_t *call)
     self->spoke_ns = call->env->now_ns (call->env);
     self->clients = call->clients;
     self->watches = call->watches;
+    self->encoding = call->encoding;
     self->client = console_clients_share (call->clients, call->client);
     self->path = call->path;
     call->path = (dt_buffer_t){0};

@@ -39,8 +39,9 @@ typedef struct {
     void (*end) (void *argument);
     void *argument;
     dt_buffer_t piece;
-    size_t sent; // of the piece
-    bool last;   // there is none after it
+    size_t sent;    // of the piece
+    bool last;      // there is none after it
+    size_t counted; // What the piece counts towards the limit for answers.
 } s_stream_t;
 
 // --- what handlers see ---------------------------------------------------------------------------
@@ -144,6 +145,28 @@ static bool s_is_left (const s_stream_t *self)
     return poll (&peer, 1, 0) == 1 && (peer.revents & (POLLRDHUP | POLLHUP | POLLERR));
 }
 
+static void s_drop_piece (s_stream_t *self)
+{
+    atomic_fetch_sub (&self->server->answers, self->counted);
+    dt_buffer_deinit (&self->piece);
+    self->counted = self->sent = 0;
+}
+
+static void s_take_piece (s_stream_t *self)
+{
+    s_drop_piece (self);
+    self->last = !self->next (self->argument, LOOK_MS, &self->piece);
+    if (self->piece.bytes <= SHORT_ANSWER_BYTES) {
+        return;
+    }
+    self->counted = self->piece.bytes;
+    const size_t before = atomic_fetch_add (&self->server->answers, self->counted);
+    if (before > 0 && before + self->counted > ANSWERS_BYTES_MAX) {
+        s_drop_piece (self);
+        self->last = true;
+    }
+}
+
 static ssize_t s_read_stream (void *argument, uint64_t position, char *place, size_t room)
 {
     s_stream_t *self = argument;
@@ -152,9 +175,7 @@ static ssize_t s_read_stream (void *argument, uint64_t position, char *place, si
         if (self->last || atomic_load (&self->server->stops) || s_is_left (self)) {
             return MHD_CONTENT_READER_END_OF_STREAM;
         }
-        dt_buffer_clear (&self->piece);
-        self->sent = 0;
-        self->last = !self->next (self->argument, LOOK_MS, &self->piece);
+        s_take_piece (self);
     }
     size_t left = self->piece.bytes - self->sent;
     size_t bytes = left < room ? left : room;
@@ -167,7 +188,7 @@ static void s_end_stream (void *argument)
 {
     s_stream_t *self = argument;
     self->end (self->argument);
-    dt_buffer_deinit (&self->piece);
+    s_drop_piece (self);
     free (self);
 }
 

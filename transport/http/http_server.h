@@ -5,7 +5,7 @@
 // names.
 //
 // Answers that clients have not read may take 64 MiB together. Beyond that, a long answer to a GET is
-// replaced by status 503.
+// replaced by status 503, and a stream ends instead of sending a long piece.
 
 #ifndef HTTP_SERVER_H
 #define HTTP_SERVER_H
