@@ -54,6 +54,19 @@ def test_every_address_asks_for_the_key_file(workspace: lib.Workspace) -> None:
     )
 
 
+def test_the_page_shows_who_uses_what(workspace: lib.Workspace) -> None:
+    chromium = find_chromium()
+    guarded = Guarded(workspace, console="tcp://127.0.0.1:*")
+    key = guarded.add("alice", "operate")
+    guarded.admin("limit", "set", "alice", "connections", "7", "watch-bytes", "16MiB")
+    guarded.add("<b>eve")
+    guarded.admin("limit", "set", "<b>eve", "writes", "500")
+    address = guarded.cluster.nodes[1].wait_log(r"console at (http://\S+/)").group(1)
+    script = os.path.join(lib.ROOT, "tests/console/usage.js")
+    arguments = [chromium, address, key, guarded.add("bob", "read app")]
+    lib.run(["node", script, *arguments, os.environ.get("DT_SCREENSHOT", "")], wait_s=180)
+
+
 def test_the_page_shows_a_cluster_and_edits_its_keys(workspace: lib.Workspace) -> None:
     chromium = find_chromium()
     cluster = lib.Cluster(workspace, console="tcp://127.0.0.1:*").start()
