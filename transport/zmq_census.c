@@ -17,7 +17,7 @@ enum {
     FRAME_OVERHEAD = 256, // More than the header, the encryption and the envelope of a message.
     TRICKLE_BYTES = 256,  // So much between two measurements is taken for heartbeats.
     GROWTH_BYTES = 4 * 1024 * 1024,
-    PEER_CONNECTIONS_MIN = 1024,
+    PEER_CONNECTIONS_BYTES_MIN = 1024 * ZMQ_CENSUS_CONNECTION_BYTES,
     PEER_BYTES_MIN = 128 * 1024 * 1024,
 };
 
@@ -67,8 +67,9 @@ struct zmq_census {
     int statm;                   // /proc/self/statm, or -1.
     uint64_t low_pages[2];       // The least size and resident size since the last sweep.
     int64_t look_ns, swept_ns;   // When the next look is due, and the last sweep was.
-    int64_t accepted_ns, log_ns; // The last accept; no log line before this time.
-    uint64_t unlogged;           // Connections closed or refused without a log line.
+    int64_t accepted_ns;         // The last accept.
+    int64_t log_ns[2];           // No log line before this time: about connections, about input.
+    uint64_t unlogged[2];        // Connections closed or refused without a log line.
 };
 
 // NULL if the descriptor is out of range. Any thread.
@@ -127,20 +128,24 @@ void zmq_census_report (zmq_census_meter_t *meter, const transport_route_t *rout
                            memory_order_release);
 }
 
+static const char s_unfinished[] =
+    "unfinished messages have filled their part of memory-max (unfinished-bytes in dtctl usage)";
+
 static void s_log (zmq_census_t *self, const char *verb, const client_account_t *account,
                    const char *why)
 {
     const int64_t now_ns = self->env->now_ns (self->env);
-    if (now_ns < self->log_ns) {
-        self->unlogged++;
+    const bool kind = why == s_unfinished;
+    if (now_ns < self->log_ns[kind]) {
+        self->unlogged[kind]++;
         return;
     }
     dt_log_warn (self->env, "transport",
                  "%s a connection%s%.*s: %s; %" PRIu64 " more since the last such line", verb,
                  account ? " of " : "", account ? (int) account->name_bytes : 0,
-                 account ? (const char *) account->name : "", why, self->unlogged);
-    self->log_ns = now_ns + LOG_GAP_NS;
-    self->unlogged = 0;
+                 account ? (const char *) account->name : "", why, self->unlogged[kind]);
+    self->log_ns[kind] = now_ns + LOG_GAP_NS;
+    self->unlogged[kind] = 0;
 }
 
 // Add a connection to the accounts (sign 1), or take it out (-1).
@@ -205,6 +210,13 @@ static uint64_t s_size (const zmq_census_t *self, protocol_pool_t pool, uint64_t
     return size == 0 ? UINT64_MAX : size > least ? size : least;
 }
 
+uint64_t zmq_census_peer_bytes (uint64_t unfinished_bytes)
+{
+    const uint64_t bytes = unfinished_bytes;
+    return (bytes > PEER_CONNECTIONS_BYTES_MIN ? bytes : PEER_CONNECTIONS_BYTES_MIN) +
+           (bytes > PEER_BYTES_MIN ? bytes : PEER_BYTES_MIN);
+}
+
 static void s_limit_principals (zmq_census_t *self)
 {
     for (size_t i = self->count; i-- > 0;) {
@@ -227,8 +239,11 @@ static void s_limit_principals (zmq_census_t *self)
 
 static void s_limit_connections (zmq_census_t *self, bool is_peer)
 {
+    // The clients' pool may count the much smaller connections of a plain port.
     const uint64_t size =
-        s_size (self, PROTOCOL_POOL_CONNECTIONS, is_peer ? PEER_CONNECTIONS_MIN : 0);
+        is_peer ? s_size (self, PROTOCOL_POOL_UNFINISHED_BYTES, PEER_CONNECTIONS_BYTES_MIN) /
+                      ZMQ_CENSUS_CONNECTION_BYTES
+                : s_size (self, PROTOCOL_POOL_CONNECTIONS, 0);
     const char *why = client_verdict_of_connection (CLIENT_OVER_POOL);
     uint64_t open = 0;
     for (size_t i = 0; i < self->count; i++) {
@@ -289,9 +304,7 @@ static void s_limit_input (zmq_census_t *self, bool is_peer)
         qsort (victims, count, sizeof (s_connection_t *), s_compare_victims);
         for (size_t i = 0; i < count && held > size - size / 4; i++) {
             held -= victims[i]->held;
-            s_close (self, victims[i],
-                     "unfinished messages have filled their part of memory-max (unfinished-bytes "
-                     "in dtctl usage)");
+            s_close (self, victims[i], s_unfinished);
         }
     }
     free (victims);

@@ -28,6 +28,9 @@ enum { ZMQ_CENSUS_CONNECTION_BYTES = 64 * 1024 }; // libzmq's buffers and queues
 typedef struct zmq_census zmq_census_t;
 typedef struct zmq_census_meter zmq_census_meter_t;
 
+// The most that the connections of other nodes may hold, if clients have this pool of unfinished bytes.
+uint64_t zmq_census_peer_bytes (uint64_t unfinished_bytes);
+
 // `accounts` and `env` outlive the census.
 zmq_census_t *zmq_census_new (client_accounts_t *accounts, const dt_env_t *env);
 

@@ -27,6 +27,7 @@
 #include "dtkv/dtd/dtd_settings.h"
 #include "dtkv/node/node.h"
 #include "dtkv/node/node_keys.h"
+#include "dtkv/node/node_memory.h"
 #include "dtkv/node/node_restore.h"
 #include "dtkv/node/node_seed.h"
 #include "transport/protocol/protocol.h"
@@ -245,7 +246,8 @@ static int s_start_console (dtd_t *self)
     int rc = console_start (&self->console,
                             &(console_options_t){.endpoint = self->config.node.console,
                                                  .node = node,
-                                                 .needs_key = *self->config.node.cluster_key != 0, .plain = node_measures (self->node)->plain},
+                                                 .needs_key = *self->config.node.cluster_key != 0,
+                                                 .plain = node_measures (self->node)->plain},
                             &self->env);
     return rc == DT_ERR_IN_USE ? 0 : rc;
 }
@@ -254,6 +256,7 @@ static int s_run (dtd_t *self)
 {
     s_block_signals (self);
     dt_heap_keep (); // batches are large and short-lived
+    node_memory_limit_stacks ();
     actor_system_init_process ();
     fiber_stacks_report_overflows ();
     dt_env_posix_init (&self->env, STDERR_FILENO, self->config.node.log_level);
@@ -285,8 +288,8 @@ static int s_run (dtd_t *self)
                                &self->env);
     }
     if (rc == 0 && *self->config.node.metrics) {
-        rc = dtd_metrics_start (&self->metrics, &self->config.node, self->node, self->log, self->backup,
-                                &self->env);
+        rc = dtd_metrics_start (&self->metrics, &self->config.node, self->node, self->log,
+                                self->backup, &self->env);
     }
     if (rc == 0 && *self->config.node.console) {
         rc = s_start_console (self);

@@ -99,16 +99,29 @@ static int s_choose_cluster_id (node_t *self)
     return 0;
 }
 
-static void s_bound_memory (node_t *self)
+static node_pools_t s_bound_memory (node_t *self)
 {
-    uint64_t bytes_max = self->config->memory_max;
-    if (bytes_max == 0) {
-        bytes_max =
-            node_memory_for_states (node_memory_found (""), self->config->history_bytes_total);
+    const node_memory_options_t options = {
+        .found_bytes = node_memory_found (""),
+        .states_bytes = self->config->memory_max,
+        .history_bytes = self->config->history_bytes_total,
+        .has_peers = *self->config->replicate != 0,
+        .has_console = *self->config->console != 0,
+    };
+    const node_memory_plan_t plan = node_memory_plan (&options);
+    self->memory.bytes_max = plan.states_bytes;
+    dt_log_info (self->env, s_part,
+                 "memory limit for data: %llu MiB (memory-max); with full buffers, the node needs "
+                 "%llu MiB",
+                 (unsigned long long) plan.states_bytes >> 20,
+                 (unsigned long long) plan.total_bytes >> 20);
+    if (options.found_bytes > 0 && plan.total_bytes > options.found_bytes) {
+        dt_log_warn (self->env, s_part,
+                     "only %llu MiB of memory are available, so the node can run out of memory "
+                     "under load; give it more, or lower memory-max or history-bytes-total",
+                     (unsigned long long) options.found_bytes >> 20);
     }
-    self->memory.bytes_max = bytes_max;
-    dt_log_info (self->env, s_part, "memory limit for data: %llu MiB (memory-max)",
-                 (unsigned long long) bytes_max >> 20);
+    return plan.pools;
 }
 
 static int s_open_data_dir (node_t *self)
@@ -369,9 +382,8 @@ static int s_start (node_t *self, const char **why)
         threads.fronts = 1;
     }
     if (rc == 0) {
-        s_bound_memory (self);
         self->shares = node_shares_new (&(node_shares_options_t){
-            .memory_bytes_max = self->memory.bytes_max,
+            .pools = s_bound_memory (self),
             .connection_bytes = node_ports_connection_bytes (self->config, &threads),
             .watches = self->watches,
         });

@@ -2,17 +2,44 @@
 
 #include <inttypes.h>
 #include <limits.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <sys/resource.h>
 #include <sys/sysinfo.h>
 
 #include "dtkv/node/node_cgroup.h"
+#include "raft/group/raft_memory.h"
+#include "transport/net/net_common.h"
+#include "transport/zmq_census.h"
 
-enum { LINE_BYTES = 512 };
+#define MIB (UINT64_C (1) << 20)
+
+#define PROGRAM_BYTES  (96 * MIB)  // The idle process, and the log buffers of one busy group.
+#define CONSOLE_BYTES  (384 * MIB) // Its threads, bodies and answers.
+#define POOL_BYTES_MIN (32 * MIB)  // Four of the largest frames.
+#define POOL_BYTES_MAX (256 * MIB) // Of replies, and of unfinished frames.
+
+enum {
+    LINE_BYTES = 512,
+    STACK_BYTES = 1024 * 1024,
+    POOL_PART = 4,       // A pool is at most this part of memory-max,
+    SPARE_PART = 8,      // and this part of the spare memory. Connections get the rest of that.
+    STATES_PART_MIN = 4, // A derived memory-max is at least this part of what was found.
+};
 
 static uint64_t s_least (uint64_t one, uint64_t other)
 {
     return one < other ? one : other;
+}
+
+static uint64_t s_most (uint64_t one, uint64_t other)
+{
+    return one > other ? one : other;
+}
+
+static uint64_t s_minus (uint64_t from, uint64_t amount)
+{
+    return from > amount ? from - amount : 0;
 }
 
 static uint64_t s_of_machine (const char *root)
@@ -59,4 +86,64 @@ uint64_t node_memory_found (const char *root)
 uint64_t node_memory_for_states (uint64_t found, uint64_t histories)
 {
     return (found - s_least (histories, found / 4)) / 2;
+}
+
+static uint64_t s_total (const node_memory_options_t *options, uint64_t states,
+                         const node_pools_t *pools)
+{
+    return PROGRAM_BYTES + options->history_bytes + states + states / RAFT_MEMORY_OVERDRAFT +
+           pools->connection_bytes + pools->reply_bytes + pools->unfinished_bytes +
+           pools->request_bytes + pools->request_bytes / NET_UNCHARGED_PART +
+           (options->has_peers ? zmq_census_peer_bytes (pools->unfinished_bytes) : 0) +
+           (options->has_console ? CONSOLE_BYTES : 0);
+}
+
+static const node_pools_t s_least_pools = {POOL_BYTES_MIN, POOL_BYTES_MIN, POOL_BYTES_MIN,
+                                           POOL_BYTES_MIN};
+
+static uint64_t s_derive_states (const node_memory_options_t *options)
+{
+    const uint64_t found = options->found_bytes;
+    const uint64_t left = s_minus (found, s_total (options, 0, &s_least_pools));
+    const uint64_t fits = left / (RAFT_MEMORY_OVERDRAFT + 1) * RAFT_MEMORY_OVERDRAFT;
+    return s_least (node_memory_for_states (found, options->history_bytes),
+                    s_most (fits, found / STATES_PART_MIN));
+}
+
+static node_pools_t s_pools (const node_memory_options_t *options, uint64_t states)
+{
+    const uint64_t found = options->found_bytes ? options->found_bytes : UINT64_MAX;
+    const uint64_t spare = s_minus (found, s_total (options, states, &(node_pools_t){0}));
+    const uint64_t most = states ? states / POOL_PART : POOL_BYTES_MAX;
+    const uint64_t part = s_most (s_least (most, spare / SPARE_PART), POOL_BYTES_MIN);
+    node_pools_t pools = {
+        .request_bytes = part,
+        .reply_bytes = s_least (most ? s_least (most, part) : part, POOL_BYTES_MAX),
+        .unfinished_bytes = s_least (part, POOL_BYTES_MAX),
+    };
+    const uint64_t rest = s_minus (found, s_total (options, states, &pools));
+    pools.connection_bytes = s_most (s_least (most, rest), POOL_BYTES_MIN);
+    return pools;
+}
+
+node_memory_plan_t node_memory_plan (const node_memory_options_t *options)
+{
+    const uint64_t derived = s_derive_states (options);
+    const uint64_t states = options->states_bytes ? options->states_bytes : derived;
+    // Small pools cannot save a node whose memory-max is too high, so it gets the default ones.
+    const bool is_too_high = options->found_bytes > 0 && states > derived &&
+                             s_total (options, states, &s_least_pools) > options->found_bytes;
+    const node_pools_t pools = s_pools (options, is_too_high ? derived : states);
+    return (node_memory_plan_t){states, pools, s_total (options, states, &pools)};
+}
+
+void node_memory_limit_stacks (void)
+{
+    pthread_attr_t attributes;
+    if (s_of_process () != UINT64_MAX && pthread_attr_init (&attributes) == 0) {
+        if (pthread_attr_setstacksize (&attributes, STACK_BYTES) == 0) {
+            (void) pthread_setattr_default_np (&attributes);
+        }
+        pthread_attr_destroy (&attributes);
+    }
 }

@@ -1,8 +1,9 @@
-// node_memory - how much memory there is for the states of a node's groups.
+// node_memory - how much memory a node has, and how it is divided (docs/SIZING.md, "Memory").
 
 #ifndef NODE_MEMORY_H
 #define NODE_MEMORY_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 // What this process may use at most: the machine's memory, or less if its container (cgroup v1 or
@@ -13,5 +14,35 @@ uint64_t node_memory_found (const char *root);
 // How much of that states may take when nobody says so: half of what histories leave. A node that
 // is sent a whole state holds two for a moment, and what changes under a snapshot is there twice.
 uint64_t node_memory_for_states (uint64_t found, uint64_t histories);
+
+typedef struct {
+    uint64_t found_bytes;   // From node_memory_found.
+    uint64_t states_bytes;  // The setting memory-max; 0 if it is to be derived.
+    uint64_t history_bytes; // The setting history-bytes-total.
+    bool has_peers;         // The node has an endpoint for other nodes.
+    bool has_console;       // It serves the console.
+} node_memory_options_t;
+
+// The sizes of the pools for the traffic of clients.
+typedef struct {
+    uint64_t connection_bytes;
+    uint64_t request_bytes;
+    uint64_t reply_bytes;
+    uint64_t unfinished_bytes;
+} node_pools_t;
+
+typedef struct {
+    uint64_t states_bytes; // The memory-max in force; 0 if there is no limit.
+    node_pools_t pools;
+    uint64_t total_bytes; // What the process needs when all of its limits are reached at once.
+} node_memory_plan_t;
+
+// Divide the memory. The pools shrink first, and then a derived memory-max does. `total_bytes` exceeds
+// `found_bytes` only if both are at their minimum, or if the setting memory-max is too high.
+node_memory_plan_t node_memory_plan (const node_memory_options_t *options);
+
+// Under `ulimit -v` or `-d`, give smaller stacks to all threads that the process starts from now on.
+// These limits count a whole stack, however little of it is used. For programs, not for libraries.
+void node_memory_limit_stacks (void);
 
 #endif // NODE_MEMORY_H

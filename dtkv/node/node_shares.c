@@ -8,12 +8,6 @@
 #include "dtkv/machine/watch_memory.h"
 #include "transport/protocol/msgpack_writer.h"
 
-enum {
-    POOL_PART = 4,                      // Of memory-max.
-    POOL_BYTES_MIN = 32 * 1024 * 1024,  // Four of the largest frames.
-    POOL_BYTES_MAX = 256 * 1024 * 1024, // Of replies, and of unfinished frames.
-};
-
 typedef struct {
     uint64_t client; // As the watch pool knows the principal.
     uint64_t bytes_max;
@@ -56,14 +50,11 @@ static uint64_t s_watch_limit (void *argument, uint64_t client)
 
 node_shares_t *node_shares_new (const node_shares_options_t *options)
 {
-    const uint64_t part =
-        options->memory_bytes_max ? options->memory_bytes_max / POOL_PART : POOL_BYTES_MAX;
-    const uint64_t at_least = part > POOL_BYTES_MIN ? part : POOL_BYTES_MIN;
     const uint64_t sizes[PROTOCOL_POOLS] = {
-        [PROTOCOL_POOL_CONNECTIONS] = at_least / options->connection_bytes,
-        [PROTOCOL_POOL_REQUEST_BYTES] = at_least,
-        [PROTOCOL_POOL_REPLY_BYTES] = part > 0 && part < POOL_BYTES_MAX ? part : POOL_BYTES_MAX,
-        [PROTOCOL_POOL_UNFINISHED_BYTES] = at_least < POOL_BYTES_MAX ? at_least : POOL_BYTES_MAX,
+        [PROTOCOL_POOL_CONNECTIONS] = options->pools.connection_bytes / options->connection_bytes,
+        [PROTOCOL_POOL_REQUEST_BYTES] = options->pools.request_bytes,
+        [PROTOCOL_POOL_REPLY_BYTES] = options->pools.reply_bytes,
+        [PROTOCOL_POOL_UNFINISHED_BYTES] = options->pools.unfinished_bytes,
     };
     node_shares_t *self = dt_zalloc (1, sizeof *self);
     self->accounts = client_accounts_new (sizes);

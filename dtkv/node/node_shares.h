@@ -1,4 +1,4 @@
-// node_shares - sizes a node's pools by memory-max, gives them the principals' limits, and reports who
+// node_shares - keeps a node's pools, gives them the principals' limits, and reports who
 // uses what (docs/QUOTAS.md, "Shares").
 
 #ifndef NODE_SHARES_H
@@ -6,13 +6,14 @@
 
 #include "dtkv/core/watch/dtkv_watch_pool.h"
 #include "dtkv/machine/rules_board.h"
+#include "dtkv/node/node_memory.h"
 #include "transport/client_accounts.h"
 #include "transport/net/net_common.h"
 
 typedef struct node_shares node_shares_t;
 
 typedef struct {
-    uint64_t memory_bytes_max;  // 0 if it is not known.
+    node_pools_t pools;         // Their sizes.
     uint64_t connection_bytes;  // What one connection to the client port counts as.
     dtkv_watch_pool_t *watches; // Borrowed. It must not be used after node_shares_destroy.
 } node_shares_options_t;

@@ -118,10 +118,52 @@ START_TEST (what_is_not_known_is_no_limit)
 }
 END_TEST
 
+#define MIB (UINT64_C (1) << 20)
+
+static uint64_t s_pool_bytes (const node_pools_t *pools)
+{
+    return pools->connection_bytes + pools->request_bytes + pools->reply_bytes +
+           pools->unfinished_bytes;
+}
+
+// The least memory for each kind of node is in docs/SIZING.md.
+START_TEST (the_defaults_fit_into_the_memory_that_was_found)
+{
+    static const uint64_t least_mib[] = {404, 665, 926, 1188};
+    for (unsigned kind = 0; kind < 4; kind++) {
+        for (uint64_t mib = least_mib[kind]; mib < 1000000; mib += 1 + mib / 100) {
+            const node_memory_options_t options = {mib * MIB, 0, 64 * MIB, kind & 1, kind & 2};
+            const node_memory_plan_t plan = node_memory_plan (&options);
+            ck_assert_uint_le (plan.total_bytes, options.found_bytes);
+            ck_assert_uint_gt (plan.total_bytes,
+                               plan.states_bytes / 16 * 17 + 64 * MIB + s_pool_bytes (&plan.pools));
+            ck_assert (mib < 2048 || plan.states_bytes == (mib - 64) * MIB / 2);
+        }
+    }
+}
+END_TEST
+
+START_TEST (a_memory_max_that_was_set_is_kept_and_the_pools_shrink)
+{
+    node_memory_options_t options = {8192 * MIB, 7000 * MIB, 64 * MIB, true, false};
+    node_memory_plan_t plan = node_memory_plan (&options);
+    ck_assert_uint_eq (plan.states_bytes, 7000 * MIB);
+    ck_assert_uint_le (plan.total_bytes, options.found_bytes);
+
+    options.states_bytes = 9000 * MIB;
+    plan = node_memory_plan (&options);
+    ck_assert_uint_eq (plan.states_bytes, 9000 * MIB);
+    ck_assert_uint_gt (plan.total_bytes, options.found_bytes);
+    ck_assert_uint_gt (plan.pools.connection_bytes, 1000 * MIB);
+}
+END_TEST
+
 int main (void)
 {
     TCase *tests = tcase_create ("memory");
     tcase_add_checked_fixture (tests, s_setup, s_teardown);
+    tcase_add_test (tests, the_defaults_fit_into_the_memory_that_was_found);
+    tcase_add_test (tests, a_memory_max_that_was_set_is_kept_and_the_pools_shrink);
     tcase_add_test (tests, a_machine_without_containers_has_its_memory);
     tcase_add_test (tests, the_least_limit_of_the_groups_around_counts);
     tcase_add_test (tests, the_older_groups_are_understood_from_inside_a_container);

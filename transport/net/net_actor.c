@@ -80,8 +80,9 @@ static void s_list (net_t *self, net_served_t *group)
     }
 }
 
-static inline void s_add (net_t *self, net_served_t *group, uint16_t kind, const net_client_t *client,
-                   const protocol_request_t *request, dt_blob_t *frame)
+static inline void s_add (net_t *self, net_served_t *group, uint16_t kind,
+                          const net_client_t *client, const protocol_request_t *request,
+                          dt_blob_t *frame)
 {
     net_batch_t *batch = &group->batches[kind - NET_WRITE];
     if (!net_batch_fits (batch, request, frame)) {
@@ -158,37 +159,43 @@ static void s_take_back (net_t *self, const net_client_t *client, uint64_t id, c
     s_refuse_busy (self, client, id, why);
 }
 
-// Count the body of a large request until it is answered. False: it was refused.
+static uint64_t s_charged_bytes (const protocol_request_t *request)
+{
+    return request->body.bytes + NET_CHARGED_BYTES_MORE;
+}
+
+// Count the memory of a request until it is answered. False: it was refused.
 static bool s_charge (net_t *self, const net_client_t *client, const protocol_request_t *request)
 {
-    const char *refusal = net_common_take_bytes (self->common, client, request->body.bytes);
+    const char *refusal = net_common_take_bytes (self->common, client, s_charged_bytes (request));
     if (refusal) {
         s_take_back (self, client, request->id, refusal);
     }
     return !refusal;
 }
 
-static __attribute__ ((noinline)) void s_add_large_read (net_t *self, net_served_t *group,
-                                                         const net_client_t *client,
-                                                         const protocol_request_t *request,
-                                                         dt_blob_t *frame)
+// The read may wait for long, so it is copied: it must not keep a larger frame in memory.
+static __attribute__ ((noinline)) void s_add_charged_read (net_t *self, net_served_t *group,
+                                                           const net_client_t *client,
+                                                           const protocol_request_t *request)
 {
     if (s_charge (self, client, request)) {
-        s_add (self, group, NET_READ, client, request, frame);
+        s_add (self, group, NET_READ, client, request, NULL);
         net_requests_t *requests = group->batches[NET_READ - NET_WRITE].requests;
         requests->items[requests->count - 1].weight = (net_weight_t){.us = 1, .is_charged = true};
     }
 }
 
-static net_weight_t s_weigh (const net_served_t *group, const protocol_request_t *request)
+static net_weight_t s_weigh (const net_served_t *group, const protocol_request_t *request,
+                             bool is_charged)
 {
     net_weight_t weight = {0};
     if (group->group.weigh) {
         weight = group->group.weigh ((uint16_t) request->operation, request->body.data,
                                      request->body.bytes);
     }
-    if (request->body.bytes >= LIGHT_BYTES) {
-        const size_t us = weight.us + request->body.bytes / BYTES_PER_US;
+    if (is_charged) {
+        const size_t us = weight.us + (request->body.bytes + BYTES_PER_US - 1) / BYTES_PER_US;
         weight.us = us < UINT16_MAX ? (uint16_t) us : UINT16_MAX;
         weight.is_charged = true;
     }
@@ -199,9 +206,9 @@ static net_weight_t s_weigh (const net_served_t *group, const protocol_request_t
 static __attribute__ ((noinline)) void s_add_weighed (net_t *self, net_served_t *group,
                                                       const net_client_t *client,
                                                       const protocol_request_t *request,
-                                                      dt_blob_t *frame)
+                                                      dt_blob_t *frame, bool is_charged)
 {
-    const net_weight_t weight = s_weigh (group, request);
+    const net_weight_t weight = s_weigh (group, request, is_charged);
     if (weight.us == 0 && self->windows.held_bytes == 0) {
         s_add (self, group, NET_WRITE, client, request, frame);
         return;
@@ -223,7 +230,8 @@ static __attribute__ ((noinline)) void s_add_weighed (net_t *self, net_served_t 
     } else if (verdict == NET_WINDOW_HELD) {
         net_count_in_flight (self, group, 1);
     } else {
-        net_common_give_bytes (self->common, client, weight.is_charged ? request->body.bytes : 0);
+        net_common_give_bytes (self->common, client,
+                               weight.is_charged ? s_charged_bytes (request) : 0);
         s_take_back (self, client, request->id,
                      "this client has too many writes waiting for their turn; try again");
     }
@@ -270,8 +278,9 @@ static void s_on_request (net_t *self, const net_client_t *client,
                                    : "this node is stopping");
         return;
     }
-    if (atomic_load_explicit (&self->in_flight, memory_order_relaxed) + self->others_in_flight >=
-        net_common_in_flight_max (self->common)) {
+    const size_t in_flight =
+        atomic_load_explicit (&self->in_flight, memory_order_relaxed) + self->others_in_flight;
+    if (in_flight >= net_common_in_flight_max (self->common)) {
         net_count (&self->counters.busy, 1);
         net_refuse (self, client, request->id, DT_ERR_BUSY,
                     "too many requests in flight on this node (in-flight-max); try again");
@@ -280,13 +289,14 @@ static void s_on_request (net_t *self, const net_client_t *client,
     if (net_common_limits (self->common) && !s_take_share (self, client, request->id, kind)) {
         return;
     }
-    if (kind == NET_WRITE && (request->operation != PROTOCOL_PUT ||
-                              request->body.bytes >= LIGHT_BYTES || self->windows.held_bytes > 0)) {
-        s_add_weighed (self, group, client, request, frame);
-    } else if (__builtin_expect (request->body.bytes >= LIGHT_BYTES, 0) && kind == NET_READ) {
-        s_add_large_read (self, group, client, request, frame);
-    } else {
-        s_add (self, group, kind, client, request, frame);
+    const bool is_charged = request->body.bytes >= LIGHT_BYTES || in_flight >= self->uncharged_max;
+    if (kind == NET_WRITE &&
+        (request->operation != PROTOCOL_PUT || is_charged || self->windows.held_bytes > 0)) {
+        s_add_weighed (self, group, client, request, frame, is_charged);
+    } else if (__builtin_expect (is_charged, 0) && kind == NET_READ) {
+        s_add_charged_read (self, group, client, request);
+    } else { // A request that waits for an index must not keep its whole frame in memory.
+        s_add (self, group, kind, client, request, request->min_index ? NULL : frame);
     }
 }
 
@@ -612,6 +622,10 @@ net_t *net_new (actor_host_t *host, const net_options_t *options)
     self->env = actor_host_env (host);
     self->options = *options;
     self->common = options->common;
+    const client_accounts_t *accounts = self->common->pools.accounts;
+    const uint64_t pool =
+        accounts ? client_accounts_size (accounts, PROTOCOL_POOL_REQUEST_BYTES) : 0;
+    self->uncharged_max = pool ? pool / NET_UNCHARGED_PART / LIGHT_BYTES : SIZE_MAX;
     self->write_batching.always = options->writes_gather;
     self->actor = actor_new (host, &(actor_options_t){
                                        .name = options->name,

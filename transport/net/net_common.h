@@ -27,6 +27,10 @@ typedef struct {
     uint64_t in_flight_max;    // requests accepted and not yet answered
 } net_limits_t;
 
+// Short requests are not charged until so many are in flight that they could take this part of the pool
+// request-bytes. From then on every read and write is.
+enum { NET_UNCHARGED_PART = 4 };
+
 typedef struct net_common net_common_t;
 
 // The node's pools. All zero: only the limits of net_limits_t apply, and `usage` is answered with nil.

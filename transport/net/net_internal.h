@@ -50,6 +50,7 @@ struct net {
     net_common_t *common;       // borrowed: what is counted for the node
     size_t told_in_flight;      // there
     size_t others_in_flight;    // as they have told at the begin of the round
+    size_t uncharged_max;       // With so many requests in flight, short ones are charged too.
     net_replies_t *replies;     // replies to be sent in this round; NULL: none
     uint32_t told;              // refusals of the frame that is being read
     bool strict;                // that frame asks for strict checking

@@ -294,7 +294,8 @@ void net_replies_add (net_replies_t *self, const net_requests_t *requests, uint3
         if (requests->message.type == NET_WRITE) {
             net_load_add (&open->load, request->weight);
         }
-        open->charged_bytes += request->weight.is_charged ? request->body_bytes : 0;
+        open->charged_bytes +=
+            request->weight.is_charged ? request->body_bytes + NET_CHARGED_BYTES_MORE : 0;
     }
     open->reads += requests->message.type == NET_READ &&
                    !protocol_is (request->operation, PROTOCOL_KIND_STREAM);

@@ -34,6 +34,7 @@ enum {
     NET_REQUESTS_MAX = 4096,              // of one batch; a batch becomes one log batch
     NET_REQUESTS_BYTES_MAX = 1024 * 1024, // bodies of one batch, unless one alone is larger
     NET_REPLY_FRAME_BYTES = 1024 * 1024,  // a frame of replies is closed once it is longer
+    NET_CHARGED_BYTES_MORE = 512,         // What a charged request counts beside its body.
     NET_REPLY_SHORT_BYTES = 128,          // of a body that is not worth leaving out
 };
 
@@ -51,14 +52,15 @@ uint64_t net_client_owner (const net_client_t *client);
 typedef struct {
     uint16_t us;        // 0 if the write is not counted.
     bool is_open_ended; // It also does work that depends on the data. Then `us` is above 0.
-    bool is_charged;    // Its body counts towards request-bytes. Then `us` is above 0, also in a read.
+    bool is_charged; // Its body counts towards request-bytes. Then `us` is above 0, also in a read.
 } net_weight_t;
 
 // The sum of several weights.
 typedef struct {
     uint64_t us;
     uint32_t open_ended; // The number of such writes.
-    uint32_t longest_us; // In replies: the longest time that one of these took; 0 if none was applied.
+    uint32_t
+        longest_us; // In replies: the longest time that one of these took; 0 if none was applied.
 } net_load_t;
 
 static inline void net_load_add (net_load_t *self, net_weight_t weight)
@@ -134,7 +136,7 @@ typedef struct {
     uint32_t replies;  // to requests that were in flight
     uint32_t reads;    // of them, to what changes nothing: NET_READs that are not about a stream
     net_load_t load;   // Of the writes among them.
-    uint64_t charged_bytes; // Of the bodies of their requests that are charged (net_weight_t).
+    uint64_t charged_bytes; // What their charged requests count (net_weight_t).
 } net_reply_frame_t;
 
 // For a client that has no room for a frame: put in the place of each long reply that it is to ask again,

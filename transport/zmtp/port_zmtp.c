@@ -34,12 +34,14 @@ enum {
     // An unfinished frame up to this size, as every command is, needs no claim on the budget.
     UNCLAIMED_BYTES_MAX = ZMTP_COMMAND_BYTES_MAX + ZMTP_HEADER_BYTES_MAX,
     ADMINISTRATORS_MORE = 256, // Connections that the admin socket gets when all others are in use.
+    REFUSAL_BYTES = 255,       // Replies this short may exceed the total for replies,
+    REFUSALS_PART = 64,        // by this part of it.
     BUDGET_FRAMES_MIN = 4,     // of the largest size, however little memory the port has
 };
 
 #define GREETING_NS (INT64_C (5000000000)) // for a client to say that it is one
 
-#define LOG_GAP_NS (INT64_C (10000000000)) // Between two log lines about refused connections.
+#define LOG_GAP_NS (INT64_C (10000000000)) // Between two log lines about the same limit.
 
 // What epoll tells and a route holds. incarnation 0: a listener or the timer.
 typedef struct {
@@ -88,6 +90,7 @@ typedef struct {
     size_t held;                         // bytes in buffers of replies that clients have not taken
     zmtp_budget_t budget;                // for unfinished frames
     int64_t log_ns;                      // No refused connection is logged before this time.
+    int64_t waits_log_ns;                // The same for a frame that waits for memory.
     transport_counters_t counters;
 } s_port_t;
 
@@ -230,9 +233,12 @@ static bool s_has_room (const s_port_t *self, const s_client_t *client, size_t b
     if (waits == 0) {
         return bytes <= SMALL_BYTES || self->held + bytes <= options->total_bytes_max;
     }
-    return waits + bytes <= options->client_bytes_max &&
-           self->held + bytes <=
-               transport_backlog_bytes_max (options->client_bytes_max, options->total_bytes_max);
+    // The refusal of a long reply must get through, or its client would wait until its timeout.
+    const size_t held_max =
+        bytes <= REFUSAL_BYTES
+            ? options->total_bytes_max + options->total_bytes_max / REFUSALS_PART
+            : transport_backlog_bytes_max (options->client_bytes_max, options->total_bytes_max);
+    return waits + bytes <= options->client_bytes_max && self->held + bytes <= held_max;
 }
 
 static uint32_t s_take_place (s_port_t *self)
@@ -449,6 +455,18 @@ static void s_hand_out (s_port_t *self, const s_client_t *client, const zmtp_ite
     self->counters.received_bytes += item->bytes;
 }
 
+static void s_log_waiting (s_port_t *self)
+{
+    const int64_t now_ns = self->env->now_ns (self->env);
+    if (now_ns >= self->waits_log_ns) {
+        self->waits_log_ns = now_ns + LOG_GAP_NS;
+        dt_log_warn (self->env, "transport",
+                     "large frames have to wait, because unfinished messages have filled their "
+                     "part of memory-max (unfinished-bytes in dtctl usage); this is logged at most "
+                     "every 10 seconds");
+    }
+}
+
 // Keep the rest of what was read until `wanted` bytes of it have arrived.
 static void s_keep (s_port_t *self, s_client_t *client, size_t wanted)
 {
@@ -463,6 +481,9 @@ static void s_keep (s_port_t *self, s_client_t *client, size_t wanted)
     const bool waits = large && !zmtp_budget_has_room (&self->budget, wanted);
     zmtp_stream_keep (&client->stream, self->chunk, self->at, self->end,
                       waits ? self->end - self->at : wanted);
+    if (waits) {
+        s_log_waiting (self);
+    }
     if (large) {
         zmtp_budget_claim (&self->budget, &client->claim, wanted);
         s_set_deadline (self, client, 0); // its heartbeats cannot be read while it waits

@@ -13,8 +13,8 @@
 //   dropped as it comes.
 // - Output: client_bytes_max for each connection (one body over the limit is let through when nothing
 //   is waiting) and total_bytes_max for all, see transport_backlog_bytes_max. Beyond them send refuses
-//   with DT_ERR_BUSY. A client may stop reading for any length of time; its connection is closed only if
-//   its machine stops answering (silence_ms).
+//   with DT_ERR_BUSY, but very short bodies may exceed the total a little. A client may stop reading for
+//   any length of time; its connection is closed only if its machine stops answering (silence_ms).
 //
 // What a client calls itself (ZMQ_ROUTING_ID) is not looked at: all are heard.
 
