@@ -29,6 +29,16 @@ foreach (name applications bad_input dtctl_exit_codes dtctl_life dtctl_requests 
     set_tests_properties (e2e_${name} PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
 endforeach ()
 
+# Each function moves gigabytes, so the longest ones are tests of their own.
+set (memory_cap /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_memory_cap.py ${CMAKE_BINARY_DIR})
+set (cap_encrypted test_an_encrypted_port_and_admin_socket_survive_a_memory_cap)
+set (cap_console test_the_console_survives_a_memory_cap)
+add_test (NAME e2e_memory_cap COMMAND ${memory_cap} --except ${cap_encrypted} ${cap_console})
+add_test (NAME e2e_memory_cap_encrypted COMMAND ${memory_cap} ${cap_encrypted})
+add_test (NAME e2e_memory_cap_console COMMAND ${memory_cap} ${cap_console})
+set_tests_properties (e2e_memory_cap e2e_memory_cap_encrypted e2e_memory_cap_console
+                      PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
+
 # One function needs Node.js, so it is a test of its own.
 set (subtree_clients /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_subtree_clients.py ${CMAKE_BINARY_DIR})
 add_test (NAME e2e_subtree_clients COMMAND ${subtree_clients} --except test_javascript_follows_a_subtree)

@@ -154,7 +154,8 @@ class Node:
     def start(self, wait=True, **settings):
         """Start the process and wait until it serves. Settings are flags: log_level="debug"."""
         check(self.process is None, f"{self.name} runs already")
-        arguments = [self.workspace.program("dtd", self.build), "--data-dir", self.data_dir,
+        arguments = [*self.workspace.node_prefix,
+                     self.workspace.program("dtd", self.build), "--data-dir", self.data_dir,
                      "--service", self.endpoint or "tcp://127.0.0.1:*"]
         for key, value in {**self.settings, **settings}.items():
             arguments += ["--" + key.replace("_", "-"), str(value)]
@@ -355,6 +356,7 @@ class Workspace:
         self.build = build
         self.path = tempfile.mkdtemp(prefix="dt-e2e-")
         self.nodes = []
+        self.node_prefix = []  # a command that replaces itself with each dtd, such as prlimit
         self.processes = []
 
     def program(self, name, build=None):
