@@ -346,6 +346,19 @@ START_TEST (an_interrupted_entry_is_not_rewound)
 }
 END_TEST
 
+START_TEST (an_interrupted_entry_of_which_nothing_was_sent_is_rewound)
+{
+    s_put_keys (5000);
+    const uint64_t stream = s_watch (2, (s_wanted_t){.path = "e", .after = 1});
+    ck_assert_str_eq (kv_reply (&s_kv), "[[0 0] [1 0]]");
+    ck_assert (s_call ());
+    const s_wanted_t replaying = {.path = "d", .after = 1, .first = 2};
+    ck_assert_int_eq (s_add (HEAVY, stream, 1, replaying), 0);
+    s_finish ();
+    ck_assert_uint_eq (s_events (HEAVY), 5000);
+}
+END_TEST
+
 START_TEST (new_rules_apply_right_after_an_interrupted_entry)
 {
     s_watch (DTKV_WATCH_SAME_MAX, (s_wanted_t){.path = "d"});
@@ -580,6 +593,7 @@ int main (void)
     tcase_add_test (turns, a_large_value_for_many_watches_of_a_stream_takes_many_calls);
     tcase_add_test (turns, an_event_in_many_ranges_takes_many_calls);
     tcase_add_test (turns, an_interrupted_entry_is_not_rewound);
+    tcase_add_test (turns, an_interrupted_entry_of_which_nothing_was_sent_is_rewound);
     tcase_add_test (turns, new_rules_apply_right_after_an_interrupted_entry);
     tcase_add_test (turns, a_stream_ends_if_the_rest_of_an_interrupted_entry_is_lost);
     tcase_add_test (turns, a_backlog_does_not_keep_progress_from_an_idle_stream);

@@ -493,7 +493,7 @@ static int s_add_one (dtkv_watches_t *self, watch_stream_t *stream, const s_want
 
 static int s_add (dtkv_watches_t *self, watch_stream_t *stream, s_body_t *body, dt_buffer_t *reply)
 {
-    if (stream->open_entry != 0 && body->may_rewind) {
+    if (stream->open_entry != 0 && stream->mid_entry && body->may_rewind) {
         self->why = "the stream is in the middle of a large log entry; acknowledge its pushes and "
                     "try again";
         return s_nil (reply, DT_ERR_BUSY);

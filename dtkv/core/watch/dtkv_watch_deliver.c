@@ -41,7 +41,14 @@ bool watch_may (const dtkv_watches_t *self, uint64_t who, uint32_t filters, cons
 
 void watch_rewind (dtkv_watches_t *self, watch_stream_t *stream, uint64_t position)
 {
-    dt_assert (stream->open_entry == 0);
+    if (stream->open_entry != 0) { // Nothing of that entry was sent, so it can begin again.
+        dt_assert (!stream->mid_entry);
+        const uint64_t start = dtkv_history_find (s_history (self), stream->open_entry - 1);
+        position = start < position ? start : position;
+        stream->open_entry = 0;
+        stream->is_mid_event = false;
+        stream->sweeps[WATCH_SWEEP_EVENT] = NULL;
+    }
     // The stream's other watches may want events that were not heard yet.
     uint64_t at = position < self->heard ? position : self->heard;
     if (stream->scanning && position >= stream->scan_at) {
