@@ -123,7 +123,7 @@ void client_accounts_set (client_accounts_t *self, const client_rules_t *rules)
 
 client_account_t *client_accounts_find (client_accounts_t *self, uint64_t who)
 {
-    if (who == ZAP_ADMINISTRATOR || !atomic_load (&self->has_rules)) {
+    if (who == ZAP_ADMINISTRATOR || zap_is_surplus (who) || !atomic_load (&self->has_rules)) {
         return NULL;
     }
     pthread_mutex_lock (&self->lock);

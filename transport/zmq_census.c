@@ -8,6 +8,7 @@
 
 #include "base/dt_memory.h"
 #include "transport/security/pending_handshakes_linux.h"
+#include "transport/security/zap_rules.h"
 
 enum {
     PAGE_COUNTERS = 1024,
@@ -51,6 +52,7 @@ typedef struct {
     uint64_t delivered;         // The counter's value at the last measurement.
     uint64_t held;              // Bytes inside libzmq.
     client_account_t *account;  // For which it is counted; may be NULL.
+    int64_t refused_ns;         // Since when it is known to be a surplus one; 0 if it is not.
 } s_connection_t;
 
 struct zmq_census {
@@ -194,7 +196,13 @@ static void s_measure (zmq_census_t *self, s_connection_t *connection)
     connection->is_stalled = handed_out == 0;
     connection->has_spoken = connection->has_spoken || handed_out > 0;
     if (connection->has_spoken && !connection->is_peer) {
-        connection->account = client_accounts_find (self->accounts, atomic_load (&counter->who));
+        const uint64_t who = atomic_load (&counter->who);
+        connection->account = client_accounts_find (self->accounts, who);
+        if (!zap_is_surplus (who)) {
+            connection->refused_ns = 0;
+        } else if (connection->refused_ns == 0) {
+            connection->refused_ns = self->env->now_ns (self->env);
+        }
     }
     s_count (self, connection, 1);
 }
@@ -215,6 +223,19 @@ uint64_t zmq_census_peer_bytes (uint64_t unfinished_bytes)
     const uint64_t bytes = unfinished_bytes;
     return (bytes > PEER_CONNECTIONS_BYTES_MIN ? bytes : PEER_CONNECTIONS_BYTES_MIN) +
            (bytes > PEER_BYTES_MIN ? bytes : PEER_BYTES_MIN);
+}
+
+// The refusal has had time to leave. It was logged when the connection was made.
+static void s_close_surplus (zmq_census_t *self, int64_t now_ns)
+{
+    for (size_t i = 0; i < self->count; i++) {
+        s_connection_t *connection = &self->connections[i];
+        if (!connection->is_closed && connection->refused_ns != 0 &&
+            now_ns - connection->refused_ns > SECOND_NS) {
+            pending_handshakes_linux.close (&connection->socket);
+            s_forget (self, connection);
+        }
+    }
 }
 
 static void s_limit_principals (zmq_census_t *self)
@@ -250,7 +271,8 @@ static void s_limit_connections (zmq_census_t *self, bool is_peer)
         open += s_is_open_at (&self->connections[i], is_peer);
     }
     for (size_t i = 0; i < self->count && open > size; i++) {
-        if (s_is_open_at (&self->connections[i], is_peer) && !self->connections[i].has_spoken) {
+        if (s_is_open_at (&self->connections[i], is_peer) &&
+            (!self->connections[i].has_spoken || self->connections[i].refused_ns != 0)) {
             s_close (self, &self->connections[i], why);
             open--;
         }
@@ -317,6 +339,7 @@ static void s_sweep (zmq_census_t *self, int64_t now_ns)
             s_measure (self, &self->connections[i]);
         }
     }
+    s_close_surplus (self, now_ns);
     s_limit_principals (self);
     for (int is_peer = 0; is_peer < 2; is_peer++) {
         s_limit_connections (self, is_peer);
@@ -421,7 +444,7 @@ static bool s_is_over_share (zmq_census_t *self, const client_account_t *account
     return *verdict == CLIENT_OVER_OWN_LIMIT || *verdict == CLIENT_OVER_SHARE;
 }
 
-static bool s_admits (void *argument, uint64_t who)
+static uint64_t s_admits (void *argument, uint64_t who)
 {
     zmq_census_t *self = argument;
     const client_account_t *account = client_accounts_find (self->accounts, who);
@@ -431,10 +454,10 @@ static bool s_admits (void *argument, uint64_t who)
         s_sweep (self, now_ns); // Some of its connections may have ended.
     }
     if (!s_is_over_share (self, account, &verdict)) {
-        return true;
+        return who;
     }
     s_log (self, "refused", account, client_verdict_of_connection (verdict));
-    return false;
+    return verdict == CLIENT_OVER_OWN_LIMIT ? ZAP_OVER_OWN_LIMIT : ZAP_OVER_SHARE;
 }
 
 zap_observer_t zmq_census_observer (zmq_census_t *self)

@@ -138,14 +138,31 @@ static void s_refuse_busy (net_t *self, const net_client_t *client, uint64_t id,
     net_refuse (self, client, id, DT_ERR_BUSY, why);
 }
 
+static void s_refuse_connection (net_t *self, const net_client_t *client, uint64_t id)
+{
+    s_refuse_busy (self, client, id,
+                   client->who == ZAP_OVER_OWN_LIMIT
+                       ? "this principal has reached its limit `connections` (see dtctl usage)"
+                       : "this principal has used up its share of `connections` (see dtctl usage)");
+}
+
+// Refusing these would cost a client its session or lock, or keep others waiting for what it holds.
+static bool s_is_upkeep (uint32_t operation)
+{
+    return operation == PROTOCOL_SESSION_KEEPALIVE || operation == PROTOCOL_SESSION_CLOSE ||
+           operation == PROTOCOL_LOCK_RENEW || operation == PROTOCOL_UNLOCK;
+}
+
 // False: the client has to wait, and was told so. The local administrator never has.
-static bool s_take_share (net_t *self, const net_client_t *client, uint64_t id, uint16_t kind)
+static bool s_take_share (net_t *self, const net_client_t *client,
+                          const protocol_request_t *request, uint16_t kind)
 {
     const char *refusal = client->who == ZAP_ADMINISTRATOR
                               ? NULL
-                              : net_common_take_share (self->common, client, kind == NET_WRITE);
+                              : net_common_take_share (self->common, client, kind == NET_WRITE,
+                                                       s_is_upkeep (request->operation));
     if (refusal) {
-        s_refuse_busy (self, client, id, refusal);
+        s_refuse_busy (self, client, request->id, refusal);
     }
     return !refusal;
 }
@@ -241,6 +258,10 @@ static void s_on_request (net_t *self, const net_client_t *client,
                           const protocol_request_t *request, dt_blob_t *frame)
 {
     net_count (&self->counters.requests, 1);
+    if (__builtin_expect (zap_is_surplus (client->who), 0)) {
+        s_refuse_connection (self, client, request->id);
+        return;
+    }
     if (__builtin_expect (!self->knows_rules, 0) && !net_knows_rules (self, client, request)) {
         return;
     }
@@ -286,7 +307,7 @@ static void s_on_request (net_t *self, const net_client_t *client,
                     "too many requests in flight on this node (in-flight-max); try again");
         return;
     }
-    if (net_common_limits (self->common) && !s_take_share (self, client, request->id, kind)) {
+    if (net_common_limits (self->common) && !s_take_share (self, client, request, kind)) {
         return;
     }
     const bool is_charged = request->body.bytes >= LIGHT_BYTES || in_flight >= self->uncharged_max;

@@ -76,7 +76,9 @@ static inline bool net_common_limits (const net_common_t *self)
 }
 
 // Count a request that is in flight. Returns NULL, or a static text that names the limit.
-const char *net_common_take_share (net_common_t *self, const net_client_t *client, bool write);
+// `is_upkeep`: it renews or ends a session or a lock, and does not count as a write.
+const char *net_common_take_share (net_common_t *self, const net_client_t *client, bool write,
+                                   bool is_upkeep);
 void net_common_give_back (net_common_t *self, const net_client_t *client, uint64_t requests);
 
 // The same for the bytes of a large request. These are counted whatever net_common_limits says.

@@ -5,6 +5,9 @@
 
 #define SECOND_NS INT64_C (1000000000)
 
+// Without any bound, one client could fill the node's in-flight-max with requests for upkeep.
+enum { UPKEEP_IN_FLIGHT_MORE = 1000 };
+
 static client_account_t *s_account (const net_common_t *self, const net_client_t *client)
 {
     return self->pools.accounts ? client_accounts_find (self->pools.accounts, client->who) : NULL;
@@ -33,17 +36,22 @@ static uint64_t s_rate_owner (const client_account_t *account, const net_client_
     return s_has_own_rates (account) ? s_number (account) : net_client_owner (client);
 }
 
-const char *net_common_take_share (net_common_t *self, const net_client_t *client, bool write)
+const char *net_common_take_share (net_common_t *self, const net_client_t *client, bool write,
+                                   bool is_upkeep)
 {
     const client_account_t *account = s_account (self, client);
     const uint64_t in_flight_max = s_own_limit (account, PROTOCOL_POOL_IN_FLIGHT);
     const uint64_t writes_max = s_own_limit (account, PROTOCOL_POOL_WRITES);
     const int64_t now_ns = self->env->now_ns (self->env);
     pthread_mutex_lock (&self->lock);
-    const net_share_limits_t limits = {
+    net_share_limits_t limits = {
         in_flight_max ? in_flight_max : self->shares.limits.in_flight_max,
         writes_max ? writes_max : self->shares.limits.writes_max,
     };
+    if (is_upkeep) {
+        limits.writes_max = 0;
+        limits.in_flight_max += limits.in_flight_max > 0 ? UPKEEP_IN_FLIGHT_MORE : 0;
+    }
     const net_share_answer_t answer = net_shares_take_within (
         &self->shares, s_rate_owner (account, client), write, now_ns, &limits);
     pthread_mutex_unlock (&self->lock);

@@ -25,6 +25,15 @@ typedef enum {
 
 enum { ZAP_ADMINISTRATOR = 1 }; // the number of the local administrator; 0: nobody in particular
 
+// The numbers of a connection that is over its principal's limit or share of connections. It is let
+// in only to be told so: all its requests are refused, and it is closed soon after the first.
+enum { ZAP_OVER_OWN_LIMIT = 2, ZAP_OVER_SHARE = 3 };
+
+static inline bool zap_is_surplus (uint64_t who)
+{
+    return who == ZAP_OVER_OWN_LIMIT || who == ZAP_OVER_SHARE;
+}
+
 // The number of a plain connection at the endpoint for nodes. It is not the number of any node key,
 // because those have a node id in their lower half.
 #define ZAP_PLAIN_NODE (UINT64_C (1) << 32)

@@ -99,8 +99,8 @@ static key_verdict_t s_judge (zap_server_t *self, const zap_request_t *request, 
         s_log_refusal (self, domain, request);
     }
     if (verdict == KEY_LET_IN && domain == ZAP_CLIENTS && atomic_load (&self->watched) > 0 &&
-        self->observer.admits && !self->observer.admits (self->observer.argument, *number)) {
-        return KEY_LATER;
+        self->observer.admits) {
+        *number = self->observer.admits (self->observer.argument, *number);
     }
     return verdict;
 }

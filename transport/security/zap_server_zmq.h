@@ -35,8 +35,9 @@ typedef struct {
     void *argument;
     // A TCP connection was accepted, at the endpoint for other nodes or at the one for clients.
     void (*accepted) (void *argument, const pending_handshake_t *connection, bool is_peer);
-    // Whether a client with a valid key may have one more connection.
-    bool (*admits) (void *argument, uint64_t who);
+    // Returns `who` if a client with a valid key may have one more connection, and otherwise
+    // ZAP_OVER_OWN_LIMIT or ZAP_OVER_SHARE.
+    uint64_t (*admits) (void *argument, uint64_t who);
     // Returns the milliseconds until the next call is due; -1: none is.
     long (*tick) (void *argument);
 } zap_observer_t;

@@ -68,6 +68,12 @@ void client_hello_answered (client_loop_t *self, uint32_t number, const dt_resul
 {
     client_link_t *link = &self->links[number];
     protocol_hello_reply_t hello;
+    link->limit_ms = 0;
+    if (result->code == DT_BUSY && result->message.bytes > 0) {
+        (void) snprintf (link->limit, sizeof link->limit, "%.*s", (int) result->message.bytes,
+                         (const char *) result->message.data);
+        link->limit_ms = self->now_ms + CLIENT_HELLO_TIMEOUT_MS;
+    }
     if (result->code != DT_SUCCESS) {
         char text[120];
         snprintf (text, sizeof text, "hello: %s %.*s", dt_code_text (result->code),

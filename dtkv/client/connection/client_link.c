@@ -48,6 +48,16 @@ const resolver_name_t *client_links_unknown (const client_loop_t *self)
     return NULL;
 }
 
+const client_link_t *client_links_limited (const client_loop_t *self)
+{
+    for (uint32_t i = 0; i < self->link_count; i++) {
+        if (self->links[i].limit_ms > self->now_ms) {
+            return &self->links[i];
+        }
+    }
+    return NULL;
+}
+
 const client_link_t *client_links_refused (const client_loop_t *self)
 {
     for (uint32_t i = 0; i < self->link_count; i++) {
@@ -125,9 +135,12 @@ static void s_fail (client_loop_t *self, uint32_t number, int code, const char *
     // That a node is down must not hide that another one wants a key.
     const client_link_t *link = &self->links[number];
     const client_link_t *refused = link->refusal ? link : client_links_refused (self);
+    const client_link_t *limited = client_links_limited (self);
     if (refused) {
         client_loop_note (self, s_is_shut_out (self) ? DT_DENIED : DT_TIMEOUT, "%s: %s",
                           refused->address, refused->refusal);
+    } else if (limited) {
+        client_loop_note (self, DT_TIMEOUT, "%s: %s", limited->address, limited->limit);
     } else {
         client_loop_note (self, code, "%s: %s", link->address, why);
     }

@@ -143,6 +143,8 @@ typedef struct {
     int64_t round_trip_ns; // the round-trip time
     int64_t begun_ms;      // when the link began to connect
     int64_t due_ms;        // end of CONNECTING, HELLO or BACKOFF; else CLIENT_NEVER
+    char limit[128];       // the message with which the node last refused it for a limit
+    int64_t limit_ms;      // until when that message explains failures; 0: there is none
 } client_link_t;
 
 // Where a loop connects to, and with which identity. Clients with equal values share a loop.
@@ -290,6 +292,9 @@ const resolver_name_t *client_links_unknown (const client_loop_t *self);
 // A link whose node refuses the client, or NULL. Even a client that other nodes accept needs this
 // node when it is the leader.
 const client_link_t *client_links_refused (const client_loop_t *self);
+
+// A link whose node has recently refused it because of a limit on connections, or NULL.
+const client_link_t *client_links_limited (const client_loop_t *self);
 
 // A node has answered as it does when the client key was revoked. True: the key file has another
 // client key by now, so all connections were closed, and the requests in flight count as lost.

@@ -227,6 +227,11 @@ static dt_bytes_t s_explain (const dt_client_t *self, const client_slot_t *slot,
         snprintf (text, EXPLANATION_BYTES, "%s: %s", refused->address, refused->refusal);
         return dt_text (text);
     }
+    const client_link_t *limited = client_links_limited (self->loop);
+    if (limited) {
+        (void) snprintf (text, EXPLANATION_BYTES, "%s: %s", limited->address, limited->limit);
+        return dt_text (text);
+    }
     if (client_hints_explain (&self->hints, self->loop, s_frame (slot)->key.group, text,
                               EXPLANATION_BYTES)) {
         return dt_text (text);
