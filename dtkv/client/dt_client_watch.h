@@ -117,8 +117,8 @@ typedef struct {
     void *user;
 } dt_watch_options_t;
 
-// Begin to watch; waits for nobody. The first event is READY (or ENDED): a watch from now on covers
-// what is written after that. DT_INVALID: an option is wrong.
+// Begin to watch; waits for nobody. The first event is READY (or ENDED, or AWAY for a limit): a watch
+// from now on covers what is written after READY. DT_INVALID: an option is wrong.
 DT_PUBLIC int dt_watch_new (dt_watch_t **watch_p, dt_client_t *client,
                             const dt_watch_options_t *options);
 
@@ -154,6 +154,14 @@ typedef struct {
 } dt_watch_status_t;
 
 DT_PUBLIC void dt_watch_status (dt_watch_t *self, dt_watch_status_t *status);
+
+#define DT_WATCH_MESSAGE_BYTES 256
+
+// If every node refuses a watch because of a limit, the watch reports DT_WATCH_AWAY with the code
+// DT_TOO_MANY_WATCHES, even before its first DT_WATCH_READY, and keeps trying. This call then copies
+// the node's message, which names the limit, to `text` and returns `text`. The text is empty if there
+// is no such message. DT_WATCH_MESSAGE_BYTES are enough.
+DT_PUBLIC const char *dt_watch_message (dt_watch_t *self, char *text, size_t text_bytes);
 
 #ifdef __cplusplus
 }

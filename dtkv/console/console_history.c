@@ -15,8 +15,9 @@ enum {
 typedef struct {
     json_t *items; // the oldest first
     uint64_t limit;
-    uint64_t until; // index up to which it is to be read
-    bool complete;  // there was nothing before
+    uint64_t until;                       // index up to which it is to be read
+    bool complete;                        // there was nothing before
+    char refusal[DT_WATCH_MESSAGE_BYTES]; // names the limit for which the watch was refused
 } s_history_t;
 
 static void s_add (s_history_t *self, json_t *item)
@@ -63,7 +64,8 @@ static int s_take (s_history_t *self, dt_watch_t *watch, uint64_t wait_ms, uint6
     } else if (event.kind == DT_WATCH_GAP) {
         *oldest = event.oldest_index;
         return DT_COMPACTED;
-    } else if (event.kind == DT_WATCH_ENDED) {
+    } else if (event.kind == DT_WATCH_ENDED || event.code == DT_TOO_MANY_WATCHES) {
+        dt_watch_message (watch, self->refusal, sizeof self->refusal);
         return event.code;
     }
     bool tells = event.kind == DT_WATCH_CHANGES || event.kind == DT_WATCH_PROGRESS;
@@ -138,7 +140,9 @@ void console_history (console_call_t *call)
     if (dt_code_is_success (code)) {
         s_answer (call, &self);
     } else {
-        console_fail (call, code, NULL);
+        console_fail (
+            call, code,
+            &(dt_result_t){.outcome = DT_OUTCOME_NOT_DONE, .message = dt_text (self.refusal)});
     }
     json_decref (self.items);
     dt_result_free (&result);

@@ -30,6 +30,7 @@ typedef struct {
     uint64_t index;   // up to which everything was told
     int64_t spoke_ns; // when something was sent last
     bool names;       // without values
+    bool has_begun;   // a node has served the watch
 } s_stream_t;
 
 // --- events --------------------------------------------------------------------------------------
@@ -98,9 +99,14 @@ static json_t *s_show_index (const char *name, uint64_t index)
     return json_pack ("{s:I}", name, (json_int_t) index);
 }
 
-// Nodes tell a watch no more than its code.
+// Nodes tell a watch no more than its code, unless it is over a limit.
 static json_t *s_show_error (const s_stream_t *self, int code)
 {
+    if (code == DT_TOO_MANY_WATCHES) {
+        char text[DT_WATCH_MESSAGE_BYTES];
+        return console_json_error (code, DT_OUTCOME_NOT_DONE,
+                                   dt_text (dt_watch_message (self->watch, text, sizeof text)));
+    }
     const char *needs = self->names ? "needs list on it or above" : "needs watch on it or above";
     return console_json_error (code, DT_OUTCOME_NOT_DONE, dt_text (code == DT_DENIED ? needs : ""));
 }
@@ -125,6 +131,7 @@ static bool s_tell (s_stream_t *self, const dt_watch_event_t *event, dt_buffer_t
 {
     switch (event->kind) {
     case DT_WATCH_READY:
+        self->has_begun = true;
         if (self->index > 0) { // It was live before, and may have followed its subtree.
             s_find_group (self);
         }
@@ -151,6 +158,10 @@ static bool s_tell (s_stream_t *self, const dt_watch_event_t *event, dt_buffer_t
         self->index = event->index;
         break;
     case DT_WATCH_AWAY:
+        if (event->code == DT_TOO_MANY_WATCHES && !self->has_begun) {
+            s_say (self, "ended", s_show_error (self, event->code), out);
+            return false;
+        }
         s_say (self, "away", s_show_error (self, event->code), out);
         break;
     case DT_WATCH_GAP:

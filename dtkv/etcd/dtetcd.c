@@ -119,6 +119,7 @@ static int s_start (dtetcd_t *self)
                               .root = self->options.root,
                               .client_url = listen.url,
                               .announce = *self->options.advertise,
+                              .env = &self->env,
                           },
                           why, sizeof why);
     if (rc != 0) {

@@ -183,5 +183,18 @@ def test_a_gateway_whose_principal_was_removed_says_so_once_and_asks_less_often(
     check_equal(gateway.log().count("do not allow this gateway"), 1, "lines about the cause")
 
 
+def test_a_refused_watch_names_the_limit(workspace: Workspace) -> None:
+    etcd_lib.program(workspace)
+    guarded = Guarded(workspace)
+    guarded.admin("mkdir", "etcd")
+    own, carol = guarded.add("gateway", "all etcd"), guarded.add("carol", "all etcd")
+    guarded.admin("limit", "set", "carol", "watch-bytes", "1KiB")
+    gateway = Gateway(workspace, guarded.cluster.endpoints, "dtetcd", "--key", own).start()
+    ran = gateway.ctl("--user", f"carol:{password(carol)}", "watch", "a", code=None)
+    check(ran.code != 0 and "`watch-bytes`" in ran.err, ran)
+    lib.until(lambda: "`watch-bytes`" in gateway.log(), "the log names the limit")
+    check_equal(gateway.ctl("put", "a", "1").text, "OK\n")
+
+
 if __name__ == "__main__":
     lib.main(globals())

@@ -7,6 +7,7 @@
 // A request's id is the stream's tag, which no two streams of a client share, and the number of the
 // watch with what was sent.
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "base/dt_memory.h"
@@ -344,7 +345,8 @@ static bool s_turn (dt_watch_t *self, client_watch_send_t sent, const dt_result_
     if (client_watch_state_moved (&self->state, client->loop->now_ms, &moved)) {
         client_route_learn (client, moved.mount, moved.group);
         s_leave (self);
-        self->lane.link = self->link; // This node is connected, and hosts the group or knows who does.
+        self->lane.link =
+            self->link; // This node is connected, and hosts the group or knows who does.
         self->group = moved.group ? moved.group : client->options.group;
     }
     return true;
@@ -617,6 +619,18 @@ void dt_watch_ask (dt_watch_t *self)
     client_watch_state_ask (&self->state);
     s_hasten (self);
     pthread_mutex_unlock (&self->mutex);
+}
+
+const char *dt_watch_message (dt_watch_t *self, char *text, size_t text_bytes)
+{
+    if (client_is_inherited (self->process)) {
+        (void) snprintf (text, text_bytes, "%s", "");
+        return text;
+    }
+    pthread_mutex_lock (&self->mutex);
+    (void) snprintf (text, text_bytes, "%s", self->state.limit ? self->state.limit : "");
+    pthread_mutex_unlock (&self->mutex);
+    return text;
 }
 
 void dt_watch_status (dt_watch_t *self, dt_watch_status_t *status)

@@ -98,8 +98,14 @@ static bool s_give_status (client_watch_state_t *self, dt_watch_event_t *event)
         event->code = self->code;
         event->oldest_index = self->phase == CLIENT_WATCH_GAP ? self->oldest : 0;
         self->shown_end = true;
-        self->shown = false;
+        self->tells_limit = self->shown = false;
         return news;
+    }
+    if (self->tells_limit) {
+        event->kind = DT_WATCH_AWAY;
+        event->code = DT_TOO_MANY_WATCHES;
+        self->tells_limit = self->shown = false;
+        return true;
     }
     if (self->shown && self->phase != CLIENT_WATCH_LIVE && !client_watch_state_is_hopping (self)) {
         event->kind = DT_WATCH_AWAY;

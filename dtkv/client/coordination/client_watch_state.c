@@ -51,6 +51,7 @@ void client_watch_state_deinit (client_watch_state_t *self)
         client_watch_piece_pop (self);
     }
     client_watch_piece_free (&self->held);
+    free (self->limit);
     free ((void *) self->options.path.data);
     free ((void *) self->range.from.data);
     free ((void *) self->range.to.data);
@@ -162,6 +163,21 @@ static void s_refused (client_watch_state_t *self, int64_t now_ms, unsigned node
     self->compacted = false;
 }
 
+// Each node has its own limits, so all are asked before the user is told. The watch keeps trying,
+// because streams that it or an earlier program has left behind may be what fills the limit.
+static void s_limited (client_watch_state_t *self, int64_t now_ms, unsigned nodes,
+                       dt_bytes_t message)
+{
+    free (self->limit);
+    self->limit = dt_zalloc (message.bytes + 1, 1);
+    if (message.bytes > 0) {
+        memcpy (self->limit, message.data, message.bytes);
+    }
+    client_watch_state_lost (self, now_ms, DT_TOO_MANY_WATCHES);
+    self->limited++;
+    self->tells_limit |= self->limited == nodes;
+}
+
 static void s_lower (uint64_t *index, uint64_t limit)
 {
     *index = *index < limit ? *index : limit;
@@ -171,7 +187,8 @@ static void s_lower (uint64_t *index, uint64_t limit)
 // carried, would skip the first changes in the new one.
 static void s_hand_over (client_watch_state_t *self, uint64_t index, uint32_t target)
 {
-    bool awaited = self->options.awaits && self->options.resume && self->options.after_index > index;
+    bool awaited =
+        self->options.awaits && self->options.resume && self->options.after_index > index;
     self->index = awaited ? self->options.after_index : index;
     s_lower (&self->taken, self->index);
     for (client_watch_piece_t *piece = self->first; piece; piece = piece->next) {
@@ -393,7 +410,7 @@ static void s_added (client_watch_state_t *self, int64_t now_ms, unsigned nodes,
         s_refused (self, now_ms, nodes, code);
         return;
     case DT_TOO_MANY_WATCHES:
-        client_watch_state_lost (self, now_ms, code);
+        s_limited (self, now_ms, nodes, reply->message);
         return;
     default:
         client_watch_state_end (self, code);
@@ -411,6 +428,10 @@ static void s_added (client_watch_state_t *self, int64_t now_ms, unsigned nodes,
     self->phase = CLIENT_WATCH_LIVE;
     self->code = 0;
     self->settled = true;
+    self->limited = 0;
+    self->tells_limit = false;
+    free (self->limit);
+    self->limit = NULL;
     self->failures = self->refusals = self->hops = 0;
     self->compacted = false;
     self->oldest = 0;
@@ -450,6 +471,8 @@ void client_watch_state_reply (client_watch_state_t *self, int64_t now_ms, unsig
     }
     if (s_is_refusal (reply->code) && !s_seeks_host (self, reply->code)) {
         s_refused (self, now_ms, nodes, reply->code);
+    } else if (reply->code == DT_TOO_MANY_WATCHES) {
+        s_limited (self, now_ms, nodes, reply->message);
     } else if (reply->code) {
         client_watch_state_lost (self, now_ms, reply->code);
     } else if (sent == CLIENT_WATCH_SEND_OPEN) {
@@ -569,9 +592,8 @@ int64_t client_watch_state_due (const client_watch_state_t *self)
         if (self->answer_ms != INT64_MAX) {
             return self->answer_ms;
         }
-        return self->phase == CLIENT_WATCH_ADDING || self->asks || s_must_ack (self)
-                   ? 0
-                   : self->due_ms;
+        return self->phase == CLIENT_WATCH_ADDING || self->asks || s_must_ack (self) ? 0
+                                                                                     : self->due_ms;
     default:
         return INT64_MAX;
     }

@@ -61,15 +61,20 @@ typedef struct {
     dt_random_t random;
 
     client_watch_phase_t phase;
-    int code;          // why it is APART or OVER
-    int64_t due_ms;    // APART: the next attempt; LIVE: the next acknowledgement at the latest
+    int code;            // why it is APART or OVER
+    int64_t due_ms;      // APART: the next attempt; LIVE: the next acknowledgement at the latest
     unsigned mute_beats; // answered since the last push, while nothing waited to be taken
-    int64_t answer_ms; // when the answer must have come; INT64_MAX: none is waited for
-    bool connected;    // APART: there is a node to ask
-    unsigned failures; // in a row
-    unsigned refusals; // nodes that cannot serve it, in a row
-    bool compacted;    // one of them because of its history
-    uint64_t oldest;   // after which the history of the best of them begins; 0: not known
+    int64_t answer_ms;   // when the answer must have come; INT64_MAX: none is waited for
+    bool connected;      // APART: there is a node to ask
+    unsigned failures;   // in a row
+    unsigned refusals;   // nodes that cannot serve it, in a row
+    bool compacted;      // one of them because of its history
+    uint64_t oldest;     // after which the history of the best of them begins; 0: not known
+
+    // Limits for watches.
+    unsigned limited; // Refusals because of a limit since it was last live.
+    bool tells_limit; // The user is yet to hear that every node has refused it.
+    char *limit;      // The message of the last such refusal; owned, and NULL while it is live.
 
     // The stream.
     uint32_t epoch;      // counts streams

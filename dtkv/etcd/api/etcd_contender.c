@@ -95,8 +95,9 @@ static void s_on_passed (etcd_reader_t *reader, int64_t revision)
     (void) revision;
 }
 
-static void s_on_lost (etcd_reader_t *reader, int64_t compacted, int code)
+static void s_on_lost (etcd_reader_t *reader, int64_t compacted, int code, const char *limit)
 {
+    (void) limit;
     if (compacted) {
         s_look ((etcd_contender_t *) reader);
     } else {

@@ -253,14 +253,14 @@ static void s_on_passed (etcd_reader_t *reader, int64_t revision)
     (void) revision;
 }
 
-static void s_on_lost (etcd_reader_t *reader, int64_t compacted, int code)
+static void s_on_lost (etcd_reader_t *reader, int64_t compacted, int code, const char *limit)
 {
     s_listener_t *self = (s_listener_t *) reader;
     if (compacted) {
         s_look (self);
         return;
     }
-    s_fail (self->call, etcd_error_text (etcd_error_of (code)));
+    s_fail (self->call, *limit ? limit : etcd_error_text (etcd_error_of (code)));
     s_free_listener (self);
 }
 

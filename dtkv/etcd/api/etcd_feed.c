@@ -39,8 +39,9 @@ struct etcd_feed {
     etcd_reader_t *readers;
     etcd_reader_t *coming; // the next to be called
     dt_watch_t *watch;
-    bool busy; // readers are being called
-    bool dead; // to be freed
+    bool has_begun; // a node has served the watch
+    bool busy;      // readers are being called
+    bool dead;      // to be freed
     bool late; // it is in the table under its first revision, because the shared feed is past that
 
     // Revisions that were handed out, from the first that a held reader waits for.
@@ -125,7 +126,15 @@ static void s_on_event (void *user, dt_watch_t *watch, const dt_watch_event_t *e
         event = &gap; // clients of etcd read anew after a compaction
     }
     bool changes = event->kind == DT_WATCH_CHANGES;
-    (void) watch;
+    if (event->code == DT_TOO_MANY_WATCHES && watch) {
+        char limit[DT_WATCH_MESSAGE_BYTES];
+        etcd_store_log_refused_watch (self->store, dt_watch_message (watch, limit, sizeof limit));
+    }
+    const dt_watch_event_t refused = {.kind = DT_WATCH_ENDED, .code = DT_TOO_MANY_WATCHES};
+    if (event->code == DT_TOO_MANY_WATCHES && !self->has_begun) {
+        event = &refused;
+    }
+    self->has_begun |= event->kind == DT_WATCH_READY;
     if (event->kind == DT_WATCH_READY || event->kind == DT_WATCH_AWAY) {
         return; // nothing is lost meanwhile
     }
@@ -431,6 +440,10 @@ static void s_give_end (etcd_feed_t *self, const dt_watch_event_t *event)
         etcd_store_header (self->store, &header, 0);
         oldest = header.revision > oldest ? header.revision : oldest;
     }
+    char limit[DT_WATCH_MESSAGE_BYTES] = "";
+    if (event->code == DT_TOO_MANY_WATCHES && self->watch) {
+        dt_watch_message (self->watch, limit, sizeof limit);
+    }
     s_exit (self); // nobody joins any more
     self->coming = self->readers;
     for (etcd_reader_t *reader; (reader = s_next_reader (self));) {
@@ -444,7 +457,7 @@ static void s_give_end (etcd_feed_t *self, const dt_watch_event_t *event)
             etcd_feed_join (self->store, reader, &range, reader->first);
             etcd_feed_ask (reader); // it may have asked here
         } else {
-            reader->calls->lost (reader, compacted ? oldest + 1 : 0, event->code);
+            reader->calls->lost (reader, compacted ? oldest + 1 : 0, event->code, limit);
         }
     }
 }

@@ -34,8 +34,9 @@ typedef struct {
     // Everything up to `revision` was given. Called after changes, and when a reader has asked.
     void (*passed) (etcd_reader_t *reader, int64_t revision);
     // The feed cannot go on. `compacted`: what is wanted is gone, and this is the oldest revision from which
-    // one can read; 0: `code`, of the client library, says why.
-    void (*lost) (etcd_reader_t *reader, int64_t compacted, int code);
+    // one can read; 0: `code`, of the client library, says why. `limit` is the node's message if it has
+    // refused the watch for a limit, and otherwise empty.
+    void (*lost) (etcd_reader_t *reader, int64_t compacted, int code, const char *limit);
 } etcd_reader_calls_t;
 
 // Embedded in what reads. Zeroed: it reads nothing.

@@ -232,10 +232,20 @@ static void s_cancel (s_reader_t *self, int64_t compacted, const char *reason)
     }
 }
 
-static void s_on_lost (etcd_reader_t *reader, int64_t compacted, int code)
+static void s_on_gone (etcd_call_t *call);
+
+static void s_on_lost (etcd_reader_t *reader, int64_t compacted, int code, const char *limit)
 {
-    s_cancel ((s_reader_t *) reader, compacted,
-              compacted ? NULL : etcd_error_text (etcd_error_of (code)));
+    s_reader_t *self = (s_reader_t *) reader;
+    const char *reason = compacted ? NULL : *limit ? limit : etcd_error_text (etcd_error_of (code));
+    // etcd's Go client drops the reason for cancelling a watch, but shows the error of a stream.
+    if (code == DT_TOO_MANY_WATCHES && self->stream->state.count == 1 && !self->stream->first) {
+        etcd_call_t *call = self->stream->call;
+        s_on_gone (call);
+        etcd_call_end (call, ETCD_RESOURCE_EXHAUSTED, reason);
+        return;
+    }
+    s_cancel (self, compacted, reason);
 }
 
 static const etcd_reader_calls_t s_calls = {s_on_changed, s_on_passed, s_on_lost};

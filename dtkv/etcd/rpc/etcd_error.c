@@ -43,6 +43,8 @@ etcd_error_t etcd_error_of (int dt_code)
         return ETCD_ERROR_TOO_MANY_LEASES;
     case DT_TOO_MANY_OWNED:
         return ETCD_ERROR_TOO_MANY_LEASED;
+    case DT_TOO_MANY_WATCHES:
+        return ETCD_ERROR_TOO_MANY_WATCHES;
     case DT_INVALID_TTL:
         return ETCD_ERROR_LEASE_TTL_TOO_LARGE;
     case DT_COMPACTED:

@@ -44,6 +44,8 @@
     X (TOO_DEEP, INVALID_ARGUMENT, "etcdserver: transactions can be nested at most 3 levels deep") \
     X (TOO_MANY_LEASES, RESOURCE_EXHAUSTED, "etcdserver: too many leases")                         \
     X (TOO_MANY_LEASED, RESOURCE_EXHAUSTED, "etcdserver: too many keys attached to one lease")     \
+    X (TOO_MANY_WATCHES, RESOURCE_EXHAUSTED,                                                       \
+       "etcdserver: too many watches; see watch-bytes in `dtctl usage`")                           \
     X (READ_ONLY, FAILED_PRECONDITION, "etcdserver: the store is read-only")                       \
     X (OLD_NODES, UNIMPLEMENTED,                                                                   \
        "etcdserver: the cluster's nodes are too old for this request; upgrade them")               \

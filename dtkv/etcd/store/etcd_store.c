@@ -59,6 +59,8 @@ struct etcd_store {
     bool asks_term;    // the answer is under way
     bool asks_member;  // likewise
     etcd_feeds_t *feeds;
+    const dt_env_t *env; // borrowed; NULL: nothing is logged
+    int64_t log_ms;      // no refused watch is logged before
 };
 
 // --- answers -------------------------------------------------------------------------------------
@@ -373,6 +375,10 @@ int etcd_store_open (etcd_store_t **self_p, tcp_loop_t *loop, const etcd_store_o
     }
     etcd_store_t *self = s_new (loop, client, options->root);
     self->own_home = home ? s_new (loop, home, options->root) : NULL;
+    self->env = options->home ? options->home->env : options->env;
+    if (self->own_home) {
+        self->own_home->env = self->env;
+    }
     self->home = options->home ? options->home : self->own_home ? self->own_home : self;
     if (tcp_loop_watch (loop, &self->source, EPOLLIN) != 0 ||
         (home && tcp_loop_watch (loop, &self->own_home->source, EPOLLIN) != 0)) {
@@ -416,6 +422,15 @@ void etcd_store_close (etcd_store_t **self_p)
 dt_client_t *etcd_store_client (etcd_store_t *self)
 {
     return self->client;
+}
+
+void etcd_store_log_refused_watch (etcd_store_t *self, const char *message)
+{
+    const int64_t now_ms = tcp_loop_now_ms (self->loop);
+    if (self->env && now_ms >= self->log_ms) {
+        self->log_ms = now_ms + 10000;
+        dt_log_warn (self->env, "dtetcd", "the cluster has refused a watch: %s", message);
+    }
 }
 
 tcp_loop_t *etcd_store_loop (etcd_store_t *self)

@@ -15,6 +15,7 @@
 #define ETCD_STORE_H
 
 #include "base/dt_buffer.h"
+#include "base/dt_env.h"
 #include "dtkv/client/dt_client.h"
 #include "dtkv/etcd/proto/etcdserverpb.pb-c.h"
 #include "dtkv/etcd/rpc/etcd_call.h"
@@ -32,6 +33,7 @@ typedef struct {
     bool announce;
     etcd_store_t *home;          // of another store that has the same node; NULL: it gets its own
     uint32_t connect_timeout_ms; // etcd_store_open waits this long for a node; 0: it does not
+    const dt_env_t *env;         // for the log; borrowed. NULL: that of `home`, or there is no log
 } etcd_store_options_t;
 
 // Connect. Otherwise a code as dt_client_open gives, and `error` says what is wrong.
@@ -84,6 +86,9 @@ uint64_t etcd_store_kept_bytes (const etcd_store_t *self);
 // NULL while the store closes.
 dt_client_t *etcd_store_client (etcd_store_t *self);
 tcp_loop_t *etcd_store_loop (etcd_store_t *self);
+
+// Log a node's message about a limit for watches, at most once in ten seconds.
+void etcd_store_log_refused_watch (etcd_store_t *self, const char *message);
 
 // The store as the gateway's own node alone tells of it, for what is about that node.
 etcd_store_t *etcd_store_home (etcd_store_t *self);

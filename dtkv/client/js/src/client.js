@@ -33,7 +33,8 @@ export class Client {
     /** A node has answered. @type {Promise<void>} */
     this.ready = new Promise((ready) => {
       this.sockets = new Sockets(keys, (what) => this.enter(what));
-      this.core = new Core(this.sockets, { group, ttl, ready, lost });
+      const warn = (/** @type {string} */ text) => process.emitWarning(text, 'DongtingWarning');
+      this.core = new Core(this.sockets, { group, ttl, ready, lost, warn });
     });
     this.enter((core) => {
       for (const address of addresses) core.nodes.add(address, true);

@@ -20,6 +20,7 @@ import { Writer, toText } from './wire.js';
 /** @import { Reply } from './wire.js' */
 
 const FRAME_BYTES = 1 << 20; // what piled up travels in frames of about this size
+const CLOSE_DELAY_MS = 1000; // for the nodes to hear that the watches have ended
 const HOPS_AT_ONCE = 4; // from group to group; then a mount point is being changed
 const TIMEOUT_MAX_MS = 600000;
 const REVOKED = [codes.DENIED, codes.SESSION_UNKNOWN]; // a revoked key does not see its principal's sessions either
@@ -84,6 +85,7 @@ export class Core {
   /** @type {Set<Call>} */ #resting = new Set(); // before the next attempt
   #id = 0;
   #closing = false;
+  /** @type {Set<{ ended?: () => void }>} */ #delays = new Set(); // requests that close() waits for
   closed = false;
   client = newClientId();
   // What nodes say in their greeting.
@@ -93,16 +95,17 @@ export class Core {
   /**
    * @param {Net} net
    * @param {{ group?: number, ttl?: number, random?: () => number, ready?: () => void,
-   *   lost?: () => void }} options
+   *   lost?: () => void, warn?: (text: string) => void }} options
    *   ready: a node has answered; lost: a session expired, with what it owned
    */
-  constructor(net, { group = 0, ttl = 10000, random = Math.random, ready, lost }) {
+  constructor(net, { group = 0, ttl = 10000, random = Math.random, ready, lost, warn }) {
     this.net = net;
     this.home = group;
     this.ttl = ttl;
     this.random = random;
     this.ready = ready;
     this.lost = lost;
+    this.warn = warn;
     this.nodes = new Nodes(this);
   }
 
@@ -423,16 +426,30 @@ export class Core {
     else this.#again(call, movePause(call.hops - HOPS_AT_ONCE - 1));
   }
 
+  /** Make close() wait until the returned function is called, but for CLOSE_DELAY_MS at most. */
+  delayClose() {
+    /** @type {{ ended?: () => void }} */
+    const delay = {};
+    const end = () => {
+      this.alarms.cancel(limit);
+      if (this.#delays.delete(delay)) delay.ended?.();
+    };
+    const limit = this.alarms.after(CLOSE_DELAY_MS, end);
+    this.#delays.add(delay);
+    return end;
+  }
+
   /** End everything; `done` is called once the cluster knows, or cannot be told. @param {() => void} done */
   close(done) {
     this.#closing = true;
     const open = [...this.open];
-    let left = open.length + 1;
+    let left = open.length + this.#delays.size + 1;
     const closed = () => {
       if (--left) return;
       this.#end();
       done();
     };
+    for (const delay of this.#delays) delay.ended = closed;
     for (const session of open) session.close(closed);
     closed();
   }

@@ -77,6 +77,8 @@ export class Watch {
   #acked = 0;
   #cut = 0; // pushes in a row that say that the node hears no leader
   #refused = 0; // nodes in a row that could not go on with it
+  #limited = 0; // refusals for a limit since it was last served
+  #warned = false; // of these
   #turn;
   /** @type {Link | undefined} */ #host = undefined; // the last node asked has referred to this one
   #group = 0; // that is asked; 0: where the path is known to live
@@ -136,7 +138,9 @@ export class Watch {
   close() {
     if (this.over) return;
     const { link } = this.#stream ?? {};
-    if (link?.up && this.#id) this.#ask(WATCH_REMOVE, [this.#id, null], link, () => {});
+    if (link?.up && this.#id) {
+      this.#ask(WATCH_REMOVE, [this.#id, null], link, this.core.delayClose());
+    }
     this.over = true;
     // A stream that the node may be opening can only be ended once its id has come.
     const opening = this.#stream && !this.#id && link?.flight.has(this.#stream.id);
@@ -193,6 +197,7 @@ export class Watch {
         if (this.over || (this.#stream && this.#stream !== stream)) return;
         if (reply?.code === codes.UNKNOWN_GROUP) this.#referred(reply);
         if (reply?.code === codes.DENIED) this.#fail(refusal(reply));
+        else if (reply?.code === codes.TOO_MANY_WATCHES) this.#overLimit(reply);
         else this.#later();
       },
     });
@@ -200,6 +205,26 @@ export class Watch {
     this.core.alarms.after(OPEN_MS, () => {
       if (!this.#id) this.#leave(stream);
     });
+  }
+
+  /**
+   * Each node has its own limits, so all are asked. A watch that was served keeps trying, because its own earlier
+   * stream may be what fills the limit.
+   * @param {Reply} reply
+   */
+  #overLimit(reply) {
+    const error = refusal(reply, this.path);
+    const byAll = ++this.#limited >= this.core.nodes.ups().length;
+    if (byAll && !this.served) {
+      this.#stream = undefined;
+      this.#fail(error);
+      return;
+    }
+    if (byAll && !this.#warned) {
+      this.#warned = true;
+      this.core.warn?.(`still trying to resume the watch on ${this.path}: ${error.message}`);
+    }
+    this.#later();
   }
 
   /** The node does not have the group. @param {Reply} reply */
@@ -255,7 +280,9 @@ export class Watch {
         else if (!reply || reply.code) this.#leave(stream);
         else {
           const [, code, , mount, group] = reply.body[0];
-          if (code) this.#refuse(stream, code, { mount, group });
+          if (code === codes.TOO_MANY_WATCHES) {
+            this.#fail(new DongtingError(code, reply.message || this.path));
+          } else if (code) this.#refuse(stream, code, { mount, group });
           else if (!this.#state && reply.index < (this.#after ?? 0)) {
             // The store has not come so far: it was restored, or that is another one's index.
             this.#miss('future');
@@ -264,7 +291,8 @@ export class Watch {
             if (!this.#state) this.#index ??= this.#after ??= reply.index;
             this.#origin = this.#group;
             this.#arriving = false;
-            this.#hops = 0;
+            this.#hops = this.#limited = 0;
+            this.#warned = false;
             this.served = true;
             this.wake();
           }

@@ -1,7 +1,18 @@
 """The core of a store: whatever shell runs it gives it time and messages, and awaits what it returns. Pure."""
 
 from collections import Counter
-from typing import Any, Dict, List, NamedTuple, Optional, Sequence, Set, Tuple, TypeVar
+from typing import (
+    TYPE_CHECKING,
+    Any,
+    Dict,
+    List,
+    NamedTuple,
+    Optional,
+    Sequence,
+    Set,
+    Tuple,
+    TypeVar,
+)
 
 from . import operations
 from .arguments import to_ms, to_number, to_seconds
@@ -11,9 +22,12 @@ from .endpoints import to_address
 from .errors import error_of
 from .kernel import Gate, Kernel, Promise
 from .links import Links, Network
-from .operations import SESSION_CLOSE, Reply, Request, Text, to_text
+from .operations import PING, SESSION_CLOSE, Reply, Request, Text, to_text
 from .places import Places
 from .session import Session
+
+if TYPE_CHECKING:
+    from .watch import Watch
 
 T = TypeVar("T")
 
@@ -61,6 +75,7 @@ class Engine:
         self.session_ttl = to_ms(session_ttl, "session_ttl") / 1000
         self.closed = False
         self._sessions: Dict[Tuple[int, int], Session] = {}  # by group and lane
+        self.watches: Set[Watch] = set()  # those that have not ended
         self._gate = Gate(self.kernel, UNDER_WAY)
         self._naps: Set[Promise[None]] = set()
         self._lanes: Dict[bytes, Set[int]] = {}  # by path of a lock: those taken
@@ -195,7 +210,7 @@ class Engine:
             raise error_of(DENIED if refused else TIMEOUT, f"cannot connect: {text}")
 
     async def close(self) -> None:
-        """End what is under way, and the sessions with all they own."""
+        """End what is under way, the watches, and the sessions with all they own."""
         if self.closed:
             return
         self.closed = True
@@ -203,6 +218,8 @@ class Engine:
         self._next_loss.resolve(None)
         for nap in self._naps:
             nap.resolve(None)
+        for watch in list(self.watches):
+            watch.close()
         sessions = [session for session in self._sessions.values() if not session.ended.known]
         for session in sessions:
             if (
@@ -222,6 +239,12 @@ class Engine:
                     for link in self.links.ready()
                 ]
                 session.end()
+        # A ping is answered after the node has received the requests that remove the streams.
+        goodbyes += [
+            self.kernel.spawn(self.links.ask(link, PING, None, 0, left))
+            for link in self.links.ready()
+            if link.has_watched
+        ]
         for goodbye in goodbyes:
             await goodbye
         self.links.close()

@@ -87,6 +87,7 @@ class Link:
         self.refusals = 0  # in a row: the node turned us away
         self.waiting: Dict[int, Promise[Optional[Reply]]] = {}
         self.streams: Dict[int, Callable[[Optional[Reply]], None]] = {}
+        self.has_watched = False  # a watch has had a stream here
         self.outbox: List[Tuple[int, bytes]] = []  # requests, each with its lane
 
     def is_hopeless(self) -> bool:

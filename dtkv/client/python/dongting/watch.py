@@ -180,6 +180,7 @@ class Watch:
         self._news: Promise[None] = Promise(engine.kernel)
         self._stream: Optional[List[Any]] = None  # link, id, last push that came, last acknowledged
         self._task = engine.kernel.background(self._serve())
+        engine.watches.add(self)
 
     # --- for its user ---
 
@@ -232,6 +233,7 @@ class Watch:
 
     def _end(self, error: Optional[DongtingError]) -> None:
         self._over, self._error = True, error
+        self._engine.watches.discard(self)
         self._ready.resolve(None)
         self._news.resolve(None)
 
@@ -345,6 +347,7 @@ class Watch:
             if opened is None or opened.code:
                 return opened
             stream = opened.body[1]
+            link.has_watched = True
             added = await links.ask(
                 link,
                 WATCH_ADD,
