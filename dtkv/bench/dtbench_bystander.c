@@ -14,6 +14,7 @@
 #include "dtkv/bench/dtbench_process.h"
 #include "dtkv/client/dt_client.h"
 #include "transport/protocol/protocol_operation.h"
+#include "transport/security/key_file_posix.h"
 
 #define SMALL DTBENCH_JOBS_ROOT ".small"
 
@@ -241,6 +242,38 @@ static int s_run_connected (s_bench_t *self)
     return code ? s_fail ("cannot remove " DTBENCH_JOBS_ROOT, code) : exit_code;
 }
 
+// A file that cannot be read is reported when it is used.
+static bool s_are_same_key (const char *path, const char *other_path)
+{
+    key_file_t one = {0}, other = {0};
+    key_file_complaint_t why;
+    const bool are_same =
+        key_file_load (&one, path, KEY_FILE_CLIENT, &why) == 0 &&
+        key_file_load (&other, other_path, KEY_FILE_CLIENT, &why) == 0 &&
+        curve_key_compare (&one.own.pairs[0].public_key, &other.own.pairs[0].public_key) == 0;
+    key_file_wipe (&one);
+    key_file_wipe (&other);
+    return are_same;
+}
+
+// A bare socket whose key is refused only times out, whereas the client library says why.
+static bool s_is_refused (const dtbench_options_t *options, const char *key)
+{
+    dt_client_options_t client_options;
+    dt_client_options_init (&client_options);
+    client_options.endpoints = options->endpoint;
+    client_options.connect_timeout_ms = options->timeout_ms;
+    dt_client_t *client = NULL;
+    char error[400] = "";
+    const int code =
+        dt_client_open_with_key_file (&client, &client_options, key, error, sizeof error);
+    dt_client_close (&client);
+    if (code == DT_DENIED) {
+        fprintf (stderr, "dtbench: %s: %s\n", key, error);
+    }
+    return code == DT_DENIED;
+}
+
 int dtbench_bystander_run (const dtbench_options_t *options)
 {
     const dtbench_job_t *job = dtbench_jobs;
@@ -250,6 +283,15 @@ int dtbench_bystander_run (const dtbench_options_t *options)
     if (!job->name) {
         fprintf (stderr, "dtbench: --job: unknown job \"%s\"; see --help\n", options->job);
         return EXIT_USAGE;
+    }
+    if (options->key && s_are_same_key (options->key, options->bystander_key)) {
+        fprintf (stderr, "dtbench: --key and --bystander-key are the same client key; give the "
+                         "keys of two different principals\n");
+        return EXIT_USAGE;
+    }
+    if (options->key &&
+        (s_is_refused (options, options->key) || s_is_refused (options, options->bystander_key))) {
+        return EXIT_NO_NODE;
     }
     // In a shared context, the bystander's requests would wait for the job's in libzmq's I/O thread.
     void *heavy_context = zmq_ctx_new (), *context = zmq_ctx_new ();

@@ -40,6 +40,18 @@ def test_a_failed_request_of_the_bystander_fails_the_run(workspace: lib.Workspac
     check("idle: the bystander's get failed" in ran.err, ran.err)
 
 
+def test_the_keys_must_differ_and_be_registered(workspace: lib.Workspace) -> None:
+    guarded = Guarded(workspace)
+    alice = guarded.add("alice", "all benchmark-bystander")
+    ran = bench(guarded, alice, alice, code=2)
+    check("the same client key" in ran.err, ran.err)
+    stranger = f"{workspace.path}/stranger.key"
+    guarded.run("key", "new", stranger, "--cluster", guarded.cluster_key)
+    for keys in ((alice, stranger), (stranger, alice)):
+        ran = bench(guarded, *keys, code=3)
+        check(stranger in ran.err and "does not know this client's key" in ran.err, ran.err)
+
+
 def test_options_that_would_be_ignored_are_refused(workspace: lib.Workspace) -> None:
     for arguments, message in (
         (["bystander", "--job", "ranges"], 'unknown job "ranges"'),
