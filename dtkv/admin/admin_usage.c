@@ -238,8 +238,9 @@ void admin_usage_describe_gap (const admin_usage_gap_t *gap, dt_buffer_t *text)
 {
     const char *why = gap->code == DT_UNKNOWN_OPERATION
                           ? "it runs an older version, which does not count usage"
-                      : gap->code == DT_TIMEOUT ? "it does not answer"
-                                                : dt_code_text (gap->code);
+                      : gap->code == DT_UNKNOWN_GROUP ? "no node that hosts it answers"
+                      : gap->code == DT_TIMEOUT       ? "it does not answer"
+                                                      : dt_code_text (gap->code);
     if (gap->node || gap->group) {
         dt_buffer_printf (text, "%s %u was left out: %s", gap->node ? "node" : "group",
                           gap->node ? gap->node : gap->group, why);

@@ -282,7 +282,7 @@ static int s_fail_key (const dtctl_t *self, const char *error)
 
 bool dtctl_is_telling (int code, const char *error)
 {
-    return code == DT_DENIED || strncmp (error, "host '", strlen ("host '")) == 0;
+    return code == DT_DENIED || dtctl_is_over_connections (code, error) || strncmp (error, "host '", strlen ("host '")) == 0;
 }
 
 int dtctl_connect (dtctl_t *self)
@@ -314,6 +314,10 @@ int dtctl_connect (dtctl_t *self)
     }
     if (code == DT_DENIED) {
         return s_fail_key (self, error);
+    }
+    if (dtctl_is_over_connections (code, error)) {
+        dtctl_complain ("%s; " DTCTL_CONNECTIONS_REMEDY, error);
+        return DTCTL_EXIT_UNAVAILABLE;
     }
     if (dtctl_is_telling (code, error)) {
         dtctl_complain ("%s; use --endpoint to choose another node", error);

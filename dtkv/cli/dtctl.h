@@ -132,6 +132,11 @@ void dtctl_note_parts (const char *action, uint32_t parts);
 // The same for what comes without the node's own words: `right` is what it takes.
 int dtctl_fail_right (const char *action, dt_bytes_t path, int code, const char *right);
 
+// The same for a watch that has reported this code. A refusal for a limit names the limit.
+struct dt_watch;
+int dtctl_fail_watch (const char *action, dt_bytes_t path, struct dt_watch *watch, int code,
+                      const char *right);
+
 // Complain that a node's answer could not be read. Returns DTCTL_EXIT_ERROR.
 int dtctl_fail_answer (const char *action);
 
@@ -151,6 +156,18 @@ int dtctl_connect (dtctl_t *self);
 // Does dt_client_open say more than that nobody answers: that a host is unknown, or that nodes turn us
 // away?
 bool dtctl_is_telling (int code, const char *error);
+
+#define DTCTL_CONNECTIONS_REMEDY                                                                   \
+    "close other connections, or raise the limit with dtctl limit set, which always works at a "   \
+    "node's admin socket"
+
+// Whether a client could not be opened because its principal has too many connections.
+bool dtctl_is_over_connections (int code, const char *error);
+
+// For commands that report nodes as down: if that is why a further client could not be opened, say
+// so, once. Any thread. dtctl_was_over_connections returns whether it was said.
+void dtctl_note_connections (int code, const char *error);
+bool dtctl_was_over_connections (void);
 
 // Options for a call with these request flags; for a write, with the guards of the command line.
 // What connecting took of the time limit is taken off the first ones.

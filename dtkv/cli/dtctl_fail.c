@@ -1,4 +1,5 @@
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -7,6 +8,7 @@
 #include "dtkv/cli/dtctl.h"
 #include "dtkv/cli/text/dtctl_path.h"
 #include "dtkv/cli/text/dtctl_text.h"
+#include "dtkv/client/dt_client_watch.h"
 
 static void s_complain (const char *format, va_list args)
 {
@@ -184,8 +186,8 @@ static const char *s_remedy (int code, dt_outcome_t outcome)
     case DT_TOO_MANY_SESSIONS:
         return "raise the nodes' sessions-max setting to allow more sessions";
     case DT_TOO_MANY_WATCHES:
-        return "close some watches, or raise the node's watches-max, client-watch-bytes-max or "
-               "memory-max setting; dtctl watch --list shows who uses what";
+        return "close some watches, or raise the limit with dtctl limit set or in the node's "
+               "settings; dtctl watch --list shows who uses what";
     case DT_UNKNOWN_OPERATION:
         return "the group is not a key-value store, or the node is older than this dtctl";
     default:
@@ -323,6 +325,41 @@ int dtctl_fail_right (const char *action, dt_bytes_t path, int code, const char 
     const dt_result_t refused = {
         .code = code, .outcome = DT_OUTCOME_NOT_DONE, .message = dt_text (text)};
     return dtctl_fail (action, path, code, code == DT_DENIED ? &refused : NULL);
+}
+
+int dtctl_fail_watch (const char *action, dt_bytes_t path, dt_watch_t *watch, int code,
+                      const char *right)
+{
+    if (code != DT_TOO_MANY_WATCHES) {
+        return dtctl_fail_right (action, path, code, right);
+    }
+    char text[DT_WATCH_MESSAGE_BYTES];
+    const dt_result_t refused = {.code = code,
+                                 .outcome = DT_OUTCOME_NOT_DONE,
+                                 .message = dt_text (dt_watch_message (watch, text, sizeof text))};
+    return dtctl_fail (action, path, code, &refused);
+}
+
+static atomic_bool s_was_over_connections;
+
+bool dtctl_is_over_connections (int code, const char *error)
+{
+    return code == DT_TIMEOUT && strstr (error, "`connections`");
+}
+
+void dtctl_note_connections (int code, const char *error)
+{
+    if (dtctl_is_over_connections (code, error) &&
+        !atomic_exchange (&s_was_over_connections, true)) {
+        dtctl_complain ("%s; a node that refuses the connection is reported as down, although it "
+                        "may be healthy; " DTCTL_CONNECTIONS_REMEDY,
+                        error);
+    }
+}
+
+bool dtctl_was_over_connections (void)
+{
+    return atomic_load (&s_was_over_connections);
 }
 
 int dtctl_fail_answer (const char *action)

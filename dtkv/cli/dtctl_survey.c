@@ -13,6 +13,7 @@ static int s_open (void *context, dt_client_t **client_p, const dt_client_option
     char error[DTCTL_ERROR_BYTES];
     dtctl_secret_copy (&secret, &self->secret);
     int code = dtctl_open (&secret, client_p, options, error, sizeof error);
+    dtctl_note_connections (code, error);
     dtctl_secret_deinit (&secret);
     return code;
 }

@@ -46,6 +46,12 @@ add_test (NAME e2e_subtree_clients_js
           COMMAND ${PROJECT_SOURCE_DIR}/scripts/deps-js ${subtree_clients} test_javascript_follows_a_subtree)
 set_tests_properties (e2e_subtree_clients e2e_subtree_clients_js PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
 
+set (refusals /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_refusals.py ${CMAKE_BINARY_DIR})
+add_test (NAME e2e_refusals COMMAND ${refusals} --except test_javascript_names_limits_and_frees_watches)
+add_test (NAME e2e_refusals_js
+          COMMAND ${PROJECT_SOURCE_DIR}/scripts/deps-js ${refusals} test_javascript_names_limits_and_frees_watches)
+set_tests_properties (e2e_refusals e2e_refusals_js PROPERTIES LABELS e2e SKIP_RETURN_CODE 77 TIMEOUT 300)
+
 # A name server for test_names.py, loaded before the programs' libraries.
 add_library (fake_names MODULE ${PROJECT_SOURCE_DIR}/tests/fake_names.c)
 target_link_libraries (fake_names PRIVATE ${CMAKE_DL_LIBS})

@@ -152,5 +152,23 @@ def test_a_plain_client_follows_moved(workspace):
     check_equal(cluster.ctl("--group", "1", "get", "m.a").text.strip(), "2")
 
 
+def test_a_dry_run_of_rm_fails_where_rm_fails(workspace):
+    node = workspace.node(groups="1,2")
+    node.ctl("mount", "-p", "m.sub", "2")
+    node.ctl("put", "-p", "t.big.k", "1")
+    check_equal(node.ctl("rm", "-rn", "t").lines, ["would remove 3"])
+    node.ctl_start("lock", "t.big.l", "--", "sleep", "60")
+    lib.until(lambda: node.ctl("ls", "t.big.l", code=None).lines, "the lock is held")
+    for path, text in (
+        ("t", "a lock at or below"),
+        ("t.big.l", "a lock at or below"),
+        ("m", "mount point"),
+        ("m.sub", "mount point"),
+    ):
+        for flag in ("--dry-run", "--yes"):
+            ran = node.ctl("rm", "-r", flag, path, code=4)
+            check(text in ran.err and not ran.out, ran)
+
+
 if __name__ == "__main__":
     lib.main(globals())

@@ -50,6 +50,7 @@ def test_limits_are_checked_kept_and_audited(workspace: lib.Workspace) -> None:
         (("set", "alice", "connections", "0"), USAGE, "whole number"),
         (("set", "alice", "watch-bytes", "much"), USAGE, "such as 64MiB"),
         (("set", "alice", "writes"), USAGE, "with its VALUE"),
+        (("set", "alice", "writes", "5", "writes", "6"), USAGE, "writes is given twice"),
         (("set", "alcie", "writes", "5"), NOT_FOUND, "no principal alcie"),
         (("rm", "alcie"), NOT_FOUND, "no principal alcie"),
     ):
@@ -157,6 +158,33 @@ def test_a_principal_has_its_own_limit_of_connections(workspace: lib.Workspace) 
     clients[0].ping()
     clients[1].close()
     until(lambda: guarded.ask(alice, "put", "alice", "1", code=None).code == 0, "a place is free")
+
+
+def test_anyone_has_limits_without_being_added(workspace: lib.Workspace) -> None:
+    ran = workspace.node("open").ctl("limit", "set", "anyone", "writes", "5", code=NOT_FOUND)
+    check("no access rules" in ran.err, ran.err)
+    guarded = Guarded(workspace)
+    guarded.admin("access", "rm", "anyone", code=None)
+    check_equal(guarded.admin("limit", "show", "anyone").lines, [])
+    guarded.admin("limit", "set", "anyone", "writes", "5")
+    until(lambda: row(guarded, "anyone", "writes").get("limit") == 5, "the limit is in force")
+
+
+def test_a_copy_of_the_limits_is_called_a_copy(workspace: lib.Workspace) -> None:
+    guarded, _, _ = two_principals(workspace, "writes", "5")
+    guarded.admin("--group", "2", "put", "a", "1")
+    check("only a copy" in guarded.admin("--group", "2", "limit", "show").err, "the note")
+    check_equal(guarded.admin("limit", "show").err, "")
+
+
+def test_a_group_whose_only_node_is_down_is_left_out(workspace: lib.Workspace) -> None:
+    guarded = Guarded(workspace, 3)
+    gone = guarded.leader() % 3 + 1
+    guarded.admin("group", "add", "3", "--voters", str(gone))
+    until(lambda: guarded.admin("usage", code=None).code == 0, "all groups answer")
+    guarded.cluster.nodes[gone].kill()
+    ran = guarded.admin("usage", code=UNAVAILABLE)
+    check("group 3 was left out" in ran.err and "unknown" not in ran.err, ran.err)
 
 
 def test_usage_covers_all_nodes_or_names_those_left_out(workspace: lib.Workspace) -> None:

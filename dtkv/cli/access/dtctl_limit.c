@@ -53,13 +53,32 @@ static int s_read (dtctl_t *self, const char *directory, const char *name, uint6
 
 static int s_check_principal (dtctl_t *self, const char *name)
 {
+    // The principal `anyone` is built in, so it exists wherever there are access rules.
+    const bool is_anyone = strcmp (name, DTKV_ACCESS_ANYONE) == 0;
     uint64_t version = 0;
-    int rc = s_read (self, DTKV_ACCESS_PATH_WHO, name, &version, NULL);
+    int rc = s_read (self, DTKV_ACCESS_PATH_WHO, is_anyone ? "" : name, &version, NULL);
+    if (rc == 0 && version == 0 && is_anyone) {
+        dtctl_complain ("limit: there are no access rules; run dtctl access init first, or use the "
+                        "node settings client-writes-max and client-in-flight-max");
+        return DTCTL_EXIT_NOT_FOUND;
+    }
     if (rc == 0 && version == 0) {
         dtctl_complain ("limit: there is no principal %s; dtctl access show lists all principals, "
                         "and dtctl access add creates one",
                         name);
         return DTCTL_EXIT_NOT_FOUND;
+    }
+    return rc;
+}
+
+// A group's copy of the rules is brought up to date only by the next write to that group.
+static int s_note_copy (dtctl_t *self)
+{
+    uint64_t version = 0;
+    int rc = s_read (self, DTKV_ACCESS_PATH_COPY, "", &version, NULL);
+    if (rc == 0 && version != 0) {
+        dtctl_complain ("note: this group has only a copy of the limits, which may be out of date; "
+                        "leave out --group to see the limits that are in force");
     }
     return rc;
 }
@@ -185,6 +204,9 @@ static int s_take_change (dtctl_t *self, bool sets, protocol_own_limits_t *chang
             return dtctl_usage (self, "'%s' is not a limit; use " PROTOCOL_POOLS_LIMITED_TEXT,
                                 word);
         }
+        if (sets && change->values[pool] != KEEP) {
+            return dtctl_usage (self, "limit set: %s is given twice", word);
+        }
         change->values[pool] = 0;
         rc = sets ? s_take_value (self, pool, self->args.arguments[at + 1], &change->values[pool])
                   : 0;
@@ -208,6 +230,7 @@ int dtctl_limit (dtctl_t *self)
     int rc = name ? s_check_name (self, name) : 0;
     rc = rc || shows ? rc : s_take_change (self, sets, &limits);
     rc = rc ? rc : dtctl_connect (self);
+    rc = rc || !shows ? rc : s_note_copy (self);
     if (rc != 0 || !name) {
         return rc ? rc : s_show_all (self);
     }

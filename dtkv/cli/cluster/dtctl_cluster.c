@@ -58,6 +58,7 @@ static admin_node_t s_ask_node (dtctl_t *self, uint32_t id, const char *endpoint
     char error[DTCTL_ERROR_BYTES];
     int code = dtctl_open (&self->secret, &client, &options, error, sizeof error);
     if (code != DT_SUCCESS) {
+        dtctl_note_connections (code, error);
         snprintf (state.why, sizeof state.why, "%s", dtctl_is_telling (code, error) ? error : "");
         cluster_ids_add (down, id);
         return state;

@@ -112,7 +112,10 @@ static uint32_t s_tell_nodes (const cluster_catalog_t *catalog)
             dtctl_ids_add (&waiting, node->id);
         }
     }
-    if (down.count > 0) {
+    if (down.count > 0 && dtctl_was_over_connections ()) {
+        dtctl_complain ("could not ask %s; check again when the limit `connections` allows it",
+                        dtctl_ids_text (&down, "node"));
+    } else if (down.count > 0) {
         dtctl_complain ("no answer from %s. Start a node that is down, or move its replicas with "
                         "dtctl node replace or dtctl node remove",
                         dtctl_ids_text (&down, "node"));

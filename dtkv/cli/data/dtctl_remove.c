@@ -123,6 +123,19 @@ out:
     return rc;
 }
 
+static int s_fail_lock (dt_bytes_t path)
+{
+    dt_buffer_t shown = {0};
+    dtctl_text_escape (&shown, path.data, path.bytes);
+    dt_buffer_append (&shown, "", 1);
+    const char *text = (const char *) shown.data;
+    dtctl_complain ("rm %s: there is a lock at or below this path; wait until it is released, or "
+                    "end it with dtctl unlock; dtctl ls -lR %s marks locks with the type l",
+                    text, text);
+    dt_buffer_deinit (&shown);
+    return DTCTL_EXIT_PRECONDITION;
+}
+
 // Remove a subtree in bites. *index is the index of the last removal.
 static int s_remove_large (dtctl_t *self, dt_bytes_t path, uint64_t *index)
 {
@@ -140,6 +153,8 @@ static int s_remove_large (dtctl_t *self, dt_bytes_t path, uint64_t *index)
             s_stack_pop (&stack);
         } else if (code == DT_BATCH_TOO_LARGE) {
             rc = s_remove_page (self, &stack, &removed);
+        } else if (code == DT_IS_LOCK_NODE) {
+            rc = s_fail_lock (top);
         } else {
             rc = dtctl_fail ("rm", top, code, result);
         }
@@ -210,14 +225,49 @@ static int s_permit (dtctl_t *self, dt_bytes_t path, uint64_t below)
     return DTCTL_EXIT_USAGE;
 }
 
+// Whether a list has an entry with one of these node flags, and with this name unless it is NULL.
+// A list that cannot be read has none.
+static bool s_lists (dtctl_t *self, dt_bytes_t path, uint32_t list_flags, uint32_t node_flags,
+                     const dt_bytes_t *name)
+{
+    const dt_call_options_t options = dtctl_call_options (self, list_flags);
+    dt_list_t *list = dt_list_open (self->client, path, 0, &options);
+    dt_list_item_t item;
+    bool found = false;
+    while (!found && dt_list_next (list, &item) == DT_SUCCESS) {
+        found = (item.node.flags & node_flags) &&
+                (!name || (item.name.bytes == name->bytes &&
+                           memcmp (item.name.data, name->data, name->bytes) == 0));
+    }
+    dt_list_close (&list);
+    return found;
+}
+
+// For --dry-run: fail as the removal would, if the subtree has a mount point or a lock.
+static int s_check_removable (dtctl_t *self, dt_bytes_t path)
+{
+    const char *start = path.data;
+    const char *dot = memrchr (start, '.', path.bytes);
+    const dt_bytes_t parent = dt_bytes (start, dot ? (size_t) (dot - start) : 0);
+    const dt_bytes_t name = dot ? dt_bytes (dot + 1, path.bytes - parent.bytes - 1) : path;
+    if (s_lists (self, parent, DT_MOUNTS_ONLY, DT_NODE_MOUNT, &name) ||
+        s_lists (self, path, DT_RECURSIVE | DT_MOUNTS_ONLY, DT_NODE_MOUNT, NULL)) {
+        return dtctl_fail ("rm", path, DT_MOUNT_POINT, NULL);
+    }
+    return s_lists (self, path, DT_RECURSIVE, DT_NODE_LOCK, NULL) ? s_fail_lock (path) : 0;
+}
+
 static int s_remove_recursive (dtctl_t *self, dt_bytes_t path)
 {
     uint64_t below;
     uint64_t index = 0;
     int rc = s_count_below (self, path, &below);
     if (rc == 0 && dtctl_args_has (&self->args, "dry-run")) {
-        s_print (self, path, below + 1, "would remove", 0);
-        return 0;
+        rc = s_check_removable (self, path);
+        if (rc == 0) {
+            s_print (self, path, below + 1, "would remove", 0);
+        }
+        return rc;
     }
     if (rc == 0) {
         rc = s_permit (self, path, below);

@@ -400,12 +400,18 @@ static int s_observe (dtctl_t *self)
         .path = path, .depth = DT_WATCH_CHILDREN, .filters = DT_WATCH_KEYS_ONLY, .restart = true};
     dt_watch_t *watch;
     dt_watch_event_t event;
+    bool has_begun = false;
     dtctl_catch_signals ();
     rc = dt_watch_new (&watch, self->client, &options);
     while (rc == 0 && !dtctl_interrupted () && !dtctl_output_is_unread (self->out)) {
         bool heard = dt_watch_next (watch, S_LOOK_MS, &event) == DT_SUCCESS;
-        if (heard && event.kind == DT_WATCH_ENDED) {
-            rc = dtctl_fail_right ("elect --observe", path, event.code, "list");
+        has_begun = has_begun || (heard && event.kind == DT_WATCH_READY);
+        if (heard &&
+            (event.kind == DT_WATCH_ENDED || (event.code == DT_TOO_MANY_WATCHES && !has_begun))) {
+            rc = dtctl_fail_watch ("elect --observe", path, watch, event.code, "list");
+        } else if (heard && event.code == DT_TOO_MANY_WATCHES) {
+            (void) dtctl_fail_watch ("elect --observe is still trying to watch", path, watch,
+                                     event.code, "list");
         } else if (heard && event.kind != DT_WATCH_AWAY) {
             rc = s_look_at_leader (self, path, &token);
         }

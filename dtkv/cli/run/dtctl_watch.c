@@ -40,6 +40,7 @@ typedef struct {
     uint64_t count;      //
     bool in_state;       // the state is to come, or not complete
     uint64_t until_ms;   // end then
+    bool has_begun;      // a node has served the watch
     bool runs;           // a command
     bool together;       // it runs once for all that has piled up
     uint64_t piled;      // changes it was not run for
@@ -352,6 +353,12 @@ static int s_take_event (s_run_t *self, const dt_watch_event_t *event)
                             "continues by itself");
             return 0;
         }
+        if (event->code == DT_TOO_MANY_WATCHES) {
+            const int rc =
+                dtctl_fail_watch (self->has_begun ? "still trying to resume the watch on" : "watch",
+                                  self->options.path, self->watch, event->code, "watch");
+            return self->has_begun ? 0 : rc;
+        }
         dtctl_complain ("the watch was disconnected from its node: %s; looking for another node. "
                         "The watch will resume where it stopped, so nothing is lost",
                         dt_code_text (event->code));
@@ -359,13 +366,24 @@ static int s_take_event (s_run_t *self, const dt_watch_event_t *event)
     case DT_WATCH_GAP:
         return s_fail_gap (event);
     case DT_WATCH_ENDED:
-        return dtctl_fail_right ("watch", self->options.path, event->code,
+        return dtctl_fail_watch ("watch", self->options.path, self->watch, event->code,
                                  self->options.filters & DT_WATCH_KEYS_ONLY ? "list" : "watch");
     case DT_WATCH_READY:
+        self->has_begun = true;
         s_note_mounts (self);
         break;
     }
     return 0;
+}
+
+// The time is over, and no node has ever served the watch.
+static int s_fail_unserved (const s_run_t *self)
+{
+    dt_watch_status_t status;
+    dt_watch_status (self->watch, &status);
+    return dtctl_fail_watch ("could not begin to watch", self->options.path, self->watch,
+                             status.code == DT_TOO_MANY_WATCHES ? status.code : DT_TIMEOUT,
+                             "watch");
 }
 
 static int s_follow (s_run_t *self)
@@ -373,9 +391,11 @@ static int s_follow (s_run_t *self)
     dt_watch_event_t event;
     dt_watch_status_t status;
     self->in_state = self->options.initial;
+    const uint64_t begin_ms = dtctl_now_ms () + self->ctl->timeout_ms; // however short --wait is
     for (;;) {
         uint64_t now_ms = dtctl_now_ms ();
-        uint64_t left_ms = self->until_ms > now_ms ? self->until_ms - now_ms : 0;
+        uint64_t end_ms = self->has_begun || self->until_ms > begin_ms ? self->until_ms : begin_ms;
+        uint64_t left_ms = end_ms > now_ms ? end_ms - now_ms : 0;
         uint64_t wait_ms = self->piled ? 0 : left_ms < S_LOOK_MS ? left_ms : S_LOOK_MS;
         int code = dt_watch_next (self->watch, wait_ms, &event);
         if (!self->piled) {
@@ -392,6 +412,9 @@ static int s_follow (s_run_t *self)
         }
         if (self->count >= self->count_max && !self->in_state) {
             return s_run_command (self);
+        }
+        if (code != DT_SUCCESS && left_ms == 0 && !self->has_begun) {
+            return s_fail_unserved (self);
         }
         if (code != DT_SUCCESS && left_ms == 0) {
             return self->count_max == UINT64_MAX ? DTCTL_EXIT_OK : DTCTL_EXIT_PRECONDITION;
