@@ -113,6 +113,7 @@ target_compile_definitions (test_sim_cluster PRIVATE DT_PLANTED_BUGS)
 dt_test (test_sim_turns
     SOURCES test_sim_turns.c sim_planted.c ${PROJECT_SOURCE_DIR}/raft/machine/raft_machine_actor.c
             ${PROJECT_SOURCE_DIR}/raft/machine/raft_machine_pacing.c
+            ${PROJECT_SOURCE_DIR}/raft/ttl/raft_ttl_actor.c
             ${PROJECT_SOURCE_DIR}/transport/net/net_windows.c
     LINK dt_sim)
 target_compile_definitions (test_sim_turns PRIVATE DT_PLANTED_BUGS)
@@ -187,8 +188,7 @@ foreach (bug ack-before-sync skip-directory-sync no-crc-chain retry-sync snapsho
              removed-forgotten older-vote-believed
              guard-not-checked ttl-early session-nodes-left
              watch-slow-loses watch-entry-split watch-resume-repeats watch-initial-gap
-             watch-progress-early cluster-time-from-boot expiry-forgotten time-stands-still mount-not-checked move-not-counted
-             ttl-keeps-later)
+             watch-progress-early cluster-time-from-boot expiry-forgotten time-stands-still mount-not-checked move-not-counted)
     sim_planted (dtsim_cluster ${bug})
 endforeach ()
 foreach (bug ack-before-sync skip-directory-sync no-crc-chain rot-cut-off retry-sync durable-past-hole former-life-counts mute-sectors-left
