@@ -15,7 +15,7 @@ typedef enum {
     BARE_GREET, // the first thing on each connection
     BARE_PUT,
     BARE_GET,
-    BARE_WATCH, // changes of a key are told from the answer on
+    BARE_WATCH,   // changes of a key are told from the answer on
     BARE_UNWATCH, // A node would otherwise keep the stream for 30 s, and slow down the next run.
 } bare_ask_t;
 

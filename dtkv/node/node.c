@@ -115,11 +115,18 @@ static node_pools_t s_bound_memory (node_t *self)
                  "%llu MiB",
                  (unsigned long long) plan.states_bytes >> 20,
                  (unsigned long long) plan.total_bytes >> 20);
-    if (options.found_bytes > 0 && plan.total_bytes > options.found_bytes) {
+    const bool is_short = options.found_bytes > 0 && plan.total_bytes > options.found_bytes;
+    if (is_short && plan.fitting_bytes >> 20 == 0) {
         dt_log_warn (self->env, s_part,
                      "only %llu MiB of memory are available, so the node can run out of memory "
-                     "under load; give it more, or lower memory-max or history-bytes-total",
+                     "under load; give it more",
                      (unsigned long long) options.found_bytes >> 20);
+    } else if (is_short) {
+        dt_log_warn (self->env, s_part,
+                     "only %llu MiB of memory are available, so the node can run out of memory "
+                     "under load; give it more, or set memory-max to at most %llu MiB",
+                     (unsigned long long) options.found_bytes >> 20,
+                     (unsigned long long) plan.fitting_bytes >> 20);
     }
     return plan.pools;
 }

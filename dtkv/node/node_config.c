@@ -196,7 +196,7 @@ static const node_setting_t s_settings[SETTINGS] = {
         {"memory-max", KIND_SIZE, "0", 0, 1024 * 1024 * MIB, NULL,
          "Memory limit for the data and watches of all groups. Above this limit, only "
          "removals and small writes are accepted. 0: about half of the memory of the machine or "
-         "container, or less if that memory is small."},
+         "container."},
     [SET_HISTORY_BYTES_MAX] = {"history-bytes-max", KIND_SIZE, "16MiB", 0, 1024 * 1024 * MIB, NULL,
                                "Memory limit for each group's history of recent changes. Watches "
                                "are served from this history. 0: no history and no watches."},

@@ -22,9 +22,8 @@
 enum {
     LINE_BYTES = 512,
     STACK_BYTES = 1024 * 1024,
-    POOL_PART = 4,       // A pool is at most this part of memory-max,
-    SPARE_PART = 8,      // and this part of the spare memory. Connections get the rest of that.
-    STATES_PART_MIN = 4, // A derived memory-max is at least this part of what was found.
+    POOL_PART = 4,  // A pool is at most this part of memory-max,
+    SPARE_PART = 8, // and this part of the spare memory. Connections get the rest of that.
 };
 
 static uint64_t s_least (uint64_t one, uint64_t other)
@@ -101,13 +100,11 @@ static uint64_t s_total (const node_memory_options_t *options, uint64_t states,
 static const node_pools_t s_least_pools = {POOL_BYTES_MIN, POOL_BYTES_MIN, POOL_BYTES_MIN,
                                            POOL_BYTES_MIN};
 
-static uint64_t s_derive_states (const node_memory_options_t *options)
+// The highest memory-max that fits beside the smallest pools.
+static uint64_t s_fitting_states (const node_memory_options_t *options)
 {
-    const uint64_t found = options->found_bytes;
-    const uint64_t left = s_minus (found, s_total (options, 0, &s_least_pools));
-    const uint64_t fits = left / (RAFT_MEMORY_OVERDRAFT + 1) * RAFT_MEMORY_OVERDRAFT;
-    return s_least (node_memory_for_states (found, options->history_bytes),
-                    s_most (fits, found / STATES_PART_MIN));
+    const uint64_t left = s_minus (options->found_bytes, s_total (options, 0, &s_least_pools));
+    return left / (RAFT_MEMORY_OVERDRAFT + 1) * RAFT_MEMORY_OVERDRAFT;
 }
 
 static node_pools_t s_pools (const node_memory_options_t *options, uint64_t states)
@@ -128,13 +125,14 @@ static node_pools_t s_pools (const node_memory_options_t *options, uint64_t stat
 
 node_memory_plan_t node_memory_plan (const node_memory_options_t *options)
 {
-    const uint64_t derived = s_derive_states (options);
+    const uint64_t derived = node_memory_for_states (options->found_bytes, options->history_bytes);
     const uint64_t states = options->states_bytes ? options->states_bytes : derived;
     // Small pools cannot save a node whose memory-max is too high, so it gets the default ones.
     const bool is_too_high = options->found_bytes > 0 && states > derived &&
                              s_total (options, states, &s_least_pools) > options->found_bytes;
     const node_pools_t pools = s_pools (options, is_too_high ? derived : states);
-    return (node_memory_plan_t){states, pools, s_total (options, states, &pools)};
+    return (node_memory_plan_t){states, pools, s_total (options, states, &pools),
+                                s_fitting_states (options)};
 }
 
 void node_memory_limit_stacks (void)

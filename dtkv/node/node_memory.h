@@ -34,11 +34,12 @@ typedef struct {
 typedef struct {
     uint64_t states_bytes; // The memory-max in force; 0 if there is no limit.
     node_pools_t pools;
-    uint64_t total_bytes; // What the process needs when all of its limits are reached at once.
+    uint64_t total_bytes;   // What the process needs when all of its limits are reached at once.
+    uint64_t fitting_bytes; // The highest memory-max with which that would fit; 0 if none would.
 } node_memory_plan_t;
 
-// Divide the memory. The pools shrink first, and then a derived memory-max does. `total_bytes` exceeds
-// `found_bytes` only if both are at their minimum, or if the setting memory-max is too high.
+// Divide the memory. The pools shrink to fit, but memory-max never does, because a node may already
+// hold that much data.
 node_memory_plan_t node_memory_plan (const node_memory_options_t *options);
 
 // Under `ulimit -v` or `-d`, give smaller stacks to all threads that the process starts from now on.

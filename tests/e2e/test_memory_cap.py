@@ -1,6 +1,6 @@
 """A node under `ulimit -v` survives careless clients at each of its ports.
 
-The node derives its limits from the cap, and holds all the data that they allow. Each load would take
+The node has the highest memory-max that fits under the cap, and holds that much data. Each load would take
 more memory than is left if the node did not stop it. While a load lasts, the node must serve a
 bystander and name the limit.
 """
@@ -409,7 +409,7 @@ CLIENT_LOADS = (oversized_frames, large_requests, unread_replies, watches, kept_
 
 
 def test_a_plain_port_and_admin_socket_survive_a_memory_cap(workspace: lib.Workspace) -> None:
-    capped = Capped(workspace, 512)
+    capped = Capped(workspace, 560)
     capped.fill()
     capped.run(many_connections, half_sent_frames, *CLIENT_LOADS)
     capped.run(small_requests, small_requests_in_large_frames, small_writes)  # Alike at all ports.
@@ -418,7 +418,7 @@ def test_a_plain_port_and_admin_socket_survive_a_memory_cap(workspace: lib.Works
 
 
 def test_an_encrypted_port_and_admin_socket_survive_a_memory_cap(workspace: lib.Workspace) -> None:
-    capped = Capped(workspace, 512, encrypts=True)
+    capped = Capped(workspace, 560, encrypts=True)
     capped.fill()
     capped.run(many_connections, half_sent_frames, *CLIENT_LOADS)
     capped.use_admin_socket()
@@ -427,14 +427,14 @@ def test_an_encrypted_port_and_admin_socket_survive_a_memory_cap(workspace: lib.
 
 def test_the_peer_port_survives_a_memory_cap(workspace: lib.Workspace) -> None:
     endpoint = f"tcp://127.0.0.1:{lib.free_ports(1)[0]}"
-    capped = Capped(workspace, 768, replicate=endpoint)
+    capped = Capped(workspace, 768, replicate=endpoint, memory_max="263MiB")
     capped.fill()
     capped.endpoint = endpoint
     capped.run(many_connections, half_sent_frames, oversized_frames)
 
 
 def test_the_metrics_port_survives_a_memory_cap(workspace: lib.Workspace) -> None:
-    capped = Capped(workspace, 512, metrics="tcp://127.0.0.1:*")
+    capped = Capped(workspace, 560, metrics="tcp://127.0.0.1:*")
     capped.endpoint = capped.node.wait_log(r"metrics at (http://[^/]+)").group(1)
     capped.run(
         many_connections_for_metrics, oversized_heads, oversized_bodies_for_metrics, unread_metrics
@@ -442,7 +442,7 @@ def test_the_metrics_port_survives_a_memory_cap(workspace: lib.Workspace) -> Non
 
 
 def test_the_console_survives_a_memory_cap(workspace: lib.Workspace) -> None:
-    capped = Capped(workspace, 960, console="tcp://127.0.0.1:*")
+    capped = Capped(workspace, 960, console="tcp://127.0.0.1:*", memory_max="263MiB")
     capped.fill()
     capped.endpoint = capped.node.wait_log(r"console at (http://[^/]+)").group(1)
     capped.run(oversized_heads, oversized_bodies, half_sent_bodies, large_writes)

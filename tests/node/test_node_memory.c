@@ -129,7 +129,7 @@ static uint64_t s_pool_bytes (const node_pools_t *pools)
 // The least memory for each kind of node is in docs/SIZING.md.
 START_TEST (the_defaults_fit_into_the_memory_that_was_found)
 {
-    static const uint64_t least_mib[] = {404, 665, 926, 1188};
+    static const uint64_t least_mib[] = {559, 969, 1379, 1789};
     for (unsigned kind = 0; kind < 4; kind++) {
         for (uint64_t mib = least_mib[kind]; mib < 1000000; mib += 1 + mib / 100) {
             const node_memory_options_t options = {mib * MIB, 0, 64 * MIB, kind & 1, kind & 2};
@@ -137,9 +137,22 @@ START_TEST (the_defaults_fit_into_the_memory_that_was_found)
             ck_assert_uint_le (plan.total_bytes, options.found_bytes);
             ck_assert_uint_gt (plan.total_bytes,
                                plan.states_bytes / 16 * 17 + 64 * MIB + s_pool_bytes (&plan.pools));
-            ck_assert (mib < 2048 || plan.states_bytes == (mib - 64) * MIB / 2);
+            ck_assert_uint_eq (plan.states_bytes, (mib - 64) * MIB / 2);
         }
     }
+}
+END_TEST
+
+START_TEST (a_small_node_keeps_its_default_and_learns_which_memory_max_would_fit)
+{
+    node_memory_options_t options = {1024 * MIB, 0, 64 * MIB, true, true};
+    const node_memory_plan_t plan = node_memory_plan (&options);
+    ck_assert_uint_eq (plan.states_bytes, 480 * MIB);
+    ck_assert_uint_gt (plan.total_bytes, options.found_bytes);
+    options.states_bytes = plan.fitting_bytes;
+    ck_assert_uint_le (node_memory_plan (&options).total_bytes, options.found_bytes);
+    options.states_bytes += MIB;
+    ck_assert_uint_gt (node_memory_plan (&options).total_bytes, options.found_bytes);
 }
 END_TEST
 
@@ -163,6 +176,7 @@ int main (void)
     TCase *tests = tcase_create ("memory");
     tcase_add_checked_fixture (tests, s_setup, s_teardown);
     tcase_add_test (tests, the_defaults_fit_into_the_memory_that_was_found);
+    tcase_add_test (tests, a_small_node_keeps_its_default_and_learns_which_memory_max_would_fit);
     tcase_add_test (tests, a_memory_max_that_was_set_is_kept_and_the_pools_shrink);
     tcase_add_test (tests, a_machine_without_containers_has_its_memory);
     tcase_add_test (tests, the_least_limit_of_the_groups_around_counts);
