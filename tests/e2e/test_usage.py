@@ -14,6 +14,7 @@ import lib
 import zmq
 from lib import check, check_equal, until
 from test_access import Guarded
+from test_catalog import await_catalog
 from test_console import bearer
 from test_rights import connect
 from test_shares import MESSAGE, MIB, can_watch, fill_with_replies, fill_with_watches, write_large
@@ -181,7 +182,11 @@ def test_a_group_whose_only_node_is_down_is_left_out(workspace: lib.Workspace) -
     guarded = Guarded(workspace, 3)
     gone = guarded.leader() % 3 + 1
     guarded.admin("group", "add", "3", "--voters", str(gone))
-    until(lambda: guarded.admin("usage", code=None).code == 0, "all groups answer")
+    await_catalog(
+        guarded.cluster.nodes[gone % 3 + 1],
+        lambda seen: seen.voters == [1, 2, 3] and 3 in seen.groups,
+        "the catalog lists the group",
+    )
     guarded.cluster.nodes[gone].kill()
     ran = guarded.admin("usage", code=UNAVAILABLE)
     check("group 3 was left out" in ran.err and "unknown" not in ran.err, ran.err)
