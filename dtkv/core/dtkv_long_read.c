@@ -48,7 +48,7 @@ static bool s_is_outdated (const s_read_t *self)
     }
     const dtkv_history_t *history = store->tree.history;
     const s_unrecorded_t unrecorded = s_unrecorded (store);
-    if (!history || history->floor > self->index ||
+    if (!history || dtkv_history_complete_after (history) > self->index ||
         memcmp (&unrecorded, &self->unrecorded, sizeof unrecorded) != 0) {
         return true;
     }

@@ -16,6 +16,7 @@ dt_test (test_dtkv_room SOURCES test_dtkv_room.c LINK dt_kv_model)
 dt_test (test_dtkv_limits SOURCES test_dtkv_limits.c LINK dt_kv_model)
 dt_test (test_dtkv_txn SOURCES test_dtkv_txn.c LINK dt_kv_model)
 dt_test (test_dtkv_event_order SOURCES test_dtkv_event_order.c LINK dt_dtkv_core)
+dt_test (test_dtkv_gap SOURCES test_dtkv_gap.c LINK dt_dtkv_core)
 dt_test (test_dtkv_long_read
     SOURCES test_dtkv_long_read.c ../sim/sim_planted.c ${PROJECT_SOURCE_DIR}/dtkv/core/dtkv_long_read.c
     LINK dt_kv_model)

@@ -162,10 +162,14 @@ static void s_compare (void)
     ck_assert_uint_eq (dtkv_store_memory (s_lazy.store), dtkv_store_memory (s_eager.store));
     const dtkv_history_t *lazy = dtkv_store_history (s_lazy.store);
     const dtkv_history_t *eager = dtkv_store_history (s_eager.store);
-    ck_assert_uint_eq (lazy->next, eager->next);
-    for (uint64_t i = lazy->first > eager->first ? lazy->first : eager->first; i < lazy->next;
-         i++) {
-        const dtkv_event_t *one = dtkv_history_at (lazy, i), *other = dtkv_history_at (eager, i);
+    const uint64_t after = dtkv_history_oldest (lazy) > dtkv_history_oldest (eager)
+                               ? dtkv_history_oldest (lazy)
+                               : dtkv_history_oldest (eager);
+    uint64_t at = dtkv_history_find (eager, after);
+    ck_assert_uint_eq (lazy->next - dtkv_history_find (lazy, after), eager->next - at);
+    ck_assert_uint_le (lazy->gap_index, eager->floor); // Only what cannot fit is left out.
+    for (uint64_t i = dtkv_history_find (lazy, after); i < lazy->next; i++) {
+        const dtkv_event_t *one = dtkv_history_at (lazy, i), *other = dtkv_history_at (eager, at++);
         if (one->path_bytes != other->path_bytes || one->before_bytes != other->before_bytes ||
             memcmp (one->path, other->path, one->path_bytes + one->before_bytes) != 0) {
             ck_abort_msg ("the events at position %u differ", (unsigned) i);
@@ -374,8 +378,8 @@ START_TEST (a_large_range_is_gone_at_once_and_freed_in_slices)
 
     // The events did not fit, so the history begins after the removal.
     const dtkv_history_t *history = dtkv_store_history (s_lazy.store);
-    ck_assert_uint_eq (history->floor, dtkv_store_applied_index (s_lazy.store) - 1);
-    ck_assert_uint_eq (history->floor, dtkv_store_history (s_eager.store)->floor);
+    ck_assert_uint_eq (dtkv_history_oldest (history), dtkv_store_applied_index (s_lazy.store) - 1);
+    ck_assert_uint_eq (dtkv_history_oldest (history), dtkv_store_history (s_eager.store)->floor);
     s_compare ();
 
     unsigned slices = 1;
@@ -471,8 +475,8 @@ START_TEST (events_with_long_paths_are_not_recorded_if_they_cannot_fit)
     ck_assert_int_eq (kv_apply_text (&s_lazy, PROTOCOL_MOVE, "['a' 'b']"), DTKV_SUCCESS);
     ck_assert_int_eq (kv_remove (&s_lazy, "b", PROTOCOL_FLAG_RECURSIVE), DTKV_SUCCESS);
     ck_assert_uint_eq (history->chunks_made, chunks);
-    ck_assert_uint_eq (history->next, next + 3 * (uint64_t) (KEYS + 2));
-    ck_assert_uint_eq (history->floor, dtkv_store_applied_index (s_lazy.store));
+    ck_assert_uint_eq (history->next, next);
+    ck_assert_uint_eq (dtkv_history_oldest (history), dtkv_store_applied_index (s_lazy.store));
 }
 END_TEST
 

@@ -67,8 +67,31 @@ def test_a_removal_that_exceeds_the_history_is_reported_as_missed(workspace: lib
         with store.watch("d") as inside, store.watch("other") as outside:
             client.remove("d", wire.RECURSIVE)
             lib.check_equal([take(inside).kind for _ in range(2)], ["missed", "complete"])
-            lib.check_equal([take(outside).kind for _ in range(3)], ["missed", "put", "complete"])
             lib.check_equal(inside.missed_cause, "history")
+            client.put("other", "2")
+            lib.check_equal(take(outside)[:3], ("put", "other", b"2"))
+
+
+def test_a_large_range_removal_spares_the_watches_beside_the_range(
+    workspace: lib.Workspace,
+) -> None:
+    node = workspace.node(history_bytes_max="1MiB", placement="spread")
+    fill(wire.Client(node.endpoint, timeout=60), 30000)
+    with dongting.connect(node.endpoint, timeout=60) as store:
+        with store.watch("d.k7") as inside, store.watch("d.z") as beside:
+            before = store.put("d.z", "1")
+            store.transaction(
+                [],
+                [
+                    dongting.do.remove_range("d", dongting.Range("k", "l")),
+                    dongting.do.put("d.z", "2"),
+                ],
+            )
+            store.put("d.z", "3")
+            lib.check_equal([take(inside).kind for _ in range(2)], ["missed", "complete"])
+            lib.check_equal([take(beside).value for _ in range(3)], [b"1", b"2", b"3"])
+        with store.watch("d.k7", after=before) as late:
+            lib.check_equal(take(late).kind, "missed")
 
 
 def test_a_watch_begins_at_the_index_of_its_reply(workspace: lib.Workspace) -> None:

@@ -74,6 +74,7 @@ void dtkv_history_deinit (dtkv_history_t *self)
     s_free_chunks (self);
     free (self->events);
     dt_buffer_deinit (&self->record);
+    dtkv_gap_deinit (&self->gap);
     *self = (dtkv_history_t){0};
 }
 
@@ -167,15 +168,13 @@ void dtkv_history_end (dtkv_history_t *self, uint64_t index, const dtkv_node_t *
     chunk->last = ++self->next;
 }
 
-bool dtkv_history_skip (dtkv_history_t *self, uint64_t index, uint64_t count, uint64_t bytes)
+void dtkv_history_leave_gap (dtkv_history_t *self, uint64_t index, dtkv_gap_t *gap)
 {
-    const uint64_t least = bytes + count * (sizeof (dtkv_event_t) + sizeof *self->events);
-    if (least <= dtkv_history_bound (self)) {
-        return false;
-    }
-    self->next += count; // A watch notices from its position that it has missed them.
-    dtkv_history_rest (self, false, index);
-    return true;
+    dtkv_gap_deinit (&self->gap);
+    self->gap = *gap;
+    *gap = (dtkv_gap_t){0};
+    self->gap_index = index;
+    self->gaps++;
 }
 
 void dtkv_history_drop_last (dtkv_history_t *self, uint64_t events)

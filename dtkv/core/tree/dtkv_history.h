@@ -16,6 +16,7 @@
 #include <stdint.h>
 
 #include "base/dt_buffer.h"
+#include "dtkv/core/tree/dtkv_gap.h"
 
 struct dtkv_node;
 
@@ -58,6 +59,9 @@ typedef struct {
     uint64_t next;                // position of the next event
     uint64_t floor;               // index of the last entry that is not kept whole
     uint64_t forgotten;           // up to which entry nobody may ask
+    uint64_t gap_index;           // The last entry that left a gap,
+    dtkv_gap_t gap;               // and that gap. A mirror does not have it.
+    uint64_t gaps;                // How many entries have left one.
     dtkv_history_chunk_t *oldest; // owned list of chunks
     dtkv_history_chunk_t *newest;
     uint64_t chunks_made;  // The serial number of the next chunk.
@@ -78,9 +82,9 @@ void dtkv_history_begin (dtkv_history_t *self, const uint8_t *path, size_t path_
                          const struct dtkv_node *before);
 void dtkv_history_end (dtkv_history_t *self, uint64_t index, const struct dtkv_node *after);
 
-// An entry is about to remove `count` keys whose paths and values have `bytes` together. If these events
-// cannot fit, forget everything up to and including them, as trimming would, and return true.
-bool dtkv_history_skip (dtkv_history_t *self, uint64_t index, uint64_t count, uint64_t bytes);
+// Some events of an entry were not recorded. Nobody may ask for what was before it any more, but watches
+// that the gap does not concern still get their events. Takes the contents of `gap`.
+void dtkv_history_leave_gap (dtkv_history_t *self, uint64_t index, dtkv_gap_t *gap);
 
 // Forget the last events: their changes were taken back.
 void dtkv_history_drop_last (dtkv_history_t *self, uint64_t events);
@@ -109,17 +113,25 @@ uint64_t dtkv_history_bytes (const dtkv_history_t *self);
 // Assert the whole invariant.
 void dtkv_history_check (const dtkv_history_t *self);
 
+// The history has all events of the entries after this index.
+static inline uint64_t dtkv_history_complete_after (const dtkv_history_t *self)
+{
+    return self->floor > self->gap_index ? self->floor : self->gap_index;
+}
+
 // The oldest index at which one may ask what was.
 static inline uint64_t dtkv_history_oldest (const dtkv_history_t *self)
 {
-    return self->floor > self->forgotten ? self->floor : self->forgotten;
+    const uint64_t complete = dtkv_history_complete_after (self);
+    return complete > self->forgotten ? complete : self->forgotten;
 }
 
 // The oldest index behind which a watch may begin: the changes of the entry up to which all was
 // forgotten are not older than it.
 static inline uint64_t dtkv_history_oldest_watch (const dtkv_history_t *self)
 {
-    return self->floor >= self->forgotten ? self->floor : self->forgotten - 1;
+    const uint64_t complete = dtkv_history_complete_after (self);
+    return complete >= self->forgotten ? complete : self->forgotten - 1;
 }
 
 // The event at a position from first to next - 1.

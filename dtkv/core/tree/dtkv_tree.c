@@ -83,6 +83,7 @@ void dtkv_tree_deinit (dtkv_tree_t *self)
 {
     dtkv_temporaries_deinit (&self->temporaries);
     dtkv_sweep_deinit (self);
+    dtkv_gap_deinit (&self->gap);
     dtkv_mounts_deinit (&self->mounts);
     dtkv_quotas_deinit (&self->quotas);
     dtkv_remotes_deinit (&self->remotes);
@@ -617,7 +618,10 @@ static bool s_events_fit (dtkv_tree_t *self, const dtkv_path_t *path, uint64_t c
     }
     self->removal_event_bytes += bytes + count * (path->bytes + EVENT_BYTES_MIN);
     const bool fit = self->removal_event_bytes <= dtkv_history_bound (self->history);
-    self->unrecorded += fit ? 0 : count;
+    if (!fit) { // Several such places together count as the whole tree.
+        const size_t path_bytes = self->unrecorded++ == 0 ? path->bytes : 0;
+        dtkv_gap_set_subtree (&self->gap, (msgpack_slice_t){path->data, path_bytes});
+    }
     return fit;
 }
 
@@ -647,9 +651,7 @@ static bool s_subtree_events_fit (dtkv_tree_t *self, const dtkv_node_t *node, co
 void dtkv_tree_end_removals (dtkv_tree_t *self, uint64_t index)
 {
     if (self->unrecorded > 0 && self->history) {
-        const bool skipped =
-            dtkv_history_skip (self->history, index, self->unrecorded, UINT64_MAX / 2);
-        dt_assert (skipped);
+        dtkv_history_leave_gap (self->history, index, &self->gap);
     }
     self->removal_event_bytes = self->unrecorded = 0;
 }
@@ -739,6 +741,17 @@ static bool s_root_has_special_value (const dtkv_tree_t *self)
            (quota && !dtkv_node_is_directory (quota));
 }
 
+static void s_narrow_gap (dtkv_tree_t *self, const dtkv_order_t *children,
+                          const dtkv_range_span_t *span)
+{
+    dtkv_position_t end = span->end;
+    (void) dtkv_order_back (children, &end);
+    const dtkv_node_t *first = dtkv_order_at (children, span->begin);
+    const dtkv_node_t *last = dtkv_order_at (children, end);
+    dtkv_gap_narrow (&self->gap, (msgpack_slice_t){dtkv_node_name (first), first->name_bytes},
+                     (msgpack_slice_t){dtkv_node_name (last), last->name_bytes});
+}
+
 void dtkv_tree_remove_span (dtkv_tree_t *self, const dtkv_change_t *change,
                             dtkv_directory_t *directory, const dtkv_path_t *path,
                             const dtkv_range_span_t *span)
@@ -753,6 +766,8 @@ void dtkv_tree_remove_span (dtkv_tree_t *self, const dtkv_change_t *change,
     }
     if (s_events_fit (self, path, span->values, span->bytes)) {
         s_each_value (self, change, directory, path, *span, false);
+    } else if (self->unrecorded == 1) {
+        s_narrow_gap (self, &directory->children, span);
     }
     s_note_change (self, path->data, path->bytes);
     s_keep_removal (self, dtkv_removal_of_span (self, directory, path, span), path);

@@ -9,6 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "dtkv/core/tree/dtkv_gap.h"
 #include "dtkv/core/tree/dtkv_hidden.h"
 #include "dtkv/core/tree/dtkv_history.h"
 #include "dtkv/core/tree/dtkv_migration.h"
@@ -68,7 +69,8 @@ typedef struct dtkv_tree {
     uint64_t unswept;        // How many removed nodes are still in the table.
     uint64_t large_removal;  // A range of at least so many values uses dtkv_removal.h.
     uint64_t removal_event_bytes; // What this entry's large removals and moves need in the history, at least.
-    uint64_t unrecorded;          // Their events that were left out because they cannot fit.
+    uint64_t unrecorded;          // How many of them have no events, because these cannot fit,
+    dtkv_gap_t gap;               // and where.
 } dtkv_tree_t;
 
 // Which entry changes the tree.

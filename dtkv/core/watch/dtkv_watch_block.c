@@ -34,6 +34,10 @@ void dtkv_watch_block_destroy (dtkv_watch_block_t **self_p)
     if (self->switches) {
         dtkv_switches_deinit (self->switches);
     }
+    if (self->gap) {
+        dtkv_gap_deinit (self->gap);
+    }
+    free (self->gap);
     free (self->access);
     free (self->mounts);
     free (self->switches);

@@ -48,6 +48,7 @@ typedef struct {
     dtkv_access_t *access;       // Owned. NULL if unchanged, as are the next two.
     dtkv_mounts_t *mounts;       // Owned.
     dtkv_switches_t *switches;   // Owned.
+    dtkv_gap_t *gap;             // Owned: what the new changes leave out; or NULL.
     dtkv_watch_query_t *answer;  // Owned; or NULL.
     size_t bytes;                // Roughly the memory that the block keeps alive.
 } dtkv_watch_block_t;

@@ -159,6 +159,12 @@ dtkv_watch_block_t *dtkv_watch_feed_next (dtkv_watch_feed_t *self, const dtkv_st
     block->limits = *dtkv_store_limits (store);
     dtkv_history_cut (history, &self->history, &block->changes);
     block->bytes = sizeof *block + block->changes.bytes;
+    if (history->gaps != self->gaps) {
+        block->gap = dt_zalloc (1, sizeof *block->gap);
+        if (history->gaps == self->gaps + 1) { // Several together count as the whole tree.
+            dtkv_gap_copy (block->gap, &history->gap);
+        }
+    }
     if (has_new_rules) {
         s_add_access (block, access);
     }
@@ -177,6 +183,7 @@ dtkv_watch_block_t *dtkv_watch_feed_next (dtkv_watch_feed_t *self, const dtkv_st
         .has_begun = true,
         .applied = applied,
         .history = self->history,
+        .gaps = history->gaps,
         .access = access,
         .access_built_from = access->built_from,
         .mounts_added = mounts->changes,

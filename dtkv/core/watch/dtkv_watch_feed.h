@@ -14,6 +14,7 @@ typedef struct {
     bool has_begun;              // A block was made.
     uint64_t applied;            // Of the last block.
     dtkv_history_mark_t history; // How far the history was sent.
+    uint64_t gaps;               // How many gaps it had then.
     const dtkv_access_t *access; // The rules that were sent. Only the address is used,
     uint64_t access_built_from;  // together with this version.
     uint64_t mounts_added;       // The mount points change if one of

@@ -19,6 +19,7 @@ enum {
     EVENT_STEPS = CALL_STEPS / 16, // Of one event, plus one for each stream. Then all are woken.
     EXACT_STEPS = 2 * CALL_STEPS,  // See above. These two count only crowded places and ranges.
     ROUND_STEPS = 8 * CALL_STEPS,  // See above.
+    GAP_STEPS = 32 * 1024,         // For finding the streams that a gap concerns.
     STEP_BYTES = 128,              // Hashing this much of a path counts as a step.
     FEW_WATCHES = 4,               // A place with more watches is crowded.
     PROMPT_MAX = 64,               // The streams that one round lets go before the others.
@@ -148,6 +149,23 @@ bool watch_hear (dtkv_watches_t *self)
     return !self->round.is_open;
 }
 
+// A stream with more watches than there are steps left is taken to be concerned.
+static bool s_is_in_gap (const watch_stream_t *stream, const dtkv_gap_t *gap, int64_t *steps_left)
+{
+    if (stream->count > FEW_WATCHES && (int64_t) stream->count > *steps_left) {
+        return true;
+    }
+    for (const watch_t *watch = stream->first; watch; watch = watch->stream_next) {
+        const watch_place_t *place = watch->place;
+        *steps_left -= 1 + (int64_t) place->path_bytes / STEP_BYTES;
+        if (dtkv_gap_concerns (gap, (msgpack_slice_t){place->path, place->path_bytes}, watch->depth,
+                               place->range ? &place->range->names : NULL)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void watch_hear_block (dtkv_watches_t *self, const dtkv_watch_block_t *block, bool has_new_mounts)
 {
     const dtkv_history_t *history = &self->view.mirror.history;
@@ -161,9 +179,10 @@ void watch_hear_block (dtkv_watches_t *self, const dtkv_watch_block_t *block, bo
     if (has_lost || !has_watches) {
         self->heard = history->next;
     }
-    if (!has_lost && !has_new_mounts && !block->access) {
+    if (!has_lost && !has_new_mounts && !block->access && !block->gap) {
         return;
     }
+    int64_t gap_steps = GAP_STEPS;
     for (watch_stream_t *stream = self->registry.tick_first; stream; stream = stream->tick_next) {
         if (block->access) {
             watch_sweep_begin (self, stream, WATCH_SWEEP_RULES);
@@ -171,7 +190,7 @@ void watch_hear_block (dtkv_watches_t *self, const dtkv_watch_block_t *block, bo
         if (has_new_mounts) {
             watch_sweep_begin (self, stream, WATCH_SWEEP_MOUNTS);
         }
-        if (has_lost) {
+        if (has_lost || (block->gap && s_is_in_gap (stream, block->gap, &gap_steps))) {
             watch_lag (self, stream);
         }
     }
