@@ -497,6 +497,9 @@ int dtkv_store_apply (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
         s_tell_audit (self, entry, outcome,
                       (msgpack_slice_t){body->data + start, body->bytes - start});
     }
+    if (__builtin_expect (self->tree.remains != NULL, 0)) {
+        dtkv_temporaries_purge_earliest (&self->tree.temporaries);
+    }
     self->who = NULL;
     dtkv_store_renew_access (self);
     dtkv_store_renew_quotas (self);

@@ -296,8 +296,11 @@ def kept_replies(capped: Capped) -> None:
     body = [[], [[dongting.GET, ["big"]], [dongting.PUT, ["alive", b"no"]]]]
     sessions = []
     for _ in range(capped.cap // MIB):
-        sessions.append(dongting.Session(client, 600000))
-        reply = sessions[-1].send_once(TRANSACTION, body, 1)
+        try:
+            sessions.append(dongting.Session(client, 600000))
+            reply = sessions[-1].send_once(TRANSACTION, body, 1)
+        except dongting.DongtingError as error:  # Either request can be the one that is refused.
+            reply = error.reply
         if reply.code != dongting.SUCCESS:
             break
     check("memory" in reply.extras.get(MESSAGE, ""), reply.extras)

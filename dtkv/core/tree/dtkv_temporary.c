@@ -7,7 +7,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/core/tree/dtkv_cost.h"
 
-enum { OWNERS_MIN = 16 };
+enum { OWNERS_MIN = 16, PURGED_AT_ONCE = 32 };
 
 void dtkv_temporaries_deinit (dtkv_temporaries_t *self)
 {
@@ -168,6 +168,17 @@ void dtkv_temporaries_purge (dtkv_temporaries_t *self, dtkv_node_t *node)
             s_owner (self, temporary->lifetime.owner)->removed--;
         }
         s_take_out (self, node);
+    }
+}
+
+void dtkv_temporaries_purge_earliest (dtkv_temporaries_t *self)
+{
+    for (int i = 0; i < PURGED_AT_ONCE && self->count > 0 && s_has_removed (self); i++) {
+        dtkv_node_t *node = self->deadlines.waiting.items[0]->node;
+        if (dtkv_node_is_in_tree (node)) {
+            return;
+        }
+        dtkv_temporaries_purge (self, node);
     }
 }
 

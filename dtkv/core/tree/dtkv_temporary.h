@@ -69,6 +69,10 @@ bool dtkv_temporaries_is_in_tree (const dtkv_temporaries_t *self, const dtkv_tem
 // Forget all nodes without a visit. Their records must have `node` set to NULL before they are freed.
 void dtkv_temporaries_abandon (dtkv_temporaries_t *self);
 
+// Purge a few removed nodes if they have the earliest deadlines, so that these rarely cause a CLOCK
+// entry. Not during a transaction.
+void dtkv_temporaries_purge_earliest (dtkv_temporaries_t *self);
+
 // No node expires before this time. It may be the deadline of a removed node.
 uint64_t dtkv_temporaries_due_ms (const dtkv_temporaries_t *self);
 
