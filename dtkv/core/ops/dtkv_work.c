@@ -48,6 +48,7 @@ static void s_add (dtkv_work_t *self, uint16_t operation, msgpack_slice_t body)
     case PROTOCOL_RANGE_LIST:
     case PROTOCOL_RANGE_REMOVE:
     case PROTOCOL_MOVE:
+    case PROTOCOL_SESSION_CLOSE:
         self->is_open_ended = true;
         break;
     case PROTOCOL_REMOVE:

@@ -219,29 +219,48 @@ static bool s_unpassed (const dtkv_sessions_t *self, const dtkv_session_t *sessi
 static void s_capture (const dtkv_sessions_t *self, dtkv_session_t *session)
 {
     if (s_unpassed (self, session) && !session->image) {
-        session->image = dt_zalloc (1, sizeof *session->image);
-        dtkv_record_write_session (session, session->image);
+        dtkv_session_t *image = dt_memdup (session, sizeof *session);
+        image->ring_capacity = session->replies ? session->ring_capacity : 0;
+        image->ring = session->replies
+                          ? dt_memdup (session->ring, session->ring_capacity * sizeof *image->ring)
+                          : NULL;
+        image->identity =
+            session->identity ? dt_memdup (session->identity, sizeof *image->identity) : NULL;
+        session->image = image;
     }
+}
+
+// A session and its image share the bodies of their replies. The last one to have a body frees it.
+static inline void s_release_body (const dtkv_kept_reply_t *reply, const dtkv_session_t *other)
+{
+    if (!other || other->ring_capacity == 0 ||
+        other->ring[reply->seq & (other->ring_capacity - 1)].body != reply->body) {
+        free (reply->body);
+    }
+}
+
+static void s_free_beside (dtkv_session_t *session, const dtkv_session_t *other)
+{
+    for (uint32_t i = 0; i < session->ring_capacity; i++) {
+        s_release_body (&session->ring[i], other);
+    }
+    free (session->ring);
+    free (session->identity);
+    free (session);
 }
 
 static void s_free_image (dtkv_session_t *session)
 {
     if (session->image) {
-        dt_buffer_deinit (session->image);
-        free (session->image);
+        s_free_beside (session->image, session);
         session->image = NULL;
     }
 }
 
 static void s_free (dtkv_session_t *session)
 {
-    for (uint32_t i = 0; i < session->ring_capacity; i++) {
-        free (session->ring[i].body);
-    }
-    free (session->ring);
     s_free_image (session);
-    free (session->identity);
-    free (session);
+    s_free_beside (session, NULL);
 }
 
 static void s_unlink (dtkv_sessions_t *self, dtkv_session_t *session)
@@ -281,11 +300,7 @@ bool dtkv_sessions_snapshot_next (dtkv_sessions_t *self, dt_buffer_t *out)
     if (!session || session->opened > self->snapshot_index) {
         return false;
     }
-    if (session->image) {
-        dt_buffer_append (out, session->image->data, session->image->bytes);
-    } else {
-        dtkv_record_write_session (session, out);
-    }
+    dtkv_record_write_session (session->image ? session->image : session, out);
     s_pass (self);
     return true;
 }
@@ -507,7 +522,7 @@ static void s_forget (dtkv_sessions_t *self, dtkv_session_t *session, dtkv_kept_
     session->bytes -= reply->bytes + REPLY_COST;
     s_count (self, session, -(uint64_t) (reply->bytes + REPLY_COST));
     session->replies--;
-    free (reply->body);
+    s_release_body (reply, session->image);
     *reply = (dtkv_kept_reply_t){0};
 }
 

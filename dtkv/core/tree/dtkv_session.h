@@ -65,7 +65,7 @@ struct dtkv_session {
     bool owes;               // its digest, until somebody asks
     dtkv_session_t *before;  // in the order in which they were opened
     dtkv_session_t *behind;
-    dt_buffer_t *image; // owned: its record for the snapshot, from before it changed; or NULL
+    dtkv_session_t *image; // Owned: a copy for the snapshot, from before it changed; or NULL.
     dtkv_identity_t *identity; // Owned; or NULL.
     uint64_t sender; // The client id that this node last saw it used with, or 0. Not replicated.
 };
