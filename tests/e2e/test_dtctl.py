@@ -332,7 +332,7 @@ def test_a_subtree_over_the_batch_limit_is_removed_whole(workspace):
     check_equal(node.ctl("ls").text, "", "what is left")
 
 
-def test_a_subtree_with_too_many_temporary_keys_is_removed_in_steps(workspace):
+def test_a_subtree_with_many_temporary_keys_is_removed_at_one_index(workspace):
     node = workspace.node()
     node.ctl("group", "set", "1", "batch-items-max=100")
     for i in range(110):
@@ -340,7 +340,7 @@ def test_a_subtree_with_too_many_temporary_keys_is_removed_in_steps(workspace):
     before = int(node.ctl("rm", "-ry", "big.d0.n0").text.split()[-1])
     removed = node.ctl("rm", "-ry", "big").text
     check(removed.startswith("removed 112,"), removed)
-    check(int(removed.split()[-1]) > before + 2, removed)
+    check(int(removed.split()[-1]) <= before + 3, removed)  # Sessions close and open in between.
     check_equal(node.ctl("ls").text, "", "what is left")
 
 

@@ -312,6 +312,23 @@ def test_an_upgraded_cluster_keeps_its_level_until_it_is_raised(workspace: Works
     cluster.ctl("forget", "1")
 
 
+def test_a_large_subtree_is_removed_in_steps_until_the_level_is_raised(
+    workspace: Workspace,
+) -> None:
+    cluster = Cluster(workspace)
+    cluster.nodes[3].build = release.BUILD
+    cluster.start()
+    puts = "".join(f"put big.d{i % 3}.n{i} v\n" for i in range(12000)).encode()
+    cluster.ctl("batch", "-p", "-", stdin=puts)
+    check_equal(_ask_leader(cluster, dongting.REMOVE, [b"big", dongting.RECURSIVE]).code, 30)
+    check(cluster.ctl("rm", "-ry", "big").text.startswith("removed 12004,"), "all are counted")
+    check_equal(cluster.ctl("ls").text, "", "what is left")
+    cluster.ctl("batch", "-p", "-", stdin=puts)
+    _switch(cluster, 3, workspace.build)
+    until(lambda: _raise_level(cluster).code == 0, "the level is raised", period_s=0.2)
+    check_equal(_ask_leader(cluster, dongting.REMOVE, [b"big", dongting.RECURSIVE]).code, 0)
+
+
 def test_the_level_is_not_raised_while_a_member_is_down(workspace: Workspace) -> None:
     cluster = Cluster(workspace)
     cluster.nodes[3].build = release.BUILD
