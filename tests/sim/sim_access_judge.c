@@ -7,8 +7,7 @@
 #include "base/dt_assert.h"
 #include "dtkv/core/tree/dtkv_access.h"
 
-// Lower numbers are reserved (transport/security/zap_rules.h).
-enum { FIRST_KEY = 4, PERMISSION_SETS = 8 };
+enum { FIRST_KEY = 2, PERMISSION_SETS = 8 };
 
 uint64_t sim_access_who (uint32_t client)
 {

@@ -27,7 +27,7 @@ enum { ZAP_ADMINISTRATOR = 1 }; // the number of the local administrator; 0: nob
 
 // The numbers of a connection that is over its principal's limit or share of connections. It is let
 // in only to be told so: all its requests are refused, and it is closed soon after the first.
-enum { ZAP_OVER_OWN_LIMIT = 2, ZAP_OVER_SHARE = 3 };
+enum { ZAP_OVER_OWN_LIMIT = INT32_MAX - 1, ZAP_OVER_SHARE = INT32_MAX };
 
 static inline bool zap_is_surplus (uint64_t who)
 {
