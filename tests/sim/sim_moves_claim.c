@@ -187,7 +187,10 @@ static void s_on_lock (sim_moves_t *self, sim_moves_client_t *client, const prot
     char path[SIM_MOVES_PATH_BYTES];
     snprintf (path, sizeof path, "%s.lock.%.*s", call->tree->path, (int) name.bytes,
               (const char *) name.data);
-    if (call->claim->is_granted && token == 0 && call->claim->owner_group != call->group) {
+    // A reply about the client's own contender may be older than its grant.
+    const bool is_second = strcmp (path, call->claim->path) != 0;
+    if (is_second && call->claim->is_granted && token == 0 &&
+        call->claim->owner_group != call->group) {
         // A source that was restored from a snapshot assumes that a holder knows its token.
         // The client now waits behind itself, and gives up.
         if (s_claims_grants (client) && s_binds (self, call->claim)) {
