@@ -227,7 +227,8 @@ def test_usage_covers_all_nodes_or_names_those_left_out(workspace: lib.Workspace
     guarded.await_rule(name)
     page = ask()
     check_equal([gap["node"] for gap in page["left_out"]], [gone])
-    check_equal([each["limit"] for each in page["items"] if each["principal"] == name], [7, 7])
+    rows = [each for each in page["items"] if each["principal"] == name]
+    check_equal([each["limit"] for each in rows if each["pool"] == "connections"], [7, 7])
 
 
 if __name__ == "__main__":
