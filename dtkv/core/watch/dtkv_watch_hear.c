@@ -9,6 +9,7 @@
 // 2. After EXACT_STEPS, the streams on a crowded place scan, and the place is not visited again.
 // 3. After ROUND_STEPS, all streams scan, and the remaining events are skipped.
 
+#include "base/dt_assert.h"
 #include "base/dt_planted.h"
 #include "dtkv/core/watch/dtkv_watch_prefix.h"
 #include "dtkv/core/watch/dtkv_watch_private.h"
@@ -179,6 +180,8 @@ void watch_hear_block (dtkv_watches_t *self, const dtkv_watch_block_t *block, bo
     if (has_lost || !has_watches) {
         self->heard = history->next;
     }
+    // Every event that has yet to be heard is in the view.
+    dt_assert (history->first <= self->heard && self->heard <= history->next);
     if (!has_lost && !has_new_mounts && !block->access && !block->gap) {
         return;
     }
