@@ -64,6 +64,9 @@ use_ccache () {
         export CMAKE_C_COMPILER_LAUNCHER=ccache
         # Without this, ccache runs the preprocessor a second time for each file that is not in the cache.
         [ -n "${CCACHE_NODEPEND-}" ] || export CCACHE_DEPEND=1
+        # Let checkouts in different directories share their results, so that a fresh clone compiles only what differs.
+        export CCACHE_BASEDIR=${CCACHE_BASEDIR-${root:?}}
+        [ -n "${CCACHE_HASHDIR-}" ] || export CCACHE_NOHASHDIR=1
     fi
 }
 
