@@ -9,10 +9,10 @@
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
 #include "dtkv/core/ops/dtkv_permit.h"
+#include "dtkv/core/watch/dtkv_watch_body.h"
 #include "dtkv/core/watch/dtkv_watch_private.h"
 #include "transport/protocol/msgpack_cursor.h"
 #include "transport/protocol/msgpack_writer.h"
-#include "transport/protocol/protocol_key.h"
 #include "transport/protocol/protocol_operation.h"
 
 enum {
@@ -20,7 +20,6 @@ enum {
     ITEM_COST = 1024,         // For a watch that is added or removed, or a stream that is listed,
     NAME_BYTE_COST = 2,       // and for each byte of a new watch's path and range.
     UNHEARD_MAX = 1024,       // Blocks are taken until this many events wait to be heard.
-    BODY_DEPTH = 6,           // arrays and maps inside the elements of a body
     LIST_MAX = 10000,         // streams watch_list shows
     MODEST_PART = 10,         // A client with less than this part of a limit may exceed the limit,
     EXCESS_PART = 4,          // by this part.
@@ -64,209 +63,6 @@ void dtkv_watches_destroy (dtkv_watches_t **self_p)
     dtkv_watches_release (self);
     watch_registry_deinit (&self->registry);
     free (self);
-}
-
-// --- requests, read ------------------------------------------------------------------------------
-
-typedef struct {
-    uint32_t id;
-    msgpack_slice_t path;
-    uint32_t depth;
-    uint32_t mode;
-    bool has_after;
-    uint64_t after;
-    bool initial;
-    uint32_t filters;
-    uint32_t overflow;
-    bool resumes;       // `after` is an index of this group
-    bool follows;       // it has the option `resumes`, with either value
-    bool reports_moves; // it has the option `moves`
-    bool pieces;        // it has the option `pieces`
-    bool ranged;        // of the path's children only those in
-    dtkv_range_t range; // this range, without the path itself
-    bool unknown;       // it has elements or keys that this version does not know
-} s_wanted_t;
-
-// After the options: [ ..., from ?, to ? ]. Version 0.1.0 ignored these two places, so they are a
-// range only if both are names or nil; otherwise they are left to be read as unknown elements.
-static void s_read_range (msgpack_cursor_t *cursor, uint32_t *left, s_wanted_t *wanted)
-{
-    msgpack_cursor_t ahead = *cursor;
-    dtkv_range_t range = {.to_end = true};
-    bool ranged = false;
-    wanted->range = range;
-    if (*left > 0 && !msgpack_cursor_take_nil (&ahead)) {
-        ranged = true;
-        range.from = msgpack_cursor_bytes (&ahead);
-    }
-    if (*left > 1 && !msgpack_cursor_take_nil (&ahead)) {
-        ranged = true;
-        range.to_end = false;
-        range.to = msgpack_cursor_bytes (&ahead);
-    }
-    if (ahead.rc != 0) {
-        wanted->unknown = true;
-        return;
-    }
-    *cursor = ahead;
-    *left -= *left < 2 ? *left : 2;
-    wanted->ranged = ranged;
-    wanted->range = range;
-    if (ranged && wanted->depth == 0) { // nothing would be watched
-        msgpack_cursor_fail (cursor);
-    }
-}
-
-// Read an option that older versions ignored, whatever its value was. False if it is not a bool.
-static bool s_read_new_bool (msgpack_cursor_t *cursor, bool *value)
-{
-    if (msgpack_cursor_kind (cursor) != MSGPACK_KIND_BOOL) {
-        msgpack_cursor_skip (cursor, BODY_DEPTH);
-        return false;
-    }
-    *value = msgpack_cursor_bool (cursor);
-    return true;
-}
-
-static void s_read_options (msgpack_cursor_t *cursor, s_wanted_t *wanted)
-{
-    uint64_t seen = 0;
-    for (uint32_t pairs = msgpack_cursor_map (cursor); pairs && cursor->rc == 0; pairs--) {
-        switch (protocol_key_read (cursor, PROTOCOL_MAP_WATCH_OPTIONS, &seen)) {
-        case PROTOCOL_WATCH_OPTION_DEPTH:
-            wanted->depth = (uint32_t) msgpack_cursor_uint_max (cursor, 2);
-            break;
-        case PROTOCOL_WATCH_OPTION_MODE:
-            wanted->mode = (uint32_t) msgpack_cursor_uint_max (cursor, 1);
-            break;
-        case PROTOCOL_WATCH_OPTION_AFTER_INDEX:
-            wanted->has_after = true;
-            wanted->after = msgpack_cursor_uint (cursor);
-            break;
-        case PROTOCOL_WATCH_OPTION_INITIAL:
-            wanted->initial = msgpack_cursor_bool (cursor);
-            break;
-        case PROTOCOL_WATCH_OPTION_FILTERS:
-            wanted->filters = (uint32_t) msgpack_cursor_uint_max (cursor, WATCH_FILTERS_ALL);
-            break;
-        case PROTOCOL_WATCH_OPTION_OVERFLOW:
-            wanted->overflow = (uint32_t) msgpack_cursor_uint_max (cursor, 1);
-            break;
-        case PROTOCOL_WATCH_OPTION_RESUMES:
-            wanted->follows = s_read_new_bool (cursor, &wanted->resumes);
-            break;
-        case PROTOCOL_WATCH_OPTION_MOVES:
-            s_read_new_bool (cursor, &wanted->reports_moves);
-            break;
-        case PROTOCOL_WATCH_OPTION_PIECES:
-            s_read_new_bool (cursor, &wanted->pieces);
-            break;
-        case MSGPACK_KEY_NO_NUMBER:
-            wanted->unknown = true;
-            // fallthrough
-        default:
-            msgpack_cursor_skip (cursor, BODY_DEPTH);
-        }
-    }
-}
-
-// One watch of watch_add: [ watch, path, options ?, from ?, to ? ].
-static void s_read_wanted (msgpack_cursor_t *cursor, s_wanted_t *wanted)
-{
-    *wanted = (s_wanted_t){.depth = 2};
-    uint32_t elements = msgpack_cursor_array (cursor);
-    if (elements < 2) {
-        msgpack_cursor_fail (cursor);
-        return;
-    }
-    wanted->id = (uint32_t) msgpack_cursor_uint_max (cursor, UINT32_MAX);
-    wanted->path = msgpack_cursor_bytes (cursor);
-    uint32_t left = elements - 2;
-    // An empty map of PHP or Lua is an empty array.
-    bool none = cursor->place < cursor->end && *cursor->place == 0x90;
-    cursor->place += left && none;
-    if (left && !none && !msgpack_cursor_take_nil (cursor)) {
-        s_read_options (cursor, wanted);
-    }
-    left -= left > 0;
-    s_read_range (cursor, &left, wanted);
-    for (; left && cursor->rc == 0; left--) {
-        wanted->unknown |= msgpack_cursor_take_unknown (cursor, BODY_DEPTH);
-    }
-}
-
-// A body, opened: [ stream-id, elements ... ], or [ window ... ] of watch_open.
-typedef struct {
-    msgpack_cursor_t cursor;
-    uint64_t number;          // stream-id, window-bytes
-    uint64_t seq;             // watch_ack
-    uint32_t count;           // of watch_add, watch_remove
-    bool all;                 // watch_remove: the stream itself
-    bool may_rewind;          // watch_add: a watch has an after-index or wants pieces
-    msgpack_cursor_t watches; // at the first of them
-    bool unknown;             // it has elements or keys that this version does not know
-} s_body_t;
-
-static void s_read_watches (s_body_t *body, bool add)
-{
-    msgpack_cursor_t *cursor = &body->cursor;
-    body->count = msgpack_cursor_array (cursor);
-    body->watches = *cursor;
-    if (body->count > DTKV_WATCH_ADD_MAX) {
-        msgpack_cursor_fail (cursor);
-    }
-    for (uint32_t i = 0; i < body->count && cursor->rc == 0; i++) {
-        s_wanted_t wanted;
-        if (add) {
-            s_read_wanted (cursor, &wanted);
-            body->unknown |= wanted.unknown;
-            body->may_rewind |= wanted.has_after || wanted.pieces;
-        } else {
-            msgpack_cursor_uint_max (cursor, UINT32_MAX);
-        }
-    }
-}
-
-static int s_read_body (s_body_t *body, uint32_t operation, const void *data, size_t bytes)
-{
-    *body = (s_body_t){0};
-    msgpack_cursor_t *cursor = &body->cursor;
-    msgpack_cursor_init (cursor, data, bytes);
-    if ((operation == PROTOCOL_WATCH_OPEN || operation == PROTOCOL_WATCH_LIST) &&
-        msgpack_cursor_take_nil (cursor)) {
-        return msgpack_cursor_finished (cursor) ? 0 : DTKV_CLIENT_REQ_ERROR;
-    }
-    uint32_t elements = msgpack_cursor_array (cursor);
-    uint32_t required =
-        operation == PROTOCOL_WATCH_OPEN || operation == PROTOCOL_WATCH_LIST ? 0 : 2;
-    if (elements < required) {
-        msgpack_cursor_fail (cursor);
-    }
-    if (required) {
-        body->number = msgpack_cursor_uint (cursor);
-        if (operation == PROTOCOL_WATCH_ACK) {
-            body->seq = msgpack_cursor_uint (cursor);
-        } else if (operation == PROTOCOL_WATCH_REMOVE && msgpack_cursor_take_nil (cursor)) {
-            body->all = true;
-        } else {
-            s_read_watches (body, operation == PROTOCOL_WATCH_ADD);
-        }
-        elements -= required;
-    } else if (operation == PROTOCOL_WATCH_OPEN && elements) {
-        elements--;
-        body->number = msgpack_cursor_take_nil (cursor) ? 0 : msgpack_cursor_uint (cursor);
-    }
-    for (; elements && cursor->rc == 0; elements--) {
-        body->unknown |= msgpack_cursor_take_unknown (cursor, BODY_DEPTH);
-    }
-    return msgpack_cursor_finished (cursor) ? 0 : DTKV_CLIENT_REQ_ERROR;
-}
-
-int dtkv_watch_validate (uint32_t operation, const void *body, size_t bytes)
-{
-    s_body_t read;
-    int code = s_read_body (&read, operation, body, bytes);
-    return code == 0 && read.unknown ? PROTOCOL_HAS_UNKNOWN : code;
 }
 
 // --- requests, carried out -----------------------------------------------------------------------
@@ -341,7 +137,7 @@ static int s_open (dtkv_watches_t *self, const dtkv_watch_client_t *client, uint
 }
 
 static uint32_t s_same (const dtkv_watches_t *self, const watch_stream_t *stream,
-                        const s_wanted_t *wanted)
+                        const watch_wanted_t *wanted)
 {
     uint32_t count = 0;
     const msgpack_slice_t *path = &wanted->path;
@@ -357,7 +153,7 @@ static uint32_t s_same (const dtkv_watches_t *self, const watch_stream_t *stream
 }
 
 // The mount point behind which the watched path lives; NULL: it lives here.
-static const dtkv_mount_t *s_mount (const dtkv_watches_t *self, const s_wanted_t *wanted)
+static const dtkv_mount_t *s_mount (const dtkv_watches_t *self, const watch_wanted_t *wanted)
 {
     return dtkv_mounts_above (&self->view.mounts, wanted->path.data,
                               wanted->path.bytes);
@@ -370,7 +166,7 @@ typedef struct {
     const dtkv_switch_t *until; // It gets the changes before the subtree left; or NULL.
 } s_start_t;
 
-static s_start_t s_find_start (const dtkv_watches_t *self, const s_wanted_t *wanted)
+static s_start_t s_find_start (const dtkv_watches_t *self, const watch_wanted_t *wanted)
 {
     const dtkv_switches_t *switches = &self->view.switches;
     const msgpack_slice_t path = wanted->path;
@@ -398,7 +194,7 @@ static s_start_t s_find_start (const dtkv_watches_t *self, const s_wanted_t *wan
 
 // Why a watch cannot be added; 0: it can. `start` is zero unless the watch has an after-index.
 static int s_refusal (const dtkv_watches_t *self, const watch_stream_t *stream,
-                      const s_wanted_t *wanted, const s_start_t *start)
+                      const watch_wanted_t *wanted, const s_start_t *start)
 {
     dtkv_path_t path;
     int code = dtkv_path_parse (&path, wanted->path.data, wanted->path.bytes,
@@ -428,7 +224,7 @@ static int s_refusal (const dtkv_watches_t *self, const watch_stream_t *stream,
 
 // Charge the stream for a new watch. Returns NULL, or which limit prevents that.
 static const char *s_charge (const dtkv_watches_t *self, watch_stream_t *stream,
-                             const s_wanted_t *wanted)
+                             const watch_wanted_t *wanted)
 {
     if (s_is_full (stream->owner->watches, self->registry.watches.count,
                    self->options.watches_max)) {
@@ -443,7 +239,7 @@ static const char *s_charge (const dtkv_watches_t *self, watch_stream_t *stream,
     return refusal ? refusal : watch_stream_charge (stream, bytes);
 }
 
-static int s_add_one (dtkv_watches_t *self, watch_stream_t *stream, const s_wanted_t *wanted,
+static int s_add_one (dtkv_watches_t *self, watch_stream_t *stream, const watch_wanted_t *wanted,
                       const s_start_t *start)
 {
     int code = s_refusal (self, stream, wanted, start);
@@ -491,7 +287,7 @@ static int s_add_one (dtkv_watches_t *self, watch_stream_t *stream, const s_want
     return DTKV_SUCCESS;
 }
 
-static int s_add (dtkv_watches_t *self, watch_stream_t *stream, s_body_t *body, dt_buffer_t *reply)
+static int s_add (dtkv_watches_t *self, watch_stream_t *stream, watch_body_t *body, dt_buffer_t *reply)
 {
     if (stream->open_entry != 0 && stream->mid_entry && body->may_rewind) {
         self->why = "the stream is in the middle of a large log entry; acknowledge its pushes and "
@@ -504,8 +300,8 @@ static int s_add (dtkv_watches_t *self, watch_stream_t *stream, s_body_t *body, 
     }
     msgpack_write_array (reply, body->count);
     for (uint32_t i = 0; i < body->count; i++) {
-        s_wanted_t wanted;
-        s_read_wanted (&body->watches, &wanted);
+        watch_wanted_t wanted;
+        watch_wanted_read (&body->watches, &wanted);
         const s_start_t start =
             wanted.has_after && !wanted.initial ? s_find_start (self, &wanted) : (s_start_t){0};
         int code = s_add_one (self, stream, &wanted, &start);
@@ -527,7 +323,7 @@ static int s_add (dtkv_watches_t *self, watch_stream_t *stream, s_body_t *body, 
     return DTKV_SUCCESS;
 }
 
-static int s_remove (dtkv_watches_t *self, watch_stream_t *stream, s_body_t *body,
+static int s_remove (dtkv_watches_t *self, watch_stream_t *stream, watch_body_t *body,
                      dt_buffer_t *reply)
 {
     if (body->all) {
@@ -618,11 +414,11 @@ int dtkv_watches_request (dtkv_watches_t *self, const dtkv_watch_client_t *clien
                           uint64_t now_ms, dt_buffer_t *reply)
 {
     dt_assert (!dtkv_watches_is_busy (self));
-    s_body_t read;
+    watch_body_t read;
     self->now_ms = now_ms;
     self->why = NULL;
     self->budget = WATCH_CALL_BUDGET;
-    int code = s_read_body (&read, operation, body, bytes);
+    int code = watch_body_read (&read, operation, body, bytes);
     code = code ? code : s_judge (self, client->who, operation);
     if (code) {
         return s_nil (reply, code);

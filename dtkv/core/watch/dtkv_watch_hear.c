@@ -120,6 +120,7 @@ static int64_t s_hear_next (dtkv_watches_t *self)
         .scans = self->round.steps >= EXACT_STEPS,
         .steps_left = steps_max,
     };
+    watch_prefix_shorten (&search.prefix, self->registry.path_bytes_max);
     int64_t steps = 0;
     for (; !search.prefix.end && search.steps_left > 0; watch_prefix_next (&search.prefix)) {
         steps += 1 + (int64_t) search.prefix.bytes / STEP_BYTES;

@@ -30,6 +30,20 @@ static inline void watch_prefix_next (watch_prefix_t *self)
     self->above++;
 }
 
+// From the whole path, go to its longest prefix of at most `bytes_max`. `above` then counts only up to 2.
+static inline void watch_prefix_shorten (watch_prefix_t *self, size_t bytes_max)
+{
+    if (self->bytes <= bytes_max) {
+        return;
+    }
+    const uint8_t *dot = memchr (self->path + bytes_max + 1, '.', self->bytes - bytes_max - 1);
+    if (dot) {
+        self->bytes = (size_t) (dot - self->path);
+        self->above++;
+    }
+    watch_prefix_next (self);
+}
+
 // The first range of the children of the prefix's place that the path lies in; NULL: there is none.
 // Sets *name for watch_ranges_next.
 static inline watch_range_t *watch_prefix_range (const watch_prefix_t *self,

@@ -231,6 +231,9 @@ static watch_place_t *s_place (watch_registry_t *self, const uint8_t *path, size
     watch_place_t *place = watch_place_find (self, path, bytes);
     if (!place) {
         place = s_place_new (path, bytes);
+        if (bytes > self->path_bytes_max || self->places.count == 0) {
+            self->path_bytes_max = bytes;
+        }
         watch_table_insert (&self->places, &place->link, s_path_hash (self, path, bytes));
     }
     return place;

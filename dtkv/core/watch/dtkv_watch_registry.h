@@ -157,6 +157,7 @@ struct watch_stream {
 typedef struct {
     uint64_t seed;
     watch_table_t places;
+    size_t path_bytes_max; // No place has a longer path.
     watch_table_t ids;
     watch_table_t watches;
     watch_table_t streams;
