@@ -52,7 +52,7 @@ typedef struct {
 // config_set). sleep-after is in ms. read-lease is 0 (no), 1 (yes) or 2 (leader). read-only is 0 or
 // 1. snapshot-after and history-bytes-max are in bytes. key-bytes-max, value-bytes-max, depth-max
 // and batch-items-max are the group's limits. machine is accepted only by dt_client_group_add; get
-// its value from dt_group_machine.
+// its value from dt_group_machine. transaction-work-max is in ms.
 typedef struct {
     const char *name; // in results: static
     uint64_t value;

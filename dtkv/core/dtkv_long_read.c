@@ -115,6 +115,7 @@ int dtkv_long_read (const dtkv_store_t *store, const dtkv_request_t *request, dt
         .tree = (dtkv_tree_t *) &store->tree, // It is not written to.
         .limits = &store->limits,
         .body = reply,
+        .why = store->why,
         .body_bytes_max = SIZE_MAX,
     };
     raft_pacer_t *pacer = store->tree.pacer;

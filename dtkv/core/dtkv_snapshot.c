@@ -9,6 +9,9 @@
 // both, when a batch was taken back: then the copy is written, it is the same. Sessions do the same
 // for themselves.
 //
+// A large value is not copied. Its copy in the overlay is empty, and has the address of the original in
+// the place of its digest, which is otherwise 0 (dtkv_node_share).
+//
 // The values of a removed range are copied later, in steps (dtkv_sweep.h). The stream waits for that.
 //
 // A node that arrives from another group keeps its indexes, which do not show that it is new. So the
@@ -76,6 +79,30 @@ static bool s_passed (const dtkv_snapshot_t *self, const dt_buffer_t *key)
                                self->passed_key.bytes) <= 0;
 }
 
+static dtkv_node_t *s_copy_new (const dtkv_node_t *node, const dt_buffer_t *key)
+{
+    if (!dtkv_node_is_large (node)) {
+        return dtkv_node_copy (node, key->data, key->bytes);
+    }
+    dtkv_node_t *copy = dtkv_node_copy_empty (node, key->data, key->bytes);
+    copy->digest = (uintptr_t) dtkv_node_share (node);
+    return copy;
+}
+
+// The node that has the value of a copy.
+static dtkv_node_t *s_original (dtkv_node_t *copy)
+{
+    return copy->digest ? (dtkv_node_t *) (uintptr_t) copy->digest : copy;
+}
+
+static void s_copy_destroy (dtkv_node_t **copy_p)
+{
+    if (s_original (*copy_p) != *copy_p) {
+        dtkv_node_release (s_original (*copy_p));
+    }
+    dtkv_node_destroy (copy_p);
+}
+
 static void s_capture (void *context, const dtkv_node_t *node, const uint8_t *path,
                        size_t path_bytes)
 {
@@ -91,7 +118,7 @@ static void s_capture (void *context, const dtkv_node_t *node, const uint8_t *pa
         return;
     }
     const dt_buffer_t *key = &self->key;
-    dtkv_order_insert (&self->overlay, node ? dtkv_node_copy (node, key->data, key->bytes)
+    dtkv_order_insert (&self->overlay, node ? s_copy_new (node, key)
                                             : dtkv_node_new_value (key->data, key->bytes, NULL, 0));
 }
 
@@ -144,10 +171,10 @@ static void s_write_copy (dtkv_snapshot_t *self, dt_buffer_t *out)
         place[i] = dtkv_path_unsort_byte (key[name + i]);
     }
     if (copy->version > 0 || depth == 0) {
-        dtkv_record_write_node (copy, depth, place, name_bytes, out);
+        dtkv_record_write_copy (copy, s_original (copy), depth, place, name_bytes, out);
     }
     dtkv_order_remove (&self->overlay, key, copy->name_bytes);
-    dtkv_node_destroy (&copy);
+    s_copy_destroy (&copy);
 }
 
 // How the overlay's first node stands to the node at `path`: < 0 before it, 0 its copy, > 0 behind
@@ -288,7 +315,7 @@ void dtkv_snapshot_destroy (dtkv_snapshot_t **self_p)
     dtkv_position_t position = {0};
     for (dtkv_node_t *copy; (copy = dtkv_order_at (&self->overlay, position));) {
         position = dtkv_order_next (&self->overlay, position);
-        dtkv_node_destroy (&copy);
+        s_copy_destroy (&copy);
     }
     dtkv_order_deinit (&self->overlay);
     dt_buffer_deinit (&self->passed);

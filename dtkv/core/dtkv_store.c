@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "base/dt_assert.h"
-#include "base/dt_hash.h"
 #include "base/dt_level.h"
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
@@ -19,7 +18,6 @@
 #include "dtkv/core/ops/dtkv_permit.h"
 #include "dtkv/core/ops/dtkv_route.h"
 #include "dtkv/core/ops/dtkv_rules.h"
-#include "dtkv/core/tree/dtkv_digest.h"
 #include "dtkv/core/tree/dtkv_past.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"
@@ -339,6 +337,7 @@ void dtkv_store_agree (dtkv_store_t *self, const dtkv_agreed_t *agreed)
     limits->value_bytes_max = s_either (agreed->value_bytes_max, usual->value_bytes_max);
     limits->depth_max = s_either (agreed->depth_max, usual->depth_max);
     limits->batch_items_max = s_either (agreed->batch_items_max, usual->batch_items_max);
+    limits->transaction_ms_max = agreed->transaction_ms_max;
     self->tree.quotas.in_force = quotas;
     dtkv_store_renew_quotas (self);
 }
@@ -504,9 +503,7 @@ int dtkv_store_apply (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
     dtkv_store_renew_access (self);
     dtkv_store_renew_quotas (self);
     if (self->history.bytes_max) {
-        if (__builtin_expect (self->tree.removal_event_bytes > 0, 0)) {
-            dtkv_tree_end_removals (&self->tree, self->applied_index);
-        }
+        dtkv_recording_finish (&self->tree, self->applied_index);
         dtkv_history_trim (&self->history);
         if (!self->tree.history &&
             (entry->type == DT_ENTRY_COMMAND || entry->type == DT_ENTRY_CLOCK)) {
@@ -676,63 +673,6 @@ uint64_t dtkv_store_due_ms (const dtkv_store_t *self)
     }
     const uint64_t due_ms = dtkv_expire_due_ms (&self->tree, &self->sessions);
     return migration->purge_ms != 0 && migration->purge_ms < due_ms ? migration->purge_ms : due_ms;
-}
-
-// Nothing for nothing: older programs know of no agreement.
-static uint64_t s_agreed (const dtkv_store_t *self)
-{
-    const dtkv_agreed_t *agreed = &self->agreed;
-    uint64_t words[] = {agreed->quotas,    agreed->key_bytes_max,   agreed->value_bytes_max,
-                        agreed->depth_max, agreed->batch_items_max, 0};
-    return dtkv_agreed_is_empty (agreed)
-               ? 0
-               : dtkv_digest_words (words, sizeof words / sizeof words[0], NULL, 0);
-}
-
-// Nothing for nothing here, too.
-static uint64_t s_forgotten (const dtkv_store_t *self)
-{
-    return dt_hash_mix (self->tree.forgotten);
-}
-
-// A state without remote records or a migration has the digest that older programs compute.
-static uint64_t s_remotes (const dtkv_store_t *self)
-{
-    const dt_buffer_t *encoded = &self->tree.remotes.encoded;
-    dt_buffer_t migration = {0};
-    dtkv_migration_write (&self->tree, &migration);
-    const uint64_t digest = (encoded->bytes > 0 ? dt_hash64 (encoded->data, encoded->bytes, 0) : 0) +
-                            (migration.bytes > 0 ? dt_hash64 (migration.data, migration.bytes, 1) : 0);
-    dt_buffer_deinit (&migration);
-    return digest;
-}
-
-// What nodes and sessions owe is no part of the state, so asking does not change it.
-static uint64_t s_digest (const dtkv_store_t *self, uint64_t applied_index,
-                          uint64_t cluster_time_ms)
-{
-    return dtkv_digest_state (
-        dtkv_tree_digest ((dtkv_tree_t *) &self->tree) + s_agreed (self) + s_forgotten (self) +
-            s_remotes (self),
-        dtkv_sessions_digest ((dtkv_sessions_t *) &self->sessions), applied_index, cluster_time_ms);
-}
-
-uint64_t dtkv_store_digest (const dtkv_store_t *self)
-{
-    return s_digest (self, self->applied_index, self->cluster_time_ms);
-}
-
-uint64_t dtkv_store_digest_recompute (const dtkv_store_t *self)
-{
-    return dtkv_digest_state (dtkv_tree_digest_recompute (&self->tree) + s_agreed (self) +
-                                  s_forgotten (self) + s_remotes (self),
-                              dtkv_sessions_digest_recompute (&self->sessions), self->applied_index,
-                              self->cluster_time_ms);
-}
-
-uint64_t dtkv_store_content_digest (const dtkv_store_t *self)
-{
-    return s_digest (self, 0, 0);
 }
 
 uint64_t dtkv_store_nodes (const dtkv_store_t *self)

@@ -423,6 +423,11 @@ void dtkv_machine_tell_limits (const dt_machine_t *self, protocol_limits_t *told
     }
 }
 
+uint64_t dtkv_machine_transaction_ms_max (const dt_machine_t *self)
+{
+    return self->ops == &s_ops ? s_limits_now (self)->transaction_ms_max : 0;
+}
+
 void dtkv_machine_limits (const dtkv_limits_t *limits, protocol_limits_t *told)
 {
     told->key_bytes_max = limits->key_bytes_max;

@@ -206,11 +206,15 @@ static void s_limits (const void *machine, protocol_limits_t *limits)
     dtkv_machine_tell_limits (machine, limits);
 }
 
-// An item takes about two microseconds.
-static net_weight_t s_weigh (uint16_t operation, const uint8_t *body, size_t bytes)
+// An item takes about two microseconds. If the group limits the work of a transaction, a write whose work
+// depends on the data is assumed to use all of it, however fast the client's earlier writes were.
+static net_weight_t s_weigh (const void *machine, uint16_t operation, const uint8_t *body, size_t bytes)
 {
     const dtkv_work_t work = dtkv_work_of (operation, body, bytes);
-    const uint32_t us = 2 * work.items + work.is_open_ended;
+    uint64_t us = 2 * (uint64_t) work.items;
+    if (work.is_open_ended) {
+        us += 1 + 1000 * dtkv_machine_transaction_ms_max (machine);
+    }
     return (net_weight_t){.us = us < UINT16_MAX ? (uint16_t) us : UINT16_MAX,
                           .is_open_ended = work.is_open_ended};
 }

@@ -14,11 +14,16 @@ static void s_report (raft_pacer_t *pacer, uint64_t work_ns)
 {
     raft_machine_host_t *self =
         (raft_machine_host_t *) (void *) ((char *) pacer - offsetof (raft_machine_host_t, pacer));
-    if (!self->is_timing || self->is_interrupted) {
+    if (self->is_interrupted) {
         return; // The work is not that of a request.
     }
     if (self->talk.take_time) {
         self->talk.take_time (self->machine, work_ns);
+    }
+    // A put is not timed, but it may create many parents or replace a large value.
+    if (!self->is_timing) {
+        self->spent_ns += (int64_t) work_ns;
+        return;
     }
     const int64_t slice_ns = self->env->now_ns (self->env) - self->slice_begun_ns;
     if (slice_ns < RAFT_MACHINE_SLICE_NS || dt_planted (DT_PLANTED_REQUEST_UNSLICED)) {

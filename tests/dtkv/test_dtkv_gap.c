@@ -54,7 +54,8 @@ static bool s_concerns (s_area_t area, s_area_t watch, int depth)
     dtkv_gap_t gap = {0}, copy;
     dtkv_gap_set_subtree (&gap, s_slice (s_paths[area.path]));
     if (area.from >= 0) {
-        dtkv_gap_narrow (&gap, s_slice (s_names[area.from]), s_slice (s_names[area.to]));
+        dtkv_gap_set_subtree (&gap, s_slice (s_paths[area.path * NAMES + 1 + area.from]));
+        dtkv_gap_widen (&gap, s_slice (s_paths[area.path * NAMES + 1 + area.to]));
     }
     dtkv_gap_copy (&copy, &gap);
     const dtkv_range_t range = {s_slice (watch.from < 0 ? "" : s_names[watch.from]),
@@ -113,6 +114,34 @@ START_TEST (a_gap_does_not_concern_the_watches_beside_it)
 }
 END_TEST
 
+// The watches are on a key or on a directory above it, with the narrowest range that has the key.
+START_TEST (a_widened_gap_concerns_every_watch_on_its_paths)
+{
+    for (int i = 0; i < PATHS * PATHS * PATHS; i += 7) {
+        const int keys[] = {i % PATHS, i / PATHS % PATHS, i / PATHS / PATHS};
+        dtkv_gap_t gap = {0};
+        dtkv_gap_set_subtree (&gap, s_slice (s_paths[keys[0]]));
+        dtkv_gap_widen (&gap, s_slice (s_paths[keys[1]]));
+        dtkv_gap_widen (&gap, s_slice (s_paths[keys[2]]));
+        for (int k = 0; k < 3; k++) {
+            bool concerns = dtkv_gap_concerns (&gap, s_slice (s_paths[keys[k]]), 0, NULL);
+            for (int key = keys[k]; key > 0; key = (key - 1) / NAMES) {
+                const int name = (key - 1) % NAMES;
+                const dtkv_range_t range = {s_slice (s_names[name]),
+                                            s_slice (s_names[(name + 1) % NAMES]),
+                                            name + 1 == NAMES};
+                concerns &= dtkv_gap_concerns (&gap, s_slice (s_paths[(key - 1) / NAMES]),
+                                               key == keys[k] ? 1 : 2, &range);
+            }
+            if (!concerns) {
+                ck_abort_msg ("case %d is missed", i);
+            }
+        }
+        dtkv_gap_deinit (&gap);
+    }
+}
+END_TEST
+
 int main (void)
 {
     TCase *tcase = tcase_create ("gap");
@@ -120,6 +149,7 @@ int main (void)
     tcase_add_checked_fixture (tcase, s_setup, NULL);
     tcase_add_test (tcase, a_gap_concerns_every_watch_that_covers_one_of_its_keys);
     tcase_add_test (tcase, a_gap_does_not_concern_the_watches_beside_it);
+    tcase_add_test (tcase, a_widened_gap_concerns_every_watch_on_its_paths);
     Suite *suite = suite_create ("dtkv_gap");
     suite_add_tcase (suite, tcase);
     return run_suite (suite);

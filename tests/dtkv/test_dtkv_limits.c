@@ -29,6 +29,9 @@ typedef struct {
 
 #define LIMIT(member) #member, offsetof(dtkv_limits_t, member), sizeof((dtkv_limits_t *) 0)->member
 
+#define FIVE(text) text text text text text
+#define HUNDRED_CONDITIONS FIVE (FIVE ("[1 'a'] [1 'a'] [1 'a'] [1 'a']"))
+
 static const s_row_t s_rows[] = {
     {LIMIT (key_bytes_max), 3, PROTOCOL_PUT, "['abc' '']", "['abcd' '']",
      .code = DTKV_KEY_TOO_LONG},
@@ -87,6 +90,9 @@ static const s_row_t s_rows[] = {
      .code = DTKV_SESSION_WINDOW_FULL, .who = ONE_NUMBERED},
     {LIMIT (session_all_bytes_max), 32, PROTOCOL_PUT, "['a' '']", "['b' '']",
      .code = DTKV_SESSION_WINDOW_FULL, .who = TWO_NUMBERED},
+    // A condition counts 2 us.
+    {LIMIT (transaction_ms_max), 1, PROTOCOL_TRANSACTION, "[[" FIVE (HUNDRED_CONDITIONS) "] []]",
+     "[[" FIVE (HUNDRED_CONDITIONS) "[1 'a']] []]", .code = DTKV_BATCH_TOO_LARGE},
 };
 
 enum { ROWS = sizeof s_rows / sizeof s_rows[0] };

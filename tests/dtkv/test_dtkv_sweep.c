@@ -167,7 +167,8 @@ static void s_compare (void)
                                : dtkv_history_oldest (eager);
     uint64_t at = dtkv_history_find (eager, after);
     ck_assert_uint_eq (lazy->next - dtkv_history_find (lazy, after), eager->next - at);
-    ck_assert_uint_le (lazy->gap_index, eager->floor); // Only what cannot fit is left out.
+    // Only what cannot fit is left out. `eager` finds that out by recording it.
+    ck_assert_uint_le (lazy->gap_index, eager->gap_index);
     for (uint64_t i = dtkv_history_find (lazy, after); i < lazy->next; i++) {
         const dtkv_event_t *one = dtkv_history_at (lazy, i), *other = dtkv_history_at (eager, at++);
         if (one->path_bytes != other->path_bytes || one->before_bytes != other->before_bytes ||
@@ -379,7 +380,8 @@ START_TEST (a_large_range_is_gone_at_once_and_freed_in_slices)
     // The events did not fit, so the history begins after the removal.
     const dtkv_history_t *history = dtkv_store_history (s_lazy.store);
     ck_assert_uint_eq (dtkv_history_oldest (history), dtkv_store_applied_index (s_lazy.store) - 1);
-    ck_assert_uint_eq (dtkv_history_oldest (history), dtkv_store_history (s_eager.store)->floor);
+    ck_assert_uint_eq (dtkv_history_oldest (history),
+                       dtkv_store_history (s_eager.store)->gap_index);
     s_compare ();
 
     unsigned slices = 1;

@@ -30,6 +30,7 @@ from zmq.utils.monitor import recv_monitor_message
 
 MIN_INDEX = 4  # in a request's options
 MEMORY_FULL = 86
+PUT_TEMP, UPDATE_TTL, MOVE, RANGE_REMOVE = 80, 82, 87, 109
 LONG = 0x02  # a flag of a ZMTP frame
 FRAME_BYTES = 8 * MIB - 1024
 VALUE = bytes(MIB)
@@ -258,6 +259,40 @@ def small_writes(capped: Capped) -> None:
     check_equal(capped.usage("request-bytes")[0], 0)
 
 
+def transact(capped: Capped, operations: list, fails: bool = False) -> None:
+    last = [dongting.REMOVE if fails else dongting.GET, ["none"]]
+    code = dongting.NOT_FOUND if fails else dongting.SUCCESS
+    capped.bystander.call(TRANSACTION, [[], [*operations, last]], (code,))
+
+
+def renewals_of_one_value(capped: Capped) -> None:
+    capped.bystander.call(PUT_TEMP, ["temporary", VALUE, 600000])
+    transact(capped, [[UPDATE_TTL, ["temporary", 600000]]] * 1000)
+
+
+def moves_of_one_value(capped: Capped) -> None:
+    transact(capped, [[MOVE, ["big", "moved"]], [MOVE, ["moved", "big"]]] * 500)
+
+
+def failing_transactions(capped: Capped) -> None:
+    for _ in range(100):
+        transact(capped, [[dongting.REMOVE, [f"k{i}"]] for i in range(16, 26)], fails=True)
+
+
+def removals_below_a_long_path(capped: Capped) -> None:
+    top = "d" * 8000
+    capped.bystander.mkdir(top)
+    for part in range(3):
+        capped.bystander.batch_put([[f"new.{i:04}", b""] for i in range(9000)], dongting.PARENTS)
+        capped.bystander.call(MOVE, ["new", f"{top}.{part}"])
+    ranges = itertools.product(range(3), range(0, 9000, 30))
+    transact(capped, [[RANGE_REMOVE, [f"{top}.{n}", f"{i:04}", f"{i + 30:04}"]] for n, i in ranges])
+
+
+def overwrites_of_all_values(capped: Capped) -> None:
+    transact(capped, [[dongting.PUT, [f"k{i}", b""]] for i in range(capped.cap // MIB)])
+
+
 def unread_replies(capped: Capped) -> None:
     frame = dongting.pack_request(1, dongting.GET, ["big"], 0, 30000, None) * 16
     for _ in range(capped.cap // (8 * MIB)):
@@ -418,6 +453,23 @@ def test_a_plain_port_and_admin_socket_survive_a_memory_cap(workspace: lib.Works
     capped.run(small_requests, small_requests_in_large_frames, small_writes)  # Alike at all ports.
     capped.use_admin_socket()
     capped.run(many_connections, half_sent_frames, *CLIENT_LOADS)
+
+
+def test_short_transactions_on_large_values_survive_a_memory_cap(workspace: lib.Workspace) -> None:
+    capped = Capped(workspace, 560)
+    capped.fill()
+    watch = dongting.Watch([capped.endpoint], "alive")  # The history is kept only for a watcher.
+    watch.poll(0.1)
+    for load in (
+        renewals_of_one_value,
+        moves_of_one_value,
+        failing_transactions,
+        removals_below_a_long_path,
+        overwrites_of_all_values,
+    ):
+        capped.run(load)
+        until(lambda: watch.poll(1), f"the bystander's watch continues after {load.__name__}")
+    watch.close()
 
 
 def test_an_encrypted_port_and_admin_socket_survive_a_memory_cap(workspace: lib.Workspace) -> None:

@@ -7,6 +7,7 @@ import time
 import lib
 import msgpack
 from lib import check, check_equal
+from test_shares import MESSAGE
 
 import dongting_client as dongting
 
@@ -85,6 +86,26 @@ def test_long_reads_and_writes_cause_no_election(workspace: lib.Workspace) -> No
             check_equal(node.ctl("status", "-o", "json").record()["term"], term, "the term")
         time.sleep(0.5)
     cluster.nodes[leader].kill()
+
+
+def test_transaction_work_max_holds_until_it_is_lifted(workspace: lib.Workspace) -> None:
+    node = workspace.node()
+    fill(node.endpoint).close()
+
+    def refusal() -> str:
+        client = dongting.Client(node.endpoint, timeout=lib.WAIT_S)
+        reply = client.wait(client.send(TRANSACTION, WRITE))
+        client.close()
+        return reply.extras[MESSAGE] if reply.code else ""
+
+    node.ctl("group", "set", "1", "transaction-work-max=3ms")
+    check("transaction-work-max of 3 ms" in refusal(), "the refusal names the limit")
+    node.ctl("snapshot", "take")
+    node.kill()
+    node.start()
+    check("transaction-work-max of 3 ms" in refusal(), "the limit holds after a restart")
+    node.ctl("group", "set", "1", "transaction-work-max=0s")
+    check_equal(refusal(), "")
 
 
 if __name__ == "__main__":

@@ -113,6 +113,7 @@ target_compile_definitions (test_sim_cluster PRIVATE DT_PLANTED_BUGS)
 dt_test (test_sim_turns
     SOURCES test_sim_turns.c sim_planted.c ${PROJECT_SOURCE_DIR}/raft/machine/raft_machine_actor.c
             ${PROJECT_SOURCE_DIR}/raft/machine/raft_machine_pacing.c
+            ${PROJECT_SOURCE_DIR}/dtkv/core/ops/dtkv_transact.c
             ${PROJECT_SOURCE_DIR}/raft/ttl/raft_ttl_actor.c
             ${PROJECT_SOURCE_DIR}/transport/net/net_windows.c
     LINK dt_sim)

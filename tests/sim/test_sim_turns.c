@@ -23,6 +23,8 @@ enum { HEAVY, HEAVY_TOO, BYSTANDER, CROWD, CLIENTS = CROWD + 12 };
 
 enum { MANY = 400, SEEDS = 12, STEP_MS_MAX = 12, WAIT_MS_MAX = 50, CODES = 128 };
 
+enum { IN_FLIGHT_MAX = 60000 };
+
 typedef struct {
     uint64_t sent, answered;
     uint64_t codes[CODES]; // How many replies had each code.
@@ -46,7 +48,8 @@ typedef struct {
     s_client_t clients[CLIENTS];
 } s_world_t;
 
-static s_world_t s_world; // The machine's functions have no other way to it.
+static s_world_t s_world;      // The machine's functions have no other way to it.
+static uint64_t s_work_ms_max; // The transaction-work-max of the next world; 0: none.
 
 // --- a machine that takes time -------------------------------------------------------------------
 
@@ -62,7 +65,10 @@ static void s_work (uint16_t operation)
 {
     const bool is_long = operation == PROTOCOL_LIST || operation == PROTOCOL_RANGE_REMOVE ||
                          operation == PROTOCOL_MKDIR;
-    s_take_time (NULL, is_long ? 5 * MS : operation == PROTOCOL_RANGE_LIST ? MS / 2 : 0);
+    s_take_time (NULL, operation == PROTOCOL_REMOVE       ? 1500
+                       : is_long                          ? 5 * MS
+                       : operation == PROTOCOL_RANGE_LIST ? MS / 2
+                                                          : 0);
 }
 
 static int s_apply (dt_machine_t *self, const dt_entry_t *entry, dt_buffer_t *reply)
@@ -169,7 +175,11 @@ static void s_begin (int seed, unsigned bug)
         .backend = fiber_backend_sim_new ((uint64_t) seed, true),
     };
     s_world.disk = vfs_sim_disk_new ((uint64_t) seed, &s_world.env);
-    const raft_config_t alone = raft_config_sole (1);
+    raft_config_t alone = raft_config_sole (1);
+    if (s_work_ms_max > 0) {
+        group_settings_give (&alone.settings, GROUP_SETTING_TRANSACTION_WORK_MAX, s_work_ms_max);
+        raft_config_raise (&alone, DT_LEVEL_TRANSACTION_WORK);
+    }
     s_world.node = sim_node_start (&(sim_node_options_t){
         .env = &s_world.env,
         .backend = fiber_backend_sim_base (s_world.backend),
@@ -181,13 +191,15 @@ static void s_begin (int seed, unsigned bug)
         .placement = (sim_node_placement_t) (seed % SIM_NODE_PLACEMENTS),
         .segment_bytes = 1024 * 1024,
         .snapshot_after_bytes = 16 * 1024,
-        .in_flight_max = 10000,
+        .in_flight_max = IN_FLIGHT_MAX,
         .store = {.limits = DTKV_LIMITS_DEFAULT, .history_bytes_max = 1024 * 1024},
         .node_id = 1,
         .bootstrap = &alone,
-        .groups = {{.group_id = 1, .wrap = s_wrap}},
+        // The net actor would not find the limit of a wrapped store.
+        .groups = {{.group_id = 1, .wrap = s_work_ms_max > 0 ? NULL : s_wrap}},
         .groups_count = 1,
     });
+    s_work_ms_max = 0;
     while (!sim_node_ready (s_world.node)) {
         s_step ();
     }
@@ -424,6 +436,42 @@ START_TEST (writes_that_are_held_back_do_not_delay_a_stop)
 }
 END_TEST
 
+// All of them together would take 90 ms, and would leave nothing of in-flight-max.
+START_TEST (a_flood_of_short_writes_holds_up_nobody)
+{
+    s_begin (_i, DT_PLANTED_NONE);
+    s_send_at (HEAVY, PROTOCOL_REMOVE, "none", IN_FLIGHT_MAX);
+    s_stand_by ();
+    ck_assert_uint_eq (s_world.clients[BYSTANDER].codes[-DT_ERR_BUSY], 0);
+    ck_assert_uint_eq (s_world.clients[HEAVY].codes[-DT_ERR_BUSY], IN_FLIGHT_MAX / 16);
+    s_end ();
+}
+END_TEST
+
+START_TEST (puts_that_create_many_parents_hold_up_nobody)
+{
+    enum { PUTS = 1200 };
+    s_begin (_i, DT_PLANTED_NONE);
+    for (int i = 0; i < PUTS; i++) {
+        dt_buffer_t path = {0}, body = {0};
+        dt_buffer_printf (&path, "%d", i);
+        for (int depth = 1; depth < 128; depth++) {
+            dt_buffer_printf (&path, ".a");
+        }
+        msgpack_write_array (&body, 3);
+        msgpack_write_bin (&body, path.data, (uint32_t) path.bytes);
+        msgpack_write_text (&body, "v");
+        msgpack_write_uint (&body, PROTOCOL_FLAG_PARENTS);
+        s_send_body (HEAVY, PROTOCOL_PUT, &body, 1);
+        dt_buffer_deinit (&path);
+    }
+    s_stand_by ();
+    ck_assert_uint_eq (s_world.clients[HEAVY].codes[DTKV_SUCCESS], PUTS);
+    ck_assert_int_gt (s_world.work_ns, WAIT_MS_MAX * MS);
+    s_end ();
+}
+END_TEST
+
 // --- one long request ----------------------------------------------------------------------------
 
 // The conditions compare each key with a value so long that they take LONG_MS together.
@@ -450,16 +498,17 @@ static void s_begin_with_keys (int seed, unsigned bug)
     s_world.timeout_ms = 60000;
 }
 
-static void s_send_long_transaction (uint32_t client, bool writes)
+static void s_send_conditions (uint32_t client, const char *directory, uint32_t conditions,
+                               bool writes, int count)
 {
     static const uint8_t value[VALUE_BYTES];
     dt_buffer_t body = {0};
     msgpack_write_array (&body, 2);
-    msgpack_write_array (&body, CONDITIONS);
-    for (int i = 0; i < CONDITIONS; i++) {
+    msgpack_write_array (&body, conditions);
+    for (uint32_t i = 0; i < conditions; i++) {
         msgpack_write_array (&body, 3);
         msgpack_write_uint (&body, DTKV_IF_ALL_COMPARE);
-        msgpack_write_text (&body, "big");
+        msgpack_write_text (&body, directory);
         msgpack_write_array (&body, 5);
         msgpack_write_uint (&body, DTKV_WHAT_VALUE);
         msgpack_write_uint (&body, DTKV_RELATION_NOT_EQUAL);
@@ -475,7 +524,12 @@ static void s_send_long_transaction (uint32_t client, bool writes)
         msgpack_write_text (&body, "done");
         msgpack_write_text (&body, "v");
     }
-    s_send_body (client, PROTOCOL_TRANSACTION, &body, 1);
+    s_send_body (client, PROTOCOL_TRANSACTION, &body, count);
+}
+
+static void s_send_long_transaction (uint32_t client, bool writes)
+{
+    s_send_conditions (client, "big", CONDITIONS, writes, 1);
 }
 
 // The transactions have succeeded, and none of their work was done twice.
@@ -574,6 +628,34 @@ START_TEST (one_long_write_shares_the_thread)
 }
 END_TEST
 
+// The first writes are fast, so without the limit many of the slow ones would enter the log together.
+static void s_exceed_the_work_limit (int seed, unsigned bug)
+{
+    s_work_ms_max = 20;
+    s_begin_with_keys (seed, bug);
+    s_send_conditions (HEAVY, "none", 1, true, 100);
+    s_send_conditions (HEAVY, "big", 4, true, 30);
+    s_send_long_transaction (HEAVY, true);
+    s_stand_by ();
+}
+
+START_TEST (with_a_work_limit_no_transaction_holds_up_anybody)
+{
+    s_exceed_the_work_limit (_i, DT_PLANTED_NONE);
+    ck_assert_uint_eq (s_world.clients[HEAVY].codes[DTKV_SUCCESS], 130);
+    ck_assert_uint_eq (s_world.clients[HEAVY].codes[DTKV_BATCH_TOO_LARGE], 1);
+    s_end ();
+}
+END_TEST
+
+START_TEST (work_not_summed_is_found)
+{
+    s_exceed_the_work_limit (1, DT_PLANTED_WORK_NOT_SUMMED);
+    ck_assert_int_gt (s_world.longest_wait_ns, WAIT_MS_MAX * MS);
+    s_end ();
+}
+END_TEST
+
 // --- times to live -------------------------------------------------------------------------------
 
 // Returns how many keys are left a second after a key with a long time to live, and then one with a
@@ -617,6 +699,7 @@ int main (void)
 {
     Suite *suite = suite_create ("sim_turns");
     TCase *tests = tcase_create ("sim_turns");
+    tcase_set_timeout (tests, 30);
     tcase_add_loop_test (tests, long_reads_of_one_client_hold_up_nobody, 0, SEEDS);
     tcase_add_test (tests, reads_unsliced_is_found);
     tcase_add_loop_test (tests, a_deferred_read_names_the_index_at_which_it_ran, 0, 3);
@@ -635,6 +718,10 @@ int main (void)
     tcase_add_loop_test (tests, more_long_reads_than_can_be_suspended_all_finish, 0, 3);
     tcase_add_loop_test (tests, a_suspended_read_ends_at_its_timeout_or_when_the_node_stops, 0, 3);
     tcase_add_loop_test (tests, one_long_write_shares_the_thread, 0, 3);
+    tcase_add_loop_test (tests, a_flood_of_short_writes_holds_up_nobody, 0, 3);
+    tcase_add_loop_test (tests, puts_that_create_many_parents_hold_up_nobody, 0, 3);
+    tcase_add_loop_test (tests, with_a_work_limit_no_transaction_holds_up_anybody, 0, 3);
+    tcase_add_test (tests, work_not_summed_is_found);
     tcase_add_loop_test (tests, a_short_time_to_live_does_not_wait_for_a_longer_one, 0, 3);
     tcase_add_test (tests, ttl_keeps_later_is_found);
     suite_add_tcase (suite, tests);

@@ -24,6 +24,9 @@ enum {
     WRITES = 0,          // the first of a group's batches
     LIGHT_BYTES = 4096,  // A shorter write is not weighed by its bytes.
     BYTES_PER_US = 512,  // The speed at which a longer one is assumed to be logged and applied.
+    CROWDED = 12000,     // With so many of a group's requests in flight, short ones count too.
+    RESERVED_PART = 16,  // This part of in-flight-max is kept for clients that have little waiting.
+    TWO_ELEMENTS = 0x92, // The first byte of such a msgpack array.
 };
 
 // --- batches -------------------------------------------------------------------------------------
@@ -181,10 +184,26 @@ static uint64_t s_charged_bytes (const protocol_request_t *request)
     return request->body.bytes + NET_CHARGED_BYTES_MORE;
 }
 
+static inline size_t s_in_flight (const net_t *self)
+{
+    return atomic_load_explicit (&self->in_flight, memory_order_relaxed) + self->others_in_flight;
+}
+
+// The request-bytes from which a client must leave the rest of in-flight-max to others; 0: there is none.
+static uint64_t s_yielding_bytes (const net_t *self)
+{
+    const size_t most = net_common_in_flight_max (self->common);
+    const size_t reserved = most / RESERVED_PART;
+    return most > CROWDED && s_in_flight (self) >= most - reserved
+               ? (uint64_t) reserved * NET_CHARGED_BYTES_MORE
+               : 0;
+}
+
 // Count the memory of a request until it is answered. False: it was refused.
 static bool s_charge (net_t *self, const net_client_t *client, const protocol_request_t *request)
 {
-    const char *refusal = net_common_take_bytes (self->common, client, s_charged_bytes (request));
+    const char *refusal = net_common_take_bytes (self->common, client, s_charged_bytes (request),
+                                                 s_yielding_bytes (self));
     if (refusal) {
         s_take_back (self, client, request->id, refusal);
     }
@@ -208,8 +227,8 @@ static net_weight_t s_weigh (const net_served_t *group, const protocol_request_t
 {
     net_weight_t weight = {0};
     if (group->group.weigh) {
-        weight = group->group.weigh ((uint16_t) request->operation, request->body.data,
-                                     request->body.bytes);
+        weight = group->group.weigh (group->group.check_argument, (uint16_t) request->operation,
+                                     request->body.data, request->body.bytes);
     }
     if (is_charged) {
         const size_t us = weight.us + (request->body.bytes + BYTES_PER_US - 1) / BYTES_PER_US;
@@ -252,6 +271,13 @@ static __attribute__ ((noinline)) void s_add_weighed (net_t *self, net_served_t 
         s_take_back (self, client, request->id,
                      "this client has too many writes waiting for their turn; try again");
     }
+}
+
+// A put without flags needs no estimate, because it cannot create its parents.
+static inline bool s_is_plain_put (const protocol_request_t *request)
+{
+    return request->operation == PROTOCOL_PUT && request->body.bytes > 0 &&
+           request->body.data[0] == TWO_ELEMENTS;
 }
 
 static void s_on_request (net_t *self, const net_client_t *client,
@@ -299,8 +325,7 @@ static void s_on_request (net_t *self, const net_client_t *client,
                                    : "this node is stopping");
         return;
     }
-    const size_t in_flight =
-        atomic_load_explicit (&self->in_flight, memory_order_relaxed) + self->others_in_flight;
+    const size_t in_flight = s_in_flight (self);
     if (in_flight >= net_common_in_flight_max (self->common)) {
         net_count (&self->counters.busy, 1);
         net_refuse (self, client, request->id, DT_ERR_BUSY,
@@ -310,9 +335,10 @@ static void s_on_request (net_t *self, const net_client_t *client,
     if (net_common_limits (self->common) && !s_take_share (self, client, request, kind)) {
         return;
     }
-    const bool is_charged = request->body.bytes >= LIGHT_BYTES || in_flight >= self->uncharged_max;
+    const bool is_charged = request->body.bytes >= LIGHT_BYTES || in_flight >= self->uncharged_max ||
+                            group->in_flight >= CROWDED;
     if (kind == NET_WRITE &&
-        (request->operation != PROTOCOL_PUT || is_charged || self->windows.held_bytes > 0)) {
+        (!s_is_plain_put (request) || is_charged || self->windows.held_bytes > 0)) {
         s_add_weighed (self, group, client, request, frame, is_charged);
     } else if (__builtin_expect (is_charged, 0) && kind == NET_READ) {
         s_add_charged_read (self, group, client, request);

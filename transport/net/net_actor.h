@@ -35,13 +35,14 @@ typedef int (net_check_fn) (void *argument, uint32_t operation, const uint8_t *b
 typedef void (net_limits_fn) (const void *argument, protocol_limits_t *limits);
 
 // Estimate a write that has passed the check. The net actor adds the work for its bytes. Any thread.
-typedef net_weight_t (net_weigh_fn) (uint16_t operation, const uint8_t *body, size_t bytes);
+typedef net_weight_t (net_weigh_fn) (const void *argument, uint16_t operation, const uint8_t *body,
+                                     size_t bytes);
 
 typedef struct {
     uint32_t group_id;
     actor_t *actor;        // gets the group's batches
     net_check_fn *check;   // of the group
-    void *check_argument;  // given to check and limits
+    void *check_argument;  // given to check, limits and weigh
     net_limits_fn *limits; // NULL: as the node says
     net_weigh_fn *weigh;   // If NULL, writes are weighed by their bytes alone.
     bool is_hidden;        // Only node calls reach it. It is never listed, nor the default group.

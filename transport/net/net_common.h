@@ -82,7 +82,9 @@ const char *net_common_take_share (net_common_t *self, const net_client_t *clien
 void net_common_give_back (net_common_t *self, const net_client_t *client, uint64_t requests);
 
 // The same for the bytes of a large request. These are counted whatever net_common_limits says.
-const char *net_common_take_bytes (net_common_t *self, const net_client_t *client, uint64_t bytes);
+// `yielding_bytes` is not 0 if the node is near in-flight-max: a client that has so much is then refused.
+const char *net_common_take_bytes (net_common_t *self, const net_client_t *client, uint64_t bytes,
+                                   uint64_t yielding_bytes);
 void net_common_give_bytes (net_common_t *self, const net_client_t *client, uint64_t bytes);
 
 // As net_shares_forget.

@@ -105,14 +105,19 @@ static const char *s_refusal (const net_common_t *self, uint64_t own, uint64_t u
     return NULL;
 }
 
-const char *net_common_take_bytes (net_common_t *self, const net_client_t *client, uint64_t bytes)
+const char *net_common_take_bytes (net_common_t *self, const net_client_t *client, uint64_t bytes,
+                                   uint64_t yielding_bytes)
 {
     const client_account_t *account = s_account (self, client);
     const uint64_t owner = account ? s_number (account) : net_client_owner (client);
     const int64_t now_ns = self->env->now_ns (self->env);
     pthread_mutex_lock (&self->lock);
-    const char *refusal = s_refusal (self, s_own_limit (account, PROTOCOL_POOL_REQUEST_BYTES),
-                                     net_shares_use (&self->shares, owner, now_ns).bytes, bytes);
+    const uint64_t used = net_shares_use (&self->shares, owner, now_ns).bytes;
+    const char *refusal =
+        s_refusal (self, s_own_limit (account, PROTOCOL_POOL_REQUEST_BYTES), used, bytes);
+    if (!refusal && yielding_bytes > 0 && used >= yielding_bytes) {
+        refusal = "this client has used up its share of in-flight-max on this node; try again";
+    }
     if (!refusal) {
         net_shares_add_bytes (&self->shares, owner, bytes, now_ns);
     }

@@ -38,7 +38,9 @@
     X (DEPTH_MAX, "depth-max", NUMBER, 8, 1024, 128, MACHINE, DT_LEVEL_LIMITS,                     \
        "a number of path components from 8 to 1024")                                               \
     X (BATCH_ITEMS_MAX, "batch-items-max", NUMBER, 100, 100000, 10000, MACHINE, DT_LEVEL_LIMITS,   \
-       "a number from 100 to 100000")
+       "a number from 100 to 100000")                                                              \
+    X (TRANSACTION_WORK_MAX, "transaction-work-max", DURATION, 0, 60000, 0, MACHINE,               \
+       DT_LEVEL_TRANSACTION_WORK, "a time from 0s (no limit) to 1m")
 
 typedef enum {
 #define GROUP_SETTING_ID(id, ...) GROUP_SETTING_##id,

@@ -5,6 +5,7 @@
 #include "dtkv/core/ops/dtkv_decoder.h"
 #include "dtkv/core/ops/dtkv_ops.h"
 #include "dtkv/core/ops/dtkv_quota.h"
+#include "dtkv/core/tree/dtkv_cost.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"
 
@@ -26,6 +27,7 @@ static dtkv_directory_t *s_create_parents (dtkv_context_t *self, const dtkv_path
         dtkv_tree_create (self->tree, &self->change, directory, &missing, node);
         directory = dtkv_node_directory (node);
         have = missing.bytes;
+        raft_pacer_charge (self->tree->pacer, dtkv_cost_of_item (have));
     }
     return directory;
 }

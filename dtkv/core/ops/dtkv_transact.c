@@ -9,7 +9,11 @@
 
 #include "dtkv/core/ops/dtkv_transact.h"
 
+#include <inttypes.h>
+
 #include "base/dt_assert.h"
+#include "base/dt_planted.h"
+#include "dtkv/core/ops/dtkv_estimate.h"
 #include "dtkv/core/tree/dtkv_cost.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol_operation.h"
@@ -24,6 +28,26 @@ static dtkv_transact_level_t *s_push (dtkv_transact_t *self, msgpack_cursor_t cu
     return level;
 }
 
+// Count the work of the next step. 0, or DTKV_BATCH_TOO_LARGE if that exceeds the group's limit.
+static int s_afford (dtkv_transact_t *self, const dtkv_context_t *context, uint64_t work_ns)
+{
+    const uint64_t limit_ms = context->limits->transaction_ms_max;
+    self->work_ns = work_ns + (dt_planted (DT_PLANTED_WORK_NOT_SUMMED) ? 0 : self->work_ns);
+    if (self->work_ns <= limit_ms * 1000000) {
+        return 0;
+    }
+    if (context->why) {
+        dt_buffer_clear (context->why);
+        dt_buffer_printf (
+            context->why,
+            "the transaction's estimated work exceeds the group's transaction-work-max "
+            "of %" PRIu64
+            " ms, so nothing was changed; split the transaction, or raise the setting%c",
+            limit_ms, 0);
+    }
+    return DTKV_BATCH_TOO_LARGE;
+}
+
 // --- conditions ----------------------------------------------------------------------------------
 
 static void s_begin_conditions (dtkv_transact_t *self, msgpack_cursor_t cursor)
@@ -34,12 +58,18 @@ static void s_begin_conditions (dtkv_transact_t *self, msgpack_cursor_t cursor)
 
 // A condition that is suspended stays the next one.
 static int s_judge_condition (dtkv_transact_t *self, dtkv_transact_level_t *level,
-                              const dtkv_tree_t *tree)
+                              const dtkv_context_t *context)
 {
+    const dtkv_tree_t *tree = context->tree;
     msgpack_cursor_t cursor = level->cursor;
     const dtkv_compare_t condition = dtkv_compare_read (&cursor);
-    const int code =
-        level->holds ? dtkv_compare_judge (&condition, tree, &self->looks, &level->holds) : 0;
+    int code = 0;
+    if (context->limits->transaction_ms_max > 0 && level->holds && self->looks.left == 0) {
+        code = s_afford (self, context, dtkv_estimate_condition (tree, &condition));
+    }
+    if (code == 0 && level->holds) {
+        code = dtkv_compare_judge (&condition, tree, &self->looks, &level->holds);
+    }
     if (code == 0) {
         level->cursor = cursor;
         level->conditions--;
@@ -51,11 +81,11 @@ static int s_judge_condition (dtkv_transact_t *self, dtkv_transact_level_t *leve
 
 // One step through the conditions, including those nested in the branches that apply. 0, or why they
 // cannot be judged.
-static int s_judge_step (dtkv_transact_t *self, const dtkv_tree_t *tree)
+static int s_judge_step (dtkv_transact_t *self, const dtkv_context_t *context)
 {
     dtkv_transact_level_t *level = &self->levels[self->depth - 1];
     if (level->conditions > 0) {
-        return s_judge_condition (self, level, tree);
+        return s_judge_condition (self, level, context);
     }
     if (!level->is_decided) {
         const uint8_t holds = level->holds;
@@ -118,12 +148,18 @@ static int s_end_branch (dtkv_transact_t *self, const dtkv_context_t *context)
     return body->bytes > context->body_bytes_max ? DTKV_BATCH_TOO_LARGE : 0;
 }
 
-static int s_run_operation (dtkv_context_t *context, const dtkv_transaction_item_t *item)
+static int s_run_operation (dtkv_transact_t *self, dtkv_context_t *context,
+                            const dtkv_transaction_item_t *item)
 {
     dtkv_request_t request;
     const uint16_t number = item->operation;
     int code =
         dtkv_request_decode (&request, number, item->body.data, item->body.bytes, context->limits);
+    if (!code && context->limits->transaction_ms_max > 0) {
+        code =
+            s_afford (self, context,
+                      dtkv_estimate_operation (context->tree, context->limits, number, &request));
+    }
     if (code) {
         return dtkv_reply_nil (context, code);
     }
@@ -154,7 +190,7 @@ static int s_run_step (dtkv_transact_t *self, dtkv_context_t *context)
         s_begin_branch (self, dtkv_transaction_inside (&item), body)->bin_at = bin_at;
         return 0;
     }
-    const int code = s_run_operation (context, &item);
+    const int code = s_run_operation (self, context, &item);
     dt_assert (code >= 0 && code < DTKV_RESULT_COUNT);
     body->data[code_at] = (uint8_t) code;
     raft_pacer_t *pacer = context->tree->pacer;
@@ -212,7 +248,7 @@ int dtkv_transact_continue (dtkv_transact_t *self, dtkv_context_t *context)
             }
             continue;
         }
-        const int code = s_judge_step (self, context->tree);
+        const int code = s_judge_step (self, context);
         if (code) {
             return code == RAFT_READ_SUSPENDED ? code : dtkv_reply_nil (context, code);
         }

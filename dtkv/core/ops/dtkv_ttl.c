@@ -3,7 +3,6 @@
 #include "dtkv/core/ops/dtkv_decoder.h"
 #include "dtkv/core/ops/dtkv_ops.h"
 #include "dtkv/core/ops/dtkv_quota.h"
-#include "dtkv/core/tree/dtkv_walk.h"
 #include "transport/protocol/msgpack_writer.h"
 #include "transport/protocol/protocol.h"
 
@@ -158,14 +157,7 @@ static int s_may_end (const dtkv_context_t *self, const dtkv_directory_t *direct
     if (directory->sums.contenders > 0) {
         return DTKV_IS_LOCK_NODE;
     }
-    bool found = false;
-    dtkv_walk_t walk;
-    dtkv_walk_init (&walk, directory, NULL, 0);
-    for (const dtkv_node_t *node; !found && (node = dtkv_walk_next (&walk));) {
-        found = dtkv_node_is_temporary (node);
-    }
-    dtkv_walk_deinit (&walk);
-    return found ? DTKV_IS_TEMP_NODE : 0;
+    return directory->sums.temporaries > 0 ? DTKV_IS_TEMP_NODE : 0;
 }
 
 static int s_mkdir_existing (dtkv_context_t *self, const dtkv_request_t *request, dtkv_node_t *node)

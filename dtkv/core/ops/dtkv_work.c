@@ -1,23 +1,80 @@
 #include "dtkv/core/ops/dtkv_work.h"
 
+#include <string.h>
+
 #include "dtkv/core/ops/dtkv_compare.h"
+#include "dtkv/core/ops/dtkv_request.h"
 #include "dtkv/core/ops/dtkv_transaction.h"
 #include "transport/protocol/protocol.h"
 #include "transport/protocol/protocol_operation.h"
 
-enum { INNER_DEPTH = MSGPACK_REQUEST_DEPTH_MAX - 2 };
+enum {
+    INNER_DEPTH = MSGPACK_REQUEST_DEPTH_MAX - 2,
+    FREE_PARENTS = 3, // The first directories of a path nearly always exist, and are not counted.
+};
 
 static void s_add (dtkv_work_t *self, uint16_t operation, msgpack_slice_t body);
 
 // The cursor is at the element before the flags.
-static bool s_is_recursive (msgpack_cursor_t *cursor, uint32_t elements)
+static bool s_has_flag (msgpack_cursor_t *cursor, uint32_t elements, uint32_t flag)
 {
     if (elements < 2) {
         return false;
     }
     msgpack_cursor_skip (cursor, INNER_DEPTH);
-    return !msgpack_cursor_take_nil (cursor) &&
-           (msgpack_cursor_uint (cursor) & PROTOCOL_FLAG_RECURSIVE);
+    return !msgpack_cursor_take_nil (cursor) && (msgpack_cursor_uint (cursor) & flag);
+}
+
+// Whether the range after the path at the cursor has room for only one name, as for a single key of etcd.
+static bool s_is_one_name (msgpack_cursor_t *cursor)
+{
+    dtkv_range_t range;
+    (void) msgpack_cursor_bytes (cursor);
+    dtkv_range_read (&range, cursor);
+    const size_t bytes = range.from.bytes;
+    return !range.to_end && bytes > 0 && range.to.bytes == bytes + 1 && range.to.data[bytes] == 0 &&
+           memcmp (range.from.data, range.to.data, bytes) == 0;
+}
+
+// How many directories count for the path at the cursor, if the write creates missing parents.
+static uint32_t s_parents (msgpack_cursor_t cursor)
+{
+    const msgpack_slice_t path = msgpack_cursor_bytes (&cursor);
+    uint32_t dots = 0;
+    for (const uint8_t *at = path.data;
+         at && (at = memchr (at, '.', path.bytes - (size_t) (at - path.data))); at++) {
+        dots++;
+    }
+    return dots > FREE_PARENTS ? dots - FREE_PARENTS : 0;
+}
+
+// For a write whose body begins with its path.
+static void s_add_parents (dtkv_work_t *self, uint16_t operation, msgpack_slice_t body,
+                           uint32_t parents)
+{
+    dtkv_request_t request;
+    if (parents > 0 &&
+        dtkv_request_decode (&request, operation, body.data, body.bytes, &DTKV_LIMITS_WIDEST) ==
+            0 &&
+        (request.flags & PROTOCOL_FLAG_PARENTS)) {
+        self->items += parents;
+    }
+}
+
+static void s_add_batch_put (dtkv_work_t *self, msgpack_cursor_t *cursor, uint32_t elements)
+{
+    msgpack_cursor_t items = *cursor;
+    const uint32_t count = msgpack_cursor_array (&items);
+    self->items += count;
+    if (!s_has_flag (cursor, elements, PROTOCOL_FLAG_PARENTS)) {
+        return;
+    }
+    for (uint32_t i = 0; i < count && items.rc == 0; i++) {
+        msgpack_cursor_t item = items;
+        (void) msgpack_cursor_array (&item);
+        self->items += s_parents (item);
+        msgpack_cursor_skip (&items, INNER_DEPTH);
+    }
 }
 
 // This recurses only as deep as transactions may be nested.
@@ -44,22 +101,36 @@ static void s_add (dtkv_work_t *self, uint16_t operation, msgpack_slice_t body)
     const uint32_t elements = msgpack_cursor_array (&cursor);
     msgpack_cursor_t items = cursor;
     switch (operation) {
-    case PROTOCOL_LIST:
     case PROTOCOL_RANGE_LIST:
     case PROTOCOL_RANGE_REMOVE:
+        self->is_open_ended |= !s_is_one_name (&cursor);
+        break;
+    case PROTOCOL_LIST:
     case PROTOCOL_MOVE:
     case PROTOCOL_SESSION_CLOSE:
         self->is_open_ended = true;
         break;
     case PROTOCOL_REMOVE:
-        self->is_open_ended |= s_is_recursive (&cursor, elements);
+        self->is_open_ended |= s_has_flag (&cursor, elements, PROTOCOL_FLAG_RECURSIVE);
         break;
     case PROTOCOL_BATCH_REMOVE:
-        self->is_open_ended |= s_is_recursive (&cursor, elements);
+        self->is_open_ended |= s_has_flag (&cursor, elements, PROTOCOL_FLAG_RECURSIVE);
         self->items += msgpack_cursor_array (&items);
         break;
-    case PROTOCOL_BATCH_GET:
+    case PROTOCOL_PUT:
+    case PROTOCOL_PUT_TEMP:
+    case PROTOCOL_PUT_ATTACHED:
+    case PROTOCOL_MKDIR:
+    case PROTOCOL_MKDIR_TEMP:
+    case PROTOCOL_COMPARE_AND_SET:
+    case PROTOCOL_INCREMENT:
+    case PROTOCOL_LOCK:
+        s_add_parents (self, operation, body, s_parents (cursor));
+        break;
     case PROTOCOL_BATCH_PUT:
+        s_add_batch_put (self, &cursor, elements);
+        break;
+    case PROTOCOL_BATCH_GET:
         self->items += msgpack_cursor_array (&items);
         break;
     case PROTOCOL_TRANSACTION:

@@ -8,7 +8,9 @@
 #include <stdint.h>
 
 typedef struct {
-    uint32_t items; // Conditions, operations and items of batches. 0 for a write of a single key.
+    // Conditions, operations, items of batches, and the directories that a deep path may create. 0 for
+    // most writes of a single key.
+    uint32_t items;
     bool is_open_ended; // It may visit a range or a subtree, whose size the body does not show.
 } dtkv_work_t;
 

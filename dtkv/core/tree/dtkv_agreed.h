@@ -10,11 +10,12 @@
 #include <stdint.h>
 
 typedef struct {
-    bool quotas;              // all members know them, and those below `@quota` hold: for ever
-    uint32_t key_bytes_max;   // as in dtkv_limits_t; 0: nothing was said, and the program's hold
-    uint32_t value_bytes_max; //
-    uint32_t depth_max;       //
-    uint32_t batch_items_max; //
+    bool quotas;                 // all members know them, and those below `@quota` hold: for ever
+    uint32_t key_bytes_max;      // as in dtkv_limits_t; 0: nothing was said, and the program's hold
+    uint32_t value_bytes_max;    //
+    uint32_t depth_max;          //
+    uint32_t batch_items_max;    //
+    uint32_t transaction_ms_max; // As in dtkv_limits_t.
     // The group's level has shares of kept replies (dtkv_session.h). This field is in neither the
     // tree's snapshot nor the digest, so that the programs of 0.2.0 can still read the tree. After a
     // restore it comes from the configuration that the snapshot file carries.
@@ -26,7 +27,7 @@ typedef struct {
 static inline bool dtkv_agreed_is_empty (const dtkv_agreed_t *self)
 {
     return !self->quotas && self->key_bytes_max == 0 && self->value_bytes_max == 0 &&
-           self->depth_max == 0 && self->batch_items_max == 0;
+           self->depth_max == 0 && self->batch_items_max == 0 && self->transaction_ms_max == 0;
 }
 
 #endif // DTKV_AGREED_H

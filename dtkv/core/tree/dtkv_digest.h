@@ -16,6 +16,9 @@
 // What a node at a path adds: hash of path, value and all metadata.
 uint64_t dtkv_digest_node (const uint8_t *path, size_t path_bytes, const dtkv_node_t *node);
 
+// The same, but a large value is read only the first time: the node keeps its hash.
+uint64_t dtkv_digest_node_cached (const uint8_t *path, size_t path_bytes, dtkv_node_t *node);
+
 // Hash of numbers and a run of bytes, for things that are no nodes. The last of the `count` words is
 // none of the numbers but room for the hash of the bytes; what they are afterwards does not matter.
 uint64_t dtkv_digest_words (uint64_t *words, size_t count, const void *data, size_t bytes);

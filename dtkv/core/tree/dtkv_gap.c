@@ -17,13 +17,6 @@ void dtkv_gap_set_subtree (dtkv_gap_t *self, msgpack_slice_t path)
     self->path_bytes = (uint32_t) path.bytes;
 }
 
-void dtkv_gap_narrow (dtkv_gap_t *self, msgpack_slice_t first, msgpack_slice_t last)
-{
-    dt_buffer_append (&self->bytes, first.data, first.bytes);
-    dt_buffer_append (&self->bytes, last.data, last.bytes);
-    self->first_bytes = (uint32_t) first.bytes;
-}
-
 void dtkv_gap_copy (dtkv_gap_t *self, const dtkv_gap_t *other)
 {
     *self = (dtkv_gap_t){.path_bytes = other->path_bytes, .first_bytes = other->first_bytes};
@@ -44,6 +37,52 @@ static int s_compare (msgpack_slice_t one, msgpack_slice_t other)
     return dtkv_bytes_compare (one.data, one.bytes, other.data, other.bytes);
 }
 
+static msgpack_slice_t s_first (const dtkv_gap_t *self)
+{
+    return (msgpack_slice_t){self->bytes.data + self->path_bytes, self->first_bytes};
+}
+
+static msgpack_slice_t s_last (const dtkv_gap_t *self)
+{
+    const size_t skip = (size_t) self->path_bytes + self->first_bytes;
+    return (msgpack_slice_t){self->bytes.data + skip, self->bytes.bytes - skip};
+}
+
+// The slices may point into the gap itself.
+static void s_set_range (dtkv_gap_t *self, msgpack_slice_t top, msgpack_slice_t first,
+                         msgpack_slice_t last)
+{
+    dtkv_gap_t range = {.path_bytes = (uint32_t) top.bytes, .first_bytes = (uint32_t) first.bytes};
+    dt_buffer_append (&range.bytes, top.data, top.bytes);
+    dt_buffer_append (&range.bytes, first.data, first.bytes);
+    dt_buffer_append (&range.bytes, last.data, last.bytes);
+    dtkv_gap_deinit (self);
+    *self = range;
+}
+
+void dtkv_gap_widen (dtkv_gap_t *self, msgpack_slice_t path)
+{
+    const msgpack_slice_t top = {self->bytes.data, self->path_bytes};
+    msgpack_slice_t common = top;
+    while (!dtkv_path_is_below (path.data, path.bytes, common.data, common.bytes)) {
+        const uint8_t *dot = memrchr (common.data, '.', common.bytes);
+        common.bytes = dot ? (size_t) (dot - common.data) : 0;
+    }
+    const bool rises = common.bytes < top.bytes;
+    if (common.bytes == path.bytes) {
+        dtkv_gap_set_subtree (self, path);
+    } else if (rises || self->first_bytes > 0) {
+        const msgpack_slice_t name = s_child_name (common, path);
+        const msgpack_slice_t first = rises ? s_child_name (common, top) : s_first (self);
+        const msgpack_slice_t last = rises ? first : s_last (self);
+        if (s_compare (name, first) < 0) {
+            s_set_range (self, common, name, last);
+        } else if (s_compare (name, last) > 0) {
+            s_set_range (self, common, first, name);
+        }
+    }
+}
+
 bool dtkv_gap_concerns (const dtkv_gap_t *self, msgpack_slice_t path, uint32_t depth,
                         const dtkv_range_t *range)
 {
@@ -58,9 +97,8 @@ bool dtkv_gap_concerns (const dtkv_gap_t *self, msgpack_slice_t path, uint32_t d
     if (self->first_bytes == 0) {
         return true;
     }
-    const msgpack_slice_t first = {top.data + top.bytes, self->first_bytes};
-    const msgpack_slice_t last = {first.data + first.bytes,
-                                  self->bytes.bytes - top.bytes - first.bytes};
+    const msgpack_slice_t first = s_first (self);
+    const msgpack_slice_t last = s_last (self);
     if (path.bytes > top.bytes) {
         const msgpack_slice_t name = s_child_name (top, path);
         return s_compare (first, name) <= 0 && s_compare (name, last) <= 0;

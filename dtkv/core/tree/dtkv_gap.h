@@ -1,5 +1,5 @@
-// dtkv_gap - the part of the tree whose events are missing from the history, because one entry removed or
-// moved more keys than the history can hold. Watches on other parts continue across a gap.
+// dtkv_gap - the part of the tree whose events are missing from the history, because one entry changed
+// more than the history can hold. Watches on other parts continue across a gap.
 
 #ifndef DTKV_GAP_H
 #define DTKV_GAP_H
@@ -20,8 +20,9 @@ void dtkv_gap_deinit (dtkv_gap_t *self);
 // Make it a path and all below it.
 void dtkv_gap_set_subtree (dtkv_gap_t *self, msgpack_slice_t path);
 
-// Narrow a subtree down to the values among its children from one name to another, inclusive.
-void dtkv_gap_narrow (dtkv_gap_t *self, msgpack_slice_t first, msgpack_slice_t last);
+// Make it cover a path and all below it too. It becomes the smallest subtree, or range of siblings with
+// their subtrees, that covers both.
+void dtkv_gap_widen (dtkv_gap_t *self, msgpack_slice_t path);
 
 // `self` must be all zero.
 void dtkv_gap_copy (dtkv_gap_t *self, const dtkv_gap_t *other);

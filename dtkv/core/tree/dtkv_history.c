@@ -139,7 +139,7 @@ static void s_grow (dtkv_history_t *self)
     self->capacity = capacity;
 }
 
-void dtkv_history_end (dtkv_history_t *self, uint64_t index, const dtkv_node_t *after)
+size_t dtkv_history_end (dtkv_history_t *self, uint64_t index, const dtkv_node_t *after)
 {
     dt_assert (self->recording);
     self->recording = false;
@@ -166,6 +166,7 @@ void dtkv_history_end (dtkv_history_t *self, uint64_t index, const dtkv_node_t *
     self->events[self->next & (self->capacity - 1)] = (const dtkv_event_t *) place;
     chunk->used += bytes;
     chunk->last = ++self->next;
+    return bytes + sizeof *self->events;
 }
 
 void dtkv_history_leave_gap (dtkv_history_t *self, uint64_t index, dtkv_gap_t *gap)
@@ -181,13 +182,21 @@ void dtkv_history_drop_last (dtkv_history_t *self, uint64_t events)
 {
     dt_assert (events <= self->next - self->first);
     dt_assert (!self->recording);
+    dt_assert (events > 0);
     self->next -= events;
-    // Their bytes stay until the chunk goes; a chunk claims no events that are not there any more.
-    for (dtkv_history_chunk_t *chunk = self->oldest; chunk; chunk = chunk->behind) {
-        if (chunk->last > self->next) {
-            chunk->last = self->next;
-        }
+    // The chunks after that of the first dropped event are new, so no mirror has heard of them.
+    while (self->newest != self->oldest && self->newest->ahead->last > self->next) {
+        dtkv_history_chunk_t *chunk = self->newest;
+        self->newest = chunk->ahead;
+        self->newest->behind = NULL;
+        self->chunk_bytes -= chunk->bytes;
+        self->chunks_made--;
+        dtkv_history_chunk_release (chunk);
     }
+    const uint8_t *place = (const uint8_t *) dtkv_history_at (self, self->next);
+    self->newest->used = (size_t) (place - self->newest->data);
+    self->newest->last = self->next;
+    dt_assert (self->newest->used < self->newest->bytes);
 }
 
 uint64_t dtkv_history_bytes (const dtkv_history_t *self)
@@ -221,7 +230,9 @@ void dtkv_history_trim (dtkv_history_t *self)
 {
     s_share (self, self->rests || dtkv_history_bytes (self) > DTKV_HISTORY_PART_MIN / 2);
     uint64_t bound = dtkv_history_bound (self);
-    while (self->first < self->next && dtkv_history_bytes (self) > bound) {
+    // Even without events, there may be chunks whose events were dropped.
+    while (dtkv_history_bytes (self) > bound &&
+           (self->first < self->next || self->oldest != self->newest)) {
         if (self->oldest->last > self->first) {
             self->floor = dtkv_history_at (self, self->oldest->last - 1)->index;
             self->first = self->oldest->last;

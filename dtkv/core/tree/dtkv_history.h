@@ -77,16 +77,16 @@ void dtkv_history_init (dtkv_history_t *self, uint64_t bytes_max, dtkv_history_s
 void dtkv_history_deinit (dtkv_history_t *self);
 
 // Record a change in two steps. Begin, before it: the node as it is (NULL: none). End: the node as
-// it is now (NULL: it is removed).
+// it is now (NULL: it is removed). End returns what the event adds to dtkv_history_bytes.
 void dtkv_history_begin (dtkv_history_t *self, const uint8_t *path, size_t path_bytes,
                          const struct dtkv_node *before);
-void dtkv_history_end (dtkv_history_t *self, uint64_t index, const struct dtkv_node *after);
+size_t dtkv_history_end (dtkv_history_t *self, uint64_t index, const struct dtkv_node *after);
 
 // Some events of an entry were not recorded. Nobody may ask for what was before it any more, but watches
 // that the gap does not concern still get their events. Takes the contents of `gap`.
 void dtkv_history_leave_gap (dtkv_history_t *self, uint64_t index, dtkv_gap_t *gap);
 
-// Forget the last events: their changes were taken back.
+// Forget the last events, and free their memory. They are at least one, and all of the current entry.
 void dtkv_history_drop_last (dtkv_history_t *self, uint64_t events);
 
 // Forget all up to an entry, and have nothing recorded from then on, or something again. One that

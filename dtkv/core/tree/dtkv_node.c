@@ -63,6 +63,22 @@ static size_t s_spare (const dtkv_node_t *self, const uint8_t *value_end)
     return spare;
 }
 
+// What a value takes in a node, with what follows a large one.
+static inline size_t s_stored_bytes (size_t value_bytes)
+{
+    return value_bytes + (value_bytes >= DTKV_NODE_LARGE_BYTES ? sizeof (dtkv_large_t) : 0);
+}
+
+static inline void s_store (uint8_t *place, const void *value, size_t value_bytes)
+{
+    if (value_bytes >= DTKV_NODE_LARGE_BYTES) {
+        memset (place + value_bytes, 0, sizeof (dtkv_large_t));
+    }
+    if (value_bytes) {
+        memcpy (place, value, value_bytes);
+    }
+}
+
 dtkv_node_t *dtkv_node_new_value_for (const void *name, size_t name_bytes, const void *value,
                                       size_t value_bytes, const dtkv_lifetime_t *lifetime)
 {
@@ -70,7 +86,7 @@ dtkv_node_t *dtkv_node_new_value_for (const void *name, size_t name_bytes, const
     dt_assert (value_bytes <= DTKV_VALUE_BYTES_CEILING);
     bool ends = dtkv_lifetime_ends (lifetime);
     size_t pointer_bytes = ends ? sizeof (dtkv_temporary_t *) : 0;
-    size_t used = sizeof (dtkv_node_t) + name_bytes + pointer_bytes + value_bytes;
+    size_t used = sizeof (dtkv_node_t) + name_bytes + pointer_bytes + s_stored_bytes (value_bytes);
     size_t allocated = s_allocation (used);
     dtkv_node_t *self = dt_malloc (allocated);
     *self = (dtkv_node_t){.name_bytes = (uint16_t) name_bytes,
@@ -82,9 +98,7 @@ dtkv_node_t *dtkv_node_new_value_for (const void *name, size_t name_bytes, const
         dtkv_temporary_t *temporary = s_temporary_new (lifetime);
         memcpy (s_pointer (self), &temporary, sizeof temporary);
     }
-    if (value_bytes) {
-        memcpy (dtkv_node_value (self), value, value_bytes);
-    }
+    s_store (dtkv_node_value (self), value, value_bytes);
     return self;
 }
 
@@ -216,7 +230,8 @@ static void s_copy_metadata (dtkv_node_t *to, const dtkv_node_t *from)
     to->flags = (from->flags & ~of_lifetime) | (to->flags & of_lifetime);
 }
 
-dtkv_node_t *dtkv_node_copy (const dtkv_node_t *self, const void *name, size_t name_bytes)
+static dtkv_node_t *s_copy (const dtkv_node_t *self, const void *name, size_t name_bytes,
+                            size_t value_bytes)
 {
     dtkv_node_t *copy;
     dtkv_lifetime_t lifetime = dtkv_node_lifetime (self);
@@ -228,7 +243,7 @@ dtkv_node_t *dtkv_node_copy (const dtkv_node_t *self, const void *name, size_t n
         to->changed_index = from->changed_index;
         to->moved_index = from->moved_index;
     } else {
-        copy = dtkv_node_new_value_for (name, name_bytes, dtkv_node_value (self), self->value_bytes,
+        copy = dtkv_node_new_value_for (name, name_bytes, dtkv_node_value (self), value_bytes,
                                         &lifetime);
     }
     s_copy_metadata (copy, self);
@@ -236,6 +251,20 @@ dtkv_node_t *dtkv_node_copy (const dtkv_node_t *self, const void *name, size_t n
         dtkv_node_temporary (copy)->changed_index = dtkv_node_temporary (self)->changed_index;
     }
     return copy;
+}
+
+dtkv_node_t *dtkv_node_copy (const dtkv_node_t *self, const void *name, size_t name_bytes)
+{
+    dtkv_node_t *copy = s_copy (self, name, name_bytes, self->value_bytes);
+    if (dtkv_node_is_large (self)) {
+        dtkv_node_large (copy)->hash = dtkv_node_large (self)->hash;
+    }
+    return copy;
+}
+
+dtkv_node_t *dtkv_node_copy_empty (const dtkv_node_t *self, const void *name, size_t name_bytes)
+{
+    return s_copy (self, name, name_bytes, 0);
 }
 
 void dtkv_node_give_children (dtkv_node_t *from, dtkv_node_t *to)
@@ -283,6 +312,22 @@ void dtkv_node_destroy (dtkv_node_t **self_p)
             free (directory);
         }
     } else {
+        dtkv_node_release (self);
+    }
+}
+
+dtkv_node_t *dtkv_node_share (const dtkv_node_t *self)
+{
+    dt_assert (dtkv_node_is_large (self));
+    dtkv_node_large (self)->sharers++;
+    return (dtkv_node_t *) self;
+}
+
+void dtkv_node_release (dtkv_node_t *self)
+{
+    if (dtkv_node_is_shared (self)) {
+        dtkv_node_large (self)->sharers--;
+    } else {
         free (self);
     }
 }
@@ -299,23 +344,26 @@ bool dtkv_node_set_value (dtkv_node_t *self, const void *value, size_t value_byt
 {
     dt_assert (!dtkv_node_is_directory (self));
     dt_assert (value_bytes <= DTKV_VALUE_BYTES_CEILING);
+    if (dtkv_node_is_shared (self)) {
+        return false;
+    }
     uint8_t *place = dtkv_node_value (self);
-    if (value_bytes == self->value_bytes && value_bytes > 0) {
-        memcpy (place, value, value_bytes);
+    if (value_bytes == self->value_bytes) {
+        s_store (place, value, value_bytes);
         return true;
     }
-    size_t room = (size_t) self->value_bytes + s_spare (self, place + self->value_bytes);
+    const size_t needed = s_stored_bytes (value_bytes);
+    size_t room = s_stored_bytes (self->value_bytes);
+    room += s_spare (self, place + room);
     // A value that jitters by an eighth keeps its memory; one that shrank more gives it back.
     size_t spare_max = value_bytes / 8 + 64;
     spare_max = spare_max < UINT16_MAX ? spare_max : UINT16_MAX;
-    if (value_bytes > room || room - value_bytes > spare_max) {
+    if (needed > room || room - needed > spare_max) {
         return false;
     }
-    if (value_bytes) {
-        memcpy (place, value, value_bytes);
-    }
+    s_store (place, value, value_bytes);
     self->value_bytes = (uint32_t) value_bytes;
-    s_set_spare (self, place + value_bytes, room - value_bytes);
+    s_set_spare (self, place + needed, room - needed);
     return true;
 }
 

@@ -3,7 +3,8 @@
 // A value node is this struct followed by its name (the last segment of its path only) and its
 // value. A directory is the same struct at the end of a dtkv_directory_t, followed by its name; it
 // never moves, so children point to it. With a million nodes per group every byte here counts: only
-// a temporary value has a pointer between name and value, to how long it lives.
+// a temporary value has a pointer between name and value, to how long it lives. A large value is
+// followed by a dtkv_large_t, so that renewing, moving or removing the key does not read the value.
 
 #ifndef DTKV_NODE_H
 #define DTKV_NODE_H
@@ -23,6 +24,8 @@ enum {
     DTKV_NODE_ATTACHED = 16, // a temporary value that others than its owner may change, too
     DTKV_NODE_HIDDEN = 32, // The top directory of a hidden subtree (dtkv_hidden.h). It is never stored.
 };
+
+enum { DTKV_NODE_LARGE_BYTES = 2048 }; // A value of at least this size is large.
 
 typedef struct dtkv_directory dtkv_directory_t;
 typedef struct dtkv_node dtkv_node_t;
@@ -96,6 +99,27 @@ static inline uint8_t *dtkv_node_value (const dtkv_node_t *self)
     uint32_t kind = self->flags & (DTKV_NODE_TEMPORARY | DTKV_NODE_DIRECTORY);
     bool pointer = kind == DTKV_NODE_TEMPORARY;
     return (uint8_t *) (self + 1) + self->name_bytes + (pointer ? sizeof (dtkv_temporary_t *) : 0);
+}
+
+static inline bool dtkv_node_is_large (const dtkv_node_t *self)
+{
+    return self->value_bytes >= DTKV_NODE_LARGE_BYTES;
+}
+
+typedef struct __attribute__ ((packed)) {
+    uint64_t hash;    // Of the value (dtkv_digest.h); 0 until it is needed.
+    uint32_t sharers; // How many hold the node's memory, less one.
+} dtkv_large_t;
+
+// The node must be large.
+static inline dtkv_large_t *dtkv_node_large (const dtkv_node_t *self)
+{
+    return (dtkv_large_t *) (dtkv_node_value (self) + self->value_bytes);
+}
+
+static inline bool dtkv_node_is_shared (const dtkv_node_t *self)
+{
+    return dtkv_node_is_large (self) && dtkv_node_large (self)->sharers > 0;
 }
 
 static inline bool dtkv_node_is_temporary (const dtkv_node_t *self)
@@ -240,17 +264,26 @@ void dtkv_node_path (const dtkv_node_t *self, dt_buffer_t *path);
 // children.
 dtkv_node_t *dtkv_node_copy (const dtkv_node_t *self, const void *name, size_t name_bytes);
 
+// The same without its value.
+dtkv_node_t *dtkv_node_copy_empty (const dtkv_node_t *self, const void *name, size_t name_bytes);
+
 // Give one directory's children to another, which has none. Does nothing for value nodes.
 void dtkv_node_give_children (dtkv_node_t *from, dtkv_node_t *to);
 
 // Free one node, not its children. Nulls the pointer; accepts NULL.
 void dtkv_node_destroy (dtkv_node_t **self_p);
 
+// Keep the value of a large node readable and unchanged until dtkv_node_release, even if the node is
+// destroyed meanwhile. Nothing else of the node may be used through the result.
+dtkv_node_t *dtkv_node_share (const dtkv_node_t *self);
+void dtkv_node_release (dtkv_node_t *self);
+
 // Take one pin off a directory. The last one frees a directory that was destroyed meanwhile.
 void dtkv_node_unpin (dtkv_directory_t *self);
 
 // Replace the value of a value node where it stands. False, and nothing is changed, if it does not
 // fit, or if so much would be left over that the memory should be given back: then make another.
+// The same goes for a node that is shared.
 bool dtkv_node_set_value (dtkv_node_t *self, const void *value, size_t value_bytes);
 
 // Copy a value node's name and metadata, with another value and lifetime, in no tree.

@@ -4,8 +4,8 @@
 //              u64 cluster time ms, u64 nodes without the root, u64 sessions; then what was agreed
 //              on (dtkv_agreed.h): u32 flags (1: guarded, 2: quotas, 4: attached nodes, or
 //              sessions with a client-chosen id), u32 x 5: longest key, longest value, depth, items of
-//              a batch, 0; then u64 index up to which the history was forgotten; then u64 bytes
-//              of the remote records; then u64 bytes of the migration
+//              a batch, ms of a transaction's work; then u64 index up to which the history was
+//              forgotten; then u64 bytes of the remote records; then u64 bytes of the migration
 //     remotes  as dtkv_remote.h encodes them
 //     migration  as dtkv_migration.h encodes it. The applied index includes its offset
 //     node     u8 1, u8 flags, u16 depth, u16 name bytes, u16 0, u32 value bytes,
@@ -23,7 +23,8 @@
 // sessions in the order in which they were opened; then the end. The nodes of a hidden subtree
 // (dtkv_hidden.h) follow its mount point as if that were a directory, and the header counts them.
 //
-// A state without remote records or a migration is written as version 5, with a header of 80 bytes.
+// A state without remote records, a migration or a limit on the work of a transaction is written as
+// version 5, with a header of 80 bytes.
 // If nothing is attached, client-chosen or forgotten either, it is written as version 4, with a
 // header of 72 bytes; if nothing was agreed on either, as version 3, with one of 48 bytes, and if
 // there are no rules of who may do what (dtkv_access.h) either, as version 2, in which no session is
@@ -92,7 +93,8 @@ static uint64_t s_get_64 (const uint8_t *place)
 // The oldest version that can say it all.
 static uint32_t s_version (const dtkv_header_t *header)
 {
-    if (header->remotes_bytes > 0 || header->migration_bytes > 0) {
+    if (header->remotes_bytes > 0 || header->migration_bytes > 0 ||
+        header->agreed.transaction_ms_max > 0) {
         return DTKV_SNAPSHOT_VERSION;
     }
     if (header->attached || header->forgotten) {
@@ -131,7 +133,7 @@ void dtkv_record_write_header (const dtkv_header_t *header, dt_buffer_t *out)
         place = s_put_32 (place, agreed->value_bytes_max);
         place = s_put_32 (place, agreed->depth_max);
         place = s_put_32 (place, agreed->batch_items_max);
-        place = s_put_32 (place, 0);
+        place = s_put_32 (place, agreed->transaction_ms_max);
     }
     if (version >= DTKV_SNAPSHOT_ATTACHED) {
         place = s_put_64 (place, header->forgotten);
@@ -145,14 +147,20 @@ void dtkv_record_write_header (const dtkv_header_t *header, dt_buffer_t *out)
 void dtkv_record_write_node (const dtkv_node_t *node, uint32_t depth, const uint8_t *name,
                              size_t name_bytes, dt_buffer_t *out)
 {
+    dtkv_record_write_copy (node, node, depth, name, name_bytes, out);
+}
+
+void dtkv_record_write_copy (const dtkv_node_t *node, const dtkv_node_t *original, uint32_t depth,
+                             const uint8_t *name, size_t name_bytes, dt_buffer_t *out)
+{
     const dtkv_lifetime_t lifetime = dtkv_node_lifetime (node);
-    uint8_t *place = dt_buffer_reserve (out, DTKV_NODE_BYTES + name_bytes + node->value_bytes);
+    uint8_t *place = dt_buffer_reserve (out, DTKV_NODE_BYTES + name_bytes + original->value_bytes);
     *place++ = DTKV_RECORD_NODE;
     *place++ = (uint8_t) node->flags;
     place = s_put_16 (place, depth);
     place = s_put_16 (place, (uint32_t) name_bytes);
     place = s_put_16 (place, 0);
-    place = s_put_32 (place, node->value_bytes);
+    place = s_put_32 (place, original->value_bytes);
     place = s_put_64 (place, node->create_index);
     place = s_put_64 (place, node->modify_index);
     place = s_put_64 (place, node->version);
@@ -164,8 +172,8 @@ void dtkv_record_write_node (const dtkv_node_t *node, uint32_t depth, const uint
     place = s_put_64 (place, lifetime.ttl_ms);
     place = s_put_64 (place, lifetime.deadline_ms);
     memcpy (place, name, name_bytes);
-    memcpy (place + name_bytes, dtkv_node_value (node), node->value_bytes);
-    out->bytes += DTKV_NODE_BYTES + name_bytes + node->value_bytes;
+    memcpy (place + name_bytes, dtkv_node_value (original), original->value_bytes);
+    out->bytes += DTKV_NODE_BYTES + name_bytes + original->value_bytes;
 }
 
 static void s_write_reply (const dtkv_kept_reply_t *reply, dt_buffer_t *out)
@@ -235,7 +243,8 @@ static bool s_read_agreed (const uint8_t *data, dtkv_header_t *header)
     agreed->value_bytes_max = s_get_32 (data + 8);
     agreed->depth_max = s_get_32 (data + 12);
     agreed->batch_items_max = s_get_32 (data + 16);
-    return flags <= (GUARDED | QUOTAS | ATTACHED) && s_get_32 (data + 20) == 0 &&
+    agreed->transaction_ms_max = s_get_32 (data + 20);
+    return flags <= (GUARDED | QUOTAS | ATTACHED) &&
            agreed->key_bytes_max <= DTKV_KEY_BYTES_CEILING &&
            agreed->value_bytes_max <= DTKV_VALUE_BYTES_CEILING &&
            agreed->depth_max <= DTKV_DEPTH_CEILING;

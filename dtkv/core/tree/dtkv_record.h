@@ -84,6 +84,9 @@ typedef struct {
 void dtkv_record_write_header (const dtkv_header_t *header, dt_buffer_t *out);
 void dtkv_record_write_node (const dtkv_node_t *node, uint32_t depth, const uint8_t *name,
                              size_t name_bytes, dt_buffer_t *out);
+// The same with the value of another node.
+void dtkv_record_write_copy (const dtkv_node_t *node, const dtkv_node_t *original, uint32_t depth,
+                             const uint8_t *name, size_t name_bytes, dt_buffer_t *out);
 void dtkv_record_write_session (const dtkv_session_t *session, dt_buffer_t *out);
 void dtkv_record_write_end (uint64_t digest, dt_buffer_t *out);
 

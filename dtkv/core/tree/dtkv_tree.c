@@ -12,14 +12,10 @@
 #include "dtkv/core/tree/dtkv_walk.h"
 
 enum { FORESEEN_LINES = 6 }; // of a node: it and a value of 256 bytes
-enum { RECORDED_AHEAD = 8 }; // A loop that records events fetches the node that is this far ahead.
 enum {
     LARGE_REMOVAL = 32, // A range of fewer values is removed more quickly one by one.
     SUBTREE_WEIGHT = 8, // A subtree counts as so many times larger, because no leaf has to be split.
 };
-
-// What an event takes in the history beside its path and value, if each number fits into one byte.
-enum { EVENT_BYTES_MIN = sizeof (dtkv_event_t) + sizeof (dtkv_event_t *) + 13 };
 
 typedef struct {
     const uint8_t *path;
@@ -83,7 +79,7 @@ void dtkv_tree_deinit (dtkv_tree_t *self)
 {
     dtkv_temporaries_deinit (&self->temporaries);
     dtkv_sweep_deinit (self);
-    dtkv_gap_deinit (&self->gap);
+    dtkv_gap_deinit (&self->recording.gap);
     dtkv_mounts_deinit (&self->mounts);
     dtkv_quotas_deinit (&self->quotas);
     dtkv_remotes_deinit (&self->remotes);
@@ -284,7 +280,7 @@ void dtkv_tree_attach (dtkv_tree_t *self, dtkv_directory_t *parent, const uint8_
     dtkv_walk_init (&walk, dtkv_node_directory (node), path, path_bytes);
     for (dtkv_node_t *below; (below = dtkv_walk_next (&walk));) {
         s_enter (self, below, walk.path.data, walk.path.bytes);
-        raft_pacer_charge (self->pacer, dtkv_cost_of_item (below->value_bytes));
+        raft_pacer_charge (self->pacer, dtkv_cost_of_item (walk.path.bytes));
     }
     dtkv_walk_deinit (&walk);
 }
@@ -339,7 +335,7 @@ void dtkv_tree_substitute (dtkv_tree_t *self, dtkv_node_t *old, const uint8_t *p
     node->parent = old->parent;
     s_count_value (node->parent, old->value_bytes, node->value_bytes);
     dtkv_tree_digest_add (self, node, path, path_bytes);
-    dtkv_node_destroy (&old);
+    old->parent = NULL;
     s_index (self, node);
 }
 
@@ -380,103 +376,6 @@ void dtkv_tree_set_child_version (dtkv_tree_t *self, dtkv_directory_t *directory
     }
 }
 
-void dtkv_tree_record_begin (dtkv_tree_t *self, const uint8_t *path, size_t path_bytes,
-                             const dtkv_node_t *before)
-{
-    if (self->history) {
-        dtkv_history_begin (self->history, path, path_bytes, before);
-    }
-}
-
-void dtkv_tree_record_end (dtkv_tree_t *self, const dtkv_change_t *change, const dtkv_node_t *after)
-{
-    if (self->history) {
-        dtkv_history_end (self->history, change->index, after);
-        if (self->undo) {
-            self->undo->events++;
-        }
-    }
-}
-
-static void s_record_one_gone (dtkv_tree_t *self, const dtkv_change_t *change,
-                               const dtkv_node_t *node, const uint8_t *path, size_t path_bytes)
-{
-    dtkv_tree_record_begin (self, path, path_bytes, node);
-    dtkv_tree_record_end (self, change, NULL);
-    raft_pacer_charge (self->pacer, DTKV_COST_NODE_NS + node->value_bytes / DTKV_COST_BYTES_PER_NS);
-}
-
-static void s_record_one_come (dtkv_tree_t *self, const dtkv_change_t *change,
-                               const dtkv_node_t *node, const uint8_t *path, size_t path_bytes)
-{
-    dtkv_tree_record_begin (self, path, path_bytes, NULL);
-    dtkv_tree_record_end (self, change, node);
-}
-
-// What is below a directory, to be gone through backwards.
-typedef struct {
-    const dtkv_node_t *node;
-    size_t path; // offset
-    size_t path_bytes;
-} s_below_t;
-
-static void s_record_below_gone (dtkv_tree_t *self, const dtkv_change_t *change,
-                                 const dtkv_directory_t *directory, const uint8_t *path,
-                                 size_t path_bytes)
-{
-    size_t count = 0;
-    dt_buffer_t paths = {0};
-    s_below_t *below = dt_malloc (directory->descendants * sizeof *below);
-    dtkv_walk_t walk;
-    dtkv_walk_init (&walk, directory, path, path_bytes);
-    for (const dtkv_node_t *node; (node = dtkv_walk_next (&walk));) {
-        below[count++] = (s_below_t){node, paths.bytes, walk.path.bytes};
-        dt_buffer_append (&paths, walk.path.data, walk.path.bytes);
-    }
-    dtkv_walk_deinit (&walk);
-    while (count-- > 0) {
-        if (count >= RECORDED_AHEAD) {
-            __builtin_prefetch (below[count - RECORDED_AHEAD].node);
-            __builtin_prefetch (dtkv_node_name (below[count - RECORDED_AHEAD].node));
-        }
-        s_record_one_gone (self, change, below[count].node, paths.data + below[count].path,
-                           below[count].path_bytes);
-    }
-    free (below);
-    dt_buffer_deinit (&paths);
-}
-
-void dtkv_tree_record_gone (dtkv_tree_t *self, const dtkv_change_t *change, const dtkv_node_t *node,
-                            const uint8_t *path, size_t path_bytes)
-{
-    if (!self->history) {
-        return;
-    }
-    if (dtkv_node_is_directory (node) && dtkv_node_directory (node)->descendants) {
-        s_record_below_gone (self, change, dtkv_node_directory (node), path, path_bytes);
-    }
-    s_record_one_gone (self, change, node, path, path_bytes);
-}
-
-void dtkv_tree_record_come (dtkv_tree_t *self, const dtkv_change_t *change, const dtkv_node_t *node,
-                            const uint8_t *path, size_t path_bytes)
-{
-    if (!self->history) {
-        return;
-    }
-    s_record_one_come (self, change, node, path, path_bytes);
-    if (!dtkv_node_is_directory (node) || !dtkv_node_directory (node)->descendants) {
-        return;
-    }
-    dtkv_walk_t walk;
-    dtkv_walk_init (&walk, dtkv_node_directory (node), path, path_bytes);
-    for (const dtkv_node_t *below; (below = dtkv_walk_next (&walk));) {
-        s_record_one_come (self, change, below, walk.path.data, walk.path.bytes);
-        raft_pacer_charge (self->pacer, dtkv_cost_of_item (below->value_bytes));
-    }
-    dtkv_walk_deinit (&walk);
-}
-
 static void s_bump_by (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_directory_t *directory,
                        const uint8_t *path, size_t path_bytes, uint64_t changes)
 {
@@ -511,21 +410,50 @@ void dtkv_tree_create (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_dire
         dtkv_undo_add (self->undo, DTKV_UNDO_CREATED, path->data, path->bytes);
     }
     if (self->history) {
-        s_record_one_come (self, change, node, path->data, path->bytes);
+        dtkv_tree_record_come (self, change, node, path->data, path->bytes);
     }
     s_bump (self, change, parent, path->data, path->parent_bytes);
 }
 
-// Before a node changes where it stands: show it to the snapshot and leave a copy behind.
-static void s_keep_before (dtkv_tree_t *self, dtkv_undo_kind_t kind, const dtkv_node_t *node,
-                           const dtkv_path_t *path)
+// Hand a node that is in no tree to the undo log, or free it if there is none.
+static void s_retire (dtkv_tree_t *self, dtkv_undo_kind_t kind, dtkv_node_t *node,
+                      const dtkv_path_t *path)
+{
+    if (self->undo) {
+        dtkv_undo_add (self->undo, kind, path->data, path->bytes)->node = node;
+    } else {
+        dtkv_tree_free_detached (&node);
+    }
+}
+
+// Before the metadata of a node changes: show it to the snapshot and leave a copy behind.
+static void s_keep_metadata (dtkv_tree_t *self, const dtkv_node_t *node, const dtkv_path_t *path)
 {
     s_capture (self, node, path->data, path->bytes);
     s_note_change (self, path->data, path->bytes);
     if (self->undo) {
-        dtkv_undo_record_t *record = dtkv_undo_add (self->undo, kind, path->data, path->bytes);
-        record->node = dtkv_node_copy (node, dtkv_node_name (node), node->name_bytes);
+        s_retire (self, DTKV_UNDO_METADATA, dtkv_node_copy_empty (node, "", 0), path);
     }
+}
+
+// Replace a value within its node's memory. False if it needs a new node. The undo log gets a copy of a
+// small node, but keeps a large node itself.
+static inline bool s_set_value (dtkv_tree_t *self, dtkv_node_t *node, const dtkv_path_t *path,
+                                const void *value, size_t value_bytes)
+{
+    if (!self->undo) {
+        return dtkv_node_set_value (node, value, value_bytes);
+    }
+    if (dtkv_node_is_large (node)) {
+        return false;
+    }
+    dtkv_node_t *copy = dtkv_node_copy (node, dtkv_node_name (node), node->name_bytes);
+    if (!dtkv_node_set_value (node, value, value_bytes)) {
+        dtkv_node_destroy (&copy);
+        return false;
+    }
+    s_retire (self, DTKV_UNDO_REPLACED, copy, path);
+    return true;
 }
 
 static void s_stamp (dtkv_node_t *node, const dtkv_change_t *change)
@@ -547,15 +475,17 @@ void dtkv_tree_overwrite_for (dtkv_tree_t *self, const dtkv_change_t *change, dt
                               const dtkv_path_t *path, const void *value, size_t value_bytes,
                               const dtkv_lifetime_t *lifetime)
 {
-    s_keep_before (self, DTKV_UNDO_REPLACED, node, path);
+    s_capture (self, node, path->data, path->bytes);
+    s_note_change (self, path->data, path->bytes);
     dtkv_tree_record_begin (self, path->data, path->bytes, node);
     uint64_t old_bytes = node->value_bytes;
     bool converted = dtkv_lifetime_ends (lifetime) != dtkv_node_is_temporary (node);
-    if (converted || !dtkv_node_set_value (node, value, value_bytes)) {
+    if (converted || !s_set_value (self, node, path, value, value_bytes)) {
         dtkv_node_t *moved = dtkv_node_copy_with_value (node, value, value_bytes, lifetime);
         s_stamp (moved, change);
         dtkv_tree_record_end (self, change, moved);
         dtkv_tree_substitute (self, node, path->data, path->bytes, moved);
+        s_retire (self, DTKV_UNDO_REPLACED, node, path);
         return;
     }
     s_stamp (node, change);
@@ -582,7 +512,7 @@ void dtkv_tree_renew (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_node_
     self->lifetime_changes += before.owner != lifetime->owner ||
                               before.ttl_ms != lifetime->ttl_ms ||
                               before.attached != lifetime->attached;
-    s_keep_before (self, DTKV_UNDO_METADATA, node, path);
+    s_keep_metadata (self, node, path);
     s_set_lifetime (self, node, lifetime, change->index);
     dtkv_tree_digest_renew (self, node, path->data, path->bytes);
 }
@@ -592,7 +522,7 @@ void dtkv_tree_convert (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_nod
 {
     dt_assert (dtkv_node_is_directory (node));
     dt_assert (node->parent);
-    s_keep_before (self, DTKV_UNDO_METADATA, node, path);
+    s_keep_metadata (self, node, path);
     dtkv_tree_record_begin (self, path->data, path->bytes, node);
     s_set_lifetime (self, node, lifetime, change->index);
     s_stamp (node, change);
@@ -609,53 +539,6 @@ static bool s_goes_at_once (const dtkv_tree_t *self, const dtkv_path_t *path, ui
              self->observe_many (self->observe_context, path->data, path->bytes, count));
 }
 
-// Whether to record the events of a large removal below a path. `bytes`: of the names and values. The
-// history hears of events that cannot fit only after the entry, which may yet be taken back.
-static bool s_events_fit (dtkv_tree_t *self, const dtkv_path_t *path, uint64_t count, uint64_t bytes)
-{
-    if (!self->history) {
-        return false;
-    }
-    self->removal_event_bytes += bytes + count * (path->bytes + EVENT_BYTES_MIN);
-    const bool fit = self->removal_event_bytes <= dtkv_history_bound (self->history);
-    if (!fit) { // Several such places together count as the whole tree.
-        const size_t path_bytes = self->unrecorded++ == 0 ? path->bytes : 0;
-        dtkv_gap_set_subtree (&self->gap, (msgpack_slice_t){path->data, path_bytes});
-    }
-    return fit;
-}
-
-// The same for a node and all that is below it.
-static bool s_subtree_events_fit (dtkv_tree_t *self, const dtkv_node_t *node, const dtkv_path_t *path)
-{
-    if (!self->history || dtkv_node_subtree_nodes (node) == 1) {
-        return self->history != NULL;
-    }
-    const dtkv_directory_t *top = dtkv_node_directory (node);
-    const uint64_t bound = dtkv_history_bound (self->history);
-    uint64_t bytes = top->below_bytes;
-    // The name of a directory is also part of each path below it, and may be long.
-    if (top->sums.directories > 0 &&
-        self->removal_event_bytes + top->descendants * EVENT_BYTES_MIN <= bound) {
-        dtkv_walk_t walk;
-        dtkv_walk_init (&walk, top, NULL, 0);
-        for (const dtkv_node_t *below; bytes <= bound && (below = dtkv_walk_next (&walk));) {
-            bytes += walk.path.bytes - below->name_bytes;
-            raft_pacer_charge (self->pacer, DTKV_COST_VISIT_NS);
-        }
-        dtkv_walk_deinit (&walk);
-    }
-    return s_events_fit (self, path, top->descendants + 1, bytes);
-}
-
-void dtkv_tree_end_removals (dtkv_tree_t *self, uint64_t index)
-{
-    if (self->unrecorded > 0 && self->history) {
-        dtkv_history_leave_gap (self->history, index, &self->gap);
-    }
-    self->removal_event_bytes = self->unrecorded = 0;
-}
-
 static void s_keep_removal (dtkv_tree_t *self, dtkv_removal_t *removal, const dtkv_path_t *path)
 {
     if (self->undo) {
@@ -669,7 +552,7 @@ static void s_remove_subtree (dtkv_tree_t *self, const dtkv_change_t *change, dt
                               const dtkv_path_t *path)
 {
     dtkv_directory_t *parent = top->node.parent;
-    if (s_subtree_events_fit (self, &top->node, path)) {
+    if (dtkv_recording_admit_subtree (self, &top->node, path)) {
         dtkv_tree_record_gone (self, change, &top->node, path->data, path->bytes);
     }
     s_keep_removal (self, dtkv_removal_of_subtree (self, top, path), path);
@@ -689,11 +572,7 @@ void dtkv_tree_remove (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_node
     dtkv_directory_t *parent = node->parent;
     dtkv_tree_record_gone (self, change, node, path->data, path->bytes);
     dtkv_tree_detach (self, node, path->data, path->bytes);
-    if (self->undo) {
-        dtkv_undo_add (self->undo, DTKV_UNDO_REMOVED, path->data, path->bytes)->node = node;
-    } else {
-        dtkv_tree_free_detached (&node);
-    }
+    s_retire (self, DTKV_UNDO_REMOVED, node, path);
     s_bump (self, change, parent, path->data, path->parent_bytes);
 }
 
@@ -723,7 +602,7 @@ static void s_each_value (dtkv_tree_t *self, const dtkv_change_t *change,
         if (removes) {
             dtkv_tree_remove (self, change, node, &child);
         } else {
-            s_record_one_gone (self, change, node, child.data, child.bytes);
+            dtkv_tree_record_gone (self, change, node, child.data, child.bytes);
         }
     }
     dt_buffer_deinit (&buffer);
@@ -741,17 +620,6 @@ static bool s_root_has_special_value (const dtkv_tree_t *self)
            (quota && !dtkv_node_is_directory (quota));
 }
 
-static void s_narrow_gap (dtkv_tree_t *self, const dtkv_order_t *children,
-                          const dtkv_range_span_t *span)
-{
-    dtkv_position_t end = span->end;
-    (void) dtkv_order_back (children, &end);
-    const dtkv_node_t *first = dtkv_order_at (children, span->begin);
-    const dtkv_node_t *last = dtkv_order_at (children, end);
-    dtkv_gap_narrow (&self->gap, (msgpack_slice_t){dtkv_node_name (first), first->name_bytes},
-                     (msgpack_slice_t){dtkv_node_name (last), last->name_bytes});
-}
-
 void dtkv_tree_remove_span (dtkv_tree_t *self, const dtkv_change_t *change,
                             dtkv_directory_t *directory, const dtkv_path_t *path,
                             const dtkv_range_span_t *span)
@@ -764,10 +632,8 @@ void dtkv_tree_remove_span (dtkv_tree_t *self, const dtkv_change_t *change,
         s_each_value (self, change, directory, path, *span, true);
         return;
     }
-    if (s_events_fit (self, path, span->values, span->bytes)) {
+    if (dtkv_recording_admit_span (self, &directory->children, path, span)) {
         s_each_value (self, change, directory, path, *span, false);
-    } else if (self->unrecorded == 1) {
-        s_narrow_gap (self, &directory->children, span);
     }
     s_note_change (self, path->data, path->bytes);
     s_keep_removal (self, dtkv_removal_of_span (self, directory, path, span), path);
@@ -778,12 +644,13 @@ void dtkv_tree_move (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_node_t
                      const dtkv_path_t *from, dtkv_directory_t *parent, const dtkv_path_t *to)
 {
     dtkv_directory_t *before = node->parent;
-    if (s_subtree_events_fit (self, node, from)) {
+    if (dtkv_recording_admit_subtree (self, node, from)) {
         dtkv_tree_record_gone (self, change, node, from->data, from->bytes);
     }
     dtkv_tree_detach (self, node, from->data, from->bytes);
     // The name is in the node's own memory.
     dtkv_node_t *moved = dtkv_node_copy (node, dtkv_path_name (to), dtkv_path_name_bytes (to));
+    raft_pacer_charge (self->pacer, node->value_bytes / DTKV_COST_BYTES_PER_NS);
     dtkv_node_give_children (node, moved);
     moved->modify_index = change->index;
     moved->modify_ms = change->wall_ms;
@@ -793,7 +660,7 @@ void dtkv_tree_move (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_node_t
         dtkv_node_directory (moved)->moved_index = change->index;
     }
     dtkv_tree_attach (self, parent, to->data, to->bytes, moved);
-    if (s_subtree_events_fit (self, moved, to)) {
+    if (dtkv_recording_admit_subtree (self, moved, to)) {
         dtkv_tree_record_come (self, change, moved, to->data, to->bytes);
     }
     if (self->undo) {
@@ -801,6 +668,10 @@ void dtkv_tree_move (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_node_t
             dtkv_undo_add (self->undo, DTKV_UNDO_MOVED, to->data, to->bytes);
         dtkv_undo_add_source (self->undo, from->data, from->bytes);
         record->node = node;
+        if (node->value_bytes > 0) {
+            record->node = dtkv_node_copy_empty (node, dtkv_node_name (node), node->name_bytes);
+            dtkv_node_destroy (&node);
+        }
     } else {
         dtkv_node_destroy (&node);
     }

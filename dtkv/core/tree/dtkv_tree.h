@@ -9,7 +9,6 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "dtkv/core/tree/dtkv_gap.h"
 #include "dtkv/core/tree/dtkv_hidden.h"
 #include "dtkv/core/tree/dtkv_history.h"
 #include "dtkv/core/tree/dtkv_migration.h"
@@ -18,6 +17,7 @@
 #include "dtkv/core/tree/dtkv_path.h"
 #include "dtkv/core/tree/dtkv_quotas.h"
 #include "dtkv/core/tree/dtkv_range.h"
+#include "dtkv/core/tree/dtkv_recording.h"
 #include "dtkv/core/tree/dtkv_sweep.h"
 #include "dtkv/core/tree/dtkv_table.h"
 #include "dtkv/core/tree/dtkv_temporary.h"
@@ -68,9 +68,7 @@ typedef struct dtkv_tree {
     dtkv_remains_t *remains; // Owned list, newest first: removed nodes that are not freed yet.
     uint64_t unswept;        // How many removed nodes are still in the table.
     uint64_t large_removal;  // A range of at least so many values uses dtkv_removal.h.
-    uint64_t removal_event_bytes; // What this entry's large removals and moves need in the history, at least.
-    uint64_t unrecorded;          // How many of them have no events, because these cannot fit,
-    dtkv_gap_t gap;               // and where.
+    dtkv_recording_t recording; // The events of the entry that is being applied.
 } dtkv_tree_t;
 
 // Which entry changes the tree.
@@ -134,10 +132,6 @@ void dtkv_tree_remove_span (dtkv_tree_t *self, const dtkv_change_t *change,
                             dtkv_directory_t *directory, const dtkv_path_t *path,
                             const dtkv_range_span_t *span);
 
-// Call this after an entry if `removal_event_bytes` is not 0. If events were left out, the history then
-// begins after the entry, as it would have after recording and trimming them.
-void dtkv_tree_end_removals (dtkv_tree_t *self, uint64_t index);
-
 // Move a node other than the root, with all that is below it, to a path that is free and not below
 // it: it and what is below it keep their metadata, but for who modified it and when.
 void dtkv_tree_move (dtkv_tree_t *self, const dtkv_change_t *change, dtkv_node_t *node,
@@ -178,7 +172,7 @@ void dtkv_tree_unlink (dtkv_tree_t *self, dtkv_node_t *node, const uint8_t *path
 // Free a detached node and what is below it. Nulls the pointer.
 void dtkv_tree_free_detached (dtkv_node_t **node_p);
 
-// Put a node in the place of a value node, which is freed. Takes the node.
+// Put a node in the place of a value node, which the caller then owns. Takes the node.
 void dtkv_tree_substitute (dtkv_tree_t *self, dtkv_node_t *old, const uint8_t *path,
                            size_t path_bytes, dtkv_node_t *node);
 

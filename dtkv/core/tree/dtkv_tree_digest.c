@@ -29,7 +29,7 @@ static void s_stop_owing (dtkv_tree_t *self, dtkv_node_t *node)
 void dtkv_tree_digest_add (dtkv_tree_t *self, dtkv_node_t *node, const uint8_t *path,
                            size_t path_bytes)
 {
-    node->digest = dtkv_digest_node (path, path_bytes, node);
+    node->digest = dtkv_digest_node_cached (path, path_bytes, node);
     s_adjust (self, node, node->digest);
 }
 
@@ -50,7 +50,7 @@ void dtkv_tree_digest_renew (dtkv_tree_t *self, dtkv_node_t *node, const uint8_t
         s_stop_owing (self, node);
     }
     const uint64_t before = node->digest;
-    node->digest = dtkv_digest_node (path, path_bytes, node);
+    node->digest = dtkv_digest_node_cached (path, path_bytes, node);
     s_adjust (self, node, node->digest - before);
 }
 

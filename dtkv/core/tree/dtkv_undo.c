@@ -5,7 +5,29 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
+#include "dtkv/core/tree/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_tree.h"
+
+// How many leading bytes a path shares with the last one, in whole blocks.
+static size_t s_shared_bytes (const dt_buffer_t *last, const uint8_t *path, size_t path_bytes)
+{
+    enum { BLOCK = 32 };
+    const size_t most = last->bytes < path_bytes ? last->bytes : path_bytes;
+    size_t shared = 0;
+    while (shared + BLOCK <= most && memcmp (last->data + shared, path + shared, BLOCK) == 0) {
+        shared += BLOCK;
+    }
+    return shared;
+}
+
+// Keep the first `kept` bytes of a path, and append other bytes.
+static void s_replace_tail (dt_buffer_t *path, size_t kept, const uint8_t *from, size_t at, size_t bytes)
+{
+    path->bytes = kept;
+    if (bytes > 0) {
+        dt_buffer_append (path, from + at, bytes);
+    }
+}
 
 dtkv_undo_record_t *dtkv_undo_add (dtkv_undo_t *self, dtkv_undo_kind_t kind, const uint8_t *path,
                                    size_t path_bytes)
@@ -15,12 +37,15 @@ dtkv_undo_record_t *dtkv_undo_add (dtkv_undo_t *self, dtkv_undo_kind_t kind, con
         self->records = dt_realloc (self->records, self->capacity * sizeof self->records[0]);
     }
     dtkv_undo_record_t *record = &self->records[self->count++];
+    const size_t shared = s_shared_bytes (&self->last, path, path_bytes);
     *record = (dtkv_undo_record_t){
         .kind = kind,
-        .path = self->paths.bytes,
-        .path_bytes = (uint32_t) path_bytes,
+        .shared_bytes = (uint32_t) shared,
+        .tail = self->paths.bytes,
+        .tail_bytes = (uint32_t) (self->last.bytes - shared),
     };
-    dt_buffer_append (&self->paths, path, path_bytes);
+    s_replace_tail (&self->paths, record->tail, self->last.data, shared, record->tail_bytes);
+    s_replace_tail (&self->last, shared, path, shared, path_bytes - shared);
     return record;
 }
 
@@ -36,6 +61,7 @@ static void s_clear (dtkv_undo_t *self)
 {
     free (self->records);
     dt_buffer_deinit (&self->paths);
+    dt_buffer_deinit (&self->last);
     *self = (dtkv_undo_t){0};
 }
 
@@ -59,10 +85,22 @@ static void s_attach (dtkv_tree_t *tree, dtkv_node_t *node, const uint8_t *path,
     dtkv_tree_attach (tree, dtkv_node_directory (parent), path, bytes, node);
 }
 
+// Give a node from before a move its children or its value back.
+static void s_give_content (dtkv_node_t *from, dtkv_node_t **to_p)
+{
+    dtkv_node_give_children (from, *to_p);
+    if (from->value_bytes > 0) {
+        dtkv_node_t *empty = *to_p;
+        const dtkv_lifetime_t lifetime = dtkv_node_lifetime (empty);
+        *to_p = dtkv_node_copy_with_value (empty, dtkv_node_value (from), from->value_bytes, &lifetime);
+        dtkv_node_destroy (&empty);
+    }
+}
+
 static void s_take_back (const dtkv_undo_t *self, dtkv_tree_t *tree, dtkv_undo_record_t *record)
 {
-    const uint8_t *path = self->paths.data + record->path;
-    size_t bytes = record->path_bytes;
+    const uint8_t *path = self->last.data;
+    size_t bytes = self->last.bytes;
     if (record->kind == DTKV_UNDO_REMOVAL) {
         dtkv_removal_take_back (&record->removal);
         return;
@@ -80,6 +118,7 @@ static void s_take_back (const dtkv_undo_t *self, dtkv_tree_t *tree, dtkv_undo_r
         break;
     case DTKV_UNDO_REPLACED:
         dtkv_tree_substitute (tree, node, path, bytes, record->node);
+        dtkv_node_destroy (&node);
         break;
     case DTKV_UNDO_METADATA:
         dtkv_tree_set_metadata (tree, node, path, bytes, record->node);
@@ -87,7 +126,7 @@ static void s_take_back (const dtkv_undo_t *self, dtkv_tree_t *tree, dtkv_undo_r
         break;
     case DTKV_UNDO_MOVED:
         dtkv_tree_detach (tree, node, path, bytes);
-        dtkv_node_give_children (node, record->node);
+        s_give_content (node, &record->node);
         dtkv_node_destroy (&node);
         s_attach (tree, record->node, self->paths.data + record->source, record->source_bytes);
         break;
@@ -101,11 +140,13 @@ void dtkv_undo_rollback (dtkv_undo_t *self, dtkv_tree_t *tree)
 {
     dt_assert (!tree->undo);
     for (size_t i = self->count; i-- > 0;) {
-        s_take_back (self, tree, &self->records[i]);
+        dtkv_undo_record_t *record = &self->records[i];
+        s_take_back (self, tree, record);
+        s_replace_tail (&self->last, record->shared_bytes, self->paths.data, record->tail,
+                        record->tail_bytes);
+        const bool copies = record->kind == DTKV_UNDO_MOVED;
+        raft_pacer_charge (tree->pacer, dtkv_cost_of_item (copies ? record->node->value_bytes : 0));
     }
-    tree->removal_event_bytes = tree->unrecorded = 0;
-    if (self->events) {
-        dtkv_history_drop_last (tree->history, self->events);
-    }
+    dtkv_recording_take_back (tree, self->events);
     s_clear (self);
 }

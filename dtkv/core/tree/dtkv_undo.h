@@ -2,6 +2,9 @@
 //
 // While a tree has one, every change of the tree leaves a record. Taking back in reverse order
 // restores the tree exactly, digest included.
+//
+// A short request can touch a large value or a long path thousands of times. So no record copies a large
+// value, and a record stores only where the path before it differs from its own.
 
 #ifndef DTKV_UNDO_H
 #define DTKV_UNDO_H
@@ -16,19 +19,20 @@ struct dtkv_tree;
 
 typedef enum {
     DTKV_UNDO_CREATED,  // a node was created
-    DTKV_UNDO_REPLACED, // a value was replaced: node is a copy from before
+    DTKV_UNDO_REPLACED, // a value was replaced: node is what it was before
     DTKV_UNDO_REMOVED,  // a node was removed with what is below it: node is what was removed
-    DTKV_UNDO_METADATA, // a node's lifetime and metadata changed: node is a copy from before
+    DTKV_UNDO_METADATA, // a node's lifetime and metadata changed: node is a copy without the value
     DTKV_UNDO_BUMPED,   // a directory's child version was counted up
-    DTKV_UNDO_MOVED,    // a node came here: node is what it was before, without its children
+    DTKV_UNDO_MOVED,    // a node came here: node is what it was before, without children or value
     DTKV_UNDO_REMOVAL,  // A large subtree or range was removed: `removal` has it.
 } dtkv_undo_kind_t;
 
 typedef struct {
     dtkv_undo_kind_t kind;
-    uint32_t path_bytes;
+    uint32_t shared_bytes; // The path of the record before begins with so many bytes of this one's,
+    uint32_t tail_bytes;   // and continues with these.
     uint32_t source_bytes;
-    size_t path;            // offset in dtkv_undo_t.paths
+    size_t tail;            // offset in dtkv_undo_t.paths
     size_t source;          // of a moved node: where it was, likewise
     dtkv_node_t *node;      // owned
     dtkv_removal_t *removal; // Owned.
@@ -41,6 +45,7 @@ typedef struct {
     size_t count;
     size_t capacity;
     dt_buffer_t paths;
+    dt_buffer_t last; // The path of the newest record.
     uint64_t events; // recorded in the history meanwhile
 } dtkv_undo_t;
 

@@ -1,0 +1,66 @@
+// dtkv_store_digest - combines the parts of the state into the digest that replicas compare.
+
+#include "base/dt_hash.h"
+#include "dtkv/core/dtkv_store_private.h"
+#include "dtkv/core/tree/dtkv_digest.h"
+
+// Each part adds 0 while it is not in use, so the digest is then the one that older programs compute.
+static uint64_t s_agreed (const dtkv_store_t *self)
+{
+    const dtkv_agreed_t *agreed = &self->agreed;
+    const uint64_t first = (uint64_t) agreed->transaction_ms_max << 1 | agreed->quotas;
+    uint64_t words[] = {first,
+                        agreed->key_bytes_max,
+                        agreed->value_bytes_max,
+                        agreed->depth_max,
+                        agreed->batch_items_max,
+                        0};
+    return dtkv_agreed_is_empty (agreed)
+               ? 0
+               : dtkv_digest_words (words, sizeof words / sizeof words[0], NULL, 0);
+}
+
+static uint64_t s_forgotten (const dtkv_store_t *self)
+{
+    return dt_hash_mix (self->tree.forgotten);
+}
+
+static uint64_t s_remotes (const dtkv_store_t *self)
+{
+    const dt_buffer_t *encoded = &self->tree.remotes.encoded;
+    dt_buffer_t migration = {0};
+    dtkv_migration_write (&self->tree, &migration);
+    const uint64_t digest =
+        (encoded->bytes > 0 ? dt_hash64 (encoded->data, encoded->bytes, 0) : 0) +
+        (migration.bytes > 0 ? dt_hash64 (migration.data, migration.bytes, 1) : 0);
+    dt_buffer_deinit (&migration);
+    return digest;
+}
+
+// What nodes and sessions owe is no part of the state, so asking does not change it.
+static uint64_t s_digest (const dtkv_store_t *self, uint64_t applied_index,
+                          uint64_t cluster_time_ms)
+{
+    return dtkv_digest_state (dtkv_tree_digest ((dtkv_tree_t *) &self->tree) + s_agreed (self) +
+                                  s_forgotten (self) + s_remotes (self),
+                              dtkv_sessions_digest ((dtkv_sessions_t *) &self->sessions),
+                              applied_index, cluster_time_ms);
+}
+
+uint64_t dtkv_store_digest (const dtkv_store_t *self)
+{
+    return s_digest (self, self->applied_index, self->cluster_time_ms);
+}
+
+uint64_t dtkv_store_digest_recompute (const dtkv_store_t *self)
+{
+    return dtkv_digest_state (dtkv_tree_digest_recompute (&self->tree) + s_agreed (self) +
+                                  s_forgotten (self) + s_remotes (self),
+                              dtkv_sessions_digest_recompute (&self->sessions), self->applied_index,
+                              self->cluster_time_ms);
+}
+
+uint64_t dtkv_store_content_digest (const dtkv_store_t *self)
+{
+    return s_digest (self, 0, 0);
+}
