@@ -192,6 +192,65 @@ START_TEST (full_session_window_is_waited_out)
 }
 END_TEST
 
+// The first write gets no answer for now. The second is refused, and so waits for it.
+static fixture_results_t *s_begin_held (uint32_t timeout_ms)
+{
+    s_begin (false);
+    fake_server_rule (
+        server, (fake_rule_t){.action = FAKE_HOLD, .operation = DT_OPERATION_PUT, .times = 1});
+    fake_server_rule (server, (fake_rule_t){.action = FAKE_CODE,
+                                            .code = DT_SESSION_WINDOW_FULL,
+                                            .operation = DT_OPERATION_PUT,
+                                            .times = 1});
+    fixture_results_t *results = fixture_results_new ();
+    for (int i = 0; i < 2; i++) {
+        const dt_call_options_t options = {.timeout_ms = i ? timeout_ms : 60000};
+        ck_assert_int_eq (dt_client_put_async (client, dt_text ("k"), dt_text ("v"), &options,
+                                               fixture_result, results),
+                          0);
+    }
+    ck_assert (fake_server_wait (server, DT_OPERATION_PUT, 2));
+    ck_assert_int_eq (dt_client_get (client, dt_text ("k"), NULL, NULL), 0); // after the refusal
+    return results;
+}
+
+START_TEST (held_write_times_out_as_not_done)
+{
+    fixture_results_t *results = s_begin_held (1000);
+    fixture_results_wait (results, 1);
+    // TIMEOUT if the I/O thread is late.
+    ck_assert_uint_eq (fixture_results_with (results, DT_SESSION_WINDOW_FULL) +
+                           fixture_results_with (results, DT_TIMEOUT),
+                       1);
+    fake_server_release (server);
+    ck_assert_int_eq (s_put (NULL), DT_SUCCESS_OVERWRITE);
+    ck_assert_uint_eq (fake_server_count (server, DT_OPERATION_PUT), 3);
+    s_end ();
+    fixture_results_destroy (&results);
+}
+END_TEST
+
+START_TEST (held_write_goes_to_the_next_session)
+{
+    fixture_results_t *results = s_begin_held (60000);
+    fake_server_expire_sessions (server);
+    fake_server_release (server);
+    fixture_results_wait (results, 2);
+    ck_assert_uint_eq (fake_server_writes (server), 2);
+    s_end ();
+    fixture_results_destroy (&results);
+}
+END_TEST
+
+START_TEST (close_ends_a_held_write)
+{
+    fixture_results_t *results = s_begin_held (60000);
+    s_end ();
+    ck_assert_uint_eq (fixture_results_with (results, DT_CLOSED), 1);
+    fixture_results_destroy (&results);
+}
+END_TEST
+
 static void s_begin_window (uint64_t window)
 {
     server = fake_server_new (1);
@@ -373,6 +432,9 @@ int main (void)
                             lost_write_is_done_once_though_the_node_is_not_ready_for_a_while,
                             expired_session_leaves_a_lost_write_unknown,
                             full_session_window_is_waited_out,
+                            held_write_times_out_as_not_done,
+                            held_write_goes_to_the_next_session,
+                            close_ends_a_held_write,
                             unacknowledged_writes_stay_inside_the_window,
                             callbacks_that_fill_the_window_do_not_starve_other_threads,
                             window_of_one_still_moves,

@@ -190,5 +190,43 @@ class Tunnels(unittest.TestCase):
             world.do(do.get("x"))
 
 
+class HeldWrites(unittest.TestCase):
+    def setUp(self) -> None:
+        """Three writes were refused. The first has been sent again, and the others are held."""
+        world = self.world = World("a")
+        world.answer = lambda asked: [33, 0, None, {3: "a limit"}] if len(world.asked) < 3 else None
+        _, *self.held = [
+            world.start(world.engine.do(do.put("x", "1"), Options(timeout)))
+            for timeout in (9, 1, 1)
+        ]
+        world.run(0.5)
+        self.assertEqual([asked.number for asked in world.asked], [1, 2, 3, 1])
+        world.answer = lambda asked: [0, 7, None]
+
+    def test_a_new_write_does_not_overtake_them(self) -> None:
+        self.world.start(self.world.engine.do(do.put("x", "1")))
+        self.world.run(0.1)
+        self.held[0].cancel()
+        self.world.tell(self.world.asked[3], 0, 7, None)
+        self.world.run(0.1)
+        self.assertEqual([asked.number for asked in self.world.asked[4:]], [3, 4])
+
+    def test_they_time_out_with_the_refusal(self) -> None:
+        self.world.run(0.5)
+        for task in self.held:
+            self.assertRaisesRegex(dongting.SessionWindowFull, "a limit", task.result)
+
+    def test_closing_ends_them(self) -> None:
+        self.world.result(self.world.engine.close())
+        for task in self.held:
+            self.assertRaises(dongting.Closed, task.result)
+
+    def test_they_go_to_the_next_session(self) -> None:
+        self.world.tell(self.world.asked[3], 31, 0, None)
+        self.world.run(0.1)
+        self.assertEqual([task.result() for task in self.held], [7, 7])
+        self.assertEqual([asked.options[2] for asked in self.world.asked[4:]], [2, 2, 2])
+
+
 if __name__ == "__main__":
     unittest.main()

@@ -10,6 +10,7 @@
 #include "base/dt_assert.h"
 #include "dtkv/client/request/client_complete.h"
 #include "dtkv/client/request/client_doubt.h"
+#include "dtkv/client/request/client_pacer.h"
 #include "dtkv/client/request/client_refuse.h"
 #include "dtkv/client/request/client_route.h"
 #include "dtkv/client/request/client_session.h"
@@ -114,6 +115,14 @@ int64_t client_backoff_ms (dt_client_t *self, const client_slot_t *slot)
     return (int64_t) (base + dt_random_below (&self->random, base));
 }
 
+void client_postpone (dt_client_t *self, uint32_t number, int64_t due_ms)
+{
+    client_slot_t *slot = &self->slots[number];
+    slot->flags |= SLOT_WAITING;
+    slot->generation = client_next_generation (slot->generation);
+    s_set_due (self, number, due_ms);
+}
+
 bool client_retry (dt_client_t *self, uint32_t number, int64_t delay_ms)
 {
     client_slot_t *slot = &self->slots[number];
@@ -131,9 +140,7 @@ bool client_retry (dt_client_t *self, uint32_t number, int64_t delay_ms)
         client_resend (self, number);
         return true;
     }
-    slot->flags |= SLOT_WAITING;
-    slot->generation = client_next_generation (slot->generation);
-    s_set_due (self, number, self->loop->now_ms + delay_ms);
+    client_postpone (self, number, self->loop->now_ms + delay_ms);
     return true;
 }
 
@@ -371,6 +378,9 @@ void client_answered (dt_client_t *self, uint32_t number, dt_result_t *result, u
         delay_ms = s_busy_ms (self, slot, result);
         break;
     case DT_SESSION_WINDOW_FULL:
+        if (slot->sequence && client_pacer_refused (self, number, result->message)) {
+            return;
+        }
         delay_ms = slot->sequence ? client_backoff_ms (self, slot) : 0;
         break;
     default:
@@ -455,7 +465,9 @@ static void s_check_slot (dt_client_t *self, uint32_t number)
     } else if (self->loop->now_ms >= slot->deadline_ms) {
         s_expire (self, number);
     } else if (slot->flags & SLOT_WAITING) {
-        client_resend (self, number);
+        if (client_pacer_due (self, number)) {
+            client_resend (self, number);
+        }
     } else {
         s_end_silence (self, number);
     }

@@ -24,6 +24,9 @@ void client_lost_link (dt_client_t *self, uint32_t link, uint32_t epoch);
 // Copy the request into the own lane of its key, as a new attempt, and send it with the next round.
 void client_resend (dt_client_t *self, uint32_t slot);
 
+// End the present attempt, and leave the request waiting until due_ms.
+void client_postpone (dt_client_t *self, uint32_t slot, int64_t due_ms);
+
 // Arrange the next attempt; false: the time limit comes first.
 bool client_retry (dt_client_t *self, uint32_t slot, int64_t delay_ms);
 

@@ -114,6 +114,7 @@ typedef enum {
 
 // What makes writes to one group happen once. Each group has its own, and knows no other's.
 typedef struct client_session client_session_t;
+typedef struct client_pacer client_pacer_t;
 
 struct client_session {
     // Constant, once others know of it.
@@ -136,6 +137,8 @@ struct client_session {
     uint32_t denials; // attempts to open it that the access rules denied, since it was last open
     int64_t gone_ms;  // since when no node has known its group; 0: it was renewed since
     int64_t retry_ms; // after a denial: the next attempt if a write waits; due_ms may be later
+
+    client_pacer_t *pacer; // owned; NULL unless writes are sent in rounds (client_pacer.h)
 };
 
 // The only way in which the request layer reaches locks and watches, which lie above it

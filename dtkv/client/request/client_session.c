@@ -14,6 +14,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "dtkv/client/request/client_complete.h"
+#include "dtkv/client/request/client_pacer.h"
 #include "dtkv/client/request/client_route.h"
 #include "dtkv/client/request/client_session.h"
 #include "dtkv/client/request/client_submit.h"
@@ -39,10 +40,12 @@ void client_session_init (client_session_t *self, dt_client_t *client, uint32_t 
 void client_sessions_deinit (dt_client_t *self)
 {
     free (self->session.done);
+    free (self->session.pacer);
     client_session_t *session = atomic_load (&self->sessions);
     while (session) {
         client_session_t *next = session->next;
         free (session->done);
+        free (session->pacer);
         free (session);
         session = next;
     }
@@ -241,6 +244,9 @@ static void s_keep_alive (client_session_t *self)
 static int64_t s_check_due (client_session_t *self)
 {
     dt_client_t *client = self->client;
+    if (self->pacer) {
+        client_pacer_run (self);
+    }
     if (self->state == SESSION_FAILED && client->loop->now_ms >= self->due_ms) {
         self->state = SESSION_NONE;
     }
@@ -301,6 +307,9 @@ bool client_session_admits (const client_session_t *self, const client_frame_t *
 {
     uint64_t ack = atomic_load_explicit (&self->ack, memory_order_relaxed);
     uint64_t window = atomic_load_explicit (&self->client->session_window, memory_order_relaxed);
+    if (self->pacer && !client_pacer_admits (self, frame->first)) {
+        return false;
+    }
     return frame->last == 0 || frame->last < ack + window || frame->first <= ack;
 }
 
@@ -317,6 +326,9 @@ void client_session_completed (client_session_t *self, uint64_t sequence)
         ack++;
     }
     atomic_store_explicit (&self->ack, ack, memory_order_relaxed);
+    if (self->pacer) {
+        client_pacer_completed (self, sequence);
+    }
 }
 
 // --- ends ----------------------------------------------------------------------------------------

@@ -23,6 +23,7 @@ void client_sessions_say_goodbye (dt_client_t *self);
 
 // True if the node can take the numbers of a frame now: they lie inside the window above the
 // acknowledgement. Later attempts always may; so may the frame that the window waits for.
+// While writes are sent in rounds, a frame also waits for the round of its first write.
 bool client_session_admits (const client_session_t *self, const client_frame_t *frame);
 
 // How many numbers there are from the acknowledgement on; at most session_bits of the client.

@@ -192,7 +192,7 @@ export class Core {
   #resume(call) {
     if (call.request.plain && call.maybe) {
       this.cancel(call, new Error('no node has confirmed or refused the write'));
-    } else if (call.session) this.send(call);
+    } else if (call.session) call.session.pacer.send(call);
     else this.route(call);
   }
 
@@ -340,7 +340,7 @@ export class Core {
         }
         return;
       case codes.SESSION_WINDOW_FULL:
-        this.#again(call);
+        if (!session?.refused(call)) this.#again(call);
         return;
       case codes.MOVED:
         if (this.#moved(call, reply)) return;

@@ -5,6 +5,7 @@
 
 import { randomBytes } from 'node:crypto';
 import { DongtingError, codes } from './errors.js';
+import { Pacer } from './pacer.js';
 import { encode, exact } from './wire.js';
 
 /** @import { Alarm } from './alarms.js' */
@@ -50,6 +51,7 @@ export class Session {
     this.group = group;
     this.ttl = ttl;
     this.lost = lost;
+    this.pacer = new Pacer(core);
     core.open.add(this);
   }
 
@@ -76,7 +78,17 @@ export class Session {
 
   /** @param {Call} call */
   release(call) {
-    if (this.#open.delete(call.seq)) this.#pump();
+    if (!this.#open.delete(call.seq)) return;
+    this.pacer.forget(call);
+    if (this.pacer.active) this.pacer.advance(this.ack, !this.#open.size && !this.#queue.size);
+    this.#pump();
+  }
+
+  /** A write got SESSION_WINDOW_FULL. True: it is sent again in its round. @param {Call} call */
+  refused(call) {
+    if (this.over || !this.pacer.refused(call)) return false;
+    this.pacer.advance(this.ack, false);
+    return true;
   }
 
   #pump() {
@@ -89,7 +101,7 @@ export class Session {
       call.session = this;
       call.seq = ++this.#seq;
       this.#open.add(call.seq);
-      this.core.send(call);
+      this.pacer.send(call);
     }
   }
 
@@ -174,6 +186,7 @@ export class Session {
   expired() {
     if (this.over) return;
     this.#finish();
+    for (const call of this.pacer.stop()) this.core.send(call); // each gets SESSION_UNKNOWN in turn
     for (const call of this.#queue) {
       this.#queue.delete(call);
       call.queue = undefined;
@@ -188,6 +201,7 @@ export class Session {
     if (!this.over) {
       this.#finish();
       for (const call of this.#queue) this.core.settle(call, new DongtingError(codes.CLOSED));
+      for (const call of this.pacer.stop()) this.core.cancel(call, new DongtingError(codes.CLOSED));
       // If the request to open it has left, its answer closes the session. Otherwise it need not leave.
       const opening = this.#opening;
       if (opening && !opening.link?.flight.has(opening.id)) {

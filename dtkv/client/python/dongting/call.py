@@ -69,6 +69,7 @@ class Call:
         self.session: Optional[Session] = None
         self.number: Optional[Promise[int]] = None
         self.perhaps = False  # an attempt may have been carried out
+        self.full: Optional[Reply] = None  # the last answer, if it was SESSION_WINDOW_FULL
         self.failures = 0
         self.strangers = 0  # nodes that do not know the group
         self.hops = 0
@@ -139,6 +140,13 @@ class Call:
                     else "cannot open a session: the request timed out"
                 )
                 return Reply(TIMEOUT if late else BUSY, 0, None, {3: why})
+            pacer, full, self.full = self.session.pacer, self.full, None
+            if pacer and not pacer.admits(number, full is not None):
+                if not await pacer.hold(number, self.deadline):
+                    self.deadline = engine.kernel.now  # no further attempt
+                    return full or Reply(SESSION_WINDOW_FULL, 0, None, {})
+                if engine.closed:
+                    return Reply(CLOSED, 0, None, {})
             if self.session.ended.known:  # without a session it would happen each time it arrives
                 return Reply(SESSION_UNKNOWN, 0, None, {})
             self.session.owns_keys |= self.request.owns
@@ -207,11 +215,14 @@ class Call:
             self.session.end()
             self.number = None
             return None if self.perhaps else self._pause()
+        if code == SESSION_WINDOW_FULL and self.number and self.session:
+            if self.engine.kernel.now >= self.deadline:
+                return None
+            self.full = reply
+            return 0.0 if self.session.refused(self.number.result()) else self._pause()
         if code in (OUTCOME_UNKNOWN, DISK_FAILED):
             self.perhaps = not self.request.reads
-        elif code not in (NOT_READY, STOPPING, TOO_STALE, BUSY) and (
-            code != SESSION_WINDOW_FULL or not self.number
-        ):
+        elif code not in (NOT_READY, STOPPING, TOO_STALE, BUSY):
             return None
         if code in (NOT_READY, STOPPING, TOO_STALE, DISK_FAILED) and self.link:
             links.leave(self.group, self.link)

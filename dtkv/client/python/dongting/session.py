@@ -11,6 +11,7 @@ from .codes import CLOSED, SESSION_UNKNOWN, UNKNOWN_GROUP
 from .errors import error_of
 from .kernel import Promise
 from .operations import SESSION_KEEPALIVE, SESSION_OPEN, Reply, to_text
+from .pacer import Pacer
 
 if TYPE_CHECKING:
     from .engine import Engine
@@ -30,6 +31,7 @@ class Session:
         self.owns_in: Set[
             bytes
         ] = set()  # the directories of those keys, which may move to other groups
+        self.pacer: Optional[Pacer] = None  # while writes are sent in rounds
         self.ack = 1
         self._next = 1
         self._settled: Set[int] = set()
@@ -49,8 +51,11 @@ class Session:
             self._engine.kernel.at(deadline, promise, 0)
         return promise
 
+    def _window(self) -> int:
+        return self._engine.links.limits.get("session_replies_max") or WINDOW
+
     def _admit(self) -> None:
-        window = self._engine.links.limits.get("session_replies_max") or WINDOW
+        window = self._window()
         while self._queue and self.is_open() and self._next < self.ack + window:
             promise = self._queue.popleft()
             if not promise.known:
@@ -62,14 +67,36 @@ class Session:
         while self.ack in self._settled:
             self._settled.remove(self.ack)
             self.ack += 1
+        if self.pacer:
+            self._advance(self.pacer)
         if self._queue:
             self._admit()
+
+    def refused(self, number: int) -> bool:
+        """A write got SESSION_WINDOW_FULL. True: it is to wait for its round. False: for a pause."""
+        if self.ended.known:
+            return False
+        self.pacer = self.pacer or Pacer(self._engine.kernel, number)
+        waits = self.pacer.refused(number)
+        self._advance(self.pacer)
+        return waits
+
+    def _advance(self, pacer: Pacer) -> None:
+        idle = self.ack == self._next and not self._queue
+        if not pacer.advance(self.ack, idle=idle, window=self._window()):
+            self._stop_pacing()
+
+    def _stop_pacing(self) -> None:
+        if self.pacer:
+            self.pacer.release_all()
+        self.pacer = None
 
     def end(self) -> None:
         """It is gone, or to be used no more. Writes that wait for a number go to the next one."""
         if self.is_open():
             self._engine.session_ended(self)
         self.ended.resolve(None)
+        self._stop_pacing()
         for promise in self._queue:
             promise.resolve(0)
 
