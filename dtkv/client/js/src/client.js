@@ -105,9 +105,7 @@ export class Client {
   limit(timeout, signal, paths) {
     const late = new AbortController();
     const end = () =>
-      late.abort(
-        new DongtingError(codes.TIMEOUT, this.core.nodes.troubleOf(this.core.locate(paths))),
-      );
+      late.abort(new DongtingError(codes.TIMEOUT, this.core.troubleOf(this.core.locate(paths))));
     const alarm = this.enter((core) => core.alarms.after(timeout, end));
     const first = firstOf([signal, late.signal, this.#closing.signal]);
     const forget = () => {

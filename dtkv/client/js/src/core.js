@@ -117,8 +117,7 @@ export class Core {
     if (request.timeout !== undefined) {
       call.due = this.alarms.now + request.timeout;
       call.limit = this.alarms.after(request.timeout, () => {
-        const why =
-          this.nodes.troubleOf(call.group) || (call.refused && refusal(call.refused).message);
+        const why = this.troubleOf(call.group, call.refused);
         this.cancel(call, new DongtingError(codes.TIMEOUT, why));
       });
     }
@@ -130,6 +129,14 @@ export class Core {
       );
     } else this.route(call);
     return call;
+  }
+
+  /** Why a call has timed out; empty if no reason is known. @param {number} group @param {Reply} [refused] its last answer */
+  troubleOf(group, refused) {
+    const why = this.nodes.troubleOf(group) || (refused && refusal(refused).message);
+    if (why) return why;
+    const reply = [...this.open].find((each) => each.group === group && each.refusal)?.refusal;
+    return reply ? `cannot open a session: ${refusal(reply).message}` : '';
   }
 
   /** Give up a call. @param {Call} call @param {Error} why */

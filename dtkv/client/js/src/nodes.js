@@ -36,6 +36,7 @@ export class Link {
   failures = 0; // in a row
   patience = SILENCE_MS; // for the answer to a ping, which may stand behind a large message
   why = ''; // it is not up
+  limited = false; // the node refused the last connection for a limit, which `why` names
   stalled = 'no answer'; // why not, if the attempt to connect takes too long
   /** @type {Set<Call>} */ outbox = new Set();
   /** @type {Map<number, Call>} */ flight = new Map();
@@ -93,6 +94,7 @@ export class Nodes {
   disconnected(link, why) {
     if (this.links.get(link.address) !== link) return;
     link.why = why;
+    link.limited = false;
     this.#core.net.close(link);
     this.#core.alarms.cancel(link.alarm);
     link.up = false;
@@ -152,6 +154,7 @@ export class Nodes {
       if (!reply) return;
       if (reply.code) {
         this.disconnected(link, refusal(reply).message);
+        link.limited = reply.code === codes.BUSY;
         return;
       }
       const [, , , node, , limits, groups] = reply.body;
@@ -165,6 +168,7 @@ export class Nodes {
       }
       link.node = Number(node);
       link.failures = 0;
+      link.limited = false;
       this.#ask(link);
       core.ready?.();
     };
@@ -244,6 +248,7 @@ export class Nodes {
     const { code, leader: address, leaderId } = last.reply;
     const leader = this.links.get(address);
     if (!leader || this.#greetedAs(leaderId)) return '';
+    if (leader.limited) return `${address}: ${leader.why}`;
     if (leader.up && leader !== last.from && !(leaderId && leader.node)) return '';
     const role = code === codes.NOT_LEADER ? 'leads' : 'has';
     const why = leader.up ? 'another node answers at that address' : leader.why || leader.stalled;

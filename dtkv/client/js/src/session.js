@@ -61,6 +61,11 @@ export class Session {
     return this.#seq + 1;
   }
 
+  /** The last refusal of the request to open it, while that request is being retried. */
+  get refusal() {
+    return this.#opening?.refused;
+  }
+
   get alive() {
     return !this.over && this.core.alarms.now < this.#until;
   }

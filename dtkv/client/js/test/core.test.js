@@ -286,3 +286,34 @@ test('everything is settled when the client is closed', () => {
   world.answer(write, 0);
   assert.equal(sent.outcome.times, 1);
 });
+
+/** Refuse what was asked of a node. @param {World} world @param {string} address @param {string} message */
+function refuseAll(world, address, message) {
+  for (const { id, link } of world.frames(address).flat()) {
+    world.core.received(link, { id, code: codes.BUSY, index: 0, body: null, message, leader: '' });
+  }
+}
+
+test('a write names the limit that keeps its session from being opened', () => {
+  const world = new World([A]).up(A);
+  const { outcome } = world.submit({ timeout: 100 });
+  refuseAll(world, A, 'the limit `writes`');
+  world.pass(100);
+  assert.equal(outcome.error.code, 'TIMEOUT');
+  assert.match(outcome.error.message, /cannot open a session: .*`writes`/);
+});
+
+test('a write names the limit for which the leader refuses connections', () => {
+  for (const reconnecting of [false, true]) {
+    const world = new World([A, B]).up(A);
+    world.core.nodes.connected(world.link(B));
+    refuseAll(world, B, 'the limit `connections`');
+    const { outcome } = world.submit({ timeout: 100 });
+    for (const asked of world.frames(A).flat()) {
+      world.answer(asked, codes.NOT_LEADER, { leader: B });
+    }
+    if (reconnecting) world.core.nodes.connected(world.link(B));
+    world.pass(100);
+    assert.match(outcome.error.message, /`connections`$/);
+  }
+});
