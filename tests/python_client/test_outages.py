@@ -190,6 +190,25 @@ class Tunnels(unittest.TestCase):
             world.do(do.get("x"))
 
 
+class LimitedWatches(unittest.TestCase):
+    REFUSAL = [41, 0, None, {3: "the limit `watch-bytes`"}]
+
+    def test_a_new_watch_fails_when_every_node_has_refused_it(self) -> None:
+        world = World("a", "b", answer=lambda asked: self.REFUSAL)
+        with self.assertRaisesRegex(dongting.TooManyWatches, "`watch-bytes`"):
+            world.result(Watch(world.engine, "x").begun(10))
+        self.assertEqual({asked.node for asked in world.asked}, {A, B})
+
+    def test_a_watch_that_was_served_keeps_trying(self) -> None:
+        bodies = {do.WATCH_OPEN: [0, 5, 10000], do.WATCH_ADD: [[1, 0]]}
+        world = World("a", answer=lambda asked: [0, 7, bodies.get(asked.operation)])
+        watch = Watch(world.engine, "x")
+        world.result(watch.begun(10))
+        world.answer = lambda asked: self.REFUSAL
+        self.assertEqual(world.result(watch.take(20)), [])
+        self.assertEqual(world.asked[-1].operation, do.WATCH_OPEN)
+
+
 class HeldWrites(unittest.TestCase):
     def setUp(self) -> None:
         """Three writes were refused. The first has been sent again, and the others are held."""

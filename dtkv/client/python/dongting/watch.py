@@ -23,6 +23,7 @@ from .codes import (
     LAGGED,
     MOVED,
     TIMEOUT,
+    TOO_MANY_WATCHES,
     UNKNOWN_GROUP,
     UNKNOWN_OPERATION,
 )
@@ -172,6 +173,7 @@ class Watch:
         ] = None  # the group that has promised to continue after `_reached`
         self._hops = 0  # from group to group since it was last served
         self._refusals = 0  # nodes in a row whose history does not reach back
+        self._limited = 0  # refusals for a limit before it was first served
         self._over = False
         self._error: Optional[DongtingError] = None  # why
         # The shells take changes from here themselves, after their wait has ended. So a cancelled wait takes none.
@@ -306,7 +308,11 @@ class Watch:
             links.network.reload_key()
             if link.state != READY:  # the key was replaced: the new one may have the permission
                 return
-        if code in FINAL:
+        # Each node has its own limits, so all are asked. A watch that was served keeps trying, because its own
+        # earlier stream may be what fills the limit.
+        limited = code == TOO_MANY_WATCHES and not self._ready.known
+        self._limited += limited
+        if code in FINAL or (limited and self._limited >= links.count()):
             self._end(error_of(code, to_text(reply.extras.get(3) or ""), to_text(self._path)))
         elif code == MOVED:
             mount, group, *complete = reply.body
