@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import re
 import time
+import urllib.error
 
 import etcd_lib
 import lib
@@ -12,6 +13,8 @@ from etcd_lib import Gateway
 from lib import Workspace, check, check_equal
 from test_access import Guarded
 from test_key_changes import reload, replace_client_key, rotate, trust
+from test_rights import connect
+from test_usage import row
 
 
 def password(key_file: str) -> str:
@@ -194,6 +197,40 @@ def test_a_refused_watch_names_the_limit(workspace: Workspace) -> None:
     check(ran.code != 0 and "`watch-bytes`" in ran.err, ran)
     lib.until(lambda: "`watch-bytes`" in gateway.log(), "the log names the limit")
     check_equal(gateway.ctl("put", "a", "1").text, "OK\n")
+
+
+class UnhealthyGateway(Gateway):
+    def answers(self) -> bool:
+        return "serves at" in self.log()
+
+
+def test_a_refused_connection_names_the_limit(workspace: Workspace) -> None:
+    etcd_lib.program(workspace)
+    guarded = Guarded(workspace)
+    guarded.admin("mkdir", "etcd")
+    carol = guarded.add("carol", "all etcd")
+    guarded.admin("limit", "set", "carol", "connections", "1")
+    held = connect(guarded, carol)
+    held.ping()
+    lib.until(lambda: row(guarded, "carol", "connections")["limit"] == 1, "the limit is in force")
+    lib.until(lambda: row(guarded, "carol", "connections")["used"] == 1, "it is reached")
+    gateway = UnhealthyGateway(
+        workspace, guarded.cluster.endpoints, "dtetcd", "--key", carol
+    ).start()
+    for path, body in (
+        ("/v3/auth/authenticate", {"name": "carol", "password": password(carol)}),
+        ("/v3/kv/put", {"key": "YQ=="}),
+        ("/v3/kv/range", {"key": "YQ=="}),
+        ("/v3/lease/grant", {"TTL": 60}),
+    ):
+        try:
+            answer = gateway.call(path, body)
+        except urllib.error.HTTPError as error:
+            answer = json.load(error)
+        check(answer["code"] == 14 and "`connections`" in answer["message"], answer)
+    check("its limit `connections`" in gateway.log(), "the log names the limit")
+    guarded.admin("limit", "rm", "carol")
+    lib.until(lambda: gateway.ctl("put", "a", "1", code=None).code == 0, "the gateway recovers")
 
 
 if __name__ == "__main__":

@@ -23,4 +23,9 @@ int client_open_following (dt_client_t **client_p, const dt_client_options_t *op
 // polled client, on the thread that runs it.
 bool client_open_is_denied (const dt_client_t *self);
 
+// A node's message about a limit on connections, if it has recently refused the client for that limit
+// and every other node has failed too; otherwise NULL. Only for a polled client, on the thread that
+// runs it. The text is valid until the client runs again.
+const char *client_open_connection_limit (const dt_client_t *self);
+
 #endif // CLIENT_OPEN_H

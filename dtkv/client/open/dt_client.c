@@ -457,3 +457,14 @@ bool client_open_is_denied (const dt_client_t *self)
 {
     return self->session.denials > 0;
 }
+
+const char *client_open_connection_limit (const dt_client_t *self)
+{
+    for (uint32_t i = 0; i < self->loop->link_count; i++) {
+        if (self->loop->links[i].failures == 0) {
+            return NULL;
+        }
+    }
+    const client_link_t *limited = client_links_limited (self->loop);
+    return limited ? limited->limit : NULL;
+}

@@ -26,7 +26,7 @@ static void s_on_list (void *user, const dt_result_t *result, etcd_members_t *me
         answer.n_members = members->count;
         etcd_call_reply (self->unary.call, &answer.base);
     } else if (self->unary.call) {
-        etcd_error_end (self->unary.call, etcd_error_of (result->code));
+        etcd_error_end (self->unary.call, etcd_error_of_result (result));
     }
     free (self);
 }
@@ -70,7 +70,7 @@ static void s_on_member (void *user, const dt_result_t *result, etcd_members_t *
     s_cluster_t *self = user;
     etcd_call_t *call = self->unary.call;
     if (call && !members) {
-        etcd_error_end (call, etcd_error_of (result->code));
+        etcd_error_end (call, etcd_error_of_result (result));
     } else if (call) {
         const Etcdserverpb__Member *member = s_find (members, self->id);
         if (!member) {

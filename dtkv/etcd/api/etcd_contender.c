@@ -190,7 +190,7 @@ static void s_on_renamed (void *user, const dt_result_t *result)
     if (!self->done) {
         s_remove (self);
     } else if (!dt_result_txn (result, &succeeded, &(dt_iterator_t){0})) {
-        s_finish (self, NULL, etcd_lease_error (result->code));
+        s_finish (self, NULL, etcd_lease_error (result));
     } else if (succeeded) {
         s_look (self);
     } else {
@@ -226,7 +226,7 @@ static void s_on_entered (void *user, const dt_result_t *result)
     if (!self->done) {
         s_remove (self);
     } else if (!read || !self->created) {
-        s_finish (self, NULL, etcd_lease_error (result->code));
+        s_finish (self, NULL, etcd_lease_error (result));
     } else if (!succeeded && (node.value.bytes != self->value.bytes ||
                               (node.value.bytes && memcmp (node.value.data, self->value.data,
                                                            node.value.bytes) != 0))) {
@@ -243,7 +243,7 @@ static void s_on_lease (void *user, const dt_result_t *result, int64_t id)
     if (!self->done) {
         s_free (self);
     } else if (!dt_code_is_success (result->code)) {
-        s_finish (self, NULL, etcd_lease_error (result->code));
+        s_finish (self, NULL, etcd_lease_error (result));
     } else {
         s_enter (self);
     }

@@ -113,7 +113,7 @@ static void s_on_changed (void *user, const dt_result_t *result)
         return;
     }
     if (!dt_code_is_success (result->code) || !dt_result_txn (result, &succeeded, &results)) {
-        s_fail (self->unary.call, etcd_error_text (etcd_lease_error (result->code)));
+        s_fail (self->unary.call, etcd_error_text (etcd_lease_error (result)));
     } else if (succeeded || self->resigns) { // who leads no more has resigned
         s_answer_change (self, result->index);
     } else {

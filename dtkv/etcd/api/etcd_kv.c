@@ -52,7 +52,7 @@ static void s_on_got (void *user, const dt_result_t *result)
         goto out;
     }
     if (!dt_code_is_success (result->code) && result->code != DT_NOT_FOUND) {
-        etcd_error_end (self->unary.call, etcd_error_of (result->code));
+        etcd_error_end (self->unary.call, etcd_error_of_result (result));
         goto out;
     }
     if (dt_result_node (result, &node) && node.has_value) {
@@ -145,7 +145,7 @@ static void s_write_destroy (s_write_t *self)
 static bool s_was_done (s_write_t *self, const dt_result_t *result)
 {
     if (self->unary.call && !dt_code_is_success (result->code)) {
-        etcd_error_end (self->unary.call, etcd_error_of (result->code));
+        etcd_error_end (self->unary.call, etcd_error_of_result (result));
         return false;
     }
     return self->unary.call != NULL;

@@ -21,15 +21,15 @@ enum {
     S_PAGE = 10000,
 };
 
-etcd_error_t etcd_lease_error (int code)
+etcd_error_t etcd_lease_error (const dt_result_t *result)
 {
-    switch (code) {
+    switch (result->code) {
     case DT_SESSION_UNKNOWN:
         return ETCD_ERROR_LEASE_NOT_FOUND;
     case DT_SESSION_EXISTS:
         return ETCD_ERROR_LEASE_EXISTS;
     default:
-        return etcd_error_of (code);
+        return etcd_error_of_result (result);
     }
 }
 
@@ -101,7 +101,7 @@ static void s_on_granted (void *user, const dt_result_t *result, int64_t id)
     s_grant_t *self = user;
     etcd_call_t *call = self->unary.call;
     if (call && !dt_code_is_success (result->code)) {
-        etcd_error_end (call, etcd_lease_error (result->code));
+        etcd_error_end (call, etcd_lease_error (result));
     } else if (call) {
         Etcdserverpb__LeaseGrantResponse answer = ETCDSERVERPB__LEASE_GRANT_RESPONSE__INIT;
         Etcdserverpb__ResponseHeader header;
@@ -148,7 +148,7 @@ static void s_on_revoked (void *user, const dt_result_t *result)
     s_revoke_t *self = user;
     etcd_call_t *call = self->unary.call;
     if (call && !dt_code_is_success (result->code)) {
-        etcd_error_end (call, etcd_lease_error (result->code));
+        etcd_error_end (call, etcd_lease_error (result));
     } else if (call) {
         Etcdserverpb__LeaseRevokeResponse answer = ETCDSERVERPB__LEASE_REVOKE_RESPONSE__INIT;
         Etcdserverpb__ResponseHeader header;
@@ -190,13 +190,14 @@ typedef struct {
     int64_t revision; // when it was asked for: what the lease's end has done is not below it
 } s_renewal_t;
 
-static void s_end_alive (s_alive_t *self, int code)
+// `result` is the answer that ends the stream, or NULL.
+static void s_end_alive (s_alive_t *self, const dt_result_t *result)
 {
     etcd_call_t *call = self->call;
     self->call = NULL;
     etcd_call_set_context (call, NULL);
-    if (code) {
-        etcd_error_end (call, etcd_lease_error (code));
+    if (result && result->code) {
+        etcd_error_end (call, etcd_lease_error (result));
     } else {
         etcd_call_end (call, ETCD_OK, NULL);
     }
@@ -211,7 +212,7 @@ static void s_on_renewed (void *user, const dt_result_t *result)
     uint64_t ttl_ms = 0;
     self->asked--;
     if (self->call && !gone && !dt_result_session (result, &id, &ttl_ms)) {
-        s_end_alive (self, result->code);
+        s_end_alive (self, result);
     } else if (self->call) {
         Etcdserverpb__LeaseKeepAliveResponse answer = ETCDSERVERPB__LEASE_KEEP_ALIVE_RESPONSE__INIT;
         Etcdserverpb__ResponseHeader header;
@@ -221,7 +222,7 @@ static void s_on_renewed (void *user, const dt_result_t *result)
         answer.ttl = (int64_t) (ttl_ms / 1000);
         etcd_call_answer (self->call, &answer.base);
         if (self->ended && self->asked == 0) {
-            s_end_alive (self, 0);
+            s_end_alive (self, NULL);
         }
     }
     if (!self->call && self->asked == 0) {
@@ -263,7 +264,7 @@ static void s_keep_alive_ended (etcd_call_t *call)
     }
     self->ended = true;
     if (self->asked == 0) {
-        s_end_alive (self, 0);
+        s_end_alive (self, NULL);
         free (self);
     }
 }
@@ -347,7 +348,7 @@ static void s_on_left (void *user, const dt_result_t *result)
         return;
     }
     if (!known && result->code != DT_SESSION_UNKNOWN) {
-        etcd_error_end (self->unary.call, etcd_lease_error (result->code));
+        etcd_error_end (self->unary.call, etcd_lease_error (result));
         s_free_left (self);
         return;
     }
@@ -458,7 +459,7 @@ static void s_on_list (void *user, const dt_result_t *result)
     if (!self->unary.call) {
         s_free_list (self);
     } else if (!dt_code_is_success (result->code) || !s_take_sessions (self, result, &next)) {
-        etcd_error_end (self->unary.call, etcd_lease_error (result->code));
+        etcd_error_end (self->unary.call, etcd_lease_error (result));
         s_free_list (self);
     } else if (next) {
         s_ask_list (self, next);

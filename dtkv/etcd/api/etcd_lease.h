@@ -27,6 +27,6 @@ void etcd_lease_open (etcd_store_t *store, int64_t id, int64_t ttl, etcd_lease_o
                       void *user);
 
 // What an answer of the store that is no success means to who named a lease.
-etcd_error_t etcd_lease_error (int code);
+etcd_error_t etcd_lease_error (const dt_result_t *result);
 
 #endif // ETCD_LEASE_H

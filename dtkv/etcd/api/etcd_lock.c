@@ -72,7 +72,7 @@ static void s_on_unlocked (void *user, const dt_result_t *result)
     s_unlock_t *self = user;
     etcd_call_t *call = self->unary.call;
     if (call && !dt_code_is_success (result->code)) {
-        s_fail (call, etcd_error_of (result->code));
+        s_fail (call, etcd_error_of_result (result));
     } else if (call) {
         V3lockpb__UnlockResponse answer = V3LOCKPB__UNLOCK_RESPONSE__INIT;
         Etcdserverpb__ResponseHeader header;

@@ -32,7 +32,7 @@ static etcd_call_t *s_read (s_ask_t *self, const dt_result_t *result, admin_node
 {
     *node = (admin_node_t){0};
     if (self->unary.call && !dt_code_is_success (result->code)) {
-        etcd_error_end (self->unary.call, etcd_error_of (result->code));
+        etcd_error_end (self->unary.call, etcd_error_of_result (result));
         return NULL;
     }
     admin_node_read (node, result);
@@ -199,7 +199,7 @@ static void s_on_moved (void *user, const dt_result_t *result)
         bool bad = result->code == DT_BAD_CHANGE || result->code == DT_NOT_CAUGHT_UP ||
                    result->code == DT_CLIENT_REQ_ERROR || result->code == DT_MALFORMED;
         etcd_error_end (call,
-                        bad ? ETCD_ERROR_BAD_LEADER_TRANSFEREE : etcd_error_of (result->code));
+                        bad ? ETCD_ERROR_BAD_LEADER_TRANSFEREE : etcd_error_of_result (result));
     }
     free (self);
 }

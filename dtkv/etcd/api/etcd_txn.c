@@ -103,7 +103,7 @@ static void s_on_done (void *user, const dt_result_t *result)
             s_begin (self);
         } else {
             s_fail (self, result->code == DT_INVALID ? ETCD_ERROR_TOO_DEEP
-                                                     : etcd_error_of (result->code));
+                                                     : etcd_error_of_result (result));
         }
         return;
     }

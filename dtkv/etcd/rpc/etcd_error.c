@@ -1,5 +1,7 @@
 #include "dtkv/etcd/rpc/etcd_error.h"
 
+#include <string.h>
+
 #include "base/dt_assert.h"
 
 typedef struct {
@@ -21,6 +23,21 @@ const char *etcd_error_text (etcd_error_t error)
 void etcd_error_end (etcd_call_t *call, etcd_error_t error)
 {
     etcd_call_end (call, s_rows[error].code, s_rows[error].text);
+}
+
+bool etcd_error_is_connection_limit (const dt_result_t *result)
+{
+    static const char name[] = "`connections`";
+    const int code = result->code;
+    return (code == DT_TIMEOUT || code == DT_BUSY || code == DT_NOT_LEADER) &&
+           result->message.bytes > 0 &&
+           memmem (result->message.data, result->message.bytes, name, sizeof name - 1);
+}
+
+etcd_error_t etcd_error_of_result (const dt_result_t *result)
+{
+    return etcd_error_is_connection_limit (result) ? ETCD_ERROR_TOO_MANY_CONNECTIONS
+                                                   : etcd_error_of (result->code);
 }
 
 // Clients repeat what is UNAVAILABLE, so only what may pass becomes that.

@@ -46,6 +46,8 @@
     X (TOO_MANY_LEASED, RESOURCE_EXHAUSTED, "etcdserver: too many keys attached to one lease")     \
     X (TOO_MANY_WATCHES, RESOURCE_EXHAUSTED,                                                       \
        "etcdserver: too many watches; see watch-bytes in `dtctl usage`")                           \
+    X (TOO_MANY_CONNECTIONS, UNAVAILABLE,                                                          \
+       "etcdserver: this principal has reached the limit `connections`; see `dtctl usage`")        \
     X (READ_ONLY, FAILED_PRECONDITION, "etcdserver: the store is read-only")                       \
     X (OLD_NODES, UNIMPLEMENTED,                                                                   \
        "etcdserver: the cluster's nodes are too old for this request; upgrade them")               \
@@ -63,6 +65,12 @@ const char *etcd_error_text (etcd_error_t error);
 
 // What a code of the store that is no success means to a client of etcd.
 etcd_error_t etcd_error_of (int dt_code);
+
+// The same for a result, whose message may name a limit.
+etcd_error_t etcd_error_of_result (const dt_result_t *result);
+
+// Whether a request was not carried out because a node refused the connection for a limit.
+bool etcd_error_is_connection_limit (const dt_result_t *result);
 
 // End a call with it.
 void etcd_error_end (etcd_call_t *call, etcd_error_t error);

@@ -8,6 +8,7 @@
 #include "base/dt_assert.h"
 #include "base/dt_base64.h"
 #include "base/dt_memory.h"
+#include "dtkv/client/open/client_open.h"
 #include "transport/security/curve_key_read.h"
 #include "transport/security/key_file_posix.h"
 
@@ -15,6 +16,7 @@ enum {
     S_UNKNOWN_MAX = 16, // at the same time, of whom nobody knows yet who they are
     S_NONCE_BYTES = 12,
     S_TAG_BYTES = 16,
+    S_FIRST_ASK_MS = 500, // etcdctl waits two seconds for a login, and must hear of a limit by then
 };
 
 // What a token seals. All gateways are of one kind of machine, or the token is not good elsewhere.
@@ -261,6 +263,7 @@ typedef struct {
     char *name; // owned; who he says he is
     etcd_login_done_t *done;
     void *user;
+    bool is_repeated; // the first, short question has ended
 } s_ask_t;
 
 // Not within an answer of the store that is closed.
@@ -291,10 +294,24 @@ static void s_settle (s_login_t *login, bool known)
     tcp_loop_defer (self->loop, s_close, login);
 }
 
+// Whether a question that failed might have succeeded with more time.
+static bool s_needs_time (etcd_store_t *store, int code)
+{
+    const dt_client_t *client = etcd_store_client (store);
+    return code >= DT_MALFORMED && code != DT_DENIED && client &&
+           !client_open_connection_limit (client);
+}
+
 // The nodes say by which name they know the key.
 static void s_on_name (void *user, const dt_result_t *result)
 {
     s_ask_t *self = user;
+    if (!self->is_repeated && s_needs_time (self->login->store, result->code)) {
+        self->is_repeated = true;
+        ETCD_STORE_ASK (self->login->store, s_on_name, self, dt_client_get_async,
+                        dt_text ("@access.self"), NULL);
+        return;
+    }
     dt_node_t node;
     char token[ETCD_LOGIN_TOKEN_BYTES];
     bool known = dt_result_node (result, &node) && node.value.bytes == strlen (self->name) &&
@@ -307,7 +324,7 @@ static void s_on_name (void *user, const dt_result_t *result)
     } else {
         bool wrong = dt_code_is_success (result->code) || result->code == DT_DENIED;
         self->done (self->user, NULL,
-                    wrong ? ETCD_ERROR_AUTH_FAILED : etcd_error_of (result->code));
+                    wrong ? ETCD_ERROR_AUTH_FAILED : etcd_error_of_result (result));
     }
     s_settle (self->login, known);
     free (self->name);
@@ -338,5 +355,5 @@ void etcd_login (etcd_logins_t *self, const char *name, const char *password,
     ask->user = user;
     login->asks++;
     ETCD_STORE_ASK (login->store, s_on_name, ask, dt_client_get_async, dt_text ("@access.self"),
-                    NULL);
+                    &(dt_call_options_t){.timeout_ms = S_FIRST_ASK_MS});
 }

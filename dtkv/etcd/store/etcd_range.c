@@ -148,11 +148,11 @@ static void s_restart (etcd_range_t *self)
     s_ask (self);
 }
 
-static etcd_error_t s_error (const etcd_range_t *self, int code)
+static etcd_error_t s_error (const etcd_range_t *self, const dt_result_t *result)
 {
-    return code == DT_CLIENT_REQ_ERROR && self->rows.request.revision > 0
+    return result->code == DT_CLIENT_REQ_ERROR && self->rows.request.revision > 0
                ? ETCD_ERROR_FUTURE_REVISION
-               : etcd_error_of (code);
+               : etcd_error_of_result (result);
 }
 
 static void s_on_page (void *user, const dt_result_t *result)
@@ -164,7 +164,7 @@ static void s_on_page (void *user, const dt_result_t *result)
         return;
     }
     if (!dt_code_is_success (result->code)) {
-        self->done (self->user, false, s_error (self, result->code));
+        self->done (self->user, false, s_error (self, result));
         return;
     }
     dt_buffer_append (&self->pages, &result, sizeof result);

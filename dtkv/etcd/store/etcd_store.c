@@ -59,8 +59,9 @@ struct etcd_store {
     bool asks_term;    // the answer is under way
     bool asks_member;  // likewise
     etcd_feeds_t *feeds;
-    const dt_env_t *env; // borrowed; NULL: nothing is logged
-    int64_t log_ms;      // no refused watch is logged before
+    const dt_env_t *env;       // borrowed; NULL: nothing is logged
+    int64_t log_ms;            // no refused watch is logged before
+    int64_t connection_log_ms; // in a home: no refused connection is logged before
 };
 
 // --- answers -------------------------------------------------------------------------------------
@@ -169,6 +170,18 @@ void etcd_store_let_go (const dt_result_t *result)
     }
 }
 
+// The time is kept in the home, because each refused login has a store of its own.
+static void s_log_refused_connection (etcd_store_t *self, dt_bytes_t message)
+{
+    const int64_t now_ms = tcp_loop_now_ms (self->loop);
+    // The home of a store that is being closed may be gone.
+    if (self->env && self->client && now_ms >= self->home->connection_log_ms) {
+        self->home->connection_log_ms = now_ms + 10000;
+        dt_log_warn (self->env, "dtetcd", "the cluster has refused a connection: %.*s",
+                     (int) message.bytes, (const char *) message.data);
+    }
+}
+
 static void s_hand_out (etcd_store_t *self)
 {
     etcd_store_ask_t *ask = self->answered;
@@ -177,6 +190,9 @@ static void s_hand_out (etcd_store_t *self)
     while (ask) {
         etcd_store_ask_t *next = ask->next;
         s_hear (self, &ask->result);
+        if (etcd_error_is_connection_limit (&ask->result)) {
+            s_log_refused_connection (self, ask->result.message);
+        }
         ask->handed_out = true;
         ask->done (ask->user, &ask->result);
         ask->handed_out = false;
@@ -452,12 +468,19 @@ etcd_store_t *etcd_store_of (etcd_call_t *call)
 {
     etcd_store_t *self = etcd_call_store (call);
     const char *token = etcd_call_token (call);
-    if (!token || !self->logins) {
-        return self;
+    if (token && self->logins) {
+        self = etcd_login_store (self->logins, token);
     }
-    self = etcd_login_store (self->logins, token);
     if (!self) {
         etcd_error_end (call, ETCD_ERROR_INVALID_AUTH_TOKEN);
+        return NULL;
+    }
+    // Most clients would give up before the request times out, and so never see the reason.
+    const char *limit = self->client ? client_open_connection_limit (self->client) : NULL;
+    if (limit) {
+        s_log_refused_connection (self, dt_text (limit));
+        etcd_error_end (call, ETCD_ERROR_TOO_MANY_CONNECTIONS);
+        return NULL;
     }
     return self;
 }

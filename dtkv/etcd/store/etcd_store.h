@@ -45,7 +45,7 @@ int etcd_store_open (etcd_store_t **self_p, tcp_loop_t *loop, const etcd_store_o
 void etcd_store_close (etcd_store_t **self_p);
 
 // The store as the login of a call sees it: the gateway's own without one. NULL: the call has a token that
-// is not valid, and was ended.
+// is not valid, or the nodes refuse its principal another connection. The call was ended then.
 etcd_store_t *etcd_store_of (etcd_call_t *call);
 
 // Who may log in; NULL: nobody, the cluster has no keys.
