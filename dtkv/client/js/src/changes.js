@@ -1,7 +1,7 @@
 // A watch as an async iterator.
 
 import { onAbort, until } from './abort.js';
-import { ends, node } from './operations.js';
+import { bareNode, ends } from './operations.js';
 import { signalOfWait } from './options.js';
 import { Watch } from './watch.js';
 
@@ -13,9 +13,10 @@ import { Watch } from './watch.js';
 function change({ type, path, index, initial, node: after, previous, cause }, encoding) {
   if (type === 'missed') return { type, index, cause: cause ?? 'history' };
   if (type === 'current') return { type, index };
-  const before = previous && { previous: node(previous, encoding)?.value };
+  const before = previous && { previous: bareNode(previous, encoding).value };
   if (type === 'remove') return { type, path, index, ...before };
-  const { value, directory, version, temporary } = /** @type {any} */ (node(after, encoding));
+  const { value, directory, temporary } = bareNode(after, encoding);
+  const version = Number(after[2]?.[2]);
   return {
     type,
     path,

@@ -142,17 +142,22 @@ export function value(bytes, encoding) {
   return encoding ? buffer.toString(encoding) : buffer;
 }
 
-/** A node as users see it. @param {any} item @param {BufferEncoding} [encoding] */
-export function node(item, encoding) {
-  if (!item) return undefined;
-  const [kind, bytes, meta] = item;
+/** A node without its metadata. @param {any} item @param {BufferEncoding} [encoding] */
+export function bareNode([kind, bytes], encoding) {
   const directory = !!(kind & (DIRECTORY | MOUNT)); // the value of a mount point is for who follows it
-  const result = {
+  return {
     value: directory ? null : value(bytes, encoding),
     directory,
     lock: !!(kind & 2),
     temporary: !!(kind & 4),
   };
+}
+
+/** A node as users see it. @param {any} item @param {BufferEncoding} [encoding] */
+export function node(item, encoding) {
+  if (!item) return undefined;
+  const result = bareNode(item, encoding);
+  const meta = item[2];
   if (!meta) return result;
   const [
     created,
@@ -166,8 +171,12 @@ export function node(item, encoding) {
     ttl,
     left,
   ] = meta;
+  // Not `...result`: Node.js 20 takes about a microsecond for each property that follows a spread.
   return {
-    ...result,
+    value: result.value,
+    directory: result.directory,
+    lock: result.lock,
+    temporary: result.temporary,
     createIndex: exact(created),
     modifyIndex: exact(modified),
     version: exact(version),
