@@ -24,6 +24,7 @@ enum {
     WRITES = 0,          // the first of a group's batches
     LIGHT_BYTES = 4096,  // A shorter write is not weighed by its bytes.
     BYTES_PER_US = 512,  // The speed at which a longer one is assumed to be logged and applied.
+    WRITE_US = 2,        // What a write that is weighed by its bytes takes apart from those.
     CROWDED = 12000,     // With so many of a group's requests in flight, short ones count too.
     RESERVED_PART = 16,  // This part of in-flight-max is kept for clients that have little waiting.
     TWO_ELEMENTS = 0x92, // The first byte of such a msgpack array.
@@ -231,7 +232,7 @@ static net_weight_t s_weigh (const net_served_t *group, const protocol_request_t
                                      request->body.data, request->body.bytes);
     }
     if (is_charged) {
-        const size_t us = weight.us + (request->body.bytes + BYTES_PER_US - 1) / BYTES_PER_US;
+        const size_t us = weight.us + WRITE_US + request->body.bytes / BYTES_PER_US;
         weight.us = us < UINT16_MAX ? (uint16_t) us : UINT16_MAX;
         weight.is_charged = true;
     }
