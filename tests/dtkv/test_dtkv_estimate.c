@@ -17,23 +17,23 @@ enum { KEYS = 6400, LIMIT_MS = 2 };
 // A condition or some operations, with their estimate. The directory `d` has KEYS keys, `dirs` has 100
 // directories, and the key `large` has 40 000 bytes.
 static const struct {
-    bool is_condition;
     const char *text;
     unsigned ns;
+    bool is_condition;
 } s_cases[] = {
-    {true, "[9 'd' [0 3 0 nil nil]]", 2000 + KEYS * 20},
-    {true, "[9 'd' [3 1 'eight by' nil '01000']]", 2000 + 1000 * (20 + 2)},
-    {false, "[6 ['k' 'v']]", 2000},
-    {false, "[73 [['a' 'b' 'c']]]", 4 * 2000},
-    {false, "[72 ['d' 8 100]]", 2000 + 100 * 50},
-    {false, "[72 ['d' 64]]", 2000},
-    {false, "[72 ['d' 4096 1]]", 2000 + KEYS * 50},
-    {false, "[108 ['d' nil nil 64]]", 2000 + KEYS / 64},
-    {false, "[108 ['d' nil nil 8 10]]", 2000 + KEYS / 64 + 10 * 50},
-    {false, "[109 ['dirs' nil nil]]", 2000 + 100 + 32 * 2000 + 100 * 50},
-    {false, "[87 ['large' 'x']] [87 ['x' 'large']]", 2 * (2000 + 40000 / 4)},
-    {false, "[87 ['dirs' 'x']] [87 ['x' 'dirs']]", 2 * 101 * 2000},
-    {false, "[89 <[[[9 'd' [0 3 0 nil nil]]] [[6 ['k' 'v']]]]>]", 4000 + KEYS * 20},
+    {"[9 'd' [0 3 0 nil nil]]", 2000 + KEYS * 20, true},
+    {"[9 'd' [3 1 'eight by' nil '01000']]", 2000 + 1000 * (20 + 2), true},
+    {"[6 ['k' 'v']]", 2000, false},
+    {"[73 [['a' 'b' 'c']]]", 4 * 2000, false},
+    {"[72 ['d' 8 100]]", 2000 + 100 * 50, false},
+    {"[72 ['d' 64]]", 2000, false},
+    {"[72 ['d' 4096 1]]", 2000 + KEYS * 50, false},
+    {"[108 ['d' nil nil 64]]", 2000 + KEYS / 64, false},
+    {"[108 ['d' nil nil 8 10]]", 2000 + KEYS / 64 + 10 * 50, false},
+    {"[109 ['dirs' nil nil]]", 2000 + 100 + 32 * 2000 + 100 * 50, false},
+    {"[87 ['large' 'x']] [87 ['x' 'large']]", 2 * (2000 + 40000 / 4), false},
+    {"[87 ['dirs' 'x']] [87 ['x' 'dirs']]", 2 * 101 * 2000, false},
+    {"[89 <[[[9 'd' [0 3 0 nil nil]]] [[6 ['k' 'v']]]]>]", 4000 + KEYS * 20, false},
 };
 
 static kv_fixture_t s_kv;

@@ -29,7 +29,7 @@ typedef struct {
 
 #define LIMIT(member) #member, offsetof(dtkv_limits_t, member), sizeof((dtkv_limits_t *) 0)->member
 
-#define FIVE(text) text text text text text
+#define FIVE(text)         text text text text text
 #define HUNDRED_CONDITIONS FIVE (FIVE ("[1 'a'] [1 'a'] [1 'a'] [1 'a']"))
 
 static const s_row_t s_rows[] = {
