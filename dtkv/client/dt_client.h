@@ -272,7 +272,9 @@ DT_PUBLIC bool dt_result_list (const dt_result_t *result, dt_iterator_t *iterato
                                uint64_t *count);
 DT_PUBLIC bool dt_list_item_next (dt_iterator_t *iterator, dt_list_item_t *item);
 
-// Items of batch_get, batch_put and batch_remove, in the order they were asked.
+// Items of batch_get, batch_put and batch_remove, in the order they were asked. Check the code of
+// each item, even if the call succeeded: only DT_NOT_FOUND means that a key does not exist. An item
+// whose value would make the reply longer than 4 MiB has DT_BATCH_TOO_LARGE and no node.
 DT_PUBLIC bool dt_result_batch (const dt_result_t *result, dt_iterator_t *iterator);
 DT_PUBLIC bool dt_batch_item_next (dt_iterator_t *iterator, dt_batch_item_t *item);
 

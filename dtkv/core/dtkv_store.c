@@ -293,7 +293,11 @@ int dtkv_store_write (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
         .sessions = &self->sessions,
         .who = self->who,
     };
-    return dtkv_run_write (&context, operation, &request);
+    code = dtkv_run_write (&context, operation, &request);
+    if (code == DTKV_BATCH_TOO_LARGE) {
+        dtkv_explain_full_reply (&context);
+    }
+    return code;
 }
 
 static __attribute__ ((noinline)) void s_build_quotas (dtkv_store_t *self)

@@ -182,7 +182,9 @@ static int s_batch_end (call_t *self, dt_result_t **result, int code, bool value
     json_t *items = json_array ();
     if (*result && dt_result_batch (*result, &iterator)) {
         while (dt_batch_item_next (&iterator, &item)) {
-            if (values) {
+            if (values && item.code != DT_SUCCESS && item.code != DT_NOT_FOUND) {
+                code = item.code;
+            } else if (values) {
                 json_array_append_new (items,
                                        item.has_node ? runner_value (&item.node) : json_null ());
             } else {

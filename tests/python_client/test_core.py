@@ -424,5 +424,21 @@ class Words(unittest.TestCase):
             )
 
 
+class UnreadItems(unittest.TestCase):
+    READ = do.transaction([], [do.get_many(["a", "b", "c"])])
+    BODY = (True, [[0, [[0, [0, b"1"]], [2, None], [30, None]]]])
+
+    def test_a_read_raises(self) -> None:
+        world = World("a", answer=lambda asked: [0, 7, self.BODY])
+        self.assertRaisesRegex(dongting.BatchTooLarge, "^c: .*4 MiB", world.do, self.READ)
+
+    def test_an_applied_write_returns_the_error(self) -> None:
+        world = World("a", answer=lambda asked: [0, 7, [True, [[0, None], [0, self.BODY]]]])
+        done = world.do(do.transaction([], [do.put("x", "1"), self.READ]))
+        *values, error = done.results[1].results[0]
+        self.assertEqual(values, [b"1", None])
+        self.assertIsInstance(error, dongting.BatchTooLarge)
+
+
 if __name__ == "__main__":
     unittest.main()

@@ -35,10 +35,23 @@ bool dtkv_reply_previous (dtkv_context_t *self, const dtkv_node_t *node, uint32_
         return true;
     }
     if (self->body->bytes + node->value_bytes > self->body_bytes_max) {
+        self->is_reply_full = true;
         return false;
     }
     dtkv_reply_node (self->body, node, flags);
     return true;
+}
+
+void dtkv_explain_full_reply (const dtkv_context_t *self)
+{
+    if (!self->is_reply_full || !self->why) {
+        return;
+    }
+    dt_buffer_clear (self->why);
+    dt_buffer_printf (self->why,
+                      "the reply would exceed the limit of %g MiB, so nothing was changed; ask for "
+                      "fewer values in one request%c",
+                      (double) self->limits->reply_bytes_max / (1 << 20), 0);
 }
 
 int dtkv_reply_nil (dtkv_context_t *self, int code)

@@ -36,6 +36,7 @@ typedef struct {
     const dtkv_principal_t *who;     // for whom it is done; NULL: he is not judged
     dtkv_lifetime_t lifetime;        // of the node that a put or mkdir creates, and of a value that
                                      // is attached in place of what was there
+    bool is_reply_full; // The current operation has hit body_bytes_max.
 } dtkv_context_t;
 
 // What a read works on.
@@ -109,6 +110,9 @@ static inline void dtkv_bound_reply (dtkv_context_t *self)
         self->body_bytes_max = self->body->bytes + self->limits->reply_bytes_max;
     }
 }
+
+// A request ends with DTKV_BATCH_TOO_LARGE. If the size of its reply is the cause, say so in `why`.
+void dtkv_explain_full_reply (const dtkv_context_t *self);
 
 // Append the items of something that is all or nothing and came to nothing.
 void dtkv_reply_aborted (dtkv_context_t *self, uint32_t count, uint32_t failed, int code);

@@ -76,6 +76,7 @@ static bool s_reply (dtkv_context_t *self, const dtkv_order_t *children, dtkv_ra
     msgpack_write_uint (reply, count);
     if (reply->bytes > self->body_bytes_max) {
         reply->bytes = start;
+        self->is_reply_full = true;
         return false;
     }
     return true;

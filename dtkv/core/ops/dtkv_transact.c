@@ -153,6 +153,7 @@ static int s_run_operation (dtkv_transact_t *self, dtkv_context_t *context,
 {
     dtkv_request_t request;
     const uint16_t number = item->operation;
+    context->is_reply_full = false;
     int code =
         dtkv_request_decode (&request, number, item->body.data, item->body.bytes, context->limits);
     if (!code && context->limits->transaction_ms_max > 0) {
@@ -208,6 +209,10 @@ static int s_reply_failure (const dtkv_transact_t *self, dtkv_context_t *context
     // went wrong in it.
     if (self->depth > 1 && context->body->bytes > context->body_bytes_max) {
         code = DTKV_BATCH_TOO_LARGE;
+    }
+    if (code == DTKV_BATCH_TOO_LARGE) {
+        context->is_reply_full |= context->body->bytes > context->body_bytes_max;
+        dtkv_explain_full_reply (context);
     }
     context->body->bytes = self->reply_at;
     msgpack_write_array (context->body, 2);

@@ -36,6 +36,9 @@ const REVERSE = 32768;
 
 const TRANSACTION = 89;
 
+const REPLY_LIMIT =
+  'the reply would exceed the limit of 4 MiB; ask for fewer values in one request';
+
 /** This bit is set in session ids that clients choose, and clear in those that the cluster assigns. */
 export const WISHED = 1n << 63n;
 
@@ -81,7 +84,8 @@ const honoured = {
  * @property {boolean} [plain] a write that no session makes happen once
  * @property {number} [also] a code that is no failure
  * @property {(body: any) => { items: any[][], paths: unknown[] }} [parts] of a reply to many
- * @property {(body: any, code: number, index: number, encoding?: BufferEncoding) => T} read
+ * @property {(body: any, code: number, index: number, encoding?: BufferEncoding, applied?: boolean) => T} read
+ *   applied: it is part of a transaction that writes, so an exception would deny a write that has happened
  */
 
 /** The flags among an operation's options, once all of them are checked. @param {string} operation @param {any} options */
@@ -444,10 +448,13 @@ export function getMany(paths, options = {}) {
     paths: all,
     write: false,
     /** @type {Operation<any[]>['read']} */
-    read: (body, code, index, encoding) =>
-      body.map((/** @type {any[]} */ [each, item]) => {
-        if (each && each !== codes.NOT_FOUND) throw new DongtingError(each);
-        return item ? value(item[1], encoding) : undefined;
+    read: (body, code, index, encoding, applied) =>
+      body.map((/** @type {any[]} */ [each, item], /** @type {number} */ i) => {
+        if (!each || each === codes.NOT_FOUND) return item ? value(item[1], encoding) : undefined;
+        const details = each === codes.BATCH_TOO_LARGE ? `${all[i]}: ${REPLY_LIMIT}` : all[i];
+        const error = new DongtingError(each, details);
+        if (applied) return error;
+        throw error;
       }),
   };
 }
@@ -594,6 +601,7 @@ export function transaction(branches, options = {}) {
   }
   const { if: questions = [], then = [], else: otherwise = [] } = branches;
   const all = [...then, ...otherwise];
+  const write = all.some((operation) => operation.write);
   /** @param {boolean} succeeded */
   const branch = (succeeded) => (succeeded ? then : otherwise);
   /** One in another travels packed, and so does its answer. @param {Operation<any>[]} list */
@@ -603,15 +611,15 @@ export function transaction(branches, options = {}) {
     number: TRANSACTION,
     body: [questions.map(holds), asked(then), asked(otherwise), flags('transaction', options)],
     paths: [...questions.map(({ path }) => text(path)), ...all.flatMap(({ paths }) => paths)],
-    write: all.some(({ write }) => write),
+    write,
     /** @type {Operation<any>['parts']} */
     parts: ([succeeded, items]) => ({ items, paths: branch(succeeded).map(({ body }) => body[0]) }),
     /** @type {Operation<{ succeeded: boolean, results: any[], index: number }>['read']} */
-    read: (body, code, index, encoding) => {
+    read: (body, code, index, encoding, applied) => {
       const [succeeded, items] =
         body instanceof Uint8Array ? decode(body, { useBigInt64: true }) : body;
       const results = branch(succeeded).map(({ read }, i) =>
-        read(items[i][1], items[i][0], index, encoding),
+        read(items[i][1], items[i][0], index, encoding, applied || write),
       );
       return { succeeded, results, index };
     },

@@ -104,3 +104,14 @@ test('a refusal names the one of many that failed', () => {
   assert.equal(blamed(op.removeMany(['a', 'b']), { code: codes.IS_LOCK_NODE, body: items }), 'b');
   assert.equal(blamed(op.remove('a'), { code: codes.DENIED, body: null }), 'a');
 });
+
+test('a value that does not fit fails a read, but not a write that has been applied', () => {
+  const reading = op.transaction({ then: [op.getMany(['a', 'b'])] });
+  const items = [2, 30].map((code) => [code, null]);
+  const body = [true, [[0, items]]];
+  assert.throws(() => reading.read(body, 0, 7), /b: .*4 MiB/);
+  const writing = op.transaction({ then: [op.put('x', '1'), reading] });
+  const { results } = writing.read([true, [null, body].map((each) => [0, each])], 0, 7);
+  const [absent, error] = results[1].results[0];
+  assert.deepEqual([absent, error.code], [undefined, 'BATCH_TOO_LARGE']);
+});

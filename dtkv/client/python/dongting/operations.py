@@ -27,7 +27,7 @@ import msgpack
 
 from . import errors
 from .arguments import to_default_flag, to_flag, to_items, to_list, to_ms, to_number
-from .codes import CAS_MISMATCH, DIR_EXISTS, NOT_FOUND, NOT_TEMP_NODE, VALUE_EXISTS
+from .codes import BATCH_TOO_LARGE, CAS_MISMATCH, DIR_EXISTS, NOT_FOUND, NOT_TEMP_NODE, VALUE_EXISTS
 
 T = TypeVar("T")
 Text = Union[str, bytes]
@@ -71,6 +71,8 @@ RANGE_LIST, RANGE_REMOVE, PUT_ATTACHED, SESSION_OPEN_AS, SESSION_GET, FORGET = (
 ) = (1 << bit for bit in range(11))
 MOUNTS_ONLY, ABSENT_OK, REVERSE = 8192, 16384, 32768
 
+_REPLY_LIMIT = "the reply would exceed the limit of 4 MiB; ask for fewer values in one request"
+
 ONLY_CREATED = (0,)  # the good codes of a mkdir whose directory must not exist
 
 WISHED = (
@@ -85,6 +87,7 @@ class Reply(NamedTuple):
     at: int  # the index of the write, or up to which a read saw
     body: Any
     extras: Dict[int, Any]
+    applied: bool = False  # it is part of a transaction that writes, and that has been applied
 
 
 def _warn_of_truth_test(what: str) -> bool:
@@ -415,18 +418,31 @@ def _listing(
     return RANGE_LIST, [key, *ends, flags, limit or None, None, at]
 
 
+def _value_of_item(key: bytes, code: int, found: Any, applied: bool) -> Any:
+    """An error is returned if raising it would tell the caller that an applied write did not happen."""
+    if code in (0, NOT_FOUND):
+        return to_value(found[1]) if found and found[1] is not None else None
+    error = errors.error_of(code, _REPLY_LIMIT if code == BATCH_TOO_LARGE else "", to_text(key))
+    if applied:
+        return error
+    raise error
+
+
 def get_many(paths: Iterable[Text]) -> Request[List[Optional[bytes]]]:
     """Return the values of several keys, with None for each key that does not exist.
 
     The values are a consistent snapshot only if all keys are in one group.
+
+    Raises if a key cannot be read, such as BatchTooLarge if the values exceed 4 MiB. In a transaction that contains a
+    write, the exception takes the place of the value instead, because the transaction has been applied.
     """
     keys = to_paths(paths)
     return Request(
         BATCH_GET,
         [keys],
         lambda reply: [
-            to_value(found[1]) if found and found[1] is not None else None
-            for _, found in reply.body
+            _value_of_item(key, code, found, reply.applied)
+            for key, (code, found) in zip(keys, reply.body)
         ],
         places=keys,
         reads=True,
@@ -880,6 +896,7 @@ def transaction(
     conditions = to_list("conditions", conditions, If, "If.exists(path)")
     then, otherwise = _branch("then", then), _branch("otherwise", otherwise)
     both: List[Request[Any]] = [*then, *otherwise]
+    reads = all(request.reads for request in both)
 
     def read(reply: Reply) -> Outcome:
         succeeded, items = (
@@ -888,7 +905,7 @@ def transaction(
         return Outcome(
             succeeded,
             [
-                request.read(Reply(code, reply.at, body, {}))
+                request.read(Reply(code, reply.at, body, {}, reply.applied or not reads))
                 for request, (code, body) in zip(then if succeeded else otherwise, items)
             ],
         )
@@ -912,7 +929,7 @@ def transaction(
         [[condition.body for condition in conditions], *branches],
         read,
         places=places,
-        reads=all(request.reads for request in both),
+        reads=reads,
         owns=any(request.owns for request in both),
     )
 
