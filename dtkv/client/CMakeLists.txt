@@ -11,7 +11,7 @@ add_library (dt_client_objects OBJECT
     connection/client_loop.c connection/client_loops.c connection/client_members.c connection/client_nearest.c
     request/client_complete.c request/client_doubt.c request/client_hooks.c request/client_io.c request/client_places.c
     request/client_refuse.c request/client_reply.c request/client_route.c request/client_session.c
-    request/client_pacer.c request/client_submit.c request/client_word.c
+    request/client_ack.c request/client_pacer.c request/client_submit.c request/client_word.c
     calls/client_call.c calls/client_command.c calls/client_gather.c calls/client_group.c calls/client_lease.c
     calls/client_list.c calls/client_lock_call.c calls/client_mount.c calls/client_past.c calls/client_range.c
     calls/client_sync.c calls/client_temp.c calls/client_txn.c

@@ -66,11 +66,36 @@ def check_linear(runner: Runner, count: int) -> None:
     lib.check(count <= sent <= 3 * count, f"{count} writes were sent {sent} times")
 
 
+def check_idle_client_acknowledges(runner: Runner, guarded: Guarded) -> None:
+    def is_freed() -> bool:
+        sessions = guarded.admin("session", "ls", "-o", "json").records()
+        return not any(session["kept_bytes"] for session in sessions)
+
+    for _ in range(2):
+        runner.call(LARGE)
+        lib.until(is_freed, "the idle client acknowledges its reply")
+
+
+def check_rate_limit_is_named(runner: Runner) -> None:
+    """The first burst fills the session. The rate limit then keeps most writes from finishing."""
+    runner.send(LARGE, 300)
+    answers = [runner.answer() for _ in range(300)]
+    refused = [each for each in answers if each.get("fails") not in (None, "OUTCOME_UNKNOWN")]
+    lib.check(refused, "writes are refused")
+    lib.check_equal([each for each in refused if "`writes`" not in each["says"]][:1], [])
+
+
 def check_library(workspace: lib.Workspace, command: List[str]) -> None:
     guarded = Guarded(workspace)
     key = guarded.add("alice", "all .")
-    with client(command, guarded, key, 60000) as runner:
+    limited = guarded.add("bob", "all big", "all count")
+    guarded.admin("limit", "set", "bob", "writes", "20")
+    with client(command, guarded, limited, 60000) as runner:
         runner.call({"do": "put", "path": "big", "value": VALUE})
+        check_idle_client_acknowledges(runner, guarded)
+    with client(command, guarded, limited, 3000) as runner:
+        check_rate_limit_is_named(runner)
+    with client(command, guarded, key, 60000) as runner:
         check_linear(runner, 200)
         guarded.admin("limit", "set", "alice", "kept-bytes", "250000")
         check_linear(runner, 60)

@@ -247,5 +247,37 @@ class HeldWrites(unittest.TestCase):
         self.assertEqual([asked.options[2] for asked in self.world.asked[4:]], [2, 2, 2])
 
 
+class IdleAcknowledgement(unittest.TestCase):
+    def sent(self, world: World) -> object:
+        world.run(5)
+        return [asked.options for asked in world.asked if asked.operation == do.BATCH_REMOVE]
+
+    def test_only_large_replies_need_one(self) -> None:
+        for size, expected in (50, []), (3000, [{2: 1, 3: 101}]):
+            with self.subTest(size):
+                self.assertEqual(self.sent(self.after_swaps(size)), expected)
+
+    def after_swaps(self, size: int) -> World:
+        world = World("a", answer=lambda asked: [0, 7, [0, b"x" * size]])
+        for _ in range(100):
+            world.do(do.swap("x", "1"))
+        return world
+
+    def test_a_cancelled_write_needs_one(self) -> None:
+        world = World("a", answer=lambda asked: None if asked.number else [0, 7, []])
+        task = world.start(world.engine.do(do.swap("x", "1")))
+        world.run(0.5)
+        task.cancel()
+        self.assertEqual(self.sent(world), [{2: 1, 3: 2}])
+
+    def test_it_outlasts_its_timeout(self) -> None:
+        world = self.after_swaps(3000)
+        world.answer = lambda asked: [dongting.Busy.code, 0, None]
+        world.run(15)
+        world.asked.clear()
+        world.answer = lambda asked: [0, 7, []]
+        self.assertEqual(self.sent(world), [{2: 1, 3: 101}])
+
+
 if __name__ == "__main__":
     unittest.main()

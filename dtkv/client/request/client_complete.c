@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #include "base/dt_assert.h"
+#include "dtkv/client/request/client_ack.h"
 #include "dtkv/client/request/client_complete.h"
 #include "dtkv/client/request/client_doubt.h"
 #include "dtkv/client/request/client_pacer.h"
@@ -82,6 +83,10 @@ void client_complete (dt_client_t *self, uint32_t number, dt_result_t *result)
     if (slot->flags & SLOT_WRITE && !(slot->flags & SLOT_INTERNAL) &&
         result->outcome != DT_OUTCOME_NOT_DONE) {
         atomic_fetch_add_explicit (&self->writes, 1, memory_order_relaxed);
+    }
+    if (slot->sequence && (result->body.bytes > CLIENT_ACK_IGNORED_BYTES ||
+                           result->outcome == DT_OUTCOME_UNCERTAIN)) {
+        client_ack_note (client_session_of (self, result->group), result);
     }
     dt_callback_t *callback = slot->callback;
     void *user = slot->user;
@@ -375,10 +380,12 @@ void client_answered (dt_client_t *self, uint32_t number, dt_result_t *result, u
         delay_ms = client_backoff_ms (self, slot);
         break;
     case DT_BUSY:
+        client_pacer_note_limit (self, number, result);
         delay_ms = s_busy_ms (self, slot, result);
         break;
     case DT_SESSION_WINDOW_FULL:
-        if (slot->sequence && client_pacer_refused (self, number, result->message)) {
+        client_pacer_note_limit (self, number, result);
+        if (slot->sequence && client_pacer_refused (self, number)) {
             return;
         }
         delay_ms = slot->sequence ? client_backoff_ms (self, slot) : 0;
@@ -428,10 +435,12 @@ static void s_expire (dt_client_t *self, uint32_t number)
         client_frame_state (s_frame (slot)) == FRAME_SENT && !(slot->flags & SLOT_WAITING);
     bool changes = (slot->flags & SLOT_WRITE) || !(slot->flags & SLOT_SAFE);
     bool unknown = (slot->flags & SLOT_MAYBE) || (changes && under_way);
+    const client_limit_t *limit = under_way ? NULL : client_pacer_limit (self, number);
+    const char *why = limit ? limit->message : "no answer within the time limit";
     char text[EXPLANATION_BYTES];
     dt_result_t result = {
         .code = unknown ? DT_OUTCOME_UNKNOWN : DT_TIMEOUT,
-        .message = s_explain (self, slot, dt_text ("no answer within the time limit"), text),
+        .message = s_explain (self, slot, dt_text (why), text),
     };
     self->counters.timeouts++;
     client_complete (self, number, &result);

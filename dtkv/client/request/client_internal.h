@@ -112,6 +112,21 @@ typedef enum {
     SESSION_FAILED, // asked for again at session_due_ms
 } client_session_state_t;
 
+// The replies that a session has to acknowledge once it is idle (client_ack.h).
+typedef struct {
+    uint64_t bytes;    // Their size, counted since the last acknowledgement was sent.
+    uint64_t sequence; // The session's next number when the wait began.
+    int64_t due_ms;    // The end of the wait.
+    bool is_in_flight; // An acknowledgement has not been answered yet.
+} client_ack_t;
+
+// The last refusal of a session's write that named a limit (client_pacer.h).
+typedef struct {
+    uint64_t end;      // It explains delays until the writes below this number are completed.
+    int code;          // DT_BUSY or DT_SESSION_WINDOW_FULL.
+    char message[256]; // The node's message.
+} client_limit_t;
+
 // What makes writes to one group happen once. Each group has its own, and knows no other's.
 typedef struct client_session client_session_t;
 typedef struct client_pacer client_pacer_t;
@@ -139,6 +154,8 @@ struct client_session {
     int64_t retry_ms; // after a denial: the next attempt if a write waits; due_ms may be later
 
     client_pacer_t *pacer; // owned; NULL unless writes are sent in rounds (client_pacer.h)
+    client_ack_t idle_ack; // frees large replies at the node
+    client_limit_t limit;  // why held writes time out
 };
 
 // The only way in which the request layer reaches locks and watches, which lie above it

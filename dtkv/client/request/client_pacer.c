@@ -3,21 +3,21 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "base/dt_assert.h"
 #include "base/dt_memory.h"
 #include "dtkv/client/request/client_complete.h"
 #include "dtkv/client/request/client_session.h"
 #include "dtkv/client/request/client_submit.h"
 
-enum { MESSAGE_BYTES = 256, ANSWER_MS = 100 };
+enum { ANSWER_MS = 100 };
 
 struct client_pacer {
-    uint64_t start;              // The first number of the round; 0 before the first round.
-    uint64_t end;                // Writes from this number on wait for a later round.
-    uint64_t probed;             // Writes below this number have had their attempt during a stall.
-    bool is_cut;                 // A refusal has shortened the round.
-    bool is_stalled;             // The first write of the round has been refused.
-    char message[MESSAGE_BYTES]; // The node's message in the last refusal.
-    uint32_t held[];             // A ring by number: the slot of a held write plus 1, or 0.
+    uint64_t start;  // The first number of the round; 0 before the first round.
+    uint64_t end;    // Writes from this number on wait for a later round.
+    uint64_t probed; // Writes below this number have had their attempt during a stall.
+    bool is_cut;     // A refusal has shortened the round.
+    bool is_stalled; // The first write of the round has been refused.
+    uint32_t held[]; // A ring by number: the slot of a held write plus 1, or 0.
 };
 
 static uint32_t *s_held (const client_session_t *session, uint64_t sequence)
@@ -49,7 +49,40 @@ static void s_release (client_session_t *session, uint64_t first, uint64_t end)
     }
 }
 
-bool client_pacer_refused (dt_client_t *client, uint32_t slot, dt_bytes_t message)
+// The session of a numbered write; NULL for other requests.
+static client_session_t *s_session (dt_client_t *client, uint32_t slot)
+{
+    const client_slot_t *write = &client->slots[slot];
+    return write->sequence ? client_session_of (client, write->group) : NULL;
+}
+
+void client_pacer_note_limit (dt_client_t *client, uint32_t slot, const dt_result_t *refusal)
+{
+    client_session_t *session = s_session (client, slot);
+    if (!session || refusal->message.bytes == 0) {
+        return;
+    }
+    session->limit.end = atomic_load (&session->sequence);
+    session->limit.code = refusal->code;
+    (void) snprintf (session->limit.message, sizeof session->limit.message, "%.*s",
+                     (int) refusal->message.bytes, (const char *) refusal->message.data);
+}
+
+const client_limit_t *client_pacer_limit (dt_client_t *client, uint32_t slot)
+{
+    static const client_limit_t own = {
+        .code = DT_SESSION_WINDOW_FULL,
+        .message = "a session may have 1 MiB of unacknowledged replies; send fewer writes at once, "
+                   "or raise the timeout",
+    };
+    const client_session_t *session = s_session (client, slot);
+    if (session && atomic_load (&session->ack) < session->limit.end) {
+        return &session->limit;
+    }
+    return session && session->pacer ? &own : NULL;
+}
+
+bool client_pacer_refused (dt_client_t *client, uint32_t slot)
 {
     client_session_t *session = client_session_of (client, client->slots[slot].group);
     const uint64_t sequence = client->slots[slot].sequence;
@@ -59,8 +92,6 @@ bool client_pacer_refused (dt_client_t *client, uint32_t slot, dt_bytes_t messag
         session->pacer->end = UINT64_MAX;
     }
     client_pacer_t *self = session->pacer;
-    (void) snprintf (self->message, sizeof self->message, "%.*s", (int) message.bytes,
-                     message.bytes ? (const char *) message.data : "");
     if (sequence == self->start) {
         const uint64_t first = self->probed > sequence ? self->probed : sequence;
         self->end = sequence + 1;
@@ -81,13 +112,15 @@ bool client_pacer_refused (dt_client_t *client, uint32_t slot, dt_bytes_t messag
 bool client_pacer_due (dt_client_t *client, uint32_t slot)
 {
     const client_slot_t *write = &client->slots[slot];
-    client_session_t *session = write->sequence ? client_session_of (client, write->group) : NULL;
+    client_session_t *session = s_session (client, slot);
     if (!session || !session->pacer) {
         return true;
     }
     if (*s_held (session, write->sequence)) {
-        const int code = write->flags & SLOT_MAYBE ? DT_OUTCOME_UNKNOWN : DT_SESSION_WINDOW_FULL;
-        client_complete_code (client, slot, code, session->pacer->message);
+        const client_limit_t *limit = client_pacer_limit (client, slot);
+        dt_assert (limit);
+        const int code = write->flags & SLOT_MAYBE ? DT_OUTCOME_UNKNOWN : limit->code;
+        client_complete_code (client, slot, code, limit->message);
         return false;
     }
     if (client_pacer_admits (session, write->sequence)) {

@@ -7,9 +7,16 @@
 
 #include "dtkv/client/request/client_internal.h"
 
+// A request was answered with BUSY or SESSION_WINDOW_FULL. If it is a numbered write and the message
+// names a limit, remember that for the writes that wait behind it.
+void client_pacer_note_limit (dt_client_t *client, uint32_t slot, const dt_result_t *refusal);
+
+// The limit that delays a numbered write, or NULL if none is known. The session owns it.
+const client_limit_t *client_pacer_limit (dt_client_t *client, uint32_t slot);
+
 // A numbered write was answered with SESSION_WINDOW_FULL. True: it is held until its round. False:
 // no acknowledgement can help it, so the caller retries it after a pause.
-bool client_pacer_refused (dt_client_t *client, uint32_t slot, dt_bytes_t message);
+bool client_pacer_refused (dt_client_t *client, uint32_t slot);
 
 // A request that waits for its next attempt is due. True: the caller sends it. False: it is now held
 // until its round, or it was held and has been completed because its time is over.

@@ -13,6 +13,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_memory.h"
+#include "dtkv/client/request/client_ack.h"
 #include "dtkv/client/request/client_complete.h"
 #include "dtkv/client/request/client_pacer.h"
 #include "dtkv/client/request/client_route.h"
@@ -264,6 +265,10 @@ static int64_t s_check_due (client_session_t *self)
     } else if (self->state == SESSION_OPEN && client->loop->now_ms >= self->due_ms) {
         s_keep_alive (self);
     }
+    if (self->state == SESSION_OPEN) {
+        const int64_t ack_ms = client_ack_run (self);
+        return ack_ms < self->due_ms ? ack_ms : self->due_ms;
+    }
     return self->state == SESSION_OPENING ? CLIENT_NEVER : self->due_ms;
 }
 
@@ -347,6 +352,7 @@ void client_session_lost (client_session_t *self, uint64_t session_id)
     client->counters.sessions_lost++;
     s_fail_numbered (self, true, DT_OUTCOME_UNKNOWN,
                      dt_text ("the session expired before the outcome was known"));
+    self->idle_ack.bytes = 0;
     client->object_hooks->session_lost (client, self);
     if (client->options.session_lost) {
         client->calling = true;

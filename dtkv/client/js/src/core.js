@@ -117,7 +117,8 @@ export class Core {
     if (request.timeout !== undefined) {
       call.due = this.alarms.now + request.timeout;
       call.limit = this.alarms.after(request.timeout, () => {
-        const why = this.troubleOf(call.group, call.refused);
+        const limit = call.session?.pacer.holds(call) ? call.session.limit : undefined;
+        const why = this.troubleOf(call.group, limit ?? call.refused);
         this.cancel(call, new DongtingError(codes.TIMEOUT, why));
       });
     }
@@ -155,6 +156,9 @@ export class Core {
     call.link?.outbox.delete(call);
     call.link?.flight.delete(call.id);
     call.session?.release(call);
+    if (reply?.body || error instanceof OutcomeUnknownError) {
+      call.session?.idleAck.note(call, reply);
+    }
     call.request.done(error, reply, call.sentAt);
   }
 
@@ -339,6 +343,7 @@ export class Core {
         this.#again(call);
         return;
       case codes.BUSY:
+        session?.noteLimit(reply);
         if (!reply.index || !call.request.write) this.#again(call);
         else {
           // The store has frozen a subtree for the end of a move. That is not overload.
@@ -347,6 +352,7 @@ export class Core {
         }
         return;
       case codes.SESSION_WINDOW_FULL:
+        session?.noteLimit(reply);
         if (!session?.refused(call)) this.#again(call);
         return;
       case codes.MOVED:

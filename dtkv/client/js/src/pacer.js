@@ -52,6 +52,11 @@ export class Pacer {
     return true;
   }
 
+  /** Whether a write waits for its round. @param {Call} call */
+  holds(call) {
+    return this.#held.has(call.seq);
+  }
+
   /** A write is settled. @param {Call} call */
   forget(call) {
     this.#held.delete(call.seq);

@@ -5,11 +5,13 @@
 
 import { randomBytes } from 'node:crypto';
 import { DongtingError, codes } from './errors.js';
+import { IdleAck } from './idle_ack.js';
 import { Pacer } from './pacer.js';
 import { encode, exact } from './wire.js';
 
 /** @import { Alarm } from './alarms.js' */
 /** @import { Call, Core, Request } from './core.js' */
+/** @import { Reply } from './wire.js' */
 
 const SESSION_OPEN = 90;
 const SESSION_CLOSE = 91;
@@ -29,6 +31,8 @@ export class Session {
   /** @type {Set<Call>} */ #queue = new Set(); // not numbered yet
   /** @type {Set<number>} */ #open = new Set(); // numbers that are not settled, rising
   #seq = 0;
+  /** @type {Reply | undefined} */ #limit = undefined; // the last refusal that named a limit
+  #limitEnd = 0; // it explains delays until the writes below this number are settled
   /** @type {Call | undefined} */ #opening = undefined;
   /** @type {(() => void)[] | undefined} */ #closers = undefined; // wait for the cluster to hear of its end
   #until = 0; // it lives at the cluster for certain
@@ -52,6 +56,7 @@ export class Session {
     this.ttl = ttl;
     this.lost = lost;
     this.pacer = new Pacer(core);
+    this.idleAck = new IdleAck(this);
     core.open.add(this);
   }
 
@@ -59,6 +64,23 @@ export class Session {
   get ack() {
     for (const seq of this.#open) return seq;
     return this.#seq + 1;
+  }
+
+  /** The number that the next write gets. */
+  get next() {
+    return this.#seq + 1;
+  }
+
+  /** The refusal that names the limit which delays its writes, if one is known. */
+  get limit() {
+    return this.ack < this.#limitEnd ? this.#limit : undefined;
+  }
+
+  /** A write got BUSY or SESSION_WINDOW_FULL. @param {Reply} reply */
+  noteLimit(reply) {
+    if (!reply.message) return;
+    this.#limit = reply;
+    this.#limitEnd = this.next;
   }
 
   /** The last refusal of the request to open it, while that request is being retried. */

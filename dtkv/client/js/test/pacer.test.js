@@ -50,3 +50,11 @@ test('held writes go to the next session', () => {
   for (const write of world.asked(A)) world.answer(write, codes.SESSION_UNKNOWN);
   assert.deepEqual(sent(world), ['1 102', '2 102', '3 102']);
 });
+
+test('a held write that times out names the limit that delayed the earlier one', () => {
+  const { world, first, held } = refused();
+  const busy = { code: codes.BUSY, index: 0, body: null, message: 'a rate limit', leader: '' };
+  world.core.received(first.link, { id: first.id, ...busy });
+  world.pass(400);
+  for (const { error } of held) assert.match(error.message, /a rate limit/);
+});

@@ -31,9 +31,9 @@ from .codes import (
 from .errors import error_of, is_known
 from .kernel import Promise, backoff
 from .links import Link
-from .operations import Reply, Request, to_text, to_value
+from .operations import COMMAND, Reply, Request, to_text, to_value
 from .places import move_pause
-from .session import Session
+from .session import LARGE_BYTES, Session
 
 if TYPE_CHECKING:
     from .engine import Engine, Options
@@ -69,7 +69,11 @@ class Call:
         self.session: Optional[Session] = None
         self.number: Optional[Promise[int]] = None
         self.perhaps = False  # an attempt may have been carried out
-        self.full: Optional[Reply] = None  # the last answer, if it was SESSION_WINDOW_FULL
+        self.full = False  # the last answer was SESSION_WINDOW_FULL
+        self.in_flight = False  # an attempt is waiting for its answer
+        self.fields: Optional[
+            Dict[int, Any]
+        ] = None  # protocol options, in place of those of a read
         self.failures = 0
         self.strangers = 0  # nodes that do not know the group
         self.hops = 0
@@ -115,6 +119,8 @@ class Call:
             number = self.number.result()
             if number:
                 self.session.settle(number)
+                if (self.in_flight or self.perhaps) and self.request.operation != COMMAND:
+                    self.session.note_kept(LARGE_BYTES)  # a reply that was missed may be large
         self.number = None
 
     async def _attempt(self) -> Optional[Reply]:
@@ -122,7 +128,7 @@ class Call:
         engine = self.engine
         options: Optional[Dict[int, Any]] = None
         if self.request.reads:
-            options = self._read_options()
+            options = self.fields or self._read_options()
         elif self.request.numbered:
             if self.number is None:
                 self.session = engine.session(self.group, self.lane)
@@ -140,11 +146,11 @@ class Call:
                     else "cannot open a session: the request timed out"
                 )
                 return Reply(TIMEOUT if late else BUSY, 0, None, {3: why})
-            pacer, full, self.full = self.session.pacer, self.full, None
-            if pacer and not pacer.admits(number, full is not None):
+            pacer, full, self.full = self.session.pacer, self.full, False
+            if pacer and not pacer.admits(number, full):
                 if not await pacer.hold(number, self.deadline):
                     self.deadline = engine.kernel.now  # no further attempt
-                    return full or Reply(SESSION_WINDOW_FULL, 0, None, {})
+                    return self.session.limit()
                 if engine.closed:
                     return Reply(CLOSED, 0, None, {})
             if self.session.ended.known:  # without a session it would happen each time it arrives
@@ -160,6 +166,7 @@ class Call:
             )
         left = self.deadline - engine.kernel.now
         sent = engine.kernel.now
+        self.in_flight = True
         reply = await engine.links.ask(
             link,
             self.request.operation,
@@ -170,12 +177,17 @@ class Call:
             min(left, ATTEMPT_S) if self.request.numbered else left,
             self.lane,
         )
+        self.in_flight = False
         if reply is None:
             engine.links.leave(self.group, link)
             if link.heard <= sent and engine.kernel.now - sent >= ATTEMPT_S:
                 engine.links.closed_by(link, "silent")
             if not self.request.numbered:
                 return Reply(OUTCOME_UNKNOWN, 0, None, {3: "no answer from the node"})
+        elif self.session and reply.code in (BUSY, SESSION_WINDOW_FULL):
+            self.session.note_limit(reply)
+        elif self.session and reply.body and self.request.operation != COMMAND:
+            self.session.note_kept(engine.links.size_of(reply.body))
         return reply
 
     def _read_options(self) -> Optional[Dict[int, Any]]:
@@ -218,7 +230,7 @@ class Call:
         if code == SESSION_WINDOW_FULL and self.number and self.session:
             if self.engine.kernel.now >= self.deadline:
                 return None
-            self.full = reply
+            self.full = True
             return 0.0 if self.session.refused(self.number.result()) else self._pause()
         if code in (OUTCOME_UNKNOWN, DISK_FAILED):
             self.perhaps = not self.request.reads

@@ -16,7 +16,7 @@ from typing import (
 
 from . import operations
 from .arguments import to_ms, to_number, to_seconds
-from .call import Call
+from .call import PASSING, Call
 from .codes import DENIED, SPANS_GROUPS, TIMEOUT
 from .endpoints import to_address
 from .errors import error_of
@@ -162,6 +162,13 @@ class Engine:
         return await Call(
             self, Request(operation, body, lambda _: None, reads=True), Options(), group, lane
         ).run()
+
+    async def acknowledge(self, session: Session) -> bool:
+        """Send a session's acknowledgement in an empty write. False: it should be tried again."""
+        request = Request(operations.BATCH_REMOVE, [[]], lambda _: None, reads=True)
+        call = Call(self, request, Options(), session.group, session.lane)
+        call.fields = {2: session.id, 3: session.ack}
+        return (await call.run()).code not in PASSING
 
     async def nap(self, seconds: float) -> None:
         """Sleep, but not beyond the end of the store."""

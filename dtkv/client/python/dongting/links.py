@@ -392,6 +392,10 @@ class Links:
         self._dirty[link.address] = link
         return number
 
+    def size_of(self, body: Any) -> int:
+        """The encoded size of a reply's body."""
+        return len(self._pack(body))
+
     def received(self, address: str, frame: bytes) -> None:
         """Hand out what a node said."""
         link = self._links[address]

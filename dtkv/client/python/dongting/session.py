@@ -7,7 +7,7 @@ given back is the acknowledgement: what is below, the group forgets.
 from collections import deque
 from typing import TYPE_CHECKING, Deque, Optional, Set
 
-from .codes import CLOSED, SESSION_UNKNOWN, UNKNOWN_GROUP
+from .codes import CLOSED, SESSION_UNKNOWN, SESSION_WINDOW_FULL, UNKNOWN_GROUP
 from .errors import error_of
 from .kernel import Promise
 from .operations import SESSION_KEEPALIVE, SESSION_OPEN, Reply, to_text
@@ -17,6 +17,15 @@ if TYPE_CHECKING:
     from .engine import Engine
 
 WINDOW = 1024  # numbers at once, unless the node says otherwise
+_OWN_LIMIT = (
+    "a session may have 1 MiB of unacknowledged replies; send fewer writes at once, "
+    "or raise the timeout"
+)
+
+# docs/PROTOCOL.md, "Acknowledge without writing", explains these.
+IGNORED_BYTES = 64
+LARGE_BYTES = 4096
+IDLE_S = 0.1
 
 
 class Session:
@@ -34,6 +43,10 @@ class Session:
         self.pacer: Optional[Pacer] = None  # while writes are sent in rounds
         self.ack = 1
         self._next = 1
+        self._kept_bytes = 0  # of replies, since the last acknowledgement without a write
+        self._acknowledging = False  # the task that sends it is running
+        self._limit: Optional[Reply] = None  # the last refusal that named a limit
+        self._limit_end = 0  # it explains delays until the writes below this number are settled
         self._settled: Set[int] = set()
         self._queue: Deque[Promise[int]] = deque()
         self._engine = engine
@@ -71,6 +84,38 @@ class Session:
             self._advance(self.pacer)
         if self._queue:
             self._admit()
+
+    def note_kept(self, size: int) -> None:
+        """The group keeps a reply of this size until it is acknowledged."""
+        if size <= IGNORED_BYTES:
+            return
+        self._kept_bytes += size
+        if self._kept_bytes >= LARGE_BYTES and not self._acknowledging and not self._engine.closed:
+            self._acknowledging = True
+            self._engine.kernel.background(self._acknowledge_when_idle())
+
+    async def _acknowledge_when_idle(self) -> None:
+        kernel = self._engine.kernel
+        while self._kept_bytes >= LARGE_BYTES:
+            before = self._next
+            if await kernel.wait(self.ended, kernel.now + IDLE_S):
+                return
+            if before == self._next == self.ack:
+                self._kept_bytes = 0
+                if not await self._engine.acknowledge(self):
+                    self._kept_bytes = LARGE_BYTES
+        self._acknowledging = False
+
+    def note_limit(self, refusal: Reply) -> None:
+        """A write got BUSY or SESSION_WINDOW_FULL. The limit that it names also delays the writes behind it."""
+        if refusal.extras.get(3):
+            self._limit, self._limit_end = refusal, self._next
+
+    def limit(self) -> Reply:
+        """The outcome of a write that was held until its timeout."""
+        if self._limit and self.ack < self._limit_end:
+            return self._limit
+        return Reply(SESSION_WINDOW_FULL, 0, None, {3: _OWN_LIMIT})
 
     def refused(self, number: int) -> bool:
         """A write got SESSION_WINDOW_FULL. True: it is to wait for its round. False: for a pause."""
