@@ -19,7 +19,7 @@
 //        transactions, and conditions that compare or are about children
 //    10  usage of quotas in other groups (dtkv/core/tree/dtkv_remote.h), moves of subtrees,
 //        shares of the replies that sessions keep, removals of any size, limits for one principal,
-//        and the setting transaction-work-max
+//        the setting transaction-work-max, and topics
 //
 // The numbers stand in logs and snapshots. Whoever needs a new one adds a line and raises DT_LEVEL.
 
@@ -41,6 +41,7 @@ enum {
     DT_LEVEL_REPLY_SHARES = 10,
     DT_LEVEL_LARGE_REMOVALS = 10,
     DT_LEVEL_TRANSACTION_WORK = 10,
+    DT_LEVEL_TOPICS = 10,
     DT_LEVEL = 10, // of this version
 };
 

@@ -201,6 +201,18 @@
     X (SUBTREE_HOLDER_FORGOTTEN, "subtree-holder-forgotten",                                       \
        "the mount point in a third group keeps naming the source")                                 \
     X (SUBTREE_GUEST_STAYS, "subtree-guest-stays", "a guest session outlives its original")        \
+    X (TOPIC_ABORT_PUBLISHES, "topic-abort-publishes",                                             \
+       "a transaction that fails still publishes its messages")                                    \
+    X (TOPIC_SNAPSHOT_EARLY, "topic-snapshot-early",                                               \
+       "a snapshot is saved before its message files are written")                                 \
+    X (TOPIC_DIRECTORY_UNSYNCED, "topic-directory-unsynced",                                       \
+       "the directory of the message files is not synced")                                         \
+    X (TOPIC_REMOVED_EARLY, "topic-removed-early",                                                 \
+       "a dropped message file is removed although the snapshot names it")                         \
+    X (TOPIC_NOT_FETCHED, "topic-not-fetched",                                                     \
+       "a snapshot counts as received without its message files")                                  \
+    X (TOPIC_BLOCK_UNVERIFIED, "topic-block-unverified",                                           \
+       "blocks of a message file are read without their checksums")                                \
     X (FULL_IS_STALLED, "full-is-stalled",                                                         \
        "a leader whose entries wait for room gives up, as if its disk did not answer")
 

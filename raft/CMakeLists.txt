@@ -15,6 +15,9 @@ dt_library (dt_raft
             machine/raft_machine_pacing.c machine/raft_machine_reads.c machine/raft_turns.c
             node/raft_node_inspect.c
             ttl/raft_ttl_actor.c
+            group/raft_group_topics.c machine/raft_machine_topics.c
+            topic/raft_file.c topic/raft_files.c topic/raft_files_disk.c topic/raft_files_fetch.c topic/raft_files_mend.c
+            topic/raft_files_peers.c topic/raft_files_read.c topic/raft_files_scrub.c topic/raft_files_tidy.c topic/raft_files_write.c
             machine/raft_push_pacer.c machine/raft_stream_routes.c
             machine/raft_watch_actor.c machine/raft_watch_messages.c machine/raft_watch_sender.c
             group/raft_group_orphans.c

@@ -1,3 +1,8 @@
+# The format of message files. The store needs it too.
+dt_library (dt_storage_topic
+    SOURCES topic/topic_block.c topic/topic_file.c topic/topic_manifest.c topic/topic_scan.c
+    LINK dt_base)
+
 # The pure part: no clock, no file, no thread; everything outside comes through vfs and env.
 dt_library (dt_storage
     SOURCES node/disk_reserve.c
@@ -34,7 +39,7 @@ dt_library (dt_storage
             snapshot/snapshot_writer.c
             vfs/vfs_below.c
             vfs/vfs_bounded.c
-    LINK dt_base)
+    LINK dt_storage_topic dt_base)
 
 # The edges to the operating system.
 dt_library (dt_storage_posix

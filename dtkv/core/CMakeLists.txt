@@ -1,3 +1,3 @@
 # The pure store: no clock, no sockets, no files, no chance. A new operation is a new file, and no line here.
 file (GLOB_RECURSE sources CONFIGURE_DEPENDS *.c)
-dt_library (dt_dtkv_core SOURCES ${sources} LINK dt_base dt_protocol)
+dt_library (dt_dtkv_core SOURCES ${sources} LINK dt_storage_topic dt_base dt_protocol)

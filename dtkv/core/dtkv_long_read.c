@@ -29,7 +29,8 @@ typedef struct {
     dtkv_context_t context;
     dt_buffer_t reply; // As far as it has been written.
     dtkv_read_set_t read_set;
-    uint64_t index; // All that has been read so far is true at this index.
+    uint64_t index;         // All that has been read so far is true at this index.
+    uint64_t topic_changes; // How many there had been at that index.
     s_unrecorded_t unrecorded;
 } s_read_t;
 
@@ -49,6 +50,7 @@ static bool s_is_outdated (const s_read_t *self)
     const dtkv_history_t *history = store->tree.history;
     const s_unrecorded_t unrecorded = s_unrecorded (store);
     if (!history || dtkv_history_complete_after (history) > self->index ||
+        (self->transact.reads_topics && self->topic_changes != store->topics.changes) ||
         memcmp (&unrecorded, &self->unrecorded, sizeof unrecorded) != 0) {
         return true;
     }
@@ -65,6 +67,7 @@ static int s_suspend (s_read_t *self)
 {
     dtkv_store_t *store = self->store;
     self->index = store->applied_index;
+    self->topic_changes = store->topics.changes;
     const uint64_t awake_ms = store->cluster_time_ms + HISTORY_AWAKE_MS;
     if (awake_ms > store->history_awake_ms) {
         store->history_awake_ms = awake_ms;

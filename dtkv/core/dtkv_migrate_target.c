@@ -91,7 +91,7 @@ static int s_put (dtkv_stepping_t *self, const dtkv_path_t *path, dtkv_node_reco
     dtkv_node_t *old = dtkv_tree_find (tree, path->data, path->bytes);
     uint32_t group;
     int code = 0;
-    if (!dtkv_lock_fits (dtkv_node_directory (parent), node) ||
+    if (!dtkv_lock_fits (dtkv_node_directory (parent), node) || (node->flags & DTKV_NODE_TOPIC) ||
         (dtkv_node_is_mount (node) &&
          !dtkv_mount_read (dtkv_node_value (node), node->value_bytes, &group))) {
         code = DTKV_CLIENT_REQ_ERROR;

@@ -16,6 +16,7 @@
 #include "dtkv/core/ops/dtkv_audit.h"
 #include "dtkv/core/ops/dtkv_lock.h"
 #include "dtkv/core/ops/dtkv_permit.h"
+#include "dtkv/core/topic/dtkv_topic_record.h"
 #include "dtkv/core/tree/dtkv_record.h"
 #include "dtkv/core/tree/dtkv_result.h"
 
@@ -36,6 +37,8 @@ struct dtkv_restore {
     uint64_t seq;               // of the last reply read
     uint32_t replies_left;      // of the session
     uint64_t sessions;          // read so far
+    dt_buffer_t preface;        // What came before the header (dtkv_topic_record.h).
+    uint64_t topic_nodes;       // Topics and consumers that no topic record has claimed yet.
     bool header_read;
     bool complete; // the end was read and all is well
     int rc;        // sticky
@@ -64,6 +67,7 @@ void dtkv_restore_destroy (dtkv_restore_t **self_p)
     *self_p = NULL;
     dtkv_store_destroy (&self->store);
     dt_buffer_deinit (&self->pending);
+    dt_buffer_deinit (&self->preface);
     dt_buffer_deinit (&self->path);
     dt_buffer_deinit (&self->foreseen_path);
     free (self->foreseen_bytes);
@@ -76,6 +80,14 @@ static s_take_t s_take_header (dtkv_restore_t *self, const uint8_t *data, size_t
 {
     if (bytes < DTKV_HEADER_BYTES) {
         return 0;
+    }
+    const s_take_t preface = self->preface.bytes == 0 ? dtkv_topic_record_preface_bytes (data) : 0;
+    if (preface < 0) {
+        return preface;
+    }
+    if (preface > 0) {
+        dt_buffer_append (&self->preface, data, bytes < (size_t) preface ? 0 : (size_t) preface);
+        return (s_take_t) self->preface.bytes;
     }
     int taken = dtkv_record_read_header (data, bytes, &self->header);
     if (taken <= 0) {
@@ -118,7 +130,7 @@ static bool s_sound_node (const dtkv_restore_t *self, const dtkv_node_record_t *
            root == (record->depth == 0) && (root ? directory : record->depth <= self->depth) &&
            record->depth <= DTKV_DEPTH_CEILING && root == (record->name_bytes == 0) &&
            record->name_bytes <= DTKV_KEY_BYTES_CEILING && root == (record->version == 0) &&
-           self->session == NULL;
+           self->session == NULL && self->store->topics.count == 0;
 }
 
 // Names rise within a directory.
@@ -181,6 +193,7 @@ static int s_add_node (dtkv_restore_t *self, const dtkv_node_record_t *record, c
         return DT_ERR_CORRUPT;
     }
     dtkv_tree_attach (tree, parent, path->data, path->bytes, node);
+    self->topic_nodes += (node->flags & DTKV_NODE_TOPIC) != 0;
     dtkv_directory_t *below = dtkv_node_is_directory (node) ? dtkv_node_directory (node) : NULL;
     self->lock_empty = below && dtkv_node_is_lock (node) && !is_hidden;
     if (dtkv_node_is_mount (node) &&
@@ -231,7 +244,7 @@ static s_take_t s_take_session (dtkv_restore_t *self, const uint8_t *data, size_
     dtkv_record_read_session (data, &record);
     const dtkv_sessions_t *sessions = &self->store->sessions;
     const uint64_t ttl_ms_max = record.client_chosen ? DTKV_TTL_MS_MAX : DTKV_SESSION_TTL_MS_MAX;
-    bool sound = record.sound && self->depth && record.ack > 0 &&
+    bool sound = record.sound && self->depth && record.ack > 0 && self->store->topics.count == 0 &&
                  record.client_chosen == (record.id >= DTKV_SESSION_CLIENT_CHOSEN) &&
                  (!record.client_chosen || record.replies == 0) &&
                  record.ttl_ms >= DTKV_SESSION_TTL_MS_MIN && record.ttl_ms <= ttl_ms_max &&
@@ -306,6 +319,41 @@ static s_take_t s_take_reply (dtkv_restore_t *self, const uint8_t *data, size_t 
     return (s_take_t) whole;
 }
 
+static s_take_t s_take_topic (dtkv_restore_t *self, const uint8_t *data, size_t bytes)
+{
+    dtkv_topics_t *topics = &self->store->topics;
+    const dtkv_tree_t *tree = &self->store->tree;
+    dtkv_topic_t *topic;
+    const s_take_t taken = dtkv_topic_record_read (data, bytes, &topic);
+    if (taken <= 0) {
+        return taken;
+    }
+    if (dtkv_topics_before (topics, topic->path, topic->path_bytes) != topics->count ||
+        dtkv_hidden_covers (&tree->hidden, topic->path, topic->path_bytes) ||
+        !dtkv_topic_is_in_tree (topic, tree)) {
+        dtkv_topic_release (&topic);
+        return DT_ERR_CORRUPT;
+    }
+    self->topic_nodes -= 1 + dtkv_topic_consumers (topic, tree)->nodes;
+    dtkv_topics_add (topics, topic);
+    return taken;
+}
+
+// Each topic of the tree has a record, and the preface lists exactly their files.
+static bool s_sound_topics (const dtkv_restore_t *self)
+{
+    const dtkv_topics_t *topics = &self->store->topics;
+    dt_buffer_t preface = {0};
+    if (topics->count > 0) {
+        dtkv_topic_record_write_preface (topics->items, topics->count, &preface);
+    }
+    const bool is_equal =
+        preface.bytes == self->preface.bytes &&
+        (preface.bytes == 0 || memcmp (preface.data, self->preface.data, preface.bytes) == 0);
+    dt_buffer_deinit (&preface);
+    return is_equal && self->topic_nodes == 0;
+}
+
 // Who owns nodes is a session.
 static bool s_sound_owners (const dtkv_restore_t *self)
 {
@@ -329,7 +377,7 @@ static s_take_t s_take_end (dtkv_restore_t *self, const uint8_t *data, size_t by
     if (rc) {
         return rc;
     }
-    if (!self->depth || self->sessions != self->header.sessions ||
+    if (!self->depth || self->sessions != self->header.sessions || !s_sound_topics (self) ||
         self->store->tree.table.nodes != self->header.nodes || !s_sound_owners (self) ||
         !dtkv_migration_is_sound (&self->store->tree) || digest != dtkv_store_digest (self->store)) {
         return DT_ERR_CORRUPT;
@@ -368,6 +416,8 @@ static s_take_t s_take (dtkv_restore_t *self, const uint8_t *data, size_t bytes)
         return s_take_node (self, data, bytes);
     case DTKV_RECORD_SESSION:
         return s_take_session (self, data, bytes);
+    case DTKV_RECORD_TOPIC:
+        return s_take_topic (self, data, bytes);
     case DTKV_RECORD_END:
         return s_take_end (self, data, bytes);
     default:

@@ -25,6 +25,7 @@
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
 #include "dtkv/core/dtkv_store_private.h"
+#include "dtkv/core/topic/dtkv_topic_record.h"
 #include "dtkv/core/tree/dtkv_record.h"
 #include "dtkv/core/tree/dtkv_walk.h"
 
@@ -47,6 +48,9 @@ struct dtkv_snapshot {
     dt_buffer_t passed_key; // its sort key
     dtkv_order_t overlay;   // owned nodes under their sort keys
     dt_buffer_t key;        // scratch
+    dtkv_topic_t **topics;  // Owned. It has a reference to each topic that is not written yet.
+    size_t topic_count;
+    size_t topics_written;
 };
 
 enum {
@@ -144,6 +148,12 @@ dtkv_snapshot_t *dtkv_snapshot_new (dtkv_store_t *store)
     dtkv_migration_write (&store->tree, &self->remotes);
     self->header.migration_bytes = self->remotes.bytes - self->header.remotes_bytes;
     self->digest = dtkv_store_digest (store);
+    self->topic_count = store->topics.count;
+    self->topics = dt_zalloc (self->topic_count + 1, sizeof *self->topics);
+    for (size_t i = 0; i < self->topic_count; i++) {
+        self->topics[i] = store->topics.items[i];
+        self->topics[i]->references++;
+    }
     store->snapshot = self;
     store->tree.capture = s_capture;
     store->tree.capture_context = self;
@@ -273,6 +283,9 @@ void dtkv_snapshot_next (dtkv_snapshot_t *self, size_t bytes_max, dt_buffer_t *o
     }
     size_t end = out->bytes + (bytes_max ? bytes_max : 1);
     if (self->stage == STAGE_HEADER) {
+        if (self->topic_count > 0) {
+            dtkv_topic_record_write_preface (self->topics, self->topic_count, out);
+        }
         dtkv_record_write_header (&self->header, out);
         dt_buffer_append (out, self->remotes.data, self->remotes.bytes);
         self->stage = STAGE_ROOT;
@@ -291,6 +304,10 @@ void dtkv_snapshot_next (dtkv_snapshot_t *self, size_t bytes_max, dt_buffer_t *o
                 self->stage = STAGE_END;
             }
         }
+    }
+    while (self->stage == STAGE_END && out->bytes < end && self->topics_written < self->topic_count) {
+        dtkv_topic_record_write (self->topics[self->topics_written], out);
+        dtkv_topic_release (&self->topics[self->topics_written++]);
     }
     if (self->stage == STAGE_END && out->bytes < end) {
         dtkv_record_write_end (self->digest, out);
@@ -317,6 +334,10 @@ void dtkv_snapshot_destroy (dtkv_snapshot_t **self_p)
         position = dtkv_order_next (&self->overlay, position);
         s_copy_destroy (&copy);
     }
+    while (self->topics_written < self->topic_count) {
+        dtkv_topic_release (&self->topics[self->topics_written++]);
+    }
+    free (self->topics);
     dtkv_order_deinit (&self->overlay);
     dt_buffer_deinit (&self->passed);
     dt_buffer_deinit (&self->passed_key);

@@ -17,7 +17,8 @@
 typedef struct dtkv_snapshot dtkv_snapshot_t;
 typedef struct dtkv_restore dtkv_restore_t;
 
-// Begin a snapshot at the store's applied index, in constant time. The store must outlive it and
+// Begin a snapshot at the store's applied index, in constant time apart from a reference to each
+// topic. The store must outlive it and
 // takes on one image of each node that changes before the stream has passed it. NULL: the store has
 // a snapshot under way already.
 dtkv_snapshot_t *dtkv_snapshot_new (dtkv_store_t *store);

@@ -57,6 +57,8 @@ dtkv_store_t *dtkv_store_new (const dtkv_store_options_t *options)
     dtkv_store_t *self = dt_zalloc (1, sizeof *self);
     self->limits = self->usual = options->limits;
     dtkv_tree_init (&self->tree, options->hash_seed);
+    dtkv_topics_init (&self->topics, options->outbox);
+    self->tree.topics = &self->topics;
     dtkv_sessions_init (&self->sessions, &self->limits);
     dtkv_history_init (&self->history, options->history_bytes_max, options->history_share);
     self->command = options->command;
@@ -93,6 +95,7 @@ void dtkv_store_destroy (dtkv_store_t **self_p)
     dtkv_export_drop (self);
     dtkv_switches_deinit (&self->switches);
     dt_buffer_deinit (&self->unidentified);
+    dtkv_topics_deinit (&self->topics);
     dtkv_sessions_deinit (&self->sessions);
     dtkv_history_deinit (&self->history);
     dtkv_access_deinit (&self->access);
@@ -369,7 +372,9 @@ static void s_set_history_rests (dtkv_store_t *self, bool rests)
 static void s_pace_history (dtkv_store_t *self, const dt_entry_t *entry)
 {
     uint64_t passed_ms = self->cluster_time_ms - self->pace_from_ms;
-    self->pace_bytes += 2 * (uint64_t) entry->payload_bytes + EVENT_BYTES;
+    if (entry->operation != PROTOCOL_PUBLISH) {
+        self->pace_bytes += 2 * (uint64_t) entry->payload_bytes + EVENT_BYTES;
+    }
     if (passed_ms >= PACE_MS) {
         bool fast = self->pace_bytes / passed_ms > dtkv_history_bound (&self->history) / PACE_MS;
         s_set_history_rests (self, fast && self->history_may_rest &&
@@ -476,6 +481,7 @@ int dtkv_store_apply (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
     if (entry->type == DT_ENTRY_CLOCK && !dtkv_migrate_is_frozen (self)) {
         const dtkv_change_t change = {entry->index, entry->wall_ms, entry->principal};
         dtkv_expire (&self->tree, &self->sessions, &change, self->cluster_time_ms);
+        dtkv_topics_open_expired (&self->topics, self->cluster_time_ms);
     }
     *outcome = (dtkv_outcome_t){.code = DTKV_SUCCESS, .index = entry->index};
     if (entry->type != DT_ENTRY_COMMAND) {
@@ -488,6 +494,10 @@ int dtkv_store_apply (dtkv_store_t *self, const dt_entry_t *entry, dt_buffer_t *
         dtkv_store_write_once (self, entry, body, outcome);
     } else {
         outcome->code = dtkv_store_write (self, entry, body);
+    }
+    if (__builtin_expect (self->topics.open.bytes > 0, 0)) {
+        dtkv_topics_settle (&self->topics, &self->tree,
+                            (dtkv_topic_now_t){entry->wall_ms, self->cluster_time_ms});
     }
     if (__builtin_expect (self->tree.migration.is_used, 0)) {
         dtkv_migrate_settle (self, entry);
@@ -675,7 +685,8 @@ uint64_t dtkv_store_due_ms (const dtkv_store_t *self)
     if (dtkv_migrate_is_frozen (self)) {
         return migration->departure.thaw_ms;
     }
-    const uint64_t due_ms = dtkv_expire_due_ms (&self->tree, &self->sessions);
+    uint64_t due_ms = dtkv_expire_due_ms (&self->tree, &self->sessions);
+    due_ms = self->topics.due_ms < due_ms ? self->topics.due_ms : due_ms;
     return migration->purge_ms != 0 && migration->purge_ms < due_ms ? migration->purge_ms : due_ms;
 }
 
@@ -739,7 +750,7 @@ uint64_t dtkv_store_memory (const dtkv_store_t *self)
     const dtkv_tree_t *tree = &self->tree;
     return tree->root->below_bytes + (tree->hidden.top ? tree->hidden.top->below_bytes : 0) +
            dtkv_tree_nodes (tree) * NODE_MEMORY +
-           tree->directories * DIRECTORY_MEMORY +
+           tree->directories * DIRECTORY_MEMORY + self->topics.sums.memory +
            (uint64_t) tree->temporaries.count * TEMPORARY_MEMORY + self->sessions.bytes +
            (uint64_t) self->sessions.count * SESSION_MEMORY + self->sessions.ring_bytes;
 }
@@ -752,6 +763,7 @@ const dtkv_limits_t *dtkv_store_limits (const dtkv_store_t *self)
 void dtkv_store_check (const dtkv_store_t *self)
 {
     dtkv_tree_check (&self->tree);
+    dtkv_topics_check (&self->topics, &self->tree);
     dtkv_sessions_check (&self->sessions);
     dt_assert ((self->snapshot != NULL) == (self->tree.capture != NULL));
     dt_assert ((self->snapshot != NULL) == self->sessions.snapshot);

@@ -57,6 +57,7 @@ typedef struct {
     void *spans_argument;
     dtkv_migrator_fn *on_migration; // may be NULL
     void *migration_argument;
+    struct raft_topic_outbox *outbox; // Borrowed: it gets the messages of topics. May be NULL.
 } dtkv_store_options_t;
 
 // How an entry ended.

@@ -42,7 +42,7 @@ static uint64_t s_digest (const dtkv_store_t *self, uint64_t applied_index,
                           uint64_t cluster_time_ms)
 {
     return dtkv_digest_state (dtkv_tree_digest ((dtkv_tree_t *) &self->tree) + s_agreed (self) +
-                                  s_forgotten (self) + s_remotes (self),
+                                  s_forgotten (self) + s_remotes (self) + self->topics.sums.digest,
                               dtkv_sessions_digest ((dtkv_sessions_t *) &self->sessions),
                               applied_index, cluster_time_ms);
 }
@@ -55,7 +55,7 @@ uint64_t dtkv_store_digest (const dtkv_store_t *self)
 uint64_t dtkv_store_digest_recompute (const dtkv_store_t *self)
 {
     return dtkv_digest_state (dtkv_tree_digest_recompute (&self->tree) + s_agreed (self) +
-                                  s_forgotten (self) + s_remotes (self),
+                                  s_forgotten (self) + s_remotes (self) + self->topics.sums.digest,
                               dtkv_sessions_digest_recompute (&self->sessions), self->applied_index,
                               self->cluster_time_ms);
 }

@@ -6,6 +6,7 @@
 
 #include "dtkv/core/dtkv_snapshot.h"
 #include "dtkv/core/dtkv_store.h"
+#include "dtkv/core/topic/dtkv_topics.h"
 #include "dtkv/core/tree/dtkv_access.h"
 #include "dtkv/core/tree/dtkv_session.h"
 #include "dtkv/core/tree/dtkv_tree.h"
@@ -25,6 +26,7 @@ struct dtkv_store {
     dtkv_agreed_t agreed;
     dtkv_tree_t tree;
     dtkv_sessions_t sessions;
+    dtkv_topics_t topics;
     dtkv_history_t history;
     dtkv_access_t access;        // derived from the tree
     const dtkv_access_t *newer;  // borrowed: judges reads instead; NULL: that does

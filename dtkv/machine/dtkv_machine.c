@@ -9,6 +9,7 @@
 #include "base/dt_memory.h"
 #include "dtkv/core/dtkv_snapshot.h"
 #include "dtkv/core/ops/dtkv_refusal.h"
+#include "dtkv/core/topic/dtkv_topics.h"
 #include "dtkv/machine/dtkv_config.h"
 #include "dtkv/machine/watch_feed.h"
 #include "transport/protocol/msgpack_writer.h"
@@ -38,6 +39,7 @@ typedef struct {
     rules_reader_t rules;          // of the node
     raft_memory_t *memory;         // borrowed: of the node; NULL: nobody counts
     uint64_t memory_told;          // bytes that are counted there for this state
+    raft_topic_outbox_t outbox;    // Every store made here writes to it.
 } s_machine_t;
 
 static s_machine_t *s_of (dt_machine_t *machine)
@@ -161,18 +163,22 @@ static uint32_t s_status (const dt_machine_t *self, dt_buffer_t *map)
     protocol_status_add_uint (map, "quota_use_percent",
                               dtkv_quotas_use_percent (&tree->quotas, tree));
     protocol_status_add_uint (map, "lock_contenders", tree->temporaries.contenders);
+    protocol_status_add_uint (map, "topics", tree->topics->count);
+    protocol_status_add_uint (map, "topic_messages", tree->topics->sums.messages);
+    protocol_status_add_uint (map, "topic_bytes", tree->topics->sums.bytes);
+    protocol_status_add_uint (map, "topic_published", tree->topics->published);
     const bool has_offset = tree->migration.index_offset > 0;
     if (has_offset) {
         protocol_status_add_uint (map, "index_offset", tree->migration.index_offset);
     }
     if (!s_of_const (self)->watches) {
-        return 10 + has_offset;
+        return 14 + has_offset;
     }
     protocol_status_add_uint (map, "history_bytes",
                               dtkv_history_bytes (dtkv_store_history (store)));
     protocol_status_add_uint (map, "history_from",
                               dtkv_history_oldest (dtkv_store_history (store)));
-    return 12 + has_offset;
+    return 16 + has_offset;
 }
 
 static dt_machine_snapshot_t *s_snapshot_begin (dt_machine_t *self)
@@ -284,6 +290,7 @@ static void s_destroy (dt_machine_t *self)
     dtkv_restore_destroy (&machine->restore);
     watch_feed_destroy (&machine->watches);
     dtkv_store_destroy (&machine->store);
+    raft_topic_outbox_deinit (&machine->outbox);
     for (s_limits_t *limits = machine->limits; limits;) {
         s_limits_t *older = limits->older;
         free (limits);
@@ -321,7 +328,8 @@ dt_machine_t *dtkv_machine_new (const dtkv_store_options_t *options)
     s_machine_t *self = dt_zalloc (1, sizeof *self);
     self->machine.ops = &s_ops;
     self->options = *options;
-    self->store = dtkv_store_new (options);
+    self->options.outbox = &self->outbox;
+    self->store = dtkv_store_new (&self->options);
     s_follow_limits (self);
     return &self->machine;
 }
@@ -331,6 +339,11 @@ void dtkv_machine_let_watch (dt_machine_t *self, const dtkv_watches_options_t *o
     s_machine_t *machine = s_of (self);
     dt_assert (!machine->watches);
     machine->watches = watch_feed_new (options, machine->store, &machine->rules);
+}
+
+raft_topic_outbox_t *dtkv_machine_outbox (dt_machine_t *self)
+{
+    return self->ops == &s_ops ? &s_of (self)->outbox : NULL;
 }
 
 raft_feed_t *dtkv_machine_feed (dt_machine_t *self)

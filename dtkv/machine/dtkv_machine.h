@@ -57,5 +57,6 @@ void dtkv_machine_tell_sender (dt_machine_t *self, uint64_t client_id);
 void dtkv_machine_tell_level (dt_machine_t *self, uint32_t level);
 uint64_t dtkv_machine_index_offset (const dt_machine_t *self);
 raft_feed_t *dtkv_machine_feed (dt_machine_t *self);
+struct raft_topic_outbox *dtkv_machine_outbox (dt_machine_t *self);
 
 #endif // DTKV_MACHINE_H

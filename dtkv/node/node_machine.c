@@ -4,6 +4,7 @@
 
 #include "base/dt_assert.h"
 #include "dtkv/cluster/cluster_catalog.h"
+#include "dtkv/core/ops/dtkv_room.h"
 #include "dtkv/core/ops/dtkv_work.h"
 #include "dtkv/machine/dtkv_machine.h"
 #include "dtkv/machine/session_machine.h"
@@ -246,6 +247,8 @@ const raft_machine_talk_t node_machine_talk = {
     .tell_level = dtkv_machine_tell_level,
     .index_offset = dtkv_machine_index_offset,
     .feed = dtkv_machine_feed,
+    .outbox = dtkv_machine_outbox,
+    .publishes = dtkv_room_publishes,
 };
 
 void node_machine_limits (const node_config_t *config, protocol_limits_t *told)

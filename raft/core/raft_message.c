@@ -49,6 +49,12 @@ const char *raft_message_name (raft_message_kind_t kind)
         return "snapshot_chunk";
     case RAFT_MESSAGE_SNAPSHOT_REPLY:
         return "snapshot_reply";
+    case RAFT_MESSAGE_FILE_ASK:
+        return "file_ask";
+    case RAFT_MESSAGE_FILE_BLOCKS:
+        return "file_blocks";
+    case RAFT_MESSAGE_LOW_ON_SPACE:
+        return "low_on_space";
     }
     return "unknown";
 }

@@ -26,6 +26,9 @@ typedef enum {
     // Snapshots, between the snapshot actors (raft/snapshot/raft_snapshot_wire.h).
     RAFT_MESSAGE_SNAPSHOT_CHUNK = 16,
     RAFT_MESSAGE_SNAPSHOT_REPLY = 17,
+    RAFT_MESSAGE_FILE_ASK = 18, // This and the next two: raft/topic/raft_files_peers.c.
+    RAFT_MESSAGE_FILE_BLOCKS = 19,
+    RAFT_MESSAGE_LOW_ON_SPACE = 20,
 } raft_message_kind_t;
 
 enum {
@@ -142,5 +145,10 @@ void raft_message_destroy (raft_message_t **self_p);
 
 // The name of a kind in lower case.
 const char *raft_message_name (raft_message_kind_t kind);
+
+static inline bool raft_message_is_of_files (uint8_t kind)
+{
+    return kind >= RAFT_MESSAGE_FILE_ASK && kind <= RAFT_MESSAGE_LOW_ON_SPACE;
+}
 
 #endif // RAFT_MESSAGE_H

@@ -126,6 +126,11 @@ static void s_propose (raft_group_t *self, net_requests_t *requests)
                                "the group's access rules are being updated; try again soon");
         return;
     }
+    raft_group_hold_publishes (self, requests);
+    if (requests->count == 0) {
+        net_requests_free (requests);
+        return;
+    }
     raft_bound_t bound;
     raft_core_bound (self->core, &bound);
     if (bound.room != RAFT_ROOM_ANY && self->options.needs) {
@@ -273,6 +278,9 @@ static bool s_forward (raft_group_t *self, actor_message_t *message)
     case NET_ADMIN:
         s_on_requests (self, (net_requests_t *) message);
         return true;
+    case FILES_MEMBERS:
+        raft_group_name_others (self, (files_members_t *) message);
+        return true;
     case PEER_MESSAGE:
         raft_group_on_peer (self, (peer_message_t *) message);
         return true;
@@ -338,6 +346,11 @@ static void s_handle (raft_group_t *self, actor_message_t *message)
     case SNAPSHOT_SAVED:
         s_on_snapshot_saved (self, (snapshot_saved_t *) message);
         break;
+    case FILES_WANT_SNAPSHOT:
+        if (self->core) {
+            raft_group_step (self, &(raft_event_t){.kind = RAFT_EVENT_SNAPSHOT_TAKE});
+        }
+        break;
     case SNAPSHOT_BACKED_UP:
         raft_group_on_backed_up (self, (snapshot_backed_up_t *) message);
         break;
@@ -345,6 +358,10 @@ static void s_handle (raft_group_t *self, actor_message_t *message)
         raft_group_on_snapshot_sent (self, (snapshot_sent_t *) message);
         break;
     case SNAPSHOT_DISK_FAILED:
+        if (!self->core) {
+            raft_group_fail (self, DT_ERR_DISK_FAILED, "its message files cannot be written");
+            break;
+        }
         raft_group_step (
             self, &(raft_event_t){.kind = RAFT_EVENT_DISK_FAILED, .failed.rc = DT_ERR_DISK_FAILED});
         break;

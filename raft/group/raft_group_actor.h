@@ -16,6 +16,7 @@
 #include "raft/core/raft_pace.h"
 #include "raft/group/raft_measures.h"
 #include "raft/group/raft_memory.h"
+#include "raft/machine/raft_topic_gate.h"
 #include "storage/node/disk_reserve.h"
 #include "transport/net/net_guard.h"
 
@@ -72,6 +73,8 @@ typedef struct {
     actor_t *ttl;        // The ttl actor of the group's lane.
     const dt_env_t *env; // Borrowed. NULL selects that of the host.
     bool is_hidden;      // It holds the cluster's catalog. Its failure never ends the process.
+    const raft_topic_gate_t *topic_gate; // Borrowed. NULL if the machine cannot have topics.
+    bool (*publishes) (uint16_t operation, const uint8_t *body, size_t bytes); // Set if there is one.
 } raft_group_options_t;
 
 // To the keeper of the node: this node has no part in the group any more, or has again. No more

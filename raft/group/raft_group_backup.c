@@ -74,6 +74,9 @@ bool raft_group_take_queued_snapshots (raft_group_t *self)
 void raft_group_answer_snapshot (raft_group_t *self, const raft_effect_t *effect)
 {
     net_requests_t *requests = effect->snapshot_answer.request;
+    if (!requests) {
+        return; // It was taken to release message files.
+    }
     // An idle node answers with the same snapshot again and again. One that was complete yesterday
     // is no backup of today if the node has been cut off since.
     bool confirmed = requests->passed.agreed_ns != 0;

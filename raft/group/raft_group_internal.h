@@ -223,4 +223,14 @@ void raft_group_leave_recovery (raft_group_t *self);
 void raft_group_on_loaded (raft_group_t *self, snapshot_loaded_t *loaded);
 void raft_group_on_opened (raft_group_t *self, const log_writer_opened_t *opened);
 
+// --- raft_group_topics.c -------------------------------------------------------------------------
+
+// Refuse the writes that publish, if the message files cannot take more. The batch may become empty.
+void raft_group_hold_publishes (raft_group_t *self, net_requests_t *requests);
+
+// Each of these takes its message.
+void raft_group_name_others (raft_group_t *self, files_members_t *members);
+void raft_group_on_files_message (raft_group_t *self, peer_message_t *peer);
+void raft_group_on_topic_file_read (raft_group_t *self, net_requests_t *requests);
+
 #endif // RAFT_GROUP_INTERNAL_H

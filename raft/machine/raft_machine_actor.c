@@ -213,6 +213,8 @@ static int64_t s_wake_at_ns (const raft_machine_host_t *self)
     if (self->last_chunk) {
         wake_at_ns = self->env->now_ns (self->env) + TRAIL_MS * INT64_C (1000000);
     }
+    const int64_t topics_ns = raft_machine_topics_due_ns (self);
+    wake_at_ns = topics_ns < wake_at_ns ? topics_ns : wake_at_ns;
     for (size_t i = 0; i < self->waiting_count; i++) {
         if (self->waiting[i]->deadline_ns < wake_at_ns) {
             wake_at_ns = self->waiting[i]->deadline_ns;
@@ -230,6 +232,7 @@ static void s_settle (raft_machine_host_t *self)
 {
     raft_machine_send_replies (self);
     s_tell_applied (self, false);
+    raft_machine_settle_topics (self);
     s_ask_waiting (self);
     raft_machine_finish_snapshot (self);
     if (self->ending) {
@@ -341,11 +344,13 @@ static void s_foresee_entries (raft_machine_host_t *self, const machine_apply_t 
     self->machine->ops->foresee (self->machine, coming, count);
 }
 
-// Whoever writes the trail down is slower than the machine.
+// The audit file or the message files are written more slowly than the machine fills them.
 static void s_await_room (raft_machine_host_t *self)
 {
-    while (self->side_effects.has_room &&
-           !self->side_effects.has_room (self->side_effects.context)) {
+    while ((self->side_effects.has_room &&
+            !self->side_effects.has_room (self->side_effects.context)) ||
+           (self->topic_gate && raft_topic_gate_delays_entries (self->topic_gate) && !self->ending)) {
+        raft_machine_send_outbox (self);
         raft_machine_send_replies (self);
         if (fiber_sleep_until (self->env->now_ns (self->env) + TRAIL_MS * INT64_C (1000000)) != 0) {
             return; // the node stops
@@ -470,6 +475,10 @@ uint32_t raft_machine_read (raft_machine_host_t *self, const net_requests_t *req
             if (self->progress.is_long) {
                 break;
             }
+            if (code == RAFT_READ_PLANNED && self->outbox) {
+                raft_machine_take_plan (self, requests, i, index);
+                code = RAFT_MACHINE_FORWARDED;
+            }
             if (code == RAFT_MACHINE_FORWARDED) {
                 waiting++;
                 continue;
@@ -512,6 +521,7 @@ static void s_on_reads (raft_machine_host_t *self, net_requests_t *requests)
 static void s_status (raft_machine_host_t *self, machine_status_t *status)
 {
     status->count += self->machine->ops->status (self->machine, &status->pairs);
+    status->count += raft_machine_topic_status (self, &status->pairs);
     if (raft_machine_stream_status (self, status)) {
         return;
     }
@@ -617,6 +627,7 @@ static void s_run (void *argument)
         s_rest (self);
         s_settle (self);
     }
+    raft_machine_end_topic_waits (self);
     raft_machine_refuse_reads (self, DT_ERR_STOPPING, NULL);
     raft_machine_send_replies (self);
     raft_machine_close_streams (self);
@@ -630,6 +641,8 @@ raft_machine_host_t *raft_machine_host_new (actor_host_t *host,
     self->machine = options->machine;
     self->talk = options->talk;
     self->watch = options->watch;
+    self->topic_gate = options->topic_gate;
+    self->outbox = self->topic_gate ? self->talk.outbox (self->machine) : NULL;
     self->grow_heap = options->grow_heap;
     self->side_effects = options->trail;
     self->group_id = options->group_id;

@@ -15,6 +15,7 @@
 #include "raft/core/raft_config.h"
 #include "raft/machine/raft_machine_talk.h"
 #include "raft/machine/raft_side_effects.h"
+#include "raft/machine/raft_topic_gate.h"
 #include "storage/log/log_entry.h"
 #include "transport/net/net_messages.h"
 
@@ -129,6 +130,7 @@ typedef struct {
     uint32_t group_id;
     const dt_env_t *env; // Borrowed. NULL selects that of the host.
     void (*grow_heap) (bool ahead); // dt_heap_grow, for large restores and replays. May be NULL.
+    const raft_topic_gate_t *topic_gate; // Borrowed. NULL if the machine cannot have topics.
 } raft_machine_host_options_t;
 
 // Create the actor on a host.

@@ -6,6 +6,7 @@
 
 #include "raft/machine/raft_machine_actor.h"
 #include "raft/machine/raft_stream_routes.h"
+#include "raft/machine/raft_topic_outbox.h"
 #include "raft/machine/raft_turns.h"
 #include "raft/machine/raft_watch_sender.h"
 
@@ -25,6 +26,8 @@ typedef struct {
     uint32_t restarts;           // How often entries have changed what it had read.
     bool is_long;                // It has been suspended at least once.
 } raft_progress_t;
+
+typedef struct raft_topic_waiters raft_topic_waiters_t;
 
 struct raft_machine_host {
     actor_t *actor;                   // owned by its host
@@ -73,6 +76,10 @@ struct raft_machine_host {
     bool is_interrupted;              // Other fibers run in the middle of that request.
     int64_t slice_begun_ns;           // When that request began or continued.
     int64_t earlier_slices_ns;        // Its work before then.
+
+    const raft_topic_gate_t *topic_gate; // As in the options.
+    raft_topic_outbox_t *outbox;         // The machine's, if there is a gate.
+    raft_topic_waiters_t *topic_waiters; // Owned: the reads that wait for messages; or NULL.
 };
 
 static inline void raft_machine_send_replies (raft_machine_host_t *self)
@@ -154,6 +161,24 @@ void raft_machine_end_streams (raft_machine_host_t *self);
 
 // The same as the actor's last action. It waits until the watch actor has let go of the machine.
 void raft_machine_close_streams (raft_machine_host_t *self);
+
+// Send the machine's new blocks to the snapshot actor.
+void raft_machine_send_outbox (raft_machine_host_t *self);
+
+// Take a read that the machine has answered with RAFT_READ_PLANNED. The plan is in self->body.
+void raft_machine_take_plan (raft_machine_host_t *self, const net_requests_t *requests, uint32_t at,
+                             uint64_t index);
+
+// Send the outbox, and continue the reads whose wait for messages is over. Call it between requests, and
+// at raft_machine_topics_due_ns.
+void raft_machine_settle_topics (raft_machine_host_t *self);
+int64_t raft_machine_topics_due_ns (const raft_machine_host_t *self);
+
+// Answer all reads that wait for messages.
+void raft_machine_end_topic_waits (raft_machine_host_t *self);
+
+// Add the figures about message files to a status. Returns their number.
+uint32_t raft_machine_topic_status (const raft_machine_host_t *self, dt_buffer_t *map);
 
 // Begin to read a snapshot of the state as it is. Takes the message.
 void raft_machine_snapshot_begin (raft_machine_host_t *self, machine_snapshot_t *snapshot);

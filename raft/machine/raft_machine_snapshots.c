@@ -18,6 +18,7 @@ void raft_machine_snapshot_begin (raft_machine_host_t *self, machine_snapshot_t 
         return;
     }
     dt_assert (!self->reading);
+    raft_machine_send_outbox (self); // The snapshot names these blocks.
     dt_assert (self->machine->ops->applied (self->machine) == snapshot->meta.index);
     self->reading = self->machine->ops->snapshot_begin (self->machine);
     if (self->side_effects.mark) {
@@ -94,6 +95,8 @@ void raft_machine_restore (raft_machine_host_t *self, const machine_restore_t *r
     }
     raft_machine_note_loaded (self, restore->bytes.bytes);
     machine_restored_t *restored = raft_machine_message_new (MACHINE_RESTORED);
+    raft_machine_send_outbox (self);
+    raft_machine_end_topic_waits (self);
     // A machine need not answer queries while its state is being replaced.
     raft_machine_refuse_reads (self, DT_ERR_NOT_READY,
                                "this node is loading a snapshot; try again soon");

@@ -46,6 +46,10 @@ typedef struct {
     // The feed by which the watch actor serves the machine's streams. If there is none, the machine's
     // own actor serves them, through the stream_* functions.
     raft_feed_t *(*feed) (dt_machine_t *machine);
+    // The outbox of a machine that can have topics (raft_topic_outbox.h), or NULL.
+    struct raft_topic_outbox *(*outbox) (dt_machine_t *machine);
+    // Whether a write to such a machine may append messages. Set if `outbox` is.
+    bool (*publishes) (uint16_t operation, const uint8_t *body, size_t bytes);
 } raft_machine_talk_t;
 
 #endif // RAFT_MACHINE_TALK_H

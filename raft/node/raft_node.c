@@ -134,6 +134,7 @@ raft_node_t *raft_node_new (const raft_node_options_t *options)
     s_take_lanes (self, options);
     s_new_lane_actors (self);
     self->pace.bytes_per_second = options->catch_up_rate;
+    raft_node_init_topic_budget (self, options->memory);
     pthread_mutex_init (&self->lock, NULL);
     if (options->reserve) {
         self->disk_keeper = disk_keeper_new (options->lanes[0].disk, options->reserve);

@@ -44,6 +44,25 @@ static uint64_t s_uncommitted_bytes_max (const raft_memory_t *memory)
     return part > 0 && part < UNCOMMITTED_BYTES_MAX ? part : UNCOMMITTED_BYTES_MAX;
 }
 
+void raft_node_init_topic_budget (raft_node_t *self, const raft_memory_t *memory)
+{
+    enum { SCRUB_BYTES_PER_SECOND = 8 * 1024 * 1024 };
+    self->topic_budget.bytes_max = s_uncommitted_bytes_max (memory) / 2;
+    self->topic_budget.scrub.bytes_per_second = SCRUB_BYTES_PER_SECOND;
+}
+
+static raft_topic_gate_t *s_new_topic_gate (raft_node_t *node, const raft_node_group_t *group)
+{
+    const raft_machine_talk_t *talk = &node->options.talk;
+    if (group->is_hidden || !talk->outbox || !talk->outbox (group->machine)) {
+        return NULL;
+    }
+    raft_topic_gate_t *gate = dt_zalloc (1, sizeof *gate);
+    gate->budget = &node->topic_budget;
+    atomic_init (&gate->low_until_ns, INT64_MIN);
+    return gate;
+}
+
 // --- actors --------------------------------------------------------------------------------------
 
 static int s_check (void *argument, uint32_t operation, const uint8_t *body, size_t bytes,
@@ -128,6 +147,8 @@ static void s_new_raft_group (raft_node_t *node, raft_hosted_t *self,
     wanted.closes_orphans = options->talk.orphans != NULL;
     wanted.snapshot_after_entries = options->snapshot_after_entries;
     wanted.needs = options->needs;
+    wanted.topic_gate = self->topic_gate;
+    wanted.publishes = options->talk.publishes;
     wanted.guard = options->guard;
     wanted.memory = options->memory;
     wanted.measures = &node->measures;
@@ -191,6 +212,7 @@ static void s_new_disk_actors (raft_node_t *node, raft_hosted_t *self, const dt_
                                                           .env = s_env (node, self),
                                                           .is_hidden = self->is_hidden,
                                                           .restores_aside = aside,
+                                                          .topic_gate = self->topic_gate,
                                                           .reserve = options->reserve,
                                                       });
 }
@@ -208,6 +230,7 @@ static void s_new_machine (const raft_node_t *node, raft_hosted_t *self, dt_mach
                                                                     .machine = machine,
                                                                     .talk = node->options.talk,
                                                                     .watch = watch,
+                                                                    .topic_gate = self->topic_gate,
                                                                     .grow_heap = node->options.grow_heap,
                                                                     .trail = trail,
                                                                     .env = s_env (node, self),
@@ -245,6 +268,7 @@ void raft_hosted_destroy (raft_hosted_t **self_p)
     log_writer_destroy (&self->log_writer);
     raft_snapshots_destroy (&self->snapshots);
     raft_machine_host_destroy (&self->machine);
+    free (self->topic_gate);
     free (self->contacts);
     free (self);
 }
@@ -402,6 +426,7 @@ void raft_node_host (raft_node_t *self, const raft_node_group_t *group)
     hosted->contacts =
         group->contacts ? dt_memdup (group->contacts, sizeof *group->contacts) : NULL;
     atomic_fetch_add (&self->alive, !group->is_hidden);
+    hosted->topic_gate = s_new_topic_gate (self, group);
     s_new_raft_group (self, hosted, group);
     s_new_disk_actors (self, hosted, group->machine);
     s_new_machine (self, hosted, group->machine);

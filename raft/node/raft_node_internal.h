@@ -28,6 +28,7 @@ typedef struct {
     raft_machine_host_t *machine;
     raft_snapshots_t *snapshots;
     atomic_bool closing; // it is about to leave the node
+    raft_topic_gate_t *topic_gate; // Owned. NULL if its machine cannot have topics.
 } raft_hosted_t;
 
 struct raft_node {
@@ -46,6 +47,7 @@ struct raft_node {
     raft_keeper_t *keeper;                        // NULL: groups neither come nor go
     raft_calls_t *calls;                          // NULL: there is no service that makes calls
     raft_pace_t pace;                             // of all groups' snapshots
+    raft_topic_budget_t topic_budget;             // Of all groups' message files.
     atomic_size_t alive;                          // groups that have not failed
     atomic_uint group_changes;                    // How many groups were opened or closed.
     raft_measures_t measures;                     // that the groups add to
@@ -59,6 +61,9 @@ struct raft_node {
     size_t stop_next;       // the first that has not ended
     size_t stop_asked;      // those before it were asked
 };
+
+// Set the limits that the message files of all groups share, before the first group is hosted.
+void raft_node_init_topic_budget (raft_node_t *self, const raft_memory_t *memory);
 
 // Make the actors of a group and let them run, if the node runs.
 void raft_node_host (raft_node_t *self, const raft_node_group_t *group);

@@ -162,6 +162,13 @@ static void s_on_peer_message (raft_snapshots_t *self, peer_message_t *message)
 
 static void s_handle (raft_snapshots_t *self, actor_message_t *message)
 {
+    if (self->files && raft_files_take (self->files, message)) {
+        return;
+    }
+    // This is done here, because the machine's later blocks overtake the disk fiber's messages.
+    if (self->files && message->type == MACHINE_SNAPSHOT_BEGUN) {
+        raft_files_begin_snapshot (self->files, ((machine_snapshot_t *) message)->meta.index);
+    }
     switch (message->type) {
     case SNAPSHOT_LOAD:
     case MACHINE_RESTORED:
@@ -200,11 +207,17 @@ static void s_run (void *argument)
             s_handle (self, message);
         }
     }
+    if (self->files) {
+        raft_files_stop (self->files);
+    }
     raft_snapshot_send_cancel (self, 0);
     raft_snapshot_receiver_stop (self->receiver);
     raft_snapshot_disk_stop (self->disk);
     while (self->fibers > 0) {
         (void) fiber_condition_wait (self->ended, FIBER_FOREVER);
+    }
+    if (self->files) {
+        raft_files_join (self->files);
     }
     snapshot_store_close (&self->store);
 }
@@ -249,6 +262,11 @@ raft_snapshots_t *raft_snapshots_new (actor_host_t *host, const raft_snapshots_o
     return self;
 }
 
+static void s_on_files_failed (void *self)
+{
+    raft_snapshots_see_error (self, DT_ERR_DISK_FAILED);
+}
+
 void raft_snapshots_connect (raft_snapshots_t *self, actor_t *group, actor_t *machine,
                              actor_t *peers, actor_t *net)
 {
@@ -256,6 +274,23 @@ void raft_snapshots_connect (raft_snapshots_t *self, actor_t *group, actor_t *ma
     self->group = group;
     self->machine = machine;
     self->peers = peers;
+    if (self->options.topic_gate) {
+        self->files = raft_files_new (&(raft_files_options_t){
+            .actor = self->actor,
+            .group = group,
+            .peers = peers,
+            .env = self->env,
+            .vfs = self->options.vfs,
+            .directory = self->directory,
+            .group_id = self->options.identity.group_id,
+            .node_id = self->options.identity.node_id,
+            .gate = self->options.topic_gate,
+            .reserve = self->options.reserve,
+            .pace = self->options.pace,
+            .on_disk_failed = s_on_files_failed,
+            .context = self,
+        });
+    }
 }
 
 void raft_snapshots_destroy (raft_snapshots_t **self_p)
@@ -265,6 +300,7 @@ void raft_snapshots_destroy (raft_snapshots_t **self_p)
     if (!self) {
         return;
     }
+    raft_files_destroy (&self->files);
     raft_snapshot_disk_destroy (&self->disk);
     raft_snapshot_receiver_destroy (&self->receiver);
     raft_snapshot_serving_destroy (&self->serving);

@@ -5,6 +5,7 @@
 // chunk by chunk at the pace of the disk, so that neither memory nor a write waits for the whole.
 // Loading: a snapshot is fed to the machine piece by piece and its digest compared afterwards.
 // Sending and receiving: raft_snapshot_send.c and raft_snapshot_receive.c say how.
+// The actor also runs the message files that snapshots name (raft/topic/raft_files.h).
 
 #ifndef RAFT_SNAPSHOT_ACTOR_H
 #define RAFT_SNAPSHOT_ACTOR_H
@@ -12,6 +13,7 @@
 #include "actors/actor.h"
 #include "raft/core/raft_pace.h"
 #include "raft/machine/raft_machine_actor.h"
+#include "raft/topic/raft_files.h"
 #include "storage/node/disk_reserve.h"
 #include "storage/storage_identity.h"
 #include "storage/vfs/vfs.h"
@@ -114,6 +116,7 @@ typedef struct {
     const dt_env_t *env; // Borrowed. NULL selects that of the host.
     bool is_hidden;      // Its messages carry PEER_KIND_HIDDEN.
     bool restores_aside; // See raft_machine_talk_t. A start then reads the snapshot only once.
+    raft_topic_gate_t *topic_gate; // Borrowed. NULL if the machine cannot have topics.
 } raft_snapshots_options_t;
 
 // Create the actor on a host.

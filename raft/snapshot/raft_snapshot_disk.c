@@ -25,6 +25,7 @@ struct snapshot_disk {
     bool unverified;      // It is verified only as it is loaded, so another may have to follow.
     bool loading_first;   // the next piece is the first
     bool loading_last;    // the last piece was sent
+    topic_manifest_t manifest; // The message files that it names.
 };
 
 static void s_ask_machine (snapshot_disk_t *self, uint16_t type)
@@ -40,12 +41,16 @@ static void s_end_saving (snapshot_disk_t *self, int rc, uint64_t bytes)
     raft_snapshots_t *owner = self->snapshots;
     if (rc != 0) {
         // On a disk that is full it is tried again and again: that was said.
-        bool expected = rc == DT_ERR_NO_SPACE && raft_snapshots_lack_room (owner);
+        bool expected = (rc == DT_ERR_NO_SPACE && raft_snapshots_lack_room (owner)) ||
+                        rc == DT_ERR_STOPPING;
         dt_log (owner->env, expected ? DT_LOG_DEBUG : DT_LOG_WARN, actor_name (owner->actor),
                 "snapshot %llu could not be saved: %s",
                 (unsigned long long) self->saving->meta.index, dt_error_text (rc));
     }
     snapshot_writer_abort (&self->writer);
+    if (owner->files) {
+        raft_files_end_snapshot (owner->files, rc == 0 ? bytes : 0);
+    }
     s_ask_machine (self, MACHINE_SNAPSHOT_END);
     snapshot_saved_t *saved = raft_snapshots_message_new (SNAPSHOT_SAVED);
     saved->rc = rc;
@@ -90,7 +95,8 @@ static void s_on_begun (snapshot_disk_t *self, machine_snapshot_t *begun)
 static int s_finish_saving (snapshot_disk_t *self, snapshot_info_t *info)
 {
     raft_snapshots_t *owner = self->snapshots;
-    int rc = snapshot_writer_finish (&self->writer, self->saving->digest, info);
+    int rc = owner->files ? raft_files_sync (owner->files) : 0;
+    rc = rc ? rc : snapshot_writer_finish (&self->writer, self->saving->digest, info);
     if (rc == 0) {
         owner->base = info->index > owner->base ? info->index : owner->base;
         rc = raft_snapshots_prune (owner);
@@ -139,6 +145,10 @@ static void s_answer_loaded (snapshot_disk_t *self, int rc, bool found)
         loaded->rc = raft_config_decode (meta->config, meta->config_bytes, &loaded->meta.config);
         owner->base = self->info.index;
     }
+    if (loaded->rc == 0 && owner->files) {
+        raft_files_load (owner->files, loaded->meta.index, &self->manifest);
+    }
+    topic_manifest_deinit (&self->manifest);
     snapshot_reader_close (&self->reader);
     actor_answer (owner->actor, owner->group, &loaded->message);
 }
@@ -162,6 +172,9 @@ static int s_send_piece (snapshot_disk_t *self)
     const uint8_t *data;
     size_t bytes;
     int rc = snapshot_reader_next (self->reader, &data, &bytes);
+    if (rc == 0 && owner->files) {
+        rc = topic_manifest_feed (&self->manifest, data, bytes);
+    }
     if (rc != 0) {
         return rc;
     }
@@ -241,6 +254,7 @@ static void s_on_unreadable (snapshot_disk_t *self, int rc)
         return;
     }
     self->unverified = false;
+    topic_manifest_deinit (&self->manifest);
     snapshot_reader_close (&self->reader);
     if (!self->loading_first) {
         machine_restore_t *restore = raft_machine_message_new (MACHINE_RESTORE);
@@ -402,6 +416,7 @@ void raft_snapshot_disk_destroy (snapshot_disk_t **self_p)
         actor_message_t *message = left;
         actor_message_free (&message);
     }
+    topic_manifest_deinit (&self->manifest);
     fiber_channel_destroy (&self->messages);
     free (self);
 }

@@ -36,6 +36,7 @@ struct raft_snapshots {
     snapshot_disk_t *disk;            // owned
     snapshot_receiver_t *receiver;    // owned
     snapshot_serving_t *serving;      // owned
+    raft_files_t *files;              // Owned. NULL if the machine cannot have topics.
     snapshot_sender_t *senders;       // that were not cancelled
     unsigned fibers;                  // besides main
     fiber_condition_t *ended;         // one of them has ended

@@ -48,6 +48,9 @@ static void s_answer (snapshot_serving_t *self, const net_requests_t *requests)
     size_t got = 0;
     int rc = protocol_piece_read ((msgpack_slice_t){request->body, request->body_bytes}, &index,
                                   &offset);
+    if (rc == 0 && owner->files) {
+        raft_files_pin (owner->files, index);
+    }
     if (rc == 0) {
         rc = owner->store ? snapshot_store_read (owner->store, index, offset, self->piece,
                                                  PIECE_BYTES, &got, &total)

@@ -3,7 +3,7 @@
 // Pieces are written in order, through the store's writer; what comes early or damaged is asked for
 // again, what comes twice is acknowledged again. When the last one is there the writer makes the
 // snapshot durable and verifies it; only then is the group told, and only then the sender
-// [DISK-18].
+// [DISK-18]. The message files that it names are fetched before that.
 //
 // Which transfer wins. Every chunk carries the term of the leader that sends it. A chunk of a lower
 // term than one seen before is dropped. A first piece of a higher term, or of the same term under
@@ -50,6 +50,8 @@ struct snapshot_receiver {
     uint64_t state_digest;      //
     raft_snapshot_meta_t *meta; // owned; NULL: there was no transfer
     bool finishing;             // all was written, is being made durable
+    bool is_replaced;           // Another transfer has begun meanwhile.
+    topic_manifest_t manifest;  // The message files that it names.
     // What was received last and told to the group.
     raft_snapshot_meta_t *received_meta; // owned; NULL: nothing
     uint64_t received_bytes;
@@ -150,6 +152,25 @@ static void s_done (snapshot_receiver_t *self, const peer_message_t *message)
         s_note_ended (self, &(s_ended_t){.transfer = self->transfer, .next = self->next}));
 }
 
+static int s_fetch_files (snapshot_receiver_t *self)
+{
+    raft_snapshots_t *owner = self->snapshots;
+    const raft_config_t *config = &self->meta->config;
+    raft_files_fetch_t fetch = {self->meta->index, &self->manifest, {0}, &self->is_replaced};
+    raft_node_list_t *sources = &fetch.sources;
+    sources->ids[sources->count++] = self->from;
+    for (uint32_t i = 0; i < config->nodes_count && sources->count < RAFT_CONFIG_NODES_MAX; i++) {
+        const uint32_t id = config->nodes[i].id;
+        if (id != self->from && id != owner->options.identity.node_id) {
+            sources->ids[sources->count++] = id;
+        }
+    }
+    self->is_replaced = false;
+    const int rc = raft_files_fetch (owner->files, &fetch);
+    topic_manifest_deinit (&self->manifest);
+    return rc;
+}
+
 static void s_finish (snapshot_receiver_t *self, const peer_message_t *message)
 {
     raft_snapshots_t *owner = self->snapshots;
@@ -158,7 +179,8 @@ static void s_finish (snapshot_receiver_t *self, const peer_message_t *message)
     }
     snapshot_info_t info;
     self->finishing = true;
-    int rc = snapshot_writer_finish (&self->writer, self->state_digest, &info);
+    int rc = owner->files ? s_fetch_files (self) : 0;
+    rc = rc ? rc : snapshot_writer_finish (&self->writer, self->state_digest, &info);
     self->finishing = false;
     if (rc != 0) {
         s_fail (self, message, rc);
@@ -193,6 +215,9 @@ static void s_take_piece (snapshot_receiver_t *self, const peer_message_t *messa
         return;
     }
     int rc = snapshot_writer_add (self->writer, chunk->data, chunk->bytes);
+    if (rc == 0 && self->snapshots->files) {
+        rc = topic_manifest_feed (&self->manifest, chunk->data, chunk->bytes);
+    }
     if (rc != 0) {
         s_fail (self, message, rc);
         return;
@@ -244,6 +269,7 @@ static void s_begin (snapshot_receiver_t *self, const peer_message_t *message,
     self->transfer = chunk->transfer;
     self->from = message->node_id;
     self->next = 0;
+    topic_manifest_deinit (&self->manifest);
     self->total = chunk->total;
     self->state_digest = chunk->state_digest;
     self->meta = self->meta ? self->meta : dt_zalloc (1, sizeof *self->meta);
@@ -342,8 +368,12 @@ static void s_run (void *argument)
 static bool s_answer_while_finishing (snapshot_receiver_t *self, const peer_message_t *message)
 {
     snapshot_chunk_t chunk;
-    if (!self->finishing || snapshot_chunk_decode (message->data, message->bytes, &chunk) != 0 ||
-        chunk.transfer != self->transfer || message->node_id != self->from) {
+    if (!self->finishing || snapshot_chunk_decode (message->data, message->bytes, &chunk) != 0) {
+        return false;
+    }
+    if (chunk.transfer != self->transfer || message->node_id != self->from) {
+        self->is_replaced |= chunk.offset == 0 && message->term >= self->term &&
+                             !s_find_ended (self, chunk.transfer);
         return false;
     }
     s_acknowledge (self, message, false);
@@ -395,6 +425,7 @@ void raft_snapshot_receiver_destroy (snapshot_receiver_t **self_p)
         peer_message_destroy (&message);
     }
     fiber_channel_destroy (&self->messages);
+    topic_manifest_deinit (&self->manifest);
     free (self->meta);
     free (self->received_meta);
     free (self);

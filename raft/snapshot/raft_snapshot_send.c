@@ -171,6 +171,9 @@ static void s_send_piece (snapshot_sender_t *self)
     if (self->sent == self->acked) {
         s_rearm (self); // nothing was on its way; reading may have taken long
     }
+    if (owner->files) {
+        raft_files_pin (owner->files, self->info.index);
+    }
     uint32_t piece = owner->options.piece_bytes;
     uint32_t bytes = self->bytes < piece ? (uint32_t) self->bytes : piece;
     dt_blob_t *blob = dt_blob_new (bytes); // the reader's memory is used again

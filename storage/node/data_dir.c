@@ -439,7 +439,8 @@ static int s_clear (vfs_t *vfs, const char *path)
 // A group of the name `<id>.removed` is not there any more: take its files away.
 static int s_delete_removed (data_dir_t *self, uint32_t group_id)
 {
-    static const char *const rests[] = {".removed/log", ".removed/snapshots", ".removed"};
+    static const char *const rests[] = {".removed/log", ".removed/snapshots", ".removed/topics",
+                                        ".removed"};
     char path[DATA_DIR_PATH_BYTES];
     char mark[DATA_DIR_PATH_BYTES];
     data_dir_group_path (path, group_id);
@@ -499,8 +500,8 @@ void data_dir_removed_path (char *path, uint32_t group_id)
 
 int data_dir_discard_removed (vfs_t *vfs, uint32_t group_id)
 {
-    // The directories stay: either may be a link to another disk.
-    static const char *const parts[] = {"snapshots", "log"};
+    // The directories stay: each may be a link to another disk.
+    static const char *const parts[] = {"snapshots", "log", "topics"};
     int rc = 0;
     for (size_t i = 0; rc == 0 && i < sizeof parts / sizeof parts[0]; i++) {
         char path[DATA_DIR_PATH_BYTES];

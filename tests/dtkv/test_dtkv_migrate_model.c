@@ -89,7 +89,7 @@ static void s_dump (const dtkv_directory_t *top, dt_buffer_t *out)
                                   node->create_ms,
                                   node->modify_ms,
                                   node->writer,
-                                  node->flags & ~(uint32_t) DTKV_NODE_HIDDEN,
+                                  node->flags,
                                   lifetime.ttl_ms,
                                   lifetime.owner != 0};
         dt_buffer_append (out, walk.path.data, walk.path.bytes);

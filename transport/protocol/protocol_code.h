@@ -58,7 +58,12 @@
     X (MOUNT_POINT, 44, "the path is a mount point or contains one")                               \
     X (SPANS_GROUPS, 45, "the paths live in different groups")                                     \
     X (OVER_QUOTA, 46, "over a quota")                                                             \
-    X (SESSION_EXISTS, 47, "a session with that id is already open")
+    X (SESSION_EXISTS, 47, "a session with that id is already open")                               \
+    X (IS_TOPIC, 48, "the path is a topic, is inside one or contains one")                         \
+    X (NOT_TOPIC, 49, "not a topic")                                                               \
+    X (TRIMMED, 50, "the message at that offset has been deleted")                                 \
+    X (BEYOND_END, 51, "the offset is beyond the end of the topic")                                \
+    X (TOPIC_FULL, 52, "the topic is full")
 
 // All of them: from 64 on those of requests that did not reach the store, or not certainly.
 #define PROTOCOL_CODE_TABLE(X)                                                                     \

@@ -110,6 +110,9 @@ static const s_term_t s_terms[] = {
     {.name = "list-flags", .limit = 7, .added = true},
     {.name = "wanted", .kind = TERM_ANY},
     {.name = "goal", .kind = TERM_ANY},
+    {.name = "message", .kind = TERM_ANY},
+    {.name = "until-consumed", .limit = 1},
+    {.name = "refuse-when-full", .limit = 1},
     {.name = "dry-run", .limit = 1},
     {.name = NULL},
 };

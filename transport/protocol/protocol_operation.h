@@ -149,6 +149,8 @@ typedef enum {
        "[ [ name, number or nil ] ... ]") \
     X (SNAPSHOT_READ,      99, snapshot_read,     ADMIN,  ADMIN,   NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
        "[ index, offset ]") \
+    X (TOPIC_FILE_READ,   140, topic_file_read,   ADMIN,  ADMIN,   NO,         FIRST,    NONE,    NO,          DENIED, NONE,    \
+       "[ index, topic-id, first-offset, block, blocks ]; 1 to 128 blocks") \
     X (SNAPSHOT_TAKE,     100, snapshot_take,     ADMIN,  OPERATE, NO,         FIRST,    NONE,    NO,          YES,    NONE,    \
        "nil")
 
@@ -242,7 +244,25 @@ typedef enum {
     X (SUBTREE_STATUS,    129, subtree_status,    READ,   OPERATE, NO,         FIRST,    NONE,    NO,          DENIED, NONE,    \
        "[ [ [ session-id, opened ] ... ] ? ]; at most 4096 sessions") \
     X (SUBTREE_CHECK,     130, subtree_check,     READ,   OPERATE, NO,         FIRST,    NONE,    NO,          DENIED, NONE,    \
-       "[ path, source, target, holder ]")
+       "[ path, source, target, holder ]") \
+    X (TOPIC_SET,         132, topic_set,         WRITE,  ADMIN,   NO,         TOPICS,   ONE,     GUARDED,     YES,    SMALL,   \
+       "[ path, mode, [ keep-ms ?, bytes-max ?, messages-max ?, until-consumed ?, refuse-when-full ? ], flags ? ]; " \
+       "mode 0 to 2, keep-ms 0 or from 1 s to 100 years, bytes-max 0 or at least 65536") \
+    X (TOPIC_REMOVE,      133, topic_remove,      WRITE,  ADMIN,   NO,         TOPICS,   ONE,     GUARDED,     YES,    NONE,    \
+       "[ path, topic-id ? ]") \
+    X (TOPIC_TRIM,        134, topic_trim,        WRITE,  ADMIN,   NO,         TOPICS,   ONE,     GUARDED,     YES,    NONE,    \
+       "[ path, offset, topic-id ? ]") \
+    X (TOPIC_GET,         135, topic_get,         READ,   READ,    NO,         TOPICS,   ONE,     TRANSACTION, NO,     NONE,    \
+       "[ path ]") \
+    X (TOPIC_LIST,        136, topic_list,        READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
+       "[ path, items-max ?, after ? ]") \
+    X (PUBLISH,           137, publish,           WRITE,  WRITE,   NO,         TOPICS,   ONE,     BOTH,        FAILED, ANY,     \
+       "[ path, [ message ... ] ]; at least one message, each an array of a value, an optional key, and the names " \
+       "and values of at most 128 headers") \
+    X (TOPIC_READ,        138, topic_read,        READ,   READ,    NO,         FIRST,    ONE,     NO,          NO,     NONE,    \
+       "[ path, start, number, items-max ?, bytes-max ?, wait-ms ?, topic-id ? ]; start 0 to 3, wait-ms at most 60000") \
+    X (POSITION_SET,      139, position_set,      WRITE,  WRITE,   NO,         TOPICS,   ONE,     BOTH,        FAILED, SMALL,   \
+       "[ path, offset or nil, topic-id ? ]")
 
 // Watches of the tree.
 #define PROTOCOL_WATCH_TABLE(X) \

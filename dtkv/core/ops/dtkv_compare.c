@@ -2,6 +2,7 @@
 
 #include "base/dt_assert.h"
 #include "dtkv/core/ops/dtkv_lock.h"
+#include "dtkv/core/topic/dtkv_topics.h"
 #include "dtkv/core/tree/dtkv_cost.h"
 #include "dtkv/core/tree/dtkv_result.h"
 
@@ -48,7 +49,7 @@ dtkv_compare_t dtkv_compare_read (msgpack_cursor_t *cursor)
 {
     dtkv_compare_t self = {0};
     uint32_t left = msgpack_cursor_array (cursor);
-    self.kind = (dtkv_if_t) msgpack_cursor_uint_max (cursor, DTKV_IF_ALL_COMPARE);
+    self.kind = (dtkv_if_t) msgpack_cursor_uint_max (cursor, DTKV_IF_POSITION);
     self.path = msgpack_cursor_bytes (cursor);
     if (left < (self.kind > DTKV_IF_ABSENT ? 3 : 2)) {
         msgpack_cursor_fail (cursor);
@@ -59,7 +60,7 @@ dtkv_compare_t dtkv_compare_read (msgpack_cursor_t *cursor)
         left--;
         if (self.kind <= DTKV_IF_ABSENT) { // These kinds take no operand.
             self.unknown = s_skip (cursor, 1, ITEM_DEPTH);
-        } else if (self.kind >= DTKV_IF_COMPARE) {
+        } else if (self.kind == DTKV_IF_COMPARE || self.kind == DTKV_IF_ALL_COMPARE) {
             s_read_comparison (&self, cursor);
         } else if (self.kind == DTKV_IF_VALUE) {
             self.value = msgpack_cursor_bytes (cursor);
@@ -202,6 +203,13 @@ static bool s_holds (const dtkv_compare_t *self, const dtkv_tree_t *tree, const 
         return node->create_index == self->number;
     case DTKV_IF_LOCK_TOKEN:
         return dtkv_lock_holds (tree, self->path.data, self->path.bytes, self->number);
+    case DTKV_IF_TOPIC_END: {
+        const dtkv_topic_t *topic =
+            dtkv_topics_find (tree->topics, self->path.data, self->path.bytes);
+        return topic && topic->end == self->number;
+    }
+    case DTKV_IF_POSITION:
+        return node->flags == DTKV_NODE_TOPIC && dtkv_consumer_position (node) == self->number;
     default:
         return false; // ABSENT
     }

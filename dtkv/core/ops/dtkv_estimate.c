@@ -102,6 +102,13 @@ uint64_t dtkv_estimate_operation (const dtkv_tree_t *tree, const dtkv_limits_t *
         return ITEM_NS + s_range_remove_ns (tree, request);
     case PROTOCOL_MOVE:
         return ITEM_NS + s_move_ns (tree, request);
+    case PROTOCOL_PUBLISH:
+        return ITEM_NS + (uint64_t) request->item_count * LISTED_NS +
+               request->bytes_max / BYTES_PER_NS;
+    case PROTOCOL_TOPIC_GET: {
+        const dtkv_directory_t *topic = s_directory (tree, request->path.data, request->path.bytes);
+        return ITEM_NS + (topic ? topic->children.nodes * LISTED_NS : 0);
+    }
     default:
         return ITEM_NS * (1 + (uint64_t) request->item_count);
     }

@@ -48,8 +48,8 @@ int dtkv_increment (dtkv_context_t *self, const dtkv_request_t *request)
     const dtkv_path_t *path = &request->path;
     const dtkv_node_t *node = dtkv_tree_find (self->tree, path->data, path->bytes);
     int64_t number = 0;
-    if (node && dtkv_node_is_lock (node)) {
-        return dtkv_reply_nil (self, DTKV_IS_LOCK_NODE);
+    if (dtkv_node_refusal (node)) {
+        return dtkv_reply_nil (self, dtkv_node_refusal (node));
     }
     if (node && dtkv_node_is_directory (node)) {
         return dtkv_reply_nil (self, DTKV_DIR_EXISTS);

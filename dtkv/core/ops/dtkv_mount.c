@@ -22,8 +22,8 @@ static void s_create (dtkv_context_t *self, dtkv_directory_t *parent, const dtkv
 static int s_may_replace (const dtkv_context_t *self, const dtkv_node_t *node,
                           const dtkv_path_t *path, uint32_t flags)
 {
-    if (dtkv_node_is_lock (node)) {
-        return DTKV_IS_LOCK_NODE;
+    if (dtkv_node_refusal (node)) {
+        return dtkv_node_refusal (node);
     }
     if (!dtkv_node_is_directory (node)) {
         return DTKV_VALUE_EXISTS;
@@ -40,6 +40,9 @@ static int s_may_replace (const dtkv_context_t *self, const dtkv_node_t *node,
     }
     if (directory->sums.contenders > 0) {
         return DTKV_IS_LOCK_NODE;
+    }
+    if (dtkv_topic_is_below (self->tree, path)) {
+        return DTKV_IS_TOPIC;
     }
     if (dtkv_mounts_below (&self->tree->mounts, path->data, path->bytes)) {
         return DTKV_MOUNT_POINT;

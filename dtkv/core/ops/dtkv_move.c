@@ -24,8 +24,8 @@ static bool s_below (const dtkv_path_t *path, const dtkv_path_t *above)
 
 static int s_may_go (const dtkv_node_t *node)
 {
-    if (node->flags & DTKV_NODE_LOCK) {
-        return DTKV_IS_LOCK_NODE;
+    if (dtkv_node_refusal (node)) {
+        return dtkv_node_refusal (node);
     }
     return node->flags & DTKV_NODE_TEMPORARY ? DTKV_IS_TEMP_NODE : 0;
 }

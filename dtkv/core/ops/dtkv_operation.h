@@ -36,6 +36,8 @@ typedef enum {
     DTKV_IF_CREATE_INDEX = 7,  // equal to a number
     DTKV_IF_COMPARE = 8,       // something of it stands so to a number or value
     DTKV_IF_ALL_COMPARE = 9,   // the same of all its children in a range
+    DTKV_IF_TOPIC_END = 10,    // It is a topic whose next message gets this offset.
+    DTKV_IF_POSITION = 11,     // It is a consumer at this offset.
 } dtkv_if_t;
 
 // What of a node is compared, and how.

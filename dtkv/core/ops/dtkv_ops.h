@@ -11,6 +11,7 @@
 #include "dtkv/core/ops/dtkv_lock.h"
 #include "dtkv/core/ops/dtkv_permit.h"
 #include "dtkv/core/ops/dtkv_request.h"
+#include "dtkv/core/ops/dtkv_topic_lookup.h"
 #include "dtkv/core/tree/dtkv_history.h"
 #include "dtkv/core/tree/dtkv_pack.h"
 #include "dtkv/core/tree/dtkv_result.h"

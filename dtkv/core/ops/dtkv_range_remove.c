@@ -18,8 +18,8 @@ int dtkv_decode_range_remove (dtkv_request_t *request, dtkv_decoder_t *decoder)
 
 static int s_may_remove (const dtkv_context_t *self, const dtkv_node_t *node)
 {
-    if (dtkv_node_is_lock (node)) { // contenders leave by unlock
-        return DTKV_IS_LOCK_NODE;
+    if (dtkv_node_refusal (node)) { // contenders leave by unlock
+        return dtkv_node_refusal (node);
     }
     return dtkv_may_change (self, node) ? 0 : DTKV_NOT_OWNER;
 }

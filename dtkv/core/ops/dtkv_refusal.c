@@ -20,7 +20,10 @@ const char *dtkv_refusal_text (uint32_t operation, int code)
         return "the path is longer than key_bytes_max or has more names than depth_max (see "
                "dtctl info)";
     case DTKV_VALUE_TOO_LONG:
-        return "the value is longer than value_bytes_max (see dtctl info)";
+        return operation == PROTOCOL_PUBLISH
+                   ? "a message's value is longer than value_bytes_max (see dtctl info), or its key "
+                     "and headers are longer than 64 KiB together"
+                   : "the value is longer than value_bytes_max (see dtctl info)";
     case DTKV_BATCH_TOO_LARGE:
         return "the request has more than batch_items_max items (see dtctl info), or its ranges "
                "cover more than a million keys: split it into several requests";

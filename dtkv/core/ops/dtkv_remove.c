@@ -14,8 +14,8 @@ int dtkv_remove_node (dtkv_context_t *self, const dtkv_path_t *path, uint32_t fl
         return dtkv_reply_nil (self,
                                flags & PROTOCOL_FLAG_ABSENT_OK ? DTKV_SUCCESS : DTKV_NOT_FOUND);
     }
-    if (dtkv_node_is_lock (node)) {
-        return dtkv_reply_nil (self, DTKV_IS_LOCK_NODE);
+    if (dtkv_node_refusal (node)) {
+        return dtkv_reply_nil (self, dtkv_node_refusal (node));
     }
     if (dtkv_mounts_below (&self->tree->mounts, path->data, path->bytes)) {
         return dtkv_reply_nil (self, DTKV_MOUNT_POINT);
@@ -32,6 +32,9 @@ int dtkv_remove_node (dtkv_context_t *self, const dtkv_path_t *path, uint32_t fl
         nodes = self->removes_any_number ? 0 : directory->descendants + 1;
         if (nodes > self->removals_left) {
             return dtkv_reply_nil (self, DTKV_BATCH_TOO_LARGE);
+        }
+        if (dtkv_topic_is_below (self->tree, path)) {
+            return dtkv_reply_nil (self, DTKV_IS_TOPIC);
         }
         if (directory->sums.contenders > 0) {
             return dtkv_reply_nil (self, DTKV_IS_LOCK_NODE);

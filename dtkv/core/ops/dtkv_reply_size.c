@@ -50,6 +50,9 @@ static void s_add (void *context, uint16_t operation, msgpack_slice_t body)
         dtkv_transaction_visit (request.items, s_skip_condition, s_add, self);
         return;
     }
+    if (operation == PROTOCOL_PUBLISH) {
+        return; // Its reply is one offset.
+    }
     self->bytes += (uint64_t) request.item_count * ITEM_BYTES;
     self->bytes += request.flags & PROTOCOL_FLAG_SEQUENTIAL ? request.path.bytes : 0;
     if (request.flags & PROTOCOL_FLAG_PREVIOUS || !protocol_is (operation, PROTOCOL_KIND_WRITE)) {

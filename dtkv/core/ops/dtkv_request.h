@@ -26,7 +26,10 @@ typedef struct {
     msgpack_slice_t expected; // condition VALUE
     uint64_t number;          // expected version or index; session id; ttl in ms; get_at, diff,
                               // range_list: index; mount, unmount: group
-    uint64_t to_index;        // diff
+    union {
+        uint64_t to_index; // diff
+        uint64_t topic_id; // The id that the topic must have; 0 accepts any.
+    };
     bool any_group;           // unmount: none is given in `number`
     uint64_t items_max;       // list, clamped to the limit
     uint64_t bytes_max;       // list, clamped to the limit

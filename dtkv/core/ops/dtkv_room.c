@@ -62,3 +62,15 @@ raft_room_t dtkv_room_needed (uint16_t operation, const uint8_t *body, size_t by
         return RAFT_ROOM_ANY;
     }
 }
+
+bool dtkv_room_publishes (uint16_t operation, const uint8_t *body, size_t bytes)
+{
+    dtkv_request_t inner = {.operation = operation, .body = {body, bytes}};
+    if (operation == PROTOCOL_GUARDED &&
+        dtkv_request_decode (&inner, operation, body, bytes, &DTKV_LIMITS_WIDEST) != 0) {
+        return false;
+    }
+    return inner.operation == PROTOCOL_TRANSACTION
+               ? dtkv_transaction_publishes (inner.body.data, inner.body.bytes)
+               : inner.operation == PROTOCOL_PUBLISH;
+}

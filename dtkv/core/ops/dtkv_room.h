@@ -13,4 +13,7 @@
 // needs ANY.
 raft_room_t dtkv_room_needed (uint16_t operation, const uint8_t *body, size_t bytes);
 
+// Whether a write may append messages to a topic.
+bool dtkv_room_publishes (uint16_t operation, const uint8_t *body, size_t bytes);
+
 #endif // DTKV_ROOM_H

@@ -31,6 +31,8 @@ static int s_may_leave (const dtkv_tree_t *tree, const dtkv_path_t *path,
         fault = "the root directory, and paths that begin with @, cannot be moved";
     } else if (!node) {
         fault = "the path does not exist";
+    } else if (dtkv_topic_is_below (tree, path)) {
+        fault = "a subtree that contains a topic cannot be moved";
     } else if (node->flags != DTKV_NODE_DIRECTORY || dtkv_tree_temporary_above (node->parent)) {
         fault = "only a permanent directory can be moved, and not one in a temporary directory";
     } else if (groups->target == groups->source) {

@@ -63,6 +63,7 @@ static int s_judge_condition (dtkv_transact_t *self, dtkv_transact_level_t *leve
     const dtkv_tree_t *tree = context->tree;
     msgpack_cursor_t cursor = level->cursor;
     const dtkv_compare_t condition = dtkv_compare_read (&cursor);
+    self->reads_topics |= condition.kind == DTKV_IF_TOPIC_END;
     int code = 0;
     if (context->limits->transaction_ms_max > 0 && level->holds && self->looks.left == 0) {
         code = s_afford (self, context, dtkv_estimate_condition (tree, &condition));
@@ -154,6 +155,7 @@ static int s_run_operation (dtkv_transact_t *self, dtkv_context_t *context,
     dtkv_request_t request;
     const uint16_t number = item->operation;
     context->is_reply_full = false;
+    self->reads_topics |= number == PROTOCOL_TOPIC_GET;
     int code =
         dtkv_request_decode (&request, number, item->body.data, item->body.bytes, context->limits);
     if (!code && context->limits->transaction_ms_max > 0) {
@@ -284,6 +286,7 @@ int dtkv_transaction (dtkv_context_t *self, const dtkv_request_t *request)
         dtkv_undo_commit (&undo);
     } else {
         dtkv_undo_rollback (&undo, self->tree);
+        dtkv_topics_unstage (self->tree->topics);
     }
     dtkv_transact_deinit (&transact);
     return code;

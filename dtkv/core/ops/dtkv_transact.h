@@ -32,6 +32,7 @@ typedef struct {
     uint32_t count;         // The operations in the chosen branch of the outermost transaction.
     uint32_t depth;         // How many levels are in use.
     dtkv_transact_level_t levels[DTKV_TRANSACTION_NESTED_MAX + 1];
+    bool reads_topics; // It has looked at a topic, whose changes are not in the history.
 } dtkv_transact_t;
 
 // Begin a decoded transaction. It borrows the request's body.

@@ -19,6 +19,9 @@ enum { DTKV_TRANSACTION_NESTED_MAX = 3 }; // below the outermost
 // Does the transaction of that body write? As cheaply as can be; true if it cannot be told.
 bool dtkv_transaction_writes (const void *body, size_t bytes);
 
+// Whether either branch has a publish.
+bool dtkv_transaction_publishes (const void *body, size_t bytes);
+
 // The highest level of what stands in it (dtkv_level.h), of a body that was decoded.
 uint32_t dtkv_transaction_level (const void *body, size_t bytes);
 

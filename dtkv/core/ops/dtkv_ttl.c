@@ -114,8 +114,8 @@ int dtkv_put_temp (dtkv_context_t *self, const dtkv_request_t *request)
     const dtkv_path_t *path = &request->path;
     dtkv_lifetime_t lifetime;
     dtkv_node_t *node = s_existing (self, request);
-    if (node && dtkv_node_is_lock (node)) {
-        return dtkv_reply_nil (self, DTKV_IS_LOCK_NODE);
+    if (dtkv_node_refusal (node)) {
+        return dtkv_reply_nil (self, dtkv_node_refusal (node));
     }
     if (node && dtkv_node_is_directory (node)) {
         return dtkv_reply_nil (self, DTKV_DIR_EXISTS);
@@ -148,6 +148,9 @@ int dtkv_put_temp (dtkv_context_t *self, const dtkv_request_t *request)
 static int s_may_end (const dtkv_context_t *self, const dtkv_directory_t *directory,
                       const dtkv_path_t *path)
 {
+    if (dtkv_topic_is_below (self->tree, path)) {
+        return DTKV_IS_TOPIC;
+    }
     if (dtkv_mounts_below (&self->tree->mounts, path->data, path->bytes)) {
         return DTKV_MOUNT_POINT;
     }
@@ -195,8 +198,8 @@ int dtkv_mkdir_temp (dtkv_context_t *self, const dtkv_request_t *request)
 {
     const dtkv_path_t *path = &request->path;
     dtkv_node_t *node = s_existing (self, request);
-    if (node && dtkv_node_is_lock (node)) {
-        return dtkv_reply_nil (self, DTKV_IS_LOCK_NODE);
+    if (dtkv_node_refusal (node)) {
+        return dtkv_reply_nil (self, dtkv_node_refusal (node));
     }
     if (node) {
         return dtkv_reply_nil (self, dtkv_node_is_directory (node)
@@ -224,8 +227,8 @@ int dtkv_update_ttl (dtkv_context_t *self, const dtkv_request_t *request)
 {
     const dtkv_path_t *path = &request->path;
     dtkv_node_t *node = dtkv_tree_find (self->tree, path->data, path->bytes);
-    if (node && dtkv_node_is_lock (node)) {
-        return dtkv_reply_nil (self, DTKV_IS_LOCK_NODE);
+    if (dtkv_node_refusal (node)) {
+        return dtkv_reply_nil (self, dtkv_node_refusal (node));
     }
     if (!node || !dtkv_node_is_temporary (node)) {
         return dtkv_reply_nil (self, node ? DTKV_NOT_TEMP_NODE : DTKV_NOT_FOUND);

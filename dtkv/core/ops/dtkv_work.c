@@ -10,6 +10,7 @@
 
 enum {
     INNER_DEPTH = MSGPACK_REQUEST_DEPTH_MAX - 2,
+    MESSAGES_PER_ITEM = 16,
     FREE_PARENTS = 3, // The first directories of a path nearly always exist, and are not counted.
 };
 
@@ -107,6 +108,8 @@ static void s_add (dtkv_work_t *self, uint16_t operation, msgpack_slice_t body)
         break;
     case PROTOCOL_LIST:
     case PROTOCOL_MOVE:
+    case PROTOCOL_TOPIC_GET:
+    case PROTOCOL_TOPIC_REMOVE:
     case PROTOCOL_SESSION_CLOSE:
         self->is_open_ended = true;
         break;
@@ -125,10 +128,15 @@ static void s_add (dtkv_work_t *self, uint16_t operation, msgpack_slice_t body)
     case PROTOCOL_COMPARE_AND_SET:
     case PROTOCOL_INCREMENT:
     case PROTOCOL_LOCK:
+    case PROTOCOL_TOPIC_SET:
         s_add_parents (self, operation, body, s_parents (cursor));
         break;
     case PROTOCOL_BATCH_PUT:
         s_add_batch_put (self, &cursor, elements);
+        break;
+    case PROTOCOL_PUBLISH:
+        (void) msgpack_cursor_bytes (&items);
+        self->items += msgpack_cursor_array (&items) / MESSAGES_PER_ITEM;
         break;
     case PROTOCOL_BATCH_GET:
         self->items += msgpack_cursor_array (&items);

@@ -34,7 +34,7 @@ static void s_begin (dtkv_hidden_t *self, dtkv_directory_t *top, dtkv_directory_
     dt_assert (!self->top);
     dt_assert (parent);
     top->node.parent = parent;
-    top->node.flags |= DTKV_NODE_HIDDEN;
+    top->is_hidden = true;
     self->top = top;
     dt_buffer_clear (&self->path);
     dtkv_node_path (&top->node, &self->path);
@@ -83,7 +83,7 @@ void dtkv_hidden_reveal (dtkv_tree_t *tree)
     dtkv_tree_detach (tree, mount, self->path.data, self->path.bytes);
     dtkv_node_destroy (&mount);
     s_move_mounts (&self->mounts, &tree->mounts, &self->path);
-    top->flags = DTKV_NODE_DIRECTORY;
+    self->top->is_hidden = false;
     top->parent = NULL;
     dtkv_tree_link (tree, parent, self->path.data, self->path.bytes, top);
     s_close (self);

@@ -22,7 +22,7 @@ enum {
     DTKV_NODE_TEMPORARY = 4,
     DTKV_NODE_MOUNT = 8, // a value that says where the subtree lives (dtkv_mounts.h)
     DTKV_NODE_ATTACHED = 16, // a temporary value that others than its owner may change, too
-    DTKV_NODE_HIDDEN = 32, // The top directory of a hidden subtree (dtkv_hidden.h). It is never stored.
+    DTKV_NODE_TOPIC = 32, // A topic, or one of its consumers (dtkv_topics.h).
 };
 
 enum { DTKV_NODE_LARGE_BYTES = 2048 }; // A value of at least this size is large.
@@ -75,6 +75,7 @@ struct dtkv_directory {
     dtkv_sums_t sums;            // Over the nodes below it, at any depth.
     uint32_t pins;               // Removed ranges whose values still point to it.
     bool is_destroyed;           // Only the pins keep its memory.
+    bool is_hidden;              // It is the top of a hidden subtree (dtkv_hidden.h).
     dtkv_temporary_t *temporary; // owned; NULL: it is permanent
     dtkv_node_t node;            // last: its name follows
 };
@@ -149,7 +150,7 @@ static inline void dtkv_directory_count (dtkv_directory_t *self, uint64_t nodes,
     for (; self; self = self->node.parent) {
         self->descendants += nodes;
         self->below_bytes += bytes;
-        if (self->node.flags & DTKV_NODE_HIDDEN) {
+        if (self->is_hidden) {
             break;
         }
     }
@@ -164,7 +165,7 @@ static inline void dtkv_directory_sum (dtkv_directory_t *self, dtkv_sums_t sums)
         self->sums.temporaries += sums.temporaries;
         self->sums.contenders += sums.contenders;
         self->sums.attached += sums.attached;
-        if (self->node.flags & DTKV_NODE_HIDDEN) {
+        if (self->is_hidden) {
             break;
         }
     }

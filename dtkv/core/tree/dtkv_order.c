@@ -59,7 +59,8 @@ static uint32_t s_head32 (const uint8_t *name, size_t bytes, size_t shared)
 static inline bool s_is_marked (const dtkv_node_t *node)
 {
     if (node->flags != DTKV_NODE_TEMPORARY) {
-        return node->flags & (DTKV_NODE_DIRECTORY | DTKV_NODE_MOUNT | DTKV_NODE_LOCK);
+        return node->flags &
+               (DTKV_NODE_DIRECTORY | DTKV_NODE_MOUNT | DTKV_NODE_LOCK | DTKV_NODE_TOPIC);
     }
     const dtkv_lifetime_t lifetime = dtkv_node_lifetime (node);
     return dtkv_lifetime_is_exclusive (&lifetime);

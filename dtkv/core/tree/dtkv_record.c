@@ -23,6 +23,8 @@
 // sessions in the order in which they were opened; then the end. The nodes of a hidden subtree
 // (dtkv_hidden.h) follow its mount point as if that were a directory, and the header counts them.
 //
+// Version 7 adds topics around this stream (dtkv_topic_record.h).
+//
 // A state without remote records, a migration or a limit on the work of a transaction is written as
 // version 5, with a header of 80 bytes.
 // If nothing is attached, client-chosen or forgotten either, it is written as version 4, with a
@@ -381,6 +383,9 @@ static bool s_sound_lifetime (const dtkv_node_record_t *record)
 static bool s_sound_flags (const dtkv_node_record_t *record)
 {
     const uint32_t all = DTKV_NODE_DIRECTORY | DTKV_NODE_LOCK | DTKV_NODE_TEMPORARY;
+    if ((record->flags & ~DTKV_NODE_DIRECTORY) == DTKV_NODE_TOPIC) {
+        return record->depth > 0;
+    }
     if (record->flags == DTKV_NODE_MOUNT ||
         record->flags == (DTKV_NODE_TEMPORARY | DTKV_NODE_ATTACHED)) {
         return true;
@@ -422,7 +427,7 @@ dtkv_node_t *dtkv_record_new_node (const dtkv_node_record_t *record, const uint8
         record->flags & DTKV_NODE_DIRECTORY
             ? dtkv_node_new_directory_for (name, name_bytes, lifetime)
             : dtkv_node_new_value_for (name, name_bytes, value, record->value_bytes, lifetime);
-    node->flags |= record->flags & (DTKV_NODE_LOCK | DTKV_NODE_MOUNT);
+    node->flags |= record->flags & (DTKV_NODE_LOCK | DTKV_NODE_MOUNT | DTKV_NODE_TOPIC);
     dtkv_record_set_metadata (record, node);
     return node;
 }

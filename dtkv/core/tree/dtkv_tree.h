@@ -69,6 +69,7 @@ typedef struct dtkv_tree {
     uint64_t unswept;        // How many removed nodes are still in the table.
     uint64_t large_removal;  // A range of at least so many values uses dtkv_removal.h.
     dtkv_recording_t recording; // The events of the entry that is being applied.
+    struct dtkv_topics *topics; // Borrowed from the store. The tree itself does not use them.
 } dtkv_tree_t;
 
 // Which entry changes the tree.

@@ -1,0 +1,144 @@
+// publish and position_set: the writes of a topic's users. Transactions can contain them.
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "dtkv/core/ops/dtkv_decoder.h"
+#include "dtkv/core/ops/dtkv_ops.h"
+#include "dtkv/core/ops/dtkv_quota.h"
+#include "dtkv/core/topic/dtkv_message.h"
+
+// In the request, items_max is the number of messages, and bytes_max what they add to the topic's size.
+int dtkv_decode_publish (dtkv_request_t *request, dtkv_decoder_t *decoder)
+{
+    msgpack_cursor_t *cursor = &decoder->cursor;
+    dtkv_decoder_open (decoder, 2);
+    dtkv_decoder_path (decoder, &request->path);
+    request->item_count = msgpack_cursor_array (cursor);
+    request->items_max = request->item_count;
+    request->items = *cursor;
+    if (request->item_count == 0) {
+        msgpack_cursor_fail (cursor);
+    }
+    uint64_t headers = 0;
+    for (uint64_t i = 0; i < request->items_max && cursor->rc == 0; i++) {
+        const dtkv_message_t message = dtkv_message_read (cursor);
+        if (message.value_bytes > decoder->limits->value_bytes_max ||
+            message.other_bytes > PROTOCOL_KEY_AND_HEADERS_BYTES_MAX) {
+            dtkv_decoder_refuse (decoder, DTKV_VALUE_TOO_LONG);
+        }
+        request->bytes_max += TOPIC_MESSAGE_HEADER_BYTES + message.stored_bytes;
+        headers += message.headers;
+        request->item_count = (uint32_t) (request->items_max + headers / PROTOCOL_HEADERS_PER_ITEM);
+        if (cursor->rc == 0 && request->item_count > decoder->limits->batch_items_max) {
+            return DTKV_BATCH_TOO_LARGE; // Reading millions of messages would hold up other clients.
+        }
+    }
+    return dtkv_decoder_close (decoder);
+}
+
+static int s_judge_space (const dtkv_topic_t *topic, const dtkv_request_t *request,
+                          dt_buffer_t *why)
+{
+    const uint64_t bytes_max = topic->settings[PROTOCOL_TOPIC_BYTES_MAX];
+    const uint64_t messages_max = topic->settings[PROTOCOL_TOPIC_MESSAGES_MAX];
+    const uint64_t bytes = topic->bytes + topic->staged_bytes + request->bytes_max;
+    const uint64_t messages = topic->end - topic->first + topic->staged_count + request->items_max;
+    const bool by_bytes = bytes_max && bytes > bytes_max;
+    if (!topic->settings[PROTOCOL_TOPIC_REFUSE_WHEN_FULL] ||
+        !(by_bytes || (messages_max && messages > messages_max))) {
+        return 0;
+    }
+    return dtkv_topic_refuse (why, DTKV_TOPIC_FULL,
+                              "the topic would have %" PRIu64 " %s, but its limit is %" PRIu64
+                              "; wait for its consumers, trim it, or raise the limit",
+                              by_bytes ? bytes : messages, by_bytes ? "bytes" : "messages",
+                              by_bytes ? bytes_max : messages_max);
+}
+
+int dtkv_publish (dtkv_context_t *self, const dtkv_request_t *request)
+{
+    dtkv_topics_t *topics = self->tree->topics;
+    const dtkv_topic_t *topic;
+    int code = dtkv_topic_lookup (self->tree, &request->path, 0, self->why, &topic);
+    code = code ? code : s_judge_space (topic, request, self->why);
+    if (code) {
+        return dtkv_reply_nil (self, code);
+    }
+    msgpack_write_uint (self->body, topic->end + topic->staged_count);
+    dtkv_topics_stage (topics, &(dtkv_publish_t){dtkv_topics_open (topics, topic), request->items,
+                                                 request->items_max, request->bytes_max});
+    return DTKV_SUCCESS;
+}
+
+int dtkv_decode_position_set (dtkv_request_t *request, dtkv_decoder_t *decoder)
+{
+    dtkv_decoder_open (decoder, 2);
+    dtkv_decoder_path (decoder, &request->path);
+    request->value_nil = msgpack_cursor_take_nil (&decoder->cursor);
+    request->number = request->value_nil ? 0 : msgpack_cursor_uint (&decoder->cursor);
+    request->topic_id = dtkv_decoder_optional (decoder, UINT64_MAX);
+    return dtkv_decoder_close (decoder);
+}
+
+static int s_add_consumer (dtkv_context_t *self, const dtkv_path_t *path, const char *digits,
+                           size_t bytes)
+{
+    dtkv_directory_t *topic =
+        dtkv_node_directory (dtkv_tree_find (self->tree, path->data, path->parent_bytes));
+    if (dtkv_path_name_bytes (path) > PROTOCOL_CONSUMER_NAME_BYTES_MAX) {
+        return dtkv_topic_refuse (self->why, DTKV_KEY_TOO_LONG,
+                                  "the name of a consumer can have at most %d bytes",
+                                  PROTOCOL_CONSUMER_NAME_BYTES_MAX);
+    }
+    if (topic->children.nodes >= PROTOCOL_CONSUMERS_MAX) {
+        return dtkv_topic_refuse (self->why, DTKV_OVER_QUOTA,
+                                  "the topic already has %d consumers, which is the limit",
+                                  PROTOCOL_CONSUMERS_MAX);
+    }
+    const int code = dtkv_quota_judge_new (self, topic, path->parent_bytes, path,
+                                           &(dtkv_load_t){.nodes = 1, .bytes = bytes});
+    if (code == 0) {
+        dtkv_node_t *node =
+            dtkv_node_new_value (dtkv_path_name (path), dtkv_path_name_bytes (path), digits, bytes);
+        node->flags |= DTKV_NODE_TOPIC;
+        dtkv_tree_create (self->tree, &self->change, topic, path, node);
+    }
+    return code;
+}
+
+// A full quota does not stop an existing consumer, although its position may get one more digit.
+static int s_set_position (dtkv_context_t *self, const dtkv_request_t *request)
+{
+    const dtkv_path_t *path = &request->path;
+    dtkv_node_t *node = dtkv_tree_find (self->tree, path->data, path->bytes);
+    char digits[24];
+    const size_t bytes = (size_t) snprintf (digits, sizeof digits, "%" PRIu64, request->number);
+    if (!node) {
+        return request->value_nil
+                   ? dtkv_topic_refuse (self->why, DTKV_NOT_FOUND, "the topic has no such consumer")
+                   : s_add_consumer (self, path, digits, bytes);
+    }
+    if (request->value_nil) {
+        dtkv_tree_remove (self->tree, &self->change, node, path);
+    } else {
+        dtkv_tree_overwrite (self->tree, &self->change, node, path, digits, bytes);
+    }
+    return DTKV_SUCCESS;
+}
+
+int dtkv_position_set (dtkv_context_t *self, const dtkv_request_t *request)
+{
+    if (request->path.bytes == 0) {
+        return dtkv_reply_nil (self, DTKV_INVALID_KEY);
+    }
+    const dtkv_path_t parent = dtkv_path_parent (&request->path);
+    const dtkv_topic_t *topic;
+    int code = dtkv_topic_lookup (self->tree, &parent, request->topic_id, self->why, &topic);
+    code = code ? code : dtkv_topic_judge_offset (topic, request->number, self->why);
+    code = code ? code : s_set_position (self, request);
+    if (code == 0 && topic->settings[PROTOCOL_TOPIC_UNTIL_CONSUMED]) {
+        (void) dtkv_topics_open (self->tree->topics, topic);
+    }
+    return dtkv_reply_nil (self, code);
+}

@@ -1,0 +1,146 @@
+// topic_set, topic_trim and topic_remove. Transactions cannot contain them, so they are never undone.
+
+#include "dtkv/core/ops/dtkv_decoder.h"
+#include "dtkv/core/ops/dtkv_ops.h"
+
+// Replace the settings that the request gives. False if one of them is invalid.
+static bool s_read_settings (msgpack_cursor_t *cursor,
+                             uint64_t settings[static PROTOCOL_TOPIC_SETTINGS])
+{
+    const uint32_t count = msgpack_cursor_array (cursor);
+    bool is_valid = count <= PROTOCOL_TOPIC_SETTINGS;
+    for (uint32_t i = 0; is_valid && i < count; i++) {
+        if (!msgpack_cursor_take_nil (cursor)) {
+            settings[i] = msgpack_cursor_uint (cursor);
+            is_valid = dtkv_topic_setting_is_valid (i, settings[i]);
+        }
+    }
+    return is_valid;
+}
+
+int dtkv_decode_topic_set (dtkv_request_t *request, dtkv_decoder_t *decoder)
+{
+    uint64_t settings[PROTOCOL_TOPIC_SETTINGS];
+    dtkv_decoder_open (decoder, 3);
+    dtkv_decoder_path (decoder, &request->path);
+    request->mode = msgpack_cursor_uint_max (&decoder->cursor, PROTOCOL_TOPIC_CHANGE);
+    request->items = decoder->cursor;
+    if (!s_read_settings (&decoder->cursor, settings)) {
+        msgpack_cursor_fail (&decoder->cursor);
+    }
+    request->flags = dtkv_decoder_flags (decoder);
+    return dtkv_decoder_close (decoder);
+}
+
+static int s_may_create (const dtkv_context_t *self, const dtkv_path_t *path)
+{
+    const dtkv_node_t *node = dtkv_tree_find (self->tree, path->data, path->bytes);
+    const dtkv_departure_t *departure = &self->tree->migration.departure;
+    if (node && (node->flags & DTKV_NODE_TOPIC) && dtkv_node_is_directory (node)) {
+        return dtkv_topic_refuse (self->why, DTKV_IS_TOPIC, "the topic already exists");
+    }
+    if (node) {
+        return dtkv_node_is_directory (node) ? DTKV_DIR_EXISTS : DTKV_VALUE_EXISTS;
+    }
+    if (*path->data == '@') {
+        return dtkv_topic_refuse (self->why, DTKV_INVALID_KEY,
+                                  "the path of a topic must not begin with @");
+    }
+    if (dtkv_departure_is_copying (departure) &&
+        dtkv_path_is_below (path->data, path->bytes, departure->path.data, departure->path.bytes)) {
+        return dtkv_topic_refuse (
+            self->why, DTKV_MOUNT_POINT,
+            "the subtree is being moved to another group; add the topic when the move has ended");
+    }
+    if (self->tree->topics->count >= PROTOCOL_TOPICS_MAX) {
+        return dtkv_topic_refuse (self->why, DTKV_OVER_QUOTA,
+                                  "the group already has %d topics, which is the limit",
+                                  PROTOCOL_TOPICS_MAX);
+    }
+    return 0;
+}
+
+static int s_create (dtkv_context_t *self, const dtkv_request_t *request)
+{
+    const dtkv_path_t *path = &request->path;
+    int code = s_may_create (self, path);
+    if (code) {
+        return code;
+    }
+    dtkv_directory_t *parent;
+    self->lifetime =
+        (dtkv_lifetime_t){.ttl_ms = 1}; // This refuses a temporary directory above the topic.
+    code = dtkv_make_parent (self, path, request->flags, &(dtkv_load_t){.nodes = 1}, &parent);
+    self->lifetime = (dtkv_lifetime_t){0};
+    if (code) {
+        return code;
+    }
+    dtkv_node_t *node =
+        dtkv_node_new_directory (dtkv_path_name (path), dtkv_path_name_bytes (path));
+    node->flags |= DTKV_NODE_TOPIC;
+    dtkv_tree_create (self->tree, &self->change, parent, path, node);
+    dtkv_topics_add (self->tree->topics,
+                     dtkv_topic_new (self->change.index, path->data, path->bytes));
+    return 0;
+}
+
+int dtkv_topic_set (dtkv_context_t *self, const dtkv_request_t *request)
+{
+    const dtkv_path_t *path = &request->path;
+    const dtkv_topic_t *topic = dtkv_topics_find (self->tree->topics, path->data, path->bytes);
+    const bool creates = request->mode == PROTOCOL_TOPIC_CREATE ||
+                         (request->mode != PROTOCOL_TOPIC_CHANGE && !topic);
+    int code = creates ? s_create (self, request) : 0;
+    code = code ? code : dtkv_topic_lookup (self->tree, path, 0, self->why, &topic);
+    if (code) {
+        return dtkv_reply_nil (self, code);
+    }
+    msgpack_cursor_t settings = request->items;
+    (void) s_read_settings (&settings, dtkv_topics_open (self->tree->topics, topic)->settings);
+    return dtkv_reply_nil (self, creates ? DTKV_SUCCESS : DTKV_SUCCESS_OVERWRITE);
+}
+
+int dtkv_decode_topic_trim (dtkv_request_t *request, dtkv_decoder_t *decoder)
+{
+    dtkv_decoder_open (decoder, 2);
+    dtkv_decoder_path (decoder, &request->path);
+    request->number = msgpack_cursor_uint (&decoder->cursor);
+    request->topic_id = dtkv_decoder_optional (decoder, UINT64_MAX);
+    return dtkv_decoder_close (decoder);
+}
+
+int dtkv_topic_trim (dtkv_context_t *self, const dtkv_request_t *request)
+{
+    dtkv_topics_t *topics = self->tree->topics;
+    const dtkv_topic_t *topic;
+    int code = dtkv_topic_lookup (self->tree, &request->path, request->topic_id, self->why, &topic);
+    code = code ? code : dtkv_topic_judge_offset (topic, request->number, self->why);
+    if (code) {
+        return dtkv_reply_nil (self, code);
+    }
+    msgpack_write_uint (self->body,
+                        request->number > topic->first ? request->number - topic->first : 0);
+    dtkv_topic_delete_before (dtkv_topics_open (topics, topic), request->number, topics->outbox);
+    return DTKV_SUCCESS;
+}
+
+int dtkv_decode_topic_remove (dtkv_request_t *request, dtkv_decoder_t *decoder)
+{
+    dtkv_decoder_open (decoder, 1);
+    dtkv_decoder_path (decoder, &request->path);
+    request->topic_id = dtkv_decoder_optional (decoder, UINT64_MAX);
+    return dtkv_decoder_close (decoder);
+}
+
+int dtkv_topic_remove (dtkv_context_t *self, const dtkv_request_t *request)
+{
+    const dtkv_path_t *path = &request->path;
+    const dtkv_topic_t *topic;
+    const int code = dtkv_topic_lookup (self->tree, path, request->topic_id, self->why, &topic);
+    if (code == 0) {
+        dtkv_topics_remove (self->tree->topics, topic);
+        dtkv_tree_remove (self->tree, &self->change,
+                          dtkv_tree_find (self->tree, path->data, path->bytes), path);
+    }
+    return dtkv_reply_nil (self, code);
+}

@@ -1,0 +1,47 @@
+#include "dtkv/core/ops/dtkv_topic_lookup.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+int dtkv_topic_refuse (dt_buffer_t *why, int code, const char *format, ...)
+{
+    char text[256];
+    va_list arguments;
+    va_start (arguments, format);
+    vsnprintf (text, sizeof text, format, arguments);
+    va_end (arguments);
+    if (why) {
+        dt_buffer_clear (why);
+        dt_buffer_append (why, text, strlen (text) + 1);
+    }
+    return code;
+}
+
+int dtkv_topic_lookup (const dtkv_tree_t *tree, const dtkv_path_t *path, uint64_t id,
+                       dt_buffer_t *why, const dtkv_topic_t **topic)
+{
+    *topic = dtkv_topics_find (tree->topics, path->data, path->bytes);
+    if (!*topic) {
+        return dtkv_tree_find (tree, path->data, path->bytes)
+                   ? DTKV_NOT_TOPIC
+                   : dtkv_topic_refuse (why, DTKV_NOT_FOUND,
+                                        "the topic does not exist (see dtctl topic add)");
+    }
+    if (id != 0 && id != (*topic)->id) {
+        return dtkv_topic_refuse (why, DTKV_NOT_FOUND,
+                                  "the topic was removed; the one that has its path now is a new "
+                                  "topic, whose offsets began at 0");
+    }
+    return 0;
+}
+
+int dtkv_topic_judge_offset (const dtkv_topic_t *topic, uint64_t offset, dt_buffer_t *why)
+{
+    const uint64_t end = topic->end + topic->staged_count;
+    return offset <= end ? 0
+                         : dtkv_topic_refuse (why, DTKV_BEYOND_END,
+                                              "offset %" PRIu64
+                                              " is beyond the end of the topic, which is %" PRIu64,
+                                              offset, end);
+}

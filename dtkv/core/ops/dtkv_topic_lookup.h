@@ -1,0 +1,37 @@
+// dtkv_topic_lookup - what the operations on topics share, and how other operations keep off topics.
+
+#ifndef DTKV_TOPIC_LOOKUP_H
+#define DTKV_TOPIC_LOOKUP_H
+
+#include "dtkv/core/topic/dtkv_topics.h"
+#include "dtkv/core/tree/dtkv_result.h"
+
+// Set the text of a refusal, unless `why` is NULL. Returns the code.
+int dtkv_topic_refuse (dt_buffer_t *why, int code, const char *format, ...)
+    __attribute__ ((format (printf, 3, 4)));
+
+// Find the topic at a path. Unless `id` is 0, the topic must have that id. Returns 0, DTKV_NOT_FOUND or
+// DTKV_NOT_TOPIC.
+int dtkv_topic_lookup (const dtkv_tree_t *tree, const dtkv_path_t *path, uint64_t id,
+                       dt_buffer_t *why, const dtkv_topic_t **topic);
+
+// 0 if an offset is at most the topic's end, and otherwise DTKV_BEYOND_END.
+int dtkv_topic_judge_offset (const dtkv_topic_t *topic, uint64_t offset, dt_buffer_t *why);
+
+// Whether a path is a topic or has one below it.
+static inline bool dtkv_topic_is_below (const dtkv_tree_t *tree, const dtkv_path_t *path)
+{
+    return tree->topics->count > 0 && dtkv_topics_below (tree->topics, path->data, path->bytes);
+}
+
+// Locks, topics and their children have operations of their own. Returns the code with which other
+// writes are refused, or 0 for any other node and for NULL.
+static inline int dtkv_node_refusal (const dtkv_node_t *node)
+{
+    if (!node || !(node->flags & (DTKV_NODE_LOCK | DTKV_NODE_TOPIC))) {
+        return 0;
+    }
+    return node->flags & DTKV_NODE_LOCK ? DTKV_IS_LOCK_NODE : DTKV_IS_TOPIC;
+}
+
+#endif // DTKV_TOPIC_LOOKUP_H

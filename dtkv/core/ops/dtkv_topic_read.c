@@ -1,0 +1,176 @@
+// topic_get, topic_list and topic_read. The last one only plans a read (raft_topic_outbox.h).
+
+#include <inttypes.h>
+
+#include "dtkv/core/ops/dtkv_decoder.h"
+#include "dtkv/core/ops/dtkv_ops.h"
+
+enum { LISTED_BYTES_MAX = 128 * 1024 }; // A page of topics ends once it is longer.
+
+// A transaction sees its own publishes in the end and the size.
+static void s_describe (const dtkv_topic_t *topic, const dtkv_tree_t *tree, dt_buffer_t *reply)
+{
+    msgpack_write_array (reply, 7);
+    msgpack_write_uint (reply, topic->id);
+    msgpack_write_uint (reply, topic->first);
+    msgpack_write_uint (reply, topic->end + topic->staged_count);
+    msgpack_write_uint (reply, topic->bytes + topic->staged_bytes);
+    msgpack_write_uint (reply, topic->time_ms);
+    msgpack_write_array (reply, PROTOCOL_TOPIC_SETTINGS);
+    for (size_t i = 0; i < PROTOCOL_TOPIC_SETTINGS; i++) {
+        msgpack_write_uint (reply, topic->settings[i]);
+    }
+    const dtkv_order_t *consumers = dtkv_topic_consumers (topic, tree);
+    msgpack_write_array (reply, (uint32_t) consumers->nodes);
+    dtkv_position_t at = {0};
+    for (const dtkv_node_t *node; (node = dtkv_order_at (consumers, at));
+         at = dtkv_order_next (consumers, at)) {
+        msgpack_write_array (reply, 3);
+        msgpack_write_bin (reply, dtkv_node_name (node), node->name_bytes);
+        msgpack_write_uint (reply, dtkv_consumer_position (node));
+        msgpack_write_uint (reply, node->modify_ms);
+    }
+}
+
+int dtkv_decode_topic_get (dtkv_request_t *request, dtkv_decoder_t *decoder)
+{
+    dtkv_decoder_open (decoder, 1);
+    dtkv_decoder_path (decoder, &request->path);
+    return dtkv_decoder_close (decoder);
+}
+
+int dtkv_topic_get (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
+{
+    const dtkv_topic_t *topic;
+    const int code = dtkv_topic_lookup (view->tree, &request->path, 0, view->why, &topic);
+    if (code) {
+        msgpack_write_nil (reply);
+    } else {
+        s_describe (topic, view->tree, reply);
+    }
+    return code;
+}
+
+int dtkv_decode_topic_list (dtkv_request_t *request, dtkv_decoder_t *decoder)
+{
+    dtkv_decoder_open (decoder, 1);
+    dtkv_decoder_path (decoder, &request->path);
+    request->items_max = dtkv_decoder_page (decoder, decoder->limits->list_items_max);
+    dtkv_decoder_after (decoder, request);
+    return dtkv_decoder_close (decoder);
+}
+
+static size_t s_first_listed (const dtkv_topics_t *topics, const dtkv_request_t *request)
+{
+    const msgpack_slice_t after = request->after;
+    const size_t first = dtkv_topics_before (topics, request->path.data, request->path.bytes);
+    if (after.bytes == 0) {
+        return first;
+    }
+    const size_t next = dtkv_topics_before (topics, after.data, after.bytes) +
+                        (dtkv_topics_find (topics, after.data, after.bytes) != NULL);
+    return next > first ? next : first;
+}
+
+int dtkv_topic_list (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
+{
+    const dtkv_topics_t *topics = view->tree->topics;
+    dt_buffer_t items = {0};
+    uint32_t count = 0;
+    bool has_more = false;
+    for (size_t at = s_first_listed (topics, request); at < topics->count; at++, count++) {
+        const dtkv_topic_t *topic = topics->items[at];
+        if (!dtkv_path_is_below (topic->path, topic->path_bytes, request->path.data,
+                                 request->path.bytes)) {
+            break;
+        }
+        if (count == request->items_max || items.bytes >= LISTED_BYTES_MAX) {
+            has_more = true;
+            break;
+        }
+        msgpack_write_array (&items, 2);
+        msgpack_write_bin (&items, topic->path, (uint32_t) topic->path_bytes);
+        s_describe (topic, view->tree, &items);
+    }
+    msgpack_write_array (reply, 2);
+    msgpack_write_array (reply, count);
+    dt_buffer_append (reply, items.data, items.bytes);
+    msgpack_write_bool (reply, has_more);
+    dt_buffer_deinit (&items);
+    return DTKV_SUCCESS;
+}
+
+int dtkv_decode_topic_read (dtkv_request_t *request, dtkv_decoder_t *decoder)
+{
+    dtkv_decoder_open (decoder, 3);
+    dtkv_decoder_path (decoder, &request->path);
+    request->mode = msgpack_cursor_uint_max (&decoder->cursor, PROTOCOL_START_TIME);
+    request->number = msgpack_cursor_uint (&decoder->cursor);
+    request->items_max = dtkv_decoder_page (decoder, decoder->limits->list_items_max);
+    request->bytes_max = dtkv_decoder_page (decoder, decoder->limits->list_bytes_max);
+    request->wait_ms = dtkv_decoder_optional (decoder, PROTOCOL_TOPIC_WAIT_MS_MAX);
+    request->topic_id = dtkv_decoder_optional (decoder, UINT64_MAX);
+    return dtkv_decoder_close (decoder);
+}
+
+// The lowest offset at which the read may start.
+static uint64_t s_start (const dtkv_topic_t *topic, const dtkv_request_t *request)
+{
+    const uint64_t count = topic->end - topic->first;
+    const uint64_t distance = request->number < count ? request->number : count;
+    switch (request->mode) {
+    case PROTOCOL_START_OFFSET:
+        return request->number;
+    case PROTOCOL_START_FIRST:
+        return topic->first + distance;
+    case PROTOCOL_START_END:
+        return topic->end - distance;
+    default:
+        return request->number > topic->time_ms ? topic->end : topic->first;
+    }
+}
+
+static int s_judge_start (const dtkv_topic_t *topic, uint64_t offset, dt_buffer_t *why)
+{
+    if (offset < topic->first) {
+        return dtkv_topic_refuse (why, DTKV_TRIMMED,
+                                  "the messages at offsets %" PRIu64 " to %" PRIu64
+                                  " have been deleted (%" PRIu64
+                                  " missed); the topic now begins at offset %" PRIu64,
+                                  offset, topic->first - 1, topic->first - offset, topic->first);
+    }
+    return dtkv_topic_judge_offset (topic, offset, why);
+}
+
+int dtkv_topic_read (const dtkv_view_t *view, const dtkv_request_t *request, dt_buffer_t *reply)
+{
+    const dtkv_topic_t *topic;
+    int code = dtkv_topic_lookup (view->tree, &request->path, request->topic_id, view->why, &topic);
+    if (code) {
+        msgpack_write_nil (reply);
+        return code;
+    }
+    raft_topic_plan_t plan = {
+        .page = {topic->id, topic->first, topic->end, s_start (topic, request)},
+        .time_ms = request->mode == PROTOCOL_START_TIME ? request->number : 0,
+        .items_max = request->items_max,
+        .bytes_max = request->bytes_max,
+    };
+    code = s_judge_start (topic, plan.page.offset, view->why);
+    const dtkv_topic_file_t *file = dtkv_topic_find_file (topic, plan.page.offset, plan.time_ms);
+    // A read that waits is run again. Only an offset still means the same message then.
+    plan.wait_ms = !file && request->mode == PROTOCOL_START_OFFSET ? request->wait_ms : 0;
+    if (code || (!file && plan.wait_ms == 0)) {
+        protocol_topic_page_write (&plan.page, 0, reply);
+        return code;
+    }
+    if (file) {
+        plan.file = file->extent;
+        plan.file_end = file->end;
+    }
+    dt_buffer_append (reply, &plan, sizeof plan);
+    if (file && file->end == topic->end) {
+        dt_buffer_append (reply, topic->tail.block, topic_tail_bytes (&topic->tail));
+    }
+    return RAFT_READ_PLANNED;
+}

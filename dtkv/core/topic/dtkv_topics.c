@@ -1,0 +1,269 @@
+#include "dtkv/core/topic/dtkv_topics.h"
+
+#include "base/dt_assert.h"
+#include "base/dt_memory.h"
+#include "base/dt_planted.h"
+#include "dtkv/core/topic/dtkv_message.h"
+#include "dtkv/core/tree/dtkv_cost.h"
+
+enum { POSITION_DIGITS_MAX = 19, KEPT_SCRATCH_BYTES = 4096 };
+
+void dtkv_topics_init (dtkv_topics_t *self, raft_topic_outbox_t *outbox)
+{
+    *self = (dtkv_topics_t){.outbox = outbox, .due_ms = UINT64_MAX};
+}
+
+void dtkv_topics_deinit (dtkv_topics_t *self)
+{
+    for (size_t i = 0; i < self->count; i++) {
+        dtkv_topic_release (&self->items[i]);
+    }
+    free (self->items);
+    dt_buffer_deinit (&self->open);
+    dt_buffer_deinit (&self->staged);
+}
+
+size_t dtkv_topics_before (const dtkv_topics_t *self, const uint8_t *path, size_t bytes)
+{
+    size_t low = 0;
+    for (size_t high = self->count; low < high;) {
+        const size_t middle = low + (high - low) / 2;
+        const dtkv_topic_t *topic = self->items[middle];
+        if (dtkv_path_compare (topic->path, topic->path_bytes, path, bytes) < 0) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low;
+}
+
+const dtkv_topic_t *dtkv_topics_below (const dtkv_topics_t *self, const uint8_t *path, size_t bytes)
+{
+    const size_t at = dtkv_topics_before (self, path, bytes);
+    const dtkv_topic_t *topic = at < self->count ? self->items[at] : NULL;
+    return topic && dtkv_path_is_below (topic->path, topic->path_bytes, path, bytes) ? topic : NULL;
+}
+
+const dtkv_topic_t *dtkv_topics_find (const dtkv_topics_t *self, const uint8_t *path, size_t bytes)
+{
+    const dtkv_topic_t *topic = dtkv_topics_below (self, path, bytes);
+    return topic && topic->path_bytes == bytes ? topic : NULL;
+}
+
+// `sign` is 1 or -1. The sums wrap around.
+static void s_sum (dtkv_topic_sums_t *sums, dtkv_topic_t *topic, int64_t sign)
+{
+    sums->digest += (uint64_t) sign * dtkv_topic_digest (topic);
+    sums->memory += (uint64_t) sign * dtkv_topic_memory (topic);
+    sums->bytes += (uint64_t) sign * topic->bytes;
+    sums->messages += (uint64_t) sign * (topic->end - topic->first);
+}
+
+static void s_note_due (dtkv_topics_t *self, const dtkv_topic_t *topic)
+{
+    const uint64_t due_ms = dtkv_topic_due_ms (topic);
+    self->due_ms = due_ms < self->due_ms ? due_ms : self->due_ms;
+}
+
+static void s_wake (const dtkv_topics_t *self, const dtkv_topic_t *topic)
+{
+    raft_topic_outbox_add (self->outbox,
+                           (raft_topic_change_t){.file.topic = topic->id, .kind = RAFT_TOPIC_WAKE});
+}
+
+void dtkv_topics_add (dtkv_topics_t *self, dtkv_topic_t *topic)
+{
+    const size_t at = dtkv_topics_before (self, topic->path, topic->path_bytes);
+    if (self->count == self->capacity) {
+        self->capacity = 2 * self->capacity + 4;
+        self->items = dt_realloc (self->items, self->capacity * sizeof *self->items);
+    }
+    memmove (self->items + at + 1, self->items + at, (self->count++ - at) * sizeof *self->items);
+    self->items[at] = topic;
+    s_sum (&self->sums, topic, 1);
+    s_note_due (self, topic);
+}
+
+// Take a topic out of the sums, and away from a snapshot. Returns its position.
+static size_t s_withdraw (dtkv_topics_t *self, const dtkv_topic_t *topic)
+{
+    const size_t at = dtkv_topics_before (self, topic->path, topic->path_bytes);
+    dt_assert (self->items[at] == topic);
+    dt_assert (!topic->is_open);
+    if (topic->references > 1) {
+        self->items[at]->references--;
+        self->items[at] = dtkv_topic_copy (topic);
+    }
+    s_sum (&self->sums, self->items[at], -1);
+    self->changes++;
+    return at;
+}
+
+void dtkv_topics_remove (dtkv_topics_t *self, const dtkv_topic_t *topic)
+{
+    const size_t at = s_withdraw (self, topic);
+    dtkv_topic_delete_before (self->items[at], topic->end, self->outbox);
+    s_wake (self, topic);
+    dtkv_topic_release (&self->items[at]);
+    memmove (self->items + at, self->items + at + 1, (--self->count - at) * sizeof *self->items);
+}
+
+dtkv_topic_t *dtkv_topics_open (dtkv_topics_t *self, const dtkv_topic_t *topic)
+{
+    if (topic->is_open) {
+        return (dtkv_topic_t *) topic;
+    }
+    dtkv_topic_t *open = self->items[s_withdraw (self, topic)];
+    open->is_open = true;
+    dt_buffer_append (&self->open, &open, sizeof open);
+    return open;
+}
+
+void dtkv_topics_stage (dtkv_topics_t *self, const dtkv_publish_t *publish)
+{
+    dt_assert (publish->topic->is_open);
+    publish->topic->staged_count += publish->count;
+    publish->topic->staged_bytes += publish->bytes;
+    dt_buffer_append (&self->staged, publish, sizeof *publish);
+}
+
+static void s_clear (dt_buffer_t *scratch)
+{
+    dt_buffer_clear (scratch);
+    if (scratch->capacity > KEPT_SCRATCH_BYTES) {
+        dt_buffer_deinit (scratch);
+    }
+}
+
+void dtkv_topics_unstage (dtkv_topics_t *self)
+{
+    if (!dt_planted (DT_PLANTED_TOPIC_ABORT_PUBLISHES)) {
+        s_clear (&self->staged);
+    }
+}
+
+void dtkv_topics_open_expired (dtkv_topics_t *self, uint64_t cluster_ms)
+{
+    if (cluster_ms < self->due_ms) {
+        return;
+    }
+    self->due_ms = UINT64_MAX;
+    for (size_t i = 0; i < self->count; i++) {
+        if (dtkv_topic_due_ms (self->items[i]) <= cluster_ms) {
+            (void) dtkv_topics_open (self, self->items[i]);
+        } else {
+            s_note_due (self, self->items[i]);
+        }
+    }
+}
+
+const dtkv_order_t *dtkv_topic_consumers (const dtkv_topic_t *topic, const dtkv_tree_t *tree)
+{
+    return &dtkv_node_directory (dtkv_tree_find (tree, topic->path, topic->path_bytes))->children;
+}
+
+uint64_t dtkv_consumer_position (const dtkv_node_t *consumer)
+{
+    const uint32_t digits = consumer->value_bytes;
+    if (consumer->flags != DTKV_NODE_TOPIC || digits == 0 || digits > POSITION_DIGITS_MAX) {
+        return UINT64_MAX;
+    }
+    uint64_t position = 0;
+    for (uint32_t i = 0; i < digits; i++) {
+        const uint8_t digit = dtkv_node_value (consumer)[i] - '0';
+        if (digit > 9) {
+            return UINT64_MAX;
+        }
+        position = position * 10 + digit;
+    }
+    return position;
+}
+
+// The lowest and the highest position. Both are 0 without consumers, so such a topic keeps its messages.
+static void s_positions (const dtkv_topic_t *topic, const dtkv_tree_t *tree, uint64_t *lowest,
+                         uint64_t *highest)
+{
+    const dtkv_order_t *consumers = dtkv_topic_consumers (topic, tree);
+    *lowest = consumers->nodes > 0 ? UINT64_MAX : 0;
+    *highest = 0;
+    dtkv_position_t at = {0};
+    for (const dtkv_node_t *node; (node = dtkv_order_at (consumers, at));
+         at = dtkv_order_next (consumers, at)) {
+        const uint64_t position = dtkv_consumer_position (node);
+        *lowest = position < *lowest ? position : *lowest;
+        *highest = position > *highest ? position : *highest;
+    }
+}
+
+static void s_append (dtkv_topics_t *self, dtkv_publish_t publish, dtkv_topic_now_t now,
+                      raft_pacer_t *pacer)
+{
+    dt_buffer_t scratch = {0};
+    for (uint64_t i = 0; i < publish.count; i++) {
+        const dtkv_message_t message = dtkv_message_read (&publish.messages);
+        const msgpack_slice_t stored = dtkv_message_stored (&message, &scratch);
+        dtkv_topic_append (publish.topic, stored.data, stored.bytes, now, self->outbox);
+        raft_pacer_charge (pacer, DTKV_COST_VISIT_NS + stored.bytes / DTKV_COST_BYTES_PER_NS);
+    }
+    dt_buffer_deinit (&scratch);
+    self->published += publish.count;
+    s_wake (self, publish.topic);
+}
+
+static void s_close (dtkv_topics_t *self, dtkv_topic_t *topic, const dtkv_tree_t *tree,
+                     uint64_t cluster_ms)
+{
+    if (topic->settings[PROTOCOL_TOPIC_UNTIL_CONSUMED]) {
+        uint64_t lowest, highest;
+        s_positions (topic, tree, &lowest, &highest);
+        dtkv_topic_delete_before (topic, lowest, self->outbox);
+    }
+    dtkv_topic_retain (topic, cluster_ms, self->outbox);
+    topic->staged_count = topic->staged_bytes = 0;
+    topic->is_open = false;
+    s_sum (&self->sums, topic, 1);
+    s_note_due (self, topic);
+}
+
+void dtkv_topics_settle (dtkv_topics_t *self, const dtkv_tree_t *tree, dtkv_topic_now_t now)
+{
+    const dtkv_publish_t *publishes = (const void *) self->staged.data;
+    for (size_t i = 0; i < self->staged.bytes / sizeof *publishes; i++) {
+        s_append (self, publishes[i], now, tree->pacer);
+    }
+    dtkv_topic_t *const *open = (const void *) self->open.data;
+    for (size_t i = 0; i < self->open.bytes / sizeof *open; i++) {
+        s_close (self, open[i], tree, now.cluster_ms);
+        raft_pacer_charge (tree->pacer, DTKV_COST_NODE_NS);
+    }
+    s_clear (&self->staged);
+    s_clear (&self->open);
+}
+
+bool dtkv_topic_is_in_tree (const dtkv_topic_t *topic, const dtkv_tree_t *tree)
+{
+    const dtkv_node_t *node = dtkv_tree_find (tree, topic->path, topic->path_bytes);
+    if (!node || node->flags != (DTKV_NODE_DIRECTORY | DTKV_NODE_TOPIC) ||
+        node->create_index != topic->id || dtkv_tree_temporary_above (node->parent)) {
+        return false;
+    }
+    uint64_t lowest, highest;
+    s_positions (topic, tree, &lowest, &highest);
+    return highest <= topic->end;
+}
+
+void dtkv_topics_check (const dtkv_topics_t *self, const dtkv_tree_t *tree)
+{
+    dtkv_topic_sums_t sums = {0};
+    dt_assert (self->open.bytes == 0);
+    for (size_t i = 0; i < self->count; i++) {
+        dtkv_topic_t *topic = self->items[i];
+        dt_assert (dtkv_topics_before (self, topic->path, topic->path_bytes) == i);
+        dt_assert (dtkv_topic_is_sound (topic));
+        dt_assert (dtkv_topic_is_in_tree (topic, tree));
+        dt_assert (dtkv_topic_due_ms (topic) >= self->due_ms);
+        s_sum (&sums, topic, 1);
+    }
+    dt_assert (memcmp (&sums, &self->sums, sizeof sums) == 0);
+}

@@ -1,0 +1,85 @@
+// dtkv_topics - the topics of one group.
+//
+// In the tree, a topic is a directory with the flag DTKV_NODE_TOPIC. Its children have that flag too.
+// They are its consumers, and the value of each is its position in decimal. Everything else about a
+// topic is kept here, so a publish changes no key, and leaves nothing in the history.
+//
+// A publish is only staged while its entry runs. The messages are appended by dtkv_topics_settle, when
+// the entry can no longer fail, so nothing ever has to be taken out of a file.
+
+#ifndef DTKV_TOPICS_H
+#define DTKV_TOPICS_H
+
+#include "dtkv/core/topic/dtkv_topic.h"
+#include "dtkv/core/tree/dtkv_tree.h"
+
+typedef struct {
+    uint64_t digest;
+    uint64_t memory;
+    uint64_t bytes;
+    uint64_t messages;
+} dtkv_topic_sums_t;
+
+typedef struct dtkv_topics {
+    dtkv_topic_t **items; // A reference to each topic, in the order of paths.
+    size_t count;
+    size_t capacity;
+    raft_topic_outbox_t *outbox; // Borrowed; NULL if messages are not kept.
+    dtkv_topic_sums_t sums;      // Over the topics that are not open.
+    uint64_t due_ms;             // No file expires before this cluster time.
+    uint64_t changes;            // How many entries have changed a topic.
+    uint64_t published;          // How many messages this store has appended.
+    dt_buffer_t open;            // The topics that the current entry is changing.
+    dt_buffer_t staged;          // Its publishes.
+} dtkv_topics_t;
+
+void dtkv_topics_init (dtkv_topics_t *self, raft_topic_outbox_t *outbox);
+void dtkv_topics_deinit (dtkv_topics_t *self);
+
+// How many topics come before a path. Those at the path and below it follow from there on.
+size_t dtkv_topics_before (const dtkv_topics_t *self, const uint8_t *path, size_t bytes);
+
+// The first topic at a path or below it, and the topic at a path. NULL if there is none.
+const dtkv_topic_t *dtkv_topics_below (const dtkv_topics_t *self, const uint8_t *path,
+                                       size_t bytes);
+const dtkv_topic_t *dtkv_topics_find (const dtkv_topics_t *self, const uint8_t *path, size_t bytes);
+
+// Take the reference to a topic whose path is free.
+void dtkv_topics_add (dtkv_topics_t *self, dtkv_topic_t *topic);
+
+// Remove a topic that is not open, and drop its files.
+void dtkv_topics_remove (dtkv_topics_t *self, const dtkv_topic_t *topic);
+
+// Let the current entry change a topic. Use the result from then on: it is a copy if a snapshot has the
+// original.
+dtkv_topic_t *dtkv_topics_open (dtkv_topics_t *self, const dtkv_topic_t *topic);
+
+typedef struct {
+    dtkv_topic_t *topic;       // It is open.
+    msgpack_cursor_t messages; // They are valid, and stay in memory until the entry is settled.
+    uint64_t count;
+    uint64_t bytes; // What they add to the topic's size.
+} dtkv_publish_t;
+
+void dtkv_topics_stage (dtkv_topics_t *self, const dtkv_publish_t *publish);
+
+// Forget all that is staged, because the entry's transaction has failed.
+void dtkv_topics_unstage (dtkv_topics_t *self);
+
+// For a CLOCK entry: open the topics that have expired files.
+void dtkv_topics_open_expired (dtkv_topics_t *self, uint64_t cluster_ms);
+
+// End an entry that has opened topics: append what is staged, and apply their retention.
+void dtkv_topics_settle (dtkv_topics_t *self, const dtkv_tree_t *tree, dtkv_topic_now_t now);
+
+// The consumers of a topic, and the position of one. It is UINT64_MAX if the value is not a position.
+const dtkv_order_t *dtkv_topic_consumers (const dtkv_topic_t *topic, const dtkv_tree_t *tree);
+uint64_t dtkv_consumer_position (const dtkv_node_t *consumer);
+
+// Whether the tree has the topic's directory, with valid consumers and nothing else in it.
+bool dtkv_topic_is_in_tree (const dtkv_topic_t *topic, const dtkv_tree_t *tree);
+
+// Assert the whole invariant, between two entries.
+void dtkv_topics_check (const dtkv_topics_t *self, const dtkv_tree_t *tree);
+
+#endif // DTKV_TOPICS_H

@@ -1,0 +1,86 @@
+// raft_group_topics - the group actor's part in topics: it holds publishes back before the log, and
+// connects the message files (raft/topic) with the other members.
+
+#include <stdio.h>
+
+#include "base/dt_error.h"
+#include "raft/group/raft_group_internal.h"
+
+static bool s_publishes (void *argument, const net_request_t *request)
+{
+    const raft_group_t *self = argument;
+    return self->options.publishes (request->operation, request->body, request->body_bytes);
+}
+
+void raft_group_hold_publishes (raft_group_t *self, net_requests_t *requests)
+{
+    const raft_topic_gate_t *gate = self->options.topic_gate;
+    if (!gate || self->leader != self->options.node_id) {
+        return;
+    }
+    const bool is_low = requests->taken_ns < atomic_load (&gate->low_until_ns);
+    net_requests_t *publishes = is_low || raft_topic_gate_delays_publishes (gate)
+                                    ? net_requests_split (requests, s_publishes, self)
+                                    : NULL;
+    if (publishes && is_low) {
+        char text[160];
+        snprintf (text, sizeof text,
+                  "the disk of node %u is nearly full, so publishes are refused; trim or remove a "
+                  "topic, or add disk space",
+                  atomic_load (&gate->low_node));
+        raft_group_refuse_all (self, publishes, DT_ERR_NO_SPACE, text);
+    } else if (publishes) {
+        raft_group_refuse_all (
+            self, publishes, DT_ERR_BUSY,
+            "messages arrive faster than the leader's disk can store them; try again");
+    }
+}
+
+static raft_node_list_t s_others (const raft_group_t *self)
+{
+    raft_node_list_t others = {0};
+    for (uint32_t i = 0; i < self->nodes.count; i++) {
+        if (self->nodes.items[i].id != self->options.node_id) {
+            others.ids[others.count++] = self->nodes.items[i].id;
+        }
+    }
+    // The leader comes first, because it is known to be running and to have every file.
+    for (uint32_t i = 1; i < others.count; i++) {
+        if (others.ids[i] == self->leader) {
+            others.ids[i] = others.ids[0];
+            others.ids[0] = self->leader;
+        }
+    }
+    return others;
+}
+
+void raft_group_name_others (raft_group_t *self, files_members_t *members)
+{
+    members->others = s_others (self);
+    members->is_known = self->nodes.count > 0;
+    actor_answer (self->actor, self->snapshot, &members->message);
+}
+
+// Only a member may read messages or stop publishes. Blocks are taken only from the node that was asked.
+void raft_group_on_files_message (raft_group_t *self, peer_message_t *peer)
+{
+    bool is_allowed = peer->kind == RAFT_MESSAGE_FILE_BLOCKS;
+    for (uint32_t i = 0; i < self->nodes.count; i++) {
+        is_allowed |= self->nodes.items[i].id == peer->node_id && !peer->stranger;
+    }
+    if (is_allowed) {
+        actor_answer (self->actor, self->snapshot, &peer->message);
+    } else {
+        peer_message_destroy (&peer);
+    }
+}
+
+void raft_group_on_topic_file_read (raft_group_t *self, net_requests_t *requests)
+{
+    if (self->options.topic_gate) {
+        actor_answer (self->actor, self->snapshot, &requests->message);
+    } else {
+        raft_group_refuse_all (self, requests, DT_ERR_UNKNOWN_OPERATION,
+                               "this group's state machine has no topics");
+    }
+}

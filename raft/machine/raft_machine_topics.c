@@ -1,0 +1,227 @@
+// raft_machine_topics - passes a machine's blocks and planned reads on, and keeps the reads that wait at
+// the end of a topic.
+//
+// A waiting read costs nothing while other keys and topics change. When its own topic changes, it is
+// run again in its owner's turn, so its permissions are checked again too. Waiting reads are requests
+// in flight, and the limits on those bound their number.
+
+#include "base/dt_assert.h"
+#include "base/dt_hash.h"
+#include "base/dt_memory.h"
+#include "raft/machine/raft_machine_internal.h"
+#include "raft/machine/raft_topic_messages.h"
+#include "transport/protocol/protocol_hello.h"
+
+enum { BUCKETS = 1024, MS_NS = 1000000, SWEEP_EVERY_NS = 20 * MS_NS };
+
+// The lists hold raft_topic_read_t, linked by message.next. job.deadline_ns is the end of the wait.
+struct raft_topic_waiters {
+    actor_message_t *buckets[BUCKETS]; // By the hash of the topic's id.
+    actor_message_t *woken;
+    size_t count;     // In all lists.
+    int64_t sweep_ns; // When the deadlines are checked next.
+};
+
+static void s_free_changes (actor_message_t *message)
+{
+    raft_topic_outbox_deinit (&((raft_topic_changes_t *) message)->outbox);
+    free (message);
+}
+
+static void s_free_read (actor_message_t *message)
+{
+    net_requests_free (((raft_topic_read_t *) message)->requests);
+    free (message);
+}
+
+static actor_message_t **s_bucket (raft_topic_waiters_t *self, uint64_t topic)
+{
+    return &self->buckets[dt_hash_mix (topic) % BUCKETS];
+}
+
+static void s_push (actor_message_t **list, raft_topic_read_t *read)
+{
+    read->message.next = *list;
+    *list = &read->message;
+}
+
+static raft_topic_read_t *s_pop (actor_message_t **list)
+{
+    raft_topic_read_t *read = (raft_topic_read_t *) *list;
+    *list = read->message.next;
+    return read;
+}
+
+static void s_wake (raft_topic_waiters_t *self, uint64_t topic)
+{
+    for (actor_message_t **link = s_bucket (self, topic); *link;) {
+        if (((raft_topic_read_t *) *link)->plan.page.topic == topic) {
+            s_push (&self->woken, s_pop (link));
+        } else {
+            link = &(*link)->next;
+        }
+    }
+}
+
+void raft_machine_send_outbox (raft_machine_host_t *self)
+{
+    if (!self->outbox || self->outbox->changes.bytes == 0) {
+        return;
+    }
+    size_t count;
+    const raft_topic_change_t *changes = raft_topic_outbox_changes (self->outbox, &count);
+    bool changes_files = false;
+    for (size_t i = 0; i < count; i++) {
+        changes_files |= changes[i].kind != RAFT_TOPIC_WAKE;
+        if (changes[i].kind == RAFT_TOPIC_WAKE && self->topic_waiters) {
+            s_wake (self->topic_waiters, changes[i].file.topic);
+        }
+    }
+    if (!changes_files) {
+        raft_topic_outbox_deinit (self->outbox);
+        return;
+    }
+    raft_topic_changes_t *message = dt_malloc (sizeof *message);
+    *message = (raft_topic_changes_t){{.type = MACHINE_TOPIC_CHANGES, .free_fn = s_free_changes},
+                                      *self->outbox};
+    *self->outbox = (raft_topic_outbox_t){0};
+    actor_answer (self->actor, self->snapshot, &message->message);
+}
+
+// The wait ends early enough for the empty reply to arrive before the client's own timeout.
+static void s_let_wait (raft_machine_host_t *self, raft_topic_read_t *read)
+{
+    if (!self->topic_waiters) {
+        self->topic_waiters = dt_zalloc (1, sizeof *self->topic_waiters);
+        self->topic_waiters->sweep_ns = FIBER_FOREVER;
+    }
+    raft_topic_waiters_t *waiters = self->topic_waiters;
+    const int64_t now_ns = self->env->now_ns (self->env);
+    const int64_t allowed_ns = (read->requests->deadline_ns - now_ns) / 4 * 3;
+    const int64_t wanted_ns = (int64_t) read->plan.wait_ms * MS_NS;
+    read->job.deadline_ns = now_ns + (wanted_ns < allowed_ns ? wanted_ns : allowed_ns);
+    if (read->job.deadline_ns < waiters->sweep_ns) {
+        waiters->sweep_ns = read->job.deadline_ns;
+    }
+    s_push (s_bucket (waiters, read->plan.page.topic), read);
+    waiters->count++;
+}
+
+void raft_machine_take_plan (raft_machine_host_t *self, const net_requests_t *requests, uint32_t at,
+                             uint64_t index)
+{
+    dt_assert (self->body.bytes >= sizeof (raft_topic_plan_t));
+    const size_t tail_bytes = self->body.bytes - sizeof (raft_topic_plan_t);
+    raft_topic_read_t *read = dt_malloc (sizeof *read + tail_bytes);
+    *read = (raft_topic_read_t){
+        .message = {.type = MACHINE_TOPIC_READ, .free_fn = s_free_read},
+        .requests = net_requests_copy (requests, at),
+        .index = index,
+        .digest = requests->items[at].want_digest ? self->machine->ops->digest (self->machine) : 0,
+        .tail_bytes = tail_bytes,
+    };
+    memcpy (&read->plan, self->body.data, sizeof read->plan);
+    memcpy (read->tail, self->body.data + sizeof read->plan, tail_bytes);
+    raft_machine_send_outbox (self); // The blocks that the plan names must arrive before it.
+    if (read->plan.wait_ms > 0) {
+        s_let_wait (self, read);
+    } else {
+        actor_answer (self->actor, self->snapshot, &read->message);
+    }
+}
+
+// The reply is the one that was true when the wait began.
+static void s_answer_empty (raft_machine_host_t *self, raft_topic_read_t *read)
+{
+    dt_buffer_clear (&self->body);
+    protocol_topic_page_write (&read->plan.page, 0, &self->body);
+    net_replies_add (raft_machine_replies_to (self, read->requests->net), read->requests, 0,
+                     &(net_answer_t){.index = read->index,
+                                     .body = self->body.data,
+                                     .body_bytes = self->body.bytes,
+                                     .has_digest = read->requests->items->want_digest,
+                                     .digest = read->digest});
+    self->topic_waiters->count--;
+    s_free_read (&read->message);
+}
+
+// End the waits of a list that last no longer than `until_ns`.
+static void s_sweep (raft_machine_host_t *self, actor_message_t **link, int64_t until_ns)
+{
+    while (*link) {
+        const int64_t deadline_ns = ((raft_topic_read_t *) *link)->job.deadline_ns;
+        if (deadline_ns <= until_ns) {
+            s_answer_empty (self, s_pop (link));
+            continue;
+        }
+        const int64_t next_ns =
+            deadline_ns - until_ns > SWEEP_EVERY_NS ? deadline_ns : until_ns + SWEEP_EVERY_NS;
+        if (next_ns < self->topic_waiters->sweep_ns) {
+            self->topic_waiters->sweep_ns = next_ns;
+        }
+        link = &(*link)->next;
+    }
+}
+
+static void s_sweep_all (raft_machine_host_t *self, int64_t until_ns)
+{
+    raft_topic_waiters_t *waiters = self->topic_waiters;
+    waiters->sweep_ns = FIBER_FOREVER;
+    s_sweep (self, &waiters->woken, until_ns);
+    for (size_t i = 0; i < BUCKETS; i++) {
+        s_sweep (self, &waiters->buckets[i], until_ns);
+    }
+    if (waiters->count == 0) {
+        free (waiters);
+        self->topic_waiters = NULL;
+    }
+    raft_machine_send_replies (self);
+}
+
+void raft_machine_end_topic_waits (raft_machine_host_t *self)
+{
+    if (self->topic_waiters) {
+        s_sweep_all (self, INT64_MAX);
+    }
+}
+
+void raft_machine_settle_topics (raft_machine_host_t *self)
+{
+    raft_machine_send_outbox (self);
+    raft_topic_waiters_t *waiters = self->topic_waiters;
+    if (!waiters) {
+        return;
+    }
+    for (; waiters->woken; waiters->count--) {
+        raft_topic_read_t *read = s_pop (&waiters->woken);
+        raft_machine_defer_reads (self, read->requests, 0);
+        free (read);
+    }
+    const int64_t until_ns = self->ending ? INT64_MAX : self->env->now_ns (self->env);
+    if (until_ns >= waiters->sweep_ns) {
+        s_sweep_all (self, until_ns);
+    }
+}
+
+int64_t raft_machine_topics_due_ns (const raft_machine_host_t *self)
+{
+    return self->topic_waiters ? self->topic_waiters->sweep_ns : FIBER_FOREVER;
+}
+
+uint32_t raft_machine_topic_status (const raft_machine_host_t *self, dt_buffer_t *map)
+{
+    const raft_topic_gate_t *gate = self->topic_gate;
+    if (!gate) {
+        return 0;
+    }
+    const bool is_low = self->env->now_ns (self->env) < atomic_load (&gate->low_until_ns);
+    protocol_status_add_uint (map, "topic_waiting_reads",
+                              self->topic_waiters ? self->topic_waiters->count : 0);
+    protocol_status_add_uint (map, "topic_disk_reads", atomic_load (&gate->disk_reads));
+    protocol_status_add_uint (map, "topic_unwritten_bytes", atomic_load (&gate->unwritten));
+    protocol_status_add_uint (map, "topic_damaged_files", atomic_load (&gate->damaged_files));
+    protocol_status_add_uint (map, "topic_repaired_blocks", atomic_load (&gate->repaired_blocks));
+    protocol_status_add_uint (map, "topic_low_disk_node",
+                              is_low ? atomic_load (&gate->low_node) : 0);
+    return 6;
+}
