@@ -566,10 +566,16 @@ static void s_handle (raft_machine_host_t *self, actor_message_t *message)
         raft_machine_snapshot_begin (self, (machine_snapshot_t *) message);
         return;
     case MACHINE_SNAPSHOT_NEXT:
-        raft_machine_snapshot_next (self);
+        if (self->ends_overtaken == 0) {
+            raft_machine_snapshot_next (self);
+        }
         break;
     case MACHINE_SNAPSHOT_END:
-        raft_machine_snapshot_end (self);
+        if (self->ends_overtaken == 0) {
+            raft_machine_snapshot_end (self);
+        } else {
+            self->ends_overtaken--;
+        }
         break;
     case MACHINE_RESTORE:
         raft_machine_restore (self, (machine_restore_t *) message);

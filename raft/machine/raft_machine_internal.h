@@ -41,41 +41,42 @@ struct raft_machine_host {
     machine_chunk_t *last_chunk;      // of that snapshot, held back until then; NULL: none
     actor_t *group, *snapshot, *net;  // whom it talks to
     dt_machine_snapshot_t *reading;   // the snapshot being read; NULL: none
-    actor_t *watch;                   // The lane's watch actor; or NULL.
-    raft_watch_sender_t *to_watch;    // Owned. NULL until the machine's feed is first needed.
-    raft_stream_routes_t routes;      // Of the streams that the machine serves itself.
-    net_replies_t *replies;           // not sent yet; NULL: none
-    const net_passed_t *passed;       // of the requests being answered; NULL: nobody knows
-    uint64_t applied;                 // last entry applied
-    uint64_t sender;                  // what talk.tell_sender was told last
-    uint64_t applied_told;            // the group knows
-    bool stopped;                     // the machine cannot go on behind `applied`
-    void (*grow_heap) (bool ahead);   // As in the options.
-    uint64_t loaded_bytes;            // Restored or replayed since the last rest or live entry.
-    uint64_t mark_span;               // of cluster time, in which the last entry was; 0: not known
-    uint64_t mark_index;              // entry after which the digest was taken last,
-    uint64_t mark_digest;             // and what it was
-    bool mark_told;                   // the group knows
-    int64_t rest_ns;                  // when the machine rests, if nothing comes
-    int64_t push_at_ns;               // when streams want to be looked at
-    bool push_more;                   // now
-    bool ending;                      // streams are to end
-    net_requests_t **waiting;         // owned: one query each, for which it was too early
-    size_t waiting_count;             //
-    uint64_t asked_at;                // entry after which they were asked last
-    dt_buffer_t body;                 // reused: body of one reply
-    int64_t spent_ns;                 // The work done in the current slice.
-    raft_turns_t *turns;              // Owned: the deferred reads. NULL if there are none.
-    int64_t expire_at_ns;             // When their deadlines are checked next.
-    int64_t reads_ahead_ns;           // The work that entries may do before these reads continue.
-    raft_pacer_t pacer;               // The machine charges its work to it.
-    raft_progress_t progress;         // Of the read that raft_machine_read runs first or has left.
-    uint32_t suspended_count;         // The reads that are suspended.
-    uint32_t rounds_owed;             // Rounds in which other fibers go before these reads.
-    bool is_timing;                   // The machine is working on a request that is timed.
-    bool is_interrupted;              // Other fibers run in the middle of that request.
-    int64_t slice_begun_ns;           // When that request began or continued.
-    int64_t earlier_slices_ns;        // Its work before then.
+    unsigned ends_overtaken; // So many MACHINE_SNAPSHOT_END of earlier snapshots are still to come.
+    actor_t *watch;          // The lane's watch actor; or NULL.
+    raft_watch_sender_t *to_watch;  // Owned. NULL until the machine's feed is first needed.
+    raft_stream_routes_t routes;    // Of the streams that the machine serves itself.
+    net_replies_t *replies;         // not sent yet; NULL: none
+    const net_passed_t *passed;     // of the requests being answered; NULL: nobody knows
+    uint64_t applied;               // last entry applied
+    uint64_t sender;                // what talk.tell_sender was told last
+    uint64_t applied_told;          // the group knows
+    bool stopped;                   // the machine cannot go on behind `applied`
+    void (*grow_heap) (bool ahead); // As in the options.
+    uint64_t loaded_bytes;          // Restored or replayed since the last rest or live entry.
+    uint64_t mark_span;             // of cluster time, in which the last entry was; 0: not known
+    uint64_t mark_index;            // entry after which the digest was taken last,
+    uint64_t mark_digest;           // and what it was
+    bool mark_told;                 // the group knows
+    int64_t rest_ns;                // when the machine rests, if nothing comes
+    int64_t push_at_ns;             // when streams want to be looked at
+    bool push_more;                 // now
+    bool ending;                    // streams are to end
+    net_requests_t **waiting;       // owned: one query each, for which it was too early
+    size_t waiting_count;           //
+    uint64_t asked_at;              // entry after which they were asked last
+    dt_buffer_t body;               // reused: body of one reply
+    int64_t spent_ns;               // The work done in the current slice.
+    raft_turns_t *turns;            // Owned: the deferred reads. NULL if there are none.
+    int64_t expire_at_ns;           // When their deadlines are checked next.
+    int64_t reads_ahead_ns;         // The work that entries may do before these reads continue.
+    raft_pacer_t pacer;             // The machine charges its work to it.
+    raft_progress_t progress;       // Of the read that raft_machine_read runs first or has left.
+    uint32_t suspended_count;       // The reads that are suspended.
+    uint32_t rounds_owed;           // Rounds in which other fibers go before these reads.
+    bool is_timing;                 // The machine is working on a request that is timed.
+    bool is_interrupted;            // Other fibers run in the middle of that request.
+    int64_t slice_begun_ns;         // When that request began or continued.
+    int64_t earlier_slices_ns;      // Its work before then.
 
     const raft_topic_gate_t *topic_gate; // As in the options.
     raft_topic_outbox_t *outbox;         // The machine's, if there is a gate.

@@ -17,7 +17,12 @@ void raft_machine_snapshot_begin (raft_machine_host_t *self, machine_snapshot_t 
         actor_message_free (&message);
         return;
     }
-    dt_assert (!self->reading);
+    // The snapshot actor tells this actor and the group that a snapshot has ended. If the three are on
+    // different threads, the group's request for the next snapshot can arrive here first.
+    if (self->reading) {
+        raft_machine_snapshot_end (self);
+        self->ends_overtaken++;
+    }
     raft_machine_send_outbox (self); // The snapshot names these blocks.
     dt_assert (self->machine->ops->applied (self->machine) == snapshot->meta.index);
     self->reading = self->machine->ops->snapshot_begin (self->machine);

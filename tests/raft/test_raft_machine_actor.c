@@ -96,7 +96,32 @@ static int s_restore_feed (dt_machine_t *self, const uint8_t *data, size_t bytes
     return 0;
 }
 
+static dt_machine_snapshot_t *s_snapshot_begin (dt_machine_t *self)
+{
+    s_did (s_world_of (self), '(');
+    return (dt_machine_snapshot_t *) self;
+}
+
+static void s_snapshot_next (dt_machine_snapshot_t *snapshot, size_t bytes_max, dt_buffer_t *out,
+                             bool *done)
+{
+    (void) bytes_max;
+    (void) out;
+    s_did (s_world_of ((dt_machine_t *) snapshot), 'n');
+    *done = false;
+}
+
+static void s_snapshot_end (dt_machine_snapshot_t **snapshot_p)
+{
+    s_did (s_world_of ((dt_machine_t *) *snapshot_p), ')');
+    *snapshot_p = NULL;
+}
+
 static const dt_machine_ops_t s_ops = {
+    .digest = s_applied,
+    .snapshot_begin = s_snapshot_begin,
+    .snapshot_next = s_snapshot_next,
+    .snapshot_end = s_snapshot_end,
     .apply = s_apply,
     .query = s_query,
     .applied = s_applied,
@@ -213,6 +238,22 @@ static void s_restoring_group_run (void *argument)
     s_hear (self);
 }
 
+// The request for a second snapshot overtakes the last two messages about the first.
+static void s_overtaking_group_run (void *argument)
+{
+    static const uint16_t types[] = {MACHINE_SNAPSHOT, MACHINE_SNAPSHOT, MACHINE_SNAPSHOT_NEXT,
+                                     MACHINE_SNAPSHOT_END, MACHINE_SNAPSHOT_NEXT};
+    s_world_t *self = argument;
+    for (size_t i = 0; i < sizeof types / sizeof *types; i++) {
+        actor_message_t *message = raft_machine_message_new (types[i]);
+        if (types[i] == MACHINE_SNAPSHOT) {
+            ((machine_snapshot_t *) message)->meta.index = 1;
+        }
+        actor_answer (self->group, self->machine_actor, message);
+    }
+    s_hear (self);
+}
+
 static void s_run_world (s_world_t *self, const dt_env_t *env, uint64_t seed, fiber_fn *group_run)
 {
     fiber_backend_sim_t *backend = fiber_backend_sim_new (seed, true);
@@ -283,6 +324,16 @@ START_TEST (deferred_reads_never_see_a_state_that_is_being_restored)
 }
 END_TEST
 
+START_TEST (a_snapshot_may_overtake_the_end_of_the_one_before)
+{
+    dt_env_t env;
+    dt_env_posix_init (&env, 2, DT_LOG_ERROR);
+    s_world_t world = {0};
+    s_run_world (&world, &env, 1, s_overtaking_group_run);
+    ck_assert_str_eq (world.did, "()(n)");
+}
+END_TEST
+
 int main (void)
 {
     Suite *suite = suite_create ("raft_machine_actor");
@@ -290,6 +341,7 @@ int main (void)
     tcase_add_test (facts, follower_writes_before_it_applies);
     tcase_add_test (facts, machine_that_stopped_at_an_entry_takes_none_behind_it);
     tcase_add_test (facts, deferred_reads_never_see_a_state_that_is_being_restored);
+    tcase_add_test (facts, a_snapshot_may_overtake_the_end_of_the_one_before);
     suite_add_tcase (suite, facts);
     return run_suite (suite);
 }
