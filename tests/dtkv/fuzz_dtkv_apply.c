@@ -8,7 +8,9 @@
 #include <stdint.h>
 
 #include "base/dt_assert.h"
+#include "base/dt_level.h"
 #include "dtkv/core/ops/dtkv_audit.h"
+#include "dtkv/core/ops/dtkv_level.h"
 #include "tests/dtkv/kv_program.h"
 #include "transport/protocol/msgpack_cursor.h"
 #include "transport/protocol/protocol_operation.h"
@@ -31,6 +33,16 @@ static uint16_t s_operation (uint8_t byte)
     };
     uint8_t count = sizeof operations / sizeof operations[0];
     return byte < 2 * count ? operations[byte % count] : byte;
+}
+
+// The model knows neither topics nor moves of subtrees. fuzz_dtkv_topic sends those requests.
+static bool s_is_modelled (const dt_entry_t *entry, const dtkv_limits_t *limits)
+{
+    const uint16_t operation = entry->operation;
+    return dtkv_operation_validate (operation, entry->payload, entry->payload_bytes, limits) ==
+               DTKV_CLIENT_REQ_ERROR ||
+           (operation < PROTOCOL_SUBTREE_MOVE &&
+            dtkv_operation_level (operation, entry->payload, entry->payload_bytes) < DT_LEVEL_TOPICS);
 }
 
 static void s_take_line (dtkv_audit_t *audit, const uint8_t *line, size_t bytes)
@@ -81,6 +93,9 @@ int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes)
         entry.operation = s_operation (data[0]);
         entry.payload = data + 4;
         entry.payload_bytes = (uint32_t) length;
+        if (!s_is_modelled (&entry, &options.limits)) {
+            break;
+        }
         kv_program_read_both (store, model, entry.operation, entry.payload, length);
         // The model has no past; these two are never proposed, so no log holds them.
         bool past = entry.operation == PROTOCOL_GET_AT || entry.operation == PROTOCOL_DIFF;

@@ -149,6 +149,9 @@ static const struct {
     bool outdates;
 } s_cases[] = {
     {RANGE_VERSIONS, "[ 'other' 'v' ]", PROTOCOL_PUT, false},
+    {RANGE_VERSIONS, "[ 'q' [ [ 'v' ] ] ]", PROTOCOL_PUBLISH, false},
+    {"[ [ [ 10 'q' 0 ] ] [ [ 5 [ 'x' ] ] ] ]", "[ 'q' [ [ 'v' ] ] ]", PROTOCOL_PUBLISH, true},
+    {"[ [ ] [ [ 135 [ 'q' ] ] [ 5 [ 'x' ] ] ] ]", "[ 'q' [ [ 'v' ] ] ]", PROTOCOL_PUBLISH, true},
     {RANGE_VERSIONS, "[ 'd.sub.k' 'v' ]", PROTOCOL_PUT, false},
     {RANGE_VERSIONS, "[ 'd.k000' 'v' ]", PROTOCOL_PUT, true},
     {RANGE_VERSIONS, "[ 'd.k400' 'e' ]", PROTOCOL_MOVE, true},
@@ -168,6 +171,7 @@ static const struct {
 static void s_suspend (const char *read, uint64_t history_bytes)
 {
     s_open (DTKV_LIMITS_DEFAULT, history_bytes);
+    kv_apply_text (&s_kv, PROTOCOL_TOPIC_SET, "[ 'q' 1 [ ] ]");
     ck_assert_int_eq (kv_mkdir (&s_kv, "d.sub", PROTOCOL_FLAG_PARENTS), 0);
     ck_assert_int_eq (kv_put_temp (&s_kv, "d.t", "v", 5000, 0), 0);
     for (int i = 0; i < KEYS; i++) {

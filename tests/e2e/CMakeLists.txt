@@ -20,7 +20,7 @@ foreach (name applications bad_input dtctl_exit_codes dtctl_life dtctl_requests 
               seed shares usage
               bystander
               spread
-              turns
+              turns topics
               wire
               backup_protocol audit_acts revocation)
     add_test (NAME e2e_${name}

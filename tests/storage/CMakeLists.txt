@@ -32,6 +32,8 @@ dt_test (test_vfs_sim_crash SOURCES test_vfs_sim_crash.c disk_test.c LINK dt_sto
 dt_library (dt_storage_quiet SOURCES quiet_env.c LINK dt_storage dt_storage_sim)
 dt_test (test_snapshot SOURCES test_snapshot.c LINK dt_storage_quiet)
 dt_test (test_data_dir SOURCES test_data_dir.c LINK dt_storage_quiet)
+dt_test (test_topic_blocks SOURCES test_topic_blocks.c LINK dt_storage_topic)
+dt_fuzz (fuzz_topic_scan SOURCES fuzz_topic_scan.c LINK dt_storage_topic)
 dt_test (test_rules_file SOURCES test_rules_file.c LINK dt_storage_quiet)
 dt_test (test_group_catalog SOURCES test_group_catalog.c LINK dt_storage_quiet)
 dt_fuzz (fuzz_snapshot_file SOURCES fuzz_snapshot_file.c LINK dt_storage_quiet)

@@ -1,0 +1,50 @@
+// fuzz_dtkv_topic - requests of any bytes to a store that has the topic `d.t` with the consumer `c`.
+//
+// Input: records of u8 operation, u8 length and that many bytes of payload. Operation 0 lets a second
+// pass. A refused request changes nothing, and the state always survives a snapshot.
+
+#include "base/dt_assert.h"
+#include "tests/dtkv/kv_request.h"
+#include "transport/protocol/protocol_operation.h"
+
+int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes);
+
+static void s_request (kv_fixture_t *kv, uint8_t operation, const uint8_t *body, size_t bytes)
+{
+    const uint64_t before = dtkv_store_content_digest (kv->store);
+    dt_buffer_clear (&kv->body);
+    dt_buffer_append (&kv->body, body, bytes);
+    dt_buffer_clear (&kv->reply);
+    if (operation == 0) {
+        kv_clock (kv, dtkv_store_cluster_time_ms (kv->store) + 1000);
+    } else if (!dtkv_operation_writes (operation, body, bytes)) {
+        (void) dtkv_store_read (kv->store, operation, body, bytes, &kv->reply);
+    } else {
+        const int code = kv_apply (kv, operation);
+        const bool is_done = code == DTKV_SUCCESS || code == DTKV_SUCCESS_OVERWRITE ||
+                             (code == DTKV_DIR_EXISTS && operation != PROTOCOL_TOPIC_SET);
+        dt_assert (is_done || before == dtkv_store_content_digest (kv->store));
+    }
+}
+
+int LLVMFuzzerTestOneInput (const uint8_t *data, size_t bytes)
+{
+    kv_fixture_t kv;
+    kv_fixture_init (&kv, &DTKV_LIMITS_DEFAULT);
+    (void) kv_apply_text (&kv, PROTOCOL_TOPIC_SET, "['d.t' 1 [] 1]");
+    const int code = kv_apply_text (&kv, PROTOCOL_POSITION_SET, "['d.t.c' 0]");
+    dt_assert (code == DTKV_SUCCESS);
+    for (size_t at = 0; at + 2 <= bytes && at + 2 + data[at + 1] <= bytes; at += 2 + data[at + 1]) {
+        s_request (&kv, data[at], data + at + 2, data[at + 1]);
+    }
+    dtkv_store_check (kv.store);
+    dt_buffer_t stream = {0};
+    dtkv_store_t *again = NULL;
+    kv_snapshot (kv.store, 1000, &stream);
+    const int rc = kv_restore (&stream, 777, &DTKV_LIMITS_DEFAULT, &again);
+    dt_assert (rc == 0);
+    dtkv_store_destroy (&again);
+    dt_buffer_deinit (&stream);
+    kv_fixture_deinit (&kv);
+    return 0;
+}
