@@ -7,6 +7,7 @@ include (CMakePackageConfigHelpers)
 add_library (dt_client_objects OBJECT
     wire/client_code.c wire/client_endpoints.c wire/client_files.c wire/client_frame.c wire/client_key_file.c
     wire/client_plan.c wire/client_result.c wire/client_secret.c wire/client_wire_plain.c wire/client_wire_zmq.c
+    wire/client_topic_body.c
     connection/client_fork.c connection/client_hello.c connection/client_hints.c connection/client_link.c
     connection/client_loop.c connection/client_loops.c connection/client_members.c connection/client_nearest.c
     request/client_complete.c request/client_doubt.c request/client_hooks.c request/client_io.c request/client_places.c
@@ -14,7 +15,8 @@ add_library (dt_client_objects OBJECT
     request/client_ack.c request/client_pacer.c request/client_submit.c request/client_word.c
     calls/client_call.c calls/client_command.c calls/client_gather.c calls/client_group.c calls/client_lease.c
     calls/client_list.c calls/client_lock_call.c calls/client_mount.c calls/client_past.c calls/client_range.c
-    calls/client_sync.c calls/client_temp.c calls/client_txn.c
+    calls/client_sync.c calls/client_temp.c calls/client_topic.c calls/client_topic_list.c calls/client_txn.c
+    calls/client_publisher.c calls/client_reader.c
     coordination/client_election.c coordination/client_lock_object.c coordination/client_lock_state.c
     coordination/client_objects.c coordination/client_watch_body.c coordination/client_watch_object.c
     coordination/client_watch_piece.c coordination/client_watch_state.c
@@ -50,7 +52,7 @@ write_basic_package_version_file (dongting-client-config-version.cmake
     COMPATIBILITY SameMajorVersion)
 install (TARGETS dongting_client EXPORT dongting-client-targets COMPONENT client
     LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR})
-install (FILES dt_client.h dt_client_command.h dt_client_election.h dt_client_group.h dt_client_lease.h dt_client_lock.h dt_client_lock_object.h dt_client_mount.h dt_client_past.h dt_client_poll.h dt_client_range.h dt_client_txn.h dt_client_watch.h
+install (FILES dt_client.h dt_client_command.h dt_client_election.h dt_client_group.h dt_client_lease.h dt_client_lock.h dt_client_lock_object.h dt_client_mount.h dt_client_past.h dt_client_poll.h dt_client_queue.h dt_client_range.h dt_client_txn.h dt_client_watch.h
                ${PROJECT_BINARY_DIR}/include/dtkv/client/dt_client_types.h COMPONENT client
     DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/dongting)
 install (FILES ${CMAKE_CURRENT_BINARY_DIR}/dongting-client.pc COMPONENT client

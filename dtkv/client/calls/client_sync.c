@@ -73,14 +73,6 @@ void dt_result_free (dt_result_t **result_p)
     *result_p = NULL;
 }
 
-// The body of a synchronous call: `call` is the asynchronous one, up to its options.
-#define WAIT_FOR(self, result_p, call, ...)                                                        \
-    client_waiter_t waiter;                                                                        \
-    int rc = client_waiter_init (&waiter, self, result_p);                                         \
-    return rc ? rc                                                                                 \
-              : client_waiter_wait (&waiter,                                                       \
-                                    call (self, __VA_ARGS__, client_waiter_done, &waiter))
-
 int dt_client_ping (dt_client_t *self, const dt_call_options_t *options, dt_result_t **result_p)
 {
     WAIT_FOR (self, result_p, dt_client_ping_async, options);

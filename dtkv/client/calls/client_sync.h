@@ -21,6 +21,14 @@ void client_waiter_done (void *user, const dt_result_t *result);
 // Wait, with what the submission returned; the result's code.
 int client_waiter_wait (client_waiter_t *self, int submitted);
 
+// The body of a synchronous call: `call` is the asynchronous one, up to its options.
+#define WAIT_FOR(self, result_p, call, ...)                                                        \
+    client_waiter_t waiter;                                                                        \
+    int rc = client_waiter_init (&waiter, self, result_p);                                         \
+    return rc ? rc                                                                                 \
+              : client_waiter_wait (&waiter,                                                       \
+                                    call (self, __VA_ARGS__, client_waiter_done, &waiter))
+
 // The result and all it points to, in one allocation.
 dt_result_t *client_result_copy (const dt_result_t *result);
 

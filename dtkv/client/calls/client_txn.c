@@ -9,6 +9,7 @@
 #include "dtkv/client/request/client_refuse.h"
 #include "dtkv/client/request/client_route.h"
 #include "dtkv/client/request/client_submit.h"
+#include "dtkv/client/wire/client_topic_body.h"
 #include "transport/protocol/msgpack_writer.h"
 
 // Kinds of conditions, docs/PROTOCOL.md section 4.
@@ -23,6 +24,8 @@ enum {
     IF_CREATE_INDEX = 7,
     IF_COMPARE = 8,
     IF_ALL_COMPARE = 9,
+    IF_TOPIC_END = 10,
+    IF_POSITION = 11,
 };
 
 enum { NESTED_MAX = 3 };
@@ -159,6 +162,19 @@ void dt_txn_if_lock (dt_txn_t *self, dt_bytes_t path, uint64_t token)
     s_condition_number (self, IF_LOCK, path, token);
 }
 
+void dt_txn_if_topic_end (dt_txn_t *self, dt_bytes_t path, uint64_t offset)
+{
+    s_condition_number (self, IF_TOPIC_END, path, offset);
+}
+
+void dt_txn_if_position (dt_txn_t *self, dt_bytes_t path, dt_bytes_t consumer, uint64_t offset)
+{
+    dt_buffer_t joined = {0};
+    self->invalid |= !client_consumer_path (&joined, path, consumer);
+    s_condition_number (self, IF_POSITION, dt_bytes (joined.data, joined.bytes), offset);
+    dt_buffer_deinit (&joined);
+}
+
 // [ what, relation, number or value ], and what the caller appends for a range.
 static void s_comparison (dt_txn_t *self, dt_buffer_t *packed, const dt_comparison_t *comparison,
                           uint32_t elements)
@@ -283,6 +299,52 @@ void dt_txn_range_list (dt_txn_t *self, dt_bytes_t path, const dt_range_t *range
 void dt_txn_range_remove (dt_txn_t *self, dt_bytes_t path, const dt_range_t *range, uint32_t flags)
 {
     (void) s_range (self, DT_OPERATION_RANGE_REMOVE, 4, path, range, flags);
+}
+
+void dt_txn_publish (dt_txn_t *self, dt_bytes_t path, const dt_message_t *messages, size_t count)
+{
+    const size_t room = client_messages_room (messages, count);
+    if (room == 0 || room > UINT32_MAX) {
+        self->invalid = true;
+        return;
+    }
+    dt_buffer_t *packed = s_operation (self, DT_OPERATION_PUBLISH, 2, path, 0);
+    msgpack_write_array (packed, (uint32_t) count);
+    const uint8_t *end = client_put_messages (dt_buffer_reserve (packed, room), messages, count);
+    packed->bytes = (size_t) (end - packed->data);
+}
+
+static void s_position (dt_txn_t *self, const dt_position_t *position, bool removes)
+{
+    dt_buffer_t path = {0};
+    if (!position || !client_consumer_path (&path, position->topic, position->consumer)) {
+        self->invalid = true;
+        return;
+    }
+    dt_buffer_t *packed =
+        s_operation (self, DT_OPERATION_POSITION_SET, 3, dt_bytes (path.data, path.bytes), 0);
+    if (removes) {
+        msgpack_write_nil (packed);
+    } else {
+        msgpack_write_uint (packed, position->offset);
+    }
+    msgpack_write_uint (packed, position->topic_id);
+    dt_buffer_deinit (&path);
+}
+
+void dt_txn_position_set (dt_txn_t *self, const dt_position_t *position)
+{
+    s_position (self, position, false);
+}
+
+void dt_txn_position_remove (dt_txn_t *self, const dt_position_t *position)
+{
+    s_position (self, position, true);
+}
+
+void dt_txn_topic_get (dt_txn_t *self, dt_bytes_t path)
+{
+    (void) s_operation (self, DT_OPERATION_TOPIC_GET, 1, path, 0);
 }
 
 void dt_txn_else (dt_txn_t *self)

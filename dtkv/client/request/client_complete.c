@@ -34,6 +34,11 @@ static client_frame_t *s_frame (const client_slot_t *slot)
     return atomic_load_explicit (&slot->frame, memory_order_acquire);
 }
 
+static void s_take_back (uint8_t *request)
+{
+    request[client_operation_end (request) - 1] = CLIENT_OPERATION_VOID;
+}
+
 static void s_free_slot (dt_client_t *self, uint32_t number)
 {
     client_slot_t *slot = &self->slots[number];
@@ -41,7 +46,7 @@ static void s_free_slot (dt_client_t *self, uint32_t number)
     uint32_t group = frame->key.group;
     // A request that did not leave must not: the node answers an unknown operation, to nobody.
     if (client_frame_state (frame) != FRAME_SENT) {
-        frame->data[slot->offset + CLIENT_OPERATION_OFFSET] = CLIENT_OPERATION_VOID;
+        s_take_back (frame->data + slot->offset);
     }
     client_frame_release (frame);
     self->own.bytes -= slot->bytes;
@@ -189,7 +194,7 @@ void client_resend (dt_client_t *self, uint32_t number)
         memcpy (place, from->data + slot->offset, slot->bytes);
     }
     if (client_frame_state (from) != FRAME_SENT) {
-        from->data[slot->offset + CLIENT_OPERATION_OFFSET] = CLIENT_OPERATION_VOID;
+        s_take_back (from->data + slot->offset);
     }
     slot->generation = client_next_generation (slot->generation);
     msgpack_put_fix_uint64 (place + 1, client_slot_id (self, number));

@@ -26,9 +26,15 @@ enum {
     CLIENT_SESSIONS_MAX = 1024,
     CLIENT_TIMEOUT_MS_MAX = 600000,
     CLIENT_AWAY_MS = 2000,        // for which a chosen node that does not answer is left alone
-    CLIENT_OPERATION_OFFSET = 10, // of the operation, one byte, in a request
-    CLIENT_OPERATION_VOID = 127,  // no operation: a request taken back before it was sent
+    CLIENT_OPERATION_OFFSET = 10, // of the operation in a request
+    CLIENT_OPERATION_VOID = 0,    // no operation: a request taken back before it was sent
 };
+
+// Where the operation of a request ends. From 128 on, a type byte comes before its number.
+static inline size_t client_operation_end (const uint8_t *request)
+{
+    return CLIENT_OPERATION_OFFSET + (request[CLIENT_OPERATION_OFFSET] < 128 ? 1 : 2);
+}
 
 #define CLIENT_NO_SLOT  UINT32_MAX
 // Of what nobody waits for.

@@ -17,7 +17,6 @@
 #include "dtkv/client/wire/client_body.h"
 
 enum {
-    ID_BYTES = 11,        // of a request, up to its group
     HOPS_AT_ONCE = 4,     // then a mount point is being changed: wait
     SHOWN_BYTES_MAX = 80, // of a path in a message
 };
@@ -238,8 +237,9 @@ size_t client_route_rewrite (client_slot_t *slot, const uint8_t *from, uint8_t *
     const uint8_t *start = place;
     const uint8_t *end = from + slot->bytes;
     const uint8_t *body = from + slot->timeout_offset;
-    memcpy (place, from, ID_BYTES);
-    place = msgpack_put_uint (place + ID_BYTES, slot->group);
+    const size_t group_offset = client_operation_end (from);
+    memcpy (place, from, group_offset);
+    place = msgpack_put_uint (place + group_offset, slot->group);
     slot->timeout_offset = (uint8_t) (place - start);
     // With a number in the session the options begin with it: [ ..., body, { 1: number, ...
     const uint8_t *rest = body;

@@ -18,7 +18,7 @@
 #include "transport/protocol/protocol_operation.h"
 
 // Array header, id, operation, group, time limit.
-#define PREFIX_BYTES_MAX (1 + 9 + 1 + 5 + 5)
+#define PREFIX_BYTES_MAX (1 + 9 + 2 + 5 + 5)
 // Map header, session number, session, minimum index, read mode, digest, age.
 #define OPTIONS_BYTES_MAX (1 + 10 + 10 + 10 + 2 + 2 + 6)
 #define GUARDS_MAX        16

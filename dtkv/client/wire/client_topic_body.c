@@ -1,0 +1,218 @@
+#include "dtkv/client/wire/client_topic_body.h"
+
+#include "transport/protocol/protocol_topic.h"
+
+_Static_assert(DT_HEADERS_MAX == PROTOCOL_HEADERS_MAX, "the public header repeats the limit");
+
+static bool s_is_value (dt_bytes_t value, bool is_nil)
+{
+    return is_nil ? value.bytes == 0 : client_bytes_valid (value);
+}
+
+size_t client_messages_room (const dt_message_t *messages, size_t count)
+{
+    size_t room = 0;
+    for (size_t i = 0; messages && i < count && room < CLIENT_BYTES_LIMIT; i++) {
+        const dt_message_t *message = &messages[i];
+        if (!s_is_value (message->value, message->is_nil) || !client_bytes_valid (message->key) ||
+            message->header_count > (message->headers ? DT_HEADERS_MAX : 0)) {
+            return 0;
+        }
+        room += 3 + client_room (message->value) + client_room (message->key);
+        for (uint32_t j = 0; j < message->header_count; j++) {
+            const dt_header_t *header = &message->headers[j];
+            if (!client_bytes_valid (header->name) || !s_is_value (header->value, header->is_nil)) {
+                return 0;
+            }
+            room += client_room (header->name) + client_room (header->value);
+        }
+    }
+    return room;
+}
+
+static uint8_t *s_put_value (uint8_t *place, dt_bytes_t value, bool is_nil)
+{
+    return is_nil ? msgpack_put_nil (place) : client_put_bytes (place, value);
+}
+
+uint8_t *client_put_messages (uint8_t *place, const dt_message_t *messages, size_t count)
+{
+    for (const dt_message_t *message = messages; message < messages + count; message++) {
+        const bool is_plain = !message->key.data && message->header_count == 0;
+        place = msgpack_put_array (place, is_plain ? 1 : 2 + 2 * message->header_count);
+        place = s_put_value (place, message->value, message->is_nil);
+        if (!is_plain) {
+            place = s_put_value (place, message->key, !message->key.data);
+        }
+        for (uint32_t i = 0; i < message->header_count; i++) {
+            place = client_put_bytes (place, message->headers[i].name);
+            place = s_put_value (place, message->headers[i].value, message->headers[i].is_nil);
+        }
+    }
+    return place;
+}
+
+bool client_consumer_is_valid (dt_bytes_t name)
+{
+    return name.data && name.bytes > 0 && name.bytes <= PROTOCOL_CONSUMER_NAME_BYTES_MAX &&
+           !memchr (name.data, '.', name.bytes);
+}
+
+bool client_consumer_path (dt_buffer_t *path, dt_bytes_t topic, dt_bytes_t consumer)
+{
+    if (!topic.data || topic.bytes > UINT32_MAX || !client_consumer_is_valid (consumer)) {
+        return false;
+    }
+    dt_buffer_append (path, topic.data, topic.bytes);
+    dt_buffer_append (path, ".", 1);
+    dt_buffer_append (path, consumer.data, consumer.bytes);
+    return true;
+}
+
+// Enter an array of at least `known` elements. Returns how many more it has, for s_skip.
+static uint32_t s_enter (msgpack_cursor_t *cursor, uint32_t known)
+{
+    const uint32_t elements = msgpack_cursor_array (cursor);
+    if (elements < known) {
+        msgpack_cursor_fail (cursor);
+        return 0;
+    }
+    return elements - known;
+}
+
+static void s_skip (msgpack_cursor_t *cursor, uint32_t elements)
+{
+    for (; elements && !cursor->rc; elements--) {
+        msgpack_cursor_skip (cursor, MSGPACK_DEPTH_MAX);
+    }
+}
+
+static dt_bytes_t s_bytes (msgpack_cursor_t *cursor)
+{
+    const msgpack_slice_t slice = msgpack_cursor_bytes (cursor);
+    return dt_bytes (slice.data, slice.bytes);
+}
+
+// The data is NULL for nil.
+static dt_bytes_t s_value (msgpack_cursor_t *cursor)
+{
+    return msgpack_cursor_take_nil (cursor) ? dt_bytes (NULL, 0) : s_bytes (cursor);
+}
+
+static dt_iterator_t s_items (msgpack_cursor_t *cursor)
+{
+    const uint32_t count = msgpack_cursor_array (cursor);
+    return (dt_iterator_t){.place = cursor->place, .end = cursor->end, .left = count};
+}
+
+static bool s_resume (const dt_iterator_t *iterator, msgpack_cursor_t *cursor)
+{
+    if (iterator->left == 0) {
+        return false;
+    }
+    msgpack_cursor_init (cursor, iterator->place, (size_t) (iterator->end - iterator->place));
+    return true;
+}
+
+static bool s_suspend (dt_iterator_t *iterator, const msgpack_cursor_t *cursor)
+{
+    iterator->place = cursor->place;
+    iterator->malformed = cursor->rc != 0;
+    iterator->left = iterator->malformed ? 0 : iterator->left - 1;
+    return !iterator->malformed;
+}
+
+bool client_read_topic (msgpack_cursor_t *cursor, dt_topic_t *topic)
+{
+    const uint32_t more = s_enter (cursor, 7);
+    topic->id = msgpack_cursor_uint (cursor);
+    topic->first = msgpack_cursor_uint (cursor);
+    topic->end = msgpack_cursor_uint (cursor);
+    topic->bytes = msgpack_cursor_uint (cursor);
+    topic->time_ms = msgpack_cursor_uint (cursor);
+    const uint32_t more_settings = s_enter (cursor, 5);
+    topic->settings.keep_ms = msgpack_cursor_uint (cursor);
+    topic->settings.max_bytes = msgpack_cursor_uint (cursor);
+    topic->settings.max_messages = msgpack_cursor_uint (cursor);
+    topic->settings.until_consumed = msgpack_cursor_uint (cursor);
+    topic->settings.refuse_when_full = msgpack_cursor_uint (cursor);
+    s_skip (cursor, more_settings);
+    topic->consumers = s_items (cursor);
+    s_skip (cursor, topic->consumers.left);
+    s_skip (cursor, more);
+    return cursor->rc == 0;
+}
+
+bool dt_result_topic (const dt_result_t *result, dt_topic_t *topic)
+{
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, result->body.data, result->body.bytes);
+    return client_read_topic (&cursor, topic);
+}
+
+bool dt_consumer_next (dt_iterator_t *iterator, dt_consumer_t *consumer)
+{
+    msgpack_cursor_t cursor;
+    if (!s_resume (iterator, &cursor)) {
+        return false;
+    }
+    const uint32_t more = s_enter (&cursor, 3);
+    consumer->name = s_bytes (&cursor);
+    consumer->position = msgpack_cursor_uint (&cursor);
+    consumer->time_ms = msgpack_cursor_uint (&cursor);
+    s_skip (&cursor, more);
+    return s_suspend (iterator, &cursor);
+}
+
+bool dt_result_offset (const dt_result_t *result, uint64_t *offset)
+{
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, result->body.data, result->body.bytes);
+    const uint64_t number = msgpack_cursor_uint (&cursor);
+    if (cursor.rc == 0) {
+        *offset = number;
+    }
+    return cursor.rc == 0;
+}
+
+bool dt_result_topic_page (const dt_result_t *result, dt_topic_page_t *page)
+{
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, result->body.data, result->body.bytes);
+    (void) s_enter (&cursor, 5);
+    page->topic_id = msgpack_cursor_uint (&cursor);
+    page->first = msgpack_cursor_uint (&cursor);
+    page->end = msgpack_cursor_uint (&cursor);
+    page->offset = msgpack_cursor_uint (&cursor);
+    page->messages = s_items (&cursor);
+    return cursor.rc == 0;
+}
+
+bool dt_message_next (dt_topic_page_t *page, dt_message_t *message)
+{
+    msgpack_cursor_t cursor;
+    if (!s_resume (&page->messages, &cursor)) {
+        return false;
+    }
+    const uint32_t more = s_enter (&cursor, 2);
+    *message = (dt_message_t){
+        .headers = page->headers, .offset = page->offset, .time_ms = msgpack_cursor_uint (&cursor)};
+    const uint32_t after_value = s_enter (&cursor, 1);
+    if ((after_value > 0 && after_value % 2 == 0) || after_value / 2 > DT_HEADERS_MAX) {
+        msgpack_cursor_fail (&cursor);
+    }
+    message->value = s_value (&cursor);
+    message->is_nil = !message->value.data;
+    if (after_value > 0) {
+        message->key = s_value (&cursor);
+    }
+    while (cursor.rc == 0 && message->header_count < after_value / 2) {
+        dt_header_t *header = &page->headers[message->header_count++];
+        header->name = s_bytes (&cursor);
+        header->value = s_value (&cursor);
+        header->is_nil = !header->value.data;
+    }
+    s_skip (&cursor, more);
+    page->offset += cursor.rc == 0;
+    return s_suspend (&page->messages, &cursor);
+}

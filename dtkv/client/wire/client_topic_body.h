@@ -1,0 +1,28 @@
+// client_topic_body - the encoding of messages, topics and consumers (docs/PROTOCOL.md, "Topics").
+
+#ifndef CLIENT_TOPIC_BODY_H
+#define CLIENT_TOPIC_BODY_H
+
+#include "dtkv/client/dt_client_queue.h"
+#include "dtkv/client/wire/client_body.h"
+
+#define CLIENT_BAD_MESSAGES                                                                        \
+    "a publish needs at least one message, each with at most 128 headers, without NULL bytes, "    \
+    "and without a value if it is nil"
+#define CLIENT_BAD_CONSUMER "a consumer needs a topic and a name of 1 to 255 bytes without dots"
+
+// An upper bound on the encoded size of the messages. 0 if there are none, or one is invalid.
+size_t client_messages_room (const dt_message_t *messages, size_t count);
+
+// Write valid messages, without an array header before them. Returns their end.
+uint8_t *client_put_messages (uint8_t *place, const dt_message_t *messages, size_t count);
+
+bool client_consumer_is_valid (dt_bytes_t name);
+
+// Append the path of a consumer to `path`. False, with nothing appended, if an argument is invalid.
+bool client_consumer_path (dt_buffer_t *path, dt_bytes_t topic, dt_bytes_t consumer);
+
+// Read the description of a topic. False if it is malformed.
+bool client_read_topic (msgpack_cursor_t *cursor, dt_topic_t *topic);
+
+#endif // CLIENT_TOPIC_BODY_H
