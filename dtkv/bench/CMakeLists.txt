@@ -6,6 +6,7 @@ dt_library (dt_bench
 dt_program (dtbench SOURCES dtbench.c LINK dt_bench)
 dt_install_program (dtbench 1 "measure a node of Dongting, and what the machine itself can do")
 dt_program (bare_bench SOURCES bare_bench.c bare_dialect.c LINK dt_bench)
+dt_program (topic_bench SOURCES topic_bench.c LINK dt_bench)
 dt_program (event_bench SOURCES event_bench.c LINK dt_bench dt_dtkv_core)
 dt_program (kv_core_bench SOURCES kv_core_bench.c core_bench.c LINK dt_dtkv_core dt_base_posix)
 dt_program (step_core_bench SOURCES step_core_bench.c core_bench.c LINK dt_dtkv_core dt_base_posix)

@@ -90,6 +90,14 @@ def test_bench_redis(workspace):
     check(" 0.00 times" not in text, text)
 
 
+def test_bench_topics(workspace):
+    text = output_of(workspace, "bench-topics", "--rounds", "1", "--messages", "20000")
+    check_lines(text, r"^(publish|read) in bulk: [1-9]", 2)
+    check_lines(text, rf"{NUMBER} times a put$", 3)
+    text = output_of(workspace, "bench-topics", "--gib", "0.02", "--messages", "20000")
+    check_lines(text, r"^read everything: [1-9]")
+
+
 def test_bench_watches(workspace):
     jobs = ("one_key", "one_stream", "ranges", "replay_one", "rules", "lost")
     text = output_of(workspace, "bench-watches", "--watches", "5000", *jobs)
