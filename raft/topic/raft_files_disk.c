@@ -78,7 +78,7 @@ static int s_open (files_handle_t *self, int flags)
 void raft_files_read_disk (files_handle_t *self, uint32_t from, uint32_t count, uint8_t *blocks)
 {
     if (!self->open) {
-        (void) s_open (self, VFS_READ);
+        (void) s_open (self, VFS_READ | VFS_UNCACHED);
     }
     topic_file_read (self->open, from, count, blocks);
 }

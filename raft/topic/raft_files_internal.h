@@ -69,6 +69,8 @@ struct raft_files {
     bool is_scrub_due;         // Likewise for the scrub task.
 
     raft_turns_t *reads[2]; // Owned: the hot and the cold reads; NULL while there are none.
+    uint32_t
+        read_hints[32]; // The blocks in which recent reads ended, by a hash of the next offset.
 
     raft_node_list_t others;   // The other members, as the group named them last.
     uint64_t members_answered; // How often it has done so.

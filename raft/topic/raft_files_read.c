@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "base/dt_error.h"
+#include "base/dt_hash.h"
 #include "base/dt_memory.h"
 #include "base/dt_planted.h"
 #include "raft/topic/raft_files_internal.h"
@@ -128,6 +129,13 @@ static topic_target_t s_target (const raft_topic_read_t *read)
     return (topic_target_t){read->plan.page.offset, read->plan.time_ms};
 }
 
+// Most readers continue where their last read ended.
+static uint32_t *s_hint (raft_files_t *self, uint64_t topic, uint64_t offset)
+{
+    const size_t count = sizeof self->read_hints / sizeof *self->read_hints;
+    return &self->read_hints[dt_hash_mix (dt_hash_mix (topic) + offset) % count];
+}
+
 static void s_read (s_reader_t *self, raft_topic_read_t *read, uint32_t from_block)
 {
     const raft_topic_plan_t *plan = &read->plan;
@@ -137,6 +145,7 @@ static void s_read (s_reader_t *self, raft_topic_read_t *read, uint32_t from_blo
                          .end = plan->file_end,
                          .blocks = plan->file.blocks + (read->tail_bytes > 0)};
     uint32_t count = 0;
+    scan.guess = *s_hint (self->handle.files, plan->page.topic, plan->page.offset);
     dt_buffer_clear (&self->items);
     int rc = topic_scan_seek (&scan, s_target (read), from_block);
     protocol_topic_page_t page = plan->page;
@@ -151,6 +160,9 @@ static void s_read (s_reader_t *self, raft_topic_read_t *read, uint32_t from_blo
     if (count == 0) {
         s_answer_damage (self, read, &scan);
         return;
+    }
+    if (self->window) {
+        *s_hint (self->handle.files, page.topic, page.offset + count) = scan.number;
     }
     protocol_topic_page_write (&page, count, &self->body);
     dt_buffer_append (&self->body, self->items.data, self->items.bytes);

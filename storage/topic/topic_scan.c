@@ -14,7 +14,8 @@ static const uint8_t *s_next_sound (topic_scan_t *self, uint32_t *number, uint32
 {
     self->block = NULL;
     for (const uint32_t first = *number; *number < end; ++*number) {
-        const uint8_t *block = self->load (self->context, *number, *number > first);
+        const uint8_t *block =
+            self->load (self->context, *number, *number > first || *number == self->guess);
         if (block) {
             return block;
         }
@@ -73,7 +74,10 @@ int topic_scan_seek (topic_scan_t *self, topic_target_t target, uint32_t from)
     self->position = 0;
     self->offset = self->first;
     for (uint32_t low = from, high = self->blocks; low < high;) {
-        const uint32_t middle = low + (high - low) / 2;
+        // The guess is tried first, and then the block after it.
+        const uint32_t guess = self->guess + (low == self->guess + 1);
+        const bool guesses = self->guess > 0 && low <= guess && guess < high;
+        const uint32_t middle = guesses ? guess : low + (high - low) / 2;
         uint32_t number = middle;
         const uint8_t *block = s_next_sound (self, &number, high);
         if (block && topic_scan_may_start_at (block, target)) {

@@ -18,13 +18,15 @@ typedef struct {
     uint64_t time_ms;
 } topic_target_t;
 
-// The caller sets the first five members, and zeroes the others.
+// The caller sets the first six members, and zeroes the others.
 typedef struct {
     topic_load_fn *load;
     void *context;
     uint64_t first;  // The offset of the file's first message.
     uint64_t end;    // The offset after its last one.
     uint32_t blocks; // How many it has, including an unfinished one.
+    uint32_t
+        guess; // The block in which the target probably begins, or 0. A good guess saves loads.
 
     uint32_t number;      // The block that was wanted last.
     const uint8_t *block; // That block, or NULL.

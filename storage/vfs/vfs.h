@@ -23,6 +23,7 @@ enum {
     VFS_WRITE = 1,    // open an existing file for reading and writing
     VFS_CREATE = 2,   // with VFS_WRITE: create it; DT_ERR_EXISTS if it exists
     VFS_TRUNCATE = 4, // with VFS_CREATE: an existing file is emptied instead
+    VFS_UNCACHED = 8, // Without VFS_WRITE. A hint that aligned reads should bypass the page cache.
 };
 
 #define VFS_LOCK_NAME "lock"

@@ -230,7 +230,7 @@ static int s_open (vfs_t *vfs, const char *path, int flags, vfs_file_t **opened)
     file->file.ops = &s_ops;
     file->owner = self;
     file->inner = inner;
-    file->flags = flags & VFS_WRITE;
+    file->flags = flags & (VFS_WRITE | VFS_UNCACHED);
     s_enter (file, path);
     self->open_count++;
     file->uses = 1;

@@ -575,11 +575,11 @@ int vfs_posix_file_error (const vfs_file_t *file, int error, const char *call)
     return s_error (posix->owner, error, call, posix->path);
 }
 
-int vfs_posix_file_open_direct (const vfs_file_t *file)
+int vfs_posix_file_open_direct (const vfs_file_t *file, int flags)
 {
     char path[64];
     snprintf (path, sizeof path, "/proc/self/fd/%d", vfs_posix_file_descriptor (file));
-    return open (path, O_WRONLY | O_DIRECT | O_DSYNC | O_CLOEXEC);
+    return open (path, (flags & VFS_WRITE ? O_WRONLY | O_DSYNC : O_RDONLY) | O_DIRECT | O_CLOEXEC);
 }
 
 bool vfs_posix_file_is_direct (const vfs_file_t *file)

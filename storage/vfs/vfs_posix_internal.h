@@ -12,7 +12,8 @@ int vfs_posix_file_descriptor (const vfs_file_t *file);
 
 // Open the same file once more for writing past the page cache, each write durable when it returns
 // (O_DIRECT, O_DSYNC); to be closed by the caller. -1: the file system cannot do that.
-int vfs_posix_file_open_direct (const vfs_file_t *file);
+// Without VFS_WRITE in `flags`, it is opened for reading past the page cache instead.
+int vfs_posix_file_open_direct (const vfs_file_t *file, int flags);
 
 // Do such writes go straight to the device, sector by sector? Some file systems accept O_DIRECT and
 // use the page cache all the same. False: they do, or it is not known.

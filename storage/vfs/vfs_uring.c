@@ -48,6 +48,7 @@ typedef struct {
     vfs_file_t *posix;       // owned
     int direct;              // descriptor for aligned write_syncs; -1: not possible
     bool is_direct;          // aligned write_syncs never go through the page cache
+    bool reads_direct;       // `direct` is for aligned reads instead.
 } uring_file_t;
 
 static vfs_uring_t *s_self (vfs_t *vfs)
@@ -86,8 +87,8 @@ static void s_do_open (void *argument)
     s_call_t *call = argument;
     call->rc = call->vfs->ops->open (call->vfs, call->path, call->flags, &call->opened);
     call->direct = -1;
-    if (call->rc == 0 && (call->flags & VFS_WRITE)) {
-        call->direct = vfs_posix_file_open_direct (call->opened);
+    if (call->rc == 0 && (call->flags & (VFS_WRITE | VFS_UNCACHED))) {
+        call->direct = vfs_posix_file_open_direct (call->opened, call->flags);
         call->is_direct = call->direct >= 0 && vfs_posix_file_is_direct (call->opened);
     }
 }
@@ -259,6 +260,7 @@ static int s_open (vfs_t *vfs, const char *path, int flags, vfs_file_t **file)
         made->posix = call.opened;
         made->direct = call.direct;
         made->is_direct = call.is_direct;
+        made->reads_direct = call.is_direct && !(flags & VFS_WRITE);
         *file = &made->file;
     }
     return rc;
@@ -384,12 +386,19 @@ static int s_result (const uring_file_t *file, int result, const char *call)
     return result < 0 ? vfs_posix_file_error (file->posix, -result, call) : 0;
 }
 
+static bool s_is_aligned (const void *buffer, size_t bytes, uint64_t offset)
+{
+    return ((uintptr_t) buffer | bytes | offset) % VFS_POSIX_SECTOR_BYTES == 0;
+}
+
 static int s_read (vfs_file_t *base, void *buffer, size_t bytes, uint64_t offset, size_t *got)
 {
     uring_file_t *file = s_file (base);
-    int fd = vfs_posix_file_descriptor (file->posix);
     size_t done = 0;
     while (done < bytes) {
+        const bool is_direct = file->reads_direct &&
+                               s_is_aligned ((uint8_t *) buffer + done, bytes - done, offset + done);
+        int fd = is_direct ? file->direct : vfs_posix_file_descriptor (file->posix);
         ssize_t n = fiber_disk_read (file->owner->backend, fd, (uint8_t *) buffer + done,
                                      bytes - done, offset + done);
         if (n < 0) {
@@ -425,11 +434,6 @@ static int s_sync (vfs_file_t *base)
     uring_file_t *file = s_file (base);
     int fd = vfs_posix_file_descriptor (file->posix);
     return s_result (file, fiber_disk_fdatasync (file->owner->backend, fd), "fdatasync");
-}
-
-static bool s_is_aligned (const void *buffer, size_t bytes, uint64_t offset)
-{
-    return ((uintptr_t) buffer | bytes | offset) % VFS_POSIX_SECTOR_BYTES == 0;
 }
 
 // Write whole sectors straight to the device: one operation, no copy to the page cache, no sync of

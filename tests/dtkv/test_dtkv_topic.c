@@ -194,6 +194,23 @@ START_TEST (retention_by_age_ignores_the_wall_clock)
 }
 END_TEST
 
+START_TEST (one_entry_expires_a_bounded_number_of_topics)
+{
+    for (int i = 0; i < 1500; i++) {
+        char body[40];
+        snprintf (body, sizeof body, "['t%d' 1 [1000]]", i);
+        APPLY (TOPIC_SET, body, SUCCESS);
+        snprintf (body, sizeof body, "['t%d' [['v']]]", i);
+        APPLY (PUBLISH, body, SUCCESS);
+    }
+    kv_clock (&s_kv, 5000);
+    ck_assert_uint_eq (dtkv_store_tree (s_kv.store)->topics->sums.messages, 500);
+    ck_assert_uint_le (dtkv_store_due_ms (s_kv.store), 5000);
+    kv_clock (&s_kv, 5000);
+    ck_assert_uint_eq (dtkv_store_tree (s_kv.store)->topics->sums.messages, 0);
+}
+END_TEST
+
 START_TEST (a_full_topic_refuses_until_its_slowest_consumer_moves)
 {
     APPLY (TOPIC_SET, "['d.t' 2 [nil nil 10 1 1]]", SUCCESS_OVERWRITE);
@@ -326,6 +343,7 @@ int main (void)
     tcase_add_test (tcase, the_limits_are_exact);
     tcase_add_test (tcase, retention_by_size_keeps_most_of_the_limit_and_the_newest_message);
     tcase_add_test (tcase, retention_by_age_ignores_the_wall_clock);
+    tcase_add_test (tcase, one_entry_expires_a_bounded_number_of_topics);
     tcase_add_test (tcase, a_full_topic_refuses_until_its_slowest_consumer_moves);
     tcase_add_test (tcase, a_reader_that_was_overtaken_learns_how_much_it_missed);
     tcase_add_loop_test (tcase, the_leader_sees_topics_inside_other_requests, 0,

@@ -107,9 +107,12 @@ START_TEST (every_message_is_found_by_offset_and_time_in_few_loads)
             i++;
         }
         topic_scan_t scan = s_scan ();
+        const bool knows =
+            turn % 2 && i < MESSAGES && target.time_ms < s_messages[target.offset - FIRST].time_ms;
+        scan.guess = knows ? s_messages[i].position / TOPIC_BLOCK_PAYLOAD_BYTES : (uint32_t) turn;
         s_loads = 0;
         int rc = topic_scan_seek (&scan, target, 0);
-        ck_assert_uint_le (s_loads, 11);
+        ck_assert_uint_le (s_loads, knows && scan.guess > 0 ? 4 : 13);
         for (const size_t end = i + 3; i < end && i < MESSAGES; i++) {
             ck_assert (rc == 0 && s_compare_current (&scan, i) == 0);
             rc = topic_scan_next (&scan);

@@ -136,7 +136,7 @@ static void s_add (dtkv_work_t *self, uint16_t operation, msgpack_slice_t body)
         break;
     case PROTOCOL_PUBLISH:
         (void) msgpack_cursor_bytes (&items);
-        self->items += msgpack_cursor_array (&items) / MESSAGES_PER_ITEM;
+        self->items += 1 + msgpack_cursor_array (&items) / MESSAGES_PER_ITEM;
         break;
     case PROTOCOL_BATCH_GET:
         self->items += msgpack_cursor_array (&items);

@@ -6,7 +6,7 @@
 #include "dtkv/core/topic/dtkv_message.h"
 #include "dtkv/core/tree/dtkv_cost.h"
 
-enum { POSITION_DIGITS_MAX = 19, KEPT_SCRATCH_BYTES = 4096 };
+enum { POSITION_DIGITS_MAX = 19, KEPT_SCRATCH_BYTES = 4096, EXPIRED_TOPICS_MAX = 1000 };
 
 void dtkv_topics_init (dtkv_topics_t *self, raft_topic_outbox_t *outbox)
 {
@@ -148,14 +148,18 @@ void dtkv_topics_open_expired (dtkv_topics_t *self, uint64_t cluster_ms)
     if (cluster_ms < self->due_ms) {
         return;
     }
-    self->due_ms = UINT64_MAX;
-    for (size_t i = 0; i < self->count; i++) {
-        if (dtkv_topic_due_ms (self->items[i]) <= cluster_ms) {
+    uint64_t next_ms = UINT64_MAX;
+    for (size_t i = 0, opened = 0; i < self->count; i++) {
+        const uint64_t due_ms = dtkv_topic_due_ms (self->items[i]);
+        if (due_ms > cluster_ms) {
+            next_ms = due_ms < next_ms ? due_ms : next_ms;
+        } else if (opened++ < EXPIRED_TOPICS_MAX) {
             (void) dtkv_topics_open (self, self->items[i]);
         } else {
-            s_note_due (self, self->items[i]);
+            return; // due_ms is still in the past, so another CLOCK entry follows.
         }
     }
+    self->due_ms = next_ms;
 }
 
 const dtkv_order_t *dtkv_topic_consumers (const dtkv_topic_t *topic, const dtkv_tree_t *tree)

@@ -66,7 +66,7 @@ void dtkv_topics_stage (dtkv_topics_t *self, const dtkv_publish_t *publish);
 // Forget all that is staged, because the entry's transaction has failed.
 void dtkv_topics_unstage (dtkv_topics_t *self);
 
-// For a CLOCK entry: open the topics that have expired files.
+// For a CLOCK entry: open up to 1,000 topics that have expired files.
 void dtkv_topics_open_expired (dtkv_topics_t *self, uint64_t cluster_ms);
 
 // End an entry that has opened topics: append what is staged, and apply their retention.
