@@ -1,6 +1,7 @@
 # The format of message files. The store needs it too.
 dt_library (dt_storage_topic
     SOURCES topic/topic_block.c topic/topic_file.c topic/topic_manifest.c topic/topic_scan.c
+            topic/topic_check.c
     LINK dt_base)
 
 # The pure part: no clock, no file, no thread; everything outside comes through vfs and env.
@@ -66,5 +67,6 @@ dt_library (dt_storage_fiber
 # Offline inspection of a stopped node's data directory.
 dt_program (dtutl
     SOURCES dtutl/dtutl.c dtutl/dtutl_index.c dtutl/dtutl_log.c dtutl/dtutl_output.c dtutl/dtutl_state.c dtutl/dtutl_vfs.c
+            dtutl/dtutl_messages.c
     LINK dt_storage_posix dt_base_posix PkgConfig::JANSSON)
 dt_install_program (dtutl 8 "look at the files of a node that does not run")

@@ -12,6 +12,7 @@
 
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
+#include "storage/topic/topic_file.h"
 
 static const char s_draft[] = ".draft";
 static const char s_ready[] = ".ready";
@@ -35,6 +36,31 @@ backup_name_t backup_name (uint32_t group, bool is_encrypted)
     return name;
 }
 
+backup_name_t backup_message_name (uint32_t group, topic_file_id_t file, bool is_encrypted)
+{
+    backup_name_t name = {
+        .kind = BACKUP_NAME_MESSAGES, .group = group, .file = file, .is_encrypted = is_encrypted};
+    char middle[TOPIC_FILE_NAME_BYTES];
+    topic_file_name (file, middle);
+    (void) snprintf (name.text, sizeof name.text, "group-%" PRIu32 ".%s%s", group, middle,
+                     is_encrypted ? ".enc" : "");
+    return name;
+}
+
+const backup_stored_t *backup_name_listed (const backup_name_t *name,
+                                           const backup_manifest_t *manifest)
+{
+    if (name->is_encrypted != (manifest->recipients_count > 0)) {
+        return NULL;
+    }
+    const backup_group_t *group = backup_manifest_group (manifest, name->group);
+    if (group && name->kind == BACKUP_NAME_MESSAGES) {
+        const backup_message_file_t *file = backup_group_file (group, name->file);
+        return file ? &file->stored : NULL;
+    }
+    return name->kind == BACKUP_NAME_CATALOG ? &manifest->catalog : group ? &group->stored : NULL;
+}
+
 static backup_name_t s_parse_name (const char *file)
 {
     if (strcmp (file, BACKUP_MANIFEST_NAME) == 0) {
@@ -42,6 +68,13 @@ static backup_name_t s_parse_name (const char *file)
     }
     uint32_t group = strncmp (file, "group-", 6) == 0 ? (uint32_t) strtoul (file + 6, NULL, 10) : 0;
     backup_name_t name = backup_name (group, strstr (file, ".enc") != NULL);
+    const char *dot = strchr (file, '.');
+    char middle[TOPIC_FILE_NAME_BYTES];
+    topic_file_id_t id;
+    (void) snprintf (middle, sizeof middle, "%.*s", (int) sizeof middle - 1, dot ? dot + 1 : "");
+    if (group && topic_file_parse_name (middle, &id)) {
+        name = backup_message_name (group, id, name.is_encrypted);
+    }
     return strcmp (file, name.text) == 0 ? name : (backup_name_t){0};
 }
 
@@ -193,7 +226,8 @@ static int s_spot_managed (void *context, const char *file, const backup_name_t 
 {
     (void) context;
     return name->kind == BACKUP_NAME_MANIFEST || name->kind == BACKUP_NAME_CATALOG ||
-           name->is_encrypted || strcmp (file, s_ready) == 0 || strcmp (file, s_moving) == 0;
+           name->kind == BACKUP_NAME_MESSAGES || name->is_encrypted ||
+           strcmp (file, s_ready) == 0 || strcmp (file, s_moving) == 0;
 }
 
 bool backup_dir_is_managed (const char *path)

@@ -1,7 +1,8 @@
 // backup_dir - the directory of a backup, and how a new backup replaces the one that is there.
 //
-// The directory holds manifest.json, cluster.catalog, and group-ID.snapshot for each group. The
-// names of encrypted files end in ".enc". Files with other names are never touched.
+// The directory holds manifest.json, cluster.catalog, and for each group group-ID.snapshot and the
+// message files group-ID.TOPIC-OFFSET.msg. The names of encrypted files end in ".enc".
+// Files with other names are never touched.
 //
 // A new backup is written into a subdirectory, because the directory itself may be a mount point
 // and cannot be renamed. The name of that subdirectory says which backup counts:
@@ -38,18 +39,27 @@ typedef enum {
     BACKUP_NAME_MANIFEST,
     BACKUP_NAME_CATALOG,
     BACKUP_NAME_GROUP,
+    BACKUP_NAME_MESSAGES,
 } backup_name_kind_t;
 
 // A file's name and what it says.
 typedef struct {
     backup_name_kind_t kind;
-    uint32_t group; // Only for BACKUP_NAME_GROUP.
+    uint32_t group;       // Only for BACKUP_NAME_GROUP and BACKUP_NAME_MESSAGES.
+    topic_file_id_t file; // Only for BACKUP_NAME_MESSAGES.
     bool is_encrypted;
     char text[BACKUP_NAME_BYTES]; // Empty for BACKUP_NAME_OTHER.
 } backup_name_t;
 
 // The name of a group's file, or with group 0 the name of the catalog's file.
 backup_name_t backup_name (uint32_t group, bool is_encrypted);
+
+// The name of one of a group's message files.
+backup_name_t backup_message_name (uint32_t group, topic_file_id_t file, bool is_encrypted);
+
+// What a manifest records about the file with this name; NULL if it does not list the file.
+const backup_stored_t *backup_name_listed (const backup_name_t *name,
+                                           const backup_manifest_t *manifest);
 
 // Whether a path is a directory with any file that only `backup save` writes. This logs nothing.
 bool backup_dir_is_managed (const char *path);

@@ -92,10 +92,21 @@ static int s_judge (s_attempts_t *self, backup_scan_t *scan)
     return rc;
 }
 
+static int s_copy_messages (s_attempts_t *self)
+{
+    const backup_fetch_t *fetch = self->fetch;
+    const int rc = backup_messages_save (fetch->messages, self->replica, fetch->found, &self->why);
+    self->sink_rc = fetch->messages->disk_rc;
+    if (rc != 0) {
+        backup_group_deinit (fetch->found);
+    }
+    return rc;
+}
+
 static int s_copy (s_attempts_t *self)
 {
     const backup_fetch_t *fetch = self->fetch;
-    backup_scan_t *scan = fetch->found ? backup_scan_new (fetch->taken.bytes, NULL) : NULL;
+    backup_scan_t *scan = backup_scan_new (fetch->taken.bytes, NULL);
     dt_buffer_t piece = {0};
     self->offset = 0;
     self->sink_rc = fetch->sink->begin ? fetch->sink->begin (fetch->sink->context) : 0;
@@ -103,10 +114,15 @@ static int s_copy (s_attempts_t *self)
     bool is_intact = true;
     while (rc == 0 && is_intact && self->offset < fetch->taken.bytes) {
         rc = s_copy_piece (self, &piece);
-        is_intact = rc != 0 || !scan || backup_scan_feed (scan, piece.data, piece.bytes) == 0;
+        is_intact =
+            rc != 0 || backup_scan_feed (scan, piece.data, piece.bytes) == 0 || !fetch->found;
+        if (backup_scan_names_files (scan) && !fetch->messages && !fetch->is_keys_only) {
+            rc = self->sink_rc = DT_ERR_UNSUPPORTED;
+        }
     }
-    if (rc == 0 && scan) {
+    if (rc == 0 && fetch->found) {
         rc = s_judge (self, scan);
+        rc = rc || !fetch->messages ? rc : s_copy_messages (self);
     }
     dt_buffer_deinit (&piece);
     backup_scan_destroy (&scan);

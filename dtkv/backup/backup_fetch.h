@@ -3,6 +3,7 @@
 #ifndef BACKUP_FETCH_H
 #define BACKUP_FETCH_H
 
+#include "dtkv/backup/backup_messages.h"
 #include "dtkv/backup/backup_scan.h"
 
 // Where the snapshot's file goes. Both callbacks return 0 or a DT_ERR_* code, and report their own
@@ -22,6 +23,8 @@ typedef struct {
     const backup_sink_t *sink;        // NULL: only find out whether a snapshot can be taken.
     backup_group_t
         *found; // Filled on success; the caller deinits it. NULL: the file is not checked.
+    backup_messages_t *messages; // Gets the message files, and needs `found`. May be NULL.
+    bool is_keys_only; // A snapshot that names message files is accepted without `messages`.
 
     backup_taken_t taken; // Set on success.
     backup_why_t why;     // Set on failure. It names each node that was tried.
@@ -29,7 +32,8 @@ typedef struct {
 
 // Members are tried in this order: the nearest node, those that are healthy, and the others.
 // DT_ERR_NO_QUORUM: no member gave a snapshot. DT_ERR_DENIED, DT_ERR_INTERRUPTED: as the source
-// said. Any other error is the sink's.
+// said. DT_ERR_UNSUPPORTED: the snapshot names message files that would be left out. Any other error
+// is that of the sink, or the disk_rc of `messages`.
 int backup_fetch (backup_fetch_t *self);
 
 // List the nodes to ask about a group, in that order. Returns their number, which is at least 1.

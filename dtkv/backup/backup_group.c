@@ -17,8 +17,45 @@ typedef struct {
 void backup_group_deinit (backup_group_t *self)
 {
     free (self->members);
+    free (self->files);
     dtkv_mounts_deinit (&self->mounts);
     *self = (backup_group_t){0};
+}
+
+static int s_compare_files (const void *one, const void *other)
+{
+    const backup_message_file_t *a = one, *b = other;
+    return topic_file_id_compare (a->extent.id, b->extent.id);
+}
+
+bool backup_group_sort_files (backup_group_t *self)
+{
+    if (self->files_count > 1) {
+        qsort (self->files, self->files_count, sizeof *self->files, s_compare_files);
+    }
+    for (size_t i = 1; i < self->files_count; i++) {
+        if (s_compare_files (&self->files[i - 1], &self->files[i]) == 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+backup_message_file_t *backup_group_file (const backup_group_t *self, topic_file_id_t id)
+{
+    const backup_message_file_t wanted = {.extent.id = id};
+    return self->files_count > 0
+               ? bsearch (&wanted, self->files, self->files_count, sizeof wanted, s_compare_files)
+               : NULL;
+}
+
+backup_message_file_t *backup_group_same_file (const backup_group_t *self,
+                                               const topic_extent_t *extent)
+{
+    backup_message_file_t *file = backup_group_file (self, extent->id);
+    const bool is_same =
+        file && file->extent.blocks == extent->blocks && file->extent.checksum == extent->checksum;
+    return is_same ? file : NULL;
 }
 
 static void s_read_members (backup_group_t *self, const raft_config_t *config)

@@ -11,9 +11,10 @@
 #include "dtkv/backup/backup_source.h"
 #include "dtkv/core/tree/dtkv_mounts.h"
 #include "storage/snapshot/snapshot_file.h"
+#include "storage/topic/topic_block.h"
 
 enum {
-    BACKUP_NAME_BYTES = 48,     // Of a file's name, with the terminating NUL.
+    BACKUP_NAME_BYTES = 72,     // Of a file's name, with the terminating NUL.
     BACKUP_CHECKSUM_BYTES = 32, // BLAKE2b-256.
     BACKUP_MEMBERS_MAX = 4 * CLUSTER_MEMBERS_MAX,
 };
@@ -23,6 +24,12 @@ typedef struct {
     uint64_t bytes;
     uint8_t checksum[BACKUP_CHECKSUM_BYTES];
 } backup_stored_t;
+
+// A message file that a snapshot names.
+typedef struct {
+    topic_extent_t extent;  // An encrypted backup keeps its checksum secret.
+    backup_stored_t stored; // All zero until the file is in the backup.
+} backup_message_file_t;
 
 typedef struct {
     uint32_t node;
@@ -44,6 +51,9 @@ typedef struct {
     bool is_tree;           // False if the group runs the state machine of an application.
     backup_stored_t stored; // All zero unless the group is listed in a manifest.
 
+    backup_message_file_t *files; // Owned, and ordered by id.
+    size_t files_count;
+
     // Only a scan of the snapshot finds these two. A manifest does not store them.
     uint64_t switch_index; // Of the last entry by which a move changed who serves a path; or 0.
     bool is_switching;     // The group has given up a subtree that the target may not serve yet.
@@ -57,6 +67,14 @@ void backup_group_deinit (backup_group_t *self);
 
 // Fill in what a snapshot's header says.
 void backup_group_read_header (backup_group_t *self, const snapshot_header_t *header);
+
+// Put the message files in order. False if two have the same id.
+bool backup_group_sort_files (backup_group_t *self);
+
+// The message file with this id, and the one that also has this length and checksum; or NULL.
+backup_message_file_t *backup_group_file (const backup_group_t *self, topic_file_id_t id);
+backup_message_file_t *backup_group_same_file (const backup_group_t *self,
+                                               const topic_extent_t *extent);
 
 // Add a mount point that comes from a file. False if its path is not valid or overlaps another.
 bool backup_group_add_mount (backup_group_t *self, const uint8_t *path, size_t bytes,

@@ -59,6 +59,15 @@ void backup_manifest_put (backup_manifest_t *self, backup_group_t *group)
     *group = (backup_group_t){0};
 }
 
+size_t backup_manifest_message_files (const backup_manifest_t *self)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < self->groups_count; i++) {
+        count += self->groups[i].files_count;
+    }
+    return count;
+}
+
 bool backup_manifest_resolves (const backup_manifest_t *self, const dtkv_mount_t *mount,
                                backup_why_t *why)
 {

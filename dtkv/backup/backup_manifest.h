@@ -15,7 +15,7 @@
 #define BACKUP_MANIFEST_NAME "manifest.json"
 
 enum {
-    BACKUP_MANIFEST_VERSION = 1,
+    BACKUP_MANIFEST_VERSION = 2, // A backup without message files is written as version 1.
     BACKUP_MANIFEST_BYTES_MAX = 256 * 1024 * 1024,
 };
 
@@ -43,6 +43,9 @@ void backup_manifest_put (backup_manifest_t *self, backup_group_t *group);
 
 // Remove a group if it is there.
 void backup_manifest_drop (backup_manifest_t *self, uint32_t id);
+
+// How many message files all groups have together.
+size_t backup_manifest_message_files (const backup_manifest_t *self);
 
 // Whether a mount point leads to a saved group that holds its subtree. If not, *why says so.
 bool backup_manifest_resolves (const backup_manifest_t *self, const dtkv_mount_t *mount,

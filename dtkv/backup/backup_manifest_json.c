@@ -12,6 +12,7 @@
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
 #include "dtkv/backup/backup_manifest.h"
+#include "storage/topic/topic_manifest.h"
 
 static const char s_format[] = "dongting-backup";
 
@@ -123,11 +124,28 @@ static void s_write_group (json_t *object, const backup_group_t *group)
     }
 }
 
+static void s_write_files (json_t *object, const backup_group_t *group, bool with_secrets)
+{
+    json_t *files = group->files_count > 0 ? s_add_array (object, "message_files") : NULL;
+    for (size_t i = 0; i < group->files_count; i++) {
+        const backup_message_file_t *file = &group->files[i];
+        json_t *item = s_add_object (files);
+        s_set_id (item, "topic_id", file->extent.id.topic);
+        s_set_id (item, "first_offset", file->extent.id.first);
+        s_set_number (item, "blocks", file->extent.blocks);
+        if (with_secrets) {
+            s_set_number (item, "crc32c", file->extent.checksum);
+        }
+        s_write_stored (item, &file->stored);
+    }
+}
+
 static json_t *s_encode (const backup_manifest_t *self, bool with_secrets)
 {
     json_t *root = json_object ();
     s_set (root, "format", json_string (s_format));
-    s_set_number (root, "version", BACKUP_MANIFEST_VERSION);
+    s_set_number (root, "version",
+                  backup_manifest_message_files (self) ? BACKUP_MANIFEST_VERSION : 1);
     s_set_id (root, "cluster_id", self->cluster_id);
     s_set_time (root, "started", self->started_ms);
     s_set_time (root, "finished", self->finished_ms);
@@ -138,6 +156,7 @@ static json_t *s_encode (const backup_manifest_t *self, bool with_secrets)
     for (size_t i = 0; i < self->groups_count; i++) {
         json_t *item = s_add_object (groups);
         s_write_group (item, &self->groups[i]);
+        s_write_files (item, &self->groups[i], with_secrets);
         if (with_secrets) {
             s_write_secrets (item, &self->groups[i]);
         }
@@ -305,6 +324,28 @@ static void s_read_group (s_reader_t *self, const json_t *object, backup_group_t
     }
 }
 
+static void s_read_files (s_reader_t *self, const json_t *object, backup_group_t *group,
+                          bool with_secrets)
+{
+    if (!json_object_get (object, "message_files")) {
+        return;
+    }
+    const json_t *files = s_array (self, object, "message_files", TOPIC_MANIFEST_FILES_MAX);
+    group->files_count = json_array_size (files);
+    group->files = dt_zalloc (group->files_count + 1, sizeof *group->files);
+    for (size_t i = 0; i < group->files_count; i++) {
+        const json_t *item = json_array_get (files, i);
+        topic_extent_t *extent = &group->files[i].extent;
+        extent->id.topic = s_id (self, item, "topic_id");
+        extent->id.first = s_id (self, item, "first_offset");
+        extent->blocks = (uint32_t) s_number (self, item, "blocks", TOPIC_FILE_BLOCKS_MAX);
+        extent->checksum =
+            with_secrets ? (uint32_t) s_number (self, item, "crc32c", UINT32_MAX) : 0;
+        s_read_stored (self, item, &group->files[i].stored);
+    }
+    (void) s_require (self, "message_files", backup_group_sort_files (group));
+}
+
 static void s_read_groups (s_reader_t *self, const json_t *root, backup_manifest_t *manifest)
 {
     const json_t *groups = s_array (self, root, "groups", CLUSTER_GROUPS_MAX);
@@ -312,6 +353,7 @@ static void s_read_groups (s_reader_t *self, const json_t *root, backup_manifest
     for (size_t i = 0; !self->bad && i < json_array_size (groups); i++) {
         backup_group_t group = {.cluster_id = manifest->cluster_id};
         s_read_group (self, json_array_get (groups, i), &group);
+        s_read_files (self, json_array_get (groups, i), &group, manifest->secret.bytes == 0);
         if (manifest->secret.bytes == 0) {
             s_read_secrets (self, json_array_get (groups, i), &group);
         }

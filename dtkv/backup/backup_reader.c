@@ -14,6 +14,7 @@
 #include "dtkv/backup/backup_dir.h"
 #include "dtkv/cluster/cluster_wire.h"
 #include "dtkv/core/dtkv_snapshot.h"
+#include "storage/topic/topic_check.h"
 #include "transport/security/key_file_posix.h"
 
 struct backup_reader {
@@ -281,10 +282,8 @@ static int s_check_name (void *context, const char *file, const backup_name_t *n
         dt_log_warn (self->options.env, BACKUP_LOG_PART,
                      "%s/%s is not a part of the backup, and is ignored", self->dir.path, file);
     }
-    bool is_data = name->kind == BACKUP_NAME_GROUP || name->kind == BACKUP_NAME_CATALOG;
-    bool is_listed = name->is_encrypted == (self->manifest.recipients_count > 0) &&
-                     (name->group == 0 || backup_manifest_group (&self->manifest, name->group));
-    if (is_data && !is_listed) {
+    bool is_data = name->kind != BACKUP_NAME_OTHER && name->kind != BACKUP_NAME_MANIFEST;
+    if (is_data && !backup_name_listed (name, &self->manifest)) {
         (void) s_fail (self, 0, file,
                        "the manifest does not list this file; it is from another backup");
         self->strangers++;
@@ -360,7 +359,11 @@ static bool s_is_as_listed (const backup_group_t *found, const backup_group_t *l
     bool is_same = found->id == listed->id && found->cluster_id == listed->cluster_id &&
                    found->index == listed->index && found->index_offset == listed->index_offset &&
                    found->digest == listed->digest && found->is_tree == listed->is_tree &&
-                   found->mounts.count == listed->mounts.count;
+                   found->mounts.count == listed->mounts.count &&
+                   found->files_count == listed->files_count;
+    for (size_t i = 0; is_same && i < found->files_count; i++) {
+        is_same = backup_group_same_file (listed, &found->files[i].extent) != NULL;
+    }
     for (uint32_t i = 0; is_same && i < found->mounts.count; i++) {
         is_same = backup_group_has_mount (listed, &found->mounts.items[i]);
     }
@@ -416,4 +419,93 @@ int backup_reader_verify (backup_reader_t *self, const backup_group_t *group)
                                             : backup_reader_read (self, group, NULL);
     dtkv_store_destroy (&store);
     return rc;
+}
+
+// --- message files -------------------------------------------------------------------------------
+
+typedef struct {
+    backup_bytes_fn *take;
+    void *context;
+    uint64_t left;  // The bytes that are still to come.
+    bool is_misfit; // There were more, or a part of a block.
+} s_blocks_t;
+
+// A file is read in multiples of the block size.
+static int s_pass_blocks (void *context, const void *data, size_t bytes)
+{
+    s_blocks_t *self = context;
+    self->is_misfit |= bytes > self->left || bytes % TOPIC_BLOCK_BYTES != 0;
+    if (self->is_misfit) {
+        return 0;
+    }
+    self->left -= bytes;
+    return self->take (self->context, data, bytes);
+}
+
+static backup_name_t s_message_name (const backup_reader_t *self, const backup_group_t *group,
+                                     const backup_message_file_t *file)
+{
+    return backup_message_name (group->id, file->extent.id, self->manifest.recipients_count > 0);
+}
+
+int backup_reader_read_blocks (backup_reader_t *self, const backup_group_t *group,
+                               const backup_message_file_t *file, backup_bytes_fn *take,
+                               void *context)
+{
+    dt_assert (!backup_reader_is_locked (self));
+    const backup_name_t name = s_message_name (self, group, file);
+    s_blocks_t blocks = {take, context, (uint64_t) file->extent.blocks * TOPIC_BLOCK_BYTES, false};
+    int fd = -1;
+    int rc = s_open_file (self, name.text, &fd);
+    rc =
+        rc ? rc
+           : s_read_file (self, fd, &name, &file->stored, (s_pass_t){self, s_pass_blocks, &blocks});
+    return rc == 0 && (blocks.is_misfit || blocks.left > 0)
+               ? s_fail (self, DT_ERR_CORRUPT, name.text,
+                         "it does not have the listed number of blocks")
+               : rc;
+}
+
+static void s_note_damage (void *why, topic_damage_t damage)
+{
+    (void) backup_why (why, 0, "blocks %" PRIu32 " to %" PRIu32 " do not match the snapshot",
+                       damage.first_block, damage.last_block);
+}
+
+static int s_check_blocks (void *check, const void *data, size_t bytes)
+{
+    for (size_t at = 0; at < bytes; at += TOPIC_BLOCK_BYTES) {
+        (void) topic_check_next (check, (const uint8_t *) data + at);
+    }
+    return 0;
+}
+
+static int s_verify_message_file (backup_reader_t *self, const backup_group_t *group,
+                                  const backup_message_file_t *file)
+{
+    const backup_name_t name = s_message_name (self, group, file);
+    if (backup_reader_is_locked (self)) {
+        int fd = -1;
+        const int rc = s_open_file (self, name.text, &fd);
+        return rc ? rc : s_read_file (self, fd, &name, &file->stored, (s_pass_t){.reader = self});
+    }
+    backup_why_t why = {""};
+    topic_check_t check = {.file = file->extent, .on_damage = s_note_damage, .context = &why};
+    const int rc = backup_reader_read_blocks (self, group, file, s_check_blocks, &check);
+    return rc == 0 && *why.text ? s_fail (self, DT_ERR_CORRUPT, name.text, why.text) : rc;
+}
+
+int backup_reader_verify_messages (backup_reader_t *self, const backup_group_t *group)
+{
+    if (!self->has_manifest && group->files_count > 0) {
+        return s_fail (
+            self, DT_ERR_UNSUPPORTED, s_name (self, group->id).text,
+            "the group has topics, and only a backup from dtctl backup save has their messages");
+    }
+    int first_rc = 0;
+    for (size_t i = 0; first_rc != DT_ERR_INTERRUPTED && i < group->files_count; i++) {
+        const int rc = s_verify_message_file (self, group, &group->files[i]);
+        first_rc = first_rc && rc != DT_ERR_INTERRUPTED ? first_rc : rc;
+    }
+    return first_rc;
 }

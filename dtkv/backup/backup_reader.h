@@ -58,8 +58,18 @@ int backup_reader_read (backup_reader_t *self, const backup_group_t *group,
 // The caller destroys *store_p.
 int backup_reader_load (backup_reader_t *self, const backup_group_t *group, dtkv_store_t **store_p);
 
-// Check a group as thoroughly as possible: load a tree, read the snapshot of another state machine,
+// Check a group's snapshot as thoroughly as possible: load a tree, read that of another state machine,
 // or only check the file if the backup is locked.
 int backup_reader_verify (backup_reader_t *self, const backup_group_t *group);
+
+// Hand a message file of the group to `take`, in whole blocks and no more than the manifest lists. The
+// backup must not be locked. The blocks are the saved ones only if the call succeeds.
+int backup_reader_read_blocks (backup_reader_t *self, const backup_group_t *group,
+                               const backup_message_file_t *file, backup_bytes_fn *take,
+                               void *context);
+
+// Check all message files of a group, and their chains of blocks unless the backup is locked. All faults
+// are logged. DT_ERR_UNSUPPORTED: the group has such files, but the backup has no manifest.
+int backup_reader_verify_messages (backup_reader_t *self, const backup_group_t *group);
 
 #endif // BACKUP_READER_H

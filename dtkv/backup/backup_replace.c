@@ -16,10 +16,9 @@ static int s_note_file (void *context, const char *file, const backup_name_t *na
 {
     s_old_t *old = context;
     old->has_node_data |= strcmp (file, "groups.catalog") == 0;
-    if (name->kind == BACKUP_NAME_GROUP) {
+    if (name->kind == BACKUP_NAME_GROUP || name->kind == BACKUP_NAME_MESSAGES) {
         old->groups++;
-        old->unlisted += !backup_manifest_group (&old->manifest, name->group) ||
-                         name->is_encrypted != (old->manifest.recipients_count > 0);
+        old->unlisted += !backup_name_listed (name, &old->manifest);
     }
     return 0;
 }

@@ -36,6 +36,7 @@ typedef struct {
     backup_manifest_t manifest; // Lists the groups that are in the draft.
     cluster_catalog_t catalog;  // From the last survey.
     backup_moves_t moves;       // Has the outcome of the last check for moves.
+    backup_messages_t messages; // Writes the message files.
     backup_queue_t due;         // The groups that have to be saved, or saved again.
     backup_queue_t failed;      // The groups that could not be saved in this round.
     dt_buffer_t reasons;        // A backup_why_t for each of those.
@@ -110,7 +111,8 @@ static int s_save_group (s_save_t *self, uint32_t id)
                             .catalog = &self->catalog,
                             .group = id,
                             .sink = &sink,
-                            .found = &fresh};
+                            .found = &fresh,
+                            .messages = &self->messages};
     self->name = s_name (self, id);
     int rc = backup_fetch (&fetch);
     if (rc == DT_ERR_NO_QUORUM) {
@@ -119,7 +121,8 @@ static int s_save_group (s_save_t *self, uint32_t id)
             dt_buffer_append (&self->reasons, &fetch.why, sizeof fetch.why);
         }
         backup_manifest_drop (&self->manifest, id);
-        return backup_dir_remove_file (&self->dir, self->name.text);
+        rc = backup_messages_drop (&self->messages, id);
+        return rc ? rc : backup_dir_remove_file (&self->dir, self->name.text);
     }
     if (rc == DT_ERR_DENIED) {
         dt_log_error (self->env, BACKUP_LOG_PART, "group %" PRIu32 " cannot be saved: %s", id,
@@ -333,6 +336,11 @@ static int s_write_lists (s_save_t *self)
     dt_buffer_clear (&content);
     backup_manifest_write (manifest, &self->key, &content);
     self->name = (backup_name_t){.kind = BACKUP_NAME_MANIFEST, .text = BACKUP_MANIFEST_NAME};
+    if (rc == 0 && content.bytes > BACKUP_MANIFEST_BYTES_MAX) {
+        rc = s_report_file (self, backup_why (&self->file_why, DT_ERR_TOO_BIG,
+                                              "%zu message files are too many to list",
+                                              backup_manifest_message_files (manifest)));
+    }
     rc = rc ? rc : s_write_whole (self, &content, &unlisted);
     dt_buffer_deinit (&content);
     return rc;
@@ -343,6 +351,12 @@ int backup_save (const backup_save_options_t *options, backup_manifest_t *manife
     dt_assert (options->recipients_count <= BACKUP_RECIPIENTS_MAX);
     s_save_t self = {.source = options->source, .env = options->env};
     self.moves = (backup_moves_t){.source = self.source, .catalog = &self.catalog};
+    self.messages = (backup_messages_t){
+        .source = self.source,
+        .dir = &self.dir,
+        .key = options->recipients_count > 0 ? &self.key : NULL,
+        .earlier = options->earlier ? options->earlier : options->directory,
+    };
     self.manifest.started_ms = (uint64_t) self.env->wall_ms (self.env);
     int rc = backup_dir_open_draft (&self.dir, options->directory, self.env);
     rc = rc ? rc : s_seal_key (&self, options);
@@ -356,6 +370,7 @@ int backup_save (const backup_save_options_t *options, backup_manifest_t *manife
     } else {
         backup_manifest_deinit (&self.manifest);
     }
+    backup_messages_deinit (&self.messages);
     backup_dir_close (&self.dir);
     backup_queue_deinit (&self.due);
     backup_queue_deinit (&self.failed);

@@ -6,7 +6,7 @@
 // that is moving is in one group. The groups are saved one after another, so they are not from the
 // same instant.
 //
-// The call blocks, and holds about one chunk of a snapshot in memory, however large the groups are.
+// The call blocks, and holds about one chunk of a snapshot and the list of message files in memory.
 
 #ifndef BACKUP_SAVE_H
 #define BACKUP_SAVE_H
@@ -20,6 +20,7 @@ typedef struct {
     const dt_env_t *env;           // Gives the time, and takes errors and warnings.
     const curve_key_t *recipients; // The public keys to encrypt the backup to.
     size_t recipients_count;       // From 0, for no encryption, to BACKUP_RECIPIENTS_MAX.
+    const char *earlier; // A backup whose messages need not be fetched. NULL: that in `directory`.
 } backup_save_options_t;
 
 // On success, *manifest is filled, and the caller deinits it. Each failure is logged with its cause:

@@ -9,8 +9,10 @@
 
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "dtkv/core/topic/dtkv_topic_record.h"
 #include "dtkv/core/tree/dtkv_migration.h"
 #include "dtkv/core/tree/dtkv_record.h"
+#include "storage/topic/topic_manifest.h"
 
 typedef struct s_parser s_parser_t;
 
@@ -151,6 +153,9 @@ static int s_on_tree_header (backup_scan_t *self, s_parser_t *parser)
 {
     dtkv_header_t header;
     int bytes = dtkv_record_read_header (parser->part.data, parser->part.bytes, &header);
+    if (bytes == DT_ERR_CORRUPT && self->group.is_tree) {
+        return s_corrupt (self, s_bad_tree);
+    }
     if (bytes == DT_ERR_CORRUPT) {
         return s_expect (parser, NULL, 0); // This is the state machine of an application.
     }
@@ -170,6 +175,37 @@ static int s_on_tree_header (backup_scan_t *self, s_parser_t *parser)
     parser->skipped = header.remotes_bytes; // These records name no mount point of this tree.
     return header.migration_bytes > 0 ? s_expect (parser, s_on_migration, header.migration_bytes)
                                       : s_expect (parser, s_on_record, DTKV_NODE_BYTES);
+}
+
+static bool s_take_files (backup_group_t *group, const dt_buffer_t *preface)
+{
+    topic_manifest_t list = {0};
+    const int rc = topic_manifest_feed (&list, preface->data, preface->bytes);
+    group->files_count = list.count;
+    group->files = dt_zalloc (list.count + 1, sizeof *group->files);
+    for (size_t i = 0; i < list.count; i++) {
+        group->files[i].extent = topic_manifest_at (&list, i);
+    }
+    topic_manifest_deinit (&list);
+    return rc == 0 && backup_group_sort_files (group);
+}
+
+static int s_on_preface (backup_scan_t *self, s_parser_t *parser)
+{
+    const int64_t bytes = dtkv_topic_record_preface_bytes (parser->part.data);
+    if (bytes == 0) { // There are no topics, so these bytes are the start of the header.
+        parser->handle = s_on_tree_header;
+        parser->wanted = DTKV_HEADER_BYTES;
+        return 0;
+    }
+    self->group.is_tree = true;
+    if (bytes > (int64_t) parser->part.bytes) {
+        parser->wanted = (size_t) bytes;
+        return 0;
+    }
+    return bytes > 0 && s_take_files (&self->group, &parser->part)
+               ? s_expect (parser, s_on_tree_header, DTKV_HEADER_BYTES)
+               : s_corrupt (self, "the snapshot's list of message files is not valid");
 }
 
 // --- the file ------------------------------------------------------------------------------------
@@ -253,7 +289,7 @@ backup_scan_t *backup_scan_new (uint64_t file_bytes, const backup_consumer_t *co
     self->group.bytes = file_bytes;
     self->left = file_bytes > SNAPSHOT_TRAILER_BYTES ? file_bytes - SNAPSHOT_TRAILER_BYTES : 0;
     (void) s_expect (&self->file, s_on_header, SNAPSHOT_HEADER_FIXED_BYTES);
-    (void) s_expect (&self->tree, s_on_tree_header, DTKV_HEADER_BYTES);
+    (void) s_expect (&self->tree, s_on_preface, TOPIC_MANIFEST_HEAD_BYTES);
     return self;
 }
 
@@ -291,6 +327,11 @@ int backup_scan_finish (backup_scan_t *self, backup_group_t *group)
         self->group = (backup_group_t){0};
     }
     return self->rc;
+}
+
+bool backup_scan_names_files (const backup_scan_t *self)
+{
+    return self->group.files_count > 0;
 }
 
 const char *backup_scan_why (const backup_scan_t *self)

@@ -1,4 +1,5 @@
-// backup_scan - checks a snapshot file while it passes by, and finds its mount points and moves.
+// backup_scan - checks a snapshot file while it passes by, and finds its mount points, moves
+// and message files.
 //
 // The file is seen once, from its first byte to its last, so it may come from the network or out of
 // a decryption. The scan holds one chunk of the file at a time. It does no I/O.
@@ -31,6 +32,9 @@ int backup_scan_feed (void *scan, const void *data, size_t bytes);
 
 // Call this at the end of the file. On success, *group is filled, and the caller deinits it.
 int backup_scan_finish (backup_scan_t *self, backup_group_t *group);
+
+// Whether the part that has been fed names any message file.
+bool backup_scan_names_files (const backup_scan_t *self);
 
 // What is wrong with the file, in static words; NULL if the scan has found nothing wrong.
 const char *backup_scan_why (const backup_scan_t *self);

@@ -60,6 +60,11 @@ typedef struct {
 
     // Pause for so long, which may be 0. Returns false if the backup is to be given up.
     bool (*pause) (void *context, uint32_t duration_ms);
+
+    // Send topic_file_read with the body `request`, and append the body of the reply to `body`.
+    // DT_ERR_AGAIN: the replica has deleted the blocks, but a new snapshot may be taken there.
+    int (*ask_blocks) (void *context, backup_replica_t replica, const dt_buffer_t *request,
+                       dt_buffer_t *body, backup_why_t *why);
 } backup_source_t;
 
 #endif // BACKUP_SOURCE_H

@@ -140,8 +140,11 @@ static int s_save (dtd_backup_t *self)
     dtd_backup_source_init (&source, &self->port);
     backup_manifest_t manifest = {0};
     char name[DTD_BACKUP_NAME_BYTES];
+    char path[DTD_BACKUP_PATH_BYTES];
+    const char *earlier = dtd_backup_store_newest (&self->store, path);
     s_hold_links (self, true);
     int rc = backup_save (&(backup_save_options_t){.directory = self->store.unfinished,
+                                                   .earlier = earlier,
                                                    .source = &source.source,
                                                    .env = self->env,
                                                    .recipients = self->recipients.keys,

@@ -35,7 +35,8 @@ static bool s_is (msgpack_slice_t text, const char *other)
 static uint32_t s_timeout_ms (uint32_t operation)
 {
     return operation == PROTOCOL_GROUP_LIST ? GREETING_MS
-           : operation == PROTOCOL_SNAPSHOT_TAKE || operation == PROTOCOL_SNAPSHOT_READ
+           : operation == PROTOCOL_SNAPSHOT_TAKE || operation == PROTOCOL_SNAPSHOT_READ ||
+                   operation == PROTOCOL_TOPIC_FILE_READ
                ? DISK_MS
                : REQUEST_MS;
 }
@@ -448,6 +449,21 @@ static int s_ask_moves (void *context, backup_replica_t replica, dt_buffer_t *bo
     return rc;
 }
 
+static int s_ask_blocks (void *context, backup_replica_t replica, const dt_buffer_t *request,
+                         dt_buffer_t *body, backup_why_t *why)
+{
+    dtd_backup_source_t *self = context;
+    dt_buffer_t copy = {0};
+    dt_buffer_append (&copy, request->data, request->bytes);
+    const int code = s_ask (self, replica, PROTOCOL_TOPIC_FILE_READ, &copy);
+    if (code != 0) {
+        return code == DT_NOT_FOUND ? backup_why (why, DT_ERR_AGAIN, "the node has deleted it")
+                                    : s_explain (self, why);
+    }
+    dt_buffer_append (body, self->reply.body.data, self->reply.body.bytes);
+    return 0;
+}
+
 static bool s_pause (void *context, uint32_t duration_ms)
 {
     const dtd_backup_source_t *self = context;
@@ -457,7 +473,8 @@ static bool s_pause (void *context, uint32_t duration_ms)
 void dtd_backup_source_init (dtd_backup_source_t *self, const dtd_backup_port_t *port)
 {
     *self = (dtd_backup_source_t){
-        .source = {self, port->node_id, s_survey, s_take, s_read, s_ask_moves, s_pause},
+        .source = {self, port->node_id, s_survey, s_take, s_read, s_ask_moves, s_pause,
+                   s_ask_blocks},
         .port = *port,
     };
 }

@@ -175,13 +175,10 @@ static int s_compare_file (const s_inventory_t *self, const char *name,
 static int s_check_file (void *context, const char *file, const backup_name_t *name)
 {
     s_inventory_t *self = context;
-    if (name->kind != BACKUP_NAME_GROUP && name->kind != BACKUP_NAME_CATALOG) {
+    if (name->kind == BACKUP_NAME_OTHER || name->kind == BACKUP_NAME_MANIFEST) {
         return 0;
     }
-    const backup_group_t *group = backup_manifest_group (self->manifest, name->group);
-    const backup_stored_t *stored = name->kind == BACKUP_NAME_CATALOG ? &self->manifest->catalog
-                                    : group                           ? &group->stored
-                                                                      : NULL;
+    const backup_stored_t *stored = backup_name_listed (name, self->manifest);
     backup_why_t cause = {"the manifest does not list it"};
     const int rc = stored ? s_compare_file (self, file, stored, &cause) : DT_ERR_CORRUPT;
     self->found++;
@@ -195,7 +192,8 @@ static int s_check_files (const backup_dir_t *dir, const backup_manifest_t *mani
     (void) fstatat (dir->fd, BACKUP_MANIFEST_NAME, &status, 0); // Else every checksum is compared.
     s_inventory_t inventory = {dir, manifest, status.st_mtim, 0, why};
     int rc = backup_dir_list (dir, s_check_file, &inventory);
-    return rc == 0 && inventory.found != manifest->groups_count + 1
+    const size_t listed = 1 + manifest->groups_count + backup_manifest_message_files (manifest);
+    return rc == 0 && inventory.found != listed
                ? backup_why (why, DT_ERR_CORRUPT, "a file that the manifest lists is missing")
                : rc;
 }
@@ -441,6 +439,18 @@ int dtd_backup_store_open (dtd_backup_store_t *self)
     }
     int rc = s_scan (self);
     return rc ? rc : s_purge (self, self->unfinished);
+}
+
+const char *dtd_backup_store_newest (const dtd_backup_store_t *self,
+                                     char path[DTD_BACKUP_PATH_BYTES])
+{
+    const size_t count = self->entries.bytes / sizeof (s_entry_t);
+    if (count == 0) {
+        return NULL;
+    }
+    const s_entry_t *entry = (const s_entry_t *) self->entries.data + count - 1;
+    const s_path_t found = s_path (self, entry->name, entry->is_kept ? KEPT : "");
+    return memcpy (path, found.text, strlen (found.text) + 1);
 }
 
 int dtd_backup_store_add (dtd_backup_store_t *self, const backup_manifest_t *manifest,

@@ -50,6 +50,10 @@ void dtd_backup_store_deinit (dtd_backup_store_t *self);
 // Make the directory if it is missing, remove what a crash has left, and count the backups.
 int dtd_backup_store_open (dtd_backup_store_t *self);
 
+// Write the path of the newest backup into `path`, and return it. NULL if there is no backup.
+const char *dtd_backup_store_newest (const dtd_backup_store_t *self,
+                                     char path[DTD_BACKUP_PATH_BYTES]);
+
 // Give the complete backup in `unfinished` its name, durably.
 int dtd_backup_store_add (dtd_backup_store_t *self, const backup_manifest_t *manifest,
                           char name[DTD_BACKUP_NAME_BYTES]);

@@ -10,12 +10,14 @@
 #include "base/dt_assert.h"
 #include "base/dt_error.h"
 #include "base/dt_memory.h"
+#include "dtkv/node/node_backup_messages.h"
 #include "dtkv/node/node_machine.h"
 #include "storage/log/log_segment.h"
 #include "storage/log/log_store.h"
 #include "storage/node/data_dir.h"
 #include "storage/node/hard_state.h"
 #include "storage/snapshot/snapshot_store.h"
+#include "storage/topic/topic_check.h"
 #include "storage/vfs/vfs_posix.h"
 
 enum { READ_BYTES = 1024 * 1024 };
@@ -173,7 +175,7 @@ int node_backup_load_listed (node_backup_t *self, const node_config_t *config,
                              backup_reader_t *reader, const node_backup_group_t *group,
                              const dt_env_t *env)
 {
-    *self = (node_backup_t){.group_id = group->group_id, .added = !group->named};
+    *self = (node_backup_t){.group_id = group->group_id, .added = !group->named, .reader = reader};
     const backup_group_t *listed =
         backup_manifest_group (backup_reader_manifest (reader), group->group_id);
     s_feeding_t feeding = {self, config, env, 0};
@@ -249,6 +251,7 @@ static int s_replay (node_backup_t *self, log_store_t *log)
         rc = log_store_read (log, self->index + 1, log_store_last (log), READ_BYTES, &batch);
         if (rc == 0) {
             rc = s_apply (self, batch);
+            node_backup_messages_collect (self);
         }
         log_batch_unref (&batch);
     }
@@ -394,6 +397,7 @@ static int s_load_directory (node_backup_t *self, const node_config_t *config, u
         rc = s_find_owner (self, vfs, salvage, &identity);
     }
     if (rc == DT_ERR_NOT_FOUND) {
+        dt_buffer_clear (&self->topics_path);
         return s_load_saved (self, config, group_id, env, vfs);
     }
     if (rc != 0) {
@@ -470,6 +474,13 @@ int node_backup_load (node_backup_t *self, const node_config_t *config, const ch
     }
     vfs_posix_t *vfs = NULL;
     bool directory = node_backup_is_directory (path);
+    if (directory) {
+        char topics[DATA_DIR_PATH_BYTES];
+        data_dir_topics_path (topics, group_id);
+        dt_buffer_printf (&self->topics_path, "%s/%s%c", path, topics, 0);
+    } else {
+        topic_check_directory_of (path, &self->topics_path);
+    }
     int rc = vfs_posix_new (directory ? path : ".", env, &vfs);
     if (rc == 0) {
         rc = directory
@@ -492,6 +503,8 @@ int node_backup_load (node_backup_t *self, const node_config_t *config, const ch
 
 void node_backup_deinit (node_backup_t *self)
 {
+    dt_buffer_deinit (&self->topics_path);
+    raft_topic_outbox_deinit (&self->replayed);
     if (self->machine) {
         self->machine->ops->destroy (self->machine);
         self->machine = NULL;

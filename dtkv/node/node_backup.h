@@ -12,6 +12,7 @@
 #include "dtkv/node/node_backup_groups.h"
 #include "dtkv/node/node_config.h"
 #include "raft/machine/dt_machine.h"
+#include "raft/machine/raft_topic_outbox.h"
 
 // What a backup holds of a group.
 typedef struct {
@@ -28,6 +29,11 @@ typedef struct {
     bool added;     // The node's settings do not name the group, so it keeps its own state machine.
     uint32_t node_id; // The node whose data directory it is; 0: it is a snapshot file.
     bool is_leftover; // That node is not a member of the group's last configuration there.
+
+    // Where the messages of its topics are (node_backup_messages.h).
+    backup_reader_t *reader; // Borrowed; NULL unless the backup has a manifest.
+    dt_buffer_t topics_path; // A directory of message files, with a terminating zero; or empty.
+    raft_topic_outbox_t replayed; // The blocks from the log that this directory lacks.
 } node_backup_t;
 
 // Is it a directory, and so perhaps of several groups?

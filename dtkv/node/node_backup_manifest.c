@@ -17,11 +17,12 @@ void node_backup_manifest_list (const backup_reader_t *reader, const node_config
     }
 }
 
-static int s_check_group (backup_reader_t *reader, uint32_t id, const dt_env_t *env)
+static int s_check_group (backup_reader_t *reader, uint32_t id, bool salvage, const dt_env_t *env)
 {
     const backup_group_t *listed = backup_manifest_group (backup_reader_manifest (reader), id);
     if (listed) {
-        return backup_reader_check_file (reader, listed);
+        const int rc = backup_reader_check_file (reader, listed);
+        return rc || salvage ? rc : backup_reader_verify_messages (reader, listed);
     }
     dt_log_error (
         env, BACKUP_LOG_PART,
@@ -33,14 +34,15 @@ static int s_check_group (backup_reader_t *reader, uint32_t id, const dt_env_t *
 }
 
 // Every fault is logged, and the first is returned.
-static int s_check (backup_reader_t *reader, const node_config_t *config, const dt_env_t *env)
+static int s_check (backup_reader_t *reader, const node_config_t *config, bool salvage,
+                    const dt_env_t *env)
 {
     node_backup_groups_t groups = {0};
     node_backup_manifest_list (reader, config, &groups);
     int first_rc = config->restores_named_only ? 0 : backup_reader_check_layout (reader);
     for (size_t i = 0; i < groups.count; i++) {
         if (groups.items[i].named || !config->restores_named_only) {
-            int rc = s_check_group (reader, groups.items[i].group_id, env);
+            int rc = s_check_group (reader, groups.items[i].group_id, salvage, env);
             first_rc = first_rc ? first_rc : rc;
         }
     }
@@ -48,13 +50,14 @@ static int s_check (backup_reader_t *reader, const node_config_t *config, const 
     if (first_rc == DT_ERR_CORRUPT) {
         dt_log_error (env, BACKUP_LOG_PART,
                       "nothing is restored, because the backup is not intact. Use another backup, "
-                      "or list only the intact groups in --groups");
+                      "or list only the intact groups in --groups. If only message files are "
+                      "damaged, --salvage restores everything else");
     }
     return first_rc;
 }
 
-int node_backup_manifest_open (const node_config_t *config, const char *path, const dt_env_t *env,
-                               backup_reader_t **reader_p)
+int node_backup_manifest_open (const node_config_t *config, const char *path, bool salvage,
+                               const dt_env_t *env, backup_reader_t **reader_p)
 {
     if (!backup_dir_is_managed (path)) {
         if (config->restore_key_file) {
@@ -67,7 +70,7 @@ int node_backup_manifest_open (const node_config_t *config, const char *path, co
     backup_reader_t *reader = NULL;
     int rc = backup_reader_open (&options, &reader);
     rc = rc ? rc : backup_reader_require_key (reader);
-    rc = rc ? rc : s_check (reader, config, env);
+    rc = rc ? rc : s_check (reader, config, salvage, env);
     if (rc != 0) {
         backup_reader_close (&reader);
         return rc;

@@ -17,6 +17,7 @@
 #include "dtkv/machine/dtkv_machine.h"
 #include "dtkv/node/node_backup.h"
 #include "dtkv/node/node_backup_manifest.h"
+#include "dtkv/node/node_backup_messages.h"
 #include "dtkv/node/node_backup_rules.h"
 #include "dtkv/node/node_spool.h"
 #include "storage/log/log_store.h"
@@ -265,6 +266,9 @@ static int s_make_group (restore_t *self)
         rc = s_raise_index (self);
     }
     if (rc == 0) {
+        rc = node_backup_messages_write (&self->backup, self->vfs, self->salvage, self->env);
+    }
+    if (rc == 0) {
         rc = s_write_snapshot (self);
     }
     if (rc == 0) {
@@ -448,6 +452,9 @@ static int s_restore_group (restore_t *self, const char *path, const node_backup
     if (rc == 0) {
         rc = s_check_leftover (self, path);
     }
+    if (rc == 0 && !self->salvage) {
+        rc = node_backup_messages_require (backup, self->env);
+    }
     uint64_t index = backup->index;
     if (rc == 0 && index > 0) {
         self->identity.group_id = backup->group_id;
@@ -597,7 +604,7 @@ int node_restore_into (vfs_t *vfs, const node_config_t *config, const char *back
                        const dt_env_t *env)
 {
     backup_reader_t *reader = NULL;
-    int rc = node_backup_manifest_open (config, backup, env, &reader);
+    int rc = node_backup_manifest_open (config, backup, salvage, env, &reader);
     rc = rc ? rc : s_restore_into (vfs, config, backup, reader, salvage, env);
     backup_reader_close (&reader);
     return rc;
@@ -609,7 +616,7 @@ int node_restore (const node_config_t *config, const char *backup, bool salvage,
     vfs_posix_t *vfs = NULL;
     node_spool_t spool = {.fd = -1};
     backup_reader_t *reader = NULL;
-    int rc = node_backup_manifest_open (config, backup, env, &reader);
+    int rc = node_backup_manifest_open (config, backup, salvage, env, &reader);
     if (rc == 0) {
         rc = vfs_posix_make_root (config->data_dir, env);
     }

@@ -12,7 +12,7 @@
 // A directory with a manifest is checked against it before anything is written.
 //
 // `salvage`: the backup may be a damaged data directory; what stands before the damage is brought
-// back, and the log says what is lost.
+// back, and the log says what is lost. A backup of any kind may then also lack messages of topics.
 
 #ifndef NODE_RESTORE_H
 #define NODE_RESTORE_H

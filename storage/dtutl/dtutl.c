@@ -34,6 +34,8 @@ static const char s_help[] =
     "  log          each group's log: dump prints its segments and entries, and verify reports\n"
     "               what the node would find at startup\n"
     "  index        the index files of the logs (you can delete a bad one; the node rebuilds it)\n"
+    "  messages     the message files that each group's newest snapshot names (dump also verifies\n"
+    "               them); for damage, it prints the file, the blocks and the offsets\n"
     "  all          all of the above\n"
     "\n"
     "options\n"
@@ -194,7 +196,7 @@ static int s_parse (dtutl_t *self, int argc, char **argv)
     }
     self->verify = strcmp (verb, "verify") == 0;
     if (!self->what) {
-        return s_usage ("specify what to read: identity, hard-state, snapshot, log, index or all",
+        return s_usage ("specify what to read: identity, hard-state, snapshot, log, index, messages or all",
                         NULL);
     }
     if (self->data_dir && self->file) {
@@ -222,6 +224,7 @@ static const struct {
     {"snapshot", dtutl_show_snapshots},
     {"log", s_show_log},
     {"index", dtutl_show_index},
+    {"messages", dtutl_show_messages},
 };
 
 enum { PARTS = sizeof s_parts / sizeof s_parts[0] };
@@ -331,7 +334,7 @@ int main (int argc, char **argv)
         return rc;
     }
     if (!s_known (&self)) {
-        return s_usage ("expected identity, hard-state, snapshot, log, index or all, not",
+        return s_usage ("expected identity, hard-state, snapshot, log, index, messages or all, not",
                         self.what);
     }
     dt_env_posix_init (&self.env, STDERR_FILENO, DT_LOG_ERROR);

@@ -11,6 +11,7 @@
 #include "base/dt_env.h"
 #include "storage/node/data_dir.h"
 #include "storage/storage_identity.h"
+#include "storage/topic/topic_manifest.h"
 #include "storage/vfs/vfs.h"
 
 enum {
@@ -95,6 +96,12 @@ void dtutl_show_identity (dtutl_t *self);
 void dtutl_show_hard_state (dtutl_t *self, uint32_t group);
 void dtutl_show_snapshots (dtutl_t *self, uint32_t group);
 void dtutl_show_saved (dtutl_t *self); // the snapshot in self->file
+
+// dtutl_messages.c
+
+// Verify and count the message files of a group's newest snapshot, or those that self->file lists.
+void dtutl_show_messages (dtutl_t *self, uint32_t group);
+void dtutl_show_saved_messages (dtutl_t *self, uint32_t group, const topic_manifest_t *list);
 
 // dtutl_log.c
 

@@ -133,6 +133,7 @@ void dtutl_show_saved (dtutl_t *self)
     snapshot_reader_t *reader = NULL;
     snapshot_info_t info;
     storage_identity_t identity;
+    topic_manifest_t list = {0};
     int rc = snapshot_reader_open_copy (&self->vfs.base, &self->env, self->file, &reader, &info,
                                         &identity);
     json_t *object = dtutl_object ("snapshot", rc ? NULL : &identity.group_id);
@@ -141,13 +142,18 @@ void dtutl_show_saved (dtutl_t *self)
         dtutl_add_number (object, "index", info.index);
         dtutl_add_number (object, "term", info.term);
         s_add_info (object, &info);
-        const uint8_t *data;
+        const uint8_t *data = NULL;
         size_t bytes = 0;
         do { // each piece is checked as it is read
             rc = snapshot_reader_next (reader, &data, &bytes);
+            rc = rc ? rc : topic_manifest_feed (&list, data, bytes);
         } while (rc == 0 && bytes > 0);
         snapshot_reader_close (&reader);
     }
     dtutl_add_result (self, object, rc, NULL);
     dtutl_emit (self, object);
+    if (rc == 0 && list.count > 0) {
+        dtutl_show_saved_messages (self, identity.group_id, &list);
+    }
+    topic_manifest_deinit (&list);
 }

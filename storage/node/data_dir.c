@@ -296,6 +296,11 @@ void data_dir_snapshots_path (char *path, uint32_t group_id)
     s_path (path, group_id, "/snapshots");
 }
 
+void data_dir_topics_path (char *path, uint32_t group_id)
+{
+    s_path (path, group_id, "/topics");
+}
+
 void data_dir_hard_state_path (char *path, uint32_t group_id)
 {
     s_path (path, group_id, "/hard_state");

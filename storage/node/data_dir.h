@@ -87,6 +87,7 @@ int data_dir_identity_decode (const uint8_t *data, size_t bytes, data_dir_identi
 void data_dir_group_path (char *path, uint32_t group_id);
 void data_dir_log_path (char *path, uint32_t group_id);
 void data_dir_snapshots_path (char *path, uint32_t group_id);
+void data_dir_topics_path (char *path, uint32_t group_id);
 void data_dir_hard_state_path (char *path, uint32_t group_id);
 
 // Whether the group's directory is there. Complete or not: a group is complete once it has a hard

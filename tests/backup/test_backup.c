@@ -110,7 +110,8 @@ static void s_teardown (void)
 static int s_save (void)
 {
     backup_manifest_deinit (&saved);
-    return backup_save (&(backup_save_options_t){"b", &cluster.source, &env, NULL, 0}, &saved);
+    return backup_save (&(backup_save_options_t){"b", &cluster.source, &env, NULL, 0, NULL},
+                        &saved);
 }
 
 // *index: that of group 1. It may be NULL.
@@ -514,7 +515,7 @@ START_TEST (swapped_and_extra_files_are_noticed)
 
 START_TEST (a_manifest_of_a_newer_version_is_not_called_damaged)
 {
-    static const char text[] = "{\"format\": \"dongting-backup\", \"version\": 2}";
+    static const char text[] = "{\"format\": \"dongting-backup\", \"version\": 3}";
     backup_why_t why;
     ck_assert_int_eq (backup_manifest_read (&saved, text, strlen (text), &why),
                       DT_ERR_NEWER_FORMAT);
@@ -571,7 +572,7 @@ START_TEST (the_secret_part_of_a_manifest_vouches_for_the_rest)
     backup_cipher_init ();
     crypto_box_keypair (pair->public_key.bytes, pair->secret_key.bytes);
     fake_cluster_mount (&cluster, 1, "m", 3);
-    const backup_save_options_t options = {"b", &cluster.source, &env, &pair->public_key, 1};
+    const backup_save_options_t options = {"b", &cluster.source, &env, &pair->public_key, 1, NULL};
     ck_assert_int_eq (backup_save (&options, &saved), 0);
     ck_assert_int_eq (backup_dir_open (&dir, "b", &env), 0);
     ck_assert_int_eq (backup_dir_read_manifest (&dir, &locked, &why), 0);

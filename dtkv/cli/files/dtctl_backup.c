@@ -42,6 +42,7 @@ int dtctl_backup_exit_of (int rc)
         return DTCTL_EXIT_UNAVAILABLE;
     case DT_ERR_EXISTS:
     case DT_ERR_IN_USE:
+    case DT_ERR_UNSUPPORTED:
         return DTCTL_EXIT_PRECONDITION;
     case DT_ERR_DENIED:
     case DT_ERR_PERMISSION:
@@ -58,8 +59,16 @@ int dtctl_backup_exit_of (int rc)
 static void s_show_group (dtctl_t *self, const backup_group_t *group, const char *result)
 {
     dtctl_output_t *out = self->out;
-    dtctl_output_simple (out, "group %" PRIu32 ": %s, index %" PRIu64 ", %" PRIu64 " bytes\n",
+    uint64_t message_bytes = 0;
+    for (size_t i = 0; i < group->files_count; i++) {
+        message_bytes += group->files[i].stored.bytes;
+    }
+    dtctl_output_simple (out, "group %" PRIu32 ": %s, index %" PRIu64 ", %" PRIu64 " bytes",
                          group->id, result, group->index, group->bytes);
+    if (message_bytes > 0) {
+        dtctl_output_simple (out, ", and %" PRIu64 " bytes of messages", message_bytes);
+    }
+    dtctl_output_simple (out, "\n");
     dtctl_output_begin (out);
     dtctl_output_id (out, "cluster_id", group->cluster_id);
     dtctl_output_number (out, "group", group->id);
@@ -67,6 +76,7 @@ static void s_show_group (dtctl_t *self, const backup_group_t *group, const char
     dtctl_output_number (out, "bytes", group->bytes);
     dtctl_output_time (out, "created", group->created_ms);
     dtctl_output_text (out, "result", result);
+    dtctl_output_number (out, "message_bytes", message_bytes);
     dtctl_output_end (out);
 }
 
@@ -158,7 +168,7 @@ static int s_save_to (dtctl_t *self, const char *directory)
     dtctl_source_t source;
     dt_env_t env;
     backup_manifest_t manifest = {0};
-    backup_save_options_t options = {directory, &source.source, &env, recipients, 0};
+    backup_save_options_t options = {directory, &source.source, &env, recipients, 0, NULL};
     if (self->read_mode == DT_READ_STALE || self->min_index ||
         dtctl_args_has (&self->args, "group")) {
         return dtctl_usage (self, "a backup is always current and has all groups; for --group, "
@@ -210,9 +220,12 @@ static int s_verify_groups (dtctl_t *self, backup_reader_t *reader)
 {
     const backup_manifest_t *manifest = backup_reader_manifest (reader);
     int first_rc = 0;
+    const bool is_keys_only =
+        dtctl_args_has (&self->args, "keys-only") && !backup_reader_has_manifest (reader);
     for (size_t i = 0; i < manifest->groups_count; i++) {
         const backup_group_t *group = &manifest->groups[i];
         int rc = backup_reader_verify (reader, group);
+        rc = rc || is_keys_only ? rc : backup_reader_verify_messages (reader, group);
         if (rc == DT_ERR_INTERRUPTED) {
             return rc;
         }
@@ -261,7 +274,8 @@ static int s_check_flags (dtctl_t *self, const char *verb)
         const char *flag, *verbs;
     } flags[] = {{"encrypt-to", "save"},  {"decrypt-with", "verify and restore"},
                  {"to", "restore"},       {"dry-run", "restore"},
-                 {"keep-new", "restore"}, {"yes", "restore"}};
+                 {"keep-new", "restore"}, {"yes", "restore"},
+                 {"keys-only", "restore"}};
     for (size_t i = 0; i < sizeof flags / sizeof *flags; i++) {
         if (dtctl_args_has (&self->args, flags[i].flag) && !strstr (flags[i].verbs, verb)) {
             return dtctl_usage (self, "--%s applies only to backup %s", flags[i].flag,

@@ -283,13 +283,13 @@ static int s_plan_tree (s_job_t *self, s_tree_t tree)
 
 // --- the groups outside of the main tree ---------------------------------------------------------
 
-// Whether the loaded group has a key that a restore would write.
+// Whether the loaded group has a key that a restore would write, or a topic.
 static bool s_has_keys (const s_job_t *self)
 {
     dtctl_restore_plan_t plan;
-    bool has_keys = false;
     dtctl_restore_plan_init (&plan, &dtkv_store_tree (self->store)->root->node, true, false);
     dtctl_restore_plan_end (&plan);
+    bool has_keys = plan.topics > 0 && !dtctl_args_has (&self->ctl->args, "keys-only");
     for (size_t i = 0; i < plan.count; i++) {
         has_keys = has_keys || !plan.steps[i].directory;
     }

@@ -74,6 +74,13 @@ static dt_bytes_t s_path (dtctl_restore_t *self, const dtctl_restore_step_t *ste
 // Count the steps, and hold them against the node's limits before the first is taken.
 static int s_check (dtctl_restore_t *self)
 {
+    if (self->plan->topics > 0 && !dtctl_args_has (&self->ctl->args, "keys-only")) {
+        dtctl_complain (
+            "%s: nothing was done: topics and their consumers cannot be restored into a "
+            "running cluster. Use dtd --restore, or give --keys-only to leave them out",
+            self->action);
+        return DTCTL_EXIT_PRECONDITION;
+    }
     int rc = 0;
     for (size_t i = 0; i < self->plan->count && rc == 0; i++) {
         const dtctl_restore_step_t *step = &self->plan->steps[i];
@@ -146,7 +153,7 @@ static void s_tell_left (const dtctl_restore_t *self)
     if (blocked > 0) {
         dtctl_complain (
             "%s: left out: %" PRIu64
-            " keys whose paths are now occupied by locks, temporary keys or mount points",
+            " keys whose paths are now occupied by topics, locks, temporary keys or mount points",
             self->action, blocked);
     }
 }

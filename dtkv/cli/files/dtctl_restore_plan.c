@@ -43,7 +43,8 @@ static bool s_is_left_out (dtctl_restore_plan_t *self)
     self->locks += (flags & DTKV_NODE_LOCK) != 0;
     self->temporary += (flags & (DTKV_NODE_LOCK | DTKV_NODE_TEMPORARY)) == DTKV_NODE_TEMPORARY;
     self->mounts += (flags & DTKV_NODE_MOUNT) != 0;
-    if ((flags & (DTKV_NODE_LOCK | DTKV_NODE_TEMPORARY)) == 0 &&
+    self->topics += (flags & DTKV_NODE_TOPIC) != 0;
+    if ((flags & (DTKV_NODE_LOCK | DTKV_NODE_TEMPORARY | DTKV_NODE_TOPIC)) == 0 &&
         !s_is_own (self, path->data, path->bytes)) {
         return false;
     }
@@ -171,8 +172,9 @@ void dtctl_restore_plan_take (dtctl_restore_plan_t *self, dt_bytes_t path, const
     }
     const bool both = self->wanted && order == 0;
     const bool is_directory = node->flags & DT_NODE_DIRECTORY;
-    bool lasts = (node->flags & (DT_NODE_LOCK | DT_NODE_TEMPORARY | DT_NODE_MOUNT)) == 0 &&
-                 !s_is_own (self, path.data, path.bytes);
+    bool lasts =
+        (node->flags & (DT_NODE_LOCK | DT_NODE_TEMPORARY | DT_NODE_MOUNT | DT_NODE_TOPIC)) == 0 &&
+        !s_is_own (self, path.data, path.bytes);
     if (self->keeps) { // a directory would go with what is new in it
         lasts = lasts && both && (!is_directory || dtkv_node_is_directory (self->wanted));
     }

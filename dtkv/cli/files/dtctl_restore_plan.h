@@ -7,6 +7,7 @@
 // What lives only for a while is not brought back: who held a lock does not hold it any more. Nor is
 // it taken away, with the directories it stands in; mount points are left as they are, too, and
 // so is everything at a path that was a mount point when the backup was taken.
+// Topics and their consumers are neither brought back nor taken away.
 
 #ifndef DTCTL_RESTORE_PLAN_H
 #define DTCTL_RESTORE_PLAN_H
@@ -48,6 +49,7 @@ typedef struct {
     size_t *above;               // owned: directories to remove that what is read now stands in
     size_t above_count, above_capacity;
     uint64_t temporary, locks, mounts; // left out of the backup
+    uint64_t topics;                   // likewise
     uint64_t blocked;                  // of the backup, whose places are taken by such things
     uint64_t blocked_by_mounts;        // those of them whose places are taken by mount points
     uint64_t same;                     // as they were

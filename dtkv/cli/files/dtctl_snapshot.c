@@ -74,12 +74,19 @@ static int s_fill (dtctl_source_t *source, backup_fetch_t *fetch, s_backup_t *ba
     const backup_sink_t sink = {backup, backup->target.draft ? s_start_over : NULL, s_write};
     fetch->source = &source->source;
     fetch->sink = &sink;
+    fetch->is_keys_only = dtctl_args_has (&source->ctl->args, "keys-only");
     source->exit_code = 0;
     int rc = backup_fetch (fetch);
     fetch->sink = NULL;
     dtctl_progress_clear (&source->progress);
     if (backup->error || (dtctl_interrupted () && source->exit_code != DTCTL_EXIT_SIGNAL)) {
         return s_fail (name, backup->error);
+    }
+    if (rc == DT_ERR_UNSUPPORTED) {
+        dtctl_complain ("%s: %s is not saved: the group has topics, and a snapshot file cannot hold "
+                        "their messages. Use dtctl backup save, or give --keys-only to leave them out",
+                        s_save, name);
+        return DTCTL_EXIT_PRECONDITION;
     }
     if (rc == DT_ERR_NO_QUORUM && fetch->catalog) {
         dtctl_complain ("%s: group %" PRIu32 " is not saved: %s", s_save, fetch->group,
@@ -360,6 +367,9 @@ int dtctl_snapshot (dtctl_t *self)
     if (dtctl_args_has (&self->args, "decrypt-with") && !reads_directory) {
         return dtctl_usage (self, "--decrypt-with applies only to status and restore, with a "
                                   "directory from dtctl backup save");
+    }
+    if (dtctl_args_has (&self->args, "keys-only") && !name) {
+        return dtctl_usage (self, "--keys-only applies only to save, status and restore");
     }
     if (strcmp (verb, "status") == 0 && name && !all) {
         dtctl_catch_signals ();

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "dtkv/cli/files/dtctl_snapshot_file.h"
+#include "storage/topic/topic_manifest.h"
 
 static void s_show (dtctl_t *self, const snapshot_info_t *info, const storage_identity_t *identity)
 {
@@ -21,11 +22,24 @@ static void s_show (dtctl_t *self, const snapshot_info_t *info, const storage_id
     dtctl_output_end (out);
 }
 
+static int s_feed (void *list, const void *data, size_t bytes)
+{
+    return topic_manifest_feed (list, data, bytes);
+}
+
 int dtctl_snapshot_status (dtctl_t *self, const char *file)
 {
     snapshot_info_t info;
     storage_identity_t identity;
-    int rc = dtctl_snapshot_read ("snapshot status", file, NULL, NULL, &info, &identity);
+    topic_manifest_t list = {0};
+    int rc = dtctl_snapshot_read ("snapshot status", file, s_feed, &list, &info, &identity);
+    if (rc == 0 && list.count > 0 && !dtctl_args_has (&self->args, "keys-only")) {
+        dtctl_complain ("snapshot status: %s is intact, but does not contain the messages of its "
+                        "topics. Use dtctl backup save and backup verify, or give --keys-only",
+                        file);
+        rc = DTCTL_EXIT_PRECONDITION;
+    }
+    topic_manifest_deinit (&list);
     if (rc == 0) {
         s_show (self, &info, &identity);
     }

@@ -323,6 +323,37 @@ static int s_ask_moves (void *context, backup_replica_t replica, dt_buffer_t *bo
     return rc;
 }
 
+static int s_ask_blocks (void *context, backup_replica_t replica, const dt_buffer_t *request,
+                         dt_buffer_t *body, backup_why_t *why)
+{
+    dtctl_source_t *self = context;
+    dtctl_t ctl;
+    int rc = s_address (self, replica, &ctl, why);
+    if (rc != 0) {
+        return rc;
+    }
+    const dt_call_options_t options = dtctl_call_options (&ctl, 0);
+    dt_result_t *result = NULL;
+    const int code = dt_client_admin (ctl.client, (dt_admin_t) DT_OPERATION_TOPIC_FILE_READ,
+                                      dt_bytes (request->data, request->bytes), &options, &result);
+    if (code == DT_SUCCESS) {
+        dt_buffer_append (body, result->body.data, result->body.bytes);
+        self->bytes += result->body.bytes;
+        dtctl_progress_show (&self->progress, 0, self->bytes);
+    } else if (code == DT_NOT_FOUND) {
+        rc = backup_why (why, DT_ERR_AGAIN, "the node has deleted it");
+    } else if (code == DT_CORRUPT) {
+        rc =
+            backup_why (why, DT_ERR_CORRUPT, "it is damaged beyond repair; trim the topic past it");
+    } else {
+        dtctl_progress_clear (&self->progress);
+        rc = s_note_failure (
+            self, dtctl_snapshot_fail (self->action, code, result, s_explanation (self, why)));
+    }
+    dt_result_free (&result);
+    return rc;
+}
+
 static bool s_pause (void *context, uint32_t duration_ms)
 {
     (void) context;
@@ -335,7 +366,8 @@ static bool s_pause (void *context, uint32_t duration_ms)
 void dtctl_source_init (dtctl_source_t *self, dtctl_t *ctl, const char *action)
 {
     *self = (dtctl_source_t){
-        .source = {self, ctl->limits.node_id, s_survey, s_take, s_read, s_ask_moves, s_pause},
+        .source = {self, ctl->limits.node_id, s_survey, s_take, s_read, s_ask_moves, s_pause,
+                   s_ask_blocks},
         .ctl = ctl,
         .action = action,
     };
