@@ -29,7 +29,7 @@ static void s_command (dtkv_store_t *store, uint16_t operation, dt_buffer_t *bod
                               .payload = body->data,
                               .payload_bytes = (uint32_t) body->bytes};
     int code = dtkv_store_apply (store, &entry, &reply, &outcome);
-    dt_assert (code == 0 || code == 1);
+    dt_assert (code == 0 || code == 1 || (code == 3 && operation == PROTOCOL_TOPIC_SET));
     dt_buffer_deinit (&reply);
     dt_buffer_deinit (body);
 }
@@ -72,11 +72,37 @@ void fake_cluster_unmount (fake_cluster_t *self, uint32_t group, const char *pat
     s_apply (self->stores[group], PROTOCOL_UNMOUNT, path, NULL, 0);
 }
 
+void fake_cluster_publish (fake_cluster_t *self, uint32_t group, const char *path, unsigned count,
+                           char filling)
+{
+    char value[TOPIC_BLOCK_PAYLOAD_BYTES - TOPIC_MESSAGE_HEADER_BYTES - 4];
+    dt_buffer_t body = {0};
+    memset (value, filling, sizeof value);
+    msgpack_write_array (&body, 3);
+    msgpack_write_bin (&body, path, (uint32_t) strlen (path));
+    msgpack_write_uint (&body, PROTOCOL_TOPIC_CREATE_OR_CHANGE);
+    msgpack_write_array (&body, 0);
+    s_command (self->stores[group], PROTOCOL_TOPIC_SET, &body);
+    msgpack_write_array (&body, count);
+    for (unsigned i = 0; i < count; i++) {
+        msgpack_write_array (&body, 1);
+        msgpack_write_bin (&body, value, sizeof value);
+    }
+    s_apply (self->stores[group], PROTOCOL_PUBLISH, path, body.data, body.bytes);
+    dt_buffer_deinit (&body);
+}
+
+void fake_cluster_remove_topic (fake_cluster_t *self, uint32_t group, const char *path)
+{
+    s_apply (self->stores[group], PROTOCOL_TOPIC_REMOVE, path, NULL, 0);
+}
+
 void fake_cluster_reset (fake_cluster_t *self, uint32_t group)
 {
     dtkv_store_destroy (&self->stores[group]);
-    self->stores[group] =
-        dtkv_store_new (&(dtkv_store_options_t){.limits = DTKV_LIMITS_DEFAULT, .group_id = group});
+    raft_topic_outbox_deinit (&self->blocks[group]);
+    self->stores[group] = dtkv_store_new (&(dtkv_store_options_t){
+        .limits = DTKV_LIMITS_DEFAULT, .group_id = group, .outbox = &self->blocks[group]});
     fake_cluster_put (self, group, "first", 1);
 }
 
@@ -305,6 +331,41 @@ static int s_ask_moves (void *context, backup_replica_t replica, dt_buffer_t *bo
               : dtkv_store_read (store, PROTOCOL_SUBTREE_STATUS, "\x90", 1, body);
 }
 
+static int s_ask_blocks (void *context, backup_replica_t replica, const dt_buffer_t *request,
+                         dt_buffer_t *body, backup_why_t *why)
+{
+    enum { INDEX, TOPIC, FIRST, BLOCK, BLOCKS, FIELDS };
+    fake_cluster_t *self = context;
+    uint64_t asked[FIELDS];
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, request->data, request->bytes);
+    (void) msgpack_cursor_array (&cursor);
+    for (size_t i = 0; i < FIELDS; i++) {
+        asked[i] = msgpack_cursor_uint (&cursor);
+    }
+    size_t count;
+    const raft_topic_change_t *changes =
+        raft_topic_outbox_changes (&self->blocks[replica.group], &count);
+    dt_buffer_t blocks = {0};
+    for (size_t i = 0; i < count; i++) {
+        const raft_topic_change_t *change = &changes[i];
+        const bool is_asked =
+            change->file.topic == asked[TOPIC] && change->file.first == asked[FIRST];
+        if (is_asked && change->kind == RAFT_TOPIC_DROP) {
+            dt_buffer_deinit (&blocks);
+            return backup_why (why, DT_ERR_AGAIN, "deleted");
+        }
+        if (is_asked && change->block && change->number - asked[BLOCK] < asked[BLOCKS]) {
+            dt_buffer_append (&blocks, change->block, TOPIC_BLOCK_BYTES);
+        }
+    }
+    msgpack_write_bin (body, blocks.data, (uint32_t) blocks.bytes);
+    body->data[body->bytes - 1] ^= self->damages_blocks[self->last_node];
+    self->blocks_sent += (unsigned) asked[BLOCKS];
+    dt_buffer_deinit (&blocks);
+    return 0;
+}
+
 static bool s_pause (void *context, uint32_t duration_ms)
 {
     fake_cluster_t *self = context;
@@ -318,8 +379,8 @@ static bool s_pause (void *context, uint32_t duration_ms)
 
 void fake_cluster_init (fake_cluster_t *self, uint32_t groups)
 {
-    *self =
-        (fake_cluster_t){.source = {self, 1, s_survey, s_take, s_read, s_ask_moves, s_pause, NULL}};
+    *self = (fake_cluster_t){
+        .source = {self, 1, s_survey, s_take, s_read, s_ask_moves, s_pause, s_ask_blocks}};
     for (uint32_t id = 1; id <= groups; id++) {
         fake_cluster_reset (self, id);
     }
@@ -329,6 +390,7 @@ void fake_cluster_deinit (fake_cluster_t *self)
 {
     for (uint32_t id = 0; id < FAKE_GROUPS_MAX; id++) {
         dtkv_store_destroy (&self->stores[id]);
+        raft_topic_outbox_deinit (&self->blocks[id]);
     }
     dt_buffer_deinit (&self->file);
 }

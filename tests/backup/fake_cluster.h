@@ -5,6 +5,7 @@
 
 #include "dtkv/backup/backup_source.h"
 #include "dtkv/core/dtkv_store.h"
+#include "raft/machine/raft_topic_outbox.h"
 
 enum { FAKE_GROUPS_MAX = 8, FAKE_NODES = 3, FAKE_CLUSTER_ID = 77 };
 
@@ -43,6 +44,10 @@ struct fake_cluster {
     fake_move_t move;
     int moves_rc[FAKE_NODES + 1]; // What each node answers to subtree_status, always.
     dt_buffer_t file;             // The last snapshot.
+
+    raft_topic_outbox_t blocks[FAKE_GROUPS_MAX]; // The message files of each group.
+    bool damages_blocks[FAKE_NODES + 1];         // The node sends blocks with a wrong byte.
+    unsigned blocks_sent;
 };
 
 // Begin with the groups 1 to `groups`.
@@ -57,6 +62,11 @@ void fake_cluster_mkdir (fake_cluster_t *self, uint32_t group, const char *path)
 void fake_cluster_put (fake_cluster_t *self, uint32_t group, const char *path, size_t value_bytes);
 void fake_cluster_mount (fake_cluster_t *self, uint32_t group, const char *path, uint32_t target);
 void fake_cluster_unmount (fake_cluster_t *self, uint32_t group, const char *path);
+
+// Publish messages that fill exactly one block each. The topic is created if it is missing.
+void fake_cluster_publish (fake_cluster_t *self, uint32_t group, const char *path, unsigned count,
+                           char filling);
+void fake_cluster_remove_topic (fake_cluster_t *self, uint32_t group, const char *path);
 
 // Write the entries that take `move` to a stage.
 void fake_cluster_advance_move (fake_cluster_t *self, uint32_t stage);

@@ -22,7 +22,7 @@ foreach (name applications bad_input dtctl_exit_codes dtctl_life dtctl_requests 
               spread
               turns topics
               wire
-              backup_protocol audit_acts revocation)
+              backup_protocol backup_topics audit_acts revocation)
     add_test (NAME e2e_${name}
               COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py
                       ${CMAKE_BINARY_DIR})
