@@ -196,7 +196,8 @@ static int s_parse (dtutl_t *self, int argc, char **argv)
     }
     self->verify = strcmp (verb, "verify") == 0;
     if (!self->what) {
-        return s_usage ("specify what to read: identity, hard-state, snapshot, log, index, messages or all",
+        return s_usage ("specify what to read: identity, hard-state, snapshot, log, index, "
+                        "messages or all",
                         NULL);
     }
     if (self->data_dir && self->file) {
