@@ -454,7 +454,7 @@ START_TEST (an_encrypted_backup_is_restored_only_with_its_key)
     dt_env_posix_init (&env, -1, DT_LOG_ERROR);
     fake_cluster_init (&cluster, 1);
     fake_cluster_put (&cluster, 1, "saved", 0);
-    const backup_save_options_t save = {backup, &cluster.source, &env, &recipient, 1};
+    const backup_save_options_t save = {backup, &cluster.source, &env, &recipient, 1, NULL};
     ck_assert_int_eq (backup_save (&save, &manifest), 0);
     backup_manifest_deinit (&manifest);
     fake_cluster_deinit (&cluster);
