@@ -170,6 +170,10 @@ int backup_messages_save (backup_messages_t *self, backup_replica_t replica, bac
     for (size_t i = 0; rc == 0 && i < group->files_count; i++) {
         rc = group->files[i].stored.bytes > 0 ? 0 : s_save_file (&copy, &group->files[i], why);
     }
+    if (rc == 0 && group->files_count > 0) {
+        (void) s_ask (&copy,
+                      0); // The node notes the time of the backup. The backup is good without that.
+    }
     if (group->files_count > 0) {
         backup_group_t drafted = {.id = group->id, .files_count = group->files_count};
         drafted.files = dt_memdup (group->files, group->files_count * sizeof *group->files);

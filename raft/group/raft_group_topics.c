@@ -75,9 +75,26 @@ void raft_group_on_files_message (raft_group_t *self, peer_message_t *peer)
     }
 }
 
+// A request for no blocks says that a backup has all files of the snapshot with this index.
+static bool s_ends_backup (const net_request_t *request, uint64_t *index)
+{
+    msgpack_cursor_t cursor;
+    msgpack_cursor_init (&cursor, request->body, request->body_bytes);
+    (void) msgpack_cursor_array (&cursor);
+    *index = msgpack_cursor_uint (&cursor);
+    for (int i = 0; i < 3; i++) {
+        (void) msgpack_cursor_uint (&cursor);
+    }
+    return msgpack_cursor_uint (&cursor) == 0 && cursor.rc == 0;
+}
+
 void raft_group_on_topic_file_read (raft_group_t *self, net_requests_t *requests)
 {
-    if (self->options.topic_gate) {
+    snapshot_backed_up_t backed_up = {0};
+    if (s_ends_backup (requests->items, &backed_up.index)) {
+        raft_group_on_backed_up (self, &backed_up);
+        raft_group_answer (self, requests, 0, 0, &(dt_buffer_t){0}, NULL);
+    } else if (self->options.topic_gate) {
         actor_answer (self->actor, self->snapshot, &requests->message);
     } else {
         raft_group_refuse_all (self, requests, DT_ERR_UNKNOWN_OPERATION,

@@ -72,7 +72,8 @@ static void s_answer (snapshot_serving_t *self, const net_requests_t *requests)
             replies, requests, 0,
             &(net_answer_t){.index = index, .body = body.data, .body_bytes = body.bytes});
         dt_buffer_deinit (&body);
-        if (got > 0 && offset + got == total && request->read_mode != PROTOCOL_READ_STALE) {
+        if (got > 0 && offset + got == total && request->read_mode != PROTOCOL_READ_STALE &&
+            !(owner->files && raft_files_are_named (owner->files, index))) {
             snapshot_backed_up_t *backed_up = raft_snapshots_message_new (SNAPSHOT_BACKED_UP);
             backed_up->index = index;
             actor_answer (owner->actor, owner->group, &backed_up->message);

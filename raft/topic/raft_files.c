@@ -225,3 +225,14 @@ void raft_files_end_snapshot (raft_files_t *self, uint64_t bytes)
         raft_files_tidy (self, true);
     }
 }
+
+bool raft_files_are_named (const raft_files_t *self, uint64_t index)
+{
+    for (size_t i = 0; i < self->table.count; i++) {
+        const raft_file_t *file = self->table.items[i];
+        if (file->named_first > 0 && file->named_first <= index && index <= file->named_last) {
+            return true;
+        }
+    }
+    return false;
+}

@@ -74,6 +74,9 @@ int raft_files_sync (raft_files_t *self);
 // That snapshot is durable and has this size, or it has failed and the size is 0.
 void raft_files_end_snapshot (raft_files_t *self, uint64_t bytes);
 
+// Whether the snapshot with this index names any file.
+bool raft_files_are_named (const raft_files_t *self, uint64_t index);
+
 // Keep the files of a snapshot for half a minute more, because a node or a backup is fetching them.
 void raft_files_pin (raft_files_t *self, uint64_t index);
 
