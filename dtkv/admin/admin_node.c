@@ -19,6 +19,8 @@ static void s_take_item (admin_node_t *self, const dt_status_item_t *item)
         {"leader", &self->leader},
         {"level", &self->level},
         {"plain_peers", &self->plain_peers},
+        {"topic_damaged_files", &self->damaged_files},
+        {"topic_low_disk_node", &self->low_disk_node},
         {"compared_index", &self->compared.index},
         {"compared_digest", &self->compared.digest},
     };
@@ -104,5 +106,9 @@ const char *admin_node_health (const admin_node_t *self)
 const char *admin_node_condition (const admin_node_t *self)
 {
     const char *health = admin_node_health (self);
-    return self->rules_stale && strcmp (health, "ok") == 0 ? "stale rules" : health;
+    return strcmp (health, "ok") != 0 ? health
+           : self->rules_stale        ? "stale rules"
+           : self->damaged_files > 0  ? "damaged messages"
+           : self->low_disk_node != 0 ? "publishes refused"
+                                      : health;
 }

@@ -11,6 +11,7 @@
 #include "dtkv/dtd/dtd_metrics_groups.h"
 #include "dtkv/dtd/dtd_metrics_names.h"
 #include "dtkv/dtd/dtd_metrics_process.h"
+#include "dtkv/dtd/dtd_metrics_topics.h"
 #include "dtkv/dtd/dtd_reach.h"
 #include "transport/http/http_metrics.h"
 
@@ -48,8 +49,8 @@ static void s_add (dtd_metrics_t *self, const char *name, double value)
     metrics_text_add (&self->text, name, strlen (name), "", value);
 }
 
-// Ask the node for everything.
-static void s_gather (dtd_metrics_t *self)
+// Ask the node for everything. Topics come last, so that they cannot make a group late.
+static void s_gather (dtd_metrics_t *self, uint32_t topic_series_max)
 {
     int64_t deadline_ns = self->env->now_ns (self->env) + PAGE_NS;
     dt_buffer_clear (&self->complaints);
@@ -58,9 +59,15 @@ static void s_gather (dtd_metrics_t *self)
     s_add (self, "up", up);
     metrics_cluster_t cluster = {self->process.config, self->process.node, self->backup, {0}};
     if (up) {
+        dt_buffer_t topic_groups = {0};
         const metrics_groups_t groups = {self->client, self->env, deadline_ns, &self->complaints,
-                                         self->process.config->groups_count > 0};
+                                         self->process.config->groups_count > 0, &topic_groups};
         cluster.hosted = metrics_add_groups (&self->text, &groups);
+        if (topic_series_max > 0) {
+            const bool is_complete = metrics_add_topics (&self->text, &groups, topic_series_max);
+            s_add (self, "topic_series_complete", is_complete && cluster.hosted.is_listed && cluster.hosted.silent == 0);
+        }
+        dt_buffer_deinit (&topic_groups);
     } else {
         dt_buffer_printf (&self->complaints, "node: the node does not answer its clients\n");
     }
@@ -71,7 +78,7 @@ static void s_gather (dtd_metrics_t *self)
 static int s_say_ready (dtd_metrics_t *self, dt_buffer_t *body)
 {
     dt_buffer_t unused = {0};
-    s_gather (self);
+    s_gather (self, 0);
     metrics_text_write (&self->text, &unused);
     dt_buffer_deinit (&unused);
     if (self->complaints.bytes > 0) {
@@ -93,7 +100,7 @@ static int s_page (void *argument, const char *path, dt_buffer_t *body)
 {
     dtd_metrics_t *self = argument;
     if (strcmp (path, "/metrics") == 0) {
-        s_gather (self);
+        s_gather (self, self->process.config->metrics_topic_series);
         metrics_text_write (&self->text, body);
         return 200;
     }

@@ -78,14 +78,14 @@ static const char *s_complaint (const dt_status_item_t *item)
     return NULL;
 }
 
-// Whether the replica is on its way into or out of the group.
-static bool s_is_in_transit (const dt_result_t *result)
+// Whether a field of the status is true, or a number other than 0.
+static bool s_has (const dt_result_t *result, const char *name)
 {
     dt_iterator_t items;
     dt_status_item_t item;
     dt_result_status (result, &items);
     while (dt_status_item_next (&items, &item)) {
-        if ((s_is (item.name, "joining") || s_is (item.name, "retired")) && item.number != 0) {
+        if (s_is (item.name, name) && item.number != 0) {
             return true;
         }
     }
@@ -165,15 +165,19 @@ static bool s_add_group (metrics_text_t *text, const metrics_groups_t *groups, u
     bool good = dt_code_is_success (code);
     s_add (text, "group_up", labels, good);
     if (!good) {
+        sum->silent++;
         dt_buffer_printf (groups->complaints, "group %" PRIu32 ": %s\n", group,
                           dt_code_text (code));
     }
-    bool is_in_transit = good && s_is_in_transit (result);
+    bool is_in_transit = good && (s_has (result, "joining") || s_has (result, "retired"));
     dt_buffer_t *complaints = is_in_transit ? excused : groups->complaints;
     uint64_t commit = good ? s_add_status (text, group, labels, result, complaints) : 0;
     if (commit > 0) {
         sum->led++;
         sum->led_alone += s_ask_members (text, groups, &options, commit);
+        if (s_has (result, "topics")) {
+            dt_buffer_append (groups->topic_groups, &group, sizeof group);
+        }
     }
     dt_result_free (&result);
     return is_in_transit;

@@ -15,6 +15,8 @@ typedef struct {
     int64_t deadline_ns; // env's clock
     dt_buffer_t *complaints;
     bool needs_group; // The node's setting `groups` names at least one group.
+    dt_buffer_t
+        *topic_groups; // Gets the id (uint32_t) of each group with topics that the node leads.
 } metrics_groups_t;
 
 // What the node's groups have said, in sum.
@@ -23,6 +25,7 @@ typedef struct {
     uint32_t count;     // The groups that it hosts.
     uint32_t led;       // Those that it leads.
     uint32_t led_alone; // Those of them that have no other member.
+    uint32_t silent;    // Hosted groups that have not given their status.
 } metrics_hosted_t;
 
 metrics_hosted_t metrics_add_groups (metrics_text_t *text, const metrics_groups_t *groups);

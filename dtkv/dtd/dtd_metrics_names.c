@@ -164,6 +164,27 @@ static const struct {
     {"group_watch_lag", "Lag of the slowest watcher, in log entries."},
     {"group_history_bytes", "Memory used by the history of recent changes."},
     {"group_history_from", "Index at which the history of changes starts."},
+    // A group: its topics.
+    {"group_topics", "Number of topics."},
+    {"group_topic_messages", "Messages that the group's topics keep."},
+    {"group_topic_bytes", "Size of the group's topics."},
+    {"group_topic_published_total",
+     "Messages that this replica has appended since it started or loaded a snapshot."},
+    {"group_topic_waiting_reads", "Reads that wait for a message on this node."},
+    {"group_topic_disk_reads_total", "Reads of messages that could not be served from memory."},
+    {"group_topic_unwritten_bytes", "Bytes of messages that wait to be written to their files."},
+    {"group_topic_damaged_files", "Message files of this replica that need repair."},
+    {"group_topic_repaired_blocks_total", "Blocks of message files repaired from other nodes."},
+    {"group_topic_low_disk_node",
+     "Id of a member whose disk is so full that publishes are refused, or 0."},
+    // Individual topics, as their leader sees them.
+    {"topic_bytes", "Size of the topic."},
+    {"topic_messages", "Messages that the topic keeps."},
+    {"topic_published_total", "Messages published since the topic was added."},
+    {"topic_consumer_lag_messages",
+     "Messages from the consumer's position to the end of the topic, including deleted ones."},
+    {"topic_series_complete",
+     "1 if no topic or consumer was left out because of a limit or a failed request."},
 };
 
 const char *metrics_help (const char *name)
@@ -188,6 +209,9 @@ static const metrics_item_t s_items[] = {
     {"snapshot_taken_ms", "group_snapshot_timestamp_seconds", 1e-3, false, true},
     {"backup_taken_ms", "group_backup_timestamp_seconds", 1e-3, false, true},
     {"quota_use_percent", "group_quota_use_ratio", 1e-2, false, false},
+    {"topic_published", "group_topic_published_total", 1, false, false},
+    {"topic_disk_reads", "group_topic_disk_reads_total", 1, false, false},
+    {"topic_repaired_blocks", "group_topic_repaired_blocks_total", 1, false, false},
 };
 
 const metrics_item_t *metrics_item (const uint8_t *item, size_t bytes)

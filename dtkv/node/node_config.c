@@ -77,6 +77,7 @@ enum {
     SET_BACKUP_EVERY,
     SET_BACKUP_KEEP,
     SET_BACKUP_ENCRYPT_TO,
+    SET_METRICS_TOPIC_SERIES,
     SETTINGS
 };
 
@@ -251,6 +252,8 @@ static const node_setting_t s_settings[SETTINGS] = {
     [SET_BACKUP_ENCRYPT_TO] = {"backup-encrypt-to", KIND_TEXT, "", 0, 0, NULL,
                                "Public keys to encrypt scheduled backups to, separated by commas. "
                                "Empty: the backups are not encrypted."},
+    [SET_METRICS_TOPIC_SERIES] = {"metrics-topic-series", KIND_NUMBER, "0", 0, 100000, NULL,
+        "Maximum number of series in /metrics for individual topics and consumers. Their names are then visible without a client key. 0: only totals for each group."},
 };
 
 int node_complain (node_complaint_t *why, const char *format, ...)
@@ -606,6 +609,7 @@ static int s_convert (node_config_t *self, node_texts_t *texts, node_complaint_t
     self->log_file = dt_strdup (texts->values[SET_LOG_FILE]);
     self->pid_file = dt_strdup (texts->values[SET_PID_FILE]);
     self->metrics = dt_strdup (texts->values[SET_METRICS]);
+    self->metrics_topic_series = (uint32_t) numbers[SET_METRICS_TOPIC_SERIES];
     self->console = dt_strdup (texts->values[SET_CONSOLE]);
     if (!node_listen_is_near (self->console)) {
         return node_complain (

@@ -59,6 +59,7 @@ typedef struct {
     char *pid_file;                      // owned; "": none
     char *console;                       // owned; endpoint for browsers; "": none
     char *metrics;                       // owned; endpoint for monitoring; "": none
+    uint32_t metrics_topic_series; // The limit on series that name a topic.
     uint32_t node_id;                    // from 1
     uint64_t cluster_id;                 // 0: drawn when the data directory is made
     uint32_t groups[NODE_GROUPS_MAX];    // ids, the first is the default group of requests

@@ -26,6 +26,7 @@ VALUES = {
     "backup-every": ("1h", "2h", "3d"),
     "backup-keep": ("1", "2", "3"),
     "backup-encrypt-to": tuple(digit * 64 for digit in "123"),
+    "metrics-topic-series": ("10", "20", "30"),
     "election-time": ("2s", "3s", "4s"),
     "heartbeat": ("50ms", "60ms", "70ms"),
     "sleep-after": ("0s", "1s", "2s"),

@@ -12,7 +12,7 @@
 #include "base/dt_histogram.h"
 
 enum {
-    METRICS_MAX = 192, // different ones; more are left out
+    METRICS_MAX = 208, // different ones; more are left out
     METRICS_NAME_BYTES = 64,
 };
 

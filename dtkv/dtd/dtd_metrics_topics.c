@@ -1,0 +1,85 @@
+#include "dtkv/dtd/dtd_metrics_topics.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "base/dt_escape.h"
+#include "dtkv/client/dt_client_queue.h"
+
+enum { LABELS_BYTES_MAX = 16 * 1024 * 1024 }; // Of all series. One path may have 32 KiB.
+
+typedef struct {
+    metrics_text_t *text;
+    const metrics_groups_t *groups;
+    uint32_t group;       // The group that is being listed.
+    uint32_t series_left; // What the limits still allow.
+    size_t bytes_left;
+    dt_buffer_t labels; // Of the next series.
+    bool is_cut;        // A limit or the deadline has ended the listing.
+} s_listing_t;
+
+// The first pass makes distinct UTF-8 texts of any bytes. The second one quotes them for Prometheus.
+static void s_append_label (dt_buffer_t *labels, const char *label, dt_bytes_t name)
+{
+    dt_buffer_t text = {0};
+    dt_escape (&text, name.data, name.bytes, "\\");
+    dt_buffer_printf (labels, ",%s=\"", label);
+    dt_escape (labels, text.data, text.bytes, "\\\"");
+    dt_buffer_append (labels, "\"", 1);
+    dt_buffer_deinit (&text);
+}
+
+static void s_add (s_listing_t *self, const char *name, uint64_t value)
+{
+    self->is_cut |= self->series_left == 0 || self->labels.bytes > self->bytes_left;
+    if (self->is_cut) {
+        return;
+    }
+    self->series_left--;
+    self->bytes_left -= self->labels.bytes;
+    dt_buffer_append (&self->labels, "", 1);
+    metrics_text_add (self->text, name, strlen (name), (char *) self->labels.data, (double) value);
+    self->labels.bytes--;
+}
+
+static bool s_may_continue (s_listing_t *self)
+{
+    const dt_env_t *env = self->groups->env;
+    self->is_cut |= env->now_ns (env) >= self->groups->deadline_ns;
+    return !self->is_cut;
+}
+
+static bool s_add_topic (void *user, dt_bytes_t path, const dt_topic_t *topic)
+{
+    s_listing_t *self = user;
+    dt_buffer_clear (&self->labels);
+    dt_buffer_printf (&self->labels, "group=\"%" PRIu32 "\"", self->group);
+    s_append_label (&self->labels, "topic", path);
+    s_add (self, "topic_messages", topic->end - topic->first);
+    s_add (self, "topic_bytes", topic->bytes);
+    s_add (self, "topic_published_total", topic->end);
+    const size_t shared_bytes = self->labels.bytes;
+    dt_iterator_t consumers = topic->consumers;
+    for (dt_consumer_t consumer; dt_consumer_next (&consumers, &consumer);) {
+        self->labels.bytes = shared_bytes;
+        s_append_label (&self->labels, "consumer", consumer.name);
+        s_add (self, "topic_consumer_lag_messages", topic->end - consumer.position);
+    }
+    return s_may_continue (self);
+}
+
+bool metrics_add_topics (metrics_text_t *text, const metrics_groups_t *groups, uint32_t series_max)
+{
+    s_listing_t self = {
+        .text = text, .groups = groups, .series_left = series_max, .bytes_left = LABELS_BYTES_MAX};
+    const dt_buffer_t *ids = groups->topic_groups;
+    bool has_failed = false;
+    for (size_t at = 0; at < ids->bytes && s_may_continue (&self); at += sizeof self.group) {
+        memcpy (&self.group, ids->data + at, sizeof self.group);
+        const dt_call_options_t options = {.group = self.group, .read_mode = DT_READ_STALE};
+        has_failed |= dt_client_topic_list (groups->client, dt_text (""), s_add_topic, &self,
+                                            &options, NULL) != DT_SUCCESS;
+    }
+    dt_buffer_deinit (&self.labels);
+    return !has_failed && !self.is_cut;
+}
