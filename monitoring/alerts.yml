@@ -110,8 +110,9 @@ groups:
           summary: "Group {{ $labels.group }} has changed its leader more than 3 times in 15 minutes"
           description: "Run dtctl slow to look for disk or network stalls. See docs/TROUBLESHOOTING.md."
 
+      # The duration of a topic_read includes its wait for a message.
       - alert: DongtingRequestsSlow
-        expr: histogram_quantile(0.99, sum by (le, instance, operation) (rate(dongting_request_duration_seconds_bucket{operation!~"snapshot_.*|config_.*|group_.*|transfer_leader"}[5m]))) > 0.5
+        expr: histogram_quantile(0.99, sum by (le, instance, operation) (rate(dongting_request_duration_seconds_bucket{operation!~"snapshot_.*|config_.*|group_.*|transfer_leader|topic_read"}[5m]))) > 0.5
         for: 10m
         labels: {severity: ticket}
         annotations:
@@ -213,6 +214,44 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} lost data of group {{ $labels.group }} and recovered it from other nodes"
           description: "The cluster has lost nothing. Check this node's machine for disk or RAM faults. See docs/TROUBLESHOOTING.md."
+
+      - alert: DongtingMessagesDamaged
+        expr: dongting_group_topic_damaged_files > 0
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.instance }} cannot repair {{ $value }} message files of group {{ $labels.group }}"
+          description: "Start the group's other nodes, and read this node's log. See docs/TROUBLESHOOTING.md."
+
+      - alert: DongtingMessagesRepaired
+        expr: increase(dongting_group_topic_repaired_blocks_total[1h]) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.instance }} repaired message files of group {{ $labels.group }} from other nodes"
+          description: "Check this node's disk. See docs/TROUBLESHOOTING.md."
+
+      # The range keeps the alert firing while retention frees space and publishers fill it again.
+      - alert: DongtingPublishesRefused
+        expr: max by (group) (max_over_time(dongting_group_topic_low_disk_node[5m])) > 0
+        labels: {severity: page}
+        annotations:
+          summary: "Group {{ $labels.group }} refuses publishes because the disk of node {{ $value }} is nearly full"
+          description: "Trim or remove a topic, or add disk space. See docs/TROUBLESHOOTING.md."
+
+      - alert: DongtingConsumerOvertaken
+        expr: max by (group, topic, consumer) (dongting_topic_consumer_lag_messages - ignoring (consumer) group_left () dongting_topic_messages) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $value }} messages of {{ $labels.topic }} were deleted before {{ $labels.consumer }} read them"
+          description: "Move or remove the consumer, and check the topic's retention. See docs/MONITORING.md."
+
+      - alert: DongtingTopicsLeftOut
+        expr: dongting_topic_series_complete == 0
+        for: 15m
+        labels: {severity: ticket}
+        annotations:
+          summary: "The metrics of {{ $labels.instance }} lack some topics or consumers"
+          description: "Raise metrics-topic-series. See docs/MONITORING.md."
 
       - alert: DongtingClocksDiffer
         expr: dongting_group_clocks_ok == 0

@@ -25,6 +25,7 @@ struct console {
     const dt_env_t *env;
     console_clients_t *clients;
     atomic_uint watches;      // that are open
+    atomic_uint waiting;      // Reads that wait for a message.
     sem_t turns;              // Counts those that are free.
     pthread_mutex_t encoding; // See console_call_t.
     console_seen_t seen;
@@ -43,13 +44,28 @@ typedef struct {
 } s_route_t;
 
 static const s_route_t s_routes[] = {
-    {"GET", "/v1/keys/", console_keys_get},       {"PUT", "/v1/keys/", console_keys_put},
-    {"DELETE", "/v1/keys/", console_keys_delete}, {"GET", "/v1/history/", console_history},
-    {"GET", "/v1/watch/", console_watch},         {"GET", "/v1/cluster", console_cluster},
-    {"POST", "/v1/cluster/leader", console_lead}, {"POST", "/v1/cluster/members", console_members},
-    {"GET", "/v1/locks/", console_locks},         {"GET", "/v1/sessions/", console_sessions},
-    {"GET", "/v1/quotas/", console_quotas},       {"GET", "/v1/slow", console_slow},
-    {"GET", "/v1/usage", console_usage},          {"GET", "/v1/cluster/overview", console_overview},
+    {"GET", "/v1/keys/", console_keys_get},
+    {"PUT", "/v1/keys/", console_keys_put},
+    {"DELETE", "/v1/keys/", console_keys_delete},
+    {"GET", "/v1/history/", console_history},
+    {"GET", "/v1/watch/", console_watch},
+    {"GET", "/v1/cluster", console_cluster},
+    {"POST", "/v1/cluster/leader", console_lead},
+    {"POST", "/v1/cluster/members", console_members},
+    {"GET", "/v1/locks/", console_locks},
+    {"GET", "/v1/sessions/", console_sessions},
+    {"GET", "/v1/quotas/", console_quotas},
+    {"GET", "/v1/slow", console_slow},
+    {"GET", "/v1/usage", console_usage},
+    {"GET", "/v1/cluster/overview", console_overview},
+    {"GET", "/v1/topics/", console_topics_get},
+    {"PUT", "/v1/topics/", console_topics_put},
+    {"DELETE", "/v1/topics/", console_topics_delete},
+    {"GET", "/v1/messages/", console_messages_get},
+    {"POST", "/v1/messages/", console_messages_post},
+    {"DELETE", "/v1/messages/", console_messages_delete},
+    {"PUT", "/v1/positions/", console_positions_put},
+    {"DELETE", "/v1/positions/", console_positions_delete},
 };
 
 // Whether a route is at an address; then *rest is what follows. What nothing follows may end with a
@@ -199,6 +215,7 @@ static void s_answer (void *argument, const http_request_t *request, http_answer
     console_call_t call = {.env = self->env,
                            .clients = self->clients,
                            .watches = &self->watches,
+                           .waiting = &self->waiting,
                            .turns = &self->turns,
                            .encoding = &self->encoding,
                            .seen = &self->seen,

@@ -7,8 +7,10 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "dtkv/console/console_guard.h"
 #include "dtkv/console/console_path.h"
 #include "dtkv/console/console_status.h"
+#include "transport/protocol/protocol_topic.h"
 
 bool console_call_has (const console_call_t *self, const char *name)
 {
@@ -148,6 +150,57 @@ bool console_call_limit (console_call_t *self, uint64_t *limit)
     return good;
 }
 
+bool console_call_json (console_call_t *self, size_t flags, json_t **body)
+{
+    const dt_buffer_t *text = &self->request->body;
+    json_error_t error;
+    if (!console_guard_is_json (http_request_header (self->request, "Content-Type"))) {
+        console_refuse (self, 415, DT_INVALID, "send JSON, with Content-Type: application/json");
+        return false;
+    }
+    *body = json_loadb (text->bytes ? (char *) text->data : "", text->bytes,
+                        JSON_REJECT_DUPLICATES | flags, &error);
+    if (!*body) {
+        console_refuse (self, 400, DT_INVALID, "line %d: %s", error.line, error.text);
+    }
+    return *body != NULL;
+}
+
+bool console_call_is_unconditional (console_call_t *self)
+{
+    const bool has_condition = self->condition.match || self->condition.none_match;
+    if (has_condition) {
+        console_refuse (self, 400, DT_INVALID,
+                        "this route supports neither If-Match nor If-None-Match");
+    }
+    return !has_condition;
+}
+
+bool console_call_topic_id (console_call_t *self, uint64_t *id)
+{
+    *id = 0;
+    if (!console_call_number (self, "topic_id", UINT64_MAX, id)) {
+        return false;
+    }
+    if (*id == 0 && console_call_has (self, "topic_id")) { // The node would accept any topic.
+        console_refuse (self, 400, DT_INVALID, "topic_id must not be 0");
+        return false;
+    }
+    return true;
+}
+
+bool console_call_check_consumer (console_call_t *self, dt_bytes_t name)
+{
+    if (name.bytes == 0 || name.bytes > PROTOCOL_CONSUMER_NAME_BYTES_MAX ||
+        memchr (name.data, '.', name.bytes)) {
+        console_refuse (self, 400, DT_INVALID_KEY,
+                        "the name of a consumer must have 1 to %d bytes, and no dot",
+                        PROTOCOL_CONSUMER_NAME_BYTES_MAX);
+        return false;
+    }
+    return true;
+}
+
 static int s_append (const char *text, size_t bytes, void *buffer)
 {
     dt_buffer_append (buffer, text, bytes);
@@ -213,16 +266,37 @@ void console_refuse (console_call_t *self, int status, int code, const char *for
     s_fail (self, status, code, DT_OUTCOME_NOT_DONE, dt_text (text));
 }
 
+// The group that requests without a group reach. The last hello is only a fallback, because it may be
+// from a node that hosts nothing but a mounted group.
+static uint32_t s_default_group (dt_client_t *client)
+{
+    enum { STATUS_MS = 2000 };
+    static const char name[] = "group";
+    uint32_t group = 0;
+    (void) dt_client_groups (client, &group, 1);
+    dt_result_t *result = NULL;
+    dt_iterator_t items;
+    if (dt_client_status (client, &(dt_call_options_t){.timeout_ms = STATUS_MS}, &result) ==
+            DT_SUCCESS &&
+        dt_result_status (result, &items)) {
+        for (dt_status_item_t item; dt_status_item_next (&items, &item);) {
+            if (item.name.bytes == strlen (name) &&
+                memcmp (item.name.data, name, item.name.bytes) == 0) {
+                group = (uint32_t) item.number;
+            }
+        }
+    }
+    dt_result_free (&result);
+    return group;
+}
+
 uint32_t console_group_of (dt_client_t *client, dt_bytes_t path)
 {
     dt_result_t *result = NULL;
     (void) dt_client_get (client, path, NULL, &result);
     uint32_t group = result ? result->group : 0;
     dt_result_free (&result);
-    if (group == 0) { // the first that the nodes have
-        (void) dt_client_groups (client, &group, 1);
-    }
-    return group;
+    return group ? group : s_default_group (client);
 }
 
 int console_ask_page (console_call_t *self, dt_admin_t operation, dt_buffer_t *body, uint32_t group,

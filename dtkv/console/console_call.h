@@ -28,6 +28,7 @@ typedef struct {
     const dt_env_t *env;
     console_clients_t *clients;
     atomic_uint *watches;      // that are open
+    atomic_uint *waiting;      // Counts the reads that wait for a message.
     sem_t *turns;              // For requests that may work with large values.
     pthread_mutex_t *encoding; // Held by the watch that turns changes into JSON.
     console_seen_t *seen;      // For /v1/cluster.
@@ -74,6 +75,18 @@ bool console_call_place (console_call_t *self, const char *name, dt_buffer_t *pa
 
 // How many items a list is to have, 1 to 1000; 100 if the address does not say.
 bool console_call_limit (console_call_t *self, uint64_t *limit);
+
+// The body as JSON, which the caller owns. `flags` are added to those for json_loadb.
+bool console_call_json (console_call_t *self, size_t flags, json_t **body);
+
+// The request has neither If-Match nor If-None-Match.
+bool console_call_is_unconditional (console_call_t *self);
+
+// The parameter topic_id; *id is 0 if there is none.
+bool console_call_topic_id (console_call_t *self, uint64_t *id);
+
+// A consumer may have this name.
+bool console_call_check_consumer (console_call_t *self, dt_bytes_t name);
 
 // The group where a path lives; 0: nobody knows.
 uint32_t console_group_of (dt_client_t *client, dt_bytes_t path);

@@ -50,6 +50,11 @@ json_t *console_json_digits (uint64_t number)
     return json_string (text);
 }
 
+json_t *console_json_number (uint64_t number)
+{
+    return number >> 53 ? console_json_digits (number) : json_integer ((json_int_t) number);
+}
+
 json_t *console_json_path (dt_bytes_t path, bool directory)
 {
     dt_buffer_t text = {0};
@@ -75,6 +80,9 @@ json_t *console_json_key (dt_bytes_t path, bool directory)
 // As dtctl calls them.
 static const char *s_kind (const dt_node_t *node)
 {
+    if (node->flags & DT_NODE_TOPIC) {
+        return node->flags & DT_NODE_DIRECTORY ? "topic" : "consumer";
+    }
     bool temporary = node->flags & DT_NODE_TEMPORARY;
     return node->flags & DT_NODE_MOUNT       ? "mount point"
            : node->flags & DT_NODE_LOCK      ? "lock"

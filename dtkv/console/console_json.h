@@ -18,6 +18,9 @@ json_t *console_json_text (dt_bytes_t bytes);
 // A number that may not fit into a JavaScript one.
 json_t *console_json_digits (uint64_t number);
 
+// A JSON number if it is below 2^53, and otherwise a string of digits.
+json_t *console_json_number (uint64_t number);
+
 // A path as addresses have it.
 json_t *console_json_path (dt_bytes_t path, bool directory);
 

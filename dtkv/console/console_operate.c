@@ -6,7 +6,6 @@
 #include "base/dt_memory.h"
 #include "dtkv/admin/admin_change.h"
 #include "dtkv/admin/admin_group.h"
-#include "dtkv/console/console_guard.h"
 #include "dtkv/console/console_routes.h"
 #include "transport/protocol/protocol_endpoint.h"
 
@@ -23,25 +22,6 @@ static const char s_later[] = "the group will make this change once the node has
 
 static const char s_later_if_known[] = "the group will make this change once the node has caught "
                                        "up, unless a member runs an older version";
-
-// --- what is asked -------------------------------------------------------------------------------
-
-// Read the body into places, as json_unpack does. False: the answer says what is wrong with it.
-static bool s_read_body (console_call_t *call, json_t **body)
-{
-    const dt_buffer_t *text = &call->request->body;
-    json_error_t error;
-    if (!console_guard_is_json (http_request_header (call->request, "Content-Type"))) {
-        console_refuse (call, 415, DT_INVALID, "send JSON, with Content-Type: application/json");
-        return false;
-    }
-    *body = json_loadb (text->bytes ? (char *) text->data : "", text->bytes, JSON_REJECT_DUPLICATES,
-                        &error);
-    if (!*body) {
-        console_refuse (call, 400, DT_INVALID, "line %d: %s", error.line, error.text);
-    }
-    return *body != NULL;
-}
 
 // --- what comes of it ----------------------------------------------------------------------------
 
@@ -107,7 +87,7 @@ void console_lead (console_call_t *call)
     json_int_t group = 0;
     json_int_t node = 0;
     int dry_run = 0;
-    if (!console_call_allows (call, parameters) || !s_read_body (call, &body)) {
+    if (!console_call_allows (call, parameters) || !console_call_json (call, 0, &body)) {
         return;
     }
     if (json_unpack_ex (body, &error, 0, "{s?I, s?I, s?b !}", "group", &group, "node", &node,
@@ -299,7 +279,7 @@ void console_members (console_call_t *call)
     const char *what = "", *peer = NULL, *service = NULL, *why = NULL;
     char peer_endpoint[DT_GROUP_ENDPOINT_BYTES_MAX + 1];
     char service_endpoint[DT_GROUP_ENDPOINT_BYTES_MAX + 1];
-    if (!console_call_allows (call, parameters) || !s_read_body (call, &body)) {
+    if (!console_call_allows (call, parameters) || !console_call_json (call, 0, &body)) {
         return;
     }
     s_request_t request = {0};

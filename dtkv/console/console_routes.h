@@ -39,6 +39,23 @@ void console_locks (console_call_t *self);
 void console_sessions (console_call_t *self);
 void console_quotas (console_call_t *self);
 
+// /v1/topics/
+void console_topics_get (console_call_t *self);
+void console_topics_put (console_call_t *self);
+void console_topics_delete (console_call_t *self);
+
+// A page of topics, when the address ends with a slash.
+void console_topic_list (console_call_t *self);
+
+// /v1/messages/
+void console_messages_get (console_call_t *self);
+void console_messages_post (console_call_t *self);
+void console_messages_delete (console_call_t *self);
+
+// /v1/positions/
+void console_positions_put (console_call_t *self);
+void console_positions_delete (console_call_t *self);
+
 // /v1/slow
 void console_slow (console_call_t *self);
 void console_usage (console_call_t *self);

@@ -22,6 +22,7 @@ int console_status (int code, dt_outcome_t outcome)
     case DT_SESSION_UNKNOWN:
         return 404;
     case DT_COMPACTED:
+    case DT_TRIMMED:
         return 410;
     case DT_CAS_MISMATCH:
         return 412;
@@ -41,6 +42,9 @@ int console_status (int code, dt_outcome_t outcome)
     case DT_PARENT_IS_LOCK:
     case DT_NOT_LOCK_NODE:
     case DT_IS_LOCK_NODE:
+    case DT_IS_TOPIC:
+    case DT_NOT_TOPIC:
+    case DT_BEYOND_END:
     case DT_BATCH_TOO_LARGE:
     case DT_MOVED:
     case DT_MOUNT_POINT:
@@ -61,6 +65,7 @@ int console_status (int code, dt_outcome_t outcome)
     case DT_CLOSED:
         return 503;
     case DT_OVER_QUOTA:
+    case DT_TOPIC_FULL:
     case DT_NO_SPACE:
     case DT_NO_MEMORY:
         return 507;

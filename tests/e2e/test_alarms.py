@@ -15,6 +15,7 @@ from typing import Any, NamedTuple
 import lib
 from lib import Cluster, Workspace, check, check_equal, until
 from test_overview import metrics
+from test_topics_http import Api
 
 RULES = os.path.join(lib.ROOT, "monitoring/alerts.yml")
 DASHBOARD = os.path.join(lib.ROOT, "monitoring/dashboard.json")
@@ -181,8 +182,10 @@ def samples_of(cluster: Cluster) -> list[Sample]:
 
 
 def start_healthy(cluster: Cluster) -> None:
-    """Start a cluster, and wait until it has a reconciler and node 1 has taken a backup."""
+    """Start a cluster that has a reconciler, a topic, and a backup that node 1 has taken."""
     cluster.nodes[1].settings["backup_dir"] = cluster.workspace.directory("scheduled")
+    for node in cluster.nodes.values():
+        node.settings.update(console="tcp://127.0.0.1:*", metrics_topic_series="10")
     cluster.start()
     cluster.nodes[1].wait_log(r"the backup \S+ is complete")
     until(
@@ -192,6 +195,7 @@ def start_healthy(cluster: Cluster) -> None:
         "the cluster is healthy",
         period_s=0.1,
     )
+    Api(cluster.nodes[1]).fill("jobs", 1, reader=0)
 
 
 # What changes for an alarm to ring: metrics, a part of their labels, and what they become. Of counters
@@ -241,6 +245,11 @@ CHANGES: dict[str, list[tuple[str, str, str]]] = {
         ("dongting_cluster_backup_timestamp_seconds", "", "1"),
     ],
     "DongtingRepaired": [("dongting_group_repairs_total", 'instance="db2"', "+1")],
+    "DongtingMessagesDamaged": [("dongting_group_topic_damaged_files", 'instance="db2"', "1")],
+    "DongtingMessagesRepaired": [("dongting_group_topic_repaired_blocks_total", "", "+1")],
+    "DongtingPublishesRefused": [("dongting_group_topic_low_disk_node", "", "3")],
+    "DongtingConsumerOvertaken": [("dongting_topic_consumer_lag_messages", "", "2")],
+    "DongtingTopicsLeftOut": [("dongting_topic_series_complete", 'instance="db2"', "0")],
     "DongtingClocksDiffer": [("dongting_group_clocks_ok", "", "0")],
     "DongtingRefusedConnections": [("dongting_connections_refused_total", 'at="clients"', "+120")],
     "DongtingInsecure": [("dongting_insecure", 'instance="db1"', "1")],

@@ -10,6 +10,7 @@ import lib
 from lib import check, check_equal
 from test_access import Guarded
 from test_overview import add_group_apart, overview
+from test_topics_http import Api
 
 SCRIPT = os.path.join(lib.ROOT, "tests/console/browser.js")
 KEYS = 100000
@@ -91,6 +92,20 @@ def test_the_page_shows_a_cluster_and_edits_its_keys(workspace: lib.Workspace) -
             user.stdin.flush()
         said = user.stderr.read()
     check(user.returncode == 0, said)
+
+
+def test_the_page_shows_topics_and_their_messages(workspace: lib.Workspace) -> None:
+    chromium = find_chromium()
+    node = workspace.node(groups="1,2", console="tcp://127.0.0.1:*")
+    node.ctl("mount", "far", "2")
+    api = Api(node)
+    api.fill("far/%3Cb%3Emounted", 1)
+    api.fill("jobs/resize", 50, archive=2, thumbnails=40)
+    api(204, "PUT topics/jobs/resize", {"keep_ms": 7 * 86400000, "max_bytes": 2**30})
+    api(200, "DELETE messages/jobs/resize?before=5")
+    script = os.path.join(lib.ROOT, "tests/console/topics.js")
+    arguments = [chromium, f"http://{api.http.address}/", os.environ.get("DT_SCREENSHOT", "")]
+    lib.run(["node", script, *arguments], wait_s=180)
 
 
 def test_the_page_judges_the_whole_cluster(workspace: lib.Workspace) -> None:

@@ -137,12 +137,17 @@ void http_answer_header (http_answer_t *self, const char *name, const char *valu
 
 // --- streams -------------------------------------------------------------------------------------
 
-static bool s_is_left (const s_stream_t *self)
+static bool s_is_left (struct MHD_Connection *connection)
 {
     const union MHD_ConnectionInfo *info =
-        MHD_get_connection_info (self->connection, MHD_CONNECTION_INFO_CONNECTION_FD);
+        MHD_get_connection_info (connection, MHD_CONNECTION_INFO_CONNECTION_FD);
     struct pollfd peer = {.fd = info->connect_fd, .events = POLLRDHUP};
     return poll (&peer, 1, 0) == 1 && (peer.revents & (POLLRDHUP | POLLHUP | POLLERR));
+}
+
+bool http_request_is_abandoned (const http_request_t *self)
+{
+    return atomic_load (&self->server->stops) || s_is_left (self->connection);
 }
 
 static void s_drop_piece (s_stream_t *self)
@@ -172,7 +177,7 @@ static ssize_t s_read_stream (void *argument, uint64_t position, char *place, si
     s_stream_t *self = argument;
     (void) position;
     while (self->sent == self->piece.bytes) {
-        if (self->last || atomic_load (&self->server->stops) || s_is_left (self)) {
+        if (self->last || atomic_load (&self->server->stops) || s_is_left (self->connection)) {
             return MHD_CONTENT_READER_END_OF_STREAM;
         }
         s_take_piece (self);
@@ -263,6 +268,7 @@ static enum MHD_Result s_answer (http_server_t *self, struct MHD_Connection *con
                                  http_request_t *request)
 {
     http_answer_t answer = {.status = 500};
+    request->server = self;
     self->options.handler (self->options.argument, request, &answer);
     s_limit_answer (self, request, &answer);
     if (request->malformed) { // The line may have said where the request ends.

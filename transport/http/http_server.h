@@ -27,8 +27,13 @@ typedef struct {
     // What is wrong with a header line, or NULL. Such a line may have been a condition, so a handler
     // that writes must refuse the request. The connection is closed after the answer.
     const char *malformed;
-    size_t answer_bytes; // The server's own: what the answer counts towards its limit.
+    size_t answer_bytes;         // The server's own: what the answer counts towards its limit.
+    const http_server_t *server; // The server's own.
 } http_request_t;
+
+// Whether the client has closed its connection, or the server is stopping. A handler that waits must ask
+// this from time to time.
+bool http_request_is_abandoned (const http_request_t *self);
 
 // The value of a header's first line; NULL: it was not sent.
 const char *http_request_header (const http_request_t *self, const char *name);

@@ -6,12 +6,14 @@ import { showCluster } from './cluster.js';
 import { h } from './dom.js';
 import { showKeys } from './keys.js';
 import { showLocks, showQuotas, showSessions, showSlow, showUsage } from './lists.js';
+import { showTopics } from './topics.js';
 
 /** @type {Record<string, [string, (path: string, signal: AbortSignal) => Promise<HTMLElement>]>} */
 const VIEWS = {
   cluster: ['Cluster', showCluster],
   keys: ['Keys', showKeys],
   watch: ['Changes', showChanges],
+  topics: ['Topics', showTopics],
   locks: ['Locks', showLocks],
   sessions: ['Sessions', showSessions],
   quotas: ['Quotas', showQuotas],

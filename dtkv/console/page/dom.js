@@ -57,6 +57,13 @@ export function ask(title, fill) {
   return dialog;
 }
 
+/** Save bytes as a file. @param {string} name @param {Uint8Array<ArrayBuffer>} data */
+export function download(name, data) {
+  const link = h('a', { href: URL.createObjectURL(new Blob([data])), download: name });
+  link.click();
+  setTimeout(() => URL.revokeObjectURL(link.href), 10000);
+}
+
 /** A table. @param {string[]} heads those that begin with # are of numbers @param {any[]} rows */
 export function table(heads, rows) {
   return h(

@@ -43,6 +43,10 @@ const entry = (item, text, open) =>
 export async function showKeys(path, signal) {
   const directory = path.endsWith('/') || path === '' ? path : parent(path);
   const open = path === directory ? null : path;
+  // If this request fails, the listing either works without it or shows the same error.
+  const meta = directory && (await get(`keys/${directory}?meta`, signal).catch(() => null));
+  const isTopic = meta?.kind === 'topic';
+  const empty = isTopic ? 'This topic has no consumers.' : 'This directory is empty.';
   let sought = '';
   const sum = h('span.dim', { role: 'status' });
   const place = h('div.listing');
@@ -75,7 +79,7 @@ export async function showKeys(path, signal) {
         ended = !source.hasMore();
         const there = list.items.length + page.items.length;
         if (there === 0 && ended) {
-          sum.textContent = found ? 'No matches.' : 'This directory is empty.';
+          sum.textContent = found ? 'No matches.' : empty;
         } else if (ended || found) sum.textContent = `${count(there)}${ended ? '' : ' and more'}`;
         else if (list.items.length === 0) {
           sum.textContent = count((await get(`keys/${directory}?count`, stop.signal)).count);
@@ -115,8 +119,11 @@ export async function showKeys(path, signal) {
         'div.tools',
         {},
         search,
-        h('button', { type: 'button', onclick: () => create(directory) }, 'New key'),
-        directory &&
+        isTopic
+          ? h('a', { href: `#/topics/${directory.slice(0, -1)}` }, 'Open topic')
+          : h('button', { type: 'button', onclick: () => create(directory) }, 'New key'),
+        !isTopic &&
+          directory &&
           h(
             'button.quiet',
             { type: 'button', onclick: () => remove(directory) },
@@ -223,6 +230,13 @@ async function remove(directory) {
     there = (await get(`keys/${directory}?recursive&count`)).count;
   } catch (error) {
     tell(/** @type {Error} */ (error).message);
+    return;
+  }
+  const topics = await get(`topics/${directory}?limit=1`).catch(() => null);
+  if (topics?.items.length > 0) {
+    tell(
+      `This directory cannot be removed while it contains the topic ${shown(topics.items[0].path)}.`,
+    );
     return;
   }
   dialog('Remove this directory?', (close) => [

@@ -8,7 +8,7 @@ import { count, moment, shown, size, span } from './format.js';
 const link = (path) => h('a', { href: `#/keys/${path}` }, stored(shown(path)));
 
 /** A mounted subtree that a list lacks. @param {any} gap */
-const leftOut = (gap) =>
+export const leftOut = (gap) =>
   h(
     'p.bad',
     {},

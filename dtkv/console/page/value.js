@@ -1,7 +1,7 @@
 // One key: read, edited with compare-and-set, its history with what changed, undone.
 
 import { Refusal, ask, get } from './api.js';
-import { ask as dialog, h, stored, tell } from './dom.js';
+import { ask as dialog, download, h, stored, tell } from './dom.js';
 import { diff } from './diff.js';
 import { bytes, count, moment, name, shown, size, span } from './format.js';
 
@@ -160,7 +160,9 @@ export async function showValue(panel, path, signal) {
         text === undefined
           ? h('p', {}, `${size(version.bytes)} of binary data.`)
           : changes(before?.value.text ?? '', text),
-        ...(version.removed || (node && version.index === node.index)
+        ...(version.removed ||
+        [version.kind, node?.kind].includes('consumer') ||
+        (node && version.index === node.index)
           ? []
           : [
               h(
@@ -230,7 +232,9 @@ export async function showValue(panel, path, signal) {
   function draw() {
     const text = node.value?.text;
     const whole = node.bytes <= WHOLE_MAX;
+    const editable = node.kind !== 'consumer';
     const area =
+      editable &&
       text !== undefined &&
       whole &&
       h('textarea', {
@@ -271,6 +275,7 @@ export async function showValue(panel, path, signal) {
       h('h1', {}, stored(name(last))),
       h('p.error', { role: 'alert', hidden: true }),
       area ||
+        (!editable && h('p', {}, `This consumer reads offset ${count(text)} next.`)) ||
         h(
           'p.empty',
           {},
@@ -285,22 +290,12 @@ export async function showValue(panel, path, signal) {
         h('button', { type: 'button', onclick: past }, 'History'),
         h(
           'button',
-          {
-            type: 'button',
-            onclick() {
-              const link = h('a', {
-                href: URL.createObjectURL(new Blob([bytes(node.value)])),
-                download: name(last),
-              });
-              link.click();
-              setTimeout(() => URL.revokeObjectURL(link.href), 10000);
-            },
-          },
+          { type: 'button', onclick: () => download(name(last), bytes(node.value)) },
           'Download',
         ),
-        h('button', { type: 'button', onclick: () => file.click() }, 'Upload file'),
+        editable && h('button', { type: 'button', onclick: () => file.click() }, 'Upload file'),
         file,
-        h('button.quiet', { type: 'button', onclick: remove }, 'Remove'),
+        editable && h('button.quiet', { type: 'button', onclick: remove }, 'Remove'),
       ),
       h(
         'dl',
