@@ -8,6 +8,7 @@ from etcd_lib import Etcd, Gateway, Server, gateways_of, program
 from etcd_wire import Messages, Wire
 import lib
 from lib import Workspace, check, check_equal, until
+from test_topics_http import Api
 
 
 def both(workspace: Workspace) -> list[Server]:
@@ -114,6 +115,29 @@ def test_members_have_one_hash_for_a_revision(workspace: Workspace) -> None:
             words in gateways[0].ctl("endpoint", "hashkv", "--rev", str(revision), code=1).err,
             words,
         )
+
+
+def test_the_gateway_treats_a_topic_as_a_directory(workspace: Workspace) -> None:
+    program(workspace)
+    node = workspace.node(console="tcp://127.0.0.1:*")
+    server = Gateway(workspace, node.endpoint).start()
+    api = Api(node)
+    revision = put(server, "ka", "1")
+    api.fill("etcd/k", 2, reader=1)
+    topic = api(200, "GET topics/etcd/k")
+    inside = Gateway(workspace, node.endpoint, "inside", "--root", "etcd.k").start()
+    for gateway, command in (server, "put k v"), (inside, "put new 0"), (inside, "del reader"):
+        said = gateway.ctl(*command.split(), code=1).err
+        check("would change a topic" in said, f"{command}: {said}")
+    check_equal(server.lines("get", "k"), [])
+    check_equal(server.lines("get", "--prefix", "k"), ["ka", "1"])
+    check_equal(server.lines("del", "--prefix", "k"), ["1"])
+    check_equal(api(200, "GET topics/etcd/k"), topic)
+    api(204, "DELETE topics/etcd/k")
+    wire = Wire(server, Messages(workspace))
+    (event,) = first_told(wire, revision).events
+    check_equal(event.type, event.DELETE, "the only event, as for any directory")
+    wire.close()
 
 
 if __name__ == "__main__":

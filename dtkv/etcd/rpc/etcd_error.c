@@ -90,6 +90,8 @@ etcd_error_t etcd_error_of (int dt_code)
         return ETCD_ERROR_CORRUPT;
     case DT_READ_ONLY:
         return ETCD_ERROR_READ_ONLY;
+    case DT_IS_TOPIC:
+        return ETCD_ERROR_IS_TOPIC;
     case DT_UNKNOWN_OPERATION:
         return ETCD_ERROR_OLD_NODES;
     default:

@@ -49,6 +49,8 @@
     X (TOO_MANY_CONNECTIONS, UNAVAILABLE,                                                          \
        "etcdserver: this principal has reached the limit `connections`; see `dtctl usage`")        \
     X (READ_ONLY, FAILED_PRECONDITION, "etcdserver: the store is read-only")                       \
+    X (IS_TOPIC, FAILED_PRECONDITION,                                                              \
+       "etcdserver: the request would change a topic or a consumer; see `dtctl topic`")            \
     X (OLD_NODES, UNIMPLEMENTED,                                                                   \
        "etcdserver: the cluster's nodes are too old for this request; upgrade them")               \
     X (USE_ACCESS, UNIMPLEMENTED,                                                                  \
