@@ -110,9 +110,8 @@ groups:
           summary: "Group {{ $labels.group }} has changed its leader more than 3 times in 15 minutes"
           description: "Run dtctl slow to look for disk or network stalls. See docs/TROUBLESHOOTING.md."
 
-      # The duration of a topic_read includes its wait for a message.
       - alert: DongtingRequestsSlow
-        expr: histogram_quantile(0.99, sum by (le, instance, operation) (rate(dongting_request_duration_seconds_bucket{operation!~"snapshot_.*|config_.*|group_.*|transfer_leader|topic_read"}[5m]))) > 0.5
+        expr: histogram_quantile(0.99, sum by (le, instance, operation) (rate(dongting_request_duration_seconds_bucket{operation!~"snapshot_.*|config_.*|group_.*|transfer_leader"}[5m]))) > 0.5
         for: 10m
         labels: {severity: ticket}
         annotations:
