@@ -126,6 +126,8 @@ void raft_machine_take_plan (raft_machine_host_t *self, const net_requests_t *re
     if (read->plan.wait_ms > 0) {
         s_let_wait (self, read);
     } else {
+        read->requests->received_ns =
+            requests->received_ns; // Its latency counts, unless it has waited.
         actor_answer (self->actor, self->snapshot, &read->message);
     }
 }

@@ -70,7 +70,13 @@ static void s_answer (raft_files_t *self, raft_topic_read_t *read, net_answer_t 
     answer.index = answer.code == 0 ? read->index : 0;
     answer.has_digest = answer.code == 0 && read->requests->items->want_digest;
     answer.digest = read->digest;
+    answer.passed = &read->requests->passed;
+    answer.now_ns = self->options.env->now_ns (self->options.env);
     net_replies_add (replies, read->requests, 0, &answer);
+    if (net_requests_are_slow (read->requests, answer.now_ns)) {
+        net_replies_tell_slow (replies, read->requests,
+                               &(net_end_t){0, 1, answer.code, answer.passed}, answer.now_ns);
+    }
     net_replies_send (&replies, self->options.actor, read->requests->net);
     actor_message_t *message = &read->message;
     actor_message_free (&message);

@@ -328,7 +328,7 @@ def check_alarm(node: lib.Node, metric: str, health: str) -> None:
         period_s=0.05,
     )
     check_equal(Api(node)(200, "GET cluster")["groups"][0]["members"][0]["health"], health)
-    check(health in node.ctl("cluster", code=None).text, "dtctl cluster shows it")
+    check(health in node.ctl("cluster", code=6).text, "dtctl cluster shows it")
     check_equal(page(where(node), "/readyz")[0], 200)
 
 

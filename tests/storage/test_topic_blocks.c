@@ -189,7 +189,7 @@ START_TEST (a_manifest_is_read_in_pieces_of_any_size)
         }
         ck_assert_uint_eq (manifest.count, 2);
         const topic_extent_t last = topic_manifest_at (&manifest, 1);
-        ck_assert_mem_eq (&last, &files[1], sizeof last);
+        ck_assert_int_eq (memcmp (&last, &files[1], sizeof last), 0);
         topic_manifest_deinit (&manifest);
     }
     dt_buffer_deinit (&content);

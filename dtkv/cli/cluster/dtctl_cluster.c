@@ -144,6 +144,24 @@ static void s_complain (const dt_group_t *config, const dt_node_ids_t *well, boo
                     config->members_count - well->count, config->members_count, outlook);
 }
 
+static bool s_complain_of_topics (const dt_group_t *config, const admin_node_t *states)
+{
+    bool has_fault = false;
+    for (uint32_t i = 0; i < config->members_count; i++) {
+        const uint32_t id = config->members[i].id;
+        if (states[i].damaged_files > 0) {
+            dtctl_complain ("node %" PRIu32 " has damaged message files; its log names them", id);
+            has_fault = true;
+        }
+        if (states[i].low_disk_node != 0 && states[i].leader == id) {
+            dtctl_complain ("publishes are refused: the disk of node %" PRIu64 " is nearly full",
+                            states[i].low_disk_node);
+            has_fault = true;
+        }
+    }
+    return has_fault;
+}
+
 // The nodes that accept connections without a key, as lists of ids.
 typedef struct {
     dt_buffer_t keyless; // They have no cluster key.
@@ -261,6 +279,9 @@ int dtctl_cluster (dtctl_t *self)
     dtctl_output_flush (self->out);
     s_warn_of_insecure (self, config, states, &others.view.catalog);
     if (s_complain_of_stale_rules (config, states)) {
+        rc = DTCTL_EXIT_UNAVAILABLE;
+    }
+    if (s_complain_of_topics (config, states)) {
         rc = DTCTL_EXIT_UNAVAILABLE;
     }
     if (well.count < config->members_count) {
