@@ -61,7 +61,7 @@ static int s_find_mounts (s_listing_t *self, dt_bytes_t path)
     self->result = result && result->code == code ? client_result_copy (result) : NULL;
     dt_buffer_deinit (&mount);
     dt_list_close (&list);
-    return code == DT_NOT_FOUND || code == DT_VALUE_EXISTS ? DT_SUCCESS : code;
+    return code == DT_NOT_FOUND || code == DT_PARENT_NOT_DIR ? DT_SUCCESS : code;
 }
 
 static int s_list_group (s_listing_t *self, dt_bytes_t path)
