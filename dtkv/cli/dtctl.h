@@ -37,7 +37,7 @@ typedef enum {
     DTCTL_EXIT_CORRUPT = 9,
     DTCTL_EXIT_ELSE = 10, // txn: the conditions did not hold, `else` was carried out
     DTCTL_EXIT_LOST = 11, // lock: it was lost while the command ran
-    DTCTL_EXIT_GAP = 12,  // watch: changes were missed that no node remembers
+    DTCTL_EXIT_GAP = 12,  // watch, read: changes or messages were missed that no node has
     DTCTL_EXIT_SIGNAL = 130,
 } dtctl_exit_t;
 

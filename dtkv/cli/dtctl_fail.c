@@ -84,6 +84,9 @@ int dtctl_exit_of (int code, dt_outcome_t outcome)
     case DT_MOUNT_POINT:
     case DT_SPANS_GROUPS:
     case DT_SESSION_EXISTS:
+    case DT_IS_TOPIC:
+    case DT_NOT_TOPIC:
+    case DT_BEYOND_END:
         return DTCTL_EXIT_PRECONDITION;
     case DT_INVALID_KEY:
     case DT_INVALID_VALUE:
@@ -102,7 +105,10 @@ int dtctl_exit_of (int code, dt_outcome_t outcome)
     case DT_NO_SPACE:
     case DT_NO_MEMORY:
     case DT_OVER_QUOTA:
+    case DT_TOPIC_FULL:
         return DTCTL_EXIT_LIMIT;
+    case DT_TRIMMED:
+        return DTCTL_EXIT_GAP;
     case DT_DENIED:
     case DT_READ_ONLY:
         return DTCTL_EXIT_DENIED;
@@ -154,6 +160,13 @@ static const char *s_remedy (int code, dt_outcome_t outcome)
     case DT_MOVED:
     case DT_SPANS_GROUPS:
         return "dtctl mounts shows which group stores each subtree";
+    case DT_IS_TOPIC:
+        return "use dtctl topic to list, change or remove topics, and dtctl position for consumers";
+    case DT_NOT_TOPIC:
+        return "dtctl topic list shows the topics";
+    case DT_TRIMMED:
+        return "to continue after the gap, read with --from first, or move the consumer with dtctl "
+               "position set PATH NAME first";
     case DT_COMPACTED:
         return "the node settings history-bytes-max and history-bytes-total limit how much history "
                "is kept, and a moved subtree does not bring its history along";

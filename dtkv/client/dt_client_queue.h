@@ -166,6 +166,7 @@ DT_PUBLIC int dt_publisher_flush (dt_publisher_t *self);
 DT_PUBLIC void dt_publisher_progress (dt_publisher_t *self, dt_publisher_progress_t *progress);
 
 // Flush, free the publisher and null the pointer. Returns the code of the flush. Accepts NULL.
+// Where blocking is not allowed, as in a callback, it fails and leaves the publisher open.
 DT_PUBLIC int dt_publisher_close (dt_publisher_t **self_p);
 
 // Reading ----------------------------------------------------------------------------------------

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/dtctl_topics.h"
 #include "dtkv/cli/text/dtctl_parse.h"
 #include "dtkv/client/dt_client_past.h"
 
@@ -129,5 +130,9 @@ int dtctl_diff (dtctl_t *self)
         rc = dtctl_take_path (self, self->args.arguments[0], true, &path);
     }
     uint32_t flags = dtctl_args_has (&self->args, "keys-only") ? DT_KEYS_ONLY : 0u;
-    return rc == 0 ? dtctl_diff_each (self, path, flags, &range, s_print, NULL) : rc;
+    rc = rc ? rc : dtctl_diff_each (self, path, flags, &range, s_print, NULL);
+    if (rc == 0) {
+        (void) dtctl_note_topic (self, path, "messages and settings of topics are not compared");
+    }
+    return rc;
 }

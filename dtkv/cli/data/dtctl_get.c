@@ -17,6 +17,9 @@ static const char *s_kind (const dt_node_t *node)
     if (node->flags & DT_NODE_MOUNT) {
         return "mount point";
     }
+    if (node->flags & DT_NODE_TOPIC) {
+        return node->flags & DT_NODE_DIRECTORY ? "topic" : "consumer";
+    }
     if (node->flags & DT_NODE_LOCK) {
         return "lock";
     }
@@ -67,6 +70,7 @@ static void s_simple_meta (dtctl_t *self, const dt_node_t *node)
     dtctl_output_simple (self->out, "%c%c %10" PRIu64 " v%-5" PRIu64 " @%-10" PRIu64 " %.*s ",
                          node->flags & DT_NODE_MOUNT       ? 'm'
                          : node->flags & DT_NODE_LOCK      ? 'l'
+                         : node->flags & DT_NODE_TOPIC     ? (s_is_directory (node) ? 'q' : 'c')
                          : node->flags & DT_NODE_DIRECTORY ? 'd'
                                                            : '-',
                          node->flags & DT_NODE_TEMPORARY ? 't' : '-', (uint64_t) node->value.bytes,
@@ -122,8 +126,9 @@ int dtctl_get (dtctl_t *self)
     bool simple = dtctl_output_format (self->out) == DTCTL_FORMAT_SIMPLE;
     if (simple && !meta && !node.has_value) {
         dtctl_complain (
-            "get %s: a %s has no value; list it with dtctl ls, or show its metadata with get -l",
-            self->args.arguments[0], s_kind (&node));
+            "get %s: a %s has no value; %s, or show its metadata with get -l",
+            self->args.arguments[0], s_kind (&node),
+            node.flags & DT_NODE_TOPIC ? "read it with dtctl read" : "list it with dtctl ls");
         rc = DTCTL_EXIT_PRECONDITION;
     } else if (simple && meta) {
         s_simple_meta (self, &node);
@@ -327,6 +332,7 @@ typedef struct {
     uint32_t depth; // 1 for direct children
     bool directory;
     bool more;
+    bool is_topic;
 } s_branch_t;
 
 typedef struct {
@@ -349,7 +355,8 @@ static void s_drawing_add (s_drawing_t *self, const dt_list_item_t *item)
         self->branches = dt_realloc (self->branches, self->capacity * sizeof *self->branches);
     }
     self->branches[self->count++] =
-        (s_branch_t){self->text.bytes, bytes - skip, depth, s_is_directory (&item->node), false};
+        (s_branch_t){self->text.bytes, bytes - skip, depth, s_is_directory (&item->node), false,
+                     s_is_directory (&item->node) && item->node.flags & DT_NODE_TOPIC};
     self->depth_max = depth > self->depth_max ? depth : self->depth_max;
     dt_buffer_append (&self->text, name + skip, bytes - skip);
 }
@@ -382,7 +389,8 @@ static void s_drawing_print (const s_drawing_t *self, dtctl_t *dtctl, bool *open
         bool color = branch->directory && dtctl->color_out;
         dtctl_output_simple (out, color ? "\033[1;34m" : "");
         dtctl_output_simple_bytes (out, self->text.data + branch->name_at, branch->name_bytes);
-        dtctl_output_simple (out, color ? "\033[0m\n" : "\n");
+        dtctl_output_simple (out, "%s%s\n", color ? "\033[0m" : "",
+                             branch->is_topic ? " (topic)" : "");
     }
 }
 

@@ -12,6 +12,7 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/cli/dtctl_range.h"
+#include "dtkv/cli/dtctl_topics.h"
 #include "dtkv/cli/text/dtctl_text.h"
 
 enum { S_PAGE_ITEMS = 1000 };
@@ -136,6 +137,13 @@ static int s_fail_lock (dt_bytes_t path)
     return DTCTL_EXIT_PRECONDITION;
 }
 
+static int s_check_topics (dtctl_t *self, dt_bytes_t path)
+{
+    return dtctl_note_topic (self, path, "remove it first with dtctl topic rm")
+               ? DTCTL_EXIT_PRECONDITION
+               : 0;
+}
+
 // Remove a subtree in bites. *index is the index of the last removal.
 static int s_remove_large (dtctl_t *self, dt_bytes_t path, uint64_t *index)
 {
@@ -152,7 +160,9 @@ static int s_remove_large (dtctl_t *self, dt_bytes_t path, uint64_t *index)
             *index = result->index ? result->index : *index;
             s_stack_pop (&stack);
         } else if (code == DT_BATCH_TOO_LARGE) {
-            rc = s_remove_page (self, &stack, &removed);
+            // The node would refuse only the request that reaches the topic.
+            rc = stack.count == 1 && removed == 0 ? s_check_topics (self, top) : 0;
+            rc = rc ? rc : s_remove_page (self, &stack, &removed);
         } else if (code == DT_IS_LOCK_NODE) {
             rc = s_fail_lock (top);
         } else {
@@ -243,7 +253,7 @@ static bool s_lists (dtctl_t *self, dt_bytes_t path, uint32_t list_flags, uint32
     return found;
 }
 
-// For --dry-run: fail as the removal would, if the subtree has a mount point or a lock.
+// For --dry-run: fail as the removal would, if the subtree has a mount point, a lock or a topic.
 static int s_check_removable (dtctl_t *self, dt_bytes_t path)
 {
     const char *start = path.data;
@@ -254,7 +264,8 @@ static int s_check_removable (dtctl_t *self, dt_bytes_t path)
         s_lists (self, path, DT_RECURSIVE | DT_MOUNTS_ONLY, DT_NODE_MOUNT, NULL)) {
         return dtctl_fail ("rm", path, DT_MOUNT_POINT, NULL);
     }
-    return s_lists (self, path, DT_RECURSIVE, DT_NODE_LOCK, NULL) ? s_fail_lock (path) : 0;
+    return s_lists (self, path, DT_RECURSIVE, DT_NODE_LOCK, NULL) ? s_fail_lock (path)
+                                                                  : s_check_topics (self, path);
 }
 
 static int s_remove_recursive (dtctl_t *self, dt_bytes_t path)

@@ -10,6 +10,7 @@
 
 #include "base/dt_memory.h"
 #include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/dtctl_topics.h"
 
 typedef struct {
     size_t path_at, path_bytes;   // in the text
@@ -23,6 +24,7 @@ typedef struct {
     s_change_t *changes;
     size_t count, capacity;
     size_t left; // locks and temporary nodes, which stay as they are
+    size_t topics; // topics and consumers that differ, which stay too
     dt_txn_t *txn;
     size_t steps; // conditions and operations of the transaction
 } s_revert_t;
@@ -32,10 +34,33 @@ static bool s_is_lasting (bool present, const dt_node_t *node)
     return !present || !(node->flags & (DT_NODE_LOCK | DT_NODE_TEMPORARY));
 }
 
+// A topic stays, so the directories that were created above it must stay too.
+static void s_keep_parents (s_revert_t *self, dt_bytes_t topic)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < self->count; i++) {
+        const s_change_t *change = &self->changes[i];
+        const size_t bytes = change->path_bytes;
+        if (change->was || bytes >= topic.bytes || ((const char *) topic.data)[bytes] != '.' ||
+            memcmp (self->text.data + change->path_at, topic.data, bytes) != 0) {
+            self->changes[count++] = *change;
+        }
+    }
+    self->count = count;
+}
+
 static void s_note (dtctl_t *ctl, const dt_diff_item_t *item, void *user)
 {
     s_revert_t *self = user;
     (void) ctl;
+    const bool is_topic = item->has_after && item->after.flags & DT_NODE_TOPIC;
+    if (is_topic || (item->has_before && item->before.flags & DT_NODE_TOPIC)) {
+        self->topics++;
+        if (item->has_after) {
+            s_keep_parents (self, item->path);
+        }
+        return;
+    }
     if (!s_is_lasting (item->has_before, &item->before) ||
         !s_is_lasting (item->has_after, &item->after)) {
         self->left++;
@@ -168,6 +193,12 @@ int dtctl_revert (dtctl_t *self)
     rc = dtctl_diff_each (self, path, DT_META, &range, s_note, &revert);
     if (rc == 0) {
         s_build (&revert, self);
+        if (revert.topics > 0) {
+            dtctl_complain ("revert: topics and consumers are not rolled back (%zu skipped)",
+                            revert.topics);
+        } else {
+            (void) dtctl_note_topic (self, path, "topics are not rolled back");
+        }
         if (revert.left > 0) {
             dtctl_complain ("revert: locks and temporary keys stay unchanged (%zu skipped)",
                             revert.left);

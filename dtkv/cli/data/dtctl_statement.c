@@ -25,6 +25,8 @@ static const struct {
     [DTCTL_IF_CREATE_INDEX] = {"create-index", {.number = true, .compares = true}},
     [DTCTL_IF_CHILD_VERSION] = {"child-version", {.number = true}},
     [DTCTL_IF_OWNER] = {"owner", {.number = true, .compares = true}},
+    [DTCTL_IF_TOPIC_END] = {"topic-end", {.number = true}},
+    [DTCTL_IF_POSITION] = {"position", {.value = true, .number = true, .consumer = true}},
     [DTCTL_IF_LOCK] = {"lock", {.number = true}},
     [DTCTL_DO_GET] = {"get", {0}},
     [DTCTL_DO_LIST] = {"ls", {.recursive = true}},
@@ -33,6 +35,8 @@ static const struct {
     [DTCTL_DO_MKDIR] = {"mkdir", {.parents = true}},
     [DTCTL_DO_MOVE] = {"mv", {.value = true, .parents = true}},
     [DTCTL_DO_INCREMENT] = {"incr", {.number = true, .number_optional = true, .parents = true}},
+    [DTCTL_DO_PUBLISH] = {"publish", {.value = true}},
+    [DTCTL_DO_POSITION] = {"position", {.value = true, .number = true, .consumer = true}},
 };
 
 const char *dtctl_verb_name (dtctl_verb_t verb)
@@ -45,13 +49,14 @@ dtctl_verb_needs_t dtctl_verb_needs (dtctl_verb_t verb)
     return s_verbs[verb].needs;
 }
 
-dtctl_verb_t dtctl_verb_find (const char *name, size_t bytes)
+dtctl_verb_t dtctl_verb_find (const char *name, size_t bytes, dtctl_section_t section)
 {
     size_t verb = 0;
     while (verb < DTCTL_VERBS && !dtctl_text_is_name (name, bytes, s_verbs[verb].name)) {
         verb++;
     }
-    return (dtctl_verb_t) verb;
+    const bool sets_position = verb == DTCTL_IF_POSITION && section != DTCTL_SECTION_IF;
+    return sets_position ? DTCTL_DO_POSITION : (dtctl_verb_t) verb;
 }
 
 static const char *const s_relations[DTCTL_RELATIONS] = {"", "=", "!=", "<", ">"};
@@ -123,14 +128,15 @@ static bool s_take_section (dtctl_statements_t *self, dtctl_words_t *words,
 static bool s_take_verb (dtctl_statements_t *self, dtctl_words_t *words, const dtctl_word_t *word,
                          dtctl_statement_t *item)
 {
-    item->verb = dtctl_verb_find ((char *) words->out->data + word->at, word->bytes);
+    item->verb = dtctl_verb_find ((char *) words->out->data + word->at, word->bytes, self->section);
     item->section = self->section;
     bool conditions = self->section == DTCTL_SECTION_IF;
     const char *problem = NULL;
     if (word->bytes == 0 || item->verb == DTCTL_VERBS) {
         problem = conditions ? "unknown condition; use exists, absent, value, version, index, "
-                               "create-index, child-version, owner or lock"
-                             : "unknown operation; use get, ls, put, rm, mkdir, mv or incr";
+                               "create-index, child-version, owner, lock, topic-end or position"
+                             : "unknown operation; use get, ls, put, rm, mkdir, mv, incr, publish "
+                               "or position";
     } else if (conditions && !dtctl_verb_is_condition (item->verb)) {
         problem =
             "an operation is not allowed in the `if` section; write `then` before the operation";

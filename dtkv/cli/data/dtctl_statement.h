@@ -7,9 +7,11 @@
 //     condition = "exists" path / "absent" path / "value" compared bytes / "version" compared number
 //               / "index" compared number / "create-index" compared number / "owner" compared number
 //               / "child-version" path number / "lock" path token
+//               / "topic-end" path number / "position" path consumer number
 //     compared  = [ "--children" ] path [ "=" / "!=" / "<" / ">" ]
 //     operation = "get" path / "ls" [ "-r" ] path / "put" flags path bytes / "rm" flags path
 //               / "mkdir" flags path / "mv" [ "-p" ] path path / "incr" flags path [ number ]
+//               / "publish" path bytes / "position" path consumer number
 //     flags     = *( "-p" / "-r" / "--previous" / "--attach=" session )
 //                 behind the verb; -r for rm, --attach for put, -p for the others
 //
@@ -21,7 +23,7 @@
 //
 //     { "verb": "put", "path": bytes, "value": bytes, "to": bytes, "number": n,
 //       "parents": bool, "recursive": bool, "previous": bool, "attach": n, "relation": "<",
-//       "children": bool }
+//       "children": bool, "consumer": bytes }
 //
 // with what its verb needs; bytes = "text" / { "base64": "..." } / { "hex": "..." } (as -o json
 // gives them: "text" beside them is not looked at), n = a number or a string of digits.
@@ -50,6 +52,8 @@ typedef enum {
     DTCTL_IF_CREATE_INDEX,
     DTCTL_IF_CHILD_VERSION,
     DTCTL_IF_OWNER,
+    DTCTL_IF_TOPIC_END,
+    DTCTL_IF_POSITION,
     DTCTL_IF_LOCK,
     DTCTL_DO_GET,
     DTCTL_DO_LIST,
@@ -58,6 +62,8 @@ typedef enum {
     DTCTL_DO_MKDIR,
     DTCTL_DO_MOVE,
     DTCTL_DO_INCREMENT,
+    DTCTL_DO_PUBLISH,
+    DTCTL_DO_POSITION,
     DTCTL_VERBS,
 } dtctl_verb_t;
 
@@ -85,7 +91,7 @@ typedef struct {
     uint64_t attach; // session of a put; 0: none
     size_t path_at;
     size_t path_bytes;
-    size_t value_at; // value, or the path to move to
+    size_t value_at; // value, consumer, or the path to move to
     size_t value_bytes;
     uint64_t number; // of a condition; of incr the delta, as int64_t
     uint64_t line;   // where it stood, from 1; in JSON its place in its list
@@ -131,9 +137,10 @@ int dtctl_statements_json (dtctl_statements_t *self, const void *data, size_t by
 void dtctl_statement_write (const dtctl_statements_t *self, const dtctl_statement_t *item,
                             dt_buffer_t *out);
 
-// The name of a verb: "put". The verb of a name, DTCTL_VERBS if there is none.
+// The name of a verb: "put". The verb of a name, DTCTL_VERBS if there is none. The section
+// decides between a condition and an operation of the same name.
 const char *dtctl_verb_name (dtctl_verb_t verb);
-dtctl_verb_t dtctl_verb_find (const char *name, size_t bytes);
+dtctl_verb_t dtctl_verb_find (const char *name, size_t bytes, dtctl_section_t section);
 
 // What a verb needs besides its path: a value (or second path), a number, and which flags it takes.
 typedef struct {
@@ -145,6 +152,7 @@ typedef struct {
     bool previous;
     bool compares; // a relation, and --children
     bool attach;
+    bool consumer; // the value is the name of one
 } dtctl_verb_needs_t;
 dtctl_verb_needs_t dtctl_verb_needs (dtctl_verb_t verb);
 

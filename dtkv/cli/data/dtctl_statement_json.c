@@ -137,7 +137,8 @@ static bool s_check_names (s_reader_t *self, json_t *object, dtctl_verb_t verb)
         bool taken;
     } names[] = {{"verb", true},
                  {"path", true},
-                 {"value", needs.value && !move},
+                 {"value", needs.value && !move && !needs.consumer},
+                 {"consumer", needs.consumer},
                  {"to", move},
                  {"number", needs.number},
                  {"parents", needs.parents},
@@ -169,7 +170,7 @@ static bool s_item (s_reader_t *self, json_t *object, dtctl_section_t section)
     if (!json_is_string (verb)) {
         return s_fail (self, "an item must be an object with a `verb`");
     }
-    item.verb = dtctl_verb_find (json_string_value (verb), json_string_length (verb));
+    item.verb = dtctl_verb_find (json_string_value (verb), json_string_length (verb), section);
     if (item.verb == DTCTL_VERBS ||
         dtctl_verb_is_condition (item.verb) != (section == DTCTL_SECTION_IF)) {
         return s_fail (self, "there is no %s `%.40s`",
@@ -177,7 +178,7 @@ static bool s_item (s_reader_t *self, json_t *object, dtctl_section_t section)
                        json_string_value (verb));
     }
     dtctl_verb_needs_t needs = dtctl_verb_needs (item.verb);
-    const char *value = item.verb == DTCTL_DO_MOVE ? "to" : "value";
+    const char *value = item.verb == DTCTL_DO_MOVE ? "to" : needs.consumer ? "consumer" : "value";
     bool good =
         s_check_names (self, object, item.verb) &&
         s_bytes (self, json_object_get (object, "path"), "path", &item.path_at, &item.path_bytes) &&

@@ -7,6 +7,7 @@
 
 #include "dtkv/cli/data/dtctl_statement.h"
 #include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/dtctl_topics.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "dtkv/client/dt_client_lease.h"
 #include "dtkv/client/dt_client_txn.h"
@@ -121,6 +122,8 @@ static int s_check (dtctl_t *self, const dtctl_statements_t *statements)
         int rc = dtctl_check_key (self, where, s_path (statements, item), reads);
         if (rc == 0 && item->verb == DTCTL_DO_MOVE) {
             rc = dtctl_check_key (self, where, s_value (statements, item), false);
+        } else if (rc == 0 && dtctl_verb_needs (item->verb).consumer) {
+            rc = dtctl_check_consumer (self, where, s_value (statements, item));
         } else if (rc == 0) {
             rc = dtctl_check_value (self, where, s_value (statements, item));
         }
@@ -196,6 +199,12 @@ static void s_add_condition (dt_txn_t *txn, const dtctl_statements_t *statements
     case DTCTL_IF_CHILD_VERSION:
         dt_txn_if_child_version (txn, path, item->number);
         break;
+    case DTCTL_IF_TOPIC_END:
+        dt_txn_if_topic_end (txn, path, item->number);
+        break;
+    case DTCTL_IF_POSITION:
+        dt_txn_if_position (txn, path, s_value (statements, item), item->number);
+        break;
     default:
         dt_txn_if_lock (txn, path, item->number);
     }
@@ -230,6 +239,12 @@ static void s_add_operation (dt_txn_t *txn, const dtctl_statements_t *statements
         break;
     case DTCTL_DO_MOVE:
         dt_txn_move (txn, path, value, flags);
+        break;
+    case DTCTL_DO_PUBLISH:
+        dt_txn_publish (txn, path, &(dt_message_t){.value = value}, 1);
+        break;
+    case DTCTL_DO_POSITION:
+        dt_txn_position_set (txn, &(dt_position_t){path, value, item->number, 0});
         break;
     default:
         dt_txn_increment (txn, path, (int64_t) item->number, flags);
@@ -293,6 +308,8 @@ static void s_print (dtctl_t *self, const dtctl_statements_t *statements,
     int64_t sum = 0;
     dt_node_t node = {0};
     bool counted = success && item->verb == DTCTL_DO_INCREMENT && dt_result_number (result, &sum);
+    uint64_t offset = 0;
+    bool published = success && item->verb == DTCTL_DO_PUBLISH && dt_result_offset (result, &offset);
     bool has_node =
         success && (item->verb == DTCTL_DO_GET || item->previous) && dt_result_node (result, &node);
     bool listed = success && item->verb == DTCTL_DO_LIST;
@@ -302,6 +319,8 @@ static void s_print (dtctl_t *self, const dtctl_statements_t *statements,
     dtctl_output_simple (out, "\t%s", dt_code_name (result->code));
     if (counted) {
         dtctl_output_simple (out, "\t%" PRId64, sum);
+    } else if (published) {
+        dtctl_output_simple (out, "\t%" PRIu64, offset);
     } else if (has_node && node.has_value) {
         dtctl_output_simple (out, "\t");
         dtctl_output_simple_bytes (out, node.value.data, node.value.bytes);
@@ -317,6 +336,8 @@ static void s_print (dtctl_t *self, const dtctl_statements_t *statements,
         dtctl_record_node (self, &node, true);
     } else if (counted) {
         dtctl_output_signed (out, json ? "sum" : "value", sum);
+    } else if (published) {
+        dtctl_output_number (out, json ? "offset" : "value", offset);
     } else if (has_node && node.has_value) {
         dtctl_output_bytes (out, "value", node.value.data, node.value.bytes);
     } else {

@@ -22,6 +22,8 @@
 #include "dtkv/cli/text/dtctl_target.h"
 #include "dtkv/cli/text/dtctl_text.h"
 
+#define S_TOPIC "a topic; save its messages with dtctl read -o json"
+
 typedef struct {
     dtctl_t *dtctl;
     int root_fd;
@@ -325,6 +327,10 @@ static void s_take (s_export_t *self, const dt_list_item_t *item)
     size_t skip = dot ? parent_bytes + 1 : 0;
     bool directory = (item->node.flags & (DT_NODE_DIRECTORY | DT_NODE_MOUNT)) != 0;
     bool link_allowed = !s_has_file (self, key) && !directory && s_is_target (item->node.value);
+    if (item->node.flags & DT_NODE_TOPIC) {
+        s_skip (self, key, directory ? S_TOPIC : "a consumer of a topic");
+        return;
+    }
     if (!s_enter_parent (self, key, parent_bytes)) {
         return;
     }
@@ -397,6 +403,17 @@ static void s_report (s_export_t *self)
     dt_buffer_deinit (&size);
 }
 
+static bool s_is_topic (dtctl_t *dtctl, dt_bytes_t path)
+{
+    const dt_call_options_t options = dtctl_call_options (dtctl, 0);
+    dt_result_t *result;
+    dt_node_t node;
+    const bool is_topic = dt_client_get (dtctl->client, path, &options, &result) == DT_SUCCESS &&
+                          dt_result_node (result, &node) && node.flags & DT_NODE_TOPIC;
+    dt_result_free (&result);
+    return is_topic;
+}
+
 // Make sure there is a directory to export, before one is created for it.
 static int s_check_source (dtctl_t *dtctl, dt_bytes_t path)
 {
@@ -410,6 +427,9 @@ static int s_check_source (dtctl_t *dtctl, dt_bytes_t path)
         rc = DTCTL_EXIT_PRECONDITION;
     } else if (!dt_code_is_success (code)) {
         rc = dtctl_fail ("export", path, code, result);
+    } else if (s_is_topic (dtctl, path)) {
+        dtctl_complain ("export %s: this is " S_TOPIC, dtctl->args.arguments[0]);
+        rc = DTCTL_EXIT_PRECONDITION;
     }
     dt_result_free (&result);
     return rc;

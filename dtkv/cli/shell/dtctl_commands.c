@@ -7,6 +7,7 @@
 #include "dtkv/cli/cluster/dtctl_plan.h"
 #include "dtkv/cli/cluster/dtctl_subtree.h"
 #include "dtkv/cli/dtctl.h"
+#include "dtkv/cli/queue/dtctl_queue.h"
 #include "dtkv/cli/shell/dtctl_flags.h"
 #include "transport/protocol/protocol_settings.h"
 
@@ -14,6 +15,7 @@
 static const char s_keys[] = "Read and write keys";
 static const char s_transactions[] = "Transactions and batches";
 static const char s_history[] = "Watches and history";
+static const char s_topics[] = "Topics and messages";
 static const char s_locks[] = "Locks and sessions";
 static const char s_backup[] = "Backup and migration";
 static const char s_monitoring[] = "Monitoring and troubleshooting";
@@ -51,6 +53,7 @@ const dtctl_command_t dtctl_commands[] = {
     {"ls", s_keys, "[PATH]", "list a directory",
      "Lists names in byte order. The name of a directory ends with a dot. Control characters and\n"
      "bytes that are not valid UTF-8 are escaped. Without PATH, it lists the root directory.\n"
+     "With -l, a topic has the type q, and its consumers have the type c.\n"
      "\n"
      "  dtctl ls\n"
      "  dtctl ls -lR app\n"
@@ -64,6 +67,7 @@ const dtctl_command_t dtctl_commands[] = {
      "To remove a directory that is not empty, give -r, and confirm on the terminal or with -y.\n"
      "A subtree with more temporary entries than batch_items_max (see dtctl info) is removed in\n"
      "several steps. Below feature level 10, permanent entries count too.\n"
+     "If the subtree contains a topic, nothing is removed; use dtctl topic rm first.\n"
      "With --prefix, --from or --to, KEY names a directory. Only the matching keys in that directory\n"
      "are removed. The directory itself and its subdirectories are kept.\n"
      "\n"
@@ -123,6 +127,7 @@ const dtctl_command_t dtctl_commands[] = {
      "  exists KEY           absent KEY             value KEY VALUE\n"
      "  version KEY N        index KEY N            create-index KEY N\n"
      "  owner KEY SESSION    child-version KEY N    lock KEY TOKEN\n"
+     "  topic-end TOPIC OFFSET                      position TOPIC CONSUMER OFFSET\n"
      "To compare, write =, !=, < or > before VALUE, N or SESSION. In a comparison with N, a missing\n"
      "key counts as 0. Write --children before KEY to test all children of a directory.\n"
      "\n"
@@ -130,10 +135,11 @@ const dtctl_command_t dtctl_commands[] = {
      "  get KEY              put [-p] [--previous] [--attach=ID] KEY VALUE\n"
      "  ls [-r] KEY          rm [-r] [--previous] KEY\n"
      "  mkdir [-p] KEY       mv [-p] FROM TO        incr [-p] KEY [N]\n"
+     "  publish TOPIC VALUE  position TOPIC CONSUMER OFFSET\n"
      "\n"
      "The transaction may also be JSON: {\"if\": [...], \"then\": [...], \"else\": [...]}. An item looks\n"
      "like {\"verb\": \"put\", \"path\": \"a\", \"value\": {\"base64\": \"AA==\"}}. Other fields of an item include\n"
-     "\"number\", \"to\" and \"parents\".\n"
+     "\"number\", \"to\", \"consumer\" and \"parents\".\n"
      "\n"
      "The exit code is 0 if the conditions held, and 10 if they did not and the `else` section ran.\n"
      "\n"
@@ -193,6 +199,7 @@ const dtctl_command_t dtctl_commands[] = {
      "exit code is 4. A rollback of more than batch_items_max keys (see dtctl info) fails with exit\n"
      "code 8. Locks and temporary keys are not touched. INDEX must be recent enough to be in the\n"
      "history. You can undo a revert with another revert.\n"
+     "Topics, their consumers and the directories above them stay as they are.\n"
      "\n"
      "  dtctl revert -n app 1234           show what would change\n"
      "  dtctl revert app 1234\n",
@@ -203,6 +210,70 @@ const dtctl_command_t dtctl_commands[] = {
      "\n"
      "  dtctl forget 123456\n",
      NULL, 1, 1, dtctl_forget},
+    {"topic", s_topics, "add|set|show|list|trim|rm [PATH]",
+     "create, inspect or remove a topic",
+     "add     create a topic and its parent directories. Without limits, it keeps every message\n"
+     "set     change the settings that you give. The value `none` removes a limit\n"
+     "show    print the offsets, the settings and the consumers. A consumer's lag is the number of\n"
+     "        messages that it can still read; `missed` counts those that were deleted unread\n"
+     "list    print the topics at or below PATH, group by group. It follows mount points\n"
+     "trim    delete the messages before a PLACE (see dtctl read --help)\n"
+     "rm      remove a topic and its consumers. If it has messages, confirm on the terminal or with -y\n"
+     "\n"
+     "  dtctl topic add jobs.resize --keep 7d --max-bytes 100GiB\n"
+     "  dtctl topic set jobs.resize --keep none --until-consumed yes\n"
+     "  dtctl topic show jobs.resize\n"
+     "  dtctl topic trim jobs.resize --before 2d\n",
+     dtctl_topic_flags, 1, 2, dtctl_topic},
+    {"publish", s_topics, "PATH [VALUE]",
+     "append messages to a topic",
+     "Publishes each line of standard input as one message, in order and as soon as it arrives. An\n"
+     "empty line is an empty message. With VALUE, --file or --nil, it publishes one message instead.\n"
+     "The VALUE - stands for all of standard input, byte for byte.\n"
+     "\n"
+     "text    lines end with LF or CRLF, and a byte order mark before the first line is dropped\n"
+     "raw     lines end with LF, and every other byte is kept\n"
+     "json    each line is like {\"value\": \"v\", \"key\": \"k\", \"headers\": [{\"name\": \"n\", \"value\": \"v\"}]}.\n"
+     "        Only \"value\" is required. Write nil as null, and binary data as {\"base64\": \"AA==\"}\n"
+     "The default is text, or json if the first line comes from dtctl read -o json.\n"
+     "\n"
+     "A change of leader neither repeats nor reorders messages. At the first failure, publish stops and\n"
+     "reports how many lines were published.\n"
+     "\n"
+     "  seq 1000 | dtctl publish jobs.resize\n"
+     "  dtctl publish jobs.resize --file photo.jpg -k user-17 -H type=image/jpeg\n"
+     "  dtctl read -o json jobs.resize | dtctl publish jobs.copy\n",
+     dtctl_publish_flags, 1, 2, dtctl_publish},
+    {"read", s_topics, "PATH",
+     "print the messages of a topic",
+     "Prints each value and a newline. Control characters are escaped on a terminal and with --long.\n"
+     "Use -o json if values may be nil or contain newlines. Without --follow, read stops at the end\n"
+     "that the topic had when it began. With --follow, it keeps trying while the cluster is down.\n"
+     "\n"
+     "A PLACE is first, last (the newest message), end (after the newest message), an offset, an age\n"
+     "such as 90s or 2h, or a time such as 2026-01-31 or 2026-01-31T12:00:00+01:00 (default zone: UTC).\n"
+     "\n"
+     "With --consumer, the position is saved after the messages have been written, so a crash can\n"
+     "repeat messages. A message in a pipe counts as written: use --count rather than head. --from\n"
+     "applies only if the consumer is new. Readers with the same NAME do not share the work.\n"
+     "\n"
+     "If messages were deleted before they were read, read reports their number and exits with 12.\n"
+     "\n"
+     "  dtctl read jobs.resize --from first --follow\n"
+     "  dtctl read jobs.resize --from 2h -l\n"
+     "  dtctl read jobs.resize --consumer archive --count 100 >> archive.txt\n",
+     dtctl_read_flags, 1, 1, dtctl_read},
+    {"position", s_topics, "set|rm PATH NAME [PLACE]",
+     "move or remove a topic's consumer",
+     "set     create the consumer NAME or move it. It reads the message at PLACE next (see dtctl read\n"
+     "        --help). Stop its reader first, because a running reader saves its own position\n"
+     "rm      remove the consumer\n"
+     "\n"
+     "dtctl topic show lists the consumers with their positions and lag.\n"
+     "\n"
+     "  dtctl position set jobs.resize archive first\n"
+     "  dtctl position rm jobs.resize archive\n",
+     NULL, 3, 4, dtctl_position},
     {"lock", s_locks, "PATH [-- COMMAND...]", "run a command while holding a lock",
      "Waits for the lock, runs the command, and releases the lock when the command exits. Without a\n"
      "command, it prints the lock's fencing token and holds the lock until you interrupt it.\n"
@@ -364,6 +435,7 @@ const dtctl_command_t dtctl_commands[] = {
      "A name that is not a valid file name is URL-encoded and gets the suffix .dtkey. For example, the\n"
      "key /app/host is written to %2Fapp%2Fhost.dtkey, and import restores the original name.\n"
      "If a key's file name is taken by a directory, pipe or device, the key is skipped with a message.\n"
+     "Topics are skipped with a message too; save their messages with dtctl read -o json.\n"
      "\n"
      "  dtctl export etc /tmp/etc-copy && diff -r /etc /tmp/etc-copy\n",
      dtctl_export_flags, 2, 2, dtctl_export},

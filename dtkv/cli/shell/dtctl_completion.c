@@ -8,10 +8,16 @@ static const char *const s_choices[][2] = {
     {"output", "simple|table|json"},
     {"consistency", "linearizable|readindex|stale"},
     {"links", "keep|follow|skip"},
+    {"input", "text|raw|json"},
+    {"until-consumed", "yes|no"},
+    {"refuse-when-full", "yes|no"},
     {"operation", "put|remove|mkdir|move|compare_and_set|increment|update_ttl|batch_put|"
                   "batch_remove|transaction|put_temp|mkdir_temp|expire|session_close|lock|unlock|"
                   "mount|unmount|put_attached|range_remove|session_open_as|forget"},
 };
+
+// The words for a PLACE in a topic.
+static const char s_places[] = "first|last|end";
 
 // Append a word if it begins as `begun` does.
 static void s_offer (dt_buffer_t *out, const char *begun, const char *before, const char *word,
@@ -74,6 +80,9 @@ static dtctl_complete_t s_flag_value (const dtctl_flag_t *flag, const char *begu
             s_offer_choices (out, begun, before, s_choices[i][1], strlen (s_choices[i][1]));
         }
     }
+    if (strcmp (flag->value, "PLACE") == 0) {
+        s_offer_choices (out, begun, before, s_places, strlen (s_places));
+    }
     const char *words = strchr (flag->value, '|'); // As in GROUP|new|parent.
     if (words && isupper ((unsigned char) *flag->value) && islower ((unsigned char) words[1])) {
         s_offer_choices (out, begun, before, words + 1, strlen (words + 1));
@@ -108,6 +117,8 @@ static dtctl_complete_t s_argument (const dtctl_command_t *commands, const dtctl
     dt_bytes_t word = s_placeholder (command->arguments, place);
     if (s_is (word, "COMMAND")) {
         s_offer_commands (out, begun, commands);
+    } else if (s_is (word, "PLACE")) {
+        s_offer_choices (out, begun, "", s_places, strlen (s_places));
     } else if (word.bytes > 0 && islower (*(const unsigned char *) word.data)) {
         s_offer_choices (out, begun, "", word.data, word.bytes);
     }

@@ -216,6 +216,37 @@ const dtctl_flag_t dtctl_access_flags[] = {
      false},
     {0},
 };
+const dtctl_flag_t dtctl_topic_flags[] = {
+    {"keep", 0, "DURATION", "add, set: delete messages that are older than this", false},
+    {"max-bytes", 0, "SIZE", "add, set: limit the size of the topic", false},
+    {"max-messages", 0, "NUMBER", "add, set: limit the number of messages", false},
+    {"until-consumed", 0, "yes|no", "add, set: delete messages that all consumers have read",
+     false},
+    {"refuse-when-full", 0, "yes|no", "add, set: at a limit, refuse messages and delete none",
+     false},
+    {"before", 0, "PLACE", "trim: the first message to keep", false},
+    {"yes", 'y', NULL, "rm: do not ask for confirmation", false},
+    {0},
+};
+
+const dtctl_flag_t dtctl_publish_flags[] = {
+    S_FLAG_FILE,
+    {"nil", 0, NULL, "publish one message that has no value", false},
+    {"message-key", 'k', "TEXT", "the key of each message", false},
+    {"header", 'H', "NAME=VALUE", "a header of each message; commas separate several", true},
+    {"input", 0, "FORMAT", "format of the lines: text, raw or json", false},
+    {0},
+};
+
+const dtctl_flag_t dtctl_read_flags[] = {
+    {"from", 0, "PLACE", "where to start (default: first)", false},
+    {"follow", 'f', NULL, "wait for new messages", false},
+    {"consumer", 0, "NAME", "start at this consumer's position, and save the new position", false},
+    {"count", 'n', "NUMBER", "stop after this many messages", false},
+    {"long", 'l', NULL, "show offset, time, key, headers and value, separated by tabs", false},
+    {0},
+};
+
 const dtctl_flag_t dtctl_quota_flags[] = {
     {"keys", 0, "NUMBER", "set: maximum number of keys and directories (default: no limit)", false},
     {"bytes", 0, "SIZE",

@@ -83,6 +83,7 @@ static void s_help_all (dtctl_t *self)
             "  10   txn: the conditions did not hold, and the `else` section ran\n"
             "  11   lock: the lock was lost, and the command was stopped\n"
             "  12   watch: changes were missed and are no longer in the history\n"
+            "       read: messages were deleted before they were read\n"
             "       audit: entries are missing from the audit files\n"
             "  130  interrupted by SIGINT (after SIGTERM, the shell reports 143)\n"
             "\n"

@@ -79,6 +79,11 @@ void dtctl_output_flush (dtctl_output_t *self)
     s_write (self);
 }
 
+bool dtctl_output_has_failed (const dtctl_output_t *self)
+{
+    return self->error != 0;
+}
+
 bool dtctl_output_is_unread (const dtctl_output_t *self)
 {
     struct pollfd reader = {.fd = self->fd};

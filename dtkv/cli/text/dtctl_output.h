@@ -37,6 +37,9 @@ int dtctl_output_destroy (dtctl_output_t **self_p, int *error);
 // Write out what is complete, so that it is seen before more is waited for. Not for tables.
 void dtctl_output_flush (dtctl_output_t *self);
 
+// Whether anything could not be written.
+bool dtctl_output_has_failed (const dtctl_output_t *self);
+
 // Nobody reads any more: `head` had enough. Whoever only prints may end, and has done its work.
 bool dtctl_output_is_unread (const dtctl_output_t *self);
 

@@ -1,0 +1,54 @@
+#include "dtkv/cli/dtctl_topics.h"
+
+#include "dtkv/cli/text/dtctl_text.h"
+#include "transport/protocol/protocol_topic.h"
+
+int dtctl_topic_get (dtctl_t *self, dt_bytes_t path, dt_topic_t *topic, dt_result_t **result_p)
+{
+    const dt_call_options_t options = dtctl_call_options (self, 0);
+    dt_result_t *result;
+    const int code = dt_client_topic_get (self->client, path, &options, &result);
+    if (code) {
+        return dtctl_fail_free (self->command->name, path, code, &result);
+    }
+    const int rc = dt_result_topic (result, topic) ? 0 : dtctl_fail_answer (self->command->name);
+    if (rc == 0 && result_p) {
+        *result_p = result;
+    } else {
+        topic->consumers = (dt_iterator_t){0};
+        dt_result_free (&result);
+    }
+    return rc;
+}
+
+static bool s_take_first (void *user, dt_bytes_t path, const dt_topic_t *topic)
+{
+    (void) topic;
+    dtctl_text_escape (user, path.data, path.bytes);
+    return false;
+}
+
+bool dtctl_note_topic (dtctl_t *self, dt_bytes_t path, const char *consequence)
+{
+    const dt_call_options_t options = dtctl_call_options (self, 0);
+    dt_buffer_t name = {0};
+    const bool found =
+        dt_client_topic_list (self->client, path, s_take_first, &name, &options, NULL) == 0 &&
+        name.bytes > 0;
+    if (found) {
+        dtctl_complain ("%s: %.*s is a topic; %s", self->command->name, (int) name.bytes,
+                        (const char *) name.data, consequence);
+    }
+    dt_buffer_deinit (&name);
+    return found;
+}
+
+int dtctl_check_consumer (dtctl_t *self, const char *where, dt_bytes_t name)
+{
+    if (name.bytes == 0 || name.bytes > PROTOCOL_CONSUMER_NAME_BYTES_MAX ||
+        memchr (name.data, '.', name.bytes)) {
+        return dtctl_usage (self, "%s: the name of a consumer must have 1 to %d bytes and no dots",
+                            where, PROTOCOL_CONSUMER_NAME_BYTES_MAX);
+    }
+    return 0;
+}

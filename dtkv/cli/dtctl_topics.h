@@ -1,0 +1,20 @@
+// dtctl_topics - what any command may have to know about topics.
+
+#ifndef DTCTL_TOPICS_H
+#define DTCTL_TOPICS_H
+
+#include "dtkv/cli/dtctl.h"
+#include "dtkv/client/dt_client_queue.h"
+
+// Describe a topic. On success, its consumers point into *result_p, which the caller frees. If
+// result_p is NULL, it has none. Returns 0, or an exit code after complaining.
+int dtctl_topic_get (dtctl_t *self, dt_bytes_t path, dt_topic_t *topic, dt_result_t **result_p);
+
+// If there is a topic at or below a path, print "PATH is a topic; " and the consequence on standard
+// error, and return true. False also if the topics cannot be listed, as on an older node.
+bool dtctl_note_topic (dtctl_t *self, dt_bytes_t path, const char *consequence);
+
+// Check the name of a consumer. Returns 0, or an exit code after complaining.
+int dtctl_check_consumer (dtctl_t *self, const char *where, dt_bytes_t name);
+
+#endif // DTCTL_TOPICS_H

@@ -1,0 +1,3 @@
+target_sources (dtctl PRIVATE
+    dtctl_message.c dtctl_position.c dtctl_publish.c dtctl_read.c dtctl_start.c dtctl_topic.c
+    dtctl_topic_show.c)

@@ -1,0 +1,205 @@
+#include "dtkv/cli/queue/dtctl_message.h"
+
+#include <inttypes.h>
+#include <jansson.h>
+#include <stdio.h>
+
+#include "base/dt_assert.h"
+#include "base/dt_base64.h"
+#include "dtkv/cli/text/dtctl_text.h"
+
+static void s_field (dtctl_output_t *out, const char *name, dt_bytes_t bytes, bool is_nil)
+{
+    if (is_nil) {
+        dtctl_output_null (out, name);
+    } else {
+        dtctl_output_bytes (out, name, bytes.data, bytes.bytes);
+    }
+}
+
+static void s_record_headers (dtctl_t *self, const dt_message_t *message)
+{
+    dt_buffer_t json = {0};
+    dt_buffer_append (&json, "[", 1);
+    for (uint32_t i = 0; i < message->header_count; i++) {
+        const dt_header_t *header = &message->headers[i];
+        dt_buffer_printf (&json, "%s{\"name\":", i ? "," : "");
+        dtctl_output_json_bytes (&json, header->name.data, header->name.bytes, self->hex);
+        dt_buffer_printf (&json, ",\"value\":%s", header->is_nil ? "null" : "");
+        if (!header->is_nil) {
+            dtctl_output_json_bytes (&json, header->value.data, header->value.bytes, self->hex);
+        }
+        dt_buffer_append (&json, "}", 1);
+    }
+    dt_buffer_append (&json, "]", 1);
+    dtctl_output_json (self->out, "headers", json.data, json.bytes);
+    dt_buffer_deinit (&json);
+}
+
+static void s_record (dtctl_t *self, const dt_message_t *message)
+{
+    dtctl_output_begin (self->out);
+    dtctl_output_number (self->out, "offset", message->offset);
+    dtctl_output_time (self->out, "time", message->time_ms);
+    s_field (self->out, "key", message->key, !message->key.data);
+    if (dtctl_output_format (self->out) == DTCTL_FORMAT_JSON) {
+        s_record_headers (self, message);
+    } else {
+        dtctl_output_number (self->out, "headers", message->header_count);
+    }
+    s_field (self->out, "value", message->value, message->is_nil);
+    dtctl_output_end (self->out);
+}
+
+// The columns before the value. The last tab is left out if there is no value.
+static void s_print_details (dtctl_output_t *out, const dt_message_t *message)
+{
+    dt_buffer_t time = {0};
+    dtctl_text_time (&time, message->time_ms);
+    dtctl_output_simple (out, "%" PRIu64 "\t%.*s\t", message->offset, (int) time.bytes,
+                         (char *) time.data);
+    dt_buffer_deinit (&time);
+    if (message->key.data) {
+        dtctl_output_simple_bytes (out, message->key.data, message->key.bytes);
+    }
+    dtctl_output_simple_raw (out, "\t", 1);
+    for (uint32_t i = 0; i < message->header_count; i++) {
+        const dt_header_t *header = &message->headers[i];
+        dtctl_output_simple_raw (out, ",", i > 0);
+        dtctl_output_simple_bytes (out, header->name.data, header->name.bytes);
+        if (!header->is_nil) {
+            dtctl_output_simple_raw (out, "=", 1);
+            dtctl_output_simple_bytes (out, header->value.data, header->value.bytes);
+        }
+    }
+    dtctl_output_simple_raw (out, "\t", !message->is_nil);
+}
+
+void dtctl_message_print (dtctl_t *self, const dt_message_t *message, dtctl_message_form_t form)
+{
+    if (dtctl_output_format (self->out) != DTCTL_FORMAT_SIMPLE) {
+        s_record (self, message);
+        return;
+    }
+    if (form == DTCTL_MESSAGE_LONG) {
+        s_print_details (self->out, message);
+    }
+    if (form == DTCTL_MESSAGE_RAW) {
+        dtctl_output_simple_raw (self->out, message->value.data, message->value.bytes);
+    } else if (!message->is_nil) {
+        dtctl_output_simple_bytes (self->out, message->value.data, message->value.bytes);
+    }
+    dtctl_output_simple_raw (self->out, "\n", 1);
+}
+
+static bool s_refuse (dtctl_message_t *self, const char *name, const char *problem)
+{
+    (void) snprintf (self->problem, sizeof self->problem, "`%.40s` %s", name, problem);
+    return false;
+}
+
+static bool s_decode (dt_buffer_t *out, const char *encoding, const json_t *string)
+{
+    const char *text = json_string_value (string);
+    const size_t bytes = json_string_length (string);
+    if (text && strcmp (encoding, "text") == 0) {
+        dt_buffer_append (out, text, bytes);
+        return true;
+    }
+    return text && ((strcmp (encoding, "base64") == 0 && dt_base64_read (out, text, bytes) == 0) ||
+                    (strcmp (encoding, "hex") == 0 && dtctl_text_unhex (out, text, bytes) == 0));
+}
+
+// Decode one spelling of a field. All must agree, or a script's edit of "text" alone would be lost.
+static bool s_spelling (dtctl_message_t *self, const char *encoding, const json_t *string,
+                        dt_bytes_t *bytes)
+{
+    const size_t at = self->bytes.bytes;
+    const dt_bytes_t other = *bytes;
+    if (!s_decode (&self->bytes, encoding, string)) {
+        return false;
+    }
+    *bytes = dt_bytes (self->bytes.data + at, self->bytes.bytes - at);
+    return !other.data ||
+           (other.bytes == bytes->bytes && memcmp (other.data, bytes->data, other.bytes) == 0);
+}
+
+// bytes->data is NULL for null.
+static bool s_bytes (dtctl_message_t *self, json_t *object, const char *name, dt_bytes_t *bytes)
+{
+    json_t *value = json_object_get (object, name);
+    *bytes = dt_bytes (NULL, 0);
+    if (!value) {
+        return s_refuse (self, name, "is missing");
+    }
+    bool is_valid = json_is_null (value) || json_object_size (value) > 0 ||
+                    s_spelling (self, "text", value, bytes);
+    for (void *at = json_object_iter (value); at && is_valid;
+         at = json_object_iter_next (value, at)) {
+        is_valid = s_spelling (self, json_object_iter_key (at), json_object_iter_value (at), bytes);
+    }
+    return is_valid || s_refuse (self, name,
+                                 "must be null, a string, or an object whose base64, hex and text "
+                                 "fields are valid and agree");
+}
+
+static bool s_headers (dtctl_message_t *self, json_t *list)
+{
+    static const char form[] =
+        "must be a list of at most 128 objects, each with a name and a value";
+    if (!json_is_array (list) || json_array_size (list) > DT_HEADERS_MAX) {
+        return s_refuse (self, "headers", form);
+    }
+    for (size_t i = 0; i < json_array_size (list); i++) {
+        json_t *item = json_array_get (list, i);
+        dt_header_t *header = &self->headers[self->message.header_count++];
+        if (json_object_size (item) != 2 || json_is_null (json_object_get (item, "name"))) {
+            return s_refuse (self, "headers", form);
+        }
+        if (!s_bytes (self, item, "name", &header->name) ||
+            !s_bytes (self, item, "value", &header->value)) {
+            return false;
+        }
+        header->is_nil = !header->value.data;
+    }
+    return true;
+}
+
+static bool s_fields (dtctl_message_t *self, json_t *root)
+{
+    bool is_valid = s_bytes (self, root, "value", &self->message.value);
+    self->message.is_nil = !self->message.value.data;
+    for (void *at = json_object_iter (root); at && is_valid;
+         at = json_object_iter_next (root, at)) {
+        const char *name = json_object_iter_key (at);
+        if (strcmp (name, "key") == 0) {
+            is_valid = s_bytes (self, root, name, &self->message.key);
+        } else if (strcmp (name, "headers") == 0) {
+            is_valid = s_headers (self, json_object_iter_value (at));
+        } else if (strcmp (name, "value") != 0 && strcmp (name, "schema") != 0 &&
+                   strcmp (name, "offset") != 0 && strcmp (name, "time_ms") != 0) {
+            is_valid =
+                s_refuse (self, name, "is not a field of a message; use value, key and headers");
+        }
+    }
+    return is_valid;
+}
+
+bool dtctl_message_parse (dtctl_message_t *self, dt_bytes_t line)
+{
+    json_error_t error;
+    json_t *root =
+        json_loadb (line.data, line.bytes, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &error);
+    if (!root) {
+        (void) snprintf (self->problem, sizeof self->problem, "invalid JSON: %s", error.text);
+        return false;
+    }
+    // Decoding never lengthens text, so the buffer does not move under the parts that point into it.
+    dt_buffer_clear (&self->bytes);
+    const uint8_t *start = dt_buffer_reserve (&self->bytes, line.bytes);
+    self->message = (dt_message_t){.headers = self->headers};
+    const bool is_valid = s_fields (self, root);
+    dt_assert (self->bytes.data == start);
+    json_decref (root);
+    return is_valid;
+}

@@ -1,0 +1,36 @@
+// dtctl_message - a message as `read` prints it, and as `publish` takes it in JSON.
+//
+//     {"value": bytes or null, "key": bytes or null, "headers": [{"name": bytes, "value": bytes or null}]}
+//
+// Only "value" is required. Bytes are a string, or an object with "base64", "hex" or "text". The
+// fields "schema", "offset" and "time_ms" are accepted and not used.
+
+#ifndef DTCTL_MESSAGE_H
+#define DTCTL_MESSAGE_H
+
+#include "dtkv/cli/dtctl_topics.h"
+
+// How each line of `read -o json` begins.
+#define DTCTL_MESSAGE_JSON_START "{\"schema\":1,\"offset\":"
+
+// The forms of a message in the simple output format.
+typedef enum {
+    DTCTL_MESSAGE_RAW,     // The value as it is.
+    DTCTL_MESSAGE_ESCAPED, // The value on one line.
+    DTCTL_MESSAGE_LONG,    // All parts on one line.
+} dtctl_message_form_t;
+
+void dtctl_message_print (dtctl_t *self, const dt_message_t *message, dtctl_message_form_t form);
+
+// A message with its storage. Start from a zeroed struct, and deinit `bytes` at the end.
+typedef struct {
+    dt_message_t message;
+    dt_header_t headers[DT_HEADERS_MAX];
+    dt_buffer_t bytes;
+    char problem[240]; // Why the last line was refused.
+} dtctl_message_t;
+
+// Replace the message by that of a JSON line. False if the line is invalid.
+bool dtctl_message_parse (dtctl_message_t *self, dt_bytes_t line);
+
+#endif // DTCTL_MESSAGE_H

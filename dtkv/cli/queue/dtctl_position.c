@@ -1,0 +1,50 @@
+// dtctl_position - the command position: create, move or remove a consumer.
+
+#include <inttypes.h>
+
+#include "dtkv/cli/queue/dtctl_queue.h"
+#include "dtkv/cli/queue/dtctl_start.h"
+
+static void s_print (dtctl_output_t *out, const dt_position_t *position, bool sets, uint64_t index)
+{
+    dtctl_output_begin (out);
+    dtctl_output_bytes (out, "topic", position->topic.data, position->topic.bytes);
+    dtctl_output_bytes (out, "consumer", position->consumer.data, position->consumer.bytes);
+    if (sets) {
+        dtctl_output_simple (out, "position %" PRIu64 ", index %" PRIu64 "\n", position->offset,
+                             index);
+        dtctl_output_number (out, "position", position->offset);
+    } else {
+        dtctl_output_simple (out, "removed, index %" PRIu64 "\n", index);
+        dtctl_output_null (out, "position");
+    }
+    dtctl_output_number (out, "index", index);
+    dtctl_output_end (out);
+}
+
+int dtctl_position (dtctl_t *self)
+{
+    const char *const *words = self->args.arguments;
+    const bool sets = self->args.arguments_count == 4;
+    if (strcmp (words[0], sets ? "set" : "rm") != 0) {
+        return dtctl_usage (self, "give position set PATH NAME PLACE, or position rm PATH NAME");
+    }
+    dt_position_t position = {.consumer = dt_text (words[2])};
+    int rc = dtctl_check_consumer (self, "position", position.consumer);
+    rc = rc ? rc : dtctl_connect (self);
+    rc = rc ? rc : dtctl_take_path (self, words[1], false, &position.topic);
+    rc = rc || !sets ? rc : dtctl_start_find (self, words[3], &position);
+    if (rc) {
+        return rc;
+    }
+    const dt_call_options_t options = dtctl_write_options (self, 0);
+    dt_result_t *result;
+    const int code = sets ? dt_client_position_set (self->client, &position, &options, &result)
+                          : dt_client_position_remove (self->client, &position, &options, &result);
+    if (code) {
+        return dtctl_fail_free ("position", position.topic, code, &result);
+    }
+    s_print (self->out, &position, sets, result->index);
+    dt_result_free (&result);
+    return 0;
+}

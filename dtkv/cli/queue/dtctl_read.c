@@ -1,0 +1,190 @@
+// dtctl_read - the command read: print a topic's messages, and save a consumer's position after them.
+
+#include <errno.h>
+#include <inttypes.h>
+#include <unistd.h>
+
+#include "dtkv/cli/queue/dtctl_message.h"
+#include "dtkv/cli/queue/dtctl_queue.h"
+#include "dtkv/cli/queue/dtctl_start.h"
+
+enum {
+    S_WAIT_MS = 500,     // An idle reader notices a signal or a closed pipe after this long.
+    S_RETRY_MS = 200,    // The pause after a failed request.
+    S_REMIND_MS = 60000, // An outage is reported this often.
+    S_PAGE_ITEMS = 10000,
+    S_UNWRITTEN = -1, // In place of an exit code: the output has failed, which dtctl_run judges.
+};
+
+typedef struct {
+    dtctl_t *dtctl;
+    dt_reader_options_t what;
+    dt_reader_t *reader;
+    dt_position_t position; // As last saved. Its topic_id is 0 until the reader has started.
+    uint64_t left;          // So many more messages are wanted.
+    uint64_t reported_ms;   // When the present outage was last reported, or 0 if there is none.
+    dtctl_message_form_t form;
+} s_read_t;
+
+static int s_take_flags (s_read_t *self)
+{
+    dtctl_t *dtctl = self->dtctl;
+    const char *from = dtctl_args_value (&dtctl->args, "from");
+    const dt_bytes_t consumer = dt_text (dtctl_args_value (&dtctl->args, "consumer"));
+    self->position.consumer = self->what.consumer = consumer;
+    self->what.follow = dtctl_args_has (&dtctl->args, "follow");
+    self->form = dtctl_args_has (&dtctl->args, "long")  ? DTCTL_MESSAGE_LONG
+                 : dtctl->hex || isatty (STDOUT_FILENO) ? DTCTL_MESSAGE_ESCAPED
+                                                        : DTCTL_MESSAGE_RAW;
+    if ((self->what.follow || consumer.data) &&
+        dtctl_output_format (dtctl->out) == DTCTL_FORMAT_TABLE) {
+        return dtctl_usage (dtctl, "a table is printed only at the end: with --follow or "
+                                   "--consumer, use --long or -o json");
+    }
+    int rc = dtctl_take_number (dtctl, "count", UINT64_MAX, &self->left);
+    if (rc == 0 && self->left == 0) {
+        rc = dtctl_usage (dtctl, "--count must be at least 1");
+    }
+    self->what.read.items_max = self->left < S_PAGE_ITEMS ? (uint32_t) self->left : 0;
+    rc = rc || !from ? rc : dtctl_start_parse (dtctl, from, &self->what.read);
+    return rc || !consumer.data ? rc : dtctl_check_consumer (dtctl, "--consumer", consumer);
+}
+
+// Say so if the consumer's position overrides --from.
+static int s_note_override (const s_read_t *self)
+{
+    const dt_bytes_t name = self->what.consumer;
+    if (!name.data || !dtctl_args_has (&self->dtctl->args, "from")) {
+        return 0;
+    }
+    dt_topic_t topic;
+    dt_result_t *result = NULL;
+    const int rc = dtctl_topic_get (self->dtctl, self->position.topic, &topic, &result);
+    for (dt_consumer_t consumer; rc == 0 && dt_consumer_next (&topic.consumers, &consumer);) {
+        if (consumer.name.bytes == name.bytes &&
+            memcmp (consumer.name.data, name.data, name.bytes) == 0) {
+            dtctl_complain (
+                "note: the consumer continues at offset %" PRIu64
+                ", because --from applies only to a new one; dtctl position set moves it",
+                consumer.position);
+        }
+    }
+    dt_result_free (&result);
+    return rc;
+}
+
+// Judge a failed request. 0: try again, because a follower that has started outlasts an outage.
+static int s_fail (s_read_t *self, const char *action, int code, const dt_result_t *result)
+{
+    const int rc = dtctl_exit_of (code, result ? result->outcome : DT_OUTCOME_NOT_DONE);
+    if (!self->what.follow || !self->position.topic_id ||
+        (rc != DTCTL_EXIT_UNAVAILABLE && rc != DTCTL_EXIT_UNKNOWN)) {
+        return dtctl_fail (action, self->position.topic, code, result);
+    }
+    if (self->reported_ms == 0 || dtctl_now_ms () - self->reported_ms >= S_REMIND_MS) {
+        dtctl_complain ("%s %s: %s; still trying", action, self->dtctl->args.arguments[0],
+                        dt_code_text (code));
+        self->reported_ms = dtctl_now_ms ();
+    }
+    dtctl_nap (S_RETRY_MS);
+    return dtctl_interrupted () ? DTCTL_EXIT_SIGNAL : 0;
+}
+
+static int s_save (s_read_t *self, const dt_position_t *position)
+{
+    // The position must not outlive the output in a crash. Pipes and terminals cannot be synced.
+    if (fdatasync (STDOUT_FILENO) != 0 && errno != EINVAL && errno != EROFS) {
+        dtctl_complain ("cannot flush the output to disk: %s", strerror (errno));
+        return DTCTL_EXIT_ERROR;
+    }
+    int code, rc;
+    do {
+        const dt_call_options_t options = dtctl_write_options (self->dtctl, 0);
+        dt_result_t *result;
+        code = dt_client_position_set (self->dtctl->client, position, &options, &result);
+        rc = code ? s_fail (self, "save the position in", code, result) : 0;
+        dt_result_free (&result);
+    } while (code && rc == 0);
+    return rc;
+}
+
+// Write out what has been printed, and only then move the consumer to the reader's position.
+static int s_commit (s_read_t *self, const dt_reader_progress_t *progress)
+{
+    dtctl_output_flush (self->dtctl->out);
+    if (dtctl_output_has_failed (self->dtctl->out)) {
+        return S_UNWRITTEN;
+    }
+    dt_position_t position = self->position;
+    const bool has_moved = position.topic_id == 0 || position.offset != progress->position;
+    position.topic_id = progress->topic_id;
+    position.offset = progress->position;
+    const int rc = position.consumer.data && has_moved ? s_save (self, &position) : 0;
+    self->position = position;
+    return rc == 0 && dtctl_output_is_unread (self->dtctl->out) ? S_UNWRITTEN : rc;
+}
+
+static int s_deliver (s_read_t *self, const dt_message_t *message,
+                      const dt_reader_progress_t *progress)
+{
+    // Saving the start shows, before anything is printed, whether positions can be saved at all.
+    const dt_reader_progress_t start = {.topic_id = progress->topic_id,
+                                        .position = message->offset};
+    const int rc = self->position.topic_id ? 0 : s_commit (self, &start);
+    if (rc) {
+        return rc;
+    }
+    dtctl_message_print (self->dtctl, message, self->form);
+    self->left--;
+    return progress->buffered == 0 || self->left == 0 ? s_commit (self, progress) : 0;
+}
+
+static int s_run (s_read_t *self)
+{
+    dt_reader_progress_t progress = {0};
+    int rc = 0;
+    while (rc == 0 && self->left > 0) {
+        if (dtctl_interrupted ()) {
+            rc = progress.topic_id ? s_commit (self, &progress) : 0;
+            return rc > 0 ? rc : DTCTL_EXIT_SIGNAL;
+        }
+        dt_message_t message;
+        const int code = dt_reader_next (self->reader, &message);
+        dt_reader_progress (self->reader, &progress);
+        if (code != DT_SUCCESS && code != DT_NO_MESSAGE) {
+            rc = s_fail (self, "read", code, progress.result);
+            continue;
+        }
+        if (self->reported_ms) {
+            dtctl_complain ("read: the topic is available again");
+            self->reported_ms = 0;
+        }
+        rc =
+            code == DT_SUCCESS ? s_deliver (self, &message, &progress) : s_commit (self, &progress);
+        if (code == DT_NO_MESSAGE && !self->what.follow) {
+            break;
+        }
+    }
+    return rc == S_UNWRITTEN ? 0 : rc;
+}
+
+int dtctl_read (dtctl_t *dtctl)
+{
+    s_read_t self = {.dtctl = dtctl, .what.read.wait_ms = S_WAIT_MS, .left = UINT64_MAX};
+    int rc = s_take_flags (&self);
+    dtctl->session_ttl_ms =
+        self.what.consumer.data && !dtctl->owner_session ? DTCTL_QUEUE_SESSION_MS : 0;
+    rc = rc ? rc : dtctl_connect (dtctl);
+    rc = rc ? rc : dtctl_take_path (dtctl, dtctl->args.arguments[0], false, &self.position.topic);
+    rc = rc ? rc : s_note_override (&self);
+    if (rc) {
+        return rc;
+    }
+    dt_call_options_t options = dtctl_call_options (dtctl, 0);
+    options.timeout_ms = dtctl->timeout_ms;
+    self.reader = dt_reader_open (dtctl->client, self.position.topic, &self.what, &options);
+    dtctl_catch_signals ();
+    rc = s_run (&self);
+    dt_reader_close (&self.reader);
+    return rc;
+}

@@ -1,0 +1,116 @@
+#include "dtkv/cli/queue/dtctl_start.h"
+
+#include <ctype.h>
+#include <time.h>
+
+#include "base/dt_quantity.h"
+#include "dtkv/cli/text/dtctl_parse.h"
+
+// HH:MM[:SS[.fraction]][zone]. Returns the rest of the text, or NULL.
+static const char *s_parse_clock (const char *text, struct tm *parts, int64_t *extra_ms)
+{
+    text = strptime (text, "%H:%M", parts);
+    if (text && *text == ':') {
+        text = strptime (text, ":%S", parts);
+        if (text && *text == '.' && isdigit ((unsigned char) text[1])) {
+            for (int64_t unit = 100; isdigit ((unsigned char) *++text); unit /= 10) {
+                *extra_ms += (*text - '0') * unit;
+            }
+        }
+    }
+    if (text && *text) {
+        text = strptime (text, "%z", parts);
+        *extra_ms -= parts->tm_gmtoff * 1000;
+    }
+    return text;
+}
+
+static bool s_parse_time (const char *text, uint64_t *time_ms)
+{
+    struct tm parts = {0};
+    int64_t ms = 0;
+    text = strptime (text, "%Y-%m-%d", &parts);
+    if (text && (*text == 'T' || *text == ' ')) {
+        text = s_parse_clock (text + 1, &parts, &ms);
+    }
+    const int day = parts.tm_mday; // timegm turns 30 February into a day in March.
+    ms += (int64_t) timegm (&parts) * 1000;
+    *time_ms = (uint64_t) ms;
+    return text && !*text && parts.tm_mday == day && ms >= 0;
+}
+
+static bool s_parse_age (const char *text, uint64_t *time_ms)
+{
+    uint64_t age_ms;
+    // Without a unit, it is a mistyped offset and not a number of seconds.
+    if (dt_quantity_duration (text, &age_ms) != 0 || !strpbrk (text, "smhd")) {
+        return false;
+    }
+    struct timespec now;
+    clock_gettime (CLOCK_REALTIME, &now);
+    const uint64_t now_ms = (uint64_t) now.tv_sec * 1000 + (uint64_t) now.tv_nsec / 1000000;
+    *time_ms = now_ms > age_ms ? now_ms - age_ms : 0;
+    return true;
+}
+
+int dtctl_start_parse (dtctl_t *self, const char *text, dt_topic_read_t *start)
+{
+    const bool is_last = strcmp (text, "last") == 0;
+    start->number = is_last;
+    if (strcmp (text, "first") == 0) {
+        start->from = DT_FROM_FIRST;
+    } else if (is_last || strcmp (text, "end") == 0) {
+        start->from = DT_FROM_END;
+    } else if (dtctl_parse_number (text, UINT64_MAX, &start->number) == 0) {
+        start->from = DT_FROM_OFFSET;
+    } else if (s_parse_age (text, &start->number) || s_parse_time (text, &start->number)) {
+        start->from = DT_FROM_TIME;
+    } else {
+        return dtctl_usage (self,
+                            "'%s' is not a place in a topic: give first, last, end, an offset, an "
+                            "age such as 2h, or a time such as 2026-01-31T12:00:00Z",
+                            text);
+    }
+    return 0;
+}
+
+static int s_find_time (dtctl_t *self, const dt_topic_read_t *start, dt_position_t *position)
+{
+    const dt_call_options_t options = dtctl_call_options (self, 0);
+    dt_result_t *result;
+    dt_topic_page_t page;
+    const int code = dt_client_topic_read (self->client, position->topic, start, &options, &result);
+    if (code) {
+        return dtctl_fail_free (self->command->name, position->topic, code, &result);
+    }
+    const bool is_readable = dt_result_topic_page (result, &page);
+    dt_result_free (&result);
+    if (!is_readable) {
+        return dtctl_fail_answer (self->command->name);
+    }
+    position->offset = page.offset;
+    position->topic_id = page.topic_id;
+    return 0;
+}
+
+int dtctl_start_find (dtctl_t *self, const char *text, dt_position_t *position)
+{
+    dt_topic_read_t start = {.items_max = 1};
+    int rc = dtctl_start_parse (self, text, &start);
+    if (rc || start.from == DT_FROM_OFFSET) {
+        position->offset = start.number;
+        return rc;
+    }
+    if (start.from == DT_FROM_TIME) {
+        return s_find_time (self, &start, position);
+    }
+    // No message is read, so this also works when one is damaged.
+    dt_topic_t topic;
+    rc = dtctl_topic_get (self, position->topic, &topic, NULL);
+    if (rc == 0) {
+        const bool is_first = start.from == DT_FROM_FIRST || topic.first == topic.end;
+        position->offset = is_first ? topic.first : topic.end - start.number;
+        position->topic_id = topic.id;
+    }
+    return rc;
+}

@@ -1,0 +1,159 @@
+// dtctl_topic_show - topic show and topic list. Both print the same record for a topic.
+
+#include <inttypes.h>
+
+#include "dtkv/cli/dtctl_topics.h"
+#include "dtkv/cli/queue/dtctl_queue.h"
+#include "dtkv/cli/text/dtctl_text.h"
+
+// The messages that were deleted before the consumer read them.
+static uint64_t s_missed (const dt_topic_t *topic, const dt_consumer_t *consumer)
+{
+    return topic->first > consumer->position ? topic->first - consumer->position : 0;
+}
+
+// The messages that the consumer can still read.
+static uint64_t s_lag (const dt_topic_t *topic, const dt_consumer_t *consumer)
+{
+    return topic->end - consumer->position - s_missed (topic, consumer);
+}
+
+static void s_json_number (dt_buffer_t *json, const char *name, uint64_t number)
+{
+    dt_buffer_printf (json, ",\"%s\":", name);
+    dtctl_text_json_unsigned (json, number);
+}
+
+static void s_record_consumers (dtctl_t *self, const dt_topic_t *topic)
+{
+    const bool is_json = dtctl_output_format (self->out) == DTCTL_FORMAT_JSON;
+    dt_iterator_t consumers = topic->consumers;
+    dt_buffer_t text = {0};
+    for (dt_consumer_t consumer; dt_consumer_next (&consumers, &consumer);) {
+        if (!is_json) {
+            dt_buffer_printf (&text, "%s", text.bytes ? ", " : "");
+            dtctl_text_escape (&text, consumer.name.data, consumer.name.bytes);
+            dt_buffer_printf (&text, " (lag %" PRIu64 ")", s_lag (topic, &consumer));
+            continue;
+        }
+        dt_buffer_printf (&text, "%s{\"name\":", text.bytes ? "," : "[");
+        dtctl_output_json_bytes (&text, consumer.name.data, consumer.name.bytes, self->hex);
+        s_json_number (&text, "position", consumer.position);
+        s_json_number (&text, "lag", s_lag (topic, &consumer));
+        s_json_number (&text, "missed", s_missed (topic, &consumer));
+        s_json_number (&text, "time_ms", consumer.time_ms);
+        dt_buffer_printf (&text, "}");
+    }
+    if (is_json) {
+        dt_buffer_printf (&text, "%s", text.bytes ? "]" : "[]");
+    }
+    dtctl_output_json (self->out, "consumers", text.data, text.bytes);
+    dt_buffer_deinit (&text);
+}
+
+static void s_record (dtctl_t *self, dt_bytes_t path, const dt_topic_t *topic)
+{
+    dtctl_output_t *out = self->out;
+    dtctl_output_begin (out);
+    dtctl_output_bytes (out, "topic", path.data, path.bytes);
+    dtctl_output_number (out, "id", topic->id);
+    dtctl_output_number (out, "first", topic->first);
+    dtctl_output_number (out, "end", topic->end);
+    dtctl_output_number (out, "messages", topic->end - topic->first);
+    dtctl_output_number (out, "bytes", topic->bytes);
+    dtctl_output_time (out, "time", topic->time_ms);
+    dtctl_output_number (out, "keep_ms", topic->settings.keep_ms);
+    dtctl_output_number (out, "max_bytes", topic->settings.max_bytes);
+    dtctl_output_number (out, "max_messages", topic->settings.max_messages);
+    dtctl_output_bool (out, "until_consumed", topic->settings.until_consumed);
+    dtctl_output_bool (out, "refuse_when_full", topic->settings.refuse_when_full);
+    s_record_consumers (self, topic);
+    dtctl_output_end (out);
+}
+
+static void s_digits (dt_buffer_t *text, uint64_t number)
+{
+    dt_buffer_printf (text, "%" PRIu64, number);
+}
+
+static void s_yes (dt_buffer_t *text, uint64_t number)
+{
+    dt_buffer_printf (text, "%s", number ? "yes" : "no");
+}
+
+static void s_print_fields (dtctl_output_t *out, const dt_topic_t *topic)
+{
+    const struct {
+        const char *name;
+        uint64_t value;
+        void (*write) (dt_buffer_t *text, uint64_t value);
+        bool zero_is_none;
+    } rows[] = {
+        {"id", topic->id, s_digits, false},
+        {"first", topic->first, s_digits, false},
+        {"end", topic->end, s_digits, false},
+        {"messages", topic->end - topic->first, s_digits, false},
+        {"size", topic->bytes, dtctl_text_size, false},
+        {"newest", topic->time_ms, dtctl_text_time, true},
+        {"keep", topic->settings.keep_ms, dtctl_text_duration, true},
+        {"max-bytes", topic->settings.max_bytes, dtctl_text_size, true},
+        {"max-messages", topic->settings.max_messages, s_digits, true},
+        {"until-consumed", topic->settings.until_consumed, s_yes, false},
+        {"refuse-when-full", topic->settings.refuse_when_full, s_yes, false},
+    };
+    dt_buffer_t text = {0};
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        dt_buffer_printf (&text, "%-18s", rows[i].name);
+        if (rows[i].value == 0 && rows[i].zero_is_none) {
+            dt_buffer_printf (&text, "-");
+        } else {
+            rows[i].write (&text, rows[i].value);
+        }
+        dt_buffer_printf (&text, "\n");
+    }
+    dtctl_output_simple_raw (out, text.data, text.bytes);
+    dt_buffer_deinit (&text);
+}
+
+int dtctl_topic_show (dtctl_t *self, dt_bytes_t path)
+{
+    dt_topic_t topic;
+    dt_result_t *result;
+    const int rc = dtctl_topic_get (self, path, &topic, &result);
+    if (rc) {
+        return rc;
+    }
+    s_record (self, path, &topic);
+    s_print_fields (self->out, &topic);
+    for (dt_consumer_t consumer; dt_consumer_next (&topic.consumers, &consumer);) {
+        dtctl_output_simple (self->out, "%-18s", "consumer");
+        dtctl_output_simple_bytes (self->out, consumer.name.data, consumer.name.bytes);
+        dtctl_output_simple (self->out, "\tposition %" PRIu64 ", lag %" PRIu64, consumer.position,
+                             s_lag (&topic, &consumer));
+        if (s_missed (&topic, &consumer)) {
+            dtctl_output_simple (self->out, ", missed %" PRIu64, s_missed (&topic, &consumer));
+        }
+        dtctl_output_simple (self->out, "\n");
+    }
+    dt_result_free (&result);
+    return topic.consumers.malformed ? dtctl_fail_answer ("topic show") : 0;
+}
+
+static bool s_list_one (void *user, dt_bytes_t path, const dt_topic_t *topic)
+{
+    dtctl_t *self = user;
+    dtctl_output_simple_bytes (self->out, path.data, path.bytes);
+    dtctl_output_simple (self->out,
+                         "\t%" PRIu64 " messages\t%" PRIu64 " bytes\t%" PRIu32 " consumers\n",
+                         topic->end - topic->first, topic->bytes, topic->consumers.left);
+    s_record (self, path, topic);
+    return !dtctl_output_is_unread (self->out);
+}
+
+int dtctl_topic_list (dtctl_t *self, dt_bytes_t path)
+{
+    const dt_call_options_t options = dtctl_call_options (self, 0);
+    dt_result_t *result;
+    const int code = dt_client_topic_list (self->client, path, s_list_one, self, &options, &result);
+    return code ? dtctl_fail_free ("topic list", path, code, &result) : 0;
+}
