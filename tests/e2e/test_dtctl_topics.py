@@ -9,6 +9,7 @@ from typing import Any
 
 import lib
 from lib import Cluster, Node, Workspace, check, check_equal, until
+from test_access import Guarded
 
 
 def numbers(start: int, end: int) -> bytes:
@@ -291,6 +292,19 @@ def test_topics_behind_mount_points(workspace: Workspace) -> None:
         )
     for topic in topics:
         check_equal(cluster.ctl("read", topic, "--consumer", "c").out, numbers(0, 3))
+
+
+def test_producers_and_consumers_need_only_their_own_permissions(workspace: Workspace) -> None:
+    guarded = Guarded(workspace)
+    guarded.admin("topic", "add", "a.t")
+    producer = guarded.add("producer", "write a.t")
+    consumer = guarded.add("consumer", "read a.t", "write a.t.own")
+    guarded.ask(producer, "publish", "a.t", "v")
+    guarded.ask(producer, "topic", "rm", "a.t", "-y", code=5)
+    guarded.ask(consumer, "publish", "a.t", "w", code=5)
+    check_equal(guarded.ask(consumer, "read", "a.t", "--consumer", "other", code=5).out, b"")
+    check_equal(guarded.ask(consumer, "read", "a.t", "--consumer", "own").out, b"v\n")
+    check_equal(len(guarded.ask(consumer, "topic", "list", "a.t").lines), 1)
 
 
 def test_commands_for_keys_never_drop_a_topic_silently(workspace: Workspace) -> None:
