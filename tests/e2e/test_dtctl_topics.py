@@ -307,6 +307,13 @@ def test_producers_and_consumers_need_only_their_own_permissions(workspace: Work
     check_equal(len(guarded.ask(consumer, "topic", "list", "a.t").lines), 1)
 
 
+def test_a_large_subtree_with_a_topic_is_not_removed_in_part(workspace: Workspace) -> None:
+    node = node_with_topic(workspace)
+    node.ctl("batch", "-", stdin=b"".join(b"put a.%d v\n" % key for key in range(11_000)))
+    says(node.ctl("rm", "-ry", "a", code=4), "topic")
+    check_equal(node.ctl("ls", "--count-only", "a").lines, ["11001"])
+
+
 def test_commands_for_keys_never_drop_a_topic_silently(workspace: Workspace) -> None:
     node = workspace.node()
     index = str(node.ctl("put", "k", "old", "-o", "json").record()["index"])

@@ -160,9 +160,7 @@ static int s_remove_large (dtctl_t *self, dt_bytes_t path, uint64_t *index)
             *index = result->index ? result->index : *index;
             s_stack_pop (&stack);
         } else if (code == DT_BATCH_TOO_LARGE) {
-            // The node would refuse only the request that reaches the topic.
-            rc = stack.count == 1 && removed == 0 ? s_check_topics (self, top) : 0;
-            rc = rc ? rc : s_remove_page (self, &stack, &removed);
+            rc = s_remove_page (self, &stack, &removed);
         } else if (code == DT_IS_LOCK_NODE) {
             rc = s_fail_lock (top);
         } else {

@@ -38,14 +38,14 @@ dt_reader_t *dt_reader_open (dt_client_t *client, dt_bytes_t path, const dt_read
     if (!what->follow || what->read.wait_ms == 0) {
         self->read.wait_ms = what->follow ? UINT32_MAX : 0;
     }
-    if (!client_bytes_valid (path)) {
+    const dt_bytes_t consumer = what->consumer;
+    if (!client_bytes_valid (path) || !client_bytes_valid (consumer)) {
         self->invalid = CLIENT_NO_BYTES;
-    } else if ((what->consumer.data || what->consumer.bytes) &&
-               !client_consumer_is_valid (what->consumer)) {
+    } else if (consumer.data && !client_consumer_is_valid (consumer)) {
         self->invalid = CLIENT_BAD_CONSUMER;
     } else {
         dt_buffer_append (&self->path, path.data, path.bytes);
-        dt_buffer_append (&self->consumer, what->consumer.data, what->consumer.bytes);
+        dt_buffer_append (&self->consumer, consumer.data, consumer.bytes);
     }
     return self;
 }

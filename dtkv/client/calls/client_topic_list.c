@@ -69,9 +69,10 @@ static int s_list_group (s_listing_t *self, dt_bytes_t path)
     dt_bytes_t after = {0};
     int code;
     do {
-        dt_result_t *previous = self->result; // `after` points into it.
-        code = client_topic_list_page (self->client, path, after, &self->options, &self->result);
-        dt_result_free (&previous);
+        dt_result_t *page;
+        code = client_topic_list_page (self->client, path, after, &self->options, &page);
+        dt_result_free (&self->result); // `after` pointed into it.
+        self->result = page;
         code = code ? code : s_visit_page (self, &after);
     } while (code == DT_SUCCESS && after.bytes > 0);
     const bool follows =
