@@ -398,20 +398,6 @@ void dt_client_close (dt_client_t **client_p)
     *client_p = NULL;
 }
 
-int dt_client_limits (dt_client_t *self, dt_limits_t *limits)
-{
-    if (client_is_inherited (self->process)) {
-        return client_refuse (DT_CLOSED, CLIENT_NO_CHILD);
-    }
-    bool entered = client_enter (self);
-    bool seen = self->hello_seen;
-    if (seen) {
-        *limits = self->limits;
-    }
-    client_exit (self, entered);
-    return seen ? DT_SUCCESS : DT_NOT_READY;
-}
-
 size_t dt_client_groups (dt_client_t *self, uint32_t *groups, size_t groups_max)
 {
     if (client_is_inherited (self->process)) {

@@ -65,6 +65,20 @@ void client_exit (dt_client_t *self, bool entered)
     }
 }
 
+int dt_client_limits (dt_client_t *self, dt_limits_t *limits)
+{
+    if (client_is_inherited (self->process)) {
+        return client_refuse (DT_CLOSED, CLIENT_NO_CHILD);
+    }
+    bool entered = client_enter (self);
+    bool seen = self->hello_seen;
+    if (seen) {
+        *limits = self->limits;
+    }
+    client_exit (self, entered);
+    return seen ? DT_SUCCESS : DT_NOT_READY;
+}
+
 bool client_leave_batch (dt_client_t *self, pthread_mutex_t *mutex)
 {
     bool inside = client_in_batch (self);
