@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import threading
 from typing import Any
 
 from etcd_lib import Etcd, Gateway, Server, gateways_of, program
@@ -80,6 +81,93 @@ def test_a_revision_larger_than_the_buffer_of_a_connection_arrives_whole(
     until(lambda: len(stream.answers) == 3, "the watch continues")
     check_equal([event.kv.value for event in stream.answers[2].events], [b"later"])
     stream.close()
+
+
+def with_more_than_the_history(workspace: Workspace) -> Server:
+    """A gateway with the keys Y0 to Y5, each with its digit a million times."""
+    program(workspace)
+    node = workspace.node()
+    node.ctl("group", "set", "1", "history-bytes-max=1MiB")
+    server = Gateway(workspace, node.endpoint).start()
+    for digit in "012345":
+        server.ctl("put", f"Y{digit}", stdin=digit * 1_000_000)
+    return server
+
+
+def test_a_transaction_returns_the_large_range_that_it_deletes(workspace: Workspace) -> None:
+    server = with_more_than_the_history(workspace)
+    words = server.ctl("txn", stdin="\nget Y --prefix\ndel Y --prefix\n\n\n").text.split()
+    pairs = [word for digit in "012345" for word in (f"Y{digit}", digit * 1_000_000)]
+    check(words == ["SUCCESS", *pairs, "6"], [word[:9] for word in words])
+    check_equal(server.lines("get", "Y", "--prefix"), [])
+
+
+def test_a_large_range_shows_earlier_writes_but_not_later_ones(workspace: Workspace) -> None:
+    server = with_more_than_the_history(workspace)
+    put(server, "Y6", "old")
+    put(server, "Y7", "old")
+    ran = server.ctl("txn", stdin="\nput Y6 new\nget Y --prefix\nput Y7 new\n\n\n")
+    check_equal(ran.text.split()[-5:], ["Y6", "new", "Y7", "old", "OK"])
+
+
+def test_a_large_range_shows_the_writes_of_other_clients(workspace: Workspace) -> None:
+    program(workspace)
+    server = Gateway(workspace, workspace.node().endpoint).start()
+    wire = Wire(server, Messages(workspace))
+    rpc = wire.messages.etcdserverpb
+    for key in (b"Y0", b"Y1"):
+        wire.call("/etcdserverpb.KV/Put", rpc.PutRequest(key=key, value=bytes(600_000)))
+    done = threading.Event()
+
+    def change() -> None:
+        while not done.is_set():
+            for method in ("put", "put", "deleterange"):
+                server.call(f"/v3/kv/{method}", {"key": "WTk="})  # Y9
+
+    operations = [
+        {"request_range": {"key": "WQ==", "range_end": "Wg==", "keys_only": True}},  # Y to Z
+        {"request_range": {"key": "WTk="}},
+        {"request_delete_range": {"key": "WTg="}},  # Y8
+    ]
+    writer = threading.Thread(target=change)
+    writer.start()
+    try:
+        for _ in range(50):
+            whole, one, _ = server.call("/v3/kv/txn", {"success": operations})["responses"]
+            check_equal(whole["response_range"]["kvs"][2:], one["response_range"].get("kvs", []))
+    finally:
+        done.set()
+        writer.join()
+        wire.close()
+
+
+def test_a_lost_response_says_that_the_transaction_was_applied(workspace: Workspace) -> None:
+    server = with_more_than_the_history(workspace)
+    ran = server.ctl("txn", stdin="\ndel Y0\nget Y --prefix\ndel Y --prefix\n\n\n", code=None)
+    check("was applied at revision" in ran.err and "history-bytes-max" in ran.err, ran.err)
+    until(lambda: "was applied at revision" in server.log(), "the error is logged")
+    check_equal(server.lines("get", "Y", "--prefix"), [])
+
+
+def test_too_many_previous_values_are_refused_with_the_cause(workspace: Workspace) -> None:
+    server = with_more_than_the_history(workspace)
+    for ran in (
+        server.ctl("del", "Y", "--prefix", "--prev-kv", code=None),
+        server.ctl("txn", stdin="\ndel Y --prefix --prev-kv\n\n\n", code=None),
+    ):
+        check("limit of 4 MiB" in ran.err, ran.err)
+    check_equal(server.json("get", "Y", "--prefix", "--keys-only")["count"], 6)
+
+
+def test_a_refusal_names_transaction_work_max(workspace: Workspace) -> None:
+    program(workspace)
+    node = workspace.node()
+    node.ctl("batch", "-p", "-", stdin=b"".join(b"put etcd.k%d v\n" % n for n in range(1000)))
+    node.ctl("group", "set", "1", "transaction-work-max=1ms")
+    server = Gateway(workspace, node.endpoint).start()
+    ran = server.ctl("txn", stdin="\n" + "get k --prefix\n" * 30 + "\n\n", code=None)
+    check("transaction-work-max" in ran.err, ran.err)
+    until(lambda: "transaction-work-max of 1 ms" in server.log(), "the refusal is logged")
 
 
 def test_a_negative_id_is_not_that_of_another_lease(workspace: Workspace) -> None:

@@ -6,7 +6,7 @@ import json
 import signal
 import subprocess
 
-from etcd_lib import Etcd, Server, line_of, serve
+from etcd_lib import Etcd, Gateway, Server, line_of, program, serve
 import lib
 from lib import Ran, Workspace, check, check_equal, until
 
@@ -146,6 +146,19 @@ def test_what_cannot_be_is_refused_before_anything_is_written(workspace: Workspa
     check_equal(
         source.lines("lease", "list"), ["found 0 leases"], "nothing is left of the attempts"
     )
+
+
+def test_the_lowest_transaction_work_max_is_enough(workspace: Workspace) -> None:
+    program(workspace)
+    servers = []
+    for name in "ab":
+        node = workspace.node(name)
+        lines = "".join(f"put etcd.{name}{number} v\n" for number in range(1000))
+        node.ctl("batch", "-p", "-", stdin=lines.encode())
+        node.ctl("group", "set", "1", "transaction-work-max=1ms")
+        servers.append(Gateway(workspace, node.endpoint, f"gateway-{name}").start())
+    begin(workspace, servers[0], servers[1], "--replace")
+    same(servers[0], servers[1])
 
 
 if __name__ == "__main__":

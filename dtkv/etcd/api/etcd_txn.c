@@ -1,5 +1,8 @@
 // Transactions, and puts that depend on what is there.
 
+#include <inttypes.h>
+#include <stdio.h>
+
 #include "dtkv/etcd/api/etcd_kv.h"
 #include "dtkv/etcd/api/etcd_unary.h"
 #include "dtkv/etcd/store/etcd_txn_check.h"
@@ -58,13 +61,33 @@ static void s_answer (s_txn_t *self)
 
 static void s_complete (s_txn_t *self);
 
+// Clients take etcd's own errors to mean that nothing was written, or that they may try again.
+static void s_fail_applied (s_txn_t *self, etcd_error_t error)
+{
+    char text[320];
+    (void) snprintf (text, sizeof text,
+                     "etcdserver: the transaction was applied at revision %" PRIu64
+                     " (%s branch), but a range in its response could not be read: %s",
+                     self->result->index, self->plan.answer->succeeded ? "success" : "failure",
+                     error == ETCD_ERROR_COMPACTED
+                         ? "the old values are no longer in the history; raise history-bytes-max"
+                         : etcd_error_text (error));
+    etcd_store_log_error (self->store, text);
+    if (self->unary.call) {
+        etcd_call_end (self->unary.call, ETCD_INTERNAL, text);
+    }
+    s_destroy (self);
+}
+
 static void s_on_completed (void *user, bool done, etcd_error_t error)
 {
     s_txn_t *self = user;
     if (done) {
         s_complete (self);
-    } else { // of all errors only this one does not say that nothing was written
-        s_fail (self, self->plan.writes.count > 0 ? ETCD_ERROR_TIMEOUT : error);
+    } else if (self->plan.writes.count > 0) {
+        s_fail_applied (self, error);
+    } else {
+        s_fail (self, error);
     }
 }
 
@@ -136,6 +159,11 @@ static void s_prepare (s_txn_t *self)
     if (read) {
         read->whole = true;
         etcd_range_fetch (&read->range, s_on_read, self);
+        return;
+    }
+    etcd_range_t *copy = etcd_txn_plan_next_copy (&self->plan);
+    if (copy) {
+        etcd_range_fetch (copy, s_on_read, self);
         return;
     }
     dt_txn_t *txn = etcd_txn_plan_build (&self->plan);

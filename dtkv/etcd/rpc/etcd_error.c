@@ -25,17 +25,27 @@ void etcd_error_end (etcd_call_t *call, etcd_error_t error)
     etcd_call_end (call, s_rows[error].code, s_rows[error].text);
 }
 
+static bool s_mentions (const dt_result_t *result, const char *words)
+{
+    return result->message.bytes > 0 &&
+           memmem (result->message.data, result->message.bytes, words, strlen (words));
+}
+
 bool etcd_error_is_connection_limit (const dt_result_t *result)
 {
-    static const char name[] = "`connections`";
     const int code = result->code;
     return (code == DT_TIMEOUT || code == DT_BUSY || code == DT_NOT_LEADER) &&
-           result->message.bytes > 0 &&
-           memmem (result->message.data, result->message.bytes, name, sizeof name - 1);
+           s_mentions (result, "`connections`");
 }
 
 etcd_error_t etcd_error_of_result (const dt_result_t *result)
 {
+    if (result->code == DT_BATCH_TOO_LARGE && s_mentions (result, "transaction-work-max")) {
+        return ETCD_ERROR_TOO_MUCH_WORK;
+    }
+    if (result->code == DT_BATCH_TOO_LARGE && s_mentions (result, "the reply would exceed")) {
+        return ETCD_ERROR_REPLY_TOO_LARGE;
+    }
     return etcd_error_is_connection_limit (result) ? ETCD_ERROR_TOO_MANY_CONNECTIONS
                                                    : etcd_error_of (result->code);
 }

@@ -61,6 +61,7 @@ struct etcd_store {
     etcd_feeds_t *feeds;
     const dt_env_t *env;       // borrowed; NULL: nothing is logged
     int64_t log_ms;            // no refused watch is logged before
+    int64_t size_log_ms;       // No request that is too large is logged before this time.
     int64_t connection_log_ms; // in a home: no refused connection is logged before
 };
 
@@ -182,6 +183,16 @@ static void s_log_refused_connection (etcd_store_t *self, dt_bytes_t message)
     }
 }
 
+static void s_log_too_large (etcd_store_t *self, dt_bytes_t message)
+{
+    const int64_t now_ms = tcp_loop_now_ms (self->loop);
+    if (self->env && message.bytes > 0 && now_ms >= self->size_log_ms) {
+        self->size_log_ms = now_ms + 10000;
+        dt_log_warn (self->env, "dtetcd", "the cluster has refused a request: %.*s",
+                     (int) message.bytes, (const char *) message.data);
+    }
+}
+
 static void s_hand_out (etcd_store_t *self)
 {
     etcd_store_ask_t *ask = self->answered;
@@ -192,6 +203,8 @@ static void s_hand_out (etcd_store_t *self)
         s_hear (self, &ask->result);
         if (etcd_error_is_connection_limit (&ask->result)) {
             s_log_refused_connection (self, ask->result.message);
+        } else if (ask->result.code == DT_BATCH_TOO_LARGE) {
+            s_log_too_large (self, ask->result.message);
         }
         ask->handed_out = true;
         ask->done (ask->user, &ask->result);
@@ -446,6 +459,13 @@ void etcd_store_log_refused_watch (etcd_store_t *self, const char *message)
     if (self->env && now_ms >= self->log_ms) {
         self->log_ms = now_ms + 10000;
         dt_log_warn (self->env, "dtetcd", "the cluster has refused a watch: %s", message);
+    }
+}
+
+void etcd_store_log_error (etcd_store_t *self, const char *message)
+{
+    if (self->env) {
+        dt_log_error (self->env, "dtetcd", "%s", message);
     }
 }
 

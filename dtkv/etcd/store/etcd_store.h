@@ -90,6 +90,9 @@ tcp_loop_t *etcd_store_loop (etcd_store_t *self);
 // Log a node's message about a limit for watches, at most once in ten seconds.
 void etcd_store_log_refused_watch (etcd_store_t *self, const char *message);
 
+// Log an error. These lines are not rate-limited.
+void etcd_store_log_error (etcd_store_t *self, const char *message);
+
 // The store as the gateway's own node alone tells of it, for what is about that node.
 etcd_store_t *etcd_store_home (etcd_store_t *self);
 

@@ -1,6 +1,7 @@
 #include "dtkv/etcd/store/etcd_txn_plan.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 #include "base/dt_memory.h"
 #include "dtkv/client/dt_client_lease.h"
@@ -9,10 +10,117 @@
 #define S_IS(operation, NAME)                                                                      \
     ((operation)->request_case == ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_##NAME)
 
+enum {
+    S_COPIES_MAX =
+        128, // Only the first reads get a copy, because each write is compared with them.
+    S_COPIED_KEYS_MAX = 500000, // Half of the keys that one transaction may compare.
+};
+
+// --- copies ----------------------------------------------------------------------------------------
+
+static bool s_is_before_end (dt_bytes_t name, const dt_range_t *range)
+{
+    if (range->to_end) {
+        return true;
+    }
+    const size_t common = name.bytes < range->to.bytes ? name.bytes : range->to.bytes;
+    const int order = common ? memcmp (name.data, range->to.data, common) : 0;
+    return order < 0 || (order == 0 && name.bytes < range->to.bytes);
+}
+
+static bool s_overlap (const dt_range_t *one, const dt_range_t *other)
+{
+    return s_is_before_end (one->from, other) && s_is_before_end (other->from, one);
+}
+
+// Mark the reads so far that a write changes, if they can have more than one page.
+static void s_want_copies (etcd_txn_plan_t *self, const ProtobufCBinaryData *key,
+                           const ProtobufCBinaryData *range_end)
+{
+    if (self->count == 0) {
+        return;
+    }
+    dt_buffer_t names = {0};
+    const dt_range_t written = etcd_range_of (key, range_end, &names);
+    for (size_t i = 0; i < self->count && i < S_COPIES_MAX; i++) {
+        etcd_txn_read_t *read = &self->reads[i];
+        read->wants_copy |= !read->first && read->operation->request_range->range_end.len > 0 &&
+                            !read->operation->request_range->count_only &&
+                            etcd_rows_wanted (&read->range.rows) > 1 &&
+                            s_overlap (&read->range.bounds, &written);
+    }
+    dt_buffer_deinit (&names);
+}
+
+etcd_range_t *etcd_txn_plan_next_copy (etcd_txn_plan_t *self)
+{
+    for (size_t i = 0; i < self->count; i++) {
+        etcd_txn_read_t *read = &self->reads[i];
+        if (read->wants_copy && !read->copy.store) {
+            etcd_range_init (&read->copy, self->store, read->operation->request_range);
+            return &read->copy;
+        }
+    }
+    return NULL;
+}
+
+// Both outermost branches begin with these checks: nested transactions that have only a condition.
+static void s_add_copy_checks (etcd_txn_plan_t *self, dt_txn_t *txn)
+{
+    uint64_t keys = 0;
+    for (size_t i = 0; i < self->count; i++) {
+        etcd_txn_read_t *read = &self->reads[i];
+        const bool has_pages = read->copy.next.bytes > 0;
+        read->checks_copy = has_pages && keys + read->copy.count <= S_COPIED_KEYS_MAX;
+        if (!read->checks_copy) {
+            continue;
+        }
+        keys += read->copy.count;
+        const dt_comparison_t unchanged = {.what = DT_TXN_MODIFY_INDEX,
+                                           .relation = DT_TXN_LESS,
+                                           .number = read->copy.revision + 1};
+        dt_txn_t *check = dt_txn_new ();
+        dt_txn_compare_range (check, etcd_store_root (self->store), &read->copy.bounds, &unchanged);
+        dt_txn_nested (txn, check);
+        dt_txn_destroy (&check);
+    }
+}
+
+static bool s_take_copy_checks (etcd_txn_plan_t *self, dt_iterator_t *items)
+{
+    for (size_t i = 0; i < self->count; i++) {
+        etcd_txn_read_t *read = &self->reads[i];
+        dt_result_t check;
+        dt_iterator_t none;
+        if (read->checks_copy && !(dt_txn_result_next (items, &check) &&
+                                   dt_result_txn (&check, &read->copy_holds, &none))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+// If no key was written and their number is the same, then none was deleted either.
+static void s_use_copy (etcd_txn_read_t *read)
+{
+    if (read->copy_holds && read->copy.count == read->range.count) {
+        etcd_range_deinit (&read->range);
+        read->range = read->copy;
+        read->copy = (etcd_range_t){0};
+        read->whole = true;
+    }
+}
+
 // --- reads -----------------------------------------------------------------------------------------
 
 static void s_add_read (etcd_txn_plan_t *self, const Etcdserverpb__RequestOp *operation)
 {
+    if (S_IS (operation, PUT)) {
+        s_want_copies (self, &operation->request_put->key, &(ProtobufCBinaryData){0});
+    } else if (S_IS (operation, DELETE_RANGE)) {
+        s_want_copies (self, &operation->request_delete_range->key,
+                       &operation->request_delete_range->range_end);
+    }
     etcd_txn_read_t *read = &self->reads[self->count];
     read->operation = operation;
     if (S_IS (operation, RANGE)) {
@@ -78,6 +186,7 @@ void etcd_txn_plan_deinit (etcd_txn_plan_t *self)
 {
     for (size_t i = 0; i < self->count; i++) {
         etcd_range_deinit (&self->reads[i].range);
+        etcd_range_deinit (&self->reads[i].copy);
     }
     free (self->reads);
     etcd_writes_deinit (&self->writes);
@@ -281,10 +390,16 @@ static dt_txn_t *s_build (etcd_txn_plan_t *self, const Etcdserverpb__TxnRequest 
     for (size_t i = 0; i < request->n_compare; i++) {
         s_add_compare (self, txn, request->compare[i]);
     }
+    if (request == self->request) {
+        s_add_copy_checks (self, txn);
+    }
     for (size_t i = 0; i < request->n_success; i++) {
         s_add_operation (self, txn, request->success[i]);
     }
     dt_txn_else (txn);
+    if (request == self->request) {
+        s_add_copy_checks (self, txn);
+    }
     for (size_t i = 0; i < request->n_failure; i++) {
         s_add_operation (self, txn, request->failure[i]);
     }
@@ -329,6 +444,7 @@ static bool s_take_range (etcd_txn_plan_t *self, const Etcdserverpb__RequestOp *
         read->whole = etcd_range_take (&read->range, &page);
         read->range.writes = &self->writes;
         read->range.earlier = self->writes.count;
+        s_use_copy (read);
     }
     read->answer = s_take (self, sizeof *read->answer);
     etcdserverpb__range_response__init (read->answer);
@@ -345,6 +461,10 @@ static void s_note_write (etcd_txn_plan_t *self, const ProtobufCBinaryData *key,
         dt_buffer_t names = {0};
         dt_range_t range = etcd_range_of (key, range_end, &names);
         etcd_writes_add (&self->writes, &range);
+        // The copies were checked before the first operation, and later reads must see this write.
+        for (size_t i = 0; i < self->count && i < S_COPIES_MAX; i++) {
+            self->reads[i].copy_holds &= !s_overlap (&self->reads[i].range.bounds, &range);
+        }
         dt_buffer_deinit (&names);
     }
 }
@@ -429,7 +549,8 @@ static Etcdserverpb__TxnResponse *s_take_txn (etcd_txn_plan_t *self,
 {
     dt_iterator_t items;
     bool succeeded;
-    if (!dt_result_txn (result, &succeeded, &items)) {
+    if (!dt_result_txn (result, &succeeded, &items) ||
+        (request == self->request && !s_take_copy_checks (self, &items))) {
         return NULL;
     }
     size_t count = succeeded ? request->n_success : request->n_failure;

@@ -4,6 +4,9 @@
 //
 // - A range within the transaction comes as its first page. If that is not all, the rest is fetched as of the
 //   transaction's index (etcd_writes.h), and the answer waits for it.
+// - If the transaction goes on to change that range, the old values may not fit in the history. So a copy of
+//   the range is read first, and the transaction checks whether it is still current. If so, the copy is the
+//   answer. The check never fails the transaction, so other writers cannot starve it.
 // - A range of a past revision is read before the transaction is sent: the past does not change.
 // - So is a value that a put is to keep. The put depends on its revision then; if that has changed meanwhile
 //   the whole transaction fails, and is planned anew.
@@ -19,6 +22,10 @@ typedef struct {
     Etcdserverpb__RangeResponse *answer; // its place there; NULL: it is in no branch that was taken
     bool first;                          // it is read before the transaction is sent
     bool whole;                          // nothing more is to be fetched
+    etcd_range_t copy; // The range before the transaction. Its store is NULL until it is fetched.
+    bool wants_copy;   // A later operation may change the range.
+    bool checks_copy;  // The store's transaction checks the copy.
+    bool copy_holds; // No key of the range was written since the copy; some may have been deleted.
 } etcd_txn_read_t;
 
 typedef struct {
@@ -40,6 +47,9 @@ void etcd_txn_plan_deinit (etcd_txn_plan_t *self);
 // The next range to fetch; NULL: all are there. Before the transaction, those that have to be first; after
 // etcd_txn_plan_take what is missing of the others.
 etcd_txn_read_t *etcd_txn_plan_next (etcd_txn_plan_t *self, bool first);
+
+// The next copy to fetch before the transaction; each is returned once. NULL: there are no more.
+etcd_range_t *etcd_txn_plan_next_copy (etcd_txn_plan_t *self);
 
 // Does a put keep a value that was read? Then `revisions` tells whether it is still the same one.
 bool etcd_txn_plan_keeps (const etcd_txn_plan_t *self, uint64_t *revisions);
