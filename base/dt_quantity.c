@@ -63,9 +63,9 @@ int dt_quantity_digits (const char **text, uint64_t max, uint64_t *number)
 }
 
 // Read a number that may have a fraction, and its unit, one of the table's names; *text moves
-// behind them. *factor is the unit's.
+// behind them. *factor is the unit's. Sets *rounded if the result was rounded down.
 static int s_take_quantity (const char **text, const s_unit_t *units, uint64_t *factor,
-                            uint64_t *result)
+                            uint64_t *result, bool *rounded)
 {
     uint64_t whole;
     uint64_t fraction = 0;
@@ -95,10 +95,11 @@ static int s_take_quantity (const char **text, const s_unit_t *units, uint64_t *
     *text += letters;
     *factor = units->factor;
     *result = value;
+    *rounded |= part % scale != 0;
     return 0;
 }
 
-int dt_quantity_duration (const char *text, uint64_t *duration_ms)
+static int s_duration (const char *text, uint64_t *duration_ms, bool *rounded)
 {
     uint64_t sum = 0;
     uint64_t before = UINT64_MAX;
@@ -106,7 +107,8 @@ int dt_quantity_duration (const char *text, uint64_t *duration_ms)
     do { // units fall, so that 1m30s has one meaning and 30s1m none
         uint64_t factor;
         uint64_t value;
-        if (s_take_quantity (&text, alone ? s_seconds : s_durations, &factor, &value) != 0 ||
+        if (s_take_quantity (&text, alone ? s_seconds : s_durations, &factor, &value, rounded) !=
+                0 ||
             factor >= before || __builtin_add_overflow (sum, value, &sum)) {
             return DT_ERR_INVALID;
         }
@@ -116,11 +118,23 @@ int dt_quantity_duration (const char *text, uint64_t *duration_ms)
     return 0;
 }
 
+int dt_quantity_duration (const char *text, uint64_t *duration_ms)
+{
+    return s_duration (text, duration_ms, &(bool){false});
+}
+
+bool dt_quantity_duration_is_rounded (const char *text)
+{
+    uint64_t duration_ms;
+    bool rounded = false;
+    return s_duration (text, &duration_ms, &rounded) == 0 && rounded;
+}
+
 int dt_quantity_size (const char *text, uint64_t *bytes)
 {
     uint64_t factor;
     uint64_t value;
-    if (s_take_quantity (&text, s_sizes, &factor, &value) != 0 || *text) {
+    if (s_take_quantity (&text, s_sizes, &factor, &value, &(bool){false}) != 0 || *text) {
         return DT_ERR_INVALID;
     }
     *bytes = value;

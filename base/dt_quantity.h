@@ -5,10 +5,14 @@
 #ifndef DT_QUANTITY_H
 #define DT_QUANTITY_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 // 500ms, 5s, 1.5s, 2m, 1h, 1d, 1m30s. A number without a unit is in seconds.
 int dt_quantity_duration (const char *text, uint64_t *duration_ms);
+
+// Whether the text is a duration from which dt_quantity_duration drops a fraction of a millisecond.
+bool dt_quantity_duration_is_rounded (const char *text);
 
 // 17, 17B, 64KiB, 1.5MiB, 2GiB (powers of 1024), 10kB, 10MB, 1GB (powers of 1000). 512M, 1g and 4Gi
 // are powers of 1024, too, as systemd, containers and dd have them.

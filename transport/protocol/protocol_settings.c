@@ -158,6 +158,11 @@ int protocol_settings_read_text (const char *text, group_settings_t *settings, c
         s_take_back (settings, at);
         return 0;
     }
+    // Rounding 0.5ms down would lift the limit. Released settings keep accepting such values.
+    if (at == GROUP_SETTING_TRANSACTION_WORK_MAX && dt_quantity_duration_is_rounded (equals + 1)) {
+        *why = group_settings_table[at].rule;
+        return DT_ERR_BAD_CHANGE;
+    }
     return s_give (settings, at, s_parse_value (group_settings_table[at].kind, equals + 1), why);
 }
 

@@ -5,20 +5,39 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/dt_quantity.h"
 #include "dtkv/cli/cluster/dtctl_group.h"
 #include "dtkv/cli/cluster/dtctl_nodes.h"
 #include "dtkv/cli/text/dtctl_text.h"
 #include "transport/protocol/protocol_settings.h"
+
+// Warn if a valid NAME=VALUE, which turned `before` into `after`, is rounded or overrides another.
+static void s_warn (const char *text, const group_settings_t *before, const group_settings_t *after)
+{
+    const size_t name_bytes = strcspn (text, "=");
+    const int at = protocol_setting_find (text, name_bytes);
+    const group_setting_row_t *row = &group_settings_table[at];
+    if ((before->given | before->taken) & (1u << at) && !group_settings_equal (before, after)) {
+        dtctl_complain ("warning: %s is given more than once; %s replaces the earlier value",
+                        row->name, text);
+    }
+    if (row->kind == GROUP_SETTING_DURATION &&
+        dt_quantity_duration_is_rounded (text + name_bytes + 1)) {
+        dtctl_complain ("warning: %s is rounded down to %" PRIu64 "ms", text, after->values[at]);
+    }
+}
 
 int dtctl_group_settings (dtctl_t *self, size_t from, dt_group_setting_t *wanted, uint32_t *count)
 {
     group_settings_t settings = {0};
     for (size_t i = from; i < self->args.arguments_count; i++) {
         const char *why;
+        const group_settings_t before = settings;
         if (protocol_settings_read_text (self->args.arguments[i], &settings, &why) != 0) {
-            return dtctl_usage (self, "%s: %s; `default` makes each node use its own setting",
+            return dtctl_usage (self, "%s: %s; `default` removes the group's own value",
                                 self->args.arguments[i], why);
         }
+        s_warn (self->args.arguments[i], &before, &settings);
     }
     *count = 0;
     for (int i = 0; i < GROUP_SETTINGS; i++) {
@@ -82,10 +101,14 @@ int dtctl_group_show (dtctl_t *self)
         const group_setting_row_t *row =
             &group_settings_table[protocol_setting_find (setting->name, strlen (setting->name))];
         const char *whose = setting->given ? "group" : "node";
+        // Nodes have no transaction-work-max of their own.
+        const bool is_default =
+            !setting->given && row == &group_settings_table[GROUP_SETTING_TRANSACTION_WORK_MAX];
         dt_buffer_t value = {0};
         s_print_value (row, setting->value, &value);
-        dtctl_output_simple (self->out, "%-18s %-10s of the %s\n", setting->name,
-                             (const char *) value.data, whose);
+        dtctl_output_simple (self->out, "%-20s %-10s %s %s\n", setting->name,
+                             (const char *) value.data, is_default ? "by" : "of the",
+                             is_default ? "default" : whose);
         dtctl_output_begin (self->out);
         dtctl_output_text (self->out, "setting", setting->name);
         if (row->kind == GROUP_SETTING_NAME) {

@@ -273,12 +273,14 @@ static dt_txn_t *s_build (const dtctl_statements_t *statements)
 // Printing -----------------------------------------------------------------------------------
 
 // The items of a list in a JSON array; each as a line in the simple form.
-static void s_print_list (dtctl_t *self, const dt_result_t *result)
+static void s_print_list (dtctl_t *self, size_t number, const dt_result_t *result)
 {
+    dt_bytes_t next;
+    uint64_t count;
     dt_iterator_t iterator;
     dt_list_item_t item;
     dt_buffer_t json = {0};
-    if (!dt_result_list (result, &iterator, NULL, NULL)) {
+    if (!dt_result_list (result, &iterator, &next, &count)) {
         return;
     }
     while (dt_list_item_next (&iterator, &item)) {
@@ -293,6 +295,13 @@ static void s_print_list (dtctl_t *self, const dt_result_t *result)
     dt_buffer_printf (&json, json.bytes ? "]" : "[]");
     if (dtctl_output_format (self->out) == DTCTL_FORMAT_JSON) {
         dtctl_output_json (self->out, "items", json.data, json.bytes);
+        dtctl_output_bool (self->out, "truncated", next.bytes > 0);
+    }
+    if (next.bytes > 0) {
+        dtctl_complain ("txn: the list of operation %zu is truncated after item %" PRIu64
+                        ", because a transaction returns only one page of keys and values; "
+                        "use dtctl ls for the whole list",
+                        number, count);
     }
     dt_buffer_deinit (&json);
 }
@@ -344,7 +353,7 @@ static void s_print (dtctl_t *self, const dtctl_statements_t *statements,
         dtctl_output_null (out, "value");
     }
     if (listed) {
-        s_print_list (self, result);
+        s_print_list (self, number, result);
     }
     dtctl_output_end (out);
 }
