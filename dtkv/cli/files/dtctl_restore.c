@@ -197,6 +197,8 @@ static int s_permit (const dtctl_restore_t *self)
 
 // --- carrying it out -----------------------------------------------------------------------------
 
+enum { S_TOO_LARGE = -1 }; // Not an exit code: the changes must be sent again, fewer at a time.
+
 // Have what has been gathered happen at once.
 static int s_send (dtctl_restore_t *self)
 {
@@ -209,7 +211,16 @@ static int s_send (dtctl_restore_t *self)
     bool held = false;
     int rc = 0;
     int code = dt_client_transaction (self->ctl->client, self->txn, &options, &result);
-    if (!dt_code_is_success (code)) {
+    if (code == DT_BATCH_TOO_LARGE && self->txn_changes > 1) {
+        if (self->txn_steps_max == self->ctl->limits.batch_items_max) {
+            dtctl_progress_clear (&self->progress);
+            dtctl_complain ("%s: note: restoring in several smaller transactions, to stay within "
+                            "the group's transaction-work-max and batch-items-max",
+                            self->action);
+        }
+        self->txn_steps_max = self->txn_steps / 2;
+        rc = S_TOO_LARGE;
+    } else if (!dt_code_is_success (code)) {
         dtctl_progress_clear (&self->progress);
         rc = dtctl_fail (self->action, self->to, code, result);
     } else if (!dt_result_txn (result, &held, &iterator)) {
@@ -252,7 +263,7 @@ static int s_take_step (dtctl_restore_t *self, const dtctl_restore_step_t *step)
     const dt_bytes_t path = s_path (self, step);
     const size_t bytes = 2 * path.bytes + step->value.bytes + HEADERS;
     int rc = 0;
-    if (self->txn_steps + STEPS > self->ctl->limits.batch_items_max ||
+    if (self->txn_steps + STEPS > self->txn_steps_max ||
         self->txn_bytes + bytes > self->ctl->limits.frame_bytes_max / 2) {
         rc = s_send (self);
         dtctl_progress_show (&self->progress, self->done, 0);
@@ -266,27 +277,47 @@ static int s_take_step (dtctl_restore_t *self, const dtctl_restore_step_t *step)
     return rc;
 }
 
-// First what goes, from the leaves up: it may make room for the rest.
-static int s_carry_out (dtctl_restore_t *self)
+// Make the plan's changes, except for the first `skip`. Removals come first, from the leaves up,
+// because they may free space for the rest.
+static int s_take_steps (dtctl_restore_t *self, uint64_t skip)
 {
     const dtctl_restore_plan_t *plan = self->plan;
+    uint64_t seen = 0;
     int rc = 0;
-    self->txn = dt_txn_new ();
     for (size_t i = plan->count; i-- > 0 && rc == 0 && !dtctl_interrupted ();) {
-        rc = plan->steps[i].kind == DTCTL_RESTORE_REMOVE ? s_take_step (self, &plan->steps[i]) : 0;
+        if (plan->steps[i].kind == DTCTL_RESTORE_REMOVE && seen++ >= skip) {
+            rc = s_take_step (self, &plan->steps[i]);
+        }
     }
     for (size_t i = 0; i < plan->count && rc == 0 && !dtctl_interrupted (); i++) {
-        rc = plan->steps[i].kind > DTCTL_RESTORE_REMOVE ? s_take_step (self, &plan->steps[i]) : 0;
+        if (plan->steps[i].kind > DTCTL_RESTORE_REMOVE && seen++ >= skip) {
+            rc = s_take_step (self, &plan->steps[i]);
+        }
     }
     rc = rc == 0 && dtctl_interrupted () ? DTCTL_EXIT_SIGNAL : rc;
-    rc = rc ? rc : s_send (self);
+    return rc ? rc : s_send (self);
+}
+
+static int s_carry_out (dtctl_restore_t *self)
+{
+    const uint64_t done_before = self->done;
+    int rc = S_TOO_LARGE;
+    self->txn = dt_txn_new ();
+    self->txn_steps_max = self->ctl->limits.batch_items_max;
+    while (rc == S_TOO_LARGE) {
+        rc = s_take_steps (self, self->done - done_before);
+    }
     dtctl_progress_clear (&self->progress);
     dt_txn_destroy (&self->txn);
     if (rc != 0) {
-        dtctl_complain ("%s: %" PRIu64 " of %" PRIu64
-                        " changes were made%s; the same command does the rest if you run it again",
-                        self->action, self->done, self->created + self->set + self->removed,
-                        rc == DTCTL_EXIT_UNKNOWN ? ", perhaps more" : "");
+        dtctl_complain (
+            "%s: %" PRIu64 " of %" PRIu64
+            " changes were made%s; the same command does the rest if you run it again%s",
+            self->action, self->done, self->created + self->set + self->removed,
+            rc == DTCTL_EXIT_UNKNOWN ? ", perhaps more" : "",
+            rc == DTCTL_EXIT_LIMIT || rc == DTCTL_EXIT_DENIED
+                ? ", but only after you have fixed the cause"
+                : "");
     }
     return rc;
 }

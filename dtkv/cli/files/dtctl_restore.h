@@ -33,6 +33,7 @@ typedef struct {
     dt_txn_t *txn;              // Owned. It gathers the changes that are sent next.
     uint64_t txn_changes, txn_steps;
     size_t txn_bytes;
+    uint64_t txn_steps_max; // It is halved whenever the group refuses a transaction as too large.
     dtctl_progress_t progress;
 } dtctl_restore_t;
 
