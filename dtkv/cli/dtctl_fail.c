@@ -273,9 +273,10 @@ int dtctl_fail (const char *action, dt_bytes_t path, int code, const dt_result_t
     bool explained =
         result && result->message.bytes > 0 && outcome != DT_OUTCOME_UNCERTAIN &&
         memmem (result->message.data, result->message.bytes, unreachable, sizeof unreachable - 1);
-    // So does the text about transaction-work-max.
+    // So do the texts about transaction-work-max and the reply limit, which info does not list.
     explained |= code == DT_BATCH_TOO_LARGE && result && result->message.bytes > 0 &&
-                 memmem (result->message.data, result->message.bytes, "-work-max", 9);
+                 (memmem (result->message.data, result->message.bytes, "-work-max", 9) ||
+                  memmem (result->message.data, result->message.bytes, "the reply would", 15));
     // A move also causes MOUNT_POINT, and then there is nothing to unmount.
     static const char moving[] = "is being moved";
     bool is_moving =

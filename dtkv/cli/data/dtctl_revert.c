@@ -125,14 +125,17 @@ static dt_bytes_t s_path (const s_revert_t *self, const s_change_t *change)
     return dt_bytes (self->text.data + change->path_at, change->path_bytes);
 }
 
-// Add the operations, and show them.
-static void s_build (s_revert_t *self, dtctl_t *ctl)
+static bool s_removes (const s_change_t *change)
+{
+    return change->is && (!change->was || change->was_directory != change->is_directory);
+}
+
+static void s_build (s_revert_t *self)
 {
     for (size_t i = self->count; i-- > 0;) {
         const s_change_t *change = &self->changes[i];
-        if (change->is && (!change->was || change->was_directory != change->is_directory)) {
+        if (s_removes (change)) {
             dt_txn_remove (self->txn, s_path (self, change), 0);
-            dtctl_show_change (ctl, "-", "remove", s_path (self, change), change->is_directory);
             self->steps++;
         }
     }
@@ -144,11 +147,25 @@ static void s_build (s_revert_t *self, dtctl_t *ctl)
             dt_txn_put (self->txn, s_path (self, change),
                         dt_bytes (self->text.data + change->value_at, change->value_bytes), 0);
         }
+        self->steps += change->was;
+    }
+}
+
+// Show the operations, in their order.
+static void s_show (const s_revert_t *self, dtctl_t *ctl)
+{
+    for (size_t i = self->count; i-- > 0;) {
+        const s_change_t *change = &self->changes[i];
+        if (s_removes (change)) {
+            dtctl_show_change (ctl, "-", "remove", s_path (self, change), change->is_directory);
+        }
+    }
+    for (size_t i = 0; i < self->count; i++) {
+        const s_change_t *change = &self->changes[i];
         if (change->was) {
             bool set = change->is && !change->is_directory && !change->was_directory;
             dtctl_show_change (ctl, set ? "~" : "+", set ? "set" : "create", s_path (self, change),
                                change->was_directory);
-            self->steps++;
         }
     }
 }
@@ -174,6 +191,7 @@ static int s_send (const s_revert_t *self, dtctl_t *ctl, dt_bytes_t path)
             "revert: the subtree changed while revert was running, so nothing was done; try again");
         return DTCTL_EXIT_PRECONDITION;
     }
+    s_show (self, ctl);
     dtctl_output_simple (ctl->out, "reverted, index %" PRIu64 "\n", index);
     return DTCTL_EXIT_OK;
 }
@@ -192,7 +210,11 @@ int dtctl_revert (dtctl_t *self)
     revert.txn = dt_txn_new ();
     rc = dtctl_diff_each (self, path, DT_META, &range, s_note, &revert);
     if (rc == 0) {
-        s_build (&revert, self);
+        const bool is_dry_run = dtctl_args_has (&self->args, "dry-run");
+        s_build (&revert);
+        if (is_dry_run) {
+            s_show (&revert, self);
+        }
         if (revert.topics > 0) {
             dtctl_complain ("revert: topics and consumers are not rolled back (%zu skipped)",
                             revert.topics);
@@ -209,7 +231,7 @@ int dtctl_revert (dtctl_t *self)
                             " in one transaction; revert smaller subtrees one by one",
                             revert.count, revert.steps, self->limits.batch_items_max);
             rc = DTCTL_EXIT_LIMIT;
-        } else if (revert.count > 0 && !dtctl_args_has (&self->args, "dry-run")) {
+        } else if (revert.count > 0 && !is_dry_run) {
             rc = s_send (&revert, self, path);
         }
     }

@@ -359,9 +359,11 @@ static int s_take_event (s_run_t *self, const dt_watch_event_t *event)
                                   self->options.path, self->watch, event->code, "watch");
             return self->has_begun ? 0 : rc;
         }
-        dtctl_complain ("the watch was disconnected from its node: %s; looking for another node. "
-                        "The watch will resume where it stopped, so nothing is lost",
-                        dt_code_text (event->code));
+        dtctl_complain (
+            "the watch was disconnected from its node: %s; looking for another node. "
+            "The watch will resume where it stopped if the changes since then are still "
+            "in the history",
+            dt_code_text (event->code));
         return 0;
     case DT_WATCH_GAP:
         return s_fail_gap (event);
