@@ -57,6 +57,7 @@ static raft_node_list_t s_others (const raft_group_t *self)
 void raft_group_name_others (raft_group_t *self, files_members_t *members)
 {
     members->others = s_others (self);
+    members->has_leader = self->core && self->leader != 0;
     members->is_known = self->nodes.count > 0;
     actor_answer (self->actor, self->snapshot, &members->message);
 }

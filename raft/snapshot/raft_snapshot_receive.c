@@ -216,6 +216,7 @@ static void s_take_piece (snapshot_receiver_t *self, const peer_message_t *messa
     }
     int rc = snapshot_writer_add (self->writer, chunk->data, chunk->bytes);
     if (rc == 0 && self->snapshots->files) {
+        raft_files_keep_unnamed (self->snapshots->files);
         rc = topic_manifest_feed (&self->manifest, chunk->data, chunk->bytes);
     }
     if (rc != 0) {

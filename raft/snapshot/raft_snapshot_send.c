@@ -213,7 +213,8 @@ static void s_send_piece (snapshot_sender_t *self)
 static int64_t s_from_ns (snapshot_sender_t *self)
 {
     const raft_snapshots_options_t *options = &self->snapshots->options;
-    if (!self->timed && options->pace) {
+    // An empty piece only asks whether the receiver is done. Its message files need the pace.
+    if (!self->timed && options->pace && self->sent < self->info.total_bytes) {
         self->timed = true;
         self->from_ns = raft_pace_take (options->pace, options->piece_bytes, fiber_now_ns ());
     }

@@ -160,6 +160,7 @@ void raft_file_set_health (raft_file_table_t *self, raft_file_t *file, raft_file
     const int64_t change = (health >= RAFT_FILE_SUSPECT) - (file->health >= RAFT_FILE_SUSPECT);
     atomic_fetch_add (&self->gate->damaged_files, (uint64_t) change);
     file->health = health;
+    file->is_foreign &= health >= RAFT_FILE_SUSPECT;
 }
 
 void raft_file_name_in (raft_file_t *file, uint64_t index)

@@ -43,6 +43,7 @@ struct raft_file {
     unsigned users;  // The fibers that keep a pointer to it while they wait.
     bool is_live;    // The machine's state has it.
     bool is_on_disk; // It may exist there.
+    bool is_foreign; // Its blocks on disk may look sound and come from another history.
     bool is_queued;
     bool is_locked; // One fiber is writing, fetching or removing it.
 };

@@ -147,6 +147,7 @@ bool raft_files_take (raft_files_t *self, actor_message_t *message)
         raft_files_take_read (self, (raft_topic_read_t *) message);
     } else if (message->type == FILES_MEMBERS) {
         self->others = ((files_members_t *) message)->others;
+        self->has_leader = ((files_members_t *) message)->has_leader;
         self->members_answered += ((files_members_t *) message)->is_known;
         fiber_condition_signal_all (self->changed);
         actor_message_free (&message);
@@ -167,6 +168,7 @@ bool raft_files_take (raft_files_t *self, actor_message_t *message)
 void raft_files_load (raft_files_t *self, uint64_t index, const topic_manifest_t *manifest)
 {
     self->base = index;
+    self->is_base_incomplete = false;
     if (!self->is_listed) {
         self->is_listed = true;
         raft_files_list (self);
@@ -212,6 +214,7 @@ void raft_files_end_snapshot (raft_files_t *self, uint64_t bytes)
     if (bytes > 0 && self->saving > self->base) {
         self->base = self->saving;
         self->base_bytes = bytes;
+        self->is_base_incomplete = false;
     }
     self->saving = 0;
     for (size_t i = 0; i < self->table.count; i++) {

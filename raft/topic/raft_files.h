@@ -30,6 +30,7 @@ typedef struct {
     actor_message_t message;
     raft_node_list_t others; // The group's members, without this node.
     bool is_known;           // False while the group is still recovering.
+    bool has_leader;         // It has recovered, and is in touch with a leader.
 } files_members_t;
 
 // All pointers are borrowed.
@@ -79,6 +80,9 @@ bool raft_files_are_named (const raft_files_t *self, uint64_t index);
 
 // Keep the files of a snapshot for half a minute more, because a node or a backup is fetching them.
 void raft_files_pin (raft_files_t *self, uint64_t index);
+
+// Keep the files that no snapshot names for a minute more, because a transfer may need them.
+void raft_files_keep_unnamed (raft_files_t *self);
 
 typedef struct {
     uint64_t index; // Of a snapshot that is being received.

@@ -41,7 +41,7 @@ static void s_note_name (void *ids, const char *name, bool is_directory)
 }
 
 // A file that the loaded snapshot does not name may belong to a transfer that is about to continue, so it
-// stays until the next snapshot. If the directory cannot be listed, such files merely stay longer.
+// stays for a while. If the directory cannot be listed, such files merely stay longer.
 void raft_files_list (raft_files_t *self)
 {
     vfs_t *vfs = self->options.vfs;
@@ -51,10 +51,13 @@ void raft_files_list (raft_files_t *self)
     for (size_t i = 0; i < found.bytes / sizeof *ids; i++) {
         raft_file_t *file = raft_file_get (&self->table, ids[i]);
         file->is_on_disk = true;
-        file->named_last = self->base > 0 ? self->base : 1;
+        if (file->named_last == 0) {
+            file->named_last = self->base > 0 ? self->base : 1;
+        }
         self->names++; // A killed process may have left the name in the kernel's cache only.
     }
     dt_buffer_deinit (&found);
+    raft_files_keep_unnamed (self);
 }
 
 void raft_files_close (files_handle_t *self)
@@ -91,7 +94,9 @@ void raft_files_read_any (files_handle_t *self, uint32_t from, uint32_t count, u
          count--) {
         memcpy (blocks + (size_t) (count - 1) * TOPIC_BLOCK_BYTES, block, TOPIC_BLOCK_BYTES);
     }
-    if (count > 0) {
+    if (file && file->is_foreign) {
+        memset (blocks, 0, (size_t) count * TOPIC_BLOCK_BYTES);
+    } else if (count > 0) {
         raft_files_read_disk (self, from, count, blocks);
     }
 }
@@ -112,6 +117,16 @@ static int s_create (files_handle_t *self)
     return rc;
 }
 
+// A write past the end of a file that was cut or deleted leaves a hole, which the check at the next start would miss.
+static void s_check_length (files_handle_t *self, uint32_t written)
+{
+    uint64_t bytes;
+    if (written > 0 && self->open->ops->size (self->open, &bytes) == 0 &&
+        bytes / TOPIC_BLOCK_BYTES < written) {
+        (void) raft_files_report_damage (self->files, self->id, written - 1);
+    }
+}
+
 static int s_open_writable (files_handle_t *self)
 {
     raft_files_t *files = self->files;
@@ -130,6 +145,9 @@ static int s_open_writable (files_handle_t *self)
         files->names += rc == 0;
     }
     self->is_writable = rc == 0;
+    if (rc == 0) {
+        s_check_length (self, file->written);
+    }
     return rc;
 }
 
@@ -145,12 +163,6 @@ int raft_files_write_disk (files_handle_t *self, uint32_t from, uint32_t count,
                                           (uint64_t) from * TOPIC_BLOCK_BYTES);
     }
     return s_result (self->files, rc);
-}
-
-int raft_files_sync_file (files_handle_t *self)
-{
-    const int rc = s_open_writable (self);
-    return s_result (self->files, rc ? rc : self->open->ops->sync (self->open));
 }
 
 int raft_files_sync_directory (raft_files_t *self)

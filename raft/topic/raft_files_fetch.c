@@ -24,29 +24,23 @@ typedef struct {
 static int s_fetch_locked (s_transfer_t *self, raft_file_t *file, topic_extent_t extent)
 {
     raft_files_t *files = self->files;
-    uint32_t trusted = file->fetched > file->written ? file->fetched : file->written;
-    trusted = trusted < extent.blocks ? trusted : extent.blocks;
-    trusted = file->health == RAFT_FILE_SOUND && file->is_on_disk ? trusted : 0;
+    uint32_t durable = file->fetched > file->written ? file->fetched : file->written;
+    durable = durable < extent.blocks ? durable : extent.blocks;
+    const uint32_t trusted = file->health == RAFT_FILE_SOUND && file->is_on_disk ? durable : 0;
     if (trusted < extent.blocks && raft_files_lack_space (files)) {
         return DT_ERR_NO_SPACE;
     }
-    files_mend_t mend = {extent,
-                         trusted > 0 ? trusted - 1 : 0,
-                         &self->fetch->sources,
-                         self->fetch->is_cancelled,
-                         NULL,
-                         0};
+    files_mend_t mend = {.extent = extent,
+                         .from = trusted > 0 ? trusted - 1 : 0,
+                         .sources = &self->fetch->sources,
+                         .is_cancelled = self->fetch->is_cancelled,
+                         .doubted = extent.blocks - durable};
     int rc = raft_files_mend (files, &mend);
     if (rc == 0 && mend.from > 0 && trusted + mend.fetched > extent.blocks) {
-        mend.from = 0; // That block was damaged, so those before it may be too.
+        mend.from = mend.doubted = 0; // That block was damaged, so those before it may be too.
         rc = raft_files_mend (files, &mend);
     }
     self->fetched_blocks += mend.fetched;
-    if (rc == 0 && trusted + mend.fetched < extent.blocks) {
-        files_handle_t handle = {.files = files, .id = file->id};
-        rc = raft_files_sync_file (&handle);
-        raft_files_close (&handle);
-    }
     if (rc == 0 && extent.blocks > file->fetched) {
         file->fetched = extent.blocks;
     }
@@ -138,6 +132,7 @@ int raft_files_fetch (raft_files_t *self, const raft_files_fetch_t *fetch)
         s_remove_obsolete (self, fetch->index);
     }
     if (transfer.rc != 0) {
+        raft_files_tidy (self, false);
         return transfer.rc;
     }
     s_report (&transfer);

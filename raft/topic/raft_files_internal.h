@@ -41,6 +41,7 @@ typedef struct {
 } files_range_t;
 
 typedef struct files_ask files_ask_t;
+typedef struct files_job files_job_t;
 
 struct raft_files {
     raft_files_options_t options;
@@ -55,10 +56,12 @@ struct raft_files {
     uint64_t names;               // How many files have been found or created.
     uint64_t synced_names;        // How many of those a sync of the directory has covered.
 
-    uint64_t base;       // The index of the snapshot that was loaded or saved last.
-    uint64_t base_bytes; // The size of the one that was saved last.
-    uint64_t saving;     // The index of the snapshot that is being saved, or 0.
-    files_pin_t *pins;   // Owned: FILES_PINS_MAX of them, or NULL.
+    uint64_t base;            // The index of the snapshot that was loaded or saved last.
+    uint64_t base_bytes;      // The size of the one that was saved last.
+    bool is_base_incomplete;  // It names a dropped file that is gone or damaged.
+    int64_t unnamed_until_ns; // Files that no snapshot names stay until then.
+    uint64_t saving;          // The index of the snapshot that is being saved, or 0.
+    files_pin_t *pins;        // Owned: FILES_PINS_MAX of them, or NULL.
 
     raft_file_t *queue_first; // The files that wait for a writer.
     raft_file_t *queue_last;
@@ -74,8 +77,11 @@ struct raft_files {
 
     raft_node_list_t others;   // The other members, as the group named them last.
     uint64_t members_answered; // How often it has done so.
+    bool has_leader;           // As the group said then.
+    files_job_t *jobs;         // The requests that are queued in `served` or being served.
     files_ask_t *asks;         // Requests to other nodes that wait for their answers.
     raft_turns_t *served;      // Owned: requests of other nodes and of backups, or NULL.
+    bool is_pacing;            // The next answer waits for the pace.
     uint64_t credit_blocks; // So many may be sent beyond the pace, because the topics have grown.
 };
 
@@ -112,8 +118,6 @@ void raft_files_read_any (files_handle_t *self, uint32_t from, uint32_t count, u
 int raft_files_write_disk (files_handle_t *self, uint32_t from, uint32_t count,
                            const uint8_t *blocks);
 
-// Make durable what an earlier process has written to the file.
-int raft_files_sync_file (files_handle_t *self);
 void raft_files_close (files_handle_t *self);
 
 int raft_files_sync_directory (raft_files_t *self);
@@ -163,6 +167,8 @@ typedef struct {
     const bool *is_cancelled;        // May be NULL.
     raft_pace_t *pace;               // Of reading the local file. May be NULL.
     uint32_t fetched;                // Result: how many blocks were replaced.
+    uint32_t doubted;                // So many blocks at the end may be only in the kernel's cache.
+    bool was_foreign;                // Result: the chain of checksums was broken.
 } files_mend_t;
 
 // Verify a file, and replace its missing and damaged blocks by those of other nodes. The caller counts
@@ -178,6 +184,9 @@ void raft_files_scrub (raft_files_t *self);
 bool raft_files_report_damage (raft_files_t *self, topic_file_id_t id, uint32_t number);
 
 // --- raft_files_tidy.c
+
+// A dropped file cannot be sent any more. Have the newest snapshot replaced if it names the file.
+void raft_files_report_gone (raft_files_t *self, const raft_file_t *file);
 
 // Run the tidy task, at once or within a second.
 void raft_files_tidy (raft_files_t *self, bool at_once);

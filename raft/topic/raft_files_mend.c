@@ -1,7 +1,7 @@
 // raft_files_mend - makes one file complete. Repairs, scrubs and transfers all use it.
 //
 // Each block is taken from the first node that has a sound copy, so replicas that are damaged in
-// different places repair each other. Sound local blocks are never written again, unless the chain of
+// different places repair each other. Durable, sound blocks are never written again, unless the chain of
 // checksums shows that they come from another history. That happens after a replica has diverged.
 
 #include "base/dt_error.h"
@@ -100,17 +100,26 @@ static void s_follow_chain (s_mender_t *self, files_range_t piece)
     }
 }
 
-static int s_write_fetched (s_mender_t *self, files_range_t piece)
+// After a failed sync, the kernel may keep showing blocks that no later sync will write [DISK-10]. So
+// what an earlier process has left beyond its snapshot becomes durable only by being written again.
+static bool s_needs_write (const s_mender_t *self, files_range_t piece, uint32_t at)
+{
+    const bool is_doubted = piece.from + at >= self->mend->extent.blocks - self->mend->doubted;
+    return self->states[at] == BLOCK_FETCHED || (self->states[at] == BLOCK_LOCAL && is_doubted);
+}
+
+static int s_write_piece (s_mender_t *self, files_range_t piece)
 {
     int rc = 0;
     for (uint32_t first = 0, end = 0; rc == 0 && first < piece.count; first = ++end) {
-        while (end < piece.count && self->states[end] == BLOCK_FETCHED) {
-            end++;
+        uint32_t fetched = 0;
+        for (; end < piece.count && s_needs_write (self, piece, end); end++) {
+            fetched += self->states[end] == BLOCK_FETCHED;
         }
         if (end > first) {
             rc = raft_files_write_disk (&self->handle, piece.from + first, end - first,
                                         s_block (self->piece, first));
-            self->mend->fetched += rc == 0 ? end - first : 0;
+            self->mend->fetched += rc == 0 ? fetched : 0;
         }
     }
     return rc;
@@ -136,7 +145,7 @@ static int s_mend_piece (s_mender_t *self, files_range_t piece)
     }
     s_fetch_lacking (self, piece);
     s_follow_chain (self, piece);
-    return self->is_foreign ? DT_ERR_FOREIGN : s_write_fetched (self, piece);
+    return self->is_foreign ? DT_ERR_FOREIGN : s_write_piece (self, piece);
 }
 
 static int s_mend_from (s_mender_t *self, uint32_t from)
@@ -177,7 +186,8 @@ int raft_files_mend (raft_files_t *self, files_mend_t *mend)
     };
     int rc = s_mend_from (&mender, mend->from);
     if (rc == DT_ERR_FOREIGN) {
-        rc = s_replace (&mender);
+        mend->was_foreign = true;
+        rc = s_source_count (&mender) > 0 ? s_replace (&mender) : DT_ERR_CORRUPT;
     } else if (rc == DT_ERR_CORRUPT && mender.is_silent[0]) {
         rc = DT_ERR_TIMEOUT;
     }

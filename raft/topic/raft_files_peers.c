@@ -10,6 +10,9 @@
 //    24  u32 number of blocks, 1 to 128
 //    28      FILE_BLOCKS only: the blocks. Those that the sender lacks are zeros.
 //
+// At a low pace, a request may wait for long. If it is repeated meanwhile, the answer is a FILE_BLOCKS
+// without blocks, which tells the node to keep waiting.
+//
 // Blocks carry their own checksums, which cover their place. The body of LOW_ON_SPACE is the format.
 
 #include "base/dt_error.h"
@@ -19,6 +22,7 @@
 #include "storage/storage_bytes.h"
 #include "transport/protocol/protocol_operation.h"
 
+#define JOB_NS (5 * FILES_SECOND_NS) // A node that still waits has repeated its request by then.
 #define LOW_NS (2 * FILES_SECOND_NS)
 
 enum {
@@ -37,14 +41,16 @@ struct files_ask {
     files_range_t range;
     uint8_t *blocks;
     bool is_answered;
+    int unanswered; // How often it was sent since the node last said that it is queued.
 };
 
-typedef struct {
+struct files_job {
     raft_job_t job;
+    files_job_t *next;
     files_range_t range;
     uint32_t node_id;         // The node that asks, if it is not a backup.
     net_requests_t *requests; // Owned: the request of a backup, or NULL.
-} s_job_t;
+};
 
 static bool s_is_valid (files_range_t range)
 {
@@ -81,8 +87,8 @@ static void s_send (raft_files_t *self, uint32_t node_id, uint8_t kind, files_ra
 raft_node_list_t raft_files_others (raft_files_t *self)
 {
     const uint64_t answered = self->members_answered;
-    for (int i = 0;
-         i < MEMBER_ASKS_MAX && self->options.peers && answered == self->members_answered; i++) {
+    for (int i = 0; i < MEMBER_ASKS_MAX && !self->ended_rc && answered == self->members_answered;
+         i++) {
         raft_files_tell_group (self, FILES_MEMBERS, sizeof (files_members_t));
         const int64_t until_ns = fiber_now_ns () + FILES_SECOND_NS / 4;
         while (answered == self->members_answered && !self->ended_rc &&
@@ -90,16 +96,16 @@ raft_node_list_t raft_files_others (raft_files_t *self)
             (void) fiber_condition_wait (self->changed, until_ns);
         }
     }
-    return self->others;
+    return self->options.peers ? self->others : (raft_node_list_t){0};
 }
 
 bool raft_files_ask (raft_files_t *self, uint32_t node_id, files_range_t range, uint8_t *blocks)
 {
-    files_ask_t ask = {self->asks, node_id, range, blocks, false};
+    files_ask_t ask = {self->asks, node_id, range, blocks, false, 0};
     self->asks = &ask;
-    for (int i = 0; i < ASKS_MAX && !ask.is_answered && !self->ended_rc; i++) {
+    while (ask.unanswered < ASKS_MAX && !ask.is_answered && !self->ended_rc) {
         s_send (self, node_id, RAFT_MESSAGE_FILE_ASK, range, NULL);
-        const int64_t until_ns = fiber_now_ns () + (FILES_SECOND_NS << i);
+        const int64_t until_ns = fiber_now_ns () + (FILES_SECOND_NS << ask.unanswered++);
         while (!ask.is_answered && !self->ended_rc && fiber_now_ns () < until_ns) {
             (void) fiber_condition_wait (self->changed, until_ns);
         }
@@ -117,7 +123,8 @@ static void s_on_blocks (raft_files_t *self, const peer_message_t *message, file
     for (files_ask_t *ask = self->asks; ask; ask = ask->next) {
         if (ask->node_id == message->node_id && memcmp (&ask->range, &range, sizeof range) == 0) {
             memcpy (ask->blocks, message->data + HEAD_BYTES, message->bytes - HEAD_BYTES);
-            ask->is_answered = true;
+            ask->is_answered |= message->bytes > HEAD_BYTES;
+            ask->unanswered = 0;
         }
     }
     fiber_condition_signal_all (self->changed);
@@ -159,6 +166,9 @@ static int s_verify (raft_files_t *self, files_range_t range, const uint8_t *blo
             continue;
         }
         const raft_file_t *file = raft_file_find (&self->table, range.id);
+        if (file && !file->is_live && range.from + i < file->written) {
+            raft_files_report_gone (self, file);
+        }
         if (!file || !file->is_live || range.from + i >= file->written) {
             return CODE_NOT_FOUND;
         }
@@ -187,7 +197,7 @@ static void s_serve_backup (raft_files_t *self, net_requests_t *requests, int co
     dt_buffer_deinit (&body);
 }
 
-static void s_serve (raft_files_t *self, const s_job_t *job)
+static void s_serve (raft_files_t *self, const files_job_t *job)
 {
     const files_range_t range = job->range;
     dt_blob_t *blob = dt_blob_new ((size_t) range.count * TOPIC_BLOCK_BYTES);
@@ -203,8 +213,10 @@ static void s_serve (raft_files_t *self, const s_job_t *job)
     if (self->credit_blocks >= range.count) {
         self->credit_blocks -= range.count;
     } else {
+        self->is_pacing = true;
         raft_files_sleep (
             self, raft_pace_take (self->options.pace, dt_blob_bytes (blob), fiber_now_ns ()));
+        self->is_pacing = false;
     }
     s_send (self, job->node_id, RAFT_MESSAGE_FILE_BLOCKS, range, blob);
 }
@@ -213,12 +225,16 @@ static void s_run (void *argument)
 {
     raft_files_t *self = argument;
     while (!raft_turns_is_empty (self->served)) {
-        s_job_t *job = (s_job_t *) raft_turns_next (self->served).job;
+        files_job_t *job = (files_job_t *) raft_turns_next (self->served).job;
         raft_turns_charge (self->served, job->range.count, true);
-        // A node repeats a request that has waited this long, so answering both would waste the pace.
         if (job->requests || (!self->ended_rc && fiber_now_ns () < job->job.deadline_ns)) {
             s_serve (self, job);
         }
+        files_job_t **link = &self->jobs;
+        while (*link != job) {
+            link = &(*link)->next;
+        }
+        *link = job->next;
         free (job);
         fiber_yield ();
     }
@@ -227,17 +243,20 @@ static void s_run (void *argument)
 }
 
 // Turns count blocks here, and the limits count requests.
-static bool s_queue (raft_files_t *self, uint64_t owner, s_job_t wanted)
+static bool s_queue (raft_files_t *self, uint64_t owner, files_job_t wanted)
 {
     if (!self->served) {
         self->served =
             raft_turns_new (&(raft_turns_options_t){FILES_PIECE_BLOCKS, OWNER_JOBS_MAX, JOBS_MAX});
         raft_files_start_task (self, FILES_SERVE, s_run, self);
     }
-    s_job_t *job = dt_memdup (&wanted, sizeof wanted);
-    job->job = (raft_job_t){.deadline_ns = fiber_now_ns () + 2 * FILES_SECOND_NS, .bytes = 1};
+    files_job_t *job = dt_memdup (&wanted, sizeof wanted);
+    job->job = (raft_job_t){.deadline_ns = fiber_now_ns () + JOB_NS, .bytes = 1};
     const bool is_queued = raft_turns_add (self->served, owner, &job->job);
-    if (!is_queued) {
+    if (is_queued) {
+        job->next = self->jobs;
+        self->jobs = job;
+    } else {
         free (job);
     }
     return is_queued;
@@ -249,7 +268,7 @@ void raft_files_take_backup (raft_files_t *self, net_requests_t *requests)
     msgpack_cursor_init (&cursor, requests->items->body, requests->items->body_bytes);
     const uint32_t elements = msgpack_cursor_array (&cursor);
     const uint64_t index = msgpack_cursor_uint (&cursor);
-    s_job_t job = {.requests = requests};
+    files_job_t job = {.requests = requests};
     job.range.id.topic = msgpack_cursor_uint (&cursor);
     job.range.id.first = msgpack_cursor_uint (&cursor);
     job.range.from = (uint32_t) msgpack_cursor_uint_max (&cursor, UINT32_MAX);
@@ -264,6 +283,20 @@ void raft_files_take_backup (raft_files_t *self, net_requests_t *requests)
     if (!s_queue (self, net_client_owner (requests->clients), job)) {
         s_answer_backup (self, requests, &(net_answer_t){.code = DT_ERR_BUSY});
     }
+}
+
+static void s_on_ask (raft_files_t *self, uint32_t node_id, files_range_t range)
+{
+    for (files_job_t *job = self->jobs; job; job = job->next) {
+        if (job->node_id == node_id && memcmp (&job->range, &range, sizeof range) == 0) {
+            job->job.deadline_ns = fiber_now_ns () + JOB_NS;
+            if (self->is_pacing) { // If the disk hangs instead, the node had better ask another.
+                s_send (self, node_id, RAFT_MESSAGE_FILE_BLOCKS, range, NULL);
+            }
+            return;
+        }
+    }
+    (void) s_queue (self, node_id, (files_job_t){.range = range, .node_id = node_id});
 }
 
 static bool s_handle (raft_files_t *self, const peer_message_t *message)
@@ -283,13 +316,13 @@ static bool s_handle (raft_files_t *self, const peer_message_t *message)
                                  bytes_get_u32 (data + 20),
                                  bytes_get_u32 (data + 24)};
     const bool asks = message->kind == RAFT_MESSAGE_FILE_ASK;
-    if (!s_is_valid (range) ||
-        message->bytes != HEAD_BYTES + (asks ? 0 : (size_t) range.count * TOPIC_BLOCK_BYTES)) {
+    const bool has_blocks =
+        !asks && message->bytes == HEAD_BYTES + (size_t) range.count * TOPIC_BLOCK_BYTES;
+    if (!s_is_valid (range) || (message->bytes != HEAD_BYTES && !has_blocks)) {
         return false;
     }
     if (asks) {
-        (void) s_queue (self, message->node_id,
-                        (s_job_t){.range = range, .node_id = message->node_id});
+        s_on_ask (self, message->node_id, range);
     } else {
         s_on_blocks (self, message, range);
     }

@@ -44,15 +44,15 @@ bool raft_files_report_damage (raft_files_t *self, topic_file_id_t id, uint32_t 
 }
 
 // DT_ERR_CANCELLED also means that the file was dropped or replaced meanwhile.
-static int s_mend (raft_files_t *self, raft_file_t *file, files_mend_t mend)
+static int s_mend (raft_files_t *self, raft_file_t *file, files_mend_t *mend)
 {
     const uint32_t generation = file->generation;
-    mend.extent = (topic_extent_t){file->id, file->written, file->checksum};
+    mend->extent = (topic_extent_t){file->id, file->written, file->checksum};
     file->users++;
-    int rc = raft_files_mend (self, &mend);
-    rc = rc == 0 && mend.fetched > 0 ? raft_files_sync_directory (self) : rc;
+    int rc = raft_files_mend (self, mend);
+    rc = rc == 0 && mend->fetched > 0 ? raft_files_sync_directory (self) : rc;
     file->users--;
-    atomic_fetch_add (&self->options.gate->repaired_blocks, mend.fetched);
+    atomic_fetch_add (&self->options.gate->repaired_blocks, mend->fetched);
     return generation != file->generation || !file->is_live || self->ended_rc ? DT_ERR_CANCELLED
                                                                               : rc;
 }
@@ -62,11 +62,12 @@ static bool s_check (raft_files_t *self, raft_file_t *file, files_mend_t mend)
 {
     static const raft_node_list_t nobody;
     mend.sources = &nobody;
-    const int rc = s_mend (self, file, mend);
+    const int rc = s_mend (self, file, &mend);
     if (rc == 0 && file->health == RAFT_FILE_UNCHECKED) {
         raft_file_set_health (&self->table, file, RAFT_FILE_SOUND);
     } else if (rc != 0 && rc != DT_ERR_CANCELLED) {
         s_suspect (self, file);
+        file->is_foreign |= mend.was_foreign;
     }
     return rc != DT_ERR_CANCELLED;
 }
@@ -74,7 +75,7 @@ static bool s_check (raft_files_t *self, raft_file_t *file, files_mend_t mend)
 static void s_repair (raft_files_t *self, raft_file_t *file)
 {
     const int64_t begun_ns = fiber_now_ns ();
-    const int rc = s_mend (self, file, (files_mend_t){0});
+    const int rc = s_mend (self, file, &(files_mend_t){0});
     if (rc == DT_ERR_CANCELLED) {
         return;
     }

@@ -8,6 +8,7 @@
 #define ROUND_NS     FILES_SECOND_NS
 #define LOW_ROUND_NS (FILES_SECOND_NS / 4)
 #define QUIET_NS     (5 * FILES_SECOND_NS)
+#define UNNAMED_NS   (60 * FILES_SECOND_NS)
 #define PIN_NS       (30 * FILES_SECOND_NS)
 
 // A snapshot is taken only to free files: soon if that frees more than it writes, and otherwise late.
@@ -19,6 +20,7 @@ enum { FILES_PER_SLICE = 2048 };
 typedef struct {
     bool has_work;       // Something is left for a later round.
     uint64_t held_bytes; // Of the dropped files that only the newest snapshot keeps.
+    bool has_unnamed;    // A file was found at the start that no snapshot names.
 } s_round_t;
 
 void raft_files_pin (raft_files_t *self, uint64_t index)
@@ -34,6 +36,20 @@ void raft_files_pin (raft_files_t *self, uint64_t index)
         }
     }
     *pin = (files_pin_t){index, fiber_now_ns () + PIN_NS};
+}
+
+void raft_files_keep_unnamed (raft_files_t *self)
+{
+    self->unnamed_until_ns = fiber_now_ns () + UNNAMED_NS;
+}
+
+void raft_files_report_gone (raft_files_t *self, const raft_file_t *file)
+{
+    if (file->named_first > 0 && file->named_first <= self->base &&
+        self->base <= file->named_last) {
+        self->is_base_incomplete = true;
+        raft_files_tidy (self, false);
+    }
 }
 
 static bool s_is_pinned (const raft_files_t *self, const raft_file_t *file, int64_t now_ns)
@@ -60,7 +76,13 @@ static bool s_is_sacrificed (const raft_files_t *self, const raft_file_t *file)
 
 static void s_tidy_dropped (raft_files_t *self, raft_file_t *file, s_round_t *round)
 {
-    const bool is_named = file->named_last > 0 && file->named_last >= self->base;
+    // An idle group takes no further snapshot, so a file that none names cannot wait for one. Without
+    // a leader it stays: a transfer may continue, or the node may have lost the snapshot that names it.
+    const bool is_unnamed = file->named_first == 0 && file->named_last > 0;
+    const bool has_expired =
+        is_unnamed && self->has_leader && fiber_now_ns () >= self->unnamed_until_ns;
+    const bool is_named = file->named_last > 0 && file->named_last >= self->base && !has_expired;
+    round->has_unnamed |= is_unnamed;
     if ((is_named || s_is_pinned (self, file, fiber_now_ns ())) && !s_is_sacrificed (self, file)) {
         round->held_bytes += is_named ? (uint64_t) file->written * TOPIC_BLOCK_BYTES + 1 : 0;
         round->has_work = true;
@@ -70,6 +92,7 @@ static void s_tidy_dropped (raft_files_t *self, raft_file_t *file, s_round_t *ro
         round->has_work = true;
         return;
     }
+    raft_files_report_gone (self, file);
     const uint64_t named_last = file->named_last;
     if (file->is_on_disk) {
         raft_files_unlink (self, file);
@@ -120,6 +143,14 @@ static void s_watch_space (raft_files_t *self)
     }
 }
 
+static void s_watch_leader (raft_files_t *self)
+{
+    (void) raft_files_others (self);
+    if (!self->has_leader) {
+        raft_files_keep_unnamed (self);
+    }
+}
+
 static void s_run (void *argument)
 {
     raft_files_t *self = argument;
@@ -130,9 +161,13 @@ static void s_run (void *argument)
         self->unchecked_blocks = 0;
         s_watch_space (self);
         const s_round_t round = s_tidy_files (self);
+        if (round.has_unnamed) {
+            s_watch_leader (self);
+        }
         const int64_t now_ns = fiber_now_ns ();
-        const bool is_worth_it = round.held_bytes > self->base_bytes || self->is_low;
-        if (round.held_bytes == 0 || base != self->base) {
+        const bool is_worth_it =
+            round.held_bytes > self->base_bytes || self->is_low || self->is_base_incomplete;
+        if ((round.held_bytes == 0 && !self->is_base_incomplete) || base != self->base) {
             base = self->base;
             held_since_ns = now_ns;
         } else if (now_ns - held_since_ns >= (is_worth_it ? SNAPSHOT_SOON_NS : SNAPSHOT_LATE_NS)) {
@@ -144,7 +179,7 @@ static void s_run (void *argument)
             raft_files_write_all (self);
         }
         raft_files_relieve (self);
-        self->is_tidy_due |= round.has_work || self->is_low;
+        self->is_tidy_due |= round.has_work || self->is_low || self->is_base_incomplete;
         if (!self->ended_rc) {
             (void) fiber_condition_wait (self->alarm,
                                          now_ns + (self->is_low ? LOW_ROUND_NS : ROUND_NS));
