@@ -63,6 +63,18 @@ dt_program (dtsim_moves_planted
     LINK dt_sim_moves)
 target_compile_definitions (dtsim_moves_planted PRIVATE DT_PLANTED_BUGS)
 
+# Topics and their message files.
+dt_library (dt_sim_topic_disk SOURCES sim_topic_disk.c LINK dt_sim)
+dt_library (dt_sim_topics SOURCES sim_topics.c sim_topics_client.c sim_topics_judge.c LINK dt_sim_cluster dt_sim_topic_disk)
+dt_test (test_sim_topics SOURCES test_sim_topics.c LINK dt_sim_few dt_sim_topic_disk)
+dt_program (dtsim_topics SOURCES dtsim_topics.c LINK dt_sim_topics)
+set (planted disk.c fetch.c read.c tidy.c write.c)
+list (TRANSFORM planted PREPEND ${PROJECT_SOURCE_DIR}/raft/topic/raft_files_)
+dt_program (dtsim_topics_planted
+    SOURCES dtsim_topics.c sim_main.c sim_planted.c ${planted} $<TARGET_OBJECTS:dt_dtkv_planted>
+    LINK dt_sim_topics)
+target_compile_definitions (dtsim_topics_planted PRIVATE DT_PLANTED_BUGS)
+
 # The size and the speed of a large cluster.
 dt_program (dtsim_scale SOURCES dtsim_scale.c LINK dt_sim)
 
@@ -129,6 +141,8 @@ add_test (NAME dtsim_plans_sample COMMAND dtsim_plans --seeds 3)
 add_test (NAME dtsim_plans_many COMMAND dtsim_plans --once --from 4 --seeds 60)
 add_test (NAME dtsim_moves_sample COMMAND dtsim_moves --seeds 7)
 add_test (NAME dtsim_moves_many COMMAND dtsim_moves --once --from 8 --seeds 100)
+add_test (NAME dtsim_topics_sample COMMAND dtsim_topics --seeds 6)
+add_test (NAME dtsim_topics_many COMMAND dtsim_topics --once --from 7 --seeds 60)
 add_test (NAME dtsim_scale_small COMMAND dtsim_scale 9 30)
 add_test (NAME dtsim_access_sample COMMAND dtsim_access --once --seeds 40)
 # Seed 18: a node without an address at its hubs was not answered for three seconds after a restart.
@@ -182,6 +196,9 @@ foreach (bug attached-early freeze-leaks changes-untracked retry-redirected offs
              watch-skips cancelled-late sender-believed not-resumed copy-kept holder-forgotten guest-stays)
     sim_planted (dtsim_moves subtree-${bug})
 endforeach ()
+foreach (bug abort-publishes snapshot-early directory-unsynced removed-early not-fetched block-unverified)
+    sim_planted (dtsim_topics topic-${bug})
+endforeach ()
 foreach (bug ack-before-sync skip-directory-sync no-crc-chain retry-sync snapshot-without-sessions
              no-noop truncate-on-stale-append commit-uncapped vote-before-durable no-stickiness
              config-not-rolled-back settings-dropped stranger-not-told lease-while-asleep promise-shared
@@ -203,5 +220,5 @@ foreach (bug ack-before-sync skip-directory-sync no-crc-chain rot-cut-off retry-
 endforeach ()
 
 dt_schedule ("^dtsim_" LABEL simulation)
-dt_schedule ("planted|shrinks|^dtsim_(plans|moves)_(many|regression)" LABEL extended)
+dt_schedule ("planted|shrinks|^dtsim_(plans|moves|topics)_(many|regression)" LABEL extended)
 dt_schedule ("_sample$|_in_two_processes$" COST 10)

@@ -69,7 +69,10 @@ static void s_on_reply (void *argument, uint32_t client, const uint8_t *data, si
     protocol_reply_t reply;
     msgpack_cursor_init (&cursor, data, bytes);
     ck_assert_int_eq (protocol_reply_next (&cursor, &reply), 1);
-    s_take_reply (argument, reply.code, reply.body.data, reply.body.bytes);
+    few_nodes_t *self = argument;
+    snprintf (self->text, sizeof self->text, "%.*s", (int) reply.message.bytes,
+              reply.message.data ? (const char *) reply.message.data : "");
+    s_take_reply (self, reply.code, reply.body.data, reply.body.bytes);
 }
 
 static void s_run_calls (void *argument, raft_calls_t *calls)
@@ -122,6 +125,7 @@ void few_nodes_start (few_nodes_t *self, uint32_t id)
         .reply = s_on_reply,
         .reply_argument = self,
         .memory_max = node->memory_max,
+        .catch_up_rate = node->catch_up_rate,
         .placement = (sim_node_placement_t) (id % SIM_NODE_PLACEMENTS),
         .segment_bytes = 64 * 1024,
         .snapshot_after_bytes = 64 * 1024,
@@ -143,15 +147,24 @@ void few_nodes_start (few_nodes_t *self, uint32_t id)
     ck_assert_int_eq (sim_node_failure (node->node), 0);
 }
 
-void few_nodes_crash (few_nodes_t *self, uint32_t id)
+static void s_end (few_node_t *node, void (*end) (sim_node_t **))
 {
-    few_node_t *node = &self->nodes[id];
     if (node->node) {
         node->due = NULL;
         sim_clock_detach (node->clock);
-        sim_node_crash (&node->node);
+        end (&node->node);
         sim_clock_destroy (&node->clock);
     }
+}
+
+void few_nodes_crash (few_nodes_t *self, uint32_t id)
+{
+    s_end (&self->nodes[id], sim_node_crash);
+}
+
+void few_nodes_kill (few_nodes_t *self, uint32_t id)
+{
+    s_end (&self->nodes[id], sim_node_kill);
 }
 
 static int64_t s_next_ns (const few_node_t *node)

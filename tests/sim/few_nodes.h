@@ -27,6 +27,7 @@ typedef struct {
     const raft_call_t *due; // The call that the node is to make to itself next, or NULL.
     uint32_t extra_group;   // The node's settings list this group too, unless it is 0.
     uint64_t memory_max;    // For its next start; 0 means no limit.
+    uint64_t catch_up_rate; // Likewise.
 } few_node_t;
 
 struct few_nodes {
@@ -39,6 +40,7 @@ struct few_nodes {
     bool is_answered;                // The last request has its reply.
     uint32_t code;                   // Of that reply, without a sign.
     dt_buffer_t body;                // Of that reply.
+    char text[256];                  // The error message of the last reply to a client.
 };
 
 // A request. Its body is consumed.
@@ -56,6 +58,7 @@ void few_nodes_deinit (few_nodes_t *self);
 
 void few_nodes_start (few_nodes_t *self, uint32_t id);
 void few_nodes_crash (few_nodes_t *self, uint32_t id);
+void few_nodes_kill (few_nodes_t *self, uint32_t id); // The disk's cache survives.
 void few_nodes_pass (few_nodes_t *self, int64_t time_ms);
 
 // Cut or heal all paths to and from a node.
