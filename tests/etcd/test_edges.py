@@ -103,7 +103,11 @@ def test_a_transaction_returns_the_large_range_that_it_deletes(workspace: Worksp
 
 
 def test_a_large_range_shows_earlier_writes_but_not_later_ones(workspace: Workspace) -> None:
-    server = with_more_than_the_history(workspace)
+    # The rest of this range comes from the history, so all writes must fit in it.
+    program(workspace)
+    server = Gateway(workspace, workspace.node().endpoint).start()
+    for key in ("Y0", "Y1"):
+        server.ctl("put", key, stdin="v" * 600_000)
     put(server, "Y6", "old")
     put(server, "Y7", "old")
     ran = server.ctl("txn", stdin="\nput Y6 new\nget Y --prefix\nput Y7 new\n\n\n")

@@ -55,7 +55,7 @@ int dtctl_group_settings (dtctl_t *self, size_t from, dt_group_setting_t *wanted
 int dtctl_group_set (dtctl_t *self)
 {
     dt_group_setting_t wanted[DT_GROUP_SETTINGS_MAX];
-    uint32_t count;
+    uint32_t count = 0;
     int rc = dtctl_group_settings (self, 2, wanted, &count);
     rc = rc ? rc : dtctl_connect (self);
     if (rc != 0) {
