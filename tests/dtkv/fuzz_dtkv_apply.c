@@ -41,7 +41,7 @@ static bool s_is_modelled (const dt_entry_t *entry, const dtkv_limits_t *limits)
     const uint16_t operation = entry->operation;
     return dtkv_operation_validate (operation, entry->payload, entry->payload_bytes, limits) ==
                DTKV_CLIENT_REQ_ERROR ||
-           (operation < PROTOCOL_SUBTREE_MOVE &&
+           (operation < PROTOCOL_SUBTREE_CANCEL &&
             dtkv_operation_level (operation, entry->payload, entry->payload_bytes) < DT_LEVEL_TOPICS);
 }
 

@@ -15,7 +15,7 @@ import lib
 from dongting_client import KEYS_ONLY, RECURSIVE
 from lib import WAIT_S, Node, Workspace, check, check_equal, until
 
-SUBTREE_MOVE, SUBTREE_STATUS = 127, 129
+SUBTREE_MOVE, SUBTREE_STATUS = 141, 129
 COPYING, DONE, FAILED = 1, 4, 5
 GROUPS = "1,2,3"
 KEYS = [f"shop.orders.k{number:02}" for number in range(20)]

@@ -336,5 +336,13 @@ def test_a_client_that_reaches_only_a_follower_is_told_why_it_cannot_write(works
     follower.ctl("--endpoint", cluster.service[leader], "put", "a", "1")  # the advice works
 
 
+def test_a_request_that_a_released_library_has_withdrawn_does_nothing(workspace):
+    client = dongting.Client(workspace.node().endpoint)
+    client.put("app.k", b"v", dongting.PARENTS)
+    for withdrawn in 0, 127:
+        reply = client.wait(client.send(withdrawn, ["app", 4, 100, 65536]))  # the body of a list
+        check_equal(reply.code, 66, "UNKNOWN_OPERATION")
+
+
 if __name__ == "__main__":
     lib.main(globals())

@@ -6,7 +6,8 @@
 //
 // X (NAME, number, name, kind, right, entry, level, paths, inside, audit, space, "body")
 //
-//     number   1 .. 255. A number is never used again.
+//     number   1 .. 255. A number is never used again. 127 is not available: the C libraries of 0.1.0
+//              and 0.2.0 give it to a request that they withdraw, and leave its body as it is.
 //     name     For people and logs. The function dtkv_<name> carries out an operation of the tree.
 //     kind     Which part of a node takes the request: PROTOCOL_KIND_...
 //     right    The permission that the client needs: PROTOCOL_RIGHT_...
@@ -237,7 +238,7 @@ typedef enum {
        "[ path, value, session-id, flags ? ]") \
     X (FORGET,            116, forget,            WRITE,  OPERATE, NO,         ATTACHED, NONE,    GUARDED,     YES,    NONE,    \
        "[ index ]") \
-    X (SUBTREE_MOVE,      127, subtree_move,      WRITE,  OPERATE, NO,         SUBTREES, ONE,     NO,          YES,    NONE,    \
+    X (SUBTREE_MOVE,      141, subtree_move,      WRITE,  OPERATE, NO,         SUBTREES, ONE,     NO,          YES,    NONE,    \
        "[ path, target, holder, token ]; the token must not be 0") \
     X (SUBTREE_CANCEL,    128, subtree_cancel,    WRITE,  OPERATE, NO,         SUBTREES, NONE,    NO,          YES,    NONE,    \
        "[ token ]; the token must not be 0") \
