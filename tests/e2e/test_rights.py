@@ -404,6 +404,12 @@ BODIES: dict[str, Any] = {  # of all operations that take more than a path
     "session_get": [1],
     "subtree_move": [b"secret", 2, 0, 1],
     "subtree_cancel": [1],
+    "topic_set": [b"secret.t", 0, []],
+    "topic_trim": [PATH, 0],
+    "publish": [PATH, [[b"2"]]],
+    "topic_read": [PATH, 0, 0],
+    "position_set": [PATH, 0],
+    "topic_file_read": [1, 1, 0, 0, 1],
     "subtree_status": [],
     "subtree_check": [b"secret", 1, 2, 0],
 }
