@@ -159,7 +159,9 @@ def test_too_many_previous_values_are_refused_with_the_cause(workspace: Workspac
         server.ctl("del", "Y", "--prefix", "--prev-kv", code=None),
         server.ctl("txn", stdin="\ndel Y --prefix --prev-kv\n\n\n", code=None),
     ):
-        check("limit of 4 MiB" in ran.err, ran.err)
+        # etcd's clients recognise an error by its exact text.
+        check(ran.err.endswith("Error: etcdserver: request is too large\n"), ran.err)
+    until(lambda: "the reply would exceed" in server.log(), "the cause is logged")
     check_equal(server.json("get", "Y", "--prefix", "--keys-only")["count"], 6)
 
 

@@ -43,9 +43,6 @@ etcd_error_t etcd_error_of_result (const dt_result_t *result)
     if (result->code == DT_BATCH_TOO_LARGE && s_mentions (result, "transaction-work-max")) {
         return ETCD_ERROR_TOO_MUCH_WORK;
     }
-    if (result->code == DT_BATCH_TOO_LARGE && s_mentions (result, "the reply would exceed")) {
-        return ETCD_ERROR_REPLY_TOO_LARGE;
-    }
     return etcd_error_is_connection_limit (result) ? ETCD_ERROR_TOO_MANY_CONNECTIONS
                                                    : etcd_error_of (result->code);
 }

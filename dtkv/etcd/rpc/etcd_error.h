@@ -44,8 +44,6 @@
     X (TOO_DEEP, INVALID_ARGUMENT, "etcdserver: transactions can be nested at most 3 levels deep") \
     X (TOO_MUCH_WORK, INVALID_ARGUMENT,                                                            \
        "etcdserver: request is too large for the group's transaction-work-max")                    \
-    X (REPLY_TOO_LARGE, INVALID_ARGUMENT,                                                          \
-       "etcdserver: request is too large: its response would exceed the limit of 4 MiB")           \
     X (TOO_MANY_LEASES, RESOURCE_EXHAUSTED, "etcdserver: too many leases")                         \
     X (TOO_MANY_LEASED, RESOURCE_EXHAUSTED, "etcdserver: too many keys attached to one lease")     \
     X (TOO_MANY_WATCHES, RESOURCE_EXHAUSTED,                                                       \
