@@ -83,6 +83,11 @@ MountPoint = _error(44, "MOUNT_POINT", "the path is a mount point or contains on
 SpansGroups = _error(45, "SPANS_GROUPS", "the paths live in different groups")
 OverQuota = _error(46, "OVER_QUOTA", "over a quota")
 SessionExists = _error(47, "SESSION_EXISTS", "a session with that id is already open")
+IsTopic = _error(48, "IS_TOPIC", "the path is a topic, is inside one or contains one")
+NotTopic = _error(49, "NOT_TOPIC", "not a topic")
+Trimmed = _error(50, "TRIMMED", "the message at that offset has been deleted")
+BeyondEnd = _error(51, "BEYOND_END", "the offset is beyond the end of the topic")
+TopicFull = _error(52, "TOPIC_FULL", "the topic is full")
 Malformed = _error(64, "MALFORMED", "malformed message")
 ProtocolVersion = _error(65, "PROTOCOL_VERSION", "protocol version not supported")
 UnknownOperation = _error(66, "UNKNOWN_OPERATION", "unknown operation")
@@ -155,6 +160,11 @@ __all__ = [
     "SpansGroups",
     "OverQuota",
     "SessionExists",
+    "IsTopic",
+    "NotTopic",
+    "Trimmed",
+    "BeyondEnd",
+    "TopicFull",
     "Malformed",
     "ProtocolVersion",
     "UnknownOperation",
