@@ -117,6 +117,8 @@ export interface Node<V> {
   directory: boolean;
   temporary: boolean;
   lock: boolean;
+  /** Present for a topic, which is a directory, and for its consumers, which are keys. */
+  topic?: boolean;
 }
 
 export interface Stat<V> extends Node<V> {
@@ -182,6 +184,10 @@ export type Condition = { path: Path } & (
   | { exists: boolean }
   | { token: number }
   | { childVersion: number }
+  /** The next message of the topic gets this offset. */
+  | { topicEnd: number }
+  /** This consumer of the topic exists, and is at this offset. */
+  | { consumer: Path; position: number }
   | ({ range?: Range } & (
       | { version: number | Comparison<number> }
       | { index: number | Comparison<number> }
@@ -284,6 +290,103 @@ export interface Lock {
   [Symbol.asyncDispose](): Promise<void>;
 }
 
+/** When a topic deletes messages. A limit of 0, the default, means no limit. */
+export interface TopicSettings {
+  /** Delete messages that are older than this many ms. Minimum: 1000. */
+  keep?: number;
+  /** The limit on the topic's size. Minimum: 65536. */
+  maxBytes?: number;
+  maxMessages?: number;
+  /** Delete the messages that all consumers have passed. */
+  untilConsumed?: boolean;
+  /** At a limit, refuse new messages with TOPIC_FULL instead of deleting old ones. */
+  refuseWhenFull?: boolean;
+}
+
+export interface Topic extends Required<TopicSettings> {
+  path: string;
+  /** A topic that is removed and added again has a new id. */
+  id: number;
+  /** The offset of the oldest message. */
+  first: number;
+  /** The offset that the next message will get. */
+  end: number;
+  bytes: number;
+  /** When the newest message was published. */
+  time: Date;
+  /** By name: the offset of the next message to read, and when it was set. */
+  consumers: Map<string, { position: number; time: Date }>;
+}
+
+export interface SameTopic {
+  /** Fail with NOT_FOUND if the topic has been removed and added again since it had this id. */
+  topicId?: number;
+}
+
+export type GuardOptions = Omit<WriteOptions, 'parents' | 'previous'>;
+
+export interface MessageOptions {
+  key?: Value | null;
+  /** The order is kept, and names may repeat. */
+  headers?: Iterable<[Value, Value | null]> | Record<string, Value | null>;
+}
+
+/** A value alone, or a whole message. A Message that was read can be published as it is. */
+export type NewMessage = Value | null | ({ value: Value | null } & MessageOptions);
+
+export interface Message<V> {
+  /** null differs from an empty value. */
+  value: V | null;
+  key: V | null;
+  headers: [string, V | null][];
+  offset: number;
+  /** By the leader's clock. */
+  time: Date;
+}
+
+export interface ReaderOptions extends ReadOptions, SameTopic {
+  /** A number is an offset, and 'end' means only new messages. Default: 'first'. */
+  start?: 'first' | 'last' | 'end' | number | Date;
+  /** If this consumer exists, start at its position instead. Reading does not move the position. */
+  consumer?: Path;
+  /** Wait for new messages. Otherwise stop at the end that the topic had when the read began. */
+  follow?: boolean;
+  /** Ends the reader. To end only one wait, give a signal to `next`. */
+  signal?: AbortSignal;
+}
+
+export interface Reader<V> extends AsyncIterableIterator<Message<V>, undefined> {
+  /** The offset of the next message that you will get, once the reader has found its start. */
+  readonly position: number | undefined;
+  /** The id of the topic, once the reader has found its start. */
+  readonly topicId: number | undefined;
+  /** Find the start now. Otherwise the first `next` does that. */
+  ready(options?: { signal?: AbortSignal }): Promise<void>;
+  /** A wait that is aborted or fails takes no message and leaves the reader open. */
+  next(options?: { signal?: AbortSignal }): Promise<IteratorResult<Message<V>, undefined>>;
+  /** After a TrimmedError, accept the loss and continue after the missed messages. */
+  skip(): void;
+  close(): void;
+  [Symbol.asyncDispose](): Promise<void>;
+}
+
+/** Sends messages in order. It stops at the first failure, and every later call rejects with that error. */
+export interface Publisher {
+  /** This many messages, from the first on, have been acknowledged. */
+  readonly published: number;
+  /** After an OutcomeUnknownError, this many more messages may have been published, all or none. */
+  readonly uncertain: number;
+  /** The offset of the last acknowledged message. */
+  readonly lastOffset: number | undefined;
+  /** Queue a copy of a message. Await the call: it waits while about 2 MiB are unacknowledged. */
+  publish(value: Value | null, options?: MessageOptions): Promise<void>;
+  /** Wait until the messages queued so far are acknowledged. The signal ends only the wait. */
+  flush(options?: { signal?: AbortSignal }): Promise<void>;
+  /** Accept no more messages, and flush. */
+  close(options?: { signal?: AbortSignal }): Promise<void>;
+  [Symbol.asyncDispose](): Promise<void>;
+}
+
 type Entries = Iterable<[Path, Value]> | Record<string, Value>;
 
 export interface Store<V = Buffer> {
@@ -368,6 +471,46 @@ export interface Store<V = Buffer> {
 
   watch(path: Path, options?: WatchOptions): Changes<V>;
 
+  /** Create a topic. If it exists, the call fails with IS_TOPIC; with `existOk`, it applies the given settings. */
+  topicAdd(
+    path: Path,
+    options?: TopicSettings & GuardOptions & { existOk?: boolean; parents?: boolean },
+  ): Promise<{ index: number; created: boolean }>;
+  /** Change the given settings of a topic. */
+  topicSet(path: Path, options: TopicSettings & GuardOptions): Promise<{ index: number }>;
+  /** Fails with NOT_FOUND if the topic does not exist. */
+  topicGet(path: Path, options?: ReadOptions): Promise<Topic>;
+  /** The topics at and below a path, also behind mount points, sorted by path. */
+  topicList(path?: Path, options?: ReadOptions): Promise<Topic[]>;
+  /** Delete the messages before an offset, and return their number. */
+  topicTrim(path: Path, offset: number, options?: SameTopic & GuardOptions): Promise<number>;
+  /** Remove a topic with its messages and consumers. */
+  topicRemove(path: Path, options?: SameTopic & GuardOptions): Promise<{ index: number }>;
+  /** Append a message, and return its offset. Concurrent calls may be applied in any order. */
+  publish(
+    path: Path,
+    value: Value | null,
+    options?: MessageOptions & GuardOptions,
+  ): Promise<number>;
+  /** Append several messages atomically, and return the offset of the first. */
+  publishMany(path: Path, messages: Iterable<NewMessage>, options?: GuardOptions): Promise<number>;
+  /** The options apply to each of the publisher's requests, so an aborted signal stops it. */
+  publisher(path: Path, options?: Omit<GuardOptions, 'encoding'>): Publisher;
+  /** The messages of a topic, in order. The reader continues at another node after a failure. */
+  read(path: Path, options?: ReaderOptions): Reader<V>;
+  /** Create or move a consumer. `offset` is that of the next message to read. */
+  positionSet(
+    path: Path,
+    consumer: Path,
+    offset: number,
+    options?: SameTopic & GuardOptions,
+  ): Promise<{ index: number }>;
+  positionRemove(
+    path: Path,
+    consumer: Path,
+    options?: SameTopic & GuardOptions,
+  ): Promise<{ index: number }>;
+
   /** Wait for a lock. */
   lock(path: Path, options?: LockOptions): Promise<Lock>;
   /** Acquire a lock if it is free, and return undefined otherwise. */
@@ -393,7 +536,10 @@ export interface Store<V = Buffer> {
 
   /** A session of this store has expired, so the keys that it wrote with `owned` are gone. */
   on(event: 'lost', listener: () => void): this;
-  /** Ends the calls in flight, releases the locks and removes the owned keys. */
+  /**
+   * Flushes the publishers, ends the calls in flight, releases the locks and removes the owned keys. It then rejects if
+   * a publisher has failed and no call has reported that yet.
+   */
   close(): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;
 }
@@ -442,6 +588,16 @@ export const op: {
   ): Operation<Replaced<any> | false>;
   increment(path: Path, delta?: number | bigint): Operation<bigint>;
   touch(path: Path, ttl: number): Operation<{ index: number }>;
+  topicGet(path: Path): Operation<Topic>;
+  publish(path: Path, value: Value | null, options?: MessageOptions): Operation<number>;
+  publishMany(path: Path, messages: Iterable<NewMessage>): Operation<number>;
+  positionSet(
+    path: Path,
+    consumer: Path,
+    offset: number,
+    options?: SameTopic,
+  ): Operation<{ index: number }>;
+  positionRemove(path: Path, consumer: Path, options?: SameTopic): Operation<{ index: number }>;
   /** Transactions can be nested three deep. Nested conditions are also evaluated before any operation runs. */
   transaction(branches: Branches): Operation<Outcome>;
 };
@@ -455,6 +611,11 @@ export class DongtingError extends Error {
 
 /** A write that may or may not have happened. */
 export class OutcomeUnknownError extends DongtingError {}
+
+/** Messages were deleted before a reader got them. The code is TRIMMED. */
+export class TrimmedError extends DongtingError {
+  readonly missed: number;
+}
 
 /** The numbers of the result codes, by name. */
 export const codes: Readonly<Record<string, number>>;

@@ -51,3 +51,20 @@ export function pause(delay, signal) {
     return () => clearTimeout(timer);
   });
 }
+
+/** Callers that wait for the same recurring event. Unlike a promise, it keeps nothing of an aborted wait. */
+export class Waiters {
+  /** @type {Set<() => void>} */ #waiting = new Set();
+
+  /** @param {AbortSignal} [signal] */
+  wait(signal) {
+    return until(signal, (wake) => {
+      this.#waiting.add(wake);
+      return () => void this.#waiting.delete(wake);
+    });
+  }
+
+  wake() {
+    for (const wake of this.#waiting) wake();
+  }
+}

@@ -33,3 +33,13 @@ export class OutcomeUnknownError extends DongtingError {
     this.name = 'OutcomeUnknownError';
   }
 }
+
+/** Messages were deleted before a reader got them. */
+export class TrimmedError extends DongtingError {
+  /** @param {string} details @param {number} missed how many */
+  constructor(details, missed) {
+    super(codes.TRIMMED, details);
+    this.name = 'TrimmedError';
+    this.missed = missed;
+  }
+}

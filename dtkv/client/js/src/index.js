@@ -1,4 +1,4 @@
-export { DongtingError, OutcomeUnknownError, codes } from './errors.js';
-export * as op from './operations.js';
+export { DongtingError, OutcomeUnknownError, TrimmedError, codes } from './errors.js';
+export * as op from './op.js';
 export { WISHED } from './operations.js';
 export { connect } from './store.js';

@@ -45,6 +45,7 @@ export const WISHED = 1n << 63n;
 // What a node is.
 const DIRECTORY = 1;
 const MOUNT = 8;
+const TOPIC = 32;
 
 /** The options that each operation honours. `parents` is true of one that creates nothing, whatever its value. */
 const honoured = {
@@ -101,7 +102,7 @@ const making = (operation, options) =>
   flags(operation, options) | (options.parents === undefined ? bits.parents : 0);
 
 /** @param {unknown} value @param {string} what */
-function whole(value, what) {
+export function whole(value, what) {
   if (isWhole(value)) return value;
   throw new TypeError(`${what} must be a non-negative integer, not ${value}`);
 }
@@ -114,6 +115,13 @@ function checked(value, what) {
 
 /** @param {Path} path */
 export const text = (path) => toText(checked(path, 'a path'));
+
+/** @param {unknown} consumer */
+export function consumerName(consumer) {
+  const name = toText(checked(consumer, 'a consumer'));
+  if (name && !name.includes('.')) return name;
+  throw new TypeError(`a consumer must be a name without dots, not "${name}"`);
+}
 
 /** @param {Value | null} bytes */
 const data = (bytes) => checked(bytes, 'a value');
@@ -160,6 +168,12 @@ export function bareNode([kind, bytes], encoding) {
 /** A node as users see it. @param {any} item @param {BufferEncoding} [encoding] */
 export function node(item, encoding) {
   if (!item) return undefined;
+  const result = nodeWithMeta(item, encoding);
+  return item[0] & TOPIC ? { ...result, topic: true } : result;
+}
+
+/** @param {any} item @param {BufferEncoding} [encoding] */
+function nodeWithMeta(item, encoding) {
   const result = bareNode(item, encoding);
   const meta = item[2];
   if (!meta) return result;
@@ -507,7 +521,15 @@ export function removeMany(paths, options = {}) {
 }
 
 /** Number and operand of what a transaction asks. @type {Record<string, number>} */
-const conditions = { version: 2, index: 3, value: 4, token: 5, childVersion: 6, createIndex: 7 };
+const conditions = {
+  version: 2,
+  index: 3,
+  value: 4,
+  token: 5,
+  childVersion: 6,
+  createIndex: 7,
+  topicEnd: 10,
+};
 
 // What can be compared, and how, in the order of the protocol's numbers.
 const fields = ['version', 'index', 'createIndex', 'value', 'owner'];
@@ -546,6 +568,11 @@ function warnOfUndefinedRange() {
 
 /** @param {Condition & { range?: Range }} condition */
 function holds(condition) {
+  if ('position' in condition) {
+    know(condition, ['path', 'consumer', 'position']);
+    const { path, consumer, position } = condition;
+    return [11, `${text(path)}.${consumerName(consumer)}`, operandOf('position', position)];
+  }
   const { path, range, ...asked } = condition;
   if (range === undefined && 'range' in condition) warnOfUndefinedRange();
   const [[name, operand] = ['', undefined], ...more] = Object.entries(asked);

@@ -64,6 +64,21 @@ const KINDS = new Map(
     value: BYTES,
     key: [BYTES[0], (value) => value === null || isBytes(value)],
     keyFile: ['a path', (value) => value === null || isBytes(value) || value instanceof URL],
+    ...Object.fromEntries(
+      ['keep', 'maxBytes', 'maxMessages', 'topicId'].map((name) => [name, WHOLE]),
+    ),
+    ...Object.fromEntries(
+      ['untilConsumed', 'refuseWhenFull', 'existOk', 'follow'].map((name) => [name, FLAG]),
+    ),
+    start: [
+      "'first', 'last', 'end', an offset or a Date",
+      (value) =>
+        ['first', 'last', 'end'].includes(value) ||
+        isWhole(value) ||
+        (value instanceof Date && !Number.isNaN(value.getTime())),
+    ],
+    consumer: BYTES,
+    headers: CHECKED_WHERE_USED,
     range: CHECKED_WHERE_USED,
     guard: CHECKED_WHERE_USED,
   }),
@@ -241,4 +256,14 @@ export function guardsOf(options) {
     );
   }
   return /** @type {{ path: string, token: number }[]} */ (guards);
+}
+
+/** The protocol's options of a read. @param {import('../index.js').Options} options */
+export function reading({ stale, minIndex }) {
+  if (!stale && minIndex === undefined) return undefined;
+  const map = new Map();
+  if (minIndex !== undefined) map.set(4, minIndex);
+  if (stale) map.set(5, 2);
+  if (typeof stale === 'number') map.set(8, stale);
+  return map;
 }

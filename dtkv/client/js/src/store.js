@@ -9,7 +9,10 @@ import { DongtingError, codes } from './errors.js';
 import { keyOfFile, keyOfText } from './key_source.js';
 import { acquire, contender } from './lock.js';
 import * as op from './operations.js';
-import { checkOptions, guardsOf, optionsAt, ownOptions } from './options.js';
+import { checkOptions, guardsOf, optionsAt, ownOptions, reading } from './options.js';
+import { Publisher } from './publisher.js';
+import { Reader } from './reader.js';
+import * as topics from './topics.js';
 import { encode, toText } from './wire.js';
 
 /** @import { ConnectOptions, ListOptions, LockOptions, Options, Path, Store as Interface } from '../index.js' */
@@ -18,16 +21,17 @@ import { encode, toText } from './wire.js';
 const GUARDED = 94;
 const SEMAPHORE = 2;
 const LISTING = ['recursive', 'absentOk', 'values', 'meta', 'range', 'reverse', 'at'];
-
-/** The protocol's options of a read. @param {Options} options */
-function reading({ stale, minIndex }) {
-  if (!stale && minIndex === undefined) return undefined;
-  const map = new Map();
-  if (minIndex !== undefined) map.set(4, minIndex);
-  if (stale) map.set(5, 2);
-  if (typeof stale === 'number') map.set(8, stale);
-  return map;
-}
+const READING = [
+  'start',
+  'consumer',
+  'follow',
+  'topicId',
+  'stale',
+  'minIndex',
+  'timeout',
+  'encoding',
+  'signal',
+];
 
 /** @template T @param {T[]} items @param {AbortSignal | undefined} signal */
 function* unlessAborted(items, signal) {
@@ -46,6 +50,8 @@ export class Store extends EventEmitter {
   #encoding;
   #timeout;
   #ttl;
+  /** @type {import('./publisher.js').Publishers} */
+  #publishers = { unsettled: new Set(), closing: false };
 
   /**
    * @param {string[]} addresses
@@ -68,8 +74,12 @@ export class Store extends EventEmitter {
   }
 
   /** @returns {Promise<void>} */
-  close() {
-    return this.#client.close();
+  async close() {
+    this.#publishers.closing = true;
+    const flushes = [...this.#publishers.unsettled].map((publisher) => publisher.close());
+    if (flushes.length) await Promise.allSettled(flushes);
+    await this.#client.close();
+    await Promise.all(flushes);
   }
 
   /** @returns {Promise<void>} */
@@ -366,6 +376,92 @@ export class Store extends EventEmitter {
   /** @type {Interface<any>['status']} */
   status() {
     return this.#run((own) => op.status(own), arguments, 0);
+  }
+
+  /** @type {Interface<any>['topicAdd']} */
+  topicAdd(path) {
+    return this.#run((own) => topics.topicAdd(path, own), arguments, 1);
+  }
+
+  /** @type {Interface<any>['topicSet']} */
+  topicSet(path) {
+    return this.#run((own) => topics.topicSet(path, own), arguments, 1);
+  }
+
+  /** @type {Interface<any>['topicGet']} */
+  topicGet(path) {
+    return this.#run((own) => topics.topicGet(path, own), arguments, 1);
+  }
+
+  /** @type {Interface<any>['topicTrim']} */
+  topicTrim(path, offset) {
+    return this.#run((own) => topics.topicTrim(path, offset, own), arguments, 2);
+  }
+
+  /** @type {Interface<any>['topicRemove']} */
+  topicRemove(path) {
+    return this.#run((own) => topics.topicRemove(path, own), arguments, 1);
+  }
+
+  /** @type {Interface<any>['publish']} */
+  publish(path, value) {
+    return this.#run((own) => topics.publish(path, value, own), arguments, 2);
+  }
+
+  /** @type {Interface<any>['publishMany']} */
+  publishMany(path, messages) {
+    return this.#run((own) => topics.publishMany(path, messages, own), arguments, 2);
+  }
+
+  /** @type {Interface<any>['positionSet']} */
+  positionSet(path, consumer, offset) {
+    return this.#run((own) => topics.positionSet(path, consumer, offset, own), arguments, 3);
+  }
+
+  /** @type {Interface<any>['positionRemove']} */
+  positionRemove(path, consumer) {
+    return this.#run((own) => topics.positionRemove(path, consumer, own), arguments, 2);
+  }
+
+  /** @type {Interface<any>['topicList']} */
+  async topicList(top = '') {
+    let options = optionsAt(arguments, 1);
+    /** @type {Map<string, import('../index.js').Topic>} */ const found = new Map();
+    const paths = [op.text(top)];
+    for (const path of paths) {
+      for (let after = ''; ;) {
+        const page = await this.#run((own) => topics.topicPage(path, after, own), [options], 0);
+        for (const topic of page.topics) found.set((after = topic.path), topic);
+        if (!page.more) break;
+      }
+      /** @type {Set<string>} */ const mounts = new Set();
+      await this.#mounts(path, { ...options, recursive: true }, mounts).catch((error) => {
+        if (![codes.NOT_FOUND, codes.PARENT_NOT_DIR].includes(error?.number)) throw error;
+      });
+      for (const name of mounts) paths.push(path ? `${path}.${name}` : name);
+      options = { ...options, minIndex: undefined }; // an index of one group means nothing in another
+    }
+    return [...found.values()].sort((a, b) => (a.path < b.path ? -1 : 1));
+  }
+
+  /** @type {Interface<any>['read']} */
+  read(path) {
+    const options = optionsAt(arguments, 1);
+    checkOptions('read', options, READING);
+    const { timeout = this.#timeout, encoding = this.#encoding } = options;
+    return new Reader(this.#client, op.text(path), { ...options, timeout, encoding });
+  }
+
+  /** @type {Interface<any>['publisher']} */
+  publisher(path) {
+    const given = optionsAt(arguments, 1);
+    checkOptions('publisher', given, ['guard', 'timeout', 'signal']);
+    guardsOf(given);
+    given.signal?.throwIfAborted();
+    const [at, options] = [op.text(path), { ...given }];
+    return new Publisher(this.#publishers, (batch) =>
+      this.#run(() => topics.publishing(at, batch), [options], 0),
+    );
   }
 
   /** @type {Interface<any>['watch']} */

@@ -38,4 +38,15 @@ await store.put('a', 1);
 // @ts-expect-error: no such option
 await store.put('a', '1', { parent: true });
 
+for await (const { value, offset } of texts.read('t', { start: new Date(), follow: true })) {
+  await texts.transaction({
+    if: [{ path: 't', consumer: 'c', position: offset }],
+    then: [op.positionSet('t', 'c', offset + 1), op.publish('u', value?.trim() ?? null)],
+  });
+}
+// @ts-expect-error: no such start
+store.read('t', { start: 'latest' });
+// @ts-expect-error: a position belongs to a consumer
+await store.transaction({ if: [{ path: 't', position: 1 }] });
+
 export { stat, sum, text, value };

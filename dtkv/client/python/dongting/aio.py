@@ -34,18 +34,26 @@ from .keys import KeyFile
 from .listing import Listing
 from .lock import Lock as LockCore
 from .operations import Node, Request
+from .publisher import Publisher as PublisherCore
+from .reader import Reader as ReaderCore
 from .shell import (
+    Cursor,
     Endpoints,
     Guard,
     Position,
     Process,
+    Progress,
     View,
+    check_publishers,
     dressed,
+    keeping,
     open_with,
     release_timeout,
     result_of,
 )
 from .sockets import Sockets
+from .topic_listing import list_topics
+from .topics import Message, Topic
 from .watch import Change, Watch as WatchCore
 
 if TYPE_CHECKING:
@@ -204,6 +212,15 @@ def _listing(
     return dressed(list, make, 2)
 
 
+def _reading(
+    make: Callable[Concatenate[Engine, Options, P], ReaderCore]
+) -> Callable[Concatenate[Store, P], Reader]:
+    def read(self: Store, /, *arguments: P.args, **named: P.kwargs) -> Reader:
+        return Reader(self, make(self._runner.engine, self._options, *arguments, **named))
+
+    return dressed(read, make, 2)
+
+
 def _watching(
     make: Callable[Concatenate[Engine, P], WatchCore]
 ) -> Callable[Concatenate[Store, P], Watch]:
@@ -248,12 +265,24 @@ class Store(View):
             engine.wait_lost(timeout, path), lambda lost: engine.keep_loss(lost, path)
         )
 
+    async def topic_list(self, path: do.Text = "") -> List[Topic]:
+        """Return the topics at and below a path, also behind mount points, sorted by path."""
+        return await self._runner.wait(
+            list_topics(self._runner.engine, self._options, do.to_path(path))
+        )
+
+    def publisher(self, path: do.Text) -> Publisher:
+        """Make a publisher, which sends many messages to a topic in order without waiting for each."""
+        return Publisher(self, PublisherCore(self._runner.engine, self._options, path))
+
     async def close(self) -> None:
         """Close the store's sessions and connections. This releases its locks and removes its owned keys.
 
-        It takes a second at most. A cancellation is raised only afterwards.
+        Publishers are flushed first. If one has failed and no call has raised its error yet, this call raises it.
+        The rest takes a second at most. A cancellation is raised only afterwards.
         """
         await self._runner.stop()
+        check_publishers(self._runner.engine)
 
     async def __aenter__(self) -> Store:
         return self
@@ -264,7 +293,8 @@ class Store(View):
         error: Optional[BaseException],
         trace: Optional[TracebackType],
     ) -> None:
-        await self.close()
+        with keeping(error):
+            await self.close()
 
     ping = _doing(do.ping)
     status = _doing(do.status)
@@ -294,6 +324,16 @@ class Store(View):
     holder = _doing(do.holder)
     command = _doing(do.command)
     query = _doing(do.query)
+    topic_add = _doing(do.topic_add)
+    topic_set = _doing(do.topic_set)
+    topic_get = _doing(do.topic_get)
+    topic_trim = _doing(do.topic_trim)
+    topic_remove = _doing(do.topic_remove)
+    publish = _doing(do.publish)
+    publish_many = _doing(do.publish_many)
+    position_set = _doing(do.position_set)
+    position_remove = _doing(do.position_remove)
+    read = _reading(ReaderCore)
     list = _listing(Listing)
     watch = _watching(WatchCore)
     lock = _locking(LockCore)
@@ -314,6 +354,92 @@ class Nodes:
 
     async def aclose(self) -> None:
         self._core.close()
+
+
+class Reader(Cursor):
+    """The iterator that `Store.read` returns. After an error or a cancelled wait it continues where it stopped."""
+
+    def __init__(self, store: Store, core: ReaderCore) -> None:
+        super().__init__(core)
+        self._store = store
+
+    async def next(self, timeout: float = FOREVER) -> Optional[Message]:
+        """Return the next message, or None if none arrives within `timeout` seconds or the reader has `ended`."""
+        deadline = clock.now() + to_seconds("timeout", timeout)
+        try:
+            message = await self._store._runner.take(
+                self._core.messages, lambda: self._core.fill(deadline)
+            )
+        except StopAsyncIteration:
+            return None
+        return message
+
+    def __aiter__(self) -> Reader:
+        return self
+
+    async def __anext__(self) -> Message:
+        return await self._store._runner.take(self._core.messages, self._core.fill)
+
+    def close(self) -> None:
+        """End the iteration, also for a caller that is waiting for a message."""
+        self._store._runner.clean_up(self._core.close)
+
+    async def __aenter__(self) -> Reader:
+        """Find the start now. Without `with`, the first wait for a message does that."""
+        await self._store._runner.wait(self._core.begin())
+        return self
+
+    async def __aexit__(
+        self,
+        kind: Optional[Type[BaseException]],
+        error: Optional[BaseException],
+        trace: Optional[TracebackType],
+    ) -> None:
+        self.close()
+
+
+class Publisher(Progress):
+    """Sends messages in order. It stops at the first failure, and every later call raises that error."""
+
+    def __init__(self, store: Store, core: PublisherCore) -> None:
+        super().__init__(core)
+        self._store = store
+
+    async def publish(
+        self, value: Optional[do.Text], *, key: Optional[do.Text] = None, headers: do.Headers = ()
+    ) -> None:
+        """Queue a message. This waits only while about 2 MiB are unacknowledged."""
+        runner, fields = self._store._runner, do.to_fields(value, key, headers)
+        runner.check()
+        while not self._core.add(fields):
+            await runner.wait(self._core.space())
+        if not self._core.sending:
+            runner.post(self._core.start)
+
+    async def flush(self) -> None:
+        """Wait until the messages queued so far are acknowledged."""
+        if self._core.has_pending():
+            await self._store._runner.wait(self._core.drain())
+        self._core.check()
+
+    async def close(self) -> None:
+        """Accept no more messages, and flush."""
+        self._core.closed = True
+        await self.flush()
+
+    async def __aenter__(self) -> Publisher:
+        return self
+
+    async def __aexit__(
+        self,
+        kind: Optional[Type[BaseException]],
+        error: Optional[BaseException],
+        trace: Optional[TracebackType],
+    ) -> None:
+        self._core.closed = True
+        if error is None or isinstance(error, Exception):  # Ctrl-C and cancellations do not wait
+            with keeping(error):
+                await self.flush()
 
 
 class Watch(Position):
@@ -464,4 +590,4 @@ class connect:
         trace: Optional[TracebackType],
     ) -> None:
         if self._store:
-            await self._store.close()
+            await self._store.__aexit__(kind, error, trace)

@@ -166,6 +166,7 @@ class Call:
             )
         left = self.deadline - engine.kernel.now
         sent = engine.kernel.now
+        patience = ATTEMPT_S + self.options.wait
         self.in_flight = True
         reply = await engine.links.ask(
             link,
@@ -174,13 +175,13 @@ class Call:
             self.group,
             left,
             options,
-            min(left, ATTEMPT_S) if self.request.numbered else left,
+            min(left, patience) if self.request.numbered else left,
             self.lane,
         )
         self.in_flight = False
         if reply is None:
             engine.links.leave(self.group, link)
-            if link.heard <= sent and engine.kernel.now - sent >= ATTEMPT_S:
+            if link.heard <= sent and engine.kernel.now - sent >= patience:
                 engine.links.closed_by(link, "silent")
             if not self.request.numbered:
                 return Reply(OUTCOME_UNKNOWN, 0, None, {3: "no answer from the node"})

@@ -27,6 +27,7 @@ from .places import Places
 from .session import Session
 
 if TYPE_CHECKING:
+    from .publisher import Publisher
     from .watch import Watch
 
 T = TypeVar("T")
@@ -50,6 +51,9 @@ class Options(NamedTuple):
     ] = ()  # locks and their tokens, without which writes are refused
     stale: Optional[float] = None  # reads may show a state so many seconds old, from any node
     min_index: int = 0  # reads wait until the node knows the write of this index
+    wait: float = (
+        0.0  # the node may hold the request for this many seconds without counting as silent
+    )
 
 
 class Engine:
@@ -74,6 +78,8 @@ class Engine:
         self.group = group
         self.session_ttl = to_ms(session_ttl, "session_ttl") / 1000
         self.closed = False
+        self.closing = False  # publishers accept no more messages
+        self.publishers: Set[Publisher] = set()  # those that are sending, or have failed unnoticed
         self._sessions: Dict[Tuple[int, int], Session] = {}  # by group and lane
         self.watches: Set[Watch] = set()  # those that have not ended
         self._gate = Gate(self.kernel, UNDER_WAY)
@@ -217,9 +223,12 @@ class Engine:
             raise error_of(DENIED if refused else TIMEOUT, f"cannot connect: {text}")
 
     async def close(self) -> None:
-        """End what is under way, the watches, and the sessions with all they own."""
-        if self.closed:
+        """Flush the publishers. Then end what is under way, the watches, and the sessions with all they own."""
+        if self.closing:
             return
+        self.closing = True
+        for publisher in self.publishers.copy():
+            await publisher.drain()
         self.closed = True
         began = self.kernel.now
         self._next_loss.resolve(None)

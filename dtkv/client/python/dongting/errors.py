@@ -15,6 +15,7 @@ class DongtingError(Exception):
     code = ERROR
     name = "ERROR"
     text = "error"
+    missed = 0  # for Trimmed: how many messages were deleted before the reader got them
 
     def __init__(self, message: str = "") -> None:
         super().__init__(message or self.text)

@@ -28,6 +28,7 @@ import msgpack
 from . import errors
 from .arguments import to_default_flag, to_flag, to_items, to_list, to_ms, to_number
 from .codes import BATCH_TOO_LARGE, CAS_MISMATCH, DIR_EXISTS, NOT_FOUND, NOT_TEMP_NODE, VALUE_EXISTS
+from .topics import Consumer, Message, Topic
 
 T = TypeVar("T")
 Text = Union[str, bytes]
@@ -55,6 +56,8 @@ RANGE_LIST, RANGE_REMOVE, PUT_ATTACHED, SESSION_OPEN_AS, SESSION_GET, FORGET = (
     115,
     116,
 )
+TOPIC_SET, TOPIC_REMOVE, TOPIC_TRIM, TOPIC_GET, TOPIC_LIST = 132, 133, 134, 135, 136
+PUBLISH, TOPIC_READ, POSITION_SET = 137, 138, 139
 
 (
     PARENTS,
@@ -191,6 +194,11 @@ class Node(NamedTuple):
     @property
     def is_attached(self) -> bool:
         return bool(self.flags & 16)
+
+    @property
+    def is_topic(self) -> bool:
+        """True for a topic, which is a directory, and for its consumers, which are keys."""
+        return bool(self.flags & 32)
 
 
 class Range(NamedTuple):
@@ -734,6 +742,188 @@ def forget(index: int) -> Request[None]:
     return Request(FORGET, [to_number("index", index)], _nothing)
 
 
+# --- topics --------------------------------------------------------------------------------------
+
+Headers = Union[Mapping[str, Optional[Text]], Iterable[Tuple[Text, Optional[Text]]]]
+Fields = List[
+    Optional[bytes]
+]  # a message as it is sent: value, key, and the names and values of headers
+
+_ADD_OR_CHANGE, _ADD, _CHANGE = range(3)
+
+
+def _to_field(name: str, value: Optional[Text]) -> Optional[bytes]:
+    if value is not None and not isinstance(value, (str, bytes, bytearray, memoryview)):
+        raise TypeError(f"{name} must be str, bytes or None, not {type(value).__name__}")
+    return None if value is None else to_value(value)
+
+
+def to_fields(value: Optional[Text], key: Optional[Text], headers: Headers) -> Fields:
+    fields = [_to_field("a value", value), _to_field("key", key)]
+    pairs: Iterable[Any] = headers.items() if hasattr(headers, "items") else headers
+    for pair in to_items("headers", pairs, "(name, value)"):
+        if (
+            not isinstance(pair, (tuple, list))
+            or len(pair) != 2
+            or not isinstance(pair[0], (str, bytes))
+        ):
+            raise TypeError(f"headers must contain (name, value) pairs, not {pair!r}")
+        fields += [to_value(pair[0]), _to_field("a header's value", pair[1])]
+    return fields
+
+
+def to_message(offset: int, item: Sequence[Any]) -> Message:
+    value, *rest = item[1]
+    headers = tuple(zip(map(to_text, rest[1::2]), rest[2::2])) if len(rest) > 1 else ()
+    return Message(value, rest[0] if rest else None, headers, offset, item[0])
+
+
+def to_topic(path: bytes, topic: Sequence[Any]) -> Topic:
+    keep_ms, max_bytes, max_messages, until_consumed, refuse_when_full = topic[5][:5]
+    settings = keep_ms / 1000, max_bytes, max_messages, bool(until_consumed), bool(refuse_when_full)
+    consumers = {to_text(item[0]): Consumer(*item[1:3]) for item in topic[6]}
+    return Topic._make([to_text(path), *topic[:5], *settings, consumers])
+
+
+def to_consumer(name: Text) -> bytes:
+    if not isinstance(name, (str, bytes)):
+        raise TypeError(f"consumer must be str or bytes, not {type(name).__name__}")
+    if not name or b"." in to_path(name):
+        raise ValueError(f"consumer must be a name without dots, not {name!r}")
+    return to_path(name)
+
+
+def _consumer_path(path: Text, consumer: Text) -> bytes:
+    return to_path(path) + b"." + to_consumer(consumer)
+
+
+def _settings(
+    keep: Optional[float],
+    max_bytes: Optional[int],
+    max_messages: Optional[int],
+    until_consumed: Optional[bool],
+    refuse_when_full: Optional[bool],
+) -> List[Optional[int]]:
+    if isinstance(keep, bool):  # True would delete messages after one second
+        raise TypeError(f"keep must be a number of seconds, not {keep}")
+    return [
+        None if keep is None else 0 if keep == 0 else to_ms(keep, "keep"),
+        None if max_bytes is None else to_number("max_bytes", max_bytes),
+        None if max_messages is None else to_number("max_messages", max_messages),
+        None if until_consumed is None else int(to_flag("until_consumed", until_consumed)),
+        None if refuse_when_full is None else int(to_flag("refuse_when_full", refuse_when_full)),
+    ]
+
+
+def topic_add(
+    path: Text,
+    *,
+    keep: Optional[float] = None,
+    max_bytes: Optional[int] = None,
+    max_messages: Optional[int] = None,
+    until_consumed: Optional[bool] = None,
+    refuse_when_full: Optional[bool] = None,
+    exist_ok: bool = False,
+    parents: bool = True,
+) -> Request[bool]:
+    """Create a topic, and return whether it is new. Without settings, it keeps messages until it is trimmed.
+
+    keep: delete messages that are older than this many seconds; at least 1.
+    max_bytes: the limit on the topic's size; at least 65536.
+    max_messages: the limit on the number of messages.
+    until_consumed: delete the messages that all consumers have passed.
+    refuse_when_full: at a limit, refuse new messages with TopicFull instead of deleting old ones.
+    exist_ok: if the topic exists, apply the given settings to it instead of raising IsTopic.
+    """
+    key, mode = to_path(path), _ADD_OR_CHANGE if to_flag("exist_ok", exist_ok) else _ADD
+    settings = _settings(keep, max_bytes, max_messages, until_consumed, refuse_when_full)
+    return Request(
+        TOPIC_SET,
+        [key, mode, settings, _parents(parents)],
+        lambda reply: reply.code == 0,
+        places=[key],
+    )
+
+
+def topic_set(
+    path: Text,
+    *,
+    keep: Optional[float] = None,
+    max_bytes: Optional[int] = None,
+    max_messages: Optional[int] = None,
+    until_consumed: Optional[bool] = None,
+    refuse_when_full: Optional[bool] = None,
+) -> Request[None]:
+    """Change the given settings of a topic; see `topic_add`. 0 removes a limit."""
+    key = to_path(path)
+    settings = _settings(keep, max_bytes, max_messages, until_consumed, refuse_when_full)
+    return Request(TOPIC_SET, [key, _CHANGE, settings], _nothing, places=[key])
+
+
+def topic_get(path: Text) -> Request[Topic]:
+    """Return the offsets, settings and consumers of a topic. Raises NotFound if it does not exist."""
+    key = to_path(path)
+    return Request(
+        TOPIC_GET, [key], lambda reply: to_topic(key, reply.body), places=[key], reads=True
+    )
+
+
+def topic_trim(path: Text, offset: int, *, topic_id: int = 0) -> Request[int]:
+    """Delete the messages before an offset, and return their number. `topic_id` is as for `position_set`."""
+    key = to_path(path)
+    body = [key, to_number("offset", offset), to_number("topic_id", topic_id)]
+    return Request(TOPIC_TRIM, body, lambda reply: int(reply.body), places=[key])
+
+
+def topic_remove(path: Text, *, topic_id: int = 0) -> Request[None]:
+    """Remove a topic with its messages and consumers. Raises NotFound if it does not exist, or has another id."""
+    key = to_path(path)
+    return Request(TOPIC_REMOVE, [key, to_number("topic_id", topic_id)], _nothing, places=[key])
+
+
+def publishing(path: bytes, messages: List[Fields]) -> Request[int]:
+    """The request for messages that `to_fields` has checked."""
+    return Request(PUBLISH, [path, messages], lambda reply: int(reply.body), places=[path])
+
+
+def publish(
+    path: Text, value: Optional[Text], *, key: Optional[Text] = None, headers: Headers = ()
+) -> Request[int]:
+    """Append a message to a topic, and return its offset. `headers` is a dict, or a list of (name, value) pairs."""
+    return publishing(to_path(path), [to_fields(value, key, headers)])
+
+
+def publish_many(path: Text, messages: Iterable[Union[None, Text, Message]]) -> Request[int]:
+    """Append several messages atomically, and return the offset of the first. Each is a value or a Message."""
+    if isinstance(messages, (Message, Mapping)):
+        raise TypeError(f"messages must be a list, not {type(messages).__name__}")
+    batch = [
+        to_fields(*item[:3]) if isinstance(item, Message) else to_fields(item, None, ())
+        for item in to_items("messages", messages, '"a", "b"')
+    ]
+    if not batch:
+        raise ValueError("messages must contain at least one message")
+    return publishing(to_path(path), batch)
+
+
+def position_set(path: Text, consumer: Text, offset: int, *, topic_id: int = 0) -> Request[None]:
+    """Create or move a consumer of a topic. `offset` is that of the next message to read.
+
+    topic_id: raise NotFound if the topic has been removed and added again since it had this id.
+    """
+    key = _consumer_path(path, consumer)
+    body = [key, to_number("offset", offset), to_number("topic_id", topic_id)]
+    return Request(POSITION_SET, body, _nothing, places=[key])
+
+
+def position_remove(path: Text, consumer: Text, *, topic_id: int = 0) -> Request[None]:
+    """Remove a consumer of a topic. Raises NotFound if it does not exist. `topic_id` is as for `position_set`."""
+    key = _consumer_path(path, consumer)
+    return Request(
+        POSITION_SET, [key, None, to_number("topic_id", topic_id)], _nothing, places=[key]
+    )
+
+
 # --- sessions with client-chosen ids -----------------------------------------------------------
 
 
@@ -844,6 +1034,16 @@ class If:
     def value(cls, path: Text, value: Text) -> "If":
         """The key exists and has this value."""
         return cls(4, path, to_value(value))
+
+    @classmethod
+    def topic_end(cls, path: Text, offset: int) -> "If":
+        """The next message of the topic gets this offset."""
+        return cls(10, path, to_number("offset", offset))
+
+    @classmethod
+    def position(cls, path: Text, consumer: Text, offset: int) -> "If":
+        """This consumer of the topic exists, and is at this offset."""
+        return cls(11, _consumer_path(path, consumer), to_number("offset", offset))
 
     @classmethod
     def compare(

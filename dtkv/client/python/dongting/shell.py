@@ -1,19 +1,34 @@
 """What both shells share: how a store is opened, and how the engine's work becomes their methods."""
 
+import contextlib
 import copy
 import inspect
 import os
-from typing import Any, Callable, Dict, Iterable, List, Optional, Sequence, Tuple, TypeVar, Union
+from typing import (
+    Any,
+    Callable,
+    Dict,
+    Iterable,
+    Iterator,
+    List,
+    Optional,
+    Sequence,
+    Tuple,
+    TypeVar,
+    Union,
+)
 
 from . import clock
 from .arguments import to_items, to_number, to_seconds
 from .endpoints import split_endpoints
-from .engine import Options
-from .errors import Closed
+from .engine import Engine, Options
+from .errors import Closed, DongtingError
 from .kernel import Cancelled, Task
 from .keys import KeyFile
 from .lock import Lock as LockCore
 from .operations import Text, to_path
+from .publisher import Publisher as PublisherCore
+from .reader import Reader as ReaderCore
 from .watch import Watch as WatchCore
 
 T = TypeVar("T")
@@ -147,6 +162,70 @@ class Position:
     def missed_cause(self) -> Optional[str]:
         """Why the watch last reported "missed": "history", "moved", "future" or "interrupted". None if it never did."""
         return self._core.missed_cause
+
+
+class Cursor:
+    """Where a reader is in its topic."""
+
+    def __init__(self, core: ReaderCore) -> None:
+        self._core = core
+
+    @property
+    def position(self) -> Optional[int]:
+        """The offset of the next message that you will get. None until the reader has found its start."""
+        return self._core.position
+
+    @property
+    def topic_id(self) -> int:
+        """The id of the topic, once the reader has found its start."""
+        return self._core.topic_id
+
+    @property
+    def ended(self) -> bool:
+        """Whether the reader is closed, or has reached its end."""
+        return self._core.ended
+
+    def skip(self) -> None:
+        """After Trimmed, accept the loss and continue after the missed messages."""
+        self._core.skip()
+
+
+class Progress:
+    """How many of a publisher's messages are in the topic."""
+
+    def __init__(self, core: PublisherCore) -> None:
+        self._core = core
+
+    @property
+    def published(self) -> int:
+        """This many messages, from the first on, have been acknowledged."""
+        return self._core.published
+
+    @property
+    def uncertain(self) -> int:
+        """After OutcomeUnknown, this many more messages may have been published, all or none."""
+        return self._core.uncertain
+
+    @property
+    def last_offset(self) -> Optional[int]:
+        """The offset of the last acknowledged message."""
+        return self._core.last_offset
+
+
+def check_publishers(engine: Engine) -> None:
+    """Raise a publisher's error that no call has raised yet."""
+    for publisher in engine.publishers.copy():
+        publisher.check()
+
+
+@contextlib.contextmanager
+def keeping(error: Optional[BaseException]) -> Iterator[None]:
+    """A failure of the cleanup must not replace the exception that leaves a `with` block."""
+    try:
+        yield
+    except DongtingError:
+        if error is None:
+            raise
 
 
 class View:

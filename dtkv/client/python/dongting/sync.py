@@ -37,19 +37,27 @@ from .listing import Listing
 from .lock import Lock as LockCore
 from .operations import Node, Request
 from .poller import Poller
+from .publisher import Publisher as PublisherCore
+from .reader import Reader as ReaderCore
 from .shell import (
     HURRY_S,
+    Cursor,
     Endpoints,
     Guard,
     Position,
     Process,
+    Progress,
     View,
+    check_publishers,
     dressed,
+    keeping,
     open_with,
     release_timeout,
     result_of,
 )
 from .sockets import Sockets
+from .topic_listing import list_topics
+from .topics import Message, Topic
 from .watch import Change, Watch as WatchCore
 
 if TYPE_CHECKING:
@@ -228,6 +236,15 @@ def _listing(
     return dressed(list, make, 2)
 
 
+def _reading(
+    make: Callable[Concatenate[Engine, Options, P], ReaderCore]
+) -> Callable[Concatenate[Store, P], Reader]:
+    def read(self: Store, /, *arguments: P.args, **named: P.kwargs) -> Reader:
+        return Reader(self, make(self._runner.engine, self._options, *arguments, **named))
+
+    return dressed(read, make, 2)
+
+
 def _watching(
     make: Callable[Concatenate[Engine, P], WatchCore]
 ) -> Callable[Concatenate[Store, P], Watch]:
@@ -273,10 +290,22 @@ class Store(View):
             engine.wait_lost(timeout, path), lambda lost: engine.keep_loss(lost, path)
         )
 
+    def topic_list(self, path: do.Text = "") -> List[Topic]:
+        """Return the topics at and below a path, also behind mount points, sorted by path."""
+        return self._runner.wait(list_topics(self._runner.engine, self._options, do.to_path(path)))
+
+    def publisher(self, path: do.Text) -> Publisher:
+        """Make a publisher, which sends many messages to a topic in order without waiting for each."""
+        return Publisher(self, PublisherCore(self._runner.engine, self._options, path))
+
     def close(self) -> None:
-        """Close the store's sessions and connections. This releases its locks and removes its owned keys."""
+        """Close the store's sessions and connections. This releases its locks and removes its owned keys.
+
+        Publishers are flushed first. If one has failed and no call has raised its error yet, this call raises it.
+        """
         self._runner.stop()
         self._finalizer.detach()
+        check_publishers(self._runner.engine)
 
     def __enter__(self) -> Store:
         return self
@@ -287,7 +316,8 @@ class Store(View):
         error: Optional[BaseException],
         trace: Optional[TracebackType],
     ) -> None:
-        self.close()
+        with keeping(error):
+            self.close()
 
     ping = _doing(do.ping)
     status = _doing(do.status)
@@ -317,6 +347,16 @@ class Store(View):
     holder = _doing(do.holder)
     command = _doing(do.command)
     query = _doing(do.query)
+    topic_add = _doing(do.topic_add)
+    topic_set = _doing(do.topic_set)
+    topic_get = _doing(do.topic_get)
+    topic_trim = _doing(do.topic_trim)
+    topic_remove = _doing(do.topic_remove)
+    publish = _doing(do.publish)
+    publish_many = _doing(do.publish_many)
+    position_set = _doing(do.position_set)
+    position_remove = _doing(do.position_remove)
+    read = _reading(ReaderCore)
     list = _listing(Listing)
     watch = _watching(WatchCore)
     lock = _locking(LockCore)
@@ -337,6 +377,89 @@ class Nodes:
 
     def close(self) -> None:
         self._core.close()
+
+
+class Reader(Cursor):
+    """The iterator that `Store.read` returns. After an error or a cancelled wait it continues where it stopped."""
+
+    def __init__(self, store: Store, core: ReaderCore) -> None:
+        super().__init__(core)
+        self._store = store
+
+    def next(self, timeout: float = FOREVER) -> Optional[Message]:
+        """Return the next message, or None if none arrives within `timeout` seconds or the reader has `ended`."""
+        deadline = clock.now() + to_seconds("timeout", timeout)
+        try:
+            return self._store._runner.take(self._core.messages, lambda: self._core.fill(deadline))
+        except StopIteration:
+            return None
+
+    def __iter__(self) -> Reader:
+        return self
+
+    def __next__(self) -> Message:
+        return self._store._runner.take(self._core.messages, self._core.fill)
+
+    def close(self) -> None:
+        """End the iteration, also for a caller that is waiting for a message."""
+        self._store._runner.clean_up(self._core.close)
+
+    def __enter__(self) -> Reader:
+        """Find the start now. Without `with`, the first wait for a message does that."""
+        self._store._runner.wait(self._core.begin())
+        return self
+
+    def __exit__(
+        self,
+        kind: Optional[Type[BaseException]],
+        error: Optional[BaseException],
+        trace: Optional[TracebackType],
+    ) -> None:
+        self.close()
+
+
+class Publisher(Progress):
+    """Sends messages in order. It stops at the first failure, and every later call raises that error."""
+
+    def __init__(self, store: Store, core: PublisherCore) -> None:
+        super().__init__(core)
+        self._store = store
+
+    def publish(
+        self, value: Optional[do.Text], *, key: Optional[do.Text] = None, headers: do.Headers = ()
+    ) -> None:
+        """Queue a message. This waits only while about 2 MiB are unacknowledged."""
+        runner, fields = self._store._runner, do.to_fields(value, key, headers)
+        runner.check()
+        while not self._core.add(fields):
+            runner.wait(self._core.space())
+        if not self._core.sending:
+            runner.post(self._core.start)
+
+    def flush(self) -> None:
+        """Wait until the messages queued so far are acknowledged."""
+        if self._core.has_pending():
+            self._store._runner.wait(self._core.drain())
+        self._core.check()
+
+    def close(self) -> None:
+        """Accept no more messages, and flush."""
+        self._core.closed = True
+        self.flush()
+
+    def __enter__(self) -> Publisher:
+        return self
+
+    def __exit__(
+        self,
+        kind: Optional[Type[BaseException]],
+        error: Optional[BaseException],
+        trace: Optional[TracebackType],
+    ) -> None:
+        self._core.closed = True
+        if error is None or isinstance(error, Exception):  # Ctrl-C and cancellations do not wait
+            with keeping(error):
+                self.flush()
 
 
 class Watch(Position):

@@ -1,0 +1,4 @@
+// What the package exports as `op`.
+
+export * from './operations.js';
+export { positionRemove, positionSet, publish, publishMany, topicGet } from './topics.js';

@@ -1,0 +1,37 @@
+"""What topics contain, and how the store describes them."""
+
+from typing import Dict, NamedTuple, Optional, Sequence, Tuple
+
+
+class Message(NamedTuple):
+    """A message of a topic. Publishing ignores `offset` and `time_ms`, and also accepts str in place of bytes."""
+
+    value: Optional[bytes]  # None differs from an empty value
+    key: Optional[bytes] = None
+    headers: Sequence[Tuple[str, Optional[bytes]]] = ()  # in order; names may repeat
+    offset: int = 0
+    time_ms: int = 0  # since 1970, by the leader's clock
+
+
+class Consumer(NamedTuple):
+    """A named position in a topic."""
+
+    position: int  # the offset of the next message to read
+    time_ms: int  # when the position was last set
+
+
+class Topic(NamedTuple):
+    """The state of a topic. The fields from `keep` to `refuse_when_full` are the settings of `topic_add`."""
+
+    path: str
+    id: int  # a topic that is removed and added again has a new id
+    first: int  # the offset of the oldest message
+    end: int  # the offset that the next message will get
+    bytes: int
+    time_ms: int  # of the newest message
+    keep: float
+    max_bytes: int
+    max_messages: int
+    until_consumed: bool
+    refuse_when_full: bool
+    consumers: Dict[str, Consumer]
