@@ -213,6 +213,7 @@ function nodeWithMeta(item, encoding) {
  * @param {Operation<any>} operation @param {{ code: number, body: any }} reply
  */
 export function blamed({ body, parts }, reply) {
+  if (reply.code === codes.SPANS_GROUPS) return undefined; // its body has two paths, not results
   /** @type {{ items: any[][], paths: unknown[] }} */
   const all = (reply.body && parts?.(reply.body)) || { items: [[reply.code]], paths: [body[0]] };
   const path = all.paths[all.items.findIndex(([code]) => code === reply.code)];
